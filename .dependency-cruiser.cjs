@@ -13,6 +13,7 @@ const layers = [
   'src/node',
   'src/redis',
   'src/server',
+  'src/inspection',
   'src/messages',
   'src/watch',
   'src/serial',
@@ -164,7 +165,7 @@ module.exports = {
     packages('ring', []),
     packages('clients/typescript', ['tweetnacl', '@types']),
     packages(
-      'src/(ports|model|storage|cluster|replies|replicas|keys|counters|serial|collections|messages|watch|server|redis)',
+      'src/(ports|model|storage|cluster|replies|replicas|keys|counters|serial|collections|messages|inspection|watch|server|redis)',
       ['@types'],
     ),
     {

@@ -50,6 +50,7 @@ export {
 } from './commands.js';
 export * from './counter-entries.js';
 export * from './counter-messages.js';
+export * from './database-prefix.js';
 export * from './durations.js';
 export * from './epoch-messages.js';
 export { decodeErrorBody, type ErrorBody, encodeErrorBody, errorBodyBytes, markUnknown } from './error-body.js';
@@ -77,6 +78,7 @@ export {
   type ServerHandshakeStep,
 } from './handshake-server.js';
 export * from './health.js';
+export * from './inspection.js';
 export * from './key-change.js';
 export { counterHash, counterSeed, keyHash, partitionOfHash } from './key-hash.js';
 export * from './key-request.js';

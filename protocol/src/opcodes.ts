@@ -71,6 +71,11 @@ export const Opcode = {
   kill: 0x60,
   metrics: 0x61,
   conflicts: 0x62,
+  activity: 0x63,
+  slowRequests: 0x64,
+  connections: 0x65,
+  disconnect: 0x66,
+  usage: 0x67,
 
   hello: 0x70,
   welcome: 0x71,
@@ -157,6 +162,8 @@ export const Feature = {
   answered: 131072,
   /** The peer supports collections and messages: the operations `query`, `execute` and `publish`. */
   collections: 262144,
+  /** The node answers `activity`, `slowRequests`, `connections`, `disconnect` and `usage`. */
+  inspection: 2097152,
   /** The peer understands `redisPorts`, and as a node forwards to other replicas after a `goodbye`. */
   sentinel: 4194304,
 } as const;
@@ -175,6 +182,7 @@ export const FEATURES_KNOWN: number =
   Feature.expiresAt |
   Feature.answered |
   Feature.collections |
+  Feature.inspection |
   Feature.sentinel;
 
 /** Index of the feature bit with which a node offers cluster format version 2. The next bits offer versions 3 to 9. */
@@ -197,6 +205,7 @@ export function featureOf(opcode: number): number {
   if (opcode === Opcode.change) return Feature.change;
   if (opcode >= Opcode.query && opcode <= Opcode.publish) return Feature.collections;
   if (opcode === Opcode.redisPorts) return Feature.sentinel;
+  if (opcode >= Opcode.activity && opcode <= Opcode.usage) return Feature.inspection;
   if (opcode === Opcode.watch || opcode === Opcode.logNames) return Feature.watch;
   return opcode === Opcode.counterScan ? Feature.counterScan : 0;
 }

@@ -44,6 +44,8 @@ export interface HttpCommandsOptions {
   readonly keyCount: () => number;
   /** The number of the Redis database, below `DATABASES`. Default: 0. */
   readonly database?: number;
+  /** What errors call the commands that come this way. Default: "requests over HTTP". */
+  readonly senders?: string;
   /**
    * Returns the current rights of the client's key. The nodes enforce them; with them a command on several keys, or a
    * script that runs here, is refused before its first write.
@@ -56,6 +58,7 @@ export class HttpCommands implements CommandRunner {
   readonly #client: Client;
   readonly #options: HttpCommandsOptions;
   readonly #selected: number;
+  readonly #senders: string;
   readonly #database: ClientDatabase;
   readonly #allDatabases: () => ClientDatabase;
 
@@ -64,6 +67,7 @@ export class HttpCommands implements CommandRunner {
     this.#client = client;
     this.#options = options;
     this.#selected = database;
+    this.#senders = options.senders ?? 'requests over HTTP';
     this.#database = new ClientDatabase(client, { nowMs, prefix: databaseKeyPrefix(database) });
     this.#allDatabases = () => new ClientDatabase(client, { nowMs, prefix: undefined });
   }
@@ -74,6 +78,7 @@ export class HttpCommands implements CommandRunner {
       bound,
       order: new PerKeyCommandQueue(),
       window: new KeyConcurrencyLimiter(),
+      senders: this.#senders,
     };
     return Promise.all(
       commands.map(async (words) =>
@@ -113,7 +118,7 @@ export class HttpCommands implements CommandRunner {
       database: this.#database,
       selected: this.#selected,
       block: () => {
-        throw new RedisError('ERR requests over HTTP cannot wait for elements; use a pop that does not block');
+        throw new RedisError(`ERR ${this.#senders} cannot wait for elements; use a pop that does not block`);
       },
       allDatabases: this.#allDatabases,
       onFlush: (command) => log('flush', { command, ...(command === 'FLUSHDB' && { database: this.#selected }) }),
@@ -167,9 +172,10 @@ interface Pipeline {
   readonly bound: ReplyBound;
   readonly order: PerKeyCommandQueue;
   readonly window: KeyConcurrencyLimiter;
+  readonly senders: string;
 }
 
-function run(words: CommandWords, { context, bound, order, window }: Pipeline): Promise<Reply> {
+function run(words: CommandWords, { context, bound, order, window, senders }: Pipeline): Promise<Reply> {
   const [command, given] = lookUpCommand(words, context.selected);
   context.rights?.check(command, given);
   const admit = (reply: Reply): Reply => countAgainstReplyLimit(reply, command, bound);
@@ -200,7 +206,7 @@ function run(words: CommandWords, { context, bound, order, window }: Pipeline): 
       return command.isAboutAllKeys || command.messageOf !== undefined ? order.runAfterAllCommands(answer) : answer();
     }
     case 'session':
-      throw new RedisError(`ERR '${command.name}' is about a connection, and requests over HTTP have none`);
+      throw new RedisError(`ERR '${command.name}' is about a connection, and ${senders} have none`);
   }
 }
 

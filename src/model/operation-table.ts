@@ -83,6 +83,11 @@ const OPERATION_ROWS: Readonly<Record<keyof typeof Opcode, OperationTableRow>> =
   kill: ['admin', 'process'],
   metrics: ['admin', 'process'],
   conflicts: ['admin', 'process'],
+  activity: ['admin', 'process'],
+  slowRequests: ['admin', 'process'],
+  connections: ['admin', 'process'],
+  disconnect: ['admin', 'process'],
+  usage: ['admin', 'process'],
 
   streamRun: ['node', 'streams'],
   streamAck: ['node', 'streams'],

@@ -1,17 +1,9 @@
-import {
-  type AtomicDatabaseReport,
-  CollectionType,
-  keyHash,
-  partitionOfHash,
-  viewOf,
-  type WireTopology,
-} from '@memdb/protocol';
+import { type AtomicDatabaseReport, keyHash, partitionOfHash, viewOf, type WireTopology } from '@memdb/protocol';
 import { preferenceListOf } from '../cluster/epochs/epoch-roles.js';
 import { AtomicDatabase } from '../collections/atomic-database.js';
-import { type Collection, decodeRoot } from '../collections/collection.js';
 import { PageReader } from '../collections/page-reader.js';
+import { storedDatabaseRoot } from '../collections/stored-database.js';
 import { DATABASES, databaseKeyPrefix, PARTITIONED_DATABASES, RESTORE_MARKER } from '../model/database-prefix.js';
-import { latin1Of } from '../model/page.js';
 import type { Store } from '../storage/store.js';
 
 /** The atomic databases with keys of which this node is a replica, as its own store has them. */
@@ -28,8 +20,8 @@ export function reportAtomicDatabases(
     const hash = keyHash(key, viewOf(key), 0, key.length, hashSeed);
     const partition = partitionOfHash(hash, topology.partitions);
     const replicas = [...preferenceListOf(topology.owners, topology.replicas, partition)];
-    const root = replicas.includes(number) ? storedRoot(store, pages, key, hash) : undefined;
-    if (root === undefined) continue;
+    const root = replicas.includes(number) ? storedDatabaseRoot(store, pages, key, hash) : undefined;
+    if (root === undefined || root === 'incomplete') continue;
     const { collection, version } = root;
     const content = new AtomicDatabase(collection.tree, { pages, nowMs, version });
     const { keys } = content.size;
@@ -45,20 +37,4 @@ export function reportAtomicDatabases(
       });
   }
   return reports;
-}
-
-/** Undefined unless the key holds an atomic database whose pages are all here. */
-function storedRoot(
-  store: Store,
-  pages: PageReader,
-  key: Uint8Array,
-  hash: number,
-): { readonly collection: Collection; readonly version: number } | undefined {
-  const { found } = store;
-  if (!store.lookup(hash, viewOf(key), 0, key.length) || !found.serial || !found.head.isCollection) return undefined;
-  found.verify();
-  const root = found.bytes.subarray(found.valueStart, found.valueStart + found.valueLength);
-  if (!store.pages.hasAllPagesOfRoot(root)) return undefined;
-  const { collection } = decodeRoot(latin1Of(root, 0, root.length), pages);
-  return collection?.type === CollectionType.database ? { collection, version: found.counter } : undefined;
 }

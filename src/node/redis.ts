@@ -1,3 +1,4 @@
+import { SLOW_REQUESTS_KEPT } from '../inspection/slow-log.js';
 import type { Turn } from '../ports/turn.js';
 import { RedisServer } from '../redis/endpoint/redis-server.js';
 import { keyEstimateOfDatabase } from './keyspace.js';
@@ -20,7 +21,7 @@ export interface RedisServerDependencies {
 /** Makes the endpoint for clients of Redis; it does not listen yet. */
 export function makeRedisServer(node: NodeState, wiring: RedisServerDependencies): RedisServer {
   const { ports, redis, turn, components, serving, isFullyLinked, limits } = wiring;
-  const { operations, broker, scripts } = serving;
+  const { operations, broker, scripts, inspection } = serving;
   const { timers, telemetry } = ports;
   const { lamport } = components;
   const sources = (): RedisInfoSources => ({ node, server, ports, limits: limits() });
@@ -35,6 +36,7 @@ export function makeRedisServer(node: NodeState, wiring: RedisServerDependencies
     turn,
     lamport,
     operations,
+    inspection,
     limits,
     estimateKeys: (database) => {
       const { keyspace } = node;
@@ -42,7 +44,11 @@ export function makeRedisServer(node: NodeState, wiring: RedisServerDependencies
       return keyspace === undefined ? { keys: 0, versions: 0 } : keyEstimateOfDatabase(keyspace, database);
     },
     facts: () => redisInfoSections(sources()),
-    settings: () => redisConfigSettings(sources()),
+    settings: () => ({
+      ...redisConfigSettings(sources()),
+      'slowlog-log-slower-than': 1000 * inspection.thresholdMs,
+      'slowlog-max-len': SLOW_REQUESTS_KEPT,
+    }),
   });
   return server;
 }

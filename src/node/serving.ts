@@ -2,9 +2,11 @@ import type { ServerHandshakeOptions } from '@memdb/protocol';
 import type { Bootstrap } from '../cluster/epochs/bootstrap.js';
 import { votersOf } from '../cluster/epochs/epoch-roles.js';
 import { PeerRedisPorts } from '../cluster/gossip/peer-redis-ports.js';
+import { Inspection } from '../inspection/inspection.js';
 import { Broker } from '../messages/broker.js';
 import type { Turn } from '../ports/turn.js';
 import { CommandScreen } from '../redis/command-screen.js';
+import { subjectOfCommands } from '../redis/command-subject.js';
 import { matchesGlob } from '../redis/commands/glob.js';
 import { RootSeals } from '../redis/commands/root-seals.js';
 import { ScriptLibrary } from '../redis/lua/script-library.js';
@@ -45,6 +47,7 @@ export interface ServingComponents {
   readonly snapshots: SnapshotSessions;
   readonly broker: Broker;
   readonly scripts: ScriptLibrary;
+  readonly inspection: Inspection;
   readonly redisPorts: PeerRedisPorts;
 }
 
@@ -65,7 +68,10 @@ export function makeServer(node: NodeState, options: ServingOptions): ServingCom
   const snapshots = new SnapshotSessions(store, timers, random.uint32());
   const broker = new Broker({ replies, turn, telemetry, matches: matchesGlob, isRestarted: identity.generation > 1 });
   const scripts = new ScriptLibrary({ ...ports, shareScript: ports.redis?.shareScript });
+  const inspection = new Inspection({ clock, turn, operationLog, subjectOf: subjectOfCommands });
+  replies.onError = (session, code) => inspection.onOperationError(session, code);
   const operations = new Operations({
+    inspection,
     broker,
     hasMajority: () => {
       const voters = node.topology === undefined ? [] : votersOf(node.topology);
@@ -138,7 +144,12 @@ export function makeServer(node: NodeState, options: ServingOptions): ServingCom
     limits,
     replies,
     clientRequests,
+    inspection,
     adminRequests: new AdminRequests({
+      inspection,
+      store,
+      turn,
+      sets: () => admitted()?.replication.sets,
       replies,
       timers,
       telemetry,
@@ -150,5 +161,5 @@ export function makeServer(node: NodeState, options: ServingOptions): ServingCom
     peerRequests,
     onPeer: (peer) => cluster()?.membership.onPeer({ ...peer, uuid: peer.identity }),
   });
-  return { server, operations, snapshots, broker, scripts, redisPorts };
+  return { server, operations, snapshots, broker, scripts, redisPorts, inspection };
 }

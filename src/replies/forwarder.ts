@@ -2,6 +2,7 @@ import {
   carriesExpiry,
   copyBytes,
   ErrorCode,
+  errorCodeName,
   Feature,
   Flag,
   FRAME_HEADER_BYTES,
@@ -251,6 +252,8 @@ export class Forwarder<Operation extends ForwardableSerialOperation = Forwardabl
       this.#replyWithError(target, forwarded.opcode, forwarded.correlation, isRepeated, saturation);
       return;
     }
+    if ((flags & Flag.error) !== 0 && bodyBytes >= 2)
+      this.#options.replies.noteError(target, errorCodeName(view.getUint16(start + FRAME_HEADER_BYTES, true)));
     const at = this.#options.replies.begin(target, forwarded.opcode, flags, forwarded.correlation, bodyBytes);
     const { out } = target;
     copyBytes(out.bytes, out.view, at, bytes, view, start + FRAME_HEADER_BYTES, bodyBytes);

@@ -74,6 +74,8 @@ export function refusal(code: ErrorCodeName, message: string): ReplyError {
 
 /** Writes reply frames. Every accepted request is answered through here exactly once. */
 export class Replies {
+  /** Called for each error reply, with the session that gets it. */
+  onError: (session: object, code: string) => void = () => {};
   readonly #lamport: LamportClock;
   readonly #epoch: () => number;
   readonly #turn: Turn;
@@ -168,9 +170,16 @@ export class Replies {
       return;
     }
     this.#failures.count(opcode, error);
+    this.noteError(target, error.code);
     const body = encodeErrorBody({ ...error, node: this.#nodeNumber() });
     const at = this.begin(target, opcode, Flag.error, correlation, body.length);
     target.out.bytes.set(body, at);
+  }
+
+  /** Notes that an error is about to answer a request of this target. The code of a later release has no name. */
+  noteError({ trace, session }: ReplyTarget, code = 'other'): void {
+    if (trace !== undefined) trace.errorCode = code;
+    this.onError(session, code);
   }
 
   /**

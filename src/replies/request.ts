@@ -93,6 +93,9 @@ export class PerRequestReplyTarget implements ReplyTarget {
   get identity(): string | undefined {
     return this.#target.identity;
   }
+  get rights(): ReplyTarget['rights'] {
+    return this.#target.rights;
+  }
   get session(): object {
     return this.#target.session;
   }

@@ -15,7 +15,8 @@ export type RequestId = Pick<WireTrace, 'node' | 'start' | 'sequence'>;
 
 /** A sampled operation, and when it reached each of its stages. */
 export class Trace {
-  readonly id: RequestId;
+  /** Undefined for a trace of which other nodes are not told. */
+  readonly id: RequestId | undefined;
   readonly opcode: number;
   /** First byte of the request's body: its consistency level or, for a quorumGet, the number of replies to wait for. */
   readonly selector: number;
@@ -26,8 +27,10 @@ export class Trace {
   readonly #stageElapsedMs: number[] = [];
   /** Whether the traced operation has been answered; stages after that are ignored. */
   isOver = false;
+  /** The code of the error that has answered the operation. */
+  errorCode: string | undefined = undefined;
 
-  constructor(clock: Clock, id: RequestId, opcode: number, selector: number, keyHash: number) {
+  constructor(clock: Clock, id: RequestId | undefined, opcode: number, selector: number, keyHash: number) {
     this.#clock = clock;
     this.id = id;
     this.opcode = opcode;
@@ -49,6 +52,11 @@ export class Trace {
    */
   get stages(): string {
     return this.#stages.map((stage, at) => `${stage} ${Math.round(this.#stageElapsedMs[at])}`).join(', ');
+  }
+
+  /** Like `stages`, for people: "log at 1 ms, node 3 at 2 ms". */
+  get stagesInWords(): string {
+    return this.#stages.map((stage, at) => `${stage} at ${Math.round(this.#stageElapsedMs[at])} ms`).join(', ');
   }
 }
 
@@ -114,9 +122,9 @@ export class Traces {
    */
   propagate(member: number, trace: Trace, about: number, place: number): void {
     const link = this.#options.links[member];
-    if (link?.isUp !== true) return;
-    const at = link.begin(Opcode.trace, 0, 0, 0, TRACE_BYTES);
     const { id, opcode, selector, keyHash } = trace;
+    if (id === undefined || link?.isUp !== true) return;
+    const at = link.begin(Opcode.trace, 0, 0, 0, TRACE_BYTES);
     writeTrace(link.out.view, at, { ...id, about, opcode, selector, keyHash, place });
   }
 

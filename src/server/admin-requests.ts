@@ -1,10 +1,27 @@
-import { decodeKill, FRAME_HEADER_BYTES, frameCorrelation, frameOpcode, Opcode, ProtocolError } from '@memdb/protocol';
+import {
+  decodeKill,
+  decodeUsageRequest,
+  FRAME_HEADER_BYTES,
+  frameCorrelation,
+  frameOpcode,
+  Opcode,
+  ProtocolError,
+  type UsagePage,
+  type UsageRequest,
+} from '@memdb/protocol';
+import type { ReplicaSets } from '../cluster/epochs/replica-sets.js';
+import type { Inspection } from '../inspection/inspection.js';
+import { partitionOfUsage, readUsagePage } from '../inspection/usage-pages.js';
 import type { ConflictLog, ConflictVersion } from '../keys/conflict-log.js';
+import { operationOf } from '../model/operation-table.js';
+import { latin1Of } from '../model/page.js';
 import type { HostProcess } from '../ports/host-process.js';
 import type { Telemetry } from '../ports/telemetry.js';
 import type { Timers } from '../ports/timers.js';
-import type { Replies } from '../replies/replies.js';
-import { NO_OWN_PROCESS_ERROR, unknownOpcode, wrongNodeError } from './refusals.js';
+import type { Turn } from '../ports/turn.js';
+import { type Replies, type ReplyError, refusal } from '../replies/replies.js';
+import type { Store } from '../storage/store.js';
+import { NO_OWN_PROCESS_ERROR, NOT_BOOTSTRAPPED, NOT_REPLICA, unknownOpcode, wrongNodeError } from './refusals.js';
 import type { Session } from './session.js';
 
 export interface AdminRequestsOptions {
@@ -17,9 +34,14 @@ export interface AdminRequestsOptions {
   readonly process: HostProcess | undefined;
   /** Returns the log of recent write conflicts; undefined before the node belongs to a cluster. */
   readonly conflicts: () => ConflictLog | undefined;
+  readonly inspection: Inspection;
+  readonly store: Store;
+  readonly turn: Turn;
+  /** Returns the replicas of each partition; undefined while the node serves no data. */
+  readonly sets: () => ReplicaSets | undefined;
 }
 
-/** Answers the requests of administrators that concern this one node (PROTOCOL.md, "Administration"). */
+/** Answers the requests of administrators that concern this one node (PROTOCOL.md, "Administration" and "Inspection"). */
 export class AdminRequests {
   readonly #options: AdminRequestsOptions;
 
@@ -27,28 +49,65 @@ export class AdminRequests {
     this.#options = options;
   }
 
-  /** Handles a kill, metrics or conflicts request. Throws `ProtocolError` when the frame is malformed. */
+  /** Handles a request. Throws `ProtocolError` when the frame is malformed. */
   onRequest(session: Session, bytes: Uint8Array, view: DataView, start: number, end: number): void {
-    const { replies } = this.#options;
+    const { replies, inspection } = this.#options;
     const opcode = frameOpcode(view, start);
     const correlation = frameCorrelation(view, start);
     session.inflight++;
     const body = start + FRAME_HEADER_BYTES;
+    const answer = (reply: object): void =>
+      replies.sendUnlessOutputFull(session, opcode, correlation, Buffer.from(JSON.stringify(reply)));
+    if (body !== end && !OPCODES_WITH_BODY.has(opcode))
+      throw new ProtocolError('bad-request', body, `${operationOf(opcode)?.name} has no body`);
     switch (opcode) {
       case Opcode.kill:
         this.#handleKillRequest(session, correlation, bytes, view, body, end);
         return;
       case Opcode.metrics:
-        if (body !== end) throw new ProtocolError('bad-request', body, 'metrics has no body');
         this.#sendMetrics(session, correlation);
         return;
       case Opcode.conflicts:
-        if (body !== end) throw new ProtocolError('bad-request', body, 'conflicts has no body');
         this.#sendConflicts(session, correlation);
         return;
+      case Opcode.activity:
+        answer(inspection.reportActivity());
+        return;
+      case Opcode.slowRequests:
+        answer(inspection.reportSlowRequests());
+        return;
+      case Opcode.connections:
+        answer({ connections: inspection.reportConnections() });
+        return;
+      case Opcode.disconnect: {
+        const connections = inspection.connectionsFrom(latin1Of(bytes, body, end));
+        replies.body(session, opcode, 0, correlation, Buffer.from(JSON.stringify({ closed: connections.length })));
+        // The reply leaves first, since an administrator may close the connection that it is for.
+        session.flush();
+        for (const connection of connections) connection.close('an administrator closed it');
+        return;
+      }
+      case Opcode.usage: {
+        const page = this.#readUsagePage(decodeUsageRequest(bytes, view, body, end));
+        if ('code' in page) replies.error(session, opcode, correlation, page);
+        else answer(page);
+        return;
+      }
       default:
         replies.error(session, opcode, correlation, unknownOpcode(opcode));
     }
+  }
+
+  #readUsagePage(request: UsageRequest): UsagePage | ReplyError {
+    const { store, turn } = this.#options;
+    const sets = this.#options.sets();
+    if (sets === undefined) return NOT_BOOTSTRAPPED;
+    const partition = partitionOfUsage(request, store);
+    if (partition >= sets.partitions) return refusal('bad-request', `the cluster has no partition ${partition}`);
+    const { selfIndex, currentMask } = sets.ofPartition(partition);
+    // A replica that is still receiving the partition would count too little.
+    if (selfIndex === -1 || (currentMask & (1 << selfIndex)) === 0) return NOT_REPLICA;
+    return readUsagePage(request, store, turn.wallMs) ?? NOT_REPLICA;
   }
 
   #sendMetrics(session: Session, correlation: number): void {
@@ -99,6 +158,7 @@ export class AdminRequests {
   }
 }
 
+const OPCODES_WITH_BODY: ReadonlySet<number> = new Set([Opcode.kill, Opcode.disconnect, Opcode.usage]);
 const NO_BYTES: Uint8Array = new Uint8Array(0);
 
 function base64(bytes: Uint8Array | undefined): string | undefined {

@@ -81,7 +81,7 @@ export class OperationMetrics {
     const { opcode, consistency, keyValue } = request;
     const trace = new Trace(this.#clock, id, opcode, consistency, keyValue.hash);
     request.target = new PerRequestReplyTarget(request.target, request.returnsExpiry, trace, () =>
-      this.#finishTrace(trace, path),
+      this.#finishTrace(id, trace, path),
     );
   }
 
@@ -92,8 +92,8 @@ export class OperationMetrics {
     counter.value++;
   }
 
-  #finishTrace(trace: Trace, path: string): void {
-    const { id, opcode, selector, startedMs } = trace;
+  #finishTrace(id: RequestId, trace: Trace, path: string): void {
+    const { opcode, selector, startedMs } = trace;
     trace.isOver = true;
     const tookMs = this.#clock.monotonicMs() - startedMs;
     const level = consistencyOfRequest(opcode, selector);

@@ -13,6 +13,7 @@ import {
   VALUE_BYTES_HARD_MAX,
   type WatchRequest,
 } from '@memdb/protocol';
+import type { Inspection } from '../inspection/inspection.js';
 import type { Broker } from '../messages/broker.js';
 import { Expiry } from '../model/change.js';
 import { FORMAT_COLLECTIONS } from '../model/cluster-format.js';
@@ -59,6 +60,7 @@ export interface OperationsOptions {
   readonly clock: Clock;
   readonly telemetry: Telemetry;
   readonly operationLog: OperationLog;
+  readonly inspection: Inspection;
   /** Returns the components that read and write data; undefined until the cluster is bootstrapped. */
   readonly replication: () => ReplicationComponents | undefined;
   readonly watches: () => Watches | undefined;
@@ -230,7 +232,7 @@ export class Operations {
     request.keyValue.hash = operation.hash;
     request.consistency = Consistency.serial;
     if (request.returnsExpiry) request.target = new PerRequestReplyTarget(request.target, true);
-    this.#traceRequestIfSampled(request, 'serial', replication);
+    this.#traceRequestIfSampled(request, 'serial', replication, operation);
     replication.keys.runSerially(operation.setReplyContext(request), request);
     return undefined;
   }
@@ -288,6 +290,7 @@ export class Operations {
   /** Serves a page of a scan, whose position and prefix are in `bytes[start, end)`. Throws ProtocolError. */
   scan(request: Request, bytes: Uint8Array, view: DataView, start: number, end: number): void {
     this.metrics.count(request.opcode, 0);
+    this.#options.inspection.onOperation(request, undefined);
     const replication = this.#options.replication();
     if (replication === undefined) this.refuse(request, NOT_BOOTSTRAPPED);
     else replication.scans.scan(request, bytes, view, start, end);
@@ -308,8 +311,14 @@ export class Operations {
   }
 
   /** Times and traces the operation if it is its turn to be sampled. Hot path. */
-  #traceRequestIfSampled(request: Request, path: string, { traces }: ReplicationComponents): void {
+  #traceRequestIfSampled(
+    request: Request,
+    path: string,
+    { traces }: ReplicationComponents,
+    serial?: SerialOperation,
+  ): void {
     if (this.metrics.isSampleDue()) this.metrics.sample(request, path, () => traces.nextId());
+    this.#options.inspection.onOperation(request, serial);
   }
 }
 

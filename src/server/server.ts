@@ -12,6 +12,7 @@ import {
   RequestOption,
   Role,
 } from '@memdb/protocol';
+import type { Inspection } from '../inspection/inspection.js';
 import { PEER_FRAME_BYTES_MAX, SESSION_SWEEP_MS, SESSIONS_UNAUTHENTICATED_MIN } from '../model/limits.js';
 import { operationOf } from '../model/operation-table.js';
 import type { Rights } from '../model/rights.js';
@@ -23,6 +24,7 @@ import type { Replies } from '../replies/replies.js';
 import type { AdminRequests } from './admin-requests.js';
 import type { ClientRequests } from './client-requests.js';
 import { HandshakeQueue } from './handshake-queue.js';
+import { InspectedSession } from './inspected-session.js';
 import type { Lookahead } from './lookahead.js';
 import type { PeerRequests } from './peer-requests.js';
 import { type RequestLimits, UNSUPPORTED_OPTIONS } from './refusals.js';
@@ -42,6 +44,7 @@ export interface ServerOptions {
   readonly replies: Replies;
   readonly clientRequests: ClientRequests;
   readonly adminRequests: AdminRequests;
+  readonly inspection: Inspection;
   readonly lookahead: Lookahead;
   readonly peerRequests: PeerRequests;
   /** Called when a peer node has authenticated on an incoming connection. */
@@ -145,6 +148,7 @@ export class Server {
       maxFrameBytes: (role) => this.#maxFrameBytesForRole(role),
       onRequest: (session, bytes, view, start, end) => {
         const { role } = session;
+        if (role !== Role.node) session.countRequest(frameOpcode(view, start));
         if (session.isRefused) clientRequests.refuse(session, view, start, AUTH_KEY_REMOVED);
         else if (
           ((session.features & FEATURES_KNOWN) | Feature.diskless) !== FEATURES_KNOWN &&
@@ -167,9 +171,11 @@ export class Server {
         if (peer.role === Role.client) this.#clientRoleSessions.add(session);
         this.#updateRights(session);
         if (peer.role === Role.node) onPeer(peer);
+        else this.#options.inspection.addConnection(session, new InspectedSession(session, peer.keyId, turn));
       },
       onClosed: (session) => {
         this.#sessions.delete(session);
+        this.#options.inspection.removeConnection(session);
         this.#unauthenticatedSessions.delete(session);
         this.#clientRoleSessions.delete(session);
       },

@@ -7,6 +7,7 @@ import {
   HANDSHAKE_FRAME_BYTES_MAX,
   KEY_BYTES_HARD_MAX,
   maxFrameBytes,
+  Opcode,
   OutgoingBuffer,
   ProtocolError,
   Role,
@@ -105,6 +106,11 @@ export class Session implements ConnectionHandler, ReplyTarget {
   rights: Rights | undefined = undefined;
   /** Set once the connection's authentication key was removed; all further requests are refused. */
   isRefused = false;
+  readonly acceptedMs: number;
+  /** How many requests a client has sent, without its heartbeats, and the opcode and time of the last. */
+  requests = 0;
+  lastOpcode = 0;
+  lastRequestMs = 0;
   #state: SessionState;
   /** The connection's first handshake message, while it waits in the `HandshakeQueue` to be answered. */
   #queuedHelloFrame: Uint8Array | undefined;
@@ -138,7 +144,8 @@ export class Session implements ConnectionHandler, ReplyTarget {
         return this.secret;
       },
     });
-    this.#state = { kind: 'handshaking', handshake, startedMs: context.turn.nowMs };
+    this.acceptedMs = context.turn.nowMs;
+    this.#state = { kind: 'handshaking', handshake, startedMs: this.acceptedMs };
     this.#reader = new FrameReader({
       maxFrameBytes: HANDSHAKE_FRAME_BYTES_MAX,
       onFrame: (bytes, view, start, end) => this.#onFrame(bytes, view, start, end),
@@ -192,8 +199,19 @@ export class Session implements ConnectionHandler, ReplyTarget {
   }
 
   get saturation(): ReplyError | undefined {
-    const waiting = (this.#out?.end ?? 0) + this.#connection.retainedBytes();
-    return waiting > SESSION_OUTPUT_MAX_BYTES ? TARGET_SATURATED : undefined;
+    return this.unsentBytes > SESSION_OUTPUT_MAX_BYTES ? TARGET_SATURATED : undefined;
+  }
+
+  get unsentBytes(): number {
+    return (this.#out?.end ?? 0) + this.#connection.retainedBytes();
+  }
+
+  /** Hot path. */
+  countRequest(opcode: number): void {
+    if (opcode === Opcode.ping) return;
+    this.requests++;
+    this.lastOpcode = opcode;
+    this.lastRequestMs = this.#context.turn.nowMs;
   }
 
   onData(bytes: Uint8Array, view: DataView, start: number, end: number): void {

@@ -63,7 +63,18 @@ const HTTP_ROWS: Readonly<Record<string, HttpRow>> = {
 /** The routes whose status is 200 also if a part was refused. */
 const ROUTES_WITH_PARTS = ['runBatch', 'runCommands', 'runCommandsInDatabase'];
 /** The routes of the admin API that a viewer may use. */
-const VIEWER_ROUTES = ['getCluster', 'getRing', 'getMetricsSummary', 'listEvents', 'listNodes', 'getNode'];
+const VIEWER_ROUTES = [
+  'getCluster',
+  'getRing',
+  'getMetricsSummary',
+  'listEvents',
+  'listNodes',
+  'getNode',
+  'getUsage',
+  'getActivity',
+  'listSlowRequests',
+  'listConnections',
+];
 
 type Grpc = ReturnType<typeof createClient<typeof KeyValue>>;
 type GrpcRow = readonly [need: Need, call: (db: Grpc, key: Uint8Array, options: object) => Promise<unknown>];

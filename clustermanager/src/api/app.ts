@@ -16,6 +16,8 @@ import { authenticate, checkUnambiguous, limitBody, rolesOfAdminRoute } from './
 import { newApi } from './route-parts.js';
 import { registerCluster } from './routes/cluster.js';
 import { registerCounters } from './routes/counters.js';
+import { registerInspection } from './routes/inspection.js';
+import { registerKeyBrowser } from './routes/key-browser.js';
 import { registerKeys } from './routes/keys.js';
 import { registerLogin } from './routes/login.js';
 import { registerNodes } from './routes/nodes.js';
@@ -93,6 +95,8 @@ function createApi(context: ManagerContext): Api {
   registerCluster(api, context);
   registerNodes(api, context);
   registerKeys(api, context);
+  registerKeyBrowser(api, context);
+  registerInspection(api, context);
   registerCounters(api, context);
   registerOperations(api, context);
   registerReconfigurations(api, context);

@@ -1,7 +1,6 @@
-import type { ScanPlace } from '@memdb/protocol';
+import { decodeScanCursor, encodeScanCursor } from '@memdb/client/tools';
 import type { Principal } from '../auth/tokens.js';
 import { KEY_LISTING_TIME_MS_MAX, LIST_KEYS_MIN } from '../limits.js';
-import { badRequest } from '../requests/problem.js';
 import { type DataContext, getDataClient } from './data-context.js';
 
 /** Lists one page of the keys with a prefix. An empty cursor asks for the first page; the last page has no cursor. */
@@ -12,7 +11,7 @@ export async function listKeys(
   cursor: string,
 ): Promise<{ readonly keys: readonly Uint8Array[]; readonly cursor: string | undefined }> {
   const { world } = context;
-  let place = cursor === '' ? undefined : decodeCursor(cursor);
+  let place = cursor === '' ? undefined : decodeScanCursor(cursor);
   const keys: Uint8Array[] = [];
   // Several pages of the cluster are merged, since one may have few matching keys, or none.
   const endMs = world.monotonicMs() + KEY_LISTING_TIME_MS_MAX;
@@ -21,22 +20,5 @@ export async function listKeys(
     keys.push(...page.keys);
     place = page.next;
   } while (place !== undefined && keys.length < LIST_KEYS_MIN && world.monotonicMs() < endMs);
-  return { keys, cursor: place && encodeCursor(place) };
-}
-
-/** Matches a scan cursor, `partition.position.key`. The key is at most 16 KiB, so that any node accepts the request. */
-const CURSOR = /^(\d{1,10})\.(\d{1,10})\.([\w-]{0,21846})$/;
-
-function encodeCursor({ partition, position, after }: ScanPlace): string {
-  return `${partition}.${position}.${Buffer.from(after).toString('base64url')}`;
-}
-
-function decodeCursor(cursor: string): ScanPlace {
-  const [, partition, position, after = ''] = CURSOR.exec(cursor) ?? [];
-  if (partition === undefined) throw badRequest('Invalid cursor; use the one that came with the previous page.');
-  return {
-    partition: Number(partition),
-    position: Number(position),
-    after: new Uint8Array(Buffer.from(after, 'base64url')),
-  };
+  return { keys, cursor: place && encodeScanCursor(place) };
 }

@@ -1,15 +1,20 @@
-import { type Command, InvalidArgumentError } from 'commander';
+import type { Client } from '@memdb/client';
+import { describeKeys } from '@memdb/client/tools';
+import type { Command } from 'commander';
+import { formatBytesCompact } from '../../terminal/text-table.js';
 import { asText } from '../../terminal/value-text.js';
 import { addDataOptions, callOptions, type DataOptions, withClient } from '../cluster/connection.js';
 import type { CliContext } from '../context/cli-context.js';
 import { atomicDatabaseOfRoot } from '../exchange/key-address.js';
-import { scanDatabase } from '../exchange/scan-database.js';
+import { pagesOfDatabase, scanDatabase } from '../exchange/scan-database.js';
 import { databaseOption } from './database-option.js';
+import { keyText, limitOption } from './report-text.js';
 
 interface KeysOptions extends DataOptions {
   readonly prefix?: string;
   readonly database?: number;
   readonly limit?: number;
+  readonly long?: boolean;
 }
 
 /** After printing this many keys, the command waits for standard output to drain. */
@@ -23,9 +28,11 @@ export function registerKeysCommand(program: Command, context: CliContext): void
     .description('print the keys, one a line, in no particular order')
     .option('--prefix <text>', 'only keys that begin so')
     .addOption(databaseOption('only the keys of this Redis database'))
-    .option('--limit <n>', 'stop after so many', parseLimit);
+    .option('--long', 'also their type, size, elements and expiry; of database 0 unless --database names another')
+    .addOption(limitOption('stop after so many'));
   addDataOptions(command).action(async (options: KeysOptions) => {
     await withClient(context, options, async (client) => {
+      if (options.long === true) return listWithFacts(client, options, context);
       const { prefix, database, limit = Number.POSITIVE_INFINITY } = options;
       const scan =
         database === undefined
@@ -53,7 +60,24 @@ export function registerKeysCommand(program: Command, context: CliContext): void
   });
 }
 
-function parseLimit(text: string): number {
-  if (!/^\d{1,15}$/.test(text)) throw new InvalidArgumentError('Give a whole number, such as 100.');
-  return Number(text);
+async function listWithFacts(client: Client, options: KeysOptions, { report, io }: CliContext): Promise<void> {
+  const { prefix = '', database = 0, limit = Number.POSITIVE_INFINITY, timeout = TIMEOUT_MS } = options;
+  report.beginList('keys');
+  let count = 0;
+  let complete = true;
+  for await (const names of pagesOfDatabase(client, database, prefix, timeout)) {
+    complete = names.length <= limit - count;
+    for (const facts of await describeKeys(client, database, names.slice(0, limit - count), { timeoutMs: timeout })) {
+      const { type, bytes, elements = '-', expiresAt } = facts;
+      const size = `${formatBytesCompact(bytes).padStart(7)}  ${`${elements}`.padStart(8)}`;
+      report.listItem(
+        facts,
+        `${type.padEnd(6)}  ${size}  ${(expiresAt ?? '-').padEnd(24)}  ${keyText(facts, Number.POSITIVE_INFINITY)}\n`,
+      );
+      count++;
+    }
+    if (!complete) break;
+    await io.outputDrained();
+  }
+  report.endList({ count, complete });
 }

@@ -17,12 +17,15 @@ const COMMANDS: Readonly<Record<string, readonly string[]>> = {
   cas: [],
   'quorum-get': [],
   counter: ['get', 'add', 'subtract'],
-  keys: ['--prefix', '--limit'],
+  keys: ['--prefix', '--limit', '--long'],
   nodes: [],
   ring: [],
   status: [],
   explain: [],
   conflicts: [],
+  usage: ['--prefix', '--database'],
+  slow: [],
+  connections: [],
 };
 const BUILTIN_COMMANDS: readonly string[] = ['help', 'exit', 'quit'];
 const HELP = `commands: ${Object.keys(COMMANDS).join(', ')}

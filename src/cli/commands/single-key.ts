@@ -69,18 +69,6 @@ export function registerContains(program: Command, context: CliContext): void {
   });
 }
 
-/** `memdb delete KEY`: deletes a key. An absent key is not an error. */
-export function registerDelete(program: Command, context: CliContext): void {
-  const command = program.command('delete').description('delete a key').argument('<key>');
-  addDataOptions(command, { consistency: true }).action(async (key: string, options: DataOptions) => {
-    context.mayWrite = true;
-    await withClient(context, options, async (client) => {
-      await client.delete(key, callOptions(options));
-      context.report.result({ key, deleted: true }, 'deleted\n');
-    });
-  });
-}
-
 interface CasOptions extends DataOptions {
   readonly absent?: boolean;
 }

@@ -163,6 +163,7 @@ const SESSION_COMMANDS: readonly Command[] = [
   sessionCommand('reset', 1),
   sessionCommand('select', 2),
   sessionCommand('client', -2),
+  sessionCommand('slowlog', -2),
   sessionCommand('readonly', 1),
   sessionCommand('readwrite', 1),
   sessionCommand('multi', 1),

@@ -29,6 +29,8 @@ export interface ClientInfo {
   /** Bytes received from the client whose commands have not started yet. */
   readonly inputBytes: number;
   readonly outputBytes: number;
+  /** Closes the connection at once. */
+  readonly close: (reason: string) => void;
 }
 
 /** The reply to CLIENT LIST, whose `filter` is empty, `TYPE type` or `ID id...`. Throws RedisError. */
@@ -43,14 +45,19 @@ function parseClientFilter([word, ...values]: Arguments): (client: ClientInfo) =
     return ({ state }) => ids.has(state.id);
   }
   if (optionOf(word) !== 'TYPE' || values.length !== 1) syntaxError();
-  const type = optionOf(values[0]);
+  return typeFilter(values[0]);
+}
+
+/** The filter `TYPE name` of CLIENT LIST and CLIENT KILL. Throws RedisError. */
+export function typeFilter(name: Uint8Array): (client: ClientInfo) => boolean {
+  const type = optionOf(name);
   if (!['NORMAL', 'PUBSUB', 'MASTER', 'REPLICA', 'SLAVE'].includes(type)) {
-    throw new RedisError(`ERR Unknown client type '${printableArgument(values[0])}'`);
+    throw new RedisError(`ERR Unknown client type '${printableArgument(name)}'`);
   }
   return (client) => type === (isSubscriber(client) ? 'PUBSUB' : 'NORMAL');
 }
 
-function isSubscriber({ channels, patterns, shards }: ClientInfo): boolean {
+export function isSubscriber({ channels, patterns, shards }: ClientInfo): boolean {
   return channels + patterns + shards > 0;
 }
 

@@ -1,4 +1,5 @@
 import { byteText, MemDbError } from '@memdb/protocol';
+import type { Inspection } from '../../inspection/inspection.js';
 import type { Broker } from '../../messages/broker.js';
 import { TopicKind } from '../../messages/interests.js';
 import { isAtomicDatabase } from '../../model/database-prefix.js';
@@ -31,8 +32,10 @@ import { errorText } from './error-text.js';
 import type { Subscriber } from './keyspace-notifications.js';
 import type { KeyspaceStats } from './keyspace-stats.js';
 import { NodeDatabase, type NodeDatabaseOptions } from './node-database.js';
+import type { ClientKey } from './password.js';
 import { withReadableKeyspace } from './readable-info.js';
 import type { RespRequest } from './resp-reader.js';
+import { runSlowLogCommand } from './slowlog-command.js';
 import { describeSubscriptions, type SubscriptionKind, Subscriptions } from './subscriptions.js';
 import { TransactionQueue } from './transaction-queue.js';
 
@@ -41,6 +44,7 @@ export interface RunnerContext extends NodeDatabaseOptions, Pick<ServerContext, 
   readonly lookups: KeyspaceStats;
   readonly telemetry: Telemetry;
   readonly broker: Broker;
+  readonly inspection: Inspection;
   readonly blocked: BlockedClients;
 }
 
@@ -296,6 +300,9 @@ export class CommandRunner {
       case 'punsubscribe':
       case 'sunsubscribe':
         return pending > 0 ? RETRY_LATER : this.#subscriptions.unsubscribe(subscriptionKindOf(name), given);
+      case 'slowlog':
+        if (pending > 0) return RETRY_LATER;
+        return runSlowLogCommand(this.#context.inspection.slowLog, this.#state.key as ClientKey, given);
       case 'pubsub':
         return describeSubscriptions(this.#context.broker, given, this.#state.key?.rights);
       default:

@@ -14,6 +14,7 @@ import { subcommandOf } from '../commands/command.js';
 import { prefixOfDatabase } from '../commands/database-prefix.js';
 import { REDIS_VERSION } from '../commands/redis-version.js';
 import { OK, RedisError, type Reply, Status } from '../commands/reply.js';
+import { killClients } from './client-kill.js';
 import { type ClientInfo, clientList } from './client-list.js';
 import { type ClientKey, currentKey, keyOfPassword } from './password.js';
 
@@ -29,7 +30,7 @@ const WRONG_PASSWORD = 'WRONGPASS invalid username-password pair or user is disa
 const HELLO_WITHOUT_AUTH_ERROR =
   'NOAUTH HELLO must be called with the client already authenticated, otherwise the HELLO <proto> AUTH <user> <pass> option can be used to authenticate the client and select the RESP protocol version at the same time';
 /** The arity of each CLIENT subcommand. */
-const CLIENT_SUBCOMMANDS = { ID: 2, GETNAME: 2, SETNAME: 3, SETINFO: 4, INFO: 2, LIST: -2 };
+const CLIENT_SUBCOMMANDS = { ID: 2, GETNAME: 2, SETNAME: 3, SETINFO: 4, INFO: 2, LIST: -2, KILL: -3 };
 /** The user name that is assumed when AUTH has only a password. */
 const DEFAULT_USER = 'default';
 
@@ -180,6 +181,8 @@ export class ConnectionState {
         else throw new RedisError(`ERR Unrecognized option '${byteText(option)}'`);
         return OK;
       }
+      case 'KILL':
+        return killClients(this, this.#context.clients(), given.slice(1));
       case 'INFO':
         return clientList(this.#context.clients(this.id), []);
       default:

@@ -15,6 +15,7 @@ import { CommandRunner, HTTP_REQUEST_DETECTED, RETRY_LATER, type RunnerContext }
 import { type ConnectionContext, ConnectionState } from './connection-state.js';
 import { errorText } from './error-text.js';
 import { FastPath } from './fast-path.js';
+import { InspectedRedisSession } from './inspected-session.js';
 import type { ClientKey } from './password.js';
 import { ReplyOrder } from './reply-order.js';
 import { RespError, type RespLimits, RespReader, type RespRequest } from './resp-reader.js';
@@ -70,6 +71,7 @@ export class RedisSession implements ConnectionHandler, ReplyTarget {
   readonly #state: ConnectionState;
   readonly #runner: CommandRunner;
   readonly #fast: FastPath;
+  readonly #inspected: InspectedRedisSession;
   readonly #acceptedMs: number;
   /** When the client last sent anything. */
   #lastInputMs: number;
@@ -95,6 +97,13 @@ export class RedisSession implements ConnectionHandler, ReplyTarget {
     this.#lastInputMs = this.#acceptedMs;
     this.#state = new ConnectionState(context, id, connection.remote);
     this.#runner = new CommandRunner(context, this, this.#state);
+    this.#inspected = new InspectedRedisSession(context.inspection, {
+      session: this,
+      state: this.#state,
+      runner: this.#runner,
+    });
+    context.inspection.addConnection(this, this.#inspected);
+    this.#order.onError = (bytes, start) => this.#inspected.onErrorReply(bytes, start);
     const reply = (number: number, whole: Reply): void => this.#queueReply(number, whole);
     this.#fast = new FastPath(context, {
       target: this,
@@ -133,6 +142,7 @@ export class RedisSession implements ConnectionHandler, ReplyTarget {
       idleMs: nowMs - this.#lastInputMs,
       inputBytes: this.#reader.bufferedBytes,
       outputBytes: this.#unsentReplyBytes,
+      close: (reason) => this.close('info', reason),
     };
   }
 
@@ -312,6 +322,7 @@ export class RedisSession implements ConnectionHandler, ReplyTarget {
   }
 
   #runOnSlowPath(name: Uint8Array, given: Arguments): boolean {
+    const startedMs = this.#context.turn.nowMs;
     const running = this.#runner.run(name, given, this.#order.pending);
     if (running === RETRY_LATER) return false;
     if (running === HTTP_REQUEST_DETECTED) {
@@ -325,8 +336,14 @@ export class RedisSession implements ConnectionHandler, ReplyTarget {
     }
     if (running instanceof Promise) {
       running.then(
-        (reply) => this.#queueReply(number, reply),
-        (error) => this.#fail(number, name, error),
+        (reply) => {
+          this.#inspected.onCommandEnded(name, given, startedMs, reply);
+          this.#queueReply(number, reply);
+        },
+        (error) => {
+          this.#inspected.onCommandEnded(name, given, startedMs, error);
+          this.#fail(number, name, error);
+        },
       );
     } else this.#queueReply(number, running);
     return true;
@@ -379,6 +396,7 @@ export class RedisSession implements ConnectionHandler, ReplyTarget {
     for (const resolve of this.#pushWaiters.splice(0)) resolve();
     this.#reader.stop();
     this.#context.telemetry.log(level, 'redis-session-ended', { session: this.id, remote: this.#state.remote, reason });
+    this.#context.inspection.removeConnection(this);
     this.#context.onClosed(this);
   }
 }

@@ -8,6 +8,8 @@ const NUMBER_MASK: number = 2 ** REQUEST_NUMBER_BITS - 1;
 /** The buffer of out-of-order replies is compacted when its dead bytes exceed its live bytes by this many. */
 const WASTED_BYTES_MAX = 16_384;
 const EMPTY_SLOT = -1;
+/** The first byte of an error reply: `-`. */
+const ERROR_MARK = 0x2d;
 
 /**
  * Puts replies into the order of their requests, since quorums answer in any order. The reply that is next goes
@@ -16,11 +18,13 @@ const EMPTY_SLOT = -1;
 export class ReplyOrder {
   /** The replies that are ready to be sent. */
   readonly out: OutgoingBuffer = new OutgoingBuffer();
+  /** Called for each error reply, whose text begins at `bytes[start]`. */
+  onError: (bytes: Uint8Array, start: number) => void = () => {};
   /** Replies that completed out of order and wait for earlier ones. `#earlyRanges` holds the start and end of each. */
   readonly #early: OutgoingBuffer = new OutgoingBuffer();
   #earlyRanges: Int32Array = new Int32Array(0);
   #earlyCount = 0;
-  /** The offset in `#early` at which the out-of-order reply that is being written starts. */
+  /** The offset in its buffer at which the reply that is being written starts. */
   #start = 0;
   /** The number of the request whose reply is next. */
   #nextToSend: number;
@@ -55,12 +59,15 @@ export class ReplyOrder {
 
   /** The buffer for this request's reply. Write the whole reply at once, then call `markReplyWritten`. Hot path. */
   bufferFor(number: number): OutgoingBuffer {
-    this.#start = this.#early.end;
-    return number === this.#nextToSend ? this.out : this.#early;
+    const buffer = number === this.#nextToSend ? this.out : this.#early;
+    this.#start = buffer.end;
+    return buffer;
   }
 
   /** Marks a request's reply as written, and releases any later replies that were waiting for it. Hot path. */
   markReplyWritten(number: number): void {
+    const { bytes, end } = number === this.#nextToSend ? this.out : this.#early;
+    if (bytes[this.#start] === ERROR_MARK && end > this.#start) this.onError(bytes, this.#start + 1);
     if (number !== this.#nextToSend) {
       this.#recordOutOfOrderReply(number);
       return;

@@ -5,6 +5,7 @@ import { COUNTER_MUTANTS } from './mutants-counters.js';
 import { CUSTODY_MUTANTS } from './mutants-custody.js';
 import { EPOCH_MUTANTS } from './mutants-epochs.js';
 import { GOSSIP_MUTANTS } from './mutants-gossip.js';
+import { INSPECTION_MUTANTS } from './mutants-inspection.js';
 import { MEMBERSHIP_MUTANTS } from './mutants-membership.js';
 import { MOVE_MUTANTS } from './mutants-moves.js';
 import { OBSOLETE_REQUEST_MUTANTS } from './mutants-obsolete-requests.js';
@@ -61,6 +62,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...OBSOLETE_REQUEST_MUTANTS,
   ...SERVER_MUTANTS,
   ...WATCH_MUTANTS,
+  ...INSPECTION_MUTANTS,
   ...REDIS_MUTANTS,
   ...SENTINEL_MUTANTS,
   ...COLLECTION_MUTANTS,

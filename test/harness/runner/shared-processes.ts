@@ -4,7 +4,7 @@
  */
 const GROUPS: readonly (readonly string[])[] = [
   ['cluster', 'node', 'server', 'watch', 'config'],
-  ['serial', 'keys', 'counters', 'replicas', 'replies', 'harness'],
+  ['serial', 'keys', 'counters', 'replicas', 'replies', 'inspection', 'harness'],
   ['storage', 'model', 'ports', 'platform', 'protocol', 'ring'],
   ['client', 'manager', 'cli', 'daemon', 'terminal', 'docs', 'scripts', 'bench'],
 ];

@@ -1,17 +1,26 @@
 import {
+  type ActivityReport,
+  databaseKeyPrefix,
   decodeTopology,
   encodeKill,
   encodeRequest,
+  encodeUsageRequest,
+  isAtomicDatabase,
   MemDbError,
+  Namespace,
   Opcode,
+  type ReportedConnection,
+  type SlowRequestsReport,
+  type UsagePage,
+  type UsageRequest,
   type WireRequest,
   type WireTopology,
 } from '@memdb/protocol';
 import type { TopologyDescription } from '../cluster/topology.js';
 import type { KillOptions, OperationOptions } from '../options.js';
-import { nodeRequest, readNothing } from '../request/prepared-request.js';
+import { nodeRequest, readNothing, type Target } from '../request/prepared-request.js';
 import type { Stamp } from '../request/quorum-result.js';
-import { readText } from '../request/text.js';
+import { bytesOf, readText } from '../request/text.js';
 import type { Calls } from './calls.js';
 
 /**
@@ -90,6 +99,39 @@ export class Admin {
     return this.#calls.prepared(nodeRequest(node, Opcode.conflicts, NO_BYTES, readConflicts), options);
   }
 
+  /** The hottest keys of a node in the last seconds, and the operations and errors of each client key. */
+  async activity(node: number, options?: OperationOptions): Promise<ActivityReport> {
+    return this.#calls.prepared(nodeRequest(node, Opcode.activity, NO_BYTES, readJson<ActivityReport>), options);
+  }
+
+  /** The latest slow requests that clients have sent to a node. */
+  async slowRequests(node: number, options?: OperationOptions): Promise<SlowRequestsReport> {
+    const request = nodeRequest(node, Opcode.slowRequests, NO_BYTES, readJson<SlowRequestsReport>);
+    return this.#calls.prepared(request, options);
+  }
+
+  /** The connections of clients and operators to a node. */
+  async connections(node: number, options?: OperationOptions): Promise<readonly ReportedConnection[]> {
+    const read = readJson<{ readonly connections: readonly ReportedConnection[] }>;
+    return (await this.#calls.prepared(nodeRequest(node, Opcode.connections, NO_BYTES, read), options)).connections;
+  }
+
+  /** Closes the connection that a node has from the client at `address`. Returns false if it has none. */
+  async disconnect(node: number, address: string, options?: OperationOptions): Promise<boolean> {
+    const request = nodeRequest(node, Opcode.disconnect, bytesOf(address), readJson<{ readonly closed: number }>);
+    return (await this.#calls.prepared({ ...request, hasEffect: true }, options)).closed > 0;
+  }
+
+  /** One page of the sizes of a partition's keys, from any of its replicas. `clusterUsage` adds up all pages. */
+  async usage(asked: UsageRequest, options?: OperationOptions): Promise<UsagePage> {
+    const { database = 0, place } = asked;
+    const target: Target = isAtomicDatabase(database)
+      ? { kind: 'owners', name: { namespace: Namespace.key, key: databaseKeyPrefix(database) }, skip: 0 }
+      : { kind: 'partition', partition: place.partition };
+    const body = encodeUsageRequest(asked);
+    return this.#calls.prepared({ opcode: Opcode.usage, body, target, read: readJson<UsagePage> }, options);
+  }
+
   /** The topology that a node uses now. Without `node`, any node is asked. */
   async topology(node?: number, options?: OperationOptions): Promise<ClusterTopology> {
     return this.#calls.prepared(nodeRequest(node, Opcode.topology, NO_BYTES, decodeTopology), options);
@@ -123,14 +165,24 @@ export class Admin {
 
   /** Describes what data a reconfiguration would move, as a JSON object. Changes nothing. */
   async preview(change: ClusterChange, options?: OperationOptions): Promise<Readonly<Record<string, unknown>>> {
-    const request = nodeRequest(undefined, Opcode.epochPreview, encodeRequest(change), readJson);
+    const request = nodeRequest(
+      undefined,
+      Opcode.epochPreview,
+      encodeRequest(change),
+      readJson<Record<string, unknown>>,
+    );
     return this.#calls.prepared(request, options);
   }
 }
 
 const NO_BYTES: Uint8Array = new Uint8Array(0);
 
-function readJson(bytes: Uint8Array, _view: DataView, start: number, end: number): Record<string, unknown> {
+function readJson<Document = Record<string, unknown>>(
+  bytes: Uint8Array,
+  _view: DataView,
+  start: number,
+  end: number,
+): Document {
   return JSON.parse(readText(bytes, start, end));
 }
 

@@ -85,7 +85,8 @@ export async function previewCollection(
   return undefined;
 }
 
-function elementsOf(type: CollectionTypeName, reply: RespValue): PreviewedElement[] {
+/** The elements in the reply to HSCAN, SSCAN, ZRANGE with scores, LRANGE, XRANGE or SCAN. */
+export function elementsOf(type: CollectionTypeName, reply: RespValue): PreviewedElement[] {
   if (!Array.isArray(reply)) return [];
   if (type === 'stream')
     return reply.map(([id, words]: [Uint8Array, Uint8Array[]]) => ({

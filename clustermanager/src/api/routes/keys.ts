@@ -1,10 +1,13 @@
 import type { z } from '@hono/zod-openapi';
-import type { Lifetime } from '@memdb/protocol';
+import { deleteKeys, storedKeyOf } from '@memdb/client/tools';
+import { isAtomicDatabase, type Lifetime } from '@memdb/protocol';
+import { compareAndSetAtomicKey, explainAtomicKey, setAtomicKey } from '../../cluster/atomic-keys.js';
 import { explainKey } from '../../cluster/explain.js';
 import { showKey, showValue } from '../../cluster/shown-value.js';
 import { dataLink, type ManagerContext } from '../../context.js';
 import { VALUE_BYTES_MAX } from '../../limits.js';
 import { lifetimeOf } from '../../requests/expiry.js';
+import { keyInDatabaseQuery } from '../../requests/key-browser-schemas.js';
 import { ApiError } from '../../requests/problem.js';
 import {
   casResultSchema,
@@ -13,16 +16,15 @@ import {
   type GivenExpiry,
   idempotencyHeader,
   keyParameter,
-  keyQuery,
   putSchema,
   storedSchema,
 } from '../../requests/schemas.js';
-import { auditKey, runAction } from '../action.js';
+import { runAction } from '../action.js';
 import type { Api } from '../environment.js';
-import { keyOf } from '../key-parameter.js';
+import { auditPlace, placeOf } from '../key-place.js';
 import { jsonBody, noBody, responses, route } from '../route-parts.js';
 
-const request = { params: keyParameter, query: keyQuery };
+const request = { params: keyParameter, query: keyInDatabaseQuery };
 
 const explainKeyRoute = route({
   method: 'get',
@@ -64,38 +66,47 @@ const compareAndSetRoute = route({
 export function registerKeys(api: Api, context: ManagerContext): void {
   const { link, watcher } = context;
   api.openapi(explainKeyRoute, async (request) => {
-    const key = keyOf(request.req.valid('param'), request.req.valid('query'));
-    return request.json(await explainKey(link.open, watcher.nodes, key), 200);
+    const place = placeOf(request.req.valid('param'), request.req.valid('query'));
+    const explanation = isAtomicDatabase(place.database)
+      ? await explainAtomicKey(link.open, watcher.nodes, place)
+      : await explainKey(link.open, watcher.nodes, storedKeyOf(place));
+    return request.json({ ...explanation, keyBase64: undefined, ...showKey(place.name) }, 200);
   });
   api.openapi(setKeyRoute, async (request) => {
-    const key = keyOf(request.req.valid('param'), request.req.valid('query'));
+    const place = placeOf(request.req.valid('param'), request.req.valid('query'));
     const value = valueBytes(request.req.valid('json'));
     const expiry = request.req.valid('json');
     const act = async (): Promise<object> => {
-      await dataLink(context).open.set(key, value, { ...(await resolveLifetime(context, key, expiry)) });
-      return { ...showKey(key), stored: true };
+      const client = dataLink(context).open;
+      const key = storedKeyOf(place);
+      if (isAtomicDatabase(place.database)) await setAtomicKey(client, place, value, expiry);
+      else await client.set(key, value, { ...(await resolveLifetime(context, key, expiry)) });
+      return { ...showKey(place.name), stored: true };
     };
-    return (await runAction(request, context, { name: 'set', fields: auditKey(key), act })) as never;
+    return (await runAction(request, context, { name: 'set', fields: auditPlace(place), act })) as never;
   });
   api.openapi(deleteKeyRoute, async (request) => {
-    const key = keyOf(request.req.valid('param'), request.req.valid('query'));
+    const place = placeOf(request.req.valid('param'), request.req.valid('query'));
     const act = async (): Promise<object> => {
-      await dataLink(context).open.delete(key);
-      return { ...showKey(key), stored: false };
+      await deleteKeys(dataLink(context).open, place.database, [place.name]);
+      return { ...showKey(place.name), stored: false };
     };
-    return (await runAction(request, context, { name: 'delete', fields: auditKey(key), act })) as never;
+    return (await runAction(request, context, { name: 'delete', fields: auditPlace(place), act })) as never;
   });
   api.openapi(compareAndSetRoute, async (request) => {
-    const key = keyOf(request.req.valid('param'), request.req.valid('query'));
+    const place = placeOf(request.req.valid('param'), request.req.valid('query'));
     const { expected, next, ...expiry } = request.req.valid('json');
     const wanted = { expected: nullableValueBytes(expected), next: nullableValueBytes(next) };
     const act = async (): Promise<object> => {
-      const lifetime = await resolveLifetime(context, key, expiry);
-      const { applied, actualBytes, stamp } = await dataLink(context).open.compareAndSet(key, wanted, { ...lifetime });
+      const client = dataLink(context).open;
+      const key = storedKeyOf(place);
+      const { applied, actualBytes, stamp } = isAtomicDatabase(place.database)
+        ? await compareAndSetAtomicKey(client, place, wanted, expiry)
+        : await client.compareAndSet(key, wanted, { ...(await resolveLifetime(context, key, expiry)) });
       const actual = actualBytes === undefined ? null : showValue(actualBytes);
-      return { ...showKey(key), applied, actual, stamp: { ...stamp } };
+      return { ...showKey(place.name), applied, actual, stamp: { ...stamp } };
     };
-    return (await runAction(request, context, { name: 'cas', fields: auditKey(key), act })) as never;
+    return (await runAction(request, context, { name: 'cas', fields: auditPlace(place), act })) as never;
   });
 }
 
@@ -116,7 +127,8 @@ async function resolveLifetime(
   );
 }
 
-function valueBytes({ value, valueBase64 }: z.infer<typeof putSchema>): Uint8Array {
+/** The bytes of a value in a request. Throws ApiError if it is too long. */
+export function valueBytes({ value, valueBase64 }: z.infer<typeof putSchema>): Uint8Array {
   const bytes = value === undefined ? Buffer.from(valueBase64 ?? '', 'base64') : Buffer.from(value);
   if (bytes.length > VALUE_BYTES_MAX) {
     throw new ApiError(413, 'value-too-large', `Through the manager a value has at most ${VALUE_BYTES_MAX} bytes.`);

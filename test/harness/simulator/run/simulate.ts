@@ -39,6 +39,7 @@ import { simulateContest } from './simulate-contest.js';
 import { simulateCounterexamples } from './simulate-counterexamples.js';
 import { simulateGossip } from './simulate-gossip.js';
 import { simulateHedges } from './simulate-hedges.js';
+import { simulateInspection } from './simulate-inspection.js';
 import { simulateMemory } from './simulate-memory.js';
 import { simulateObsoleteRequests } from './simulate-obsolete-requests.js';
 import { simulateOverload } from './simulate-overload.js';
@@ -127,6 +128,7 @@ export const SCENARIOS: ReadonlyMap<string, Simulation> = new Map<string, Simula
   ['reconnects', simulateReconnects],
   ['pipelines', simulatePipelines],
   ['memory', simulateMemory],
+  ['inspection', simulateInspection],
   ['wake-ups', simulateWakeUps],
   ['rights', simulateRights],
   ['atomic-clocks', simulateAtomicClocks],

@@ -1,0 +1,68 @@
+import { Buffer } from 'node:buffer';
+import { databaseKeyPrefix, decodeResp, isAtomicDatabase, MemDbError, type RespValue } from '@memdb/protocol';
+import type { Client } from '../client.js';
+import type { OperationOptions } from '../options.js';
+import { bytesOf } from '../request/text.js';
+
+/** A key of a Redis database. Database 0 has the keys of MemDB's own clients. */
+export interface KeyPlace {
+  readonly database: number;
+  readonly name: Uint8Array;
+}
+
+export type Command = readonly (string | number | Uint8Array)[];
+
+/** The key under which the cluster stores it: with the prefix of its database, or the root key of an atomic one. */
+export function storedKeyOf({ database, name }: KeyPlace): Uint8Array {
+  if (database === 0) return name;
+  return isAtomicDatabase(database) ? databaseKeyPrefix(database) : Buffer.concat([databaseKeyPrefix(database), name]);
+}
+
+/**
+ * Runs Redis commands in one step on a key or, in an atomic database, on any of its keys. Returns a `MemDbError` in the
+ * place of an error reply. Outside an atomic database this makes the key serial.
+ */
+export async function tryOnKey(
+  client: Client,
+  place: KeyPlace,
+  commands: readonly Command[],
+  isWrite: boolean,
+  options?: OperationOptions,
+): Promise<(RespValue | MemDbError)[]> {
+  const words = commands.map((command) => command.map((word) => bytesOf(typeof word === 'number' ? `${word}` : word)));
+  const { replies } = await client.relayCommands(storedKeyOf(place), words, isWrite, options);
+  return replies
+    .map(decodeResp)
+    .map((reply) => (reply !== null && typeof reply === 'object' && 'error' in reply ? errorOf(reply.error) : reply));
+}
+
+/** Like `tryOnKey`, but throws the first error reply. */
+export async function runOnKey(
+  client: Client,
+  place: KeyPlace,
+  commands: readonly Command[],
+  isWrite: boolean,
+  options?: OperationOptions,
+): Promise<RespValue[]> {
+  return (await tryOnKey(client, place, commands, isWrite, options)).map(orThrow);
+}
+
+export function orThrow(reply: RespValue | MemDbError | undefined): RespValue {
+  if (reply instanceof MemDbError) throw reply;
+  return reply ?? null;
+}
+
+/** The text of a status reply, such as that to TYPE. */
+export function statusOf(reply: RespValue | MemDbError | undefined): string {
+  return (orThrow(reply) as { readonly status: string }).status;
+}
+
+const CODES = { WRONGTYPE: 'wrong-type', NOPERM: 'not-permitted', OOM: 'memory-full', LOADING: 'unavailable' } as const;
+
+/** The error reply to a Redis command. Its message is the text of the reply. */
+export class CommandError extends MemDbError {}
+
+function errorOf(text: string): CommandError {
+  const [, code = 'bad-request'] = Object.entries(CODES).find(([word]) => text.startsWith(`${word} `)) ?? [];
+  return new CommandError(code, text, { outcome: 'not-applied' });
+}

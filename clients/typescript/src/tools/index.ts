@@ -1,0 +1,18 @@
+/** What the command line and the manager show of a cluster and its keys. The reports are JSON documents. */
+export { type ClientActivity, type ClusterActivity, clusterActivity, type HotKey } from './activity.js';
+export type { MissingNode } from './ask-nodes.js';
+export { type ClusterConnections, clusterConnections, type OpenConnection } from './connections.js';
+export { CommandError, type KeyPlace, runOnKey, storedKeyOf } from './database-commands.js';
+export { type EditedElement, type ElementEdit, type ElementPage, editElement, readElements } from './elements.js';
+export { describeKeys, type KeyFacts } from './key-facts.js';
+export {
+  decodeScanCursor,
+  deleteKeys,
+  encodeScanCursor,
+  type KeyPage,
+  type KeyRange,
+  readKeyPage,
+} from './key-pages.js';
+export { type ShownKey, shownKeyOf } from './shown-key.js';
+export { type ClusterSlowRequests, clusterSlowRequests, type SlowRequest } from './slow-requests.js';
+export { type ClusterUsage, clusterUsage, type UsageOptions } from './usage.js';

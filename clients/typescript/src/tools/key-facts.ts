@@ -1,0 +1,80 @@
+import { isAtomicDatabase, MemDbError, type RespValue } from '@memdb/protocol';
+import type { Client } from '../client.js';
+import type { OperationOptions } from '../options.js';
+import { type Command, type KeyPlace, orThrow, statusOf, storedKeyOf, tryOnKey } from './database-commands.js';
+import { inParallel } from './in-parallel.js';
+import { type ShownKey, shownKeyOf } from './shown-key.js';
+
+export type KeyFacts = ShownKey & {
+  /** As Redis's TYPE spells it. */
+  readonly type: string;
+  /** The length of a string, or the `MEMORY USAGE` of a collection. */
+  readonly bytes: number;
+  /** The number of a collection's elements. */
+  readonly elements?: number;
+  readonly expiresAt: string | null;
+};
+
+/** Each read of a string transfers its value, so only a few run at a time. */
+const READS_IN_FLIGHT = 16;
+const ATOMIC_KEYS_PER_REQUEST = 100;
+/** The commands of all types are sent, and those of the other types fail. */
+const LENGTH_COMMANDS = { string: 'strlen', hash: 'hlen', set: 'scard', zset: 'zcard', list: 'llen', stream: 'xlen' };
+const TYPES = Object.keys(LENGTH_COMMANDS);
+
+/** Reads the type, size and expiry of keys. Those that are absent by now are left out. */
+export async function describeKeys(
+  client: Client,
+  database: number,
+  names: readonly Uint8Array[],
+  options?: OperationOptions,
+): Promise<KeyFacts[]> {
+  if (!isAtomicDatabase(database))
+    return (await inParallel(names, READS_IN_FLIGHT, (name) => readFacts(client, { database, name }, options))).flat();
+  const facts: KeyFacts[] = [];
+  for (let at = 0; at < names.length; at += ATOMIC_KEYS_PER_REQUEST)
+    facts.push(...(await queryFacts(client, database, names.slice(at, at + ATOMIC_KEYS_PER_REQUEST), options)));
+  return facts;
+}
+
+/** Begins with a plain read, since a query would make the key serial. A collection is serial already. */
+async function readFacts(client: Client, place: KeyPlace, options?: OperationOptions): Promise<KeyFacts[]> {
+  const { database, name } = place;
+  try {
+    const { bytes, expiresAt } = await client.getVersion(storedKeyOf(place), options);
+    if (bytes === undefined) return [];
+    const expiry = expiresAt?.toISOString() ?? null;
+    return [{ ...shownKeyOf(database, name), type: 'string', bytes: bytes.length, expiresAt: expiry }];
+  } catch (error) {
+    if (!(error instanceof MemDbError) || error.code !== 'wrong-type') throw error;
+    return queryFacts(client, database, [name], options);
+  }
+}
+
+async function queryFacts(
+  client: Client,
+  database: number,
+  names: readonly Uint8Array[],
+  options?: OperationOptions,
+): Promise<KeyFacts[]> {
+  const commands = names.flatMap((name): Command[] => [
+    ['type', name],
+    ['pexpiretime', name],
+    ['memory', 'usage', name],
+    ...Object.values(LENGTH_COMMANDS).map((command) => [command, name]),
+  ]);
+  const replies = await tryOnKey(client, { database, name: names[0] as Uint8Array }, commands, false, options);
+  const each = commands.length / names.length;
+  return names.flatMap((name, at) => factsOf({ database, name }, replies.slice(at * each, (at + 1) * each)));
+}
+
+function factsOf({ database, name }: KeyPlace, replies: readonly (RespValue | MemDbError)[]): KeyFacts[] {
+  const [typeReply, expiry, memory, ...lengths] = replies;
+  const type = statusOf(typeReply);
+  if (type === 'none') return [];
+  const length = Number(orThrow(lengths[TYPES.indexOf(type)]));
+  const size = type === 'string' ? { bytes: length } : { bytes: Number(orThrow(memory)), elements: length };
+  const expiresAtMs = Number(orThrow(expiry));
+  const expiresAt = expiresAtMs > 0 ? new Date(expiresAtMs).toISOString() : null;
+  return [{ ...shownKeyOf(database, name), type, ...size, expiresAt }];
+}

@@ -1,0 +1,120 @@
+import { Buffer } from 'node:buffer';
+import {
+  byteText,
+  databaseAt,
+  databaseKeyPrefix,
+  isAtomicDatabase,
+  keyHash,
+  MemDbError,
+  partitionOfHash,
+  type ScanPlace,
+  scanPosition,
+  textBytes,
+  viewOf,
+} from '@memdb/protocol';
+import type { Client } from '../client.js';
+import type { OperationOptions } from '../options.js';
+import { runOnKey, storedKeyOf } from './database-commands.js';
+import { inParallel } from './in-parallel.js';
+
+/** The keys of a Redis database that begin with a prefix. */
+export interface KeyRange {
+  readonly database: number;
+  readonly prefix: Uint8Array;
+}
+
+export interface KeyPage {
+  /** In no particular order. A page may have none, and yet not be the last. */
+  readonly names: readonly Uint8Array[];
+  /** Where the next page begins; undefined after the last. */
+  readonly cursor: string | undefined;
+}
+
+interface PageOptions extends OperationOptions {
+  /** The most keys that the page may have. */
+  readonly limit?: number;
+}
+
+const ATOMIC_KEYS_PER_PAGE = 1000;
+const DELETIONS_IN_FLIGHT = 256;
+const NO_NAME = new Uint8Array(0);
+/** `partition.position.key`. The key has at most 16 KiB, so that any node accepts the request. */
+const SCAN_CURSOR = /^(\d{1,10})\.(\d{1,10})\.([\w-]{0,21846})$/;
+
+/** Reads one page of keys; the first has the cursor undefined. Throws MemDbError for a cursor that no page has had. */
+export function readKeyPage(
+  client: Client,
+  range: KeyRange,
+  cursor: string | undefined,
+  options: PageOptions = {},
+): Promise<KeyPage> {
+  return (isAtomicDatabase(range.database) ? readAtomicPage : readStoredPage)(client, range, cursor, options);
+}
+
+/** Deletes the keys of a page, whatever their types. After an error, some of them may be deleted. */
+export async function deleteKeys(
+  client: Client,
+  database: number,
+  names: readonly Uint8Array[],
+  options?: OperationOptions,
+): Promise<void> {
+  if (!isAtomicDatabase(database))
+    await inParallel(names, DELETIONS_IN_FLIGHT, (name) => client.delete(storedKeyOf({ database, name }), options));
+  else if (names.length > 0) await runOnKey(client, { database, name: NO_NAME }, [['del', ...names]], true, options);
+}
+
+async function readStoredPage(
+  client: Client,
+  { database, prefix }: KeyRange,
+  cursor: string | undefined,
+  { limit = Number.POSITIVE_INFINITY, ...options }: PageOptions,
+): Promise<KeyPage> {
+  const place = cursor === undefined ? undefined : decodeScanCursor(cursor);
+  const page = await client.keysPage(place, { ...options, prefix: storedKeyOf({ database, name: prefix }) });
+  const keys = page.keys.filter((key) => databaseAt(viewOf(key), 0, key.length) === database);
+  const last = keys.length > limit ? keys[limit - 1] : undefined;
+  const next = last === undefined ? page.next : await placeAfter(client, last, options);
+  const { length } = databaseKeyPrefix(database);
+  return { names: keys.slice(0, limit).map((key) => key.subarray(length)), cursor: next && encodeScanCursor(next) };
+}
+
+async function placeAfter(client: Client, key: Uint8Array, options: OperationOptions): Promise<ScanPlace> {
+  const { hashSeed, partitions } = await client.admin.topology(undefined, options);
+  const hash = keyHash(key, viewOf(key), 0, key.length, hashSeed);
+  return { partition: partitionOfHash(hash, partitions), position: scanPosition(hash), after: key };
+}
+
+async function readAtomicPage(
+  client: Client,
+  { database, prefix }: KeyRange,
+  cursor: string | undefined,
+  { limit = Number.POSITIVE_INFINITY, ...options }: PageOptions,
+): Promise<KeyPage> {
+  if (cursor !== undefined && !/^\d{1,16}$/.test(cursor)) throw badCursorError();
+  const pattern = textBytes(`${byteText(prefix).replace(/[\\*?[\]]/g, '\\$&')}*`);
+  const read = async (count: number): Promise<KeyPage> => {
+    const scan = ['scan', cursor ?? 0, 'match', pattern, 'count', count];
+    const [reply] = await runOnKey(client, { database, name: NO_NAME }, [scan], false, options);
+    const [next, names] = reply as [Uint8Array, Uint8Array[]];
+    return { names, cursor: byteText(next) === '0' ? undefined : byteText(next) };
+  };
+  // A long page finds rare keys sooner, but cannot be cut: only the node knows the cursor after a key.
+  const page = await read(ATOMIC_KEYS_PER_PAGE);
+  return page.names.length > limit ? read(limit) : page;
+}
+
+export function encodeScanCursor({ partition, position, after }: ScanPlace): string {
+  return `${partition}.${position}.${Buffer.from(after).toString('base64url')}`;
+}
+
+/** Throws MemDbError if the cursor is malformed. */
+export function decodeScanCursor(cursor: string): ScanPlace {
+  const [, partition, position, after = ''] = SCAN_CURSOR.exec(cursor) ?? [];
+  if (partition === undefined) throw badCursorError();
+  const key = new Uint8Array(Buffer.from(after, 'base64url'));
+  return { partition: Number(partition), position: Number(position), after: key };
+}
+
+export function badCursorError(): MemDbError {
+  return new MemDbError('bad-request', 'Invalid cursor; use the one that came with the previous page.');
+}

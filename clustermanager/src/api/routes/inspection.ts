@@ -1,0 +1,111 @@
+import {
+  type ClusterUsage,
+  clusterActivity,
+  clusterConnections,
+  clusterSlowRequests,
+  clusterUsage,
+} from '@memdb/client/tools';
+import type { ManagerContext } from '../../context.js';
+import {
+  activitySchema,
+  connectionParameters,
+  connectionsSchema,
+  disconnectedSchema,
+  slowRequestsSchema,
+  usageQuery,
+  usageSchema,
+} from '../../requests/inspection-schemas.js';
+import { ApiError } from '../../requests/problem.js';
+import { idempotencyHeader } from '../../requests/schemas.js';
+import { runAction } from '../action.js';
+import type { Api } from '../environment.js';
+import { prefixOf } from '../key-place.js';
+import { noBody, noQuery, responses, route } from '../route-parts.js';
+import { requireNode } from './nodes.js';
+
+/** A node that does not answer within this time is named as missing. */
+const REPORT_TIMEOUT = { timeoutMs: 1500 };
+/** Each report of usage reads all keys, so only this many run at a time. */
+const USAGE_REPORTS_MAX = 4;
+
+const usageRoute = route({
+  method: 'get',
+  path: '/usage',
+  operationId: 'getUsage',
+  summary: 'What takes the memory: by prefix, and the largest keys',
+  request: { query: usageQuery },
+  responses: responses(usageSchema, 'the sizes on one replica'),
+});
+
+const activityRoute = route({
+  method: 'get',
+  path: '/activity',
+  operationId: 'getActivity',
+  summary: 'What takes the time: the hottest keys, and operations and errors by client key',
+  responses: responses(activitySchema, 'the rates of the last five to ten seconds'),
+});
+
+const slowRequestsRoute = route({
+  method: 'get',
+  path: '/slow-requests',
+  operationId: 'listSlowRequests',
+  summary: 'The latest slow requests with key, client and stages',
+  responses: responses(slowRequestsSchema, 'the newest first'),
+});
+
+const connectionsRoute = route({
+  method: 'get',
+  path: '/connections',
+  operationId: 'listConnections',
+  summary: 'Who is connected to the nodes',
+  responses: responses(connectionsSchema, 'by client key'),
+});
+
+const disconnectRoute = route({
+  method: 'delete',
+  path: '/nodes/{id}/connections/{address}',
+  operationId: 'closeConnection',
+  summary: 'Closes the connection of a client at once; the client may connect again',
+  middleware: noBody,
+  request: { params: connectionParameters, query: noQuery, headers: idempotencyHeader },
+  responses: responses(disconnectedSchema, 'it is closed'),
+});
+
+export function registerInspection(api: Api, context: ManagerContext): void {
+  const { link } = context;
+  const runningUsage = new Map<string, Promise<ClusterUsage>>();
+  api.openapi(usageRoute, async (request) => {
+    const query = request.req.valid('query');
+    const asked = {
+      database: query.database === undefined ? undefined : Number(query.database),
+      prefix: prefixOf(query),
+    };
+    const id = `${asked.database} ${asked.prefix}`;
+    let usage = runningUsage.get(id);
+    if (usage === undefined) {
+      if (runningUsage.size >= USAGE_REPORTS_MAX)
+        throw new ApiError(503, 'overloaded', `${USAGE_REPORTS_MAX} reports of usage are running; ask again soon.`);
+      usage = clusterUsage(link.open, asked).finally(() => runningUsage.delete(id));
+      runningUsage.set(id, usage);
+    }
+    return request.json(await usage, 200);
+  });
+  api.openapi(activityRoute, async (request) => request.json(await clusterActivity(link.open, REPORT_TIMEOUT), 200));
+  api.openapi(slowRequestsRoute, async (request) =>
+    request.json(await clusterSlowRequests(link.open, REPORT_TIMEOUT), 200),
+  );
+  api.openapi(connectionsRoute, async (request) =>
+    request.json(await clusterConnections(link.open, REPORT_TIMEOUT), 200),
+  );
+  api.openapi(disconnectRoute, async (request) => {
+    const { id, address } = request.req.valid('param');
+    return (await runAction(request, context, () => {
+      const node = requireNode(context, id).number;
+      const act = async (): Promise<object> => {
+        if (await link.open.admin.disconnect(node, address)) return { node, address };
+        throw new ApiError(404, 'not-found', `Node ${node} has no connection from ${address}.`);
+      };
+      return { name: 'disconnect', node, fields: { client: address }, act };
+    })) as never;
+  });
+}

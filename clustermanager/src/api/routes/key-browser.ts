@@ -1,0 +1,187 @@
+import type { z } from '@hono/zod-openapi';
+import {
+  deleteKeys,
+  describeKeys,
+  type EditedElement,
+  editElement,
+  type KeyRange,
+  readElements,
+  readKeyPage,
+  runOnKey,
+} from '@memdb/client/tools';
+import { type ShownValue, showValue } from '../../cluster/shown-value.js';
+import { dataLink, type ManagerContext } from '../../context.js';
+import { KEY_LISTING_TIME_MS_MAX } from '../../limits.js';
+import {
+  appliedSchema,
+  elementEditSchema,
+  elementPageSchema,
+  expirySchema,
+  keyInDatabaseQuery,
+  keyListQuery,
+  keyListSchema,
+  pagedKeyQuery,
+  prefixParameter,
+  prefixStepSchema,
+} from '../../requests/key-browser-schemas.js';
+import { ApiError } from '../../requests/problem.js';
+import { idempotencyHeader, keyParameter } from '../../requests/schemas.js';
+import { runAction } from '../action.js';
+import type { Api } from '../environment.js';
+import { auditPlace, placeOf, prefixOf } from '../key-place.js';
+import { jsonBody, noBody, responses, route } from '../route-parts.js';
+import { valueBytes } from './keys.js';
+
+const KEYS_PER_PAGE = 100;
+/** How long one request deletes keys. Each request is an entry in the audit log. */
+const DELETION_STEP_MS = 3000;
+const SHOWN_ELEMENT_BYTES_MAX = 4096;
+
+const browseRoute = route({
+  method: 'get',
+  path: '/keys',
+  operationId: 'browseKeys',
+  summary: 'A page of keys with type, size and expiry, in no particular order',
+  request: { query: keyListQuery },
+  responses: responses(keyListSchema, 'a hundred keys, unless there are fewer or the search takes long'),
+});
+
+const countPrefixRoute = route({
+  method: 'get',
+  path: '/prefixes/{prefix}',
+  operationId: 'countPrefix',
+  summary: 'Counts the keys with a prefix for about a second; repeat it with the cursor, and add up the counts',
+  request: { params: prefixParameter, query: pagedKeyQuery },
+  responses: responses(prefixStepSchema, 'how many keys this step has counted'),
+});
+
+const deletePrefixRoute = route({
+  method: 'delete',
+  path: '/prefixes/{prefix}',
+  operationId: 'deletePrefix',
+  summary: 'Deletes the keys with a prefix for about three seconds; repeat it with the cursor',
+  middleware: noBody,
+  request: { params: prefixParameter, query: pagedKeyQuery, headers: idempotencyHeader },
+  responses: responses(prefixStepSchema, 'how many keys this step has deleted'),
+});
+
+const listElementsRoute = route({
+  method: 'get',
+  path: '/keys/{key}/elements',
+  operationId: 'listElements',
+  summary: 'A page of the elements of a collection',
+  request: { params: keyParameter, query: pagedKeyQuery },
+  responses: responses(elementPageSchema, 'about fifty elements'),
+});
+
+const change = { params: keyParameter, query: keyInDatabaseQuery, headers: idempotencyHeader };
+
+const editElementRoute = route({
+  method: 'post',
+  path: '/keys/{key}/elements',
+  operationId: 'editElement',
+  summary: 'Adds, replaces or removes one element of a collection',
+  request: { ...change, body: jsonBody(elementEditSchema) },
+  responses: responses(appliedSchema, 'not applied: the list no longer has that element at that index'),
+});
+
+const setExpiryRoute = route({
+  method: 'put',
+  path: '/keys/{key}/expiry',
+  operationId: 'setExpiry',
+  summary: 'Sets or removes the expiry of a key of any type',
+  request: { ...change, body: jsonBody(expirySchema) },
+  responses: responses(appliedSchema, 'not applied: the key is absent'),
+});
+
+export function registerKeyBrowser(api: Api, context: ManagerContext): void {
+  api.openapi(browseRoute, async (request) => {
+    const query = request.req.valid('query');
+    const range = { database: Number(query.database ?? 0), prefix: prefixOf(query) };
+    const found: Uint8Array[] = [];
+    const step = { cursor: query.cursor, timeMs: KEY_LISTING_TIME_MS_MAX, keysMax: KEYS_PER_PAGE };
+    const { cursor } = await walkKeys(context, range, step, (names) => found.push(...names));
+    return request.json({ keys: await describeKeys(dataLink(context).open, range.database, found), cursor }, 200);
+  });
+  api.openapi(countPrefixRoute, async (request) => {
+    const query = request.req.valid('query');
+    const { database, name: prefix } = placeOf({ key: request.req.valid('param').prefix }, query);
+    const step = { cursor: query.cursor, timeMs: KEY_LISTING_TIME_MS_MAX };
+    return request.json(await walkKeys(context, { database, prefix }, step), 200);
+  });
+  api.openapi(deletePrefixRoute, async (request) => {
+    const query = request.req.valid('query');
+    const place = placeOf({ key: request.req.valid('param').prefix }, query);
+    const { database, name: prefix } = place;
+    const step = { cursor: query.cursor, timeMs: DELETION_STEP_MS };
+    const act = (): Promise<object> =>
+      walkKeys(context, { database, prefix }, step, (names) => deleteKeys(dataLink(context).open, database, names));
+    return (await runAction(request, context, { name: 'delete prefix', fields: auditPlace(place), act })) as never;
+  });
+  api.openapi(listElementsRoute, async (request) => {
+    const query = request.req.valid('query');
+    const page = await readElements(dataLink(context).open, placeOf(request.req.valid('param'), query), query.cursor);
+    if (page === undefined) throw new ApiError(404, 'not-found', 'The key holds no collection.');
+    const elements = page.elements.map(({ field, value, ...rest }) => ({
+      ...rest,
+      field: field && showElement(field),
+      value: showElement(value),
+    }));
+    return request.json({ ...page, elements, cursor: page.cursor ?? null }, 200);
+  });
+  api.openapi(editElementRoute, async (request) => {
+    const place = placeOf(request.req.valid('param'), request.req.valid('query'));
+    const { type, before, after } = request.req.valid('json');
+    const edit = { type, before: elementOf(before), after: elementOf(after) };
+    const act = async (): Promise<object> => ({ applied: await editElement(dataLink(context).open, place, edit) });
+    return (await runAction(request, context, { name: 'edit element', fields: auditPlace(place), act })) as never;
+  });
+  api.openapi(setExpiryRoute, async (request) => {
+    const place = placeOf(request.req.valid('param'), request.req.valid('query'));
+    const { ttlMs } = request.req.valid('json');
+    const commands = [
+      ['exists', place.name],
+      ttlMs === null ? ['persist', place.name] : ['pexpire', place.name, ttlMs],
+    ];
+    const act = async (): Promise<object> => {
+      const [exists] = await runOnKey(dataLink(context).open, place, commands, true);
+      return { applied: exists === 1 };
+    };
+    return (await runAction(request, context, { name: 'set expiry', fields: auditPlace(place), act })) as never;
+  });
+}
+
+interface Step {
+  readonly cursor: string | undefined;
+  readonly timeMs: number;
+  readonly keysMax?: number;
+}
+
+/** Visits pages of keys until they end, or the step has used up its time or has enough keys. */
+async function walkKeys(
+  context: ManagerContext,
+  range: KeyRange,
+  { cursor: start, timeMs, keysMax = Number.POSITIVE_INFINITY }: Step,
+  visit?: (names: readonly Uint8Array[]) => unknown,
+): Promise<z.infer<typeof prefixStepSchema>> {
+  const endMs = context.world.monotonicMs() + timeMs;
+  let cursor = start;
+  let keys = 0;
+  do {
+    const page = await readKeyPage(dataLink(context).open, range, cursor, { limit: keysMax - keys });
+    await visit?.(page.names);
+    keys += page.names.length;
+    cursor = page.cursor;
+  } while (cursor !== undefined && keys < keysMax && context.world.monotonicMs() < endMs);
+  return { keys, cursor: cursor ?? null };
+}
+
+function showElement(bytes: Uint8Array): ShownValue {
+  return showValue(bytes.subarray(0, SHOWN_ELEMENT_BYTES_MAX), bytes.length);
+}
+
+function elementOf(given: z.infer<typeof elementEditSchema>['before']): EditedElement | undefined {
+  return (
+    given && { ...given, field: given.field && valueBytes(given.field), value: given.value && valueBytes(given.value) }
+  );
+}

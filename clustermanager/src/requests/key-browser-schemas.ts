@@ -1,0 +1,89 @@
+import { z } from '@hono/zod-openapi';
+import { DATABASE_NUMBER_MAX } from '../limits.js';
+import { strictObjectSchema } from './exact-schema.js';
+import { base64Schema, hasOneValue, keyParameter, keyQuery, ONE_VALUE, valueSchema } from './schemas.js';
+
+/** The requests and answers that list keys, edit collections and delete prefixes. */
+
+export const databaseOption = z
+  .string()
+  .refine(
+    (digits) => /^\d{1,3}$/.test(digits) && Number(digits) <= DATABASE_NUMBER_MAX,
+    `it is a number from 0 to ${DATABASE_NUMBER_MAX}`,
+  )
+  .optional()
+  .describe('the Redis database; 0 when absent');
+
+export const prefixOptions = {
+  prefix: z.string().max(16_384).optional().describe('only keys that begin so'),
+  encoding: z.enum(['utf8', 'base64url']).optional().describe('of the prefix; utf8 when absent'),
+};
+
+const cursorOption = z.string().optional().describe('that of the previous answer; absent at first');
+const nextCursor = z.string().nullable().describe('for the next request; null after the last');
+
+export const keyInDatabaseQuery = strictObjectSchema({ ...keyQuery.shape, database: databaseOption });
+export const pagedKeyQuery = strictObjectSchema({ ...keyInDatabaseQuery.shape, cursor: cursorOption });
+export const keyListQuery = strictObjectSchema({ database: databaseOption, ...prefixOptions, cursor: cursorOption });
+export const prefixParameter = z.object({ prefix: keyParameter.shape.key });
+
+export const keyListSchema = z
+  .object({
+    keys: z.array(
+      z.object({
+        database: z.number().int(),
+        key: z.string(),
+        keyBase64: z.string().optional().describe('where it is not UTF-8'),
+        type: z.string(),
+        bytes: z.number().describe('the length of a string, or the MEMORY USAGE of a collection'),
+        elements: z.number().optional().describe('of a collection'),
+        expiresAt: z.iso.datetime().nullable(),
+      }),
+    ),
+    cursor: nextCursor,
+  })
+  .openapi('KeyList');
+
+export const prefixStepSchema = z.object({ keys: z.number().int().describe('in this step'), cursor: nextCursor });
+
+const editableTypeSchema = z.enum(['hash', 'set', 'zset', 'list', 'stream']);
+
+export const elementPageSchema = z
+  .object({
+    type: editableTypeSchema,
+    size: z.number().describe('the number of all its elements'),
+    elements: z.array(
+      z.object({
+        field: valueSchema.optional().describe('of a hash; for an entry of a stream its id'),
+        value: valueSchema,
+        score: z.string().optional().describe('of a sorted set'),
+        index: z.number().optional().describe('in a list or sorted set'),
+      }),
+    ),
+    cursor: nextCursor,
+  })
+  .openapi('ElementPage');
+
+const givenBytesSchema = strictObjectSchema({
+  value: z.string().optional(),
+  valueBase64: base64Schema.optional(),
+}).refine(hasOneValue, ONE_VALUE);
+
+const givenElementSchema = strictObjectSchema({
+  field: givenBytesSchema.optional(),
+  value: givenBytesSchema.optional(),
+  score: z.string().max(64).optional(),
+  index: z.number().int().min(0).optional(),
+});
+
+export const elementEditSchema = strictObjectSchema({
+  type: editableTypeSchema,
+  before: givenElementSchema.optional().describe('the element to replace or remove'),
+  after: givenElementSchema.optional().describe('the element to add, or to put in its place'),
+});
+
+export const expirySchema = strictObjectSchema({
+  ttlMs: z.number().int().min(1).nullable().describe('milliseconds after which the key expires; null: never'),
+});
+
+export const appliedSchema = z.object({ applied: z.boolean() });

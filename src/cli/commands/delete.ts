@@ -1,0 +1,73 @@
+import type { Client } from '@memdb/client';
+import { deleteKeys } from '@memdb/client/tools';
+import type { Command } from 'commander';
+import { addDataOptions, callOptions, type DataOptions, withClient } from '../cluster/connection.js';
+import { type CliContext, confirm, makeProgressPrinter } from '../context/cli-context.js';
+import { withRetries } from '../exchange/attempt.js';
+import { pagesOfDatabase } from '../exchange/scan-database.js';
+import { databaseOption } from './database-option.js';
+
+interface DeleteOptions extends DataOptions {
+  readonly prefix?: string;
+  readonly database?: number;
+  readonly dryRun?: boolean;
+  readonly yes?: boolean;
+}
+
+const TIMEOUT_MS = 2000;
+
+/** `memdb delete KEY` and `memdb delete --prefix TEXT`. An absent key is not an error. */
+export function registerDelete(program: Command, context: CliContext): void {
+  const command: Command = program
+    .command('delete')
+    .description('delete a key, or all keys with a prefix after a count and a confirmation')
+    .argument('[key]')
+    .option('--prefix <text>', 'all keys that begin so')
+    .addOption(databaseOption('in this Redis database (default: 0)'))
+    .option('--dry-run', 'with --prefix: only count the keys')
+    .option('--yes', 'with --prefix: do not ask');
+  addDataOptions(command, { consistency: true }).action(async (key: string | undefined, options: DeleteOptions) => {
+    const { prefix, database = 0 } = options;
+    if ((key === undefined) === (prefix === undefined)) command.error('error: delete takes either KEY or --prefix');
+    if (prefix === '') command.error('error: the prefix is empty; to delete all keys, run memdb redis FLUSHDB');
+    if (key !== undefined && options.dryRun === true) command.error('error: --dry-run needs --prefix');
+    await withClient(context, options, async (client) => {
+      if (key === undefined) return deletePrefix(client, prefix as string, options, context);
+      context.mayWrite = true;
+      await deleteKeys(client, database, [Buffer.from(key)], callOptions(options));
+      context.report.result({ key, deleted: true }, 'deleted\n');
+    });
+  });
+}
+
+async function deletePrefix(
+  client: Client,
+  prefix: string,
+  options: DeleteOptions,
+  context: CliContext,
+): Promise<void> {
+  const { database = 0, timeout = TIMEOUT_MS, dryRun = false, yes = false } = options;
+  const pages = (): AsyncIterable<readonly Uint8Array[]> => pagesOfDatabase(client, database, prefix, timeout);
+  const progress = makeProgressPrinter(context);
+  const keysText = (count: number): string =>
+    `${count} ${count === 1 ? 'key' : 'keys'} with the prefix ${JSON.stringify(prefix)} in database ${database}`;
+  let counted = 0;
+  for await (const names of pages()) {
+    counted += names.length;
+    progress(`counted ${counted} keys so far`);
+  }
+  if (dryRun || counted === 0) {
+    context.report.result({ prefix, database, counted, deleted: 0 }, `${keysText(counted)}; nothing was deleted\n`);
+    return;
+  }
+  await confirm(`Delete ${keysText(counted)}?`, yes, context);
+  context.mayWrite = true;
+  context.partlyDone = 'Some of the keys may be deleted; run the command again for the others.';
+  let deleted = 0;
+  for await (const names of pages()) {
+    await withRetries(() => deleteKeys(client, database, names, callOptions(options)));
+    deleted += names.length;
+    progress(`deleted ${deleted} of ${counted} keys`);
+  }
+  context.report.result({ prefix, database, counted, deleted }, `deleted ${keysText(deleted)}\n`);
+}

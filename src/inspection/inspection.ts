@@ -1,0 +1,170 @@
+import {
+  type ActivityReport,
+  Namespace,
+  Opcode,
+  type ReportedConnection,
+  type SlowRequestsReport,
+} from '@memdb/protocol';
+import { isAtomicDatabase } from '../model/database-prefix.js';
+import { DEFAULT_TRACE_ONE_IN_N } from '../model/limits.js';
+import { isRead, operationName, operationOf } from '../model/operation-table.js';
+import { Span } from '../model/span.js';
+import type { Clock } from '../ports/clock.js';
+import type { Turn } from '../ports/turn.js';
+import type { OperationLog } from '../replies/operation-log.js';
+import { PerRequestReplyTarget, type Request } from '../replies/request.js';
+import { Trace } from '../replies/traces.js';
+import type { SerialOperation } from '../serial/operation.js';
+import { Activity } from './activity.js';
+import type { ClientConnection } from './client-connection.js';
+import { keyInDatabase, type NamedKey, namedKeyOf, reportedKeyOf } from './named-key.js';
+import { Sampler } from './sampler.js';
+import { SlowLog, type SlowRequest } from './slow-log.js';
+
+/** The name and the first key of a Redis command. */
+export interface CommandSubject {
+  readonly name: string;
+  readonly key: Uint8Array | undefined;
+}
+
+export interface InspectionOptions {
+  readonly clock: Clock;
+  readonly turn: Turn;
+  readonly operationLog: OperationLog;
+  /** Reads the encoded commands of a `query` or `execute`; undefined if they have no known command. */
+  readonly subjectOf: (commands: Span) => CommandSubject | undefined;
+}
+
+const NO_KEY = new Uint8Array(0);
+
+export type TimedRequest = Pick<SlowRequest, 'key' | 'operation' | 'stages' | 'error'>;
+
+/**
+ * What the clients of this node do: who is connected, which keys are hot, and which requests were slow
+ * (docs/inspection.md). An operation counts at the node that its client has sent it to.
+ */
+export class Inspection {
+  readonly slowLog: SlowLog = new SlowLog();
+  readonly #options: InspectionOptions;
+  /** By the session that their requests name. */
+  readonly #connections: Map<object, ClientConnection> = new Map();
+  /** When each connection last had a slow operation, on the monotonic clock. */
+  readonly #lastSlowMs: WeakMap<ClientConnection, number> = new WeakMap();
+  /** By opcode, so that a rare kind of operation is seen however many there are of another. */
+  readonly #samplers: readonly Sampler[] = Array.from({ length: 256 }, (_, opcode) => new Sampler(0x2545f491 + opcode));
+  readonly #activity: Activity;
+
+  constructor(options: InspectionOptions) {
+    this.#options = options;
+    this.#activity = new Activity(options.clock.monotonicMs());
+  }
+
+  addConnection(session: object, connection: ClientConnection): void {
+    this.#connections.set(session, connection);
+  }
+
+  removeConnection(session: object): void {
+    this.#connections.delete(session);
+  }
+
+  /**
+   * Called before an operation begins. If it is sampled, its target is wrapped so that the answer is noticed. `serial`
+   * has the key and commands of a serial operation. Hot path.
+   */
+  onOperation(request: Request, serial: SerialOperation | undefined): void {
+    if (request.isForwarded) return;
+    const { turn, operationLog } = this.#options;
+    // An operator who has lowered `log.sample` wants at least that share of the operations.
+    const intervalMax = operationLog.sampleEvery < DEFAULT_TRACE_ONE_IN_N ? operationLog.sampleEvery : 2 ** 20;
+    const weight = this.#samplers[request.opcode].next(turn.nowMs, intervalMax);
+    if (weight !== 0) this.#follow(request, serial, weight);
+  }
+
+  #follow(request: Request, serial: SerialOperation | undefined, weight: number): void {
+    const { target, opcode } = request;
+    const connection = this.#connections.get(target.session);
+    if (connection === undefined) return;
+    const { clock, subjectOf } = this.#options;
+    const hasCommands = serial?.task === 'query' || serial?.task === 'execute';
+    const subject = hasCommands ? subjectOf(serial.change.value) : undefined;
+    const isScan = operationOf(opcode)?.part === 'scans';
+    const outer = isScan ? keyInDatabase(connection.describe().database ?? 0, NO_KEY) : storedKeyOf(request, serial);
+    const isInside = subject?.key !== undefined && isAtomicDatabase(outer.database);
+    const key = isInside ? keyInDatabase(outer.database, subject.key) : outer;
+    const operation = connection.command ?? subject?.name ?? operationName(opcode) ?? '';
+    const { clientKey } = connection;
+    const trace = target.trace ?? new Trace(clock, undefined, opcode, request.consistency, request.keyValue.hash);
+    request.target = new PerRequestReplyTarget(target, request.returnsExpiry, trace, () => {
+      trace.isOver = true;
+      const nowMs = clock.monotonicMs();
+      const tookMs = nowMs - trace.startedMs;
+      this.#activity.addSample({ key, clientKey, operation, isWrite: !isRead(opcode), weight, tookMs }, nowMs);
+      if (tookMs < this.thresholdMs) return;
+      this.#lastSlowMs.set(connection, nowMs);
+      this.#logSlow(connection, tookMs, nowMs, () => ({
+        key,
+        operation,
+        stages: trace.stagesInWords,
+        error: trace.errorCode,
+      }));
+    });
+  }
+
+  /**
+   * Notes the end of a Redis command that may have taken many operations, such as KEYS. It is logged if it was slow,
+   * unless one of its operations was, whose entry has stages.
+   */
+  onCommandEnded(connection: ClientConnection, startedMs: number, describe: () => TimedRequest): void {
+    const nowMs = this.#options.clock.monotonicMs();
+    if (nowMs - startedMs < this.thresholdMs || (this.#lastSlowMs.get(connection) ?? -1) > startedMs) return;
+    this.#logSlow(connection, nowMs - startedMs, nowMs, describe);
+  }
+
+  /** Counts an error reply to an operation. A Redis connection counts the errors of its commands instead. */
+  onOperationError(session: object, code: string): void {
+    const connection = this.#connections.get(session);
+    if (connection?.protocol === 'memdb') this.countError(connection, code);
+  }
+
+  countError({ clientKey }: ClientConnection, code: string): void {
+    this.#activity.addError(clientKey, code, this.#options.clock.monotonicMs());
+  }
+
+  /** A request that takes at least this long is slow. */
+  get thresholdMs(): number {
+    return this.#options.operationLog.slowMs;
+  }
+
+  reportActivity(): ActivityReport {
+    return this.#activity.report(this.#options.clock.monotonicMs());
+  }
+
+  reportSlowRequests(): SlowRequestsReport {
+    const requests = this.slowLog.list().map(({ key, ...request }) => ({ ...request, ...reportedKeyOf(key) }));
+    return { thresholdMs: this.thresholdMs, requests };
+  }
+
+  reportConnections(): ReportedConnection[] {
+    return [...this.#connections.values()].map((connection) => connection.describe());
+  }
+
+  /** The connections that come from this "host:port". */
+  connectionsFrom(address: string): ClientConnection[] {
+    return [...this.#connections.values()].filter((connection) => connection.describe().address === address);
+  }
+
+  #logSlow(connection: ClientConnection, tookMs: number, nowMs: number, describe: () => TimedRequest): void {
+    this.slowLog.add(tookMs, nowMs, () => {
+      const { protocol, address, clientKey, clientName } = connection.describe();
+      const atMs = Math.round(this.#options.clock.wallMs() - tookMs);
+      return { ...describe(), atMs, protocol, address, clientKey, clientName };
+    });
+  }
+}
+
+function storedKeyOf({ opcode, keyValue }: Request, serial: SerialOperation | undefined): NamedKey {
+  if (serial !== undefined) return namedKeyOf(serial.key, serial.namespace === Namespace.counter);
+  const { bytes, view, keyStart, keyLength } = keyValue;
+  const key = new Span().point(bytes, view, keyStart, keyLength);
+  return namedKeyOf(key, opcode === Opcode.counterAdd || opcode === Opcode.counterGet);
+}

@@ -1,0 +1,72 @@
+import { byteText } from '@memdb/protocol';
+import { type Arguments, integerOf, OptionReader, optionOf, syntaxError } from '../commands/arguments.js';
+import { OK, RedisError, type Reply } from '../commands/reply.js';
+import { type ClientInfo, typeFilter } from './client-list.js';
+
+type Filter = (client: ClientInfo) => boolean;
+
+/** The connection that has sent CLIENT KILL. */
+export interface Killer {
+  readonly id: number;
+  readonly key: { readonly id: string } | undefined;
+  /** Set to close the connection after the reply. */
+  isEnding: boolean;
+}
+
+/** Runs CLIENT KILL with an address or with filters. It finds only connections of the killer's key. Throws RedisError. */
+export function killClients(killer: Killer, clients: readonly ClientInfo[], given: Arguments): Reply {
+  const isAddressOnly = given.length === 1;
+  const filters = isAddressOnly ? [addressFilter(given[0])] : parseFilters(killer, given);
+  const victims = clients.filter((one) => one.state.key?.id === killer.key?.id && filters.every((fits) => fits(one)));
+  for (const victim of victims) {
+    if (victim.state.id === killer.id) killer.isEnding = true;
+    else victim.close(`connection ${killer.id} has sent CLIENT KILL`);
+  }
+  if (!isAddressOnly) return victims.length;
+  if (victims.length === 0) throw new RedisError('ERR No such client');
+  return OK;
+}
+
+function parseFilters(killer: Killer, given: Arguments): Filter[] {
+  const filters: Filter[] = [];
+  let skipsKiller = true;
+  for (const options = new OptionReader(given, 0); !options.isExhausted; ) {
+    const [option, value] = [options.option(), options.value()];
+    if (option !== 'SKIPME') filters.push(parseFilter(option, value));
+    else skipsKiller = optionOf(value) === 'YES' || (optionOf(value) !== 'NO' && syntaxError());
+  }
+  return skipsKiller ? [...filters, ({ state }) => state.id !== killer.id] : filters;
+}
+
+function parseFilter(option: string, value: Uint8Array): Filter {
+  switch (option) {
+    case 'ID': {
+      const id = positiveNumberOf(value, 'ERR client-id should be greater than 0');
+      return ({ state }) => state.id === id;
+    }
+    case 'MAXAGE': {
+      const seconds = positiveNumberOf(value, 'ERR maxage should be greater than 0');
+      return ({ ageMs }) => ageMs >= 1000 * seconds;
+    }
+    case 'ADDR':
+      return addressFilter(value);
+    case 'TYPE':
+      return typeFilter(value);
+    case 'USER':
+      return ({ state }) => state.key?.id === byteText(value);
+    case 'LADDR':
+      throw new RedisError('ERR MemDB has no filter LADDR; use ID, ADDR, TYPE, USER or MAXAGE');
+    default:
+      return syntaxError();
+  }
+}
+
+function addressFilter(address: Uint8Array): Filter {
+  return ({ state }) => state.remote === byteText(address);
+}
+
+function positiveNumberOf(value: Uint8Array, problem: string): number {
+  const number = integerOf(value, problem);
+  if (number < 1n) throw new RedisError(problem);
+  return Number(number);
+}

@@ -1,0 +1,91 @@
+import type { ReportedConnection } from '@memdb/protocol';
+import type { ClientConnection } from '../../inspection/client-connection.js';
+import type { Inspection } from '../../inspection/inspection.js';
+import { keyInDatabase } from '../../inspection/named-key.js';
+import { latin1Of } from '../../model/page.js';
+import type { LogLevel } from '../../ports/telemetry.js';
+import type { Arguments } from '../commands/arguments.js';
+import { firstKeyOf } from '../commands/first-key.js';
+import { RedisError } from '../commands/reply.js';
+import { findCommand } from '../commands/table.js';
+import { type ClientInfo, isSubscriber } from './client-list.js';
+
+/** The parts of a Redis connection that are inspected. */
+export interface InspectedParts {
+  readonly session: {
+    readonly facts: ClientInfo;
+    readonly commands: number;
+    close(level: LogLevel, reason: string): void;
+  };
+  readonly state: ClientInfo['state'];
+  readonly runner: Pick<ClientInfo, 'lastCommand'>;
+}
+
+const NO_KEY = new Uint8Array(0);
+/** An error's text begins with its code. That of a script may begin with anything. */
+const ERROR_CODE = /^[A-Z]{1,16}(?=\s|$)/;
+
+/** What an operator sees of a Redis connection. */
+export class InspectedRedisSession implements ClientConnection {
+  readonly protocol = 'redis';
+  readonly #inspection: Inspection;
+  readonly #parts: InspectedParts;
+
+  constructor(inspection: Inspection, parts: InspectedParts) {
+    this.#inspection = inspection;
+    this.#parts = parts;
+  }
+
+  get clientKey(): string {
+    return this.#parts.state.key?.id ?? '';
+  }
+
+  get command(): string {
+    return this.#parts.runner.lastCommand;
+  }
+
+  describe(): ReportedConnection {
+    const { facts, commands } = this.#parts.session;
+    const { remote, name, database, library, libraryVersion } = facts.state;
+    return {
+      protocol: this.protocol,
+      address: remote,
+      clientKey: this.clientKey,
+      clientName: name,
+      ageMs: Math.round(facts.ageMs),
+      idleMs: Math.round(facts.idleMs),
+      requests: commands,
+      lastOperation: facts.lastCommand === 'NULL' ? '' : facts.lastCommand,
+      unsentBytes: facts.outputBytes,
+      database,
+      library: `${library} ${libraryVersion}`.trim(),
+      state: facts.isBlocked ? 'blocked' : isSubscriber(facts) ? 'subscribed' : facts.queued && 'transaction',
+    };
+  }
+
+  close(reason: string): void {
+    this.#parts.session.close('info', reason);
+  }
+
+  /** Counts the error reply whose text begins at `bytes[start]`. */
+  onErrorReply(bytes: Uint8Array, start: number): void {
+    this.#inspection.countError(this, errorCodeOf(latin1Of(bytes, start, Math.min(start + 17, bytes.length))));
+  }
+
+  /** Notes the end of a command that did not take the fast path, with its reply or failure. */
+  onCommandEnded(name: Uint8Array, given: Arguments, startedMs: number, outcome: unknown): void {
+    const command = findCommand(name);
+    // A blocking pop waits on purpose.
+    if (command === undefined || command.flags.includes('blocking')) return;
+    this.#inspection.onCommandEnded(this, startedMs, () => ({
+      key: keyInDatabase(this.#parts.state.database, firstKeyOf(command, given) ?? NO_KEY),
+      operation: command.name,
+      stages: '',
+      error: outcome instanceof RedisError ? errorCodeOf(outcome.message) : undefined,
+    }));
+  }
+}
+
+function errorCodeOf(text: string): string {
+  return ERROR_CODE.exec(text)?.[0] ?? 'ERR';
+}

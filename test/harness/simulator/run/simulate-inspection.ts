@@ -1,0 +1,67 @@
+import { type Client, createClient } from '@memdb/client';
+import { clusterUsage, runOnKey } from '@memdb/client/tools';
+import { TEST_KEYS } from '../../support/test-keys.js';
+import { SIM_PORT, SimCluster } from '../world/sim-cluster.js';
+import { ClientRun } from './client-run.js';
+import type { RunReport, SimulateOptions } from './simulate.js';
+
+const FAULTS = ['move', 'crash', 'move', 'none'] as const;
+const PLAIN_KEYS = 200;
+/** More than one page of `usage` has. */
+const ATOMIC_KEYS = 300;
+const REPORTS_PER_INCIDENT = 4;
+const TIMEOUT_MS = 30_000;
+
+/** An operator asks for `memdb usage` while nodes crash and partitions move. Each report must count each key once. */
+export function simulateInspection(options: SimulateOptions): Promise<RunReport> {
+  return new Run(options.seed).play(options, 'inspection', FAULTS.length);
+}
+
+class Run extends ClientRun {
+  readonly #cluster: SimCluster;
+  readonly #admin: Client;
+
+  constructor(seed: number) {
+    super(seed, 'inspection');
+    this.#cluster = new SimCluster(this.world, { nodes: 5 });
+    this.#cluster.start();
+    this.#cluster.awaitReady();
+    const ports = this.world.createPorts('operator', true);
+    const seeds = [{ host: 'n1', port: SIM_PORT }];
+    this.#admin = createClient({ ports, seeds, key: TEST_KEYS.admin, role: 'admin', timeoutMs: TIMEOUT_MS });
+  }
+
+  protected async prepare(): Promise<void> {
+    const admin = this.#admin;
+    const entries = Array.from({ length: PLAIN_KEYS + 1 }, (_, at) => [`user:${at}`, 'value'] as const);
+    await this.settle(admin.setMany(entries));
+    await this.settle(admin.delete('user:0'));
+    await this.settle(admin.set('user:expired', 'value', { ttlMs: 1 }));
+    const writes = Array.from({ length: ATOMIC_KEYS }, (_, at) => ['set', `job:${at}`, 'value']);
+    await this.settle(runOnKey(admin, { database: 16, name: new Uint8Array(0) }, writes, true));
+    // A report reads one replica of each key, so all must have caught up.
+    await this.pass(2000);
+  }
+
+  protected async incident(count: number): Promise<void> {
+    const { world, random } = this;
+    const cluster = this.#cluster;
+    const fault = FAULTS[count];
+    const struck = random.pick(cluster.names);
+    this.begin(fault, struck);
+    world.at(world.nowMs + random.between(0, 10), () => {
+      if (fault === 'crash') cluster.crash(struck, { powerLoss: false });
+      if (fault !== 'move') return;
+      const { number, reconfigurer } = cluster.node(struck);
+      reconfigurer?.submit({ kind: 'weigh', node: number, weight: random.pick([0.1, 8]) }, false);
+    });
+    for (let round = 0; round < REPORTS_PER_INCIDENT || cluster.topology?.pending !== undefined; round++) {
+      const { prefixes } = await this.settle(clusterUsage(this.#admin));
+      const counted = prefixes.map(({ database, key, keys }) => `${database} ${key} ${keys}`).join(', ');
+      if (counted !== `16 job: ${ATOMIC_KEYS}, 0 user: ${PLAIN_KEYS}`) return this.fail(`usage has counted ${counted}`);
+      await this.pass(random.between(5, 50));
+    }
+    if (fault === 'crash') cluster.start([struck]);
+    await this.pass(2000);
+  }
+}

@@ -1,0 +1,137 @@
+import { type Client, createClient } from '@memdb/client';
+import { clusterActivity, clusterConnections, clusterSlowRequests } from '@memdb/client/tools';
+import { FEATURES_KNOWN, Feature } from '@memdb/protocol';
+import test from 'ava';
+import { RedisConnection } from '../harness/simulator/actors/redis-connection.js';
+import { simulateInspection } from '../harness/simulator/run/simulate-inspection.js';
+import { SIM_PORT, SimCluster, type SimClusterOptions } from '../harness/simulator/world/sim-cluster.js';
+import { SimWorld } from '../harness/simulator/world/sim-world.js';
+import { TEST_KEYS } from '../harness/support/test-keys.js';
+
+/** A cluster with an operator, a client of MemDB's own, and a Redis client at n1. */
+class Stage {
+  readonly world: SimWorld = new SimWorld(1);
+  readonly cluster: SimCluster;
+  readonly admin: Client;
+  readonly client: Client;
+  readonly #redis: RedisConnection;
+
+  constructor(options: SimClusterOptions) {
+    const { world } = this;
+    this.cluster = new SimCluster(world, { redis: true, ...options });
+    this.cluster.start();
+    this.cluster.awaitReady();
+    const seeds = [{ host: 'n1', port: SIM_PORT }];
+    this.admin = createClient({ ports: world.createPorts('operator'), seeds, key: TEST_KEYS.admin, role: 'admin' });
+    this.client = createClient({ ports: world.createPorts('app'), seeds, key: TEST_KEYS.client });
+    this.#redis = new RedisConnection(world.createPorts('redis'), 'n1', [['CLIENT', 'SETNAME', 'worker']]);
+    world.runUntil(() => this.#redis.isReady, world.nowMs + 1000);
+  }
+
+  settle<Result>(promise: Promise<Result>): Promise<Result> {
+    return this.world.settle(promise, this.world.nowMs + 60_000);
+  }
+
+  /** Pipelines Redis commands, and returns the last reply. */
+  redis(...lines: readonly string[]): Promise<string | undefined> {
+    const commands = lines.map((line) => line.split(' '));
+    return this.settle(
+      new Promise((resolve) => this.#redis.send(commands, (at, reply) => at === lines.length - 1 && resolve(reply))),
+    );
+  }
+}
+
+const times = (count: number, line: (at: number) => string): string[] =>
+  Array.from({ length: count }, (_, at) => line(at));
+
+test('an operation counts once, under its client key and its own key, whichever nodes it passes', async (t) => {
+  const stage = new Stage({ nodes: 5 });
+  const { admin, client, cluster } = stage;
+  await stage.redis(...times(20, (at) => `HSET cart:${at} item 1`), ...times(20, (at) => `GET cart:${at}`));
+  await stage.redis(...times(9, () => 'SET hot 1'), 'SELECT 3', ...times(7, () => 'INCR hot'));
+  await stage.redis('SELECT 16', ...times(5, () => 'RPUSH jobs 1'), 'NO-SUCH-COMMAND');
+  for (let at = 0; at < 4; at++) await stage.settle(client.counter('hot').add(1n));
+  await t.throwsAsync(stage.settle(client.get('cart:1')), { code: 'wrong-type' });
+
+  const reports = await stage.settle(Promise.all(cluster.names.map((_, at) => admin.admin.activity(at + 1))));
+  const counts: Record<string, number> = {};
+  for (const { byOperation, errors } of reports.flatMap(({ clients }) => clients))
+    for (const [name, count] of Object.entries({ ...byOperation, ...errors }))
+      counts[name] = (counts[name] ?? 0) + count;
+  t.deepEqual(counts, {
+    hset: 20,
+    get: 21,
+    set: 9,
+    incr: 7,
+    rpush: 5,
+    counterAdd: 4,
+    WRONGTYPE: 20,
+    ERR: 1,
+    'wrong-type': 1,
+  });
+  const { keys, clients, missing } = await stage.settle(clusterActivity(admin));
+  t.deepEqual(
+    keys.slice(0, 4).map(({ database, key, counter }) => [database, key, counter]),
+    [
+      [0, 'hot', undefined],
+      [3, 'hot', undefined],
+      [16, 'jobs', undefined],
+      [0, 'hot', true],
+    ],
+  );
+  t.deepEqual([clients.map(({ clientKey }) => clientKey), missing], [['app'], []]);
+});
+
+test('a single slow request is found with its key, client, stages and error', async (t) => {
+  const stage = new Stage({ nodes: 3 });
+  const { world, admin } = stage;
+  await stage.redis('SET quick 1');
+  const withPausedPeers = async (ms: number, line: string): Promise<void> => {
+    for (const name of ['n2', 'n3']) world.pause(name);
+    world.at(world.nowMs + ms, () => ['n2', 'n3'].map((name) => world.resume(name)));
+    await stage.redis(line);
+    await world.play(world.nowMs + 5000);
+  };
+  await withPausedPeers(300, 'SET slow 1');
+  await withPausedPeers(2500, 'SET failed 1');
+  const { requests, thresholdMs } = await stage.settle(clusterSlowRequests(admin));
+  t.deepEqual([thresholdMs, ...requests.map(({ key }) => key)], [100, 'failed', 'slow']);
+  const node = stage.cluster.node('n1').number;
+  t.like(requests[1], { node, operation: 'set', clientKey: 'app', clientName: 'worker', error: undefined });
+  t.regex(requests[1].address, /^redis:\d+$/);
+  t.regex(requests[1].stages, /^log at \d+ ms, node \d at 3\d\d ms/);
+  t.truthy(requests[0].error);
+  const entry =
+    /^\*1\r\n\*6\r\n:1\r\n:\d+\r\n:\d{6,}\r\n\*3\r\n\$3\r\nSET\r\n\$6\r\nfailed\r\n.*\r\n\(db 0; client key app; stages: log/;
+  t.regex((await stage.redis('SLOWLOG GET 1')) ?? '', entry);
+});
+
+test('a command of many quick operations is slow as a whole, and a blocking pop is not', async (t) => {
+  const stage = new Stage({ nodes: 3 });
+  await stage.redis('BLPOP nothing 0.5', 'SELECT 2');
+  Object.assign(stage.world.network.behaviour, { spikeChance: 1, spikeMs: 16 });
+  await stage.redis('SET one 1', 'RENAME one two');
+  const { requests } = await stage.settle(clusterSlowRequests(stage.admin));
+  t.deepEqual(
+    requests.map(({ operation, database, key, stages }) => [operation, database, key, stages]),
+    [['rename', 2, 'one', '']],
+  );
+});
+
+test('reports name the nodes that are dead or of an older release', async (t) => {
+  const stage = new Stage({ nodes: 3, features: new Map([['n2', FEATURES_KNOWN & ~Feature.inspection]]) });
+  const [older, dead] = ['n2', 'n3'].map((name) => stage.cluster.node(name).number);
+  await stage.settle(stage.admin.ready());
+  stage.cluster.crash('n3');
+  const { connections, missing } = await stage.settle(clusterConnections(stage.admin));
+  t.deepEqual(missing.map(({ node }) => node).sort(), [older, dead].sort());
+  t.regex(missing.find(({ node }) => node === older)?.reason ?? '', /release/);
+  t.like(
+    connections.find(({ protocol }) => protocol === 'redis'),
+    { clientKey: 'app', clientName: 'worker', requests: 2, lastOperation: 'client' },
+  );
+});
+
+test('usage counts each key once while nodes crash and partitions move', async (t) => {
+  t.deepEqual((await simulateInspection({ seed: 1 })).broken, []);
+});
