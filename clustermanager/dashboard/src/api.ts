@@ -1,4 +1,5 @@
 const TOKEN = 'memdb-token';
+const ROLE = 'memdb-role';
 
 /** A failed request. Its message is meant for the user. */
 export class ApiFailure extends Error {
@@ -19,9 +20,23 @@ export function storedToken(): string | undefined {
   return sessionStorage.getItem(TOKEN) ?? undefined;
 }
 
-export function storeToken(token: string | undefined): void {
-  if (token === undefined) sessionStorage.removeItem(TOKEN);
-  else sessionStorage.setItem(TOKEN, token);
+/** The answer to a login. */
+export interface Login {
+  readonly token: string;
+  readonly role: string;
+}
+
+export function storedLogin(): Login | undefined {
+  const token = storedToken();
+  return token === undefined ? undefined : { token, role: sessionStorage.getItem(ROLE) ?? 'admin' };
+}
+
+export function storeLogin(login: Login | undefined): void {
+  if (login === undefined) sessionStorage.removeItem(TOKEN);
+  else {
+    sessionStorage.setItem(TOKEN, login.token);
+    sessionStorage.setItem(ROLE, login.role);
+  }
 }
 
 /** Calls the REST API. Throws ApiFailure; status 0 when the manager cannot be reached. */
@@ -45,9 +60,32 @@ export async function call<Answer>(method: string, path: string, body?: object):
   throw new ApiFailure(response.status, String(answer.detail));
 }
 
-/** The path of a key in the API. The keys `.` and `..` go in base64url like binary ones, since URLs resolve them. */
+/** The path of a key in the API. */
 export function keyPath(name: string, isBase64url: boolean, action = ''): string {
+  return namePath('/keys', name, isBase64url, action);
+}
+
+export function prefixPath(prefix: string, isBase64url: boolean): string {
+  return namePath('/prefixes', prefix, isBase64url, '');
+}
+
+/** The names `.` and `..` go in base64url like binary ones, since URLs resolve them. */
+function namePath(folder: string, name: string, isBase64url: boolean, action: string): string {
   const isDots = !isBase64url && (name === '.' || name === '..');
-  const path = `/keys/${encodeURIComponent(isDots ? btoa(name).replaceAll('=', '') : name)}${action}`;
+  const path = `${folder}/${encodeURIComponent(isDots ? base64urlOf(btoa(name)) : name)}${action}`;
   return isBase64url || isDots ? `${path}?encoding=base64url` : path;
+}
+
+export type QueryOptions = Readonly<Record<string, string | number | null | undefined>>;
+
+/** Appends the options that have a value to a path, which may have some already. */
+export function withQuery(path: string, options: QueryOptions): string {
+  const given = Object.entries(options).flatMap(([name, value]) =>
+    value == null ? [] : [`${name}=${encodeURIComponent(value)}`],
+  );
+  return given.length === 0 ? path : `${path}${path.includes('?') ? '&' : '?'}${given.join('&')}`;
+}
+
+export function base64urlOf(base64: string): string {
+  return base64.replaceAll('+', '-').replaceAll('/', '_').replaceAll('=', '');
 }

@@ -1,4 +1,15 @@
 import type {
+  activitySchema,
+  connectionsSchema,
+  slowRequestsSchema,
+  usageSchema,
+} from '@memdb/clustermanager/parts/requests/inspection-schemas.js';
+import type {
+  elementPageSchema,
+  keyListSchema,
+  prefixStepSchema,
+} from '@memdb/clustermanager/parts/requests/key-browser-schemas.js';
+import type {
   addedSchema,
   casResultSchema,
   clusterSchema,
@@ -26,3 +37,10 @@ export type Conflicts = (typeof conflictsSchema)['_output'];
 export type Comparison = (typeof casResultSchema)['_output'];
 export type Added = (typeof addedSchema)['_output'];
 export type CounterDocument = (typeof counterSchema)['_output'];
+export type Activity = (typeof activitySchema)['_output'];
+export type Connections = (typeof connectionsSchema)['_output'];
+export type SlowRequests = (typeof slowRequestsSchema)['_output'];
+export type Usage = (typeof usageSchema)['_output'];
+export type ElementPage = (typeof elementPageSchema)['_output'];
+export type KeyList = (typeof keyListSchema)['_output'];
+export type PrefixStep = (typeof prefixStepSchema)['_output'];

@@ -1,4 +1,4 @@
-import { storedToken } from './api.js';
+import { base64urlOf, storedToken } from './api.js';
 
 export interface KeyListener {
   /** The key may have changed. No further call comes before the promise has settled. */
@@ -12,12 +12,12 @@ const RETRY_MS = 2000;
 const SHOWN_EVERY_MS = 300;
 
 /** Follows a key with `/v1/watch`. Only while the page is visible, since all tabs share six connections to a server. */
-export function followKey(name: string, isBase64url: boolean, listener: KeyListener): () => void {
+export function followKey(name: string, isBase64url: boolean, database: number, listener: KeyListener): () => void {
   const query = new URLSearchParams({
-    key: name,
+    key: database === 0 ? name : storedKeyInBase64url(name, isBase64url, database),
     from: 'now',
     collections: 'true',
-    ...(isBase64url ? { encoding: 'base64url' } : {}),
+    ...(isBase64url || database !== 0 ? { encoding: 'base64url' } : {}),
   });
   let stopper = new AbortController();
   const follow = async ({ signal }: AbortController): Promise<void> => {
@@ -38,6 +38,15 @@ export function followKey(name: string, isBase64url: boolean, listener: KeyListe
     document.removeEventListener('visibilitychange', onVisibility);
     stopper.abort();
   };
+}
+
+/** A key of the databases 1 to 15 is stored with a prefix. All keys of an atomic database are stored under theirs. */
+function storedKeyInBase64url(name: string, isBase64url: boolean, database: number): string {
+  const bytesOfName = (): string =>
+    isBase64url
+      ? atob(name.replaceAll('-', '+').replaceAll('_', '/'))
+      : String.fromCharCode(...new TextEncoder().encode(name));
+  return base64urlOf(btoa(`\xffdb${String.fromCharCode(database)}${database < 16 ? bytesOfName() : ''}`));
 }
 
 /** Reads events and returns why they ended. Uses `fetch`, since an EventSource would put the admin token in its URL. */

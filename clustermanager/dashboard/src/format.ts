@@ -51,6 +51,32 @@ export function showTime(ms: number): string {
   return new Date(ms).toLocaleTimeString(undefined, { hour12: false });
 }
 
+/** The time of a moment, with its date unless that is today. */
+export function showMoment(ms: number): string {
+  const day = (atMs: number): string => new Date(atMs).toLocaleDateString(undefined, { dateStyle: 'medium' });
+  return day(ms) === day(Date.now()) ? showTime(ms) : `${day(ms)}, ${showTime(ms)}`;
+}
+
+/** When a key expires, from an ISO date or null. */
+export function showExpiry(expiresAt: string | null): string {
+  return expiresAt === null ? 'never' : `in ${showDuration(Date.parse(expiresAt) - Date.now())}`;
+}
+
+/** An exact number with its noun: `1 key`, `1,000 keys`. */
+export function showNumberOf(count: number, noun: string): string {
+  return `${count.toLocaleString('en')} ${noun}${count === 1 ? '' : 's'}`;
+}
+
+/** By the names that Redis's TYPE gives them. */
+export const TYPE_NAMES: Readonly<Record<string, string>> = {
+  string: 'String',
+  hash: 'Hash',
+  set: 'Set',
+  zset: 'Sorted set',
+  list: 'List',
+  stream: 'Stream',
+};
+
 /** Shows stored text as it is, but escapes control characters, including those that reverse the writing direction. */
 export function showText(text: string): string {
   return text.replace(/(?!\n|\t)[\p{Cc}\p{Bidi_Control}]/gu, (character) => {

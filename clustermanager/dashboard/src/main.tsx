@@ -1,8 +1,9 @@
 import { render } from 'preact';
 import { useCallback, useState } from 'preact/hooks';
-import { storedToken, storeToken } from './api.js';
+import { type Login as LoginAnswer, storedLogin, storeLogin } from './api.js';
 import { Dashboard } from './components/dashboard.js';
 import { Login } from './components/login.js';
+import { IsViewer } from './role.js';
 import { useTheme } from './theme.js';
 import '@fontsource-variable/inter/wght.css';
 import 'uplot/dist/uPlot.min.css';
@@ -11,15 +12,19 @@ import './style.css';
 /** The whole page: the login, or the dashboard. */
 function App() {
   const [theme, toggleTheme] = useTheme();
-  const [token, setToken] = useState(storedToken());
-  const change = useCallback((next: string | undefined): void => {
-    storeToken(next);
-    setToken(next);
+  const [login, setLogin] = useState(storedLogin());
+  const change = useCallback((next: LoginAnswer | undefined): void => {
+    storeLogin(next);
+    setLogin(next);
   }, []);
   // Memoized, since the dashboard reconnects its live feed whenever this function changes.
   const logOut = useCallback(() => change(undefined), [change]);
-  if (token === undefined) return <Login onToken={change} />;
-  return <Dashboard theme={theme} onTheme={toggleTheme} onLogout={logOut} />;
+  if (login === undefined) return <Login onLogin={change} />;
+  return (
+    <IsViewer.Provider value={login.role === 'viewer'}>
+      <Dashboard theme={theme} onTheme={toggleTheme} onLogout={logOut} />
+    </IsViewer.Provider>
+  );
 }
 
 const root = document.getElementById('app');

@@ -1,22 +1,39 @@
 import { useEffect, useState } from 'preact/hooks';
+import { type QueryOptions, withQuery } from './api.js';
+
+/** The keys that a view is about. */
+export interface KeyFilter {
+  readonly prefix: string;
+  readonly isBase64url: boolean;
+  /** Undefined for all databases. */
+  readonly database: number | undefined;
+}
 
 /** The current view. It is kept in the URL's fragment, so that links and the Back button work. */
 export type Route =
-  | { readonly view: 'cluster' }
+  | { readonly view: 'cluster' | 'activity' | 'slow' | 'connections' }
   | { readonly view: 'node'; readonly node: string }
-  | { readonly view: 'key'; readonly key: string; readonly isBase64url: boolean }
-  | { readonly view: 'counter'; readonly name: string };
+  | { readonly view: 'key'; readonly key: string; readonly isBase64url: boolean; readonly database: number }
+  | { readonly view: 'counter'; readonly name: string }
+  | ({ readonly view: 'browse' | 'memory' } & KeyFilter);
 
-const BASE64URL = '?encoding=base64url';
+/** View, name and options. A `?` in a name that was typed by hand belongs to the name. */
+const FRAGMENT = /^#\/(\w+)(?:\/(.+?))?(?:\?((?:encoding|database|prefix)=.*))?$/s;
 
 /** Parses a fragment such as `#/keys/user%3A1`. An unknown one shows the cluster. */
 function parseRoute(fragment: string): Route {
-  const isBase64url = fragment.endsWith(BASE64URL);
-  const path = isBase64url ? fragment.slice(0, -BASE64URL.length) : fragment;
-  const [, view, name = ''] = /^#\/(\w+)\/(.+)$/s.exec(path) ?? [];
+  const [, view, name = '', query = ''] = FRAGMENT.exec(fragment) ?? [];
+  const options = new URLSearchParams(query);
+  const isBase64url = options.get('encoding') === 'base64url';
+  const database = /^\d+$/.test(options.get('database') ?? '') ? Number(options.get('database')) : undefined;
+  const prefix = options.get('prefix') ?? '';
   const text = decode(name);
+  if (view === 'browse') return { view, prefix, isBase64url, database: database ?? 0 };
+  if (view === 'memory') return { view, prefix, isBase64url, database };
+  if (view === 'activity' || view === 'slow' || view === 'connections') return { view };
+  if (text === '') return { view: 'cluster' };
   if (view === 'nodes') return { view: 'node', node: text };
-  if (view === 'keys') return { view: 'key', key: text, isBase64url };
+  if (view === 'keys') return { view: 'key', key: text, isBase64url, database: database ?? 0 };
   if (view === 'counters') return { view: 'counter', name: text };
   return { view: 'cluster' };
 }
@@ -26,13 +43,27 @@ export function addressOf(route: Route): string {
   switch (route.view) {
     case 'cluster':
       return '#/';
+    case 'activity':
+    case 'slow':
+    case 'connections':
+      return `#/${route.view}`;
+    case 'browse':
+    case 'memory':
+      return withQuery(`#/${route.view}`, filterOptions(route));
     case 'node':
       return `#/nodes/${encodeURIComponent(route.node)}`;
-    case 'key':
-      return `#/keys/${encodeURIComponent(route.key)}${route.isBase64url ? BASE64URL : ''}`;
+    case 'key': {
+      const options = filterOptions({ ...route, prefix: '', database: route.database || undefined });
+      return withQuery(`#/keys/${encodeURIComponent(route.key)}`, options);
+    }
     case 'counter':
       return `#/counters/${encodeURIComponent(route.name)}`;
   }
+}
+
+/** A filter as the options of a link, or of a request to the API. */
+export function filterOptions({ prefix, isBase64url, database }: KeyFilter): QueryOptions {
+  return { database, prefix: prefix || undefined, encoding: isBase64url ? 'base64url' : undefined };
 }
 
 export function goTo(route: Route): void {

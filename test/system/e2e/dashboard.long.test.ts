@@ -305,8 +305,8 @@ async function followsKey(t: ExecutionContext, page: Page, db: Client): Promise<
   const words = ['HSET', 'cart', '<b>field</b>', 'name\u202Egnp.exe'].map((word) => Buffer.from(word));
   await db.relayCommands('cart', [words], true);
   await page.getByText('Hash of 1 element').waitFor();
-  t.deepEqual(await page.locator('.elements td').allTextContents(), ['<b>field</b>', 'name\\u202egnp.exe']);
-  t.true(await page.getByRole('button', { name: 'Store', exact: true }).isDisabled());
+  t.deepEqual(await page.locator('.elements td.wide').allTextContents(), ['<b>field</b>', 'name\\u202egnp.exe']);
+  t.is(await page.getByRole('button', { name: 'Store', exact: true }).count(), 0);
   await page.getByRole('link', { name: 'MemDB' }).click();
 }
 

@@ -1,18 +1,12 @@
 import type { Cluster } from '../documents.js';
 import { showBytes, showCount } from '../format.js';
+import { useIsAdmin } from '../role.js';
 import { addressOf } from '../route.js';
-
-/** The key under which an atomic database is stored, in base64url. */
-function rootKeyOf(database: number): string {
-  return btoa(String.fromCharCode(0xff, 0x64, 0x62, database))
-    .replaceAll('+', '-')
-    .replaceAll('/', '_')
-    .replaceAll('=', '');
-}
 
 /** Each atomic database that has keys, with its size and replicas. Shows nothing if there is none. */
 export function AtomicDatabases({ cluster }: { readonly cluster: Cluster | undefined }) {
   const databases = cluster?.atomicDatabases ?? [];
+  const view = useIsAdmin() ? 'browse' : 'memory';
   if (databases.length === 0) return null;
   return (
     <section class="card" aria-labelledby="databases-title">
@@ -35,7 +29,7 @@ export function AtomicDatabases({ cluster }: { readonly cluster: Cluster | undef
             {databases.map(({ database, keys, bytes, replicas, isRestoring }) => (
               <tr key={database}>
                 <td>
-                  <a href={addressOf({ view: 'key', key: rootKeyOf(database), isBase64url: true })}>{database}</a>
+                  <a href={addressOf({ view, prefix: '', isBase64url: false, database })}>{database}</a>
                   {isRestoring ? ' refuses commands until a restore has finished it' : null}
                 </td>
                 <td class="number">{showCount(keys)}</td>

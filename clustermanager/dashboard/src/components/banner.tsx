@@ -4,6 +4,7 @@ import { call, messageOf } from '../api.js';
 import type { Cluster } from '../documents.js';
 import { showBytes } from '../format.js';
 import { HEALTH } from '../health.js';
+import { useIsAdmin } from '../role.js';
 import { ConfirmDialog } from './confirm-dialog.js';
 import { Problem } from './problem.js';
 
@@ -52,6 +53,7 @@ function Change({ pending }: { readonly pending: Pending }) {
   const { isPaused, changes, partitionsMoving, copies, copiesDone, bytesTaken } = pending;
   const [problem, setProblem] = useState('');
   const [isAborting, setIsAborting] = useState(false);
+  const isAdmin = useIsAdmin();
   const ask = (verb: 'pause' | 'resume'): void => {
     call('POST', `/topology/${verb}`).then(
       () => setProblem(''),
@@ -69,14 +71,16 @@ function Change({ pending }: { readonly pending: Pending }) {
       <div class="notice-text">
         {changes.join(', ')}: {partitionsMoving} partitions get another replica
       </div>
-      <div class="actions">
-        <button type="button" onClick={() => ask(isPaused ? 'resume' : 'pause')}>
-          {isPaused ? 'Resume' : 'Pause'}
-        </button>
-        <button type="button" onClick={() => setIsAborting(true)}>
-          Abort
-        </button>
-      </div>
+      {isAdmin ? (
+        <div class="actions">
+          <button type="button" onClick={() => ask(isPaused ? 'resume' : 'pause')}>
+            {isPaused ? 'Resume' : 'Pause'}
+          </button>
+          <button type="button" onClick={() => setIsAborting(true)}>
+            Abort
+          </button>
+        </div>
+      ) : null}
       <div class="change-progress">
         <progress max={Math.max(1, copies)} value={copiesDone} aria-label="Copies complete" />
         <span class="number">{progress}</span>

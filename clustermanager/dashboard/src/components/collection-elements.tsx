@@ -1,65 +1,208 @@
-import type { Explanation } from '../documents.js';
-import { showText } from '../format.js';
+import { useEffect, useState } from 'preact/hooks';
+import { call, messageOf, withQuery } from '../api.js';
+import type { ElementPage } from '../documents.js';
+import { showNumberOf, showText, TYPE_NAMES } from '../format.js';
+import { ConfirmDialog } from './confirm-dialog.js';
+import { type Column, DataTable } from './data-table.js';
+import { Problem } from './problem.js';
 
-type Shown = NonNullable<Explanation['preview']>['elements'][0]['value'];
+export type CollectionType = ElementPage['type'];
+type Element = ElementPage['elements'][0];
+type Part = 'field' | 'value' | 'score';
+type Bytes = Element['value'];
 
-const TYPE_NAMES = {
-  hash: 'Hash',
-  set: 'Set',
-  zset: 'Sorted set',
-  list: 'List',
-  stream: 'Stream',
-  database: 'Atomic database',
-} as const;
-const COLUMNS = {
-  hash: ['Field', 'Value'],
-  set: ['Member'],
-  zset: ['Member', 'Score'],
-  list: ['Element'],
-  stream: ['Id', 'Fields'],
-  database: ['Key'],
-} as const;
+/** The parts of an element of each type, with their labels. */
+const PARTS: Readonly<Record<CollectionType, readonly (readonly [Part, string])[]>> = {
+  hash: [
+    ['field', 'Field'],
+    ['value', 'Value'],
+  ],
+  set: [['value', 'Member']],
+  zset: [
+    ['value', 'Member'],
+    ['score', 'Score'],
+  ],
+  list: [['value', 'Element']],
+  stream: [
+    ['field', 'Id'],
+    ['value', 'Fields'],
+  ],
+};
+export const COLLECTION_TYPES = Object.keys(PARTS) as readonly CollectionType[];
 
-/** The type, size and first elements of a collection, and how to read more. */
-export function CollectionElements({ found: { collection, preview } }: { readonly found: Explanation }) {
-  if (collection === undefined || preview === undefined) return null;
-  const { size, elements, readMore } = preview;
+export interface CollectionElementsProps {
+  readonly type: CollectionType;
+  /** The API's path of the elements. */
+  readonly path: string;
+  /** The elements are read again whenever this object changes. Undefined while the key is absent. */
+  readonly version: object | undefined;
+  readonly onChanged: () => Promise<void>;
+}
+
+/** Pages through the elements of a collection, and lets the user add, edit and remove one. */
+export function CollectionElements({ type, path, version, onChanged }: CollectionElementsProps) {
+  const [page, setPage] = useState<ElementPage>();
+  /** The cursors of the pages that led to this one. */
+  const [cursors, setCursors] = useState<readonly string[]>([]);
+  const [problem, setProblem] = useState('');
+  const [dialog, setDialog] = useState<{ readonly before?: Element; readonly isRemoval?: true }>();
+  useEffect(() => {
+    if (version === undefined) return setPage(undefined);
+    let isLatest = true;
+    call<ElementPage>('GET', withQuery(path, { cursor: cursors.at(-1) })).then(
+      (read) => {
+        if (!isLatest) return;
+        setPage(read);
+        setProblem('');
+      },
+      (error: unknown) => isLatest && setProblem(messageOf(error)),
+    );
+    return () => {
+      isLatest = false;
+    };
+  }, [version, cursors]);
+  const send = async (before: Element | undefined, after: object | undefined): Promise<void> => {
+    const edit = { type, before: before && identityOf(type, before), after };
+    const { applied } = await call<{ applied: boolean }>('POST', path, edit);
+    await onChanged();
+    if (!applied) throw new Error('Nothing was changed: the list has another element in this place now.');
+  };
+  const columns: Column<Element>[] = PARTS[type].map(([part, label]) => ({
+    label,
+    kind: part === 'score' ? 'number' : 'wide',
+    cell: (element) => (part === 'score' ? element.score : <code>{elementText(element[part])}</code>),
+  }));
+  if (type === 'list') columns.unshift({ label: 'Index', kind: 'number', cell: ({ index }) => index });
+  columns.push({
+    label: 'Actions',
+    kind: 'row-actions',
+    cell: (before) => (
+      <>
+        {type === 'stream' ? null : (
+          <button type="button" disabled={!isEditable(before)} onClick={() => setDialog({ before })}>
+            Edit
+          </button>
+        )}
+        <button
+          type="button"
+          class="danger-quiet"
+          disabled={nameOf(before).cut === true}
+          onClick={() => setDialog({ before, isRemoval: true })}
+        >
+          Remove
+        </button>
+      </>
+    ),
+  });
+  const next = page?.cursor;
+  const close = (): void => setDialog(undefined);
   return (
-    <>
-      <div class="scrolls">
-        <table class="elements">
-          <caption>
-            {TYPE_NAMES[collection]} of {size} {size === 1 ? 'element' : 'elements'}
-            {elements.length < size ? `, of which the first ${elements.length} are shown` : ''}
-          </caption>
-          <thead>
-            <tr>
-              {COLUMNS[collection].map((column) => (
-                <th key={column} scope="col">
-                  {column}
-                </th>
-              ))}
-            </tr>
-          </thead>
-          <tbody>
-            {elements.map(({ field, value, score }, index) => (
-              <tr key={index}>
-                {field === undefined ? null : <td>{elementText(field)}</td>}
-                <td>{elementText(value)}</td>
-                {score === undefined ? null : <td>{score}</td>}
-              </tr>
-            ))}
-          </tbody>
-        </table>
+    <div class="elements stack">
+      <div class="actions">
+        <strong class="lead">
+          {TYPE_NAMES[type]}
+          {page === undefined ? '' : ` of ${showNumberOf(page.size, 'element')}`}
+        </strong>
+        {cursors.length === 0 && next == null ? null : (
+          <>
+            <button type="button" disabled={cursors.length === 0} onClick={() => setCursors(cursors.slice(0, -1))}>
+              Previous
+            </button>
+            <button type="button" disabled={next == null} onClick={() => setCursors([...cursors, next ?? ''])}>
+              Next
+            </button>
+          </>
+        )}
+        <button type="button" onClick={() => setDialog({})}>
+          Add element
+        </button>
       </div>
-      <p class="hint">
-        Read and change it with a Redis client (<code>memdb redis-url</code>): <code>{readMore}</code>
-      </p>
-    </>
+      <Problem text={problem} />
+      <DataTable
+        columns={columns}
+        rows={page?.elements ?? []}
+        idOf={(one) => JSON.stringify([one.index, nameOf(one)])}
+      />
+      {dialog === undefined ? null : dialog.before !== undefined && dialog.isRemoval ? (
+        <ConfirmDialog
+          title="Remove this element?"
+          action="Remove"
+          onConfirm={() => send(dialog.before, undefined)}
+          onClose={close}
+        >
+          <p class="why">
+            <code>{elementText(nameOf(dialog.before)).slice(0, 200)}</code>
+          </p>
+        </ConfirmDialog>
+      ) : (
+        <ElementDialog
+          type={type}
+          before={dialog.before}
+          onStore={(after) => send(dialog.before, after)}
+          onClose={close}
+        />
+      )}
+    </div>
   );
 }
 
-function elementText({ value, valueBase64, bytes, cut }: Shown): string {
+interface ElementDialogProps {
+  readonly type: CollectionType;
+  readonly before: Element | undefined;
+  readonly onStore: (after: object) => Promise<void>;
+  readonly onClose: () => void;
+}
+
+function ElementDialog({ type, before, onStore, onClose }: ElementDialogProps) {
+  const [texts, setTexts] = useState<Readonly<Record<Part, string>>>({
+    field: before?.field?.value ?? '',
+    value: before?.value.value ?? '',
+    score: before?.score ?? '0',
+  });
+  // A new entry of a stream gets its id from the node, and has one field.
+  const parts = PARTS[type === 'stream' ? 'hash' : type];
+  const after = Object.fromEntries(
+    parts.map(([part]) => [part, part === 'score' ? texts.score : { value: texts[part] }]),
+  );
+  return (
+    <ConfirmDialog
+      title={before === undefined ? 'Add an element' : 'Edit the element'}
+      action="Store"
+      tone="primary"
+      onConfirm={() => onStore(after)}
+      onClose={onClose}
+    >
+      {parts.map(([part, label]) => (
+        <div key={part} class="field">
+          <label for={`element-${part}`}>{label}</label>
+          <textarea
+            id={`element-${part}`}
+            rows={part === 'value' ? 4 : 1}
+            value={texts[part]}
+            onInput={(event) => setTexts({ ...texts, [part]: event.currentTarget.value })}
+          />
+        </div>
+      ))}
+    </ConfirmDialog>
+  );
+}
+
+/** What tells an element from the others. */
+function nameOf({ field, value }: Element): Bytes {
+  return field ?? value;
+}
+
+function identityOf(type: CollectionType, element: Element): object {
+  const { value, valueBase64 } = nameOf(element);
+  return { [type === 'hash' || type === 'stream' ? 'field' : 'value']: { value, valueBase64 }, index: element.index };
+}
+
+/** A text field would alter bytes that are no text, and carriage returns. */
+function isEditable({ field, value }: Element): boolean {
+  return [field ?? value, value].every((bytes) => bytes.cut !== true && bytes.value?.includes('\r') === false);
+}
+
+function elementText({ value, valueBase64, bytes, cut }: Bytes = {}): string {
   const text = value === undefined ? `base64: ${valueBase64}` : showText(value);
   return cut === true ? `${text}… (${bytes} bytes)` : text;
 }

@@ -8,12 +8,24 @@ export interface ConfirmDialogProps {
   readonly children: ComponentChildren;
   /** The label of the confirming button. */
   readonly action: string;
+  /** The look of that button. Default: `danger`. */
+  readonly tone?: 'danger' | 'primary';
+  /** False while the user cannot confirm yet. */
+  readonly isReady?: boolean;
   readonly onConfirm: () => Promise<void>;
   readonly onClose: () => void;
 }
 
 /** Asks for confirmation. Escape and Cancel close it, and the focus returns to where it was. */
-export function ConfirmDialog({ title, children, action, onConfirm, onClose }: ConfirmDialogProps) {
+export function ConfirmDialog({
+  title,
+  children,
+  action,
+  tone = 'danger',
+  isReady = true,
+  onConfirm,
+  onClose,
+}: ConfirmDialogProps) {
   const dialog = useRef<HTMLDialogElement>(null);
   const [problem, setProblem] = useState('');
   const [isBusy, setIsBusy] = useState(false);
@@ -39,7 +51,7 @@ export function ConfirmDialog({ title, children, action, onConfirm, onClose }: C
         <button type="button" onClick={close}>
           Cancel
         </button>
-        <button type="button" class="danger" disabled={isBusy} onClick={confirm}>
+        <button type="button" class={tone} disabled={isBusy || !isReady} onClick={confirm}>
           {isBusy ? 'Working…' : action}
         </button>
       </div>

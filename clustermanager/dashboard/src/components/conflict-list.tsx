@@ -1,5 +1,5 @@
 import { useEffect, useState } from 'preact/hooks';
-import { call } from '../api.js';
+import { base64urlOf, call } from '../api.js';
 import type { Cluster, Conflicts } from '../documents.js';
 import { showCount, showDay, showText, showTime } from '../format.js';
 import { addressOf, type Route } from '../route.js';
@@ -58,9 +58,8 @@ export function ConflictList({ cluster }: { readonly cluster: Cluster | undefine
 }
 
 function routeTo(key: string, keyBase64: string | undefined): Route {
-  if (keyBase64 === undefined) return { view: 'key', key, isBase64url: false };
-  const inPath = keyBase64.replaceAll('+', '-').replaceAll('/', '_').replaceAll('=', '');
-  return { view: 'key', key: inPath, isBase64url: true };
+  const isBase64url = keyBase64 !== undefined;
+  return { view: 'key', key: isBase64url ? base64urlOf(keyBase64) : key, isBase64url, database: 0 };
 }
 
 /** Names the nodes that coordinated the two writes. */

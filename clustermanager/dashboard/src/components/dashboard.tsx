@@ -3,20 +3,27 @@ import { ApiFailure, call } from '../api.js';
 import type { Cluster, ClusterEvent, NodeDocument, Ring, Sample } from '../documents.js';
 import { follow } from '../live.js';
 import { nodeColors } from '../node-colors.js';
-import { addressOf, useRoute } from '../route.js';
+import { useIsAdmin } from '../role.js';
+import { type Route, useRoute } from '../route.js';
 import type { Theme } from '../theme.js';
+import { ActivityView } from './activity-view.js';
 import { AtomicDatabases } from './atomic-databases.js';
 import { Banner } from './banner.js';
 import { LatencyChart, OperationsChart } from './charts.js';
 import { ConflictList } from './conflict-list.js';
+import { ConnectionsView } from './connections-view.js';
 import { EventFeed } from './event-feed.js';
+import { KeyBrowser } from './key-browser.js';
 import { KeyExplorer } from './key-explorer.js';
+import { MemoryView } from './memory-view.js';
 import { NodePage } from './node-page.js';
 import { NodeColors } from './node-swatch.js';
 import { NodeTable } from './node-table.js';
 import { RingCard } from './ring-card.js';
+import { SlowView } from './slow-view.js';
 import { Tiles } from './tiles.js';
 import { TopBar } from './top-bar.js';
+import { ViewTabs } from './view-tabs.js';
 
 const SAMPLES_MAX = 300;
 const EVENTS_SHOWN = 200;
@@ -36,6 +43,7 @@ export function Dashboard({ theme, onTheme, onLogout }: DashboardProps) {
   const [ring, setRing] = useState<Ring>();
   const [isUp, setIsUp] = useState(true);
   const route = useRoute();
+  const isAdmin = useIsAdmin();
 
   useEffect(() => {
     const expired = (error: unknown): void => {
@@ -76,6 +84,7 @@ export function Dashboard({ theme, onTheme, onLogout }: DashboardProps) {
       <div class="page">
         <TopBar cluster={cluster} isUp={isUp} theme={theme} onTheme={onTheme} onLogout={onLogout} />
         <main>
+          <ViewTabs view={route.view} />
           {route.view === 'cluster' || !isUp ? <Banner cluster={cluster} isUp={isUp} /> : null}
           {route.view === 'cluster' ? (
             <>
@@ -92,27 +101,33 @@ export function Dashboard({ theme, onTheme, onLogout }: DashboardProps) {
                 <LatencyChart samples={samples} theme={theme} />
                 <EventFeed events={events} />
               </div>
-              <div class="columns">
-                <KeyExplorer route={route} />
-                <ConflictList cluster={cluster} />
-              </div>
+              {isAdmin ? (
+                <div class="columns">
+                  <KeyExplorer route={route} />
+                  <ConflictList cluster={cluster} />
+                </div>
+              ) : null}
             </>
+          ) : route.view === 'node' ? (
+            <NodePage name={route.node} nodes={nodes} samples={samples} events={events} theme={theme} />
           ) : (
-            <>
-              <a class="back" href={addressOf({ view: 'cluster' })}>
-                ← Cluster
-              </a>
-              {route.view === 'node' ? (
-                <NodePage name={route.node} nodes={nodes} samples={samples} events={events} theme={theme} />
-              ) : (
-                <KeyExplorer route={route} />
-              )}
-            </>
+            <InspectionView route={route} />
           )}
         </main>
       </div>
     </NodeColors.Provider>
   );
+}
+
+/** The views of keys and clients. */
+function InspectionView({ route }: { readonly route: Route }) {
+  const isAdmin = useIsAdmin();
+  if (route.view === 'memory') return <MemoryView filter={route} />;
+  if (route.view === 'activity') return <ActivityView />;
+  if (route.view === 'slow') return <SlowView />;
+  if (route.view === 'connections') return <ConnectionsView />;
+  if (!isAdmin) return <p class="card">A viewer sees no values. Log in with an admin key to open this page.</p>;
+  return route.view === 'browse' ? <KeyBrowser filter={route} /> : <KeyExplorer route={route} />;
 }
 
 function withSample(known: readonly Sample[], sample: Sample): readonly Sample[] {

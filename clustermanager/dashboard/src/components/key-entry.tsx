@@ -1,9 +1,9 @@
 import { useEffect, useRef, useState } from 'preact/hooks';
-import { call, keyPath, messageOf } from '../api.js';
+import { call, keyPath, messageOf, withQuery } from '../api.js';
 import type { Comparison, Explanation } from '../documents.js';
 import { followKey } from '../follow-key.js';
-import { showText } from '../format.js';
-import { CollectionElements } from './collection-elements.js';
+import { showText, TYPE_NAMES } from '../format.js';
+import { COLLECTION_TYPES, CollectionElements, type CollectionType } from './collection-elements.js';
 import { ConfirmDialog } from './confirm-dialog.js';
 import { type Expiry, ExpiryChoice, expiryFields, usualExpiry } from './expiry-choice.js';
 import { KeyReplicas } from './key-replicas.js';
@@ -13,12 +13,13 @@ export interface KeyEntryProps {
   /** The key as text, or in base64url if it is not valid text. */
   readonly name: string;
   readonly isBase64url: boolean;
+  readonly database: number;
   /** The key is read again whenever this number changes. */
   readonly asked: number;
 }
 
 /** Shows one key with its replicas, lets the user edit it, and follows changes by other clients. */
-export function KeyEntry({ name, isBase64url, asked }: KeyEntryProps) {
+export function KeyEntry({ name, isBase64url, database, asked }: KeyEntryProps) {
   const [value, setValue] = useState('');
   const [found, setFound] = useState<Explanation>();
   const [problem, setProblem] = useState('');
@@ -27,10 +28,13 @@ export function KeyEntry({ name, isBase64url, asked }: KeyEntryProps) {
   /** Why changes are not being followed; empty while they are. */
   const [unfollowed, setUnfollowed] = useState('');
   const [isOutdated, setIsOutdated] = useState(false);
+  /** What an absent key is to become. */
+  const [newType, setNewType] = useState<CollectionType | 'string'>('string');
   const isEdited = useRef(false);
   const shown = useRef<Explanation>(undefined);
 
-  const path = (action?: string): string => keyPath(name, isBase64url, action);
+  const path = (action?: string): string =>
+    withQuery(keyPath(name, isBase64url, action), { database: database || undefined });
   const run = async (act: () => Promise<void>): Promise<void> => {
     try {
       setProblem('');
@@ -59,7 +63,7 @@ export function KeyEntry({ name, isBase64url, asked }: KeyEntryProps) {
       setProblem(messageOf(error));
     }
   };
-  useEffect(() => followKey(name, isBase64url, { onChange, onProblem: setUnfollowed }), []);
+  useEffect(() => followKey(name, isBase64url, database, { onChange, onProblem: setUnfollowed }), []);
   const edit = <Value,>(set: (value: Value) => void, value: Value): void => {
     isEdited.current = true;
     set(value);
@@ -84,8 +88,13 @@ export function KeyEntry({ name, isBase64url, asked }: KeyEntryProps) {
     await call('DELETE', path());
     await look();
   };
-  const isCollection = found?.collection !== undefined;
-  const isEditable = !isCollection && found?.valueBase64 === undefined && found?.cut !== true;
+  const storeExpiry = (): Promise<void> =>
+    run(async () => {
+      await call('PUT', path('/expiry'), { ttlMs: expiryFields(expiry).ttlMs ?? null });
+      await look();
+    });
+  const type = found?.found === true ? (found.collection ?? 'string') : newType;
+  const isEditable = found?.valueBase64 === undefined && found?.cut !== true;
   return (
     <>
       <Problem text={problem} />
@@ -94,10 +103,17 @@ export function KeyEntry({ name, isBase64url, asked }: KeyEntryProps) {
       ) : (
         <>
           {isBase64url ? <p class="hint">This key is no text: it is shown in base64url.</p> : null}
-          <p class="why">{found.why}</p>
-          <KeyReplicas found={found} />
-          {isCollection ? (
-            <CollectionElements found={found} />
+          {found.found ? null : <TypeChoice chosen={newType} onChoose={setNewType} />}
+          {type === 'database' ? (
+            <p>This key stores an atomic database. The tab Keys lists its keys.</p>
+          ) : type !== 'string' ? (
+            <CollectionElements
+              key={type}
+              type={type}
+              path={path('/elements')}
+              version={found.found ? found : undefined}
+              onChanged={look}
+            />
           ) : (
             <>
               <label for="value">
@@ -127,18 +143,32 @@ export function KeyEntry({ name, isBase64url, asked }: KeyEntryProps) {
             <button type="button" class="danger-quiet" disabled={!found.found} onClick={() => setIsDeleting(true)}>
               Delete
             </button>
-            <button
-              type="button"
-              disabled={!isEditable}
-              title="Compare and set: stores it if the key still is as shown here; rounds of consensus decide"
-              onClick={compare}
-            >
-              Store if unchanged
-            </button>
-            <button type="button" disabled={!isEditable} onClick={store}>
-              Store
-            </button>
+            {type !== 'string' ? (
+              <button
+                type="button"
+                disabled={!found.found || type === 'database' || expiry === usualExpiry(found.expiresAt)}
+                onClick={storeExpiry}
+              >
+                Set expiry
+              </button>
+            ) : (
+              <>
+                <button
+                  type="button"
+                  disabled={!isEditable}
+                  title="Compare and set: stores it if the key still is as shown here; rounds of consensus decide"
+                  onClick={compare}
+                >
+                  Store if unchanged
+                </button>
+                <button type="button" disabled={!isEditable} onClick={store}>
+                  Store
+                </button>
+              </>
+            )}
           </div>
+          <p class="why">{found.why}</p>
+          <KeyReplicas found={found} />
         </>
       )}
       {isDeleting ? (
@@ -152,5 +182,25 @@ export function KeyEntry({ name, isBase64url, asked }: KeyEntryProps) {
         </ConfirmDialog>
       ) : null}
     </>
+  );
+}
+
+interface TypeChoiceProps {
+  readonly chosen: CollectionType | 'string';
+  readonly onChoose: (chosen: CollectionType | 'string') => void;
+}
+
+function TypeChoice({ chosen, onChoose }: TypeChoiceProps) {
+  return (
+    <div class="expiry">
+      <label for="type">Create as</label>
+      <select id="type" value={chosen} onChange={(event) => onChoose(event.currentTarget.value as typeof chosen)}>
+        {['string', ...COLLECTION_TYPES].map((type) => (
+          <option key={type} value={type}>
+            {TYPE_NAMES[type]}
+          </option>
+        ))}
+      </select>
+    </div>
   );
 }

@@ -3,12 +3,16 @@ import { addressOf, goTo, type Route } from '../route.js';
 import { CounterEntry } from './counter-entry.js';
 import { KeyEntry } from './key-entry.js';
 import { NameForm } from './name-form.js';
+import { DatabaseField } from './prefix-form.js';
 
 /** The card for looking up and changing a key or a counter. */
 export function KeyExplorer({ route }: { readonly route: Route }) {
   const [view, setView] = useState<'key' | 'counter'>('key');
   /** Incremented to reload the key or counter that is already shown. */
   const [asked, setAsked] = useState(0);
+  const shownDatabase = route.view === 'key' ? route.database : 0;
+  const [database, setDatabase] = useState('');
+  useEffect(() => setDatabase(`${shownDatabase}`), [shownDatabase]);
   useEffect(() => {
     if (route.view === 'key' || route.view === 'counter') setView(route.view);
   }, [route.view]);
@@ -35,10 +39,20 @@ export function KeyExplorer({ route }: { readonly route: Route }) {
             label="Key"
             action="Explain"
             name={route.view === 'key' ? route.key : ''}
-            onSubmit={(key) => ask({ view: 'key', key, isBase64url: isShownInBase64url(route, key) })}
-          />
+            onSubmit={(key) =>
+              ask({ view: 'key', key, isBase64url: isShownInBase64url(route, key), database: Number(database) })
+            }
+          >
+            <DatabaseField value={database} placeholder="0" onInput={setDatabase} />
+          </NameForm>
           {route.view === 'key' ? (
-            <KeyEntry key={addressOf(route)} name={route.key} isBase64url={route.isBase64url} asked={asked} />
+            <KeyEntry
+              key={addressOf(route)}
+              name={route.key}
+              isBase64url={route.isBase64url}
+              database={route.database}
+              asked={asked}
+            />
           ) : (
             <p class="muted">
               Shows which nodes own a key, the version that each of them holds, and why one of them wins.

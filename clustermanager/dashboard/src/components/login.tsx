@@ -1,10 +1,10 @@
 import { useState } from 'preact/hooks';
-import { call, messageOf } from '../api.js';
+import { call, type Login as LoginAnswer, messageOf } from '../api.js';
 import { Logo } from './logo.js';
 import { Problem } from './problem.js';
 
-/** Asks for the admin key. */
-export function Login({ onToken }: { readonly onToken: (token: string) => void }) {
+/** Asks for a key of role admin or viewer. */
+export function Login({ onLogin }: { readonly onLogin: (login: LoginAnswer) => void }) {
   const [adminKey, setAdminKey] = useState('');
   const [problem, setProblem] = useState('');
   const [isBusy, setIsBusy] = useState(false);
@@ -12,7 +12,7 @@ export function Login({ onToken }: { readonly onToken: (token: string) => void }
     event.preventDefault();
     setIsBusy(true);
     try {
-      onToken((await call<{ token: string }>('POST', '/login', { adminKey })).token);
+      onLogin(await call<LoginAnswer>('POST', '/login', { adminKey }));
     } catch (error) {
       setProblem(messageOf(error));
       setIsBusy(false);
@@ -37,7 +37,7 @@ export function Login({ onToken }: { readonly onToken: (token: string) => void }
           aria-describedby="login-hint"
         />
         <p class="hint" id="login-hint">
-          <code>ID:SECRET</code> of a key of role admin; <code>npm start</code> prints it.
+          <code>ID:SECRET</code> of a key of role admin or viewer; <code>npm start</code> prints the admin key.
         </p>
         <Problem text={problem} />
         <button type="submit" class="primary" disabled={isBusy}>

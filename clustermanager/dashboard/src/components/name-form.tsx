@@ -1,3 +1,4 @@
+import type { ComponentChildren } from 'preact';
 import { useEffect, useRef, useState } from 'preact/hooks';
 
 export interface NameFormProps {
@@ -6,11 +7,13 @@ export interface NameFormProps {
   readonly action: string;
   /** The name that is shown now; empty before the first search. */
   readonly name: string;
+  /** Further fields, after that of the name. */
+  readonly children?: ComponentChildren;
   readonly onSubmit: (name: string) => void;
 }
 
 /** Asks for the name of a key or counter. It keeps the focus after a search, since another may follow. */
-export function NameForm({ label, action, name, onSubmit }: NameFormProps) {
+export function NameForm({ label, action, name, children, onSubmit }: NameFormProps) {
   const id = label.toLowerCase();
   const [typed, setTyped] = useState(name);
   const input = useRef<HTMLInputElement>(null);
@@ -35,6 +38,7 @@ export function NameForm({ label, action, name, onSubmit }: NameFormProps) {
         value={typed}
         onInput={(event) => setTyped(event.currentTarget.value)}
       />
+      {children}
       <button type="submit" class="primary">
         {action}
       </button>

@@ -2,6 +2,7 @@ import { useEffect, useState } from 'preact/hooks';
 import { call, messageOf } from '../api.js';
 import type { NodeDocument, Preview } from '../documents.js';
 import { showBytes } from '../format.js';
+import { useIsAdmin } from '../role.js';
 import { ConfirmDialog } from './confirm-dialog.js';
 
 export type ActionKind = 'kill' | 'stop' | 'leave' | 'remove' | 'replace';
@@ -65,6 +66,7 @@ export interface NodeButtonsProps {
 
 /** A button for each action that the node's state allows. */
 export function NodeButtons({ node, onWant }: NodeButtonsProps) {
+  if (!useIsAdmin()) return null;
   return (
     <>
       {actionsFor(node.state).map((kind) => (

@@ -1,6 +1,7 @@
 import { useEffect } from 'preact/hooks';
 import type { Cluster } from '../documents.js';
 import { HEALTH } from '../health.js';
+import { useIsAdmin } from '../role.js';
 import { addressOf } from '../route.js';
 import type { Theme } from '../theme.js';
 import { Logo } from './logo.js';
@@ -16,6 +17,7 @@ export interface TopBarProps {
 /** The name and health of the cluster, and the buttons for theme and logout. */
 export function TopBar({ cluster, isUp, theme, onTheme, onLogout }: TopBarProps) {
   const { text, tone } = shownHealth(cluster, isUp);
+  const isAdmin = useIsAdmin();
   useEffect(() => {
     const name = cluster === undefined ? 'MemDB' : `${cluster.name} – MemDB`;
     document.title = cluster === undefined || tone === 'good' ? name : `${text}: ${name}`;
@@ -29,6 +31,7 @@ export function TopBar({ cluster, isUp, theme, onTheme, onLogout }: TopBarProps)
       <div class="cluster-name">
         <strong>{cluster?.name ?? '…'}</strong>
         <span class="muted">epoch {cluster?.epoch || '–'}</span>
+        {isAdmin ? null : <span class="muted">as viewer</span>}
       </div>
       <span class={`health chip ${tone}`} role="status">
         {text}

@@ -1,0 +1,103 @@
+import { useState } from 'preact/hooks';
+import { call } from '../api.js';
+import type { Connections } from '../documents.js';
+import { showBytes, showCount, showDuration, showNumberOf } from '../format.js';
+import { useReport } from '../report.js';
+import { useIsAdmin } from '../role.js';
+import { ConfirmDialog } from './confirm-dialog.js';
+import { type Column, DataTable } from './data-table.js';
+import { Card, Pause, ReportState } from './report-card.js';
+
+type Connection = Connections['connections'][0];
+
+const REFRESH_MS = 2000;
+const SHOWN = 200;
+
+const COLUMNS: readonly Column<Connection>[] = [
+  {
+    label: 'Client',
+    kind: 'wide',
+    cell: ({ clientKey, clientName, address, library = '', state }) => (
+      <>
+        <strong>{clientKey || 'not logged in'}</strong> {clientName}
+        {state === undefined ? null : <span class="chip info">{state}</span>}
+        <small>{library === '' ? address : `${address}, ${library}`}</small>
+      </>
+    ),
+  },
+  { label: 'Node', kind: 'number', cell: ({ node }) => node },
+  { label: 'Protocol', cell: ({ protocol, database }) => (protocol === 'redis' ? `Redis, db ${database}` : 'MemDB') },
+  { label: 'Age', kind: 'number', cell: ({ ageMs }) => showDuration(ageMs) },
+  { label: 'Idle', kind: 'number', cell: ({ idleMs }) => showDuration(idleMs) },
+  { label: 'Requests', kind: 'number', cell: ({ requests }) => showCount(requests) },
+  { label: 'Last', cell: ({ lastOperation }) => lastOperation || '–' },
+  { label: 'Unread', kind: 'number', cell: ({ unsentBytes }) => showBytes(unsentBytes) },
+];
+
+/** Who is connected to the nodes, with a button that closes a connection. */
+export function ConnectionsView() {
+  const [isPaused, setIsPaused] = useState(false);
+  const [search, setSearch] = useState('');
+  const [closing, setClosing] = useState<Connection>();
+  const report = useReport<Connections>('/connections', isPaused ? undefined : REFRESH_MS);
+  const all = report.answer?.connections ?? [];
+  const matching = all.filter(({ clientKey, clientName, address, library }) =>
+    [clientKey, clientName, address, library].join(' ').toLowerCase().includes(search.toLowerCase()),
+  );
+  const actions: Column<Connection> = {
+    label: 'Actions',
+    kind: 'row-actions',
+    cell: (connection) => (
+      <button
+        type="button"
+        class="danger-quiet"
+        aria-label={`Disconnect ${connection.address} from node ${connection.node}`}
+        onClick={() => setClosing(connection)}
+      >
+        Disconnect
+      </button>
+    ),
+  };
+  const columns = useIsAdmin() ? [...COLUMNS, actions] : COLUMNS;
+  const close = async ({ node, address }: Connection): Promise<void> => {
+    await call('DELETE', `/nodes/${node}/connections/${encodeURIComponent(address)}`);
+    report.reload();
+  };
+  const shown = matching.slice(0, SHOWN);
+  return (
+    <Card title="Connections" tools={<Pause isPaused={isPaused} onChange={setIsPaused} />}>
+      <input
+        type="search"
+        aria-label="Filter"
+        placeholder="Filter by client key, name or address"
+        value={search}
+        onInput={(event) => setSearch(event.currentTarget.value)}
+      />
+      <ReportState report={report} />
+      {report.answer === undefined ? null : (
+        <p class="muted">
+          {shown.length < all.length ? `${shown.length} of ` : ''}
+          {showNumberOf(all.length, 'connection')}. HTTP and gRPC clients share those of their manager.
+        </p>
+      )}
+      <DataTable
+        columns={columns}
+        rows={shown}
+        idOf={({ node, protocol, address }) => `${node} ${protocol} ${address}`}
+      />
+      {closing === undefined ? null : (
+        <ConfirmDialog
+          title={`Disconnect ${closing.address}?`}
+          action="Disconnect"
+          onConfirm={() => close(closing)}
+          onClose={() => setClosing(undefined)}
+        >
+          <p>
+            Node {closing.node} closes the connection at once, and requests in flight get no reply. Most clients connect
+            again; to keep one out, remove its key.
+          </p>
+        </ConfirmDialog>
+      )}
+    </Card>
+  );
+}

@@ -1,0 +1,31 @@
+import { useIsAdmin } from '../role.js';
+import { addressOf, type Route } from '../route.js';
+
+const ALL_KEYS = { prefix: '', isBase64url: false };
+
+/** Each tab with its route, and the other views that belong to it. */
+const TABS: readonly (readonly [label: string, route: Route, ...below: Route['view'][]])[] = [
+  ['Cluster', { view: 'cluster' }, 'node'],
+  ['Keys', { view: 'browse', ...ALL_KEYS, database: 0 }, 'key', 'counter'],
+  ['Memory', { view: 'memory', ...ALL_KEYS, database: undefined }],
+  ['Activity', { view: 'activity' }],
+  ['Slow requests', { view: 'slow' }],
+  ['Connections', { view: 'connections' }],
+];
+
+export function ViewTabs({ view }: { readonly view: Route['view'] }) {
+  const isAdmin = useIsAdmin();
+  return (
+    <nav class="tabs" aria-label="Views">
+      {TABS.filter(([, route]) => isAdmin || route.view !== 'browse').map(([label, route, ...below]) => (
+        <a
+          key={label}
+          href={addressOf(route)}
+          aria-current={route.view === view || below.includes(view) ? 'page' : undefined}
+        >
+          {label}
+        </a>
+      ))}
+    </nav>
+  );
+}
