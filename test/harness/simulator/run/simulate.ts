@@ -57,6 +57,8 @@ import { busyShare, Workload } from './workload.js';
 const CALM_MS = 1000;
 /** The calm phase is repeated up to this many times, until enough operations have succeeded. */
 const CALM_MORE_MAX = 5;
+/** The same with long links, where a client that waits for each answer does few operations in a second. */
+const CALM_MORE_IN_ZONES_MAX = 30;
 /** Time for the last answers. Requests time out after 1 s, and a sweep finds them soon after. */
 const SETTLE_MS = 4000;
 /** Time for the streams to deliver what peers have missed. */
@@ -393,7 +395,8 @@ class Run {
     }
     this.faults.heal();
     await world.play(world.nowMs + CALM_MS);
-    for (let more = 0; more < CALM_MORE_MAX && !this.load.hasShown(DONE_MIN, UNKNOWN_SHARE_MAX / 2); more++) {
+    const moreMax = world.network.zones === undefined ? CALM_MORE_MAX : CALM_MORE_IN_ZONES_MAX;
+    for (let more = 0; more < moreMax && !this.load.hasShown(DONE_MIN, UNKNOWN_SHARE_MAX / 2); more++) {
       this.load.run(world.nowMs + CALM_MS);
       await world.play(world.nowMs + CALM_MS);
     }
