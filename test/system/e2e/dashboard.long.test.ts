@@ -133,7 +133,8 @@ test.serial(
 
     const passed = await tabTo('Explain');
     const actions = [1, 2, 3].flatMap((number) => ['Leave', 'Stop', 'Kill'].map((verb) => `${verb} node ${number}`));
-    const wanted = ['Use the dark theme', 'Log out', ...actions, 'Operation', 'Keys', 'Counters', 'Key', 'Explain'];
+    const header = ['Use the dark theme', 'Log out', 'Cluster', 'Keys', 'Connections'];
+    const wanted = [...header, ...actions, 'Operation', 'Keys', 'Counters', 'Key', 'Database', 'Explain'];
     t.deepEqual(
       passed.filter((name) => wanted.includes(name)),
       wanted,
