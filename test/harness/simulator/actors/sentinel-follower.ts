@@ -7,7 +7,8 @@ import type { SimPorts } from '../world/sim-world.js';
 import { RedisConnection } from './redis-connection.js';
 
 const POLL_MS = 100;
-const ASK = ['SENTINEL', 'GET-MASTER-ADDR-BY-NAME', 'sim'];
+const MASTER_NAME = 'sim';
+const ASK = ['SENTINEL', 'GET-MASTER-ADDR-BY-NAME', MASTER_NAME];
 
 /**
  * A client that asks one sentinel for its node, and from then on only follows `+switch-master`, as Jedis does. It turns to
@@ -74,7 +75,8 @@ export class SentinelFollower {
 
   #subscribe(connection: RedisConnection): void {
     connection.onPush = (push) => {
-      const [, fromHost, fromPort, to] = textOf(partsOf(push)[2]).split(' ');
+      const [name, fromHost, fromPort, to] = textOf(partsOf(push)[2]).split(' ');
+      if (name !== MASTER_NAME) return;
       const from = formatAddress({ host: fromHost, port: Number(fromPort) });
       if (from !== `${this.master}:${SIM_REDIS_PORT}`)
         this.#fail(`${connection.host} tells ${this.name} to leave ${from}, but had named ${this.master}`);
