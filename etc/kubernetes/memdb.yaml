@@ -238,6 +238,41 @@ spec:
               cpu: "1"
           volumeMounts:
             - { name: data, mountPath: /var/lib/memdb }
+        # New pods join one at a time. Two that join together are a majority of the new replicas of some partitions,
+        # which then refuse requests until the other nodes have resolved their names and connected to them.
+        - name: wait-for-turn
+          image: "registry.example/memdb:0.3.0"
+          imagePullPolicy: IfNotPresent
+          securityContext:
+            allowPrivilegeEscalation: false
+            capabilities:
+              drop:
+              - ALL
+            readOnlyRootFilesystem: true
+          command:
+            - node
+            - -e
+            - |
+              const ordinal = Number(process.env.POD.split('-').at(-1));
+              if (ordinal < 3 || fs.existsSync('/var/lib/memdb/identity.json')) process.exit(0);
+              const url = `http://memdb-${ordinal - 1}.${process.env.DOMAIN}:10100/readyz`;
+              process.on('SIGTERM', () => process.exit(1));
+              setInterval(async () => {
+                const answer = await fetch(url, { signal: AbortSignal.timeout(5000) }).catch((error) => error);
+                if (answer.ok) process.exit(0);
+                console.log(`waiting for ${url}: ${answer.status ?? answer.cause ?? answer}`);
+              }, 2000);
+          env:
+            - { name: NAMESPACE, valueFrom: { fieldRef: { fieldPath: metadata.namespace } } }
+            - { name: POD, valueFrom: { fieldRef: { fieldPath: metadata.name } } }
+            - { name: DOMAIN, value: "memdb.$(NAMESPACE).svc.cluster.local" }
+          resources:
+            limits:
+              memory: 2Gi
+            requests:
+              cpu: "1"
+          volumeMounts:
+            - { name: data, mountPath: /var/lib/memdb, readOnly: true }
       containers:
         - name: memdb
           image: "registry.example/memdb:0.3.0"

@@ -71,7 +71,9 @@ export class PodSandbox {
       ...['--no-new-privs', '--pdeathsig=SIGKILL'],
       ...['env', '--ignore-environment', ...environment.map(([name, value]) => `${name}=${value}`)],
     ];
-    return new Program(this.#t, join(image, 'bin/memdb.js'), words, { directory: '/', through });
+    // The only `command` here is `node`; the entry point of the image is `memdb`.
+    const [script, ...rest] = container.command?.slice(1) ?? [join(image, 'bin/memdb.js'), ...words];
+    return new Program(this.#t, script, rest, { directory: '/', through });
   }
 }
 

@@ -153,7 +153,10 @@ export class StandInKubelet {
     const { pod, sandbox, programs } = running;
     const isWanted = (): boolean => !running.isDeleted && !this.#isStopping;
     for (const container of pod.spec.initContainers ?? []) {
-      const { code, stderr } = await sandbox.start(container).ended;
+      const program = sandbox.start(container);
+      while (program.running && isWanted()) await hold(POLL_MS);
+      if (!isWanted()) return await stopContainer(program);
+      const { code, stderr } = await program.ended;
       if (code !== 0) throw new Error(`${pod.metadata.name}, ${container.name}: ${stderr}`);
     }
     const [container] = pod.spec.containers;

@@ -13,8 +13,8 @@ spec:
     matchLabels: { app: {{ $name }} }
   policyTypes: [Ingress]
   ingress:
-    # Each process of a pod has a port of its own.
-    - ports: [{ port: 10000, endPort: 10099 }]
+    # Each process of a pod has a port of its own. At 10100, a new pod asks whether the one before it has joined.
+    - ports: [{ port: 10000, endPort: 10100 }]
       from:
         - podSelector:
             matchExpressions:

@@ -50,6 +50,37 @@ spec:
             {{- toYaml .Values.resources | nindent 12 }}
           volumeMounts:
             - { name: data, mountPath: /var/lib/memdb }
+        # New pods join one at a time. Two that join together are a majority of the new replicas of some partitions,
+        # which then refuse requests until the other nodes have resolved their names and connected to them.
+        - name: wait-for-turn
+          {{- include "memdb.container" . | nindent 10 }}
+          command:
+            - node
+            - -e
+            - |
+              const ordinal = Number(process.env.POD.split('-').at(-1));
+              if (ordinal < 3 || fs.existsSync('/var/lib/memdb/identity.json')) process.exit(0);
+              const url = `{{ lower $scheme }}://{{ $name }}-${ordinal - 1}.${process.env.DOMAIN}:10100/readyz`;
+              process.on('SIGTERM', () => process.exit(1));
+              setInterval(async () => {
+                const answer = await fetch(url, { signal: AbortSignal.timeout(5000) }).catch((error) => error);
+                if (answer.ok) process.exit(0);
+                console.log(`waiting for ${url}: ${answer.status ?? answer.cause ?? answer}`);
+              }, 2000);
+          env:
+            - { name: NAMESPACE, valueFrom: { fieldRef: { fieldPath: metadata.namespace } } }
+            - { name: POD, valueFrom: { fieldRef: { fieldPath: metadata.name } } }
+            - { name: DOMAIN, value: "{{ include "memdb.podDomain" . }}" }
+            {{- if .Values.tls.enabled }}
+            - { name: NODE_EXTRA_CA_CERTS, value: /etc/memdb-tls/ca.crt }
+            {{- end }}
+          resources:
+            {{- toYaml .Values.resources | nindent 12 }}
+          volumeMounts:
+            - { name: data, mountPath: /var/lib/memdb, readOnly: true }
+            {{- if .Values.tls.enabled }}
+            - { name: tls, mountPath: /etc/memdb-tls, readOnly: true }
+            {{- end }}
       containers:
         - name: memdb
           {{- include "memdb.container" . | nindent 10 }}
