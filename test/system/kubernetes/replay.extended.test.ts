@@ -28,7 +28,7 @@ async function startKubernetes(t: ExecutionContext) {
   await plane.makeRestrictedNamespace(NAMESPACE);
   const kubelet = new StandInKubelet(t, plane, NAMESPACE);
   const memdb = async (...words: string[]): Promise<Document> =>
-    JSON.parse((await kubelet.exec('memdb-0', ...words, '--json')).stdout.toString());
+    JSON.parse((await kubelet.exec('memdb-0', ...words, '--json', '--timeout=20s')).stdout.toString());
   return {
     kubelet,
     memdb,
