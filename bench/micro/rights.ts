@@ -8,7 +8,7 @@ import { encoded, type Words } from '../../test/redis/support/raw-redis.js';
 /**
  * What the check of rights costs: the processor's time for a command of a key with prefixes, against that of a key that
  * may do everything. One node without disk or replicas does the least other work, so the share is highest here. The two
- * keys take turns, and the median of their ratios counts. `node dist/bench/micro/rights.js [SECONDS FOR EACH LOAD]`
+ * keys take turns in random order, and the median of their ratios counts. `node dist/bench/micro/rights.js [SECONDS FOR EACH LOAD]`
  */
 const SECONDS = Number(process.argv[2] ?? 10);
 const BATCH = 200;
@@ -76,7 +76,7 @@ for (const [name, database, commandOf] of LOADS) {
   const turns: number[][] = [];
   for (const endMs = performance.now() + 1000 * SECONDS; performance.now() < endMs; ) {
     const turn = [0, 0];
-    for (const at of turns.length % 2 === 0 ? [0, 1] : [1, 0]) turn[at] = await microsecondsEach(sockets[at], pipeline);
+    for (const at of Math.random() < 0.5 ? [0, 1] : [1, 0]) turn[at] = await microsecondsEach(sockets[at], pipeline);
     turns.push(turn);
   }
   const percent = 100 * (median(turns.map(([full, restricted]) => restricted / full)) - 1);

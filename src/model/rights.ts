@@ -1,4 +1,5 @@
 import { DATABASE_PREFIX_BYTES, DATABASES, databaseOfBytes, isAtomicDatabase } from './database-prefix.js';
+import { PrefixList } from './prefix-list.js';
 
 /** The right to write includes the right to read. */
 export type Access = 'read' | 'write';
@@ -24,8 +25,8 @@ export class Rights {
   readonly grants: Grants;
   /** A key of role `viewer` has no right to any data, and may ask a node only about its state. */
   readonly isViewer: boolean;
-  readonly #readable: readonly Uint8Array[];
-  readonly #writable: readonly Uint8Array[];
+  readonly #readable: PrefixList;
+  readonly #writable: PrefixList;
   /** 1 at the number of each allowed database. */
   readonly #databases: Uint8Array;
 
@@ -34,8 +35,8 @@ export class Rights {
     this.keyId = keyId;
     this.grants = grants;
     this.isViewer = isViewer;
-    this.#readable = shortestPrefixes([...write, ...read]);
-    this.#writable = shortestPrefixes(write);
+    this.#readable = new PrefixList([...write, ...read]);
+    this.#writable = new PrefixList(write);
     this.#databases = new Uint8Array(DATABASES).fill(databases === undefined ? 1 : 0);
     for (const database of databases ?? []) this.#databases[database] = 1;
   }
@@ -52,6 +53,10 @@ export class Rights {
 
   /** The prefixes that the key has this right to. None begins with another. */
   prefixes(access: Access): readonly Uint8Array[] {
+    return this.#listOf(access).all;
+  }
+
+  #listOf(access: Access): PrefixList {
     return access === 'read' ? this.#readable : this.#writable;
   }
 
@@ -62,20 +67,12 @@ export class Rights {
   /** Whether the right covers every key of a database; without `database`, of all databases. */
   allowsAll(access: Access, database?: number): boolean {
     const hasDatabase = database === undefined ? !this.#databases.includes(0) : this.allowsDatabase(database);
-    return hasDatabase && this.prefixes(access)[0]?.length === 0;
+    return hasDatabase && this.#listOf(access).matchesAll;
   }
 
   /** Whether a name begins with one of the prefixes. That is the whole rule for a channel. Hot path. */
   allowsName(access: Access, bytes: Uint8Array, start = 0, length: number = bytes.length): boolean {
-    const prefixes = this.prefixes(access);
-    for (let index = 0; index < prefixes.length; index++) {
-      const prefix = prefixes[index];
-      if (prefix.length > length) continue;
-      let at = 0;
-      while (at < prefix.length && prefix[at] === bytes[start + at]) at++;
-      if (at === prefix.length) return true;
-    }
-    return false;
+    return this.#listOf(access).matches(bytes, start, length);
   }
 
   /**
@@ -140,13 +137,6 @@ export class Rights {
   #lacks(right: string): string {
     return `the ${this.isViewer ? 'viewer' : 'client'} key "${this.keyId}" has no right to ${right}`;
   }
-}
-
-/** The prefixes in UTF-8 and in order, without those that begin with another. */
-function shortestPrefixes(prefixes: readonly string[]): Uint8Array[] {
-  const kept: string[] = [];
-  for (const prefix of prefixes.toSorted()) if (!kept.some((shorter) => prefix.startsWith(shorter))) kept.push(prefix);
-  return kept.map((prefix) => new Uint8Array(Buffer.from(prefix)));
 }
 
 /** A name in quotes, as printable ASCII: it goes into a line of RESP, a log and a terminal. */
