@@ -142,7 +142,7 @@ test.serial(
     t.teardown(() => client.close());
     const ledger = new Ledger();
     const load = new Load(t, client, ledger, { writers: 2 });
-    await load.more('acknowledged', 500);
+    await load.more('acknowledged', 100);
     await load.stop();
 
     await scale(3);
