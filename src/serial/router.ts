@@ -266,7 +266,7 @@ export class SerialRouter implements PaxosForwardingCallbacks<SerialOperation> {
     const chosen = isChosen ? this.#proposerOfRoutedOperation(operation) : 0;
     if (chosen !== 0) return chosen;
     const supportsOpenings = sets.format >= FORMAT_WITH_STREAMED_PROPOSALS;
-    if (supportsOpenings && ballots.isContended(hash, turn.nowMs)) return this.preferredReplica(hash);
+    if (supportsOpenings && ballots.isContended(hash, turn.nowMs)) return this.#proposerOfContendedKey(operation);
     if (coordinator.roundDriverOf(operation) !== undefined) return self;
     if (!supportsOpenings) return this.preferredReplica(hash);
     if (!store.lookup(hash, key.view, key.start, key.length, operation.namespace) || !store.found.serial) return self;
@@ -274,6 +274,17 @@ export class SerialRouter implements PaxosForwardingCallbacks<SerialOperation> {
     if (driver === self) return self;
     if (this.#takesKeyFrom(driver, operation, store.found.lsn)) return self;
     return this.isLiveReplica(driver, hash) ? driver : this.preferredReplica(hash);
+  }
+
+  /**
+   * The replica on which competing proposers agree. A collection goes to the highest bidder instead of the preferred
+   * replica, which may have returned without its pages and would only hand each operation back.
+   */
+  #proposerOfContendedKey({ hash, key, namespace }: SerialOperation): number {
+    const { store } = this.#options;
+    const isSerial = store.lookup(hash, key.view, key.start, key.length, namespace) && store.found.serial;
+    const bidder = isSerial && store.found.head.hasRoot ? store.found.head.promisedNode : 0;
+    return bidder !== 0 && this.isLiveReplica(bidder, hash) ? bidder : this.preferredReplica(hash);
   }
 
   /** The proposer of an operation that was routed to this replica; 0 if it has yet to be chosen. Hot path. */

@@ -20,7 +20,8 @@ export class RedisStage {
 
   /** Sends a pipeline; the list fills with its replies. */
   send(node: string, commands: readonly Words[]): (string | undefined)[] {
-    const connection = this.#connections.get(node) ?? new RedisConnection(this.#ports, node);
+    const known = this.#connections.get(node);
+    const connection = known?.isClosed === false ? known : new RedisConnection(this.#ports, node);
     this.#connections.set(node, connection);
     this.world.runUntil(() => connection.isReady, this.world.nowMs + 1000);
     const replies: (string | undefined)[] = [];
