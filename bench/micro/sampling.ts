@@ -32,13 +32,13 @@ const LOADS: readonly (readonly [command: (key: number) => string, replyBytes: n
 let isOn = true;
 /** The samplers' clock stands still while they are off, so that they see the full rate. */
 let offMs = 0;
-const { onOperation, onCommandEnded } = Inspection.prototype;
+const { onOperation, isSlowSince } = Inspection.prototype;
 const { next } = Sampler.prototype;
 Inspection.prototype.onOperation = function (request, serial) {
   if (isOn) onOperation.call(this, request, serial);
 };
-Inspection.prototype.onCommandEnded = function (connection, startedMs, describe) {
-  if (isOn) onCommandEnded.call(this, connection, startedMs, describe);
+Inspection.prototype.isSlowSince = function (startedMs) {
+  return isOn && isSlowSince.call(this, startedMs);
 };
 Sampler.prototype.next = function (nowMs, intervalMax) {
   return next.call(this, nowMs - offMs, intervalMax);

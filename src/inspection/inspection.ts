@@ -110,13 +110,18 @@ export class Inspection {
     });
   }
 
+  /** Whether a request that began then, and ends now, is slow. Hot path. */
+  isSlowSince(startedMs: number): boolean {
+    return this.#options.clock.monotonicMs() - startedMs >= this.thresholdMs;
+  }
+
   /**
-   * Notes the end of a Redis command that may have taken many operations, such as KEYS. It is logged if it was slow,
-   * unless one of its operations was, whose entry has stages.
+   * Logs a slow Redis command that may have taken many operations, such as KEYS, unless one of its operations was slow
+   * too, whose entry has stages.
    */
-  onCommandEnded(connection: ClientConnection, startedMs: number, describe: () => TimedRequest): void {
+  onSlowCommand(connection: ClientConnection, startedMs: number, describe: () => TimedRequest): void {
     const nowMs = this.#options.clock.monotonicMs();
-    if (nowMs - startedMs < this.thresholdMs || (this.#lastSlowMs.get(connection) ?? -1) > startedMs) return;
+    if ((this.#lastSlowMs.get(connection) ?? -1) > startedMs) return;
     this.#logSlow(connection, nowMs - startedMs, nowMs, describe);
   }
 

@@ -72,12 +72,13 @@ export class InspectedRedisSession implements ClientConnection {
     this.#inspection.countError(this, errorCodeOf(latin1Of(bytes, start, Math.min(start + 17, bytes.length))));
   }
 
-  /** Notes the end of a command that did not take the fast path, with its reply or failure. */
+  /** Notes the end of a command that did not take the fast path, with its reply or failure. Hot path. */
   onCommandEnded(name: Uint8Array, given: Arguments, startedMs: number, outcome: unknown): void {
+    if (!this.#inspection.isSlowSince(startedMs)) return;
     const command = findCommand(name);
     // A blocking pop waits on purpose.
     if (command === undefined || command.flags.includes('blocking')) return;
-    this.#inspection.onCommandEnded(this, startedMs, () => ({
+    this.#inspection.onSlowCommand(this, startedMs, () => ({
       key: keyInDatabase(this.#parts.state.database, firstKeyOf(command, given) ?? NO_KEY),
       operation: command.name,
       stages: '',
