@@ -5,14 +5,14 @@ import { SIM_PORT, SimCluster } from '../world/sim-cluster.js';
 import { ClientRun } from './client-run.js';
 import type { RunReport, SimulateOptions } from './simulate.js';
 
-const FAULTS = ['move', 'crash', 'move', 'none'] as const;
+const FAULTS = ['lost-links', 'move', 'crash', 'move'] as const;
 const PLAIN_KEYS = 200;
 /** More than one page of `usage` has. */
 const ATOMIC_KEYS = 300;
 const REPORTS_PER_INCIDENT = 4;
 const TIMEOUT_MS = 30_000;
 
-/** An operator asks for `memdb usage` while nodes crash and partitions move. Each report must count each key once. */
+/** An operator asks for `memdb usage` while links break, nodes crash and partitions move. Each report must count each key once. */
 export function simulateInspection(options: SimulateOptions): Promise<RunReport> {
   return new Run(options.seed).play(options, 'inspection', FAULTS.length);
 }
@@ -51,6 +51,7 @@ class Run extends ClientRun {
     this.begin(fault, struck);
     world.at(world.nowMs + random.between(0, 10), () => {
       if (fault === 'crash') cluster.crash(struck, { powerLoss: false });
+      if (fault === 'lost-links') this.#leaveOnlyLinkTo(struck);
       if (fault !== 'move') return;
       const { number, reconfigurer } = cluster.node(struck);
       reconfigurer?.submit({ kind: 'weigh', node: number, weight: random.pick([0.1, 8]) }, false);
@@ -63,5 +64,15 @@ class Run extends ClientRun {
     }
     if (fault === 'crash') cluster.start([struck]);
     await this.pass(2000);
+  }
+
+  /** For a while the operator can ask only this node, also about the partitions that it does not hold. */
+  #leaveOnlyLinkTo(kept: string): void {
+    const { world } = this;
+    for (const name of this.#cluster.names.filter((name) => name !== kept)) {
+      world.cut('operator', name);
+      world.reset('operator', name);
+    }
+    world.at(world.nowMs + 2000, () => world.heal());
   }
 }
