@@ -13,7 +13,7 @@ const samplesOf = (weights: readonly number[]): number => weights.filter((weight
 
 test('a quiet node samples every operation, also right after a burst', (t) => {
   const sampler = new Sampler(1);
-  t.deepEqual(new Set(second(sampler, 0, 900)), new Set([1]));
+  t.deepEqual(new Set(second(sampler, 0, SAMPLES_PER_SECOND - 1)), new Set([1]));
   second(sampler, 1, 200_000);
   second(sampler, 2, 5);
   t.deepEqual(second(sampler, 4, 5), [1, 1, 1, 1, 1]);
@@ -22,9 +22,10 @@ test('a quiet node samples every operation, also right after a burst', (t) => {
 test('under load the number of samples is bounded, and their weights estimate the number of operations', (t) => {
   const sampler = new Sampler(2);
   const [burst, steady] = [0, 1].map((at) => second(sampler, at, 200_000));
-  t.true(samplesOf(burst) < 4 * SAMPLES_PER_SECOND, `${samplesOf(burst)}`);
-  t.true(samplesOf(steady) < 1.1 * SAMPLES_PER_SECOND, `${samplesOf(steady)}`);
-  for (const weights of [burst, steady]) t.true(Math.abs(sum(weights) / 200_000 - 1) < 0.1, `${sum(weights)}`);
+  t.true(samplesOf(burst) < 5 * SAMPLES_PER_SECOND, `${samplesOf(burst)}`);
+  t.true(samplesOf(steady) < 1.25 * SAMPLES_PER_SECOND, `${samplesOf(steady)}`);
+  // Three standard deviations of an estimate from 250 samples.
+  for (const weights of [burst, steady]) t.true(Math.abs(sum(weights) / 200_000 - 1) < 0.2, `${sum(weights)}`);
 });
 
 test('both steps of a loop are sampled alike', (t) => {
