@@ -4,6 +4,7 @@ import { registerTlsMetrics } from '../../src/daemon/node-tls.js';
 import { joinMetrics } from '../../src/platform/telemetry/join-metrics.js';
 import { JsonTelemetry } from '../../src/platform/telemetry/json-telemetry.js';
 import { RedisServer, type RedisServerOptions } from '../../src/redis/endpoint/redis-server.js';
+import { SentinelServer, type SentinelServerOptions } from '../../src/redis/sentinel/sentinel-server.js';
 import { SimCluster } from '../harness/simulator/world/sim-cluster.js';
 import { SimSession } from '../harness/simulator/world/sim-session.js';
 import { SimWorld } from '../harness/simulator/world/sim-world.js';
@@ -35,8 +36,9 @@ function exported(): Set<string> {
   session.set('n1', '', 'refused');
   const telemetry = new JsonTelemetry();
   registerTlsMetrics(telemetry, { expiresMs: 0 }, () => 0);
-  // Registers the Redis metrics. The server does not listen, so it needs no other options.
+  // Registers the Redis metrics. The servers do not listen, so they need no other options.
   new RedisServer({ telemetry } as unknown as RedisServerOptions);
+  new SentinelServer({ telemetry } as unknown as SentinelServerOptions);
   const { counters, gauges, histograms } = telemetry.reading();
   const process = [counters, gauges, histograms].flatMap(Object.keys).map((name) => name.replace(/\{.*/, ''));
   return new Set([...cluster.ports('n1').telemetry.names, ...process, ...namesIn(joinMetrics([]))]);
