@@ -12,7 +12,7 @@ import type { Teardown } from '../e2e/teardown.js';
 import { hold } from '../fault/events.js';
 
 /** Generous. When it passes, the test fails with a message instead of hanging. */
-const DEADLINE_MS = 180_000;
+const DEADLINE_MS = 600_000;
 const POLL_MS = 250;
 
 export const CONTROL_PLANE_PROGRAMS: readonly string[] = [

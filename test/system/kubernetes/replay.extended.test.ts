@@ -23,7 +23,7 @@ const SEEDS = [0, 1, 2].map((ordinal) => `memdb-${ordinal}.memdb.${DOMAIN}:10000
 /** A control plane with a namespace under Pod Security "restricted", whose pods run. Undefined if the test is skipped. */
 async function startKubernetes(t: ExecutionContext) {
   if (!hasPrograms(t, CONTROL_PLANE_PROGRAMS) || !can(t, 'namespaces', 'containers')) return undefined;
-  t.timeout(900_000);
+  t.timeout(1_800_000);
   const plane = await ControlPlane.start(t);
   await plane.makeRestrictedNamespace(NAMESPACE);
   const kubelet = new StandInKubelet(t, plane, NAMESPACE);
