@@ -44,17 +44,6 @@ test('a warning names the nodes whose keys differ, and those that cannot enforce
   );
 });
 
-test('a warning names the nodes whose keys differ, and those that cannot enforce the rights in them', (t) => {
-  const three = topologyOf([1, 2, 3]);
-  const keys = (digest: string, hasRights = false) => ({ keysFile: { digest, hasRights } });
-  t.deepEqual(healthOf(three, keys('a'), keys('a'), {}).warnings, []);
-  t.regex(
-    healthOf(three, keys('b'), keys('a'), keys('a')).warnings.join(),
-    /^node 1: the keys differ from those of nodes 2, 3;/,
-  );
-  t.regex(healthOf(three, keys('a', true), {}, {}).warnings.join(), /^nodes 2, 3: the keys differ, since an earlier release/);
-});
-
 test('a node that is reachable but not yet serving requests does not count towards a quorum', (t) => {
   t.like(healthOf(topologyOf([1, 2, 3]), {}, { serves: false }, undefined), { level: 'critical', unavailable: 1 });
 });
