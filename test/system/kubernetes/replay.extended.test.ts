@@ -106,7 +106,7 @@ test.serial('with the chart and TLS, 3 → 5 → 3 → 5 pods, a rollback and an
   t.deepEqual(await secrets(), firstSecrets);
 
   // A Redis client asks the service for Sentinel, which leads to any pod, and checks the name of each certificate.
-  const { password } = await memdb('redis-url');
+  const { password } = JSON.parse((await kubelet.exec('memdb-0', 'redis-url', '--json')).stdout.toString());
   const redis = new Redis({
     ...{ name: 'memdb', password, sentinelPassword: password, tls, enableTLSForSentinelMode: true },
     sentinels: [{ host: kubelet.pod('memdb-1').address, port: 26_379 }],
