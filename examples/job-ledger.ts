@@ -78,7 +78,7 @@ export class JobLedger {
     while ((await count('waiting', 'active')) > 0) await delay(lookMs);
     const completed = await count('completed');
     await Promise.all(this.#workers.map((worker) => worker.close()));
-    await this.#repeated(() => this.#queue.obliterate({ count: 200 }));
+    await this.#repeated(() => this.#queue.obliterate({ count: 50 }));
     await this.#queue.close();
     for (const client of this.#clients) client.disconnect();
     return {
@@ -97,7 +97,7 @@ export class JobLedger {
       try {
         return await call();
       } catch (error) {
-        const passing = /^(INDOUBT|NOREPLICAS|CLUSTERDOWN|TRYAGAIN|LOADING|READONLY) /;
+        const passing = /^(INDOUBT|NOREPLICAS|CLUSTERDOWN|TRYAGAIN|LOADING|READONLY) |^ERR the script took longer/;
         if (!(error instanceof Error && passing.test(error.message))) throw error;
         this.#note(error);
       }
