@@ -1,6 +1,5 @@
 /**
- * A node samples about this many operations of each kind a second, and so all of them while there are fewer. A sample
- * takes up to 10 µs, so each busy kind costs at most a quarter of a percent of a core.
+ * A node samples about this many operations of each kind a second, and so all of them while there are fewer.
  */
 export const SAMPLES_PER_SECOND = 250;
 const WINDOW_MS = 1000;

@@ -25,7 +25,7 @@ const SHORT_WRITE_BYTES_MAX = 4096;
 const EVENT_LOOP_BUSY_DELAY_MS = 10;
 /** The adaptive limit on the bytes of unanswered long writes never falls below this. */
 const LONG_WRITE_LIMIT_BYTES_MIN: number = 256 * 1024;
-/** The adaptive limit on the bytes of unanswered long writes grows by this factor at each check that runs on time. */
+/** The limit on the bytes of unanswered long writes grows by this factor whenever the event loop was not lagging. */
 const LONG_WRITE_LIMIT_GROWTH = 1.1;
 
 const TOO_MANY_WRITES_ERROR: ReplyError = refusal(

@@ -32,8 +32,8 @@ type Records = Pick<Segment, 'bytes' | 'view'>;
 
 /**
  * Called when a peer's Paxos state of a collection cannot be stored because some of its tree pages are missing here. If
- * `isRelayed`, the state may be stored like a late Accept once they arrive. `key` and `state` are valid during the call
- * only.
+ * `isRelayed` (it came by an Accept or a repair, not a transfer), the state may be stored under the usual Accept rules
+ * once the pages arrive. `key` and `state` are valid during the call only.
  */
 export type MissingPagesCallback = (hash: number, key: Uint8Array, state: SerialState, isRelayed: boolean) => void;
 
