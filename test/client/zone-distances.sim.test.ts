@@ -38,7 +38,7 @@ test('a client turns to the next nearest zone while its own is down, and returns
   t.deepEqual(await readsByNode(stage.cluster, db), [90, 0, 0]);
 });
 
-test('a client follows a change of distances, but not while a call could overtake another', async (t) => {
+test('a client switches to a zone that has become nearer, but only when that cannot reorder its calls', async (t) => {
   const stage = new ZonesStage(40, { nodes: 3 });
   stage.world.network.link('app1@a', 'n1').detour(100);
   const db = await stage.client('a');

@@ -104,7 +104,7 @@ class LinkToEarlier {
   }
 }
 
-test('a restarted node is refused if its old process answers a ping, but not because delayed bytes of it arrive', (t) => {
+test('a restarted node is refused if its old process still answers a ping, but not for late packets of a dead one', (t) => {
   for (const lives of [false, true]) {
     const link = new LinkToEarlier();
     const admissions = new AdmissionServer({

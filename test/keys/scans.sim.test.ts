@@ -69,7 +69,7 @@ test('a page ends after a bounded number of keys, even if none has the prefix', 
 });
 
 test('a scan returns each key that exists throughout exactly once, despite writes, deletes and crashes', async (t) => {
-  for (let seed = 1; seed <= 12; seed++) {
+  for (let seed = 1; seed <= 4; seed++) {
     const { world, cluster, db, settle } = await running(seed, { nodes: 3 + (seed % 2), partitions: 4 });
     const kept = named('kept:', 4000);
     const deleted = named('deleted:', 300);

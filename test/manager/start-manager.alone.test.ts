@@ -74,29 +74,33 @@ async function start(t: ExecutionContext, options: Partial<ManagerOptions> = {})
   return { manager, clock, url, transport, db, logIn, tokenOf, watch };
 }
 
-test('removing an access key ends its logins, tokens, watches and live feeds, but not those of other keys', async (t) => {
-  const both = { adminKeys: [TEST_KEYS.admin, spare], clientKeys: [TEST_KEYS.client, spare] };
-  const { manager, url, db, logIn, tokenOf, watch } = await start(t, both);
-  const [admin, client] = [await tokenOf('adminKey', spare), await tokenOf('clientKey', spare)];
-  const [ofKey, ofFile, ofOther] = [await watch(client), await watch(DATA_TOKEN), await watch(TOKEN)];
-  const live = new WebSocket(`${url.replace('http', 'ws')}/live`, { headers: bearer(admin) });
-  await once(live, 'message');
-  const closed = once(live, 'close');
+// A login dials with its own key. These two run by themselves, since the other tests keep this process too busy for a handshake.
+test.serial(
+  'removing an access key ends its logins, tokens, watches and live feeds, but not those of other keys',
+  async (t) => {
+    const both = { adminKeys: [TEST_KEYS.admin, spare], clientKeys: [TEST_KEYS.client, spare] };
+    const { manager, url, db, logIn, tokenOf, watch } = await start(t, both);
+    const [admin, client] = [await tokenOf('adminKey', spare), await tokenOf('clientKey', spare)];
+    const [ofKey, ofFile, ofOther] = [await watch(client), await watch(DATA_TOKEN), await watch(TOKEN)];
+    const live = new WebSocket(`${url.replace('http', 'ws')}/live`, { headers: bearer(admin) });
+    await once(live, 'message');
+    const closed = once(live, 'close');
 
-  manager.setAccess({ ...access, dataToken: 'another' });
-  t.is((await closed)[0], 4401);
-  for (const { ends } of [ofKey, ofFile]) t.deepEqual(await ends, ['not-authenticated', Code.Unauthenticated]);
-  for (const field of ['adminKey', 'clientKey']) t.is((await logIn(field, spare)).status, 401);
-  for (const token of [admin, client, DATA_TOKEN]) {
-    t.is((await fetch(`${url}/v1/kv`, { headers: bearer(token) })).status, 401);
-  }
-  await db.set({ key }, { headers: bearer('another') });
+    manager.setAccess({ ...access, dataToken: 'another' });
+    t.is((await closed)[0], 4401);
+    for (const { ends } of [ofKey, ofFile]) t.deepEqual(await ends, ['not-authenticated', Code.Unauthenticated]);
+    for (const field of ['adminKey', 'clientKey']) t.is((await logIn(field, spare)).status, 401);
+    for (const token of [admin, client, DATA_TOKEN]) {
+      t.is((await fetch(`${url}/v1/kv`, { headers: bearer(token) })).status, 401);
+    }
+    await db.set({ key }, { headers: bearer('another') });
 
-  await manager.close();
-  t.deepEqual(await ofOther.ends, ['shutting-down', Code.Unavailable]);
-});
+    await manager.close();
+    t.deepEqual(await ofOther.ends, ['shutting-down', Code.Unavailable]);
+  },
+);
 
-test('an idle watch ends when its token expires', async (t) => {
+test.serial('an idle watch ends when its token expires', async (t) => {
   const { clock, tokenOf, watch } = await start(t, { sessionMs: 3_600_000 });
   const { ends } = await watch(await tokenOf('clientKey', TEST_KEYS.client));
   clock.aheadMs = 3_600_000;

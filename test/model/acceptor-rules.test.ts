@@ -68,7 +68,7 @@ test('a key without a Paxos promise refuses ballots below the bound up to which 
   t.deepEqual([taken(49), taken(50)], [Array(3).fill(false), Array(3).fill(true)]);
 });
 
-test('a proposer ignores a state that an acceptor has purged, and treats the purged operation ids as dropped', (t) => {
+test('a proposer ignores a state that an acceptor has purged, and no longer recognizes retries by its operation ids', (t) => {
   const base = (state: SerialState) =>
     chooseProposalBase([...answers(state), { kind: 'state', state: plain(60), floor: WATERMARK }]);
   for (const purged of [firm(30, TOMBSTONE), { ...firm(30), expiresAtMs: 1000 }]) {

@@ -50,7 +50,7 @@ test('a server warns if its data may outgrow its container, and following the ad
 
 test('the max_memory of the Kubernetes manifest fits its memory limit', (t) => {
   const manifest = readFileSync(new URL('../../../etc/kubernetes/memdb.yaml', import.meta.url), 'utf8');
-  const limit = /limits: \{ memory: (\w+)/.exec(manifest)?.[1] ?? '';
+  const limit = /MEMDB_STORAGE_MAX_MEMORY.*?limits:\s+memory: (\w+)/s.exec(manifest)?.[1] ?? '';
   const bound = /MEMDB_STORAGE_MAX_MEMORY, value: (\w+)/.exec(manifest)?.[1] ?? '';
   t.not(warningAt(limit), '');
   t.is(warningAt(limit, { 'storage.max_memory': bound }), '');

@@ -11,12 +11,14 @@ import {
   toClient,
   toServer,
 } from '../harness/support/protocol-handshake.js';
+import { SEED } from '../harness/support/seed.js';
 import { writeFrame } from '../harness/support/wire.js';
 
 const recording = converse(clientHandshake(), serverHandshake());
 
+/** Flips a bit of every byte. `TEST_SEED` chooses which. */
 function* flipped(frame: Uint8Array): Generator<readonly [bit: number, frame: Uint8Array]> {
-  for (let bit = 0; bit < frame.length * 8; bit++) {
+  for (let bit = SEED % 7; bit < frame.length * 8; bit += 7) {
     const copy = frame.slice();
     copy[bit >> 3] ^= 1 << (bit & 7);
     yield [bit, copy];

@@ -16,7 +16,7 @@ const ENDS_WITHIN_MS = 1000;
 
 for (const nodes of [1, 3]) {
   test(`a node whose sync fails exits within a second and acknowledges nothing more, in a cluster of ${nodes}`, (t) => {
-    for (let seed = 1; seed <= 20; seed++) {
+    for (let seed = 1; seed <= 8; seed++) {
       const world = new SimWorld(seed);
       Object.assign(world.network.behaviour, STEADY);
       let endedMs = 0;

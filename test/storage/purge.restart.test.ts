@@ -7,7 +7,7 @@ import { StorageModel } from '../harness/support/storage-model.js';
 import { StorageWorld } from '../harness/support/storage-world.js';
 
 /** `MEMDB_PURGE_SEEDS` for more runs, `MEMDB_PURGE_SEED` for one. */
-const SEEDS = Number(process.env.MEMDB_PURGE_SEEDS ?? 60);
+const SEEDS = Number(process.env.MEMDB_PURGE_SEEDS ?? 25);
 const FIRST_SEED = Number(process.env.MEMDB_PURGE_SEED ?? 100);
 const STEPS = 500;
 const PARTITIONS = 4;

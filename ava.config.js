@@ -1,0 +1,12 @@
+/** The processes that run longest. They start first, so that none of them ends alone beside an idle core. */
+const LONGEST = /test-groups|kept-seeds/;
+
+export default {
+  files: ['dist/{test,test-groups}/**/*.test.js'],
+  workerThreads: false,
+  concurrency: 4,
+  timeout: '5m',
+  require: ['./dist/test/harness/support/end-process.js', './dist/test/harness/support/seed-properties.js'],
+  nodeArguments: ['--enable-source-maps'],
+  sortTestFiles: (one, other) => Number(LONGEST.test(other)) - Number(LONGEST.test(one)),
+};
