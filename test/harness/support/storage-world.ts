@@ -261,7 +261,7 @@ export class StorageWorld {
 }
 
 /** A run that consists of one serial state. */
-export function runOfState(
+function runOfState(
   key: string,
   state: SerialState,
   namespace: number = Namespace.key,

@@ -3,7 +3,7 @@ import { existsSync, readdirSync } from 'node:fs';
 import { delimiter, join } from 'node:path';
 import { repository } from '../e2e/memdb-process.js';
 
-export const CLIENT: string = join(repository, 'clients/java');
+const CLIENT: string = join(repository, 'clients/java');
 /** Where Debian's package junit5 has it. The manifests of these jars name all others that they need. */
 const JUNIT = ['junit-platform-console', 'junit-platform-reporting', 'junit-jupiter-api', 'junit-jupiter-engine'].map(
   (name) => `/usr/share/java/${name}.jar`,

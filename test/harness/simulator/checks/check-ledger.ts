@@ -22,7 +22,7 @@ export interface BankEvent {
 }
 
 /** What a read of the bank gives after each number of transfers. */
-export function statesAfter(transfers: readonly Transfer[]): Value[][] {
+function statesAfter(transfers: readonly Transfer[]): Value[][] {
   const balances = new Array<number>(ACCOUNTS).fill(0);
   let received = 0;
   const states: Value[][] = [[0, [...balances], 0]];
