@@ -32,6 +32,7 @@ const KEPT: Readonly<Record<string, readonly number[]>> = {
   moves: [822971307, 1500104291],
   'process-moves': [1],
   serial: [735970727, 1279034154, 1279034161, 1279034164, 445024020, 445024118, 421],
+  sentinel: [8],
   'serial-epochs': [1],
   'serial-expiry': [4],
   'serial-forgetting': [1],
