@@ -175,10 +175,6 @@ export class Node {
     return this.#redis;
   }
 
-  get sentinel(): Sentinel | undefined {
-    return this.#sentinel;
-  }
-
   get keyspace(): Keyspace | undefined {
     return estimateClusterKeyspace(this, this.#turn.wallMs);
   }
@@ -269,8 +265,8 @@ export class Node {
   }
 
   /**
-   * Refuses new requests, waits until those accepted are answered, syncs and closes everything. Clients close first: a
-   * request in flight on a connection that this node closed would have an unknown outcome.
+   * Sends clients and peers elsewhere, waits until the accepted requests are answered, syncs and closes everything.
+   * Clients close first: a request in flight on a connection that this node closed would have an unknown outcome.
    */
   drain(done: (error?: Error) => void): void {
     if (this.#phase !== 'running') {

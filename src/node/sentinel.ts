@@ -37,6 +37,7 @@ export class Sentinel {
   readonly #node: NodeState;
   readonly #wiring: SentinelDependencies;
   readonly #port: SentinelServer;
+  /** The addresses that this node announces while it serves. */
   #ownPorts: RedisPorts = NO_REDIS_PORTS;
   #view: SentinelView;
   #lastMajorityMs: number;
@@ -86,11 +87,6 @@ export class Sentinel {
       ports.telemetry.log('info', 'listening-sentinel', { address: formatAddress(bound) });
       begin(formatAddress({ host: advertisedHost, port: bound.port }));
     });
-  }
-
-  /** The addresses that this node announces while it serves. */
-  get ownPorts(): RedisPorts {
-    return this.#ownPorts;
   }
 
   /** Has all sentinels name other nodes from now on, and calls `done` when clients have had the time to move. */

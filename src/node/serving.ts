@@ -34,7 +34,7 @@ export interface ServingOptions {
   readonly bootstrap: Bootstrap;
   readonly handshake: () => ServerHandshakeOptions;
   readonly limits: () => NodeConfig['limits'];
-  /** Returns the error for all requests while the node is shutting down; undefined while it serves. */
+  /** Returns the error for clients' requests while the node is shutting down; undefined while it serves. */
   readonly closing: () => ReplyError | undefined;
   /** Returns the node's cluster components; undefined until the cluster is bootstrapped. */
   readonly cluster: () => ClusterComponents | undefined;

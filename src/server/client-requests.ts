@@ -70,7 +70,7 @@ export interface ClientRequestsOptions {
   readonly replication: () => ReplicationComponents | undefined;
   readonly topology: () => WireTopology | undefined;
   readonly limits: () => RequestLimits;
-  /** Returns the error for all requests while the node is shutting down; undefined while it serves. */
+  /** Returns the error for clients' requests while the node is shutting down; undefined while it serves. */
   readonly closing: () => ReplyError | undefined;
   readonly status: () => object;
   readonly backups: BackupRequests;
