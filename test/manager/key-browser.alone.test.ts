@@ -48,12 +48,13 @@ for (const database of [0, 3, 16]) {
   test.serial(`database ${database}: keys are listed in pages, and a prefix is counted and deleted`, async (t) => {
     await redis.ask(select, ...times(230, (at) => `SET a*:${at} x`), 'SET ab:1 four PX 9999999', 'RPUSH a*:list 1 2');
     await redis.ask(`SELECT ${database + 1}`, 'SET a*:1 elsewhere', select);
-    const serialKeys = node.node.store?.serial.keys;
+    const serialKeys = Number(node.node.store?.serial.keys);
     const pages = await pagesOf('GET', `/keys${query}&prefix=a*`);
     const keys = pages.flatMap((page) => page.keys);
     t.deepEqual([keys.length, new Set(keys.map(({ key }) => key)).size], [231, 231]);
     t.true(pages.every((page) => page.keys.length <= 100));
-    t.is(node.node.store?.serial.keys, serialKeys, 'looking at a key does not make it serial');
+    // The number falls when the deletions of an earlier test are purged. The listing has 230 plain keys.
+    t.true(Number(node.node.store?.serial.keys) <= serialKeys, 'looking at a key does not make it serial');
     const bytes = await redis.ask('MEMORY USAGE a*:list');
     const list = { database, key: 'a*:list', type: 'list', bytes, elements: 2, expiresAt: null };
     t.deepEqual(
