@@ -4,10 +4,17 @@
  * (docs/decisions/starting-fast.md). Source maps lead back to the sources.
  */
 import { spawnSync } from 'node:child_process';
-import { existsSync, mkdirSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join, relative } from 'node:path';
-import { fileURLToPath } from 'node:url';
-import { type BuildOptions, build, type OutputFile } from 'esbuild';
+import { fileURLToPath, pathToFileURL } from 'node:url';
+import { type BuildOptions, build } from 'esbuild';
+import { type Plugin, rolldown } from 'rolldown';
+import { type ExportsOf, HotPathRewrites } from './hot-path-rewrites.js';
+
+interface OutputFile {
+  readonly path: string;
+  readonly contents: string | Uint8Array;
+}
 
 const root = fileURLToPath(new URL('../../', import.meta.url));
 const folder = 'dist/program';
@@ -47,22 +54,57 @@ const commands = await build({
   },
 });
 
-/** The server alone, as one function: V8's code cache works for a script, but not for an ES module. */
-const server = await build({
-  ...common,
-  entryPoints: ['dist/src/server-main.js'],
-  outfile: `${folder}/platform/server.cjs`,
-  format: 'cjs',
-  define: { 'import.meta.url': '$url' },
-  banner: { js: '(function(require,$url){"use strict";' },
-  footer: { js: '})' },
+/**
+ * The server alone, as one function: V8's code cache works for a script, but not for an ES module. Unlike esbuild,
+ * Rolldown leaves constants `const`, so V8 can fold them.
+ */
+const serverBuild = await rolldown({
+  cwd: root,
+  input: 'dist/src/server-main.js',
+  platform: 'node',
+  external: common.external,
+  plugins: [ownModules()],
+  transform: { target: common.target, define: { 'import.meta.url': '$url' } },
+  optimization: { inlineConst: { mode: 'all', pass: 5 } },
 });
+const { output } = await serverBuild.generate({
+  file: `${folder}/platform/server.cjs`,
+  format: 'cjs',
+  codeSplitting: false,
+  sourcemap: true,
+  sourcemapExcludeSources: true,
+  minify: { mangle: false, compress: { keepNames: { function: true, class: true } }, codegen: { asciiOnly: true } },
+  postBanner: '(function(require,$url){"use strict";',
+  postFooter: '})',
+});
+const server = output.map((file) => ({
+  path: join(root, folder, 'platform', file.fileName),
+  contents: file.type === 'chunk' ? file.code : file.source,
+}));
 
-write([...server.outputFiles, ...commands.outputFiles]);
+write([...server, ...commands.outputFiles]);
 // Lets the bundle's `readLua` load Lua already metered, instead of instrumenting it again.
 const { readLua } = await import(new URL('../src/platform/lua-file.js', import.meta.url).href);
 writeFileSync(join(root, folder, 'platform/lua.wasm'), readLua());
 writeCodeCache();
+
+/** Loads MemDB's own modules with their source maps, and rewrites them for speed. */
+function ownModules(): Plugin {
+  const rewrites = new HotPathRewrites();
+  const isOwn = (id: string): boolean => /^(?:dist\/src|protocol\/dist|ring\/dist)\//.test(relative(root, id));
+  return {
+    name: 'own-modules',
+    load: (id) => (isOwn(id) ? { code: readFileSync(id, 'utf8'), map: readFileSync(`${id}.map`, 'utf8') } : null),
+    async transform(code, id) {
+      if (!isOwn(id)) return null;
+      const exportsOf: ExportsOf = async (specifier) => {
+        const imported = (await this.resolve(specifier, id))?.id;
+        return imported !== undefined && isOwn(imported) ? await import(pathToFileURL(imported).href) : undefined;
+      };
+      return { code: await rewrites.apply(code, exportsOf), map: null };
+    },
+  };
+}
 
 /** Writes entry points last, so that a concurrent start finds their imports. Then removes files of earlier builds. */
 function write(files: readonly OutputFile[]): void {

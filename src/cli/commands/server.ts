@@ -1,6 +1,7 @@
 import { type Command, Option } from 'commander';
 import { type ConfigSources, type LoadedConfig, loadConfig } from '../../config/load-config.js';
 import { printConfig } from '../../config/print-config.js';
+import { clearIfLeft } from '../../daemon/left-directory.js';
 import { loadKeys } from '../../daemon/load-keys.js';
 import { loadNodeTls } from '../../daemon/node-tls.js';
 import type { RunServerOptions } from '../../daemon/run-server.js';
@@ -66,7 +67,7 @@ function registerServer(program: Command, context: CliContext, run: RunServer): 
         const loaded = load();
         context.report.result(loaded.config as unknown as JsonValue, printConfig(loaded));
       } else if (options.checkConfig === true) checkConfig(load(), context);
-      else if (options.clearIfLeft === true) await clearDataDirectory(load().config.node.dataDir, context);
+      else if (options.clearIfLeft === true) clearDataDirectory(load().config.node.dataDir, context);
       else {
         const { parentChannel: withParent = false, supervised: isSupervised = false } = options;
         context.exitCode = await run({ load, withParent, isSupervised, context });
@@ -82,8 +83,8 @@ function checkConfig(loaded: LoadedConfig, context: CliContext): void {
   context.report.result({ valid: true, warnings }, 'the configuration and the files that it names are valid\n');
 }
 
-async function clearDataDirectory(directory: string, context: CliContext): Promise<void> {
-  const cleared = (await import('../../daemon/left-directory.js')).clearIfLeft(directory);
+function clearDataDirectory(directory: string, context: CliContext): void {
+  const cleared = clearIfLeft(directory);
   const text = cleared
     ? `the node of ${directory} had left its cluster; the directory is empty now, and a server there joins as a new node`
     : `${directory} stays as it is: it is not of a node that has left and has no data`;
