@@ -46,3 +46,13 @@ test('the buffer pool ignores memory that it did not allocate', (t) => {
   pool.release(new Uint8Array(MIB));
   t.is(pool.bytes, 0);
 });
+
+test('the pool keeps more memory while segments are taken in quick succession, and releases it afterwards', (t) => {
+  const pool = new BufferPool();
+  const pieces = Array.from({ length: 100 }, () => pool.take(MIB).memory);
+  pool.sweep(1000);
+  for (const memory of pieces) pool.release(memory);
+  t.is(pool.bytes, 64 * MIB);
+  pool.sweep(1250);
+  t.is(pool.bytes, 4 * MIB);
+});

@@ -211,6 +211,7 @@ export class Compactor {
     const nowMs = clock.monotonicMs();
     const pressed = this.#isUnderMemoryPressure();
     pool.underPressure = pressed;
+    pool.sweep(nowMs);
     const paced = pressed || (this.#budgetBytes > 0 && this.#liveFractionOfLog() < TARGET_LIVE_FRACTION);
     const isDamaged = ordered.some((segment) => segment.fileIsDamaged);
     if (!paced && !isDamaged && nowMs < this.#idleUntilMs) return false;

@@ -12,6 +12,12 @@ const SHARED_ARENA_SEGMENT_BYTES_MIN: number = 4 * 1024 * 1024;
  * frees at once.
  */
 const SPARE_SEGMENTS = 4;
+/**
+ * While more than `SPARE_SEGMENTS` are taken within `BUSY_MS`, up to this much is kept. Under long values the log grows
+ * and shrinks by dozens of segments, and replacing them all the time would keep the garbage collector running.
+ */
+const BUSY_SPARE_BYTES: number = 4 * ARENA_BYTES;
+const BUSY_MS = 200;
 
 /**
  * Recycles the memory of segments. A fresh buffer of 8 MiB costs 6 ms of page faults, and every few of them a garbage
@@ -28,6 +34,10 @@ export class BufferPool {
   readonly #arenas: Map<ArrayBufferLike, Arena> = new Map();
   #spareBytesMax = 0;
   #underPressure = false;
+  /** Segments taken since `#sweptMs`. */
+  #taken = 0;
+  #sweptMs = 0;
+  #isBusy = false;
   /** Bytes of spare memory that occupy RAM. */
   bytes = 0;
 
@@ -37,9 +47,19 @@ export class BufferPool {
     this.#releaseSpareArenas();
   }
 
+  /** Call now and then: releases the spare memory of a load that has ended. */
+  sweep(nowMs: number): void {
+    if (nowMs - this.#sweptMs < BUSY_MS) return;
+    this.#isBusy = this.#taken * BUSY_MS > SPARE_SEGMENTS * (nowMs - this.#sweptMs);
+    this.#taken = 0;
+    this.#sweptMs = nowMs;
+    this.#releaseSpareArenas();
+  }
+
   /** Allocates `bytes` of memory for a log segment. The memory is zeroed unless `recycled` is true. */
   take(bytes: number): { readonly memory: Uint8Array; readonly recycled: boolean } {
     this.#spareBytesMax = SPARE_SEGMENTS * roundUpToMemoryPages(bytes);
+    this.#taken++;
     const piece = this.#allocateFromExistingArenas(bytes) ?? this.#newArena(bytes).take(bytes);
     if (piece === undefined) throw new Error(`an arena was made too small for ${bytes} bytes`);
     this.bytes = this.#spareBytes();
@@ -67,9 +87,10 @@ export class BufferPool {
   }
 
   #releaseSpareArenas(): void {
+    const bytesMax = this.#underPressure ? 0 : Math.max(this.#spareBytesMax, this.#isBusy ? BUSY_SPARE_BYTES : 0);
     let bytes = this.#spareBytes();
     for (const arena of [...this.#arenas.values()].reverse()) {
-      if (bytes <= (this.#underPressure ? 0 : this.#spareBytesMax)) break;
+      if (bytes <= bytesMax) break;
       if (!arena.isFree) continue;
       bytes -= arena.spareBytes;
       this.#arenas.delete(arena.memory);
