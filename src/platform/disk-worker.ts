@@ -38,8 +38,11 @@ export interface DiskReplyError {
   readonly offset?: number;
 }
 
-/** Zeros to write into preallocated files. With `fallocate` instead, each block's first sync would write metadata. */
-const zeros = new Uint8Array(1024 * 1024);
+/**
+ * Zeros to write into preallocated files. With `fallocate` instead, each block's first sync would write metadata. Linux
+ * caches a file in pieces as large as these writes, and each later write and sync walks through its whole piece.
+ */
+const zeros = new Uint8Array(64 * 1024);
 const device = new DeviceReader();
 
 serveRequestsInWorker(performDiskRequest, ({ content }) =>
