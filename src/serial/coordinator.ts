@@ -68,6 +68,8 @@ export class SerialCoordinator extends QuorumRequests<RoundDriver> implements Se
    */
   readonly #scheduledDrivers: RoundDriver[] = [];
   #scheduledCount = 0;
+  /** The key hash of the last operation that was queued. */
+  #lastHash = -1;
   /** The majority quorum of each replica set, indexed by `ReplicaSet.index`. */
   #majorities: Quorum[] = [];
   /** Bytes of the values in the operations in flight. */
@@ -108,10 +110,12 @@ export class SerialCoordinator extends QuorumRequests<RoundDriver> implements Se
     }
     this.#heldBytes += operation.heldBytes;
     this.pending++;
+    const { hash } = operation;
     const isAlone = driver.set.members.length === 1 && this.options.store.durability === 'none';
     driver.add(operation);
-    // Without a disk or a peer to wait for, batching gains nothing.
-    if (isAlone && this.#scheduledCount === 1) this.#startScheduledAttempts();
+    // Without a disk or a peer to wait for, batching gains only if operations on one key follow each other.
+    if (isAlone && this.#scheduledCount === 1 && hash !== this.#lastHash) this.#startScheduledAttempts();
+    this.#lastHash = hash;
   }
 
   /** Replies with an error to an operation that is not queued for any Paxos round, and returns it to the pool. */

@@ -83,3 +83,24 @@ test('an inline command supports the quotes and escapes of redis-cli', (t) => {
   heard.push(`${String.raw`set  "a\nb\xc3\q" "{\"a\":1}" 'it\'s \n' "" k="v w" a\n`}\r\n*1\r\n$4\r\nping\r\n`);
   t.deepEqual(heard.commands, [['set', 'a\nb\xc3q', '{"a":1}', "it's \\n", '', 'k=v w', 'a\\n'], ['ping']]);
 });
+
+test('long requests that arrive in pieces share their buffers with other connections, but not their bytes', (t) => {
+  const limits = () => ({ argumentsMax: 2, argumentBytesMax: 100_000, requestBytesMax: 200_000 });
+  const buffers = new Set<ArrayBufferLike>();
+  const heard: string[] = [];
+  const onRequest = (request: RespRequest): boolean => {
+    buffers.add(request.bytes.buffer);
+    return heard.push(Buffer.from(request.argument(0)).toString()) > 0;
+  };
+  const readers = [new RespReader({ limits, onRequest }), new RespReader({ limits, onRequest })];
+  const push = (at: number, text: string): void => {
+    const bytes = Buffer.from(text);
+    readers[at].push(bytes, new DataView(bytes.buffer, bytes.byteOffset, bytes.length), 0, bytes.length);
+  };
+  for (const letters of ['ab', 'cd', 'ef']) {
+    for (const at of [0, 1]) push(at, `*1\r\n$60000\r\n${letters[at].repeat(50_000)}`);
+    for (const at of [0, 1]) push(at, `${letters[at].repeat(10_000)}\r\n`);
+  }
+  t.true(heard.length === 6 && heard.every((text, at) => text === 'abcdef'[at].repeat(60_000)));
+  t.is(buffers.size, 2);
+});

@@ -99,7 +99,7 @@ export class CommandRunner {
   /** Whether commands may take the `FastPath`, which bypasses this class. Hot path. */
   get allowsFastPath(): boolean {
     const isIdle = !this.#mustWait() && !this.#queue.isOpen && !this.#isSubscriberOnly();
-    return isIdle && this.#state.isAuthenticated && this.#state.prefix.length === 0;
+    return isIdle && this.#state.isAuthenticated && !isAtomicDatabase(this.#state.database);
   }
 
   /**

@@ -13,6 +13,7 @@ import {
   OutgoingBuffer,
   STAMP_BYTES,
 } from '@memdb/protocol';
+import type { KeyValue } from '../../model/key-value.js';
 import type { ReplyTarget } from '../../replies/replies.js';
 import { Request } from '../../replies/request.js';
 import { SerialOperation } from '../../serial/operation.js';
@@ -51,6 +52,8 @@ const VALUE_OFFSET: number = STAMP_BYTES + 12;
 /** A reusable operation object, to avoid allocation. All connections can share it, since each use is synchronous. */
 const REUSED_OPERATION = new SerialOperation();
 const ENCODED_COMMAND = new OutgoingBuffer();
+/** A key of a database above 0 behind its prefix, and then the value of a SET. */
+const PREFIXED_KEY = new OutgoingBuffer();
 /** Offset of the first RESP reply in the body of the native reply to `query` or `execute`. */
 const FIRST_REPLY_OFFSET: number = COMMANDS_REPLY_FIXED_BYTES + 8;
 
@@ -100,9 +103,10 @@ export class FastPath {
     if (keys > KEYS_IN_FLIGHT_MAX || (isSet && !this.#context.operations.canAdmit(keys, bytes))) return false;
     const { rights } = this.#connection.target;
     // The slow path refuses the whole command, where this one would refuse a part of it.
-    for (let at = 1; rights !== undefined && at < command.count; at += each)
-      if (!rights.allowsKey(isSet ? 'write' : 'read', command.bytes, command.starts[at], command.lengths[at]))
-        return false;
+    for (let at = 1; rights !== undefined && at < command.count; at += each) {
+      const { bytes, keyStart, keyLength } = this.#keyValueOf(command, at, false);
+      if (!rights.allowsKey(isSet ? 'write' : 'read', bytes, keyStart, keyLength)) return false;
+    }
     runner.lastCommand = isSet ? 'mset' : 'mget';
     const first = this.gathered.begin(order.assignRequestNumber(), keys);
     for (let key = 0; key < keys; key++) this.#runGetOrSet(command, 1 + key * each, isSet, 0, first + key);
@@ -118,7 +122,7 @@ export class FastPath {
     if (!known.fill(operation.change, command, Math.floor(turn.beginMs))) return false;
     if (runner.isKeyBusyFor(command) || operations.isThrottled(target.inflight + 1, bytes)) return false;
     runner.lastCommand = known.name;
-    operation.key.point(command.bytes, command.view, command.starts[1], command.lengths[1]);
+    this.#pointToKey(operation, command);
     operations.runSerially(
       this.#prepareRequest(Opcode.change, order.assignRequestNumber() | (known.form << REQUEST_NUMBER_BITS), 0),
       operation,
@@ -147,7 +151,7 @@ export class FastPath {
     }
     const operation = REUSED_OPERATION.reset(isWrite ? 'execute' : 'query', Namespace.key);
     operation.change.value.point(out.bytes, out.view, 0, out.end);
-    operation.key.point(command.bytes, view, starts[1], lengths[1]);
+    this.#pointToKey(operation, command);
     const request = this.#prepareRequest(isWrite ? Opcode.execute : Opcode.query, order.assignRequestNumber(), 0);
     operations.runSerially(request, operation);
     out.clearAndShrink();
@@ -156,17 +160,29 @@ export class FastPath {
 
   /** Starts a native GET or SET of one key. `at` is the key's index among the arguments; a SET's value follows it. */
   #runGetOrSet(command: RespRequest, at: number, isSet: boolean, ttlMs: number, correlation: number): void {
-    const { bytes, view, starts, lengths } = command;
     const request = this.#prepareRequest(isSet ? Opcode.set : Opcode.get, correlation, ttlMs);
     request.consistency = isSet ? Consistency.quorum : readConsistency(this.#connection.state.isReadOnly);
-    const { keyValue } = request;
+    this.#keyValueOf(command, at, isSet);
+    this.#context.operations.run(request);
+  }
+
+  #pointToKey({ key }: SerialOperation, command: RespRequest): void {
+    const { bytes, view, keyStart, keyLength } = this.#keyValueOf(command, 1, false);
+    key.point(bytes, view, keyStart, keyLength);
+  }
+
+  /** Points the reused request to argument `at` as it is stored in the selected database, and to the value after it. */
+  #keyValueOf({ bytes, view, starts, lengths }: RespRequest, at: number, hasValue: boolean): KeyValue {
+    const { keyValue } = this.#request;
     keyValue.bytes = bytes;
     keyValue.view = view;
     keyValue.keyStart = starts[at];
     keyValue.keyLength = lengths[at];
-    keyValue.valueStart = isSet ? starts[at + 1] : starts[at] + lengths[at];
-    keyValue.valueLength = isSet ? lengths[at + 1] : 0;
-    this.#context.operations.run(request);
+    keyValue.valueStart = hasValue ? starts[at + 1] : starts[at] + lengths[at];
+    keyValue.valueLength = hasValue ? lengths[at + 1] : 0;
+    const { prefix } = this.#connection.state;
+    if (prefix.length !== 0) putBehindPrefix(keyValue, prefix);
+    return keyValue;
   }
 
   #prepareRequest(opcode: number, correlation: number, ttlMs: number): Request {
@@ -232,6 +248,20 @@ export class FastPath {
       copyBytes(out.bytes, out.view, at, bytes, view, body + VALUE_OFFSET, end - body - VALUE_OFFSET);
     }
   }
+}
+
+function putBehindPrefix(keyValue: KeyValue, prefix: Uint8Array): void {
+  const { bytes, view, keyStart, keyLength, valueStart, valueLength } = keyValue;
+  const out = PREFIXED_KEY;
+  out.clearAndShrink();
+  out.append(prefix);
+  out.appendRange(bytes, view, keyStart, keyLength);
+  out.appendRange(bytes, view, valueStart, valueLength);
+  keyValue.bytes = out.bytes;
+  keyValue.view = out.view;
+  keyValue.keyStart = 0;
+  keyValue.keyLength = prefix.length + keyLength;
+  keyValue.valueStart = keyValue.keyLength;
 }
 
 function writeBulk(out: OutgoingBuffer, bytes: Uint8Array, view: DataView, start: number, end: number): void {

@@ -1,3 +1,4 @@
+import { KEYS_IN_FLIGHT_MAX } from '../commands/key-window.js';
 import { OK, RedisError, type Reply } from '../commands/reply.js';
 import { replyValueBytes } from '../commands/reply-size.js';
 
@@ -7,16 +8,20 @@ const PER_KEY_REPLY_BIT: number = 2 ** 30;
 interface PendingMultiKeyReply {
   /** The sequence number of the MGET or MSET on its connection, which decides the order of replies. */
   readonly number: number;
-  readonly first: number;
-  readonly parts: Reply[];
+  readonly count: number;
+  /** The values and errors so far, by the index of their key; undefined until there is one. */
+  parts: Reply[] | undefined;
   missing: number;
 }
 
-/** MGET and MSET run as one GET or SET for each key. This gathers their replies, which come in any order. */
+/**
+ * MGET and MSET run as one GET or SET for each key. This gathers their replies, which come in any order. A correlation
+ * id holds the command's slot and the key's index. Hot path.
+ */
 export class GatheredReplies {
-  readonly #byPart: Map<number, PendingMultiKeyReply> = new Map();
+  readonly #slots: (PendingMultiKeyReply | undefined)[] = [];
+  readonly #freeSlots: number[] = [];
   readonly #onComplete: (number: number, reply: Reply) => void;
-  #next = 0;
   /** Bytes of values that are buffered for incomplete replies. */
   bytes = 0;
 
@@ -29,27 +34,30 @@ export class GatheredReplies {
   }
 
   /**
-   * Starts to collect `count` per-key replies for the command with sequence number `number`. Returns the first key's
-   * correlation id; the other keys use the following ids.
+   * Starts to collect `count` per-key replies, at most `KEYS_IN_FLIGHT_MAX`, for the command with sequence number
+   * `number`. Returns the first key's correlation id; the other keys use the following ids.
    */
   begin(number: number, count: number): number {
-    if (this.#next >= PER_KEY_REPLY_BIT) this.#next = 0;
-    const first = PER_KEY_REPLY_BIT + this.#next;
-    this.#next += count;
-    const gathering = { number, first, parts: new Array<Reply>(count), missing: count };
-    for (let part = 0; part < count; part++) this.#byPart.set(first + part, gathering);
-    return first;
+    const slot = this.#freeSlots.pop() ?? this.#slots.length;
+    this.#slots[slot] = { number, count, parts: undefined, missing: count };
+    return PER_KEY_REPLY_BIT + slot * KEYS_IN_FLIGHT_MAX;
   }
 
   addKeyReply(correlation: number, reply: Reply): void {
-    const gathering = this.#byPart.get(correlation);
+    const index = (correlation - PER_KEY_REPLY_BIT) % KEYS_IN_FLIGHT_MAX;
+    const slot = (correlation - PER_KEY_REPLY_BIT - index) / KEYS_IN_FLIGHT_MAX;
+    const gathering = this.#slots[slot];
     if (gathering === undefined) return;
-    this.#byPart.delete(correlation);
-    const { number, first, parts } = gathering;
-    parts[correlation - first] = reply;
-    this.bytes += replyValueBytes(reply);
+    if (reply !== OK) {
+      gathering.parts ??= new Array<Reply>(gathering.count).fill(null);
+      gathering.parts[index] = reply;
+      this.bytes += replyValueBytes(reply);
+    }
     if (--gathering.missing !== 0) return;
-    this.bytes -= replyValueBytes(parts);
-    this.#onComplete(number, parts.find((part) => part instanceof RedisError) ?? (reply === OK ? OK : parts));
+    const { number, parts } = gathering;
+    this.#slots[slot] = undefined;
+    this.#freeSlots.push(slot);
+    if (parts !== undefined) this.bytes -= replyValueBytes(parts);
+    this.#onComplete(number, parts?.find((part) => part instanceof RedisError) ?? parts ?? OK);
   }
 }

@@ -1,4 +1,4 @@
-import { briefCopy, ownCopy, viewOf } from '@memdb/protocol';
+import { briefCopy, ownCopy, spareBuffers, viewOf } from '@memdb/protocol';
 import { inlineWords } from './inline-command.js';
 
 /** Malformed input, after which the connection must close. The message is the one that Redis uses. */
@@ -67,6 +67,8 @@ const INLINE_BYTES_MAX = 65_536;
 const DIGITS_MAX = 10;
 const BUFFER_BYTES_MIN = 4096;
 const INCOMPLETE = -1;
+const NO_BYTES = new Uint8Array(0);
+const NO_VIEW = viewOf(NO_BYTES);
 
 /**
  * Parses requests of the Redis protocol: arrays of bulk strings, or inline commands. Complete requests are parsed in
@@ -75,7 +77,8 @@ const INCOMPLETE = -1;
 export class RespReader {
   readonly #options: RespReaderOptions;
   readonly #request: RespRequest = new RespRequest();
-  #buffer: Uint8Array = new Uint8Array(0);
+  #buffer: Uint8Array = NO_BYTES;
+  #view: DataView = NO_VIEW;
   #bufferStart = 0;
   #bufferEnd = 0;
   /** The known minimum size of the incomplete request. Parsing is not retried until this many bytes are buffered. */
@@ -107,8 +110,10 @@ export class RespReader {
   /** Parses the buffered bytes. Throws RespError. */
   resume(): void {
     if (this.#isReading || this.bufferedBytes === 0 || this.bufferedBytes < this.#needed) return;
-    this.#bufferStart = this.#parseRequests(this.#buffer, viewOf(this.#buffer), this.#bufferStart, this.#bufferEnd);
-    if (this.bufferedBytes === 0) this.#clearBuffer();
+    this.#bufferStart = this.#parseRequests(this.#buffer, this.#view, this.#bufferStart, this.#bufferEnd);
+    if (this.bufferedBytes !== 0) return;
+    spareBuffers.give(this.#buffer);
+    this.#clearBuffer();
   }
 
   /** Drops the buffered bytes and ignores all further input. */
@@ -120,7 +125,9 @@ export class RespReader {
   #clearBuffer(): void {
     this.#bufferStart = 0;
     this.#bufferEnd = 0;
-    if (this.#buffer.length > BUFFER_BYTES_MIN) this.#buffer = new Uint8Array(0);
+    if (this.#buffer.length <= BUFFER_BYTES_MIN) return;
+    this.#buffer = NO_BYTES;
+    this.#view = NO_VIEW;
   }
 
   #append(bytes: Uint8Array, start: number, end: number): void {
@@ -128,11 +135,13 @@ export class RespReader {
     if (length === 0 || this.#isStopped) return;
     if (this.#bufferEnd + length > this.#buffer.length) {
       const needed = this.bufferedBytes + length;
-      const larger = new Uint8Array(Math.max(BUFFER_BYTES_MIN, 2 * needed, this.#needed));
+      const larger = spareBuffers.take(Math.max(BUFFER_BYTES_MIN, 2 * needed, this.#needed), Number.POSITIVE_INFINITY);
       larger.set(this.#buffer.subarray(this.#bufferStart, this.#bufferEnd));
       this.#bufferEnd = this.bufferedBytes;
       this.#bufferStart = 0;
+      spareBuffers.give(this.#buffer);
       this.#buffer = larger;
+      this.#view = viewOf(larger);
     }
     this.#buffer.set(bytes.subarray(start, end), this.#bufferEnd);
     this.#bufferEnd += length;
