@@ -1,5 +1,6 @@
 /** `npm run bench`: starts peers and servers, measures them beside each other, prints what came out. */
 import { writeFileSync } from 'node:fs';
+import { chartOf } from './chart.js';
 import { Children } from './children.js';
 import { attempt, type Context } from './context.js';
 import { machineTicks } from './cpu-time.js';
@@ -19,6 +20,7 @@ import { javaRows } from './rows/java.js';
 import { joinRows } from './rows/join.js';
 import { latencyRows } from './rows/latency.js';
 import { memoryRows } from './rows/memory.js';
+import { overloadRows } from './rows/overload.js';
 import { processRows } from './rows/processes.js';
 import { queueRows } from './rows/queues.js';
 import { redisRows } from './rows/redis.js';
@@ -31,9 +33,12 @@ import { speedRows } from './rows/speed.js';
 import { versusRows } from './rows/versus.js';
 import { watchRows } from './rows/watch.js';
 import { workloadRows } from './rows/workloads.js';
+import { ycsbRows } from './rows/ycsb.js';
 
 const MEASURE: Readonly<Record<Part, (context: Context) => Promise<void>>> = {
   workloads: workloadRows,
+  ycsb: ycsbRows,
+  overload: overloadRows,
   serial: serialRows,
   collections: collectionRows,
   queues: queueRows,
@@ -96,6 +101,7 @@ async function main(): Promise<void> {
   try {
     const results = await measure(options, children);
     process.stdout.write(reportText(results));
+    if (options.chartFile !== undefined) writeFileSync(options.chartFile, chartOf(results.rows));
     if (options.jsonFile !== undefined) writeFileSync(options.jsonFile, `${JSON.stringify(results, undefined, 2)}\n`);
   } catch (error) {
     process.stderr.write(`${error instanceof Error ? error.message : String(error)}\n`);

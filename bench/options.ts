@@ -6,11 +6,15 @@ import { type Choices, parseChoices } from './choices.js';
 import { CHURN_CHOICES } from './rows/churn-loads.js';
 import { COLLECTION_CHOICES } from './rows/collection-loads.js';
 import { QUEUE_CHOICES } from './rows/queue-loads.js';
+import { REDIS_CHOICES } from './rows/redis-loads.js';
 import { SERIAL_CHOICES } from './rows/serial-loads.js';
 import { WORKLOAD_CHOICES } from './rows/workload-loads.js';
+import { YCSB_CHOICES } from './rows/ycsb-loads.js';
 
 export const PARTS = [
   'workloads',
+  'ycsb',
+  'overload',
   'serial',
   'collections',
   'queues',
@@ -46,6 +50,8 @@ const NOT_OF_NODE: ReadonlySet<Part> = new Set<Part>([
   'watch',
   'scale',
   'workloads',
+  'ycsb',
+  'overload',
   'serial',
   'collections',
   'queues',
@@ -54,6 +60,8 @@ const NOT_OF_NODE: ReadonlySet<Part> = new Set<Part>([
 /** The parts whose rows can be chosen. */
 const OFFERED: { readonly [Name in Part]?: Choices } = {
   workloads: WORKLOAD_CHOICES,
+  ycsb: YCSB_CHOICES,
+  redis: REDIS_CHOICES,
   serial: SERIAL_CHOICES,
   collections: COLLECTION_CHOICES,
   queues: QUEUE_CHOICES,
@@ -78,6 +86,8 @@ export interface Options {
   readonly otherCheckout: string | undefined;
   /** Where the results go as JSON. */
   readonly jsonFile: string | undefined;
+  /** Where the ratios go as an SVG image. */
+  readonly chartFile: string | undefined;
   /** Where servers keep their files; rows that sync need a real disk here. */
   readonly directory: string;
   /** Where V8 profiles of the MemDB servers go. */
@@ -88,21 +98,22 @@ export const USAGE: string = `npm run bench -- WHAT [options]
 
   node      one node beside Redis, Valkey and memcached, three beside etcd, consensus, memory, restart, the client, background work
   all       the same, and latency under a set rate, without and with scans, while nodes join, beside watchers; many millions of keys;
-            what people use Redis for; serial operations beside plain ones; collections; job queues; keys that live for a second
+            what people use Redis for; YCSB; overload; serial operations beside plain ones; collections; job queues; keys that live for a second
   ${OF_ALL.join(' | ')}
             one part of it
   versus    the main rows of node, beside another checkout of MemDB
 
   --rounds N       rounds of each side, in alternation (5)
   --seconds S      length of a round (1)
-  --loads LIST     only these of workloads (${WORKLOAD_CHOICES.loads}), serial (${SERIAL_CHOICES.loads}), collections (${COLLECTION_CHOICES.loads}), queues (${QUEUE_CHOICES.loads}) or churn (${CHURN_CHOICES.loads})
-  --depths LIST    only these of workloads and collections (${WORKLOAD_CHOICES.depths}) or serial (${SERIAL_CHOICES.depths}; 64 is one node, the others are three)
+  --loads LIST     only these of workloads (${WORKLOAD_CHOICES.loads}), ycsb (${YCSB_CHOICES.loads}), redis (${REDIS_CHOICES.loads}), serial (${SERIAL_CHOICES.loads}), collections (${COLLECTION_CHOICES.loads}), queues (${QUEUE_CHOICES.loads}) or churn (${CHURN_CHOICES.loads})
+  --depths LIST    only these of workloads and collections (${WORKLOAD_CHOICES.depths}), redis (${REDIS_CHOICES.depths}) or serial (${SERIAL_CHOICES.depths}; 64 is one node, the others are three)
   --keys LIST      only these of serial (${SERIAL_CHOICES.keys})
-  --warm S         load before the rounds of workloads (40), collections (5), queues (20) or serial (5 for one node, 20 for three)
+  --warm S         load before the rounds of workloads (40), ycsb (20), collections (5), queues (20) or serial (5 for one node, 20 for three)
   --minutes N      length of each load of churn, and of the steady load of queues (10)
   --millions LIST  the keys of a node in scale (10,50)
   --other DIR      the other checkout of versus or workloads, built
   --json FILE      the results, for programs
+  --chart FILE     the rates beside those of the peers, as an SVG image
   --directory DIR  where servers keep their files (${tmpdir()}); must be a disk for the rows that sync
   --profile DIR    leave V8 CPU profiles of the MemDB servers there (the figures are then lower)
 `;
@@ -123,6 +134,7 @@ export function parseOptions(args: readonly string[]): Options {
       millions: { type: 'string', default: '10,50' },
       other: { type: 'string' },
       json: { type: 'string' },
+      chart: { type: 'string' },
       directory: { type: 'string', default: tmpdir() },
       profile: { type: 'string' },
     },
@@ -141,6 +153,7 @@ export function parseOptions(args: readonly string[]): Options {
     millions: values.millions.split(',').map((text) => positive('--millions', text, Number.isInteger)),
     otherCheckout: otherCheckout(values.other, parts),
     jsonFile: values.json,
+    chartFile: values.chart,
     directory: values.directory,
     profileDirectory: values.profile,
   };

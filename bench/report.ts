@@ -19,7 +19,7 @@ export function reportText(results: Results): string {
   const lines = [
     `${machine.cores} cores, ${machine.cpu}, ${machine.memoryGiB} GiB, Linux ${machine.kernel}, load ${machine.loadBefore.toFixed(2)} before`,
     versions.join(', '),
-    `median of ${results.rounds} rounds of ${results.seconds} s in alternation (least – greatest); 16-byte keys, 100-byte values`,
+    `median of ${results.rounds} rounds of ${results.seconds} s in alternation (least – greatest); 16-byte keys, 100-byte values unless a row says otherwise`,
     ...machine.warnings.map((warning) => `warning: ${warning}`),
     ...results.missing.map((peer) => `skipped: ${peer.name} is not installed (${peer.install})`),
     ...results.notes,

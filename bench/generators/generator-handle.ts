@@ -43,6 +43,11 @@ export function startPipelines(
   return new GeneratorHandle(children, 'pipelines', [PIPELINE_FILE], { core, env });
 }
 
+/** A process that runs loads of GET and SET as ranges and puts of etcd. */
+export function startEtcdPipelines(children: Children): GeneratorHandle {
+  return new GeneratorHandle(children, 'etcd-pipelines', [PIPELINE_FILE, 'etcd'], { env: {} });
+}
+
 /** A process with the producers and workers of a BullMQ queue. Credentials are for MemDB. */
 export function startBullMq(children: Children, database: number, credentials?: Credentials): GeneratorHandle {
   const env = {

@@ -22,6 +22,8 @@ export interface LoadJob {
   readonly load: Load;
   /** Callers on each connection, and so commands in each pipeline. */
   readonly depth: number;
+  /** How many of the connections take part; by default all. */
+  readonly connections?: number;
   readonly seconds?: number;
   readonly actions?: number;
   /** The number of the first action; by default the numbers of the last job go on. */

@@ -6,9 +6,18 @@ import { keyText } from './key-space.js';
 const RECEIVED: Buffer = Buffer.allocUnsafeSlow(262_144);
 const SHOWN_BYTES = 200;
 
-/** A connection that sends a pipeline of Redis commands, checks every reply, and only then sends the next one. */
-export class PipelineConnection {
+/** A connection that sends a pipeline of commands, checks every reply, and only then sends the next one. */
+export interface Pipeline {
   /** Called when the whole pipeline was answered. */
+  onAnswered: () => void;
+  /** Adds a command for key number `key` to the next pipeline. */
+  add(command: CommandTemplate, key: number): void;
+  send(): void;
+  close(): void;
+}
+
+/** Pipelines in the protocol of Redis. */
+export class PipelineConnection implements Pipeline {
   onAnswered: () => void = () => {};
   private readonly socket: Socket;
   private readonly fail: (error: Error) => void;
@@ -34,7 +43,7 @@ export class PipelineConnection {
     this.socket.on('close', () => this.fail(new Error('the server closed a connection')));
   }
 
-  /** Adds a command for key number `key` to the next pipeline. Hot path. */
+  /** Hot path. */
   add(command: CommandTemplate, key: number): void {
     const end = this.outEnd + command.bytes.length;
     if (end > this.out.length) this.out = Buffer.concat([this.out], 2 * end);

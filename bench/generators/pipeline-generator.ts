@@ -1,10 +1,12 @@
 import { cpuNanoseconds } from '../cpu-time.js';
 import { CommandTemplate } from './command-template.js';
+import { EtcdPipeline } from './etcd-pipeline.js';
 import { Histogram } from './histogram.js';
 import type { Job, LoadJob, RunResult } from './jobs.js';
 import { nextRandom } from './key-space.js';
 import { type Command, type Keys, OK, read, scriptLoad } from './load.js';
-import { PipelineConnection } from './pipeline-connection.js';
+import { type Pipeline, PipelineConnection } from './pipeline-connection.js';
+import { zipfianKeys } from './skewed-keys.js';
 
 /** A server that answers nothing for so long fails the job. */
 const SILENCE_MS = 30_000;
@@ -31,15 +33,18 @@ interface Run {
 /** Runs loads of Redis commands. The first wrong reply fails the job. One job runs at a time. */
 export class PipelineGenerator {
   private readonly password: string | undefined;
+  private readonly wire: 'redis' | 'etcd';
   private readonly latency: Histogram = new Histogram();
   private readonly loadedScripts: Set<string> = new Set();
-  private connections: PipelineConnection[] = [];
+  private connections: Pipeline[] = [];
+  private readonly zipfian: Map<number, (fraction: number) => number> = new Map();
   private nextAction = 0;
   private random = 1;
   private failure: Error | undefined;
   private reject: (error: Error) => void = () => {};
 
-  constructor(password: string | undefined) {
+  constructor(password: string | undefined, wire: 'redis' | 'etcd' = 'redis') {
+    this.wire = wire;
     this.password = password;
   }
 
@@ -48,9 +53,11 @@ export class PipelineGenerator {
     if (this.failure !== undefined) throw this.failure;
     if (job.kind === 'load') return await this.runLoad(job);
     if (job.kind !== 'connect') throw new Error(`a generator of pipelines does not ${job.kind}`);
+    const Connection = this.wire === 'etcd' ? EtcdPipeline : PipelineConnection;
     this.connections = Array.from({ length: job.connections }, (_, index) => {
-      return new PipelineConnection(job.ports[index % job.ports.length], (error) => this.fail(error));
+      return new Connection(job.ports[index % job.ports.length], (error) => this.fail(error));
     });
+    if (this.wire === 'etcd') return undefined;
     await this.sendOnAll(
       this.password === undefined
         ? read(['PING'], { kind: 'exact', text: '+PONG\r\n' })
@@ -75,8 +82,9 @@ export class PipelineGenerator {
     const startMs = performance.now();
     const endMs = startMs + (job.seconds ?? Number.POSITIVE_INFINITY) * 1000;
     const run: Run = { job, choices, endMs, actionsLeft: job.actions ?? Number.POSITIVE_INFINITY, commands: 0 };
+    const active = this.connections.slice(0, job.connections);
     await this.onAll(
-      (connection, done) => this.drive(connection, run, done),
+      (connection, done) => (active.includes(connection) ? this.drive(connection, run, done) : done()),
       () => run.commands,
     );
     return {
@@ -91,7 +99,7 @@ export class PipelineGenerator {
   }
 
   /** Each pipeline holds the next command of each caller. Actions that have begun are completed. */
-  private drive(connection: PipelineConnection, run: Run, done: () => void): void {
+  private drive(connection: Pipeline, run: Run, done: () => void): void {
     const callers = Array.from({ length: run.job.depth }, (): Caller => ({ commands: [], next: 0, key: 0 }));
     let sentMs = 0;
     const send = (nowMs: number): void => {
@@ -133,6 +141,11 @@ export class PipelineGenerator {
         return action;
       case 'uniform':
         return this.below(keys.count);
+      case 'zipfian': {
+        const draw = this.zipfian.get(keys.count) ?? zipfianKeys(keys.count);
+        this.zipfian.set(keys.count, draw);
+        return draw(this.below(2 ** 32) / 2 ** 32);
+      }
       case 'sliding':
         return Math.floor(action / keys.hits) + this.below(keys.count);
     }
@@ -154,7 +167,7 @@ export class PipelineGenerator {
 
   /** Resolves when every connection is done. `progress` grows as long as the server answers. */
   private async onAll(
-    start: (connection: PipelineConnection, done: () => void) => void,
+    start: (connection: Pipeline, done: () => void) => void,
     progress: () => number = () => 0,
   ): Promise<void> {
     let seen = 0;

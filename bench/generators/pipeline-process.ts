@@ -2,6 +2,9 @@
 import { PipelineGenerator } from './pipeline-generator.js';
 import { serveJobs } from './serve-jobs.js';
 
-const generator = new PipelineGenerator(process.env.MEMDB_BENCH_PASSWORD);
+const generator = new PipelineGenerator(
+  process.env.MEMDB_BENCH_PASSWORD,
+  process.argv[2] === 'etcd' ? 'etcd' : 'redis',
+);
 
 serveJobs((job) => generator.run(job));

@@ -24,6 +24,14 @@ function pool(operation: Operation, order: Uint32Array): RequestPool {
       bytes.write(`${head}n${keyText(key).slice(1)}\r\n`, offset, 'latin1');
     });
   }
+  // As in `redis-benchmark`, all requests go to one hash or list.
+  if (operation === 'hset' || operation === 'lpush') {
+    const head = `${operation === 'hset' ? '*4\r\n$4\r\nHSET\r\n$4\r\nhash' : '*3\r\n$5\r\nLPUSH\r\n$4\r\nlist'}\r\n$${KEY_BYTES}\r\n`;
+    const text = (key: number): string => `${head}${keyText(key)}\r\n${operation === 'hset' ? '$3\r\nxxx\r\n' : ''}`;
+    return new RequestPool(operation, order, text(0).length, head.length, (bytes, offset, _index, key) => {
+      bytes.write(text(key), offset, 'latin1');
+    });
+  }
   if (operation === 'mset') {
     const head = `*${1 + 2 * SET_AT_ONCE}\r\n$4\r\nMSET\r\n`;
     const pairs = (key: number): string =>

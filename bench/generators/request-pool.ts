@@ -2,7 +2,7 @@
 const OVERHANG = 1024;
 
 /** `cas` finds its own value, `create` none, `add` is a serial one to one counter. */
-export type Operation = 'get' | 'set' | 'cas' | 'create' | 'add' | 'incr' | 'mset';
+export type Operation = 'get' | 'set' | 'cas' | 'create' | 'add' | 'incr' | 'mset' | 'hset' | 'lpush';
 
 /** Requests of one size, encoded before the clock starts; request `i` asks for key number `order[i]`. */
 export class RequestPool {

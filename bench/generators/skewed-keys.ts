@@ -14,3 +14,24 @@ export function skewedOrder(count: number, keyCount: number, seed: number): Uint
 export function sizedValue(index: number, bytes: number): string {
   return Buffer.alloc(bytes, valueText(index), 'latin1').toString('latin1');
 }
+
+/** YCSB's Zipfian constant. */
+const YCSB_SKEW = 0.99;
+
+/** Returns a function that maps a uniform fraction below 1 to a key number below `keyCount`, with the skew of YCSB. */
+export function zipfianKeys(keyCount: number): (fraction: number) => number {
+  let sum = 0;
+  const upTo = Float64Array.from({ length: keyCount }, (_, key) => {
+    sum += (key + 1) ** -YCSB_SKEW;
+    return sum;
+  });
+  return (fraction) => {
+    let low = 0;
+    for (let high = keyCount - 1; low < high; ) {
+      const middle = (low + high) >>> 1;
+      if (upTo[middle] <= fraction * sum) low = middle + 1;
+      else high = middle;
+    }
+    return low;
+  };
+}

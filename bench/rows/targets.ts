@@ -13,7 +13,8 @@ type TargetName =
   | 'casDistinct'
   | 'casFresh'
   | 'serialAdds'
-  | 'serialWorkload'
+  | 'workload'
+  | 'firstSeconds'
   | 'serialOneNode'
   | 'serialThreeNodes'
   | 'serialScript'
@@ -36,6 +37,10 @@ type TargetName =
   | 'client'
   | 'redisGet'
   | 'redisSet'
+  | 'redisMset'
+  | 'redisIncr'
+  | 'redisCollection'
+  | 'goodput'
   | 'redisDepth1'
   | 'redisDurable'
   | 'background'
@@ -56,10 +61,11 @@ export const TARGETS: Readonly<Record<TargetName, Targets>> = {
   durableDepth1: { target: atLeast(1) },
   clusterDepth64: { target: atLeast(50), floor: atLeast(30) },
   clusterDepth1: { target: atLeast(8) },
-  casDistinct: { target: atLeast(3) },
+  casDistinct: { target: atLeast(4) },
   casFresh: { target: atLeast(3) },
   serialAdds: { target: atLeast(100) },
-  serialWorkload: { target: atLeast(0.3) },
+  workload: { target: atLeast(1) },
+  firstSeconds: { target: atLeast(0.7) },
   serialOneNode: { target: atMost(2, 'ratio') },
   serialThreeNodes: { target: atMost(2.5, 'ratio') },
   serialScript: { target: atMost(6, 'ratio') },
@@ -67,7 +73,7 @@ export const TARGETS: Readonly<Record<TargetName, Targets>> = {
   smallCollection: { target: atMost(2, 'ratio') },
   largeCollection: { target: atMost(3, 'ratio') },
   largeSortedSet: { target: atMost(5, 'ratio') },
-  queue: { target: atLeast(0.3) },
+  queue: { target: atLeast(0.7) },
   collectionBytes: { target: atMost(1.5, 'ratio') },
   delivery: { target: atMost(3, 'ratio') },
   returnPause: { target: atMost(1000, 'figure') },
@@ -85,6 +91,10 @@ export const TARGETS: Readonly<Record<TargetName, Targets>> = {
   join: { target: atMost(2, 'ratio') },
   redisGet: { target: atLeast(1.5) },
   redisSet: { target: atLeast(1) },
+  redisMset: { target: atLeast(0.9) },
+  redisIncr: { target: atLeast(0.6) },
+  redisCollection: { target: atLeast(0.3) },
+  goodput: { target: atLeast(0.8) },
   redisDepth1: { target: atLeast(0.85) },
   redisDurable: { target: atLeast(1.2) },
   client: { target: atLeast(2.5), floor: atLeast(2), cpuTarget: 4 },

@@ -13,14 +13,10 @@ import {
   value,
   write,
 } from '../generators/load.js';
-import type { Targets } from './row.js';
-import { TARGETS } from './targets.js';
 
 export interface Workload extends Load {
   /** Before the load begins, each of the first `count` keys gets this command. */
   readonly fill?: { readonly count: number; readonly command: Command };
-  /** For the rate beside Valkey. */
-  readonly targets: Targets;
 }
 
 /** Few enough that storing them is no warm-up. */
@@ -46,7 +42,6 @@ export const WORKLOADS: Readonly<Record<string, Workload>> = {
       { weight: 9, commands: [GET] },
       { weight: 1, commands: [SET] },
     ],
-    targets: {},
   },
   limiter: {
     ...repeat(
@@ -55,7 +50,6 @@ export const WORKLOADS: Readonly<Record<string, Workload>> = {
       // The key may expire between the two commands.
       write(['PEXPIRE', KEY, '10000'], integer(0, 1)),
     ),
-    targets: TARGETS.serialWorkload,
   },
   session: {
     ...STORED,
@@ -63,9 +57,8 @@ export const WORKLOADS: Readonly<Record<string, Workload>> = {
       { weight: 9, commands: [GET, write(['EXPIRE', KEY, '3600'], integer(1))] },
       { weight: 1, commands: [GET, SET] },
     ],
-    targets: TARGETS.serialWorkload,
   },
-  lock: { ...repeat(FRESH, ACQUIRE, RELEASE), targets: TARGETS.serialWorkload },
+  lock: repeat(FRESH, ACQUIRE, RELEASE),
 };
 
 export const WORKLOAD_CHOICES: Choices = { loads: Object.keys(WORKLOADS), depths: ['1', '16'] };

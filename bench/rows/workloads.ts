@@ -7,6 +7,7 @@ import { startReplicatedValkey, VALKEY_INSTALL, valkeyVersion } from '../peers/r
 import { CLIENTS, fillWith, pipelinesTo } from './pipelines.js';
 import type { Side } from './rounds.js';
 import { rowOfRounds, type Targets } from './row.js';
+import { TARGETS } from './targets.js';
 import { WORKLOAD_CHOICES, WORKLOADS, type Workload } from './workload-loads.js';
 
 const FIRST_SECONDS = 20;
@@ -62,9 +63,9 @@ async function trialRows(trial: Trial, title: string): Promise<void> {
       );
     });
   const firstBesideEach = { memdb: ours.later.map(() => ours.first[0]), peer: ours.later };
-  context.rows.push(rowOfRounds(`${title}, ${first} / later`, 'MemDB later', firstBesideEach, {}));
+  context.rows.push(rowOfRounds(`${title}, ${first} / later`, 'MemDB later', firstBesideEach, TARGETS.firstSeconds));
   if (valkeyVersion() === undefined) skip(context, 'valkey-server', VALKEY_INSTALL);
-  else await compare('Valkey', () => onValkey(trial), trial.workload.targets);
+  else await compare('Valkey', () => onValkey(trial), TARGETS.workload);
   if (otherCheckout !== undefined) await compare('other checkout', () => onMemdb(trial, otherCheckout), {});
 }
 
