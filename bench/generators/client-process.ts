@@ -16,7 +16,7 @@ const COMPARED = 64;
 
 interface Library {
   get(key: string): Promise<string | null | undefined>;
-  set(key: string, value: string): Promise<unknown>;
+  set(key: string, value: string | Buffer): Promise<unknown>;
 }
 
 /** Loads only the library that is measured. */
@@ -35,13 +35,13 @@ async function open(name: string | undefined, url: string): Promise<Library> {
 const library = await open(process.argv[2], process.env.MEMDB_BENCH_URL ?? '');
 let operation: Operation = 'get';
 let keys: string[] = [];
-let values: string[] = [];
+let values: (string | Buffer)[] = [];
 let cursor = 0;
 let operations = 0;
 let mismatches = 0;
 let running = false;
 let orderOf = randomOrder;
-let valueFor = valueText;
+let valueFor: (index: number) => string | Buffer = valueText;
 
 function prepare(next: Operation, keyCount: number, seed: number): void {
   const order = orderOf(POOL_REQUESTS, keyCount, seed);
@@ -52,10 +52,12 @@ function prepare(next: Operation, keyCount: number, seed: number): void {
 }
 
 /** Each value is made once, however often its key is drawn. */
-function skew(valueBytes: number): void {
-  const made: string[] = [];
+function skew(valueBytes: number, areBuffers = false): void {
+  const made: (string | Buffer)[] = [];
+  const make = (index: number) =>
+    areBuffers ? Buffer.from(sizedValue(index, valueBytes)) : sizedValue(index, valueBytes);
   orderOf = skewedOrder;
-  valueFor = (index) => (made[index] ??= sizedValue(index, valueBytes));
+  valueFor = (index) => (made[index] ??= make(index));
 }
 
 async function fill(first: number, count: number, depth: number): Promise<void> {
@@ -111,7 +113,7 @@ async function run(job: Job): Promise<RunResult | undefined> {
   if (job.kind === 'closed') return await measure(job);
   if (job.kind === 'fill') await fill(job.first, job.count, job.depth);
   else if (job.kind === 'prepare') prepare(job.operation, job.keyCount, job.seed);
-  else if (job.kind === 'skew') skew(job.valueBytes);
+  else if (job.kind === 'skew') skew(job.valueBytes, job.areBuffers);
   else throw new Error(`a client library does not ${job.kind}`);
   return undefined;
 }

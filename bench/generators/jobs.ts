@@ -47,8 +47,8 @@ export type Job =
       /** By default `set`. */
       readonly operation?: Operation;
     }
-  /** Of a client library: from now on values have so many bytes, and a few keys get most requests. */
-  | { readonly kind: 'skew'; readonly valueBytes: number }
+  /** Of a client library: from now on values have so many bytes, and a few keys get most requests. Buffers are only for `set`. */
+  | { readonly kind: 'skew'; readonly valueBytes: number; readonly areBuffers?: boolean }
   /** Encodes requests for uniformly random keys; with a placement each connection asks for those of its own node. */
   | {
       readonly kind: 'prepare';
