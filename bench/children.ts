@@ -90,8 +90,11 @@ export function logTail(child: Child, lines = 15): string {
   return readFileSync(child.logFile, 'utf8').trimEnd().split('\n').slice(-lines).join('\n');
 }
 
-/** Below the ephemeral ports, since an outgoing connection could take one of those before its server listens. */
-const PORTS = { first: 4000, count: 4000 };
+/**
+ * Below the ephemeral ports, since an outgoing connection could take one of those before its server listens. None of
+ * them is among the ports that `fetch` refuses, such as 6566.
+ */
+const PORTS = { first: 6700, count: 3300 };
 let portsTried = process.pid;
 
 /** A port that nobody listens on. */
