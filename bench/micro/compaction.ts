@@ -124,7 +124,7 @@ class OwnTimeClock extends SystemClock {
 
 /** Gives compaction the time to come to rest. */
 function rest(): Promise<void> {
-  return new Promise((resolve) => setTimeout(resolve, 3000));
+  return new Promise((resolve) => setTimeout(resolve, 9000));
 }
 
 function bytesIn(directory: string): number {

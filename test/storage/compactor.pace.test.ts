@@ -55,3 +55,39 @@ test('compaction does not merge full segments merely because newer segments are 
   world.run(2000);
   t.is(world.store.stats().segments, segments);
 });
+
+test('compaction keeps up with long values, of which a turn appends only a few', (t) => {
+  const segmentBytes = 1024 * 1024;
+  const world = new StorageWorld(4, { durability: 'none', segmentBytes });
+  const value = new Uint8Array(65_536);
+  let peakBytes = 0;
+  for (let counter = 1; counter <= 6000; counter++) {
+    // One value in four lives long, so no segment empties by itself.
+    world.set(counter % 4 === 0 ? `cold-${(counter / 4) % 600}` : `hot-${counter % 16}`, value, counter);
+    if (counter % 16 !== 0) continue;
+    world.store.commit();
+    peakBytes = Math.max(peakBytes, world.store.stats().segmentBytes);
+    if (counter % 512 === 0) world.run(1);
+  }
+  const { liveBytes } = world.store.stats();
+  t.true(peakBytes <= 2 * liveBytes + 4 * segmentBytes, `${peakBytes} bytes for ${liveBytes} live`);
+});
+
+test('small data is hardly copied while it is being overwritten', (t) => {
+  const segmentBytes = 16 * 1024 * 1024;
+  const world = new StorageWorld(5, { segmentBytes, fileBytesMin: segmentBytes / MIN_LOG_FILE_SIZE_DIVISOR });
+  const value = 'x'.repeat(1000);
+  let random = 1;
+  world.untilAdmitted();
+  for (let counter = 1; counter <= 60_000; counter++) {
+    random = (Math.imul(random, 1664525) + 1013904223) >>> 0;
+    world.set(`key-${(random >>> 8) % 4000}`, value, counter);
+    if (counter % 100 !== 0) continue;
+    world.settle();
+    world.run(100);
+  }
+  const copiedShare = world.metric('compaction_copied_bytes_total') / world.metric('log_written_bytes_total');
+  t.true(copiedShare < 0.1, `${copiedShare} bytes copied for each one written`);
+  const { liveBytes, segmentBytes: usedBytes } = world.store.stats();
+  t.true(usedBytes < liveBytes + 1.5 * segmentBytes, `${usedBytes} bytes for ${liveBytes} live`);
+});

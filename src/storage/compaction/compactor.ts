@@ -21,6 +21,11 @@ import { SegmentCompression } from './segment-compression.js';
 /** Longest time for which compaction holds the event loop at once (one slice). */
 const SLICE_MS = 0.5;
 const SLICE_PAUSE_MS = 1;
+/** Work that the appends do not call for takes shorter slices and longer pauses, so that it leaves the time to requests. */
+const UNHURRIED_SLICE_MS = 0.25;
+const UNHURRIED_SLICE_PAUSE_MS = 3;
+/** A slice that follows appends may take this much longer for each of their KiB: about as long as they took. */
+const SLICE_MS_PER_APPENDED_KIB = 0.002;
 /**
  * Maximum number of compacted segments waiting to be written to disk. On a full disk, compaction stops at this limit.
  */
@@ -50,6 +55,8 @@ const BYTES_COPIED_PER_BYTE_APPENDED = 0.85;
 const COPY_BUDGET_SEGMENTS_MAX = 4;
 /** While more than this fraction of the log is live data, appends do not trigger compaction. */
 const TARGET_LIVE_FRACTION = 0.61;
+/** The log counts as idle once no segment was sealed for this long. */
+const IDLE_AFTER_MS = 5000;
 /** Rate at which compaction copies records while nothing is appended. */
 const IDLE_COMPACTION_BYTES_PER_SECOND: number = 8 * 1024 * 1024;
 /**
@@ -104,6 +111,11 @@ export class Compactor {
   /** Bytes that compaction may still copy, earned by appends. Negative after a compaction that exceeded the budget. */
   #budgetBytes = 0;
   #idleUntilMs = 0;
+  #sealedMs: number = Number.NEGATIVE_INFINITY;
+  /** The bytes appended since the last turn are this many plus the tail of the active segment. */
+  #appendedBeforeActive: number;
+  /** Whether the running compaction was started by appends, by memory pressure or by damage. */
+  #isUrgent = false;
   /** Whether a segment was sealed since the last search for segments to compact. */
   #hasNewSealedSegment = false;
   /** Number of compacted segments that are complete in memory and still being written to disk. */
@@ -125,10 +137,13 @@ export class Compactor {
     this.#freed = telemetry.counter('compaction_freed_bytes_total', 'Bytes of log left behind by compaction.');
     this.#groups = telemetry.counter('compaction_groups_total', 'Groups of segments that were compacted.');
     this.#sliceSeconds = telemetry.histogram('compaction_slice_seconds', 'Time that one slice held the event loop.');
+    this.#appendedBeforeActive = -log.active.tail;
     log.onSealed = (segment) => {
+      this.#appendedBeforeActive += segment.tail;
       const max = COPY_BUDGET_SEGMENTS_MAX * options.sizes.bytes;
       this.#budgetBytes = Math.min(this.#budgetBytes + segment.tail * BYTES_COPIED_PER_BYTE_APPENDED, max);
       this.#hasNewSealedSegment = true;
+      this.#sealedMs = options.clock.monotonicMs();
     };
     const { files, directory } = options;
     if (files !== undefined && options.compression === true) {
@@ -149,14 +164,18 @@ export class Compactor {
   }
 
   /**
-   * Compacts in proportion to the `records` appended in this turn. A timer fires at most once a turn; turns are long
+   * Compacts in proportion to the `records` appended in this turn, and to their bytes. A timer fires at most once a turn; turns are long
    * under load, so with timers alone the log would outgrow its bound.
    */
   compactAfterAppends(records: number): void {
+    const { tail } = this.#options.log.active;
+    const kibibytes = (this.#appendedBeforeActive + tail) / 1024;
+    this.#appendedBeforeActive = -tail;
     if (this.#hasNewSealedSegment && this.#isIdle && this.#startCompaction()) this.#scheduleNextSlice(SLICE_PAUSE_MS);
     if (this.#job === undefined) return;
-    const units = Math.min(records * WORK_UNITS_PER_APPENDED_RECORD, WORK_UNITS_PER_TURN_MAX);
-    if (units >= WORK_UNITS_PER_TURN_MIN) this.#runCompactionSlice(this.#job, units);
+    const units = Math.min(records * WORK_UNITS_PER_APPENDED_RECORD, WORK_UNITS_PER_TURN_MAX) + kibibytes;
+    if (units >= WORK_UNITS_PER_TURN_MIN)
+      this.#runCompactionSlice(this.#job, units, SLICE_MS + kibibytes * SLICE_MS_PER_APPENDED_KIB);
   }
 
   /** Lets the current compaction finish but starts no other. Match each call with `resume`. */
@@ -188,6 +207,11 @@ export class Compactor {
     return this.#job === undefined && !this.#stopped;
   }
 
+  /** Whoever has paused compaction waits for the running one to end. */
+  get #isHurried(): boolean {
+    return this.#isUrgent || this.#pauses > 0;
+  }
+
   #scheduleNextSlice(afterMs: number): void {
     const { timers } = this.#options;
     if (this.#timer !== undefined) timers.stop(this.#timer);
@@ -196,7 +220,8 @@ export class Compactor {
 
   readonly #onTimer = (): void => {
     this.#timer = undefined;
-    if (this.#job !== undefined) this.#runCompactionSlice(this.#job, WORK_UNITS_PER_SLICE);
+    const sliceMs = this.#isHurried ? SLICE_MS : UNHURRIED_SLICE_MS;
+    if (this.#job !== undefined) this.#runCompactionSlice(this.#job, WORK_UNITS_PER_SLICE, sliceMs);
     else if (this.#isIdle) this.#scheduleNextSlice(this.#startCompaction() ? SLICE_PAUSE_MS : POLL_MS);
   };
 
@@ -212,9 +237,11 @@ export class Compactor {
     const pressed = this.#isUnderMemoryPressure();
     pool.underPressure = pressed;
     pool.sweep(nowMs);
-    const paced = pressed || (this.#budgetBytes > 0 && this.#liveFractionOfLog() < TARGET_LIVE_FRACTION);
+    const paced =
+      pressed || (this.#budgetBytes > 0 && directory.segments.liveBytes / this.#usedBytes() < TARGET_LIVE_FRACTION);
     const isDamaged = ordered.some((segment) => segment.fileIsDamaged);
     if (!paced && !isDamaged && nowMs < this.#idleUntilMs) return false;
+    if (!pressed && !isDamaged && this.#isTooEarly(nowMs)) return false;
     const { readLsn } = log;
     const atRest = ordered.map((segment) => log.isCompactable(segment, readLsn));
     const shareMax = paced ? LIVE_FRACTION_TO_COMPACT_MAX : IDLE_LIVE_FRACTION_TO_COMPACT_MAX;
@@ -242,17 +269,29 @@ export class Compactor {
     this.#idleUntilMs = nowMs + (bytes / IDLE_COMPACTION_BYTES_PER_SECOND) * MS_PER_SECOND;
     for (const segment of group) segment.isCompacting = true;
     this.#job = job;
+    this.#isUrgent = paced || isDamaged;
     return true;
   }
 
-  #runCompactionSlice(job: CompactionJob, units: number): void {
+  /**
+   * Whether a log that is being written has less dead data than its small segments save beside one of the largest size.
+   * They would be copied over and over, with several syncs each time, although the next writes supersede them anyway.
+   */
+  #isTooEarly(nowMs: number): boolean {
+    const { directory, sizes } = this.#options;
+    const deadBytes = this.#usedBytes() - directory.segments.liveBytes;
+    return nowMs - this.#sealedMs < IDLE_AFTER_MS && deadBytes < sizes.bytesMax - sizes.bytes;
+  }
+
+  #runCompactionSlice(job: CompactionJob, units: number, sliceMs: number): void {
     const { clock } = this.#options;
     const startedMs = clock.monotonicMs();
-    const done = job.step(units, () => clock.monotonicMs() - startedMs >= SLICE_MS);
+    const done = job.step(units, () => clock.monotonicMs() - startedMs >= sliceMs);
     if (done) this.#finishCompaction(job);
     this.#sliceSeconds.observe((clock.monotonicMs() - startedMs) / MS_PER_SECOND);
     // A timer that is already running fires early enough.
-    if (!done && this.#timer === undefined) this.#scheduleNextSlice(SLICE_PAUSE_MS);
+    if (!done && this.#timer === undefined)
+      this.#scheduleNextSlice(this.#isHurried ? SLICE_PAUSE_MS : UNHURRIED_SLICE_PAUSE_MS);
   }
 
   #finishCompaction(job: CompactionJob): void {
@@ -316,11 +355,10 @@ export class Compactor {
     );
   }
 
-  #liveFractionOfLog(): number {
-    const { directory } = this.#options;
+  #usedBytes(): number {
     let used = 0;
-    for (const segment of directory.segments.ordered) used += segment.tail;
-    return directory.segments.liveBytes / used;
+    for (const segment of this.#options.directory.segments.ordered) used += segment.tail;
+    return used;
   }
 
   #isUnderMemoryPressure(): boolean {
