@@ -2,6 +2,7 @@ import { keyHash } from '@memdb/protocol';
 import {
   EARLY_DELETION_THRESHOLD_BYTES,
   EXPIRED_VALUES_DELETED_PER_TICK,
+  EXPIRY_COUNT_SLOTS_PER_TICK,
   EXPIRY_SCAN_SLOTS_PER_TICK,
 } from '../model/limits.js';
 import { RECORD_HEADER_BYTES, RecordKind, recordKeyLength } from '../model/record.js';
@@ -42,8 +43,9 @@ export class Expiry {
     const isWatched = store.partitionVersions.expiredKeptMs !== 0;
     const wanted = (kind: number, bytes: number): boolean =>
       (isShort && bytes > EARLY_DELETION_THRESHOLD_BYTES) || (isWatched && kind === RecordKind.serial);
+    const slots = isWatched || store.isNearLimits ? EXPIRY_SCAN_SLOTS_PER_TICK : EXPIRY_COUNT_SLOTS_PER_TICK;
     let left = EXPIRED_VALUES_DELETED_PER_TICK;
-    for (const { segment, offset } of store.expired.scanForExpired(EXPIRY_SCAN_SLOTS_PER_TICK, turn.wallMs, wanted)) {
+    for (const { segment, offset } of store.expired.scanForExpired(slots, turn.wallMs, wanted)) {
       verifyRecord(segment, offset);
       const { bytes, view } = segment;
       const hash = keyHash(bytes, view, offset + RECORD_HEADER_BYTES, recordKeyLength(view, offset), hashSeed);

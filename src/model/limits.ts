@@ -314,13 +314,14 @@ export const PURGE_TIMING: PurgeTiming = {
   remembersShortMs: 2000,
 };
 /**
- * How many keys are examined per tick for tombstones to purge; a single large partition may exceed this. At 100 ns per
- * key, erasure included, that takes 2 % of a core.
+ * How many keys are examined per tick for tombstones to purge; a single large partition may exceed this. A key that is
+ * not in the CPU cache takes up to half a microsecond, so this is 1 % of a core, and 8 % on a node near its limits.
  */
-export const PURGE_KEYS_PER_TICK = 16_384;
+export const PURGE_KEYS_PER_TICK = 2048;
+export const PURGE_KEYS_PER_TICK_NEAR_LIMITS = 16_384;
 /**
- * Each tombstone or expiring value written lets purging examine this many more keys. So purging keeps up with any write
- * rate, and at most a quarter of the keys are waiting to be purged.
+ * Each key that a purge erases lets purging examine this many more keys. So purging keeps up with any write rate, and
+ * at most a quarter of the keys are waiting to be purged.
  */
 export const PURGE_SCAN_KEYS_PER_TOMBSTONE = 4;
 /** Partitions whose purge a node runs at once. */
@@ -373,9 +374,11 @@ export function allowedKeyCountOvershoot(entriesMax: number): number {
 }
 
 /**
- * Index slots scanned for expired values per tick: 100 ns each at worst, 0.4 ms; a million keys take 6 s.
+ * Index slots scanned for expired values per tick: 100 ns each at worst, 0.4 ms; a million keys take 6 s. The lower rate
+ * applies while only the metric `expired_keys` needs the result.
  */
 export const EXPIRY_SCAN_SLOTS_PER_TICK = 4096;
+export const EXPIRY_COUNT_SLOTS_PER_TICK = 256;
 /** The most expired values that a node deletes early (before the periodic purge) in one tick: 25,000 a second. */
 export const EXPIRED_VALUES_DELETED_PER_TICK = 512;
 /** An expired record above this size is worth deleting early, to free its memory. A smaller one waits for its purge. */

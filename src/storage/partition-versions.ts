@@ -107,11 +107,6 @@ export class PartitionVersions {
     return purgeableKeys[partition] !== 0 && firstGoneMs[partition] <= wallMs;
   }
 
-  /** Number of tombstones and expiring values that were added to the index since start-up. */
-  get purgeablesAdded(): number {
-    return this.#directory.versions.purgeablesAdded;
-  }
-
   /** Number of deleted and expiring keys in the partition: those that may eventually be purged. */
   purgeableKeyCountOf(partition: number): number {
     return this.#directory.versions.purgeableKeys[partition];

@@ -329,6 +329,14 @@ export class Store {
     return max > 0 && this.accountedBytes > max * EVICTION_CEILING_START_FRACTION;
   }
 
+  /** Whether memory or keys take more than half of their limit, so that expired values should be found soon. */
+  get isNearLimits(): boolean {
+    const { memoryBytesMax, entriesMax } = this.bounds;
+    return (
+      (memoryBytesMax > 0 && 2 * this.accountedBytes > memoryBytesMax) || (entriesMax > 0 && 2 * this.keys > entriesMax)
+    );
+  }
+
   /**
    * Appends a record with the stamp (`counter`, `node`), copying key and value, and returns its LSN. `expiresAtMs` is
    * the value's expiry in Unix milliseconds, or 0 for none. The index is updated if the stamp is the key's newest.

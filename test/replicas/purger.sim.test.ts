@@ -1,4 +1,6 @@
+import { keyHash, viewOf } from '@memdb/protocol';
 import test from 'ava';
+import { RecordKind } from '../../src/model/record.js';
 import { LEVEL } from '../harness/simulator/actors/bare-client.js';
 import {
   keysBeside,
@@ -195,4 +197,38 @@ test('tombstones are never purged past the timestamp of an acknowledged write th
     t.true(runUntilQuiet(world, () => tombstones(cluster) === 0, PURGED_WITHIN_MS));
     for (const name of replicas) t.is(session.get(name, key, LEVEL.one).value, 'r', name);
   }
+});
+
+test('purges that find little examine few keys, and many deletions are still purged within seconds', (t) => {
+  const world = new SimWorld(9);
+  const cluster = new SimCluster(world, { nodes: 1, partitions: 256 });
+  cluster.start();
+  cluster.awaitReady();
+  const keys = 120_000;
+  const session = new SimSession(cluster);
+  const store = storeOf(cluster, 'n1');
+  const append = (kind: number, key: number): void => {
+    const bytes = Buffer.from(`key-${key}`);
+    world.runUntil(() => store.admission(100, kind) === 'ok', world.nowMs + 1000);
+    const hash = keyHash(bytes, viewOf(bytes), 0, bytes.length, store.placement.hashSeed);
+    store.lookup(hash, viewOf(bytes), 0, bytes.length);
+    store.append(kind, store.found.counter + 1, 1, hash, bytes, 0, bytes.length, bytes, 0, 0, 0);
+  };
+  for (let key = 0; key < keys; key++) append(RecordKind.value, key);
+  const { partitionVersions } = store;
+  const survey = partitionVersions.surveyForPurge.bind(partitionVersions);
+  let examined = 0;
+  partitionVersions.surveyForPurge = (request, bounds) => {
+    examined += partitionVersions.keyCountOf(request.partition);
+    return survey(request, bounds);
+  };
+  const startMs = world.nowMs;
+  for (let key = 0; key < 3000; key++) {
+    session.delete('n1', `key-${key}`);
+    world.run(startMs + 4 * key);
+  }
+  const perSecond = (1000 * examined) / (world.nowMs - startMs);
+  t.true(perSecond > 10_000 && perSecond < 25_000, `${perSecond} keys a second`);
+  for (let key = 3000; key < keys; key++) append(RecordKind.tombstone, key);
+  t.true(world.runUntil(() => partitionVersions.isEmpty, world.nowMs + 4000));
 });

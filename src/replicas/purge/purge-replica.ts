@@ -39,6 +39,8 @@ export interface PurgeReplicaOptions {
  */
 export class PurgeReplica {
   readonly history: LamportClockHistory;
+  /** How many keys purges have erased here. */
+  erased = 0;
   readonly #options: PurgeReplicaOptions;
   readonly #purgedKeysMetric: Counter;
 
@@ -95,6 +97,7 @@ export class PurgeReplica {
    */
   applyPurge({ partition, watermark, lsn }: PurgeCommit): boolean {
     const erased = this.#options.store.partitionVersions.purge(partition, watermark, lsn);
+    this.erased += erased ?? 0;
     this.#purgedKeysMetric.value += erased ?? 0;
     return erased !== undefined;
   }

@@ -2,7 +2,12 @@ import { Opcode, ProtocolError, type WireTopology } from '@memdb/protocol';
 import type { PeerLink } from '../../cluster/links/peer-link.js';
 import { OutgoingRequests } from '../../cluster/rebalance/outgoing-requests.js';
 import { FORMAT_WITH_STREAMED_PROPOSALS } from '../../model/cluster-format.js';
-import { CONCURRENT_PURGES_MAX, PURGE_KEYS_PER_TICK, PURGE_SCAN_KEYS_PER_TOMBSTONE } from '../../model/limits.js';
+import {
+  CONCURRENT_PURGES_MAX,
+  PURGE_KEYS_PER_TICK,
+  PURGE_KEYS_PER_TICK_NEAR_LIMITS,
+  PURGE_SCAN_KEYS_PER_TOMBSTONE,
+} from '../../model/limits.js';
 import type { Timer, Timers } from '../../ports/timers.js';
 import { type Replies, type ReplyTarget, refusal } from '../../replies/replies.js';
 import {
@@ -62,7 +67,7 @@ export class Purger {
   readonly #membersWithGauge: Set<number> = new Set();
   /** Rate limit on purging: how many more keys may be examined in the current timer tick. */
   #remainingKeyBudget = 0;
-  #purgeableWritesAtLastTick = 0;
+  #erasedAtLastTick = 0;
   #timer: Timer | undefined;
 
   constructor(options: PurgerOptions) {
@@ -186,9 +191,9 @@ export class Purger {
     this.#replica.history.sample(nowMs, lamport.current);
     this.#requests.expire(nowMs);
     const earned =
-      PURGE_KEYS_PER_TICK +
-      PURGE_SCAN_KEYS_PER_TOMBSTONE * (store.partitionVersions.purgeablesAdded - this.#purgeableWritesAtLastTick);
-    this.#purgeableWritesAtLastTick = store.partitionVersions.purgeablesAdded;
+      (store.isNearLimits ? PURGE_KEYS_PER_TICK_NEAR_LIMITS : PURGE_KEYS_PER_TICK) +
+      PURGE_SCAN_KEYS_PER_TOMBSTONE * (this.#replica.erased - this.#erasedAtLastTick);
+    this.#erasedAtLastTick = this.#replica.erased;
     this.#remainingKeyBudget = Math.min(this.#remainingKeyBudget, 0) + earned;
     for (const round of [...this.#activeRoundsByPartition.values()])
       if (!round.isAwaitingReplies) this.#queryReplicaDigests(round);

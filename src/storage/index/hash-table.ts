@@ -348,6 +348,27 @@ export class KeyIndex {
     }
   }
 
+  /**
+   * Like `each`, for a caller that reads the records. They are prefetched a few at a time, so that the cache misses overlap.
+   */
+  eachRecord(partition: number, visit: (hash: number, location: number) => void): void {
+    const slots = this.#tables[partition];
+    const segments = this.#segments;
+    for (let from = 0; from < slots.length; from += 2 * PREFETCH_KEYS_MAX) {
+      const to = Math.min(slots.length, from + 2 * PREFETCH_KEYS_MAX);
+      let sum = 0;
+      for (let slot = from + 1; slot < to; slot += 2) {
+        if (slots[slot] === 0) continue;
+        const { view, capacity } = segments.segmentAt(slots[slot]);
+        const offset = segments.offsetAt(slots[slot]);
+        sum ^= view.getInt32(offset, true) ^ view.getInt32(Math.min(offset + CACHE_LINE_BYTES, capacity - 4), true);
+      }
+      this.#prefetchSink ^= sum;
+      for (let slot = from; slot < to; slot += 2)
+        if (slots[slot + 1] !== 0) visit(unmixHash(slots[slot]), slots[slot + 1]);
+    }
+  }
+
   /** Calls `visit` for each key with this hash; nearly always one, or all entries of a counter. */
   forEachKeyWithHash(hash: number, visit: (location: number) => void): void {
     const slots = this.#tables[partitionOfHash(hash, this.#partitions)];

@@ -352,7 +352,7 @@ export class KeyDirectory {
     const hashes: number[] = [];
     const locations: number[] = [];
     let firstGoneMs = Number.POSITIVE_INFINITY;
-    this.index.each(partition, (hash, location) => {
+    this.index.eachRecord(partition, (hash, location) => {
       const segment = segments.segmentAt(location);
       const { view } = segment;
       const offset = segments.offsetAt(location);

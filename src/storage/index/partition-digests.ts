@@ -30,8 +30,6 @@ export class PartitionDigests {
    * 0. Recomputed when a purge scans the partition.
    */
   firstGoneMs: Float64Array = new Float64Array(0);
-  /** How many deleted and expiring versions were indexed since start-up. */
-  purgeablesAdded = 0;
   /** Number of serial (Paxos-managed) keys in each partition. */
   serial: Int32Array = new Int32Array(0);
   /** Number of counter entries (one node's share of a counter) in each partition. */
@@ -92,7 +90,6 @@ export class PartitionDigests {
     const goneMs = deletedOrExpiredAtMs(kind, view, offset);
     if (goneMs !== NEVER_EXPIRES) {
       this.purgeableKeys[partition] += delta;
-      if (delta === 1) this.purgeablesAdded++;
       if (delta === 1 && goneMs < this.firstGoneMs[partition]) this.firstGoneMs[partition] = goneMs;
     }
     if (kind === RecordKind.serial) this.serial[partition] += delta;

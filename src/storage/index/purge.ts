@@ -84,11 +84,14 @@ export class PartitionPurgeSurvey implements Survey {
     this.#bounds = bounds;
     this.limit = request.counter;
     const { partition, buckets } = request;
-    index.each(partition, (hash, location) => {
+    const examine = (hash: number, location: number): void => {
       if (!hasBucket(buckets, bucketOfHash(hash))) return;
       this.#examineRecord(hash, segments.segmentAt(location), segments.offsetAt(location));
-    });
-    if (isAllBuckets(buckets)) versions.firstGoneMs[partition] = this.#firstGoneMs;
+    };
+    if (isAllBuckets(buckets)) {
+      index.eachRecord(partition, examine);
+      versions.firstGoneMs[partition] = this.#firstGoneMs;
+    } else index.each(partition, examine);
   }
 
   #examineRecord(hash: number, segment: Segment, offset: number): void {
