@@ -18,6 +18,8 @@ const WATCHERS = 1000;
 const IDLE_WATCHERS = 30_000;
 /** Watches begin so long before the writers are measured, and end so long after. */
 const MARGIN_SECONDS = 0.3;
+/** Of the rate at depth 1. At the higher one, two cores have no time left for the watchers. */
+const LOAD_SHARES = [0.5, 0.1];
 const PROBE_EVERY_MS = 5;
 /** Three nodes on few cores take long to compile what is hot. */
 const WARM_SECONDS = 15;
@@ -66,7 +68,12 @@ export async function watchRows(context: Context): Promise<void> {
   // Requests at a set rate come one by one, so the full load is that of such requests.
   const full = await writeBeside(watched, ALL_KEYS, roundSeconds, { kind: 'closed', depth: 1 });
   const db = await connect(memdb.url);
-  await measureDelays(watched, db, memdb, Math.round(full.operations / full.seconds / 2)).finally(() => db.close());
+  try {
+    for (const share of LOAD_SHARES)
+      await measureDelays(watched, db, memdb, Math.round((share * full.operations) / full.seconds));
+  } finally {
+    await db.close();
+  }
   await Promise.all([generator.stop(), watcher.stop(), memdb.stop()]);
   await measureMemory(context);
 }

@@ -584,22 +584,31 @@ export const WATCH_IDLE_MS = 1000;
 export const WATCH_STEP_BYTES: number = 4 * 1024 * 1024;
 export const WATCH_STEP_BYTES_MAX: number = 32 * 1024 * 1024;
 /**
- * How many keys the change feed reads concurrently at the start of a batch. Later groups of reads grow up to
- * `WATCH_CONCURRENT_READS_MAX`, which is 8 ms of work.
+ * How many keys the change feed reads concurrently at the start of a batch; more if the last batch had short values. Later
+ * groups of reads grow up to `WATCH_CONCURRENT_READS_MAX`, which is 8 ms of work.
  */
 export const WATCH_CONCURRENT_READS_INITIAL = 16;
+export const WATCH_CONCURRENT_READS_INITIAL_SHORT = 128;
+export const WATCH_SHORT_VERSION_BYTES = 4096;
 export const WATCH_CONCURRENT_READS_MAX = 2048;
 /**
  * Once the change feed's replies for one batch total this many bytes, the remaining watchers wait for the next batch.
  */
 export const WATCH_STEP_REPLY_BYTES: number = 32 * 1024 * 1024;
 /**
- * Minimum pause between two batches of the change feed. Each watcher and each reply extends the pause by about twenty
- * times its CPU cost, so that many watchers get larger replies instead of loading the node more.
+ * Least time from the start of one batch of the change feed to that of the next. Each watcher adds about ten times its CPU
+ * cost.
  */
-export const WATCH_PAUSE_MS = 1;
-export const WATCH_PAUSE_MS_PER_WATCHER = 0.02;
+export const WATCH_STEP_INTERVAL_MS = 2;
+export const WATCH_STEP_INTERVAL_MS_PER_WATCHER = 0.003;
+/**
+ * While the change feed sends more versions than this, it pauses after each batch, for each reply at most
+ * `WATCH_PAUSE_MS_PER_REPLY`. So many busy watchers get larger replies instead of loading the node more.
+ */
+export const WATCH_PROMPT_VERSIONS_PER_MS = 8;
 export const WATCH_PAUSE_MS_PER_REPLY = 0.4;
+/** For how long the change feed may save up its allowance of versions. */
+export const WATCH_PROMPT_BURST_MS = 100;
 
 /**
  * Target size of a page of a collection's B+tree; a larger node is split. Larger pages would make each write cost more

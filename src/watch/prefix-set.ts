@@ -1,5 +1,5 @@
 import { Buffer } from 'node:buffer';
-import { LOG_PREFIXES_MAX } from '@memdb/protocol';
+import { LOG_PREFIXES_MAX, textBytes } from '@memdb/protocol';
 
 /** Longer prefixes are truncated in requests to other nodes, so that a request stays below 17 KiB. */
 const PREFIX_BYTES_MAX = 64;
@@ -19,6 +19,34 @@ export function coveringPrefixes(prefixes: Iterable<string>): string[] {
         covering.push(prefix.slice(0, length));
     }
     if (covering.length <= LOG_PREFIXES_MAX) return covering;
+  }
+}
+
+/** The prefixes of some watchers, prepared once for many steps. */
+export class WatchedPrefixes {
+  /** What the logs are asked for. */
+  readonly covering: readonly Uint8Array[];
+  readonly #all: ReadonlySet<string>;
+  readonly #lengths: readonly number[];
+
+  constructor(prefixes: Iterable<string>) {
+    this.#all = new Set(prefixes);
+    this.#lengths = [...new Set([...this.#all].map(({ length }) => length))];
+    this.covering = coveringPrefixes(this.#all).map(textBytes);
+  }
+
+  has(prefix: string): boolean {
+    return this.#all.has(prefix);
+  }
+
+  /** The prefixes with which a key begins. */
+  of(key: string): string[] {
+    const found: string[] = [];
+    for (const length of this.#lengths) {
+      const prefix = key.slice(0, length);
+      if (length <= key.length && this.#all.has(prefix)) found.push(prefix);
+    }
+    return found;
   }
 }
 

@@ -1,5 +1,6 @@
 import { byteText, type LogNames, OutgoingBuffer } from '@memdb/protocol';
-import { WATCH_CONCURRENT_READS_INITIAL, WATCH_CONCURRENT_READS_MAX, WATCH_STEP_BYTES } from '../model/limits.js';
+import { WATCH_CONCURRENT_READS_MAX, WATCH_STEP_BYTES } from '../model/limits.js';
+import type { WatchedPrefixes } from './prefix-set.js';
 import type { KeyNamePage, WatchedKeyRead, WatchReads } from './watch-reads.js';
 import { LISTING_DONE, type Positions, UNKNOWN_POSITION } from './watch-tokens.js';
 import type { Watcher } from './watcher.js';
@@ -19,7 +20,7 @@ interface ChangedKey extends WatchedKeyRead {
   isQueued: boolean;
 }
 
-/** The watchers of one prefix, and the keys that match it. */
+/** A watched prefix with which changed keys begin. */
 interface PrefixGroup {
   /** For each member's log, the lowest position that any watcher of this group has reached. */
   readonly lowest: number[];
@@ -32,6 +33,7 @@ export type WatcherOutcome =
   | { readonly kind: 'gap'; readonly positions: Positions }
   | {
       readonly kind: 'changes';
+      /** The watcher's own array if they have not moved. */
       readonly positions: Positions;
       readonly versions: readonly WatchedKeyRead[];
       /** Whether the watcher is blocked because a changed key could not be read at quorum. */
@@ -57,7 +59,14 @@ export class WatchStep {
   readonly #logs: readonly (LogNames | undefined)[];
   readonly #pages: readonly (KeyNamePage | undefined)[];
   readonly #groups: Map<string, PrefixGroup> = new Map();
-  readonly #prefixLengths: readonly number[];
+  readonly #prefixes: WatchedPrefixes;
+  /**
+   * The outcome for watchers without a changed key, by their positions. They share that array from step to step, so each
+   * of them costs two lookups.
+   */
+  readonly #quietOutcomes: Map<Positions, WatcherOutcome> = new Map();
+  /** The positions of a watcher that has received all pages. */
+  readonly #reach: Positions;
   readonly #names: Map<string, ChangedKey> = new Map();
   /** The changed keys to read at quorum, in reading order. */
   readonly #queue: ChangedKey[] = [];
@@ -68,6 +77,7 @@ export class WatchStep {
    */
   constructor(
     watchers: readonly Watcher[],
+    prefixes: WatchedPrefixes,
     after: Positions,
     logs: readonly (LogNames | undefined)[],
     listed: KeyNamePage | undefined,
@@ -75,10 +85,14 @@ export class WatchStep {
     this.#after = after;
     this.#logs = logs;
     this.#pages = [...logs, listed];
-    const followers = watchers.filter((watcher) => this.#resumePositions(watcher) !== undefined);
+    this.#prefixes = prefixes;
+    this.#reach = this.#pages.map((page, log) => page?.reachLsn ?? after[log]);
+    const changed = this.#pages.map((page, log) => (page === undefined ? [] : this.#collectChangedKeys(page, log)));
+    const followers = watchers.filter(
+      (watcher) => !this.#isQuiet(watcher) && this.#resumePositions(watcher) !== undefined,
+    );
     for (const watcher of followers) this.#addToGroup(watcher);
-    this.#prefixLengths = [...new Set(followers.map(({ prefix }) => prefix.length))];
-    const named = this.#pages.map((page, log) => (page === undefined ? [] : this.#collectUndeliveredKeys(page, log)));
+    const named = changed.map((names, log) => names.filter((name) => isUndelivered(name, log)));
     // Keys are queued from the logs in turn, so that every position moves even if not all keys are read.
     const longest = Math.max(...named.map(({ length }) => length));
     for (let rank = 0; rank < longest; rank++) for (const names of named) this.#enqueueKeyForReading(names[rank]);
@@ -87,10 +101,15 @@ export class WatchStep {
   }
 
   /**
-   * Reads the changed keys at quorum, up to `keysMax` keys or a byte limit. Batches start small, since values may be
-   * long.
+   * Reads the changed keys at quorum, up to `keysMax` keys or a byte limit. Batches grow from `firstBatch` keys on,
+   * since values may be long.
    */
-  readChangedKeys(reads: WatchReads, namespace: number, keysMax: number, done: (count: number) => void): void {
+  readChangedKeys(
+    reads: WatchReads,
+    namespace: number,
+    { firstBatch, keysMax }: { readonly firstBatch: number; readonly keysMax: number },
+    done: (count: number) => void,
+  ): void {
     let count = 0;
     const wave = (most: number): void => {
       const bytes = this.versions.end;
@@ -106,17 +125,33 @@ export class WatchStep {
         wave(Math.min(most * READ_BATCH_GROWTH_FACTOR, WATCH_CONCURRENT_READS_MAX)),
       );
     };
-    wave(WATCH_CONCURRENT_READS_INITIAL);
+    wave(firstBatch);
   }
 
   /**
    * The changes or gap to report to a watcher, and its new log positions. Valid only after the changed keys were read.
    */
   outcomeOf(watcher: Watcher): WatcherOutcome {
+    const { positions } = watcher;
+    if (positions === undefined || !this.#isQuiet(watcher)) return this.#computeOutcome(watcher);
+    let outcome = this.#quietOutcomes.get(positions);
+    if (outcome === undefined) {
+      outcome = this.#computeOutcome(watcher);
+      if (outcome.kind === 'changes') this.#quietOutcomes.set(positions, outcome);
+    }
+    return outcome;
+  }
+
+  /** Whether no page has a key of the watcher, and it asks for none that has expired. */
+  #isQuiet({ prefix, request }: Watcher): boolean {
+    return request.due.length === 0 && !this.#groups.has(prefix);
+  }
+
+  #computeOutcome(watcher: Watcher): WatcherOutcome {
     const from = this.#resumePositions(watcher);
     if (from === undefined) return { kind: 'gap', positions: this.#freshStartPositions(watcher) };
     const to = from.map((position, log) => Math.max(position, this.#pageFor(from, log)?.reachLsn ?? 0));
-    const { names } = this.#groups.get(watcher.prefix) as PrefixGroup;
+    const names = this.#groups.get(watcher.prefix)?.names ?? [];
     let isStuck = watcher.isListing && this.#pages[this.#logs.length] === undefined;
     for (const { end, places, hasFailed } of names) {
       if (end !== 0) continue;
@@ -137,7 +172,8 @@ export class WatchStep {
     const isAtEnd = to.every(
       (position, log) => position >= (log < this.#logs.length ? (this.#logs[log]?.endLsn ?? 0) : LISTING_DONE),
     );
-    return { kind: 'changes', positions: to, versions, isStuck, isAtEnd };
+    const positions = isSame(to, from) ? from : isSame(to, this.#reach) ? this.#reach : to;
+    return { kind: 'changes', positions, versions, isStuck, isAtEnd };
   }
 
   /**
@@ -167,15 +203,23 @@ export class WatchStep {
   }
 
   #addToGroup({ prefix, positions = [] }: Watcher): void {
-    const group = this.#groups.get(prefix) ?? { lowest: positions.map(() => LISTING_DONE), names: [] };
-    this.#groups.set(prefix, group);
-    for (const [log, position] of positions.entries()) {
-      if (this.#pageFor(positions, log) !== undefined) group.lowest[log] = Math.min(group.lowest[log], position);
+    const { lowest } = this.#groupOf(prefix);
+    for (let log = 0; log < positions.length; log++) {
+      if (this.#pageFor(positions, log) !== undefined) lowest[log] = Math.min(lowest[log], positions[log]);
     }
   }
 
-  /** Returns the keys in a log's page that some watcher has not received yet, in the order of their first records. */
-  #collectUndeliveredKeys({ names, lsns }: KeyNamePage, log: number): ChangedKey[] {
+  #groupOf(prefix: string): PrefixGroup {
+    let group = this.#groups.get(prefix);
+    if (group === undefined) {
+      group = { lowest: this.#after.map(() => LISTING_DONE), names: [] };
+      this.#groups.set(prefix, group);
+    }
+    return group;
+  }
+
+  /** Returns the keys in a log's page, in the order of their first records. */
+  #collectChangedKeys({ names, lsns }: KeyNamePage, log: number): ChangedKey[] {
     const named: ChangedKey[] = [];
     for (let index = 0; index < names.length; index++) {
       const name = this.#getOrAddChangedKey(names[index]);
@@ -186,19 +230,13 @@ export class WatchStep {
         named.push(name);
       }
     }
-    return named.filter(({ places, groups }) =>
-      groups.some(({ lowest }) => lowest[log] < places[places.length - 1].last),
-    );
+    return named;
   }
 
   #getOrAddChangedKey(text: string): ChangedKey {
     const known = this.#names.get(text);
     if (known !== undefined) return known;
-    const groups: PrefixGroup[] = [];
-    for (const length of this.#prefixLengths) {
-      const group = length > text.length ? undefined : this.#groups.get(text.slice(0, length));
-      if (group !== undefined) groups.push(group);
-    }
+    const groups = this.#prefixes.of(text).map((prefix) => this.#groupOf(prefix));
     const name = { name: text, places: [], groups, isQueued: false, start: 0, end: 0, hasFailed: false };
     this.#names.set(text, name);
     return name;
@@ -215,4 +253,17 @@ export class WatchStep {
 /** Whether advancing a watcher's log positions from `from` to `to` may pass one of a key's records (`places`). */
 function hasRecordBetween(places: readonly LsnRange[], from: Positions, to: Positions): boolean {
   return places.some(({ log, first, last }) => last > from[log] && first <= to[log] && to[log] > from[log]);
+}
+
+/** Whether some watcher has not yet passed the key's last record in the page of `log`. */
+function isUndelivered({ places, groups }: ChangedKey, log: number): boolean {
+  for (const place of places) {
+    if (place.log !== log) continue;
+    for (const { lowest } of groups) if (lowest[log] < place.last) return true;
+  }
+  return false;
+}
+
+function isSame(one: Positions, other: Positions): boolean {
+  return one.every((position, log) => position === other[log]);
 }

@@ -1,9 +1,14 @@
-import { type LogNames, textBytes } from '@memdb/protocol';
+import type { LogNames } from '@memdb/protocol';
 import {
+  WATCH_CONCURRENT_READS_INITIAL,
+  WATCH_CONCURRENT_READS_INITIAL_SHORT,
   WATCH_IDLE_MS,
-  WATCH_PAUSE_MS,
   WATCH_PAUSE_MS_PER_REPLY,
-  WATCH_PAUSE_MS_PER_WATCHER,
+  WATCH_PROMPT_BURST_MS,
+  WATCH_PROMPT_VERSIONS_PER_MS,
+  WATCH_SHORT_VERSION_BYTES,
+  WATCH_STEP_INTERVAL_MS,
+  WATCH_STEP_INTERVAL_MS_PER_WATCHER,
   WATCH_STEP_REPLY_BYTES,
   type WatchLimits,
 } from '../model/limits.js';
@@ -12,7 +17,7 @@ import type { Timer, Timers } from '../ports/timers.js';
 import type { Turn } from '../ports/turn.js';
 import { type ReplyError, refusal } from '../replies/replies.js';
 import type { LogsRequest, MemberLogs } from './member-logs.js';
-import { commonPrefix, coveringPrefixes } from './prefix-set.js';
+import { commonPrefix, WatchedPrefixes } from './prefix-set.js';
 import { WatchStep } from './step.js';
 import type { KeyNamePage, WatchReads } from './watch-reads.js';
 import type { WatchReplies } from './watch-replies.js';
@@ -50,6 +55,14 @@ export class WatchLoop {
   /** When the last step (round of polling the logs) ended. */
   #endedMs = 0;
   #pausedUntilMs = 0;
+  /** When the versions sent so far would have been sent at the rate of `WATCH_PROMPT_VERSIONS_PER_MS`. */
+  #versionsPaidMs = 0;
+  /** The prefixes of the waiting watchers, and of those that have left since `#listedMs` and will mostly be back. */
+  #recentPrefixes: Set<string> = new Set();
+  #listedMs = 0;
+  /** Made of `#recentPrefixes`; undefined after they have changed. */
+  #prefixes: WatchedPrefixes | undefined;
+  #firstBatch: number = WATCH_CONCURRENT_READS_INITIAL;
 
   constructor(options: WatchLoopOptions, namespace: number) {
     this.#options = options;
@@ -57,8 +70,11 @@ export class WatchLoop {
   }
 
   add(watcher: Watcher): void {
+    watcher.arrivedAt = this.#stepNumber;
     watcher.servedAt = this.#stepNumber;
     this.waiting.add(watcher);
+    if (!this.#recentPrefixes.has(watcher.prefix)) this.#prefixes = undefined;
+    this.#recentPrefixes.add(watcher.prefix);
     this.#scheduleStep();
   }
 
@@ -74,7 +90,21 @@ export class WatchLoop {
       if (watcher.hasStepped) answers.sendVersions(watcher);
       else answers.fail(watcher, TOO_FEW_NODES_ANSWER);
     }
+    if (this.waiting.size === 0 || nowMs - this.#listedMs >= WATCH_IDLE_MS) this.#forgetUnwatchedPrefixes(nowMs);
     if (this.waiting.size !== 0 && nowMs - this.#endedMs >= WATCH_IDLE_MS) this.#scheduleStep();
+  }
+
+  #forgetUnwatchedPrefixes(nowMs: number): void {
+    const watched = new Set<string>();
+    for (const { prefix } of this.waiting) watched.add(prefix);
+    if (watched.size !== this.#recentPrefixes.size) this.#prefixes = undefined;
+    this.#recentPrefixes = watched;
+    this.#listedMs = nowMs;
+  }
+
+  #currentPrefixes(): WatchedPrefixes {
+    this.#prefixes ??= new WatchedPrefixes(this.#recentPrefixes);
+    return this.#prefixes;
   }
 
   /** Abandons the current poll of the logs, and removes and returns all waiting watchers. */
@@ -98,20 +128,31 @@ export class WatchLoop {
     });
   }
 
-  #runStep(watchers: readonly Watcher[]): void {
-    const { logs, reads, limits, keysRead } = this.#options;
+  #runStep(early: readonly Watcher[]): void {
+    const { logs, reads, limits, keysRead, turn } = this.#options;
     const number = ++this.#stepNumber;
     this.#isStepping = true;
     this.#isStepRequested = false;
+    this.#pausedUntilMs = turn.nowMs + WATCH_STEP_INTERVAL_MS + early.length * WATCH_STEP_INTERVAL_MS_PER_WATCHER;
     // Watchers that are far behind and those that are not take turns.
-    const first = this.#hasLaggingWatchers ? longestWaiting(watchers) : undefined;
+    const first = this.#hasLaggingWatchers ? longestWaiting(early) : undefined;
     if (first !== undefined) first.servedAt = number;
-    const request = this.#buildLogsRequest(watchers, first?.positions);
+    const prefixes = this.#currentPrefixes();
+    const request = this.#buildLogsRequest(early, first?.positions);
     const onPages = (pages: readonly (LogNames | undefined)[], listed: KeyNamePage | undefined): void => {
       if (number !== this.#stepNumber) return;
-      const step = new WatchStep(watchers, request.after, pages, listed);
-      step.readChangedKeys(reads, this.#namespace, limits.stepKeys, (count) => {
+      const watchers = [...early];
+      for (const watcher of this.waiting) {
+        const isLate = watcher.arrivedAt === number && prefixes.has(watcher.prefix);
+        if (isLate && liesWithinPages(watcher, request.after, pages)) watchers.push(watcher);
+      }
+      const step = new WatchStep(watchers, prefixes, request.after, pages, listed);
+      const batches = { firstBatch: this.#firstBatch, keysMax: limits.stepKeys };
+      step.readChangedKeys(reads, this.#namespace, batches, (count) => {
         keysRead.value += count;
+        const areShort = step.versions.end <= count * WATCH_SHORT_VERSION_BYTES;
+        if (count !== 0)
+          this.#firstBatch = areShort ? WATCH_CONCURRENT_READS_INITIAL_SHORT : WATCH_CONCURRENT_READS_INITIAL;
         if (number === this.#stepNumber) this.#answerWatchers(watchers, step, pages, first === undefined);
       });
     };
@@ -120,10 +161,10 @@ export class WatchLoop {
       const listedFrom = request.after[pages.length];
       // Without a majority of logs this node may be cut off, and its watchers would silently miss changes.
       if (2 * pages.filter((page) => page !== undefined).length <= pages.length)
-        this.#failWatchersWithoutLogMajority(watchers);
+        this.#failWatchersWithoutLogMajority(early);
       else if (listedFrom === LISTING_DONE) onPages(pages, undefined);
       else {
-        const prefix = commonPrefix(watchers.map((watcher) => watcher.prefix));
+        const prefix = commonPrefix(early.map((watcher) => watcher.prefix));
         reads.list(this.#namespace, prefix, listedFrom, (listed) => onPages(pages, listed));
       }
     });
@@ -139,7 +180,7 @@ export class WatchLoop {
     for (const { positions = [] } of watchers) {
       for (let log = 0; log < positions.length; log++) lowest[log] = Math.min(lowest[log], positions[log]);
     }
-    const prefixes = coveringPrefixes(new Set(watchers.map(({ prefix }) => prefix))).map(textBytes);
+    const prefixes = this.#currentPrefixes().covering;
     return { namespace: this.#namespace, members, prefixes, after: from ?? lowest };
   }
 
@@ -152,6 +193,7 @@ export class WatchLoop {
     const { answers } = this.#options;
     let bytes = 0;
     let replies = 0;
+    let versions = 0;
     let isAtEnd = true;
     for (const watcher of [...watchers].sort((one, other) => one.servedAt - other.servedAt)) {
       if (!this.waiting.has(watcher)) continue;
@@ -161,8 +203,7 @@ export class WatchLoop {
       }
       const outcome = step.outcomeOf(watcher);
       const wasListing = watcher.isListing;
-      if (outcome.positions.some((position, log) => position !== watcher.positions?.[log]))
-        watcher.servedAt = this.#stepNumber;
+      if (outcome.positions !== watcher.positions) watcher.servedAt = this.#stepNumber;
       watcher.positions = outcome.positions;
       watcher.hasStepped = true;
       if (outcome.kind === 'gap') answers.sendStartOrGap(watcher);
@@ -170,6 +211,7 @@ export class WatchLoop {
         isAtEnd &&= outcome.isAtEnd;
         if (outcome.versions.length !== 0 || wasListing !== watcher.isListing) {
           bytes += answers.sendVersions(watcher, outcome.versions, step.versions);
+          versions += outcome.versions.length;
         } else if (outcome.isStuck) answers.fail(watcher, NO_QUORUM);
         else continue;
       }
@@ -177,11 +219,20 @@ export class WatchLoop {
       replies++;
     }
     this.#hasLaggingWatchers = isFromLowest && !isAtEnd;
-    const pauseMs = watchers.length * WATCH_PAUSE_MS_PER_WATCHER + replies * WATCH_PAUSE_MS_PER_REPLY;
-    this.#finishStep(WATCH_PAUSE_MS + (isAtEnd ? pauseMs : 0));
+    const pauseMs = this.#pauseAfter(versions, replies);
+    this.#finishStep(isAtEnd ? pauseMs : 0);
     if (this.waiting.size === 0) return;
     if (!isAtEnd || this.#isStepRequested) this.#scheduleStep();
     else this.#longPollLogs(pages);
+  }
+
+  /** Charges the versions of a step to a token bucket. Only a debt causes a pause, which is short if few were answered. */
+  #pauseAfter(versions: number, replies: number): number {
+    const { nowMs } = this.#options.turn;
+    const dueMs =
+      Math.max(this.#versionsPaidMs, nowMs - WATCH_PROMPT_BURST_MS) + versions / WATCH_PROMPT_VERSIONS_PER_MS;
+    this.#versionsPaidMs = Math.min(dueMs, nowMs + replies * WATCH_PAUSE_MS_PER_REPLY);
+    return Math.max(0, this.#versionsPaidMs - nowMs);
   }
 
   /** Long-polls the members' logs that answered the last query, and resumes the loop once one has a matching record. */
@@ -198,15 +249,30 @@ export class WatchLoop {
   #failWatchersWithoutLogMajority(watchers: readonly Watcher[]): void {
     for (const watcher of watchers)
       if (this.waiting.delete(watcher)) this.#options.answers.fail(watcher, TOO_FEW_NODES_ANSWER);
-    this.#finishStep(WATCH_PAUSE_MS);
+    this.#finishStep(WATCH_STEP_INTERVAL_MS);
     if (this.waiting.size !== 0) this.#scheduleStep();
   }
 
   #finishStep(pauseMs: number): void {
     this.#isStepping = false;
     this.#endedMs = this.#options.turn.nowMs;
-    this.#pausedUntilMs = this.#endedMs + pauseMs;
+    this.#pausedUntilMs = Math.max(this.#pausedUntilMs, this.#endedMs + pauseMs);
   }
+}
+
+/**
+ * Whether pages that were requested before the watcher arrived can serve it. Its token may be newer than a page, which
+ * would look like a gap, and a listing has a prefix of its own.
+ */
+function liesWithinPages(
+  { positions, isListing }: Watcher,
+  after: Positions,
+  pages: readonly (LogNames | undefined)[],
+): boolean {
+  if (positions === undefined || isListing) return false;
+  return pages.every(
+    (page, log) => page === undefined || (after[log] <= positions[log] && positions[log] <= page.endLsn),
+  );
 }
 
 function longestWaiting(watchers: readonly Watcher[]): Watcher {

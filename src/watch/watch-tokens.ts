@@ -1,4 +1,13 @@
-import { keyHash, readCounter, viewOf, type WatchRequest, type WireTopology, writeCounter } from '@memdb/protocol';
+import {
+  keyHash,
+  OutgoingBuffer,
+  ownCopy,
+  readCounter,
+  viewOf,
+  type WatchRequest,
+  type WireTopology,
+  writeCounter,
+} from '@memdb/protocol';
 
 /**
  * A watcher's progress: one LSN for each followed log, then its position in the listing (the initial scan of existing
@@ -21,19 +30,28 @@ const TOKEN_FORMAT_VERSION = 1;
  */
 const TOKEN_HEADER_BYTES = 12;
 
+/** Tokens and prefixes are read and written here, since a `DataView` of a small array costs a microsecond. */
+const SCRATCH = new OutgoingBuffer();
+
+function scratchCopyOf(bytes: Uint8Array): OutgoingBuffer {
+  SCRATCH.clear();
+  SCRATCH.append(bytes);
+  return SCRATCH;
+}
+
 /** Whether the bytes are a well-formed watch resume token, from this or any other cluster. */
 export function isToken(token: Uint8Array): boolean {
   if (token.length < TOKEN_HEADER_BYTES || token[0] !== TOKEN_FORMAT_VERSION) return false;
-  const view = viewOf(token);
+  const { view } = scratchCopyOf(token);
   if (token.length !== TOKEN_HEADER_BYTES + 8 * view.getUint16(2, true)) return false;
-  return positionsIn(token).every(Number.isSafeInteger);
+  return positionsIn(view).every(Number.isSafeInteger);
 }
 
-function positionsIn(token: Uint8Array): number[] {
-  const view = viewOf(token);
-  return Array.from({ length: view.getUint16(2, true) }, (_, index) =>
-    readCounter(view, TOKEN_HEADER_BYTES + 8 * index),
-  );
+function positionsIn(token: DataView): number[] {
+  const positions: number[] = [];
+  for (let left = token.getUint16(2, true); left > 0; left--)
+    positions.push(readCounter(token, TOKEN_HEADER_BYTES + 8 * positions.length));
+  return positions;
 }
 
 /**
@@ -65,23 +83,28 @@ export class WatchTokens {
   positionsOf(request: WatchRequest): Positions | undefined {
     const { token } = request;
     if (token.length !== TOKEN_HEADER_BYTES + 8 * (this.members.length + 1)) return undefined;
-    const view = viewOf(token);
-    const fits = this.#scopeHashesOf(request).every((hash, index) => hash === view.getUint32(4 + 4 * index, true));
-    return fits ? positionsIn(token) : undefined;
+    const first = this.#scopeHashOf(request, 0);
+    const second = this.#scopeHashOf(request, 1);
+    const { view } = scratchCopyOf(token);
+    return first === view.getUint32(4, true) && second === view.getUint32(8, true) ? positionsIn(view) : undefined;
   }
 
   tokenOf(request: WatchRequest, positions: Positions): Uint8Array {
-    const token = new Uint8Array(TOKEN_HEADER_BYTES + 8 * positions.length);
-    const view = viewOf(token);
-    view.setUint8(0, TOKEN_FORMAT_VERSION);
+    const first = this.#scopeHashOf(request, 0);
+    const second = this.#scopeHashOf(request, 1);
+    SCRATCH.clear();
+    SCRATCH.reserve(TOKEN_HEADER_BYTES + 8 * positions.length);
+    const { bytes, view, end } = SCRATCH;
+    view.setUint16(0, TOKEN_FORMAT_VERSION, true);
     view.setUint16(2, positions.length, true);
-    for (const [index, hash] of this.#scopeHashesOf(request).entries()) view.setUint32(4 + 4 * index, hash, true);
-    for (const [index, position] of positions.entries()) writeCounter(view, TOKEN_HEADER_BYTES + 8 * index, position);
-    return token;
+    view.setUint32(4, first, true);
+    view.setUint32(8, second, true);
+    for (let log = 0; log < positions.length; log++) writeCounter(view, TOKEN_HEADER_BYTES + 8 * log, positions[log]);
+    return ownCopy(bytes, 0, end);
   }
 
-  #scopeHashesOf({ prefix, namespace }: WatchRequest): number[] {
-    const view = viewOf(prefix);
-    return this.#seeds.map((seed) => keyHash(prefix, view, 0, prefix.length, seed + namespace));
+  #scopeHashOf({ prefix, namespace }: WatchRequest, seed: number): number {
+    const { bytes, view } = scratchCopyOf(prefix);
+    return keyHash(bytes, view, 0, prefix.length, this.#seeds[seed] + namespace);
   }
 }

@@ -20,6 +20,8 @@ export class Watcher {
    * Number of the last step (round of polling the logs) that served this watcher. The lowest number is served first.
    */
   servedAt = 0;
+  /** Number of the last step that had begun when this watcher arrived. */
+  arrivedAt = 0;
 
   constructor(request: WatchRequest, target: ReplyTarget, correlation: number) {
     this.request = request;

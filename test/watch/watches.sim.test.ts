@@ -385,3 +385,41 @@ test('abandoned watch requests do not count against the in-flight limit of their
   t.true(total('watchers') > 8192);
   await settle(db.set('key', 'value'), 100);
 });
+
+test('beside many watchers that all get events, an event takes no longer than three writes', async (t) => {
+  const { db, settle, pass, world } = running(23, { nodes: 1 });
+  const watches = Array.from({ length: 500 }, (_, at) => db.watch({ prefix: `${at}/`, from: 'now' }));
+  await settle(Promise.all(watches.map(untilSynced)));
+  const heard = watches.map(async (watch) => {
+    await take(watch, 1);
+    return world.nowMs;
+  });
+  const writes: Promise<{ sentMs: number; answeredMs: number }>[] = [];
+  for (let at = 0; at < watches.length; at++) {
+    const sentMs = world.nowMs;
+    writes.push(db.set(`${at}/key`, 'x').then(() => ({ sentMs, answeredMs: world.nowMs })));
+    if (at % 4 === 3) await pass(1);
+  }
+  const [heardMs, written] = await settle(Promise.all([Promise.all(heard), Promise.all(writes)]));
+  const median = (numbers: number[]): number => numbers.sort((one, other) => one - other)[numbers.length >> 1];
+  const writeMs = median(written.map(({ sentMs, answeredMs }) => answeredMs - sentMs));
+  const eventMs = median(written.map(({ answeredMs }, at) => heardMs[at] - answeredMs));
+  t.true(eventMs <= 3 * writeMs, `an event took ${eventMs} ms, and a write ${writeMs} ms`);
+});
+
+test('many watchers of a busy key get fewer events than there are writes, and all get the last one', async (t) => {
+  const { db, settle, pass } = running(24, { nodes: 1 });
+  const watches = Array.from({ length: 500 }, () => db.watch({ prefix: 'hot', from: 'now' }));
+  await settle(Promise.all(watches.map(untilSynced)));
+  const counts = watches.map(async (watch) => {
+    let count = 1;
+    while ((await take(watch, 1))[0].value !== '100') count++;
+    return count;
+  });
+  for (let value = 1; value <= 100; value++) {
+    void db.set('hot', `${value}`);
+    await pass(10);
+  }
+  const most = Math.max(...(await settle(Promise.all(counts))));
+  t.true(most <= 30, `${most} events`);
+});

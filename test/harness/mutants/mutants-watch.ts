@@ -6,8 +6,8 @@ const PAGES = 'dist/src/watch/log-pages.js';
 const STATE = 'protocol/dist/watch-state.js';
 
 const MATCHES = 'if (this.#prefixes.matches(cursor.segment.bytes, cursor.keyStart, this.nameLength))';
-const GATHER = '(page === undefined ? [] : this.#collectUndeliveredKeys(page, log))';
-const NEW_STEP = 'const step = new WatchStep(watchers, request.after, pages, listed);';
+const GATHER = '(page === undefined ? [] : this.#collectChangedKeys(page, log))';
+const NEW_STEP = 'const step = new WatchStep(watchers, prefixes, request.after, pages, listed);';
 
 /** A watcher that arrives while keys are being read is answered from those reads. */
 const LATE_WATCHERS_SHARE: Edit = {
@@ -57,7 +57,7 @@ export const WATCH_MUTANTS: readonly Mutant[] = [
     file: STEP,
     find: GATHER,
     replace:
-      '(page === undefined || (logs.length === 3 && log < 3 && log !== logs.findIndex(Boolean)) ? [] : this.#collectUndeliveredKeys(page, log))',
+      '(page === undefined || (logs.length === 3 && log < 3 && log !== logs.findIndex(Boolean)) ? [] : this.#collectChangedKeys(page, log))',
   },
   {
     name: 'watch-looks-for-purges-once',
@@ -117,7 +117,7 @@ export const WATCH_MUTANTS: readonly Mutant[] = [
     file: STEP,
     find: GATHER,
     replace:
-      '(page === undefined || (listed !== undefined && log < logs.length) ? [] : this.#collectUndeliveredKeys(page, log))',
+      '(page === undefined || (listed !== undefined && log < logs.length) ? [] : this.#collectChangedKeys(page, log))',
   },
   {
     name: 'watch-follows-unsynced-records',
@@ -145,6 +145,22 @@ export const WATCH_MUTANTS: readonly Mutant[] = [
     why: 'A watcher is answered from a read that began before its request, and may see a key go back.',
     workload: 'watch-cuts',
     ...LATE_WATCHERS_SHARE,
+  },
+  {
+    name: 'watch-shares-pages-of-other-prefixes',
+    why: 'A watcher is served from pages that were requested before it came, and without its prefix.',
+    workload: 'watch',
+    file: LOOP,
+    find: ' && prefixes.has(watcher.prefix)',
+    replace: '',
+  },
+  {
+    name: 'watch-takes-a-busy-watcher-for-a-quiet-one',
+    why: 'Watchers at the same positions share an outcome, although only some of them have changed keys.',
+    workload: 'watch',
+    file: STEP,
+    find: 'positions === undefined || !this.#isQuiet(watcher)',
+    replace: 'positions === undefined',
   },
   {
     name: 'watch-no-gap-when-owners-change',
