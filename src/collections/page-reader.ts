@@ -26,6 +26,18 @@ export class PageReader {
     return this.decoded(name, decodeNode);
   }
 
+  /**
+   * A node that is about to be replaced. It leaves the cache, where it would live long enough for only a full garbage
+   * collection to free it.
+   */
+  takeNode(name: string): TreeNode {
+    const cached = this.#recent.get(name) ?? this.#older.get(name);
+    if (cached === undefined) return decodeNode(this.#readPageBody(name));
+    this.#recent.delete(name);
+    this.#older.delete(name);
+    return cached as TreeNode;
+  }
+
   /** A page as `decode` returns it. All callers must pass the same function for the same page. */
   decoded<Decoded extends object>(name: string, decode: (body: string, pages: PageReader) => Decoded): Decoded {
     let decoded = this.#recent.get(name);

@@ -271,7 +271,7 @@ export class Tree {
 
   /** Returns the node if this tree may modify it in place, and otherwise a copy that it may (copy-on-write). */
   #writableNodeOf(item: Item): TreeNode {
-    const node = this.#loadNode(item);
+    const node = typeof item === 'string' ? this.#pages.takeNode(item) : (item as TreeNode);
     if (node.owner === this) return node;
     if (node.owner === undefined) this.unwrittenBytes += node.encodedBytes;
     return node.copyFor(this);

@@ -106,3 +106,29 @@ test('appending to a long list rewrites only the pages above the new element, an
   commit(tree);
   t.true(written.length <= 3 && written.every(({ length }) => length < 1.5 * PAGE_BYTES));
 });
+
+test('pages that a write replaces leave the cache, and the others stay', (t) => {
+  const bodies = new Map<string, string>();
+  const names = new PageNameGenerator(1, 1);
+  let reads = 0;
+  const pages = new PageReader({
+    read: (name) => {
+      reads++;
+      return bodies.get(name);
+    },
+  });
+  const built = new Tree(pages);
+  for (let key = 100; key < 200; key++) built.put(`${key}`, 'v'.repeat(100));
+  const root = encodeRoot({ collection: new Collection(1, built), replies: [] }, (body) => {
+    const name = names.next();
+    bodies.set(name, body);
+    return name;
+  });
+  const stored = decodeRoot(root, pages).collection?.tree as Tree;
+  const before = entriesOf(stored);
+  reads = 0;
+  stored.fork().put('150', 'new');
+  t.is(reads, 0);
+  t.deepEqual(entriesOf(stored), before);
+  t.is(reads, 1);
+});
