@@ -1,5 +1,6 @@
 import {
   compareStamps,
+  copyBytes,
   MemDbError,
   Opcode,
   type QuorumGetReply,
@@ -14,6 +15,7 @@ import { compareVersions } from '../model/version-order.js';
 import { QuorumRead } from '../replicas/quorum-reads.js';
 
 const NO_BYTES = new Uint8Array(0);
+const NO_VIEW = new DataView(NO_BYTES.buffer);
 /**
  * The most replicas that one read can involve: a key's current replicas, plus its new ones during a reconfiguration.
  */
@@ -46,9 +48,9 @@ class ScratchBuffer {
     this.#memory = memory;
   }
 
-  set(from: Uint8Array, start: number, length: number): void {
+  set(from: Uint8Array, fromView: DataView, start: number, length: number): void {
     if (length > this.bytes.length) this.#reallocate(Math.max(length, this.bytes.length * 2));
-    this.bytes.set(from.subarray(start, start + length));
+    copyBytes(this.bytes, this.view, 0, from, fromView, start, length);
     this.length = length;
   }
 
@@ -81,6 +83,7 @@ export class ReportedVersion {
   expiresAtMs = 0;
   /** The value is `bytes[start, +length)`. */
   bytes: Uint8Array = NO_BYTES;
+  view: DataView = NO_VIEW;
   start = 0;
   length = 0;
 }
@@ -170,7 +173,7 @@ export class KeyRead extends QuorumRead {
         this.expiresAtMs = expiresAtMs;
         this.#isNewestVersionPurged = false;
         this.holders = bit;
-        this.value.set(bytes, start, length);
+        this.value.set(bytes, reported.view, start, length);
       } else if (order === 0) this.holders |= bit;
     }
     if (this.#replicasWithoutKeyMask !== 0) this.#applyPurgeWatermarks();

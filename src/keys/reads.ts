@@ -90,7 +90,7 @@ export class KeyReads extends QuorumReads<KeyRead> {
     read.deadlineMs = deadlineMs;
     read.hash = keyValue.hash;
     read.partition = partitionOfHash(keyValue.hash, sets.partitions);
-    read.key.set(keyValue.bytes, keyValue.keyStart, keyValue.keyLength);
+    read.key.set(keyValue.bytes, keyValue.view, keyValue.keyStart, keyValue.keyLength);
     this.inFlight.add(read);
     this.start(read);
   }
@@ -191,6 +191,7 @@ export class KeyReads extends QuorumReads<KeyRead> {
     }
     reported.expiresAtMs = readVersionExpiry(view, start, valueAt, end, reported.kind === VersionKind.value);
     reported.bytes = bytes;
+    reported.view = view;
     reported.start = valueAt + expiryBytes(reported.expiresAtMs);
     reported.length = end - reported.start;
     read.recordReplicaVersion(at, reported);
@@ -221,6 +222,7 @@ export class KeyReads extends QuorumReads<KeyRead> {
     reported.node = found.node;
     reported.expiresAtMs = has ? found.expiresAtMs : 0;
     reported.bytes = found.bytes;
+    reported.view = found.view;
     reported.start = found.valueStart;
     reported.length = isValue ? found.valueLength : 0;
     read.recordReplicaVersion(read.set.selfIndex, reported);

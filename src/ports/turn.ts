@@ -17,6 +17,7 @@ export class Turn {
   #isEnding = false;
   #nowMs = 0;
   #wallMs = 0;
+  #beginMs = 0;
 
   constructor(timers: Timers, clock: Clock) {
     this.#timers = timers;
@@ -49,7 +50,11 @@ export class Turn {
 
   /** The Unix time in milliseconds from which a new TTL counts: `wallMs`, adjusted if the nodes' clocks differ. */
   get beginMs(): number {
-    return this.#clock.beginMs?.() ?? this.wallMs;
+    if (this.#beginMs === 0) {
+      this.#beginMs = this.#clock.beginMs?.() ?? this.wallMs;
+      if (!this.#isEnding) this.wake();
+    }
+    return this.#beginMs;
   }
 
   wake(): void {
@@ -58,15 +63,19 @@ export class Turn {
     this.#timers.endOfTurn(this.#runEndOfTurnCallbacks);
   }
 
+  #forgetTime(): void {
+    this.#nowMs = 0;
+    this.#wallMs = 0;
+    this.#beginMs = 0;
+  }
+
   readonly #runEndOfTurnCallbacks = (): void => {
     // Cleared first: a stage that makes work for an earlier stage wakes the turn again.
     this.#isEndScheduled = false;
-    this.#nowMs = 0;
-    this.#wallMs = 0;
+    this.#forgetTime();
     this.#isEnding = true;
     for (const stage of this.#stages) stage();
     this.#isEnding = false;
-    this.#nowMs = 0;
-    this.#wallMs = 0;
+    this.#forgetTime();
   };
 }

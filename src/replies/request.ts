@@ -40,7 +40,19 @@ export class Request {
   copy(): Request {
     const copy = new Request();
     copy.keyValue.copyFrom(this.keyValue);
-    return Object.assign(copy, { ...this, keyValue: copy.keyValue });
+    copy.opcode = this.opcode;
+    copy.target = this.target;
+    copy.correlation = this.correlation;
+    copy.consistency = this.consistency;
+    copy.deadlineMs = this.deadlineMs;
+    copy.token = this.token;
+    copy.isForwarded = this.isForwarded;
+    copy.epoch = this.epoch;
+    copy.returnsExpiry = this.returnsExpiry;
+    copy.precedesWrite = this.precedesWrite;
+    copy.ttlMs = this.ttlMs;
+    copy.expiresAtMs = this.expiresAtMs;
+    return copy;
   }
 }
 

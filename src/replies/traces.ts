@@ -125,7 +125,8 @@ export class Traces {
     const { id, opcode, selector, keyHash } = trace;
     if (id === undefined || link?.isUp !== true) return;
     const at = link.begin(Opcode.trace, 0, 0, 0, TRACE_BYTES);
-    writeTrace(link.out.view, at, { ...id, about, opcode, selector, keyHash, place });
+    const { node, start, sequence } = id;
+    writeTrace(link.out.view, at, { node, start, sequence, about, opcode, selector, keyHash, place });
   }
 
   /** Notifies a member that a Paxos request sent to it belongs to a traced operation. */

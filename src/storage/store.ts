@@ -409,32 +409,30 @@ export class Store {
     valueLength: number,
     expiresAtMs: number,
   ): number {
-    if (expiresAtMs !== 0 || valueStart !== keyStart + keyLength) {
-      return this.append(
-        kind,
-        counter,
-        node,
-        hash,
-        bytes,
-        keyStart,
-        keyLength,
-        bytes,
-        valueStart,
-        valueLength,
-        expiresAtMs,
-      );
-    }
     if (counter <= this.found.counter) throw new Error(`stamp ${counter} is not above ${this.found.counter}`);
     const log = this.#log;
-    const size = recordBytes(keyLength, valueLength);
+    const expiry = expiryBytes(expiresAtMs);
+    const length = keyLength + expiry + valueLength;
+    const size = paddedRecordBytes(RECORD_HEADER_BYTES + length);
     const offset = log.reserveRecordSpace(size);
     const segment = log.active;
     const own = segment.view;
     const lsnLow = (log.lastLsn + 1) >>> 0;
-    const length = keyLength + valueLength;
     own.setUint32(offset, lsnLow, true);
-    writeRecordHeader(own, offset, kind, RECORD_HEADER_BYTES + length, keyLength, counter, node, 0);
-    const content = copyAndHash(own, offset + 8, view, keyStart, length);
+    const flags = expiry === 0 ? 0 : RecordFlag.expires;
+    writeRecordHeader(own, offset, kind, RECORD_HEADER_BYTES + length, keyLength, counter, node, flags);
+    let content: number;
+    if (expiry === 0 && valueStart === keyStart + keyLength)
+      content = copyAndHash(own, offset + 8, view, keyStart, length);
+    else {
+      const keyAt = offset + RECORD_HEADER_BYTES;
+      // Zeroes the padding.
+      own.setUint32(offset + size - 4, 0, true);
+      copyBytes(segment.bytes, own, keyAt, bytes, view, keyStart, keyLength);
+      if (expiry !== 0) writeExpiry(own, keyAt + keyLength, expiresAtMs);
+      copyBytes(segment.bytes, own, keyAt + keyLength + expiry, bytes, view, valueStart, valueLength);
+      content = contentHash(own, offset + 8, offset + size);
+    }
     own.setInt32(offset + 4, (content + recordSalt(segment.generation, offset, lsnLow)) | 0, true);
     const lsn = log.advancePastRecord(size);
     this.#directory.indexNewerVersionOfFoundKey(segment, offset, size, kind, counter, hash);

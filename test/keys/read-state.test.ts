@@ -30,6 +30,7 @@ test('an expired value that one replica has purged reads as absent, and is not r
     node: 1,
     expiresAtMs: 5000,
     bytes: VALUE,
+    view: new DataView(VALUE.buffer, VALUE.byteOffset),
     length: 1,
   });
   read.recordReplicaVersion(0, reported);

@@ -16,3 +16,13 @@ test('reading the cached clock at the end of an event-loop turn schedules no mor
   nowMs = 2;
   t.deepEqual([turn.nowMs, turn.wallMs, due.length], [2, 2, 1]);
 });
+
+test('the start of a time to live is read once in a turn', (t) => {
+  const due: (() => void)[] = [];
+  let readings = 0;
+  const timers = { endOfTurn: (end: () => void) => due.push(end) } as unknown as Timers;
+  const turn = new Turn(timers, { monotonicMs: () => 1, wallMs: () => 1, beginMs: () => ++readings });
+  t.deepEqual([turn.beginMs, turn.beginMs], [1, 1]);
+  due.pop()?.();
+  t.is(turn.beginMs, 2);
+});
