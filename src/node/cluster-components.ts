@@ -56,6 +56,8 @@ export interface ClusterOptions {
    * Called when gossip reports that a node has restarted, so that connections to its earlier incarnation are closed.
    */
   readonly onNewRun: () => void;
+  /** Called when an epoch that this node cannot enter does not list it. */
+  readonly onRemoved: () => void;
 }
 
 /** Number of the member with that UUID; 0 for a non-member, and before bootstrap. */
@@ -157,6 +159,7 @@ export function joinCluster(options: ClusterOptions): ClusterComponents {
     generation: identity.generation,
     format: highestAllowedFormatVersion(config),
     onRefused: ports.onFatal,
+    onRemoved: options.onRemoved,
     isPrepared: (next, onPrepared) => transfers.isPrepared(next, onPrepared),
     onLogging: (next, lsn) => replication.beforeEpochIsLogged(next, lsn),
     onAccepted: () => reconfigurer.onAccepted(),

@@ -492,6 +492,7 @@ export class Node {
       }),
       link: this.#createPeerLinkContext(),
       onEpoch: (next) => this.#onEpoch(next),
+      onRemoved: () => this.#shutDownAfterRemoval(this.#topology),
       onNewRun: () => this.#disconnectRejectedPeers(),
     });
     this.#applyTransferRateLimit();

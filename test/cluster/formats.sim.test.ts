@@ -182,3 +182,27 @@ test('a node exits when its log or a peer shows a newer cluster format version t
   run.cluster.awaitReady();
   t.is(run.cluster.topology?.epoch, 1, 'the node has not logged that epoch');
 });
+
+/** Seed 44 of the load `watch`. */
+test('an older node that hears of its removal and of a higher format at once departs, and is not told to upgrade', (t) => {
+  const { cluster, world, until } = running(20, ['n3']);
+  const { epochs, number } = cluster.node('n3');
+  if (epochs === undefined) throw new Error('n3 is in no cluster');
+  const { current } = epochs;
+  const [nodes, owners] = [
+    current.nodes.filter((node) => node.number !== number),
+    current.owners.filter((owner) => owner !== number),
+  ];
+  const without = {
+    ...current,
+    epoch: current.epoch + 2,
+    nodes,
+    owners,
+    replicas: 2,
+    replicationFactor: 2,
+  };
+  epochs.learnDecidedEpoch(encodeTopology(withFormatVersion(without, FORMAT_HIGHEST)));
+  t.deepEqual([...cluster.fatal], []);
+  t.true(until(() => !world.isRunning('n3')));
+  t.regex(cluster.log(), /this node was removed from the cluster/);
+});

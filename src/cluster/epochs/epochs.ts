@@ -53,6 +53,8 @@ export interface EpochsOptions {
   readonly format: number;
   /** Called when a decided epoch needs a newer format version than this node supports. The process must exit. */
   readonly onRefused: (error: MemDbError) => void;
+  /** Called instead if that epoch does not list this node. */
+  readonly onRemoved: () => void;
   /**
    * Whether the node may switch to this topology now. If it must erase stale data first, returns false and calls
    * `onPrepared` when that is done.
@@ -199,7 +201,10 @@ export class Epochs {
     }
     const refusal = formatRefusal(topology, this.#options.format);
     if (refusal !== undefined) {
-      this.#options.onRefused(new MemDbError('unsupported-version', refusal));
+      // The format may rise as soon as an older node has left, and that node may hear of both at once.
+      if (topology.nodes.some(({ number }) => number === this.#options.self))
+        this.#options.onRefused(new MemDbError('unsupported-version', refusal));
+      else this.#options.onRemoved();
       return;
     }
     if (!isPrepared(topology, () => this.learnDecidedEpoch(encoded))) return;
