@@ -94,4 +94,12 @@ export const REDIS_MUTANTS: readonly Mutant[] = [
     find: 'tries > 0 || guess === undefined',
     replace: 'true',
   },
+  {
+    name: 'fast-path-prefixes-plain-keys-only',
+    why: 'In a database above 0, the serial commands of the fast path use the keys of database 0.',
+    workload: 'redis-databases',
+    file: 'dist/src/redis/endpoint/fast-path.js',
+    find: 'key.point(bytes, view, keyStart, keyLength);',
+    replace: 'key.point(command.bytes, command.view, command.starts[1], command.lengths[1]);',
+  },
 ];

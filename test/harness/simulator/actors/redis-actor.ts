@@ -69,7 +69,8 @@ export class RedisActor implements Actor {
     this.#connection?.close();
     this.#isReadOnly = this.#random.chance(0.25);
     this.#isWatching = false;
-    this.#connection = dialAnyMember(cluster, this.#ports, this.#random, this.#isReadOnly ? [['READONLY']] : []);
+    const greeting = [...selection(this.#context), ...(this.#isReadOnly ? [['READONLY']] : [])];
+    this.#connection = dialAnyMember(cluster, this.#ports, this.#random, greeting);
   }
 
   /** Plain keys are linearizable only with one client. New keys are frequent, and many of them turn serial. */
@@ -197,7 +198,11 @@ export class RedisActor implements Actor {
 /** Reads every key of the Redis clients once more, as the last operation of its history. */
 export async function readRedisKeys(context: WorkloadContext): Promise<void> {
   const { world, cluster, workload, broken } = context;
-  const connection = new RedisConnection(world.createPorts('redis-judge'), world.random.pick(cluster.members));
+  const connection = new RedisConnection(
+    world.createPorts('redis-judge'),
+    world.random.pick(cluster.members),
+    selection(context),
+  );
   const endMs = world.nowMs + FINAL_READS_MS;
   const playWhile = async (shouldContinue: () => boolean): Promise<void> => {
     while (shouldContinue() && !connection.isClosed && world.nowMs < endMs) await world.play(world.nowMs + POLL_MS);
@@ -210,6 +215,10 @@ export async function readRedisKeys(context: WorkloadContext): Promise<void> {
   if (connection.isReady) send(context, 'the judge', connection, calls);
   await playWhile(() => connection.pending > 0);
   for (const key of unread) broken.add('it cannot be read at the end', key);
+}
+
+function selection({ options: { redisDatabase } }: WorkloadContext): Words[] {
+  return redisDatabase === undefined ? [] : [['SELECT', `${redisDatabase}`]];
 }
 
 /** Sends the calls as one pipeline, and records them. */

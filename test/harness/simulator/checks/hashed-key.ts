@@ -12,7 +12,7 @@ export interface HashedKey {
   readonly view: DataView;
 }
 
-/** The checks name keys by their UTF-8 text, in which the first byte of a root key is the replacement character. */
+/** The checks name keys by their UTF-8 text, in which the first byte of a database's prefix is the replacement character. */
 const ROOT_KEY_START = '\ufffddb';
 
 /** The name of the root key of an atomic database below 128. */
@@ -20,9 +20,14 @@ export function rootKeyOf(database: number): string {
   return ROOT_KEY_START + String.fromCharCode(database);
 }
 
+export function withoutDatabase(key: string): string {
+  return key.startsWith(ROOT_KEY_START) ? key.slice(ROOT_KEY_START.length + 1) : key;
+}
+
 export function bytesOfKey(key: string): Uint8Array {
-  const isRoot = key.startsWith(ROOT_KEY_START);
-  return isRoot ? databaseKeyPrefix(key.charCodeAt(ROOT_KEY_START.length)) : new Uint8Array(Buffer.from(key));
+  if (!key.startsWith(ROOT_KEY_START)) return new Uint8Array(Buffer.from(key));
+  const prefix = databaseKeyPrefix(key.charCodeAt(ROOT_KEY_START.length));
+  return Uint8Array.of(...prefix, ...Buffer.from(withoutDatabase(key)));
 }
 
 /** A cache, since the checks hash the same few keys very often. */

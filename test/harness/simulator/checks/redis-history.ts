@@ -2,6 +2,7 @@ import type { Node } from '../../../../src/node/node.js';
 import type { SimWorld } from '../world/sim-world.js';
 import type { BrokenPromises } from './broken-promise.js';
 import { type ClockErrors, ROUNDING_MS } from './check-expiry.js';
+import { withoutDatabase } from './hashed-key.js';
 import { checkLinearizable, firstUnexplained, type Operation } from './linearizability.js';
 import { ABORTED, OK, type RedisInput, redisModel } from './redis-model.js';
 
@@ -32,7 +33,7 @@ const LINES_AROUND = 12;
 const NOT_APPLIED = /^-(NOREPLICAS|CLUSTERDOWN|TRYAGAIN|LOADING|OOM) /;
 
 export function isRedisKey(key: string): boolean {
-  return key.startsWith(PREFIX);
+  return withoutDatabase(key).startsWith(PREFIX);
 }
 
 /**

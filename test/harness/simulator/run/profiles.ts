@@ -556,6 +556,11 @@ export const PROFILES: Readonly<Record<string, ProfileMaker>> = {
     loadMs: 15_000,
     faults: { always: random.pick([['cut-off'], ['cut-off', 'detour']]), others: random.chance(0.5) },
   }),
+  /** Any of these in a database above 0, whose keys have a prefix. */
+  'redis-databases': (random) => ({
+    ...PROFILES[random.pick(['redis', 'redis-moves', 'redis-cuts'])](random),
+    redisDatabase: 1 + random.below(15),
+  }),
   /** Any load of Redis clients, on nodes that send them away when they stop, leave or lose their majority. */
   sentinel: (random) => ({
     ...PROFILES[random.pick(['redis', 'redis-moves', 'redis-cuts', 'redis-collections'])](random),

@@ -39,6 +39,8 @@ export interface ClientMix {
   readonly serialClients: number;
   /** Clients of the Redis endpoint. */
   readonly redisClients: number;
+  /** The database that they select; by default none, and so 0. */
+  readonly redisDatabase?: number;
   /** Clients of collections; undefined: none. */
   readonly collections?: CollectionMix;
   /** Share of values with a time to live, among the writes of the serial clients. */
