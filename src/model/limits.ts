@@ -321,7 +321,7 @@ export const PURGE_KEYS_PER_TICK = 2048;
 export const PURGE_KEYS_PER_TICK_NEAR_LIMITS = 16_384;
 /**
  * Each key that a purge erases lets purging examine this many more keys. So purging keeps up with any write rate, and
- * at most a quarter of the keys are waiting to be purged.
+ * speeds up by itself once more than a quarter of the keys can be purged.
  */
 export const PURGE_SCAN_KEYS_PER_TOMBSTONE = 4;
 /** Partitions whose purge a node runs at once. */
@@ -596,8 +596,8 @@ export const WATCH_CONCURRENT_READS_MAX = 2048;
  */
 export const WATCH_STEP_REPLY_BYTES: number = 32 * 1024 * 1024;
 /**
- * Least time from the start of one batch of the change feed to that of the next. Each watcher adds about ten times its CPU
- * cost.
+ * Least time from the start of one batch of the change feed to that of the next. Each watcher extends it, since a batch
+ * looks at all of them.
  */
 export const WATCH_STEP_INTERVAL_MS = 2;
 export const WATCH_STEP_INTERVAL_MS_PER_WATCHER = 0.003;

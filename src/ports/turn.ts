@@ -48,7 +48,7 @@ export class Turn {
     return this.#wallMs;
   }
 
-  /** The Unix time in milliseconds from which a new TTL counts: `wallMs`, adjusted if the nodes' clocks differ. */
+  /** The Unix milliseconds from which a new TTL counts: `wallMs`, adjusted if the clocks differ. Read once a turn. */
   get beginMs(): number {
     if (this.#beginMs === 0) {
       this.#beginMs = this.#clock.beginMs?.() ?? this.wallMs;

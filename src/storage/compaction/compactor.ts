@@ -18,7 +18,7 @@ import {
 import { CompactionJob, compactionOutputBytesMax, WORK_UNITS_PER_SLICE } from './compaction-job.js';
 import { SegmentCompression } from './segment-compression.js';
 
-/** Longest time for which compaction holds the event loop at once (one slice). */
+/** Time for which compaction holds the event loop at once (one slice), unless long values were just appended. */
 const SLICE_MS = 0.5;
 const SLICE_PAUSE_MS = 1;
 /** Work that the appends do not call for takes shorter slices and longer pauses, so that it leaves the time to requests. */
@@ -38,8 +38,8 @@ const POLL_MS = 250;
  */
 const WORK_UNITS_PER_APPENDED_RECORD = 6;
 /**
- * Maximum compaction work units per event-loop turn, about 0.6 ms. The appends that trigger this much work take
- * several times as long.
+ * The most work units that the number of records appended in one turn earns, about 0.6 ms; each KiB earns one more.
+ * The appends that trigger this much work take several times as long.
  */
 const WORK_UNITS_PER_TURN_MAX: number = 2 * WORK_UNITS_PER_SLICE;
 /**
@@ -164,8 +164,8 @@ export class Compactor {
   }
 
   /**
-   * Compacts in proportion to the `records` appended in this turn, and to their bytes. A timer fires at most once a turn; turns are long
-   * under load, so with timers alone the log would outgrow its bound.
+   * Compacts in proportion to the `records` appended in this turn, and to their bytes. A timer fires at most once a
+   * turn; turns are long under load, so with timers alone the log would outgrow its bound.
    */
   compactAfterAppends(records: number): void {
     const { tail } = this.#options.log.active;
