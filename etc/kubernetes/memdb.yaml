@@ -127,7 +127,7 @@ spec:
       terminationGracePeriodSeconds: 40
       containers:
         - name: manager
-          image: "registry.example/memdb:0.3.0"
+          image: "registry.example/memdb:0.4.0"
           imagePullPolicy: IfNotPresent
           securityContext:
             allowPrivilegeEscalation: false
@@ -222,7 +222,7 @@ spec:
         # This runs once in each new pod, and not when the node's container restarts. So a pod that has left stays out
         # until it is scaled away, and joins as a new node when it is scaled up again.
         - name: clear-if-left
-          image: "registry.example/memdb:0.3.0"
+          image: "registry.example/memdb:0.4.0"
           imagePullPolicy: IfNotPresent
           securityContext:
             allowPrivilegeEscalation: false
@@ -241,7 +241,7 @@ spec:
         # New pods join one at a time. Two that join together are a majority of the new replicas of some partitions,
         # which then refuse requests until the other nodes have resolved their names and connected to them.
         - name: wait-for-turn
-          image: "registry.example/memdb:0.3.0"
+          image: "registry.example/memdb:0.4.0"
           imagePullPolicy: IfNotPresent
           securityContext:
             allowPrivilegeEscalation: false
@@ -275,7 +275,7 @@ spec:
             - { name: data, mountPath: /var/lib/memdb, readOnly: true }
       containers:
         - name: memdb
-          image: "registry.example/memdb:0.3.0"
+          image: "registry.example/memdb:0.4.0"
           imagePullPolicy: IfNotPresent
           securityContext:
             allowPrivilegeEscalation: false

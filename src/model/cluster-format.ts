@@ -6,7 +6,7 @@
 /** The first version of the cluster's message and log format, used by release 0.1.0. */
 export const FORMAT_FIRST = 1;
 /** The newest version of the cluster's message and log format that this release can read and write. */
-export const FORMAT_HIGHEST = 3;
+export const FORMAT_HIGHEST = 4;
 /**
  * The format version that introduced Paxos proposals on the replication streams, first proposals without Prepare, and
  * purges of deleted keys agreed among replicas.
@@ -14,3 +14,8 @@ export const FORMAT_HIGHEST = 3;
 export const FORMAT_WITH_STREAMED_PROPOSALS = 2;
 /** The format version that introduced collections and messages. */
 export const FORMAT_COLLECTIONS = 3;
+/**
+ * The format version of release 0.4.0, in which every Redis command that is no plain read or write runs at its key's
+ * proposer. Below it, a node writes and sends only what release 0.3.0 reads.
+ */
+export const FORMAT_WHOLE_REDIS = 4;

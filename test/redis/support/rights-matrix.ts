@@ -2,6 +2,7 @@ import { byteText, textBytes } from '@memdb/protocol';
 import type { ExecutionContext } from 'ava';
 import type { KeyRing } from '../../../src/config/key-ring.js';
 import { HttpCommands } from '../../../src/daemon/http-commands.js';
+import { FORMAT_WHOLE_REDIS } from '../../../src/model/cluster-format.js';
 import { databaseKeyPrefix } from '../../../src/model/database-prefix.js';
 import { RealNode, until } from '../../harness/support/real-node.js';
 import {
@@ -26,7 +27,7 @@ export async function start(t: ExecutionContext): Promise<{ node: RealNode; keys
   const keys = keysOfAllKinds();
   const node = await RealNode.start({ requestTimeoutMs: 60_000 }, undefined, { keys, partitions: 4 });
   t.teardown(() => node.stop());
-  await until(() => node.node.replication?.sets.format === 3);
+  await until(() => node.node.replication?.sets.format === FORMAT_WHOLE_REDIS);
   return { node, keys };
 }
 
