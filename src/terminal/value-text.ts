@@ -1,4 +1,5 @@
 import { textOfUtf8 } from '@memdb/protocol';
+import { quoteText } from '../model/control-characters.js';
 import type { JsonObject } from './json-value.js';
 
 /** Bytes as text, or undefined when they are not UTF-8. */
@@ -25,7 +26,7 @@ export function bytesField(name: string, bytes: Uint8Array | undefined): { reado
 export function showValue(bytes: Uint8Array, lengthMax = 120): string {
   const text = asText(bytes);
   if (text === undefined) return `(${bytes.length} bytes, not UTF-8)`;
-  const quoted = JSON.stringify(text);
+  const quoted = quoteText(text);
   return quoted.length <= lengthMax ? quoted : `${quoted.slice(0, lengthMax)}… (${bytes.length} bytes)`;
 }
 

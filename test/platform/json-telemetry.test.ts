@@ -112,3 +112,24 @@ test('a scrape reports memory, CPU time and the delay of the event loop', async 
   t.true((seriesValue(text, 'memdb_process_cpu_user_seconds_total') ?? 0) > 0);
   t.true((seriesValue(text, 'memdb_event_loop_delay_max_seconds') ?? -1) >= 0);
 });
+
+test('no text in a message or field can begin a log line or control a terminal', (t) => {
+  const controls = ['\n', '\r', '\r\n', '\t', '\x1b[2J', '\x07', '\x7f', '\x85', '\x9b2J', '\u2028', '\u202e'];
+  for (const format of ['json', 'pretty'] as const) {
+    for (const text of controls.map((control) => `é${control}b`)) {
+      const { telemetry, lines } = capture({ format });
+      telemetry.log('warn', 'script', { message: text, key: text });
+      t.regex(lines.join(''), /^[ -~]+é\\[ -~]+b[ -~]+é\\[ -~]+\n$/, `${format} ${JSON.stringify(text)}`);
+      if (format === 'json') t.like(JSON.parse(lines[0]), { message: text, key: text });
+    }
+  }
+});
+
+test('repeated warnings and errors are counted, also at the end of the process, and other levels are not', (t) => {
+  const { telemetry, lines } = capture();
+  for (const level of ['info', 'warn', 'error'] as const)
+    for (let count = 0; count < 5; count++) telemetry.log(level, `an-${level}`, { peer: 2 });
+  telemetry.flush();
+  const logged = lines.map((line) => JSON.parse(line)).map(({ level, repeated }) => `${level}${repeated ?? ''}`);
+  t.is(logged.join(' '), 'info info info info info warn warn warn error error error warn2 error2');
+});

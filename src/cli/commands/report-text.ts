@@ -1,5 +1,6 @@
 import type { MissingNode, ShownKey } from '@memdb/client/tools';
 import { InvalidArgumentError, Option } from 'commander';
+import { quoteText } from '../../model/control-characters.js';
 import type { Report } from '../context/report.js';
 
 /** What the commands that list keys, clients and requests have in common. */
@@ -7,7 +8,7 @@ import type { Report } from '../context/report.js';
 /** A key on one line: quoted and escaped, or in base64 if it is not UTF-8. `-` stands for a whole database. */
 export function keyText({ key, keyBase64, keyCut, counter }: ShownKey, lengthMax = 120): string {
   if (key === '') return '-';
-  const text = keyBase64 === undefined ? JSON.stringify(key) : `base64:${keyBase64}`;
+  const text = keyBase64 === undefined ? quoteText(key) : `base64:${keyBase64}`;
   return `${text.slice(0, lengthMax)}${keyCut || text.length > lengthMax ? '…' : ''}${counter ? ' (counter)' : ''}`;
 }
 

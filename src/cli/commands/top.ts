@@ -2,11 +2,11 @@ import type { Client } from '@memdb/client';
 import { type ClientActivity, type ClusterActivity, clusterActivity, type HotKey } from '@memdb/client/tools';
 import { MemDbError } from '@memdb/protocol';
 import type { Command } from 'commander';
+import { escapeControlCharacters } from '../../model/control-characters.js';
 import { StopRequest } from '../../terminal/stop-request.js';
 import { textTable } from '../../terminal/text-table.js';
 import { addDataOptions, callOptions, type DataOptions, withAdmin } from '../cluster/connection.js';
 import type { CliContext } from '../context/cli-context.js';
-import { escapeControlCharacters } from '../context/report.js';
 import { keyText, limitOption, missingText, noteMissing, numberText } from './report-text.js';
 
 interface TopOptions extends DataOptions {

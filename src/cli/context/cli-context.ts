@@ -1,8 +1,9 @@
 import type { connect } from '@memdb/client';
 import type { Command } from 'commander';
+import { escapeControlCharacters } from '../../model/control-characters.js';
 import { CliError, ExitCode } from '../../terminal/cli-error.js';
 import type { CliIo, ProcessContext } from '../../terminal/cli-io.js';
-import { escapeControlCharacters, type Report } from './report.js';
+import type { Report } from './report.js';
 
 /** The context passed to every command: I/O, output writer, connection function and exit code of this invocation. */
 export interface CliContext extends ProcessContext {

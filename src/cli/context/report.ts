@@ -1,3 +1,4 @@
+import { escapeControlCharacters, escapeToSingleLine } from '../../model/control-characters.js';
 import type { CliIo } from '../../terminal/cli-io.js';
 import type { Failure } from '../../terminal/failure.js';
 import type { JsonObject, JsonValue } from '../../terminal/json-value.js';
@@ -83,22 +84,4 @@ function failureText(failure: Failure): string {
     lines.push('       The outcome is unknown: the write may have been applied, or may yet be.');
   if (failure.hint !== undefined) lines.push(`       ${failure.hint}`);
   return `${lines.join('\n')}\n`;
-}
-
-/** Characters that control a terminal or reverse the direction of text. */
-const controlCharacters = /[\p{Cc}\p{Zl}\p{Zp}\p{Bidi_Control}]/gu;
-const controlCharactersExceptLayout = /(?!\r?\n|\t)[\p{Cc}\p{Zl}\p{Zp}\p{Bidi_Control}]/gu;
-
-/** Escapes control characters as in `\u001b`, except line ends and tabs. JSON keeps its meaning. */
-export function escapeControlCharacters(text: string): string {
-  return text.replace(controlCharactersExceptLayout, unicodeEscape);
-}
-
-/** Like `escapeControlCharacters`, but escapes line ends and tabs too. */
-function escapeToSingleLine(text: string): string {
-  return text.replace(controlCharacters, unicodeEscape);
-}
-
-function unicodeEscape(character: string): string {
-  return `\\u${character.charCodeAt(0).toString(16).padStart(4, '0')}`;
 }

@@ -1,7 +1,7 @@
 import { formatDurationMs } from '@memdb/protocol';
 import { Redis } from 'ioredis';
+import { escapeControlCharacters } from '../../model/control-characters.js';
 import { CliError, ExitCode, messageOf } from '../../terminal/cli-error.js';
-import { escapeControlCharacters } from '../context/report.js';
 
 /** The connection parameters of one Redis server. */
 export interface RedisAddress {

@@ -54,6 +54,15 @@ export class SystemTimers implements Timers {
   }
 }
 
+/** Timers that do not keep the process from ending. */
+export class BackgroundTimers implements Pick<Timers, 'start'> {
+  start(delayMs: number, callback: () => void): Timer {
+    const timer = new SystemTimer(callback, 0);
+    timer.handle = setTimeout(callback, delayMs).unref();
+    return timer;
+  }
+}
+
 function scheduleNextTimeout(timer: SystemTimer): void {
   const delayMs = Math.min(timer.remainingMs, SET_TIMEOUT_MS_MAX);
   timer.remainingMs -= delayMs;

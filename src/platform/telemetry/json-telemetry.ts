@@ -1,8 +1,11 @@
 import { type Logger, pino, stdTimeFunctions } from 'pino';
+import { escapeControlCharacters } from '../../model/control-characters.js';
 import type { LogFields, LogLevel, Telemetry } from '../../ports/telemetry.js';
+import { BackgroundTimers } from '../process/system-time.js';
 import { LogOutput, prettyLine } from './log-output.js';
 import { MetricRegistry } from './metric-registry.js';
 import { EventLoopDelay, registerProcessMetrics } from './process-metrics.js';
+import { RepeatedWarnings } from './repeated-warnings.js';
 
 const STDERR = 2;
 
@@ -19,17 +22,20 @@ export interface JsonTelemetryOptions {
 
 /**
  * Logs as JSON lines, each with `level`, `time`, `event` and the given fields; metrics in the Prometheus text format
- * under the prefix `memdb_`.
+ * under the prefix `memdb_`. A line may hold a client's text, so its control characters are escaped.
  */
 export class JsonTelemetry extends MetricRegistry implements Telemetry {
   readonly eventLoopDelay: EventLoopDelay = new EventLoopDelay();
   readonly #logger: Logger;
   readonly #output: LogOutput = new LogOutput(STDERR);
+  readonly #warnings: RepeatedWarnings = new RepeatedWarnings(new BackgroundTimers(), (level, event, fields) =>
+    this.#logger[level]({ event, ...fields }),
+  );
 
   constructor(options: JsonTelemetryOptions = {}) {
     super();
     const output = options.write ?? ((line: string) => this.#output.write(line));
-    const write = options.format === 'pretty' ? (line: string) => output(prettyLine(line)) : output;
+    const format = options.format === 'pretty' ? prettyLine : escapeControlCharacters;
     this.#logger = pino(
       {
         level: options.level ?? 'info',
@@ -38,13 +44,14 @@ export class JsonTelemetry extends MetricRegistry implements Telemetry {
         timestamp: stdTimeFunctions.isoTime,
         formatters: { level: (label) => ({ level: label }) },
       },
-      { write },
+      { write: (line: string) => output(format(line)) },
     );
     registerProcessMetrics(this, this.eventLoopDelay);
   }
 
   log(level: LogLevel, event: string, fields?: LogFields): void {
-    this.#logger[level]({ event, ...fields });
+    if (level === 'warn' || level === 'error') this.#warnings.log(level, event, fields ?? {});
+    else this.#logger[level]({ event, ...fields });
   }
 
   /** Writes a log line from another process to this log, unchanged. */
@@ -70,6 +77,7 @@ export class JsonTelemetry extends MetricRegistry implements Telemetry {
 
   /** Writes the queued lines, blocking for a second at most. Call before the process ends. */
   flush(): void {
+    this.#warnings.writeCounts();
     this.#output.flush();
   }
 }

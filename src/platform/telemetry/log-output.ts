@@ -1,4 +1,5 @@
 import { write, writeSync } from 'node:fs';
+import { escapeControlCharacters, escapeToSingleLine } from '../../model/control-characters.js';
 import { systemErrorCode } from '../disk/disk-error.js';
 import { blockFor } from '../process/system-time.js';
 
@@ -92,7 +93,7 @@ export function prettyLine(json: string): string {
   try {
     line = JSON.parse(json) as Record<string, unknown>;
   } catch {
-    return json;
+    return escapeControlCharacters(json);
   }
   const { time, level, event, message, ...fields } = line;
   const parts = [typeof time === 'string' ? time : '-', String(level).toUpperCase().padEnd(5), String(event)];
@@ -100,5 +101,5 @@ export function prettyLine(json: string): string {
   for (const [name, value] of Object.entries(fields)) {
     parts.push(`${name}=${typeof value === 'string' && !/[\s"=]/.test(value) ? value : JSON.stringify(value)}`);
   }
-  return `${parts.join(' ')}\n`;
+  return `${escapeToSingleLine(parts.join(' '))}\n`;
 }
