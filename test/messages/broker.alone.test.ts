@@ -30,6 +30,16 @@ test.serial('all subscribers get the messages of a connection in order, whatever
   for (const subscriber of subscribers) t.deepEqual(await subscriber.receive(500), messagesOn('ordered', payloads));
 });
 
+test.serial('only a pattern that begins with __key hears keyspace events', async (t) => {
+  const [wide, narrow, client] = await connectionsAt(t, nodes);
+  for (const pattern of ['*', '_*', '__ke*', '?_key*', '*:heard']) await wide.ask(`PSUBSCRIBE ${pattern}`);
+  await narrow.ask('PSUBSCRIBE __key*:heard');
+  await client.ask('SET heard 1');
+  t.deepEqual(await narrow.receive(1), [['pmessage', '__key*:heard', '__keyspace@0__:heard', 'set']]);
+  await client.ask('PUBLISH last word');
+  t.deepEqual(await wide.receive(1), [['pmessage', '*', 'last', 'word']]);
+});
+
 test.serial('patterns hear channels, sharded channels are apart, and PUBSUB counts the whole cluster', async (t) => {
   const [plain, patterned, sharded] = await connectionsAt(t, nodes);
   const [client, second] = await connectionsAt(t, nodes);

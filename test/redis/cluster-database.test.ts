@@ -28,7 +28,6 @@ const TABLE: readonly (readonly [lines: string, last: unknown])[] = [
   ['TYPE a', '+string'],
   ['MEMORY USAGE a', 32],
   ['MEMORY STATS', /Try MEMORY HELP\.$/],
-  ['MEMORY HELP', /Its subcommands: USAGE$/],
   ['DELIFEQ a other', 0],
   ['DELEX a IFNE other', 1],
   ['MSET a 1 b 2, MSETNX c 3, MGET a b c d', ['1', '2', '3', null]],

@@ -64,7 +64,8 @@ test('a sentinel lists the other sentinels and no replicas, and knows only the n
   t.regex(say('INFO'), /redis_mode:sentinel .* master0:name=sim,status=ok,address=n\d:6379,slaves=0,sentinels=3$/);
   t.is(say('SENTINEL GET-MASTER-ADDR-BY-NAME mymaster'), '*-1');
   t.regex(say('SENTINEL MASTER mymaster'), /^-ERR No such master .* named sim$/);
-  t.regex(say('SENTINEL FAILOVER sim'), /^-ERR unknown subcommand/);
+  t.regex(say('SENTINEL FAILOVER sim'), /^-ERR unknown subcommand .* Try SENTINEL HELP/);
+  t.regex(say('SENTINEL HELP'), /^\*15 .* \+MASTER <name> /);
   t.is(
     say('SUBSCRIBE a', 'PSUBSCRIBE *', 'PING', 'UNSUBSCRIBE'),
     '*3 subscribe a :1 *3 psubscribe * :2 *2 pong  *3 unsubscribe a :1',

@@ -1,8 +1,9 @@
 import { byteText } from '@memdb/protocol';
 import { type Arguments, optionOf, syntaxError } from './arguments.js';
-import { type Command, subcommandOf } from './command.js';
+import type { Command } from './command.js';
 import { nameMatcher } from './glob.js';
 import { type Reply, Status } from './reply.js';
+import { helpOf, subcommandOf } from './subcommands.js';
 
 /** The commands in each of Redis's ACL categories. A command on a collection names its own; any other command on a key is in `string`. */
 const ACL_CATEGORIES: Readonly<Record<string, string>> = {
@@ -22,7 +23,9 @@ export function describeCommands(given: Arguments, commands: ReadonlyMap<string,
   if (given.length === 0) return all.map(describeCommand);
   const [, ...rest] = given;
   // DOCS is left out, so that redis-cli falls back to its built-in help.
-  switch (subcommandOf('command', { COUNT: 2, LIST: -2, INFO: -2 }, given)) {
+  switch (subcommandOf('command', given)) {
+    case 'HELP':
+      return helpOf('command');
     case 'COUNT':
       return all.length;
     case 'LIST':

@@ -2,7 +2,7 @@ import { byteText, type Message, ownCopy } from '@memdb/protocol';
 import type { AtomicDatabase } from '../../collections/atomic-database.js';
 import type { PageReader } from '../../collections/page-reader.js';
 import type { Rights } from '../../model/rights.js';
-import { type Arguments, optionOf, printableArgument, wrongArity } from './arguments.js';
+import { type Arguments, printableArgument, wrongArity } from './arguments.js';
 import type { Database } from './database.js';
 import type { Plan } from './plan.js';
 import { ByteStringCache } from './recent-words.js';
@@ -225,23 +225,6 @@ export function checkArity({ name, arity }: Pick<CommandMetadata, 'name' | 'arit
 
 export function fitsArity(arity: number, words: number): boolean {
   return arity >= 0 ? words === arity : words >= -arity;
-}
-
-/**
- * Returns the subcommand (the first argument) in upper case. `arities` lists the known subcommands; each arity counts
- * the names of command and subcommand. Throws RedisError.
- */
-export function subcommandOf(command: string, arities: Readonly<Record<string, number>>, given: Arguments): string {
-  const name = optionOf(given[0]);
-  if (name === 'HELP') {
-    const known = Object.keys(arities).join(', ');
-    throw new RedisError(`ERR ${command.toUpperCase()} has no help text in MemDB. Its subcommands: ${known}`);
-  }
-  if (!Object.hasOwn(arities, name)) {
-    throw new RedisError(`ERR unknown subcommand '${printableArgument(given[0])}'. Try ${command.toUpperCase()} HELP.`);
-  }
-  checkArity({ name: `${command}|${name.toLowerCase()}`, arity: arities[name] }, given);
-  return name;
 }
 
 export function unknownCommandError(name: Uint8Array, given: Arguments): RedisError {

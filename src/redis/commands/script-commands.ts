@@ -2,14 +2,7 @@ import { type CommandWords, textBytes } from '@memdb/protocol';
 import type { KeyContent } from '../../model/apply-change.js';
 import { checkFlushMode } from './all-keys.js';
 import type { Arguments } from './arguments.js';
-import {
-  type Command,
-  commandFinder,
-  type FindCommand,
-  type ScriptCommand,
-  type ServerContext,
-  subcommandOf,
-} from './command.js';
+import { type Command, commandFinder, type FindCommand, type ScriptCommand, type ServerContext } from './command.js';
 import { publishAfterCommit } from './database.js';
 import { crossSlotError } from './key-view.js';
 import { OneKeyView } from './one-key-view.js';
@@ -18,6 +11,7 @@ import { firstReply, OK, RedisError, type Reply } from './reply.js';
 import { ScriptSources } from './script-sources.js';
 import { type ParsedScript, parseKeyCount, type Script, type ScriptOutcome, type ScriptRunning } from './scripts.js';
 import { serverCommand } from './server-commands.js';
+import { helpOf, subcommandOf } from './subcommands.js';
 import type { ParsedCommandOrScript } from './transaction.js';
 
 const SEVERAL_KEYS_ERROR = crossSlotError('a script works on one key; this one names several');
@@ -84,9 +78,11 @@ function findScriptBySha(sha: Uint8Array, scripts: ScriptRunning): Script {
 }
 
 async function runScriptSubcommand(given: Arguments, { scripts }: ServerContext): Promise<Reply> {
-  const subcommand = subcommandOf('script', { LOAD: 3, EXISTS: -3, FLUSH: -2 }, given);
+  const subcommand = subcommandOf('script', given);
   const [, first, ...more] = given;
   switch (subcommand) {
+    case 'HELP':
+      return helpOf('script');
     case 'LOAD': {
       // Added before it is compiled, since the next command of the connection may already call it.
       const script = scripts.add(first);

@@ -2,17 +2,11 @@ import { byteText, type Message } from '@memdb/protocol';
 import { DATABASES } from '../../model/database-prefix.js';
 import { ALL_KEYS_COMMANDS } from './all-keys.js';
 import { type Arguments, integerOf, optionOf, wrongArity } from './arguments.js';
-import {
-  type Command,
-  type Fields,
-  keylessCommand,
-  type ServerCommand,
-  type ServerContext,
-  subcommandOf,
-} from './command.js';
+import { type Command, type Fields, keylessCommand, type ServerCommand, type ServerContext } from './command.js';
 import { describeCommands } from './command-info.js';
 import { nameMatcher } from './glob.js';
 import { OK, RedisError, type Reply, Status, VerbatimReply } from './reply.js';
+import { helpOf, subcommandOf } from './subcommands.js';
 
 export function serverCommand(name: string, arity: number, run: ServerCommand['run'], flag = 'fast'): Command {
   return { kind: 'server', name, arity, flags: [flag], keys: [0, 0, 0], isAboutAllKeys: false, run };
@@ -83,7 +77,8 @@ const FIXED_SETTINGS: Fields = {
 };
 
 function runConfigCommand(given: Arguments, { settings }: ServerContext): Reply {
-  const subcommand = subcommandOf('config', { GET: -3, SET: -4 }, given);
+  const subcommand = subcommandOf('config', given);
+  if (subcommand === 'HELP') return helpOf('config');
   const [, ...patterns] = given;
   if (subcommand === 'SET') {
     // Programs enable notifications before they subscribe. Here notifications are always on.

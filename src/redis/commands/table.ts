@@ -10,7 +10,6 @@ import {
   multiKeyCommand,
   type SessionCommand,
   singleKeyCommand,
-  subcommandOf,
 } from './command.js';
 import {
   type ExpiryFormat,
@@ -47,6 +46,7 @@ import {
   planStrlen,
   planType,
 } from './strings.js';
+import { helpOf, subcommandOf } from './subcommands.js';
 import { lastOfEachKey, type ParsedCommand } from './transaction.js';
 
 const sumReplies = (replies: readonly Reply[]): Reply =>
@@ -102,7 +102,7 @@ const MEMORY_COMMAND: KeyCommand = {
   flags: ['readonly'],
   keys: [2, 2, 1],
   step: (given) => {
-    subcommandOf('memory', { USAGE: -3 }, given);
+    if (subcommandOf('memory', given) === 'HELP') return { plans: [], join: () => helpOf('memory') };
     const [, key, ...options] = given;
     return { plans: [{ key, plan: planMemoryUsage(key, options) }], join: ([reply]) => reply };
   },

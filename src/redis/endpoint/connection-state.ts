@@ -10,10 +10,10 @@ import {
   printableArgument,
   syntaxError,
 } from '../commands/arguments.js';
-import { subcommandOf } from '../commands/command.js';
 import { prefixOfDatabase } from '../commands/database-prefix.js';
 import { REDIS_VERSION } from '../commands/redis-version.js';
 import { OK, RedisError, type Reply, Status } from '../commands/reply.js';
+import { helpOf, subcommandOf } from '../commands/subcommands.js';
 import { killClients } from './client-kill.js';
 import { type ClientInfo, clientList } from './client-list.js';
 import { type ClientKey, currentKey, keyOfPassword } from './password.js';
@@ -29,8 +29,6 @@ const CLIENT_NAME_PATTERN = /^[!-~]*$/;
 const WRONG_PASSWORD = 'WRONGPASS invalid username-password pair or user is disabled.';
 const HELLO_WITHOUT_AUTH_ERROR =
   'NOAUTH HELLO must be called with the client already authenticated, otherwise the HELLO <proto> AUTH <user> <pass> option can be used to authenticate the client and select the RESP protocol version at the same time';
-/** The arity of each CLIENT subcommand. */
-const CLIENT_SUBCOMMANDS = { ID: 2, GETNAME: 2, SETNAME: 3, SETINFO: 4, INFO: 2, LIST: -2, KILL: -3 };
 /** The user name that is assumed when AUTH has only a password. */
 const DEFAULT_USER = 'default';
 
@@ -166,7 +164,9 @@ export class ConnectionState {
 
   #runClientCommand(given: Arguments): Reply {
     const [, option, value] = given;
-    switch (subcommandOf('client', CLIENT_SUBCOMMANDS, given)) {
+    switch (subcommandOf('client', given)) {
+      case 'HELP':
+        return helpOf('client');
       case 'ID':
         return this.id;
       case 'GETNAME':

@@ -46,6 +46,8 @@ export function keyspaceSubscriptionOf(name: Uint8Array, isPattern: boolean): Ke
 
 function watchedPrefix(name: Uint8Array, isPattern: boolean): Uint8Array | undefined {
   const literal = byteText(isPattern ? literalPrefix(name) : name);
+  // Notifications are always on, and a pattern such as `*` expects only what clients publish.
+  if (!literal.startsWith('__key')) return undefined;
   const [, kind, database, key] = /^__(keyspace|keyevent)@(\d{1,3})__:(.*)$/s.exec(literal) ?? [];
   if (kind !== undefined && isAtomicDatabase(Number(database))) throw new RedisError(NO_NOTIFICATIONS_ERROR);
   if (kind !== undefined)

@@ -1,8 +1,8 @@
 import { textBytes } from '@memdb/protocol';
 import type { SlowLog, SlowRequest } from '../../inspection/slow-log.js';
 import { type Arguments, integerOf, wrongArity } from '../commands/arguments.js';
-import { subcommandOf } from '../commands/command.js';
 import { OK, RedisError, type Reply } from '../commands/reply.js';
+import { helpOf, subcommandOf } from '../commands/subcommands.js';
 import type { ClientKey } from './password.js';
 
 const DEFAULT_COUNT = 10n;
@@ -10,7 +10,8 @@ const BAD_COUNT = 'ERR count should be greater than or equal to -1';
 
 /** Runs SLOWLOG GET, LEN or RESET for a client with this key. Throws RedisError. */
 export function runSlowLogCommand(log: SlowLog, asker: ClientKey, given: Arguments): Reply {
-  const subcommand = subcommandOf('slowlog', { GET: -2, LEN: 2, RESET: 2 }, given);
+  const subcommand = subcommandOf('slowlog', given);
+  if (subcommand === 'HELP') return helpOf('slowlog');
   if (subcommand === 'RESET') {
     log.resetFor(asker.id);
     return OK;

@@ -4,10 +4,10 @@ import { TopicKind } from '../../messages/interests.js';
 import type { Rights } from '../../model/rights.js';
 import type { Operations } from '../../server/operations.js';
 import { type Arguments, wrongArity } from '../commands/arguments.js';
-import { subcommandOf } from '../commands/command.js';
 import { missingToSubscribe, refuseIfMissing } from '../commands/command-rights.js';
 import { checkedPattern, literalPrefix, matchesGlob } from '../commands/glob.js';
 import { Pushes, RedisError, type Reply } from '../commands/reply.js';
+import { helpOf, subcommandOf } from '../commands/subcommands.js';
 import { errorText } from './error-text.js';
 import {
   forwardNotifications,
@@ -161,15 +161,14 @@ export class Subscriptions implements Listener {
   }
 }
 
-const PUBSUB_SUBCOMMANDS = { CHANNELS: -2, NUMSUB: -2, NUMPAT: 2, SHARDCHANNELS: -2, SHARDNUMSUB: -2 };
-
 /**
  * PUBSUB, over the whole cluster. Subscriptions to keyspace notifications are not counted, nor those to channels that
  * `rights` do not cover.
  */
 export function describeSubscriptions(broker: Broker, given: Arguments, rights: Rights | undefined): Reply {
   const isReadable = (name: Uint8Array): boolean => rights?.allowsName('read', name) !== false;
-  const subcommand = subcommandOf('pubsub', PUBSUB_SUBCOMMANDS, given);
+  const subcommand = subcommandOf('pubsub', given);
+  if (subcommand === 'HELP') return helpOf('pubsub');
   const kind = subcommand.startsWith('SHARD') ? TopicKind.shard : TopicKind.channel;
   const [, ...names] = given;
   if (subcommand === 'NUMPAT')

@@ -1,8 +1,8 @@
 import { byteText } from '@memdb/protocol';
 import { parseAddress } from '../../ports/address.js';
 import type { Arguments } from '../commands/arguments.js';
-import { subcommandOf } from '../commands/command.js';
 import { NULL_ARRAY, RedisError, type Reply, VerbatimReply } from '../commands/reply.js';
+import { helpOf, subcommandOf } from '../commands/subcommands.js';
 import { SERVER_INFO } from '../endpoint/connection-state.js';
 import {
   isMasterName,
@@ -13,12 +13,10 @@ import {
   type SentinelView,
 } from './live-nodes.js';
 
-/** The arity of each SENTINEL subcommand. */
-const SUBCOMMANDS = { 'GET-MASTER-ADDR-BY-NAME': 3, MASTERS: 2, MASTER: 3, SENTINELS: 3, REPLICAS: 3, SLAVES: 3 };
-
 /** Runs SENTINEL for the client at `clientHost`. Throws `RedisError`. */
 export function runSentinelCommand(given: Arguments, view: SentinelView, clientHost: string): Reply {
-  const subcommand = subcommandOf('sentinel', SUBCOMMANDS, given);
+  const subcommand = subcommandOf('sentinel', given);
+  if (subcommand === 'HELP') return helpOf('sentinel');
   if (subcommand === 'MASTERS')
     return namedMasters(view, clientHost).map(({ name, node }) => describeMaster(name, node, view));
   const name = byteText(given[1]);

@@ -1,0 +1,89 @@
+import { type Arguments, optionOf, printableArgument } from './arguments.js';
+import { checkArity } from './command.js';
+import { RedisError, type Reply, Status } from './reply.js';
+
+/** An arity counts the names of command and subcommand. A negative one is a minimum. */
+type Subcommand = readonly [arity: number, parameters: string, summary: string];
+
+/** The commands that have subcommands. */
+type Container = 'client' | 'command' | 'config' | 'memory' | 'pubsub' | 'script' | 'sentinel' | 'slowlog';
+
+const HELP: Subcommand = [2, '', 'Lists the subcommands.'];
+
+/** The subcommands of each command, except HELP, which all of them have. */
+const SUBCOMMANDS: Readonly<Record<Container, Readonly<Record<string, Subcommand>>>> = {
+  client: {
+    ID: [2, '', 'The id of this connection.'],
+    GETNAME: [2, '', 'The name of this connection.'],
+    SETNAME: [3, '<name>', 'Names this connection.'],
+    SETINFO: [4, 'LIB-NAME|LIB-VER <text>', 'Notes which library this connection uses.'],
+    INFO: [2, '', 'Describes this connection.'],
+    LIST: [-2, '[TYPE <type> | ID <id> ...]', 'Describes the Redis connections, one in each line.'],
+    KILL: [
+      -3,
+      '<address> | [ID <id>] [ADDR <address>] [TYPE <type>] [USER <key id>] [MAXAGE <seconds>] [SKIPME yes|no]',
+      'Closes the matching connections that use the same client key as this one.',
+    ],
+  },
+  command: {
+    COUNT: [2, '', 'The number of commands.'],
+    LIST: [-2, '[FILTERBY PATTERN <pattern> | FILTERBY ACLCAT <category>]', 'The names of the commands.'],
+    INFO: [-2, '[<command> ...]', 'The arity, flags and key positions of these commands, or of all.'],
+  },
+  config: {
+    GET: [-3, '<pattern> ...', 'The settings whose names match, with their values.'],
+    SET: [-4, 'notify-keyspace-events <flags>', 'Changes nothing. MemDB is configured by its file and memdb setting.'],
+  },
+  memory: {
+    USAGE: [-3, '<key> [SAMPLES <count>]', 'The bytes that a key takes at one replica.'],
+  },
+  pubsub: {
+    CHANNELS: [-2, '[<pattern>]', 'The channels that have a subscriber at any node.'],
+    NUMSUB: [-2, '[<channel> ...]', 'The number of subscribers of each channel.'],
+    NUMPAT: [2, '', 'The number of patterns that have a subscriber.'],
+    SHARDCHANNELS: [-2, '[<pattern>]', 'The sharded channels that have a subscriber at any node.'],
+    SHARDNUMSUB: [-2, '[<channel> ...]', 'The number of subscribers of each sharded channel.'],
+  },
+  script: {
+    LOAD: [3, '<script>', 'Caches a script for EVALSHA, and returns its SHA-1.'],
+    EXISTS: [-3, '<sha1> ...', 'Whether each script is cached.'],
+    FLUSH: [-2, '[ASYNC|SYNC]', 'Empties the cache of scripts.'],
+  },
+  sentinel: {
+    'GET-MASTER-ADDR-BY-NAME': [3, '<name>', 'The address of the node that this client should use.'],
+    MASTERS: [2, '', 'Describes that node under each name of the cluster.'],
+    MASTER: [3, '<name>', 'Describes that node.'],
+    SENTINELS: [3, '<name>', 'Describes the other sentinels.'],
+    REPLICAS: [3, '<name>', 'An empty list, since every node takes writes.'],
+    SLAVES: [3, '<name>', 'The same as REPLICAS.'],
+  },
+  slowlog: {
+    GET: [-2, '[<count>]', 'The latest slow requests that this client key may see: 10 by default, all for -1.'],
+    LEN: [2, '', 'The number of those requests.'],
+    RESET: [2, '', 'Empties the log for this client key.'],
+  },
+};
+
+function subcommandsOf(command: Container): Readonly<Record<string, Subcommand>> {
+  return { ...SUBCOMMANDS[command], HELP };
+}
+
+/** Returns the subcommand (the first argument) in upper case. Throws RedisError if it or its arity is wrong. */
+export function subcommandOf(command: Container, given: Arguments): string {
+  const name = optionOf(given[0]);
+  const known = subcommandsOf(command);
+  if (!Object.hasOwn(known, name)) {
+    throw new RedisError(`ERR unknown subcommand '${printableArgument(given[0])}'. Try ${command.toUpperCase()} HELP.`);
+  }
+  checkArity({ name: `${command}|${name.toLowerCase()}`, arity: known[name][0] }, given);
+  return name;
+}
+
+/** The reply to the subcommand HELP. */
+export function helpOf(command: Container): Reply {
+  const lines = Object.entries(subcommandsOf(command)).flatMap(([name, [, parameters, summary]]) => [
+    `${name} ${parameters}`.trim(),
+    `    ${summary}`,
+  ]);
+  return [`${command.toUpperCase()} <subcommand> takes one of these:`, ...lines].map((line) => new Status(line));
+}
