@@ -1,6 +1,6 @@
 import type { LuaProgram, Pointer } from './lua-program.js';
 import type { Snapshot } from './script.js';
-import { STEP_COSTS } from './steps.js';
+import { STEP_COSTS, STEPS_UNLIMITED } from './steps.js';
 
 /**
  * Saves and restores Lua's state. Its memory has four parts: constants, variables, the C stack, and the heap. The stack
@@ -46,6 +46,8 @@ export class LuaSnapshots {
    * Makes Lua usable after a WebAssembly trap: resets the C stack, and restores constants that its overflow overwrote.
    */
   repairAfterTrap(): void {
+    // Resetting the stack is a step too, and would trap again if the script has used up its steps.
+    this.#lua.allow(STEPS_UNLIMITED);
     this.#lua.bytes.set(this.#constants);
     this.#lua.stackRestore(this.#stack);
   }

@@ -1,0 +1,22 @@
+import test from 'ava';
+import { readLua } from '../../src/platform/lua-file.js';
+import { compileLua } from '../../src/redis/lua/lua-program.js';
+import { ScriptMachine } from '../../src/redis/lua/script-machine.js';
+import { STEPS_UNLIMITED } from '../../src/redis/lua/steps.js';
+
+test('scripts that run out of steps leave nothing on the C stack, where it would damage later scripts', (t) => {
+  const machine = new ScriptMachine(compileLua(readLua()));
+  const argument = Buffer.alloc(60_000, 'a');
+  const run = (source: string, given: Uint8Array[], steps: number): unknown => {
+    const script = { source: Buffer.from(source), sha: '' };
+    const call = { keys: [], arguments: given, isReadOnly: false };
+    return machine.run({ script, call, seed: 1, wantsCompiled: false }, () => null, steps).reply;
+  };
+  // Each call of gsub has a buffer on the C stack, so that a few hundred of these scripts would fill it.
+  const deep = "local function f(n) while n == 0 do end string.gsub('a', 'a', function() f(n - 1) end) end f(30)";
+
+  for (let count = 0; count < 400; count++) {
+    t.throws(() => run(deep, [], 20_000), { message: 'unreachable' });
+    t.true(argument.equals(run('return ARGV[1]', [argument], STEPS_UNLIMITED) as Uint8Array), `after ${count}`);
+  }
+});
