@@ -14,6 +14,8 @@ const decodeNode = (body: string): TreeNode => new PageBodyParser(body).node();
 
 /** Decodes stored pages, and caches the recently used ones. Throws if a page is missing. Hot path. */
 export class PageReader {
+  /** How many reads have failed because their page was missing. */
+  misses = 0;
   readonly #source: PageSource;
   #recent: Map<string, object> = new Map();
   #older: Map<string, object> = new Map();
@@ -62,7 +64,8 @@ export class PageReader {
 
   #readPageBody(name: string): string {
     const body = this.#source.read(name);
-    if (body === undefined) throw new Error('a page of a collection is absent');
-    return body;
+    if (body !== undefined) return body;
+    this.misses++;
+    throw new Error('a page of a collection is absent');
   }
 }

@@ -95,16 +95,19 @@ export class ProposalCommandRunner {
 
   /**
    * Starts running an operation's slow script between two Paxos rounds, unless it is already running. Calls `done` once
-   * its outcome is in `slow`.
+   * its outcome is in `slow`. `content` may be a proposal whose pages this node has not stored, or has freed since. A
+   * run that missed a page has no outcome, and is repeated after the next round, which fetches the pages.
    */
   startSlowScript(operation: SerialOperation, slow: SlowScriptRun, content: KeyContent, done: () => void): void {
     if (slow.isStarted) return;
     slow.isStarted = true;
+    const { misses } = this.pages;
     // The operation may time out and be reused meanwhile.
     void this.#executor
       .run(this.#buildExecutorCall(operation, copyOf(operation.change.value), content), operation.deadlineMs)
       .then((outcome) => {
-        slow.outcome = outcome;
+        if (this.pages.misses === misses) slow.outcome = outcome;
+        else Object.assign(slow, { content: undefined, isStarted: false });
         done();
       });
   }

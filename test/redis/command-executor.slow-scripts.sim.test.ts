@@ -1,4 +1,5 @@
 import test from 'ava';
+import type { Store } from '../../src/storage/store.js';
 import { RedisStage } from '../harness/simulator/world/redis-stage.js';
 import { ENDLESS } from '../harness/simulator/world/sim-redis.js';
 
@@ -26,5 +27,26 @@ for (const database of ['0', '16']) {
       t.deepEqual(failed, ['-ERR the script took longer than a second, and nothing was changed\r\n']);
       t.deepEqual(held, [':0\r\n']);
     }
+  });
+}
+
+for (const database of ['0', '16']) {
+  test(`a slow script in database ${database} that misses a page runs again, although its key is unchanged`, async (t) => {
+    const stage = new RedisStage({ nodes: 3 });
+    const element = 'x'.repeat(1000);
+    await stage.call('n1', ['SELECT', database], ['RPUSH', 'list', element]);
+    // A former replica, or one with a full disk, has not stored the pages of its own proposal.
+    let missesLeft = 1;
+    for (const name of stage.cluster.names) {
+      const { pages } = stage.cluster.node(name).store as Store;
+      const read = pages.read.bind(pages);
+      pages.read = (page) => (read(page)?.endsWith(element) === true && missesLeft-- > 0 ? undefined : read(page));
+    }
+
+    const script = "for i = 1, 1e6 do end return redis.call('rpush', KEYS[1], #redis.call('lindex', KEYS[1], 0))";
+    const replies = await stage.call('n1', ['EVAL', script, '1', 'list'], ['LRANGE', 'list', '1', '-1']);
+
+    t.true(missesLeft < 0);
+    t.deepEqual(replies, [':2\r\n', '*1\r\n$4\r\n1000\r\n']);
   });
 }
