@@ -146,11 +146,14 @@ export class SerialWatch {
     const { store, replication, number: member } = node;
     const text = nameOf(namespace, key);
     this.#votes.onProposed(text, proposal);
-    if (base === undefined) this.#proposals.onProposed(text, namespace, hash, key, accepted);
-    else if (accepted.node === member) this.openings.made++;
     if (store === undefined || replication === undefined) throw new Error(`${name} is no member`);
     const before = this.#reportedBy(name, text, store);
     const [{ epoch }, set] = [replication.sets, replication.sets.ofHash(hash)];
+    const onProposed = (): void => this.#proposals.onProposed(text, namespace, hash, key, accepted);
+    // The only replica of a key needs no Prepare and sends its proposal nowhere, so a power cut may undo it.
+    const isAlone = set.members.length === 1 && set.members[0] === accepted.node;
+    if (base === undefined && !isAlone) onProposed();
+    else if (base !== undefined && accepted.node === member) this.openings.made++;
     return (lsn) => {
       const isNew = !wasAccepted && !this.#votes.hasVoted(text, proposal, member);
       if (isNew && compareBallots(accepted, before.promised) < 0) {
@@ -162,6 +165,7 @@ export class SerialWatch {
         const kept = base === undefined ? accepted : NO_BALLOT;
         this.#note(name, store, text, hash, { promised, acceptedBefore: accepted, accepted: kept, stamp, lsn });
         this.#votes.onSynced(text, proposal);
+        if (base === undefined && isAlone) onProposed();
       };
       if (lsn <= store.syncedLsn) onSynced();
       else store.whenSynced(onSynced);
