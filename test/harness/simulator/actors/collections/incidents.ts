@@ -78,14 +78,21 @@ export abstract class Incidents implements Actor {
   /** Sends a command, whose second word is its key or channel. */
   protected ask(connection: RedisConnection, words: Words): Promise<Answer> {
     if (!connection.isReady) return Promise.resolve('void');
-    const { journal } = this.context;
+    const { journal, workload } = this.context;
     const withoutScript = words.map((word) => word.split('\n')[0]);
     const text = `${this.#name} at ${connection.host}: ${withoutScript.slice(0, 6).join(' ')}`;
     journal.note(words[1], () => text);
     return new Promise((resolve) => {
       connection.send([words.map(padded)], (_, reply) => {
         journal.note(words[1], () => `${text} -> ${JSON.stringify(reply?.slice(0, 120))}`);
-        resolve(failureOf(reply) ?? { value: decoded(reply ?? '') });
+        const failure = failureOf(reply);
+        // A transaction counts once, by its EXEC.
+        if (words[0] !== 'MULTI' && reply !== '+QUEUED\r\n') {
+          workload.begun++;
+          if (failure === undefined) workload.done++;
+          if (failure === 'unknown') workload.unknown++;
+        }
+        resolve(failure ?? { value: decoded(reply ?? '') });
       });
     });
   }
