@@ -276,3 +276,15 @@ test('CSV with the columns of a collection is refused, with the format that hold
     await t.throwsAsync(read(t, 'csv', `${header}\nk,set,a\n`), { message: /CSV cannot hold hashes.*JSON Lines/ });
   }
 });
+
+test('JSON is recognized below comments and titles, and CSV below a title in brackets', async (t) => {
+  const line = '{"key":"a","value":"1"}';
+  for (const comment of ['# users', '// key,value', '\n  # one\r\n# two, {"key":1}', `#${'-'.repeat(2000)}`]) {
+    t.deepEqual(await read(t, 'any', `${comment}\n${line}\n${comment}\n`), ['a=1'], comment);
+    t.deepEqual(await read(t, 'any', `${comment}\n[${line}]`), ['a=1'], comment);
+  }
+  t.deepEqual(await read(t, 'any', '# nothing yet\n'), []);
+  t.like(await read(t, 'any', `My users\n${line}`), { 1: 'a=1', length: 2 });
+  t.regex((await read(t, 'any', `My users\n${line}`))[0], /^line 1: it is not JSON/);
+  t.deepEqual(await read(t, 'any', '[Users]\nkey,value\n#a,"\n{""b"":1}"\n'), ['#a=\n{"b":1}']);
+});

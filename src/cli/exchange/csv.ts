@@ -121,7 +121,7 @@ function hasValidQuotes(cells: readonly string[], raw: string): boolean {
 }
 
 /** Finds the first line that names a key and a value column. A title or "sep=;" may precede it. */
-function findHeader(text: string): Header | undefined {
+export function findHeader(text: string): Header | undefined {
   let start = 0;
   for (const [above, line] of text.split(/(?<=\n|\r(?!\n))/).entries()) {
     for (const separator of SEPARATORS) {

@@ -22,7 +22,7 @@ export function entryToJson(entry: Entry): JsonObject {
   };
 }
 
-/** Reads the entries of a JSON Lines text. */
+/** Reads the entries of a JSON Lines text. A line that begins with `#` or `//` is a comment. */
 export async function* readJsonLines(
   text: AsyncIterable<string>,
   nowMs: () => number,
@@ -32,7 +32,7 @@ export async function* readJsonLines(
     number++;
     // Trimming also drops the byte order mark of a file that was appended to another.
     const json = line.trim();
-    if (json === '') continue;
+    if (json === '' || json.startsWith('#') || json.startsWith('//')) continue;
     const place = `line ${number}`;
     const problem = syntaxProblem(json);
     yield problem === undefined

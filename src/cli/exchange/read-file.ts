@@ -1,4 +1,4 @@
-import { readCsv } from './csv.js';
+import { findHeader, readCsv } from './csv.js';
 import type { EntryOrRejection } from './entry.js';
 import { readJsonLines, readJsonList } from './json-lines.js';
 import { refuseOtherFormats } from './other-formats.js';
@@ -12,9 +12,13 @@ export interface FileOptions {
 }
 
 /** Characters that are read ahead to detect the format. */
-const FORMAT_DETECTION_CHARACTERS = 1024;
+const FORMAT_DETECTION_CHARACTERS: number = 16 * 1024;
+const LEADING_COMMENTS = /^(?:\s*(?:#|\/\/).*)*\s*/;
+const JSON_FILE = /\.(?:jsonl?|ndjson|jsonlines)$/i;
+/** A line that begins a JSON object or list, unlike a title such as `[Customers]`. */
+const JSON_START = /^[^\S\r\n]*(?:\{\s*["'}]|\[\s*[{\]])/m;
 
-/** The entries of a file. It is JSON if it begins with `{` or `[`, and otherwise CSV. */
+/** The entries of a file. Its text shows whether it is JSON or CSV, and failing that its name. */
 export async function* readFile(
   chunks: AsyncIterable<Uint8Array>,
   { path, encoding, nowMs }: FileOptions,
@@ -24,8 +28,13 @@ export async function* readFile(
     readText(refuseOtherFormats(chunks, path), encoding, name),
     FORMAT_DETECTION_CHARACTERS,
   );
-  const first = start.trimStart();
-  if (/^(\[|\{\s*"entries"\s*:)/.test(first)) yield* readJsonList(textFrom(0), nowMs, name);
-  else if (first.startsWith('{')) yield* readJsonLines(textFrom(0), nowMs);
-  else if (first !== '') yield* readCsv(textFrom(0), nowMs, name);
+  const comments = LEADING_COMMENTS.exec(start)?.[0] ?? '';
+  const first = start.slice(comments.length);
+  const headerAt = findHeader(start)?.start ?? Number.POSITIVE_INFINITY;
+  const jsonAt = JSON_START.exec(start)?.index ?? Number.POSITIVE_INFINITY;
+  if (headerAt < jsonAt && !first.startsWith('{')) yield* readCsv(textFrom(0), nowMs, name);
+  else if (/^(\[|\{\s*"entries"\s*:)/.test(first)) yield* readJsonList(textFrom(comments.length), nowMs, name);
+  else if (first === '' || first.startsWith('{') || Number.isFinite(jsonAt) || JSON_FILE.test(path))
+    yield* readJsonLines(textFrom(0), nowMs);
+  else yield* readCsv(textFrom(0), nowMs, name);
 }
