@@ -142,6 +142,7 @@ export function makeServer(node: NodeState, options: ServingOptions): ServingCom
     handshake,
     rightsOf: (keyId) => ports.keys.rights(keyId),
     limits,
+    segmentBytes: node.config.storage.segmentBytes,
     replies,
     clientRequests,
     inspection,

@@ -5,10 +5,12 @@ import type { Transfers } from '../cluster/rebalance/transfers.js';
 import type { Reconfigurer } from '../cluster/reconfiguration/reconfigurer.js';
 import { FORMAT_HIGHEST } from '../model/cluster-format.js';
 import type { LamportClock } from '../model/lamport-clock.js';
+import type { SizeLimits } from '../model/long-commands.js';
 import { formatAddress } from '../ports/address.js';
 import type { HostProcess } from '../ports/host-process.js';
 import type { Telemetry } from '../ports/telemetry.js';
 import type { Address } from '../ports/transport.js';
+import { elementBytesMax } from '../server/long-frames.js';
 import type { ReplicationComponents } from '../server/replication-components.js';
 import type { Server } from '../server/server.js';
 import type { Store } from '../storage/store.js';
@@ -67,6 +69,11 @@ export function nodeStatus(node: NodeState): object {
     keyspace: node.keyspace,
     atomicDatabases: node.atomicDatabases,
     limits: node.checks?.limits.report() ?? [],
+    sizeLimits: {
+      keyBytes: node.config.limits.keyBytesMax,
+      valueBytes: node.config.limits.valueBytesMax,
+      elementBytes: elementBytesMax(node.config.storage.segmentBytes),
+    } satisfies SizeLimits,
     purgeBlock: node.checks?.purges.block,
     lastLsn: store?.lastLsn ?? 0,
     durableLsn: store?.durableLsn ?? 0,

@@ -33,7 +33,7 @@ import { STRING_TOO_LONG } from './commands/strings.js';
 import { UNCHANGED } from './commands/transaction.js';
 import { writeReply } from './endpoint/resp-writer.js';
 import type { ScriptLibrary } from './lua/script-library.js';
-import { ADOPT, decodeCommands, findAtomicCommand, findCommand, ROOT, takeRights } from './sent-commands.js';
+import { ADOPT, decodeCommands, findAtomicCommand, findCommand, ROOT, takeLong, takeRights } from './sent-commands.js';
 
 export interface ExecutorOptions {
   readonly scripts: ScriptLibrary;
@@ -67,6 +67,8 @@ interface Execution {
   readonly context: ScriptContext;
   readonly out: OutgoingBuffer;
   readonly seals: RootSeals;
+  /** Whether a command's arguments may be longer than `limits.max_value`. */
+  readonly isLong: boolean;
   /** The key, as the first command has named it. */
   key: Uint8Array | undefined;
   replies: number;
@@ -117,6 +119,7 @@ export class RedisExecutor implements CommandExecutor {
       failed.out.reserve(4);
       const commands = decodeCommands(call.commands);
       takeRights(commands);
+      takeLong(commands);
       for (const _ of commands) addReply(failed, failure);
       return finish(failed, new Span());
     });
@@ -142,6 +145,7 @@ export class RedisExecutor implements CommandExecutor {
     const scope = { pages: call.pages, randomBelow: this.#randomBelow, nowMs };
     const commands = decodeCommands(call.commands);
     const granted = takeRights(commands);
+    const isLong = takeLong(commands);
     const rights =
       granted &&
       new CommandRights(granted, call.database, isAtomicDatabase(call.database) ? undefined : call.key.copy());
@@ -158,6 +162,7 @@ export class RedisExecutor implements CommandExecutor {
       context,
       out,
       seals: this.#options.seals,
+      isLong,
       key: undefined,
       replies: 0,
       isLockedOut,
@@ -217,7 +222,7 @@ function runCommand(execution: Execution, words: Arguments): Reply | Promise<Rep
   const { call, view, context } = execution;
   if (words.length === 0) throw new RedisError('ERR the commands are malformed');
   for (const { length } of words) {
-    if (length > call.valueBytesMax)
+    if (length > call.valueBytesMax && !execution.isLong)
       throw new RedisError(
         `${STRING_TOO_LONG}: an argument has ${length} bytes, and limits.max_value is ${call.valueBytesMax}`,
       );

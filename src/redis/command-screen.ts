@@ -1,5 +1,6 @@
 import { type CommandWords, encodeCommands, OutgoingBuffer } from '@memdb/protocol';
 import { databaseAt, isAtomicDatabase } from '../model/database-prefix.js';
+import { LONG_COMMANDS } from '../model/long-commands.js';
 import type { Rights } from '../model/rights.js';
 import type { Span } from '../model/span.js';
 import type { CommandsScreen } from '../server/request-rights.js';
@@ -61,6 +62,8 @@ export class CommandScreen implements CommandsScreen {
         'read',
         given.filter((_word, at) => at % 2 === 0),
       );
+    if (equalsByteRange(LONG_COMMANDS, name))
+      return rights.granted.missingAll('write', undefined, 'an element above limits.max_value');
     if (!equalsByteRange(ADOPT, name)) return undefined;
     const [key = NO_BYTES, root = NO_BYTES, , , , seal = NO_BYTES] = given;
     if (this.#seals.isSealed(root, seal)) return rights.missingKeys('write', [key]);

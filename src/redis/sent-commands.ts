@@ -1,5 +1,6 @@
 import { createHash } from 'node:crypto';
 import { type CommandWords, ownCopy, textBytes } from '@memdb/protocol';
+import { LONG_COMMANDS } from '../model/long-commands.js';
 import { Rights } from '../model/rights.js';
 import type { Span } from '../model/span.js';
 import type { Arguments } from './commands/arguments.js';
@@ -54,6 +55,13 @@ export function rightsCommand({ keyId, grants }: Rights): CommandWords {
   // The proposer's cache hashes the last bytes, which would be alike for most keys.
   const digest = createHash('sha256').update(json).digest('base64url').slice(0, 8);
   return [RIGHTS, Buffer.from(JSON.stringify([keyId, grants, digest]))];
+}
+
+/** Removes a leading `memdb.long` from the commands, and returns whether there was one. Hot path. */
+export function takeLong(commands: Arguments[]): boolean {
+  const isLong = commands[0]?.length === 1 && equalsByteRange(LONG_COMMANDS, commands[0][0]);
+  if (isLong) commands.shift();
+  return isLong;
 }
 
 /** Removes a leading `memdb.rights` from the commands, and returns its rights. Hot path. */

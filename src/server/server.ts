@@ -6,7 +6,6 @@ import {
   FRAME_HEADER_BYTES,
   featureOf,
   frameOpcode,
-  maxFrameBytes,
   Opcode,
   ProtocolError,
   RequestOption,
@@ -25,6 +24,7 @@ import type { AdminRequests } from './admin-requests.js';
 import type { ClientRequests } from './client-requests.js';
 import { HandshakeQueue } from './handshake-queue.js';
 import { InspectedSession } from './inspected-session.js';
+import { isFrameTooLarge, longFrameBytesMax } from './long-frames.js';
 import type { Lookahead } from './lookahead.js';
 import type { PeerRequests } from './peer-requests.js';
 import { type RequestLimits, UNSUPPORTED_OPTIONS } from './refusals.js';
@@ -41,6 +41,7 @@ export interface ServerOptions {
   /** The rights of whoever connects in the role `client` with this key id; undefined if it may do everything. */
   readonly rightsOf: (keyId: string) => Rights | undefined;
   readonly limits: () => RequestLimits & { readonly connectionsMax: number };
+  readonly segmentBytes: number;
   readonly replies: Replies;
   readonly clientRequests: ClientRequests;
   readonly adminRequests: AdminRequests;
@@ -158,6 +159,8 @@ export class Server {
             throw new ProtocolError('bad-request', start, 'needs a feature that was not agreed on');
           clientRequests.refuse(session, view, start, UNSUPPORTED_OPTIONS);
         } else if (role === Role.node) peerRequests.onRequest(session, bytes, view, start, end);
+        else if (isFrameTooLarge(this.#options.limits, bytes, view, start, end))
+          clientRequests.onTooLarge(session, view, start, end - start);
         else if (isAllowedAdminRequest(session, frameOpcode(view, start))) {
           adminRequests.onRequest(session, bytes, view, start, end);
         } else clientRequests.onRequest(session, bytes, view, start, end);
@@ -204,8 +207,7 @@ export class Server {
 
   #maxFrameBytesForRole(role: number): number {
     if (role === Role.node) return PEER_FRAME_BYTES_MAX;
-    const { keyBytesMax, valueBytesMax } = this.#options.limits();
-    return maxFrameBytes(keyBytesMax, valueBytesMax);
+    return longFrameBytesMax(this.#options.limits(), this.#options.segmentBytes);
   }
 
   #updateRights(session: Session): void {

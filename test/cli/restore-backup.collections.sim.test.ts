@@ -4,6 +4,12 @@ import test from 'ava';
 import { type BackupManifest, readManifest } from '../../src/cli/backup/backup-manifest.js';
 import { type RestoreOptions, restoreBackup } from '../../src/cli/backup/restore-backup.js';
 import { takeBackup } from '../../src/cli/backup/take-backup.js';
+import { partsOf } from '../../src/cli/exchange/collection-part.js';
+import { addressIn } from '../../src/cli/exchange/key-address.js';
+import { KeyWriter } from '../../src/cli/exchange/key-writer.js';
+import { readKey } from '../../src/cli/exchange/read-key.js';
+import { scanDatabase } from '../../src/cli/exchange/scan-database.js';
+import { readSizeLimits } from '../../src/cli/exchange/size-limits.js';
 import { databaseKeyPrefix } from '../../src/model/database-prefix.js';
 import type { Disk } from '../../src/ports/disk.js';
 import { SIM_PORT, SimCluster, type SimClusterOptions } from '../harness/simulator/world/sim-cluster.js';
@@ -188,7 +194,9 @@ test('an interrupted restore shows no part of a collection, and merge or overwri
   const to = await running(5, { nodes: 1 });
   let requests = 0;
   const relayCommands: Client['relayCommands'] = (...given) =>
-    ++requests > 1 ? Promise.reject(new MemDbError('client-closed', 'killed')) : to.db.relayCommands(...given);
+    given[2] && ++requests > 1
+      ? Promise.reject(new MemDbError('client-closed', 'killed'))
+      : to.db.relayCommands(...given);
   const client = { relayCommands } as Client;
   await t.throwsAsync(to.restore(from.disk, { client, existing: 'overwrite' }), { message: 'killed' });
   t.regex(Object.keys(await to.contents()).join(), /^memdb-staging:\w+$/);
@@ -207,13 +215,63 @@ test('an interrupted restore shows no part of a collection, and merge or overwri
   t.deepEqual(await to.contents(), whole);
 });
 
-test('a collection that the cluster refuses leaves the key that it was to replace', async (t) => {
-  const from = await running(6, { nodes: 1 });
-  await from.run('rpush', 'list', 'x'.repeat(5000));
-  await from.backup();
+for (const database of [0, 16]) {
+  test(`elements above limits.max_value in database ${database} are restored, exported and imported`, async (t) => {
+    const sizes = { nodes: 1, segmentBytes: 1024 * 1024 };
+    const from = await running(6, { ...sizes, valueBytesMax: 512 * 1024 });
+    const run = (...words: string[]) => from.runIn(database, ...words);
+    const [long, longer] = ['x'.repeat(5000), 'y'.repeat(100_000)];
+    await run('rpush', 'list', 'a', long, longer, 'b');
+    await run('hset', 'hash', longer, long);
+    await run('sadd', 'set', 'a', longer);
+    await run('zadd', 'zset', '1', longer);
+    await run('xadd', 'stream', '1-1', ...numbered(20, (at) => [`${at}`, 'z'.repeat(4000)]));
+    if (database !== 0) await run('set', longer, 'a long name');
+    await from.backup();
+    const to = await running(7, { ...sizes, valueBytesMax: 4096 });
+    await to.restore(from.disk, { limits: await to.settle(readSizeLimits(to.db, 5000)) });
+    t.regex(((await to.runIn(database, 'rpush', 'list', long)) as { error: string }).error, /max_value is 4096/);
+
+    const back = await running(13, { ...sizes, valueBytesMax: 512 * 1024 });
+    const copy = async (source: Client, client: Client): Promise<void> => {
+      const writer = new KeyWriter({ client, keepsExisting: false, timeoutMs: 5000, nowMs: () => 0 });
+      for await (const name of scanDatabase(source, database, '', 5000)) {
+        const read = await readKey(source, addressIn(database, name), 5000);
+        if (read?.kind === 'opened') for await (const part of read.parts) await writer.add(part);
+        else if (read !== undefined) await writer.add(read);
+      }
+      await writer.finish();
+    };
+    await to.settle(copy(to.db, to.db));
+    await to.backup();
+    await back.restore(to.disk);
+    t.deepEqual(await back.contents(database), await from.contents(database));
+  });
+}
+
+test('a restore names the setting that a key exceeds before its first write, and an import keeps the old key', async (t) => {
+  const cases: [setting: RegExp, database: number, ...words: string[]][] = [
+    [/"list".*storage.segment_size/, 0, 'rpush', 'list', 'x'.repeat(200_000)],
+    [/"zset" of database 16.*storage.segment_size/, 16, 'zadd', 'zset', '1', 'x'.repeat(40_000)],
+    [/"string" of database 16.*limits.max_value/, 16, 'set', 'string', 'x'.repeat(5000)],
+    [/"string".*limits.max_value/, 0, 'set', 'string', 'x'.repeat(5000)],
+  ];
   const to = await running(7, { nodes: 1, valueBytesMax: 4096 });
+  const limits = await to.settle(readSizeLimits(to.db, 5000));
+  for (const [message, database, ...words] of cases) {
+    const from = await running(6, { nodes: 1, segmentBytes: 1024 * 1024, valueBytesMax: 512 * 1024 });
+    for (const number of [0, 16]) await from.runIn(number, 'set', 'before', '1');
+    await from.runIn(database, ...words);
+    await from.backup();
+    await t.throwsAsync(to.restore(from.disk, { limits }), { message });
+    t.deepEqual([await to.contents(), await to.contents(16)], [{}, {}]);
+  }
+
   await to.run('set', 'list', 'its own');
-  await t.throwsAsync(to.restore(from.disk, { existing: 'overwrite' }), { message: /"list" is not stored.*max_value/ });
+  const writer = new KeyWriter({ client: to.db, keepsExisting: false, timeoutMs: 5000, nowMs: () => 0 });
+  const [part] = partsOf({ key: textBytes('list'), type: 'list', expiresAtMs: undefined }, [['x'.repeat(200_000)]]);
+  const written = writer.add(part).then(() => writer.finish());
+  await t.throwsAsync(to.settle(written), { message: /"list" is not stored.*storage.segment_size/ });
   t.deepEqual(await to.contents(), { list: ['string', -1, 'its own'] });
 });
 

@@ -229,6 +229,12 @@ test('a restricted key cannot pass for a node that forwards an operation with an
   t.like(await send(Opcode.execute, body, Flag.forwarded), { code: 'bad-request' });
 });
 
+test('a restricted key cannot lift limits.max_value', async (t) => {
+  const shop = await nativeClientOf(t, (await start(t)).node, 'shop');
+  const lifted = [['memdb.long'], ['rpush', 'shop:list', 'a']].map((words) => words.map(textBytes));
+  await t.throwsAsync(shop.relayCommands('shop:list', lifted, true), { code: 'not-permitted', message: /max_value/ });
+});
+
 test('a restricted key adopts only a root that it has read by right', async (t) => {
   const { node } = await start(t);
   const [shop, full] = [await nativeClientOf(t, node, 'shop'), await nativeClientOf(t, node, 'full')];

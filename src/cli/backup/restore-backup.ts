@@ -1,11 +1,14 @@
 import type { Client } from '@memdb/client';
 import { CollectionType } from '@memdb/protocol';
+import type { SizeLimits } from '../../model/long-commands.js';
 import type { Disk } from '../../ports/disk.js';
 import { type DescribedRecord, describeRecordAt, dumpSegment } from '../../storage/recovery/log-inspect.js';
 import { CliError, ExitCode } from '../../terminal/cli-error.js';
+import { showValue } from '../../terminal/value-text.js';
 import type { KeyEntry } from '../exchange/entry.js';
 import { atomicDatabaseOfRoot } from '../exchange/key-address.js';
 import { KeyWriter } from '../exchange/key-writer.js';
+import { exceededLimit } from '../exchange/size-limits.js';
 import type { BackupManifest, BackupSegment } from './backup-manifest.js';
 import { BackupPages } from './backup-pages.js';
 import { backupVersionOfRecord } from './backup-version.js';
@@ -22,6 +25,8 @@ import { readSegment } from './verify-backup.js';
 /** Memory limit of the restore's key index: about 4 million keys of 16 bytes. More keys take several passes. */
 export const INDEX_BYTES_MAX: number = 256 * 1024 * 1024;
 
+const SILENT_DRY_RUN = { client: undefined, onProgress: (): void => {}, onTorn: (): void => {} } as const;
+
 export interface RestoreOptions {
   /** The client of the target cluster; undefined for a dry run, which only counts keys. */
   readonly client: Client | undefined;
@@ -36,6 +41,8 @@ export interface RestoreOptions {
   readonly nowMs: () => number;
   /** Timeout of each request, in milliseconds. */
   readonly timeoutMs: number;
+  /** If a key exceeds them, the restore fails before its first write. */
+  readonly limits?: SizeLimits | undefined;
   readonly onProgress: (restored: number) => void;
   /** Called for a collection that is left out, because the backup lacks a page of it. If unset, the restore fails. */
   readonly onTorn?: (key: Uint8Array) => void;
@@ -79,7 +86,9 @@ interface LogFile {
 export async function restoreBackup(options: RestoreOptions): Promise<RestoreResult> {
   const { client, existing, indexBytesMax, timeoutMs, nowMs } = options;
   const pages = new BackupPages(options.disk);
-  const files = await checkBeforeRestore(options, pages);
+  const { files, mayExceedLimits } = await checkBeforeRestore(options, pages);
+  if (mayExceedLimits && client !== undefined) await restoreBackup({ ...options, ...SILENT_DRY_RUN });
+  const limits = mayExceedLimits && client === undefined ? options.limits : undefined;
   const counts = { counters: 0, countersWritten: 0, countersKept: 0 };
   const result = { keys: 0, written: 0, kept: 0, deleted: 0, expired: 0, torn: 0, passes: 0 };
   const writing = client && { client, keepsExisting: existing === 'merge', timeoutMs, nowMs };
@@ -119,6 +128,8 @@ export async function restoreBackup(options: RestoreOptions): Promise<RestoreRes
         (options.onTorn ?? throwTorn)(record.key);
         continue;
       }
+      if (limits !== undefined)
+        requireWithin(limits, entries instanceof DatabaseSnapshot ? entries.entries() : entries);
       if (entries instanceof DatabaseSnapshot) {
         result.keys += entries.keys;
         result.expired += entries.expired;
@@ -188,16 +199,31 @@ function entriesOfRecord(
   return snapshot.isUnfinished ? undefined : snapshot;
 }
 
+function requireWithin(limits: SizeLimits, entries: Iterable<KeyEntry>): void {
+  for (const entry of entries) {
+    const problem = exceededLimit(entry, limits);
+    if (problem === undefined) continue;
+    const place = entry.database === undefined ? '' : ` of database ${entry.database}`;
+    const message = `nothing is restored, because the cluster cannot store the key ${showValue(entry.key)}${place}: ${problem}. Raise that setting on all nodes`;
+    throw new CliError('limit-exceeded', ExitCode.failed, message);
+  }
+}
+
 function throwTorn(key: Uint8Array): never {
   throw new CliError('backup-damaged', ExitCode.failed, describeTorn(key));
 }
 
 /**
  * Reads the whole backup before the first write. It verifies every file, collects meta records and pages and, with
- * `refuse`, checks that the cluster has no keys and none of the backup's counters.
+ * `refuse`, checks that the cluster has no keys and none of the backup's counters. `mayExceedLimits` is false if no
+ * record is long enough to hold a key, value or element that exceeds one.
  */
-async function checkBeforeRestore(options: RestoreOptions, pages: BackupPages): Promise<LogFile[]> {
-  const { client, existing, manifest, indexBytesMax, timeoutMs } = options;
+async function checkBeforeRestore(
+  options: RestoreOptions,
+  pages: BackupPages,
+): Promise<{ files: LogFile[]; mayExceedLimits: boolean }> {
+  const { client, existing, manifest, indexBytesMax, timeoutMs, limits } = options;
+  let [keyBytes, valueBytes] = [0, 0];
   const refusing = existing === 'refuse' ? client : undefined;
   if (refusing !== undefined) await requireEmptyCluster(refusing, timeoutMs);
   const serialWatermarks = new Map<number, number>();
@@ -209,6 +235,8 @@ async function checkBeforeRestore(options: RestoreOptions, pages: BackupPages): 
     const totals = new CounterTotals(low, indexBytesMax);
     for (const { segment, log, dropped, purges } of files) {
       for (const record of dumpSegment(readSegmentOrThrow(options, segment))) {
+        keyBytes = Math.max(keyBytes, record.key.length);
+        valueBytes = Math.max(valueBytes, record.value.length);
         if (record.kind === 'page') pages.add(log, segment, record);
         else if (record.kind !== 'meta') totals.add(record);
         else {
@@ -221,7 +249,10 @@ async function checkBeforeRestore(options: RestoreOptions, pages: BackupPages): 
     await requireNoCounters(refusing, totals, timeoutMs);
     low = totals.high;
   }
-  return files;
+  if (limits === undefined) return { files, mayExceedLimits: false };
+  // An element may lie in two records.
+  const isLong = valueBytes > Math.min(limits.valueBytes, limits.elementBytes / 2);
+  return { files, mayExceedLimits: isLong || keyBytes > limits.keyBytes };
 }
 
 function readSegmentOrThrow({ disk, directory }: RestoreOptions, segment: BackupSegment): Uint8Array {

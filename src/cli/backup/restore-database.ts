@@ -7,6 +7,7 @@ import { RESTORE_MARKER } from '../../model/database-prefix.js';
 import { CliError, ExitCode } from '../../terminal/cli-error.js';
 import type { BulkWriterOptions } from '../exchange/bulk-writer.js';
 import { CollectionWriter } from '../exchange/collection-writer.js';
+import type { KeyEntry } from '../exchange/entry.js';
 import { CollectionError, KeyCommands } from '../exchange/key-commands.js';
 import { partsOfCollection } from './root-elements.js';
 
@@ -36,23 +37,20 @@ export class DatabaseSnapshot {
     this.expired = this.#timeless.size.keys - this.keys;
   }
 
-  async writeKeys(writer: CollectionWriter, onProgress: (written: number) => void): Promise<void> {
+  /** Its keys that have not expired, each collection in parts. */
+  *entries(): Generator<KeyEntry, void> {
     let cursor = 0;
     do {
       const { names, next } = this.#timeless.scan(cursor, NAMES_PER_WALK);
-      for (const name of names) await this.#writeKey(writer, name);
-      onProgress(writer.written);
+      for (const name of names) {
+        const { value, collection, expiresAtMs } = this.#timeless.get(name);
+        if (value === undefined || (expiresAtMs !== 0 && expiresAtMs <= this.#nowMs)) continue;
+        const head = { key: textBytes(name), database: this.number, expiresAtMs: expiresAtMs || undefined };
+        if (collection === undefined) yield { kind: 'key', ...head, value };
+        else yield* partsOfCollection(head, collection as Collection);
+      }
       cursor = next;
     } while (cursor !== 0);
-    await writer.finish();
-  }
-
-  async #writeKey(writer: CollectionWriter, name: string): Promise<void> {
-    const { value, collection, expiresAtMs } = this.#timeless.get(name);
-    if (value === undefined || (expiresAtMs !== 0 && expiresAtMs <= this.#nowMs)) return;
-    const head = { key: textBytes(name), expiresAtMs: expiresAtMs || undefined };
-    if (collection === undefined) return writer.addString({ kind: 'key', ...head, value }, '');
-    for (const part of partsOfCollection(head, collection as Collection)) await writer.add(part, '');
   }
 }
 
@@ -75,7 +73,12 @@ export async function restoreDatabase(
       true,
     );
     const target = { database, markerVersion: Number((versions as number[])[0]) };
-    await snapshot.writeKeys(new CollectionWriter({ ...options, keepsExisting: false }, target), onProgress);
+    const writer = new CollectionWriter({ ...options, keepsExisting: false }, target);
+    for (const entry of snapshot.entries()) {
+      await (entry.kind === 'key' ? writer.addString(entry, '') : writer.add(entry, ''));
+      onProgress(writer.written);
+    }
+    await writer.finish();
     await new KeyCommands(client, timeoutMs, target).runInDatabase([['del', RESTORE_MARKER]], true);
     return true;
   } catch (error) {

@@ -7,6 +7,7 @@ import type { ExistingKeysPolicy } from '../backup/restore-counters.js';
 import { describeSalvageLosses, describeTorn } from '../backup/salvaged-text.js';
 import { addDataOptions, type DataOptions, withClient } from '../cluster/connection.js';
 import { type CliContext, makeProgressPrinter } from '../context/cli-context.js';
+import { readSizeLimits } from '../exchange/size-limits.js';
 
 interface RestoreOptions extends DataOptions {
   readonly from: string;
@@ -41,6 +42,8 @@ export function registerRestore(program: Command, context: CliContext): void {
     const dryRun = options.dryRun === true;
     const resumeWith = existing === 'overwrite' ? 'the same command' : '--merge';
     const restore = async (client: Client | undefined): Promise<void> => {
+      const timeoutMs = options.timeout ?? TIMEOUT_MS;
+      const limits = client && (await readSizeLimits(client, timeoutMs));
       if (!dryRun) context.partlyDone = `some keys may be restored already; go on with ${resumeWith}`;
       const result = await restoreBackup({
         client,
@@ -50,7 +53,8 @@ export function registerRestore(program: Command, context: CliContext): void {
         existing,
         indexBytesMax: INDEX_BYTES_MAX,
         nowMs: () => io.nowMs(),
-        timeoutMs: options.timeout ?? TIMEOUT_MS,
+        timeoutMs,
+        limits,
         onProgress: (restored) => showProgress(`${restored} keys`),
         onTorn: (key) => {
           report.note(`memdb: ${describeTorn(key)}`);

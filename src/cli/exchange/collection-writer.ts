@@ -5,8 +5,8 @@ import { withRetries } from './attempt.js';
 import { type BulkWriterOptions, ITEM_ERRORS } from './bulk-writer.js';
 import type { CollectionPart } from './collection-part.js';
 import type { StringEntry } from './entry.js';
-import { type AtomicTarget, CollectionError, type KeyCommand, KeyCommands } from './key-commands.js';
-import { isTooLarge, STAGING_PREFIX, StagedCollection } from './staged-collection.js';
+import { type AtomicTarget, CollectionError, isTooLarge, type KeyCommand, KeyCommands } from './key-commands.js';
+import { StagedCollection } from './staged-collection.js';
 import { addCommands, expiryCommands, lastIdCommands } from './write-commands.js';
 
 /** How many keys are written concurrently, if each takes one step. */
@@ -32,8 +32,6 @@ export class CollectionWriter {
   readonly #inFlight: Map<string, Promise<void>> = new Map();
   #open: OpenCollection | undefined;
   #stagedCount = 0;
-  /** The length of the longest argument that the cluster is known to accept. */
-  #acceptedBytes = 0;
   #failure: unknown;
   written = 0;
   kept = 0;
@@ -175,23 +173,13 @@ export class CollectionWriter {
       ...lastIdCommands(part),
       ...expiryCommands(part, this.#options.nowMs()),
     ];
-    await this.#requireAccepted(commands);
     try {
-      await this.#commands.write(part.key, commands);
+      await this.#commands.write(part.key, commands, part.elements.length === 1);
       return true;
     } catch (error) {
       if (part.elements.length > 1 && isTooLarge(error)) return false;
       throw error;
     }
-  }
-
-  /** Tries the longest argument in a read. In the write, it would be refused only after the key was deleted. */
-  async #requireAccepted(commands: readonly KeyCommand[]): Promise<void> {
-    let longest = '';
-    for (const word of commands.flat()) if (`${word}`.length > longest.length) longest = `${word}`;
-    if (longest.length <= this.#acceptedBytes) return;
-    await this.#commands.read(Buffer.from(STAGING_PREFIX), [['sismember', longest]]);
-    this.#acceptedBytes = Math.max(this.#acceptedBytes, longest.length);
   }
 
   #refuseOrThrow({ last, place }: { readonly last: TypedKey; readonly place: string }, error: unknown): void {

@@ -1,22 +1,15 @@
 import { createHash } from 'node:crypto';
-import { MemDbError } from '@memdb/client';
 import { EXPIRES_AT_MS_MAX } from '@memdb/protocol';
 import { Adoption, type RootReply } from '../../redis/commands/roots.js';
 import type { CollectionHead, CollectionPart } from './collection-part.js';
-import { CollectionError, type KeyCommand, type KeyCommands } from './key-commands.js';
+import { CollectionError, isTooLarge, type KeyCommand, type KeyCommands } from './key-commands.js';
 import { addCommands, expiryCommands, lastIdCommands } from './write-commands.js';
 
 /** The names of staging keys begin so. */
-export const STAGING_PREFIX = 'memdb-staging:';
+const STAGING_PREFIX = 'memdb-staging:';
 /** A staging key expires this long after its last write, so that an interrupted run leaves nothing behind. */
 const STAGING_TTL_MS: number = 10 * 60_000;
 const STAGING_KEY_LOST = 'the key under which it was being built has expired, or was evicted or deleted; try again';
-const TOO_LARGE_ERRORS: readonly string[] = ['batch-too-large', 'value-too-large', 'frame-too-large'];
-
-/** Whether the cluster has refused a request, without any effect, because of its size. */
-export function isTooLarge(error: unknown): boolean {
-  return error instanceof MemDbError && TOO_LARGE_ERRORS.includes(error.code);
-}
 
 /** A collection that is built under a staging key, and then appears at its own key in one write. */
 export class StagedCollection {
@@ -43,7 +36,7 @@ export class StagedCollection {
     for (let at = 0; at < elements.length; ) {
       const some = elements.slice(at, at + this.#elementsMax);
       try {
-        await this.#write(addCommands(type, some));
+        await this.#write(addCommands(type, some), some.length === 1);
         at += some.length;
       } catch (error) {
         if (some.length === 1 || !isTooLarge(error)) throw error;
@@ -53,13 +46,13 @@ export class StagedCollection {
     if (!hasMore && part.lastId !== undefined) await this.#write(lastIdCommands(part));
   }
 
-  async #write(commands: readonly KeyCommand[]): Promise<void> {
+  async #write(commands: readonly KeyCommand[], isIndivisible = false): Promise<void> {
     const isFirst = this.#writtenAtMs === undefined;
-    const [existed] = await this.#commands.write(this.#stagingKey, [
-      [isFirst ? 'del' : 'exists'],
-      ...commands,
-      ['pexpire', STAGING_TTL_MS],
-    ]);
+    const [existed] = await this.#commands.write(
+      this.#stagingKey,
+      [[isFirst ? 'del' : 'exists'], ...commands, ['pexpire', STAGING_TTL_MS]],
+      isIndivisible,
+    );
     if (!isFirst && existed === 0) throw new CollectionError(STAGING_KEY_LOST);
     this.#writtenAtMs = this.#nowMs();
   }
