@@ -76,6 +76,7 @@ export const Opcode = {
   connections: 0x65,
   disconnect: 0x66,
   usage: 0x67,
+  question: 0x68,
 
   hello: 0x70,
   welcome: 0x71,

@@ -21,6 +21,7 @@ export type HandlerComponent =
   | 'entries'
   | 'pages'
   | 'messages'
+  | 'questions'
   | 'anti-entropy'
   | 'purge'
   | 'log'
@@ -98,6 +99,7 @@ const OPERATION_ROWS: Readonly<Record<keyof typeof Opcode, OperationTableRow>> =
   pageFetch: ['node', 'pages'],
   pagePush: ['node', 'pages'],
   interest: ['node', 'messages'],
+  question: ['node', 'questions'],
   counterEntries: ['node', 'entries'],
   counterMerge: ['node', 'entries'],
   auditRoots: ['node', 'anti-entropy'],

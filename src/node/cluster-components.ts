@@ -11,6 +11,7 @@ import type { CommandExecutor } from '../collections/executor.js';
 import { clusterSettingError } from '../config/cluster-settings.js';
 import { Replica } from '../keys/replica.js';
 import type { Broker } from '../messages/broker.js';
+import type { PeerQuestions } from '../messages/peer-questions.js';
 import { PURGE_TIMING, WATCH_LIMITS } from '../model/limits.js';
 import type { Operations } from '../server/operations.js';
 import { OperationsForWatches } from '../server/operations-for-watches.js';
@@ -49,6 +50,7 @@ export interface ClusterOptions {
   readonly link: PeerLinkContext;
   readonly operations: Operations;
   readonly broker: Broker;
+  readonly questions: PeerQuestions;
   readonly executor: CommandExecutor;
   /** Called when a new topology epoch takes effect, before the cluster components are notified of it. */
   readonly onEpoch: (topology: WireTopology) => void;
@@ -67,7 +69,7 @@ export function memberNumber(topology: WireTopology | undefined, uuid: string): 
 
 /** Builds and wires the cluster components for `options.topology`, and starts to dial the other members. */
 export function joinCluster(options: ClusterOptions): ClusterComponents {
-  const { ports, components, topology, number: self, link, broker } = options;
+  const { ports, components, topology, number: self, link, broker, questions } = options;
   const { timers, random, telemetry, config, part } = ports;
   const { turn } = link;
   const { store, lamport, replies, held, identity } = components;
@@ -88,6 +90,7 @@ export function joinCluster(options: ClusterOptions): ClusterComponents {
       onDown: (peer) => {
         replication.onDown(peer);
         broker.onDown(peer);
+        questions.onDown(peer);
         watches.logs.onLost(peer.number);
       },
       onUnlinked: (peer) => transfers.onDown(peer),
@@ -97,6 +100,7 @@ export function joinCluster(options: ClusterOptions): ClusterComponents {
         if (transfers.onReply(peer, bytes, view, start, end)) return;
         if (replication.onReply(peer, bytes, view, start, end)) return;
         if (broker.onReply(peer, bytes, view, start, end)) return;
+        if (questions.onReply(peer, bytes, view, start, end)) return;
         if (reconfigurer.onReply(peer, bytes, view, start, end)) return;
         if (frameOpcode(view, start) === Opcode.goodbye) replication.forwarder.onGoodbye(peer);
         else if (frameOpcode(view, start) === Opcode.logNames) watches.logs.onReply(peer, bytes, view, start, end);

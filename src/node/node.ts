@@ -461,7 +461,7 @@ export class Node {
     return { address, http: http === undefined ? '' : formatAddress(http), zone, host, weight };
   }
 
-  #onBootstrapped(topology: WireTopology, { operations, broker, scripts }: ServingComponents): void {
+  #onBootstrapped(topology: WireTopology, { operations, broker, questions, scripts }: ServingComponents): void {
     const { telemetry, random } = this.#options;
     const components = this.#requireRecoveredComponents();
     const self = topology.nodes.find((node) => node.uuid === this.uuid);
@@ -483,6 +483,7 @@ export class Node {
       }),
       operations,
       broker,
+      questions,
       executor: new RedisExecutor({
         scripts,
         turn: this.#turn,

@@ -1,5 +1,6 @@
 import { SLOW_REQUESTS_KEPT } from '../inspection/slow-log.js';
 import type { Turn } from '../ports/turn.js';
+import { ConnectionNumbers } from '../redis/endpoint/client-ids.js';
 import { RedisServer } from '../redis/endpoint/redis-server.js';
 import { keyEstimateOfDatabase } from './keyspace.js';
 import type { NodeConfig, NodeOptions, RedisOptions } from './options.js';
@@ -21,15 +22,18 @@ export interface RedisServerDependencies {
 /** Makes the endpoint for clients of Redis; it does not listen yet. */
 export function makeRedisServer(node: NodeState, wiring: RedisServerDependencies): RedisServer {
   const { ports, redis, turn, components, serving, isFullyLinked, limits } = wiring;
-  const { operations, broker, scripts, inspection } = serving;
+  const { operations, broker, scripts, inspection, questions } = serving;
   const { timers, telemetry } = ports;
-  const { lamport } = components;
+  const { lamport, store, identity } = components;
   const sources = (): RedisInfoSources => ({ node, server, ports, limits: limits() });
   const server: RedisServer = new RedisServer({
     transport: redis.transport,
     clientKeys: redis.clientKeys,
     scripts,
     broker,
+    peers: questions,
+    connectionNumbers: new ConnectionNumbers(store, identity.generation),
+    member: () => node.number,
     isFullyLinked,
     timers,
     telemetry,

@@ -4,6 +4,8 @@ import { votersOf } from '../cluster/epochs/epoch-roles.js';
 import { PeerRedisPorts } from '../cluster/gossip/peer-redis-ports.js';
 import { Inspection } from '../inspection/inspection.js';
 import { Broker } from '../messages/broker.js';
+import { PeerQuestions } from '../messages/peer-questions.js';
+import { FORMAT_WHOLE_REDIS } from '../model/cluster-format.js';
 import type { Turn } from '../ports/turn.js';
 import { CommandScreen } from '../redis/command-screen.js';
 import { subjectOfCommands } from '../redis/command-subject.js';
@@ -46,6 +48,7 @@ export interface ServingComponents {
   readonly operations: Operations;
   readonly snapshots: SnapshotSessions;
   readonly broker: Broker;
+  readonly questions: PeerQuestions;
   readonly scripts: ScriptLibrary;
   readonly inspection: Inspection;
   readonly redisPorts: PeerRedisPorts;
@@ -67,6 +70,17 @@ export function makeServer(node: NodeState, options: ServingOptions): ServingCom
   const numberOf = (uuid: string): number => memberNumber(node.topology, uuid);
   const snapshots = new SnapshotSessions(store, timers, random.uint32());
   const broker = new Broker({ replies, turn, telemetry, matches: matchesGlob, isRestarted: identity.generation > 1 });
+  const questions = new PeerQuestions({
+    replies,
+    timers,
+    telemetry,
+    peers: () => {
+      const joined = admitted();
+      if (joined === undefined || joined.replication.sets.format < FORMAT_WHOLE_REDIS) return [];
+      const { membership } = joined;
+      return membership.links.filter((link) => link !== undefined).filter(({ number }) => membership.reachable(number));
+    },
+  });
   const scripts = new ScriptLibrary({ ...ports, shareScript: ports.redis?.shareScript });
   const inspection = new Inspection({ clock, turn, operationLog, subjectOf: subjectOfCommands });
   replies.onError = (session, code) => inspection.onOperationError(session, code);
@@ -124,6 +138,7 @@ export function makeServer(node: NodeState, options: ServingOptions): ServingCom
     acceptor: () => admitted()?.replication.serial.acceptor,
     pulls: () => admitted()?.replication.serial.pulls,
     broker,
+    questions,
     redisPorts,
     antiEntropy: new AntiEntropyResponder(store, replies),
     turn,
@@ -162,5 +177,5 @@ export function makeServer(node: NodeState, options: ServingOptions): ServingCom
     peerRequests,
     onPeer: (peer) => cluster()?.membership.onPeer({ ...peer, uuid: peer.identity }),
   });
-  return { server, operations, snapshots, broker, scripts, redisPorts, inspection };
+  return { server, operations, snapshots, broker, questions, scripts, redisPorts, inspection };
 }

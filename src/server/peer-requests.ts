@@ -32,6 +32,7 @@ import type { CounterReplica } from '../counters/replica.js';
 import type { Replica } from '../keys/replica.js';
 import type { ScanPages } from '../keys/scan-pages.js';
 import type { Broker } from '../messages/broker.js';
+import type { PeerQuestions } from '../messages/peer-questions.js';
 import type { LamportClock } from '../model/lamport-clock.js';
 import { operationOf } from '../model/operation-table.js';
 import type { Clock } from '../ports/clock.js';
@@ -75,6 +76,7 @@ export interface PeerRequestsOptions {
   readonly acceptor: () => SerialAcceptor | undefined;
   readonly pulls: () => MissingPageFetcher | undefined;
   readonly broker: Broker;
+  readonly questions: PeerQuestions;
   readonly redisPorts: PeerRedisPorts;
   readonly antiEntropy: AntiEntropyResponder;
   readonly scanPages: () => ScanPages | undefined;
@@ -147,6 +149,9 @@ export class PeerRequests {
       case 'messages':
         if (opcode !== Opcode.interest) throw new ProtocolError('bad-request', start, 'a message is no request');
         this.#options.broker.onPeerSubscriptions(session, correlation, bytes, view, body, end);
+        return;
+      case 'questions':
+        this.#options.questions.onQuestion(session, correlation, bytes.subarray(body, end));
         return;
       case 'scans':
         if ((frameFlags(view, start) & Flag.forwarded) !== 0) this.#sendScanPage(session, bytes, view, start, end);

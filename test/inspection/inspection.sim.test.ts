@@ -102,7 +102,7 @@ test('a single slow request is found with its key, client, stages and error', as
   t.regex(requests[1].stages, /^log at \d+ ms, node \d at 3\d\d ms/);
   t.truthy(requests[0].error);
   const entry =
-    /^\*1\r\n\*6\r\n:1\r\n:\d+\r\n:\d{6,}\r\n\*3\r\n\$3\r\nSET\r\n\$6\r\nfailed\r\n.*\r\n\(db 0; client key app; stages: log/;
+    /^\*1\r\n\*6\r\n:\d+\r\n:\d+\r\n:\d{6,}\r\n\*3\r\n\$3\r\nSET\r\n\$6\r\nfailed\r\n.*\r\n\(db 0; client key app; stages: log/;
   t.regex((await stage.redis('SLOWLOG GET 1')) ?? '', entry);
 });
 

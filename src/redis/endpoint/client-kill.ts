@@ -1,33 +1,39 @@
 import { byteText } from '@memdb/protocol';
 import { type Arguments, integerOf, OptionReader, optionOf, syntaxError } from '../commands/arguments.js';
 import { OK, RedisError, type Reply } from '../commands/reply.js';
-import { type ClientInfo, typeFilter } from './client-list.js';
+import type { AllEndpoints, Asker, Question } from './all-endpoints.js';
+import type { ClientInfo } from './client-info.js';
+import { typeFilter } from './client-list.js';
 
 type Filter = (client: ClientInfo) => boolean;
 
-/** The connection that has sent CLIENT KILL. */
-export interface Killer {
-  readonly id: number;
-  readonly key: { readonly id: string } | undefined;
-  /** Set to close the connection after the reply. */
-  isEnding: boolean;
+/** Closes the matching connections of the asker's key, and counts them. */
+export const KILL_CLIENTS: Question<number> = {
+  name: 'client kill',
+  answer({ clients }, killer, given) {
+    const filters = given.length === 1 ? [addressFilter(given[0])] : parseFilters(killer, given);
+    const victims = clients().filter(
+      (one) => one.state.key?.id === killer.key.id && filters.every((fits) => fits(one)),
+    );
+    for (const victim of victims) {
+      if (victim.state.id === killer.id) victim.state.isEnding = true;
+      else victim.close(`connection ${killer.id} has sent CLIENT KILL`);
+    }
+    return victims.length;
+  },
+};
+
+/** Runs CLIENT KILL with an address or with filters, at all nodes. Throws RedisError. */
+export function killClients(endpoints: AllEndpoints, killer: Asker, given: Arguments): Promise<Reply> {
+  return endpoints.ask(KILL_CLIENTS, killer, given).then((counts) => {
+    const killed = counts.reduce((sum, count) => sum + count);
+    if (given.length !== 1) return killed;
+    if (killed === 0) throw new RedisError('ERR No such client');
+    return OK;
+  });
 }
 
-/** Runs CLIENT KILL with an address or with filters. It finds only connections of the killer's key. Throws RedisError. */
-export function killClients(killer: Killer, clients: readonly ClientInfo[], given: Arguments): Reply {
-  const isAddressOnly = given.length === 1;
-  const filters = isAddressOnly ? [addressFilter(given[0])] : parseFilters(killer, given);
-  const victims = clients.filter((one) => one.state.key?.id === killer.key?.id && filters.every((fits) => fits(one)));
-  for (const victim of victims) {
-    if (victim.state.id === killer.id) killer.isEnding = true;
-    else victim.close(`connection ${killer.id} has sent CLIENT KILL`);
-  }
-  if (!isAddressOnly) return victims.length;
-  if (victims.length === 0) throw new RedisError('ERR No such client');
-  return OK;
-}
-
-function parseFilters(killer: Killer, given: Arguments): Filter[] {
+function parseFilters(killer: Asker, given: Arguments): Filter[] {
   const filters: Filter[] = [];
   let skipsKiller = true;
   for (const options = new OptionReader(given, 0); !options.isExhausted; ) {

@@ -1,42 +1,20 @@
 import { type Arguments, integerOf, optionOf, printableArgument, syntaxError } from '../commands/arguments.js';
 import { RedisError } from '../commands/reply.js';
+import type { Question } from './all-endpoints.js';
+import type { ClientInfo } from './client-info.js';
 
-/** The settings of one client connection. */
-interface ClientSettings {
-  readonly id: number;
-  readonly remote: string;
-  readonly name: string;
-  readonly database: number;
-  readonly key: { readonly id: string } | undefined;
-  readonly version: number;
-  readonly isReadOnly: boolean;
-  readonly library: string;
-  readonly libraryVersion: string;
-}
-
-/** What CLIENT LIST and CLIENT INFO report about a connection. */
-export interface ClientInfo {
-  readonly state: ClientSettings;
-  readonly ageMs: number;
-  readonly idleMs: number;
-  readonly lastCommand: string;
-  readonly channels: number;
-  readonly patterns: number;
-  readonly shards: number;
-  readonly isBlocked: boolean;
-  /** The number and size of the commands queued since MULTI; undefined outside a transaction. */
-  readonly queued: { readonly commands: number; readonly bytes: number } | undefined;
-  /** Bytes received from the client whose commands have not started yet. */
-  readonly inputBytes: number;
-  readonly outputBytes: number;
-  /** Closes the connection at once. */
-  readonly close: (reason: string) => void;
-}
-
-/** The reply to CLIENT LIST, whose `filter` is empty, `TYPE type` or `ID id...`. Throws RedisError. */
-export function clientList(clients: readonly ClientInfo[], filter: Arguments): string {
-  return clients.filter(parseClientFilter(filter)).map(clientLine).join('');
-}
+/**
+ * The lines of CLIENT LIST, whose arguments are none, `TYPE type` or `ID id...`. A key that may not read everything sees
+ * only the connections that use it.
+ */
+export const LIST_CLIENTS: Question<string> = {
+  name: 'client list',
+  answer({ clients }, { key }, filter) {
+    const seesAll = key.rights?.allowsAll('read') !== false;
+    const visible = clients().filter(({ state }) => seesAll || state.key?.id === key.id);
+    return visible.filter(parseClientFilter(filter)).map(clientLine).join('');
+  },
+};
 
 function parseClientFilter([word, ...values]: Arguments): (client: ClientInfo) => boolean {
   if (word === undefined) return () => true;
@@ -62,7 +40,7 @@ export function isSubscriber({ channels, patterns, shards }: ClientInfo): boolea
 }
 
 /** Formats one line of CLIENT LIST. Fields for Redis buffers that MemDB lacks are 0, since clients expect them. */
-function clientLine(client: ClientInfo): string {
+export function clientLine(client: ClientInfo): string {
   const { state, queued, inputBytes, outputBytes } = client;
   const flags = `${isSubscriber(client) ? 'P' : ''}${queued === undefined ? '' : 'x'}${client.isBlocked ? 'b' : ''}${state.isReadOnly ? 'r' : ''}`;
   const fields = {

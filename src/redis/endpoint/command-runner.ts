@@ -24,15 +24,16 @@ import { KEYS_IN_FLIGHT_MAX, KeyConcurrencyLimiter } from '../commands/key-windo
 import { RedisError, type Reply } from '../commands/reply.js';
 import { REPLY_BYTES_MAX, replyValueBytes } from '../commands/reply-size.js';
 import { keysOf, type ParsedCommandOrScript } from '../commands/transaction.js';
+import type { AllEndpoints } from './all-endpoints.js';
 import type { BlockedClient, BlockedClients } from './blocked-clients.js';
 import { BusyKeys } from './busy-keys.js';
-import type { ClientInfo } from './client-list.js';
+import { runClientCommand } from './client-command.js';
+import type { ClientInfo } from './client-info.js';
 import type { ConnectionState } from './connection-state.js';
 import { errorText } from './error-text.js';
 import type { Subscriber } from './keyspace-notifications.js';
 import type { KeyspaceStats } from './keyspace-stats.js';
 import { NodeDatabase, type NodeDatabaseOptions } from './node-database.js';
-import type { ClientKey } from './password.js';
 import { withReadableKeyspace } from './readable-info.js';
 import type { RespRequest } from './resp-reader.js';
 import { runSlowLogCommand } from './slowlog-command.js';
@@ -46,6 +47,7 @@ export interface RunnerContext extends NodeDatabaseOptions, Pick<ServerContext, 
   readonly broker: Broker;
   readonly inspection: Inspection;
   readonly blocked: BlockedClients;
+  readonly endpoints: AllEndpoints;
 }
 
 /** Returned instead of a reply when a command must wait for earlier ones. The caller retries it later. */
@@ -300,9 +302,10 @@ export class CommandRunner {
       case 'punsubscribe':
       case 'sunsubscribe':
         return pending > 0 ? RETRY_LATER : this.#subscriptions.unsubscribe(subscriptionKindOf(name), given);
+      case 'client':
+        return pending > 0 ? RETRY_LATER : runClientCommand(this.#context.endpoints, this.#state, given);
       case 'slowlog':
-        if (pending > 0) return RETRY_LATER;
-        return runSlowLogCommand(this.#context.inspection.slowLog, this.#state.key as ClientKey, given);
+        return pending > 0 ? RETRY_LATER : runSlowLogCommand(this.#context.endpoints, this.#state.asAsker(), given);
       case 'pubsub':
         return describeSubscriptions(this.#context.broker, given, this.#state.key?.rights);
       default:

@@ -14,14 +14,11 @@ import { prefixOfDatabase } from '../commands/database-prefix.js';
 import { REDIS_VERSION } from '../commands/redis-version.js';
 import { OK, RedisError, type Reply, Status } from '../commands/reply.js';
 import { helpOf, subcommandOf } from '../commands/subcommands.js';
-import { killClients } from './client-kill.js';
-import { type ClientInfo, clientList } from './client-list.js';
+import type { Asker } from './all-endpoints.js';
 import { type ClientKey, currentKey, keyOfPassword } from './password.js';
 
 export interface ConnectionContext {
   readonly clientKeys: () => readonly ClientKey[];
-  /** Returns the CLIENT LIST data of the connection with this id, or of all connections if no id is given. */
-  readonly clients: (id?: number) => readonly ClientInfo[];
   readonly onAuthenticationFailed: () => void;
 }
 
@@ -34,7 +31,6 @@ const DEFAULT_USER = 'default';
 
 /** The settings of one connection, and the commands that change them. */
 export class ConnectionState {
-  readonly id: number;
   /** The address of the client. */
   readonly remote: string;
   name = '';
@@ -46,13 +42,24 @@ export class ConnectionState {
   /** From READONLY until READWRITE: one replica may answer the commands that only read. */
   isReadOnly = false;
   readonly #context: ConnectionContext;
+  readonly #id: () => number;
   #key: ClientKey | undefined;
   #database = 0n;
 
-  constructor(context: ConnectionContext, id: number, remote: Address) {
+  constructor(context: ConnectionContext, id: () => number, remote: Address) {
     this.#context = context;
-    this.id = id;
+    this.#id = id;
     this.remote = formatAddress(remote);
+  }
+
+  /** It changes once if the connection is older than its node's membership in a cluster. */
+  get id(): number {
+    return this.#id();
+  }
+
+  /** Only for an authenticated connection. */
+  asAsker(): Asker {
+    return { id: this.id, key: this.#key as ClientKey };
   }
 
   get isAuthenticated(): boolean {
@@ -181,22 +188,9 @@ export class ConnectionState {
         else throw new RedisError(`ERR Unrecognized option '${byteText(option)}'`);
         return OK;
       }
-      case 'KILL':
-        return killClients(this, this.#context.clients(), given.slice(1));
-      case 'INFO':
-        return clientList(this.#context.clients(this.id), []);
       default:
-        return clientList(this.#visibleClients(), given.slice(1));
+        throw new Error(`CLIENT ${optionOf(given[0])} has no place here`);
     }
-  }
-
-  /** A key that may not read everything sees only the connections that use it. */
-  #visibleClients(): readonly ClientInfo[] {
-    const rights = this.#key?.rights;
-    const all = this.#context.clients();
-    return rights === undefined || rights.allowsAll('read')
-      ? all
-      : all.filter(({ state }) => state.key?.id === rights.keyId);
   }
 }
 

@@ -8,7 +8,8 @@ import type { Arguments } from '../commands/arguments.js';
 import { firstKeyOf } from '../commands/first-key.js';
 import { RedisError } from '../commands/reply.js';
 import { findCommand } from '../commands/table.js';
-import { type ClientInfo, isSubscriber } from './client-list.js';
+import type { ClientInfo } from './client-info.js';
+import { isSubscriber } from './client-list.js';
 
 /** The parts of a Redis connection that are inspected. */
 export interface InspectedParts {

@@ -1,19 +1,29 @@
+import type { PeerQuestions } from '../../messages/peer-questions.js';
 import type { Counter } from '../../ports/telemetry.js';
 import type { Address, Connection, Listener, Transport } from '../../ports/transport.js';
 import type { LocalSession } from '../../server/local-client.js';
 import { KeySteps } from '../commands/key-steps.js';
+import { AllEndpoints, type Question } from './all-endpoints.js';
 import { BlockedClients, type BlockedClientsOptions } from './blocked-clients.js';
+import { type ConnectionNumbers, clusterWideId } from './client-ids.js';
+import { KILL_CLIENTS } from './client-kill.js';
+import { LIST_CLIENTS } from './client-list.js';
 import type { RunnerContext } from './command-runner.js';
 import { KeyspaceStats } from './keyspace-stats.js';
 import { type DatabaseSelection, NodeDatabase } from './node-database.js';
 import { AUTH_TIMEOUT_MS, type ClientKey } from './password.js';
 import { RedisSession, type RedisSessionContext } from './redis-session.js';
+import { LIST_SLOW_REQUESTS, RESET_SLOW_LOG } from './slowlog-command.js';
 
 export interface RedisServerOptions
-  extends Omit<RunnerContext, 'blocked' | 'steps' | 'lookups'>,
+  extends Omit<RunnerContext, 'blocked' | 'steps' | 'lookups' | 'endpoints'>,
     BlockedClientsOptions {
   readonly clientKeys: () => readonly ClientKey[];
   readonly transport: Transport;
+  readonly peers: PeerQuestions;
+  readonly connectionNumbers: ConnectionNumbers;
+  /** This node's member number; 0 until it is in a cluster. */
+  readonly member: () => number;
   readonly limits: () => { readonly connectionsMax: number; readonly inflightMax: number };
 }
 
@@ -26,6 +36,8 @@ const NODE_SESSION: LocalSession & DatabaseSelection = {
   saturation: undefined,
   prefix: new Uint8Array(0),
 };
+/** All that a command may ask the endpoints of the other nodes. */
+const QUESTIONS: readonly Question<unknown>[] = [LIST_CLIENTS, KILL_CLIENTS, LIST_SLOW_REQUESTS, RESET_SLOW_LOG];
 const AUTH_CHECK_INTERVAL_MS = 1000;
 /** The time that a new connection has to say READONLY, at a node that keeps only such connections. */
 const READONLY_GRACE_MS = 1000;
@@ -43,7 +55,7 @@ export class RedisServer {
   readonly #refused: Counter;
   #listener: Listener | undefined;
   readonly #onFinished: (() => void)[] = [];
-  #nextId = 1;
+  #accepted = 0;
   /** Commands received by connections that have closed. */
   #commandsOfClosedSessions = 0;
 
@@ -61,13 +73,19 @@ export class RedisServer {
     );
     const shared = { ...options, steps: () => steps };
     const steps = new KeySteps(new NodeDatabase(shared, NODE_SESSION, NODE_SESSION));
+    const own = {
+      clients: (id?: number) =>
+        [...this.#sessions.keys()].filter((one) => id === undefined || one.id === id).map(({ facts }) => facts),
+      slowLog: options.inspection.slowLog,
+      clusterWideId: (number: number) => clusterWideId(options.member(), number),
+    };
+    const endpoints = new AllEndpoints({ ...options, own, questions: QUESTIONS });
     this.#context = {
       ...shared,
       blocked: this.blocked,
       inflightMax: () => limits().inflightMax,
       lookups: this.lookups,
-      clients: (id) =>
-        [...this.#sessions.keys()].filter((one) => id === undefined || one.id === id).map(({ facts }) => facts),
+      endpoints,
       onAuthenticationFailed: () => failures.value++,
       onClosed: (session) => {
         if (this.#sessions.delete(session)) this.#commandsOfClosedSessions += session.commands;
@@ -82,7 +100,7 @@ export class RedisServer {
 
   /** Connections accepted since the start. */
   get connectionsTotal(): number {
-    return this.#nextId - 1;
+    return this.#accepted;
   }
 
   get connectionsRefused(): number {
@@ -146,8 +164,10 @@ export class RedisServer {
   }
 
   #accept(connection: Connection): RedisSession {
-    const { limits, turn } = this.#options;
-    const session = new RedisSession(this.#nextId++, connection, this.#context);
+    const { limits, turn, connectionNumbers, member } = this.#options;
+    const number = connectionNumbers.next();
+    this.#accepted++;
+    const session = new RedisSession(() => clusterWideId(member(), number), connection, this.#context);
     this.#sessions.set(session, turn.nowMs);
     if (this.#sessions.size > limits().connectionsMax) {
       this.#refused.value++;

@@ -10,7 +10,7 @@ import { type Pushes, RedisError, type Reply } from '../commands/reply.js';
 import { REPLY_BYTES_MAX } from '../commands/reply-size.js';
 import { isReadOnlyCommand } from '../commands/table.js';
 import { UnblockedError } from './blocked-clients.js';
-import type { ClientInfo } from './client-list.js';
+import type { ClientInfo } from './client-info.js';
 import { CommandRunner, HTTP_REQUEST_DETECTED, RETRY_LATER, type RunnerContext } from './command-runner.js';
 import { type ConnectionContext, ConnectionState } from './connection-state.js';
 import { errorText } from './error-text.js';
@@ -57,7 +57,6 @@ const PIPELINE_BYTES_MAX: number = LIMITS.requestBytesMax;
  * Commands begin in order. A command that depends on an unfinished one waits, and so do all commands behind it.
  */
 export class RedisSession implements ConnectionHandler, ReplyTarget {
-  readonly id: number;
   readonly trace: undefined = undefined;
   /** The replies to fast-path commands, in MemDB's native format, until they are translated to RESP. */
   readonly out: OutgoingBuffer = new OutgoingBuffer();
@@ -89,8 +88,7 @@ export class RedisSession implements ConnectionHandler, ReplyTarget {
   /** Callbacks that resume subscriptions once the client has read their earlier messages. */
   readonly #pushWaiters: (() => void)[] = [];
 
-  constructor(id: number, connection: Connection, context: RedisSessionContext) {
-    this.id = id;
+  constructor(id: () => number, connection: Connection, context: RedisSessionContext) {
     this.#connection = connection;
     this.#context = context;
     this.#acceptedMs = context.turn.nowMs;
@@ -119,6 +117,10 @@ export class RedisSession implements ConnectionHandler, ReplyTarget {
         return !this.#isWaiting;
       },
     });
+  }
+
+  get id(): number {
+    return this.#state.id;
   }
 
   get session(): object {

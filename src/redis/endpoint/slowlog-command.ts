@@ -1,27 +1,57 @@
 import { textBytes } from '@memdb/protocol';
-import type { SlowLog, SlowRequest } from '../../inspection/slow-log.js';
+import type { SlowRequest } from '../../inspection/slow-log.js';
 import { type Arguments, integerOf, wrongArity } from '../commands/arguments.js';
 import { OK, RedisError, type Reply } from '../commands/reply.js';
 import { helpOf, subcommandOf } from '../commands/subcommands.js';
+import type { AllEndpoints, Asker, Question } from './all-endpoints.js';
 import type { ClientKey } from './password.js';
 
 const DEFAULT_COUNT = 10n;
 const BAD_COUNT = 'ERR count should be greater than or equal to -1';
 
-/** Runs SLOWLOG GET, LEN or RESET for a client with this key. Throws RedisError. */
-export function runSlowLogCommand(log: SlowLog, asker: ClientKey, given: Arguments): Reply {
+/** The slow requests that the asker may see, newest first. */
+export const LIST_SLOW_REQUESTS: Question<SlowRequest[]> = {
+  name: 'slowlog get',
+  answer: ({ slowLog, clusterWideId }, { key }) =>
+    slowLog
+      .list(key.id)
+      .filter((request) => mayRead(key, request))
+      .map((request) => ({ ...request, id: clusterWideId(request.id) })),
+};
+
+export const RESET_SLOW_LOG: Question<null> = {
+  name: 'slowlog reset',
+  answer({ slowLog }, { key }) {
+    slowLog.resetFor(key.id);
+    return null;
+  },
+};
+
+/** Runs SLOWLOG over the logs of all nodes. Throws RedisError. */
+export function runSlowLogCommand(endpoints: AllEndpoints, asker: Asker, given: Arguments): Reply | Promise<Reply> {
   const subcommand = subcommandOf('slowlog', given);
   if (subcommand === 'HELP') return helpOf('slowlog');
-  if (subcommand === 'RESET') {
-    log.resetFor(asker.id);
-    return OK;
-  }
-  const requests = log.list(asker.id).filter((request) => mayRead(asker, request));
-  if (subcommand === 'LEN') return requests.length;
+  if (subcommand === 'RESET') return endpoints.ask(RESET_SLOW_LOG, asker, []).then(() => OK);
   if (given.length > 2) throw wrongArity('slowlog|get');
   const count = given.length === 1 ? DEFAULT_COUNT : integerOf(given[1], BAD_COUNT);
   if (count < -1n) throw new RedisError(BAD_COUNT);
-  return requests.slice(0, count === -1n ? undefined : Number(count)).map(entryOf);
+  return endpoints.ask(LIST_SLOW_REQUESTS, asker, []).then((logs) => {
+    const requests = newestFirst(logs);
+    if (subcommand === 'LEN') return requests.length;
+    return requests.slice(0, count === -1n ? undefined : Number(count)).map(entryOf);
+  });
+}
+
+/** Merges the logs by the times at which their requests ended. Each keeps its own order, even if its clock was set back. */
+function newestFirst(logs: readonly SlowRequest[][]): SlowRequest[] {
+  const dated = logs.flatMap((log) => {
+    let endMs = Number.POSITIVE_INFINITY;
+    return log.map((request) => {
+      endMs = Math.min(endMs, request.atMs + request.tookMs);
+      return { request, endMs };
+    });
+  });
+  return dated.sort((one, other) => other.endMs - one.endMs).map(({ request }) => request);
 }
 
 /** A request about a whole database shows to its own client key, and to those that may read all of that database. */

@@ -32,7 +32,6 @@ export class SentinelServer {
     );
     this.#context = {
       ...options,
-      clients: () => [],
       onAuthenticationFailed: () => failures.value++,
       onClosed: (session) => this.#sessions.delete(session),
     };

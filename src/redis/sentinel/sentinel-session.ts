@@ -52,7 +52,11 @@ export class SentinelSession implements ConnectionHandler {
   constructor(id: number, connection: Connection, context: SentinelSessionContext) {
     this.#connection = connection;
     this.#context = context;
-    this.state = new (context.requiresPassword ? ConnectionState : OpenConnectionState)(context, id, connection.remote);
+    this.state = new (context.requiresPassword ? ConnectionState : OpenConnectionState)(
+      context,
+      () => id,
+      connection.remote,
+    );
     this.#reader = new RespReader({
       limits: () => LIMITS,
       onRequest: (request) => {

@@ -7,6 +7,7 @@ import { EPOCH_MUTANTS } from './mutants-epochs.js';
 import { GOSSIP_MUTANTS } from './mutants-gossip.js';
 import { INSPECTION_MUTANTS } from './mutants-inspection.js';
 import { MEMBERSHIP_MUTANTS } from './mutants-membership.js';
+import { MESSAGE_MUTANTS } from './mutants-messages.js';
 import { MOVE_MUTANTS } from './mutants-moves.js';
 import { OBSOLETE_REQUEST_MUTANTS } from './mutants-obsolete-requests.js';
 import { OPENING_MUTANTS } from './mutants-openings.js';
@@ -66,6 +67,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...REDIS_MUTANTS,
   ...SENTINEL_MUTANTS,
   ...COLLECTION_MUTANTS,
+  ...MESSAGE_MUTANTS,
   ...ATOMIC_MUTANTS,
   ...RIGHTS_MUTANTS,
   ...ZONE_MUTANTS,

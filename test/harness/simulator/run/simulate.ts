@@ -44,6 +44,7 @@ import { simulateMemory } from './simulate-memory.js';
 import { simulateObsoleteRequests } from './simulate-obsolete-requests.js';
 import { simulateOverload } from './simulate-overload.js';
 import { simulatePipelines } from './simulate-pipelines.js';
+import { simulateQuestions } from './simulate-questions.js';
 import { simulateReconnects } from './simulate-reconnects.js';
 import { simulateResets } from './simulate-resets.js';
 import { simulateRights } from './simulate-rights.js';
@@ -132,6 +133,7 @@ export const SCENARIOS: ReadonlyMap<string, Simulation> = new Map<string, Simula
   ['memory', simulateMemory],
   ['inspection', simulateInspection],
   ['wake-ups', simulateWakeUps],
+  ['questions', simulateQuestions],
   ['rights', simulateRights],
   ['atomic-clocks', simulateAtomicClocks],
   ['sentinel-incidents', simulateSentinel],

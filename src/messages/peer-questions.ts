@@ -1,0 +1,100 @@
+import { Flag, FRAME_HEADER_BYTES, frameCorrelation, frameFlags, frameOpcode, Opcode, ownCopy } from '@memdb/protocol';
+import type { PeerLink } from '../cluster/links/peer-link.js';
+import type { Counter, Telemetry } from '../ports/telemetry.js';
+import type { Timers } from '../ports/timers.js';
+import type { Replies, ReplyTarget } from '../replies/replies.js';
+
+export interface PeerQuestionsOptions {
+  readonly replies: Replies;
+  readonly timers: Timers;
+  readonly telemetry: Telemetry;
+  /** The links to the members that are reachable, and understand questions. */
+  readonly peers: () => readonly PeerLink[];
+}
+
+/** How long an answer is awaited, beyond the round trip to the farthest peer. */
+const ANSWER_WAIT_MS = 500;
+const NO_ANSWER = new Uint8Array(0);
+
+/** Gets a peer's answer; undefined if it has refused, or was lost. */
+type OnAnswer = (answer: Uint8Array | undefined) => void;
+
+/**
+ * Asks all reachable peers one question, and gathers the answers that come in time. A question is never repeated, so
+ * a peer acts on it at most once.
+ */
+export class PeerQuestions {
+  /** Answers a peer's question. Throws `ProtocolError` if it is malformed. An empty answer counts as none. */
+  answerer: (question: Uint8Array) => Uint8Array = () => NO_ANSWER;
+  readonly #options: PeerQuestionsOptions;
+  /** The awaited answers of each peer, by correlation id. */
+  readonly #awaited: Map<PeerLink, Map<number, OnAnswer>> = new Map();
+  /** Peers that have let a question time out. They are asked, but not awaited, until they answer one. */
+  readonly #late: WeakSet<PeerLink> = new WeakSet();
+  readonly #unanswered: Counter;
+
+  constructor(options: PeerQuestionsOptions) {
+    this.#options = options;
+    this.#unanswered = options.telemetry.counter(
+      'redis_peer_answers_missed_total',
+      'Answers of reachable nodes that came too late for a command such as CLIENT LIST, or not at all.',
+    );
+  }
+
+  /** Calls `done` once with the answers, in the order of the peers' numbers. */
+  ask(question: Uint8Array, done: (answers: Uint8Array[]) => void): void {
+    const { peers, timers } = this.#options;
+    const links = peers();
+    const answers: (Uint8Array | undefined)[] = links.map(() => undefined);
+    const correlations = links.map((link) => link.nextCorrelation());
+    const missing = new Set(links.filter((link) => !this.#late.has(link)));
+    let isOver = false;
+    const finish = (): void => {
+      if (isOver) return;
+      isOver = true;
+      timers.stop(timer);
+      for (const link of missing) this.#late.add(link);
+      for (const [at, link] of links.entries()) this.#awaited.get(link)?.delete(correlations[at]);
+      const given = answers.filter((answer) => answer !== undefined);
+      this.#unanswered.value += links.length - given.length;
+      done(given.filter(({ length }) => length !== 0));
+    };
+    const waitMs = ANSWER_WAIT_MS + Math.max(0, ...links.map(({ roundTrip }) => roundTrip.ms));
+    // If this process was the slow one, the answers are waiting to be read.
+    const timer = timers.start(waitMs, () => timers.endOfTurn(finish));
+    for (const [at, link] of links.entries()) {
+      const awaited = this.#awaited.get(link) ?? new Map<number, OnAnswer>();
+      this.#awaited.set(link, awaited);
+      awaited.set(correlations[at], (answer) => {
+        answers[at] = answer;
+        missing.delete(link);
+        if (missing.size === 0) finish();
+      });
+      link.send(Opcode.question, question, correlations[at]);
+    }
+    if (missing.size === 0) finish();
+  }
+
+  onQuestion(session: ReplyTarget, correlation: number, question: Uint8Array): void {
+    const answer = this.answerer(question);
+    session.inflight++;
+    this.#options.replies.sendUnlessOutputFull(session, Opcode.question, correlation, answer);
+  }
+
+  /** Handles a peer's answer. Returns false for any other frame. */
+  onReply(link: PeerLink, bytes: Uint8Array, view: DataView, start: number, end: number): boolean {
+    if (frameOpcode(view, start) !== Opcode.question) return false;
+    this.#late.delete(link);
+    const isRefusal = (frameFlags(view, start) & Flag.error) !== 0;
+    const onAnswer = this.#awaited.get(link)?.get(frameCorrelation(view, start));
+    onAnswer?.(isRefusal ? undefined : ownCopy(bytes, start + FRAME_HEADER_BYTES, end));
+    return true;
+  }
+
+  onDown(link: PeerLink): void {
+    const awaited = [...(this.#awaited.get(link)?.values() ?? [])];
+    this.#awaited.delete(link);
+    this.#late.delete(link);
+    for (const onAnswer of awaited) onAnswer(undefined);
+  }
+}

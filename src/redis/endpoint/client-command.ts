@@ -1,0 +1,26 @@
+import type { Arguments } from '../commands/arguments.js';
+import type { Reply } from '../commands/reply.js';
+import { subcommandOf } from '../commands/subcommands.js';
+import type { AllEndpoints } from './all-endpoints.js';
+import { killClients } from './client-kill.js';
+import { clientLine, LIST_CLIENTS } from './client-list.js';
+import type { ConnectionState } from './connection-state.js';
+
+/** Runs CLIENT for an authenticated connection. Throws RedisError. */
+export function runClientCommand(
+  endpoints: AllEndpoints,
+  state: ConnectionState,
+  given: Arguments,
+): Reply | Promise<Reply> {
+  const asker = state.asAsker();
+  switch (subcommandOf('client', given)) {
+    case 'INFO':
+      return endpoints.own.clients(asker.id).map(clientLine).join('');
+    case 'LIST':
+      return endpoints.ask(LIST_CLIENTS, asker, given.slice(1)).then((lists) => lists.join(''));
+    case 'KILL':
+      return killClients(endpoints, asker, given.slice(1));
+    default:
+      return state.run('client', given);
+  }
+}

@@ -1,0 +1,33 @@
+/** The settings of one client connection. */
+interface ClientSettings {
+  readonly id: number;
+  readonly remote: string;
+  readonly name: string;
+  readonly database: number;
+  readonly key: { readonly id: string } | undefined;
+  readonly version: number;
+  readonly isReadOnly: boolean;
+  readonly library: string;
+  readonly libraryVersion: string;
+  /** Set to close the connection after the reply to its current command. */
+  isEnding: boolean;
+}
+
+/** What CLIENT LIST and CLIENT INFO report about a connection. */
+export interface ClientInfo {
+  readonly state: ClientSettings;
+  readonly ageMs: number;
+  readonly idleMs: number;
+  readonly lastCommand: string;
+  readonly channels: number;
+  readonly patterns: number;
+  readonly shards: number;
+  readonly isBlocked: boolean;
+  /** The number and size of the commands queued since MULTI; undefined outside a transaction. */
+  readonly queued: { readonly commands: number; readonly bytes: number } | undefined;
+  /** Bytes received from the client whose commands have not started yet. */
+  readonly inputBytes: number;
+  readonly outputBytes: number;
+  /** Closes the connection at once. */
+  readonly close: (reason: string) => void;
+}
