@@ -27,12 +27,7 @@ import type { SerialCoordinator } from '../serial/coordinator.js';
 import type { SerialOperation } from '../serial/operation.js';
 import type { SerialRouter } from '../serial/router.js';
 import type { Store } from '../storage/store.js';
-import {
-  EVICTION_TOO_SLOW,
-  NOT_REPLICA,
-  TIMEOUT_BEHIND_EARLIER_OPERATION,
-  TOO_MANY_QUEUED_OPERATIONS_ERROR,
-} from './refusals.js';
+import { EVICTION_TOO_SLOW, TIMEOUT_BEHIND_EARLIER_OPERATION, TOO_MANY_QUEUED_OPERATIONS_ERROR } from './refusals.js';
 
 export interface KeyRouterOptions {
   readonly self: number;
@@ -240,6 +235,8 @@ export class KeyRouter {
       return false;
     if (consistency !== Consistency.serial || opcode === Opcode.quorumGet) {
       const set = sets.ofHash(hash);
+      // By this node's older epoch, a forwarded request might go back to its sender. It waits for the newer epoch.
+      if (!set.coordinates && isForwarded && request.epoch > sets.epoch) return false;
       const member = set.coordinates ? self : forwarder.chooseReplica(zones.nearestReplicasOfHash(hash));
       if (this.#canBeginWithoutReordering(session, hash, isWrite, false, member, isForwarded)) {
         if (set.coordinates && this.#mustWaitForEviction(request)) return false;
@@ -280,14 +277,8 @@ export class KeyRouter {
   }
 
   #forwardToReplica(request: Request): void {
-    const { target, opcode, correlation, keyValue } = request;
-    const { forwarder, zones, replies } = this.#options;
-    // This node was still a replica when the request began to wait.
-    if (request.isForwarded) {
-      replies.error(target, opcode, correlation, NOT_REPLICA);
-      return;
-    }
-    const { hash } = keyValue;
+    const { forwarder, zones } = this.#options;
+    const { hash } = request.keyValue;
     const body = this.#forwardingBuffer;
     encodeKeyRequestBody(body, request);
     forwarder.forward(request, zones.nearestReplicasOfHash(hash), hash, body);

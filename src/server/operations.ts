@@ -181,7 +181,6 @@ export class Operations {
     keyValue.hash = hash;
     keyValue.expiresAtMs = ttlMs === 0 ? request.expiresAtMs : expiryAfter(this.#options.turn.beginMs, ttlMs);
     const set = replication.sets.ofHash(hash);
-    if (!set.coordinates && request.isForwarded) return NOT_REPLICA;
     if (request.returnsExpiry) request.target = new PerRequestReplyTarget(request.target, true);
     this.#traceRequestIfSampled(request, set.coordinates ? 'coordinated' : 'forwarded', replication);
     replication.keys.run(request, set);
@@ -260,7 +259,7 @@ export class Operations {
     const hash = counterHash(bytes, view, keyStart, keyLength, replication.hashSeed);
     keyValue.hash = hash;
     const set = replication.sets.ofHash(hash);
-    if (!set.coordinates && request.isForwarded) return NOT_REPLICA;
+    if (!set.coordinates && request.isForwarded && request.epoch > replication.sets.epoch) return NOT_REPLICA;
     this.#traceRequestIfSampled(request, set.coordinates ? 'coordinated' : 'forwarded', replication);
     const { target } = request;
     if (!set.coordinates) {
