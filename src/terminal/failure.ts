@@ -75,6 +75,8 @@ export interface CommandState {
   mayWrite: boolean;
   /** Set once the command may have taken partial effect: a hint that says so, and how to resume after a failure. */
   partlyDone?: string;
+  /** Set by commands whose exit code says whether the cluster is healthy. One that does not answer is not. */
+  isCheck?: boolean;
   /** Set by commands that need a key of role admin. */
   needsAdmin: boolean;
   /** Where the command found the cluster's address and key. Set before it connects. */
@@ -117,7 +119,7 @@ function describeMemDbError(error: MemDbError, state: CommandState): Failure {
   return {
     code,
     message,
-    exitCode: exitCodeOf(error, mayWrite),
+    exitCode: state.isCheck === true ? ExitCode.failed : exitCodeOf(error, mayWrite),
     hint: [partlyDone, hint].filter((text) => text !== undefined).join('; ') || undefined,
     outcome: partlyDone !== undefined ? 'unknown' : mayWrite ? outcome : 'not-applied',
     retryable,

@@ -126,3 +126,20 @@ test('memdb shrink refuses if the data would not fit into the pods that stay', a
   t.is(cluster.members.length, 6);
   t.is((await memdb('shrink', '5', '--yes')).code, 0);
 });
+
+test('memdb status --check exits with 1 unless the cluster is healthy, and without the flag the code stays', async (t) => {
+  const { cluster, memdb } = running({ nodes: 3 }, false);
+  const codes = async (): Promise<number[]> => [
+    (await memdb('status')).code,
+    (await memdb('status', '--check')).code,
+    (await memdb('status', '--check', '--json')).code,
+  ];
+  t.deepEqual(await codes(), [0, 0, 0]);
+  cluster.crash('n3');
+  t.deepEqual(await codes(), [0, 1, 1]);
+  t.regex((await memdb('status', '--check')).text, /^health +degraded/);
+  cluster.crash('n2');
+  t.deepEqual(await codes(), [0, 1, 1]);
+  cluster.crash('n1');
+  t.deepEqual(await codes(), [4, 1, 1]);
+});

@@ -2,6 +2,7 @@ import type { ClusterTopology } from '@memdb/client';
 import { type ClusterHealth, clusterHealth, formatOf, type NodeHealth, newestAtomicDatabases } from '@memdb/protocol';
 import { FORMAT_SETTING } from '@memdb/protocol/internal';
 import type { Command } from 'commander';
+import { ExitCode } from '../../terminal/cli-error.js';
 import { formatBytesCompact, textTable } from '../../terminal/text-table.js';
 import { addDataOptions, type DataOptions, withClient } from '../cluster/connection.js';
 import { fetchNodeReports, type NodeReports, totalTransferProgress } from '../cluster/nodes.js';
@@ -13,11 +14,19 @@ const HEALTH_LABELS = { ok: 'healthy', degraded: 'degraded', critical: 'unavaila
 /** Grace period within which a node that has just started is expected to connect to all other nodes. */
 const CONNECT_GRACE_MS = 1000;
 
+interface StatusOptions extends DataOptions {
+  readonly check?: boolean;
+}
+
 /** `memdb status`: prints the cluster's health, and the reconfiguration in progress. */
 export function registerStatus(program: Command, context: CliContext): void {
-  const command = program.command('status').description('whether all is well, and what is changing');
-  addDataOptions(command).action((options: DataOptions) =>
-    withClient(context, options, async (client) => {
+  const command = program
+    .command('status')
+    .description('whether all is well, and what is changing')
+    .option('--check', 'exit with 1 unless the cluster is healthy');
+  addDataOptions(command).action((options: StatusOptions) => {
+    context.isCheck = options.check === true;
+    return withClient(context, options, async (client) => {
       const topology = await client.admin.topology();
       let reports = await fetchNodeReports(client, topology, options.timeout);
       if ([...reports.values()].some((report) => report?.missing.some((node) => reports.get(node) !== undefined))) {
@@ -26,8 +35,9 @@ export function registerStatus(program: Command, context: CliContext): void {
       }
       const status = statusOf(topology, reports);
       context.report.result(status, statusText(status) + status.advice.map((text) => `\n${text}\n`).join(''));
-    }),
-  );
+      if (options.check === true && status.health !== 'healthy') context.exitCode = ExitCode.failed;
+    });
+  });
 }
 
 type Status = ReturnType<typeof statusOf>;
