@@ -37,7 +37,7 @@ function connectToSentinel(sentinel: SimClusterOptions['sentinel'] = true) {
       .replaceAll('\r\n', ' ')
       .trim();
   };
-  return { world, say, isClosed: () => isClosed };
+  return { world, cluster, say, isClosed: () => isClosed };
 }
 
 test('the Sentinel port asks for the Redis password, and closes a connection that gives none', (t) => {
@@ -70,4 +70,13 @@ test('a sentinel lists the other sentinels and no replicas, and knows only the n
     say('SUBSCRIBE a', 'PSUBSCRIBE *', 'PING', 'UNSUBSCRIBE'),
     '*3 subscribe a :1 *3 psubscribe * :2 *2 pong  *3 unsubscribe a :1',
   );
+});
+
+test('a sentinel without a majority sends a client on to the next, and denies only a wrong name', (t) => {
+  const { world, cluster, say } = connectToSentinel('open');
+  for (const name of ['n2', 'n3']) cluster.crash(name);
+  world.run(world.nowMs + 1000);
+  for (const name of ['sim', 'sim.zone'])
+    t.regex(say(`SENTINEL GET-MASTER-ADDR-BY-NAME ${name}`), /^-IDONTKNOW .* no majority .* ask another one$/);
+  t.is(say('SENTINEL GET-MASTER-ADDR-BY-NAME mymaster'), '*-1');
 });

@@ -13,6 +13,8 @@ import {
   type SentinelView,
 } from './live-nodes.js';
 
+const NO_MAJORITY = 'this sentinel reaches no majority of its cluster; ask another one';
+
 /** Runs SENTINEL for the client at `clientHost`. Throws `RedisError`. */
 export function runSentinelCommand(given: Arguments, view: SentinelView, clientHost: string): Reply {
   const subcommand = subcommandOf('sentinel', given);
@@ -21,13 +23,18 @@ export function runSentinelCommand(given: Arguments, view: SentinelView, clientH
     return namedMasters(view, clientHost).map(({ name, node }) => describeMaster(name, node, view));
   const name = byteText(given[1]);
   const node = isMasterName(view, name) ? masterFor(view, name, clientHost) : undefined;
-  if (subcommand === 'GET-MASTER-ADDR-BY-NAME') return node === undefined ? NULL_ARRAY : hostAndPort(node.data);
+  if (subcommand === 'GET-MASTER-ADDR-BY-NAME') {
+    if (node !== undefined) return hostAndPort(node.data);
+    // Null would say that the name is unknown. IDONTKNOW sends a client on to the next sentinel.
+    if (isMasterName(view, name)) throw new RedisError(`IDONTKNOW ${NO_MAJORITY}`);
+    return NULL_ARRAY;
+  }
   if (!isMasterName(view, name))
     throw new RedisError(`ERR No such master with that name; this cluster is named ${view.clusterName}`);
   if (subcommand === 'SENTINELS') return otherSentinels(view).map(describeSentinel);
   // A client that is given replicas sends them READONLY, which allows stale reads.
   if (subcommand !== 'MASTER') return [];
-  if (node === undefined) throw new RedisError('ERR this sentinel reaches no majority of its cluster; ask another one');
+  if (node === undefined) throw new RedisError(`ERR ${NO_MAJORITY}`);
   return describeMaster(name, node, view);
 }
 

@@ -121,7 +121,9 @@ export function reportWriters(t: ExecutionContext, writers: readonly SentinelWri
 export async function namedNode(cluster: RealCluster, at: number): Promise<number> {
   const { password } = new URL(cluster.redisUrl(0));
   const sentinel = new Redis(`redis://${cluster.sentinelAddresses[at]}`, { password, enableReadyCheck: false });
-  const address = (await sentinel.call('SENTINEL', 'get-master-addr-by-name', 'memdb')) as string[] | null;
+  const address = (await sentinel.call('SENTINEL', 'get-master-addr-by-name', 'memdb').catch((error: Error) => {
+    if (!error.message.startsWith('IDONTKNOW')) throw error;
+  })) as string[] | undefined;
   sentinel.disconnect();
   return cluster.nodes.findIndex((_, index) => new URL(cluster.redisUrl(index)).host === address?.join(':'));
 }
