@@ -82,6 +82,8 @@ export interface TransferProgress {
   readonly bytesTaken: number;
   /** The node has handed over everything that it held as a former replica. */
   readonly isDrained: boolean;
+  /** The epoch waits for connections to the joining nodes, and this node lacks one. Only from format 4 on. */
+  readonly isConnecting?: boolean;
 }
 
 export function encodeTransferListRequest(request: TransferListRequest): Uint8Array {
@@ -191,8 +193,16 @@ export function decodeTransferPage(bytes: Uint8Array, view: DataView, start: num
   return { partition, floor, next: isEnd ? undefined : { partition, position, after }, recordsStart: reader.at };
 }
 
-export function encodeTransferProgress({ partitions, filled, bytesTaken, isDrained }: TransferProgress): Uint8Array {
-  return new BodyWriter().u32(partitions).u32(filled).u64(bytesTaken).flag(isDrained).zeros(3).finish();
+export function encodeTransferProgress(progress: TransferProgress): Uint8Array {
+  const { partitions, filled, bytesTaken, isDrained, isConnecting = false } = progress;
+  return new BodyWriter()
+    .u32(partitions)
+    .u32(filled)
+    .u64(bytesTaken)
+    .flag(isDrained)
+    .flag(isConnecting)
+    .zeros(2)
+    .finish();
 }
 
 export function decodeTransferProgress(
@@ -207,8 +217,9 @@ export function decodeTransferProgress(
     filled: reader.u32('filled partitions'),
     bytesTaken: reader.u64('bytes'),
     isDrained: reader.flag('drained'),
+    ...(reader.flag('connecting') && { isConnecting: true }),
   };
-  reader.zeros(3);
+  reader.zeros(2);
   reader.finish();
   if (progress.filled > progress.partitions) reader.fail('more is filled than there is to fill');
   return progress;

@@ -7,6 +7,7 @@ import { advertisedRedisPorts } from '../config/redis-ports.js';
 import type { Departure } from '../node/departure.js';
 import { ListenFailure } from '../node/listen-failure.js';
 import { createNode, type Node } from '../node/node.js';
+import { readinessProblem } from '../node/readiness.js';
 import { FileDisk } from '../platform/disk/file-disk.js';
 import { watchForChange } from '../platform/disk/file-watch.js';
 import { processDirectory } from '../platform/disk/process-directories.js';
@@ -171,7 +172,7 @@ export class ServerProcess {
     // A process that lost its data comes back as a new node, and its old node shows as unreachable.
     const away = server.find((node) => node.standing === 'member' && membership?.reachable(node.number) === false);
     const missed = away && `node ${away.number} (${away.address}) of this server cannot be reached`;
-    return { reason: this.#node.notReadyReason() ?? missed, isJoining: standing === 'joining' };
+    return { reason: readinessProblem(this.#node) ?? missed, isJoining: standing === 'joining' };
   }
 
   /** Resolves when all Redis connections are answered and closed. */
@@ -280,7 +281,7 @@ export class ServerProcess {
     if (http === undefined || this.#options.supervised !== undefined) return;
     const health = {
       live: () => undefined,
-      ready: () => this.#node.notReadyReason(),
+      ready: () => readinessProblem(this.#node),
       metrics: () => this.metricsText(),
     };
     this.#http = await serveHealth(http, health, this.#tls, this.#addressFlagToSuggest('--http'));

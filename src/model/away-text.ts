@@ -1,4 +1,4 @@
-import { serversOf, type WireNode } from '@memdb/protocol';
+import { serversOf, type WireNode, type WireTopology } from '@memdb/protocol';
 
 /** The most unreachable nodes that a message lists by name; the rest appear as "N more". */
 const NODES_LISTED_MAX = 5;
@@ -16,6 +16,20 @@ export interface BlockedReconfiguration {
   readonly isAwaited: (node: number) => boolean;
   /** Whether the reconfiguration has begun. */
   readonly isPending: boolean;
+}
+
+/** The nodes without which the pending reconfiguration cannot finish, or the next one cannot begin. */
+export function awaitedNodesOf({
+  nodes,
+  owners,
+  pending,
+}: Pick<WireTopology, 'nodes' | 'owners' | 'pending'>): number[] {
+  if (pending === undefined) return [...new Set(owners)];
+  const going = pending.changes.flatMap((step) => (step.kind === 'leave' || step.kind === 'remove' ? [step.node] : []));
+  const replicas = new Set(pending.owners);
+  return nodes
+    .filter(({ number, standing }) => standing === 'joining' || (replicas.has(number) && !going.includes(number)))
+    .map(({ number }) => number);
 }
 
 /**

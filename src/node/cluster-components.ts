@@ -1,5 +1,5 @@
 import { frameEpoch, frameOpcode, Opcode, SERIAL_OPERATIONS_MAX, type WireTopology } from '@memdb/protocol';
-import { nodeOf, votersOf } from '../cluster/epochs/epoch-roles.js';
+import { isConnecting, nodeOf, votersOf } from '../cluster/epochs/epoch-roles.js';
 import { Epochs } from '../cluster/epochs/epochs.js';
 import { MemberRecords } from '../cluster/gossip/member-records.js';
 import { Membership, type OwnProfileFields } from '../cluster/gossip/membership.js';
@@ -17,6 +17,7 @@ import type { Operations } from '../server/operations.js';
 import { OperationsForWatches } from '../server/operations-for-watches.js';
 import { ReplicationComponents } from '../server/replication-components.js';
 import { Watches } from '../watch/watches.js';
+import { CatchUp } from './catch-up.js';
 import { highestAllowedFormatVersion, type NodeOptions } from './options.js';
 import type { NodeComponents } from './recovery.js';
 import { ProcessStorageQuota } from './share.js';
@@ -30,6 +31,7 @@ export interface ClusterComponents {
   readonly watches: Watches;
   readonly reconfigurer: Reconfigurer;
   readonly transfers: Transfers;
+  readonly catchUp: CatchUp;
   /** Computes this process's share of a multi-process server's storage limits; undefined if the node runs alone. */
   readonly share: ProcessStorageQuota | undefined;
   /** Returns a status message about this node's progress in joining the cluster; undefined once it is a full member. */
@@ -102,6 +104,7 @@ export function joinCluster(options: ClusterOptions): ClusterComponents {
         if (broker.onReply(peer, bytes, view, start, end)) return;
         if (questions.onReply(peer, bytes, view, start, end)) return;
         if (reconfigurer.onReply(peer, bytes, view, start, end)) return;
+        if (catchUp.onReply(peer, bytes, view, start, end)) return;
         if (frameOpcode(view, start) === Opcode.goodbye) replication.forwarder.onGoodbye(peer);
         else if (frameOpcode(view, start) === Opcode.logNames) watches.logs.onReply(peer, bytes, view, start, end);
         else if (!epochs.onReply(peer, bytes, view, start, end)) membership.onReply(peer, bytes, view, start, end);
@@ -212,12 +215,28 @@ export function joinCluster(options: ClusterOptions): ClusterComponents {
   const joining = (): string | undefined => {
     if (nodeOf(epochs.current, self)?.standing !== 'joining') return undefined;
     const { filled, partitions } = transfers.progress();
+    const state = isConnecting(epochs.current)
+      ? 'the other nodes connect to it'
+      : `it holds ${filled} of its ${partitions} partitions`;
     const { blockedReason } = reconfigurer;
     const why = blockedReason === undefined ? '' : `; ${blockedReason}`;
-    return `the node is joining: it holds ${filled} of its ${partitions} partitions${why}`;
+    return `the node is joining: ${state}${why}`;
   };
   const isLinked = (member: number): boolean => member === self || (membership.links[member]?.generation ?? 0) !== 0;
+  const catchUp = new CatchUp({ self, generation: identity.generation, membership, timers });
   membership.start(topology.nodes);
   records.deleteUnknownMembers((uuid) => membership.swim.others.has(uuid));
-  return { epochs, replica, membership, replication, watches, reconfigurer, transfers, share, joining, isLinked };
+  return {
+    epochs,
+    replica,
+    membership,
+    replication,
+    watches,
+    reconfigurer,
+    transfers,
+    catchUp,
+    share,
+    joining,
+    isLinked,
+  };
 }

@@ -31,6 +31,7 @@ import type { ReplicationComponents } from '../server/replication-components.js'
 import type { Server } from '../server/server.js';
 import type { Store } from '../storage/store.js';
 import { reportAtomicDatabases } from './atomic-databases.js';
+import type { CatchUp } from './catch-up.js';
 import { type ClusterComponents, joinCluster, memberNumber } from './cluster-components.js';
 import { describeDeparture } from './departure.js';
 import {
@@ -167,6 +168,10 @@ export class Node {
     return this.#clusterComponents?.transfers;
   }
 
+  get catchUp(): CatchUp | undefined {
+    return this.#clusterComponents?.catchUp;
+  }
+
   get server(): Server | undefined {
     return this.#servingComponents?.server;
   }
@@ -241,7 +246,7 @@ export class Node {
     poll();
   }
 
-  /** Returns the reason why the node is not ready to serve; undefined if it is ready. */
+  /** Returns the reason why the node does not serve; undefined if it does. `readinessProblem` asks for more. */
   notReadyReason(): string | undefined {
     if (this.#phase !== 'running') return `the node is ${this.#phase}`;
     if (this.#clusterComponents?.membership.admitted === true) {
@@ -327,6 +332,7 @@ export class Node {
     this.#clusterComponents?.reconfigurer.stop();
     this.#clusterComponents?.epochs.stop();
     this.#clusterComponents?.transfers.stop();
+    this.#clusterComponents?.catchUp.stop();
     this.#clusterComponents?.membership.stop();
     this.#servingComponents?.server.stop();
     this.#redis?.stop();

@@ -1,6 +1,6 @@
 import type { WireTopology } from '@memdb/protocol';
 import type { RedisPorts } from '@memdb/protocol/internal';
-import { nodeOf, votersOf } from '../cluster/epochs/epoch-roles.js';
+import { nodeOf } from '../cluster/epochs/epoch-roles.js';
 import { NO_REDIS_PORTS, type PeerRedisPorts } from '../cluster/gossip/peer-redis-ports.js';
 import { TICK_MS } from '../cluster/links/timing.js';
 import { formatAddress } from '../ports/address.js';
@@ -11,6 +11,7 @@ import type { LiveNode, SentinelView } from '../redis/sentinel/live-nodes.js';
 import { SentinelServer } from '../redis/sentinel/sentinel-server.js';
 import { ListenFailure } from './listen-failure.js';
 import type { NodeOptions, RedisOptions, SentinelOptions } from './options.js';
+import { reachesMajority } from './readiness.js';
 import type { NodeState } from './status.js';
 
 export interface SentinelDependencies {
@@ -114,7 +115,7 @@ export class Sentinel {
       this.#view = view;
       this.#port.onView(view);
     }
-    if (this.#reachesMajority()) this.#lastMajorityMs = turn.nowMs;
+    if (reachesMajority(this.#node)) this.#lastMajorityMs = turn.nowMs;
     const isCutOff = turn.nowMs - this.#lastMajorityMs > MAJORITY_LOST_MS;
     if (isCutOff && !this.#isCutOff && server.connections !== 0) {
       const message = 'this node reaches no majority, and closes Redis connections so that their clients move';
@@ -131,15 +132,8 @@ export class Sentinel {
     this.#timer = this.#wiring.ports.timers.start(TICK_MS, this.#tick);
   };
 
-  #reachesMajority(): boolean {
-    const { topology, membership } = this.#node;
-    if (topology === undefined || membership?.admitted !== true) return false;
-    const voters = votersOf(topology);
-    return 2 * voters.filter((voter) => membership.reachable(voter)).length > voters.length;
-  }
-
   #portsToAnnounce(): RedisPorts {
-    const takesClients = !this.#isWithdrawn && this.#wiring.sentinel.isDataPortOpen() && this.#reachesMajority();
+    const takesClients = !this.#isWithdrawn && this.#wiring.sentinel.isDataPortOpen() && reachesMajority(this.#node);
     return takesClients ? this.#ownPorts : NO_REDIS_PORTS;
   }
 
@@ -148,7 +142,7 @@ export class Sentinel {
     const members = (topology?.nodes ?? []).filter(
       ({ number, standing }) => standing === 'member' && !isLeaving(topology, number),
     );
-    const nodes = (this.#reachesMajority() ? members : []).flatMap(({ number, uuid, zone }): LiveNode[] => {
+    const nodes = (reachesMajority(this.#node) ? members : []).flatMap(({ number, uuid, zone }): LiveNode[] => {
       const ports = uuid === selfUuid ? this.#portsToAnnounce() : this.#wiring.peers.of(uuid);
       return ports.data !== '' && membership?.reachable(number) === true ? [{ ...ports, uuid, zone }] : [];
     });

@@ -1,6 +1,5 @@
 import type { AtomicDatabaseReport, LimitReport, NodeFormats, PurgeBlock, WireTopology } from '@memdb/protocol';
 import { preferenceListOf } from '../cluster/epochs/epoch-roles.js';
-import type { Membership } from '../cluster/gossip/membership.js';
 import type { Transfers } from '../cluster/rebalance/transfers.js';
 import type { Reconfigurer } from '../cluster/reconfiguration/reconfigurer.js';
 import { FORMAT_HIGHEST } from '../model/cluster-format.js';
@@ -16,9 +15,10 @@ import type { Server } from '../server/server.js';
 import type { Store } from '../storage/store.js';
 import type { Keyspace } from './keyspace.js';
 import { highestAllowedFormatVersion, type NodeConfig } from './options.js';
+import { type ReadinessFacts, readinessProblem } from './readiness.js';
 
 /** A read-only view of `Node`. The components are undefined until they are opened. */
-export interface NodeState {
+export interface NodeState extends ReadinessFacts {
   readonly uuid: string;
   readonly number: number;
   readonly generation: number;
@@ -26,10 +26,8 @@ export interface NodeState {
   readonly address: Address;
   readonly config: NodeConfig;
   readonly process: HostProcess | undefined;
-  readonly topology: WireTopology | undefined;
   readonly lamport: LamportClock | undefined;
   readonly store: Store | undefined;
-  readonly membership: Membership | undefined;
   readonly replication: ReplicationComponents | undefined;
   readonly transfers: Transfers | undefined;
   readonly reconfigurer: Reconfigurer | undefined;
@@ -39,8 +37,6 @@ export interface NodeState {
   readonly checks:
     | { readonly limits: { report(): LimitReport[] }; readonly purges: { readonly block: PurgeBlock | undefined } }
     | undefined;
-  /** Returns the reason why the node is not ready to serve; undefined if it is ready. */
-  notReadyReason(): string | undefined;
 }
 
 /** The answer to the `status` operation, sent as JSON. */
@@ -98,7 +94,7 @@ function processStatus(process: HostProcess | undefined): object {
 export function registerGauges(node: NodeState, telemetry: Telemetry): void {
   const { store } = node;
   if (store === undefined) return;
-  telemetry.gauge('ready', '1 while the node serves.', () => (node.notReadyReason() === undefined ? 1 : 0));
+  telemetry.gauge('ready', '1 while /readyz answers 200.', () => (readinessProblem(node) === undefined ? 1 : 0));
   telemetry.gauge('epoch', 'Topology epoch; 0 before the cluster is formed.', () => node.topology?.epoch ?? 0);
   telemetry.gauge('keys', 'Keys with a value.', () => store.stats().keys);
   telemetry.gauge('tombstones', 'Keys whose newest version is a deletion.', () => store.stats().tombstones);

@@ -4,6 +4,7 @@ import fc from 'fast-check';
 import type { NodeRecord } from '../../src/cluster/epochs/bootstrap-messages.js';
 import { composeFirstEpoch } from '../../src/cluster/epochs/first-epoch.js';
 import { beginReconfiguration, refusalOf } from '../../src/cluster/reconfiguration/epoch-transitions.js';
+import { withoutContestedJoins } from '../../src/cluster/reconfiguration/former-selves.js';
 import { type NextEpochInputs, nextEpoch } from '../../src/cluster/reconfiguration/next-epoch.js';
 import { previewReconfiguration } from '../../src/cluster/reconfiguration/preview.js';
 import { QUEUED_REQUESTS_MAX, RequestQueue } from '../../src/cluster/reconfiguration/request-queue.js';
@@ -306,4 +307,37 @@ test('a diskless node that dies while joining and is restarted does not leave th
     amended?.nodes.map(({ number }) => number),
     [1, 2, 3],
   );
+});
+
+test('a diskless cluster takes out a former self that was asked to leave, has left, or stands beside its successor', (t) => {
+  const again: WireRequest = { kind: 'join', record: { ...record(9), address: 'h2:1' } };
+  const leave: WireRequest = { kind: 'leave', node: 2 };
+  const facts = { ...NOTHING_KNOWN, isComplete: true, reachable: (node: number) => node !== 2, isDiskless: true };
+  const stepsAfter = (earlier: readonly WireRequest[]): WireTopology[] => {
+    const begun = next(bootstrapped(5), earlier) ?? t.fail();
+    return [begun, next(begun, []) ?? t.fail()];
+  };
+  for (const first of [
+    bootstrapped(5),
+    ...stepsAfter([leave]),
+    ...stepsAfter([again]),
+    ...stepsAfter([again, leave]),
+  ]) {
+    for (const requests of [[again], [leave, again], [again, leave]]) {
+      let last = first;
+      for (let step = 0; step < 10; step++) last = nextEpoch(last, { ...facts, requests }) ?? last;
+      t.deepEqual([last.nodes.map(({ number }) => number), last.pending], [[1, 3, 4, 5, 6], undefined]);
+    }
+  }
+});
+
+test('a join waits while another node answers at its address, or asks to join there too', (t) => {
+  const at = (name: number, address: string): WireRequest => ({ kind: 'join', record: { ...record(name), address } });
+  const requests = [at(7, 'h1:1'), at(8, 'h2:1'), at(9, 'new:1'), at(10, 'new:1'), join(11)];
+  const allowed = withoutContestedJoins(
+    bootstrapped(3),
+    requests,
+    (node, to) => node.number === 1 && node.address === to,
+  );
+  t.deepEqual(allowed, [at(8, 'h2:1'), join(11)]);
 });

@@ -37,7 +37,7 @@ test('the processes of a server join in one reconfiguration, however far apart t
   t.is(cluster.topology?.epoch, 1);
   cluster.start(['n3']);
   t.true(servers.settle());
-  t.is(cluster.topology?.epoch, 3);
+  t.is(cluster.topology?.epoch, 4, 'connecting, pending, committed');
 });
 
 test('a process eventually joins alone if the other processes of its server never ask to join', (t) => {

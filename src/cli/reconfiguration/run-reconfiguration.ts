@@ -1,7 +1,7 @@
 import type { Client, ClusterChange, ClusterTopology } from '@memdb/client';
 import { isTakenUp, MemDbError, serversOf, unwrapText } from '@memdb/protocol';
 import type { Command } from 'commander';
-import { blockingNodesText } from '../../model/away-text.js';
+import { awaitedNodesOf, blockingNodesText } from '../../model/away-text.js';
 import { CliError, ExitCode } from '../../terminal/cli-error.js';
 import { formatBytesCompact } from '../../terminal/text-table.js';
 import { addDataOptions, type DataOptions, withAdmin } from '../cluster/connection.js';
@@ -144,7 +144,7 @@ class ReconfigurationFollower {
   async #printWaitReason(topology: ClusterTopology): Promise<void> {
     const { request } = this.#plan;
     if (isPauseResumeOrAbort(request) || request.kind === 'set') return;
-    const { owners, pending } = topology;
+    const { pending } = topology;
     // A reconfiguration does not wait for the node that it takes out. An earlier one does, except after `remove`.
     const letsGo = request.kind === 'remove' || (pending === undefined && /^(leave|replace)$/.test(request.kind));
     const reports = await fetchNodeReports(this.#client, topology);
@@ -154,7 +154,7 @@ class ReconfigurationFollower {
       const isAway = server.every((node) => reports.get(node) === undefined);
       going.push(...(isAway ? server : [request.node]));
     }
-    const awaited = (pending?.owners ?? owners).filter((replica) => !going.includes(replica));
+    const awaited = awaitedNodesOf(topology).filter((replica) => !going.includes(replica));
     if (this.#printUnreachable(topology, reports, awaited)) return;
     if (pending !== undefined) this.#print('another change is pending; waiting');
     else if (request.kind === 'replace') this.#print('waiting for a new node: start one with an empty data directory');
@@ -178,7 +178,8 @@ class ReconfigurationFollower {
     }
     const reports = await fetchNodeReports(this.#client, topology);
     const leaving = topology.nodes.filter(({ standing }) => standing === 'departing').map(({ number }) => number);
-    if (this.#printUnreachable(topology, reports, topology.pending?.owners ?? leaving)) return;
+    if (this.#printUnreachable(topology, reports, topology.pending === undefined ? leaving : awaitedNodesOf(topology)))
+      return;
     const { filled, partitions, bytesTaken } = totalTransferProgress(reports);
     if (topology.pending !== undefined) {
       this.#print(

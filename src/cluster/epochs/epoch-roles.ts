@@ -31,3 +31,24 @@ export function preferenceListOf(owners: Uint16Array, replicas: number, partitio
 export function hasSameReplicas(one: Uint16Array, other: Uint16Array): boolean {
   return one.length === other.length && one.every((node) => other.includes(node));
 }
+
+/** Whether every partition keeps the same replicas, in whatever order. */
+export function keepsAllReplicaSets(topology: WireTopology, next: Pick<WireTopology, 'owners' | 'replicas'>): boolean {
+  for (let partition = 0; partition < topology.partitions; partition++) {
+    const now = preferenceListOf(topology.owners, topology.replicas, partition);
+    if (!hasSameReplicas(preferenceListOf(next.owners, next.replicas, partition), now)) return false;
+  }
+  return true;
+}
+
+export function joiningNodesOf({ nodes }: WireTopology): number[] {
+  return nodes.filter(({ standing }) => standing === 'joining').map(({ number }) => number);
+}
+
+/**
+ * Whether the pending reconfiguration moves nothing yet, while the nodes connect to the joining ones
+ * (docs/design/membership.md#connecting-first). Any other that moves nothing is committed at once.
+ */
+export function isConnecting(topology: WireTopology): boolean {
+  return topology.pending !== undefined && keepsAllReplicaSets(topology, topology.pending);
+}

@@ -151,11 +151,11 @@ export class MemberLinks {
   #createLink(number: number): void {
     const { context, events, onLinked, onRefused, onLost } = this.#options;
     const link = new PeerLink(number, () => this.#nextAddressToDial(number), context, {
-      onUp: (link, peer) => {
-        if (this.numberOf(peer.identity) !== number) {
-          link.reset(`another node (${peer.identity}) answers at ${formatAddress(link.address)}`);
-          return;
-        }
+      mismatchOf: ({ address }, { identity }) =>
+        this.numberOf(identity) === number
+          ? undefined
+          : `another node (${identity}) answers at ${formatAddress(address)}`,
+      onUp: (link) => {
         this.#dialAttemptsByMember.delete(number);
         onLinked(link);
         this.enableLinkIfPeerAdmitted(number);

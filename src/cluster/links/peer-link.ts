@@ -33,6 +33,8 @@ export type LinkState =
   | { readonly kind: 'closed' };
 
 export interface PeerLinkEvents {
+  /** Why the authenticated peer is not the node that this link is for; undefined if it is. */
+  mismatchOf?(link: PeerLink, peer: ClientHandshakeResult): string | undefined;
   /** The peer has authenticated; frames may be sent. */
   onUp(link: PeerLink, peer: ClientHandshakeResult): void;
   /** The connection ended; the link dials again by itself. Called only after `onUp`. */
@@ -359,6 +361,11 @@ export class PeerLink implements ConnectionHandler {
     const refusal = this.#context.refusalOf(step.result);
     if (refusal !== undefined) {
       this.#failHandshake(new MemDbError('duplicate-node', refusal));
+      return;
+    }
+    const mismatch = this.#events.mismatchOf?.(this, step.result);
+    if (mismatch !== undefined) {
+      this.reset(mismatch);
       return;
     }
     this.#stopConnectTimeoutTimer();

@@ -13,6 +13,7 @@ import type { Telemetry } from '../../ports/telemetry.js';
 import type { Timer, Timers } from '../../ports/timers.js';
 import type { Turn } from '../../ports/turn.js';
 import type { Store } from '../../storage/store.js';
+import { isConnecting, joiningNodesOf } from '../epochs/epoch-roles.js';
 import type { PeerLink } from '../links/peer-link.js';
 import type { PeerRequest } from '../links/peer-request.js';
 import { OutgoingRequests } from './outgoing-requests.js';
@@ -82,7 +83,8 @@ export class Transfers {
   /** This node's progress in copying the partitions that it gains, and in handing over those that it lost. */
   progress(): TransferProgress {
     const { partitions, filled, bytesTaken } = this.#receiver;
-    return { partitions, filled, bytesTaken, isDrained: this.isDrained };
+    const lacksLinks = isConnecting(this.#topology) && !joiningNodesOf(this.#topology).every(this.#options.reachable);
+    return { partitions, filled, bytesTaken, isDrained: this.isDrained, ...(lacksLinks && { isConnecting: true }) };
   }
 
   /**

@@ -1,7 +1,7 @@
 import type { WireChange, WireFormerOwner, WireNode, WireRequest, WireTopology } from '@memdb/protocol';
 import { NODES_MAX, REPLICAS_MAX, serverOf, serversOf, siblingsOf, withCopiesNoted } from '@memdb/protocol';
 import type { NodeRecord } from '../epochs/bootstrap-messages.js';
-import { hasSameReplicas, nodeOf, preferenceListOf, votersOf } from '../epochs/epoch-roles.js';
+import { keepsAllReplicaSets, nodeOf, preferenceListOf, votersOf } from '../epochs/epoch-roles.js';
 import { placeNodes } from '../epochs/place-nodes.js';
 
 /** A request that changes partition ownership. It comes from an operator, or from a node about itself. */
@@ -277,13 +277,4 @@ export function replicationFactorOf(topology: WireTopology, steps: readonly Wire
     (factor, step) => (step.kind === 'replicate' ? step.replicationFactor : factor),
     topology.replicationFactor,
   );
-}
-
-/** Whether every partition keeps the same replicas, in whatever order. */
-function keepsAllReplicaSets(topology: WireTopology, next: Pick<WireTopology, 'owners' | 'replicas'>): boolean {
-  for (let partition = 0; partition < topology.partitions; partition++) {
-    const now = preferenceListOf(topology.owners, topology.replicas, partition);
-    if (!hasSameReplicas(preferenceListOf(next.owners, next.replicas, partition), now)) return false;
-  }
-  return true;
 }

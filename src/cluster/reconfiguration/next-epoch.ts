@@ -1,6 +1,7 @@
 import { formatOf, isTakenUp, type WireRequest, type WireTopology } from '@memdb/protocol';
-import { nodeOf } from '../epochs/epoch-roles.js';
+import { isConnecting, nodeOf } from '../epochs/epoch-roles.js';
 import { withFormatVersion } from '../epochs/formats.js';
+import { connectingFirstIfNeeded } from './connecting.js';
 import {
   abortReconfiguration,
   amendReconfiguration,
@@ -12,6 +13,7 @@ import {
   removeDepartedNodes,
   withSetting,
 } from './epoch-transitions.js';
+import { withRemovalsOfFormerSelves } from './former-selves.js';
 import { replicaNodesAfterReconfiguration } from './progress-poll.js';
 import { addRequestsForSiblingProcesses } from './whole-servers.js';
 
@@ -19,7 +21,10 @@ import { addRequestsForSiblingProcesses } from './whole-servers.js';
 export interface NextEpochInputs {
   /** Queued requests, in order of arrival. */
   readonly requests: readonly WireRequest[];
-  /** Whether every future replica has reported, in the current epoch, that it has copied all its partitions. */
+  /**
+   * Whether every future replica has reported, in the current epoch, that it has copied all its partitions. In a
+   * connecting epoch: whether every node has reported that it reaches the joining ones.
+   */
   readonly isComplete: boolean;
   /** Nodes that have reported, in the current epoch, that they have handed over all their data. */
   readonly drained: ReadonlySet<number>;
@@ -36,14 +41,15 @@ export interface NextEpochInputs {
 
 /**
  * Computes the next epoch, or undefined when there is nothing to do. Takes one step, by priority: upgrade the format;
- * abort, pause, resume or amend the pending reconfiguration; commit it; retire drained nodes; change a setting; begin
+ * abort, pause, resume or amend the pending reconfiguration; let it move data, or commit it; retire drained nodes; change a setting; begin
  * the next reconfiguration. A pure function: the result is only a proposal until Paxos decides it.
  */
 export function nextEpoch(topology: WireTopology, facts: NextEpochInputs): WireTopology | undefined {
   if (facts.format > formatOf(topology))
     return withFormatVersion({ ...topology, epoch: topology.epoch + 1 }, facts.format);
-  const open = facts.requests.filter((request) => !isTakenUp(topology, request));
-  const requests = facts.isDiskless ? [...open, ...replacementsForRestartedDisklessNodes(topology, open, facts)] : open;
+  const isOpen = (request: WireRequest): boolean => !isTakenUp(topology, request);
+  const open = facts.requests.filter(isOpen);
+  const requests = facts.isDiskless ? withRemovalsOfFormerSelves(topology, open, facts.reachable).filter(isOpen) : open;
   const isRequested = (kind: WireRequest['kind']): boolean => requests.some((request) => request.kind === kind);
   const { pending } = topology;
   if (pending !== undefined) {
@@ -53,10 +59,13 @@ export function nextEpoch(topology: WireTopology, facts: NextEpochInputs): WireT
     const kept = pending.changes.filter(
       (step) => step.kind !== 'remove' || !isReachableAgain(topology, step.node, facts),
     );
-    if (kept.length < pending.changes.length) return amendReconfiguration(topology, kept, []);
+    const amend = (next: WireTopology): WireTopology =>
+      isConnecting(topology) ? connectingFirstIfNeeded(next, facts.reachable) : next;
+    if (kept.length < pending.changes.length) return amend(amendReconfiguration(topology, kept, []));
     const amended = addRemovalsToPendingReconfiguration(topology, requests, facts);
-    if (amended !== undefined) return amended;
-    if (facts.isComplete && !pending.isPaused) return commitReconfiguration(topology);
+    if (amended !== undefined) return amend(amended);
+    if (facts.isComplete && !pending.isPaused)
+      return isConnecting(topology) ? amendReconfiguration(topology, kept, []) : commitReconfiguration(topology);
   }
   const gone = topology.nodes.filter(({ number, standing }) => standing === 'departing' && facts.drained.has(number));
   if (gone.length > 0) {
@@ -73,22 +82,8 @@ export function nextEpoch(topology: WireTopology, facts: NextEpochInputs): WireT
     withoutReplacementsLackingJoin(requests.filter(isReconfiguration)),
     facts,
   );
-  return next === undefined || unreachableNewReplicas(topology, next, facts).length > 0 ? undefined : next;
-}
-
-/** For a diskless cluster: generates requests to replace each unreachable node at whose address a new node joins. */
-function replacementsForRestartedDisklessNodes(
-  topology: WireTopology,
-  requests: readonly WireRequest[],
-  facts: NextEpochInputs,
-): WireRequest[] {
-  const addresses = new Set(requests.flatMap((request) => (request.kind === 'join' ? [request.record.address] : [])));
-  const gone = topology.nodes.filter(({ number, address }) => addresses.has(address) && !facts.reachable(number));
-  return gone.map(({ number, standing }): WireRequest => {
-    if (topology.pending === undefined) return { kind: 'replace', node: number };
-    // Take the dead node out of the pending reconfiguration. Its successor joins in the next one.
-    return standing === 'joining' ? { kind: 'abort' } : { kind: 'remove', node: number };
-  });
+  if (next === undefined || unreachableNewReplicas(topology, next, facts).length > 0) return undefined;
+  return connectingFirstIfNeeded(next, facts.reachable);
 }
 
 /**

@@ -1,4 +1,5 @@
 import type { TransferProgress, WireTopology } from '@memdb/protocol';
+import { isConnecting } from '../epochs/epoch-roles.js';
 
 /**
  * Minimum interval between polls for transfer progress. With many nodes it grows to `POLL_MS_PER_NODE` per polled node:
@@ -9,6 +10,7 @@ const POLL_MS_PER_NODE = 2;
 
 export interface ProgressPollOptions {
   readonly self: number;
+  readonly reachable: (node: number) => boolean;
   readonly own: () => TransferProgress;
   /** Sends a progress request to a node, if it is reachable. The answer arrives at `onProgress`. */
   readonly requestProgress: (node: number) => void;
@@ -42,7 +44,7 @@ export class ProgressPoll {
   /** Polls the nodes that have not yet reported that they are done. Limits its own rate. */
   pollIfDue(topology: WireTopology, nowMs: number): void {
     const open = [
-      ...replicaNodesAfterReconfiguration(topology).filter((node) => !this.#hasCopiedAllPartitions(node)),
+      ...this.#awaitedNodes(topology).filter((node) => !this.#isDone(node)),
       ...this.#nodesStillHandingOver(topology),
     ];
     if (nowMs - this.#lastPollMs < Math.max(POLL_INTERVAL_MS, open.length * POLL_MS_PER_NODE)) return;
@@ -53,9 +55,9 @@ export class ProgressPoll {
     }
   }
 
-  /** Whether every new replica has reported that it holds all its partitions. */
+  /** Whether every new replica holds all its partitions; in a connecting epoch, whether the nodes reach the joining ones. */
   isComplete(topology: WireTopology): boolean {
-    return replicaNodesAfterReconfiguration(topology).every((node) => this.#hasCopiedAllPartitions(node));
+    return this.#awaitedNodes(topology).every((node) => this.#isDone(node));
   }
 
   /** Departing nodes that have reported that they have handed over all their data. */
@@ -63,9 +65,16 @@ export class ProgressPoll {
     return new Set(departingNodesOf(topology).filter((node) => this.#progressByNode.get(node)?.isDrained === true));
   }
 
-  #hasCopiedAllPartitions(node: number): boolean {
+  #awaitedNodes(topology: WireTopology): number[] {
+    if (!isConnecting(topology)) return replicaNodesAfterReconfiguration(topology);
+    return topology.nodes
+      .filter(({ number, standing }) => standing === 'joining' || this.#options.reachable(number))
+      .map(({ number }) => number);
+  }
+
+  #isDone(node: number): boolean {
     const progress = this.#progressByNode.get(node);
-    return progress !== undefined && progress.filled >= progress.partitions;
+    return progress !== undefined && progress.filled >= progress.partitions && progress.isConnecting !== true;
   }
 
   #nodesStillHandingOver(topology: WireTopology): number[] {

@@ -16,7 +16,7 @@ import {
   type WireTopology,
 } from '@memdb/protocol';
 import { formatOfFeatures } from '@memdb/protocol/internal';
-import { blockingNodesText } from '../../model/away-text.js';
+import { awaitedNodesOf, blockingNodesText } from '../../model/away-text.js';
 import { zoneOrHostNameError } from '../../model/place-name.js';
 import type { Random } from '../../ports/random.js';
 import type { Telemetry } from '../../ports/telemetry.js';
@@ -27,6 +27,7 @@ import type { Epochs } from '../epochs/epochs.js';
 import { formatRefusal, highestCommonFormat } from '../epochs/formats.js';
 import type { PeerLink } from '../links/peer-link.js';
 import { refusalOf, withoutReleasedReplicas } from './epoch-transitions.js';
+import { contestedAddresses, formerSelvesOf, withoutContestedJoins } from './former-selves.js';
 import { impossibleRemovalText } from './impossible-removal.js';
 import { isReconfiguration, nextEpoch } from './next-epoch.js';
 import { departingNodesOf, ProgressPoll, replicaNodesAfterReconfiguration } from './progress-poll.js';
@@ -108,6 +109,7 @@ export class Reconfigurer {
     this.#valueAcceptedAtMs = options.turn.nowMs;
     this.#progressPoll = new ProgressPoll({
       self: options.self,
+      reachable: options.reachable,
       own: options.progress,
       requestProgress: (node) => options.links[node]?.send(Opcode.transferProgress),
     });
@@ -119,11 +121,13 @@ export class Reconfigurer {
     return this.#queue.all.map(({ request }) => request);
   }
 
-  /** A message that names the unreachable replicas which block the pending or next reconfiguration, if any. */
+  /** A message that names the nodes which block the pending or next reconfiguration, if any. */
   get blockedReason(): string | undefined {
     const { epochs, reachable } = this.#options;
-    const { nodes, owners, pending } = epochs.current;
-    const awaited = new Set(pending?.owners ?? owners);
+    const { nodes, pending } = epochs.current;
+    const [contested] = contestedAddresses(this.waiting);
+    if (contested !== undefined) return `several nodes have asked to join at ${contested}; each needs its own address`;
+    const awaited = new Set(awaitedNodesOf(epochs.current));
     return blockingNodesText({
       nodes,
       isAway: (node) => !reachable(node),
@@ -216,7 +220,7 @@ export class Reconfigurer {
   }
 
   #reasonToRefuseRequest(request: WireRequest, isForwarded: boolean): string | undefined {
-    const { epochs, settingRefusal, reachable, addressOf } = this.#options;
+    const { epochs, settingRefusal, reachable } = this.#options;
     const { current } = epochs;
     if (request.kind === 'set') return settingRefusal(request.name, request.value);
     if (isPauseResumeOrAbort(request)) return current.pending === undefined ? 'no change is pending' : undefined;
@@ -228,11 +232,14 @@ export class Reconfigurer {
     }
     if (request.kind !== 'join') return undefined;
     const { address } = request.record;
-    const other = current.nodes.find((node) => addressOf(node) === address && reachable(node.number));
+    const other = current.nodes.find((node) => this.#isAnsweringAt(node, address));
     return other === undefined
       ? reasonToRefuseMultiProcessJoin(request.record.uuid, this.#options.links)
       : `node ${other.number} answers at ${address} already; give each node its own`;
   }
+
+  readonly #isAnsweringAt = (node: WireNode, address: string): boolean =>
+    this.#options.addressOf(node) === address && this.#options.reachable(node.number);
 
   /**
    * Handles an operator's abort while no reconfiguration is pending: drops the queued requests except joins, and
@@ -310,9 +317,11 @@ export class Reconfigurer {
   };
 
   #hasNoReconfigurationWork(topology: WireTopology): boolean {
+    const { epochs, isDiskless, reachable } = this.#options;
     const isMoving = topology.pending !== undefined && !topology.pending.isPaused;
-    const isAtRest = !isMoving && departingNodesOf(topology).length === 0 && !this.#options.epochs.hasUndecidedValue;
-    return isAtRest && this.#queue.size === 0 && !this.#canUpgradeFormatVersion();
+    const isAtRest = !isMoving && departingNodesOf(topology).length === 0 && !epochs.hasUndecidedValue;
+    const hasFormerSelves = isDiskless && formerSelvesOf(topology, [], reachable).length > 0;
+    return isAtRest && !hasFormerSelves && this.#queue.size === 0 && !this.#canUpgradeFormatVersion();
   }
 
   #canUpgradeFormatVersion(): boolean {
@@ -367,11 +376,14 @@ export class Reconfigurer {
     const { nowMs } = turn;
     this.#dropObsoleteRequests(current, nowMs);
     const { waiting } = this;
-    const due = this.#requestsReadyToPropose(nowMs).filter(
-      ({ request, sinceMs }) =>
-        nowMs - sinceMs >= WAIT_FOR_SERVER_PROCESSES_MS ||
-        !awaitsOtherProcessesOfServer(current, request, waiting, reachable),
-    );
+    const allowed = withoutContestedJoins(current, waiting, this.#isAnsweringAt);
+    const due = this.#requestsReadyToPropose(nowMs)
+      .filter(({ request }) => allowed.includes(request))
+      .filter(
+        ({ request, sinceMs }) =>
+          nowMs - sinceMs >= WAIT_FOR_SERVER_PROCESSES_MS ||
+          !awaitsOtherProcessesOfServer(current, request, waiting, reachable),
+      );
     const isReady = due.some(
       ({ request, sinceMs }) => !isReconfiguration(request) || nowMs - sinceMs >= REQUEST_BATCHING_WINDOW_MS,
     );

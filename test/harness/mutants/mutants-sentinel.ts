@@ -17,7 +17,7 @@ export const SENTINEL_MUTANTS: readonly Mutant[] = [
     name: 'sentinel-of-minority-names-itself',
     why: 'A node that is cut off believes that it has a majority.',
     workload,
-    file: SENTINEL,
+    file: 'dist/src/node/readiness.js',
     find: '.length > voters.length',
     replace: '.length > 0',
   },

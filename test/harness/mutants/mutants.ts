@@ -6,6 +6,7 @@ import { CUSTODY_MUTANTS } from './mutants-custody.js';
 import { EPOCH_MUTANTS } from './mutants-epochs.js';
 import { GOSSIP_MUTANTS } from './mutants-gossip.js';
 import { INSPECTION_MUTANTS } from './mutants-inspection.js';
+import { JOIN_MUTANTS } from './mutants-joins.js';
 import { MEMBERSHIP_MUTANTS } from './mutants-membership.js';
 import { MESSAGE_MUTANTS } from './mutants-messages.js';
 import { MOVE_MUTANTS } from './mutants-moves.js';
@@ -61,6 +62,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...OPENING_MUTANTS,
   ...PURGE_MUTANTS,
   ...OBSOLETE_REQUEST_MUTANTS,
+  ...JOIN_MUTANTS,
   ...SERVER_MUTANTS,
   ...WATCH_MUTANTS,
   ...INSPECTION_MUTANTS,

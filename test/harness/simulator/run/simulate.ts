@@ -37,9 +37,11 @@ import { MUST_RISE, PROFILES, type Profile, profileNameOf } from './profiles.js'
 import { simulateAtomicClocks } from './simulate-atomic-clocks.js';
 import { simulateContest } from './simulate-contest.js';
 import { simulateCounterexamples } from './simulate-counterexamples.js';
+import { simulateFormerSelves } from './simulate-former-selves.js';
 import { simulateGossip } from './simulate-gossip.js';
 import { simulateHedges } from './simulate-hedges.js';
 import { simulateInspection } from './simulate-inspection.js';
+import { simulateJoins } from './simulate-joins.js';
 import { simulateMemory } from './simulate-memory.js';
 import { simulateObsoleteRequests } from './simulate-obsolete-requests.js';
 import { simulateOverload } from './simulate-overload.js';
@@ -124,6 +126,8 @@ export const SCENARIOS: ReadonlyMap<string, Simulation> = new Map<string, Simula
   ['contest', simulateContest],
   ['starts', simulateStarts],
   ['wishes', simulateObsoleteRequests],
+  ['joins', simulateJoins],
+  ['former-selves', simulateFormerSelves],
   ['servers', simulateServers],
   ['overload', simulateOverload],
   ['hedges', simulateHedges],

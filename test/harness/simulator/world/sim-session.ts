@@ -1,4 +1,4 @@
-import { Opcode } from '@memdb/protocol';
+import { clientOperationId, Namespace, Opcode } from '@memdb/protocol';
 import { BareClient, type BareReply, LEVEL } from '../actors/bare-client.js';
 import { SIM_PORT, type SimCluster } from './sim-cluster.js';
 import type { SimPorts } from './sim-world.js';
@@ -8,6 +8,7 @@ export class SimSession {
   readonly #cluster: SimCluster;
   readonly #ports: SimPorts;
   readonly #clients: Map<string, BareClient> = new Map();
+  #serialWrites = 0;
 
   constructor(cluster: SimCluster, name = 'client') {
     this.#cluster = cluster;
@@ -30,6 +31,14 @@ export class SimSession {
   /** `ttlMs` 0: the value does not expire. */
   set(node: string, key: string, value: string, level: number = LEVEL.quorum, ttlMs = 0): BareReply {
     return this.#run((client, done) => client.set(key, value, level, done, 2000, ttlMs), node);
+  }
+
+  setSerial(node: string, key: string, value: string): BareReply {
+    const fields = { namespace: Namespace.key, key: Buffer.from(key), value: Buffer.from(value), ttlMs: 0 };
+    return this.#run((client, done) => {
+      const id = clientOperationId(++client.counter, 1, ++this.#serialWrites);
+      client.serial(Opcode.set, { ...fields, id, isRepeated: false, expected: undefined }, done);
+    }, node);
   }
 
   contains(node: string, key: string): boolean {

@@ -1,0 +1,111 @@
+import { Flag, FRAME_HEADER_BYTES, frameFlags, frameOpcode, Opcode, ProtocolError } from '@memdb/protocol';
+import type { Membership } from '../cluster/gossip/membership.js';
+import type { PeerLink } from '../cluster/links/peer-link.js';
+import { TICK_MS } from '../cluster/links/timing.js';
+import type { Timer, Timers } from '../ports/timers.js';
+
+/** After its admission, a node gives the peers this many ticks to connect. Then it waits only for the reachable ones. */
+const CONNECT_TICKS = 10;
+/** A status grows with the cluster, so only this many peers are asked at each tick. */
+const PEERS_ASKED_MAX = 8;
+/** A new epoch refuses a stream once. A node that does so this often is at a limit, and ready for reads all the same. */
+const REFUSALS_MAX = 10;
+
+/** The part of a peer's status that tells how far its streams are. Every release answers with it. */
+interface PeerStatus {
+  readonly lastLsn: number;
+  readonly members: readonly { readonly number: number; readonly stream?: string; readonly lagRecords?: number }[];
+}
+
+interface Backlog {
+  /** The state of the peer's stream to this node. */
+  readonly stream: string | undefined;
+  readonly records: number;
+  /** The end of the peer's log when its stream was first seen live. Later writes are no backlog. */
+  readonly endLsn: number | undefined;
+  /** How often the stream was found refused by this node. */
+  readonly refusals: number;
+  readonly isDone: boolean;
+}
+
+export interface CatchUpOptions {
+  readonly self: number;
+  /** Restart count of this node. At its first start it has missed nothing. */
+  readonly generation: number;
+  readonly membership: Pick<Membership, 'admitted' | 'links' | 'reachable'>;
+  readonly timers: Timers;
+}
+
+/** Asks the peers of a restarted node whether it has acknowledged the writes that it missed, until it has. */
+export class CatchUp {
+  readonly #options: CatchUpOptions;
+  readonly #backlogs: Map<number, Backlog> = new Map();
+  #isDone: boolean;
+  #ticks = 0;
+  #timer: Timer | undefined;
+
+  constructor(options: CatchUpOptions) {
+    this.#options = options;
+    this.#isDone = options.generation === 1;
+    this.#tick();
+  }
+
+  /** What the node still waits for; undefined once it has caught up, and from then on. */
+  get problem(): string | undefined {
+    const [peer] = this.#awaitedPeers();
+    if (peer === undefined) return undefined;
+    const { stream, records = 0 } = this.#backlogs.get(peer.number) ?? {};
+    const isSending = stream !== undefined && stream !== 'down';
+    const what = isSending ? `has up to ${records} records for it` : 'has not connected to it yet';
+    return `the node is catching up: node ${peer.number} ${what}`;
+  }
+
+  /** Handles a peer's reply; false if it is no status. Throws `ProtocolError` when it is malformed. */
+  onReply({ number }: PeerLink, bytes: Uint8Array, view: DataView, start: number, end: number): boolean {
+    if (frameOpcode(view, start) !== Opcode.status) return false;
+    const known = this.#backlogs.get(number);
+    if ((frameFlags(view, start) & Flag.error) !== 0 || known?.isDone === true) return true;
+    const { lastLsn, stream, records } = readStream(bytes, start + FRAME_HEADER_BYTES, end, this.#options.self);
+    const endLsn = known?.endLsn ?? (stream === 'live' ? lastLsn : undefined);
+    const refusals = (known?.refusals ?? 0) + (stream === 'refused' ? 1 : 0);
+    const isDone = refusals === REFUSALS_MAX || (endLsn !== undefined && lastLsn - records >= endLsn);
+    this.#backlogs.set(number, { stream, records, endLsn, refusals, isDone });
+    this.#isDone ||= this.#awaitedPeers().length === 0;
+    return true;
+  }
+
+  stop(): void {
+    if (this.#timer !== undefined) this.#options.timers.stop(this.#timer);
+  }
+
+  #awaitedPeers(): PeerLink[] {
+    if (this.#isDone) return [];
+    const { membership } = this.#options;
+    return membership.links
+      .filter((link) => link !== undefined)
+      .filter(({ number }) => this.#backlogs.get(number)?.isDone !== true)
+      .filter(({ number }) => this.#ticks < CONNECT_TICKS || membership.reachable(number));
+  }
+
+  readonly #tick = (): void => {
+    const { membership, timers } = this.#options;
+    if (membership.admitted) {
+      this.#ticks++;
+      const awaited = this.#awaitedPeers();
+      this.#isDone = awaited.length === 0;
+      for (const link of awaited.filter(({ isUp }) => isUp).slice(0, PEERS_ASKED_MAX)) link.send(Opcode.status);
+    }
+    this.#timer = this.#isDone ? undefined : timers.start(TICK_MS, this.#tick);
+  };
+}
+
+/** Reads from a peer's status how far its stream to the node `self` is. */
+function readStream(bytes: Uint8Array, start: number, end: number, self: number) {
+  try {
+    const { lastLsn, members }: PeerStatus = JSON.parse(Buffer.from(bytes.subarray(start, end)).toString());
+    const member = members.find(({ number }) => number === self);
+    return { lastLsn, stream: member?.stream, records: member?.lagRecords ?? 0 };
+  } catch {
+    throw new ProtocolError('bad-request', start, 'the answer to status lists no members');
+  }
+}

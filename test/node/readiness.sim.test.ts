@@ -1,0 +1,58 @@
+import test from 'ava';
+import { readinessProblem } from '../../src/node/readiness.js';
+import { SimCluster, type SimClusterOptions } from '../harness/simulator/world/sim-cluster.js';
+import { SimSession } from '../harness/simulator/world/sim-session.js';
+import { SimWorld } from '../harness/simulator/world/sim-world.js';
+
+function running(options: SimClusterOptions) {
+  const world = new SimWorld(1);
+  const cluster = new SimCluster(world, options);
+  cluster.start();
+  cluster.awaitReady();
+  const problemOf = (name: string): string => readinessProblem(cluster.node(name)) ?? 'ready';
+  const becomes = (name: string, state: RegExp, withinMs = 5000): boolean =>
+    world.runUntil(() => state.test(problemOf(name)), world.nowMs + withinMs);
+  return { world, cluster, problemOf, becomes };
+}
+
+test('a node is not ready while it reaches no majority, and still counts as serving for READONLY clients', (t) => {
+  const { world, cluster, problemOf, becomes } = running({ nodes: 3 });
+  t.deepEqual(cluster.names.map(problemOf), ['ready', 'ready', 'ready']);
+  world.cut('n1', 'n2');
+  t.false(becomes('n1', /cannot be reached/), 'with two of three');
+  world.cut('n1', 'n3');
+  t.true(becomes('n1', /^node 2 .*, node 3 .* cannot be reached, and without a majority/));
+  t.is(cluster.ports('n1').telemetry.metric('ready'), 0);
+  t.is(cluster.node('n1').notReadyReason(), undefined);
+  t.is(problemOf('n2'), 'ready');
+  world.heal();
+  t.true(becomes('n1', /^ready$/));
+});
+
+test('a restarted node is ready only when it has the writes that it missed, though more keep coming', (t) => {
+  const { world, cluster, problemOf, becomes } = running({ nodes: 3 });
+  const session = new SimSession(cluster);
+  cluster.shutDown('n3');
+  for (let index = 0; index < 100; index++) session.set('n1', `missed-${index}`, 'x'.repeat(10_000));
+  const endLsn = cluster.node('n1').store?.lastLsn ?? 0;
+  world.network.link('n1', 'n3').clog(300);
+  cluster.start(['n3']);
+  t.true(becomes('n3', /^the node is catching up: node 1 has up to \d+ records for it$/));
+  for (let index = 0; index < 500 && problemOf('n3') !== 'ready'; index++) {
+    session.set('n1', 'later', `${index}`);
+    world.run(world.nowMs + 20);
+  }
+  t.is(problemOf('n3'), 'ready');
+  t.true((cluster.node('n1').replication?.streams[3]?.acknowledgedLsn ?? 0) >= endLsn);
+});
+
+test('a restarted node does not wait for a peer that is down, and stays ready when that comes back', (t) => {
+  const { cluster, becomes } = running({ nodes: 3 });
+  cluster.crash('n2');
+  cluster.crash('n3');
+  cluster.start(['n3']);
+  t.true(becomes('n3', /^ready$/));
+  cluster.start(['n2']);
+  t.false(becomes('n3', /^(?!ready)/));
+  t.true(becomes('n2', /^ready$/));
+});
