@@ -36,6 +36,7 @@ metadata:
     app.kubernetes.io/instance: "memdb"
     app.kubernetes.io/component: manager
 spec:
+  ipFamilyPolicy: PreferDualStack
   selector: { app: memdb-manager }
   ports:
     - { name: http, port: 8080 }
@@ -54,6 +55,7 @@ spec:
   clusterIP: None
   # Nodes find each other before they serve.
   publishNotReadyAddresses: true
+  ipFamilyPolicy: PreferDualStack
   selector: { app: memdb }
   ports:
     - { name: memdb, port: 10000 }
@@ -69,6 +71,7 @@ metadata:
     app.kubernetes.io/instance: "memdb"
     app.kubernetes.io/component: node
 spec:
+  ipFamilyPolicy: PreferDualStack
   selector: { app: memdb }
   ports:
     - { name: redis, port: 6379 }
@@ -83,6 +86,7 @@ metadata:
     app.kubernetes.io/instance: "memdb"
     app.kubernetes.io/component: node
 spec:
+  ipFamilyPolicy: PreferDualStack
   selector: { app: memdb }
   ports:
     - { name: sentinel, port: 26379 }
@@ -144,8 +148,8 @@ spec:
             - { name: MEMDB_CLUSTER_SEEDS, value: "memdb-0.memdb.$(NAMESPACE).svc.cluster.local:10000,memdb-1.memdb.$(NAMESPACE).svc.cluster.local:10000,memdb-2.memdb.$(NAMESPACE).svc.cluster.local:10000" }
             - { name: MEMDB_CLUSTER_FOUNDERS, value: "3" }
             - { name: MEMDB_AUTH_KEYS_FILE, value: /etc/memdb-keys/keys.toml }
-            - { name: MEMDB_MANAGER_LISTEN, value: "0.0.0.0:8080" }
-            - { name: MEMDB_MANAGER_GRPC_LISTEN, value: "0.0.0.0:8081" }
+            - { name: MEMDB_MANAGER_LISTEN, value: "[::]:8080" }
+            - { name: MEMDB_MANAGER_GRPC_LISTEN, value: "[::]:8081" }
           livenessProbe:
             httpGet: { path: /livez, port: http, scheme: HTTP }
             periodSeconds: 10
@@ -238,8 +242,8 @@ spec:
               cpu: "1"
           volumeMounts:
             - { name: data, mountPath: /var/lib/memdb }
-        # New pods join one at a time. Two that join together are a majority of the new replicas of some partitions,
-        # which then refuse requests until the other nodes have resolved their names and connected to them.
+        # New pods join one at a time. Below cluster format 4, partitions that get two new replicas at once refuse
+        # requests until the other nodes have resolved their names and connected to them.
         - name: wait-for-turn
           image: "registry.example/memdb:0.4.0"
           imagePullPolicy: IfNotPresent
@@ -295,14 +299,14 @@ spec:
             - { name: MEMDB_CLUSTER_FOUNDERS, value: "3" }
             - { name: MEMDB_AUTH_KEYS_FILE, value: /etc/memdb-keys/keys.toml }
             - { name: POD, valueFrom: { fieldRef: { fieldPath: metadata.name } } }
-            - { name: MEMDB_NODE_LISTEN, value: "0.0.0.0:10000" }
+            - { name: MEMDB_NODE_LISTEN, value: "[::]:10000" }
             - { name: MEMDB_NODE_ADVERTISE, value: "$(POD).memdb.$(NAMESPACE).svc.cluster.local:10000" }
-            - { name: MEMDB_NODE_HTTP, value: "0.0.0.0:10100" }
+            - { name: MEMDB_NODE_HTTP, value: "[::]:10100" }
             - { name: MEMDB_NODE_ZONE, valueFrom: { fieldRef: { fieldPath: "metadata.labels['topology.kubernetes.io/zone']" } } }
             - { name: MEMDB_NODE_HOST, valueFrom: { fieldRef: { fieldPath: metadata.name } } }
             - { name: MEMDB_NODE_PROCESSES, value: "1" }
-            - { name: MEMDB_REDIS_LISTEN, value: "0.0.0.0:6379" }
-            - { name: MEMDB_REDIS_SENTINEL_LISTEN, value: "0.0.0.0:26379" }
+            - { name: MEMDB_REDIS_LISTEN, value: "[::]:6379" }
+            - { name: MEMDB_REDIS_SENTINEL_LISTEN, value: "[::]:26379" }
             # Two thirds of what the memory limit leaves beyond 128 MiB for each process.
             - { name: MEMDB_STORAGE_MAX_MEMORY, value: 1280MiB }
           # Reading the log takes as long as there is data.
@@ -316,6 +320,7 @@ spec:
             periodSeconds: 10
             timeoutSeconds: 5
             failureThreshold: 6
+          # It also fails until a restarted node has caught up, which holds back the next pod of a rolling update.
           readinessProbe:
             httpGet: { path: /readyz, port: http, scheme: HTTP }
             initialDelaySeconds: 30

@@ -1,6 +1,11 @@
 import { KEY_BYTES_HARD_MAX, REPLICAS_MAX, STORED_KEY_BYTES_MAX } from '@memdb/protocol';
 import { FORMAT_FIRST, FORMAT_HIGHEST } from '../model/cluster-format.js';
-import { LOCATION_NAME_PATTERN, LOCATION_NAME_RULE_TEXT } from '../model/place-name.js';
+import {
+  HOST_NAME_PATTERN,
+  HOST_NAME_RULE_TEXT,
+  LOCATION_NAME_PATTERN,
+  LOCATION_NAME_RULE_TEXT,
+} from '../model/place-name.js';
 import type { Address } from './address.js';
 import type {
   Compression,
@@ -62,7 +67,7 @@ const redis = section('redis');
 const manager = section('manager');
 const log = section('log');
 
-const zoneOrHostNamePattern = new RegExp(`^$|${LOCATION_NAME_PATTERN.source}`);
+const orEmpty = ({ source }: RegExp): RegExp => new RegExp(`^$|${source}`);
 const optionalFilePathSetting = { ...kind.text('empty, or the path of a file', /^[^\0]*$/), none: '' };
 
 const nodeSettings = {
@@ -87,13 +92,13 @@ const nodeSettings = {
   ),
   zone: node(
     'zone',
-    kind.text(`empty, or ${LOCATION_NAME_RULE_TEXT}`, zoneOrHostNamePattern),
+    kind.text(`empty, or ${LOCATION_NAME_RULE_TEXT}`, orEmpty(LOCATION_NAME_PATTERN)),
     '',
     'replicas are spread over zones first; after the node has joined, use `memdb move`',
   ),
   host: node(
     'host',
-    kind.text(`empty, or ${LOCATION_NAME_RULE_TEXT}`, zoneOrHostNamePattern),
+    kind.text(`empty, or ${HOST_NAME_RULE_TEXT}`, orEmpty(HOST_NAME_PATTERN)),
     '',
     'replicas are spread over hosts; empty means the host name; after the node has joined, use `memdb move`',
   ),

@@ -29,6 +29,12 @@ test('nodes and manager of the manifest load their settings without a warning, a
     const { config, warnings } = loadConfig({ environment: environmentOf(pod, container), machine });
     t.deepEqual(warnings, []);
     t.is(config.cluster.seeds[0].host, 'memdb-0.memdb.shop.svc.cluster.local');
+    const { node, redis, manager } = config;
+    const listeners =
+      container.args[0] === 'server'
+        ? [node.listen, node.http, redis.listen, redis.sentinelListen]
+        : [manager.listen, manager.grpcListen];
+    for (const listener of listeners) t.is(listener?.host, '::', 'IPv4 and IPv6');
     if (container.args[0] === 'server') t.deepEqual(config.node.advertise, config.cluster.seeds[0]);
   }
 });
@@ -42,4 +48,11 @@ test('Compose runs the manager beside the nodes, and publishes its port on loopb
   const { config, warnings } = loadConfig({ environment, machine: { hostName: 'h' } });
   t.deepEqual([config.manager.listen, config.cluster.seeds.length, warnings], [{ host: '0.0.0.0', port: 8080 }, 3, []]);
   t.true(services.network.ports.includes('127.0.0.1:8080-8081:8080-8081'));
+});
+
+test('a node takes any name of a Kubernetes node as its host', (t) => {
+  const hostOf = (name: string): string =>
+    loadConfig({ environment: { MEMDB_NODE_HOST: name }, machine: { hostName: 'h' } }).config.node.host;
+  t.is(hostOf('h'.repeat(253)).length, 253);
+  t.throws(() => hostOf('h'.repeat(254)), { message: /1 to 253 letters/ });
 });

@@ -182,3 +182,23 @@ test('a buffer passed to write may be reused once the connection reports that it
   t.is(received.length, bytes.length);
   t.false(received.includes(2));
 });
+
+test('a listener on :: takes IPv4 clients too, and names them by their IPv4 address', async (t) => {
+  const remote = await new Promise<Address>((resolve, reject) => {
+    const accept = (connection: Connection): ConnectionHandler => {
+      resolve(connection.remote);
+      connection.destroy();
+      return { onData: () => {}, onClose: () => {} };
+    };
+    const listener = new TcpTransport({ receive: 'chunks' }).listen(
+      { host: '::', port: 0 },
+      accept,
+      (error, { port }) => {
+        if (error === undefined) connect(port, '127.0.0.1').on('error', reject).resume();
+        else reject(error);
+      },
+    );
+    t.teardown(() => listener.close());
+  });
+  t.is(remote.host, '127.0.0.1');
+});

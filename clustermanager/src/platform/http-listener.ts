@@ -131,6 +131,7 @@ async function waitUntilSent(socket: Socket, response: ServerResponse): Promise<
 
 /** Starts to listen. Resolves with the bound address (port 0 is replaced); rejects if it cannot be bound. */
 export async function bind(server: NetServer, { host, port }: Address): Promise<Address> {
-  await once(server.listen(port, host), 'listening');
+  // Without a host, Node.js listens on `::`, which includes IPv4, and on a kernel without IPv6 on 0.0.0.0.
+  await once(server.listen(port, host === '::' ? undefined : host), 'listening');
   return { host, port: (server.address() as AddressInfo).port };
 }

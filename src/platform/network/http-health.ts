@@ -2,7 +2,7 @@ import { createServer, type IncomingMessage, type Server, type ServerResponse } 
 import { createServer as createTlsServer } from 'node:https';
 import type { Address } from '../../ports/transport.js';
 import { leavesEnoughDescriptors } from './descriptor-limit.js';
-import { boundAddress } from './tcp-listener.js';
+import { boundAddress, hostToListenOn } from './tcp-listener.js';
 import type { TlsCredentials } from './tls-credentials.js';
 
 /** Supplies the health endpoints. `live` and `ready` return undefined if healthy, otherwise the reason why not. */
@@ -60,7 +60,7 @@ export class HttpHealth {
   listen(address: Address): Promise<Address> {
     return new Promise((resolve, reject) => {
       this.#server.once('error', reject);
-      this.#server.listen(address.port, address.host, () => {
+      this.#server.listen(address.port, hostToListenOn(address), () => {
         this.#server.off('error', reject);
         resolve(boundAddress(this.#server, address));
       });

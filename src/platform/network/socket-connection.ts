@@ -192,5 +192,6 @@ function nativeHandleOf(socket: Socket): NativeSocketHandle | null | undefined {
 
 /** The address of a socket's peer; an empty host and port 0 if the peer is already gone. */
 export function remoteOf(socket: Socket): Address {
-  return { host: socket.remoteAddress ?? '', port: socket.remotePort ?? 0 };
+  // A listener on `::` sees IPv4 clients with this prefix.
+  return { host: socket.remoteAddress?.replace(/^::ffff:(?=.*\.)/, '') ?? '', port: socket.remotePort ?? 0 };
 }

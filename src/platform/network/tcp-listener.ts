@@ -76,7 +76,7 @@ export class TcpListener implements Listener {
       if (this.#closed) server.close();
       else ready(undefined, boundAddress(server, address));
     });
-    server.listen({ host: address.host, port: address.port, backlog: BACKLOG });
+    server.listen({ host: hostToListenOn(address), port: address.port, backlog: BACKLOG });
   }
 
   close(done?: () => void): void {
@@ -90,4 +90,9 @@ export class TcpListener implements Listener {
 export function boundAddress(server: Server, requested: Address): Address {
   const bound = server.address();
   return typeof bound === 'object' && bound !== null ? { host: requested.host, port: bound.port } : requested;
+}
+
+/** Without a host, Node.js listens on `::`, which includes IPv4, and on a kernel without IPv6 on 0.0.0.0. */
+export function hostToListenOn({ host }: Address): string | undefined {
+  return host === '::' ? undefined : host;
 }

@@ -38,16 +38,18 @@ export class TestNetwork {
   readonly #subnet: string;
   readonly #prefix: string = `mf${process.pid}`;
 
-  constructor(t: Teardown, nodes: number) {
+  /** With `isIpv6` there are no IPv4 addresses, and no faults can be injected. */
+  constructor(t: Teardown, nodes: number, isIpv6 = false) {
     removeLeftNamespaces();
     const { pid } = process;
-    this.#subnet = `10.${128 + (Math.floor(pid / 250) % 120)}.${pid % 250}`;
+    const [high, low] = [128 + (Math.floor(pid / 250) % 120), pid % 250];
+    this.#subnet = isIpv6 ? `fd6d:${high}:${low}::` : `10.${high}.${low}.`;
     const bridge = this.#space('b');
     t.teardown(() => this.#remove(nodes));
     run('ip', 'netns', 'add', bridge);
     run('ip', '-n', bridge, 'link', 'add', 'bridge', 'type', 'bridge');
     run('ip', '-n', bridge, 'link', 'set', 'bridge', 'up');
-    this.#plug('t', undefined, `${this.#subnet}.254`);
+    this.#plug('t', undefined, `${this.#subnet}254`);
     for (let node = 0; node < nodes; node++) {
       const space = this.#space(node);
       run('ip', 'netns', 'add', space);
@@ -58,7 +60,7 @@ export class TestNetwork {
   }
 
   addressOf(node: number): string {
-    return `${this.#subnet}.${node + 1}`;
+    return `${this.#subnet}${node + 1}`;
   }
 
   /** The command prefix that runs a program in this node's namespace. */
@@ -114,7 +116,8 @@ export class TestNetwork {
     const target = space === undefined ? ['netns', '1'] : ['netns', space];
     run('ip', '-n', bridge, 'link', 'add', outer, 'type', 'veth', 'peer', 'name', inner, ...target);
     run('ip', '-n', bridge, 'link', 'set', outer, 'master', 'bridge', 'up');
-    run('ip', ...at, 'address', 'add', `${address}/24`, 'dev', inner);
+    const added = address.includes(':') ? [`${address}/64`, 'nodad'] : [`${address}/24`];
+    run('ip', ...at, 'address', 'add', ...added, 'dev', inner);
     run('ip', ...at, 'link', 'set', inner, 'up');
   }
 

@@ -12,6 +12,8 @@ import { CONTROL_PLANE_PROGRAMS, ControlPlane, hasPrograms } from './control-pla
 import { environmentOf, objectsIn } from './objects.js';
 
 const MiB = 2 ** 20;
+/** The longest name that a Kubernetes node can have. */
+const MACHINE = `${'machine.'.repeat(31)}cloud`;
 
 const EVERYTHING = {
   processes: 2,
@@ -53,7 +55,7 @@ function ofKind(objects: readonly Document[], kind: string): Document[] {
 
 /** The configuration that the first pod loads. */
 function nodeConfig(objects: readonly Document[], memoryLimitBytes?: number): LoadedConfig {
-  const pod = { metadata: { name: 'cache-memdb-0', namespace: 'shop' }, spec: { nodeName: 'machine' } };
+  const pod = { metadata: { name: 'cache-memdb-0', namespace: 'shop' }, spec: { nodeName: MACHINE } };
   const environment = environmentOf(pod, ofKind(objects, 'StatefulSet')[0].spec.template.spec.containers[0]);
   return loadConfig({ environment, machine: { hostName: pod.metadata.name, memoryLimitBytes } });
 }
@@ -103,7 +105,7 @@ test('settings reach the nodes, and each installation gets keys of its own', (t)
   const { config, warnings } = nodeConfig(render(t, EVERYTHING));
   t.deepEqual(warnings, []);
   t.like(config, {
-    node: { advertise: { host: 'cache-memdb-0.cache-memdb.shop.svc.cluster.local' }, host: 'machine', processes: 2 },
+    node: { advertise: { host: 'cache-memdb-0.cache-memdb.shop.svc.cluster.local' }, host: MACHINE, processes: 2 },
     storage: { eviction: 'lru', entriesMax: 10_000_000 },
     manager: { corsOrigins: ['https://a.example', 'https://b.example'] },
   });
@@ -111,6 +113,11 @@ test('settings reach the nodes, and each installation gets keys of its own', (t)
   const keys = rings.flatMap((ring) => (['node', 'client', 'admin'] as const).flatMap((role) => ring.all(role)));
   t.is(new Set(keys.map(({ secret }) => String(secret))).size, 6);
   t.deepEqual(ofKind(render(t, { ...LEAST, tls: { enabled: true, existingSecret: 'mine' } }), 'Secret'), []);
+});
+
+test('helm template renders no job, which kubectl apply would run', (t) => {
+  if (!hasPrograms(t, ['helm'])) return;
+  for (const values of [{}, LEAST, EVERYTHING]) t.deepEqual(ofKind(render(t, values), 'Job'), []);
 });
 
 test('the pod monitors name the jobs that the alert rules expect', (t) => {
@@ -133,7 +140,7 @@ test('the network policy admits all pods of the chart to the nodes, and an empty
   const [nodes, manager] = ofKind(objects, 'NetworkPolicy').map(({ spec }) => spec.ingress ?? []);
   t.deepEqual([nodes.length, manager.length], [1, 0]);
   const apps = objects.flatMap(({ spec }) => spec?.template?.metadata.labels.app ?? []);
-  t.deepEqual(nodes[0].from[0].podSelector.matchExpressions[0].values.sort(), apps.sort());
+  t.deepEqual(nodes[0].from[0].podSelector.matchExpressions[0].values.sort(), [...apps, 'cache-memdb-shrink'].sort());
 });
 
 test('an API server accepts the chart with all options under Pod Security "restricted"', async (t) => {

@@ -21,12 +21,12 @@ const DOMAIN = `${NAMESPACE}.svc.cluster.local`;
 const SEEDS = [0, 1, 2].map((ordinal) => `memdb-${ordinal}.memdb.${DOMAIN}:10000`);
 
 /** A control plane with a namespace under Pod Security "restricted", whose pods run. Undefined if the test is skipped. */
-async function startKubernetes(t: ExecutionContext) {
+async function startKubernetes(t: ExecutionContext, isIpv6 = false) {
   if (!hasPrograms(t, CONTROL_PLANE_PROGRAMS) || !can(t, 'namespaces', 'containers')) return undefined;
   t.timeout(1_800_000);
   const plane = await ControlPlane.start(t);
   await plane.makeRestrictedNamespace(NAMESPACE);
-  const kubelet = new StandInKubelet(t, plane, NAMESPACE);
+  const kubelet = new StandInKubelet(t, plane, NAMESPACE, { isIpv6 });
   const memdb = async (...words: string[]): Promise<Document> =>
     JSON.parse((await kubelet.exec('memdb-0', ...words, '--json', '--timeout=20s')).stdout.toString());
   return {
@@ -68,6 +68,7 @@ test.serial('with the chart and TLS, 3 → 5 → 3 → 5 pods, a rollback and an
   const { kubelet, memdb, helm, secret, rolledOut, healthy } = kubernetes;
   const upgrade = (value: string) => helm('upgrade', 'memdb', CHART, '--reuse-values', '--set', value);
   await helm('install', 'memdb', CHART, '--set', 'tls.enabled=true,readinessDelaySeconds=15');
+  t.regex(await helm('get', 'hooks', 'memdb'), /name: memdb-shrink/, 'a rollback to this revision may shrink');
   await rolledOut(3);
   await rolledOut(1, 'deployments/memdb-manager');
   t.deepEqual((await memdb('nodes')).nodes.map(({ zone }: Document) => zone).sort(), ['a', 'b', 'c']);
@@ -121,9 +122,9 @@ test.serial('with the chart and TLS, 3 → 5 → 3 → 5 pods, a rollback and an
 });
 
 test.serial(
-  'with the plain manifest, a scale-down without a handover is explained, undone and done safely',
+  'with the plain manifest on IPv6, a scale-down without a handover is explained, undone and done safely',
   async (t) => {
-    const kubernetes = await startKubernetes(t);
+    const kubernetes = await startKubernetes(t, true);
     if (kubernetes === undefined) return;
     const { kubelet, memdb, kubectl, rolledOut, healthy } = kubernetes;
     const scale = async (pods: number): Promise<void> => {
@@ -169,7 +170,7 @@ test.serial(
     t.deepEqual(await readBack(client, ledger), []);
 
     await rolledOut(1, 'deployments/memdb-manager');
-    const url = `http://${kubelet.pod('memdb-manager').address}:8080`;
+    const url = `http://[${kubelet.pod('memdb-manager').address}]:8080`;
     const { body } = await new ManagerApi(url, '').call('POST', '/login', { adminKey: admin.secret });
     t.is((await new ManagerApi(url, body.token).call('GET', '/cluster')).status, 200);
   },

@@ -28,6 +28,13 @@ export interface RunningPod {
   isGone: boolean;
 }
 
+interface StandInKubeletOptions {
+  /** The folder that stands for an image. Default: this checkout. */
+  readonly folderOf?: (image: string) => string;
+  /** Whether the pods have only IPv6 addresses, and not only IPv4 addresses. */
+  readonly isIpv6?: boolean;
+}
+
 /**
  * Stands in for scheduler, kubelets, volumes and DNS of one namespace. It binds pods to machines in three zones, runs
  * their containers, probes and restarts them, and reports to the API server. It has no services, resource limits,
@@ -50,13 +57,13 @@ export class StandInKubelet {
     t: Teardown,
     plane: ControlPlane,
     namespace: string,
-    folderOf: (image: string) => string = () => repository,
+    { folderOf = () => repository, isIpv6 = false }: StandInKubeletOptions = {},
   ) {
     this.#plane = plane;
     this.#namespace = namespace;
     this.#folderOf = folderOf;
     this.#directory = temporaryDirectory(t);
-    this.#network = new TestNetwork(t, ADDRESSES);
+    this.#network = new TestNetwork(t, ADDRESSES, isIpv6);
     this.#resolvePodsInThisProcess(t);
     this.#tasks.push(this.#followPods());
     t.teardown(async () => {

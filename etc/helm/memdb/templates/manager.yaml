@@ -8,6 +8,7 @@ metadata:
   labels:
     {{- include "memdb.labels" (list . "manager") | nindent 4 }}
 spec:
+  ipFamilyPolicy: PreferDualStack
   selector: { app: {{ $name }} }
   ports:
     - { name: http, port: 8080 }
@@ -38,8 +39,8 @@ spec:
             - { name: grpc, containerPort: 8081 }
           env:
             {{- include "memdb.clusterEnvironment" . | nindent 12 }}
-            - { name: MEMDB_MANAGER_LISTEN, value: "0.0.0.0:8080" }
-            - { name: MEMDB_MANAGER_GRPC_LISTEN, value: "0.0.0.0:8081" }
+            - { name: MEMDB_MANAGER_LISTEN, value: "[::]:8080" }
+            - { name: MEMDB_MANAGER_GRPC_LISTEN, value: "[::]:8081" }
             {{- if .Values.tls.enabled }}
             - { name: MEMDB_MANAGER_CERT_FILE, value: /etc/memdb-tls/tls.crt }
             - { name: MEMDB_MANAGER_KEY_FILE, value: /etc/memdb-tls/tls.key }

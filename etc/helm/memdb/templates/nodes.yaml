@@ -50,8 +50,8 @@ spec:
             {{- toYaml .Values.resources | nindent 12 }}
           volumeMounts:
             - { name: data, mountPath: /var/lib/memdb }
-        # New pods join one at a time. Two that join together are a majority of the new replicas of some partitions,
-        # which then refuse requests until the other nodes have resolved their names and connected to them.
+        # New pods join one at a time. Below cluster format 4, partitions that get two new replicas at once refuse
+        # requests until the other nodes have resolved their names and connected to them.
         - name: wait-for-turn
           {{- include "memdb.container" . | nindent 10 }}
           command:
@@ -97,18 +97,18 @@ spec:
           env:
             {{- include "memdb.clusterEnvironment" . | nindent 12 }}
             - { name: POD, valueFrom: { fieldRef: { fieldPath: metadata.name } } }
-            - { name: MEMDB_NODE_LISTEN, value: "0.0.0.0:10000" }
+            - { name: MEMDB_NODE_LISTEN, value: "[::]:10000" }
             - { name: MEMDB_NODE_ADVERTISE, value: "$(POD).{{ include "memdb.podDomain" . }}:10000" }
-            - { name: MEMDB_NODE_HTTP, value: "0.0.0.0:10100" }
+            - { name: MEMDB_NODE_HTTP, value: "[::]:10100" }
             - { name: MEMDB_NODE_ZONE, valueFrom: { fieldRef: { fieldPath: "metadata.labels['{{ .Values.zones.label }}']" } } }
             {{- /* A node keeps the host that it joined with, but pods move. A pod that shares no machine is its own host. */}}
             - { name: MEMDB_NODE_HOST, valueFrom: { fieldRef: { fieldPath: {{ eq .Values.antiAffinity "required" | ternary "metadata.name" "spec.nodeName" }} } } }
             - { name: MEMDB_NODE_PROCESSES, value: "{{ .Values.processes }}" }
             {{- if .Values.redis.enabled }}
-            - { name: MEMDB_REDIS_LISTEN, value: "0.0.0.0:6379" }
+            - { name: MEMDB_REDIS_LISTEN, value: "[::]:6379" }
             {{- end }}
             {{- if include "memdb.hasSentinel" . }}
-            - { name: MEMDB_REDIS_SENTINEL_LISTEN, value: "0.0.0.0:26379" }
+            - { name: MEMDB_REDIS_SENTINEL_LISTEN, value: "[::]:26379" }
             {{- end }}
             {{- if not (hasKey (.Values.config.storage | default dict) "max_memory") }}
             # Two thirds of what the memory limit leaves beyond 128 MiB for each process.
@@ -128,6 +128,7 @@ spec:
             periodSeconds: 10
             timeoutSeconds: 5
             failureThreshold: 6
+          # It also fails until a restarted node has caught up, which holds back the next pod of a rolling update.
           readinessProbe:
             httpGet: { path: /readyz, port: http, scheme: {{ $scheme }} }
             initialDelaySeconds: {{ .Values.readinessDelaySeconds }}

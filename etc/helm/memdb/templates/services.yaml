@@ -9,6 +9,7 @@ spec:
   clusterIP: None
   # Nodes find each other before they serve.
   publishNotReadyAddresses: true
+  ipFamilyPolicy: PreferDualStack
   selector: { app: {{ $name }} }
   ports:
     - { name: memdb, port: 10000 }
@@ -22,6 +23,7 @@ metadata:
   labels:
     {{- include "memdb.labels" (list . "node") | nindent 4 }}
 spec:
+  ipFamilyPolicy: PreferDualStack
   selector: { app: {{ $name }} }
   ports:
     - { name: redis, port: 6379 }
@@ -35,6 +37,7 @@ metadata:
   labels:
     {{- include "memdb.labels" (list . "node") | nindent 4 }}
 spec:
+  ipFamilyPolicy: PreferDualStack
   selector: { app: {{ $name }} }
   ports:
     - { name: sentinel, port: 26379 }

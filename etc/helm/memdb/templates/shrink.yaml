@@ -2,7 +2,11 @@
 Hands the data over before Helm lowers the number of pods. If it fails, so does the upgrade, and no pod is deleted.
 An upgrade that does not shrink skips it, so that it can repair a cluster that is down. A rollback runs the hooks that
 were rendered earlier, when nobody knew whether it would shrink.
+
+`helm template` prints hooks like any other object, and `kubectl apply` would run this one at once. There `lookup` finds
+nothing, whereas a cluster answers even an empty list with a document.
 */ -}}
+{{- if lookup "apps/v1" "StatefulSet" .Release.Namespace "" -}}
 {{- $running := lookup "apps/v1" "StatefulSet" .Release.Namespace (include "memdb.name" .) -}}
 {{- $shrinks := gt (dig "spec" "replicas" 0 $running | int) (int .Values.replicas) -}}
 apiVersion: batch/v1
@@ -32,3 +36,4 @@ spec:
             {{- toYaml .Values.manager.resources | nindent 12 }}
           volumeMounts:
             {{- include "memdb.secretMounts" . | nindent 12 }}
+{{- end }}
