@@ -9,8 +9,8 @@ for (const [seed, what] of [
   [18, 'a replica of an older release that was down is streamed only records that it can read'],
 ] as const) {
   test(what, async (t) => {
-    const { broken, faults } = await simulate({ seed, workload: 'upgrades' });
-    t.deepEqual(broken, [], `npm run sim -- --workload upgrades --seed ${seed}`);
+    const { broken, faults } = await simulate({ seed, workload: 'upgrades-fixed-upgrade1' });
+    t.deepEqual(broken, [], `npm run sim -- --workload upgrades-fixed-upgrade1 --seed ${seed}`);
     t.true((faults['older-member'] ?? 0) > 0);
   });
 }

@@ -41,6 +41,10 @@ export interface MoverOptions {
   readonly intervalMs: number;
   /** Number of servers. Their first processes have the lowest numbers, and stay. Undefined: each node is a server. */
   readonly servers?: number | undefined;
+  /** The cluster shrinks to this many members, and nodes that have gone never return. Undefined: they return as new. */
+  readonly shrinksTo?: number | undefined;
+  /** Whether a node may be killed now; default: always. */
+  readonly mayKill?: (name: string) => boolean;
   /** Called when the disk of a removed node was wiped. */
   readonly onWiped: (name: string) => void;
 }
@@ -169,10 +173,11 @@ export class Mover {
     const members = topology.nodes.filter(({ standing }) => standing === 'member');
     const node = random.pick(members).number;
     const spare = this.#spares(topology);
-    const { servers } = this.#options;
-    const mayGo = servers === undefined ? members.length - going > MEMBERS_MIN : node > servers;
+    const { servers, shrinksTo } = this.#options;
+    const staying = members.length - going;
+    const mayGo = servers === undefined ? staying > (shrinksTo ?? MEMBERS_MIN) : node > servers;
     // With a single server no other replica exists, so none of its processes may die.
-    const mayDie = servers === undefined || (mayGo && servers > 1);
+    const mayDie = servers === undefined ? shrinksTo === undefined || staying > MEMBERS_MIN : mayGo && servers > 1;
     const candidates: ReconfigurationRequest[][] = [
       [{ kind: 'weigh', node, weight: random.pick([0.5, 1, 2, 4]) }],
       [{ kind: 'move', node, zone: random.pick(['', 'a', 'b']), host: random.pick(['x', 'y', 'z', 'w']) }],
@@ -184,6 +189,8 @@ export class Mover {
     if (mayGo) candidates.push([{ kind: 'leave', node }], [{ kind: 'leave', node }]);
     if (mayGo && mayDie) candidates.push([{ kind: 'remove', node }]);
     if (join !== undefined && doomed.length === 0 && mayDie) candidates.push([{ kind: 'replace', node }, join]);
+    const departures = candidates.filter(([{ kind }]) => kind === 'leave' || kind === 'remove');
+    if (shrinksTo !== undefined) candidates.push(...departures, ...departures);
     const chosen = random.pick(candidates).filter((request) => refusalOf(topology, request) === undefined);
     for (const request of chosen) {
       if (request.kind !== 'remove' && request.kind !== 'replace') continue;
@@ -238,7 +245,7 @@ export class Mover {
   /** Kills a node and restarts it after a while, whether it was removed by then or not. */
   #kill(name: string): void {
     const world = this.#world;
-    if (!world.isRunning(name)) return;
+    if (!world.isRunning(name) || this.#options.mayKill?.(name) === false) return;
     this.#journal.note(undefined, () => `${name} dies`);
     this.#cluster.crash(name, { powerLoss: false });
     this.#away++;
@@ -290,12 +297,21 @@ export class Mover {
     }
   }
 
+  /** Whether a node has gone from a shrinking cluster. */
+  isRetired(name: string): boolean {
+    return this.#options.shrinksTo !== undefined && this.#isRemoved(name);
+  }
+
+  #isRemoved(name: string): boolean {
+    const { topology, names } = this.#cluster;
+    if (topology === undefined || !names.includes(name)) return false;
+    const { uuid } = this.#cluster.node(name);
+    return topology.removed.some((node) => node.uuid === uuid);
+  }
+
   /** Call before a process starts. Wipes its disk if its node was removed. */
   onStarting(name: string): void {
-    const { topology, names } = this.#cluster;
-    if (topology === undefined || !names.includes(name)) return;
-    const { uuid } = this.#cluster.node(name);
-    if (!topology.removed.some((node) => node.uuid === uuid)) return;
+    if (!this.#isRemoved(name)) return;
     this.#journal.note(undefined, () => `${name} was removed, and starts with an empty disk`);
     this.#cluster.wipe(name);
     this.#options.onWiped(name);

@@ -42,6 +42,7 @@ export class BitRot {
 
   /** Whether no bit is flipped any more. */
   get isHealed(): boolean {
+    if (!this.#cluster.members.includes(this.#victim)) return true;
     return this.#flips.every(({ segment }) => segment.retired) && this.#segment?.retired !== false;
   }
 
@@ -50,10 +51,22 @@ export class BitRot {
     return name === this.#victim && this.#flips.length > 0;
   }
 
+  /** Whether this node has yet to find and repair a damaged file. It could not start again with that. */
+  hasDamagedFile(name: string): boolean {
+    return name === this.#victim && this.#segment?.retired === false;
+  }
+
+  /** Call when the disk of a node is wiped. */
+  forget(name: string): void {
+    if (name !== this.#victim) return;
+    this.#segment = undefined;
+    this.#world.disk(name).isDamaged = false;
+  }
+
   /** Flips some bits of durable records, unless earlier flips are not healed yet. */
   inject(): void {
     const store = this.#world.isRunning(this.#victim) ? this.#cluster.node(this.#victim).store : undefined;
-    if (store === undefined || !this.isHealed) return;
+    if (store === undefined || !this.isHealed || !this.#cluster.members.includes(this.#victim)) return;
     const random = this.#random;
     const durable = places(store).filter(({ segment, offset, bytes }) => offset + bytes <= segment.durableOffset);
     const possible = this.#isInFiles ? durable.filter(({ segment }) => segment.sealed) : durable;

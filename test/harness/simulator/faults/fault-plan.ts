@@ -97,12 +97,19 @@ const CLOCK_REST_MS = 6000;
 const DRIFT_MAX = 0.1;
 /** A node that could not start is started again after this time. */
 const START_AGAIN_MS = 200;
+/** The part of the load in which older nodes are upgraded, so that clients work both before and after that. */
+const UPGRADES_FROM = 0.15;
+const UPGRADES_UNTIL = 0.7;
 /** How often a power cut is postponed while the disk has nothing to lose. */
 const DIRTY_TRIES = 100;
 
 export interface FaultPlanOptions {
   /** Whether faults that lose unsynced data are allowed. */
   readonly powerLoss: boolean;
+  /** Whether members come and go, and an operator kills some. */
+  readonly hasMoves: boolean;
+  /** Whether the cluster may have a single server, whose clock no other would correct. */
+  readonly mayHaveOneClock: boolean;
   /** Mean time between two faults. */
   readonly intervalMs: number;
   /** Fault kinds that every run has, and whether more are drawn. Undefined: all kinds are drawn. */
@@ -165,19 +172,27 @@ export class FaultPlan {
     if (!this.kinds.includes('clock-jump')) return { soonMs: driftMs, lateMs: driftMs };
     // Nodes tolerate a small clock difference twice: when the expiry is set, and when it is checked.
     const soonMs = driftMs + 2 * CLOCKS_AGREE_MS;
-    const isAlone = this.kinds.every((kind) => CLOCK_KINDS.includes(kind));
+    const isAlone = !this.#options.hasMoves && this.kinds.every((kind) => CLOCK_KINDS.includes(kind));
     return { soonMs, lateMs: isAlone ? soonMs : Number.POSITIVE_INFINITY };
   }
 
   run(untilMs: number): void {
+    const world = this.#world;
     const random = this.#random;
-    this.#world.repeat(random, this.#options.intervalMs, untilMs, () => this.#inject(random.pick(this.kinds)));
+    const kinds = this.kinds.filter((kind) => kind !== 'mixed-versions');
+    if (kinds.length > 0)
+      world.repeat(random, this.#options.intervalMs, untilMs, () => this.#inject(random.pick(kinds)));
+    for (const _ of this.#options.older.features) {
+      const delayMs = random.between(UPGRADES_FROM, UPGRADES_UNTIL) * (untilMs - world.nowMs);
+      this.#later(delayMs, () => this.#inject('mixed-versions'));
+    }
   }
 
   #choose(): FaultKind[] {
     const random = this.#random;
-    const { powerLoss, kinds } = this.#options;
-    const allowed = (kind: FaultKind): boolean => powerLoss || !/power|down|error/.test(kind);
+    const { powerLoss, mayHaveOneClock, kinds } = this.#options;
+    const allowed = (kind: FaultKind): boolean =>
+      kind === 'clock-jump' ? !mayHaveOneClock : powerLoss || !/power|down|error/.test(kind);
     const always = (kinds?.always ?? []).filter(allowed);
     if (kinds?.others === false) return always;
     const possible = DRAWN.filter((kind) => allowed(kind) && !always.includes(kind));

@@ -1,62 +1,90 @@
-import { FEATURES_KNOWN, Feature } from '@memdb/protocol';
-import { FORMAT_COLLECTIONS, FORMAT_FIRST } from '../../../../src/model/cluster-format.js';
+import { Feature } from '@memdb/protocol';
+import { FORMAT_FIRST, FORMAT_HIGHEST } from '../../../../src/model/cluster-format.js';
 import type { BrokenPromises } from '../checks/broken-promise.js';
 import type { SimRandom } from '../world/sim-random.js';
 import type { RecordedLine } from '../world/sim-telemetry.js';
 import type { SimWorld } from '../world/sim-world.js';
 
-/** Share of the runs with mixed releases, unless the load decides it. */
-const MIXED_SHARE = 0.05;
-const OLDER_SHARE = 0.5;
-const BEFORE_COLLECTIONS: number = FEATURES_KNOWN & ~Feature.collections;
-/** The features of the first release. */
-const FIRST_RELEASE: number =
-  BEFORE_COLLECTIONS &
-  ~(
-    Feature.deadline |
-    Feature.counterScan |
-    Feature.watch |
-    Feature.servers |
-    Feature.promises |
-    Feature.expiresAt |
-    Feature.answered
-  );
+/** The cluster format in which a run begins, and whether it rises to the highest amid the load. */
+export interface Formats {
+  readonly first: number;
+  readonly upgrades: boolean;
+}
+
+/** What a load and its topology allow. */
+export interface FormatLimits {
+  /** The lowest format in which the load can do its work. It may begin below that, if the cluster upgrades. */
+  readonly formatMin: number;
+  /** Whether some nodes run an older release; undefined: drawn. */
+  readonly isMixed: boolean | undefined;
+  /** Whether a server has several processes. */
+  readonly hasProcesses: boolean;
+}
+
+const UPGRADE_SHARE = 0.2;
+const OLDER_FORMAT_SHARE = 0.15;
+/** The formats to begin in. The last release's has most weight. */
+const OLDER_FORMATS: readonly number[] = [1, 1, 2, 3, 3, 3, 3, 3];
+const OLDER_NODE_SHARE = 0.5;
+
+const RELEASE_0_1: number = 511 | Feature.change;
+const RELEASE_0_2: number = RELEASE_0_1 | Feature.deadline | Feature.counterScan | Feature.watch | Feature.servers;
+const BEFORE_COLLECTIONS: number =
+  RELEASE_0_2 | Feature.diskless | Feature.promises | Feature.expiresAt | Feature.answered;
+const RELEASE_0_3: number = BEFORE_COLLECTIONS | Feature.collections | Feature.inspection | Feature.sentinel;
+/** By format: the features of the versions whose highest format that was. */
+const FEATURES: Readonly<Record<number, readonly number[]>> = {
+  1: [RELEASE_0_1, RELEASE_0_2],
+  2: [BEFORE_COLLECTIONS],
+  3: [RELEASE_0_3],
+};
+
+export function drawFormats({ formatMin, isMixed }: FormatLimits, random: SimRandom): Formats {
+  const usable = OLDER_FORMATS.filter((format) => format >= formatMin);
+  if (isMixed ?? random.chance(UPGRADE_SHARE)) return { first: random.pick(OLDER_FORMATS), upgrades: true };
+  const stays = usable.length > 0 && random.chance(OLDER_FORMAT_SHARE / (1 - UPGRADE_SHARE));
+  return { first: stays ? random.pick(usable) : FORMAT_HIGHEST, upgrades: false };
+}
 
 /**
- * Nodes that offer only the features of an earlier release until a restart upgrades them. They hang up on a peer that
- * uses a newer feature.
+ * Nodes that offer only the features and the format of an earlier release until a restart upgrades them. They hang up
+ * on a peer that uses a newer feature. In a run that stays in an older format, `cluster.format` holds all nodes back.
  */
 export class OlderNodes {
   /** The feature bits of each older node. `SimCluster` reads them whenever it starts a node. */
   readonly features: Map<string, number> = new Map();
-  /** Older initial members keep the cluster in their format. An older spare could not join a later one. */
+  /** The highest format of each node that does not offer the newest. */
   readonly formats: Map<string, number> = new Map();
   /** Whether the run began with older nodes. */
   readonly isMixed: boolean;
   readonly #world: SimWorld;
   readonly #random: SimRandom;
   readonly #broken: BrokenPromises;
+  readonly #upgrades: boolean;
 
-  /** `wanted`: whether the load asks for older nodes; undefined: drawn from a separate generator. */
   constructor(
     world: SimWorld,
     names: readonly string[],
     initialMembers: number,
-    wanted: boolean | undefined,
+    { first, upgrades, isMixed, hasProcesses }: Formats & FormatLimits,
     broken: BrokenPromises,
-    lackOnlyCollections = false,
   ) {
+    const random = world.random.fork('older-nodes');
     this.#world = world;
     this.#broken = broken;
-    this.#random = world.random.fork('older-nodes');
-    this.isMixed = wanted ?? this.#random.chance(MIXED_SHARE);
+    this.#random = random;
+    this.#upgrades = upgrades;
+    this.isMixed = upgrades || (first < FORMAT_HIGHEST && (isMixed ?? random.chance(OLDER_NODE_SHARE)));
+    if (!upgrades && first < FORMAT_HIGHEST) for (const name of names) this.formats.set(name, first);
     if (!this.isMixed) return;
-    const older = names.filter(() => this.#random.chance(OLDER_SHARE));
-    const [features, format] = lackOnlyCollections
-      ? [BEFORE_COLLECTIONS, FORMAT_COLLECTIONS - 1]
-      : [FIRST_RELEASE, FORMAT_FIRST];
-    for (const name of older.length === 0 ? [this.#random.pick(names)] : older) this.features.set(name, features);
-    for (const name of names.slice(0, initialMembers)) if (this.features.has(name)) this.formats.set(name, format);
+    // The format may have risen before a spare node joins, which would then be refused.
+    const candidates = upgrades ? names.slice(0, initialMembers) : names;
+    const drawn = candidates.filter(() => random.chance(OLDER_NODE_SHARE));
+    const features = first === FORMAT_FIRST && hasProcesses ? RELEASE_0_2 : random.pick(FEATURES[first]);
+    for (const name of drawn.length === 0 ? [random.pick(candidates)] : drawn) {
+      this.features.set(name, features);
+      this.formats.set(name, first);
+    }
   }
 
   /** Upgrades one older node from its next restart on. Returns its name; undefined if none is left. */
@@ -64,9 +92,14 @@ export class OlderNodes {
     const names = [...this.features.keys()];
     if (names.length === 0) return undefined;
     const name = this.#random.pick(names);
-    this.features.delete(name);
-    this.formats.delete(name);
+    this.upgrade(name);
     return name;
+  }
+
+  /** The node runs the newest release from its next start on. */
+  upgrade(name: string): void {
+    this.features.delete(name);
+    if (this.#upgrades) this.formats.delete(name);
   }
 
   onLine(name: string, { event, fields }: RecordedLine): void {

@@ -5,7 +5,8 @@ import type { RunReport, SimulateOptions } from './simulate.js';
 import { Summary } from './summary.js';
 import { WorkerPool } from './worker-pool.js';
 
-const PROGRESS_MS = 1000;
+/** In a file, frequent progress lines would bury the failures. */
+const PROGRESS_MS = process.stderr.isTTY ? 1000 : 60_000;
 /** This many failed seeds are shown in full; further ones are only named. */
 const FAILURES_SHOWN = 3;
 const BROKEN_SHOWN = 10;
@@ -53,7 +54,7 @@ async function runAll(pool: WorkerPool, options: SimOptions, first: number): Pro
   await pool.run(give, (report) => {
     summary.add(report);
     if (report.broken.length > 0 && seeds > 1) {
-      console.error(`failed: ${command(options, report.seed)}: ${report.broken[0].split('\n')[0]}`);
+      console.log(`failed: ${command(options, report.seed)}  # ${nameOf(report)}: ${report.broken[0].split('\n')[0]}`);
     }
     const nowMs = performance.now();
     if (seeds === 1) printOne(report);
@@ -70,10 +71,14 @@ async function runAll(pool: WorkerPool, options: SimOptions, first: number): Pro
 
 function printOne(report: RunReport): void {
   for (const line of report.trace) console.log(line);
-  const { seed, workload, operations, done, unknown, virtualMs, hash, faultKinds } = report;
-  console.log(`seed ${seed}, workload ${workload}, faults: ${faultKinds.join(', ')}`);
+  const { seed, operations, done, unknown, virtualMs, hash, faultKinds } = report;
+  console.log(`seed ${seed}, workload ${nameOf(report)}, faults: ${faultKinds.join(', ')}`);
   console.log(`${operations} operations, ${done} succeeded, ${unknown} unknown; ${(virtualMs / 1000).toFixed(1)} s`);
   console.log(`trace hash ${hash}`);
+}
+
+function nameOf({ workload, suffixes = [] }: RunReport): string {
+  return [workload, ...suffixes].join('-');
 }
 
 /** Reruns a failed seed with the journal on, and prints the lines around the failure. */

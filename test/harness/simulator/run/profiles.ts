@@ -1,4 +1,5 @@
 import { SERIAL_OPERATIONS_MAX } from '@memdb/protocol';
+import { FORMAT_COLLECTIONS } from '../../../../src/model/cluster-format.js';
 import {
   type PurgeTiming,
   SERIAL_REMEMBERED_IDS,
@@ -7,14 +8,14 @@ import {
 } from '../../../../src/model/limits.js';
 import type { FaultKind } from '../faults/fault-plan.js';
 import type { SimRandom } from '../world/sim-random.js';
+import type { Membership, Setup } from './topologies.js';
 import type { ClientMix } from './workload.js';
 
-/** The cluster, load and faults of one run, drawn from its seed. */
+/** The settings, clients and faults of one run, drawn from its seed. Its topology and formats are drawn apart. */
 export interface Profile extends ClientMix {
   readonly nodes: number;
-  /** The initial replication factor, and the values that an operator may change it to (undefined: any). */
+  /** The initial replication factor. */
   readonly replicationFactor: number;
-  readonly replicationFactors?: readonly number[];
   /** Number of operations that a serial key remembers at most. */
   readonly serialOperationsMax: number;
   readonly keys: number;
@@ -46,16 +47,14 @@ export interface Profile extends ClientMix {
   /** Number of counters, and the mean time between two requests to them. */
   readonly counters: number;
   readonly counterMs: number;
-  /** Nodes that wait to join. */
-  readonly spares: number;
-  /** The spare nodes are further processes on the servers of the initial members. */
-  readonly sparesAreProcesses?: boolean;
-  /** Mean time between two reconfigurations; 0: there are none. */
-  readonly moveMs: number;
+  /** The lowest cluster format in which the clients can do their work; undefined: any. */
+  readonly formatMin?: number;
+  /** For a load that is about one kind of membership; undefined: it is drawn. */
+  readonly membership?: Membership;
+  /** What replaces the usual choices in the topology `moves`. */
+  readonly whileMoving?: Partial<Setup>;
   /** The nodes have Sentinel on, and clients follow it. */
   readonly sentinel?: boolean;
-  /** The round trips between three zones, over which nodes and clients are spread; undefined: there is one zone. */
-  readonly zoneRoundTripsMs?: readonly [number, number, number];
   /** Number of programs that follow the change feed, and the nodes' limits for it; undefined: none. */
   readonly watch?: { readonly programs: number; readonly limits: WatchLimits };
 }
@@ -105,8 +104,6 @@ const mixed: ProfileMaker = (random) => {
     epochMs: 0,
     counters: 2,
     counterMs: 60,
-    spares: 0,
-    moveMs: 0,
   };
 };
 
@@ -143,26 +140,13 @@ const serialDetours: ProfileMaker = (random) => ({
 /** `serial`, with frequent new epochs. */
 const serialEpochs: ProfileMaker = (random) => ({ ...serial(random), epochMs: random.pick([50, 200, 800]) });
 
-/** `serial`, while partitions move. */
-const serialMoves: ProfileMaker = (random) => ({
-  ...serial(random),
-  nodes: 3,
-  spares: 1 + random.below(3),
-  keys: 12,
-  partitions: random.pick([4, 16]),
-  operations: 2500,
-  loadMs: 10_000,
-  moveMs: random.pick([50, 400]),
-  faultMs: random.pick([300, 800, 2000]),
-  faults: { always: [], others: true },
-});
-
 /** Clients of the Redis endpoint, beside one bare client. */
 const redis: ProfileMaker = (random) => ({
   ...serial(random),
   serialClients: 0,
   redisClients: 3 + random.below(4),
   operations: 1800,
+  epochMs: random.pick([0, 0, 0, 800]),
   faultMs: random.pick([300, 800]),
 });
 
@@ -195,8 +179,7 @@ function shortLived(profile: Profile, random: SimRandom): Profile {
  * former replicas, which write little, keep the deleted values in their logs. Few clients write and disks are fast,
  * because an older version that arrives late keeps a tombstone in the log.
  */
-const BACKUP_OF_MOVED: Partial<Profile> = {
-  nodes: 3,
+const BACKUP_OF_MOVED: Partial<Setup> = {
   spares: 2,
   replicationFactor: 2,
   replicationFactors: [2],
@@ -219,6 +202,7 @@ function withCollections(profile: Profile, random: SimRandom, hasRedis: boolean)
   return {
     ...profile,
     serialClients: 0,
+    formatMin: FORMAT_COLLECTIONS,
     collections: { clients: 4 + random.below(4), hasRedis, endShare: random.pick([0.01, 0.04, 0.15]) },
     valueBytesMax: 16_384,
     segmentBytes: random.pick([262_144, 262_144, 1_048_576]),
@@ -235,10 +219,8 @@ const AROUND_COLLECTIONS: readonly ProfileMaker[] = [
   serial,
   serialDetours,
   serialEpochs,
-  serialMoves,
-  serialMoves,
-  serialMoves,
-  (random) => shortLived(random.pick([serial, serialMoves])(random), random),
+  serial,
+  (random) => shortLived(serial(random), random),
   (random) => ({
     ...serial(random),
     syncMsMax: 40,
@@ -251,7 +233,6 @@ const AROUND_COLLECTIONS: readonly ProfileMaker[] = [
     loadMs: 10_000,
     faults: { always: ['bit-rot', 'reset', 'slow-disk'], others: false },
   }),
-  (random) => ({ ...serial(random), faultMs: 150, faults: { always: ['mixed-versions'], others: random.chance(0.5) } }),
 ];
 
 function serialWithWrongClocks(random: SimRandom): Profile {
@@ -274,23 +255,11 @@ function watched(profile: Profile, random: SimRandom): Profile {
 /** The loads that `watch` draws from. */
 const WATCHED: readonly string[] = [
   ...['default', 'hot', 'wide', 'large', 'churn', 'expiry', 'clocks', 'scans', 'full', 'slow', 'losses', 'forgetful'],
-  ...['purge', 'sediment', 'lru', 'rot', 'counters', 'upgrades', 'epochs', 'moves', 'moves'],
-  ...['serial', 'serial-detours', 'serial-expiry', 'serial-moves', 'short-lived', 'quick-purges'],
+  ...['purge', 'sediment', 'lru', 'rot', 'counters', 'upgrades', 'epochs'],
+  ...['serial', 'serial-detours', 'serial-expiry', 'short-lived', 'quick-purges'],
 ];
 
-/** Spreads a load over three zones, which are equally or unequally far apart. It runs longer, as each call does. */
-function inZones(profile: Profile, random: SimRandom): Profile {
-  const zoneRoundTripsMs = random.pick<readonly [number, number, number]>([
-    [40, 40, 40],
-    [40, 40, 40],
-    [8, 8, 8],
-    [2, 60, 60],
-    [15, 40, 70],
-  ]);
-  return { ...profile, zoneRoundTripsMs, loadMs: 2 * profile.loadMs, faultMs: 2 * profile.faultMs };
-}
-
-/** Workloads by name: `npm run sim -- --workload NAME`. */
+/** Loads by name: `npm run sim -- --workload NAME`. A suffix chooses topology or formats (`run-names.ts`). */
 export const PROFILES: Readonly<Record<string, ProfileMaker>> = {
   /** A bit of everything. */
   default: mixed,
@@ -449,10 +418,9 @@ export const PROFILES: Readonly<Record<string, ProfileMaker>> = {
     faults: { always: ['bit-rot', 'reset', 'slow-disk'], others: false },
     faultMs: 700,
   }),
-  /** Backups are taken over and over, in half of the runs while partitions move. */
+  /** Backups are taken over and over. */
   backup: (random) => {
     const busy: Profile = { ...churn(random), keys: random.pick([12, 60, 200]), realClients: 2 };
-    const moves = random.chance(0.5);
     return {
       ...busy,
       loadMs: 8000,
@@ -460,7 +428,7 @@ export const PROFILES: Readonly<Record<string, ProfileMaker>> = {
       // With slow syncs a backup sees more records that a power cut may lose before the next one.
       syncMsMax: random.pick([3, 40]),
       faults: { always: ['power-loss'], others: true },
-      ...(moves ? BACKUP_OF_MOVED : {}),
+      whileMoving: BACKUP_OF_MOVED,
     };
   },
   /** Clients add to counters at all nodes. Disks are slow, so many adds are not durable when a fault occurs. */
@@ -502,15 +470,14 @@ export const PROFILES: Readonly<Record<string, ProfileMaker>> = {
   serial,
   'serial-detours': serialDetours,
   'serial-epochs': serialEpochs,
-  'serial-moves': serialMoves,
   /** Any serial load, with values that expire. */
   'serial-expiry': (random) => ({
-    ...random.pick([serial, serial, serialDetours, serialEpochs, serialMoves])(random),
+    ...random.pick([serial, serial, serialDetours, serialEpochs])(random),
     serialTtlShare: random.pick([0.2, 0.5]),
   }),
   /** So many writes per key that it forgets the first ones (`serialOperationsMax`) while retries are in flight. */
   'serial-forgetting': (random) => ({
-    ...random.pick([serial, serialDetours, serialMoves])(random),
+    ...random.pick([serial, serial, serialDetours])(random),
     serialClients: 2 + random.below(3),
     serialKeyOperations: 200,
     serialOperationsMax: SERIAL_REMEMBERED_IDS,
@@ -519,18 +486,10 @@ export const PROFILES: Readonly<Record<string, ProfileMaker>> = {
   }),
   /** Serial keys that are deleted or expire, are purged, and are written again. */
   'short-lived': (random) => shortLived(random.pick([serial, serial, serialDetours, serialEpochs])(random), random),
-  'short-lived-moves': (random) => shortLived(serialMoves(random), random),
-  'short-lived-redis': (random) =>
-    shortLived(PROFILES[random.pick(['redis', 'redis-moves', 'redis-cuts'])](random), random),
-  /** The cluster begins in format 1, and switches to the next once its last node is upgraded. */
-  'short-lived-upgrades': (random) => {
-    const profile = shortLived(PROFILES[random.pick(['serial', 'serial', 'redis'])](random), random);
-    return { ...profile, faultMs: 300, faults: { always: ['mixed-versions', 'restart'], others: random.chance(0.5) } };
-  },
+  'short-lived-redis': (random) => shortLived(PROFILES[random.pick(['redis', 'redis', 'redis-cuts'])](random), random),
   /** Any load of plain keys, with purges that overtake its writes. */
   'quick-purges': (random) => {
-    const profile =
-      PROFILES[random.pick(['default', 'hot', 'churn', 'expiry', 'losses', 'slow', 'lru', 'moves'])](random);
+    const profile = PROFILES[random.pick(['default', 'hot', 'churn', 'expiry', 'losses', 'slow', 'lru'])](random);
     const { purgePace, partitions } = shortLived(profile, random);
     return { ...profile, purgePace, partitions, deleteShare: 0.5 };
   },
@@ -538,19 +497,12 @@ export const PROFILES: Readonly<Record<string, ProfileMaker>> = {
   redis,
   /** Serial keys of Redis clients in a cache that is full. */
   'allkeys-lru': (random) => ({
-    ...PROFILES[random.pick(['redis', 'redis-moves'])](random),
+    ...redis(random),
     serialKeys: 12,
     entriesMax: 15,
     eviction: 'allkeys-lru',
   }),
-  /** `redis` while partitions move, or new epochs come. */
-  'redis-moves': (random) => ({
-    ...serialMoves(random),
-    serialClients: 0,
-    redisClients: 3 + random.below(4),
-    epochMs: random.pick([0, 0, 800]),
-  }),
-  /** The same while single nodes are cut off, or their messages are delayed. */
+  /** `redis` while single nodes are cut off, or their messages are delayed. */
   'redis-cuts': (random) => ({
     ...redis(random),
     loadMs: 15_000,
@@ -558,19 +510,19 @@ export const PROFILES: Readonly<Record<string, ProfileMaker>> = {
   }),
   /** Any of these in a database above 0, whose keys have a prefix. */
   'redis-databases': (random) => ({
-    ...PROFILES[random.pick(['redis', 'redis-moves', 'redis-cuts'])](random),
+    ...PROFILES[random.pick(['redis', 'redis', 'redis-cuts'])](random),
     redisDatabase: 1 + random.below(15),
   }),
   /** Any load of Redis clients, on nodes that send them away when they stop, leave or lose their majority. */
   sentinel: (random) => ({
-    ...PROFILES[random.pick(['redis', 'redis-moves', 'redis-cuts', 'redis-collections'])](random),
+    ...PROFILES[random.pick(['redis', 'redis', 'redis-cuts', 'redis-collections'])](random),
     sentinel: true,
   }),
   /** Lists, hashes and sorted sets of several levels of pages, through MemDB's own protocol. */
   collections: (random) => withCollections(random.pick(AROUND_COLLECTIONS)(random), random, false),
-  /** Backups are taken of them, in half of the runs while partitions move. */
+  /** Backups are taken of them. */
   'backup-collections': (random) => ({
-    ...withCollections(random.pick([serial, serialMoves])(random), random, false),
+    ...withCollections(serial(random), random, false),
     backupMs: 500,
     silenceMs: random.pick([0, 300]),
     faultMs: random.pick([800, 2000]),
@@ -584,58 +536,18 @@ export const PROFILES: Readonly<Record<string, ProfileMaker>> = {
     collections: { clients: 2, hasRedis: true, isAtomic: true, endShare: 0.04 },
     operations: 800,
   }),
-  /** Several nodes at once propose new epochs. No partition moves. */
+  /** Several nodes at once propose new epochs that change a setting. */
   epochs: (random) => ({ ...mixed(random), epochMs: random.pick([50, 200, 800]) }),
-  /** Nodes join, leave, are removed or replaced; weights and the replication factor change; some moves are aborted. */
+  /** Plain keys, on disks so slow that partitions move while many writes are not durable. */
   moves: (random) => ({
     ...mixed(random),
-    nodes: 3,
-    spares: 1 + random.below(3),
+    membership: 'moves',
     keys: random.pick([12, 60, 200]),
-    partitions: random.pick([4, 16]),
     ttlShare: random.pick([0, 0, 0, 0.1]),
     syncMsMax: random.pick([3, 15, 40, 100]),
-    operations: 3000,
-    loadMs: 10_000,
-    moveMs: random.pick([50, 400]),
-    faultMs: random.pick([300, 800, 2000]),
-    faults: { always: [], others: true },
   }),
-  /** Partitions move between the processes of one server, which has the only replica, or of three servers. */
-  'process-moves': (random) => ({
-    ...PROFILES[random.pick(['moves', 'serial-moves'])](random),
-    nodes: random.pick([1, 3]),
-    spares: 2 + random.below(2),
-    sparesAreProcesses: true,
-    partitions: 16,
-  }),
-  /** Plain keys and counters in three zones with long links. */
-  zones: (random) =>
-    inZones(
-      PROFILES[random.pick(['default', 'hot', 'hot', 'client', 'slow', 'counters', 'moves', 'quick-purges', 'watch'])](
-        random,
-      ),
-      random,
-    ),
-  /** Serial keys in three zones. Few clients leave a key idle, or to one zone, so that it moves between the zones. */
-  'serial-zones': (random) => {
-    const names = [
-      'serial',
-      'serial-expiry',
-      'serial-moves',
-      'short-lived',
-      'redis',
-      'redis-moves',
-      'collections',
-      'atomic',
-    ];
-    const profile = PROFILES[random.pick(names)](random);
-    const nodes = profile.moveMs === 0 ? random.pick([3, 5, 6]) : profile.nodes;
-    const silenceMs = random.pick([0, 1500]);
-    // Clients of collections wait for each answer, so long links leave them little time for silences.
-    const pace = profile.collections === undefined ? { silenceMs } : { loadMs: 1.5 * profile.loadMs };
-    return inZones({ ...profile, nodes, ...pace }, random);
-  },
+  /** Plain or serial keys that move between processes. */
+  'process-moves': (random) => ({ ...PROFILES[random.pick(['moves', 'serial'])](random), membership: 'processes' }),
   /** Any load, while programs watch, stop, and resume from their tokens. */
   watch: (random) => watched(PROFILES[random.pick(WATCHED)](random), random),
   /** Cut links and few writes per key. Otherwise the other replicas' logs would hide a change that one log omits. */
@@ -649,8 +561,6 @@ export const PROFILES: Readonly<Record<string, ProfileMaker>> = {
     const profile = watched({ ...PROFILES.sediment(random), keys: 60, deleteShare: 0.5 }, random);
     return { ...profile, watch: { programs: 5, limits: { walkRecords: 40, stepKeys: 4, deletionsKeptMs: 0 } } };
   },
-  /** Programs watch while partitions move. */
-  'watch-moves': (random) => watched({ ...PROFILES.moves(random), deleteShare: 0.5, silenceMs: 1000 }, random),
 };
 
 /** The loads that are drawn when none is named. A repeated name has more weight. */
@@ -658,8 +568,8 @@ const DRAWN: readonly string[] = [
   ...Array.from({ length: 8 }, () => 'default'),
   ...['hot', 'hot', 'wide', 'wide', 'large', 'client', 'client', 'bare', 'expiry', 'scans'],
   ...['churn', 'deaths', 'full', 'slow', 'losses', 'forgetful', 'purge', 'sediment', 'lru', 'reject', 'rot', 'backup'],
-  ...['epochs', 'epochs', 'serial', 'serial-detours', 'serial-epochs', 'serial-moves'],
-  ...['counters', 'counters', 'moves', 'moves'],
+  ...['epochs', 'epochs', 'serial', 'serial-detours', 'serial-epochs', 'serial'],
+  ...['counters', 'counters', 'moves', 'atomic'],
 ];
 
 /** Variants of a drawn load. A separate generator picks one, so that adding variants changes no other seed. */
@@ -668,8 +578,8 @@ const VARIANTS: Readonly<Record<string, readonly string[]>> = {
   expiry: ['expiry', 'clocks'],
   serial: ['serial', 'serial-expiry', 'serial-forgetting'],
   'serial-epochs': ['serial-epochs', 'short-lived'],
-  'serial-moves': ['serial-moves', 'short-lived-moves'],
-  epochs: ['epochs', 'epochs', 'short-lived', 'short-lived-upgrades'],
+  atomic: ['atomic', 'redis-collections', 'watch'],
+  epochs: ['epochs', 'epochs', 'short-lived', 'short-lived'],
   wide: ['wide', 'short-lived-redis'],
   bare: ['bare', 'atomic'],
   deaths: ['deaths', 'deaths', 'sentinel'],
@@ -678,8 +588,8 @@ const VARIANTS: Readonly<Record<string, readonly string[]>> = {
   'serial-detours': ['serial-detours', 'collections'],
   backup: ['backup', 'backup', 'backup-collections'],
   counters: ['collections', 'redis-collections', 'counters', 'counters'],
-  large: ['large', 'zones', 'serial-zones'],
-  default: ['default', 'default', 'default', 'default', 'default', 'redis', 'redis-moves', 'redis-cuts'],
+  large: ['large', 'redis-databases'],
+  default: ['default', 'default', 'default', 'default', 'default', 'redis', 'redis', 'redis-cuts'],
 };
 
 export function profileNameOf(name: string | undefined, random: SimRandom): string {
@@ -689,7 +599,7 @@ export function profileNameOf(name: string | undefined, random: SimRandom): stri
   return variants === undefined ? drawn : random.fork('variant').pick(variants);
 }
 
-/** By load: metrics that must rise in some of its runs, as proof that the load does its job. */
+/** By load or suffix: metrics that must rise in some of its runs, as proof that it does its job. */
 export const MUST_RISE: Readonly<Record<string, readonly string[]>> = {
   default: ['writes_restamped_total', 'reads_written_back_total', 'audit_repaired_total'],
   churn: ['compaction_groups_total', 'audit_purged_total'],
@@ -717,14 +627,10 @@ export const MUST_RISE: Readonly<Record<string, readonly string[]>> = {
   'serial-expiry': ['serial_operations_total'],
   'serial-forgetting': ['serial_operations_total'],
   'serial-detours': ['serial_operations_total', 'audit_repaired_total'],
-  'serial-moves': ['serial_operations_total', 'transfer_partitions_total'],
   'short-lived': ['serial_keys_purged', 'serial_openings_decided', 'serial_openings_repeated'],
-  'short-lived-moves': ['serial_keys_purged', 'transfer_partitions_total'],
   'short-lived-redis': ['serial_keys_purged', 'serial_openings_decided'],
-  'short-lived-upgrades': ['serial_keys_purged'],
   'quick-purges': ['audit_purged_total'],
   redis: ['serial_operations_total', 'redis_transactions', 'redis_locks_expired'],
-  'redis-moves': ['serial_operations_total', 'transfer_partitions_total'],
   'redis-cuts': ['redis_locks_expired'],
   sentinel: ['sentinel_switches'],
   collections: [
@@ -745,10 +651,13 @@ export const MUST_RISE: Readonly<Record<string, readonly string[]>> = {
     'entries_followed',
     'keys_seen_expiring',
   ],
-  zones: ['writes_restamped_total', 'cross_zone_bytes_total from=a to=b'],
-  'serial-zones': ['serial_operations_total', 'cross_zone_bytes_total from=a to=b'],
   watch: ['watch_reads_total', 'watch_gaps_total'],
   'watch-cuts': ['watch_reads_total'],
   'watch-purge': ['watch_gaps_total', 'audit_purged_total', 'compaction_groups_total'],
-  'watch-moves': ['watch_gaps_total', 'transfer_partitions_dropped_total'],
+  shrinking: ['members_lost', 'transfer_partitions_total'],
+  processes: ['transfer_partitions_total', 'transfer_partitions_dropped_total'],
+  zones: ['cross_zone_bytes_total from=a to=b'],
+  upgrade1: ['upgraded_amid_load'],
+  upgrade2: ['upgraded_amid_load'],
+  upgrade3: ['upgraded_amid_load'],
 };

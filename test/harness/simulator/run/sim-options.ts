@@ -1,7 +1,9 @@
 import { availableParallelism } from 'node:os';
 import { parseArgs } from 'node:util';
 import { PROFILES } from './profiles.js';
+import { askedBy } from './run-names.js';
 import { SCENARIOS } from './simulate.js';
+import { MEMBERSHIPS } from './topologies.js';
 
 export const WORKLOADS: readonly string[] = [...Object.keys(PROFILES), ...SCENARIOS.keys()];
 
@@ -10,6 +12,8 @@ export const USAGE: string = `npm run sim -- [options]
   --seeds K        run K seeds; default 200, fresh ones unless --seed says where to begin
   --minutes M      virtual minutes of load in each run; default 0.1
   --workload NAME  ${WORKLOADS.join(', ')}; default: drawn from the seed
+                   A load draws its topology and its formats, unless suffixes name them, as in redis-moves-upgrade3:
+                   -${MEMBERSHIPS.join(', -')}; -zones; -formatN stays in format N, -upgradeN begins in it
   --trace          with --seed: print all that happens
   --processes P    default: one for each core`;
 
@@ -40,7 +44,7 @@ export function simOptionsOf(args: readonly string[]): SimOptions {
     },
   });
   const { workload } = values;
-  if (workload !== undefined && !WORKLOADS.includes(workload)) {
+  if (workload !== undefined && !SCENARIOS.has(workload) && askedBy(workload) === undefined) {
     throw new Error(`there is no workload ${workload}; there are ${WORKLOADS.join(', ')}`);
   }
   const seed = values.seed === undefined ? undefined : whole('--seed', values.seed, 0);

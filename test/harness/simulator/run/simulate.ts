@@ -1,4 +1,5 @@
-import type { ServerPart } from '@memdb/protocol';
+import { formatOf, type ServerPart } from '@memdb/protocol';
+import { FORMAT_FIRST, FORMAT_HIGHEST } from '../../../../src/model/cluster-format.js';
 import { testUuid } from '../../support/test-keys.js';
 import { CounterLoad } from '../actors/counter-load.js';
 import { Mover } from '../actors/mover.js';
@@ -28,12 +29,13 @@ import { WatermarkWatch } from '../checks/watermark-watch.js';
 import { BitRot } from '../faults/bit-rot.js';
 import { FaultPlan } from '../faults/fault-plan.js';
 import { LateEpochs } from '../faults/late-epochs.js';
-import { OlderNodes } from '../faults/older-nodes.js';
+import { drawFormats, type FormatLimits, type Formats, OlderNodes } from '../faults/older-nodes.js';
 import { SimCluster } from '../world/sim-cluster.js';
 import { SimWorld } from '../world/sim-world.js';
 import { SimZones } from '../world/sim-zones.js';
 import { Activity } from './activity.js';
-import { MUST_RISE, PROFILES, type Profile, profileNameOf } from './profiles.js';
+import { MUST_RISE, PROFILES, profileNameOf } from './profiles.js';
+import { type Asked, askedBy, suffixesOf } from './run-names.js';
 import { simulateAtomicClocks } from './simulate-atomic-clocks.js';
 import { simulateContest } from './simulate-contest.js';
 import { simulateCounterexamples } from './simulate-counterexamples.js';
@@ -54,6 +56,7 @@ import { simulateSentinel } from './simulate-sentinel.js';
 import { simulateServers } from './simulate-servers.js';
 import { simulateStarts } from './simulate-starts.js';
 import { simulateWakeUps } from './simulate-wake-ups.js';
+import { type Setup, setupOf } from './topologies.js';
 import { busyShare, Workload } from './workload.js';
 
 /** The load continues this long after all faults are healed, so that even the hardest run completes some work. */
@@ -88,7 +91,7 @@ const KEY_BYTES_MAX = 4096;
 
 export interface SimulateOptions {
   readonly seed: number;
-  /** Name of a profile; drawn from the seed when there is none. */
+  /** A load, a topology and formats (`askedBy`). What it does not name is drawn from the seed. */
   readonly workload?: string | undefined;
   /** Virtual minutes of load. */
   readonly minutes?: number | undefined;
@@ -100,6 +103,8 @@ export interface SimulateOptions {
 export interface RunReport {
   readonly seed: number;
   readonly workload: string;
+  /** The topology and the formats, as in a name. A scenario has none. */
+  readonly suffixes?: readonly string[];
   /** One message for each promise that did not hold. */
   readonly broken: readonly string[];
   /** The lines that the option `trace` asked for. */
@@ -154,8 +159,10 @@ export async function simulate(options: SimulateOptions): Promise<RunReport> {
   const world = new SimWorld(options.seed);
   const broken = new BrokenPromises(world);
   const journal = new Journal(world, options.trace !== undefined);
-  const workload = profileNameOf(options.workload, world.random);
-  const run = new Run(world, workload, options, broken, journal);
+  const asked = askedBy(options.workload);
+  if (asked === undefined) throw new Error(`no workload ${options.workload}: ${Object.keys(PROFILES).join(', ')}`);
+  const workload = profileNameOf(asked.load, world.random);
+  const run = new Run(world, { ...asked, load: workload }, options, broken, journal);
   try {
     await run.execute();
   } catch (error) {
@@ -168,6 +175,7 @@ export async function simulate(options: SimulateOptions): Promise<RunReport> {
   return {
     seed: options.seed,
     workload,
+    suffixes: run.suffixes,
     broken: broken.texts,
     trace: options.trace === 'all' ? journal.printAll() : journal.printAround(broken.all[0]),
     virtualMs: world.nowMs,
@@ -191,6 +199,7 @@ function checkShare(load: Workload, unknown: number, broken: BrokenPromises): vo
 
 class Run {
   readonly load: Workload;
+  readonly suffixes: readonly string[];
   readonly #counters: CounterLoad;
   readonly faults: FaultPlan;
   readonly #world: SimWorld;
@@ -216,12 +225,23 @@ class Run {
   readonly #watchers: readonly WatchActor[];
   readonly #followers: readonly SentinelFollower[];
   readonly #pages: PageCheck | undefined;
+  readonly #initialMembers: number;
+  readonly #formats: Formats;
+  #isUpgradedAmidLoad = false;
 
-  constructor(world: SimWorld, workload: string, options: SimulateOptions, broken: BrokenPromises, journal: Journal) {
+  constructor(
+    world: SimWorld,
+    asked: Asked & { readonly load: string },
+    options: SimulateOptions,
+    broken: BrokenPromises,
+    journal: Journal,
+  ) {
     const { random } = world;
-    const maker = PROFILES[workload];
-    if (maker === undefined) throw new Error(`no workload ${workload}: ${Object.keys(PROFILES).join(', ')}`);
-    const profile = maker(random);
+    const profile = setupOf(PROFILES[asked.load](random), asked.topology, random.fork('topology'));
+    const formatLimits = formatLimitsOf(profile);
+    this.#formats = asked.formats ?? drawFormats(formatLimits, random.fork('formats'));
+    this.suffixes = suffixesOf(profile, this.#formats);
+    this.#initialMembers = profile.nodes;
     if (profile.zoneRoundTripsMs !== undefined) world.network.divideInto(new SimZones(profile.zoneRoundTripsMs));
     this.#world = world;
     this.#broken = broken;
@@ -232,7 +252,9 @@ class Run {
     this.#loadMs = options.minutes === undefined ? profile.loadMs : options.minutes * 60_000;
     this.#keys = keysOf(profile.keys, profile.keyBytes);
     this.#evicts = profile.eviction !== 'reject';
-    this.#activity = new Activity(MUST_RISE[workload] ?? []);
+    this.#activity = new Activity([
+      ...new Set([asked.load, ...this.suffixes].flatMap((name) => MUST_RISE[name] ?? [])),
+    ]);
     const recovery = new RecoveryWatch(this.#keys, this.#forgets, broken);
     const epochs = new EpochWatch(broken);
     const { nodes, replicationFactor, spares, valueBytesMax, segmentBytes, partitions, compression } = profile;
@@ -240,10 +262,8 @@ class Run {
     const names = Array.from({ length: nodes + spares }, (_, index) => `n${index + 1}`);
     const drops = random.fork('drops');
     const { collections } = profile;
-    const lackOnlyCollections = collections !== undefined && random.chance(0.7);
-    // An older node that joins offers the highest format. Its peers would then send it pages.
-    const mayBeOlder = collections === undefined ? names : names.slice(0, nodes);
-    const older = new OlderNodes(world, mayBeOlder, nodes, asksForOlder(profile), broken, lackOnlyCollections);
+    const { hasProcesses } = formatLimits;
+    const older = new OlderNodes(world, names, nodes, { ...this.#formats, ...formatLimits }, broken);
     this.#pages = collections && new PageCheck(broken);
     this.#cluster = new SimCluster(world, {
       nodes: nodes + spares,
@@ -265,8 +285,8 @@ class Run {
       purgePace: profile.purgePace,
       features: older.features,
       formats: older.formats,
-      dropMs: profile.sparesAreProcesses === true ? () => drops.pick([0, 100, 600]) : undefined,
-      partOf: profile.sparesAreProcesses === true ? (name) => partOf(names.indexOf(name), profile) : undefined,
+      dropMs: hasProcesses ? () => drops.pick([0, 100, 600]) : undefined,
+      partOf: hasProcesses ? (name) => partOf(names.indexOf(name), profile) : undefined,
       onEnd: (name, node) => {
         bitRot.onEnd(name);
         recovery.onEnd(name, node);
@@ -274,6 +294,7 @@ class Run {
         this.load.custody.onEnd(name);
         this.#activity.onEnd(this.#cluster, name);
       },
+      isRetired: (name) => this.#mover?.isRetired(name) === true,
       onStarting: (name) => this.#mover?.onStarting(name),
       onRecovered: (name, node) => {
         recovery.onStart(name, node);
@@ -313,19 +334,23 @@ class Run {
     const bitRot = new BitRot(world, this.#cluster, journal);
     this.#bitRot = bitRot;
     const powerLoss = this.#lasting || this.#forgets;
-    const faultOptions = { powerLoss, intervalMs: faultMs, kinds: faults, bitRot, older };
+    const hasMoves = profile.membership !== 'fixed';
+    const mayHaveOneClock = nodes === 1 || profile.membersMin === 1;
+    const faultOptions = { powerLoss, hasMoves, mayHaveOneClock, intervalMs: faultMs, kinds: faults, bitRot, older };
     this.faults = new FaultPlan(world, this.#cluster, faultOptions, journal);
-    if (profile.moveMs !== 0) {
+    if (hasMoves) {
       const onWiped = (name: string): void => {
         recovery.forget(name);
-        older.formats.delete(name);
-        if (collections !== undefined) older.features.delete(name);
+        older.upgrade(name);
+        bitRot.forget(name);
         this.#serialWatch?.forget(name);
       };
       this.#mover = new Mover(world, this.#cluster, journal, {
         replicationFactors: profile.replicationFactors,
         intervalMs: profile.moveMs,
-        servers: profile.sparesAreProcesses === true ? nodes : undefined,
+        servers: hasProcesses ? nodes : undefined,
+        shrinksTo: profile.membership === 'shrinking' ? profile.membersMin : undefined,
+        mayKill: (name) => !bitRot.hasDamagedFile(name),
         onWiped,
       });
     }
@@ -372,6 +397,8 @@ class Run {
       ...this.#activity.total(this.#cluster),
       ...this.load.redis.activity,
       ...this.load.collections?.activity,
+      members_lost: Math.max(0, this.#initialMembers - this.#cluster.members.length),
+      upgraded_amid_load: Number(this.#isUpgradedAmidLoad),
       deep_trees: Number((this.#pages?.depth ?? 0) >= 3),
       backups: this.load.backups,
       sentinel_switches: this.#followers.reduce((sum, { switches }) => sum + switches, 0),
@@ -399,6 +426,7 @@ class Run {
       await world.play(endMs - (this.#loadMs * (CURSOR_CHECKS - check)) / CURSOR_CHECKS);
       this.#checkCursors();
     }
+    this.#isUpgradedAmidLoad = this.#formats.upgrades && this.#format === FORMAT_HIGHEST;
     this.faults.heal();
     await world.play(world.nowMs + CALM_MS);
     const moreMax = world.network.zones === undefined ? CALM_MORE_MAX : CALM_MORE_IN_ZONES_MAX;
@@ -417,6 +445,7 @@ class Run {
       this.#broken.add(`owners still change, or a node is not admitted, ${MOVED_MS / 1000} s after everything healed`);
     }
     this.#cluster.awaitReady();
+    await this.#judgeFormat();
     await this.#judgeSentinels();
     await this.#judgeWatchers();
     await this.#judgeRedis();
@@ -424,6 +453,22 @@ class Run {
     await this.load.collections?.readAll();
     this.#judge();
     await this.#judgeCollections();
+  }
+
+  get #format(): number {
+    const { topology } = this.#cluster;
+    return topology === undefined ? 0 : formatOf(topology);
+  }
+
+  /** Once all nodes are upgraded the format is the highest, unless `cluster.format` holds it. */
+  async #judgeFormat(): Promise<void> {
+    const world = this.#world;
+    const expected = this.#formats.upgrades ? FORMAT_HIGHEST : this.#formats.first;
+    for (let waitedMs = 0; waitedMs < SETTLE_MS && this.#format < expected; waitedMs += STEP_MS) {
+      await world.play(world.nowMs + STEP_MS);
+    }
+    if (this.#format !== expected) this.#broken.add(`the cluster ends in format ${this.#format}, not ${expected}`);
+    this.#cluster.awaitReady();
   }
 
   /** Nodes at rest hold exactly the pages of their roots. The collections are the same after a restart of all nodes. */
@@ -554,17 +599,16 @@ class Run {
 }
 
 /** Assigns the spare nodes to the servers of the initial members, round robin. */
-function partOf(index: number, { nodes, spares }: Profile): ServerPart {
+function partOf(index: number, { nodes, spares }: Setup): ServerPart {
   const server = index % nodes;
   const processes = Math.ceil((nodes + spares - server) / nodes);
   return { sibling: testUuid(server), process: Math.floor(index / nodes) + 1, processes };
 }
 
-/** Whether some nodes run an older release; undefined: drawn at random. */
-function asksForOlder({ faults, sparesAreProcesses }: Profile): boolean | undefined {
-  if (sparesAreProcesses === true) return false;
-  if (faults?.always.includes('mixed-versions')) return true;
-  return faults?.others === false ? false : undefined;
+function formatLimitsOf({ faults, formatMin = FORMAT_FIRST, membership }: Setup): FormatLimits {
+  // An upgrade restarts nodes, which a load with a closed list of faults has not asked for.
+  const isMixed = faults?.always.includes('mixed-versions') === true || (faults?.others === false ? false : undefined);
+  return { formatMin, isMixed, hasProcesses: membership === 'processes' };
 }
 
 /** Keys padded to `bytes`. One key has the maximum length, and one is not ASCII. */

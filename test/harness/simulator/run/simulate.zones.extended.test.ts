@@ -1,11 +1,10 @@
 import test from 'ava';
 import { simulate } from './simulate.js';
 
-/** A hot plain key, serial keys at unequal distances, and a run that is slow while partitions move. */
 const RUNS = [
-  { workload: 'zones', seed: 21 },
+  { workload: 'hot-zones', seed: 21 },
   { workload: 'serial-zones', seed: 4 },
-  { workload: 'serial-zones', seed: 22 },
+  { workload: 'redis-moves-zones', seed: 22 },
 ];
 
 for (const { workload, seed } of RUNS) {

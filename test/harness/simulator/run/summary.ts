@@ -18,16 +18,18 @@ export class Summary {
   /** By fault kind: the runs that drew it, and the runs in which it took effect. */
   readonly #drawn: Map<string, number> = new Map();
   readonly #tookEffect: Map<string, number> = new Map();
-  /** By load: its runs, and the runs in which each of its `MUST_RISE` metrics rose. */
+  /** By load or suffix: its runs, and the runs in which each of its `MUST_RISE` metrics rose. */
   readonly #loads: Map<string, number> = new Map();
   readonly #rose: Map<string, number> = new Map();
 
   add(report: RunReport): void {
     this.runs++;
-    this.#loads.set(report.workload, (this.#loads.get(report.workload) ?? 0) + 1);
-    for (const [metric, count] of Object.entries(report.activity)) {
-      const name = `${report.workload}: ${metric}`;
-      if (count > 0) this.#rose.set(name, (this.#rose.get(name) ?? 0) + 1);
+    for (const load of new Set([report.workload, ...(report.suffixes ?? [])])) {
+      this.#loads.set(load, (this.#loads.get(load) ?? 0) + 1);
+      for (const metric of MUST_RISE[load] ?? []) {
+        const name = `${load}: ${metric}`;
+        if (report.activity[metric] > 0) this.#rose.set(name, (this.#rose.get(name) ?? 0) + 1);
+      }
     }
     this.operations += report.operations;
     this.done += report.done;

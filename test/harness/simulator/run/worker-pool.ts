@@ -3,23 +3,28 @@ import { fileURLToPath } from 'node:url';
 import type { RunReport, SimulateOptions } from './simulate.js';
 
 const WORKER = fileURLToPath(new URL('./sim-worker.js', import.meta.url));
+/** A run executes much code a few times, and most of its objects die young. */
+const V8_FLAGS = ['--always-sparkplug', '--min-semi-space-size=64', '--max-semi-space-size=64', '--single-threaded-gc'];
 
 /** Processes that run seeds side by side. */
 export class WorkerPool {
   readonly #workers: ChildProcess[];
+  readonly #mutant: string | undefined;
   /** Workers that have loaded the simulator. */
   readonly #ready: WeakSet<ChildProcess> = new WeakSet();
 
   constructor(processes: number, mutant?: string) {
-    this.#workers = Array.from({ length: processes }, () => fork(WORKER, mutant === undefined ? [] : [mutant]));
+    this.#mutant = mutant;
+    this.#workers = Array.from({ length: processes }, () => this.#fork());
   }
 
   /**
    * Runs the seeds that `next` returns, each on the first free process, until it returns undefined. Passes every report
-   * to `onReport`. Rejects if a process exits.
+   * to `onReport`. A seed that ends its process has failed, and the next one gets a new process. Rejects if a process
+   * cannot load the simulator.
    */
   async run(next: () => SimulateOptions | undefined, onReport: (report: RunReport) => void): Promise<void> {
-    await Promise.all(this.#workers.map((worker) => this.#runOn(worker, next, onReport)));
+    await Promise.all(this.#workers.map((_, index) => this.#runOn(index, next, onReport)));
   }
 
   /** Runs one seed. */
@@ -34,14 +39,16 @@ export class WorkerPool {
   }
 
   close(): void {
-    for (const worker of this.#workers) worker.kill();
+    for (const worker of this.#workers) worker.removeAllListeners().kill();
   }
 
-  #runOn(
-    worker: ChildProcess,
-    next: () => SimulateOptions | undefined,
-    onReport: (report: RunReport) => void,
-  ): Promise<void> {
+  #fork(): ChildProcess {
+    const execArgv = [...process.execArgv, ...V8_FLAGS];
+    return fork(WORKER, this.#mutant === undefined ? [] : [this.#mutant], { execArgv });
+  }
+
+  #runOn(index: number, next: () => SimulateOptions | undefined, onReport: (report: RunReport) => void): Promise<void> {
+    const worker = this.#workers[index];
     return new Promise((resolve, reject) => {
       let options: SimulateOptions | undefined;
       const proceed = (): void => {
@@ -57,9 +64,18 @@ export class WorkerPool {
         proceed();
       });
       worker.on('exit', (code, signal) => {
-        reject(new Error(`a process of the simulator ended (${signal ?? code}) at seed ${options?.seed ?? 'none'}`));
+        const ended = `the process of the simulator ended (${signal ?? code})`;
+        if (options === undefined) return reject(new Error(ended));
+        onReport(reportOfEnd(options, ended));
+        this.#workers[index] = this.#fork();
+        resolve(this.#runOn(index, next, onReport));
       });
       if (this.#ready.has(worker)) proceed();
     });
   }
+}
+
+function reportOfEnd({ seed, workload = 'unknown' }: SimulateOptions, text: string): RunReport {
+  const nothing = { virtualMs: 0, operations: 0, done: 0, unknown: 0, faults: {}, activity: {}, hash: '' };
+  return { seed, workload, broken: [text], trace: [], faultKinds: [], ...nothing };
 }

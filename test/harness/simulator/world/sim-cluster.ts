@@ -60,6 +60,8 @@ export interface SimClusterOptions {
   /** `onEnd`: a process is about to end, for any reason. `onRecovered`: a process has read its log. */
   readonly onEnd?: (name: string, node: Node) => void;
   readonly onRecovered?: (name: string, node: Node) => void;
+  /** Whether a machine is gone for good, so that starting it does nothing. */
+  readonly isRetired?: (name: string) => boolean;
   /** Called before a process starts. */
   readonly onStarting?: (name: string) => void;
   /** Every line that a node logs. */
@@ -146,6 +148,7 @@ export class SimCluster {
   /** Starts nodes. `host` (to listen on) and `advertised` default to the node's name. Throws if a start fails. */
   start(names: readonly string[] = this.names, host?: string, advertised?: string): void {
     for (const name of names) {
+      if (this.#options.isRetired?.(name) === true) continue;
       this.#options.onStarting?.(name);
       const ports = this.world.createPorts(name, this.#options.redis || this.#options.awaits);
       this.#ports.set(name, ports);
