@@ -77,6 +77,7 @@ export class Broker {
   readonly #publishers: Map<PeerLink, PublishingPeer> = new Map();
   /** The topics whose local subscriber counts have changed since the last update that was sent to the peers. */
   readonly #changedTopics: Set<string> = new Set();
+  #gapMs: number = Number.NEGATIVE_INFINITY;
   #lastUpdateNumber = 0;
   #waiting: { readonly change: number; readonly done: () => void }[] = [];
   readonly #published: Counter;
@@ -263,7 +264,13 @@ export class Broker {
     this.#options.turn.wake();
   }
 
+  /** Whether listeners were told of a gap within the last `ms` milliseconds. */
+  hadGapWithin(ms: number): boolean {
+    return this.#options.turn.nowMs - this.#gapMs < ms;
+  }
+
   #reportPossibleMessageLoss(isOfChannels: boolean): void {
+    this.#gapMs = this.#options.turn.nowMs;
     const struck = [...this.#listeners].filter(([topic]) => isOfChannels || topic.startsWith(TopicKind.ready));
     for (const listener of new Set(struck.flatMap(([, listeners]) => [...listeners]))) listener.onGap();
   }

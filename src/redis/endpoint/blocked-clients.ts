@@ -190,7 +190,8 @@ export class BlockedClients {
 
   readonly #sweep = (): void => {
     const { broker, timers, isFullyLinked } = this.#options;
-    const mayMissPushes = !isFullyLinked();
+    // A returning node's streams may yet decide a proposal that it has given up, and then nobody notifies.
+    const mayMissPushes = !isFullyLinked() || broker.hadGapWithin(2 * SWEEP_MS);
     for (const [name, key] of this.#keys) {
       if (mayMissPushes) key.onGap();
       if (key.clients.size === 0 && !key.wasUsed) {

@@ -1,4 +1,4 @@
-import { Namespace, SerialContent } from '@memdb/protocol';
+import { Namespace, SerialContent, type SerialState } from '@memdb/protocol';
 import { hasAccepted } from '../../../../src/model/acceptor-rules.js';
 import type { Words } from '../../../redis/support/raw-redis.js';
 import { RedisConnection } from '../actors/redis-connection.js';
@@ -8,10 +8,11 @@ import type { SimPorts } from '../world/sim-world.js';
 import { ClientRun } from './client-run.js';
 import type { RunReport, SimulateOptions } from './simulate.js';
 
-const INCIDENTS = 12;
+const INCIDENTS = 18;
 const FAULTS = ['none', 'slow-there', 'slow-back', 'lost-link', 'no-link', 'crash'] as const;
 /** Time for a wake-up once the fault is over: less than the interval at which a node without a link polls. */
 const WAKE_MS = 1500;
+const POLL_MS = 5000;
 const STEP_MS = 20;
 
 /**
@@ -41,18 +42,83 @@ class Run extends ClientRun {
     return Promise.resolve();
   }
 
-  protected async incident(count: number): Promise<void> {
+  protected incident(count: number): Promise<void> {
+    return count % 6 < 4 ? this.#pushAndPublish(count) : this.#appendUnsent(count);
+  }
+
+  /**
+   * A proposer dies with an entry in its log that it has sent to nobody. The reader's next try finds nothing, and
+   * afterwards the entry may yet be decided: by the restarted node's streams, or by a round that finds it.
+   */
+  async #appendUnsent(count: number): Promise<void> {
+    const { world, random } = this;
+    const cluster = this.#cluster;
+    const here = random.pick(cluster.names);
+    const there = random.pick(cluster.names.filter((name) => name !== here));
+    const { hashed, key, greeting } = this.#keyAt(there, count);
+    const decider = random.pick(['stream', 'late-stream', 'round']);
+    this.begin('unsent', `${key}, from ${there} to ${here}, decided by a ${decider}`);
+    const [reader] = await this.#connect(here, 1, greeting);
+    const [producer] = await this.#connect(there, 1, greeting);
+    for (const id of ['1-1', '1-2']) {
+      this.#send(producer, ['XADD', key, id, 'field', 'seen']);
+      await this.pass(100);
+    }
+    const { counter } = this.#decidedState(hashed)?.stamp ?? { counter: Number.POSITIVE_INFINITY };
+    this.#send(reader, ['XREAD', 'BLOCK', '0', 'STREAMS', key, '1-2']);
+    await this.pass(100);
+
+    for (const other of cluster.names) if (other !== there) world.cut(there, other, { oneWay: true });
+    this.#send(producer, ['XADD', key, '1-3', 'field', 'unsent']);
+    await this.pass(100);
+    cluster.crash(there, { powerLoss: false });
+    for (const other of cluster.names) if (other !== there) world.reset(there, other);
+    world.heal();
+    await this.pass(100);
+    // The other replicas answer the reader first.
+    for (const other of cluster.names) if (other !== there) world.network.link(there, other).detour(10);
+    cluster.start([there]);
+    world.runUntil(() => cluster.node(there).replication !== undefined, world.nowMs + 10 * WAKE_MS);
+    const streams = decider === 'stream' ? [] : (cluster.node(there).replication?.streams ?? []);
+    for (const stream of streams) if (stream !== undefined) stream.flush = () => {};
+    await this.#until(() => this.#areReady, 10 * WAKE_MS);
+    await this.pass(100);
+    const [other] = await this.#connect(there, 1, greeting);
+    // This write changes nothing, and takes a round.
+    if (decider === 'round') this.#send(other, ['XDEL', key, '9-9']);
+    await this.pass(100);
+    for (const stream of streams) if (stream !== undefined) Reflect.deleteProperty(stream, 'flush');
+    world.heal();
+
+    await this.pass(600);
+    const isAsleep = (): boolean => reader.pending > 0 && (this.#decidedState(hashed)?.stamp.counter ?? 0) > counter;
+    // No proposer learns that a stream has decided the entry, so only a poll finds it.
+    const withinMs = decider === 'round' ? WAKE_MS : WAKE_MS + POLL_MS;
+    if (!(await this.#until(() => !isAsleep(), withinMs))) this.fail(`${key}: a reader sleeps beside an entry`);
+    for (const connection of [reader, producer, other]) connection.close();
+    cluster.awaitReady();
+  }
+
+  /** A new key with a replica at `name`. Every other one is the only key of an atomic database. */
+  #keyAt(name: string, count: number): { hashed: HashedKey; key: string; greeting: Words[] } {
+    const isAtomic = count % 2 === 1;
+    const names = isAtomic ? () => rootKeyOf(++this.#database) : `jobs-${count}`;
+    const hashed = keyWithReplicas(this.#cluster, (replicas) => replicas.includes(name), names);
+    if (!isAtomic) return { hashed, key: hashed.key, greeting: [] };
+    return { hashed, key: `jobs-${count}`, greeting: [['SELECT', `${this.#database}`]] };
+  }
+
+  get #areReady(): boolean {
+    return this.#cluster.names.every((name) => this.#cluster.node(name).notReadyReason() === undefined);
+  }
+
+  async #pushAndPublish(count: number): Promise<void> {
     const { world, random } = this;
     const cluster = this.#cluster;
     const here = random.pick(cluster.names);
     const there = random.pick(cluster.names.filter((name) => name !== here));
     const fault = random.pick(FAULTS);
-    // Every other list is the only key of an atomic database.
-    const isAtomic = count % 2 === 1;
-    const names = isAtomic ? () => rootKeyOf(++this.#database) : `jobs-${count}`;
-    const hashed = keyWithReplicas(cluster, (replicas) => replicas.includes(there), names);
-    const key = isAtomic ? `jobs-${count}` : hashed.key;
-    const greeting = isAtomic ? [['SELECT', `${this.#database}`]] : [];
+    const { hashed, key, greeting } = this.#keyAt(there, count);
     const what = `${key}, from ${there} to ${here}`;
     this.begin(fault, what);
     const waiters = await this.#connect(here, 1 + random.below(3), greeting);
@@ -83,13 +149,11 @@ class Run extends ClientRun {
     world.heal();
     await this.pass(STEP_MS);
     if (fault === 'crash') cluster.start([there]);
-    await this.#until(
-      () => cluster.names.every((name) => cluster.node(name).notReadyReason() === undefined),
-      10 * WAKE_MS,
-    );
+    await this.#until(() => this.#areReady, 10 * WAKE_MS);
 
     await this.pass(600);
-    const isAsleep = (): boolean => waiters.some(({ pending }) => pending > 0) && this.#hasDecidedElements(hashed);
+    const isAsleep = (): boolean =>
+      waiters.some(({ pending }) => pending > 0) && this.#decidedState(hashed) !== undefined;
     if (!(await this.#until(() => !isAsleep(), WAKE_MS))) this.fail(`${what}: a waiter sleeps after ${fault}`);
     const isMissed = (): boolean => isListening && published[0]?.[0] === ':' && !isHeard && !subscriber.isClosed;
     if (!(await this.#until(() => !isMissed(), WAKE_MS))) this.fail(`${what}: a message is missed after ${fault}`);
@@ -118,11 +182,11 @@ class Run extends ClientRun {
     return isDone();
   }
 
-  /** Whether two of the three replicas have voted for one state of the key that has elements. */
-  #hasDecidedElements({ hash, view, bytes }: HashedKey): boolean {
+  /** The state of the key for which two of the three replicas have voted, if it has elements. */
+  #decidedState({ hash, view, bytes }: HashedKey): SerialState | undefined {
     const votes = this.#cluster.names
       .flatMap((name) => this.#cluster.node(name).store?.serial.read(Namespace.key, hash, view, 0, bytes.length) ?? [])
       .filter(({ isVote, content }) => isVote && content === SerialContent.value);
-    return votes.some(({ accepted }) => votes.filter((vote) => hasAccepted(vote, accepted)).length >= 2);
+    return votes.find(({ accepted }) => votes.filter((vote) => hasAccepted(vote, accepted)).length >= 2);
   }
 }
