@@ -1,14 +1,15 @@
-import { readdirSync, readFileSync } from 'node:fs';
+import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { dirname, join } from 'node:path';
 import { root } from './staging.js';
 
-/** Lua comes as a file of WebAssembly, which is copied and not bundled. */
-export const LUA = 'wasmoon-lua5.1';
+/** Binaries that are not bundled. Lua is copied; the optional codec is copied for Debian, and installed by npm. */
+const BINARIES = ['wasmoon-lua5.1', 'lz4-napi'];
 
 /** The folders of all packages of which the program or its dashboard contains a part. */
 export function bundledPackages(): string[] {
-  return [...new Set([...inProgram(), ...inDashboard(), join(root, 'node_modules', LUA)])].sort();
+  const binaries = BINARIES.map((name) => join(root, 'node_modules', name)).filter((folder) => existsSync(folder));
+  return [...new Set([...inProgram(), ...inDashboard(), ...binaries])].sort();
 }
 
 /** The files below a folder whose names match. */

@@ -7,14 +7,14 @@ import { MAINTAINER } from './debian-control.js';
 import { APACHE_TERMS, noticesOf } from './notices.js';
 import { readManifest, root } from './staging.js';
 
-/** Writes what Debian's policy wants of every package: copyright, changelog and manual page. `codec` is a package's folder. */
-export function writeDocuments(staging: string, codec: string): void {
+/** Writes what Debian's policy wants of every package: copyright, changelog and manual page. */
+export function writeDocuments(staging: string): void {
   const write = (name: string, text: string): void => {
     const path = join(staging, 'usr/share', name);
     mkdirSync(dirname(path), { recursive: true });
     writeFileSync(path, name.endsWith('.gz') ? gzipSync(text, { level: 9 }) : text);
   };
-  const notices = noticesOf([...bundledPackages(), codec]).replaceAll(
+  const notices = noticesOf(bundledPackages()).replaceAll(
     new RegExp(APACHE_TERMS, 'g'),
     'The Apache License 2.0 is in /usr/share/common-licenses/Apache-2.0.',
   );

@@ -34,7 +34,7 @@ export function packDebian(target: string): string | undefined {
       const text = readFileSync(join(root, 'etc/memdb', unit), 'utf8').replaceAll('/usr/local/bin/', '/usr/bin/');
       writeFileSync(at(`lib/systemd/system/${unit}`), text);
     }
-    writeDocuments(staging, at('usr/lib/memdb/node_modules/lz4-napi'));
+    writeDocuments(staging);
     const control = controlOf(staging, architecture);
     mkdirSync(at('DEBIAN'));
     writeFileSync(at('DEBIAN/control'), control);

@@ -1,9 +1,11 @@
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { bundledPackages, filesIn, LUA } from './bundled-packages.js';
+import { bundledPackages, filesIn } from './bundled-packages.js';
+import { COMPILED_PARTS } from './compiled-parts.js';
+import { root } from './staging.js';
 
-/** The package's licence, MIT, is also that of the Lua in it. */
-const LUA_COPYRIGHT = 'Lua 5.1, Copyright (C) 1994-2012 Lua.org, PUC-Rio';
+/** No bundled package has the ISC licence, so its terms come from a development dependency. */
+const ISC_FILE = 'node_modules/yaml/LICENSE';
 
 /** The terms of the Apache licence, without its appendix. */
 export const APACHE_TERMS: RegExp = /Apache License\s+Version 2\.0, January 2004[\s\S]*?END OF TERMS AND CONDITIONS/;
@@ -11,6 +13,7 @@ export const APACHE_TERMS: RegExp = /Apache License\s+Version 2\.0, January 2004
 const TERMS: Readonly<Record<string, RegExp | undefined>> = {
   'Apache-2.0': APACHE_TERMS,
   'BSD-3-Clause': /Redistribution and use in source[\s\S]*?Neither the name[\s\S]*?SUCH DAMAGE\./,
+  ISC: /Permission to use, copy, modify[\s\S]*?PERFORMANCE OF\s+THIS SOFTWARE\./,
   MIT: /Permission is hereby granted[\s\S]*?DEALINGS IN THE\s+SOFTWARE\./,
 };
 /** A block comment, or a run of line comments, that begins a line. */
@@ -30,18 +33,20 @@ export function writeNotices(file: string): void {
 }
 
 /**
- * The licence files of the packages in `folders`, and the notices in their code, which the bundler drops.
+ * The licence files of the packages in `folders`, the notices in their code, which the bundler drops, and those of
+ * what is compiled into their binaries.
  *
  * @throws if the terms or the copyright holder of a package cannot be found, so that nothing is released without them.
  */
 export function noticesOf(folders: readonly string[]): string {
-  const notices = folders.map(noticeOf);
+  const notices = folders.flatMap(noticesOfPackage);
   const files = notices.flatMap(({ hasLicenceFile, texts }) => (hasLicenceFile ? texts.slice(0, 1) : []));
+  files.push(read(root, ISC_FILE));
   const sections = notices.map((notice) => [notice.title, ...completed(notice, files)].join('\n\n'));
   return `MemDB contains code of these packages.\n\n${sections.join(`\n\n${'-'.repeat(72)}\n\n`)}\n`;
 }
 
-function noticeOf(folder: string): Notice {
+function noticesOfPackage(folder: string): Notice[] {
   const { name, version, license } = JSON.parse(read(folder, 'package.json')) as Record<
     'name' | 'version' | 'license',
     string
@@ -53,13 +58,16 @@ function noticeOf(folder: string): Notice {
     .flatMap((code) => code.match(COMMENT) ?? [])
     .filter((comment) => /\bCopyright\b/.test(comment))
     .map((comment) => comment.replaceAll(/^[ \t]*(\/\/|\/\*[*!]*|\*(?!\/)) ?|\**\*\/$/gm, '').trim());
-  const texts = [
-    ...files.sort().map((file) => read(folder, file)),
-    ...(name === LUA ? [LUA_COPYRIGHT] : []),
-    ...inCode,
-  ];
+  const texts = [...files.sort().map((file) => read(folder, file)), ...inCode];
   const title = `${name} ${version} (${license})`;
-  return { folder, title, license, hasLicenceFile: files.length > 0, texts: [...new Set(texts)] };
+  const parts = (COMPILED_PARTS[name] ?? []).map((part) => ({
+    folder,
+    title: `${part.name}, in ${name} (${part.license})`,
+    license: part.license,
+    hasLicenceFile: false,
+    texts: [part.holders.map((holder) => `Copyright (c) ${holder}`).join('\n')],
+  }));
+  return [{ folder, title, license, hasLicenceFile: files.length > 0, texts: [...new Set(texts)] }, ...parts];
 }
 
 /** Some packages only name their licence. They get its terms from the licence file of another. */

@@ -2,7 +2,7 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import test from 'ava';
-import { bundledPackages } from '../../scripts/release/bundled-packages.js';
+import { bundledPackages, filesIn } from '../../scripts/release/bundled-packages.js';
 import { nodeDependencies } from '../../scripts/release/debian-control.js';
 import { noticesOf } from '../../scripts/release/notices.js';
 import { root } from '../../scripts/release/staging.js';
@@ -23,6 +23,16 @@ test('every bundled package has the terms of its licence in the notices, and a c
   t.regex(byName.get('@bufbuild/protobuf') ?? '', /^Copyright 2008 Google Inc.*\n\nRedistribution and use/m);
 });
 
+test('Lua and each Rust crate in the codec have a notice of their own, with holder and terms', (t) => {
+  const notices = noticesOf(bundledPackages());
+  const crates = filesIn(join(root, 'node_modules/@antoniomuso'), /\.node$/).flatMap((binary) =>
+    [...readFileSync(binary, 'latin1').matchAll(/\/([\w-]+)-\d+\.\d+\.\d+\/src\//g)].map(([, name]) => name),
+  );
+  t.true(crates.includes('lz4_flex'));
+  for (const name of new Set(['Lua 5.1', 'musl', 'Rust standard library', 'mimalloc', ...crates]))
+    t.regex(notices, new RegExp(`^${name}, in .*\n\n(Copyright .*\n)+\nPermission `, 'm'), name);
+});
+
 test('the release fails if the licence text or copyright holder of a bundled package is missing', (t) => {
   const folder = mkdtempSync(join(tmpdir(), 'memdb-notices-'));
   t.teardown(() => rmSync(folder, { recursive: true }));
@@ -30,7 +40,7 @@ test('the release fails if the licence text or copyright holder of a bundled pac
     writeFileSync(join(folder, 'package.json'), JSON.stringify({ name: 'bare', version: '1.0.0', license }));
     noticesOf([join(root, 'node_modules/commander'), folder]);
   };
-  t.throws(noticesFor('ISC'), { message: /^bare 1.0.0 \(ISC\) has no licence file/ });
+  t.throws(noticesFor('Zlib'), { message: /^bare 1.0.0 \(Zlib\) has no licence file/ });
   t.throws(noticesFor('MIT'), { message: /names no copyright holder/ });
 });
 
