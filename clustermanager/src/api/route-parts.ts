@@ -1,8 +1,12 @@
-import { createRoute, OpenAPIHono, type RouteConfig, type z } from '@hono/zod-openapi';
+import { createRoute, OpenAPIHono, type RouteConfig, z } from '@hono/zod-openapi';
 import type { MiddlewareHandler } from 'hono';
 import { strictObjectSchema } from '../requests/exact-schema.js';
 import { type ApiError, badRequest, problemSchema } from '../requests/problem.js';
+import { schemaMessage } from '../requests/schema-messages.js';
 import type { Api, ApiEnvironment } from './environment.js';
+
+// The framework offers no place for messages but the library's configuration.
+z.config({ customError: schemaMessage });
 
 /** A router that validates each request against the schemas of its route. */
 export function newApi(): Api {

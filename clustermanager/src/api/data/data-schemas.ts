@@ -10,7 +10,7 @@ import { base64Schema, hasOneValue, keyQuery, ONE_VALUE } from '../../requests/s
 
 /** A time to live. The unit is required, so that seconds cannot be mistaken for milliseconds. */
 const ttlSchema = z
-  .string()
+  .string('it must be text with a unit, such as "60s" or "500ms"')
   .refine(
     (ttl) => (parseDurationMs(ttl) ?? 0) >= 1,
     'it is a time from 1ms on with its unit, such as 500ms, 30s, 5m, 2h or 7d',
@@ -19,7 +19,10 @@ const ttlSchema = z
 
 const expiry = {
   ttl: ttlSchema.optional(),
-  expiresAt: z.string().optional().describe('instead of ttl: when the value expires, such as 2027-01-31T12:00:00Z'),
+  expiresAt: z
+    .string('it must be a time with its zone, such as "2027-01-31T12:00:00Z"')
+    .optional()
+    .describe('instead of ttl: when the value expires, such as 2027-01-31T12:00:00Z'),
 };
 
 /** Reads the `ttl` or `expiresAt` of a write. Throws ApiError. */
@@ -68,9 +71,11 @@ export const listSchema = z
   })
   .openapi('KeyPage');
 
+const AMOUNT_RULE = 'it must be a whole number of 64 bits, in quotes beyond 2^53';
+
 export const amountSchema = strictObjectSchema({
   amount: z
-    .union([z.int(), z.string().regex(/^-?\d{1,19}$/)])
+    .union([z.int(AMOUNT_RULE), z.string().regex(/^-?\d{1,19}$/, AMOUNT_RULE)], AMOUNT_RULE)
     .optional()
     .describe('a whole number of 64 bits, as text beyond 2^53; 1 when absent. Negative ones subtract'),
 });
