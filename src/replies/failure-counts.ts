@@ -1,4 +1,4 @@
-import { OPERATIONS, operationName } from '../model/operation-table.js';
+import { isRead, OPERATIONS, operationName } from '../model/operation-table.js';
 import type { Counter, Telemetry } from '../ports/telemetry.js';
 
 /** Error codes that a well-formed request can get. */
@@ -29,7 +29,8 @@ export class FailureCounts {
   /** Counts a failed operation by its error code and outcome. Opcodes that do not access client data are ignored. */
   count(opcode: number, { code, outcome }: { readonly code: string; readonly outcome: string }): void {
     const operation = operationName(opcode);
-    if (operation === undefined) return;
+    // A read that finds a collection has its answer: MGET, an export and the key browser go on from there.
+    if (operation === undefined || (code === 'wrong-type' && isRead(opcode))) return;
     this.#getOrCreateCounter(operation, code, outcome).value++;
     this.#totalsByErrorCode.set(code, this.total(code) + 1);
   }

@@ -1,4 +1,5 @@
 import test from 'ava';
+import { OPERATIONS } from '../../src/model/operation-table.js';
 import { dashboardModule, dashboardStyles } from '../harness/support/dashboard-module.js';
 
 interface ZonedNode {
@@ -125,4 +126,20 @@ test('all chart line colours are distinguishable from each other', (t) => {
       }
     }
   }
+});
+
+interface OperationKinds {
+  readonly operationColors: (kinds: readonly string[]) => string[];
+  readonly operationLabel: (kind: string) => string;
+}
+
+test('no two operations in a chart share a colour, and each has a name that a user knows', async (t) => {
+  const { operationColors, operationLabel } = await dashboardModule<OperationKinds>('operation-kinds.ts');
+  const kinds = [...OPERATIONS.filter(({ effect }) => effect !== undefined).map(({ name }) => name), 'ofALaterRelease'];
+  for (let first = 0; first < kinds.length; first++) {
+    const colors = operationColors([...kinds, ...kinds].slice(first, first + 6));
+    t.is(new Set(colors.map((color) => themes().light[color.slice(2)] ?? t.fail(color))).size, 6);
+  }
+  const unlabelled = kinds.filter((kind) => operationLabel(kind) === kind);
+  t.deepEqual(unlabelled, ['get', 'set', 'delete', 'scan', 'ofALaterRelease']);
 });

@@ -1,8 +1,9 @@
 import type { ClusterTopology } from '@memdb/client';
-import { formatOf, formatUuid, newestAtomicDatabases, tightestLimit } from '@memdb/protocol';
+import { formatOf, formatUuid, tightestLimit } from '@memdb/protocol';
 import type { z } from 'zod';
 import type { clusterSchema, nodeSchema, ringSchema } from '../requests/schemas.js';
 import { healthOf, isServing, limitsOf } from './health.js';
+import { countKeys, keysOfNode } from './key-counts.js';
 import type { NodeStatus } from './node-report.js';
 import type { NodeView } from './node-view.js';
 import { reconfigurationText } from './reconfiguration-text.js';
@@ -27,11 +28,8 @@ export function describeCluster(watcher: Watcher, { name, lastError, nowMs }: Cl
   const sum = (read: (node: NodeView) => number | undefined): number =>
     live.reduce((total, node) => total + (read(node) ?? 0), 0);
   const operations = Object.values(rates.latest?.operations ?? {});
-  const copies = sum((node) => node.status?.storage?.keys);
-  // The shares of the live nodes give the average number of live replicas of a key.
   const shares = replicaSharesByNode(topology);
-  const liveShare = live.reduce((total, { number }) => total + (shares.get(number) ?? 0), 0);
-  const liveReplicasPerKey = liveShare * (topology?.replicas ?? 1);
+  const counted = live.map(({ number, status }) => ({ status, share: shares.get(number) ?? 0 }));
   return {
     name,
     id: topology && formatUuid(topology.clusterId),
@@ -46,8 +44,7 @@ export function describeCluster(watcher: Watcher, { name, lastError, nowMs }: Cl
     underReplicated,
     unavailable,
     nodes: { total: nodes.length, up: live.length },
-    keys: liveReplicasPerKey === 0 ? 0 : Math.round(copies / liveReplicasPerKey),
-    atomicDatabases: newestAtomicDatabases(live.flatMap(({ status }) => status?.atomicDatabases ?? [])),
+    ...countKeys(counted, topology?.replicas ?? 1),
     liveBytes: sum((node) => node.status?.storage?.liveBytes),
     residentBytes: sum((node) => node.status?.residentBytes),
     diskBytes: sum((node) => node.status?.storage?.logBytesOnDisk),
@@ -133,7 +130,7 @@ function describeStatus(
     uptimeMs: isLive && startedAtMs !== undefined ? Math.max(0, nowMs - startedAtMs) : undefined,
     load: isLive ? load : undefined,
     storage: storage && {
-      keys: storage.keys,
+      keys: keysOfNode(status),
       tombstones: storage.tombstones,
       liveBytes: storage.liveBytes,
       deadBytes: storage.deadBytes,

@@ -61,6 +61,7 @@ export const statusSchema = z.looseObject({
   eventLoopDelaySeconds: z.number().optional(),
   members: z.array(memberSchema),
   storage: storageSchema.optional(),
+  keyspace: z.looseObject({ databases: z.array(z.looseObject({ keys: z.number() })) }).optional(),
   atomicDatabases: z.array(atomicDatabaseSchema).optional(),
   limits: z.array(limitSchema).optional(),
   transfer: z.looseObject({ partitions: z.number(), filled: z.number(), bytesTaken: z.number() }).optional(),

@@ -81,8 +81,11 @@ export const clusterSchema = z
     underReplicated: z.number().int().describe('partitions of which a replica does not answer'),
     unavailable: z.number().int().describe('partitions of which no majority answers: no quorum'),
     nodes: z.object({ total: z.number().int(), up: z.number().int() }),
-    keys: z.number().describe('approximate: stored keys divided by the replication factor'),
-    atomicDatabases: z.array(atomicDatabaseSchema).describe('those that have keys; each counts as one in `keys`'),
+    keys: z.number().describe('approximate, of all databases'),
+    databases: z
+      .array(z.object({ database: z.number().int(), keys: z.number() }))
+      .describe('the Redis databases that have keys; approximate below 16'),
+    atomicDatabases: z.array(atomicDatabaseSchema).describe('those that have keys'),
     liveBytes: z.number().describe('of all replicas'),
     residentBytes: z.number(),
     diskBytes: z.number(),
@@ -372,7 +375,7 @@ export const counterParameter = z.object({
 export const amountSchema = strictObjectSchema({
   amount: z
     .string()
-    .regex(/^-?\d{1,19}$/)
+    .regex(/^-?\d{1,19}$/, 'it must be a whole number of 64 bits in quotes, such as "-5"')
     .describe('a 64-bit number in decimal, as text: JSON numbers end at 2^53. Negative ones subtract'),
   consistency: z
     .enum(['one', 'quorum', 'all', 'serial'])

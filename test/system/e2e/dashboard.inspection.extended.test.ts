@@ -45,7 +45,7 @@ async function logIn(t: ExecutionContext, key: SharedKey) {
 }
 
 const tab = (page: Page, name: string): Promise<void> =>
-  page.getByRole('navigation').getByText(name, { exact: true }).click();
+  page.getByRole('navigation', { name: 'Views' }).getByText(name, { exact: true }).click();
 const press = (page: Page, name: string): Promise<void> =>
   page.getByRole('button', { name, exact: true }).last().click();
 
@@ -74,6 +74,10 @@ test.serial('an administrator browses, edits and deletes keys on a phone, and cl
   await shows(t, page, 'Hash of 2 elements');
 
   await tab(page, 'Keys');
+  await page.getByRole('link', { name: 'db 16 (1)' }).click();
+  await shows(t, page, 'job:1');
+  await page.getByRole('link', { name: 'db 0 (3)' }).click();
+  await shows(t, page, 'user:2');
   await page.getByLabel('Prefix').fill('user:');
   await page.keyboard.press('Enter');
   await shows(t, page, '2 keys');

@@ -2,28 +2,13 @@ import { useEffect, useRef, useState } from 'preact/hooks';
 import uPlot from 'uplot';
 import type { Sample } from '../documents.js';
 import { showRate, showSeconds, showTime } from '../format.js';
+import { operationColors, operationLabel } from '../operation-kinds.js';
 import type { Theme } from '../theme.js';
 
 const HEIGHT = 220;
 const KINDS_SHOWN = 6;
 /** The smallest range of the y axis. It is below every measurable value. */
 const SCALE_MIN = 1e-6;
-
-/** The kinds of operation in the order of their colours, `--series-0` and so on. Other kinds share that of `scan`. */
-const SERIES = [
-  'get',
-  'set',
-  'delete',
-  'quorumGet',
-  'getMany',
-  'setMany',
-  'contains',
-  'scan',
-  'counterAdd',
-  'counterGet',
-  'cas',
-  'resolve',
-];
 
 interface Line {
   readonly label: string;
@@ -41,9 +26,7 @@ interface ChartProps {
 /** Operations per second: of one node, or of the cluster with a line for each of the busiest kinds and for failures. */
 export function OperationsChart({ samples, theme, node }: ChartProps & { readonly node?: number }) {
   const lines =
-    node === undefined
-      ? [...busiest(samples).map((kind) => kindLine(samples, kind)), ...failedLines(samples)]
-      : [nodeLine(samples, node)];
+    node === undefined ? [...kindLines(samples, busiest(samples)), ...failedLines(samples)] : [nodeLine(samples, node)];
   return (
     <section class="card" aria-labelledby="operations-title">
       <h2 id="operations-title">Operations per second</h2>
@@ -52,12 +35,14 @@ export function OperationsChart({ samples, theme, node }: ChartProps & { readonl
   );
 }
 
-function kindLine(samples: readonly Sample[], kind: string): Line {
-  // A sample in which no node answered is a gap, not a zero.
-  const values = samples.map(({ operations, nodes }) =>
-    Object.keys(nodes).length === 0 ? null : (operations[kind] ?? 0),
-  );
-  return { label: kind, color: operationColor(kind), values };
+function kindLines(samples: readonly Sample[], kinds: readonly string[]): Line[] {
+  const colors = operationColors(kinds);
+  return kinds.map((kind, at) => ({
+    label: operationLabel(kind),
+    color: colors[at] ?? '',
+    // A sample in which no node answered is a gap, not a zero.
+    values: samples.map(({ operations, nodes }) => (Object.keys(nodes).length === 0 ? null : (operations[kind] ?? 0))),
+  }));
 }
 
 /** No line while nothing has failed. */
@@ -82,7 +67,7 @@ export function LatencyChart({ samples, theme }: ChartProps) {
   const line = (label: string, read: (point: { p50: number; p99: number }) => number, isDashed: boolean): Line => ({
     label,
     isDashed,
-    color: operationColor(kind),
+    color: operationColors([kind])[0] ?? '',
     values: samples.map(({ latency }) => (latency[kind] === undefined ? null : read(latency[kind]))),
   });
   const lines = [line('p50', ({ p50 }) => p50, false), line('p99', ({ p99 }) => p99, true)];
@@ -95,7 +80,9 @@ export function LatencyChart({ samples, theme }: ChartProps) {
         </label>
         <select id="latency-kind" value={kind} onChange={(event) => setChosen(event.currentTarget.value)}>
           {(kinds.length === 0 ? [kind] : kinds).map((name) => (
-            <option key={name}>{name}</option>
+            <option key={name} value={name}>
+              {operationLabel(name)}
+            </option>
           ))}
         </select>
       </div>
@@ -221,10 +208,6 @@ function busiest(samples: readonly Sample[]): string[] {
   const happened = [...totals].filter(([, total]) => total > 0).sort(([, a], [, b]) => b - a);
   const kinds = happened.slice(0, KINDS_SHOWN).map(([kind]) => kind);
   return kinds.length === 0 ? ['get', 'set'] : kinds;
-}
-
-function operationColor(kind: string): string {
-  return `--series-${SERIES.indexOf(SERIES.includes(kind) ? kind : 'scan')}`;
 }
 
 /** The current value of a CSS variable, since a canvas cannot use variables. */

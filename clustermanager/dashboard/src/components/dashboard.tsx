@@ -111,7 +111,7 @@ export function Dashboard({ theme, onTheme, onLogout }: DashboardProps) {
           ) : route.view === 'node' ? (
             <NodePage name={route.node} nodes={nodes} samples={samples} events={events} theme={theme} />
           ) : (
-            <InspectionView route={route} />
+            <InspectionView route={route} cluster={cluster} />
           )}
         </main>
       </div>
@@ -120,14 +120,18 @@ export function Dashboard({ theme, onTheme, onLogout }: DashboardProps) {
 }
 
 /** The views of keys and clients. */
-function InspectionView({ route }: { readonly route: Route }) {
+function InspectionView({ route, cluster }: { readonly route: Route; readonly cluster: Cluster | undefined }) {
   const isAdmin = useIsAdmin();
   if (route.view === 'memory') return <MemoryView filter={route} />;
   if (route.view === 'activity') return <ActivityView />;
   if (route.view === 'slow') return <SlowView />;
   if (route.view === 'connections') return <ConnectionsView />;
   if (!isAdmin) return <p class="card">A viewer sees no values. Log in with an admin key to open this page.</p>;
-  return route.view === 'browse' ? <KeyBrowser filter={route} /> : <KeyExplorer route={route} />;
+  return route.view === 'browse' ? (
+    <KeyBrowser filter={route} databases={cluster?.databases ?? []} />
+  ) : (
+    <KeyExplorer route={route} />
+  );
 }
 
 function withSample(known: readonly Sample[], sample: Sample): readonly Sample[] {

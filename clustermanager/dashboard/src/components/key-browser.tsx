@@ -1,6 +1,6 @@
 import { useEffect, useState } from 'preact/hooks';
 import { call, messageOf, withQuery } from '../api.js';
-import type { KeyList } from '../documents.js';
+import type { Cluster, KeyList } from '../documents.js';
 import { showBytes, showCount, showExpiry, showNumberOf, TYPE_NAMES } from '../format.js';
 import { addressOf, filterOptions, goTo, type KeyFilter } from '../route.js';
 import { type Column, DataTable } from './data-table.js';
@@ -21,8 +21,13 @@ const COLUMNS: readonly Column<ListedKey>[] = [
   { label: 'Expires', kind: 'number', cell: ({ expiresAt }) => showExpiry(expiresAt) },
 ];
 
+interface KeyBrowserProps {
+  readonly filter: KeyFilter;
+  readonly databases: Cluster['databases'];
+}
+
 /** Lists the keys with a prefix, and deletes them all on request. */
-export function KeyBrowser({ filter }: { readonly filter: KeyFilter }) {
+export function KeyBrowser({ filter, databases }: KeyBrowserProps) {
   /** Incremented to list the same keys again. */
   const [asked, setAsked] = useState(0);
   const [isDeleting, setIsDeleting] = useState(false);
@@ -43,10 +48,29 @@ export function KeyBrowser({ filter }: { readonly filter: KeyFilter }) {
   );
   return (
     <Card title="Keys" tools={deletion}>
+      <DatabaseLinks filter={filter} databases={databases} />
       <PrefixForm filter={filter} noDatabase="0" onSubmit={ask} />
       <Listing key={`${address} ${asked}`} filter={filter} />
       {isDeleting ? <DeletePrefix filter={filter} onClose={close} /> : null}
     </Card>
+  );
+}
+
+/** The databases that have keys. A link keeps the prefix. */
+function DatabaseLinks({ filter, databases }: KeyBrowserProps) {
+  if (databases.length === 0) return null;
+  return (
+    <nav class="tabs databases" aria-label="Databases with keys">
+      {databases.map(({ database, keys }) => (
+        <a
+          key={database}
+          href={addressOf({ ...filter, view: 'browse', database })}
+          aria-current={database === (filter.database ?? 0) ? 'true' : undefined}
+        >
+          db {database} <span class="number">({showCount(keys)})</span>
+        </a>
+      ))}
+    </nav>
   );
 }
 

@@ -1,0 +1,44 @@
+/** The theme has this many colours for lines, `--series-0` and so on. */
+const SERIES = 12;
+
+/** The kinds of operation that keep a colour of their own, in the order of the colours. */
+const USUAL_KINDS = [
+  'get',
+  'set',
+  'delete',
+  'query',
+  'getMany',
+  'setMany',
+  'contains',
+  'scan',
+  'execute',
+  'counterAdd',
+  'change',
+  'cas',
+];
+
+/** What a user of Redis or of MemDB's clients knows an operation by, where that is not its name in the protocol. */
+const LABELS: Readonly<Record<string, string>> = {
+  contains: 'exists',
+  quorumGet: 'get from each replica',
+  getMany: 'get many',
+  setMany: 'set many',
+  cas: 'compare and set',
+  change: 'string updates (INCR, SET NX…)',
+  query: 'other reads (HGET, LRANGE…)',
+  execute: 'other writes (HSET, EVAL…)',
+  resolve: 'check an outcome',
+  counterAdd: 'add to a counter',
+  counterGet: 'get a counter',
+  counterScan: 'scan counters',
+};
+
+export function operationLabel(kind: string): string {
+  return LABELS[kind] ?? kind;
+}
+
+/** The name of a CSS variable for each of up to twelve kinds in one chart. No two get the same. */
+export function operationColors(kinds: readonly string[]): string[] {
+  const free = Array.from({ length: SERIES }, (_, at) => at).filter((at) => !kinds.includes(USUAL_KINDS[at] ?? ''));
+  return kinds.map((kind) => `--series-${USUAL_KINDS.includes(kind) ? USUAL_KINDS.indexOf(kind) : free.pop()}`);
+}
