@@ -1,4 +1,5 @@
 import test from 'ava';
+import { simulateDistantWrites } from '../harness/simulator/run/simulate-distant-writes.js';
 import { ZONE_NAMES } from '../harness/simulator/world/sim-zones.js';
 import { ZonesStage } from '../harness/simulator/world/zones-stage.js';
 
@@ -158,16 +159,5 @@ test('writes of all zones to one plain key complete within a few round trips', a
 });
 
 test('writes that miss an acknowledged version of another zone are answered only once a majority has replaced it', async (t) => {
-  const stage = new ZonesStage(40, { nodes: 3 });
-  const [a, b, c] = [await stage.client('a'), await stage.client('b'), await stage.client('c')];
-  for (const node of ['n2', 'n3']) stage.world.network.link(node, 'n1').detour(200);
-  // These writes put the Lamport clock of zone b ahead, which zone a does not learn in time.
-  await stage.settle(Promise.all(Array.from({ length: 20 }, () => b.set('key', 'old'))));
-  const copiesAfter = async (value: string, delayMs: number): Promise<unknown[]> => {
-    await stage.pause(delayMs);
-    await a.set('key', value);
-    return Promise.all([b, c].map((db) => db.get('key', { consistency: 'one' })));
-  };
-  for (const copies of await stage.settle(Promise.all([copiesAfter('first', 0), copiesAfter('second', 10)])))
-    t.true(copies.includes('second'), `${copies}`);
+  t.deepEqual((await simulateDistantWrites({ seed: 1 })).broken, []);
 });

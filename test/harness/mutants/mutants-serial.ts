@@ -204,4 +204,20 @@ export const SERIAL_MUTANTS: readonly Mutant[] = [
     replace:
       "const identity = loadIdentityForRun(disk, random, options.part);\n    if (disk === undefined) {\n      const digit = options.config.node.listen.host.slice(-1);\n      Object.assign(identity, { uuid: '00000000-0000-4000-8000-00000000000' + digit });\n    }",
   },
+  {
+    name: 'write-back-over-a-promise',
+    why: 'A replica that has promised claims to store a plain version that read repair sends to it.',
+    file: 'dist/src/keys/replica.js',
+    find: "if (found.serial) return 'serial';",
+    replace: "if (found.serial) return 'stored';",
+    workload: 'counterexamples',
+  },
+  {
+    name: 'refusal-after-a-proposal-is-definite',
+    why: 'An operation that fails after it was proposed is answered as not applied.',
+    file: 'dist/src/serial/coordinator.js',
+    find: 'isWrite && (isSent || isRepeated)',
+    replace: 'isWrite && isRepeated',
+    workload: 'serial',
+  },
 ];

@@ -117,4 +117,12 @@ export const UPKEEP_MUTANTS: readonly Mutant[] = [
     find: 'compareStamps(left.counter, left.node, right.counter, right.node) > 0',
     replace: 'compareStamps(left.counter, left.node, right.counter, right.node) < 0',
   },
+  {
+    name: 'over-by-one-of-two-clocks',
+    why: 'Where only two nodes reach each other, values expire by the clock that is ahead.',
+    file: 'dist/src/cluster/links/majority-clock.js',
+    find: 'Math.floor((readings.length + 1) / 2) + 1',
+    replace: 'Math.floor(readings.length / 2) + 1',
+    workload: 'atomic-clocks',
+  },
 ];

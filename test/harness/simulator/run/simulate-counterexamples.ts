@@ -2,8 +2,9 @@ import { deepStrictEqual, ok } from 'node:assert/strict';
 import { Namespace } from '@memdb/protocol';
 import { LEVEL } from '../actors/bare-client.js';
 import { errorText } from '../checks/broken-promise.js';
-import { SerialStage } from '../world/serial-stage.js';
+import { type Pending, SerialStage } from '../world/serial-stage.js';
 import { SimReconfiguration } from '../world/sim-reconfiguration.js';
+import { SimSession } from '../world/sim-session.js';
 import { SimWorld } from '../world/sim-world.js';
 import { IncidentRun } from './incident-run.js';
 import type { RunReport, SimulateOptions } from './simulate.js';
@@ -163,6 +164,31 @@ const COUNTEREXAMPLES: Readonly<Record<string, (seed: number) => void>> = {
     stage.isolate(a);
     stage.wait(5000);
     deepStrictEqual(stage.read(c).value, 'plain');
+  },
+
+  'a quorum read does not count a replica that has promised since it answered': (seed) => {
+    const stage = new SerialStage(seed);
+    const [a, b, c] = stage.replicas;
+    const { key, hash, bytes } = stage.key;
+    const { counter } = stage.replyTo(stage.set(a, 'old'));
+    stage.wait(MOMENT_MS);
+    const releases = [stage.stall(a, b), stage.stall(a, c)];
+    stage.set(a, 'new');
+    stage.wait(MOMENT_MS);
+    for (const name of [b, c]) stage.world.network.link(a, name).detour(MOMENT_MS);
+    const read: Pending = { reply: undefined };
+    // On the connection of the write, the read would wait for it.
+    new SimSession(stage.cluster, 'reader').to(a).get(key, LEVEL.quorum, (reply) => Object.assign(read, { reply }));
+    // A Prepare arrives between the read and its repair.
+    stage.wait(1.5 * MOMENT_MS);
+    const ballot = { counter: counter + FAR_AHEAD, node: stage.cluster.node(c).number, generation: 0 };
+    for (const name of [b, c])
+      stage.replication(name).serial.acceptor.prepare(Namespace.key, hash, bytes, ballot, () => {});
+    for (const release of releases) release();
+    const { value, error } = stage.replyTo(read);
+    deepStrictEqual(error, undefined);
+    stage.isolate(a);
+    ok(value === 'old' || stage.read(b).value === value, `${value} was read, and then an older value`);
   },
 
   'the absence of a purged key has a stamp above its last version': (seed) => {

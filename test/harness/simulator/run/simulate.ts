@@ -39,6 +39,7 @@ import { type Asked, askedBy, suffixesOf } from './run-names.js';
 import { simulateAtomicClocks } from './simulate-atomic-clocks.js';
 import { simulateContest } from './simulate-contest.js';
 import { simulateCounterexamples } from './simulate-counterexamples.js';
+import { simulateDistantWrites } from './simulate-distant-writes.js';
 import { simulateFormerSelves } from './simulate-former-selves.js';
 import { simulateGossip } from './simulate-gossip.js';
 import { simulateHedges } from './simulate-hedges.js';
@@ -147,6 +148,7 @@ export const SCENARIOS: ReadonlyMap<string, Simulation> = new Map<string, Simula
   ['atomic-clocks', simulateAtomicClocks],
   ['sentinel-incidents', simulateSentinel],
   ['counterexamples', simulateCounterexamples],
+  ['distant-writes', simulateDistantWrites],
 ]);
 
 /**
