@@ -1,4 +1,6 @@
 import {
+  BodyReader,
+  BodyWriter,
   byteText,
   decodeMessage,
   encodeMessage,
@@ -13,9 +15,11 @@ import {
 import type { PeerLink } from '../cluster/links/peer-link.js';
 import type { Span } from '../model/span.js';
 import type { Counter, Telemetry } from '../ports/telemetry.js';
+import type { Timers } from '../ports/timers.js';
 import type { Turn } from '../ports/turn.js';
 import { type Replies, type ReplyError, type ReplyTarget, refusal } from '../replies/replies.js';
 import { type ChannelPatternMatcher, Interests, TopicKind } from './interests.js';
+import { StartGate } from './start-gate.js';
 
 export interface Listener {
   onMessage(topic: string, message: Message): void;
@@ -26,10 +30,14 @@ export interface Listener {
 export interface BrokerOptions {
   readonly replies: Replies;
   readonly turn: Turn;
+  readonly timers: Timers;
   readonly telemetry: Telemetry;
   readonly matches: ChannelPatternMatcher;
   /** Whether this node has run before. It does not know whether it published messages then. */
   readonly isRestarted: boolean;
+  /** Whether the cluster's format lets a node say that its messages have ended, and in which run it has published. */
+  readonly hasEnds: () => boolean;
+  readonly syncedLsn: () => number;
 }
 
 /** A peer's connection, over which it announces its pub/sub subscriptions and receives the matching messages. */
@@ -42,10 +50,14 @@ export interface SubscriberSession extends ReplyTarget {
 interface SubscribingPeer {
   readonly session: SubscriberSession;
   readonly interests: Interests;
+  /** `known` once its first update is complete, and `ended` once it has acknowledged the end of this node's messages. */
+  state: 'announcing' | 'known' | 'ended';
 }
 
 /** A peer to which this node announces its pub/sub subscriptions. */
 interface PublishingPeer {
+  readonly uuid: string;
+  readonly generation: number;
   /**
    * Sequence number of the last subscription update that the peer acknowledged; -1 until it has answered on this
    * connection.
@@ -54,14 +66,15 @@ interface PublishingPeer {
 }
 
 const NO_BYTES = new Uint8Array(0);
-/** Kinds of `message` frame, sent in the correlation id field: a published message, or a wake-up for blocking pops. */
-const [PUBLISHED_MESSAGE_KIND, KEY_READY_KIND] = [0, 1];
+/** Kinds of `message` frame, sent in the correlation id field: a published message, a wake-up for blocking pops, or the end of the sender's messages. */
+const [PUBLISHED_MESSAGE_KIND, KEY_READY_KIND, END_KIND] = [0, 1, 2];
 /** Mask for the low bits of a subscription update's sequence number, which are sent as its correlation id. */
 const UPDATE_NUMBER_MASK = 0x3fffffff;
 const SLOW_SUBSCRIBER_NODE_ERROR: ReplyError = refusal(
   'overloaded',
   'a node with subscribers cannot keep up, and the message was not sent; publish more slowly',
 );
+const ENDED_ERROR: ReplyError = refusal('shutting-down', 'this node stops or leaves; publish at another one');
 
 /**
  * Routes pub/sub messages to the nodes whose clients subscribe to them (docs/design/messages.md). Nothing is stored.
@@ -69,12 +82,23 @@ const SLOW_SUBSCRIBER_NODE_ERROR: ReplyError = refusal(
  * Invariant: once `whenKnown` has called back, a listener gets every later message of its topic, or else `onGap`.
  */
 export class Broker {
+  readonly gate: StartGate;
+  /** By UUID, how far a peer's log was synced when it ended its messages. Kept until its next link. */
+  readonly lsnsAtEnd: Map<string, number> = new Map();
   readonly #options: BrokerOptions;
   readonly #listeners: Map<string, Set<Listener>> = new Map();
   readonly #own: Interests = new Interests();
   /** The peers that have announced their subscriptions to this node, by UUID. */
   readonly #subscribers: Map<string | undefined, SubscribingPeer> = new Map();
   readonly #publishers: Map<PeerLink, PublishingPeer> = new Map();
+  /**
+   * By UUID, the restart count of a peer up to which its runs publish nothing more, and no present listener has missed
+   * a message of them. Infinite for a peer that has left the cluster.
+   */
+  readonly #finishedRuns: Map<string, number> = new Map();
+  /** The body of the frame that ends this node's messages; undefined while it publishes. */
+  #end: Uint8Array | undefined;
+  #hasLeft: (() => boolean) | undefined;
   /** The topics whose local subscriber counts have changed since the last update that was sent to the peers. */
   readonly #changedTopics: Set<string> = new Set();
   #gapMs: number = Number.NEGATIVE_INFINITY;
@@ -84,7 +108,36 @@ export class Broker {
 
   constructor(options: BrokerOptions) {
     this.#options = options;
+    this.gate = new StartGate(options.timers, options.turn);
     this.#published = options.telemetry.counter('messages_published_total', 'Messages that clients published here.');
+  }
+
+  /** Holds messages and confirmations until this node has exchanged subscriptions with these peers, or for a moment. */
+  awaitPeers(uuids: () => readonly string[]): void {
+    this.gate.closeUntil(() => {
+      const told = new Set([...this.#publishers.values()].flatMap(({ uuid, known }) => (known === -1 ? [] : [uuid])));
+      return uuids().every((uuid) => told.has(uuid) && this.#subscribers.get(uuid)?.state === 'known');
+    });
+  }
+
+  /** Publishes nothing more, and tells the peers, so that the loss of their links closes no subscriber. */
+  end(isForGood = false): void {
+    if (this.#end !== undefined || !this.#options.hasEnds()) return;
+    this.gate.open();
+    this.#end = new BodyWriter().flag(isForGood).u64(this.#options.syncedLsn()).finish();
+    for (const { session, state } of this.#subscribers.values())
+      if (state === 'known') this.#sendToSubscriberNode(session, END_KIND, this.#end);
+  }
+
+  /** Ends the messages for good in the turn in which `hasLeft` becomes true, and so before the peers learn of that. */
+  endWhen(hasLeft: () => boolean): void {
+    this.#hasLeft = hasLeft;
+  }
+
+  /** Whether a peer has yet to acknowledge the end. The last frames of a process that exits may be lost. */
+  get isEnding(): boolean {
+    const peers = [...this.#subscribers.values()];
+    return this.#end !== undefined && peers.some(({ session, state }) => !session.closed && state === 'known');
   }
 
   listen(topic: string, listener: Listener): void {
@@ -135,6 +188,7 @@ export class Broker {
    * error, and sends nothing, if one of those nodes cannot keep up.
    */
   publish(message: Message): number | ReplyError {
+    if (this.#end !== undefined) return ENDED_ERROR;
     const topic = channelTopicOf(message);
     const sessions: ReplyTarget[] = [];
     let receivers = 0;
@@ -203,36 +257,66 @@ export class Broker {
   ): void {
     let subscriber = this.#subscribers.get(session.identity);
     if (subscriber !== undefined && subscriber.session.id > session.id) return;
-    if (subscriber?.session !== session) subscriber = { session, interests: new Interests() };
+    if (subscriber?.session !== session) subscriber = { session, interests: new Interests(), state: 'announcing' };
     this.#subscribers.set(session.identity, subscriber);
     subscriber.interests.decode(bytes, view, start, end);
-    // Only the last frame of an update has a sequence number, and is acknowledged.
-    if (correlation === 0) return;
+    if (correlation === 0) {
+      // Only the last frame of an update has a sequence number. An empty frame without one acknowledges the end.
+      if (start === end && this.#end !== undefined) subscriber.state = 'ended';
+      return;
+    }
+    const { replies, isRestarted, hasEnds } = this.#options;
+    const hasPublished = this.#published.value !== 0;
+    const isFirst = subscriber.state === 'announcing';
+    const answer = [hasPublished || isRestarted, ...(isFirst && hasEnds() ? [hasPublished] : [])];
     session.inflight++;
-    this.#options.replies.body(
-      session,
-      Opcode.interest,
-      0,
-      correlation,
-      Uint8Array.of(Number(this.#published.value !== 0 || this.#options.isRestarted)),
-    );
+    replies.body(session, Opcode.interest, 0, correlation, Uint8Array.from(answer, Number));
+    if (!isFirst) return;
+    subscriber.state = 'known';
+    if (this.#end !== undefined) this.#sendToSubscriberNode(session, END_KIND, this.#end);
   }
 
-  onUp(link: PeerLink): void {
+  onUp(link: PeerLink, uuid: string): void {
     if ((link.features & Feature.collections) === 0) return;
-    this.#publishers.set(link, { known: -1 });
+    this.lsnsAtEnd.delete(uuid);
+    this.#publishers.set(link, { uuid, generation: link.generation, known: -1 });
     this.#sendSubscriptionUpdate(link, this.#own.encode(this.#own.counts.keys()));
   }
 
   onDown(link: PeerLink): void {
-    if (!this.#publishers.delete(link)) return;
-    this.#reportPossibleMessageLoss(true);
+    const publisher = this.#publishers.get(link);
+    if (publisher === undefined) return;
+    this.#publishers.delete(link);
+    this.#reportPossibleMessageLoss(!this.#isFinished(publisher.uuid, publisher.generation));
     this.#options.turn.wake();
   }
 
-  /** Call when a node has left the cluster. It may have published messages while it had no link to this one. */
-  onMemberRemoved(): void {
+  /** Call when a node is no member any more. It may have published messages while it had no link to this one. */
+  onMemberRemoved(uuid: string): void {
+    this.#reportPossibleMessageLoss(!this.#isFinished(uuid, Number.POSITIVE_INFINITY));
+  }
+
+  /**
+   * Call when gossip says that a member's run has stopped. Without a link, its messages may have been missed. Whoever
+   * subscribes from now on has missed none, and stays connected when that member returns.
+   */
+  onMemberStopped(uuid: string, generation: number): void {
+    const isLinked = [...this.#publishers.values()].some((publisher) => publisher.uuid === uuid);
+    if (isLinked || !this.#options.hasEnds() || this.#isFinished(uuid, generation)) return;
     this.#reportPossibleMessageLoss(true);
+    this.#finishedRuns.set(uuid, generation);
+  }
+
+  #isFinished(uuid: string, generation: number): boolean {
+    return (this.#finishedRuns.get(uuid) ?? 0) >= generation;
+  }
+
+  #onEnd(link: PeerLink, body: BodyReader): void {
+    const publisher = this.#publishers.get(link);
+    if (publisher === undefined) return;
+    this.#finishedRuns.set(publisher.uuid, body.flag('for good') ? Number.POSITIVE_INFINITY : publisher.generation);
+    this.lsnsAtEnd.set(publisher.uuid, body.u64('lsn'));
+    link.send(Opcode.interest);
   }
 
   /**
@@ -245,8 +329,9 @@ export class Broker {
       frameCorrelation(view, start),
       start + FRAME_HEADER_BYTES,
     ];
-    if (opcode === Opcode.interest) this.#onSubscriptionsAcknowledged(link, correlation - 1, bytes[body] !== 0);
+    if (opcode === Opcode.interest) this.#onSubscriptionsAcknowledged(link, correlation - 1, bytes.subarray(body, end));
     else if (opcode !== Opcode.message) return false;
+    else if (correlation === END_KIND) this.#onEnd(link, new BodyReader('end of messages', bytes, view, body, end));
     else if (correlation === KEY_READY_KIND) this.#wakeLocalBlockingPops(bytes.subarray(body, end));
     else {
       const message = decodeMessage(bytes, view, body, end);
@@ -255,11 +340,14 @@ export class Broker {
     return true;
   }
 
-  #onSubscriptionsAcknowledged(link: PeerLink, changeBits: number, hasPublished: boolean): void {
+  #onSubscriptionsAcknowledged(link: PeerLink, changeBits: number, [inAnyRun, inThisRun]: Uint8Array): void {
     const publisher = this.#publishers.get(link);
     if (publisher === undefined) return;
     // Until now that peer did not know this node's subscriptions, so messages may have been missed.
-    if (publisher.known === -1) this.#reportPossibleMessageLoss(hasPublished);
+    if (publisher.known === -1) {
+      const isOnlyThisRun = inThisRun !== undefined && this.#isFinished(publisher.uuid, publisher.generation - 1);
+      this.#reportPossibleMessageLoss((isOnlyThisRun ? inThisRun : inAnyRun) !== 0);
+    }
     publisher.known = this.#lastUpdateNumber - ((this.#lastUpdateNumber - changeBits) & UPDATE_NUMBER_MASK);
     this.#options.turn.wake();
   }
@@ -289,13 +377,15 @@ export class Broker {
    * each event-loop turn.
    */
   flush(): void {
+    this.gate.openIfReady();
+    if (this.#hasLeft?.() === true) this.end(true);
     if (this.#changedTopics.size !== 0) {
       this.#lastUpdateNumber++;
       const bodies = this.#publishers.size === 0 ? [] : this.#own.encode(this.#changedTopics);
       this.#changedTopics.clear();
       for (const link of this.#publishers.keys()) this.#sendSubscriptionUpdate(link, bodies);
     }
-    if (this.#waiting.length === 0) return;
+    if (this.#waiting.length === 0 || !this.gate.isOpen) return;
     const known = Math.min(
       this.#lastUpdateNumber,
       ...[...this.#publishers.values()].map((publisher) => publisher.known),

@@ -4,6 +4,7 @@ import { Epochs } from '../cluster/epochs/epochs.js';
 import { MemberRecords } from '../cluster/gossip/member-records.js';
 import { Membership, type OwnProfileFields } from '../cluster/gossip/membership.js';
 import type { MajorityClock } from '../cluster/links/majority-clock.js';
+import { isAliveOrSuspect } from '../cluster/links/member.js';
 import type { PeerLinkContext } from '../cluster/links/peer-link.js';
 import { Transfers } from '../cluster/rebalance/transfers.js';
 import { Reconfigurer } from '../cluster/reconfiguration/reconfigurer.js';
@@ -69,6 +70,15 @@ export function memberNumber(topology: WireTopology | undefined, uuid: string): 
   return topology?.nodes.find((node) => node.uuid === uuid)?.number ?? 0;
 }
 
+/** The UUIDs of the other members, without those that have no link and are known to be dead or stopped. */
+function peersThatMayRun({ nodes }: WireTopology, { swim, links }: Membership, self: number): string[] {
+  const mayRun = ({ number, uuid }: WireTopology['nodes'][number]): boolean => {
+    const known = swim.others.get(uuid);
+    return number !== self && (known === undefined || isAliveOrSuspect(known) || links[number]?.isUp === true);
+  };
+  return nodes.filter(mayRun).map(({ uuid }) => uuid);
+}
+
 /** Builds and wires the cluster components for `options.topology`, and starts to dial the other members. */
 export function joinCluster(options: ClusterOptions): ClusterComponents {
   const { ports, components, topology, number: self, link, broker, questions } = options;
@@ -85,9 +95,9 @@ export function joinCluster(options: ClusterOptions): ClusterComponents {
     // No event fires before `membership.start`, when all the components used here exist.
     events: {
       onLinked: (peer) => epochs.onUp(peer),
-      onUp: (peer) => {
+      onUp: (peer, { identity: uuid }) => {
         replication.onUp(peer);
-        broker.onUp(peer);
+        broker.onUp(peer, uuid);
       },
       onDown: (peer) => {
         replication.onDown(peer);
@@ -125,6 +135,7 @@ export function joinCluster(options: ClusterOptions): ClusterComponents {
     },
     onMemberUpdated: (member, number) => {
       records.saveIfChanged(member);
+      if (number !== 0 && member.claim.state === 'left') broker.onMemberStopped(member.uuid, member.generation);
       turn.wake();
       if (member.profile.epoch > epochs.current.epoch) epochs.onPeerEpoch(number, member.profile.epoch);
     },
@@ -134,7 +145,10 @@ export function joinCluster(options: ClusterOptions): ClusterComponents {
       else watches.logs.onLost(number);
     },
     onNewRun: options.onNewRun,
-    onAdmitted: () => turn.wake(),
+    onAdmitted: () => {
+      broker.awaitPeers(() => peersThatMayRun(epochs.current, membership, self));
+      turn.wake();
+    },
     onRefused: ports.onFatal,
   });
   const reachable = (member: number): boolean => membership.reachable(member);
@@ -160,6 +174,11 @@ export function joinCluster(options: ClusterOptions): ClusterComponents {
     replies,
     reads: new OperationsForWatches(options.operations, replication, timers),
     limits: config.limits.watch ?? WATCH_LIMITS,
+    lsnAtStop: (member) => {
+      const uuid = nodeOf(epochs.current, member)?.uuid ?? '';
+      const known = membership.swim.others.get(uuid);
+      return broker.lsnsAtEnd.get(uuid) ?? (known?.claim.state === 'left' ? known.profile.logEnd : undefined);
+    },
   });
   const epochs = new Epochs({
     ...common,
@@ -172,7 +191,9 @@ export function joinCluster(options: ClusterOptions): ClusterComponents {
     onAccepted: () => reconfigurer.onAccepted(),
     onEpoch: (next) => {
       options.onEpoch(next);
-      if (members.some(({ uuid }) => memberNumber(next, uuid) === 0)) broker.onMemberRemoved();
+      for (const { uuid } of members) if (memberNumber(next, uuid) === 0) broker.onMemberRemoved(uuid);
+      // The others drop their links to a departing node as soon as it reports that it has handed over its data.
+      if (nodeOf(next, self)?.standing === 'departing') broker.endWhen(() => transfers.isDrained);
       members = next.nodes;
       membership.setMembers(next.nodes, () => {
         replication.onEpoch(next);
@@ -224,6 +245,8 @@ export function joinCluster(options: ClusterOptions): ClusterComponents {
   };
   const isLinked = (member: number): boolean => member === self || (membership.links[member]?.generation ?? 0) !== 0;
   const catchUp = new CatchUp({ self, generation: identity.generation, membership, timers });
+  // An earlier run may have said that its messages have ended for good.
+  if (nodeOf(topology, self)?.standing === 'departing') broker.end(true);
   membership.start(topology.nodes);
   records.deleteUnknownMembers((uuid) => membership.swim.others.has(uuid));
   return {

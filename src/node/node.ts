@@ -56,6 +56,8 @@ type Phase = 'new' | 'running' | 'draining' | 'stopped';
 const DRAIN_POLL_MS = 10;
 /** Time for the other nodes to read a stopping node's goodbye, and for their last forwarded requests to arrive. */
 const PEER_GOODBYE_MS = 100;
+/** How long a stopping node waits for the others to acknowledge the end of its messages. */
+const MESSAGES_END_MS = 500;
 /** How often a starting node checks whether its log is ready for writes, or the disk is full. */
 const DISK_POLL_MS = 10;
 
@@ -291,13 +293,20 @@ export class Node {
       this.#components?.replies.sendGoodbye(session, SHUTTING_DOWN_ERROR);
     const { timers, clock } = this.#options;
     const beganMs = clock.monotonicMs();
+    const broker = this.#servingComponents?.broker;
+    let endedAtMs: number | undefined;
     const poll = (): void => {
       const tookMs = clock.monotonicMs() - beganMs;
       const isAnswered =
         ((this.#clusterComponents?.replication.pending ?? 0) === 0 && !hasRedisClients) ||
         tookMs > this.#limits.requestTimeoutMs + (this.#sentinel === undefined ? 0 : MOVE_AWAY_MS);
       const isAlone = tookMs > GOODBYE_WAIT_MS || (server?.clientSessions ?? []).length === 0;
-      if (isAnswered && isAlone && (peers.length === 0 || tookMs >= PEER_GOODBYE_MS)) this.stop(done);
+      if (isAnswered && isAlone) {
+        broker?.end();
+        endedAtMs ??= tookMs;
+      }
+      const isHeard = endedAtMs !== undefined && (broker?.isEnding !== true || tookMs - endedAtMs > MESSAGES_END_MS);
+      if (isAnswered && isHeard && (peers.length === 0 || tookMs >= PEER_GOODBYE_MS)) this.stop(done);
       else this.#drainTimer = timers.start(DRAIN_POLL_MS, poll);
     };
     poll();
@@ -321,6 +330,7 @@ export class Node {
     const stopping = [done];
     this.#pendingStopCallbacks = stopping;
     if (this.#drainTimer !== undefined) this.#options.timers.stop(this.#drainTimer);
+    this.#servingComponents?.broker.gate.open();
     this.#clusterComponents?.replication.saveCursors();
     this.#flushNetworkAndDiskOutput();
     this.#clusterComponents?.replication.stop();

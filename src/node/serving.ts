@@ -1,4 +1,4 @@
-import type { ServerHandshakeOptions } from '@memdb/protocol';
+import { formatOf, type ServerHandshakeOptions } from '@memdb/protocol';
 import type { Bootstrap } from '../cluster/epochs/bootstrap.js';
 import { votersOf } from '../cluster/epochs/epoch-roles.js';
 import { PeerRedisPorts } from '../cluster/gossip/peer-redis-ports.js';
@@ -69,14 +69,24 @@ export function makeServer(node: NodeState, options: ServingOptions): ServingCom
   };
   const numberOf = (uuid: string): number => memberNumber(node.topology, uuid);
   const snapshots = new SnapshotSessions(store, timers, random.uint32());
-  const broker = new Broker({ replies, turn, telemetry, matches: matchesGlob, isRestarted: identity.generation > 1 });
+  const isWholeRedis = (): boolean => node.topology !== undefined && formatOf(node.topology) >= FORMAT_WHOLE_REDIS;
+  const broker = new Broker({
+    replies,
+    turn,
+    timers,
+    telemetry,
+    matches: matchesGlob,
+    isRestarted: identity.generation > 1,
+    hasEnds: isWholeRedis,
+    syncedLsn: () => store.syncedLsn,
+  });
   const questions = new PeerQuestions({
     replies,
     timers,
     telemetry,
     peers: () => {
       const joined = admitted();
-      if (joined === undefined || joined.replication.sets.format < FORMAT_WHOLE_REDIS) return [];
+      if (joined === undefined || !isWholeRedis()) return [];
       const { membership } = joined;
       return membership.links.filter((link) => link !== undefined).filter(({ number }) => membership.reachable(number));
     },

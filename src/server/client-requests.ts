@@ -336,11 +336,19 @@ export class ClientRequests {
 
   #onPublish({ target, opcode, correlation }: Request, message: Message): ReplyError | undefined {
     const { operations, replies } = this.#options;
-    const receivers = operations.publish(message, target.rights);
-    if (typeof receivers !== 'number') return receivers;
-    const body = Buffer.alloc(4);
-    body.writeUInt32LE(receivers);
-    replies.body(target, opcode, 0, correlation, body);
+    const publish = (given: Message): ReplyError | undefined => {
+      const receivers = operations.publish(given, target.rights);
+      if (typeof receivers !== 'number') return receivers;
+      const body = Buffer.alloc(4);
+      body.writeUInt32LE(receivers);
+      replies.body(target, opcode, 0, correlation, body);
+      return undefined;
+    };
+    if (operations.messageGate.isOpen) return publish(message);
+    operations.messageGate.hold(message, (held) => {
+      const error = publish(held);
+      if (error !== undefined) replies.error(target, opcode, correlation, error);
+    });
     return undefined;
   }
 

@@ -15,6 +15,7 @@ import {
 } from '@memdb/protocol';
 import type { Inspection } from '../inspection/inspection.js';
 import type { Broker } from '../messages/broker.js';
+import type { StartGate } from '../messages/start-gate.js';
 import { Expiry } from '../model/change.js';
 import { FORMAT_COLLECTIONS } from '../model/cluster-format.js';
 import { consistencyOfRequest } from '../model/operation-table.js';
@@ -127,6 +128,11 @@ export class Operations {
     if (this.#options.replication() === undefined) return NOT_BOOTSTRAPPED;
     if (!this.hasCollections) return COLLECTIONS_NOT_ENABLED;
     return this.#options.hasMajority() ? undefined : MESSAGES_NEED_MAJORITY;
+  }
+
+  /** While it is closed, a caller passes a message to it, and publishes that when it is called back. */
+  get messageGate(): StartGate {
+    return this.#options.broker.gate;
   }
 
   /** Sends a message to the subscribers of its channel. Returns their number, or why nothing was sent. */

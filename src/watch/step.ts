@@ -59,6 +59,7 @@ export class WatchStep {
   readonly #logs: readonly (LogNames | undefined)[];
   readonly #pages: readonly (KeyNamePage | undefined)[];
   readonly #groups: Map<string, PrefixGroup> = new Map();
+  readonly #lsnAtStop: (log: number) => number | undefined;
   readonly #prefixes: WatchedPrefixes;
   /**
    * The outcome for watchers without a changed key, by their positions. They share that array from step to step, so each
@@ -81,7 +82,9 @@ export class WatchStep {
     after: Positions,
     logs: readonly (LogNames | undefined)[],
     listed: KeyNamePage | undefined,
+    lsnAtStop: (log: number) => number | undefined,
   ) {
+    this.#lsnAtStop = lsnAtStop;
     this.#after = after;
     this.#logs = logs;
     this.#pages = [...logs, listed];
@@ -193,7 +196,9 @@ export class WatchStep {
    * scan (or its end, for a new watch "from now").
    */
   #freshStartPositions({ positions, request }: Watcher): Positions {
-    const ends = this.#logs.map((page, log) => page?.endLsn ?? positions?.[log] ?? UNKNOWN_POSITION);
+    const ends = this.#logs.map(
+      (page, log) => page?.endLsn ?? positions?.[log] ?? this.#lsnAtStop(log) ?? UNKNOWN_POSITION,
+    );
     return [...ends, request.isFromNow && request.token.length === 0 ? LISTING_DONE : 0];
   }
 

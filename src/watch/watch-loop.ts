@@ -32,6 +32,8 @@ export interface WatchLoopOptions {
   readonly turn: Turn;
   readonly limits: WatchLimits;
   readonly keysRead: Counter;
+  /** Where the log of a member that has stopped in order ended, or a little earlier; undefined for other members. */
+  readonly lsnAtStop: (member: number) => number | undefined;
 }
 
 /**
@@ -146,7 +148,8 @@ export class WatchLoop {
         const isLate = watcher.arrivedAt === number && prefixes.has(watcher.prefix);
         if (isLate && liesWithinPages(watcher, request.after, pages)) watchers.push(watcher);
       }
-      const step = new WatchStep(watchers, prefixes, request.after, pages, listed);
+      const lsnAtStop = (log: number): number | undefined => this.#options.lsnAtStop(request.members[log]);
+      const step = new WatchStep(watchers, prefixes, request.after, pages, listed, lsnAtStop);
       const batches = { firstBatch: this.#firstBatch, keysMax: limits.stepKeys };
       step.readChangedKeys(reads, this.#namespace, batches, (count) => {
         keysRead.value += count;

@@ -6,13 +6,16 @@ import { type Replies, type ReplyError, refusal } from '../replies/replies.js';
 import type { ReplyContext } from '../replies/request.js';
 import { LogPages, type LogPagesOptions } from './log-pages.js';
 import { MemberLogs, type MemberLogsOptions } from './member-logs.js';
-import { WatchLoop } from './watch-loop.js';
+import { WatchLoop, type WatchLoopOptions } from './watch-loop.js';
 import type { WatchReads } from './watch-reads.js';
 import { WatchReplies } from './watch-replies.js';
 import { isToken, WatchTokens } from './watch-tokens.js';
 import { Watcher } from './watcher.js';
 
-export interface WatchesOptions extends LogPagesOptions, Omit<MemberLogsOptions, 'pages'> {
+export interface WatchesOptions
+  extends LogPagesOptions,
+    Omit<MemberLogsOptions, 'pages'>,
+    Pick<WatchLoopOptions, 'lsnAtStop'> {
   readonly topology: WireTopology;
   readonly replies: Replies;
   readonly reads: WatchReads;

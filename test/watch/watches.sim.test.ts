@@ -359,10 +359,10 @@ test('an invalid watch is refused with advice, and the connection stays usable',
   t.deepEqual(said(heard), ['put key value'], 'one that has begun goes on');
 });
 
-test('a watch begun while a node is down reports a gap when the node returns, instead of replaying its log', async (t) => {
+test('a watch begun after a node has crashed reports a gap when the node returns, instead of replaying its log', async (t) => {
   const { db, settle, cluster, pass } = running(16);
   await settle(db.set('old', '1', { consistency: 'all' }));
-  cluster.shutDown('n3');
+  cluster.crash('n3');
   const watch = db.watch({ from: 'now' });
   await settle(untilSynced(watch));
   t.deepEqual(said((await settle(Promise.all([take(watch, 1), db.set('new', '2')])))[0]), ['put new 2']);

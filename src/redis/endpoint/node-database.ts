@@ -165,7 +165,10 @@ export class NodeDatabase extends ClusterDatabase {
     return result;
   }
 
-  publish(message: Message): number {
+  publish(message: Message): number | Promise<number> {
+    const { messageGate } = this.#options.operations;
+    if (!messageGate.isOpen)
+      return new Promise<Message>((resolve) => messageGate.hold(message, resolve)).then((held) => this.publish(held));
     const receivers = this.#options.operations.publish(message, this.#client.rights);
     if (typeof receivers !== 'number') throw errorOfRefusal(receivers);
     return receivers;

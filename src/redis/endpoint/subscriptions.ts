@@ -68,6 +68,8 @@ export class Subscriptions implements Listener {
       const limit = `at most ${KEYSPACE_SUBSCRIPTIONS_MAX} subscriptions to keyspace notifications`;
       throw new RedisError(`ERR a connection has ${limit}; a pattern covers many keys`);
     }
+    // A watch that begins without a link to some node would end with a gap.
+    if (!broker.gate.isOpen) await new Promise<void>((resolve) => broker.whenKnown(resolve));
     try {
       await Promise.all(watches.map(async (watch) => watch.take(await this.#options.database.watch(watch.request()))));
     } catch (error) {

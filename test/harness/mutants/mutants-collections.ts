@@ -176,7 +176,7 @@ const OF_WAITS_AND_MESSAGES: readonly Mutant[] = [
     why: 'A subscriber stays connected although a node has published before its link came up.',
     workload: 'wake-ups',
     file: BROKER,
-    find: 'this.#reportPossibleMessageLoss(hasPublished);',
+    find: 'this.#reportPossibleMessageLoss((isOnlyThisRun ? inThisRun : inAnyRun) !== 0);',
     replace: 'this.#reportPossibleMessageLoss(false);',
   },
   {

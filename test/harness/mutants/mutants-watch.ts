@@ -7,7 +7,7 @@ const STATE = 'protocol/dist/watch-state.js';
 
 const MATCHES = 'if (this.#prefixes.matches(cursor.segment.bytes, cursor.keyStart, this.nameLength))';
 const GATHER = '(page === undefined ? [] : this.#collectChangedKeys(page, log))';
-const NEW_STEP = 'const step = new WatchStep(watchers, prefixes, request.after, pages, listed);';
+const NEW_STEP = 'const step = new WatchStep(watchers, prefixes, request.after, pages, listed, lsnAtStop);';
 
 /** A watcher that arrives while keys are being read is answered from those reads. */
 const LATE_WATCHERS_SHARE: Edit = {

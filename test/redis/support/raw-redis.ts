@@ -65,6 +65,7 @@ export class RawRedis {
       };
       this.#socket.once('close', closed);
       this.#onReplies();
+      if (this.#socket.closed) closed();
     });
   }
 

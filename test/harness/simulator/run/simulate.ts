@@ -52,6 +52,7 @@ import { simulatePipelines } from './simulate-pipelines.js';
 import { simulateQuestions } from './simulate-questions.js';
 import { simulateReconnects } from './simulate-reconnects.js';
 import { simulateResets } from './simulate-resets.js';
+import { simulateRestarts } from './simulate-restarts.js';
 import { simulateRights } from './simulate-rights.js';
 import { simulateSentinel } from './simulate-sentinel.js';
 import { simulateServers } from './simulate-servers.js';
@@ -144,6 +145,7 @@ export const SCENARIOS: ReadonlyMap<string, Simulation> = new Map<string, Simula
   ['inspection', simulateInspection],
   ['wake-ups', simulateWakeUps],
   ['questions', simulateQuestions],
+  ['restarts', simulateRestarts],
   ['rights', simulateRights],
   ['atomic-clocks', simulateAtomicClocks],
   ['sentinel-incidents', simulateSentinel],
