@@ -172,7 +172,8 @@ export class ServerProcess {
     // A process that lost its data comes back as a new node, and its old node shows as unreachable.
     const away = server.find((node) => node.standing === 'member' && membership?.reachable(node.number) === false);
     const missed = away && `node ${away.number} (${away.address}) of this server cannot be reached`;
-    return { reason: readinessProblem(this.#node) ?? missed, isJoining: standing === 'joining' };
+    const reason = this.#node.notReadyReason() ?? missed ?? readinessProblem(this.#node);
+    return { reason, isJoining: standing === 'joining' };
   }
 
   /** Resolves when all Redis connections are answered and closed. */
