@@ -4,7 +4,7 @@ import type { PeerLink } from '../cluster/links/peer-link.js';
 import { TICK_MS } from '../cluster/links/timing.js';
 import type { Timer, Timers } from '../ports/timers.js';
 
-/** After its admission, a node gives the peers this many ticks to connect. Then it waits only for the reachable ones. */
+/** A peer is not awaited once it has had no link for this many ticks. A silent link counts: the backlog may clog it. */
 const CONNECT_TICKS = 10;
 /** A status grows with the cluster, so only this many peers are asked at each tick. */
 const PEERS_ASKED_MAX = 8;
@@ -32,7 +32,7 @@ export interface CatchUpOptions {
   readonly self: number;
   /** Restart count of this node. At its first start it has missed nothing. */
   readonly generation: number;
-  readonly membership: Pick<Membership, 'admitted' | 'links' | 'reachable'>;
+  readonly membership: Pick<Membership, 'admitted' | 'links'>;
   readonly timers: Timers;
 }
 
@@ -41,7 +41,9 @@ export class CatchUp {
   readonly #options: CatchUpOptions;
   readonly #backlogs: Map<number, Backlog> = new Map();
   #isDone: boolean;
+  /** Ticks since the admission, and for each peer the last one at which its link was up. */
   #ticks = 0;
+  readonly #linkedTicks: Map<number, number> = new Map();
   #timer: Timer | undefined;
 
   constructor(options: CatchUpOptions) {
@@ -84,13 +86,14 @@ export class CatchUp {
     return membership.links
       .filter((link) => link !== undefined)
       .filter(({ number }) => this.#backlogs.get(number)?.isDone !== true)
-      .filter(({ number }) => this.#ticks < CONNECT_TICKS || membership.reachable(number));
+      .filter(({ number, isUp }) => isUp || this.#ticks - (this.#linkedTicks.get(number) ?? 0) < CONNECT_TICKS);
   }
 
   readonly #tick = (): void => {
     const { membership, timers } = this.#options;
     if (membership.admitted) {
       this.#ticks++;
+      for (const link of membership.links) if (link?.isUp === true) this.#linkedTicks.set(link.number, this.#ticks);
       const awaited = this.#awaitedPeers();
       this.#isDone = awaited.length === 0;
       for (const link of awaited.filter(({ isUp }) => isUp).slice(0, PEERS_ASKED_MAX)) link.send(Opcode.status);

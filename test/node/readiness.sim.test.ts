@@ -35,9 +35,13 @@ test('a restarted node is ready only when it has the writes that it missed, thou
   cluster.shutDown('n3');
   for (let index = 0; index < 100; index++) session.set('n1', `missed-${index}`, 'x'.repeat(10_000));
   const endLsn = cluster.node('n1').store?.lastLsn ?? 0;
-  world.network.link('n1', 'n3').clog(300);
+  world.network.link('n1', 'n3').clog(200);
   cluster.start(['n3']);
   t.true(becomes('n3', /^the node is catching up: node 1 has up to \d+ records for it$/));
+  world.run(world.nowMs + 2100);
+  world.cut('n3', 'n1', { oneWay: true });
+  t.false(becomes('n3', /^ready$/, 3000), 'a peer that falls silent is still awaited');
+  world.heal('n3', 'n1');
   for (let index = 0; index < 500 && problemOf('n3') !== 'ready'; index++) {
     session.set('n1', 'later', `${index}`);
     world.run(world.nowMs + 20);
