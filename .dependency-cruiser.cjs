@@ -28,6 +28,7 @@ const layers = [
   'src/cluster/gossip',
   'src/cluster/links',
   'src/storage',
+  'src/rdb',
   'src/config',
   'src/platform',
   'src/model',
@@ -165,7 +166,7 @@ module.exports = {
     packages('ring', []),
     packages('clients/typescript', ['tweetnacl', '@types']),
     packages(
-      'src/(ports|model|storage|cluster|replies|replicas|keys|counters|serial|collections|messages|inspection|watch|server|redis)',
+      'src/(ports|model|rdb|storage|cluster|replies|replicas|keys|counters|serial|collections|messages|inspection|watch|server|redis)',
       ['@types'],
     ),
     {

@@ -4,12 +4,14 @@ import type { FuzzTarget } from './fuzz.js';
 import { handshakeTarget } from './handshake-target.js';
 import { logTarget } from './log-target.js';
 import { clientTarget, peerTarget } from './node-targets.js';
+import { rdbTarget } from './rdb-target.js';
 
 export const targets: readonly FuzzTarget[] = [
   framesTarget,
   bodiesTarget,
   handshakeTarget,
   logTarget,
+  rdbTarget,
   clientTarget,
   peerTarget,
 ];

@@ -5,7 +5,7 @@
 const GROUPS: readonly (readonly string[])[] = [
   ['cluster', 'node', 'server', 'watch', 'config'],
   ['serial', 'keys', 'counters', 'replicas', 'replies', 'inspection', 'harness'],
-  ['storage', 'model', 'ports', 'platform', 'protocol', 'ring'],
+  ['storage', 'model', 'ports', 'platform', 'protocol', 'ring', 'rdb'],
   ['client', 'manager', 'cli', 'daemon', 'terminal', 'docs', 'scripts', 'bench'],
 ];
 

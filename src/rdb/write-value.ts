@@ -1,0 +1,39 @@
+import { RdbType, VERSION_REDIS_7_4, VERSION_VALKEY_9 } from './format.js';
+import type { Output } from './output.js';
+import type { Element, ElementsValue, StringValue } from './values.js';
+import { type Writing, writeStream } from './write-stream.js';
+
+/** A whole value, in which no field or member occurs twice. */
+export type WritableValue = StringValue | ElementsValue;
+
+export function hasExpiringFields(value: WritableValue): boolean {
+  return value.type === 'hash' && value.elements.some((element) => element.length > 2);
+}
+
+/** The type in which `writeValue` writes. Below `VERSION_REDIS_7_4` a hash loses the expiries of its fields. */
+export function typeOf(value: WritableValue, version: number): number {
+  if (value.type === 'stream') return RdbType.stream2;
+  if (version < VERSION_REDIS_7_4 || !hasExpiringFields(value)) return RdbType[value.type];
+  return version >= VERSION_VALKEY_9 ? RdbType.hashWithExpiries : RdbType.hashWithLeastExpiry;
+}
+
+/** Writes the plain encodings. A server packs a small collection as it loads it. */
+export function writeValue(out: Output, value: WritableValue, type: number, writing: Writing): void {
+  if (value.type === 'string') out.string(value.value);
+  else if (value.type === 'stream') writeStream(out, value.elements, value.stream, writing);
+  else writeElements(out, value.elements, type);
+}
+
+function writeElements(out: Output, elements: readonly Element[], type: number): void {
+  const hasLeast = type === RdbType.hashWithLeastExpiry;
+  const leastMs = hasLeast ? elements.reduce((least, [, , ms = least]) => Math.min(least, Number(ms)), 2 ** 53) : 0;
+  if (hasLeast) out.integer(leastMs, 8);
+  out.length(elements.length);
+  for (const [first, second, ms] of elements) {
+    if (hasLeast) out.length(ms === undefined ? 0 : Number(ms) - leastMs + 1);
+    out.string(first);
+    if (type === RdbType.zset) out.double(Number(second.replace(/inf$/, 'Infinity')));
+    else if (second !== undefined) out.string(second);
+    if (type === RdbType.hashWithExpiries) out.integer(Number(ms ?? -1), 8);
+  }
+}
