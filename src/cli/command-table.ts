@@ -45,6 +45,7 @@ const commands: ReadonlyMap<string, () => Promise<RegisterCommand>> = new Map([
   ['change', async () => (await import('./commands/change.js')).registerChangeCommand],
   ['export', async () => (await import('./commands/export.js')).registerExport],
   ['import', async () => (await import('./commands/import.js')).registerImport],
+  ['compare', async () => (await import('./commands/compare.js')).registerCompare],
   ['backup', async () => (await import('./commands/backup.js')).registerBackup],
   ['salvage', async () => (await import('./commands/salvage.js')).registerSalvage],
   ['restore', async () => (await import('./commands/restore.js')).registerRestore],

@@ -22,6 +22,8 @@ export interface CliIo {
   nowMs(): number;
   pause(milliseconds: number): Promise<void>;
   isDirectory(path: string): boolean;
+  /** Whether it is a regular file, which can be read twice. */
+  isFile(path: string): boolean;
   /** Opens a directory as a `Disk`. The directory need not exist yet. */
   openDirectory(path: string): Disk;
   /** Resolves once the reader of standard output has consumed what was written. */

@@ -1,6 +1,6 @@
 import { resolve } from 'node:path';
 import { systemErrorCode } from '../platform/disk/disk-error.js';
-import { isDirectory, readFileChunks, readWholeFile } from '../platform/disk/file-calls.js';
+import { isDirectory, isFile, readFileChunks, readWholeFile } from '../platform/disk/file-calls.js';
 import { FileDisk } from '../platform/disk/file-disk.js';
 import { SystemClock, SystemTimers } from '../platform/process/system-time.js';
 import { CliError, ExitCode, messageOf } from './cli-error.js';
@@ -42,6 +42,7 @@ export function processIo(): ProcessIo {
     nowMs: () => clock.wallMs(),
     pause: (milliseconds) => new Promise((resolve) => timers.start(milliseconds, resolve)),
     isDirectory: (path) => isDirectory(resolve(path)),
+    isFile: (path) => path !== '-' && !path.startsWith('/dev/') && isFile(resolve(path)),
     openDirectory: (path) => new FileDisk(resolve(path)),
     outputDrained: () =>
       new Promise((resolve) => {

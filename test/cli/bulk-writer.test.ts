@@ -1,7 +1,9 @@
 import { setImmediate } from 'node:timers/promises';
 import { type Client, MemDbError } from '@memdb/client';
 import test from 'ava';
+import { PlainStore } from '../../src/cli/exchange/batch-stores.js';
 import { BulkWriter } from '../../src/cli/exchange/bulk-writer.js';
+import type { WriteOptions } from '../../src/cli/exchange/write-options.js';
 
 type Line = readonly [key: string, value: string];
 
@@ -24,17 +26,21 @@ async function write(lines: readonly Line[], keepsExisting = false) {
         .reverse();
     },
   } as unknown as Client;
-  const writer = new BulkWriter({
+  const options: WriteOptions = {
     client,
     keepsExisting,
     timeoutMs: 1,
     nowMs: () => 0,
     onRefused: (place) => refused.push(place),
-  });
+  };
+  const writer = new BulkWriter(new PlainStore(options), options);
   for (const [index, [key, value]] of lines.entries()) {
-    await writer.add(Buffer.from(key), Buffer.from(value), undefined, `line ${index + 1}`);
+    await writer.add(
+      { kind: 'key', key: Buffer.from(key), value: Buffer.from(value), expiresAtMs: undefined },
+      `line ${index + 1}`,
+    );
   }
-  await writer.finish();
+  await writer.flush();
   return { stored: Object.fromEntries(stored), refused, requests, written: writer.written, kept: writer.kept };
 }
 

@@ -78,6 +78,7 @@ async function run(words: readonly string[], options: RunOptions = {}): Promise<
     nowMs: options.nowMs ?? (() => 1_800_000_000_000),
     pause: async () => {},
     isDirectory: () => false,
+    isFile: () => false,
     openDirectory: () => {
       throw new Error('no directory');
     },

@@ -1,21 +1,22 @@
 import test from 'ava';
 import { CollectionError } from '../../src/cli/exchange/key-commands.js';
-import { openCollection, type ReadWithType } from '../../src/cli/exchange/read-collection.js';
+import { type CollectionReader, openCollection } from '../../src/cli/exchange/read-collection.js';
 
 const numbers = (count: number): string[] => Array.from({ length: count }, (_, at) => `${at}`);
 
 /** Reads a list from a server that calls `afterRead` after each reply, and whose replies have at most `most` elements. */
 async function readList(list: string[], afterRead: () => unknown, most = Number.POSITIVE_INFINITY): Promise<string[]> {
-  const read: ReadWithType = async ([, first, last]) => {
+  const read: CollectionReader['read'] = async ([[, first, last]]) => {
     const reply = list.slice(Number(first), Number(last) + 1).map((element) => Buffer.from(element));
     if (reply.length > most) throw new CollectionError('ERR the reply would exceed 32 MiB');
     const type = list.length === 0 ? 'none' : 'list';
     afterRead();
-    return { reply, type };
+    return [reply, { status: type }];
   };
-  const { parts } = await openCollection({ key: Buffer.from('list'), type: 'list', expiresAtMs: undefined }, read);
+  const head = { key: Buffer.from('list'), type: 'list', expiresAtMs: undefined } as const;
+  const opened = await openCollection(head, { read, has: () => true }, () => 0);
   const found: string[] = [];
-  for await (const { elements } of parts) found.push(...elements.flat());
+  for await (const { elements } of opened?.parts ?? []) found.push(...elements.flat());
   return found;
 }
 

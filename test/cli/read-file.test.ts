@@ -40,7 +40,9 @@ async function read(
 
 function show(line: EntryOrRejection): string {
   if ('reason' in line) return `${line.place}: ${line.reason.slice(0, 30)}`;
+  if ('otherType' in line) return `${line.place}: ${line.otherType}`;
   const { entry } = line;
+  if (entry.kind === 'library') return `library ${entry.code}`;
   if (entry.kind === 'counter') return `counter ${Buffer.from(entry.name)}=${entry.value}`;
   const expiry = entry.expiresAtMs === undefined ? '' : ` ${(entry.expiresAtMs - NOW_MS) / 1000}s`;
   if (entry.kind === 'collection')

@@ -236,7 +236,7 @@ for (const database of [0, 16]) {
     const copy = async (source: Client, client: Client): Promise<void> => {
       const writer = new KeyWriter({ client, keepsExisting: false, timeoutMs: 5000, nowMs: () => 0 });
       for await (const name of scanDatabase(source, database, '', 5000)) {
-        const read = await readKey(source, addressIn(database, name), 5000);
+        const read = await readKey({ client: source, timeoutMs: 5000, nowMs: () => 0 }, addressIn(database, name));
         if (read?.kind === 'opened') for await (const part of read.parts) await writer.add(part);
         else if (read !== undefined) await writer.add(read);
       }

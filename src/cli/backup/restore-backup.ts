@@ -9,6 +9,7 @@ import type { KeyEntry } from '../exchange/entry.js';
 import { atomicDatabaseOfRoot } from '../exchange/key-address.js';
 import { KeyWriter } from '../exchange/key-writer.js';
 import { exceededLimit } from '../exchange/size-limits.js';
+import type { WriteOptions } from '../exchange/write-options.js';
 import type { BackupManifest, BackupSegment } from './backup-manifest.js';
 import { BackupPages } from './backup-pages.js';
 import { backupVersionOfRecord } from './backup-version.js';
@@ -44,6 +45,7 @@ export interface RestoreOptions {
   /** If a key exceeds them, the restore fails before its first write. */
   readonly limits?: SizeLimits | undefined;
   readonly onProgress: (restored: number) => void;
+  readonly onOmitted?: WriteOptions['onOmitted'];
   /** Called for a collection that is left out, because the backup lacks a page of it. If unset, the restore fails. */
   readonly onTorn?: (key: Uint8Array) => void;
 }
@@ -84,14 +86,14 @@ interface LogFile {
  * After an interruption, a run with `merge` continues without rewriting the keys that exist.
  */
 export async function restoreBackup(options: RestoreOptions): Promise<RestoreResult> {
-  const { client, existing, indexBytesMax, timeoutMs, nowMs } = options;
+  const { client, existing, indexBytesMax, timeoutMs, nowMs, onOmitted } = options;
   const pages = new BackupPages(options.disk);
   const { files, mayExceedLimits } = await checkBeforeRestore(options, pages);
   if (mayExceedLimits && client !== undefined) await restoreBackup({ ...options, ...SILENT_DRY_RUN });
   const limits = mayExceedLimits && client === undefined ? options.limits : undefined;
   const counts = { counters: 0, countersWritten: 0, countersKept: 0 };
   const result = { keys: 0, written: 0, kept: 0, deleted: 0, expired: 0, torn: 0, passes: 0 };
-  const writing = client && { client, keepsExisting: existing === 'merge', timeoutMs, nowMs };
+  const writing = client && { client, keepsExisting: existing === 'merge', timeoutMs, nowMs, onOmitted };
   const writer = writing && new KeyWriter(writing);
   const databasesKept: number[] = [];
   const reportProgress = (more = 0): void =>

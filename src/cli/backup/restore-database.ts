@@ -5,10 +5,10 @@ import type { PageReader } from '../../collections/page-reader.js';
 import type { Tree } from '../../collections/tree.js';
 import { RESTORE_MARKER } from '../../model/database-prefix.js';
 import { CliError, ExitCode } from '../../terminal/cli-error.js';
-import type { BulkWriterOptions } from '../exchange/bulk-writer.js';
-import { CollectionWriter } from '../exchange/collection-writer.js';
 import type { KeyEntry } from '../exchange/entry.js';
 import { CollectionError, KeyCommands } from '../exchange/key-commands.js';
+import { KeyWriter } from '../exchange/key-writer.js';
+import type { WriteOptions } from '../exchange/write-options.js';
 import { partsOfCollection } from './root-elements.js';
 
 /** Restores an atomic database as a whole (docs/backup-format.md#atomic-databases). */
@@ -60,7 +60,7 @@ export class DatabaseSnapshot {
  */
 export async function restoreDatabase(
   snapshot: DatabaseSnapshot,
-  options: BulkWriterOptions,
+  options: WriteOptions,
   onProgress: (written: number) => void,
 ): Promise<boolean> {
   const { client, timeoutMs, keepsExisting } = options;
@@ -73,9 +73,9 @@ export async function restoreDatabase(
       true,
     );
     const target = { database, markerVersion: Number((versions as number[])[0]) };
-    const writer = new CollectionWriter({ ...options, keepsExisting: false }, target);
+    const writer = new KeyWriter({ ...options, keepsExisting: false }, target.markerVersion);
     for (const entry of snapshot.entries()) {
-      await (entry.kind === 'key' ? writer.addString(entry, '') : writer.add(entry, ''));
+      await writer.add(entry);
       onProgress(writer.written);
     }
     await writer.finish();

@@ -1,35 +1,41 @@
 import { type Client, MemDbError } from '@memdb/client';
-import type { Command } from 'commander';
+import { type Command, Option } from 'commander';
 import { CliError, ExitCode } from '../../terminal/cli-error.js';
 import { showValue } from '../../terminal/value-text.js';
-import { addDataOptions, callOptions, type DataOptions, withClient } from '../cluster/connection.js';
+import { addDataOptions, type DataOptions, withClient } from '../cluster/connection.js';
 import type { CliContext } from '../context/cli-context.js';
 import type { Entry } from '../exchange/entry.js';
+import { exportRdb, RDB_READERS } from '../exchange/export-rdb.js';
 import { entryToJson } from '../exchange/json-lines.js';
-import { addressIn, atomicDatabaseOfRoot, type KeyAddress } from '../exchange/key-address.js';
+import { addressIn, atomicDatabaseOfRoot, type KeyAddress, placeOf } from '../exchange/key-address.js';
 import { CollectionError } from '../exchange/key-commands.js';
-import type { OpenedCollection } from '../exchange/read-collection.js';
-import { readKey, readString } from '../exchange/read-key.js';
+import { featuresOf } from '../exchange/known-commands.js';
+import { listLibraries } from '../exchange/libraries.js';
+import { countWithNoun } from '../exchange/omissions.js';
+import { readInOrder } from '../exchange/read-in-order.js';
+import { type ReadOptions, readString } from '../exchange/read-key.js';
 import { scanDatabase } from '../exchange/scan-database.js';
+import { callOfCluster } from '../exchange/server-call.js';
 import { counterValue } from '../exchange/set-counter.js';
+import { openKeys } from '../exchange/whole-keys.js';
 import { databaseOption } from './database-option.js';
 
 interface ExportOptions extends DataOptions {
   readonly prefix?: string;
   readonly database?: number;
   readonly counter?: readonly string[];
+  readonly format: 'jsonl' | 'rdb';
+  readonly for?: keyof typeof RDB_READERS;
+  readonly merge?: true;
 }
 
 /** After printing this many lines, the export waits for standard output to drain. */
 const LINES_BETWEEN_DRAINS = 100;
 /** Request timeout of an export. It is longer than the client's default, because each read queues behind others. */
 const TIMEOUT_MS = 10_000;
-/** Maximum number of concurrent reads. An export starts with fewer, while the size of values is unknown. */
-const READS_IN_FLIGHT = 32;
-const INITIAL_READS_IN_FLIGHT = 4;
-const IN_FLIGHT_BYTES_MAX: number = 32 * 1024 * 1024;
+const COUNTERS_NAMED_MAX = 20;
 
-/** `memdb export > FILE`: prints a line of JSON for each key and counter, or several for a large collection, in the format of `memdb import`. */
+/** `memdb export > FILE`: prints a line of JSON for each key and counter, or several for a large collection; or an RDB file. */
 export function registerExport(program: Command, context: CliContext): void {
   const command = program
     .command('export')
@@ -38,72 +44,132 @@ export function registerExport(program: Command, context: CliContext): void {
     )
     .option('--prefix <text>', 'only keys and counters that begin so')
     .addOption(databaseOption('only the keys of this Redis database, and no counters'))
-    .option('--counter <name...>', 'export only these counters, regardless of --prefix');
+    .option('--counter <name...>', 'export only these counters, regardless of --prefix')
+    .addOption(
+      new Option('--format <name>', 'rdb: a file that Redis and Valkey start from')
+        .choices(['jsonl', 'rdb'])
+        .default('jsonl'),
+    )
+    .addOption(
+      new Option('--for <server>', 'the oldest server that must read the RDB file (default: redis-7.0)').choices(
+        Object.keys(RDB_READERS),
+      ),
+    )
+    .option('--merge', 'in an RDB file, join the databases N and N + 16 if no key is in both');
   addDataOptions(command).action(async (options: ExportOptions) => {
-    const { io, report } = context;
+    const problem = usageProblem(options, context);
+    if (problem !== undefined) throw new CliError('usage', ExitCode.usage, problem);
     await withClient(context, options, async (client) => {
-      report.beginList('entries');
-      let count = 0;
-      let complete = true;
-      const onUnreadable: OnUnreadable = (kind, name, reason) => {
-        report.note(`memdb: ${kind} ${showValue(name)}: ${reason}`);
+      const reading = { client, timeoutMs: options.timeout ?? TIMEOUT_MS, nowMs: () => context.io.nowMs() };
+      const onIncomplete: OnIncomplete = (subject, reason) => {
+        context.report.note(`memdb: ${subject}: ${reason}`);
         context.exitCode = ExitCode.failed;
-        complete = false;
       };
-      for await (const entry of entriesOf(runReadsInOrder(entryReads(client, options, onUnreadable)), onUnreadable)) {
-        const document = entryToJson(entry);
-        report.listItem(document, `${JSON.stringify(document)}\n`);
-        if (++count % LINES_BETWEEN_DRAINS === 0 || entry.kind === 'collection') await io.outputDrained();
-      }
-      report.endList({ count, complete });
+      await (options.format === 'rdb' ? printRdb : printJsonLines)(context, reading, options, onIncomplete);
     });
   });
 }
 
-type ReadResult = Entry | OpenedCollection | undefined;
-type ReadEntry = () => Promise<ReadResult>;
-type OnUnreadable = (kind: 'key' | 'counter', name: Uint8Array, reason: string) => void;
+type OnIncomplete = (subject: string, reason: string) => void;
 
-/** Yields what was read, and reads the rest of each large collection. */
-async function* entriesOf(
-  results: AsyncIterable<ReadResult>,
-  onUnreadable: OnUnreadable,
-): AsyncGenerator<Entry, void, undefined> {
-  for await (const result of results) {
-    if (result?.kind === 'opened') {
-      try {
-        yield* result.parts;
-      } catch (error) {
-        reportUnreadableKey(result.key, error, onUnreadable);
-      }
-    } else if (result !== undefined) yield result;
-  }
+function usageProblem(options: ExportOptions, { io, report }: CliContext): string | undefined {
+  if (options.format !== 'rdb') return options.for || options.merge ? '--for and --merge need --format rdb' : undefined;
+  if (options.counter !== undefined) return 'an RDB file holds no counters: export them without --format rdb';
+  return io.outputIsTerminal || report.json
+    ? 'an RDB file is binary, so it is not for a terminal or --json: memdb export --format rdb > dump.rdb'
+    : undefined;
 }
 
-/** Rethrows an error that concerns more than this key. */
-function reportUnreadableKey(key: Uint8Array, error: unknown, onUnreadable: OnUnreadable): undefined {
-  if (!(error instanceof CollectionError)) throw error;
-  onUnreadable('key', key, error.message);
-}
+const describeAddress = (address: KeyAddress): string => `key ${showValue(placeOf(address).name)}`;
 
-/** Yields one read function per key and counter to export. It returns undefined if its key was deleted meanwhile. */
-async function* entryReads(
-  client: Client,
+async function printJsonLines(
+  context: CliContext,
+  reading: ReadOptions,
   options: ExportOptions,
-  onUnreadable: OnUnreadable,
-): AsyncGenerator<ReadEntry, void, undefined> {
-  const { prefix = '', database } = options;
-  const call = { timeoutMs: TIMEOUT_MS, ...callOptions(options) };
-  for (const text of options.counter ?? []) {
-    const name = Buffer.from(text);
-    yield async () => ({ kind: 'counter', name, value: await counterValue(client, name, call.timeoutMs) });
+  onIncomplete: OnIncomplete,
+): Promise<void> {
+  const { io, report } = context;
+  const isAll = options.database === undefined && options.prefix === undefined;
+  report.beginList('entries');
+  let count = 0;
+  for await (const entry of entriesOf(
+    reading,
+    options,
+    isAll ? await librariesOf(context, reading, onIncomplete) : [],
+    onIncomplete,
+  )) {
+    const document = entryToJson(entry);
+    report.listItem(document, `${JSON.stringify(document)}\n`);
+    if (++count % LINES_BETWEEN_DRAINS === 0 || entry.kind === 'collection') await io.outputDrained();
   }
-  for await (const address of keysToExport(client, database, prefix, call.timeoutMs)) {
-    yield () =>
-      readKey(client, address, call.timeoutMs).catch((error) => reportUnreadableKey(address.key, error, onUnreadable));
+  report.endList({ count, complete: context.exitCode === ExitCode.done });
+}
+
+async function printRdb(
+  context: CliContext,
+  reading: ReadOptions,
+  options: ExportOptions,
+  onIncomplete: OnIncomplete,
+): Promise<void> {
+  const { io, report } = context;
+  const { client, timeoutMs } = reading;
+  const { database, prefix = '' } = options;
+  await exportRdb({
+    ...reading,
+    addresses: keysToExport(client, database, prefix, timeoutMs),
+    libraries: await librariesOf(context, reading, onIncomplete),
+    isOneDatabase: database !== undefined,
+    merges: options.merge === true,
+    version: RDB_READERS[options.for ?? 'redis-7.0'],
+    write: (bytes) => {
+      io.writeOutput(bytes);
+      return io.outputDrained();
+    },
+    onIncomplete: (address, reason) => onIncomplete(describeAddress(address), reason),
+  });
+  if (database !== undefined) return;
+  const names: string[] = [];
+  let count = 0;
+  for await (const { name } of countersOf(reading, prefix, onIncomplete))
+    if (++count <= COUNTERS_NAMED_MAX) names.push(showValue(name));
+  const listed = `${names.join(', ')}${count > names.length ? ` and ${count - names.length} more` : ''}`;
+  if (count > 0)
+    report.note(`memdb: ${countWithNoun(count, 'counter')} left out, since Redis has no such type: ${listed}`);
+}
+
+async function librariesOf(
+  context: CliContext,
+  { client }: ReadOptions,
+  onIncomplete: OnIncomplete,
+): Promise<string[]> {
+  if (!featuresOf(client).libraries) return [];
+  const libraries = await listLibraries(callOfCluster(client, context));
+  if (typeof libraries !== 'string') return [...libraries.values()];
+  onIncomplete('function libraries', libraries);
+  return [];
+}
+
+async function* entriesOf(
+  reading: ReadOptions,
+  { prefix = '', database, counter }: ExportOptions,
+  libraries: readonly string[],
+  onIncomplete: OnIncomplete,
+): AsyncGenerator<Entry, void, undefined> {
+  const { client, timeoutMs } = reading;
+  for (const code of libraries) yield { kind: 'library', code };
+  for (const name of (counter ?? []).map((text) => Buffer.from(text)))
+    yield { kind: 'counter', name, value: await counterValue(client, name, timeoutMs) };
+  for await (const [address, found] of openKeys(reading, keysToExport(client, database, prefix, timeoutMs))) {
+    try {
+      if (found instanceof CollectionError) throw found;
+      if (found?.kind === 'opened') yield* found.parts;
+      else if (found !== undefined) yield found;
+    } catch (error) {
+      if (!(error instanceof CollectionError)) throw error;
+      onIncomplete(describeAddress(address), error.message);
+    }
   }
-  if (options.counter === undefined && database === undefined)
-    yield* counterReads(client, prefix, call.timeoutMs, onUnreadable);
+  if (counter === undefined && database === undefined) yield* countersOf(reading, prefix, onIncomplete);
 }
 
 /** The keys of one database, or of all. The keys of an atomic database stand in the place of its root key. */
@@ -124,58 +190,32 @@ async function* keysToExport(
   }
 }
 
-/** Yields one read function per counter. It returns undefined for a counter at 0, which equals an unused one. */
-async function* counterReads(
-  client: Client,
+type CounterEntry = Extract<Entry, { kind: 'counter' }>;
+
+/** Leaves out a counter at 0, which equals an unused one. */
+async function* countersOf(
+  { client, timeoutMs }: ReadOptions,
   prefix: string,
-  timeoutMs: number,
-  onUnreadable: OnUnreadable,
-): AsyncGenerator<ReadEntry, void, undefined> {
-  try {
-    for await (const name of client.countersBytes({ timeoutMs, prefix })) {
-      yield async () => {
-        try {
-          const value = await counterValue(client, name, timeoutMs);
-          return value === 0n ? undefined : { kind: 'counter', name, value };
-        } catch (error) {
-          if (!(error instanceof MemDbError) || error.code !== 'counter-overflow') throw error;
-          onUnreadable('counter', name, error.message);
-          return undefined;
-        }
-      };
+  onIncomplete: OnIncomplete,
+): AsyncGenerator<CounterEntry, void, undefined> {
+  const read = async (name: Uint8Array): Promise<CounterEntry | undefined> => {
+    try {
+      const value = await counterValue(client, name, timeoutMs);
+      return value === 0n ? undefined : { kind: 'counter', name, value };
+    } catch (error) {
+      if (!(error instanceof MemDbError) || error.code !== 'counter-overflow') throw error;
+      onIncomplete(`counter ${showValue(name)}`, error.message);
+      return undefined;
     }
+  };
+  async function* reads(): AsyncGenerator<() => Promise<CounterEntry | undefined>> {
+    for await (const name of client.countersBytes({ timeoutMs, prefix })) yield () => read(name);
+  }
+  try {
+    for await (const entry of readInOrder(reads(), () => undefined)) if (entry !== undefined) yield entry;
   } catch (error) {
     if (!(error instanceof MemDbError) || error.code !== 'not-supported') throw error;
     const message = `only keys were exported (--counter exports the counters that you name): ${error.message}`;
-    // Yielded as a read, so that the keys still being read are printed before the failure.
-    yield () => Promise.reject(new CliError('not-supported', ExitCode.failed, message, error));
+    throw new CliError('not-supported', ExitCode.failed, message, error);
   }
-}
-
-/**
- * Runs reads concurrently and yields their results in order. Concurrency is limited so that the values in flight fit
- * into `IN_FLIGHT_BYTES_MAX`, assuming that each is as long as the longest so far.
- */
-async function* runReadsInOrder(work: AsyncIterable<ReadEntry>): AsyncGenerator<ReadResult, void, undefined> {
-  const inFlight: Promise<ReadResult>[] = [];
-  let longest: number | undefined;
-  for await (const begin of work) {
-    const result = begin();
-    // It is awaited later. Until then, a failure must not count as an unhandled rejection.
-    result.catch(() => {});
-    inFlight.push(result);
-    while (inFlight.length >= readConcurrency(longest)) {
-      const entry = await inFlight.shift();
-      if (entry?.kind === 'key') longest = Math.max(longest ?? 1, entry.value.length);
-      if (entry?.kind === 'opened') longest = Math.max(longest ?? 1, entry.bytes);
-      yield entry;
-    }
-  }
-  for (const result of inFlight) yield await result;
-}
-
-function readConcurrency(longest: number | undefined): number {
-  return longest === undefined
-    ? INITIAL_READS_IN_FLIGHT
-    : Math.max(1, Math.min(READS_IN_FLIGHT, IN_FLIGHT_BYTES_MAX / longest));
 }

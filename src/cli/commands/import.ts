@@ -1,126 +1,165 @@
-import type { Command } from 'commander';
+import { type Client, MemDbError } from '@memdb/client';
+import { type Command, Option } from 'commander';
 import { CliError, ExitCode } from '../../terminal/cli-error.js';
-import { addDataOptions, type DataOptions, withClient } from '../cluster/connection.js';
-import { type CliContext, makeProgressPrinter } from '../context/cli-context.js';
+import { addDataOptions, withClient } from '../cluster/connection.js';
+import { type CliContext, confirm, makeProgressPrinter } from '../context/cli-context.js';
+import type { EntryOrRejection } from '../exchange/entry.js';
 import { type ImportResult, importEntries } from '../exchange/import-entries.js';
-import { intoDatabase } from '../exchange/into-database.js';
-import { readFile } from '../exchange/read-file.js';
-import { databaseOption } from './database-option.js';
+import { Mirror } from '../exchange/mirror.js';
+import { countWithNoun, Omissions } from '../exchange/omissions.js';
+import { type FileOptions, readFile } from '../exchange/read-file.js';
+import { checkRdbFile } from '../exchange/read-rdb-file.js';
+import { RedisSource, type RedisSourceOptions } from '../exchange/redis/redis-source.js';
+import { scanSelection } from '../exchange/scan-database.js';
+import { Selection } from '../exchange/selection.js';
+import { callOfCluster } from '../exchange/server-call.js';
+import {
+  addSourceOptions,
+  redisSourceOptions,
+  type SourceOptions,
+  TIMEOUT_MS,
+  URL_OF_SOURCE,
+} from './source-options.js';
 
-interface ImportOptions extends DataOptions {
+interface ImportOptions extends SourceOptions {
   readonly from?: string;
-  readonly database?: number;
   readonly ifAbsent?: true;
-  readonly skipOtherTypes?: true;
   readonly encoding?: string;
+  readonly dryRun?: true;
+  readonly follow?: true;
+  readonly mirror?: true;
+  readonly yes?: true;
 }
-
-/** Request timeout of an import. It is longer than the client's default, because bulk writes wait for the disks. */
-const TIMEOUT_MS = 10_000;
-/** Maximum number of rejected entries that an import lists individually; further ones are only counted. */
-const REFUSALS_LISTED_MAX = 100;
 
 /** `memdb import FILE`, `memdb import -`, `memdb import --from redis://HOST`. */
 export function registerImport(program: Command, context: CliContext): void {
   const command = program
     .command('import')
-    .description('store the keys of a file (JSON Lines or CSV), or of a running Redis or Valkey')
-    .argument('[file]', 'JSON Lines as `memdb export` writes them, or CSV with a header; - reads standard input')
-    .option(
-      '--from <url>',
-      'read a running server instead: redis://HOST:6379; its password may be given in REDISCLI_AUTH',
+    .description('store the keys of a file (JSON Lines, CSV or RDB), or of a running Redis or Valkey')
+    .argument(
+      '[file]',
+      'JSON Lines as `memdb export` writes them, CSV with a header, or a dump.rdb; - reads standard input',
     )
+    .option('--from <url>', `read a running server instead: ${URL_OF_SOURCE}`)
+    .option('--dry-run', 'store nothing; say what MemDB lacks, how much memory it needs, and which database to take')
+    .option('--follow', 'with --from: after the copy, apply every write of the server, until Ctrl-C')
+    .option('--mirror', 'remove the chosen keys that the source lacks, and copy only those that differ')
+    .option('--yes', 'do not ask before --mirror')
     .addOption(
-      databaseOption('store the keys in this Redis database; 16 to 255 are atomic (default: that of the source)'),
+      new Option('--if-absent', 'keys and counters that have a value stay as they are').conflicts(['follow', 'mirror']),
     )
-    .option('--if-absent', 'keys and counters that have a value stay as they are')
-    .option('--skip-other-types', 'do not exit with 1 because of the types of Redis modules')
     .option('--encoding <name>', 'of a file that is not UTF-8, such as windows-1252');
-  addDataOptions(command).action(async (file: string | undefined, options: ImportOptions) => {
-    if ((file === undefined) === (options.from === undefined)) {
+  addDataOptions(addSourceOptions(command)).action(async (file: string | undefined, options: ImportOptions) => {
+    if ((file === undefined) === (options.from === undefined))
       throw new CliError('usage', ExitCode.usage, 'give either a file (- for standard input) or --from redis://HOST');
-    }
+    if (options.follow && file !== undefined)
+      throw new CliError('usage', ExitCode.usage, '--follow needs a running server: give --from redis://HOST');
     const { io, report } = context;
-    const others = new Map<string, number>();
-    const refused: { place: string; reason: string }[] = [];
-    let refusals = 0;
-    const onRefused = (place: string, reason: string): void => {
-      if (++refusals > REFUSALS_LISTED_MAX) return;
-      refused.push({ place, reason });
-      if (!report.json) report.note(`memdb: ${place}: ${reason}`);
-    };
+    const redis = options.from === undefined ? undefined : redisSourceOptions(options.from, options, context);
+    const selection = redis?.selection ?? new Selection(options);
     const path = file ?? '-';
-    const nowMs = (): number => io.nowMs();
-    const timeoutMs = options.timeout ?? TIMEOUT_MS;
-    const { database } = options;
-    let consumerGroups = 0;
-    const source =
-      options.from === undefined
-        ? readFile(io.readChunks(path), { path, encoding: options.encoding, nowMs })
-        : (await import('../exchange/redis-source.js')).readRedis({
-            url: options.from,
-            password: io.environment.REDISCLI_AUTH,
-            timeoutMs,
-            nowMs,
-            pause: (milliseconds) => io.pause(milliseconds),
-            database,
-            onConsumerGroups: (count) => {
-              consumerGroups += count;
-            },
-            onOtherType: (type) => others.set(type, (others.get(type) ?? 0) + 1),
-            onNote: (text) => report.note(`memdb: ${text}`),
-          });
-    const showProgress = makeProgressPrinter(context);
+    const fileOptions: FileOptions = { path, encoding: options.encoding, nowMs: () => io.nowMs(), selection };
+    if (options.dryRun) {
+      const { runDryRun } = await import('./import-dry-run.js');
+      return runDryRun(context, options, redis ?? readFile(io.readChunks(path), fileOptions));
+    }
+    if (options.mirror) await confirm(mirrorQuestion(selection), options.yes === true, context);
     context.mayWrite = true;
     await withClient(context, options, async (client) => {
-      context.partlyDone = 'some keys may be stored already, and the same import can be repeated';
-      const result = await importEntries({
-        client,
-        source: file === undefined || database === undefined ? source : intoDatabase(source, database),
-        keepsExisting: options.ifAbsent === true,
-        timeoutMs,
-        nowMs,
-        onProgress: (stored) => showProgress(`${stored} so far`),
-        onRefused,
-      });
-      const otherTypes = Object.fromEntries(others);
-      const document = {
-        ...result,
-        refused: refusals,
-        refusals: refused,
-        otherTypes,
-        ...(consumerGroups > 0 && { consumerGroups }),
+      const timeoutMs = options.timeout ?? TIMEOUT_MS;
+      const warn = async (): Promise<void> => {
+        if (!options.mirror && (await hasKeys(client, selection, timeoutMs)))
+          report.note(
+            'memdb: warning: the target has keys, and an import removes nothing. With --mirror it removes those that the source lacks',
+          );
       };
-      report.result(document, importResultText(result, refusals, others, consumerGroups));
-      const isWhole = refusals === 0 && (others.size === 0 || options.skipOtherTypes === true);
-      if (!isWhole) context.exitCode = ExitCode.failed;
+      const omissions = new Omissions((text) => (report.json ? undefined : report.note(`memdb: ${text}`)));
+      if (redis !== undefined) await warn();
+      context.partlyDone = 'some keys may be stored already, and the same import can be repeated';
+      if (redis !== undefined && options.follow) {
+        const { runFollow } = await import('./import-follow.js');
+        return runFollow(context, client, redis, omissions, options);
+      }
+      const beforeRdb = async (): Promise<void> => {
+        if (io.isFile(path)) await checkRdbFile(io.readChunks(path), path, selection);
+        await warn();
+      };
+      const lines =
+        redis === undefined ? readFile(io.readChunks(path), { ...fileOptions, beforeRdb }) : entriesOf(redis);
+      await copy(context, client, lines, selection, omissions, options);
     });
   });
 }
 
-function importResultText(
-  { keys, counters, kept, expired }: ImportResult,
-  refused: number,
-  others: ReadonlyMap<string, number>,
-  consumerGroups: number,
-): string {
-  const types = [...others].map(([type, count]) => `${count} of type ${type}`).join(', ');
+async function* entriesOf(redis: RedisSourceOptions): AsyncGenerator<EntryOrRejection, void, undefined> {
+  yield* (await RedisSource.open(redis)).entries();
+}
+
+function mirrorQuestion({ targets, prefix }: Selection): string {
+  const databases =
+    targets.length === 1
+      ? `database ${targets[0]}`
+      : `the databases ${targets[0]} to ${targets.at(-1)}, and any other that the source has,`;
+  const keys = prefix.length === 0 ? 'every key' : `every key that begins with ${JSON.stringify(`${prefix}`)}`;
+  return `Remove from ${databases} ${keys} that the source does not have?`;
+}
+
+/** False also if a restricted key may not look. */
+async function hasKeys(client: Client, selection: Selection, timeoutMs: number): Promise<boolean> {
+  try {
+    for await (const _ of scanSelection(client, selection, timeoutMs)) return true;
+  } catch (error) {
+    const cause = error instanceof CliError ? error.cause : error;
+    if (!(cause instanceof MemDbError && cause.code === 'not-permitted')) throw error;
+  }
+  return false;
+}
+
+async function copy(
+  context: CliContext,
+  client: Client,
+  lines: AsyncIterable<EntryOrRejection>,
+  selection: Selection,
+  omissions: Omissions,
+  options: ImportOptions,
+): Promise<void> {
+  const { io, report } = context;
+  const reading = { client, timeoutMs: options.timeout ?? TIMEOUT_MS, nowMs: () => io.nowMs() };
+  const mirror = options.mirror && new Mirror(reading);
+  const showProgress = makeProgressPrinter(context);
+  const result = await importEntries({
+    ...reading,
+    source: mirror?.changes(lines) ?? lines,
+    keepsExisting: options.ifAbsent === true,
+    call: callOfCluster(client, context),
+    omissions,
+    onProgress: (stored) => showProgress(`${stored} so far`),
+  });
+  const removed = mirror?.isComplete ? await mirror.removeOthers(selection) : undefined;
+  const removal =
+    removed === undefined ? 'none removed, since the source was not read completely' : `${removed} removed`;
+  const { libraries, ...counts } = result;
+  report.result(
+    {
+      ...counts,
+      ...(libraries > 0 && { libraries }),
+      ...(mirror && { unchanged: mirror.unchanged, removed: removed ?? 0 }),
+      ...omissions.document,
+    },
+    importResultText(result, [...(mirror ? [`${mirror.unchanged} unchanged`, removal] : []), ...omissions.clauses]),
+  );
+  if (!omissions.hasAllKeys(options.skipOtherTypes === true)) context.exitCode = ExitCode.failed;
+}
+
+function importResultText({ keys, counters, libraries, kept, expired }: ImportResult, more: readonly string[]): string {
+  const stored = [
+    countWithNoun(keys, 'key'),
+    ...(counters === 0 ? [] : [countWithNoun(counters, 'counter')]),
+    ...(libraries === 0 ? [] : [countWithNoun(libraries, 'function library', 'function libraries')]),
+  ];
   const rest = [
     ...(kept === 0 ? [] : [`${kept} existed and ${kept === 1 ? 'stays as it is' : 'stay as they are'}`]),
     ...(expired === 0 ? [] : [`${expired} had expired`]),
-    ...(refused === 0 ? [] : [`${refused} refused`]),
-    ...(types === '' ? [] : [`not read, since MemDB has no such type: ${types}`]),
-    ...(consumerGroups === 0
-      ? []
-      : [`${countWithNoun(consumerGroups, 'consumer group')} left out, since MemDB has none`]),
   ];
-  const stored =
-    counters === 0
-      ? countWithNoun(keys, 'key')
-      : `${countWithNoun(keys, 'key')} and ${countWithNoun(counters, 'counter')}`;
-  return `${[`${stored} stored`, ...rest].join('; ')}\n`;
-}
-
-function countWithNoun(count: number, noun: string): string {
-  return `${count} ${noun}${count === 1 ? '' : 's'}`;
+  return `${[`${stored.join(' and ')} stored`, ...rest, ...more].join('; ')}\n`;
 }

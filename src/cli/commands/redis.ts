@@ -1,26 +1,15 @@
-import { MemDbError } from '@memdb/protocol';
 import type { Command } from 'commander';
-import { HttpCommands } from '../../daemon/http-commands.js';
-import { SystemRandom } from '../../platform/process/system-random.js';
-import { SystemTimers } from '../../platform/process/system-time.js';
-import { createSystemLuaPort } from '../../platform/script-thread.js';
-import { JsonTelemetry } from '../../platform/telemetry/json-telemetry.js';
-import { ScriptLibrary } from '../../redis/lua/script-library.js';
 import { CliError, ExitCode } from '../../terminal/cli-error.js';
 import type { JsonValue } from '../../terminal/json-value.js';
 import { asText } from '../../terminal/value-text.js';
 import { addDataOptions, type DataOptions, withClient } from '../cluster/connection.js';
 import type { CliContext } from '../context/cli-context.js';
+import { type CommandReply as Reply, runRedisCommand } from '../exchange/server-call.js';
 import { databaseOption } from './database-option.js';
 
 interface RedisOptions extends DataOptions {
   readonly database?: number;
 }
-
-type Reply = Awaited<ReturnType<HttpCommands['run']>>[number];
-
-/** The nodes bound each reply, and a command line has only one. */
-const NO_REPLY_BOUND = { admitRead: (): void => {}, admitWrite: (): void => {} };
 
 /** `memdb redis COMMAND…`: runs one Redis command, also on a cluster whose Redis endpoint is off. */
 export function registerRedis(program: Command, context: CliContext): void {
@@ -31,30 +20,15 @@ export function registerRedis(program: Command, context: CliContext): void {
     .addOption(databaseOption('the Redis database (default: 0)'));
   addDataOptions(command).action(async (words: readonly string[], options: RedisOptions) => {
     await withClient(context, options, async (client) => {
-      const { io, report } = context;
-      const telemetry = new JsonTelemetry({ format: 'pretty', write: (line) => report.note(line) });
-      const scripts = new ScriptLibrary({
-        lua: createSystemLuaPort(),
-        timers: new SystemTimers(),
-        random: new SystemRandom(),
-        telemetry,
-      });
-      const runner = new HttpCommands(client, {
-        nowMs: () => io.nowMs(),
-        scripts,
-        senders: 'the commands of memdb redis',
-        keyCount: () => 0,
-        database: options.database ?? 0,
-      });
       context.mayWrite = true;
-      const given = words.map((word) => Buffer.from(word));
-      const [reply] = await runner.run([given], NO_REPLY_BOUND, () => {}).finally(() => scripts.shutDown());
-      if (reply instanceof Error) {
-        throw reply.cause instanceof MemDbError
-          ? reply.cause
-          : new CliError('command-failed', ExitCode.failed, reply.message);
-      }
-      report.result({ result: jsonOf(reply) }, Buffer.concat(linesOf(reply)));
+      const reply = await runRedisCommand(
+        client,
+        context,
+        options.database ?? 0,
+        words.map((word) => Buffer.from(word)),
+      );
+      if (reply instanceof Error) throw new CliError('command-failed', ExitCode.failed, reply.message);
+      context.report.result({ result: jsonOf(reply) }, Buffer.concat(linesOf(reply)));
     });
   });
 }

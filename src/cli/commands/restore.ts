@@ -7,6 +7,7 @@ import type { ExistingKeysPolicy } from '../backup/restore-counters.js';
 import { describeSalvageLosses, describeTorn } from '../backup/salvaged-text.js';
 import { addDataOptions, type DataOptions, withClient } from '../cluster/connection.js';
 import { type CliContext, makeProgressPrinter } from '../context/cli-context.js';
+import { Omissions } from '../exchange/omissions.js';
 import { readSizeLimits } from '../exchange/size-limits.js';
 
 interface RestoreOptions extends DataOptions {
@@ -41,6 +42,7 @@ export function registerRestore(program: Command, context: CliContext): void {
     const existing: ExistingKeysPolicy = options.overwrite ? 'overwrite' : options.merge ? 'merge' : 'refuse';
     const dryRun = options.dryRun === true;
     const resumeWith = existing === 'overwrite' ? 'the same command' : '--merge';
+    const omissions = new Omissions((text) => report.note(`memdb: ${text}`));
     const restore = async (client: Client | undefined): Promise<void> => {
       const timeoutMs = options.timeout ?? TIMEOUT_MS;
       const limits = client && (await readSizeLimits(client, timeoutMs));
@@ -55,6 +57,7 @@ export function registerRestore(program: Command, context: CliContext): void {
         nowMs: () => io.nowMs(),
         timeoutMs,
         limits,
+        onOmitted: omissions.onOmitted,
         onProgress: (restored) => showProgress(`${restored} keys`),
         onTorn: (key) => {
           report.note(`memdb: ${describeTorn(key)}`);
@@ -63,7 +66,7 @@ export function registerRestore(program: Command, context: CliContext): void {
       });
       report.result(
         { directory, dryRun, begun: manifest.begun, ...result },
-        restoreResultText(directory, dryRun, result),
+        restoreResultText(directory, dryRun, result, omissions.clauses),
       );
     };
     context.mayWrite = !dryRun;
@@ -71,7 +74,12 @@ export function registerRestore(program: Command, context: CliContext): void {
   });
 }
 
-function restoreResultText(directory: string, dryRun: boolean, result: RestoreResult): string {
+function restoreResultText(
+  directory: string,
+  dryRun: boolean,
+  result: RestoreResult,
+  omitted: readonly string[],
+): string {
   const { keys, written, kept, deleted, expired, torn, counters, countersWritten, countersKept } = result;
   const left = [
     ...(deleted === 0 ? [] : [`${deleted} deleted keys stay deleted`]),
@@ -82,6 +90,7 @@ function restoreResultText(directory: string, dryRun: boolean, result: RestoreRe
       (number) => `atomic database ${number} has keys and stays as it is, without those of the backup`,
     ),
     ...(countersKept === 0 ? [] : [`${countersKept} counters had a value and stay as they are`]),
+    ...omitted,
   ];
   const rest = left.length === 0 ? '' : `; ${left.join('; ')}`;
   const counted = dryRun ? counters : countersWritten;

@@ -1,37 +1,52 @@
-import { bytesOfBase64, byteText, isWellFormed, textBytes, textOfUtf8 } from '@memdb/protocol';
+import { bytesOfBase64, byteText, isWellFormed, parseExpiresAtMs, textBytes, textOfUtf8 } from '@memdb/protocol';
+import type { StreamState } from '../../rdb/values.js';
 import { scoreOf } from '../../redis/commands/collections/scores.js';
 import { parseStreamId, streamIdText } from '../../redis/commands/collections/stream.js';
 import { RedisError } from '../../redis/commands/reply.js';
 import type { JsonObject } from '../../terminal/json-value.js';
 import { type CollectionPart, type Element, isPartType, type PartType } from './collection-part.js';
+import { GROUPS_ADVICE, groupsFromJson, groupsToJson, namesInGroups } from './groups-json.js';
 
 /** A part of a collection as members of a JSON object (docs/cli.md#import-and-export). */
 
-type PartContent = Pick<CollectionPart, 'type' | 'elements' | 'number' | 'hasMore' | 'lastId'>;
+type PartContent = Pick<CollectionPart, 'type' | 'elements' | 'number' | 'hasMore' | keyof StreamState>;
 
 /** The names of those members, normalized. */
-export const PART_FIELD_NAMES: readonly string[] = ['type', 'elements', 'elementsbase64', 'part', 'more', 'lastid'];
+const STREAM_FIELD_NAMES: readonly string[] = ['lastid', 'entriesadded', 'maxdeletedid', 'groups'];
+export const PART_FIELD_NAMES: readonly string[] = [
+  'type',
+  'elements',
+  'elementsbase64',
+  'part',
+  'more',
+  ...STREAM_FIELD_NAMES,
+];
 
 const SHAPES: Readonly<Record<PartType, string>> = {
-  hash: 'a pair of strings, such as ["field","value"]',
+  hash: 'a pair of strings, such as ["field","value"], and perhaps the time at which it expires',
   set: 'a string',
   zset: 'a string and a score, such as ["member",1.5] or ["member","inf"]',
   list: 'a string',
   stream: 'an id and pairs of strings, such as ["1700000000000-0","field","value"]',
 };
 
-export function partToJson({ type, elements, number, hasMore, lastId }: PartContent): JsonObject {
-  const isText = elements.every((element) => element.every((word) => textOfUtf8(textBytes(word)) !== undefined));
+export function partToJson(part: PartContent): JsonObject {
+  const { type, elements, number, hasMore, lastId, entriesAdded, maxDeletedId, groups = [] } = part;
+  const isWordText = (word: string): boolean => textOfUtf8(textBytes(word)) !== undefined;
+  const isText = elements.every((element) => element.every(isWordText)) && namesInGroups(groups).every(isWordText);
   const encode = (word: string): string => Buffer.from(word, 'latin1').toString(isText ? 'utf8' : 'base64');
   const encoded = elements.map(([first, ...rest]) => {
     if (type === 'stream') return [first, ...rest.map(encode)];
-    return rest.length === 0 ? encode(first) : [encode(first), type === 'zset' ? rest[0] : encode(rest[0])];
+    if (rest.length === 0) return encode(first);
+    const expiry = rest.slice(1).map((ms) => new Date(Number(ms)).toISOString());
+    return [encode(first), type === 'zset' ? rest[0] : encode(rest[0]), ...expiry];
   });
   return {
     type,
     ...((hasMore || number > 1) && { part: number, more: hasMore }),
     [isText ? 'elements' : 'elementsBase64']: encoded,
     ...(lastId !== undefined && !hasMore && { lastId }),
+    ...(groups.length > 0 && { entriesAdded, maxDeletedId, groups: groupsToJson(groups, encode) }),
   };
 }
 
@@ -57,8 +72,22 @@ export function partFromFields(fields: ReadonlyMap<string, string>): PartContent
   }
   const content = { type, elements, number: Number(part), hasMore: more === 'true' };
   const lastId = fields.get('lastid');
-  if (type !== 'stream') return lastId === undefined ? content : 'only a stream has a lastId';
-  return streamIdsProblem(elements, lastId) ?? { ...content, lastId };
+  if (type !== 'stream')
+    return STREAM_FIELD_NAMES.some((name) => fields.has(name)) ? 'only a stream has a lastId and groups' : content;
+  const [added, maxDeletedId] = [fields.get('entriesadded'), fields.get('maxdeletedid')];
+  const isId = (text: unknown): text is string => streamIdOf(text) !== undefined;
+  if (added !== undefined && !(/^\d{1,15}$/.test(added) && Number(added) >= elements.length))
+    return 'entriesAdded is a whole number, from the number of entries up';
+  if (maxDeletedId !== undefined && (streamIdOf(maxDeletedId) ?? 2n ** 128n) > (streamIdOf(lastId) ?? -1n))
+    return 'maxDeletedId must be an id up to lastId';
+  const groups = groupsFromJson(listOf(fields.get('groups') ?? '[]'), {
+    nameOf: (text) => wordOf(text, isBase64),
+    isId,
+  });
+  if (groups === undefined) return GROUPS_ADVICE;
+  if (groups.length > 0 && content.hasMore) return 'groups belong to the last part';
+  const entriesAdded = added === undefined ? undefined : Number(added);
+  return streamIdsProblem(elements, lastId) ?? { ...content, lastId, entriesAdded, maxDeletedId, groups };
 }
 
 /** Checks what XADD and XSETID would refuse only after the key was replaced. */
@@ -101,6 +130,10 @@ function streamEntryOf(item: unknown, isBase64: boolean): Element | undefined {
 
 function elementOf(type: PartType, item: unknown, isBase64: boolean): Element | undefined {
   if (type === 'stream') return streamEntryOf(item, isBase64);
+  if (type === 'hash' && Array.isArray(item) && item.length === 3) {
+    const [field, expiresAtMs] = [elementOf(type, item.slice(0, 2), isBase64), parseExpiresAtMs(`${item[2]}`)];
+    return field !== undefined && typeof expiresAtMs === 'number' ? [...field, `${expiresAtMs}`] : undefined;
+  }
   const isPair = type === 'hash' || type === 'zset';
   if (isPair && !(Array.isArray(item) && item.length === 2)) return undefined;
   const words = (isPair ? (item as unknown[]) : [item]).map((word, at) =>

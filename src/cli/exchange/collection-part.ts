@@ -1,4 +1,5 @@
 import { CollectionType, type CollectionTypeName } from '@memdb/protocol';
+import { type Element, idText, type StreamState } from '../../rdb/values.js';
 import type { KeyAddress } from './key-address.js';
 
 /** The types that a key with elements can have. An atomic database travels as its keys. */
@@ -8,16 +9,14 @@ export function isPartType(type: string): type is PartType {
   return type !== 'database' && Object.hasOwn(CollectionType, type);
 }
 
-/**
- * An element of a set or list, a field of a hash with its value, a member of a sorted set with its score as text, or the
- * id of a stream's entry with its fields and values. Each string has one character for each byte.
- */
-export type Element = readonly string[];
+export type { Element };
 
-/** What all parts of a collection have in common. */
-export interface CollectionHead extends KeyAddress {
+/**
+ * What all parts of a collection have in common. Of a stream's state, that of its last part counts. Without `lastId`, it
+ * is the id of the last entry.
+ */
+export interface CollectionHead extends KeyAddress, Omit<StreamState, 'lastId'> {
   readonly type: PartType;
-  /** The highest id that a stream has ever had. That of its last part counts; undefined means its last entry's. */
   readonly lastId?: string | undefined;
   /** Expiry time in Unix milliseconds; undefined for a collection that does not expire. */
   readonly expiresAtMs: number | undefined;
@@ -45,6 +44,16 @@ export function bytesOfElement(element: Element): number {
   return element.reduce((sum, word) => sum + word.length, 0);
 }
 
+export function follows(part: CollectionPart, before: CollectionPart): boolean {
+  const isSameKey = part.database === before.database && Buffer.compare(part.key, before.key) === 0;
+  return isSameKey && part.number === before.number + 1 && part.type === before.type;
+}
+
+/** The id of a stream's entry, from its 128 bits. */
+export function streamIdOfNumber(id: bigint): string {
+  return idText(id >> 64n, id);
+}
+
 /** Collects the elements of one collection into parts. */
 export class PartBuilder {
   readonly #head: CollectionHead;
@@ -68,15 +77,22 @@ export class PartBuilder {
   }
 
   /** Yields the last part, unless there was no element at all. Only a stream exists without one. */
-  *finish(): Generator<CollectionPart, void> {
-    if (this.#elements.length !== 0 || this.#head.type === 'stream') yield this.#takePart(false);
+  *finish(stream?: StreamState): Generator<CollectionPart, void> {
+    if (this.#elements.length !== 0 || this.#head.type === 'stream') yield { ...this.#takePart(false), ...stream };
   }
 
   #takePart(hasMore: boolean): CollectionPart {
     const elements = this.#elements;
     this.#elements = [];
     this.#bytes = 0;
-    return { ...this.#head, kind: 'collection', elements, number: ++this.#number, hasMore };
+    return {
+      ...this.#head,
+      kind: 'collection',
+      elements,
+      number: ++this.#number,
+      hasMore,
+      ...(hasMore && { groups: undefined }),
+    };
   }
 }
 

@@ -1,7 +1,7 @@
 import { MemDbError } from '@memdb/client';
 import { latin1 } from '../../terminal/value-text.js';
-import type { BulkWriterOptions } from './bulk-writer.js';
 import { setCounter } from './set-counter.js';
+import type { WriteOptions } from './write-options.js';
 
 /** How many counters are set concurrently. */
 const COUNTERS_IN_FLIGHT = 64;
@@ -10,13 +10,13 @@ const COUNTER_ERRORS: readonly string[] = ['bad-request', 'key-too-large', 'coun
 
 /** Sets many counters, several at a time. If a counter is given several times, the last value wins. */
 export class CounterWriter {
-  readonly #options: BulkWriterOptions;
+  readonly #options: WriteOptions;
   readonly #inFlight: Map<string, Promise<void>> = new Map();
   #failure: unknown;
   written = 0;
   kept = 0;
 
-  constructor(options: BulkWriterOptions) {
+  constructor(options: WriteOptions) {
     this.#options = options;
   }
 

@@ -1,7 +1,8 @@
-import { bytesOfBase64, isWellFormed, parseDurationMs, parseExpiresAtMs } from '@memdb/protocol';
+import { bytesOfBase64, byteText, isWellFormed, parseDurationMs, parseExpiresAtMs } from '@memdb/protocol';
 import { PART_FIELD_NAMES, partFromFields } from './collection-json.js';
-import type { CollectionPart } from './collection-part.js';
+import { bytesOfElement, type CollectionPart } from './collection-part.js';
 import { addressIn, DATABASE_ADVICE, type KeyAddress, parseDatabaseNumber } from './key-address.js';
+import { libraryName } from './libraries.js';
 
 export interface StringEntry extends KeyAddress {
   readonly kind: 'key';
@@ -15,11 +16,35 @@ export interface StringEntry extends KeyAddress {
 /** A key with a string, or a part of a key with a collection. */
 export type KeyEntry = StringEntry | CollectionPart;
 
-/** One item to import or export. */
-export type Entry = KeyEntry | { readonly kind: 'counter'; readonly name: Uint8Array; readonly value: bigint };
+/** One item to import or export. The code of a library of functions has one character for each byte. */
+export type Entry =
+  | KeyEntry
+  | { readonly kind: 'counter'; readonly name: Uint8Array; readonly value: bigint }
+  | { readonly kind: 'library'; readonly code: string };
 
-/** One item read from an import source: an entry or the reason why it is invalid, with its location for messages. */
-export type EntryOrRejection = { readonly place: string } & ({ readonly entry: Entry } | { readonly reason: string });
+/**
+ * One item read from an import source, with its location for messages: an entry, the reason why it is invalid or cannot
+ * be read, or a key of a type that MemDB lacks.
+ */
+export type EntryOrRejection = { readonly place: string } & (
+  | { readonly entry: Entry }
+  | { readonly reason: string; readonly address?: KeyAddress }
+  | { readonly otherType: string; readonly address: KeyAddress }
+);
+
+export function describeKey(name: Uint8Array): string {
+  return `key ${JSON.stringify(Buffer.from(name.buffer, name.byteOffset, name.length).toString())}`;
+}
+
+export function describeLibrary(code: string): string {
+  return `library ${JSON.stringify(libraryName(code))}`;
+}
+
+/** The bytes of its key, and of its value or elements. */
+export function bytesOfEntry(entry: KeyEntry): number {
+  if (entry.kind === 'key') return entry.key.length + entry.value.length;
+  return entry.elements.reduce((sum, element) => sum + bytesOfElement(element), entry.key.length);
+}
 
 /** The field names of strings and counters, in JSON Lines and in a CSV header, as `normalizeFieldName` normalizes them. */
 const FIELD_NAMES: readonly string[] = [
@@ -52,6 +77,12 @@ export const FIELDS_ADVICE =
 export function entryFromFields(fields: ReadonlyMap<string, string>, nowMs: number): Entry | string {
   const broken = [...fields].find(([, text]) => !isWellFormed(text))?.[0];
   if (broken !== undefined) return `its ${broken} has half a character, which is no text: write the bytes as base64`;
+  if (fields.has('library') || fields.has('librarybase64')) {
+    const code = fields.size === 1 ? bytesOfField(fields, 'library') : undefined;
+    return code === undefined
+      ? 'a library is a line of its own, with only its code'
+      : { kind: 'library', code: byteText(code) };
+  }
   const unknown = [...fields.keys()].find((name) => !isFieldName(name) && !PART_FIELD_NAMES.includes(name));
   if (unknown !== undefined) return `there is no field "${unknown}": ${FIELDS_ADVICE}`;
   const named = ['key', 'keybase64', 'counter', 'counterbase64'].filter((name) => fields.has(name));

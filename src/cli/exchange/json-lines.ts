@@ -1,4 +1,4 @@
-import { jsonParts, storedText } from '@memdb/protocol';
+import { jsonParts, storedText, textBytes } from '@memdb/protocol';
 import { CliError, ExitCode, messageOf } from '../../terminal/cli-error.js';
 import type { JsonObject } from '../../terminal/json-value.js';
 import { bytesField } from '../../terminal/value-text.js';
@@ -11,6 +11,7 @@ const LINE_LENGTH_MAX: number = 400 * 1024 * 1024;
 /** One line of an export, in the format that `readJsonLines` reads. */
 export function entryToJson(entry: Entry): JsonObject {
   if (entry.kind === 'counter') return { ...bytesField('counter', entry.name), value: `${entry.value}` };
+  if (entry.kind === 'library') return bytesField('library', textBytes(entry.code));
   const { key, database, expiresAtMs } = entry;
   const expiresAt = expiresAtMs === undefined ? undefined : new Date(expiresAtMs).toISOString();
   const content = entry.kind === 'key' ? bytesField('value', entry.value) : partToJson(entry);

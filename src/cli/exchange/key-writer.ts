@@ -1,63 +1,111 @@
-import { BulkWriter, type BulkWriterOptions } from './bulk-writer.js';
+import { AtomicStore, PlainStore, SerialStore } from './batch-stores.js';
+import { BulkWriter } from './bulk-writer.js';
+import type { CollectionPart } from './collection-part.js';
 import { CollectionWriter } from './collection-writer.js';
-import type { KeyEntry } from './entry.js';
+import type { KeyEntry, StringEntry } from './entry.js';
+import { KeyCommands } from './key-commands.js';
+import { featuresOf } from './known-commands.js';
+import { isOneStep } from './write-commands.js';
+import type { WriteOptions } from './write-options.js';
+
+/** The writers of an atomic database, or of all others. */
+interface Writers {
+  readonly batches: BulkWriter<KeyEntry> | BulkWriter<StringEntry>;
+  readonly collections: CollectionWriter;
+}
 
 /** Writes strings and collections. The entries of one key take effect in their order, whatever their types are. */
 export class KeyWriter {
-  readonly #strings: BulkWriter;
-  readonly #collections: CollectionWriter;
-  readonly #options: BulkWriterOptions;
-  /** The writer of each atomic database, by its number. */
-  readonly #atomic: Map<number, CollectionWriter> = new Map();
-  /** The one that got the last entry, or `#collections`. Only it may be waiting for a part. */
-  #current: CollectionWriter;
+  readonly #options: WriteOptions;
+  readonly #markerVersion: number | undefined;
+  /** By the number of an atomic database. */
+  readonly #writers: Map<number | undefined, Writers> = new Map();
+  /** The one that got the last part. Only it may be waiting for another. */
+  #current: CollectionWriter | undefined;
 
-  constructor(options: BulkWriterOptions) {
-    this.#strings = new BulkWriter(options);
-    this.#collections = new CollectionWriter(options);
-    this.#current = this.#collections;
+  /** A restore of an atomic database gives the version of its marker. */
+  constructor(options: WriteOptions, markerVersion?: number) {
     this.#options = options;
+    this.#markerVersion = markerVersion;
   }
 
   get written(): number {
-    return this.#writers.reduce((sum, { written }) => sum + written, 0);
+    let sum = 0;
+    for (const { batches, collections } of this.#writers.values()) sum += batches.written + collections.written;
+    return sum;
   }
 
   get kept(): number {
-    return this.#writers.reduce((sum, { kept }) => sum + kept, 0);
-  }
-
-  get #writers(): readonly (BulkWriter | CollectionWriter)[] {
-    return [this.#strings, this.#collections, ...this.#atomic.values()];
+    let sum = 0;
+    for (const { batches, collections } of this.#writers.values()) sum += batches.kept + collections.kept;
+    return sum;
   }
 
   /** Waits while too much is in flight; rejects once any write has failed permanently. */
-  async add(entry: KeyEntry, place = ''): Promise<void> {
-    const writer = this.#writerOf(entry.database);
-    if (writer !== this.#current) await this.#current.refuseUnfinished();
-    this.#current = writer;
-    if (entry.database !== undefined)
-      return entry.kind === 'key' ? writer.addString(entry, place) : writer.add(entry, place);
-    if (entry.kind === 'collection') {
-      await this.#strings.settle(entry.key);
-      return this.#collections.add(entry, place);
+  async add(given: KeyEntry, place = ''): Promise<void> {
+    const entry = given.kind === 'key' ? given : this.#storable(given);
+    const { batches, collections } = this.#writersOf(entry.database);
+    const isBatched = entry.kind === 'key' || (entry.database !== undefined && isOneStep(entry));
+    if (this.#current !== undefined && (isBatched || this.#current !== collections))
+      await this.#current.refuseUnfinished();
+    this.#current = isBatched ? undefined : collections;
+    if (entry.kind === 'collection' && !isBatched) {
+      await batches.settle(entry.key);
+      return collections.add(entry, place);
     }
-    if (!this.#collections.isIdle) {
-      await this.#collections.refuseUnfinished();
-      await this.#collections.settle(entry.key);
-    }
-    return this.#strings.add(entry.key, entry.value, entry.expiresAtMs, place, entry.isRelative);
+    if (!collections.isIdle) await collections.settle(entry.key);
+    return (batches as BulkWriter<KeyEntry>).add(entry, place);
   }
 
-  #writerOf(database: number | undefined): CollectionWriter {
-    if (database === undefined) return this.#collections;
-    const writer = this.#atomic.get(database) ?? new CollectionWriter(this.#options, { database });
-    this.#atomic.set(database, writer);
-    return writer;
+  /** Takes out the fields that have expired, and what the cluster cannot store. */
+  #storable(part: CollectionPart): CollectionPart {
+    const { client, nowMs, onOmitted, features } = this.#options;
+    const groups = part.groups?.length ?? 0;
+    if (groups > 0 && !(features ?? featuresOf(client)).consumerGroups) {
+      onOmitted?.('consumerGroups', groups, part);
+      return { ...part, groups: undefined };
+    }
+    if (part.type !== 'hash' || part.elements.every((field) => field.length === 2)) return part;
+    const elements = part.elements.filter((field) => field.length === 2 || Number(field[2]) > nowMs());
+    const expiring = elements.filter((field) => field.length > 2).length;
+    if (expiring === 0 || (features ?? featuresOf(client)).fieldExpiries) return { ...part, elements };
+    onOmitted?.('fieldExpiries', expiring, part);
+    return { ...part, elements: elements.map((field) => field.slice(0, 2)) };
+  }
+
+  #writersOf(database: number | undefined): Writers {
+    let writers = this.#writers.get(database);
+    if (writers !== undefined) return writers;
+    const options = this.#options;
+    const atomic = database === undefined ? undefined : { database, markerVersion: this.#markerVersion };
+    const commands = new KeyCommands(options.relay ?? options.client, options.timeoutMs, atomic);
+    const batches =
+      atomic === undefined
+        ? new BulkWriter(options.isSerial ? new SerialStore(commands, options) : new PlainStore(options), options)
+        : new BulkWriter(new AtomicStore(commands, options), options);
+    writers = { batches, collections: new CollectionWriter(commands, options) };
+    this.#writers.set(database, writers);
+    return writers;
+  }
+
+  /** Waits for all writes, also after one has failed. A collection may still get further parts. */
+  async flush(): Promise<void> {
+    const all = [...this.#writers.values()].flatMap(({ batches, collections }) => [
+      batches.flush(),
+      collections.flush(),
+    ]);
+    await Promise.allSettled(all);
+    await Promise.all(all);
+  }
+
+  /** Waits for all writes, and gives up a collection that lacks parts. It never rejects. */
+  async abandon(): Promise<void> {
+    await Promise.allSettled([this.flush(), this.#current?.abandon()]);
   }
 
   /** Waits for all writes. */
   async finish(): Promise<void> {
-    for (const writer of this.#writers) await writer.finish();
+    await this.#current?.refuseUnfinished();
+    await this.flush();
   }
 }

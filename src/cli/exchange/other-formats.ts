@@ -1,4 +1,5 @@
 import { basename, dirname } from 'node:path';
+import { versionOfHeader } from '../../rdb/format.js';
 import { CliError, ExitCode } from '../../terminal/cli-error.js';
 import { latin1 } from '../../terminal/value-text.js';
 
@@ -9,44 +10,46 @@ const TEMPORARY_REDIS_PORT = 6390;
 /** Matches the names of the files that make up a Redis 7 append-only file (AOF), which is stored as a folder. */
 const AOF_PART = /^(.+)\.(?:manifest|\d+\.(?:base|incr)\.(?:rdb|aof))$/;
 
+export const nameOfFile = (path: string): string => (path === '-' ? 'standard input' : path);
+
 /**
- * Passes on the bytes of a file.
+ * Reads the first bytes of a file, and returns whether it is an RDB file, and all its bytes.
  *
  * @throws CliError that says how to import it, if it is in a well-known format that import does not read.
  */
-export async function* refuseOtherFormats(
+export async function recognizeFormat(
   chunks: AsyncIterable<Uint8Array>,
   path: string,
-): AsyncGenerator<Uint8Array, void, undefined> {
+): Promise<{ readonly isRdb: boolean; readonly bytes: AsyncIterable<Uint8Array> }> {
   if (basename(path) === 'appendonlydir')
-    throwUnsupportedFormat(path, redisImportAdvice(path, 'appendonlydir', '--appendonly yes'));
-  let start: Uint8Array | undefined = new Uint8Array(0);
-  for await (const chunk of chunks) {
-    if (start === undefined) yield chunk;
-    else {
-      start = Buffer.concat([start, chunk]);
-      if (start.length < DETECTION_PREFIX_BYTES) continue;
-      yield requireSupportedFormat(start, path);
-      start = undefined;
-    }
+    throw unsupportedFormat(path, redisImportAdvice(path, 'appendonlydir', '--appendonly yes'));
+  const rest = chunks[Symbol.asyncIterator]();
+  let start: Uint8Array = new Uint8Array(0);
+  while (start.length < DETECTION_PREFIX_BYTES) {
+    const { done, value } = await rest.next();
+    if (done === true) break;
+    start = Buffer.concat([start, value]);
   }
-  if (start !== undefined) yield requireSupportedFormat(start, path);
+  const text = latin1(start.subarray(0, DETECTION_PREFIX_BYTES));
+  const advice = unsupportedFormatAdvice(text, path === '-' ? 'FILE' : path);
+  if (advice !== undefined) throw unsupportedFormat(path, advice);
+  async function* bytes(): AsyncGenerator<Uint8Array, void, undefined> {
+    yield start;
+    yield* { [Symbol.asyncIterator]: () => rest };
+  }
+  return { isRdb: versionOfHeader(text) !== undefined || /\.rdb$/i.test(path), bytes: bytes() };
 }
 
-function requireSupportedFormat(start: Uint8Array, path: string): Uint8Array {
-  const advice = unsupportedFormatAdvice(
-    latin1(start.subarray(0, DETECTION_PREFIX_BYTES)),
-    path === '-' ? 'FILE' : path,
-  );
-  return advice === undefined ? start : throwUnsupportedFormat(path, advice);
+export function appendOnlyFileError(path: string): CliError {
+  return unsupportedFormat(path, redisImportAdvice(path === '-' ? 'FILE' : path, 'appendonly.aof', '--appendonly yes'));
 }
 
-function throwUnsupportedFormat(path: string, advice: string): never {
-  throw new CliError('other-format', ExitCode.failed, `${path === '-' ? 'standard input' : path} ${advice}`);
+function unsupportedFormat(path: string, advice: string): CliError {
+  return new CliError('other-format', ExitCode.failed, `${nameOfFile(path)} ${advice}`);
 }
 
 function unsupportedFormatAdvice(start: string, path: string): string | undefined {
-  const isSnapshot = /^(REDIS\d{4}|VALKEY\d{3})/.test(start);
+  const isSnapshot = versionOfHeader(start) !== undefined;
   const isLog = /^(#TS:\d+\r\n)?\*\d+\r\n\$\d/.test(start);
   const [, whole] = AOF_PART.exec(basename(path)) ?? [];
   if (whole !== undefined && (isSnapshot || isLog || start.startsWith('file '))) {
@@ -55,7 +58,6 @@ function unsupportedFormatAdvice(start: string, path: string): string | undefine
   // An append-only file may begin with a snapshot. Loaded as a snapshot, it would lack its later writes.
   if (isLog || (isSnapshot && /\.aof\b/.test(basename(path))))
     return redisImportAdvice(path, 'appendonly.aof', '--appendonly yes');
-  if (isSnapshot) return redisImportAdvice(path, 'dump.rdb', '--appendonly no');
   if (start.startsWith('\x1f\x8b'))
     return `is compressed. Import it with\n  gzip -dc ${shellQuote(path)} | memdb import -`;
   if (start.startsWith('PK\x03\x04') || start.startsWith('\xd0\xcf\x11\xe0')) {
@@ -65,12 +67,12 @@ function unsupportedFormatAdvice(start: string, path: string): string | undefine
 }
 
 /**
- * Instructions for importing a Redis data file by loading it into a temporary Redis server. They use a copy of the
+ * Instructions for importing an append-only file by loading it into a temporary Redis server. They use a copy of the
  * file, because Redis moves and rewrites it.
  */
 function redisImportAdvice(path: string, name: string, options: string): string {
   return [
-    'is data of Redis, which import reads from a running server. Serve a copy of it with redis-server or valkey-server:',
+    'is an append-only file of Redis, which import reads only from a running server. Serve a copy of it with redis-server or valkey-server:',
     `  copy=$(mktemp -d) && cp -R ${shellQuote(path)} "$copy/${name}" && redis-server --dir "$copy" --bind 127.0.0.1 --port ${TEMPORARY_REDIS_PORT} ${options}`,
     'and run in another terminal:',
     `  memdb import --from redis://127.0.0.1:${TEMPORARY_REDIS_PORT}`,

@@ -1,5 +1,5 @@
-import { byteText } from '@memdb/protocol';
-import { parseStreamId, streamIdText } from '../../redis/commands/collections/stream.js';
+import { byteText, type RespValue } from '@memdb/protocol';
+import { idNumber } from '../../rdb/values.js';
 import {
   bytesOfElement,
   type CollectionHead,
@@ -7,19 +7,28 @@ import {
   type Element,
   PartBuilder,
   type PartType,
+  streamIdOfNumber,
 } from './collection-part.js';
 import { CollectionError, type KeyCommand } from './key-commands.js';
+import { readStreamState } from './read-groups.js';
+import { listOf, textOf } from './replies.js';
 
 /** Reads a collection of any size from MemDB or Redis, with one command after the other. */
 
-/** Runs a command on the key and then TYPE. Throws `CollectionError` for an error that concerns only this key. */
-export type ReadWithType = (command: KeyCommand) => Promise<{ readonly reply: unknown; readonly type: string }>;
+export interface CollectionReader {
+  /** Runs commands on the key. Throws `CollectionError` for an error that concerns only this key. */
+  read(commands: readonly KeyCommand[]): Promise<readonly RespValue[]>;
+  /** False if the server is known to lack the command. Otherwise `read` replies null for such a command. */
+  has(name: 'xinfo' | 'hpexpiretime'): boolean;
+}
 
 export interface OpenedCollection {
   readonly kind: 'opened';
   readonly key: Uint8Array;
   /** The bytes of the elements that were read so far. */
   readonly bytes: number;
+  /** Whether those are all. */
+  readonly isWhole: boolean;
   /** Nothing if the key has gone. Throws `CollectionError` before the last part if the rest cannot be read. */
   readonly parts: AsyncIterable<CollectionPart>;
 }
@@ -36,9 +45,23 @@ const BATCH_BYTES: number = 4 * 1024 * 1024;
 const SCAN_COMMANDS = { hash: 'hscan', set: 'sscan', zset: 'zscan' } as const;
 const REPLY_TOO_LONG = /^ERR the reply would exceed/;
 
-/** Reads the first elements now, so that many small collections can be read concurrently. */
-export async function openCollection(head: CollectionHead, read: ReadWithType): Promise<OpenedCollection> {
-  const reader = new BatchReader(head, read);
+/** Reads the first elements now, so that many small collections can be read concurrently. Undefined if the key has gone. */
+export async function openCollection(
+  given: CollectionHead,
+  server: CollectionReader,
+  nowMs: () => number,
+): Promise<OpenedCollection | undefined> {
+  let head = given;
+  if (head.type === 'stream' && head.lastId === undefined) {
+    const state = await readStreamState((commands) => server.read(commands), nowMs);
+    if (!server.has('xinfo'))
+      throw new CollectionError(
+        'the server lacks XINFO, which tells the last id of a stream; from MemDB, use memdb export',
+      );
+    if (state === undefined) return undefined;
+    head = { ...head, ...state };
+  }
+  const reader = new BatchReader(head, server);
   const first = await reader.next();
   async function* parts(): AsyncGenerator<CollectionPart, void, undefined> {
     const builder = new PartBuilder(head);
@@ -48,24 +71,24 @@ export async function openCollection(head: CollectionHead, read: ReadWithType): 
     }
     yield* builder.finish();
   }
-  return { kind: 'opened', key: head.key, bytes: bytesOf(first.elements), parts: parts() };
+  return { kind: 'opened', key: head.key, bytes: bytesOf(first.elements), isWhole: first.isLast, parts: parts() };
 }
 
 class BatchReader {
   readonly #type: PartType;
   /** A stream is read up to this id, so that one that keeps growing has an end. */
   readonly #lastId: string;
-  readonly #read: ReadWithType;
+  readonly #server: CollectionReader;
   #count = FIRST_BATCH_ELEMENTS;
   /** The cursor of a scan, the index in a list, or an id in a stream. '0' before the first batch. */
   #cursor = '0';
   /** The element of a list that was read last. */
   #last: string | undefined;
 
-  constructor({ type, lastId = '+' }: CollectionHead, read: ReadWithType) {
+  constructor({ type, lastId = '+' }: CollectionHead, server: CollectionReader) {
     this.#lastId = lastId;
     this.#type = type;
-    this.#read = read;
+    this.#server = server;
   }
 
   async next(): Promise<Batch> {
@@ -93,17 +116,31 @@ class BatchReader {
     const found = (await this.#run(range)) as [id: Uint8Array, fields: Uint8Array[]][];
     const elements = found.map(([id, fields]) => [id, ...fields].map(byteText));
     const id = elements.at(-1)?.[0];
-    if (id !== undefined) this.#cursor = streamIdText(parseStreamId(id, 0n) + 1n);
+    if (id !== undefined) this.#cursor = streamIdOfNumber(idNumber(id) + 1n);
     return { elements, isLast: found.length < this.#count || id === this.#lastId };
   }
 
   async #nextScan(name: string): Promise<Batch> {
     const [cursor, found] = (await this.#run([name, this.#cursor, 'count', this.#count])) as [Uint8Array, Uint8Array[]];
-    this.#cursor = byteText(cursor);
+    const isLast = byteText(cursor) === '0';
     const width = this.#type === 'set' ? 1 : 2;
     const elements: Element[] = [];
     for (let at = 0; at < found.length; at += width) elements.push(found.slice(at, at + width).map(byteText));
-    return { elements, isLast: this.#cursor === '0' };
+    const whole = this.#type === 'hash' ? await this.#withExpiries(elements) : elements;
+    this.#cursor = byteText(cursor);
+    return { elements: whole, isLast };
+  }
+
+  /** Adds to each field its expiry, and leaves out those that have gone meanwhile. */
+  async #withExpiries(fields: readonly Element[]): Promise<readonly Element[]> {
+    if (fields.length === 0 || !this.#server.has('hpexpiretime')) return fields;
+    const [reply] = await this.#server.read([
+      ['hpexpiretime', 'fields', fields.length, ...fields.map(([name]) => name)],
+    ]);
+    const times = listOf(reply).map((time) => Number(time));
+    return fields.flatMap((field, at) =>
+      times[at] === -2 ? [] : [times[at] > 0 ? [...field, `${times[at]}`] : field],
+    );
   }
 
   /** Each range begins with the last element of the one before, to notice that the indexes have shifted. */
@@ -119,10 +156,10 @@ class BatchReader {
   }
 
   async #run(command: KeyCommand): Promise<unknown> {
-    const { reply, type } = await this.#read(command);
+    const [reply, type] = await this.#server.read([command, ['type']]);
     // A stream that has gone must not pass for an empty one.
     const mayHaveGone = this.#cursor === '0' && this.#type !== 'stream';
-    if (!mayHaveGone && type !== this.#type) throw new CollectionError('it was deleted while it was read');
+    if (!mayHaveGone && textOf(type) !== this.#type) throw new CollectionError('it was deleted while it was read');
     return reply;
   }
 }

@@ -1,14 +1,20 @@
 import { findHeader, readCsv } from './csv.js';
 import type { EntryOrRejection } from './entry.js';
 import { readJsonLines, readJsonList } from './json-lines.js';
-import { refuseOtherFormats } from './other-formats.js';
+import { nameOfFile, recognizeFormat } from './other-formats.js';
+import { readRdbFile } from './read-rdb-file.js';
 import { peekText, readText } from './read-text.js';
+import { Selection } from './selection.js';
 
 export interface FileOptions {
   /** Path of the file to import, as the user typed it; `-` is standard input. */
   readonly path: string;
   readonly encoding: string | undefined;
   readonly nowMs: () => number;
+  /** Default: all entries. */
+  readonly selection?: Selection;
+  /** Awaited before the first entry of an RDB file. */
+  readonly beforeRdb?: () => Promise<void>;
 }
 
 /** Characters that are read ahead to detect the format. */
@@ -18,16 +24,24 @@ const JSON_FILE = /\.(?:jsonl?|ndjson|jsonlines)$/i;
 /** A line that begins a JSON object or list, unlike a title such as `[Customers]`. */
 const JSON_START = /^[^\S\r\n]*(?:\{\s*["'}]|\[\s*[{\]])/m;
 
-/** The entries of a file. Its text shows whether it is JSON or CSV, and failing that its name. */
+/** The entries of a file in JSON, CSV or RDB. */
 export async function* readFile(
+  chunks: AsyncIterable<Uint8Array>,
+  options: FileOptions,
+): AsyncGenerator<EntryOrRejection, void, undefined> {
+  const { path, selection = new Selection({}) } = options;
+  const { isRdb, bytes } = await recognizeFormat(chunks, path);
+  if (isRdb) await options.beforeRdb?.();
+  yield* isRdb ? readRdbFile(bytes, path, selection) : selection.select(readTextFile(bytes, options));
+}
+
+/** The text shows whether it is JSON or CSV, and failing that the name of the file. */
+async function* readTextFile(
   chunks: AsyncIterable<Uint8Array>,
   { path, encoding, nowMs }: FileOptions,
 ): AsyncGenerator<EntryOrRejection, void, undefined> {
-  const name = path === '-' ? 'standard input' : path;
-  const { start, textFrom } = await peekText(
-    readText(refuseOtherFormats(chunks, path), encoding, name),
-    FORMAT_DETECTION_CHARACTERS,
-  );
+  const name = nameOfFile(path);
+  const { start, textFrom } = await peekText(readText(chunks, encoding, name), FORMAT_DETECTION_CHARACTERS);
   const comments = LEADING_COMMENTS.exec(start)?.[0] ?? '';
   const first = start.slice(comments.length);
   const headerAt = findHeader(start)?.start ?? Number.POSITIVE_INFINITY;

@@ -4,6 +4,7 @@ import { COLLECTION_MUTANTS } from './mutants-collections.js';
 import { COUNTER_MUTANTS } from './mutants-counters.js';
 import { CUSTODY_MUTANTS } from './mutants-custody.js';
 import { EPOCH_MUTANTS } from './mutants-epochs.js';
+import { FOLLOW_MUTANTS } from './mutants-follow.js';
 import { GOSSIP_MUTANTS } from './mutants-gossip.js';
 import { INSPECTION_MUTANTS } from './mutants-inspection.js';
 import { JOIN_MUTANTS } from './mutants-joins.js';
@@ -73,6 +74,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...ATOMIC_MUTANTS,
   ...RIGHTS_MUTANTS,
   ...ZONE_MUTANTS,
+  ...FOLLOW_MUTANTS,
 ];
 
 export function mutantOf(name: string): Mutant {

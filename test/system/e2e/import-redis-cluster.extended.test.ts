@@ -1,12 +1,11 @@
 import { spawnSync } from 'node:child_process';
-import { setTimeout as pause } from 'node:timers/promises';
 import test from 'ava';
 import { Cluster, type Redis } from 'ioredis';
 import type { EntryOrRejection } from '../../../src/cli/exchange/entry.js';
-import { readRedis } from '../../../src/cli/exchange/redis-source.js';
 import { freePorts } from './free-ports.js';
 import { runMemDb } from './memdb-process.js';
 import { hasRedis, startRedis } from './redis-process.js';
+import { sourceAt } from './redis-source.js';
 import { prepare, start } from './single-node.js';
 
 const KEYS = 600;
@@ -59,17 +58,7 @@ test('import reads all masters of a Redis Cluster, and fails rather than import 
   t.like(await asReader(), { code: 0, stdout: Buffer.from(`${KEYS} keys stored\n`) });
 
   // The second master is the seed, and the first is read first. Meanwhile a slot moves from the third to the first.
-  const ignore = (): void => {};
-  const url = `redis://${addresses[1]}`;
-  const source = readRedis({
-    url,
-    password: undefined,
-    timeoutMs: 60_000,
-    nowMs: Date.now,
-    pause,
-    onOtherType: ignore,
-    onNote: ignore,
-  });
+  const source = sourceAt(`redis://${addresses[1]}`);
   const slot = await third.cluster('KEYSLOT', (await third.randomkey()) ?? '');
   const read: EntryOrRejection[] = [];
   const cut = await t.throwsAsync(async () => {
@@ -90,7 +79,7 @@ test('import reads all masters of a Redis Cluster, and fails rather than import 
   await isRefused(/no master for 1 of its 16384 slots/);
   await first.cluster('ADDSLOTS', slot);
   t.is((await importFrom()).code, 0);
-  third.shutdown('NOSAVE').catch(ignore);
+  third.shutdown('NOSAVE').catch(() => {});
   await new Promise((resolve) => third.once('close', resolve));
   await isRefused(/ECONNREFUSED/);
 });

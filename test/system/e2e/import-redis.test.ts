@@ -1,27 +1,22 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { appendFileSync, cpSync, createReadStream, readdirSync, writeFileSync } from 'node:fs';
+import { appendFileSync, cpSync, createReadStream, mkdirSync, readdirSync, writeFileSync } from 'node:fs';
 import { type AddressInfo, connect, createServer, type Server } from 'node:net';
 import { join } from 'node:path';
-import { setTimeout as pause } from 'node:timers/promises';
 import { createSecureContext, createServer as createTlsServer } from 'node:tls';
 import test, { type ExecutionContext } from 'ava';
 import { Redis } from 'ioredis';
 import type { EntryOrRejection } from '../../../src/cli/exchange/entry.js';
 import { readFile } from '../../../src/cli/exchange/read-file.js';
-import { type RedisSourceOptions, readRedis } from '../../../src/cli/exchange/redis-source.js';
+import { Selection } from '../../../src/cli/exchange/selection.js';
 import { TlsAuthority } from '../../harness/support/tls-authority.js';
 import { freePorts } from './free-ports.js';
 import { runMemDb, temporaryDirectory } from './memdb-process.js';
-import { hasRedis, startRedis } from './redis-process.js';
+import { hasRedis, PROGRAM, startRedis } from './redis-process.js';
+import { sourceAt } from './redis-source.js';
 import { prepare, start } from './single-node.js';
 
 const ignore = (): void => {};
-
-function sourceAt(url: string, options: Partial<RedisSourceOptions> = {}): AsyncGenerator<EntryOrRejection> {
-  const defaults = { password: undefined, timeoutMs: 60_000, nowMs: Date.now, onOtherType: ignore, onNote: ignore };
-  return readRedis({ url, pause, ...defaults, ...options });
-}
 
 async function pairsOf(source: AsyncIterable<EntryOrRejection>): Promise<string[]> {
   const pairs: string[] = [];
@@ -118,6 +113,33 @@ withRedis('import works without the INFO permission, and names missing read perm
   t.is((await pairsOf(sourceAt(`${url}/1`))).length, 1);
 });
 
+withRedis('import names the other databases with keys, also those of a Valkey cluster', async (t, redis, port) => {
+  const [, version] = /valkey_version:(\d+)/.exec(await redis.info()) ?? [];
+  const words = ['--cluster-enabled', 'yes', '--cluster-port', `${port + 101}`, '--cluster-databases', '4'];
+  // Only Valkey 9 has databases in a cluster.
+  const server = Number(version) >= 9 ? await startRedis(t, port + 1, words) : redis;
+  if (server !== redis) await server.call('cluster', 'addslotsrange', 0, 16_383);
+  while (server !== redis && !(await server.cluster('INFO')).includes('cluster_state:ok'));
+  await server.set('a', '1');
+  await server.select(3);
+  await server.set('b', '2');
+  const [url, notes]: [string, string[]] = [`redis://127.0.0.1:${server.options.port}`, []];
+  t.deepEqual(await pairsOf(sourceAt(url, { onNote: (text) => notes.push(text) })), ['a=1']);
+  t.regex(notes.join(), /^database 3 holds 1 key, .*--all-databases/);
+  t.deepEqual(await pairsOf(sourceAt(url, { selection: new Selection({ atomic: true }) })), ['a=1', 'b=2']);
+});
+
+withRedis('import reads a long list whose elements move meanwhile', async (t, redis, port) => {
+  await redis.rpush('queue', ...Array.from({ length: 5000 }, (_, at) => at));
+  let count = 0;
+  for await (const line of sourceAt(`redis://127.0.0.1:${port}`)) {
+    t.true('entry' in line);
+    if ('entry' in line && line.entry.kind === 'collection') count += line.entry.elements.length;
+    await redis.lmove('queue', 'queue', 'LEFT', 'RIGHT');
+  }
+  t.is(count, 5000);
+});
+
 withRedis('import waits, with a note, for a Redis server that is loading its data', async (t, redis, port) => {
   await redis.call('DEBUG', 'POPULATE', 9999, 'key', 100);
   await redis.call(
@@ -158,43 +180,48 @@ withRedis('a slow import does not extend expiries, and a distant expiry stays ex
   t.is(expiries[2], 4102444800000);
 });
 
-withRedis('the advice for importing a Redis file recovers all keys and leaves it intact', async (t, redis, port) => {
-  const directory = join(temporaryDirectory(t), "Ada's files");
-  const [, own] = (await redis.config('GET', 'dir')) as string[];
-  await redis.save();
-  cpSync(join(own, 'dump.rdb'), join(directory, 'my dump.rdb'));
-  const later = '*3\r\n$3\r\nSET\r\n$1\r\nb\r\n$1\r\n2\r\n';
-  writeFileSync(join(directory, 'plain.aof'), later);
-  for (const name of ['mixed.aof', 'parts/db.aof.1.base.rdb']) cpSync(join(own, 'dump.rdb'), join(directory, name));
-  appendFileSync(join(directory, 'mixed.aof'), later);
-  writeFileSync(join(directory, 'parts/db.aof.1.incr.aof'), later);
-  const manifest = 'file db.aof.1.base.rdb seq 1 type b\nfile db.aof.1.incr.aof seq 1 type i\n';
-  writeFileSync(join(directory, 'parts/db.aof.manifest'), manifest);
-  const files = readdirSync(directory, { recursive: true });
+withRedis(
+  'the advice for importing an append-only file recovers all keys and leaves it intact',
+  async (t, redis, port) => {
+    const directory = join(temporaryDirectory(t), "Ada's files");
+    const [, own] = (await redis.config('GET', 'dir')) as string[];
+    await redis.save();
+    mkdirSync(directory);
+    const later = '*3\r\n$3\r\nSET\r\n$1\r\nb\r\n$1\r\n2\r\n';
+    writeFileSync(join(directory, 'plain.aof'), later);
+    for (const name of ['mixed.aof', 'parts/db.aof.1.base.rdb']) cpSync(join(own, 'dump.rdb'), join(directory, name));
+    appendFileSync(join(directory, 'mixed.aof'), later);
+    writeFileSync(join(directory, 'parts/db.aof.1.incr.aof'), later);
+    const manifest = 'file db.aof.1.base.rdb seq 1 type b\nfile db.aof.1.incr.aof seq 1 type i\n';
+    writeFileSync(join(directory, 'parts/db.aof.manifest'), manifest);
+    const files = readdirSync(directory, { recursive: true });
 
-  for (const [name, ...pairs] of [
-    ['my dump.rdb', 'a=1'],
-    ['plain.aof', 'b=2'],
-    ['mixed.aof', 'a=1', 'b=2'],
-    ['parts/db.aof.1.base.rdb', 'a=1', 'b=2'],
-    ['parts/db.aof.manifest', 'a=1', 'b=2'],
-  ]) {
-    const path = join(directory, name);
-    const advice = await refusalOf(t, readFile(createReadStream(path), { path, encoding: undefined, nowMs: Date.now }));
-    const [, serve, , read] = advice.replaceAll(/(?<=--port |127\.0\.0\.1:)6390/g, `${port + 1}`).split('\n');
-    const env = { ...process.env, TMPDIR: temporaryDirectory(t) };
-    const shell = spawn('sh', ['-c', serve.replace('redis-server', 'exec redis-server')], { env, stdio: 'ignore' });
-    t.teardown(() => void shell.kill('SIGKILL'));
-    const ended = once(shell, 'exit');
-    const probe = new Redis({ port: port + 1, retryStrategy: () => 20, enableReadyCheck: false }).on('error', ignore);
-    await Promise.race([new Promise((resolve) => probe.once('connect', resolve)), ended]);
-    probe.disconnect();
-    t.deepEqual(await pairsOf(sourceAt(read.replace('  memdb import --from ', ''))), pairs, name);
-    shell.kill('SIGKILL');
-    await ended;
-  }
-  t.deepEqual(readdirSync(directory, { recursive: true }), files);
-});
+    for (const [name, ...pairs] of [
+      ['plain.aof', 'b=2'],
+      ['mixed.aof', 'a=1', 'b=2'],
+      ['parts/db.aof.1.base.rdb', 'a=1', 'b=2'],
+      ['parts/db.aof.manifest', 'a=1', 'b=2'],
+    ]) {
+      const path = join(directory, name);
+      const advice = await refusalOf(
+        t,
+        readFile(createReadStream(path), { path, encoding: undefined, nowMs: Date.now }),
+      );
+      const [, serve, , read] = advice.replaceAll(/(?<=--port |127\.0\.0\.1:)6390/g, `${port + 1}`).split('\n');
+      const env = { ...process.env, TMPDIR: temporaryDirectory(t) };
+      const shell = spawn('sh', ['-c', serve.replace('redis-server', `exec ${PROGRAM}`)], { env, stdio: 'ignore' });
+      t.teardown(() => void shell.kill('SIGKILL'));
+      const ended = once(shell, 'exit');
+      const probe = new Redis({ port: port + 1, retryStrategy: () => 20, enableReadyCheck: false }).on('error', ignore);
+      await Promise.race([new Promise((resolve) => probe.once('connect', resolve)), ended]);
+      probe.disconnect();
+      t.deepEqual(await pairsOf(sourceAt(read.replace('  memdb import --from ', ''))), pairs, name);
+      shell.kill('SIGKILL');
+      await ended;
+    }
+    t.deepEqual(readdirSync(directory, { recursive: true }), files);
+  },
+);
 
 withRedis('import sends SNI, and gives advice for an unknown certificate authority', async (t, _redis, port) => {
   const authority = await TlsAuthority.make('authority');

@@ -81,7 +81,7 @@ test('an export includes all counters, and importing it into another cluster rep
   t.deepEqual(await exportOf(to), exported);
 });
 
-test('the keys of a running Redis are imported with their expiry, and consumer groups are counted', async (t) => {
+test('the keys of a running Redis are imported with their expiry', async (t) => {
   if (!hasRedis(5)) {
     t.log('skipped: redis-server 5 or later is not installed');
     t.pass();
@@ -95,12 +95,11 @@ test('the keys of a running Redis are imported with their expiry, and consumer g
   await redis.set('session', 'x', 'PX', 3_600_000);
   await redis.set(Buffer.from([0, 255]), Buffer.from([254]));
   await redis.xadd('stream', '*', 'a', '1');
-  await redis.xgroup('CREATE', 'stream', 'readers', '$');
   const environment = { MEMDB_URL: node.url, REDISCLI_AUTH: 's p@ss' };
   const options = { directory: node.directory, environment };
   const from = ['import', '--from', `redis://127.0.0.1:${port}`];
   const first = await runMemDb(t, from, options);
-  t.is(`${first.stdout}`, '2503 keys stored; 1 consumer group left out, since MemDB has none\n', first.stderr);
+  t.is(`${first.stdout}`, '2503 keys stored\n', first.stderr);
   t.is(first.code, 0);
   const got = JSON.parse(`${(await runMemDb(t, ['get', 'session', '--json'], options)).stdout}`) as {
     expiresAt: string;

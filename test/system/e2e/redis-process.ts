@@ -3,9 +3,12 @@ import { Redis } from 'ioredis';
 import { temporaryDirectory } from './memdb-process.js';
 import type { Teardown } from './teardown.js';
 
+/** `REDIS_SERVER` can name any compatible server. */
+export const PROGRAM: string = process.env.REDIS_SERVER ?? 'redis-server';
+
 /** Whether `redis-server` is installed, in this version or a later one. */
 export function hasRedis(version: number): boolean {
-  const { stdout } = spawnSync('redis-server', ['--version'], { encoding: 'utf8' });
+  const { stdout } = spawnSync(PROGRAM, ['--version'], { encoding: 'utf8' });
   return Number(/v=(\d+)/.exec(stdout ?? '')?.[1] ?? 0) >= version;
 }
 
@@ -18,7 +21,7 @@ export async function startRedis(
 ): Promise<Redis> {
   const secret = password === undefined ? [] : ['--requirepass', password];
   const place = ['--port', `${port}`, '--bind', '127.0.0.1', '--save', '', '--dir', temporaryDirectory(t)];
-  const server = spawn('redis-server', [...place, ...secret, ...words], { stdio: 'ignore' });
+  const server = spawn(PROGRAM, [...place, ...secret, ...words], { stdio: 'ignore' });
   t.teardown(() => void server.kill('SIGKILL'));
   const redis = new Redis({
     port,

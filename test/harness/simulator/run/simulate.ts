@@ -40,6 +40,7 @@ import { simulateAtomicClocks } from './simulate-atomic-clocks.js';
 import { simulateContest } from './simulate-contest.js';
 import { simulateCounterexamples } from './simulate-counterexamples.js';
 import { simulateDistantWrites } from './simulate-distant-writes.js';
+import { simulateFollow } from './simulate-follow.js';
 import { simulateFormerSelves } from './simulate-former-selves.js';
 import { simulateGossip } from './simulate-gossip.js';
 import { simulateHedges } from './simulate-hedges.js';
@@ -147,6 +148,7 @@ export const SCENARIOS: ReadonlyMap<string, Simulation> = new Map<string, Simula
   ['questions', simulateQuestions],
   ['restarts', simulateRestarts],
   ['rights', simulateRights],
+  ['follow', simulateFollow],
   ['atomic-clocks', simulateAtomicClocks],
   ['sentinel-incidents', simulateSentinel],
   ['counterexamples', simulateCounterexamples],

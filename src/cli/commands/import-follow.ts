@@ -1,0 +1,73 @@
+import type { Client } from '@memdb/client';
+import { showBytes } from '../../model/byte-text.js';
+import { openScratchFile } from '../../platform/disk/scratch-file.js';
+import { CliError, ExitCode } from '../../terminal/cli-error.js';
+import { StopRequest } from '../../terminal/stop-request.js';
+import { type CliContext, makeProgressPrinter } from '../context/cli-context.js';
+import { Follower, type FollowerStatus } from '../exchange/follow/follower.js';
+import { countWithNoun, type Omissions } from '../exchange/omissions.js';
+import { RedisSource, type RedisSourceOptions } from '../exchange/redis/redis-source.js';
+import { callOfCluster } from '../exchange/server-call.js';
+import { type SourceOptions, TIMEOUT_MS } from './source-options.js';
+
+/** `memdb import --from URL --follow`, until Ctrl-C. */
+export async function runFollow(
+  context: CliContext,
+  client: Client,
+  redis: RedisSourceOptions,
+  omissions: Omissions,
+  options: SourceOptions & { readonly mirror?: true },
+): Promise<void> {
+  const { report } = context;
+  const { onNote } = redis;
+  const source = await RedisSource.open(redis);
+  if (!source.hasInfo)
+    onNote('without INFO, the lag is an estimate, and no fail-over of the source can be followed to another address');
+  const showProgress = makeProgressPrinter(context);
+  let wasInStep = false;
+  const skipsOtherTypes = options.skipOtherTypes === true;
+  const follower = new Follower({
+    ...redis,
+    ...{ client, omissions, openScratchFile, skipsOtherTypes },
+    call: callOfCluster(client, context),
+    timeoutMs: options.timeout ?? TIMEOUT_MS,
+    mirrors: options.mirror === true,
+    onStatus: (status) => {
+      if (status.isInStep && !wasInStep)
+        onNote('in step with the source. To move: stop its writers, press Ctrl-C, and start them on MemDB');
+      else if (wasInStep && !status.isInStep) onNote('fallen behind the source');
+      else showProgress(progressText(status));
+      wasInStep = status.isInStep;
+    },
+  });
+  const stop = new StopRequest();
+  void stop.requested.then(() => follower.stop());
+  const message =
+    'the import was stopped at once: writes may be missing, and keys that were about to expire stay a minute longer';
+  const aborted = new Promise<never>((_, reject) =>
+    stop.onRepeatedSignal(() => reject(new CliError('interrupted', ExitCode.failed, message))),
+  );
+  const { keys, writes, recopied, removed, isInStep } = await Promise.race([follower.run(), aborted]).finally(() =>
+    stop.close(),
+  );
+  const clauses = [
+    `${countWithNoun(keys, 'key')} copied and ${countWithNoun(writes, 'write')} applied`,
+    ...(recopied === 0 ? [] : [`${recopied} copied anew`]),
+    ...(removed === 0 ? [] : [`${removed} removed`]),
+    ...omissions.clauses,
+    isInStep ? 'in step with the source' : 'writes of the source are missing: follow it again with --mirror',
+  ];
+  report.result(
+    { keys, writes, recopied, removed, inStep: isInStep, ...omissions.document },
+    `${clauses.join('; ')}\n`,
+  );
+  if (!isInStep || !omissions.hasAllKeys(skipsOtherTypes)) context.exitCode = ExitCode.failed;
+}
+
+function progressText({ keys, writes, lagMs, waitingBytes, isInStep }: FollowerStatus): string {
+  const waiting = waitingBytes === 0 ? '' : `; ${showBytes(waitingBytes)} wait`;
+  if (lagMs === undefined && writes === 0)
+    return keys === 0 ? 'waiting for a snapshot' : `copying: ${keys} keys so far${waiting}`;
+  const lag = lagMs === undefined ? '' : `, lag ${(lagMs / 1000).toFixed(1)} s`;
+  return `${isInStep ? 'in step' : 'behind'}${lag}: ${keys} keys copied, ${writes} writes applied${waiting}`;
+}

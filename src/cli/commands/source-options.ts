@@ -1,0 +1,58 @@
+import { type Command, Option } from 'commander';
+import { dialSocket } from '../../platform/network/dial-socket.js';
+import { SystemTimers } from '../../platform/process/system-time.js';
+import { CliError, ExitCode } from '../../terminal/cli-error.js';
+import type { DataOptions } from '../cluster/connection.js';
+import type { CliContext } from '../context/cli-context.js';
+import { parseRedisUrl } from '../exchange/redis/redis-address.js';
+import type { RedisSourceOptions } from '../exchange/redis/redis-source.js';
+import { Selection } from '../exchange/selection.js';
+import { databaseOption } from './database-option.js';
+
+/** The options by which `import` and `compare` choose keys of a source, and their place in MemDB. */
+export interface SourceOptions extends DataOptions {
+  readonly database?: number;
+  readonly allDatabases?: true;
+  readonly atomic?: true;
+  readonly prefix?: string;
+  readonly skipOtherTypes?: true;
+}
+
+/** Request timeout of these commands. It is longer than the client's default, because their requests queue. */
+export const TIMEOUT_MS = 10_000;
+export const URL_OF_SOURCE = 'redis://HOST:6379; its password may be given in REDISCLI_AUTH';
+
+export function addSourceOptions(command: Command): Command {
+  return command
+    .addOption(databaseOption("MemDB's database; 16 to 255 are atomic (default: that of the source)"))
+    .option('--all-databases', 'read all databases of the server, and not only that of its URL')
+    .addOption(new Option('--atomic', 'take atomic databases: add 16 to each number').conflicts('database'))
+    .option('--prefix <text>', 'only keys that begin so')
+    .option('--skip-other-types', 'do not fail because of the types of Redis modules');
+}
+
+export function redisSourceOptions(
+  url: string,
+  options: SourceOptions,
+  { io, report }: CliContext,
+): RedisSourceOptions {
+  const address = parseRedisUrl(url, {
+    password: io.environment.REDISCLI_AUTH,
+    timeoutMs: options.timeout ?? TIMEOUT_MS,
+    readFile: (path) => io.readFile(path),
+  });
+  if (options.allDatabases && options.database !== undefined)
+    throw new CliError(
+      'usage',
+      ExitCode.usage,
+      '--database takes the keys of one database, so it excludes --all-databases',
+    );
+  return {
+    address,
+    selection: new Selection({ ...options, source: options.allDatabases ? undefined : address.db }),
+    dial: dialSocket,
+    timers: new SystemTimers(),
+    nowMs: () => io.nowMs(),
+    onNote: (text) => report.note(`memdb: ${text}`),
+  };
+}

@@ -1,0 +1,87 @@
+import type { RespValue } from '@memdb/protocol';
+
+const [CR, LF] = [13, 10];
+const LINE_BYTES_MAX: number = 64 * 1024;
+
+/** Reads RESP2 as it arrives: the replies of a server, or the commands that a primary sends to a replica. */
+export class RespParser {
+  #bytes: Buffer = Buffer.alloc(0);
+  #at = 0;
+  /** The number of bytes before `#bytes`. */
+  #dropped = 0;
+  #later: Buffer[] = [];
+  /** How many more bytes the next string needs. */
+  #missing = 0;
+  /** The arrays that lack items, the outermost first. */
+  readonly #open: { readonly items: RespValue[]; readonly length: number }[] = [];
+
+  /** `bytes` must not change afterwards, since strings share their memory. */
+  push(bytes: Buffer): void {
+    this.#later.push(bytes);
+    this.#missing -= bytes.length;
+    if (this.#missing > 0) return;
+    const pieces = this.#at === this.#bytes.length ? this.#later : [this.#bytes.subarray(this.#at), ...this.#later];
+    this.#bytes = pieces.length === 1 ? bytes : Buffer.concat(pieces);
+    this.#dropped += this.#at;
+    this.#at = 0;
+    this.#later = [];
+  }
+
+  /** The number of bytes up to the end of the value that `next` has just returned. */
+  get offset(): number {
+    return this.#dropped + this.#at;
+  }
+
+  /** The next value; undefined if it has not arrived whole. Throws if the bytes are no RESP. */
+  next(): RespValue | undefined {
+    while (this.#missing <= 0) {
+      const bytes = this.#bytes;
+      const start = this.#at;
+      const type = bytes[start];
+      if (type === undefined) return undefined;
+      if (!'+-:$*'.includes(String.fromCharCode(type))) throw new Error('it does not speak the protocol of Redis');
+      let end = start;
+      while (end < bytes.length && bytes[end] !== LF) end++;
+      if (end - start > LINE_BYTES_MAX) throw new Error('it does not speak the protocol of Redis');
+      if (end === bytes.length) return undefined;
+      let value = this.#readLine(type, start + 1, bytes[end - 1] === CR ? end - 1 : end, end + 1);
+      for (let top = this.#open.at(-1); value !== undefined; top = this.#open.at(-1)) {
+        if (top === undefined) return value;
+        value = top.items.push(value) === top.length ? this.#open.pop()?.items : undefined;
+      }
+    }
+    return undefined;
+  }
+
+  /** Undefined if it opens an array, or its string has not arrived. */
+  #readLine(type: number, start: number, end: number, next: number): RespValue | undefined {
+    const bytes = this.#bytes;
+    if (type === 0x2b || type === 0x2d) {
+      this.#at = next;
+      const text = bytes.toString('utf8', start, end);
+      return type === 0x2b ? { status: text } : { error: text };
+    }
+    const number = integerAt(bytes, start, end);
+    const after = type === 0x24 && number >= 0 ? next + number + 2 : next;
+    this.#missing = after - bytes.length;
+    if (this.#missing > 0) return undefined;
+    this.#at = after;
+    if (type === 0x3a) return number;
+    if (number < 0) return null;
+    if (type === 0x24) return bytes.subarray(next, next + number);
+    if (number === 0) return [];
+    this.#open.push({ items: [], length: number });
+    return undefined;
+  }
+}
+
+function integerAt(bytes: Buffer, start: number, end: number): number {
+  const isNegative = bytes[start] === 0x2d;
+  let number = 0;
+  for (let at = isNegative ? start + 1 : start; at < end; at++) {
+    const digit = bytes[at] - 0x30;
+    if (digit < 0 || digit > 9) throw new Error('it does not speak the protocol of Redis');
+    number = 10 * number + digit;
+  }
+  return isNegative ? -number : number;
+}

@@ -1,0 +1,64 @@
+import type { Mutant } from './mutants.js';
+
+const FOLDER = 'dist/src/cli/exchange/follow';
+
+const PLANTED: readonly Mutant[] = [
+  {
+    name: 'follower-repeats-unknown-write',
+    why: 'A follower sends a write of unknown outcome again, under a new id.',
+    file: `${FOLDER}/settled-relay.js`,
+    find: 'if (id === undefined)',
+    replace: 'if (true)',
+  },
+  {
+    name: 'follower-copies-key-early',
+    why: 'A key that is copied anew is stored at once, and then gets the writes that it has already.',
+    file: `${FOLDER}/shard-follower.js`,
+    find: 'next === undefined || next.offset !== feed.applied',
+    replace: 'next === undefined',
+  },
+  {
+    name: 'follower-resumes-at-applied',
+    why: 'After a broken link, a follower asks again for writes that wait in its spool.',
+    file: `${FOLDER}/replica-link.js`,
+    find: 'asked.received + 1',
+    replace: '(asked.applied ?? asked.received) + 1',
+  },
+  {
+    name: 'follower-holds-no-expiry',
+    why: 'A key expires in MemDB while the write that prolongs it is on its way.',
+    file: `${FOLDER}/deadlines.js`,
+    find: '? nowMs + HOLD_MS : realMs',
+    replace: '? realMs : realMs',
+  },
+  {
+    name: 'follower-overlooks-its-stall',
+    why: 'A follower that has stalled does not copy the keys anew that have expired meanwhile.',
+    file: `${FOLDER}/deadlines.js`,
+    find: 'storedMs <= limitMs',
+    replace: 'false',
+  },
+  {
+    name: 'follower-keeps-keys-of-old-copy',
+    why: 'After a new snapshot, keys stay that the source has deleted in between.',
+    file: `${FOLDER}/follower.js`,
+    find: '(_, owner) => isOutdated(owner)',
+    replace: '() => false',
+  },
+  {
+    name: 'follower-splits-transactions',
+    why: 'A follower applies the commands of a transaction one by one.',
+    file: `${FOLDER}/step-writer.js`,
+    find: 'await this.#runTogether(group, onReply);',
+    replace: 'for (const step of group) await this.#runTogether([step], onReply);',
+  },
+  {
+    name: 'follower-trusts-moved-elements',
+    why: 'An element that was moved out of a stale list is taken to be the right one.',
+    file: `${FOLDER}/target.js`,
+    find: 'written.length + read.length > 1',
+    replace: 'false',
+  },
+];
+
+export const FOLLOW_MUTANTS: readonly Mutant[] = PLANTED.map((mutant) => ({ ...mutant, workload: 'follow' }));

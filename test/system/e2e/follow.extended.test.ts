@@ -1,0 +1,254 @@
+import { spawnSync } from 'node:child_process';
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { setTimeout as pause } from 'node:timers/promises';
+import test, { type ExecutionContext } from 'ava';
+import { Queue, Worker } from 'bullmq';
+import { Cluster, Redis } from 'ioredis';
+import { startDev } from './dev-process.js';
+import { fillWithEveryType } from './every-type.js';
+import { freePorts } from './free-ports.js';
+import { runMemDb, temporaryDirectory } from './memdb-process.js';
+import { lacksRedis, SOURCE_WORDS, startFollower, startLink, stopFollower, untilInStep } from './moving.js';
+import { type NodeWithCli, startNode } from './node-with-cli.js';
+import { startRedis } from './redis-process.js';
+
+const SCRIPT = `redis.call('hincrby', KEYS[1], ARGV[1], 1) redis.call('pexpire', KEYS[1], 600000)
+  return redis.call('zincrby', KEYS[2], 0.5, ARGV[1])`;
+
+/** Writes keys of all types until `stop`. Errors of a fail-over are ignored. */
+function startLoad(current: () => Redis | Cluster): { rounds(more: number): Promise<void>; stop(): Promise<void> } {
+  let [isRunning, rounds] = [true, 0];
+  const running = (async () => {
+    for (; isRunning; rounds++) {
+      const [redis, tag, name] = [current(), `{${rounds % 7}}`, `${rounds % 50}`];
+      await Promise.allSettled([
+        redis.incr(`${tag}count`),
+        redis
+          .multi()
+          .rpush(`${tag}waiting`, rounds, 'second')
+          .lmove(`${tag}waiting`, `${tag}active`, 'LEFT', 'RIGHT')
+          .exec(),
+        redis.ltrim(`${tag}active`, -100, -1),
+        redis.set(`session:${name}`, rounds, 'PX', rounds % 2 === 0 ? 300 : 600_000),
+        redis.pexpire(`session:${(rounds * 7) % 50}`, 600_000),
+        redis.eval(SCRIPT, 2, `${tag}hash`, `${tag}zset`, name),
+        rounds % 3 === 0 ? redis.spop(`${tag}set`) : redis.sadd(`${tag}set`, name),
+        redis.xadd(`${tag}events`, 'MAXLEN', '~', 150, '*', 'round', rounds),
+        redis.del(`session:${(rounds * 3) % 50}`),
+      ]);
+      await pause(10);
+    }
+  })();
+  return {
+    rounds: async (more) => {
+      for (const until = rounds + more; rounds < until; ) await pause(20);
+    },
+    stop: () => {
+      isRunning = false;
+      return running;
+    },
+  };
+}
+
+async function until(holds: () => Promise<boolean>): Promise<void> {
+  while (!(await holds().catch(() => false))) await pause(50);
+}
+
+async function assertEqual(
+  t: ExecutionContext,
+  { run }: Pick<NodeWithCli, 'run'>,
+  url: string,
+  ...words: string[]
+): Promise<void> {
+  const { code, stdout, stderr } = await run(['compare', '--with', url, '--timeout', '60s', ...words]);
+  t.regex(stdout, /^[1-9]\d+ keys of the source compared: no difference\n$/, stderr);
+  t.is(code, 0);
+}
+
+test.serial(
+  'a busy Redis with a job queue moves to MemDB while a node dies and the link is cut, and moves back',
+  async (t) => {
+    if (lacksRedis(t)) return;
+    t.timeout(600_000);
+    const [port, directory] = [await freePorts(2), temporaryDirectory(t)];
+    const [redis, dev, link] = await Promise.all([
+      startRedis(t, port, SOURCE_WORDS),
+      startDev(t, directory),
+      startLink(t, port),
+    ]);
+    const { clientUrl, nodes } = dev.cluster();
+    const raw = (words: readonly string[]) => runMemDb(t, words, { directory, environment: { MEMDB_URL: clientUrl } });
+    const run: NodeWithCli['run'] = async (words) => {
+      const ended = await raw(words);
+      return { ...ended, stdout: `${ended.stdout}` };
+    };
+    await fillWithEveryType(redis);
+    await redis.call('debug', 'populate', 10_000, 'cache', 200);
+    // What this cluster cannot store would be a difference.
+    const { lackingFeatures } = JSON.parse((await run(['import', '--from', link.url, '--dry-run', '--json'])).stdout);
+    if (lackingFeatures.consumerGroups)
+      await redis.multi().xgroup('DESTROY', 'stream', 'readers').del('empty stream').exec();
+    if (lackingFeatures.fieldExpiries) await redis.del('hash', 'long hash');
+    if (lackingFeatures.libraries) await redis.call('function', 'flush');
+
+    const [added, done] = [new Set<number>(), new Map<number, number>()];
+    const workerAt = (connection: Redis, delayMs: number): Worker => {
+      const work = async ({ data }: { data: number }): Promise<void> => {
+        await pause(delayMs);
+        done.set(data, (done.get(data) ?? 0) + 1);
+      };
+      t.teardown(() => connection.disconnect());
+      return new Worker('mail', work, { connection }).on('error', () => {});
+    };
+    const queue = new Queue('mail', { connection: redis });
+    const first = workerAt(redis.duplicate(), 150);
+    const producing = setInterval(() => {
+      const data = added.size;
+      added.add(data);
+      void queue.add('send', data, { delay: data % 5 === 0 ? 1000 : 0, removeOnComplete: data % 2 === 0 });
+    }, 60);
+    t.teardown(() => clearInterval(producing));
+    const load = startLoad(() => redis);
+
+    const follower = startFollower(t, clientUrl, link.url, ['--atomic']);
+    await untilInStep(follower);
+    await load.rounds(100);
+    process.kill(nodes[0].pid ?? Number.NaN, 'SIGKILL');
+    await load.rounds(100);
+    link.cut();
+    await load.rounds(100);
+    link.mend();
+    await follower.printed(/goes on where the link broke/);
+    await untilInStep(follower);
+
+    clearInterval(producing);
+    await Promise.all([load.stop(), first.close(), queue.getWaitingCount()]);
+    const stoppedMs = performance.now();
+    const ended = await stopFollower(follower);
+    t.log(`the writers stood still for ${Math.round(performance.now() - stoppedMs)} ms; ${ended.stdout.trim()}`);
+    t.is(ended.code, 0, ended.stderr);
+    await assertEqual(t, { run }, link.url, '--atomic');
+
+    t.true(done.size > 0 && done.size < added.size, `${done.size} of ${added.size} jobs were done before the move`);
+    const url = new URL(dev.cluster().redisUrl ?? '');
+    url.port = `${dev.port + 201}`;
+    url.pathname = '/16';
+    const second = workerAt(new Redis(url.href, { maxRetriesPerRequest: null }), 0);
+    await until(async () => done.size === added.size);
+    await second.close();
+    t.deepEqual(
+      [...done].filter(([, times]) => times !== 1),
+      [],
+    );
+
+    const server =
+      lackingFeatures.fieldExpiries || !/valkey_version:9/.test(await redis.info()) ? 'redis-7.0' : 'valkey-9';
+    const exported = await raw(['export', '--format', 'rdb', '--for', server]);
+    t.is(exported.code, 0, exported.stderr);
+    writeFileSync(join(directory, 'dump.rdb'), exported.stdout);
+    await startRedis(t, port + 1, ['--dir', directory]);
+    await assertEqual(t, { run }, `redis://127.0.0.1:${port + 1}`, '--atomic');
+  },
+);
+
+test.serial(
+  'a follower goes on after a fail-over of its source, copies anew after a lost backlog, and may be killed',
+  async (t) => {
+    if (lacksRedis(t)) return;
+    t.timeout(300_000);
+    const port = await freePorts(2);
+    const [primary, memdb, link] = await Promise.all([
+      startRedis(t, port, SOURCE_WORDS),
+      startNode(t),
+      startLink(t, port),
+    ]);
+    const replica = await startRedis(t, port + 1, [...SOURCE_WORDS, '--replicaof', '127.0.0.1', `${port}`]);
+    let redis = primary;
+    let load = startLoad(() => redis);
+    const killed = startFollower(t, memdb.node.url, link.url);
+    await untilInStep(killed);
+    await primary.set('lock', 'held', 'PX', 3000);
+    await primary.set('deleted later', '1');
+    await primary.wait(2, 0);
+    killed.signal('SIGKILL');
+    await killed.ended;
+    const leftMs = Number((await memdb.run(['redis', 'pttl', 'lock', '--timeout', '60s'])).stdout);
+    t.true(leftMs > 3000 && leftMs <= 61_000, `a killed follower leaves a near expiry a minute away: ${leftMs}`);
+    await primary.del('deleted later', 'lock');
+
+    const follower = startFollower(t, memdb.node.url, link.url, ['--mirror', '--yes']);
+    await untilInStep(follower);
+    await primary.set('deleted unseen', '1');
+    await primary.wait(2, 0);
+    await primary.config('SET', 'repl-backlog-size', '16kb');
+    link.cut();
+    await primary.del('deleted unseen');
+    await primary.set('large', 'x'.repeat(1_000_000));
+    await load.rounds(100);
+    link.mend();
+    await follower.printed(/cannot go on where the link broke, so all keys are copied anew/);
+    await untilInStep(follower);
+
+    await load.stop();
+    await primary.wait(2, 0);
+    primary.shutdown('NOSAVE').catch(() => {});
+    await follower.printed(/cannot go on[\s\S]*no link to the source/);
+    await replica.replicaof('NO', 'ONE');
+    redis = replica;
+    load = startLoad(() => redis);
+    await follower.printed(new RegExp(`:${port + 1} goes on where the link broke`));
+    await load.rounds(50);
+    await load.stop();
+    const { code, stderr } = await stopFollower(follower);
+    t.is(code, 0, stderr);
+    await assertEqual(t, memdb, `redis://127.0.0.1:${port + 1}`);
+  },
+);
+
+test.serial(
+  'a follower follows each primary of a Redis Cluster, through a fail-over and a move of slots',
+  async (t) => {
+    if (lacksRedis(t)) return;
+    t.timeout(300_000);
+    const port = await freePorts(4);
+    const ports = [0, 1, 2, 3].map((offset) => port + offset);
+    const words = (own: number) => [...SOURCE_WORDS, '--cluster-enabled', 'yes', '--cluster-port', `${own + 100}`];
+    const [memdb, ...servers] = await Promise.all([
+      startNode(t),
+      ...ports.map((own) => startRedis(t, own, words(own))),
+    ]);
+    const [firstId, secondId] = await Promise.all(servers.map((server) => server.cluster('MYID')));
+    const administer = (...given: string[]): void => {
+      const { status, stdout } = spawnSync('redis-cli', ['--cluster', ...given, '--cluster-yes'], { encoding: 'utf8' });
+      t.is(status, 0, stdout);
+    };
+    const [seed, ...others] = ports.map((own) => `127.0.0.1:${own}`);
+    administer('create', seed, others[0], others[1]);
+    administer('add-node', others[2], seed, '--cluster-slave', '--cluster-master-id', `${firstId}`);
+    await until(async () => /master_link_status:up/.test(await servers[3].info()));
+    const cluster = new Cluster([{ host: '127.0.0.1', port }]).on('error', () => {});
+    t.teardown(() => cluster.disconnect());
+    await until(
+      async () => (await Promise.all(Array.from({ length: 500 }, (_, at) => cluster.set(`key:${at}`, at)))).length > 0,
+    );
+    const load = startLoad(() => cluster);
+    const follower = startFollower(t, memdb.node.url, `redis://${seed}`);
+    await untilInStep(follower);
+
+    await servers[3].cluster('FAILOVER');
+    await follower.printed(new RegExp(`:${ports[3]} (goes|cannot go) on where the link broke`));
+    await load.rounds(50);
+    await until(async () => spawnSync('redis-cli', ['--cluster', 'check', others[0]]).status === 0);
+    const from = `${await servers[3].cluster('MYID')}`;
+    administer('reshard', others[0], '--cluster-from', from, '--cluster-to', `${secondId}`, '--cluster-slots', '40');
+    await follower.printed(/moves slots/);
+    await untilInStep(follower);
+    await load.rounds(50);
+    await load.stop();
+    await untilInStep(follower);
+    const { code, stderr } = await stopFollower(follower);
+    t.is(code, 0, stderr);
+    await assertEqual(t, memdb, `redis://${others[0]}`);
+  },
+);

@@ -1,0 +1,229 @@
+import { createReadStream, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import type { Client } from '@memdb/client';
+import { type CommandWords, type RespValue, textBytes } from '@memdb/protocol';
+import test, { type ExecutionContext } from 'ava';
+import type { Redis } from 'ioredis';
+import type { EntryOrRejection } from '../../../src/cli/exchange/entry.js';
+import { exportRdb, RDB_READERS } from '../../../src/cli/exchange/export-rdb.js';
+import { Follower } from '../../../src/cli/exchange/follow/follower.js';
+import { importEntries } from '../../../src/cli/exchange/import-entries.js';
+import { entryToJson } from '../../../src/cli/exchange/json-lines.js';
+import { Omissions } from '../../../src/cli/exchange/omissions.js';
+import { readFile } from '../../../src/cli/exchange/read-file.js';
+import { RedisConnection } from '../../../src/cli/exchange/redis/redis-connection.js';
+import { errorOf, textOf } from '../../../src/cli/exchange/replies.js';
+import { Selection } from '../../../src/cli/exchange/selection.js';
+import { openScratchFile } from '../../../src/platform/disk/scratch-file.js';
+import { readPayload, writePayload } from '../../../src/rdb/payload.js';
+import { fillWithEveryType, hasCommand, LIBRARY } from './every-type.js';
+import { freePorts } from './free-ports.js';
+import { temporaryDirectory } from './memdb-process.js';
+import { hasRedis, startRedis } from './redis-process.js';
+import { sourceAt, sourceOptions } from './redis-source.js';
+
+/**
+ * What import and export read and write, with a second Redis in the place of an atomic database. So the server judges the
+ * files and commands, whichever features a cluster has. `REDIS_SERVER` names another server.
+ */
+
+const DEBUG = ['--enable-debug-command', 'yes', '--repl-diskless-sync-delay', '0'];
+
+function respOf(reply: RespValue): string {
+  if (reply instanceof Uint8Array) return `$${reply.length}\r\n${textOf(reply)}\r\n`;
+  if (Array.isArray(reply)) return `*${reply.length}\r\n${reply.map(respOf).join('')}`;
+  if (reply === null || typeof reply !== 'object') return reply === null ? '$-1\r\n' : `:${reply}\r\n`;
+  return errorOf(reply) === undefined ? `+${textOf(reply)}\r\n` : `-${errorOf(reply)}\r\n`;
+}
+
+/** The options of an import into database 16, which the server at this port plays. */
+async function targetAt(t: ExecutionContext, port: number, hasExpiries: boolean) {
+  const source = sourceOptions(`redis://127.0.0.1:${port}`);
+  const connection = await RedisConnection.open(source.address, source);
+  t.teardown(() => connection.close());
+  const relayCommands = async (_key: unknown, commands: readonly CommandWords[]) => ({
+    replies: (await connection.pipeline(commands)).map((reply) => textBytes(respOf(reply))),
+  });
+  return {
+    ...{ client: { relayCommands } as unknown as Client, call: connection.attempt, timeoutMs: 60_000, nowMs: Date.now },
+    features: { consumerGroups: true, fieldExpiries: hasExpiries, libraries: true },
+    omissions: new Omissions(() => {}),
+    keepsExisting: false,
+    onProgress: () => {},
+  };
+}
+
+/** All that a server has, without the times that depend on when it is asked. */
+async function contentsOf(redis: Redis): Promise<unknown> {
+  const contents: Record<string, unknown> = { libraries: await redis.call('function', 'list', 'withcode') };
+  const hasExpiries = await hasCommand(redis, 'hpexpiretime');
+  const inMinutes = (ms: unknown): number =>
+    Number(ms) > 4e12 || Number(ms) < 0 ? Number(ms) : Math.round((Number(ms) - Date.now()) / 600_000);
+  for (const key of await redis.keysBuffer('*')) {
+    const type = await redis.type(key);
+    const facts: unknown[] = [inMinutes(await redis.pexpiretime(key))];
+    if (type === 'hash') {
+      const fields = Object.entries(await redis.hgetall(key)).sort();
+      const times = hasExpiries
+        ? await redis.call('hpexpiretime', key, 'fields', fields.length, ...fields.map(([name]) => name))
+        : [];
+      facts.push(fields, (times as unknown[]).map(inMinutes));
+    } else if (type === 'stream') {
+      const groups = (await redis.xinfo('GROUPS', key)) as string[][];
+      const pending = await Promise.all(groups.map(([, name]) => redis.xpending(key, name, '-', '+', 100)));
+      const info = (await redis.xinfo('STREAM', key)) as unknown[];
+      const state = ['last-generated-id', 'max-deleted-entry-id', 'entries-added'].map(
+        (name) => info[info.indexOf(name) + 1],
+      );
+      const owners = (pending.flat() as unknown[][]).map((row) => row.toSpliced(2, 1));
+      facts.push(await redis.xrange(key, '-', '+'), groups.length === 0 ? state[0] : state, groups, owners);
+    } else facts.push(await redis.call('debug', 'digest-value', key));
+    contents[key.toString('latin1')] = facts;
+  }
+  return contents;
+}
+
+function withTwo(
+  title: string,
+  run: (t: ExecutionContext, from: Redis, to: Redis, port: number) => Promise<void>,
+): void {
+  test.serial(title, async (t) => {
+    if (!hasRedis(7)) {
+      t.log('skipped: redis-server 7 or later is not installed');
+      t.pass();
+      return;
+    }
+    const port = await freePorts(3);
+    const [from, to] = await Promise.all([startRedis(t, port, DEBUG), startRedis(t, port + 1, DEBUG)]);
+    await fillWithEveryType(from);
+    await run(t, from, to, port);
+  });
+}
+
+withTwo(
+  'every type comes unchanged from an RDB file, from a running server, and through JSON Lines',
+  async (t, from, to, port) => {
+    await from.save();
+    const path = join(((await from.config('GET', 'dir')) as string[])[1], 'dump.rdb');
+    const selection = new Selection({ source: 0, atomic: true });
+    const running = (): AsyncIterable<EntryOrRejection> => sourceAt(`redis://127.0.0.1:${port}`, { selection });
+    async function* json(): AsyncGenerator<Uint8Array> {
+      for await (const line of running())
+        if ('entry' in line) yield Buffer.from(`${JSON.stringify(entryToJson(line.entry))}\n`);
+    }
+    const file = { encoding: undefined, nowMs: Date.now };
+    const sources = [
+      readFile(createReadStream(path), { ...file, path, selection }),
+      running(),
+      readFile(json(), { ...file, path: '-' }),
+    ];
+    const expected = await contentsOf(from);
+    for (const source of sources) {
+      await Promise.all([to.flushall(), to.call('function', 'flush')]);
+      const target = await targetAt(t, port + 1, true);
+      t.like(await importEntries({ ...target, source }), { keys: await from.dbsize(), libraries: 1 });
+      t.deepEqual(target.omissions.clauses, []);
+      t.deepEqual(await contentsOf(to), expected);
+    }
+  },
+);
+
+withTwo(
+  'a server starts from an exported RDB file with all that was there, and takes the payloads',
+  async (t, from, to, port) => {
+    const hasExpiries = await hasCommand(from, 'hpexpireat');
+    const newest = /valkey_version/.test(await from.info()) ? 'valkey-9' : 'redis-7.4';
+    const keys = await from.keysBuffer('*');
+    async function* addresses() {
+      for (const key of keys) yield { key, database: 16 };
+    }
+    const exportFor = async (server: keyof typeof RDB_READERS): Promise<{ file: Buffer; incomplete: string[] }> => {
+      const [pieces, incomplete]: [Uint8Array[], string[]] = [[], []];
+      await exportRdb({
+        ...(await targetAt(t, port, hasExpiries)),
+        ...{
+          addresses: addresses(),
+          libraries: [LIBRARY],
+          isOneDatabase: false,
+          merges: false,
+          version: RDB_READERS[server],
+        },
+        write: async (bytes) => void pieces.push(bytes),
+        onIncomplete: ({ key }) => incomplete.push(textOf(key)),
+      });
+      return { file: Buffer.concat(pieces), incomplete };
+    };
+    t.deepEqual((await exportFor('redis-7.0')).incomplete.sort(), hasExpiries ? ['hash', 'long hash'] : []);
+    const directory = temporaryDirectory(t);
+    writeFileSync(join(directory, 'dump.rdb'), (await exportFor(hasExpiries ? newest : 'redis-7.0')).file);
+    const started = await startRedis(t, port + 2, [...DEBUG, '--dir', directory, '--sanitize-dump-payload', 'yes']);
+    t.deepEqual(await contentsOf(started), await contentsOf(from));
+
+    await to.call('function', 'load', LIBRARY);
+    for (const key of keys) {
+      const [payload, expiresAtMs] = await Promise.all([from.dumpBuffer(key), from.pexpiretime(key)]);
+      const value = readPayload(payload);
+      // Redis does not read the payload of a hash with expiries, which is in Valkey's form.
+      const isOwn = value.type === 'other' || (value.type === 'hash' && hasExpiries && newest === 'redis-7.4');
+      await to.restore(
+        key,
+        Math.max(0, expiresAtMs),
+        isOwn ? payload : Buffer.from(writePayload(value, Date.now())),
+        'ABSTTL',
+      );
+    }
+    t.deepEqual(await contentsOf(to), await contentsOf(from));
+  },
+);
+
+withTwo('a follower repeats what a server sends for groups, expiries and libraries', async (t, from, to, port) => {
+  const hasExpiries = await hasCommand(from, 'hpexpireat');
+  const { promise: inStep, resolve } = withResolver();
+  const follower = new Follower({
+    ...sourceOptions(`redis://127.0.0.1:${port}`, { selection: new Selection({ source: 0, atomic: true }) }),
+    ...(await targetAt(t, port + 1, hasExpiries)),
+    ...{ openScratchFile, spoolMemoryBytes: 1000, mirrors: false, skipsOtherTypes: false },
+    onStatus: ({ isInStep }) => (isInStep ? resolve() : undefined),
+  });
+  const ended = follower.run();
+  await Promise.race([inStep, ended]);
+  const lines = [
+    'xreadgroup group readers third count 5 streams stream >',
+    'xautoclaim stream readers second 0 0 count 2',
+    'xgroup create new readers $ mkstream',
+    'xadd new maxlen ~ 1 limit 10 * limit 1',
+    'xtrim new minid ~ 0 limit 10',
+    'set a 1 ex 3600 nx get',
+    'set a 2 keepttl',
+    'expire a 7200 gt',
+    'getex compressed ex 3600',
+    'psetex b 3600000 1',
+    'rename b c',
+    'copy hash copied',
+    'sort intset by nosort store sorted',
+    'incrbyfloat a 0.1',
+    'spop set',
+    'move a 1',
+    'function delete sums',
+    ...(hasExpiries
+      ? ['hexpire hash 7200 fields 2 b none', 'hexpire hash 5400 lt fields 3 a b c', 'hpersist hash fields 1 a']
+      : []),
+    ...((await hasCommand(from, 'hsetex'))
+      ? ['hsetex h ex 3600 fields 2 x 1 y 2', 'hgetex h ex 7200 fields 1 x', 'hincrbyfloat h y 1']
+      : []),
+  ];
+  for (const [name, ...given] of lines.map((line) => line.split(' '))) await from.call(name, ...given);
+  await from.call('function', 'load', LIBRARY.replace('sums', 'other'));
+  await from.restore('restored', 3_600_000, await from.dumpBuffer('zset'));
+  follower.stop();
+  t.like(await ended, { isInStep: true });
+  t.deepEqual(await contentsOf(to), await contentsOf(from));
+});
+
+function withResolver(): { promise: Promise<void>; resolve: () => void } {
+  let resolve = (): void => {};
+  const promise = new Promise<void>((done) => {
+    resolve = done;
+  });
+  return { promise, resolve };
+}

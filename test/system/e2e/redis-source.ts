@@ -1,0 +1,28 @@
+import { readFileSync } from 'node:fs';
+import type { EntryOrRejection } from '../../../src/cli/exchange/entry.js';
+import { parseRedisUrl } from '../../../src/cli/exchange/redis/redis-address.js';
+import { RedisSource, type RedisSourceOptions } from '../../../src/cli/exchange/redis/redis-source.js';
+import { Selection } from '../../../src/cli/exchange/selection.js';
+import { dialSocket } from '../../../src/platform/network/dial-socket.js';
+import { SystemTimers } from '../../../src/platform/process/system-time.js';
+
+export type SourceChanges = Partial<RedisSourceOptions> & { readonly timeoutMs?: number };
+
+/** What `import --from` gives to its source. */
+export function sourceOptions(url: string, { timeoutMs = 60_000, ...changes }: SourceChanges = {}): RedisSourceOptions {
+  const address = parseRedisUrl(url, { password: undefined, timeoutMs, readFile: (path) => readFileSync(path) });
+  const selection = new Selection({ source: address.db });
+  return {
+    address,
+    selection,
+    dial: dialSocket,
+    timers: new SystemTimers(),
+    nowMs: Date.now,
+    onNote: () => {},
+    ...changes,
+  };
+}
+
+export async function* sourceAt(url: string, changes: SourceChanges = {}): AsyncGenerator<EntryOrRejection> {
+  yield* (await RedisSource.open(sourceOptions(url, changes))).entries();
+}
