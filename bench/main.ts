@@ -16,6 +16,7 @@ import { clusterRows } from './rows/cluster.js';
 import { collectionRows } from './rows/collections.js';
 import { durableRows } from './rows/durable.js';
 import { httpRows } from './rows/http.js';
+import { importRows } from './rows/import.js';
 import { javaRows } from './rows/java.js';
 import { joinRows } from './rows/join.js';
 import { latencyRows } from './rows/latency.js';
@@ -57,6 +58,7 @@ const MEASURE: Readonly<Record<Part, (context: Context) => Promise<void>>> = {
   http: httpRows,
   latency: latencyRows,
   scan: scanRows,
+  import: importRows,
   join: joinRows,
   watch: watchRows,
   background: backgroundRows,

@@ -33,6 +33,7 @@ export const PARTS = [
   'http',
   'latency',
   'scan',
+  'import',
   'join',
   'watch',
   'background',
@@ -46,6 +47,7 @@ const OF_ALL: readonly Part[] = PARTS.filter((part) => part !== 'versus');
 const NOT_OF_NODE: ReadonlySet<Part> = new Set<Part>([
   'latency',
   'scan',
+  'import',
   'join',
   'watch',
   'scale',
@@ -98,7 +100,7 @@ export const USAGE: string = `npm run bench -- WHAT [options]
 
   node      one node beside Redis, Valkey and memcached, three beside etcd, consensus, memory, restart, the client, background work
   all       the same, and latency under a set rate, without and with scans, while nodes join, beside watchers; many millions of keys;
-            what people use Redis for; YCSB; overload; serial operations beside plain ones; collections; job queues; keys that live for a second
+            what people use Redis for; YCSB; overload; serial operations beside plain ones; collections; job queues; keys that live for a second; imports
   ${OF_ALL.join(' | ')}
             one part of it
   versus    the main rows of node, beside another checkout of MemDB
