@@ -47,7 +47,12 @@ const innerLayers = [
     layers: ['commands', 'shell', 'reconfiguration', 'backup', 'exchange', 'dev', 'cluster', 'context'],
     shared: [],
   },
-  { name: 'redis', folder: 'src/redis', layers: ['endpoint', 'lua', 'commands'], shared: [] },
+  {
+    name: 'redis',
+    folder: 'src/redis',
+    layers: ['sentinel', 'endpoint', 'dispatch', 'old-format', 'proposer', 'lua', 'commands'],
+    shared: [],
+  },
   {
     name: 'manager',
     folder: 'clustermanager/src',

@@ -1,9 +1,5 @@
-import { setImmediate } from 'node:timers/promises';
 import { getHeapStatistics } from 'node:v8';
-import type { ScriptCommand } from '../../src/redis/commands/command.js';
-import type { ScriptPlan } from '../../src/redis/commands/plan.js';
-import { COMMANDS } from '../../src/redis/commands/table.js';
-import { scriptLibrary } from '../../test/redis/support/script-library.js';
+import { localCommands, runOnValue } from '../../test/redis/support/local-commands.js';
 
 /**
  * Microseconds of the processor, of all threads, from the arguments of EVALSHA to its reply and the key's new content.
@@ -81,20 +77,18 @@ const CASES = [
   [`${Math.round(LARGE.length / 1000)} kB with 30 calls`, 'evalsha', LARGE, 'value', ['job']],
 ] as const;
 
-const scripts = scriptLibrary();
-const context = { scripts, nowMs: 1_700_000_000_250 };
+const local = localCommands();
 
 for (const [title, name, text, value, rest] of CASES) {
-  const first = name === 'eval' ? text : scripts.add(Buffer.from(text)).sha;
+  const first = name === 'eval' ? text : local.scripts.add(text).sha;
   // Each call has another key than the thousand before it.
-  const calls = numbers(1024).map((key) =>
-    [first, '1', `lock:order:${1e6 + key}`, ...rest].map((word) => Buffer.from(word, 'latin1')),
-  );
+  const calls = numbers(1024).map((key) => [[name, first, '1', `lock:order:${1e6 + key}`, ...rest]]);
   let made = 0;
-  const content = { value: Buffer.from(value), expiresAtMs: 0, stamp: { counter: 1, node: 1 } };
-  const { step } = COMMANDS.get(name) as ScriptCommand;
-  const run = () => (step(calls[made++ % calls.length], context).plans[0].plan as ScriptPlan).modify(content);
-  const { reply, next } = await run();
+  const run = () => runOnValue(local, calls[made++ % calls.length], value);
+  const {
+    replies: [reply],
+    next,
+  } = await run();
   if (reply instanceof Error || next === undefined) throw new Error(`${title} did not write: ${String(reply)}`);
 
   const costs: number[] = [];
@@ -104,13 +98,9 @@ for (const [title, name, text, value, rest] of CASES) {
     let [count, micros] = [0, 0];
     while (micros < ROUND_MS * 1000) {
       const heapBytes = count === 0 ? getHeapStatistics().used_heap_size : 0;
-      const waiting: Promise<unknown>[] = [];
-      for (let left = BATCH; left > 0; left--) {
-        const looked = run();
-        if (looked instanceof Promise) waiting.push(looked);
-      }
+      const waiting = Array.from({ length: BATCH }, run);
       if (count === 0) garbage.push((getHeapStatistics().used_heap_size - heapBytes) / BATCH);
-      await (waiting.length > 0 ? Promise.all(waiting) : setImmediate());
+      await Promise.all(waiting);
       count += BATCH;
       const { user, system } = process.cpuUsage(started);
       micros = user + system;
@@ -120,4 +110,4 @@ for (const [title, name, text, value, rest] of CASES) {
   const median = (values: number[]): number => values.sort((one, other) => one - other)[ROUNDS >> 1];
   process.stdout.write(`${title}: ${median(costs).toFixed(1)} µs, ${median(garbage).toFixed(0)} bytes of garbage\n`);
 }
-scripts.shutDown();
+local.shutDown();

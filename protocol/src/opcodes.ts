@@ -61,6 +61,7 @@ export const Opcode = {
   interest: 0x4a,
   message: 0x4b,
   publish: 0x4c,
+  working: 0x4d,
   redisPorts: 0x4f,
   counterAdd: 0x50,
   counterGet: 0x51,

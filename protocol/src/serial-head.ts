@@ -9,6 +9,7 @@ import { BALLOT_BYTES, STAMP_BYTES, writeStamp } from './stamp.js';
  *    0 u8 flags · 1 u8 content and more flags · 2 u16 operations · 4 u32 restart count of the accepted ballot
  *    8 promised ballot, flag 2 · stamp of the content, flag 4 · u64 forgotten, flag 8 · u64 forgotten retries, flag 128
  *      base, flag 64: u64 counter, u16 node, u16 content · u64 expiry, flag 16
+ *      replies, flag 0x8000: u32 length, bytes
  *      operations of 28 bytes: id 16, stamp of the result 10, u8 verdict, u8 zero · value
  */
 export const SERIAL_FIXED_BYTES = 8;
@@ -40,7 +41,10 @@ const FORMAT_2_FLAG = 0x1000;
 const PROMISES_NEXT_BALLOT_FLAG = 0x2000;
 /** Flag of an encoded Paxos state: its value is the root of a collection's tree. It needs cluster format 3. */
 const HAS_COLLECTION_ROOT_FLAG = 0x4000;
-const UNKNOWN_FLAGS_MASK = 0x8000;
+/** Flag of an encoded Paxos state: it has a string, and the replies kept for retries. It needs cluster format 4. */
+const HAS_REPLIES_FLAG = 0x8000;
+const REPLIES_LENGTH_BYTES = 4;
+const NO_REPLIES = new Uint8Array(0);
 /**
  * Sizes in a collection's encoded tree root: each child page's name, and the fixed part (child count, type and size).
  */
@@ -80,6 +84,8 @@ export class SerialHead {
   baseNode = 0;
   /** How many recent operations the state remembers in order to deduplicate retries. */
   operations = 0;
+  /** The encoded replies of those operations, if the value is a string. After `read` they lie in the buffer read. */
+  replies: Uint8Array = NO_REPLIES;
 
   /**
    * Loads this header from the encoded Paxos state at `start`, and returns the offset of its list of operations.
@@ -130,7 +136,15 @@ export class SerialHead {
       at += STAMP_BYTES;
     }
     this.expiresAtMs = (flags & HAS_EXPIRY_FLAG) === 0 ? 0 : readCounter(view, at);
-    return (flags & HAS_EXPIRY_FLAG) === 0 ? at : at + LAMPORT_COUNTER_BYTES;
+    if ((flags & HAS_EXPIRY_FLAG) !== 0) at += LAMPORT_COUNTER_BYTES;
+    const end = (flags & HAS_REPLIES_FLAG) === 0 ? at : Math.min(endOfReplies(view, at), view.byteLength);
+    const first = at + REPLIES_LENGTH_BYTES;
+    this.replies = end > first ? new Uint8Array(view.buffer, view.byteOffset + first, end - first) : NO_REPLIES;
+    return end;
+  }
+
+  dropReplies(): void {
+    this.replies = NO_REPLIES;
   }
 
   /** The counter of the proposer's next ballot. In format 2, accepting a proposal implicitly promises this ballot. */
@@ -160,7 +174,8 @@ export class SerialHead {
 
   /** The encoded size of this header in bytes. */
   get bytes(): number {
-    return headerBytesForFlags(this.#flags);
+    const { length } = this.replies;
+    return headerBytesForFlags(this.#flags) + (length === 0 ? 0 : REPLIES_LENGTH_BYTES + length);
   }
 
   /**
@@ -193,9 +208,16 @@ export class SerialHead {
       writeStamp(view, at, this.baseCounter, this.baseNode | (this.baseContent << 16));
       at += STAMP_BYTES;
     }
-    if ((flags & HAS_EXPIRY_FLAG) === 0) return at;
-    writeCounter(view, at, this.expiresAtMs);
-    return at + LAMPORT_COUNTER_BYTES;
+    if ((flags & HAS_EXPIRY_FLAG) !== 0) {
+      writeCounter(view, at, this.expiresAtMs);
+      at += LAMPORT_COUNTER_BYTES;
+    }
+    if ((flags & HAS_REPLIES_FLAG) === 0) return at;
+    const { replies } = this;
+    view.setUint32(at, replies.length, true);
+    at += REPLIES_LENGTH_BYTES;
+    for (let index = 0; index < replies.length; index++) view.setUint8(at + index, replies[index]);
+    return at + replies.length;
   }
 
   get #flags(): number {
@@ -207,12 +229,20 @@ export class SerialHead {
     if (forgotten !== 0)
       flags |= forgotten === acceptedCounter ? DROPPED_ID_BOUND_EQUALS_BALLOT_FLAG : HAS_DROPPED_ID_BOUND_FLAG;
     if (this.expiresAtMs !== 0) flags |= HAS_EXPIRY_FLAG;
+    if (this.replies.length !== 0) flags |= HAS_REPLIES_FLAG;
     if (!this.isCompact) return flags;
     if (this.forgottenRetries !== forgotten) flags |= HAS_DROPPED_RETRY_BOUND_FLAG;
     return flags | FORMAT_2_FLAG | (this.baseContent === NO_BASE ? 0 : HAS_BASE_VERSION_FLAG);
   }
 }
 
+/** Where the replies end whose length is at `at`. A corrupt length gives a wrong result, but no read outside `view`. */
+function endOfReplies(view: DataView, at: number): number {
+  const first = at + REPLIES_LENGTH_BYTES;
+  return first > view.byteLength ? first : first + view.getUint32(at, true);
+}
+
+/** Without the replies. */
 function headerBytesForFlags(flags: number): number {
   return (
     SERIAL_FIXED_BYTES +
@@ -263,7 +293,8 @@ export function isSerialState(view: DataView, start: number, end: number, counte
     if (field === HAS_BASE_VERSION_FLAG && view.getUint16(at + 10, true) > SerialContent.tombstone) return false;
     at += headerBytesForFlags(field) - SERIAL_FIXED_BYTES;
   }
-  for (; at < valueAt; at += APPLIED_OPERATION_BYTES) {
+  if ((flags & HAS_REPLIES_FLAG) !== 0 && view.getUint32(at, true) === 0) return false;
+  for (at = valueAt - operations * APPLIED_OPERATION_BYTES; at < valueAt; at += APPLIED_OPERATION_BYTES) {
     if (view.getUint32(at + 4, true) >>> 21 !== 0 || view.getUint32(at + 20, true) >>> 21 !== 0) return false;
     if (view.getUint8(at + APPLIED_OPERATION_BYTES - 1) !== 0) return false;
   }
@@ -276,11 +307,15 @@ function isWellFormedCollectionRoot(view: DataView, start: number, end: number):
 }
 
 function areValidFlags(flags: number, counter: number): boolean {
-  if ((flags & UNKNOWN_FLAGS_MASK) !== 0 || (flags & CONTENT_KIND_MASK) >> 8 > SerialContent.tombstone) return false;
+  if ((flags & CONTENT_KIND_MASK) >> 8 > SerialContent.tombstone) return false;
   if ((flags & HAS_DROPPED_ID_BOUND_FLAG) !== 0 && (flags & DROPPED_ID_BOUND_EQUALS_BALLOT_FLAG) !== 0) return false;
   if ((flags & HAS_PROMISE_FLAG) !== 0 && (flags & PROMISES_NEXT_BALLOT_FLAG) !== 0) return false;
   const compactOnly =
-    HAS_BASE_VERSION_FLAG | HAS_DROPPED_RETRY_BOUND_FLAG | PROMISES_NEXT_BALLOT_FLAG | HAS_COLLECTION_ROOT_FLAG;
+    HAS_BASE_VERSION_FLAG |
+    HAS_DROPPED_RETRY_BOUND_FLAG |
+    PROMISES_NEXT_BALLOT_FLAG |
+    HAS_COLLECTION_ROOT_FLAG |
+    HAS_REPLIES_FLAG;
   if ((flags & FORMAT_2_FLAG) === 0 && (flags & compactOnly) !== 0) return false;
   return counter !== 0 || (flags & (IS_VOTE_FLAG | FORMAT_2_FLAG)) === 0;
 }
@@ -290,7 +325,10 @@ function areValidFlags(flags: number, counter: number): boolean {
  * `view`. Hot path.
  */
 export function serialValueOffset(view: DataView, start: number): number {
-  return headerBytesForFlags(view.getUint8(start)) + serialOperations(view, start) * APPLIED_OPERATION_BYTES;
+  const flags = view.getUint16(start, true);
+  const fixed = headerBytesForFlags(flags);
+  const operationsAt = (flags & HAS_REPLIES_FLAG) === 0 ? fixed : endOfReplies(view, start + fixed) - start;
+  return operationsAt + serialOperations(view, start) * APPLIED_OPERATION_BYTES;
 }
 /** Whether the encoded Paxos state at `start` holds a value, a tombstone or nothing, as a `SerialContent`. Hot path. */
 export function serialContent(view: DataView, start: number): number {

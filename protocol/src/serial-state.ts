@@ -63,6 +63,8 @@ export interface SerialState {
    * retries.
    */
   readonly hasRoot?: boolean | undefined;
+  /** If the value is a string: the encoded replies to `operations` that are kept for retries. */
+  readonly replies?: Uint8Array | undefined;
 }
 
 const NO_BYTES = new Uint8Array(0);
@@ -104,6 +106,7 @@ export function fillSerialHead(head: SerialHead, state: SerialState): SerialHead
   head.baseCounter = base?.stamp.counter ?? 0;
   head.baseNode = base?.stamp.node ?? 0;
   head.operations = countOperations(state.operations);
+  head.replies = state.replies ?? NO_BYTES;
   return head;
 }
 
@@ -117,6 +120,7 @@ export function serialStateOf(head: SerialHead, operations: AppliedOperations, v
   const state = { promised, accepted, isVote, content, stamp, expiresAtMs, forgotten, operations, value };
   if (!head.isCompact) return state;
   if (head.hasRoot) Object.assign(state, { hasRoot: true });
+  if (head.replies.length !== 0) Object.assign(state, { replies: pooledCopyOf(head.replies) });
   if (head.baseContent === NO_BASE) return Object.assign(state, { forgottenRetries });
   const base = { content: head.baseContent, stamp: { counter: head.baseCounter, node: head.baseNode } };
   return Object.assign(state, { forgottenRetries, base });

@@ -1,167 +1,221 @@
 import { CollectionType } from '@memdb/protocol';
-import type { KeyContent } from '../model/apply-change.js';
-import { COLLECTION_VALUE } from '../model/page.js';
-import { Collection } from './collection.js';
-import { DatabaseEntry } from './database-entry.js';
+import { type Collection, type DatabaseFacts, type JournalledCollection, NO_FACTS } from './collection.js';
+import { DatabaseTree } from './database-tree.js';
+import { decodeFields, Entry, encodeFields, STRING_TYPE } from './entry.js';
+import { replayEdits } from './journal.js';
+import { Keys, PageTooLongError, type Write } from './keys.js';
+import { OpenKeys } from './open-keys.js';
 import type { PageReader } from './page-reader.js';
-import type { Tree } from './tree.js';
+import type { PageWriter } from './page-writer.js';
+import { nextOwner } from './tree.js';
+import { malformed, type PageBodyParser, sized, type TreeNode } from './tree-node.js';
+import { type Sliced, WORK_COSTS } from './work.js';
+
+/** The first byte of a record in the journal (docs/log-format.md#journals). */
+const Record = { string: 'S', deletion: 'D', expiry: 'E', copy: 'C', edits: 'T', creation: 'N', flush: 'F' } as const;
+const EMPTY_FACTS: DatabaseFacts = { ...NO_FACTS, nextPosition: 1, treeEndPosition: 1 };
+const NO_ENTRY: Entry = Entry.absent();
+/** How many draws may find a deleted key, before a random key is found by a scan. */
+const DRAWS_MAX = 32;
+const WATCHED_ABSENT_KEYS_MAX = 100_000;
+/** For how long after a `WATCH` of an absent key an empty database keeps its root. */
+const EMPTY_ROOT_MS = 60_000;
+/** A checkpoint between commands writes its changed nodes when they have this many bytes. */
+const SLICE_BYTES: number = 64 * 1024;
 
 /**
- * The first characters of the tree's three ranges, in their order: keys by the order of their creation, keys by their
- * expiry, and the keys themselves with their contents.
+ * The absent keys that connections watch, each with the version that stands for its absence until it is written. They
+ * are known only to this proposer, so another one aborts those transactions.
  */
-const [BY_CREATION, BY_EXPIRY, BY_NAME] = ['c', 'e', 'k'];
-const NUMBER_BYTES = 7;
-/** How many expired keys one operation removes, beside those that it uses. */
-const EXPIRED_KEYS_PER_OPERATION = 64;
-const ENTRIES_CACHED_MAX = 32;
-const ABSENT: KeyContent = { value: undefined, expiresAtMs: 0, stamp: { counter: 0, node: 0 } };
+export interface WatchedAbsences {
+  readonly versions: Map<string, number>;
+  untilMs: number;
+}
 
-export interface AtomicDatabaseOptions {
-  readonly pages: PageReader;
-  /** Unix milliseconds. Time stands still during an operation. */
-  readonly nowMs: number;
+/** The keys of an atomic database, opened at its proposer (docs/design/atomic-databases.md). */
+export class AtomicDatabase extends Keys {
+  readonly type: number = CollectionType.database;
+  readonly expiresAtMs: number = 0;
+  readonly needsNoJournal: boolean = false;
+  /** The Unix milliseconds by which keys expire. Time stands still during an operation. */
+  nowMs = 0;
   /** The version of the keys that this operation writes. It is above 0, and above that of each earlier operation. */
-  readonly version: number;
-}
-
-/** The names that begin with one prefix, in order. Some of their keys may have expired. */
-export interface NameRange {
-  readonly count: number;
-  readonly nameAt: (index: number) => string;
-}
-
-/**
- * One operation's private copy of an atomic database, whose keys all lie in one tree (docs/design/atomic-databases.md).
- * Names are text with one character for each byte.
- */
-export class AtomicDatabase {
-  readonly #options: AtomicDatabaseOptions;
-  #tree: Tree;
+  version = 1;
+  /** Whether `get` removes a key that has expired. Otherwise a proposer whose clock is behind could show it again. */
+  removesExpired = false;
+  absences: WatchedAbsences = { versions: new Map(), untilMs: 0 };
   /** The keys that have got something for which a blocked client may be waiting. */
-  readonly #readyKeys: Set<string> = new Set();
-  /** The entries that were used recently; null for an absent key. A script uses the same few keys again and again. */
-  readonly #entries: Map<string, DatabaseEntry | null> = new Map();
-  #hasChangedFork = false;
+  readonly readyKeys: Set<string> = new Set();
+  #keys: OpenKeys;
+  /** The keys that the last checkpoint was begun for. */
+  #checkpointed: OpenKeys | undefined;
 
-  /** This object changes `tree`. */
-  constructor(tree: Tree, options: AtomicDatabaseOptions) {
-    this.#tree = tree;
-    this.#options = options;
+  /** `top` is that of the collection's tree. A journal is yet to be replayed. */
+  constructor(pages: PageReader, stored?: Collection, top?: TreeNode) {
+    super(pages, stored);
+    const tree = new DatabaseTree(pages, top);
+    const facts = stored === undefined ? EMPTY_FACTS : stored.top === undefined ? stored.facts : tree.facts;
+    this.#keys = new OpenKeys(tree, facts, stored?.bytes ?? 0, this.generation, pages.work);
   }
 
-  /** A copy, whose changes count only if it is passed to `adopt`. */
-  fork(): AtomicDatabase {
-    return new AtomicDatabase(this.#tree.fork(), this.#options);
+  get bytes(): number {
+    return this.#keys.count === 0 ? 0 : this.#keys.bytes;
   }
 
-  adopt(fork: AtomicDatabase): void {
-    if (!fork.#isChanged) return;
-    this.#tree = fork.#tree;
-    this.#entries.clear();
-    this.#hasChangedFork = true;
-    for (const name of fork.#readyKeys) this.#readyKeys.add(name);
+  get facts(): DatabaseFacts {
+    const { facts } = this.#keys;
+    return facts.keys === 0 ? { ...facts, dueMs: this.absences.untilMs } : facts;
   }
 
-  get #isChanged(): boolean {
-    return this.#hasChangedFork || this.#tree.isChanged;
+  get plainEntry(): Entry | undefined {
+    return this.#keys.count === 0 && this.absences.untilMs <= this.nowMs ? NO_ENTRY : undefined;
   }
 
-  get readyKeys(): ReadonlySet<string> {
-    return this.#readyKeys;
+  get heldBytes(): number {
+    return this.#keys.heldBytes;
   }
 
-  /** The new content of the database's root key; undefined if nothing has changed. */
-  get next(): Omit<KeyContent, 'stamp'> | undefined {
-    const tree = this.#tree;
-    if (!this.#isChanged) return undefined;
-    if (tree.count === 0) return ABSENT;
-    // Only operations remove expired keys. If every key expires, the root does so with the last, even while idle.
-    const names = tree.rankOf(BY_NAME);
-    const doAllExpire = 2 * (tree.count - names) === names;
-    const expiresAtMs = doAllExpire ? numberAt(tree.entryAt(names - 1)[0]) : 0;
-    return { value: COLLECTION_VALUE, collection: new Collection(CollectionType.database, tree), expiresAtMs };
+  get isRestoring(): boolean {
+    return this.#keys.isRestoring;
   }
 
-  /** The number of keys, and of those that will expire. */
-  get size(): { readonly keys: number; readonly expiring: number } {
-    const tree = this.#tree;
-    const [expiries, alive, names] = [tree.rankOf(BY_EXPIRY), this.#rankOfFirstUnexpired(), tree.rankOf(BY_NAME)];
-    return { keys: tree.count - names - (alive - expiries), expiring: names - alive };
+  /** Hot path. */
+  get(name: string): Entry | undefined {
+    this.pages.work.spend(WORK_COSTS.key);
+    const entry = this.#keys.find(name);
+    if (!entry.exists) return undefined;
+    if (entry.expiresAtMs === 0 || entry.expiresAtMs > this.nowMs) return entry;
+    if (this.removesExpired) this.remove(name, entry);
+    return undefined;
   }
 
-  /** The content of a key. The counter of its stamp is its version, or 0 if it is absent. Hot path. */
-  get(name: string): KeyContent {
-    const entry = this.#entryOf(name);
-    if (entry === undefined) return ABSENT;
-    if (!this.#isExpired(entry.expiresAtMs)) return entry.content;
-    // Otherwise a proposer whose clock is behind could show the key again.
-    this.#remove(name, entry);
-    return ABSENT;
+  protected put(name: string, entry: Entry, before: Entry | undefined, write: Write): string {
+    // An inner node may hold two names.
+    if (before === undefined && 2 * name.length > this.pageBytesMax) throw new PageTooLongError();
+    entry.version = this.version;
+    this.undoList.push(this.#keys.write(name, entry));
+    if (this.absences.versions.size !== 0) this.#endAbsence(name);
+    if (mayWakeWaiters(entry.type, entry.type !== before?.type)) this.readyKeys.add(name);
+    if (!this.isRecording) return '';
+    if (!entry.exists) return Record.deletion + sized(name);
+    const head = sized(name) + encodeFields(entry);
+    if (write.kind === 'edits') return (before === undefined ? Record.creation : Record.edits) + head + write.edits;
+    if (write.kind === 'copy') return Record.copy + head + sized(write.from);
+    return write.kind === 'expiry' ? Record.expiry + head : Record.string + head + sized(entry.text);
   }
 
-  /** Writes a key, or deletes it if `value` is undefined. Hot path. */
-  set(name: string, content: Omit<KeyContent, 'stamp'>): void {
-    const tree = this.#tree;
-    const before = this.#entryOf(name);
-    const expiresAtMs = Math.floor(content.expiresAtMs);
-    if (content.value === undefined || this.#isExpired(expiresAtMs)) {
-      if (before !== undefined) this.#remove(name, before);
+  #endAbsence(name: string): void {
+    const { versions } = this.absences;
+    const version = versions.get(name);
+    if (version === undefined) return;
+    versions.delete(name);
+    this.undoList.push(() => versions.set(name, version));
+  }
+
+  protected replayRecord(records: PageBodyParser): void {
+    const kind = records.text(1);
+    if (kind === Record.flush) {
+      this.#keys = this.#noKeys();
       return;
     }
-    const position = before?.position ?? this.#addPosition(name);
-    if (expiresAtMs !== (before?.expiresAtMs ?? 0)) {
-      if (before !== undefined) this.#removeExpiry(name, before);
-      if (expiresAtMs !== 0) tree.put(BY_EXPIRY + sortableNumber(expiresAtMs) + name, '');
-    }
-    const entry = DatabaseEntry.of(content, { version: this.#options.version, expiresAtMs, position });
-    tree.put(BY_NAME + name, entry.stored);
-    this.#entries.set(name, entry);
-    tree.unwrittenBytes += Math.max(0, entry.unwrittenBytes - (before?.unwrittenBytes ?? 0));
-    if (mayWakeWaiters(entry.collection?.type, entry.collection?.type !== before?.collection?.type))
-      this.#readyKeys.add(name);
+    const name = records.sized();
+    const make = (type: number, expiresAtMs: number): Entry => this.#replayed(kind, name, type, expiresAtMs, records);
+    this.#keys.replay(name, kind === Record.deletion ? Entry.absent() : decodeFields(records, make));
+  }
+
+  #replayed(kind: string, name: string, type: number, expiresAtMs: number, records: PageBodyParser): Entry {
+    const keys = this.#keys;
+    if (kind === Record.string && type === STRING_TYPE) return Entry.ofString(records.sized(), expiresAtMs);
+    if (kind === Record.expiry) return keys.find(name).withExpiry(expiresAtMs);
+    if (kind === Record.copy) return this.copyOf(keys.find(records.sized()), expiresAtMs);
+    if (kind !== Record.edits && kind !== Record.creation) return malformed();
+    const tree = this.editableTreeOf(kind === Record.edits ? keys.find(name) : undefined);
+    replayEdits(records, tree);
+    return Entry.ofTree(type, tree, expiresAtMs);
+  }
+
+  override *replay(stored: JournalledCollection): Sliced<void> {
+    yield* super.replay(stored);
+    const { keys: count, expiring, isRestoring } = stored.facts;
+    Object.assign(this.#keys, { count, expiring, isRestoring, bytes: stored.bytes });
+  }
+
+  #noKeys(): OpenKeys {
+    return new OpenKeys(new DatabaseTree(this.pages), EMPTY_FACTS, 0, this.generation, this.pages.work);
   }
 
   clear(): void {
-    this.#tree.cut(0, this.#tree.count);
-    this.#entries.clear();
-  }
-
-  /** Removes some of the keys that have expired. */
-  removeExpired(): void {
-    const tree = this.#tree;
-    const from = tree.rankOf(BY_EXPIRY);
-    const names: string[] = [];
-    tree.eachKey(from, from + EXPIRED_KEYS_PER_OPERATION, (key) => {
-      return key[0] === BY_EXPIRY && this.#isExpired(numberAt(key)) && names.push(key.slice(1 + NUMBER_BYTES));
+    const keys = this.#keys;
+    if (keys.count === 0) return;
+    this.undoList.push(() => {
+      this.#keys = keys;
     });
-    for (const name of names) this.get(name);
+    this.#keys = this.#noKeys();
+    this.record(Record.flush, 0);
   }
 
-  /** The names that begin with `prefix`, in order, until `visit` returns false. Some of the keys may have expired. */
-  eachName(prefix: string, visit: (name: string) => unknown): void {
-    const start = BY_NAME + prefix;
-    this.#tree.eachKey(
-      this.#tree.rankOf(start),
-      this.#tree.count,
-      (key) => key.startsWith(start) && visit(key.slice(1)),
-    );
+  beginCheckpoint(writer: PageWriter): Sliced<TreeNode> {
+    this.generation = nextOwner();
+    this.#checkpointed = this.#keys;
+    return this.#keys.beginCheckpoint(this.generation, writer, this.isRecording ? SLICE_BYTES : 256 * SLICE_BYTES);
   }
 
-  /** The range is valid until the next call that may remove an expired key. */
-  rangeOf(prefix: string): NameRange {
-    const tree = this.#tree;
-    const from = tree.rankOf(BY_NAME + prefix);
-    // No character of a name is above 0xff.
-    const count = tree.rankOf(`${BY_NAME}${prefix}\u0100`) - from;
-    return { count, nameAt: (index) => tree.entryAt(from + index)[0].slice(1) };
+  override takeCancellation(): boolean {
+    if (this.#checkpointed === undefined || this.#checkpointed === this.#keys) return false;
+    this.#checkpointed = undefined;
+    return true;
   }
 
-  /** Visits the keys that have expired and are not removed yet. */
-  eachExpiredName(visit: (name: string) => void): void {
-    this.#tree.eachKey(this.#tree.rankOf(BY_EXPIRY), this.#rankOfFirstUnexpired(), (key) =>
-      visit(key.slice(1 + NUMBER_BYTES)),
-    );
+  trim(bytesMax: number, most: number): void {
+    this.#keys.trim(bytesMax, most);
+  }
+
+  /** Removes up to `most` keys that have expired. No `undo` may take that back. Hot path. */
+  removeExpired(most: number): void {
+    const keys = this.#keys;
+    if (keys.expiring !== 0 && keys.dueMs <= this.nowMs)
+      for (const name of keys.takeDueNames(this.nowMs, most)) this.get(name);
+    this.keepChanges();
+  }
+
+  /** Has the next round store the root, although no key has changed. */
+  touch(): void {
+    this.record('', 0);
+  }
+
+  /** The version that WATCH reads. For an absent key it is negative if `draw` is given, and otherwise 0. */
+  versionToWatch(name: string, draw: (() => number) | undefined): number {
+    const entry = this.get(name);
+    if (entry !== undefined || draw === undefined) return entry?.version ?? 0;
+    const { absences, nowMs } = this;
+    const { versions } = absences;
+    // A root that is purged would take the watches with it.
+    if (this.#keys.count === 0 && absences.untilMs < nowMs + EMPTY_ROOT_MS / 2) {
+      const { untilMs } = absences;
+      this.undoList.push(() => Object.assign(absences, { untilMs }));
+      this.touch();
+    }
+    absences.untilMs = Math.floor(nowMs) + EMPTY_ROOT_MS;
+    const version = versions.get(name) ?? -1 - draw();
+    versions.delete(name);
+    versions.set(name, version);
+    if (versions.size > WATCHED_ABSENT_KEYS_MAX) versions.delete(versions.keys().next().value as string);
+    return version;
+  }
+
+  hasVersion(name: string, version: number): boolean {
+    return (this.get(name)?.version ?? (version < 0 ? this.absences.versions.get(name) : 0)) === version;
+  }
+
+  /** The number of keys that have not expired. */
+  get size(): number {
+    return this.#keys.count - this.#keys.expiredNames(this.nowMs).size;
+  }
+
+  /** Visits the keys that begin with `prefix` and have not expired. */
+  eachName(prefix: string, visit: (name: string) => void): void {
+    const expired = this.#keys.expiredNames(this.nowMs);
+    this.#keys.eachName(prefix, (name) => void (expired.has(name) || visit(name)));
   }
 
   /**
@@ -169,55 +223,26 @@ export class AtomicDatabase {
    * end. A key keeps its position for as long as it exists, so a scan meets it once. Some of the keys may have expired.
    */
   scan(cursor: number, count: number): { readonly names: readonly string[]; readonly next: number } {
-    const to = this.#tree.rankOf(cursor === 0 ? BY_EXPIRY : BY_CREATION + sortableNumber(cursor));
-    const from = Math.max(0, to - count);
     const names: string[] = [];
-    this.#tree.each(from, to, (_key, name) => names.push(name));
-    return { names, next: from === 0 ? 0 : numberAt(this.#tree.entryAt(from)[0]) };
+    let [last, next] = [0, 0];
+    this.#keys.eachCreatedBefore(cursor || this.#keys.nextPosition, (position, name) => {
+      if (names.length === count) next = last;
+      else names.push(name);
+      last = position;
+      return next === 0;
+    });
+    return { names: names.reverse(), next };
   }
 
-  /** The name of a random key, which may have expired; undefined if there is none. */
-  randomName(randomBelow: (bound: number) => number): string | undefined {
-    const count = this.#tree.rankOf(BY_EXPIRY);
-    return count === 0 ? undefined : this.#tree.entryAt(randomBelow(count))[1];
-  }
-
-  #isExpired(expiresAtMs: number): boolean {
-    return expiresAtMs !== 0 && expiresAtMs <= this.#options.nowMs;
-  }
-
-  #rankOfFirstUnexpired(): number {
-    return this.#tree.rankOf(BY_EXPIRY + sortableNumber(Math.floor(this.#options.nowMs) + 1));
-  }
-
-  #entryOf(name: string): DatabaseEntry | undefined {
-    const known = this.#entries.get(name);
-    if (known !== undefined) return known ?? undefined;
-    const stored = this.#tree.storedValueOf(BY_NAME + name);
-    const entry = stored === undefined ? undefined : DatabaseEntry.read(stored, this.#options.pages);
-    if (this.#entries.size >= ENTRIES_CACHED_MAX) this.#entries.clear();
-    this.#entries.set(name, entry ?? null);
-    return entry;
-  }
-
-  /** Appends a new key to the order of creation, and returns its position there. */
-  #addPosition(name: string): number {
-    const tree = this.#tree;
-    const count = tree.rankOf(BY_EXPIRY);
-    const position = count === 0 ? 1 : numberAt(tree.entryAt(count - 1)[0]) + 1;
-    tree.put(BY_CREATION + sortableNumber(position), name);
-    return position;
-  }
-
-  #remove(name: string, entry: DatabaseEntry): void {
-    this.#tree.delete(BY_NAME + name);
-    this.#entries.set(name, null);
-    this.#tree.delete(BY_CREATION + sortableNumber(entry.position));
-    this.#removeExpiry(name, entry);
-  }
-
-  #removeExpiry(name: string, { expiresAtMs }: DatabaseEntry): void {
-    if (expiresAtMs !== 0) this.#tree.delete(BY_EXPIRY + sortableNumber(expiresAtMs) + name);
+  /** The name of a random key for which `isWanted` holds; undefined if there is none. */
+  randomName(randomBelow: (bound: number) => number, isWanted: (name: string) => boolean): string | undefined {
+    for (let draws = 0; draws < DRAWS_MAX && this.#keys.count !== 0; draws++) {
+      const name = this.#keys.drawName(randomBelow);
+      if (name !== undefined && isWanted(name) && this.get(name) !== undefined) return name;
+    }
+    const names: string[] = [];
+    this.eachName('', (name) => void (isWanted(name) && names.push(name)));
+    return names[randomBelow(names.length)];
   }
 }
 
@@ -225,25 +250,4 @@ export class AtomicDatabase {
 export function mayWakeWaiters(type: number | undefined, isNew: boolean): boolean {
   if (type === CollectionType.stream) return true;
   return isNew && (type === CollectionType.list || type === CollectionType.zset || type === CollectionType.database);
-}
-
-/** A whole number below 2^53 as text that sorts like it. */
-function sortableNumber(number: number): string {
-  const high = Math.floor(number / 2 ** 32);
-  return String.fromCharCode(
-    high >>> 16,
-    (high >>> 8) & 255,
-    high & 255,
-    number >>> 24,
-    (number >>> 16) & 255,
-    (number >>> 8) & 255,
-    number & 255,
-  );
-}
-
-/** The number after the first character of a key of the tree. */
-function numberAt(key: string): number {
-  let number = 0;
-  for (let at = 1; at <= NUMBER_BYTES; at++) number = number * 256 + key.charCodeAt(at);
-  return number;
 }

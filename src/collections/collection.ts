@@ -1,74 +1,122 @@
 import { INLINE_STORED_REPLY_BYTES_MAX } from '../model/limits.js';
 import { COLLECTION_SUMMARY_BYTES, type CollectionSummary, encodeSummaryAsLatin1 } from '../model/page.js';
-import type { PageReader } from './page-reader.js';
-import { Tree } from './tree.js';
-import {
-  type OverflowValueRef,
-  PageBodyBuilder,
-  PageBodyParser,
-  TreeNode,
-  varint,
-  type WritePage,
-} from './tree-node.js';
+import type { PageWriter } from './page-writer.js';
+import { type LeafValue, PageBodyBuilder, PageBodyParser, TreeNode, varint } from './tree-node.js';
 
-/**
- * An immutable, non-empty hash, set, sorted set, list, stream or atomic database. A command that writes works on a copy-on-write fork of its
- * tree.
- */
-export class Collection implements CollectionSummary {
-  /** A `CollectionType` value. */
-  readonly type: number;
-  readonly tree: Tree;
+/** Roots: the stored values of collections (docs/log-format.md#collections). */
 
-  constructor(type: number, tree: Tree) {
-    this.type = type;
-    this.tree = tree;
-  }
-
-  get bytes(): number {
-    return this.tree.bytes;
-  }
+/** What the root of an atomic database says about its keys, as they are after the journal. All 0 for other types. */
+export interface DatabaseFacts {
+  /** The number of keys, and of those with an expiry. Some may have expired. */
+  readonly keys: number;
+  readonly expiring: number;
+  /** Unix milliseconds, before which no key expires; 0 if none will. */
+  readonly dueMs: number;
+  readonly isRestoring: boolean;
+  /** The position that the next new key gets in the order of creation, and the first that the tree cannot have. */
+  readonly nextPosition: number;
+  readonly treeEndPosition: number;
 }
 
-/** The reply to an operation, stored with the key so that a retry gets the same one; empty if none was stored. */
-export type ReplyKeptForRetry = string | OverflowValueRef;
+export const NO_FACTS: DatabaseFacts = {
+  keys: 0,
+  expiring: 0,
+  dueMs: 0,
+  isRestoring: false,
+  nextPosition: 0,
+  treeEndPosition: 0,
+};
 
-/**
- * The stored value of a key that holds a collection, or once held one: the top of its B+tree, and the replies kept for
- * retries (docs/log-format.md#collections).
- */
+/** A collection whose root holds the top of its tree. All pages below that node are written. */
+export interface PlainCollection extends CollectionSummary {
+  readonly top: TreeNode;
+}
+
+/** A collection whose root names the last written tree, and the journal of the edits since (docs/design/journal.md). */
+export interface JournalledCollection extends CollectionSummary {
+  readonly top: undefined;
+  /** The page with the top of the tree. */
+  readonly base: string;
+  /** The names of the journal's pages, joined for each level. The last level has the oldest. */
+  readonly levels: readonly string[];
+  readonly facts: DatabaseFacts;
+}
+
+/** A hash, set, sorted set, list, stream or atomic database as it is stored. Immutable. */
+export type Collection = PlainCollection | JournalledCollection;
+
+/** The reply to an operation, stored with the key so that a retry gets the same one; empty if none was stored. */
+export type ReplyKeptForRetry = LeafValue;
+
 export interface Root {
-  /** The key's collection; undefined once the key is deleted. */
+  /** Undefined once the key is deleted. */
   readonly collection: Collection | undefined;
-  /**
-   * The stored reply for each operation in the key's deduplication list. An empty array if none of them has a reply.
-   */
+  /** The reply for each operation in the key's deduplication list. An empty array if none of them has a reply. */
   readonly replies: readonly ReplyKeptForRetry[];
 }
 
-const EMPTY_LEAF = new TreeNode(true, undefined);
+const EMPTY_LEAF = new TreeNode(true, 0);
+/** Stands in the place of the top node. As a node it has a key longer than any root, so release 0.3.0 refuses it. */
+const JOURNAL_MARK = '\x02\xff\xff\xff\xff\x0f';
 
-/**
- * Decodes the stored value of a collection key: the top of its tree and its stored replies. Throws if it is malformed.
- * Hot path.
- */
-export function decodeRoot(text: string, pages: PageReader): Root {
-  const body = new PageBodyParser(text);
-  const type = body.text(COLLECTION_SUMMARY_BYTES).charCodeAt(0);
-  const top = body.node();
-  const replies: ReplyKeptForRetry[] = [];
-  for (let left = body.varint(); left > 0; left--) replies.push(body.value());
-  return { collection: top.count === 0 ? undefined : new Collection(type, new Tree(pages, top)), replies };
+/** Whether both have the same pages, and so the same content. Hot path. */
+export function isSameJournal(one: JournalledCollection, other: JournalledCollection): boolean {
+  const { levels } = other;
+  return (
+    one.base === other.base &&
+    one.levels.length === levels.length &&
+    one.levels.every((names, at) => names === levels[at])
+  );
 }
 
-/**
- * Encodes the stored value of a collection key. First passes each new tree page to `write`, children before their
- * parents. Hot path.
- */
-export function encodeRoot({ collection, replies }: Root, write: WritePage): string {
-  const body = new PageBodyBuilder(write);
-  body.text(encodeSummaryAsLatin1(collection?.type ?? 0, collection?.bytes ?? 0));
-  body.node(collection?.tree.top ?? EMPTY_LEAF).text(varint(replies.length));
-  for (const reply of replies) body.value(reply, INLINE_STORED_REPLY_BYTES_MAX);
+/** Throws if the root is malformed. Hot path. */
+export function decodeRoot(text: string): Root {
+  const body = new PageBodyParser(text);
+  const summary = body.text(COLLECTION_SUMMARY_BYTES);
+  const type = summary.charCodeAt(0);
+  let collection: Collection | undefined;
+  if (body.skips(JOURNAL_MARK)) {
+    let bytes = 0;
+    for (let at = COLLECTION_SUMMARY_BYTES - 1; at > 0; at--) bytes = 256 * bytes + summary.charCodeAt(at);
+    collection = decodeJournalled(body, type, bytes);
+  } else {
+    const top = body.node();
+    if (top.count !== 0) collection = { type, bytes: top.size, top };
+  }
+  const replies: ReplyKeptForRetry[] = [];
+  for (let left = body.varint(); left > 0; left--) replies.push(body.value());
+  return { collection, replies };
+}
+
+function decodeJournalled(body: PageBodyParser, type: number, bytes: number): JournalledCollection {
+  const base = body.name();
+  const levels: string[] = [];
+  for (let left = body.varint(); left > 0; left--) levels.push(body.name(body.varint()));
+  const facts = {
+    keys: body.varint(),
+    expiring: body.varint(),
+    dueMs: body.varint(),
+    isRestoring: body.varint() === 1,
+    nextPosition: body.varint(),
+    treeEndPosition: body.varint(),
+  };
+  return { type, bytes, top: undefined, base, levels, facts };
+}
+
+/** Long replies get pages of their own. Hot path. */
+export function encodeRoot({ collection, replies }: Root, writer?: PageWriter): string {
+  const body = new PageBodyBuilder().text(encodeSummaryAsLatin1(collection?.type ?? 0, collection?.bytes ?? 0));
+  if (collection === undefined || collection.top !== undefined) body.node(collection?.top ?? EMPTY_LEAF);
+  else encodeJournalled(body, collection);
+  body.text(varint(replies.length));
+  for (const reply of replies) body.value(writer?.storedValue(reply, INLINE_STORED_REPLY_BYTES_MAX) ?? reply);
   return body.body;
+}
+
+function encodeJournalled(body: PageBodyBuilder, { base, levels, facts }: JournalledCollection): void {
+  body.names(base).text(JOURNAL_MARK + varint(levels.length));
+  for (const names of levels) body.names(names).text(varint(names.length / base.length));
+  const { keys, expiring, dueMs, isRestoring, nextPosition, treeEndPosition } = facts;
+  body.text(varint(keys) + varint(expiring) + varint(dueMs) + varint(Number(isRestoring)));
+  body.text(varint(nextPosition) + varint(treeEndPosition));
 }

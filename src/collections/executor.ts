@@ -1,53 +1,101 @@
-import type { KeyContent } from '../model/apply-change.js';
+import type { WireStamp } from '@memdb/protocol';
+import type { Page, PageNameGenerator } from '../model/page.js';
 import type { Span } from '../model/span.js';
-import type { PageReader } from './page-reader.js';
+import type { WatchedAbsences } from './atomic-database.js';
+import type { Collection } from './collection.js';
+import type { Keys } from './keys.js';
+import type { PageSource } from './page-reader.js';
 
-/**
- * The input for running Redis commands on one key: the commands of a `query` or `execute` request, and the key's
- * content.
- */
-export interface CommandsCall {
-  /** The encoded commands (PROTOCOL.md, "Commands"). */
-  readonly commands: Span;
+/** How a proposer runs the Redis commands of a `query` or `execute` (docs/design/commands.md). */
+
+/** Why what commands have written is discarded. */
+export type WriteRefusal = 'too-long' | 'too-many-pages' | 'too-many-keys' | 'memory-full';
+
+/** What commands may depend on besides their keys. It can be passed to a thread. */
+export interface CallFacts {
   readonly isReadOnly: boolean;
-  /** The key's current content. Its `collection`, if set, is a full `Collection` and not just a summary. */
-  readonly content: KeyContent;
-  /** The key as it is stored. It is valid only until the executor returns. */
-  readonly key: Span;
-  readonly hash: number;
+  /** The key as it is stored, with one character for each byte. */
+  readonly key: string;
   /** The number of the Redis database to which the key belongs. If that is atomic, the key is its root. */
   readonly database: number;
-  /** Size limit in bytes for each argument of the commands. */
+  readonly stamp: WireStamp;
+  readonly format: number;
+  /** Unix milliseconds: where a time to live starts, and the time by which keys expire, which may be behind. */
+  readonly nowMs: number;
+  readonly expiryMs: number;
+  /** The limit for each argument and each string. */
   readonly valueBytesMax: number;
-  readonly pages: PageReader;
+  readonly pageBytesMax: number;
+}
+
+/** What only the main thread of a proposer offers to commands. */
+export interface ProposerServices {
+  /** Whether the turn has had its share of commands, so that the rest of a frame waits. */
+  readonly isTurnOver: () => boolean;
+  /** Judges a write that has made the keys larger by `bytes`. `isNew`: it has made the serial key exist. */
+  readonly refusalOfGrowth: (bytes: number, isNew: boolean) => WriteRefusal | undefined;
   /**
-   * Whether this node has all tree pages of a collection that is to be copied from another key. If not, starts fetching
-   * them from that key's replicas.
+   * Makes a collection of the key with `sourceHash` this key's. False if this node lacks some of its pages, which it
+   * then begins to pull.
    */
-  readonly obtainPages: (hash: number, root: Uint8Array, sourceHash: number) => boolean;
+  readonly adopt: (collection: Collection, expiresAtMs: number, sourceHash: number) => boolean;
 }
 
-export interface CommandsOutcome {
-  /** The commands' encoded replies, and the messages that scripts published. The next call may overwrite the buffer. */
-  readonly reply: Span;
-  /** The key's new content; undefined if nothing was written. */
-  readonly next: Omit<KeyContent, 'stamp'> | undefined;
-  /** The keys of an atomic database for which a blocked client may be waiting. */
-  readonly readyKeys: Iterable<string> | undefined;
+export interface CommandsCall {
+  /** The encoded commands, or a frame of them (PROTOCOL.md, "Commands"). */
+  readonly commands: Span;
+  readonly facts: CallFacts;
+  readonly hash: number;
+  /** Undefined if the key of an atomic database holds something else. */
+  readonly keys: Keys | undefined;
+  readonly services: ProposerServices;
 }
 
-/**
- * Runs Redis commands on a key's content without side effects. The caller's Paxos round stores the outcome or discards
- * it.
- */
+/** The commands have changed nothing. They must wait for the next round, or run in a thread. */
+export type Postponed = 'next-round' | 'long';
+
+/** A serial key's content, in a form that can be passed to a thread. `value` is undefined if it has none. */
+export interface StoredContent {
+  /** A string, or a root. */
+  readonly value: string | undefined;
+  readonly isRoot: boolean;
+  readonly expiresAtMs: number;
+  readonly absences?: WatchedAbsences | undefined;
+}
+
+export interface LongCall {
+  readonly commands: Uint8Array;
+  readonly facts: CallFacts;
+  readonly content: StoredContent;
+  /** Undefined where there are no collections: at a node that is not the proposer, and at the manager. */
+  readonly store: { readonly pages: PageSource; readonly names: PageNameGenerator } | undefined;
+}
+
+export type LongOutcome =
+  | {
+      readonly kind: 'done';
+      /** As from `CommandExecutor.runNow`. */
+      readonly reply: Uint8Array;
+      /** Undefined if nothing was written. */
+      readonly next: StoredContent | undefined;
+      readonly readyKeys: readonly string[];
+      /** The new pages of `next`, children before their parents, in runs of about a mebibyte. */
+      readonly pageRuns: readonly (() => readonly Page[])[];
+    }
+  | { readonly kind: 'refused'; readonly refusal: WriteRefusal }
+  /** The commands need pages that are not here: the key has changed, or the call has no `store`. */
+  | { readonly kind: 'stale' };
+
 export interface CommandExecutor {
+  /** The steps that one operation may take in the main thread. */
+  readonly stepsMax: number;
   /**
-   * Runs the commands synchronously. Returns undefined if they include a script that is too slow for that. Hot path.
+   * Runs commands on the keys, which keep their undo list. Returns the replies and the messages to publish, in a buffer
+   * that the next call overwrites. Hot path.
    */
-  runNow(call: CommandsCall): CommandsOutcome | undefined;
-  /**
-   * Runs the commands asynchronously, for slow scripts. `call` must not change until the promise resolves; it never
-   * rejects. A script that runs too long fails early enough for its error to be decided before `deadlineMs`.
-   */
-  run(call: CommandsCall, deadlineMs: number): Promise<CommandsOutcome>;
+  runNow(call: CommandsCall): Span | WriteRefusal | Postponed;
+  /** Runs commands in a thread. Calls `done` later, unless the returned function is called first. */
+  runLong(call: LongCall, done: (outcome: LongOutcome) => void): () => void;
+  /** The reply that fails all of these commands with the error that has kept their keys from opening. */
+  failAll(commands: Span, error: unknown): Span;
 }

@@ -1,5 +1,6 @@
 import { PAGE_BYTES, PAGES_CACHED_MAX } from '../model/limits.js';
 import { CHILDLESS_PAGE_PREFIX, type OverflowValueRef, PageBodyParser, type TreeNode } from './tree-node.js';
+import { WORK_COSTS, Work } from './work.js';
 
 /** Provides the stored B+tree pages of collections, from a node's store or from a backup. */
 export interface PageSource {
@@ -7,15 +8,24 @@ export interface PageSource {
   read(name: string): string | undefined;
 }
 
+/** A page that was read is not there: its root has been replaced since, or a backup is damaged. */
+export class AbsentPageError extends Error {
+  constructor() {
+    super('a page of a collection is absent');
+  }
+}
+
+export const NO_PAGES: PageSource = { read: () => undefined };
+
 /** Largest page that is cached. Only long strings, and nodes with very long keys, exceed it. */
 const CACHED_PAGE_BYTES_MAX: number = 4 * PAGE_BYTES;
 
 const decodeNode = (body: string): TreeNode => new PageBodyParser(body).node();
 
-/** Decodes stored pages, and caches the recently used ones. Throws if a page is missing. Hot path. */
+/** Decodes stored pages, and caches the recently used ones. Throws `AbsentPageError`. Hot path. */
 export class PageReader {
-  /** How many reads have failed because their page was missing. */
-  misses = 0;
+  /** The work of all trees that read through this object. */
+  readonly work: Work = new Work();
   readonly #source: PageSource;
   #recent: Map<string, object> = new Map();
   #older: Map<string, object> = new Map();
@@ -34,7 +44,7 @@ export class PageReader {
    */
   takeNode(name: string): TreeNode {
     const cached = this.#recent.get(name) ?? this.#older.get(name);
-    if (cached === undefined) return decodeNode(this.#readPageBody(name));
+    if (cached === undefined) return decodeNode(this.body(name));
     this.#recent.delete(name);
     this.#older.delete(name);
     return cached as TreeNode;
@@ -46,26 +56,35 @@ export class PageReader {
     if (decoded !== undefined) return decoded as Decoded;
     decoded = this.#older.get(name);
     if (decoded === undefined) {
-      const body = this.#readPageBody(name);
+      const body = this.body(name);
       decoded = decode(body, this);
       if (body.length > CACHED_PAGE_BYTES_MAX) return decoded as Decoded;
     }
+    this.#remember(name, decoded);
+    return decoded as Decoded;
+  }
+
+  /** Caches a node that has just been written. */
+  onWritten(name: string, node: TreeNode): void {
+    if (node.encodedBytes <= CACHED_PAGE_BYTES_MAX) this.#remember(name, node);
+  }
+
+  #remember(name: string, decoded: object): void {
     if (2 * this.#recent.size >= PAGES_CACHED_MAX) {
       this.#older = this.#recent;
       this.#recent = new Map();
     }
     this.#recent.set(name, decoded);
-    return decoded as Decoded;
   }
 
   value(value: string | OverflowValueRef): string {
-    return typeof value === 'string' ? value : this.#readPageBody(value.name).slice(CHILDLESS_PAGE_PREFIX.length);
+    return typeof value === 'string' ? value : this.body(value.name).slice(CHILDLESS_PAGE_PREFIX.length);
   }
 
-  #readPageBody(name: string): string {
+  body(name: string): string {
     const body = this.#source.read(name);
-    if (body !== undefined) return body;
-    this.misses++;
-    throw new Error('a page of a collection is absent');
+    if (body === undefined) throw new AbsentPageError();
+    this.work.spent += WORK_COSTS.decodedPage + body.length * WORK_COSTS.copiedByte;
+    return body;
   }
 }

@@ -2,7 +2,6 @@ import { CollectionType, viewOf } from '@memdb/protocol';
 import { latin1Of } from '../model/page.js';
 import type { Store } from '../storage/store.js';
 import { type Collection, decodeRoot } from './collection.js';
-import type { PageReader } from './page-reader.js';
 
 export interface StoredDatabaseRoot {
   readonly collection: Collection;
@@ -15,7 +14,6 @@ export interface StoredDatabaseRoot {
  */
 export function storedDatabaseRoot(
   store: Store,
-  pages: PageReader,
   key: Uint8Array,
   hash: number,
 ): StoredDatabaseRoot | 'incomplete' | undefined {
@@ -24,6 +22,6 @@ export function storedDatabaseRoot(
   found.verify();
   const root = found.bytes.subarray(found.valueStart, found.valueStart + found.valueLength);
   if (!store.pages.hasAllPagesOfRoot(root)) return 'incomplete';
-  const { collection } = decodeRoot(latin1Of(root, 0, root.length), pages);
+  const { collection } = decodeRoot(latin1Of(root, 0, root.length));
   return collection?.type === CollectionType.database ? { collection, version: found.counter } : undefined;
 }

@@ -12,15 +12,7 @@ export interface OverflowValueRef {
   readonly length: number;
 }
 
-/** A value that becomes a page with children of its own, and is then an `OverflowValueRef` to that page. */
-export interface UnwrittenPage {
-  /** The bytes for which it counts in its tree. */
-  readonly length: number;
-  /** Returns the page's body, after passing the new pages below it to `write`. */
-  encode(write: WritePage): string;
-}
-
-export type LeafValue = string | OverflowValueRef | UnwrittenPage;
+export type LeafValue = string | OverflowValueRef;
 
 /**
  * What one entry of a B+tree node holds. In a leaf it is a value. In an inner node it is the name (id) of a child's
@@ -28,17 +20,16 @@ export type LeafValue = string | OverflowValueRef | UnwrittenPage;
  */
 export type Item = LeafValue | TreeNode;
 
-/** A function that stores a new page with this body, and returns the page's name (id). */
-export type WritePage = (body: string) => string;
-
 /** The prefix of the body of a page that refers to no other pages: a child count of zero. */
 export const CHILDLESS_PAGE_PREFIX: string = encodeLittleEndianAsLatin1(0, CHILD_COUNT_BYTES);
 /** Estimated encoded size of an inner node's entry, without its key: the child's page name and three varints. */
-const INNER_ENTRY_OVERHEAD_BYTES: number = PAGE_NAME_BYTES + 7;
+export const INNER_ENTRY_OVERHEAD_BYTES: number = PAGE_NAME_BYTES + 7;
 
 export class TreeNode {
-  /** The tree that created this node and may modify it in place; undefined if the node is immutable. */
-  readonly owner: object | undefined;
+  /** The `Tree.owner` that created this node and may modify it in place; 0 for a node that was read from a page. */
+  readonly owner: number;
+  /** The name of its page, once a `PageWriter` has written it. Other nodes may still hold it as their child. */
+  name: string | undefined = undefined;
   readonly isLeaf: boolean;
   /** The keys of a leaf's entries. In an inner node, the lowest key that each child may have, the first being empty. */
   keys: string[] = [];
@@ -54,13 +45,13 @@ export class TreeNode {
   /** Estimated size of this node when it is encoded as a page. */
   encodedBytes = 0;
 
-  constructor(isLeaf: boolean, owner: object | undefined) {
+  constructor(isLeaf: boolean, owner: number) {
     this.isLeaf = isLeaf;
     this.owner = owner;
   }
 
   /** Returns a new node with this node's entries at the indexes `[from, to)`. */
-  slice(from: number, to: number, owner: object): TreeNode {
+  slice(from: number, to: number, owner: number): TreeNode {
     const node = new TreeNode(this.isLeaf, owner);
     node.keys = this.keys.slice(from, to);
     node.items = this.items.slice(from, to);
@@ -72,7 +63,7 @@ export class TreeNode {
   }
 
   /** A copy that `owner` may change. Hot path. */
-  copyFor(owner: object): TreeNode {
+  copyFor(owner: number): TreeNode {
     const node = new TreeNode(this.isLeaf, owner);
     node.keys = this.keys.slice();
     node.items = this.items.slice();
@@ -117,6 +108,13 @@ export function leafEntryBytes(key: string, value: LeafValue): number {
 /** Encodes a number as a varint (seven bits per character, the lowest first). */
 export function varint(number: number): string {
   if (number < 128) return String.fromCharCode(number);
+  if (number < 2 ** 14) return String.fromCharCode(128 | (number & 127), number >>> 7);
+  if (number >= 2 ** 28) {
+    const high = Math.floor(number / 2 ** 28);
+    const low = number - high * 2 ** 28;
+    const [a, b, c, d] = [low & 127, (low >>> 7) & 127, (low >>> 14) & 127, low >>> 21];
+    return String.fromCharCode(128 | a, 128 | b, 128 | c, 128 | d) + varint(high);
+  }
   return String.fromCharCode(128 + (number % 128)) + varint(Math.floor(number / 128));
 }
 
@@ -134,6 +132,29 @@ export class PageBodyParser {
     this.#text = text;
     this.#namesEnd = CHILD_COUNT_BYTES + (text.charCodeAt(0) + 256 * text.charCodeAt(1)) * PAGE_NAME_BYTES;
     this.#at = this.#namesEnd;
+  }
+
+  get isAtEnd(): boolean {
+    return this.#at >= this.#text.length;
+  }
+
+  /** Skips `text` if it comes next. */
+  skips(text: string): boolean {
+    if (!this.#text.startsWith(text, this.#at)) return false;
+    this.#at += text.length;
+    return true;
+  }
+
+  /** A text after its length. */
+  sized(): string {
+    return this.text(this.varint());
+  }
+
+  /** The names that have not been read yet. */
+  names(): string[] {
+    const names: string[] = [];
+    while (this.#nameAt < this.#namesEnd) names.push(this.name());
+    return names;
   }
 
   varint(): number {
@@ -155,11 +176,11 @@ export class PageBodyParser {
     return this.text(this.#text.length - this.#at);
   }
 
-  name(): string {
-    this.#nameAt += PAGE_NAME_BYTES;
-    return this.#nameAt > this.#namesEnd
-      ? malformed()
-      : this.#text.substring(this.#nameAt - PAGE_NAME_BYTES, this.#nameAt);
+  /** The next name, or several joined. */
+  name(count = 1): string {
+    const from = this.#nameAt;
+    this.#nameAt += count * PAGE_NAME_BYTES;
+    return this.#nameAt > this.#namesEnd ? malformed() : this.#text.substring(from, this.#nameAt);
   }
 
   value(): string | OverflowValueRef {
@@ -169,9 +190,9 @@ export class PageBodyParser {
 
   node(): TreeNode {
     const tagged = this.varint();
-    const node = new TreeNode(tagged % 2 === 0, undefined);
+    const node = new TreeNode(tagged % 2 === 0, 0);
     for (let left = Math.floor(tagged / 2); left > 0; left--) {
-      node.keys.push(this.text(this.varint()));
+      node.keys.push(this.sized());
       if (node.isLeaf) node.items.push(this.value());
       else {
         node.items.push(this.name());
@@ -183,22 +204,19 @@ export class PageBodyParser {
   }
 }
 
-function malformed(): never {
+export function malformed(): never {
   throw new Error('a page of a collection is malformed');
 }
 
-/**
- * Encodes a tree page or root. Child nodes and long values that are not stored yet are first written as pages of their
- * own.
- */
+/** A text after its length. Hot path. */
+export function sized(text: string): string {
+  return varint(text.length) + text;
+}
+
+/** Encodes a page or root. All pages that it refers to must have their names. */
 export class PageBodyBuilder {
-  readonly #write: WritePage;
   #names = '';
   #contents = '';
-
-  constructor(write: WritePage) {
-    this.#write = write;
-  }
 
   get body(): string {
     return (
@@ -206,33 +224,28 @@ export class PageBodyBuilder {
     );
   }
 
+  /** Adds one name, or several that are joined. */
+  names(names: string): this {
+    this.#names += names;
+    return this;
+  }
+
   text(text: string): this {
     this.#contents += text;
     return this;
   }
 
-  value(value: LeafValue, inlineBytesMax: number): void {
-    if (typeof value === 'string' && value.length <= inlineBytesMax) {
-      this.#contents += varint(2 * value.length) + value;
-      return;
-    }
-    const write = this.#write;
-    if (typeof value === 'string') this.#names += write(CHILDLESS_PAGE_PREFIX + value);
-    else this.#names += 'name' in value ? value.name : write(value.encode(write));
-    this.#contents += varint(2 * value.length + 1);
+  value(value: LeafValue): void {
+    if (typeof value === 'string') this.#contents += varint(2 * value.length) + value;
+    else this.names(value.name).text(varint(2 * value.length + 1));
   }
 
   node({ isLeaf, keys, items, counts, sizes }: TreeNode): this {
     this.#contents += varint(2 * keys.length + (isLeaf ? 0 : 1));
     for (let at = 0; at < keys.length; at++) {
-      const item = items[at];
-      this.#contents += varint(keys[at].length) + keys[at];
-      if (isLeaf) this.value(item as LeafValue, PAGE_INLINE_VALUE_BYTES_MAX);
-      else {
-        const write = this.#write;
-        this.#names += typeof item === 'string' ? item : write(new PageBodyBuilder(write).node(item as TreeNode).body);
-        this.#contents += varint(counts[at]) + varint(sizes[at]);
-      }
+      this.#contents += sized(keys[at]);
+      if (isLeaf) this.value(items[at] as LeafValue);
+      else this.names(items[at] as string).text(varint(counts[at]) + varint(sizes[at]));
     }
     return this;
   }

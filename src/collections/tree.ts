@@ -1,6 +1,7 @@
 import { PAGE_BYTES } from '../model/limits.js';
 import type { PageReader } from './page-reader.js';
-import { type Item, type LeafValue, leafEntryBytes, type OverflowValueRef, TreeNode } from './tree-node.js';
+import { INNER_ENTRY_OVERHEAD_BYTES, type Item, type LeafValue, leafEntryBytes, TreeNode } from './tree-node.js';
+import { WORK_COSTS } from './work.js';
 
 /**
  * Where in a node an entry was inserted. A node that grows at one end, as in a queue, is split at that end, so that the
@@ -12,36 +13,59 @@ type InsertionSide = 'front' | 'middle' | 'back';
 export type VisitEntry = (key: string, value: string, rank: number) => unknown;
 type VisitStored = (key: string, value: LeafValue, rank: number) => unknown;
 
-const EMPTY_LEAF = new TreeNode(true, undefined);
+/** Hears of each change of a tree, after it is made. `undo` takes it back, once all later ones have been. */
+export interface TreeLog {
+  /** `rank` is -1 unless the entry is an element of a list. */
+  onPut(key: string, value: string, rank: number, replaces: boolean, undo: () => void): void;
+  onCut(from: number, to: number, undo: () => void): void;
+}
+
+const EMPTY_LEAF = new TreeNode(true, 0);
 /** Fewest entries with which an inner node may split. It keeps the tree shallow even if the keys are very long. */
 const INNER_NODE_ENTRIES_TO_SPLIT_MIN = 4;
 
+let lastOwner = 0;
+
+/** A number above every `Tree.owner` so far. */
+export function nextOwner(): number {
+  return ++lastOwner;
+}
+
 /**
  * A counted copy-on-write B+tree (docs/design/collections.md#the-tree). Entries are found by key or by rank. A list
- * uses ranks alone, and its keys are empty.
+ * uses ranks alone, and its keys are empty. Each method may throw `TOO_LONG`, before it changes anything.
  *
- * Invariant: a tree changes only the nodes that it has made, so a `fork` leaves its origin as it is. The origin must
- * not be changed afterwards.
+ * Invariant: a tree changes only the nodes of its `owner`, so a `fork` leaves its origin as it is. The origin must
+ * not be changed afterwards, unless it is frozen first.
  */
 export class Tree {
   top: TreeNode;
-  /**
-   * Estimated size of the pages that must be written to store this tree's changes, including those made before `fork`.
-   */
-  unwrittenBytes: number;
-  isChanged = false;
+  owner: number = nextOwner();
+  /** Estimated size of the pages that this object's changes have to be written to. */
+  changedBytes = 0;
+  /** The bytes of the longest value, or the longest node, that a `put` has made. */
+  longestPageBytes = 0;
+  log: TreeLog | undefined = undefined;
   readonly #pages: PageReader;
   /** Whether the entry that `rankOf` last looked for exists. */
   #isFound = false;
+  /** The entry that the last edit has replaced or removed. */
+  #oldKey = '';
+  #oldValue: LeafValue | undefined = undefined;
 
-  constructor(pages: PageReader, top: TreeNode = EMPTY_LEAF, unwrittenBytes = 0) {
+  constructor(pages: PageReader, top: TreeNode = EMPTY_LEAF) {
     this.#pages = pages;
     this.top = top;
-    this.unwrittenBytes = unwrittenBytes;
   }
 
   fork(): Tree {
-    return new Tree(this.#pages, this.top, this.unwrittenBytes);
+    return new Tree(this.#pages, this.top);
+  }
+
+  /** Makes the present nodes immutable. Later changes copy them. */
+  freeze(): TreeNode {
+    this.owner = nextOwner();
+    return this.top;
   }
 
   get count(): number {
@@ -55,11 +79,17 @@ export class Tree {
 
   get(key: string): string | undefined {
     const stored = this.storedValueOf(key);
-    return stored === undefined ? undefined : this.#pages.value(stored as string | OverflowValueRef);
+    return stored === undefined ? undefined : this.#valueOf(stored);
+  }
+
+  #valueOf(stored: LeafValue): string {
+    this.#pages.work.spend(stored.length * WORK_COSTS.copiedByte);
+    return this.#pages.value(stored);
   }
 
   /** Like `get`, but does not read a value that has a page of its own. */
   storedValueOf(key: string): LeafValue | undefined {
+    this.#pages.work.spend(WORK_COSTS.lookup);
     let node = this.top;
     while (!node.isLeaf) node = this.#loadNode(node.items[childIndexForKey(node, key)]);
     const at = indexOfFirstKeyAtLeast(node.keys, key);
@@ -73,6 +103,7 @@ export class Tree {
 
   /** The rank (index in sorted order) that `key` has or would have: the number of smaller keys. */
   rankOf(key: string): number {
+    this.#pages.work.spend(WORK_COSTS.lookup);
     let node = this.top;
     let rank = 0;
     while (!node.isLeaf) {
@@ -88,6 +119,7 @@ export class Tree {
   /** Returns the key and value at index `rank` in the tree's order. Throws if it is out of range. */
   entryAt(rank: number): readonly [key: string, value: string] {
     let found: [string, string] | undefined;
+    this.#pages.work.spend(WORK_COSTS.lookup);
     this.each(rank, rank + 1, (key, value) => {
       found = [key, value];
     });
@@ -99,8 +131,7 @@ export class Tree {
    * Calls `visit` for the entries at the indexes `[from, to)`, in ascending order or, with `isReversed`, descending.
    */
   each(from: number, to: number, visit: VisitEntry, isReversed = false): void {
-    const read: VisitStored = (key, value, rank) =>
-      visit(key, this.#pages.value(value as string | OverflowValueRef), rank);
+    const read: VisitStored = (key, value, rank) => visit(key, this.#valueOf(value), rank);
     this.#visitSubtreeRange(this.top, 0, from, to, read, isReversed);
   }
 
@@ -125,6 +156,7 @@ export class Tree {
       const start = isReversed ? edge - count : edge;
       edge += isReversed ? -count : count;
       if (Math.max(start, from) >= Math.min(start + count, to)) continue;
+      this.#pages.work.spend(WORK_COSTS.visit + node.keys[at].length * WORK_COSTS.copiedByte);
       const goesOn = node.isLeaf
         ? visit(node.keys[at], node.items[at] as LeafValue, start)
         : this.#visitSubtreeRange(this.#loadNode(node.items[at]), start, from, to, visit, isReversed);
@@ -134,30 +166,51 @@ export class Tree {
   }
 
   /** Sets the value of a key. Returns whether the key is new. */
-  put(key: string, value: LeafValue): boolean {
-    const { count } = this;
-    this.#putAndSplitRoot(key, value, -1, true);
-    return this.count > count;
+  put(key: string, value: string): boolean {
+    return this.#putAndLog(key, value, -1, true) === undefined;
   }
 
   /** Inserts a list element (an entry without a key) at index `rank`. */
   insertAt(rank: number, value: string): void {
-    this.#putAndSplitRoot('', value, rank, false);
+    this.#putAndLog('', value, rank, false);
   }
 
   /** Replaces the list element (an entry without a key) at index `rank`. */
   replaceAt(rank: number, value: string): void {
-    this.#putAndSplitRoot('', value, rank, true);
+    this.#putAndLog('', value, rank, true);
+  }
+
+  /** Sets or removes the stored value of a key, without telling the log. Returns the earlier value. */
+  swap(key: string, value: LeafValue | undefined): LeafValue | undefined {
+    this.#pages.work.spent += WORK_COSTS.edit;
+    if (value !== undefined) this.#putAndSplitRoot(key, value, -1, true);
+    else {
+      const rank = this.rankOf(key);
+      if (!this.#isFound) return undefined;
+      this.#removeOne(rank);
+    }
+    return this.#oldValue;
+  }
+
+  #putAndLog(key: string, value: string, rank: number, replaces: boolean): LeafValue | undefined {
+    this.#pages.work.spend(WORK_COSTS.edit + (key.length + value.length) * WORK_COSTS.copiedByte);
+    this.#putAndSplitRoot(key, value, rank, replaces);
+    const old = this.#oldValue;
+    this.log?.onPut(key, value, rank, replaces, () => {
+      if (old !== undefined) this.#putAndSplitRoot(key, old, rank, true);
+      else this.#removeOne(rank === -1 ? this.rankOf(key) : rank);
+    });
+    return old;
   }
 
   #putAndSplitRoot(key: string, value: LeafValue, rank: number, replaces: boolean): void {
-    this.isChanged = true;
-    this.unwrittenBytes += key.length + (typeof value === 'string' ? value.length : 0);
+    this.changedBytes += key.length + (typeof value === 'string' ? value.length : 0);
+    if (typeof value === 'string') this.#notePageBytes(Math.max(key.length, value.length));
     const top = this.#writableNodeOf(this.top);
     this.top = top;
     const side = this.#putInSubtree(top, key, value, rank, replaces);
     if (!isOverfull(top)) return;
-    this.top = new TreeNode(false, this);
+    this.top = new TreeNode(false, this.owner);
     this.top.keys.push('');
     this.#setChild(this.top, 0, top);
     this.#splitChild(this.top, 0, side);
@@ -167,7 +220,7 @@ export class Tree {
    * Inserts or replaces an entry in the subtree of `node`, at index `rank` or, if that is -1, at the position of `key`.
    */
   #putInSubtree(node: TreeNode, key: string, value: LeafValue, rank: number, replaces: boolean): InsertionSide {
-    if (node.isLeaf) return putInLeaf(node, key, value, rank, replaces);
+    if (node.isLeaf) return this.#putInLeaf(node, key, value, rank, replaces);
     let at = rank === -1 ? childIndexForKey(node, key) : 0;
     let within = rank;
     for (; rank !== -1 && at < node.keys.length - 1 && within >= node.counts[at]; at++) within -= node.counts[at];
@@ -185,8 +238,8 @@ export class Tree {
     const child = parent.items[at] as TreeNode;
     const { length } = child.keys;
     const middle = side === 'front' ? 1 : side === 'back' ? length - 1 : length >>> 1;
-    const left = child.slice(0, middle, this);
-    const right = child.slice(middle, length, this);
+    const left = child.slice(0, middle, this.owner);
+    const right = child.slice(middle, length, this.owner);
     const separator = child.isLeaf ? shortestSeparatorKey(left.keys[middle - 1], right.keys[0]) : right.keys[0];
     if (!child.isLeaf) right.keys[0] = '';
     parent.keys.splice(at + 1, 0, separator);
@@ -194,6 +247,29 @@ export class Tree {
     parent.counts.splice(at, 1, left.count, right.count);
     parent.sizes.splice(at, 1, left.size, right.size);
     parent.recomputeTotals();
+    if (!isOverfull(parent)) this.#notePageBytes(parent.encodedBytes);
+    this.#notePageBytes(Math.max(left.encodedBytes, right.encodedBytes));
+  }
+
+  #notePageBytes(bytes: number): void {
+    if (bytes > this.longestPageBytes) this.longestPageBytes = bytes;
+  }
+
+  #putInLeaf(leaf: TreeNode, key: string, value: LeafValue, rank: number, replaces: boolean): InsertionSide {
+    const at = rank === -1 ? indexOfFirstKeyAtLeast(leaf.keys, key) : rank;
+    const old = replaces && leaf.keys[at] === key ? (leaf.items[at] as LeafValue) : undefined;
+    this.#oldValue = old;
+    leaf.size += key.length + value.length;
+    leaf.encodedBytes += leafEntryBytes(key, value);
+    if (old !== undefined) {
+      leaf.size -= key.length + old.length;
+      leaf.encodedBytes -= leafEntryBytes(key, old);
+      leaf.items[at] = value;
+      return 'middle';
+    }
+    insertItem(leaf.keys, at, key);
+    insertItem(leaf.items, at, value);
+    return at === leaf.count++ ? 'back' : at === 0 ? 'front' : 'middle';
   }
 
   /** Removes the entry with this key, and returns whether it existed. */
@@ -209,12 +285,68 @@ export class Tree {
    * read.
    */
   cut(from: number, to: number): void {
-    if (from >= Math.min(to, this.count)) return;
-    this.isChanged = true;
-    let top = this.#writableNodeOf(this.top);
-    this.#removeRangeFromSubtree(top, from, to);
+    const end = Math.min(to, this.count);
+    if (from >= end) return;
+    this.#pages.work.spend(WORK_COSTS.edit);
+    if (end - from === 1) {
+      this.#removeOne(from);
+      const key = this.#oldKey;
+      const old = this.#oldValue as LeafValue;
+      this.log?.onCut(from, end, () => this.#putAndSplitRoot(key, old, key === '' ? from : -1, false));
+      return;
+    }
+    // The entries are too many to be put back one by one.
+    const before = this.log === undefined ? this.top : this.freeze();
+    const top = this.#writableNodeOf(before);
+    this.#removeRangeFromSubtree(top, from, end);
+    this.#setShrunkTop(top);
+    this.log?.onCut(from, end, () => {
+      this.top = before;
+    });
+  }
+
+  #setShrunkTop(shrunk: TreeNode): void {
+    let top = shrunk;
     while (!top.isLeaf && top.keys.length === 1) top = this.#loadNode(top.items[0]);
     this.top = top.count === 0 ? EMPTY_LEAF : top;
+  }
+
+  #removeOne(rank: number): void {
+    const top = this.#writableNodeOf(this.top);
+    this.#removeOneFromSubtree(top, rank);
+    this.#setShrunkTop(top);
+  }
+
+  #removeOneFromSubtree(node: TreeNode, rank: number): void {
+    if (node.isLeaf) {
+      const key = removeItem(node.keys, rank);
+      const old = removeItem(node.items, rank) as LeafValue;
+      this.#oldKey = key;
+      this.#oldValue = old;
+      node.count--;
+      node.size -= key.length + old.length;
+      node.encodedBytes -= leafEntryBytes(key, old);
+      return;
+    }
+    let at = 0;
+    let within = rank;
+    while (within >= node.counts[at]) within -= node.counts[at++];
+    const child = this.#writableNodeOf(node.items[at]);
+    this.#removeOneFromSubtree(child, within);
+    node.count--;
+    node.size += child.size - node.sizes[at];
+    this.#setChild(node, at, child);
+    if (child.count === 0) this.#removeChild(node, at);
+    else if (child.encodedBytes < PAGE_BYTES / 4 && !this.#mergeAdjacentChildren(node, at))
+      this.#mergeAdjacentChildren(node, at - 1);
+  }
+
+  /** Keeps the node's count and size, since the child is empty or has been joined to its neighbour. */
+  #removeChild(node: TreeNode, at: number): void {
+    const { keys } = node;
+    node.encodedBytes -= INNER_ENTRY_OVERHEAD_BYTES + (keys[at || 1]?.length ?? 0);
+    removeEntries(node, at, 1);
+    if (keys.length !== 0) keys[0] = '';
   }
 
   #removeRangeFromSubtree(node: TreeNode, from: number, to: number): void {
@@ -238,7 +370,7 @@ export class Tree {
     if (node.keys.length !== 0) node.keys[0] = '';
     for (let at = node.keys.length - 1; at >= 0; at--) {
       const child = node.items[at];
-      const isSmall = child instanceof TreeNode && child.owner === this && child.encodedBytes < PAGE_BYTES / 4;
+      const isSmall = child instanceof TreeNode && child.owner === this.owner && child.encodedBytes < PAGE_BYTES / 4;
       if (isSmall && !this.#mergeAdjacentChildren(node, at)) this.#mergeAdjacentChildren(node, at - 1);
     }
     node.recomputeTotals();
@@ -248,13 +380,14 @@ export class Tree {
   #mergeAdjacentChildren(parent: TreeNode, at: number): boolean {
     if (at < 0 || at + 1 >= parent.keys.length) return false;
     const right = this.#loadNode(parent.items[at + 1]);
-    if (this.#loadNode(parent.items[at]).encodedBytes + right.encodedBytes > PAGE_BYTES) return false;
+    const separatorBytes = right.isLeaf ? 0 : parent.keys[at + 1].length;
+    if (this.#loadNode(parent.items[at]).encodedBytes + separatorBytes + right.encodedBytes > PAGE_BYTES) return false;
     const left = this.#writableNodeOf(parent.items[at]);
     left.keys.push(right.isLeaf ? right.keys[0] : parent.keys[at + 1], ...right.keys.slice(1));
     left.items.push(...right.items);
     left.counts.push(...right.counts);
     left.sizes.push(...right.sizes);
-    removeEntries(parent, at + 1, 1);
+    this.#removeChild(parent, at + 1);
     this.#setChild(parent, at, left.recomputeTotals());
     return true;
   }
@@ -272,26 +405,23 @@ export class Tree {
   /** Returns the node if this tree may modify it in place, and otherwise a copy that it may (copy-on-write). */
   #writableNodeOf(item: Item): TreeNode {
     const node = typeof item === 'string' ? this.#pages.takeNode(item) : (item as TreeNode);
-    if (node.owner === this) return node;
-    if (node.owner === undefined) this.unwrittenBytes += node.encodedBytes;
-    return node.copyFor(this);
+    if (node.owner === this.owner) return node;
+    this.changedBytes += node.encodedBytes;
+    return node.copyFor(this.owner);
   }
 }
 
-function putInLeaf(leaf: TreeNode, key: string, value: LeafValue, rank: number, replaces: boolean): InsertionSide {
-  const at = rank === -1 ? indexOfFirstKeyAtLeast(leaf.keys, key) : rank;
-  leaf.size += key.length + value.length;
-  leaf.encodedBytes += leafEntryBytes(key, value);
-  if (replaces && leaf.keys[at] === key) {
-    const old = leaf.items[at] as LeafValue;
-    leaf.size -= key.length + old.length;
-    leaf.encodedBytes -= leafEntryBytes(key, old);
-    leaf.items[at] = value;
-    return 'middle';
-  }
-  leaf.keys.splice(at, 0, key);
-  leaf.items.splice(at, 0, value);
-  return at === leaf.count++ ? 'back' : at === 0 ? 'front' : 'middle';
+/** Faster than `splice` for short arrays. */
+function insertItem<Value>(items: Value[], at: number, item: Value): void {
+  for (let to = items.push(item) - 1; to > at; to--) items[to] = items[to - 1];
+  items[at] = item;
+}
+
+function removeItem<Value>(items: Value[], at: number): Value {
+  const item = items[at];
+  for (let to = at + 1; to < items.length; to++) items[to - 1] = items[to];
+  items.pop();
+  return item;
 }
 
 function removeEntries({ keys, items, counts, sizes }: TreeNode, at: number, count: number): void {

@@ -52,6 +52,7 @@ export interface MemDbConfig {
     /** Requests of one connection that may be unanswered at a time. */
     readonly inflightMax: number;
     readonly requestTimeoutMs: number;
+    readonly scriptTimeoutMs: number;
   };
   /**
    * TLS settings, with paths of PEM files. A node uses TLS only if it has both certificate and key; the manager

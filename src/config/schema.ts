@@ -1,5 +1,6 @@
 import { KEY_BYTES_HARD_MAX, REPLICAS_MAX, STORED_KEY_BYTES_MAX } from '@memdb/protocol';
 import { FORMAT_FIRST, FORMAT_HIGHEST } from '../model/cluster-format.js';
+import { SCRIPT_TIMEOUT_MS } from '../model/limits.js';
 import {
   HOST_NAME_PATTERN,
   HOST_NAME_RULE_TEXT,
@@ -215,6 +216,12 @@ const limitsSettings = {
   ),
   inflightMax: limits('max_inflight', kind.integer(1, 65_536), 8_192, 'unanswered requests of one connection'),
   requestTimeoutMs: limits('request_timeout', kind.durationMs(1, 600_000), 2_000, 'for requests without a deadline'),
+  scriptTimeoutMs: limits(
+    'script_timeout',
+    kind.durationMs(100, 3_600_000),
+    SCRIPT_TIMEOUT_MS,
+    'a Lua script that takes longer is stopped without effect',
+  ),
 };
 
 const tlsSettings = {

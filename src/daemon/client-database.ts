@@ -2,23 +2,21 @@ import type { Client } from '@memdb/client';
 import {
   type ChangeReply,
   type CommandsReply,
-  type CommandWords,
   type KeyChange,
   lifetimeUntil,
   MemDbError,
   type Message,
   type ScanPlace,
   type ScanReply,
+  textBytes,
   viewOf,
 } from '@memdb/protocol';
 import type { KeyContent } from '../model/apply-change.js';
-import { FORMAT_COLLECTIONS } from '../model/cluster-format.js';
 import { COLLECTION_VALUE, contentsOffset, readSummary } from '../model/page.js';
 import { SystemTimers } from '../platform/process/system-time.js';
-import { ClusterDatabase } from '../redis/commands/cluster-database.js';
-import { KeySteps } from '../redis/commands/key-steps.js';
-import type { KeyStep } from '../redis/commands/key-view.js';
+import type { Words } from '../redis/commands/arguments.js';
 import { readRoot } from '../redis/commands/roots.js';
+import { ClusterDatabase } from '../redis/dispatch/cluster-database.js';
 
 export interface ClientDatabaseOptions {
   /** Returns the current Unix time in milliseconds. */
@@ -31,7 +29,6 @@ export interface ClientDatabaseOptions {
 export class ClientDatabase extends ClusterDatabase {
   readonly #client: Client;
   readonly #options: ClientDatabaseOptions;
-  readonly #steps: KeySteps = new KeySteps(this);
 
   constructor(client: Client, options: ClientDatabaseOptions) {
     super();
@@ -39,11 +36,7 @@ export class ClientDatabase extends ClusterDatabase {
     this.#options = options;
   }
 
-  get hasCollections(): boolean {
-    return (this.#client.topology?.format ?? 0) >= FORMAT_COLLECTIONS;
-  }
-
-  async get(key: Uint8Array): Promise<KeyContent> {
+  async get(key: string): Promise<KeyContent> {
     try {
       const { bytes, stamp, expiresAt } = await this.#client.getVersion(this.withDatabasePrefix(key));
       return { value: bytes, stamp, expiresAtMs: expiresAt?.getTime() ?? 0 };
@@ -57,20 +50,20 @@ export class ClientDatabase extends ClusterDatabase {
     return { value: COLLECTION_VALUE, collection, stamp: read.stamp, expiresAtMs: read.expiresAtMs };
   }
 
-  has(key: Uint8Array): Promise<boolean> {
+  has(key: string): Promise<boolean> {
     return this.#client.contains(this.withDatabasePrefix(key));
   }
 
-  set(key: Uint8Array, value: Uint8Array, expiresAtMs: number, isAbsolute = false): Promise<void> {
+  set(key: string, value: Uint8Array, expiresAtMs: number, isAbsolute = false): Promise<void> {
     const lifetime = expiresAtMs === 0 ? {} : lifetimeUntil(expiresAtMs, isAbsolute, this.#options.nowMs());
     return this.#client.set(this.withDatabasePrefix(key), value, lifetime);
   }
 
-  delete(key: Uint8Array): Promise<void> {
+  delete(key: string): Promise<void> {
     return this.#client.delete(this.withDatabasePrefix(key));
   }
 
-  change(key: Uint8Array, change: KeyChange): Promise<ChangeReply> {
+  change(key: string, change: KeyChange): Promise<ChangeReply> {
     const { expiry } = change;
     const lifetime =
       expiry.kind === 'at' && lifetimeUntil(expiry.ms, expiry.isAbsolute === true, this.#options.nowMs());
@@ -82,10 +75,6 @@ export class ClientDatabase extends ClusterDatabase {
     );
   }
 
-  step<Result>(key: Uint8Array, step: KeyStep<Result>): Promise<Result> {
-    return this.#steps.run(key, undefined, step);
-  }
-
   publish(message: Message): Promise<number> {
     return this.#client.relayMessage(message);
   }
@@ -95,8 +84,12 @@ export class ClientDatabase extends ClusterDatabase {
     return new Promise((resolve) => (ms === undefined ? timers.endOfTurn(resolve) : timers.start(ms, resolve)));
   }
 
-  protected sendCommands(key: Uint8Array, commands: readonly CommandWords[], isWrite: boolean): Promise<CommandsReply> {
-    return this.#client.relayCommands(this.withDatabasePrefix(key), commands, isWrite);
+  protected sendCommands(key: string, commands: readonly Words[], isWrite: boolean): Promise<CommandsReply> {
+    return this.#client.relayCommands(
+      this.withDatabasePrefix(key),
+      commands.map((words) => words.map(textBytes)),
+      isWrite,
+    );
   }
 
   protected get prefix(): Uint8Array | undefined {

@@ -1,20 +1,13 @@
 import type { Client } from '@memdb/client';
 import type { CallerLog, CommandReply, CommandRunner, CommandWords, ReplyBound } from '@memdb/clustermanager';
-import { byteText, MemDbError } from '@memdb/protocol';
+import { byteText, MemDbError, textBytes } from '@memdb/protocol';
 import { databaseKeyPrefix } from '../model/database-prefix.js';
 import type { Rights } from '../model/rights.js';
 import { type Keyspace, keyEstimateOfDatabase } from '../node/keyspace.js';
-import type { Arguments } from '../redis/commands/arguments.js';
-import { commandsOfDatabase } from '../redis/commands/atomic/table.js';
-import {
-  type Command,
-  checkArity,
-  type KeyEstimate,
-  type ServerContext,
-  unknownCommandError,
-} from '../redis/commands/command.js';
+import { type Call, type Command, isAboutConnection } from '../redis/commands/command.js';
+import { checkArity, unknownCommandError } from '../redis/commands/command-facts.js';
 import { CommandRights } from '../redis/commands/command-rights.js';
-import { execute } from '../redis/commands/execute.js';
+import type { Door, KeyEstimate, LocalCommands } from '../redis/commands/door.js';
 import { KeyConcurrencyLimiter } from '../redis/commands/key-window.js';
 import {
   DoubleReply,
@@ -28,18 +21,18 @@ import {
   VerbatimReply,
 } from '../redis/commands/reply.js';
 import { replyValueBytes } from '../redis/commands/reply-size.js';
-import type { Scripts } from '../redis/commands/scripts.js';
-import { isReadOnlyCommand } from '../redis/commands/table.js';
-import type { ParsedCommandOrScript } from '../redis/commands/transaction.js';
+import { findCommand } from '../redis/commands/table.js';
+import type { Route } from '../redis/dispatch/order.js';
+import { routeOf } from '../redis/dispatch/route.js';
+import { TransactionQueue } from '../redis/dispatch/transaction-queue.js';
 import { SERVER_INFO } from '../redis/endpoint/connection-state.js';
 import { errorText } from '../redis/endpoint/error-text.js';
-import { TransactionQueue } from '../redis/endpoint/transaction-queue.js';
 import { ClientDatabase } from './client-database.js';
 
 export interface HttpCommandsOptions {
   /** Returns the current Unix time in milliseconds. */
   readonly nowMs: () => number;
-  readonly scripts: Scripts;
+  readonly local: LocalCommands;
   /** Estimated key count of all databases. Used if the queried node runs an older release or has no partitions. */
   readonly keyCount: () => number;
   /** The number of the Redis database, below `DATABASES`. Default: 0. */
@@ -51,6 +44,10 @@ export interface HttpCommandsOptions {
    * script that runs here, is refused before its first write.
    */
   readonly rights?: () => Rights | undefined;
+}
+
+interface RequestParts extends Pick<Door, 'afterEarlierCommands' | 'keyLimiter'> {
+  readonly log: CallerLog;
 }
 
 /** Runs the Redis commands that the manager receives over HTTP, with the same code that the nodes use. */
@@ -73,18 +70,34 @@ export class HttpCommands implements CommandRunner {
   }
 
   run(commands: readonly CommandWords[], bound: ReplyBound, log: CallerLog): Promise<readonly CommandReply[]> {
-    const pipeline = {
-      context: this.#makeServerContext(log),
-      bound,
-      order: new PerKeyCommandQueue(),
-      window: new KeyConcurrencyLimiter(),
-      senders: this.#senders,
+    const order = new PerKeyCommandQueue();
+    const keyLimiter = new KeyConcurrencyLimiter();
+    const replies: Promise<Reply>[] = [];
+    for (const [at, words] of commands.entries()) {
+      const afterEarlierCommands = async (): Promise<void> => void (await Promise.allSettled(replies.slice(0, at)));
+      replies.push(
+        convertErrorsToReply(() => order.add(this.#routeOf(words, bound, { log, afterEarlierCommands, keyLimiter }))),
+      );
+    }
+    return Promise.all(replies.map((reply) => reply.then(toResp2Reply)));
+  }
+
+  /** Throws RedisError. */
+  #routeOf(words: CommandWords, bound: ReplyBound, request: RequestParts): Route {
+    const { command, given } = lookUpCommand(words);
+    const admit = (reply: Reply): Reply => countAgainstReplyLimit(reply, command, bound);
+    // Each value counts against the size limit of the reply as soon as it arrives.
+    const door = this.#door(request, admit);
+    door.rights?.check(command, given);
+    if (isAboutConnection(command))
+      throw new RedisError(`ERR '${command.name}' is about a connection, and ${this.#senders} have none`);
+    const route = routeOf(command, given, door);
+    const answer = async (): Promise<Reply> => {
+      const reply = await withUnknownOutcomeOnPartialWrite(route);
+      if (route.keys.length > 1) return reply;
+      return Array.isArray(reply) ? reply.map(admit) : admit(reply);
     };
-    return Promise.all(
-      commands.map(async (words) =>
-        toResp2Reply(await convertErrorsToReply(() => run(words, pipeline), isReadOnlyCommand(words[0]))),
-      ),
-    );
+    return { ...route, start: () => convertErrorsToReply(answer, command.flags.includes('readonly')) };
   }
 
   async transact(
@@ -92,31 +105,35 @@ export class HttpCommands implements CommandRunner {
     bound: ReplyBound,
     log: CallerLog,
   ): Promise<readonly CommandReply[] | Error> {
-    const queue = new TransactionQueue(this.#database, () => this.#selected);
+    const queue = new TransactionQueue();
     queue.open();
     const reply = await convertErrorsToReply(async () => {
-      const queued = commands.map((words) => lookUpCommand(words, this.#selected));
-      for (const [command, given] of queued) queue.add(command, given);
-      const steps = queue.steps(this.#makeServerContext(log));
-      const keys = new Set(steps.flatMap(({ plans }) => plans.map(({ key }) => byteText(key))));
-      const writesSeveral = keys.size > 1 && queued.some(([command]) => mayWrite(command));
-      const replies = (await withUnknownOutcomeOnPartialWrite(queue.run(steps), writesSeveral)) as readonly Reply[];
-      return Promise.all(
-        queued.map(([command], at) => convertErrorsToReply(() => countAgainstReplyLimit(replies[at], command, bound))),
-      );
+      const door = this.#door({ log, afterEarlierCommands: async () => {} }, () => {});
+      const queued = commands.map(lookUpCommand);
+      for (const { command, given } of queued) queue.add(command, given, door);
+      const replies = await withUnknownOutcomeOnPartialWrite(queue.routeOfExec(door));
+      if (replies instanceof RedisError) throw replies;
+      const admitted = (at: number): Reply =>
+        countAgainstReplyLimit((replies as readonly Reply[])[at], queued[at].command, bound);
+      return Promise.all(queued.map((_call, at) => convertErrorsToReply(() => admitted(at))));
     });
     return reply instanceof Error ? reply : (reply as readonly Reply[]).map(toResp2Reply);
   }
 
-  #makeServerContext(log: CallerLog): ServerContext {
+  #door({ log, ...request }: RequestParts, onPartReply: Door['onPartReply']): Door {
     const granted = this.#options.rights?.();
     return {
-      rights: granted && new CommandRights(granted, this.#selected),
-      nowMs: this.#options.nowMs(),
-      scripts: this.#options.scripts,
-      hasCollections: this.#database.hasCollections,
       database: this.#database,
       selected: this.#selected,
+      format: this.#client.topology?.format ?? 0,
+      nowMs: this.#options.nowMs(),
+      version: 2,
+      rights: granted && new CommandRights(granted, this.#selected),
+      mayBeStale: false,
+      local: this.#options.local,
+      ...request,
+      onPartReply,
+      onLookup: () => {},
       block: () => {
         throw new RedisError(`ERR ${this.#senders} cannot wait for elements; use a pop that does not block`);
       },
@@ -137,95 +154,42 @@ export class HttpCommands implements CommandRunner {
   }
 }
 
-/** Runs commands on the same key one after another. A command on all keys runs alone. */
+/** A client may retry an operation after a later one, so here a command on a key begins when the one before has ended. */
 class PerKeyCommandQueue {
   readonly #last: Map<string, Promise<unknown>> = new Map();
   #lastOnAll: Promise<unknown> | undefined;
 
-  runAfterCommandsOnKeys(keys: readonly string[], run: () => Promise<Reply>): Promise<Reply> {
-    const earlier = new Set([this.#lastOnAll, ...keys.map((key) => this.#last.get(key))]);
+  add({ keys, order, start }: Route): Promise<Reply> {
+    const isOnAll = order === 'after' || order === 'alone';
+    const earlier = new Set([
+      this.#lastOnAll,
+      ...(isOnAll ? this.#last.values() : keys.map((key) => this.#last.get(key))),
+    ]);
     earlier.delete(undefined);
-    const reply = earlier.size === 0 ? run() : Promise.allSettled(earlier).then(run);
-    for (const key of keys) this.#last.set(key, reply);
-    return reply;
-  }
-
-  runAfterAllCommands(run: () => Reply | Promise<Reply>): Promise<Reply> {
-    const reply = Promise.allSettled(new Set([this.#lastOnAll, ...this.#last.values()])).then(run);
-    this.#last.clear();
-    this.#lastOnAll = reply;
+    const reply = earlier.size === 0 ? Promise.resolve(start()) : Promise.allSettled(earlier).then(start);
+    if (isOnAll) {
+      this.#last.clear();
+      this.#lastOnAll = reply;
+    } else for (const key of keys) this.#last.set(key, reply);
     return reply;
   }
 }
 
 /** Looks up a Redis command by name and checks its argument count. Throws `RedisError` if either is wrong. */
-function lookUpCommand([name, ...given]: CommandWords, database: number): [Command, Arguments] {
-  const command = commandsOfDatabase(database).get(byteText(name).toLowerCase());
+function lookUpCommand(words: CommandWords): Call {
+  const [name, ...given] = words.map(byteText);
+  const command = findCommand(name);
   if (command === undefined) throw unknownCommandError(name, given);
   checkArity(command, given);
-  return [command, given];
+  return { command, given };
 }
 
-/** The state shared by all Redis commands of one HTTP request. */
-interface Pipeline {
-  readonly context: ServerContext;
-  readonly bound: ReplyBound;
-  readonly order: PerKeyCommandQueue;
-  readonly window: KeyConcurrencyLimiter;
-  readonly senders: string;
-}
-
-function run(words: CommandWords, { context, bound, order, window, senders }: Pipeline): Promise<Reply> {
-  const [command, given] = lookUpCommand(words, context.selected);
-  context.rights?.check(command, given);
-  const admit = (reply: Reply): Reply => countAgainstReplyLimit(reply, command, bound);
-  switch (command.kind) {
-    case 'keys':
-    case 'script': {
-      const runAlone = command.kind === 'keys' ? command.runAlone : undefined;
-      if (runAlone !== undefined) {
-        const writesSeveral = command.name.startsWith('rename');
-        return order.runAfterAllCommands(() =>
-          withUnknownOutcomeOnPartialWrite(runAlone(given, context), writesSeveral).then(admit),
-        );
-      }
-      const { plans, join, mayPublish }: ParsedCommandOrScript = command.step(given, context);
-      const answer = async (): Promise<Reply> => {
-        const { database } = context;
-        if (plans.length <= 1) return admit(await join(await Promise.all(plans.map((one) => execute(database, one)))));
-        // Each value counts against the size limit of the reply as soon as it arrives.
-        const parts = window.map(plans, (plan) => execute(database, plan).then(admit));
-        return join(await withUnknownOutcomeOnPartialWrite(parts, mayWrite(command)));
-      };
-      const keys = plans.map(({ key }) => byteText(key));
-      return mayPublish === true ? order.runAfterAllCommands(answer) : order.runAfterCommandsOnKeys(keys, answer);
-    }
-    case 'server': {
-      const answer = async (): Promise<Reply> =>
-        admit(await withUnknownOutcomeOnPartialWrite(command.run(given, context), mayWrite(command)));
-      return command.isAboutAllKeys || command.messageOf !== undefined ? order.runAfterAllCommands(answer) : answer();
-    }
-    case 'session':
-      throw new RedisError(`ERR '${command.name}' is about a connection, and ${senders} have none`);
-  }
-}
-
-function mayWrite({ kind, flags }: Command): boolean {
-  return kind === 'script' || flags.includes('write');
-}
-
-/**
- * Awaits `work`. If it writes several keys and fails, some may have been written, so the error is rethrown with outcome
- * "unknown".
- */
-async function withUnknownOutcomeOnPartialWrite<Result>(
-  work: Result | Promise<Result>,
-  writesSeveral: boolean,
-): Promise<Result> {
+/** If a command writes several keys and fails, some may have been written, so its error has the outcome "unknown". */
+async function withUnknownOutcomeOnPartialWrite({ start, writesSeveral }: Route): Promise<Reply> {
   try {
-    return await work;
+    return await start();
   } catch (error) {
-    if (!writesSeveral || !(error instanceof MemDbError)) throw error;
+    if (writesSeveral !== true || !(error instanceof MemDbError)) throw error;
     const message = `Some of the keys may have been written. One failed: ${error.message}`;
     throw new MemDbError(error.code, message, { outcome: 'unknown', retryable: error.retryable, cause: error });
   }
@@ -233,7 +197,7 @@ async function withUnknownOutcomeOnPartialWrite<Result>(
 
 /** Counts a reply against the size limit. Throws MemDbError if it exceeds the limit. */
 function countAgainstReplyLimit(reply: Reply, command: Command, bound: ReplyBound): Reply {
-  if (mayWrite(command)) bound.admitWrite(replyValueBytes(reply));
+  if (command.isWrite || command.script !== undefined) bound.admitWrite(replyValueBytes(reply));
   else bound.admitRead(replyValueBytes(reply));
   return reply;
 }
@@ -252,10 +216,11 @@ async function convertErrorsToReply(answer: () => Reply | Promise<Reply>, onlyRe
 /** Converts a reply to the types of RESP2. */
 function toResp2Reply(reply: Reply): CommandReply {
   if (reply === NULL_ARRAY) return null;
+  if (typeof reply === 'string') return textBytes(reply);
   if (reply instanceof EncodedReply) return toResp2Reply(plainReply(reply));
   if (reply instanceof Status) return { status: reply.text };
   if (reply instanceof VerbatimReply || reply instanceof DoubleReply) return reply.text;
   if (reply instanceof Resp3Reply) return toResp2Reply(reply.value.plain);
-  if (reply instanceof Map) return [...reply].flatMap(([name, value]) => [name, toResp2Reply(value)]);
+  if (reply instanceof Map) return [...reply].flatMap(([name, value]) => [textBytes(name), toResp2Reply(value)]);
   return Array.isArray(reply) ? reply.map(toResp2Reply) : (reply as CommandReply);
 }

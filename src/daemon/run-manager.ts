@@ -8,7 +8,7 @@ import { SystemRandom } from '../platform/process/system-random.js';
 import { SystemTimers } from '../platform/process/system-time.js';
 import { createSystemLuaPort } from '../platform/script-thread.js';
 import { JsonTelemetry } from '../platform/telemetry/json-telemetry.js';
-import { ScriptLibrary } from '../redis/lua/script-library.js';
+import { RedisExecutor } from '../redis/proposer/executor.js';
 import { ExitCode } from '../terminal/cli-error.js';
 import type { ProcessContext } from '../terminal/cli-io.js';
 import { describeFailure } from '../terminal/failure.js';
@@ -63,7 +63,8 @@ async function start(
       message: `${formatAddress(address)} is reachable from other machines and ${secret} would cross the network in clear: set manager.cert_file and manager.key_file`,
     });
   }
-  const scripts = new ScriptLibrary({
+  const local = new RedisExecutor({
+    scriptTimeoutMs: () => limits.scriptTimeoutMs,
     lua: createSystemLuaPort(),
     timers: new SystemTimers(),
     random: new SystemRandom(),
@@ -80,7 +81,7 @@ async function start(
       valueBytesMax: limits.valueBytesMax,
       commands: (db, keyCount, database, keyId) => {
         const rights = () => (keyId === undefined ? undefined : accessFiles.rightsOf(keyId));
-        return new HttpCommands(db, { nowMs: () => io.nowMs(), scripts, keyCount, database, rights });
+        return new HttpCommands(db, { nowMs: () => io.nowMs(), local, keyCount, database, rights });
       },
       sessionMs: manager.sessionMs,
       corsOrigins: manager.corsOrigins,

@@ -8,9 +8,13 @@ import {
   type UsageRequest,
   viewOf,
 } from '@memdb/protocol';
-import { AtomicDatabase } from '../collections/atomic-database.js';
-import { PageReader } from '../collections/page-reader.js';
+import type { AtomicDatabase } from '../collections/atomic-database.js';
+import type { Entry } from '../collections/entry.js';
+import type { Keys } from '../collections/keys.js';
+import { opening } from '../collections/open.js';
+import { AbsentPageError, PageReader } from '../collections/page-reader.js';
 import { storedDatabaseRoot } from '../collections/stored-database.js';
+import { runSlice, type Sliced } from '../collections/work.js';
 import { DATABASE_PREFIX_BYTES, databaseAt, databaseKeyPrefix, isAtomicDatabase } from '../model/database-prefix.js';
 import { contentsOffset, latin1Of, readSummary } from '../model/page.js';
 import { namespaceOf, RecordKind, recordBytes } from '../model/record.js';
@@ -23,7 +27,22 @@ import { UsageTally } from './usage-tally.js';
 /** The work of one page, about a millisecond: ranges of 256 index slots, or keys of an atomic database. */
 const INDEX_RANGES_PER_PAGE = 12;
 const ATOMIC_KEYS_PER_PAGE = 256;
+const REPLAY_STEPS_PER_PAGE = 400_000;
 const NO_BYTES = new Uint8Array(0);
+/** The `after` of all pages of an atomic database but the first. */
+const GOES_ON: string = btoa('+');
+
+/** An atomic database as it was when a report on it began. */
+interface Reading {
+  readonly database: number;
+  readonly pages: PageReader;
+  readonly opening: Sliced<Keys>;
+  /** Undefined until its journal is replayed. */
+  content: AtomicDatabase | undefined;
+}
+
+/** The one that a store's last request has read. */
+const readings: WeakMap<Store, Reading> = new WeakMap();
 
 /** The partition that a request for a page of `usage` reads. */
 export function partitionOfUsage({ database, place }: UsageRequest, store: Store): number {
@@ -92,21 +111,51 @@ function readAtomicDatabase(
   nowMs: number,
 ): UsagePage | undefined {
   const tally = new UsageTally(prefix.length);
-  const pages = new PageReader(store.pages);
-  const root = storedDatabaseRoot(store, pages, databaseKeyPrefix(database), hashOfRoot(database, store));
-  if (root === 'incomplete') return undefined;
-  if (root === undefined) return tally.page(undefined);
-  // At the time 0 no key has expired, so reading removes none.
-  const content = new AtomicDatabase(root.collection.tree, { pages, nowMs: 0, version: root.version });
-  const { names, next } = content.scan(place.position, ATOMIC_KEYS_PER_PAGE);
-  const start = byteText(prefix);
-  for (const name of names.filter((name) => name.startsWith(start))) {
-    const { value, collection, expiresAtMs } = content.get(name);
-    const bytes = recordBytes(name.length, value?.length ?? 0) + (collection?.bytes ?? 0);
-    if (expiresAtMs !== 0 && expiresAtMs <= nowMs) tally.deletedBytes += bytes;
-    else tally.add({ database, name, type: collection?.type ?? 0, bytes, expiresAtMs });
+  const isFirst = place.position === 0 && place.after.length === 0;
+  let reading = isFirst ? undefined : readings.get(store);
+  readings.delete(store);
+  if (reading?.database !== database) {
+    const root = storedDatabaseRoot(store, databaseKeyPrefix(database), hashOfRoot(database, store));
+    if (root === 'incomplete') return undefined;
+    if (root === undefined) return tally.page(undefined);
+    const pages = new PageReader(store.pages);
+    reading = { database, pages, opening: opening(root.collection, pages), content: undefined };
   }
-  return tally.page(next === 0 ? undefined : { position: next, after: '' });
+  let next: number | undefined = place.position;
+  try {
+    reading.content ??= runSlice(reading.opening, reading.pages.work, REPLAY_STEPS_PER_PAGE).value as
+      | AtomicDatabase
+      | undefined;
+    if (reading.content !== undefined)
+      next = addKeys(tally, database, reading.content, place.position, byteText(prefix), nowMs);
+  } catch (error) {
+    if (!(error instanceof AbsentPageError)) throw error;
+    // A checkpoint has replaced those pages. Keys keep their positions, so the next request goes on in the new ones.
+    return new UsageTally(prefix.length).page({ position: place.position, after: GOES_ON });
+  }
+  if (next !== undefined) readings.set(store, reading);
+  return tally.page(next === undefined ? undefined : { position: next, after: GOES_ON });
+}
+
+/** Returns the position of the next page, if there is one. */
+function addKeys(
+  tally: UsageTally,
+  database: number,
+  content: AtomicDatabase,
+  position: number,
+  prefix: string,
+  nowMs: number,
+): number | undefined {
+  const { names, next } = content.scan(position, ATOMIC_KEYS_PER_PAGE);
+  for (const name of names.filter((name) => name.startsWith(prefix))) {
+    // Its time is 0, at which no key has expired.
+    const { type, bytes: size, expiresAtMs } = content.get(name) as Entry;
+    const bytes = recordBytes(name.length, 0) + size;
+    if (expiresAtMs !== 0 && expiresAtMs <= nowMs) tally.deletedBytes += bytes;
+    else tally.add({ database, name, type, bytes, expiresAtMs });
+  }
+  content.trim(0, 2 * ATOMIC_KEYS_PER_PAGE);
+  return next === 0 ? undefined : next;
 }
 
 function hashOfRoot(database: number, store: Store): number {

@@ -14,7 +14,7 @@ import type { Store } from '../storage/store.js';
 
 /** Deletes expired or evicted values of serial (Paxos-managed) keys, by running Paxos rounds. */
 export interface PaxosValueRemover {
-  isResponsibleForDeleting(segment: Segment, offset: number, hash: number): boolean;
+  isResponsibleFor(segment: Segment, offset: number, hash: number): boolean;
   remove(segment: Segment, offset: number, hash: number): boolean;
 }
 
@@ -59,7 +59,7 @@ export class Remover {
   isResponsibleFor(segment: Segment, offset: number, hash: number): boolean {
     const { sets, serial } = this.#options;
     return segment.kindAt(offset) === RecordKind.serial
-      ? serial.isResponsibleForDeleting(segment, offset, hash)
+      ? serial.isResponsibleFor(segment, offset, hash)
       : this.isFirstReachableReplica(partitionOfHash(hash, sets.partitions));
   }
 

@@ -194,7 +194,7 @@ export class Broker {
     let receivers = 0;
     for (const [identity, { session, interests }] of this.#subscribers) {
       if (session.closed) this.#subscribers.delete(identity);
-      const topics = session.closed ? [] : interests.topicsMatchingMessage(topic, message, this.#options.matches);
+      const topics = session.closed ? [] : interests.topicsMatchingMessage(topic, this.#options.matches);
       if (topics.length === 0) continue;
       if (session.saturation !== undefined) return SLOW_SUBSCRIBER_NODE_ERROR;
       sessions.push(session);
@@ -234,7 +234,7 @@ export class Broker {
 
   #deliverToLocalListeners(topic: string, message: Message): number {
     let receivers = 0;
-    for (const one of this.#own.topicsMatchingMessage(topic, message, this.#options.matches)) {
+    for (const one of this.#own.topicsMatchingMessage(topic, this.#options.matches)) {
       for (const listener of this.#listeners.get(one) ?? []) {
         listener.onMessage(one, message);
         receivers++;

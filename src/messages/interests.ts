@@ -1,4 +1,4 @@
-import { BodyReader, byteText, type Message, OutgoingBuffer, textBytes } from '@memdb/protocol';
+import { BodyReader, byteText, OutgoingBuffer, textBytes } from '@memdb/protocol';
 
 /**
  * The kinds of things that clients subscribe to (PROTOCOL.md, "Messages"). A topic is a Latin-1 string: one of these
@@ -16,7 +16,7 @@ export const TopicKind = {
 } as const;
 export type TopicKind = (typeof TopicKind)[keyof typeof TopicKind];
 
-export type ChannelPatternMatcher = (pattern: Uint8Array, channel: Uint8Array) => boolean;
+export type ChannelPatternMatcher = (pattern: string, channel: string) => boolean;
 
 const SUBSCRIPTION_FRAME_BYTES: number = 1024 * 1024;
 
@@ -24,7 +24,7 @@ const SUBSCRIPTION_FRAME_BYTES: number = 1024 * 1024;
 export class Interests {
   readonly counts: Map<string, number> = new Map();
   /** The glob pattern of each pattern subscription, by topic. */
-  readonly #patterns: Map<string, Uint8Array> = new Map();
+  readonly #patterns: Map<string, string> = new Map();
 
   set(topic: string, count: number): void {
     if (count === 0) {
@@ -33,14 +33,14 @@ export class Interests {
       return;
     }
     this.counts.set(topic, count);
-    if (topic.startsWith(TopicKind.pattern)) this.#patterns.set(topic, textBytes(topic.slice(1)));
+    if (topic.startsWith(TopicKind.pattern)) this.#patterns.set(topic, topic.slice(1));
   }
 
   /** The subscribed topics that match a message: `topic`, which is that of its channel, and any matching patterns. */
-  topicsMatchingMessage(topic: string, { channel }: Message, matches: ChannelPatternMatcher): string[] {
+  topicsMatchingMessage(topic: string, matches: ChannelPatternMatcher): string[] {
     const topics = this.counts.has(topic) ? [topic] : [];
     if (!topic.startsWith(TopicKind.channel)) return topics;
-    for (const [one, pattern] of this.#patterns) if (matches(pattern, channel)) topics.push(one);
+    for (const [one, pattern] of this.#patterns) if (matches(pattern, topic.slice(1))) topics.push(one);
     return topics;
   }
 

@@ -645,9 +645,8 @@ export const PAGE_FETCH_TIMEOUT_MS = 2000;
  */
 export const KEYS_FETCHING_PAGES_MAX = 4096;
 export const PAGE_FETCHES_IN_FLIGHT_MAX = 16;
-/**
- * Once a Paxos round has this many bytes of collection pages to write, further write commands wait for the next round.
- */
-export const PAGE_BYTES_PER_PAXOS_ROUND: number = 1024 * 1024;
 /** The longest reply of a command on a collection. */
 export const COLLECTION_REPLY_BYTES_MAX: number = 32 * 1024 * 1024;
+
+/** The default of `limits.script_timeout`. */
+export const SCRIPT_TIMEOUT_MS = 30_000;

@@ -20,6 +20,7 @@ export type HandlerComponent =
   | 'acceptor'
   | 'entries'
   | 'pages'
+  | 'long-keys'
   | 'messages'
   | 'questions'
   | 'anti-entropy'
@@ -98,6 +99,7 @@ const OPERATION_ROWS: Readonly<Record<keyof typeof Opcode, OperationTableRow>> =
   serialAccept: ['node', 'acceptor'],
   pageFetch: ['node', 'pages'],
   pagePush: ['node', 'pages'],
+  working: ['node', 'long-keys'],
   interest: ['node', 'messages'],
   question: ['node', 'questions'],
   counterEntries: ['node', 'entries'],

@@ -77,8 +77,19 @@ export class PageNameGenerator {
   }
 
   next(): string {
-    return this.#writer + encodeLittleEndianAsLatin1(++this.#sequence, 6);
+    return pageName(this.#writer, ++this.#sequence);
   }
+
+  /** Sets names aside for another thread: those of the sequence numbers from `first` on. */
+  reserve(count: number): { readonly writer: string; readonly first: number } {
+    this.#sequence += count;
+    return { writer: this.#writer, first: this.#sequence - count + 1 };
+  }
+}
+
+/** Hot path. */
+export function pageName(writer: string, sequence: number): string {
+  return writer + encodeLittleEndianAsLatin1(sequence, 6);
 }
 
 /** Encodes an unsigned number of up to 48 bits as a little-endian Latin-1 string of `bytes` characters. */

@@ -1,16 +1,21 @@
 import { type AtomicDatabaseReport, keyHash, partitionOfHash, viewOf, type WireTopology } from '@memdb/protocol';
 import { preferenceListOf } from '../cluster/epochs/epoch-roles.js';
-import { AtomicDatabase } from '../collections/atomic-database.js';
+import { factsOf } from '../collections/open.js';
 import { PageReader } from '../collections/page-reader.js';
 import { storedDatabaseRoot } from '../collections/stored-database.js';
-import { DATABASES, databaseKeyPrefix, PARTITIONED_DATABASES, RESTORE_MARKER } from '../model/database-prefix.js';
+import { DATABASES, databaseKeyPrefix, PARTITIONED_DATABASES } from '../model/database-prefix.js';
 import type { Store } from '../storage/store.js';
 
 /** The atomic databases with keys of which this node is a replica, as its own store has them. */
-export function reportAtomicDatabases(
-  { topology, number, store }: { topology: WireTopology | undefined; number: number; store: Store | undefined },
-  nowMs: number,
-): AtomicDatabaseReport[] {
+export function reportAtomicDatabases({
+  topology,
+  number,
+  store,
+}: {
+  topology: WireTopology | undefined;
+  number: number;
+  store: Store | undefined;
+}): AtomicDatabaseReport[] {
   if (topology === undefined || store === undefined || store.census.atomicDatabases === 0) return [];
   const { hashSeed } = store.placement;
   const pages = new PageReader(store.pages);
@@ -20,12 +25,10 @@ export function reportAtomicDatabases(
     const hash = keyHash(key, viewOf(key), 0, key.length, hashSeed);
     const partition = partitionOfHash(hash, topology.partitions);
     const replicas = [...preferenceListOf(topology.owners, topology.replicas, partition)];
-    const root = replicas.includes(number) ? storedDatabaseRoot(store, pages, key, hash) : undefined;
+    const root = replicas.includes(number) ? storedDatabaseRoot(store, key, hash) : undefined;
     if (root === undefined || root === 'incomplete') continue;
     const { collection, version } = root;
-    const content = new AtomicDatabase(collection.tree, { pages, nowMs, version });
-    const { keys } = content.size;
-    const isRestoring = content.get(RESTORE_MARKER).value !== undefined;
+    const { keys, isRestoring } = factsOf(collection, pages);
     if (keys !== 0)
       reports.push({
         database,

@@ -23,8 +23,6 @@ import type { HostProcess } from '../ports/host-process.js';
 import type { Timer } from '../ports/timers.js';
 import type { Address } from '../ports/transport.js';
 import { Turn } from '../ports/turn.js';
-import { RedisExecutor } from '../redis/command-executor.js';
-import { RootSeals } from '../redis/commands/root-seals.js';
 import type { RedisServer } from '../redis/endpoint/redis-server.js';
 import { type ReplyError, refusal } from '../replies/replies.js';
 import type { ReplicationComponents } from '../server/replication-components.js';
@@ -187,7 +185,7 @@ export class Node {
   }
 
   get atomicDatabases(): readonly AtomicDatabaseReport[] {
-    return reportAtomicDatabases(this, this.#turn.wallMs);
+    return reportAtomicDatabases(this);
   }
 
   get checks(): SelfChecks | undefined {
@@ -347,7 +345,7 @@ export class Node {
     this.#servingComponents?.server.stop();
     this.#redis?.stop();
     this.#sentinel?.stop();
-    this.#servingComponents?.scripts.shutDown();
+    this.#servingComponents?.executor.shutDown();
     const unlock = (error?: Error): void => {
       this.#options.disk?.unlock();
       this.#pendingStopCallbacks = undefined;
@@ -477,8 +475,8 @@ export class Node {
     return { address, http: http === undefined ? '' : formatAddress(http), zone, host, weight };
   }
 
-  #onBootstrapped(topology: WireTopology, { operations, broker, questions, scripts }: ServingComponents): void {
-    const { telemetry, random } = this.#options;
+  #onBootstrapped(topology: WireTopology, { operations, broker, questions, executor }: ServingComponents): void {
+    const { telemetry } = this.#options;
     const components = this.#requireRecoveredComponents();
     const self = topology.nodes.find((node) => node.uuid === this.uuid);
     if (self === undefined) throw new Error(`epoch ${topology.epoch} does not name this node`);
@@ -500,13 +498,7 @@ export class Node {
       operations,
       broker,
       questions,
-      executor: new RedisExecutor({
-        scripts,
-        turn: this.#turn,
-        random,
-        telemetry,
-        seals: new RootSeals(this.#options.keys),
-      }),
+      executor,
       link: this.#createPeerLinkContext(),
       onEpoch: (next) => this.#onEpoch(next),
       onRemoved: () => this.#shutDownAfterRemoval(this.#topology),

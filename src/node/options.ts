@@ -12,7 +12,7 @@ import type { Random } from '../ports/random.js';
 import type { Telemetry } from '../ports/telemetry.js';
 import type { Timers } from '../ports/timers.js';
 import type { Address, Transport } from '../ports/transport.js';
-import type { Lua } from '../redis/lua/script.js';
+import type { Lua } from '../redis/proposer/long-call.js';
 import type { Departure } from './departure.js';
 
 /** The part of `MemDbConfig` that a node needs. */
@@ -22,12 +22,16 @@ export interface NodeConfig {
   readonly cluster: Omit<MemDbConfig['cluster'], 'format'> & Partial<Pick<MemDbConfig['cluster'], 'format'>>;
   /** The storage section of the configuration; its `compression` defaults to off. */
   readonly storage: Omit<MemDbConfig['storage'], 'compression'> & { readonly compression?: Compression };
-  readonly limits: MemDbConfig['limits'] & {
+  readonly limits: Omit<MemDbConfig['limits'], 'scriptTimeoutMs'> & {
+    /** Default: `SCRIPT_TIMEOUT_MS`. */
+    readonly scriptTimeoutMs?: number;
     /**
      * Most operation ids (63 to 1023) that a serial (Paxos-managed) key remembers to recognize retries. Only the
      * simulator sets it.
      */
     readonly serialOperationsMax?: number;
+    /** Overrides the length at which a journal gets its checkpoint, for tests and the simulator. */
+    readonly replayStepsMax?: number;
     /** Overrides the internal limits of watches, for tests and the simulator. Users cannot configure it. */
     readonly watch?: WatchLimits;
     readonly purge?: PurgeTiming;

@@ -1,4 +1,4 @@
-import type { Fields, InfoSections } from '../redis/commands/command.js';
+import type { Fields, InfoSections } from '../redis/commands/door.js';
 import { SERVER_INFO } from '../redis/endpoint/connection-state.js';
 import type { RedisServer } from '../redis/endpoint/redis-server.js';
 import type { NodeConfig, NodeOptions } from './options.js';

@@ -22,14 +22,14 @@ export interface RedisServerDependencies {
 /** Makes the endpoint for clients of Redis; it does not listen yet. */
 export function makeRedisServer(node: NodeState, wiring: RedisServerDependencies): RedisServer {
   const { ports, redis, turn, components, serving, isFullyLinked, limits } = wiring;
-  const { operations, broker, scripts, inspection, questions } = serving;
+  const { operations, broker, executor, inspection, questions } = serving;
   const { timers, telemetry } = ports;
   const { lamport, store, identity } = components;
   const sources = (): RedisInfoSources => ({ node, server, ports, limits: limits() });
   const server: RedisServer = new RedisServer({
     transport: redis.transport,
     clientKeys: redis.clientKeys,
-    scripts,
+    local: executor,
     broker,
     peers: questions,
     connectionNumbers: new ConnectionNumbers(store, identity.generation),

@@ -6,12 +6,13 @@ import { Inspection } from '../inspection/inspection.js';
 import { Broker } from '../messages/broker.js';
 import { PeerQuestions } from '../messages/peer-questions.js';
 import { FORMAT_WHOLE_REDIS } from '../model/cluster-format.js';
+import { SCRIPT_TIMEOUT_MS } from '../model/limits.js';
 import type { Turn } from '../ports/turn.js';
-import { CommandScreen } from '../redis/command-screen.js';
-import { subjectOfCommands } from '../redis/command-subject.js';
 import { matchesGlob } from '../redis/commands/glob.js';
 import { RootSeals } from '../redis/commands/root-seals.js';
-import { ScriptLibrary } from '../redis/lua/script-library.js';
+import { CommandScreen } from '../redis/proposer/command-screen.js';
+import { subjectOfCommands } from '../redis/proposer/command-subject.js';
+import { RedisExecutor } from '../redis/proposer/executor.js';
 import { AntiEntropyResponder } from '../replicas/anti-entropy/responder.js';
 import type { ReplyError } from '../replies/replies.js';
 import { AdminRequests } from '../server/admin-requests.js';
@@ -49,7 +50,7 @@ export interface ServingComponents {
   readonly snapshots: SnapshotSessions;
   readonly broker: Broker;
   readonly questions: PeerQuestions;
-  readonly scripts: ScriptLibrary;
+  readonly executor: RedisExecutor;
   readonly inspection: Inspection;
   readonly redisPorts: PeerRedisPorts;
 }
@@ -91,7 +92,13 @@ export function makeServer(node: NodeState, options: ServingOptions): ServingCom
       return membership.links.filter((link) => link !== undefined).filter(({ number }) => membership.reachable(number));
     },
   });
-  const scripts = new ScriptLibrary({ ...ports, shareScript: ports.redis?.shareScript });
+  const seals = new RootSeals(ports.keys);
+  const executor = new RedisExecutor({
+    ...ports,
+    seals,
+    scriptTimeoutMs: () => limits().scriptTimeoutMs ?? SCRIPT_TIMEOUT_MS,
+    shareScript: ports.redis?.shareScript,
+  });
   const inspection = new Inspection({ clock, turn, operationLog, subjectOf: subjectOfCommands });
   replies.onError = (session, code) => inspection.onOperationError(session, code);
   const operations = new Operations({
@@ -108,7 +115,7 @@ export function makeServer(node: NodeState, options: ServingOptions): ServingCom
     operationLog,
     replication: () => admitted()?.replication,
     watches: () => admitted()?.watches,
-    screen: new CommandScreen(new RootSeals(ports.keys)),
+    screen: new CommandScreen(seals),
     limits,
   });
   const clientRequests = new ClientRequests({
@@ -147,6 +154,7 @@ export function makeServer(node: NodeState, options: ServingOptions): ServingCom
     counters: () => cluster()?.replication.counters.replica,
     acceptor: () => admitted()?.replication.serial.acceptor,
     pulls: () => admitted()?.replication.serial.pulls,
+    longKeys: () => admitted()?.replication.longKeys,
     broker,
     questions,
     redisPorts,
@@ -187,5 +195,5 @@ export function makeServer(node: NodeState, options: ServingOptions): ServingCom
     peerRequests,
     onPeer: (peer) => cluster()?.membership.onPeer({ ...peer, uuid: peer.identity }),
   });
-  return { server, operations, snapshots, broker, questions, scripts, redisPorts, inspection };
+  return { server, operations, snapshots, broker, questions, executor, redisPorts, inspection };
 }

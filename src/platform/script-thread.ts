@@ -5,12 +5,12 @@ import type { Thread } from '../ports/thread.js';
 import { readLua } from './lua-file.js';
 import { serveRequestsInWorker, startWorkerThread } from './worker-thread.js';
 
-/** Limit of the thread's JavaScript heap; Lua has its own memory. A larger reply ends the thread. */
-const HEAP_MEGABYTES = 128;
+/** Limits of the thread's JavaScript heap; Lua has its own memory. A command that needs more ends the thread. */
+const RESOURCE_LIMITS = { maxOldGenerationSizeMb: 4096, maxYoungGenerationSizeMb: 96 };
 /**
  * After answering a script's query, the main thread blocks up to `NEXT_QUERY_WAIT_MS` for the next one, and repeats
- * this for up to `QUERY_ANSWERING_SLICE_MS`. With only one answer per event loop iteration, a script with a thousand
- * commands would time out on a busy node.
+ * this for up to `QUERY_ANSWERING_SLICE_MS`. With only one answer per event loop iteration, a command that reads
+ * many pages would crawl on a busy node.
  */
 const [NEXT_QUERY_WAIT_MS, QUERY_ANSWERING_SLICE_MS] = [0.1, 2];
 /** Indexes of the query counter and the answer counter in the shared array `ThreadData.counts`. */
@@ -18,7 +18,7 @@ const [QUERY_COUNT_INDEX, ANSWER_COUNT_INDEX] = [0, 1];
 
 interface ThreadData {
   readonly lua: Uint8Array;
-  /** The channel for the script thread's queries (`redis.call`) and the main thread's answers. */
+  /** The channel for the script thread's queries and the main thread's answers. */
   readonly port: MessagePort;
   /** Number of queries and of answers so far, in shared memory. Each thread waits on the other's count. */
   readonly counts: Int32Array;
@@ -28,14 +28,14 @@ export function createSystemLuaPort<Request, Reply, Query, Answer>(): LuaPort<Re
   return { read: readLua, startThread };
 }
 
-/** Starts the thread that runs slow scripts. It does not keep the process alive. */
+/** Starts a thread for long commands and scripts. It does not keep the process alive. */
 function startThread<Request, Reply, Query, Answer>(events: LuaThreadEvents<Reply, Query, Answer>): Thread<Request> {
   const { port1: port, port2 } = new MessageChannel();
   const counts = new Int32Array(new SharedArrayBuffer(8));
   const thread = startWorkerThread<Request, Reply>(new URL('../script-thread-main.js', import.meta.url), events, {
     workerData: { lua: readLua(), port: port2, counts } satisfies ThreadData,
     transferList: [port2],
-    resourceLimits: { maxOldGenerationSizeMb: HEAP_MEGABYTES },
+    resourceLimits: RESOURCE_LIMITS,
   });
   let hasEnded = false;
   const end = (): void => {
@@ -69,6 +69,7 @@ function startThread<Request, Reply, Query, Answer>(events: LuaThreadEvents<Repl
  */
 export function serveScriptRequests<Request, Reply, Query, Answer>(
   begin: (lua: Uint8Array, queryMainThread: (query: Query) => Answer) => (request: Request) => Reply,
+  movedOf: (reply: Reply) => ArrayBuffer[],
 ): void {
   const { lua, port, counts } = workerData as ThreadData;
   const queryMainThread = (query: Query): Answer => {
@@ -77,7 +78,7 @@ export function serveScriptRequests<Request, Reply, Query, Answer>(
     while (Atomics.load(counts, ANSWER_COUNT_INDEX) === before) Atomics.wait(counts, ANSWER_COUNT_INDEX, before);
     return receiveMessageOnPort(port)?.message;
   };
-  serveRequestsInWorker(begin(lua, queryMainThread));
+  serveRequestsInWorker(begin(lua, queryMainThread), movedOf);
 }
 
 /** Counts a message, and wakes the thread that waits for it. Returns the new count. */

@@ -8,7 +8,7 @@ export interface LuaPort<Request, Reply, Query, Answer> {
 }
 
 export interface LuaThreadEvents<Reply, Query, Answer> extends ThreadEvents<Reply> {
-  /** Answers a query (a `redis.call`) on which the Lua thread is blocked. If this throws, the thread fails. */
+  /** Answers a query on which the thread is blocked. If this throws, the thread fails. */
   readonly onQuery: (query: Query) => Answer;
 }
 

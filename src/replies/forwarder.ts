@@ -23,6 +23,7 @@ import { IntrusiveHashTable } from '../model/hash-chains.js';
 import { PENDING_PAXOS_VALUE_BYTES_MAX, SWEEP_INTERVAL_MS } from '../model/limits.js';
 import { isRead } from '../model/operation-table.js';
 import type { Turn } from '../ports/turn.js';
+import type { LongKeys } from './long-keys.js';
 import { type Replies, type ReplyError, type ReplyTarget, refusal, WRONG_TYPE } from './replies.js';
 import type { ReplyContext } from './request.js';
 import { SERIAL_TIMEOUT_OUTCOME_UNKNOWN } from './serial-errors.js';
@@ -34,6 +35,7 @@ export interface ForwarderOptions {
   readonly links: readonly (PeerLink | undefined)[];
   readonly reachable: (member: number) => boolean;
   readonly traces: Traces;
+  readonly longKeys: LongKeys;
 }
 
 /** The fields of a serial (Paxos) operation that are needed to forward it to another node. */
@@ -291,7 +293,8 @@ export class Forwarder<Operation extends ForwardableSerialOperation = Forwardabl
       const { target, deadlineMs, member, opcode, operation, bytes } = forwarded;
       if (target === undefined) continue;
       const isSerial = operation !== undefined;
-      if (deadlineMs > nowMs) awaited.set(member, (awaited.get(member) ?? 0) + bytes);
+      if (!this.#options.longKeys.isOverdue(forwarded.hash, deadlineMs, nowMs))
+        awaited.set(member, (awaited.get(member) ?? 0) + bytes);
       else
         this.#failRequest(
           forwarded,

@@ -26,10 +26,6 @@ export class Request {
   epoch = 0;
   /** Whether the reply to this read should include the value's expiry time. */
   returnsExpiry = false;
-  /**
-   * Whether this read begins a read-modify-write, and so must wait for its connection's earlier reads as a write would.
-   */
-  precedesWrite = false;
   /** Time to live of a written value, 0 for none. The coordinator turns it into `keyValue.expiresAtMs`. */
   ttlMs = 0;
   /** Absolute expiry time of the written value in Unix milliseconds, as an alternative to `ttlMs`; 0 for none. */
@@ -49,7 +45,6 @@ export class Request {
     copy.isForwarded = this.isForwarded;
     copy.epoch = this.epoch;
     copy.returnsExpiry = this.returnsExpiry;
-    copy.precedesWrite = this.precedesWrite;
     copy.ttlMs = this.ttlMs;
     copy.expiresAtMs = this.expiresAtMs;
     return copy;

@@ -83,5 +83,5 @@ export const APPLIED_BUT_RESULT_LOST_ERROR: ReplyError = {
 
 export const COLLECTION_UPDATE_TOO_LARGE_ERROR: ReplyError = refusal(
   'batch-too-large',
-  'this would rewrite more of the collection than fits into a log segment, and nothing was changed; add or remove fewer elements at a time, or raise storage.segment_size',
+  'an element or name is too long for a log segment, and nothing was changed; shorten it, or raise storage.segment_size',
 );

@@ -126,7 +126,9 @@ export class SerialAcceptor {
     const held = this.#paxosStateOf(namespace, hash, key);
     const isRegister = namespace === Namespace.counter && held.content === SerialContent.value;
     const value = isRegister ? held.value.subarray(0, REGISTER_NUMBER_BYTES) : held.value;
-    const state = this.#withExpiryApplied(ownSerialState({ ...held, operations: NO_OPERATIONS, value }));
+    const state = this.#withExpiryApplied(
+      ownSerialState({ ...held, operations: NO_OPERATIONS, replies: undefined, value }),
+    );
     this.#whenSynced(() => answer({ kind: 'state', state }));
   }
 

@@ -59,7 +59,10 @@ export function applyOperation(draft: ProposalDraft, operation: SerialOperation,
  */
 function applyRedisCommands(draft: ProposalDraft, operation: SerialOperation, context: ApplyContext): boolean {
   const { result, isWrite, valueBytesMax } = operation;
-  if (!context.commands.apply(draft, operation)) return false;
+  const { commands } = context;
+  const progress =
+    operation.task === 'maintain' ? commands.maintain(draft, operation) : commands.apply(draft, operation, true);
+  if (progress !== 'done') return false;
   if (!isWrite) {
     if (result.kind === 'applied') draft.setStamp(context.lamport.next(0), context.self);
     return true;

@@ -1,136 +1,325 @@
-import { briefCopy } from '@memdb/protocol';
-import { Collection } from '../collections/collection.js';
-import type { CommandExecutor, CommandsCall, CommandsOutcome } from '../collections/executor.js';
+import { briefCopy, CollectionType, textBytes, type WireStamp } from '@memdb/protocol';
+import type { ReplicaSets } from '../cluster/epochs/replica-sets.js';
+import { AtomicDatabase } from '../collections/atomic-database.js';
+import { type Collection, decodeRoot, encodeRoot } from '../collections/collection.js';
+import { Entry } from '../collections/entry.js';
+import type {
+  CallFacts,
+  CommandExecutor,
+  LongOutcome,
+  ProposerServices,
+  StoredContent,
+  WriteRefusal,
+} from '../collections/executor.js';
+import { OneKey } from '../collections/one-key.js';
+import { OpenCollection, OpenCollections } from '../collections/open-collections.js';
 import { PageReader } from '../collections/page-reader.js';
-import type { KeyContent } from '../model/apply-change.js';
-import { databaseAt } from '../model/database-prefix.js';
-import { PAGE_BYTES_PER_PAXOS_ROUND } from '../model/limits.js';
-import { RECORD_HEADER_BYTES } from '../model/record.js';
+import { PageWriter } from '../collections/page-writer.js';
+import { WORK_COSTS } from '../collections/work.js';
+import { FORMAT_WHOLE_REDIS } from '../model/cluster-format.js';
+import { databaseAt, isAtomicDatabase } from '../model/database-prefix.js';
+import { latin1Of, PAGE_KEY_BYTES, PageNameGenerator } from '../model/page.js';
+import { RECORD_HEADER_BYTES, RecordKind } from '../model/record.js';
 import { Span } from '../model/span.js';
+import type { Turn } from '../ports/turn.js';
+import { StorageError } from '../storage/log/storage-error.js';
 import type { Store } from '../storage/store.js';
 import type { ProposalDraft } from './draft.js';
+import { LongRun } from './long-run.js';
 import type { SerialOperation } from './operation.js';
 import type { MissingPageFetcher } from './page-pulls.js';
-import { PER_RESULT_VALUE_COPY_BYTES_MAX, type ResultKind, type SlowScriptRun } from './result.js';
+import { PER_RESULT_VALUE_COPY_BYTES_MAX } from './result.js';
 
-/**
- * Runs the Redis commands of `query` and `execute` requests on the Paxos proposal being built
- * (docs/design/collections.md#commands).
- */
+export interface CommandRunnerOptions {
+  readonly self: number;
+  readonly generation: number;
+  readonly sets: ReplicaSets;
+  readonly store: Store;
+  readonly turn: Turn;
+  readonly executor: CommandExecutor;
+  readonly pulls: MissingPageFetcher;
+  readonly replayStepsMax: number;
+}
+
+/** `later`: the operation waits for the next attempt, or for its `long` run. `round`: a read has to write. */
+export type Progress = 'done' | 'later' | 'round';
+
+/** How many expired keys of an atomic database a write removes beside those that it uses, and how many a `maintain`. */
+const [EXPIRED_PER_WRITE, EXPIRED_PER_MAINTENANCE] = [64, 1024];
+
+/** Runs the Redis commands of `query` and `execute` on the proposal being built (docs/design/commands.md). Hot path. */
 export class ProposalCommandRunner {
   readonly pages: PageReader;
+  readonly names: PageNameGenerator;
+  readonly writer: PageWriter;
+  readonly collections: OpenCollections;
   /** Whether eviction will make room for a write of `bytes`. Undefined on a node that evicts nothing. */
   canEvictFor: ((bytes: number) => boolean) | undefined;
-  readonly #executor: CommandExecutor;
-  readonly #store: Store;
-  readonly #pulls: MissingPageFetcher;
+  readonly #options: CommandRunnerOptions;
+  readonly #services: ProposerServices;
+  /** The steps that had been spent when this turn began. */
+  #turnBeganAt = 0;
+  /** By how many bytes this turn's commands have made their keys larger. The store counts them once they are logged. */
+  #grownBytes = 0;
+  #hash = 0;
+  #adopted: { readonly collection: Collection; readonly expiresAtMs: number } | undefined;
 
-  constructor(executor: CommandExecutor, store: Store, pulls: MissingPageFetcher) {
+  constructor(options: CommandRunnerOptions) {
+    const { store, sets, turn, replayStepsMax } = options;
+    this.#options = options;
     this.pages = new PageReader(store.pages);
-    this.#executor = executor;
-    this.#store = store;
-    this.#pulls = pulls;
-  }
-
-  /**
-   * Runs an operation's Redis commands and sets its result. If they wrote, stores the key's new content in `draft`, the
-   * Paxos proposal being built. Returns false, and does neither, if the operation must wait for the next round. A
-   * `query` writes too if it removes expired keys of an atomic database; without `mayWrite` it then waits. Hot path.
-   */
-  apply(draft: ProposalDraft, operation: SerialOperation, mayWrite = true): boolean {
-    const { result, isWrite } = operation;
-    if (
-      isWrite &&
-      draft.unwrittenBytes > Math.min(PAGE_BYTES_PER_PAXOS_ROUND, this.#store.pageBytesPerOperationMax / 4)
-    )
-      return false;
-    const content = draft.content();
-    const outcome = this.#runCommandsOrReuseOutcome(operation, content);
-    if (outcome === undefined) return false;
-    const { reply, next, readyKeys } = outcome;
-    if (next !== undefined && !mayWrite) return false;
-    result.kind = next === undefined ? 'unmet' : this.#checkStorageLimits(operation, content, next);
-    if (result.kind !== 'applied' && result.kind !== 'unmet') return true;
-    const isLong = reply.length > PER_RESULT_VALUE_COPY_BYTES_MAX;
-    result.setValue(isLong ? copyOf(reply) : reply, 0);
-    if (next !== undefined) draft.setContent(next);
-    if (readyKeys !== undefined) for (const name of readyKeys) draft.readyKeys.push(name);
-    return true;
-  }
-
-  #runCommandsOrReuseOutcome(operation: SerialOperation, content: KeyContent): CommandsOutcome | undefined {
-    const { slow } = operation;
-    const ranOn = slow?.content?.stamp;
-    if (slow?.outcome !== undefined && ranOn?.counter === content.stamp.counter && ranOn.node === content.stamp.node) {
-      // An expired plain value keeps its stamp.
-      if ((slow.content?.value === undefined) === (content.value === undefined)) return slow.outcome;
-    }
-    const outcome = this.#executor.runNow(this.#buildExecutorCall(operation, operation.change.value, content));
-    operation.slow = outcome === undefined ? { content: undefined, isStarted: false, outcome: undefined } : undefined;
-    return outcome;
-  }
-
-  /**
-   * Checks a key's new content against the size, key count and memory limits. A write that does not grow the key is
-   * exempt from the memory limit, so that a queue can still be drained when memory is full. So is a write for
-   * which eviction will make room: it was admitted while there was some, and later ones wait.
-   */
-  #checkStorageLimits(
-    { valueBytesMax }: SerialOperation,
-    before: KeyContent,
-    next: Omit<KeyContent, 'stamp'>,
-  ): ResultKind {
-    const store = this.#store;
-    const { collection, value } = next;
-    if (value === undefined) return 'applied';
-    if (value.length > valueBytesMax) return 'too-long';
-    if (collection instanceof Collection && collection.tree.unwrittenBytes > store.pageBytesPerOperationMax)
-      return 'too-many-pages';
-    const canEvictKey = this.canEvictFor !== undefined && store.candidates.keys !== 0;
-    if (before.value === undefined && store.isFull && !canEvictKey) return 'too-many-keys';
-    const added = (collection?.bytes ?? value.length) - (before.collection?.bytes ?? before.value?.length ?? 0);
-    const isFull = added > 0 && store.wouldExceedMemoryLimit(RECORD_HEADER_BYTES + added);
-    return isFull && this.canEvictFor?.(added) !== true ? 'memory-full' : 'applied';
-  }
-
-  /**
-   * Starts running an operation's slow script between two Paxos rounds, unless it is already running. Calls `done` once
-   * its outcome is in `slow`. `content` may be a proposal whose pages this node has not stored, or has freed since. A
-   * run that missed a page has no outcome, and is repeated after the next round, which fetches the pages.
-   */
-  startSlowScript(operation: SerialOperation, slow: SlowScriptRun, content: KeyContent, done: () => void): void {
-    if (slow.isStarted) return;
-    slow.isStarted = true;
-    const { misses } = this.pages;
-    // The operation may time out and be reused meanwhile.
-    void this.#executor
-      .run(this.#buildExecutorCall(operation, copyOf(operation.change.value), content), operation.deadlineMs)
-      .then((outcome) => {
-        if (this.pages.misses === misses) slow.outcome = outcome;
-        else Object.assign(slow, { content: undefined, isStarted: false });
-        done();
-      });
-  }
-
-  #buildExecutorCall(
-    { isWrite, key, hash, valueBytesMax }: SerialOperation,
-    commands: Span,
-    content: KeyContent,
-  ): CommandsCall {
-    return {
-      commands,
-      isReadOnly: !isWrite,
-      content,
-      key,
-      hash,
-      database: databaseAt(key.view, key.start, key.length),
-      valueBytesMax,
+    this.names = new PageNameGenerator(options.self, options.generation);
+    const pageBytesMax = store.recordBytesMax - RECORD_HEADER_BYTES - PAGE_KEY_BYTES - 64;
+    this.writer = new PageWriter(this.pages, () => this.names.next(), pageBytesMax);
+    this.collections = new OpenCollections({
       pages: this.pages,
-      obtainPages: this.#pulls.ensurePagesForKeyCopy,
+      nowMs: () => turn.nowMs,
+      mayJournal: () => sets.format >= FORMAT_WHOLE_REDIS,
+      replayStepsMax,
+    });
+    this.#services = {
+      isTurnOver: () => this.isTurnOver,
+      refusalOfGrowth: (bytes, isNew) => this.#refusalOfGrowth(bytes, isNew),
+      adopt: (collection, expiresAtMs, sourceHash) => {
+        const root = textBytes(encodeRoot({ collection, replies: [] }));
+        if (!options.pulls.ensurePagesForKeyCopy(this.#hash, root, sourceHash)) return false;
+        this.#adopted = { collection, expiresAtMs };
+        return true;
+      },
     };
+  }
+
+  /** Whether commands have had their share of this turn. Further ones wait for the next. */
+  get isTurnOver(): boolean {
+    return this.pages.work.spent - this.#turnBeganAt > this.#options.executor.stepsMax / 3;
+  }
+
+  onTurnEnded(): void {
+    this.#turnBeganAt = this.pages.work.spent;
+    this.#grownBytes = 0;
+  }
+
+  factsOf({ isWrite, key, valueBytesMax }: SerialOperation, stamp: WireStamp): CallFacts {
+    const { sets, turn } = this.#options;
+    return {
+      isReadOnly: !isWrite,
+      key: latin1Of(key.bytes, key.start, key.start + key.length),
+      database: databaseAt(key.view, key.start, key.length),
+      stamp,
+      format: sets.format,
+      nowMs: turn.beginMs,
+      expiryMs: turn.wallMs,
+      valueBytesMax,
+      pageBytesMax: this.writer.pageBytesMax,
+    };
+  }
+
+  /**
+   * Runs an operation's commands, sets its result, and puts what they have written into the draft. Unless that is `done`
+   * nothing has changed. A `query` writes too if it meets an expired key of an atomic database.
+   */
+  apply(draft: ProposalDraft, operation: SerialOperation, isInRound: boolean): Progress {
+    const { result, long, hash } = operation;
+    const { executor, store } = this.#options;
+    if (long?.hasEnded === true && draft.hasContent(long.content)) {
+      if (long.failure !== undefined) return this.#fail(operation, long.failure);
+      const progress = long.outcome && this.#applyLongOutcome(draft, operation, long.outcome, isInRound);
+      if (progress !== undefined) return progress;
+    }
+    if (this.isTurnOver) return 'later';
+    const { spent } = this.pages.work;
+    const facts = this.factsOf(operation, { counter: draft.head.stampCounter, node: draft.head.stampNode });
+    let open: OpenCollection | LongRun['kind'] | undefined;
+    try {
+      open = this.#open(draft, operation, isAtomicDatabase(facts.database));
+    } catch (error) {
+      if (error instanceof StorageError) throw error;
+      return this.#fail(operation, error);
+    }
+    if (typeof open === 'string') return postpone(operation, open);
+    const keys = open?.keys;
+    const typeBefore = draft.collection?.type;
+    if (keys instanceof AtomicDatabase) {
+      keys.nowMs = facts.expiryMs;
+      // Each write gives the root a higher stamp, also after it was deleted.
+      keys.version = facts.stamp.counter + 1;
+      keys.removesExpired = isInRound || store.admission(RECORD_HEADER_BYTES, RecordKind.tombstone) === 'ok';
+    }
+    this.#hash = hash;
+    this.#adopted = undefined;
+    const commands = operation.change.value;
+    const reply = executor.runNow({ commands, facts, hash, keys, services: this.#services });
+    const hasWritten = keys !== undefined && keys.mark !== 0;
+    if (hasWritten && !isInRound) {
+      keys.undo(0);
+      return 'round';
+    }
+    if (reply === 'next-round') return 'later';
+    if (reply === 'long') return postpone(operation, 'commands');
+    if (typeof reply === 'string') result.kind = reply;
+    else setReply(operation, reply, hasWritten || this.#adopted !== undefined);
+    this.#takeAdopted(draft);
+    if (open === undefined) return 'done';
+    if (hasWritten) this.#keepChanges(draft, open, typeBefore, EXPIRED_PER_WRITE);
+    this.collections.onUsed(open, this.pages.work.spent - spent);
+    return 'done';
+  }
+
+  #takeAdopted(draft: ProposalDraft): void {
+    if (this.#adopted !== undefined) draft.setCollection(this.#adopted.collection, this.#adopted.expiresAtMs, true);
+  }
+
+  #fail(operation: SerialOperation, error: unknown): Progress {
+    setReply(operation, this.#options.executor.failAll(operation.change.value, error), false);
+    return 'done';
+  }
+
+  /** Returns what must be done first if that is long, and undefined if the key of an atomic database holds no database. */
+  #open(
+    draft: ProposalDraft,
+    operation: SerialOperation,
+    isAtomic: boolean,
+  ): OpenCollection | LongRun['kind'] | undefined {
+    const { collection, head, value } = draft;
+    const { stepsMax } = this.#options.executor;
+    if (isAtomic && draft.hasValue && collection?.type !== CollectionType.database) return undefined;
+    if (collection === undefined) {
+      if (isAtomic) return this.collections.openEmptyDatabase(operation);
+      if (!draft.hasValue) return this.collections.openString(Entry.absent());
+      if (value.length * WORK_COSTS.copiedByte > stepsMax) return 'commands';
+      this.pages.work.spent += value.length * WORK_COSTS.copiedByte;
+      const text = latin1Of(value.bytes, value.start, value.start + value.length);
+      return this.collections.openString(Entry.ofString(text, head.expiresAtMs));
+    }
+    // To the databases 0 to 15 a database under another key is only a value of a wrong type.
+    if (!isAtomic && collection.type === CollectionType.database)
+      return this.collections.openString(new Entry(collection.type, '', undefined, collection.bytes, head.expiresAtMs));
+    const open =
+      collection instanceof OpenCollection ? collection : this.collections.open(operation, collection, stepsMax / 3);
+    if (open === undefined) return 'replay';
+    if (open.keys instanceof OneKey) open.keys.expiresAtMs = head.expiresAtMs;
+    draft.onOpened(open);
+    return open;
+  }
+
+  #keepChanges(draft: ProposalDraft, open: OpenCollection, typeBefore: number | undefined, expiredMax: number): void {
+    const { keys } = open;
+    if (keys instanceof AtomicDatabase) {
+      keys.removeExpired(expiredMax);
+      for (const name of keys.readyKeys) draft.readyKeys.push(name);
+      if (keys.readyKeys.size !== 0) keys.readyKeys.clear();
+    }
+    keys.keepChanges();
+    const { plainEntry } = keys;
+    if (plainEntry === undefined) draft.setCollection(open, keys.expiresAtMs, keys.type !== typeBefore);
+    else draft.setString(plainEntry.exists ? plainEntry.text : undefined, plainEntry.expiresAtMs);
+  }
+
+  /**
+   * A write that does not grow its key is exempt from the memory limit, so that a queue can still be drained when memory
+   * is full. So is a write for which eviction will make room: it was admitted while there was some, and later ones wait.
+   */
+  #refusalOfGrowth(bytes: number, isNew: boolean): WriteRefusal | undefined {
+    const { store } = this.#options;
+    if (isNew && store.isFull && (this.canEvictFor === undefined || store.candidates.keys === 0))
+      return 'too-many-keys';
+    if (bytes <= 0) return undefined;
+    const isFull = store.wouldExceedMemoryLimit(RECORD_HEADER_BYTES + this.#grownBytes + bytes);
+    if (isFull && this.canEvictFor?.(bytes) !== true) return 'memory-full';
+    this.#grownBytes += bytes;
+    return undefined;
+  }
+
+  refusalOfLongWrite(before: StoredContent, next: StoredContent | undefined): WriteRefusal | undefined {
+    if (next?.value === undefined) return undefined;
+    return this.#refusalOfGrowth(bytesOf(next) - bytesOf(before), before.value === undefined);
+  }
+
+  /** Returns undefined if the commands must run again. */
+  #applyLongOutcome(
+    draft: ProposalDraft,
+    operation: SerialOperation,
+    outcome: LongOutcome,
+    isInRound: boolean,
+  ): Progress | undefined {
+    if (outcome.kind === 'stale') return undefined;
+    if (outcome.kind === 'refused') {
+      operation.result.kind = outcome.refusal;
+      return 'done';
+    }
+    const { next, reply, readyKeys } = outcome;
+    if (next !== undefined && !isInRound) return 'round';
+    if (next?.isRoot === true) {
+      // Another proposer's checkpoint keeps the stamp, and may have freed pages that this root shares.
+      if (!this.#options.store.pages.hasAllPagesOfRoot(textBytes(next.value as string))) return undefined;
+      const collection = decodeRoot(next.value as string).collection as Collection;
+      const keys = next.absences && this.collections.open(operation, collection, Number.POSITIVE_INFINITY)?.keys;
+      if (keys instanceof AtomicDatabase && next.absences !== undefined) keys.absences = next.absences;
+      draft.setCollection(collection, next.expiresAtMs, collection.type !== draft.collection?.type);
+    } else if (next !== undefined) draft.setString(next.value, next.expiresAtMs);
+    for (const name of readyKeys) draft.readyKeys.push(name);
+    operation.result.kind = next === undefined ? 'unmet' : 'applied';
+    operation.result.setValue(new Span().pointToWholeArray(reply), 0);
+    // If this round is lost, its pages may go with it, and the commands run again.
+    operation.long = undefined;
+    return 'done';
+  }
+
+  /**
+   * Lets the round go on with the key's checkpoint, and removes expired keys of an atomic database. The result is
+   * `applied` if that has written.
+   */
+  maintain(draft: ProposalDraft, operation: SerialOperation): Progress {
+    const { key, result, long } = operation;
+    const { turn } = this.#options;
+    const isAtomic = isAtomicDatabase(databaseAt(key.view, key.start, key.length));
+    result.kind = 'unmet';
+    if (draft.collection === undefined || (long?.hasEnded === true && long.failure !== undefined)) return 'done';
+    let open: OpenCollection | LongRun['kind'] | undefined;
+    try {
+      open = this.#open(draft, operation, isAtomic);
+    } catch (error) {
+      if (error instanceof StorageError) throw error;
+      this.#fail(operation, error);
+    }
+    if (typeof open === 'string') return postpone(operation, open);
+    if (!(open?.keys instanceof AtomicDatabase)) return 'done';
+    const { keys } = open;
+    keys.nowMs = turn.wallMs;
+    keys.removesExpired = true;
+    const { keys: count, dueMs } = keys.facts;
+    if (keys.plainEntry === undefined && (dueMs === 0 || dueMs > keys.nowMs)) {
+      // The root may have said that a key is due which has got another expiry since.
+      if (keys.stored?.top === undefined && keys.stored?.facts.dueMs !== dueMs) keys.touch();
+      keys.keepChanges();
+      return 'done';
+    }
+    keys.touch();
+    this.#keepChanges(draft, open, keys.type, EXPIRED_PER_MAINTENANCE);
+    if (keys.plainEntry !== undefined || keys.facts.keys !== count) result.kind = 'applied';
+    return 'done';
+  }
+
+  /** What a long run of the key with this hash must know beside the draft's value. */
+  absencesOf(hash: number, draft: ProposalDraft): StoredContent['absences'] {
+    const { collection } = draft;
+    const open = collection instanceof OpenCollection ? collection : this.collections.peek(hash, collection);
+    return open?.keys instanceof AtomicDatabase ? open.keys.absences : undefined;
   }
 }
 
-function copyOf({ bytes, start, length }: Span): Span {
-  return new Span().pointToWholeArray(briefCopy(bytes, start, start + length));
+function postpone(operation: SerialOperation, kind: LongRun['kind']): Progress {
+  operation.long = new LongRun(kind, operation.long);
+  return 'later';
+}
+
+function setReply({ result }: SerialOperation, reply: Span, hasWritten: boolean): void {
+  const { bytes, start, length } = reply;
+  const isShared = length > PER_RESULT_VALUE_COPY_BYTES_MAX;
+  result.kind = hasWritten ? 'applied' : 'unmet';
+  result.setValue(isShared ? new Span().pointToWholeArray(briefCopy(bytes, start, start + length)) : reply, 0);
+}
+
+function bytesOf({ value, isRoot }: StoredContent): number {
+  return (isRoot ? decodeRoot(value as string).collection?.bytes : value?.length) ?? 0;
 }

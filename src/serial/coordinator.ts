@@ -27,6 +27,7 @@ import {
 import { ERROR_BY_STORE_ADMISSION_RESULT, MAX_ENTRIES_REACHED } from '../replies/write-errors.js';
 import { writeOperationReply } from './answer.js';
 import { OperationIdRetention } from './id-retention.js';
+import { LongRunner, type LongRunnerOptions } from './long-runner.js';
 import { OperationPool, type SerialOperation } from './operation.js';
 import { Proposer } from './proposer.js';
 import { ALREADY_ANSWERED_SENTINEL, RoundDriver, type RoundOptions, type SerialContext } from './round-driver.js';
@@ -35,7 +36,7 @@ import { StreamedProposals } from './streamed-proposals.js';
 /** Buckets in the hash table of keys with operations in flight; a power of two. */
 const IN_FLIGHT_TABLE_BUCKETS = 4096;
 
-export interface SerialCoordinatorOptions extends RoundOptions, QuorumRequestsOptions {
+export interface SerialCoordinatorOptions extends RoundOptions, LongRunnerOptions, QuorumRequestsOptions {
   /** The most operation ids that a key keeps for deduplicating retries. */
   readonly operationsMax: number;
   readonly replies: Replies;
@@ -49,6 +50,7 @@ export interface SerialCoordinatorOptions extends RoundOptions, QuorumRequestsOp
 export class SerialCoordinator extends QuorumRequests<RoundDriver> implements SerialContext {
   readonly options: SerialCoordinatorOptions;
   readonly proposer: Proposer;
+  readonly longRunner: LongRunner;
   readonly streamed: StreamedProposals;
   readonly pool: OperationPool = new OperationPool();
   /** The round drivers of all keys and counters that have operations in flight, by hash. */
@@ -84,6 +86,7 @@ export class SerialCoordinator extends QuorumRequests<RoundDriver> implements Se
     this.options = options;
     this.#retention = new OperationIdRetention(options.operationsMax);
     this.proposer = new Proposer(options, this.#retention);
+    this.longRunner = new LongRunner(options, (...page) => this.proposer.logPage(...page));
     this.streamed = new StreamedProposals(options);
     const { telemetry } = options;
     this.#rounds = telemetry.counter(
@@ -184,12 +187,20 @@ export class SerialCoordinator extends QuorumRequests<RoundDriver> implements Se
     // In mode `sync` the commit at the end of the turn syncs anyway.
     if (this.#isAppended && store.durability === 'interval') store.syncNow(this.#onSynced);
     this.#isAppended = false;
+    this.options.commands.onTurnEnded();
   }
 
   #startScheduledAttempts(): void {
+    const { commands, turn } = this.options;
+    const drivers = this.#scheduledDrivers;
+    let begun = 0;
     // The list may grow meanwhile.
-    for (let at = 0; at < this.#scheduledCount; at++) this.#scheduledDrivers[at].startScheduledAttempt();
-    this.#scheduledCount = 0;
+    while (begun < this.#scheduledCount && !commands.isTurnOver) drivers[begun++].startScheduledAttempt();
+    if (begun < this.#scheduledCount) {
+      drivers.copyWithin(0, begun, this.#scheduledCount);
+      turn.wake();
+    }
+    this.#scheduledCount -= begun;
   }
 
   readonly #onSynced = (): void => {
@@ -245,7 +256,7 @@ export class SerialCoordinator extends QuorumRequests<RoundDriver> implements Se
 
   stop(): void {
     this.streamed.stop();
-    for (const driver of this.inFlight.all()) driver.stop();
+    for (const driver of this.inFlight.all()) driver.close();
   }
 
   protected override canReach(member: number): boolean {

@@ -9,20 +9,14 @@ import {
 } from '@memdb/protocol';
 import { fillSerialHead, NO_BASE, SerialHead, serialStateOf } from '@memdb/protocol/internal';
 import { type Collection, decodeRoot, encodeRoot } from '../collections/collection.js';
-import type { PageReader } from '../collections/page-reader.js';
-import type { KeyContent } from '../model/apply-change.js';
-import {
-  COLLECTION_VALUE,
-  encodeCollectionSummary,
-  latin1Of,
-  type Page,
-  type PageNameGenerator,
-  writeLatin1,
-} from '../model/page.js';
+import { OpenCollection } from '../collections/open-collections.js';
+import type { PageWriter } from '../collections/page-writer.js';
+import { encodeCollectionSummary, latin1Of, type Page, writeLatin1 } from '../model/page.js';
 import { RecordKind } from '../model/record.js';
 import { readSerialHead } from '../model/serial-record.js';
 import { Span } from '../model/span.js';
 import type { FoundRecord } from '../storage/index/found-record.js';
+import type { Snapshot } from './long-run.js';
 import { DeduplicationList } from './remembered-operations.js';
 import { PER_RESULT_VALUE_COPY_BYTES_MAX, type SerialResult } from './result.js';
 
@@ -44,7 +38,9 @@ export class ProposalDraft {
   readonly #sharedValue: Span = new Span();
   #hasSharedValue = false;
   /** The collection pages that the finished proposal adds to the key's B+tree, children before their parents. */
-  readonly pages: Page[] = [];
+  readonly pages: Page[];
+  /** Whether the cluster's format lets a key with a string keep replies for retries. */
+  keepsRepliesOfStrings = false;
   /**
    * Whether the key held no collection of its present type at some point of this Paxos round, so that a blocking pop
    * may be waiting for it.
@@ -56,14 +52,14 @@ export class ProposalDraft {
    * The key's collection, valid only while `head.isCollection`. `value` is then outdated until `finish` encodes it
    * again.
    */
-  #collection: Collection | undefined = undefined;
-  readonly #root: OutgoingBuffer = new OutgoingBuffer();
-  readonly #reader: PageReader;
-  readonly #names: PageNameGenerator;
+  #collection: Collection | OpenCollection | undefined = undefined;
+  /** Holds a root, or a string that commands have written. */
+  readonly #written: OutgoingBuffer = new OutgoingBuffer();
+  readonly #writer: PageWriter;
 
-  constructor(reader: PageReader, names: PageNameGenerator) {
-    this.#reader = reader;
-    this.#names = names;
+  constructor(writer: PageWriter) {
+    this.#writer = writer;
+    this.pages = writer.pages;
   }
 
   /**
@@ -93,6 +89,7 @@ export class ProposalDraft {
     const isValue = has && found.kind === RecordKind.value && (found.expiresAtMs === 0 || found.expiresAtMs > wallMs);
     head.content = isValue ? SerialContent.value : has ? SerialContent.tombstone : SerialContent.never;
     head.hasRoot = false;
+    head.dropReplies();
     head.stampCounter = found.counter;
     head.stampNode = found.node;
     head.expiresAtMs = isValue ? found.expiresAtMs : 0;
@@ -119,6 +116,7 @@ export class ProposalDraft {
     if (this.readyKeys.length !== 0) this.readyKeys.length = 0;
     this.wasEmpty = !head.isCollection;
     if (head.hasRoot) this.#decodeCollectionRoot();
+    else if (head.replies.length !== 0) remembered.decodeReplies(head.replies);
     if (!this.#isRegister) return;
     this.number = value.length === 0 ? 0n : value.view.getBigInt64(value.start, true);
     remembered.loadCounterAddResults(value);
@@ -126,68 +124,77 @@ export class ProposalDraft {
 
   #decodeCollectionRoot(): void {
     const { value, remembered } = this;
-    const { collection, replies } = decodeRoot(
-      latin1Of(value.bytes, value.start, value.start + value.length),
-      this.#reader,
-    );
+    const { collection, replies } = decodeRoot(latin1Of(value.bytes, value.start, value.start + value.length));
     this.#collection = collection;
     // The answer to a read has no operations.
     if (replies.length === remembered.count) remembered.replies = [...replies];
   }
 
   /** The key's collection; undefined if it holds a string, or nothing. */
-  get collection(): Collection | undefined {
+  get collection(): Collection | OpenCollection | undefined {
     return this.head.isCollection ? this.#collection : undefined;
   }
 
-  /** Estimated size of the B+tree pages that this proposal will write for the key's collection. */
-  get unwrittenBytes(): number {
-    return this.collection?.tree.unwrittenBytes ?? 0;
+  get hasValue(): boolean {
+    return this.head.content === SerialContent.value;
   }
 
-  /**
-   * The key's current content, as input for Redis commands. A string value is not copied, and is valid only until the
-   * draft changes.
-   */
-  content(): KeyContent {
-    const { head, collection } = this;
-    const isValue = head.content === SerialContent.value;
-    const value = collection !== undefined ? COLLECTION_VALUE : isValue ? this.value.subarray() : undefined;
+  /** The content of a loaded or finished draft, independent of this reused object. */
+  snapshot(absences: Snapshot['absences']): Snapshot {
+    const { head, value } = this;
     return {
-      value,
-      collection,
+      value: this.hasValue ? latin1Of(value.bytes, value.start, value.start + value.length) : undefined,
+      isRoot: head.isCollection,
       expiresAtMs: head.expiresAtMs,
       stamp: { counter: head.stampCounter, node: head.stampNode },
+      absences,
     };
   }
 
-  /**
-   * The key's content in the finished proposal, independent of this reused draft. A collection in it stays valid as
-   * long as its pages are stored.
-   */
-  snapshotOfFinishedContent(): KeyContent {
-    if (this.head.hasRoot) this.#decodeCollectionRoot();
-    const content = this.content();
-    return content.collection === undefined && content.value !== undefined
-      ? { ...content, value: this.value.copy() }
-      : content;
+  /** Whether the key has not changed since a snapshot. */
+  hasContent(snapshot: Snapshot | undefined): boolean {
+    const { stampCounter, stampNode } = this.head;
+    if (snapshot?.stamp.counter !== stampCounter || snapshot.stamp.node !== stampNode) return false;
+    // An expired plain value keeps its stamp.
+    return (snapshot.value !== undefined) === this.hasValue;
   }
 
-  /** Replaces the key's content by the result of Redis commands. The caller then assigns the new timestamp. */
-  setContent({ value, collection, expiresAtMs }: Omit<KeyContent, 'stamp'>): void {
+  /** Has the later operations of the round, and `finish`, use the key's collection as it has been opened. */
+  onOpened(open: OpenCollection): void {
+    this.#collection = open;
+  }
+
+  /** Stores what Redis commands have written. The caller then assigns the new stamp. */
+  setCollection(collection: Collection | OpenCollection, expiresAtMs: number, isOfOtherType: boolean): void {
     const { head } = this;
-    this.wasEmpty ||= collection?.type !== this.collection?.type;
-    head.content = value === undefined ? SerialContent.tombstone : SerialContent.value;
+    this.wasEmpty ||= isOfOtherType;
+    head.content = SerialContent.value;
     head.expiresAtMs = expiresAtMs;
-    head.hasRoot = collection !== undefined;
-    this.#collection = collection as Collection | undefined;
-    if (value === undefined || head.hasRoot) this.value.length = 0;
-    else this.value.pointToWholeArray(value);
+    head.hasRoot = true;
+    this.#collection = collection;
+    this.value.length = 0;
+  }
+
+  /** Like `setCollection`. Undefined deletes the key. */
+  setString(text: string | undefined, expiresAtMs: number): void {
+    const { head } = this;
+    head.content = text === undefined ? SerialContent.tombstone : SerialContent.value;
+    head.expiresAtMs = expiresAtMs;
+    head.hasRoot = false;
+    this.#setValue(text ?? '');
+  }
+
+  #setValue(text: string): void {
+    const written = this.#written;
+    written.clearAndShrink();
+    written.reserve(text.length);
+    writeLatin1(written.bytes, 0, text);
+    this.value.point(written.bytes, written.view, 0, text.length);
   }
 
   /** The stored reply of the operation at `index` of the key's deduplication list; undefined if it was not kept. */
   storedReplyAt(index: number): Uint8Array | undefined {
-    const reply = this.#reader.value(this.remembered.replies?.[index] ?? '');
+    const reply = this.#writer.reader.value(this.remembered.replies?.[index] ?? '');
     return reply === '' ? undefined : Buffer.from(reply, 'latin1');
   }
 
@@ -247,7 +254,8 @@ export class ProposalDraft {
     head.isVote = true;
     // The stamp of a key that was never written is one replica's purge watermark, and is not stored.
     if (head.content === SerialContent.never) this.head.stampCounter = this.head.stampNode = 0;
-    if (head.hasRoot || remembered.replies !== undefined) this.#encodeCollectionRoot();
+    head.dropReplies();
+    if (head.hasRoot || remembered.replies !== undefined) this.#encodeCollectionAndReplies();
     if (!this.#isRegister || head.content !== SerialContent.value) return;
     const { view } = this.value.pointToWholeArray(new Uint8Array((1 + remembered.count) * REGISTER_NUMBER_BYTES));
     view.setBigInt64(0, this.number, true);
@@ -257,28 +265,22 @@ export class ProposalDraft {
   }
 
   /**
-   * Encodes the key's collection and the replies stored for retries as its value (the "root"). A deleted key keeps a
-   * root as long as it has such replies. A string has no root, so its replies are lost.
+   * A collection and the replies kept for retries are encoded as the key's value, the root. A deleted key keeps a root as
+   * long as it has such replies. A string has no root, so its replies go into the head.
    */
-  #encodeCollectionRoot(): void {
-    const { head, remembered, collection } = this;
+  #encodeCollectionAndReplies(): void {
+    const { head, remembered, collection: current } = this;
+    if (current === undefined && this.hasValue) {
+      if (this.keepsRepliesOfStrings) head.replies = remembered.encodeShortReplies();
+      return;
+    }
     const kept = remembered.replies?.slice(0, remembered.count) ?? [];
     const replies = kept.some(({ length }) => length !== 0) ? kept : [];
-    if (collection === undefined && head.content === SerialContent.value) return;
+    const collection = current instanceof OpenCollection ? current.commit(this.#writer) : current;
+    this.#collection = collection;
     head.hasRoot = collection !== undefined || replies.length !== 0;
-    const text = head.hasRoot ? encodeRoot({ collection, replies }, this.#addCollectionPage) : '';
-    const root = this.#root;
-    root.clearAndShrink();
-    root.reserve(text.length);
-    writeLatin1(root.bytes, 0, text);
-    this.value.point(root.bytes, root.view, 0, text.length);
+    this.#setValue(head.hasRoot ? encodeRoot({ collection, replies }, this.#writer) : '');
   }
-
-  readonly #addCollectionPage = (body: string): string => {
-    const name = this.#names.next();
-    this.pages.push({ name, body });
-    return name;
-  };
 
   /** Copies the finished draft into a standalone `SerialState`. Allocates, so it is not for the hot path. */
   toState(): SerialState {

@@ -4,7 +4,8 @@ import { POOLED_OPERATION_BUFFER_BYTES_MAX, POOLED_PAXOS_OBJECTS_MAX } from '../
 import { Span } from '../model/span.js';
 import type { ReplyTarget } from '../replies/replies.js';
 import type { ReplyContext } from '../replies/request.js';
-import { type ResultInEarlierProposal, SerialResult, type SlowScriptRun } from './result.js';
+import type { LongRun } from './long-run.js';
+import { type ResultInEarlierProposal, SerialResult } from './result.js';
 
 /**
  * The kind of a serial operation.
@@ -14,8 +15,18 @@ import { type ResultInEarlierProposal, SerialResult, type SlowScriptRun } from '
  * - `sum` reads a counter: the value of its register plus `amount`, the sum of its entries.
  * - `resolve` asks whether the operation with this id was applied, and cancels it if not.
  * - `settle` is maintenance by the node itself: it completes an undecided round and deletes an expired value.
+ * - `maintain` is too: it goes on with a checkpoint, and removes the expired keys of an atomic database.
  */
-export type SerialOperationKind = 'read' | 'change' | 'query' | 'execute' | 'add' | 'sum' | 'resolve' | 'settle';
+export type SerialOperationKind =
+  | 'read'
+  | 'change'
+  | 'query'
+  | 'execute'
+  | 'add'
+  | 'sum'
+  | 'resolve'
+  | 'settle'
+  | 'maintain';
 
 /** The least size of an operation's buffer from `spareBuffers`, so that one buffer serves scripts of all usual sizes. */
 const SPARE_BUFFER_BYTES: number = 64 * 1024;
@@ -84,7 +95,7 @@ export class SerialOperation {
    */
   readonly result: SerialResult = new SerialResult();
   proposed: ResultInEarlierProposal[] | undefined = undefined;
-  slow: SlowScriptRun | undefined = undefined;
+  long: LongRun | undefined = undefined;
   /** The next operation in the same `OperationList`, or in the pool's free list. */
   next: SerialOperation | undefined = undefined;
   #bytes: Uint8Array = new Uint8Array(0);
@@ -182,7 +193,8 @@ export class SerialOperation {
   clear(): void {
     this.target = undefined;
     this.proposed = undefined;
-    this.slow = undefined;
+    this.long?.cancel?.();
+    this.long = undefined;
     this.result.clear();
     if (this.#bytes.length <= POOLED_OPERATION_BUFFER_BYTES_MAX) return;
     spareBuffers.give(this.#bytes);

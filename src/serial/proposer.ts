@@ -2,10 +2,10 @@ import { type Ballot, Namespace, SerialContent, type SerialState } from '@memdb/
 import { NO_BASE } from '@memdb/protocol/internal';
 import type { ReplicaSet, ReplicaSets } from '../cluster/epochs/replica-sets.js';
 import { mayWakeWaiters } from '../collections/atomic-database.js';
-import { FORMAT_WITH_STREAMED_PROPOSALS } from '../model/cluster-format.js';
+import { FORMAT_WHOLE_REDIS, FORMAT_WITH_STREAMED_PROPOSALS } from '../model/cluster-format.js';
 import type { LamportClock } from '../model/lamport-clock.js';
 import { OPERATION_IDS_PER_PAXOS_ROUND_MAX, OPERATIONS_PER_PAXOS_ROUND_MAX } from '../model/limits.js';
-import { PageNameGenerator } from '../model/page.js';
+import type { Page } from '../model/page.js';
 import { RECORD_HEADER_BYTES, RecordKind } from '../model/record.js';
 import type { Turn } from '../ports/turn.js';
 import type { OutgoingStream } from '../replicas/outgoing-stream.js';
@@ -59,7 +59,7 @@ export class Proposer {
 
   constructor(options: ProposerOptions, retention: OperationIdRetention) {
     this.#options = options;
-    this.draft = new ProposalDraft(options.commands.pages, new PageNameGenerator(options.self, options.generation));
+    this.draft = new ProposalDraft(options.commands.writer);
     this.#retention = retention;
   }
 
@@ -202,13 +202,14 @@ export class Proposer {
     );
     round.wakesWaiters = (draft.wasEmpty || draft.isWritten) && mayWakeWaiters(draft.collection?.type, draft.wasEmpty);
     round.readyKeys = draft.readyKeys.length === 0 ? undefined : new Set(draft.readyKeys);
-    const slow = waiting.first?.slow;
-    if (slow !== undefined) slow.content ??= draft.snapshotOfFinishedContent();
+    const long = waiting.first?.long;
+    if (long !== undefined) long.content ??= draft.snapshot(options.commands.absencesOf(round.hash, draft));
   }
 
   #finishProposal(round: Round, ballot: number): void {
     const { self, generation, lamport } = this.#options;
     const { head } = this.draft;
+    this.draft.keepsRepliesOfStrings = this.#options.sets.format >= FORMAT_WHOLE_REDIS;
     this.draft.finish();
     head.acceptedCounter = ballot;
     head.acceptedNode = head.promisedNode = self;
@@ -227,10 +228,7 @@ export class Proposer {
     const { head, remembered, value, pages } = this.draft;
     const { members } = set;
     if (!this.#canAcceptLocally || !(this.#supportsStreamedProposals || members.length === 1)) return 0;
-    for (let at = 0; at < pages.length; at++) {
-      if (store.appendPage(hash, pages[at]) === 0) return 0;
-      this.#replicateAppendedRecord(set);
-    }
+    for (let at = 0; at < pages.length; at++) if (!this.logPage(set, hash, pages[at])) return 0;
     const operations = remembered.span;
     const bytes = RECORD_HEADER_BYTES + key.length + head.bytes + operations.length + value.length;
     // Like a repair, consensus may exceed the memory limit.
@@ -238,6 +236,13 @@ export class Proposer {
     const lsn = store.appendPaxosState(namespace, hash, key, head, operations, value);
     this.#replicateAppendedRecord(set);
     return lsn;
+  }
+
+  /** Appends a page to the log and to the streams. Returns false if there is no room. */
+  logPage(set: ReplicaSet, hash: number, page: Page): boolean {
+    if (this.#options.store.appendPage(hash, page) === 0) return false;
+    this.#replicateAppendedRecord(set);
+    return true;
   }
 
   #replicateAppendedRecord({ members }: ReplicaSet): void {

@@ -5,12 +5,15 @@ import {
   SERIAL_OPERATIONS_MAX,
   SERIAL_OPERATIONS_MIN,
   SerialVerdict,
+  textBytes,
   viewOf,
   writeCounter,
 } from '@memdb/protocol';
 import type { SerialHead } from '@memdb/protocol/internal';
 import type { ReplyKeptForRetry } from '../collections/collection.js';
+import { CHILDLESS_PAGE_PREFIX, PageBodyParser, sized } from '../collections/tree-node.js';
 import { OPERATION_IDS_PER_PAXOS_ROUND_MAX } from '../model/limits.js';
+import { latin1Of } from '../model/page.js';
 import { Span } from '../model/span.js';
 import type { SerialOperation } from './operation.js';
 
@@ -24,6 +27,10 @@ const IDS_DROPPED_PER_OPERATION_MAX = 4;
  * operation, and two for the versions on which the round builds).
  */
 const CAPACITY: number = SERIAL_OPERATIONS_MAX + OPERATION_IDS_PER_PAXOS_ROUND_MAX + 2;
+
+/** A key with a string keeps this many bytes of replies, since each round writes them all again. */
+const REPLIES_OF_STRING_BYTES_MAX: number = 16 * 1024;
+const NO_BYTES = new Uint8Array(0);
 
 const ENTRY_BYTES = APPLIED_OPERATION_BYTES;
 const SESSION_LOW_OFFSET = 8;
@@ -92,6 +99,25 @@ export class DeduplicationList {
   setReply(index: number, reply: string): void {
     this.replies ??= new Array<ReplyKeptForRetry>(this.count).fill('');
     this.replies[index] = reply;
+  }
+
+  /** The replies for the head of a string's state: the newest that fit. Empty if there are none. */
+  encodeShortReplies(): Uint8Array {
+    let text = '';
+    let bytes = 0;
+    for (let index = this.count - 1; index >= 0; index--) {
+      const reply = this.replies?.[index];
+      const fits = typeof reply === 'string' && bytes + reply.length <= REPLIES_OF_STRING_BYTES_MAX;
+      if (fits) bytes += reply.length;
+      text = sized(fits ? reply : '') + text;
+    }
+    return bytes === 0 ? NO_BYTES : textBytes(text);
+  }
+
+  decodeReplies(bytes: Uint8Array): void {
+    const body = new PageBodyParser(CHILDLESS_PAGE_PREFIX + latin1Of(bytes, 0, bytes.length));
+    this.replies = [];
+    while (this.replies.length < this.count) this.replies.push(body.isAtEnd ? '' : body.sized());
   }
 
   /** The outcome (a `SerialVerdict`) of the remembered operation at `index`. */

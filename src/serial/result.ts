@@ -1,6 +1,4 @@
 import { viewOf } from '@memdb/protocol';
-import type { CommandsOutcome } from '../collections/executor.js';
-import type { KeyContent } from '../model/apply-change.js';
 import { Span } from '../model/span.js';
 
 /**
@@ -99,18 +97,4 @@ export interface ResultInEarlierProposal {
   readonly counter: number;
   readonly node: number;
   readonly result: SerialResult;
-}
-
-/**
- * The state of an operation whose script is too slow to run within a Paxos round. It runs between two rounds, and its
- * outcome is used only if the key has not changed meanwhile.
- */
-export interface SlowScriptRun {
-  /**
-   * The key's content that the script runs on; undefined until the current Paxos proposal, which omits the script, is
-   * built.
-   */
-  content: KeyContent | undefined;
-  isStarted: boolean;
-  outcome: CommandsOutcome | undefined;
 }

@@ -22,11 +22,14 @@ import type { Span } from '../model/span.js';
 import type { Random } from '../ports/random.js';
 import type { Timer, Timers } from '../ports/timers.js';
 import type { Zones } from '../replicas/zones.js';
+import type { LongKeys } from '../replies/long-keys.js';
 import type { ReplyError } from '../replies/replies.js';
 import type { Trace, Traces } from '../replies/traces.js';
 import { unavailable } from '../replies/write-errors.js';
 import { isReplyError, type OnAnswer, type SerialAcceptor } from './acceptor.js';
 import { applyOperation } from './apply.js';
+import type { Progress } from './commands.js';
+import type { LongRunner } from './long-runner.js';
 import type { SerialOperation } from './operation.js';
 import type { MissingPageFetcher } from './page-pulls.js';
 import type { Proposer, ProposerOptions } from './proposer.js';
@@ -49,6 +52,7 @@ export interface RoundOptions extends ProposerOptions {
   readonly traces: Traces;
   readonly acceptor: SerialAcceptor;
   readonly pulls: MissingPageFetcher;
+  readonly longKeys: LongKeys;
   /**
    * Called to wake the clients that wait for elements of a key, or of the key `name` in the atomic database with that
    * root key. `key` is valid during the call only.
@@ -60,6 +64,7 @@ export interface RoundOptions extends ProposerOptions {
 export interface SerialContext {
   readonly options: RoundOptions;
   readonly proposer: Proposer;
+  readonly longRunner: LongRunner;
   majorityOf(set: ReplicaSet): Quorum;
   /** The reachable replicas, as a bit mask. */
   reachable(set: ReplicaSet): number;
@@ -99,7 +104,7 @@ export interface SerialContext {
 
 /**
  * The phase of the current Paxos attempt on a key. `due` means scheduled to start, `waiting` means backing off, and
- * `running` that a slow script runs.
+ * `running` that the first operation's `LongRun` is under way.
  */
 type Phase = 'idle' | 'due' | 'reading' | 'preparing' | 'accepting' | 'waiting' | 'running';
 
@@ -168,6 +173,15 @@ export class RoundDriver extends Round {
       hasOperationOfSession(this.waiting.first, session, reads, writes) ||
       hasOperationOfSession(this.batch.first, session, reads, writes)
     );
+  }
+
+  /** Whether an operation is here that no client waits for. */
+  get hasOwnOperation(): boolean {
+    return [this.batch, this.waiting].some(({ first }) => {
+      let operation = first;
+      while (operation?.target !== undefined) operation = operation.next;
+      return operation !== undefined;
+    });
   }
 
   /**
@@ -246,17 +260,20 @@ export class RoundDriver extends Round {
   /** Fails operations that are past their deadline, and begins another attempt if acceptors do not answer. */
   sweep(nowMs: number): void {
     const context = this.#context;
+    const isOverdue = ({ deadlineMs }: SerialOperation): boolean =>
+      context.options.longKeys.isOverdue(this.hash, deadlineMs, nowMs);
     for (let operation = this.batch.first; operation !== undefined; operation = operation.next) {
       // The operation stays in the round, but its result is discarded.
-      if (operation.deadlineMs <= nowMs) context.expire(operation);
+      if (isOverdue(operation)) context.expire(operation);
     }
     let due = this.waiting.first;
-    while (due !== undefined && due.deadlineMs > nowMs) due = due.next;
-    if (due !== undefined) this.#failQueuedOperations(({ deadlineMs }) => deadlineMs <= nowMs);
+    while (due !== undefined && !isOverdue(due)) due = due.next;
+    if (due !== undefined) this.#failQueuedOperations(isOverdue);
     if (this.size === 0) {
       this.#abortAttempt();
       this.#scheduleAttemptOrGoIdle();
-    } else if (!this.#isAwaitingReplies) return;
+    } else if (this.#phase === 'running') this.#scheduleAttemptOrGoIdle();
+    else if (!this.#isAwaitingReplies) return;
     // Too few acceptors remain for a quorum, so waiting cannot help.
     else if (!this.isQuorum(this.#answeredOrPendingMask)) this.#retryInHigherBallot();
     // Unless a reachable replica was not asked, or has refused, another attempt would only add load to slow disks.
@@ -303,9 +320,9 @@ export class RoundDriver extends Round {
   #scheduleAttemptOrGoIdle(): void {
     const context = this.#context;
     const { first } = this.waiting;
-    if (first?.slow?.content !== undefined && first.slow.outcome === undefined) {
+    if (first?.long?.content !== undefined && !first.long.hasEnded) {
       this.#phase = 'running';
-      context.options.commands.startSlowScript(first, first.slow, first.slow.content, this.#onSlowScriptEnded);
+      context.longRunner.start(first, first.long, first.long.content, this.#onLongRunEnded);
       return;
     }
     if (first !== undefined) {
@@ -320,7 +337,7 @@ export class RoundDriver extends Round {
     context.done(this);
   }
 
-  readonly #onSlowScriptEnded = (): void => {
+  readonly #onLongRunEnded = (): void => {
     if (this.#phase === 'running') this.#scheduleAttemptOrGoIdle();
   };
 
@@ -364,28 +381,33 @@ export class RoundDriver extends Round {
     const state = decidedStateOfQuorum(this.#answers, context.options.turn.wallMs);
     if (state !== undefined && includesReadOnlyCommands(this.batch.first) && !this.#ensurePagesOrAbortAttempt(state))
       return;
-    if (state !== undefined && this.#applyReads(state)) {
-      this.#replyToBatchedOperations();
-      return;
-    }
+    const progress = state === undefined ? 'round' : this.#answerReads(state);
     this.#requeueBatchedOperations();
-    this.#attempts = 1;
+    if (progress === 'round') this.#attempts = 1;
     this.#scheduleAttemptOrGoIdle();
   }
 
-  /** Sets the results of the batch from a decided state. Returns false if one of its reads needs a Paxos round. */
-  #applyReads(state: SerialState): boolean {
-    const { options, proposer } = this.#context;
-    const { draft } = proposer;
+  /** Answers the batch from a decided state, up to the first read that cannot be answered at once. */
+  #answerReads(state: SerialState): Progress {
+    const context = this.#context;
+    const { commands } = context.options;
+    const { draft } = context.proposer;
     draft.loadState(this.namespace, state);
-    for (let operation = this.batch.first; operation !== undefined; operation = operation.next) {
-      if (operation.task !== 'query') applyOperation(draft, operation, options);
+    for (let operation = this.batch.first; operation !== undefined; operation = this.batch.first) {
+      if (operation.task !== 'query') applyOperation(draft, operation, context.options);
       else {
         operation.result.set('applied', state.stamp.counter, state.stamp.node);
-        if (!options.commands.apply(draft, operation, false)) return false;
+        const progress = commands.apply(draft, operation, false);
+        if (progress !== 'done') {
+          if (operation.long !== undefined)
+            operation.long.content ??= draft.snapshot(commands.absencesOf(this.hash, draft));
+          return progress;
+        }
       }
+      context.answer(operation, this);
+      this.#releaseOperation(this.batch.shift() as SerialOperation);
     }
-    return true;
+    return 'done';
   }
 
   /**
@@ -592,6 +614,12 @@ export class RoundDriver extends Round {
       this.#timer = undefined;
       this.#scheduleAttemptOrGoIdle();
     });
+  }
+
+  /** Ends the driver's work for good. */
+  close(): void {
+    this.waiting.first?.long?.cancel?.();
+    this.stop();
   }
 
   stop(): void {

@@ -7,6 +7,7 @@ import { OPERATIONS_AWAITING_EPOCH_MAX, PENDING_PAXOS_VALUE_BYTES_MAX } from '..
 import type { Turn } from '../ports/turn.js';
 import type { Zones } from '../replicas/zones.js';
 import type { Forwarder, PaxosForwardingCallbacks } from '../replies/forwarder.js';
+import type { LongKeys } from '../replies/long-keys.js';
 import type { ReplyContext, Request } from '../replies/request.js';
 import { TOO_MANY_AWAITING_NEW_REPLICA_ERROR } from '../replies/serial-errors.js';
 import { CLOCK_LEASE_EXHAUSTED } from '../replies/write-errors.js';
@@ -30,6 +31,7 @@ export interface SerialRouterOptions {
   readonly forwarder: Forwarder<SerialOperation>;
   readonly coordinator: SerialCoordinator;
   readonly pulls: MissingPageFetcher;
+  readonly longKeys: LongKeys;
   /** The connection to each peer, indexed by member number. */
   readonly links: readonly (PeerLink | undefined)[];
 }
@@ -265,6 +267,10 @@ export class SerialRouter implements PaxosForwardingCallbacks<SerialOperation> {
     if (source !== 0 && coordinator.roundDriverOf(operation) === undefined) return source;
     const chosen = isChosen ? this.#proposerOfRoutedOperation(operation) : 0;
     if (chosen !== 0) return chosen;
+    // A round of another node would make that work worthless.
+    const worker = operation.namespace === Namespace.key ? this.#options.longKeys.workerOf(hash) : 0;
+    if (worker !== 0 && this.isLiveReplica(worker, hash) && coordinator.roundDriverOf(operation) === undefined)
+      return worker;
     const supportsOpenings = sets.format >= FORMAT_WITH_STREAMED_PROPOSALS;
     if (supportsOpenings && ballots.isContended(hash, turn.nowMs)) return this.#proposerOfContendedKey(operation);
     if (coordinator.roundDriverOf(operation) !== undefined) return self;

@@ -61,10 +61,10 @@ export class SerialMaintenance {
   }
 
   /**
-   * Whether this node is responsible for deleting the Paxos-managed key whose record is at `offset`: it is the key's
+   * Whether this node looks after the serial key whose record is at `offset`: it is the key's
    * current proposer or, if that one is down, the first live replica.
    */
-  isResponsibleForDeleting({ view }: Segment, offset: number, hash: number): boolean {
+  isResponsibleFor({ view }: Segment, offset: number, hash: number): boolean {
     const { self, sets, router } = this.#options;
     const driver = readPaxosHeaderIntoScratch(view, offset).promisedNode;
     return (

@@ -20,6 +20,7 @@ import { PER_KEY_ORDERING_QUEUE_BYTES_MAX } from '../model/limits.js';
 import { Span } from '../model/span.js';
 import type { Zones } from '../replicas/zones.js';
 import type { Forwarder } from '../replies/forwarder.js';
+import type { LongKeys } from '../replies/long-keys.js';
 import type { Replies, ReplyError, ReplyTarget } from '../replies/replies.js';
 import type { ReplyContext, Request } from '../replies/request.js';
 import type { Traces } from '../replies/traces.js';
@@ -44,6 +45,7 @@ export interface KeyRouterOptions {
   readonly store: Store;
   readonly replies: Replies;
   readonly traces: Traces;
+  readonly longKeys: LongKeys;
 }
 
 /** An operation that is queued behind an earlier one on the same key, or until eviction has freed memory. */
@@ -231,8 +233,6 @@ export class KeyRouter {
     const { hash } = keyValue;
     const { session } = request.target;
     const isWrite = opcode === Opcode.set || opcode === Opcode.delete;
-    if (request.precedesWrite && !this.#canBeginWithoutReordering(session, hash, true, false, self, false))
-      return false;
     if (consistency !== Consistency.serial || opcode === Opcode.quorumGet) {
       const set = sets.ofHash(hash);
       // By this node's older epoch, a forwarded request might go back to its sender. It waits for the newer epoch.
@@ -359,7 +359,9 @@ export class KeyRouter {
   /** Fails the waiting operations that are past their deadline. */
   sweep(nowMs: number): void {
     for (const queue of this.#queues.all()) {
-      const due = queue.waiting.filter(({ deadlineMs }) => deadlineMs <= nowMs);
+      const due = queue.waiting.filter(({ deadlineMs }) =>
+        this.#options.longKeys.isOverdue(queue.hash, deadlineMs, nowMs),
+      );
       if (due.length === 0) continue;
       queue.waiting = queue.waiting.filter(({ deadlineMs }) => deadlineMs > nowMs);
       for (const { bytes, fail } of due) {

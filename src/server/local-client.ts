@@ -2,7 +2,6 @@ import {
   briefCopy,
   type ChangeReply,
   type CommandsReply,
-  type CommandWords,
   Consistency,
   decodeChangeReply,
   decodeCommandsReply,
@@ -10,7 +9,6 @@ import {
   decodeErrorBody,
   decodeScanReply,
   decodeWatchReply,
-  encodedCommandsBytes,
   encodeScanRequest,
   Flag,
   FRAME_HEADER_BYTES,
@@ -30,7 +28,6 @@ import {
   viewOf,
   type WatchReply,
   type WatchRequest,
-  writeCommands,
 } from '@memdb/protocol';
 import type { KeyContent } from '../model/apply-change.js';
 import { COLLECTION_VALUE, readSummary } from '../model/page.js';
@@ -115,24 +112,6 @@ export class LocalClient implements ReplyTarget {
     this.#operations.run(fillKeyRequest(request, consistency, key, NO_BYTES));
   }
 
-  /**
-   * Reads a key from one replica as the first step of a read-modify-write, after all earlier operations of the session
-   * on that key. If this node can answer at once, `receiver` is called before the method returns.
-   */
-  getBeforeWrite(key: Uint8Array, receiver: ResultReceiver<KeyContent>): void {
-    const { out } = this;
-    const start = out.end;
-    const request = this.#beginCall(Opcode.get, decodeKeyContent, receiver);
-    const { correlation } = request;
-    request.returnsExpiry = true;
-    request.precedesWrite = true;
-    this.#operations.run(fillKeyRequest(request, Consistency.one, key, NO_BYTES));
-    if (out.end === start || frameCorrelation(out.view, start) !== correlation) return;
-    if (start + frameBytes(out.view, start) !== out.end) return;
-    this.#deliverReply(out.bytes, out.view, start);
-    out.end = start;
-  }
-
   contains(key: Uint8Array, consistency: number, receiver: ResultReceiver<boolean>): void {
     this.#operations.run(
       fillKeyRequest(this.#beginCall(Opcode.contains, decodeIsKeyPresent, receiver), consistency, key, NO_BYTES),
@@ -166,23 +145,26 @@ export class LocalClient implements ReplyTarget {
     this.#operations.runSerially(request, SCRATCH_OPERATION);
   }
 
-  /** Runs encoded Redis commands on a key. Unless `isWrite`, they may only read. */
+  /** Runs the Redis commands that `encode` appends on a key. Unless `isWrite`, they may only read. */
   execute(
     key: Uint8Array,
-    commands: readonly CommandWords[],
-    version: number,
+    encode: (out: OutgoingBuffer) => void,
     isWrite: boolean,
     receiver: ResultReceiver<CommandsReply>,
   ): void {
     const call = this.#beginCall(isWrite ? Opcode.execute : Opcode.query, decodeCommandsReply, receiver);
     const request = fillKeyRequest(call, Consistency.serial, key, NO_BYTES);
-    const length = encodedCommandsBytes(commands);
-    const at = KEY_AND_VALUE_BUFFER.reserve(length);
-    const { bytes, view } = KEY_AND_VALUE_BUFFER;
-    writeCommands(bytes, view, at, commands, version);
-    SCRATCH_OPERATION.reset(isWrite ? 'execute' : 'query', Namespace.key).change.value.point(bytes, view, at, length);
-    SCRATCH_OPERATION.key.point(KEY_AND_VALUE_BUFFER.bytes, KEY_AND_VALUE_BUFFER.view, 0, key.length);
+    encode(KEY_AND_VALUE_BUFFER);
+    const { bytes, view, end } = KEY_AND_VALUE_BUFFER;
+    SCRATCH_OPERATION.reset(isWrite ? 'execute' : 'query', Namespace.key).change.value.point(
+      bytes,
+      view,
+      key.length,
+      end - key.length,
+    );
+    SCRATCH_OPERATION.key.point(bytes, view, 0, key.length);
     this.#operations.runSerially(request, SCRATCH_OPERATION);
+    KEY_AND_VALUE_BUFFER.clearAndShrink();
   }
 
   /** Reads a counter at consistency `quorum`. */
@@ -227,7 +209,6 @@ export class LocalClient implements ReplyTarget {
     request.deadlineMs = this.#operations.deadlineOf(0);
     request.token = this.#getSessionToken();
     request.returnsExpiry = false;
-    request.precedesWrite = false;
     request.expiresAtMs = 0;
     return request;
   }

@@ -120,7 +120,12 @@ export class Operations {
    * Hot path.
    */
   get hasCollections(): boolean {
-    return (this.#options.replication()?.sets.format ?? 0) >= FORMAT_COLLECTIONS;
+    return this.format >= FORMAT_COLLECTIONS;
+  }
+
+  /** The cluster's format; 0 until the node serves. Hot path. */
+  get format(): number {
+    return this.#options.replication()?.sets.format ?? 0;
   }
 
   /** Why a message cannot be published, or a channel subscribed to, now; undefined if it can. */

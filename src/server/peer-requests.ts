@@ -41,6 +41,7 @@ import type { AntiEntropyResponder } from '../replicas/anti-entropy/responder.js
 import { IncomingStream } from '../replicas/incoming-stream.js';
 import type { Purger } from '../replicas/purge/purger.js';
 import type { HeldReplies } from '../replies/held-replies.js';
+import { type LongKeys, WORKING_BYTES } from '../replies/long-keys.js';
 import { type Replies, refusal } from '../replies/replies.js';
 import type { Traces } from '../replies/traces.js';
 import type { SerialAcceptor } from '../serial/acceptor.js';
@@ -77,6 +78,7 @@ export interface PeerRequestsOptions {
   readonly pulls: () => MissingPageFetcher | undefined;
   readonly broker: Broker;
   readonly questions: PeerQuestions;
+  readonly longKeys: () => LongKeys | undefined;
   readonly redisPorts: PeerRedisPorts;
   readonly antiEntropy: AntiEntropyResponder;
   readonly scanPages: () => ScanPages | undefined;
@@ -146,6 +148,10 @@ export class PeerRequests {
         else if (opcode === Opcode.pageFetch) this.#admitOrRefuseRequest(session, view, start);
         return;
       }
+      case 'long-keys':
+        if (end - body !== WORKING_BYTES) throw new ProtocolError('bad-request', body, 'working is cut');
+        this.#options.longKeys()?.onNotice(this.#options.numberOf(session.identity ?? ''), view.getUint32(body, true));
+        return;
       case 'messages':
         if (opcode !== Opcode.interest) throw new ProtocolError('bad-request', start, 'a message is no request');
         this.#options.broker.onPeerSubscriptions(session, correlation, bytes, view, body, end);

@@ -37,12 +37,14 @@ import { StreamPositions } from '../replicas/stream-positions.js';
 import { Zones } from '../replicas/zones.js';
 import { Forwarder } from '../replies/forwarder.js';
 import type { HeldReplies } from '../replies/held-replies.js';
+import { LongKeys } from '../replies/long-keys.js';
 import type { OperationLog } from '../replies/operation-log.js';
 import type { Replies } from '../replies/replies.js';
 import { Traces } from '../replies/traces.js';
 import { NODE_REMOVED } from '../replies/write-errors.js';
 import { SerialAcceptor } from '../serial/acceptor.js';
 import { Ballots } from '../serial/ballots.js';
+import { CollectionMaintenance } from '../serial/collection-maintenance.js';
 import { ProposalCommandRunner } from '../serial/commands.js';
 import { SerialCoordinator } from '../serial/coordinator.js';
 import type { SerialOperation } from '../serial/operation.js';
@@ -75,6 +77,8 @@ export interface ReplicationComponentsOptions {
   readonly operationsMax: number;
   readonly purgePace: PurgeTiming;
   readonly executor: CommandExecutor;
+  readonly replayStepsMax: number;
+  readonly requestTimeoutMs: () => number;
   /** Wakes the clients that wait for elements of a key, or of the key `name` in the atomic database with that root key. */
   readonly onElements: (key: Span, name: string) => void;
   /** The connection to each peer, indexed by member number. */
@@ -104,7 +108,9 @@ export class ReplicationComponents {
     readonly pulls: MissingPageFetcher;
   };
   readonly #serialMaintenance: SerialMaintenance;
+  readonly #collectionMaintenance: CollectionMaintenance;
   readonly keys: KeyRouter;
+  readonly longKeys: LongKeys;
   readonly antiEntropy: AntiEntropy;
   readonly purger: Purger;
   readonly #expiry: Expiry;
@@ -139,7 +145,9 @@ export class ReplicationComponents {
     const { replies, turn, eviction } = options;
     const onOwnWritesRecovered = (): void => this.onOwnWritesRecovered();
     const traces = new Traces({ ...options, log: options.operationLog });
-    const forwarder = new Forwarder<SerialOperation>({ ...options, traces });
+    const longKeys = new LongKeys(options);
+    const forwarder = new Forwarder<SerialOperation>({ ...options, traces, longKeys });
+    this.longKeys = longKeys;
     this.traces = traces;
     this.forwarder = forwarder;
     const ballots = new Ballots(sets.partitions, store.lastLsn, zones);
@@ -147,7 +155,8 @@ export class ReplicationComponents {
     const shared = {
       ...options,
       pulls,
-      commands: new ProposalCommandRunner(options.executor, store, pulls),
+      commands: new ProposalCommandRunner({ ...options, sets, pulls }),
+      longKeys,
       sets,
       zones,
       streams,
@@ -163,6 +172,11 @@ export class ReplicationComponents {
     const router = new SerialRouter({ ...shared, coordinator });
     this.serial = { acceptor, coordinator, router, pulls };
     this.#serialMaintenance = new SerialMaintenance({ ...shared, coordinator, router });
+    this.#collectionMaintenance = new CollectionMaintenance({
+      ...shared,
+      coordinator,
+      serial: this.#serialMaintenance,
+    });
 
     this.writes = new KeyWrites({
       ...shared,
@@ -519,6 +533,7 @@ export class ReplicationComponents {
     const { turn, timers } = this.#options;
     const { nowMs } = turn;
     this.zones.sweep(nowMs);
+    this.longKeys.sweep(nowMs);
     this.writes.expire(nowMs);
     this.#options.held.expire(nowMs);
     this.reads.sweep(nowMs);
@@ -532,6 +547,7 @@ export class ReplicationComponents {
     this.serial.router.sweep(nowMs);
     this.serial.pulls.sweep(nowMs);
     this.#serialMaintenance.tick(nowMs);
+    this.#collectionMaintenance.tick(nowMs);
     this.keys.sweep(nowMs);
     this.#periodicCheckTimer = timers.start(SWEEP_INTERVAL_MS, this.#runPeriodicChecks);
   };

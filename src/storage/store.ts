@@ -305,9 +305,18 @@ export class Store {
     return this.keys >= entriesMax + (this.#options.eviction === 'reject' ? 0 : allowedKeyCountOvershoot(entriesMax));
   }
 
-  /** Bytes that count against the memory limit: the resident memory of the log's segments, plus the index. */
+  /** The memory of the collections that this node keeps open as their proposer. */
+  openKeyBytes = 0;
+
+  /** Bytes that count against the memory limit: the resident memory of the log's segments, the index, and open keys. */
   get accountedBytes(): number {
-    return this.#log.touchedBytes + this.#compactor.outputBytes + this.#directory.index.bytes + this.pages.indexBytes;
+    return (
+      this.#log.touchedBytes +
+      this.#compactor.outputBytes +
+      this.#directory.index.bytes +
+      this.pages.indexBytes +
+      this.openKeyBytes
+    );
   }
 
   /**
@@ -510,9 +519,9 @@ export class Store {
     return lsn;
   }
 
-  /** The most bytes of collection pages that one operation may write: as many as fit into one log segment. */
-  get pageBytesPerOperationMax(): number {
-    return this.#options.segmentBytes;
+  /** The longest record that fits into a segment. */
+  get recordBytesMax(): number {
+    return this.#log.recordBytesMax;
   }
 
   /**

@@ -1,9 +1,18 @@
 import test from 'ava';
-import { Collection, decodeRoot, encodeRoot } from '../../src/collections/collection.js';
+import { decodeRoot, encodeRoot } from '../../src/collections/collection.js';
 import { PageReader } from '../../src/collections/page-reader.js';
+import { PageWriter } from '../../src/collections/page-writer.js';
 import { Tree } from '../../src/collections/tree.js';
 import { PAGE_BYTES } from '../../src/model/limits.js';
 import { PageNameGenerator } from '../../src/model/page.js';
+
+function writeAndRead(tree: Tree, writer: PageWriter, bodies: Map<string, string>): Tree {
+  const top = tree.freeze();
+  writer.writeBelow(top);
+  for (const { name, body } of writer.pages) bodies.set(name, body);
+  const root = encodeRoot({ collection: { type: 1, bytes: top.size, top }, replies: [] });
+  return new Tree(writer.reader, decodeRoot(root).collection?.top);
+}
 
 /** A store of pages, and `commit`, which writes a tree and reads it back as the next round would. */
 function pageStore() {
@@ -12,13 +21,10 @@ function pageStore() {
   const pages = new PageReader({ read: (name) => bodies.get(name) });
   const written: string[] = [];
   const commit = (tree: Tree): Tree => {
-    const root = encodeRoot({ collection: new Collection(1, tree), replies: [] }, (body) => {
-      const name = names.next();
-      bodies.set(name, body);
-      written.push(body);
-      return name;
-    });
-    return decodeRoot(root, pages).collection?.tree.fork() ?? new Tree(pages);
+    const writer = new PageWriter(pages, () => names.next(), Number.POSITIVE_INFINITY);
+    const stored = writeAndRead(tree, writer, bodies);
+    written.push(...writer.pages.map(({ body }) => body));
+    return stored;
   };
   return { empty: new Tree(pages), commit, written };
 }
@@ -119,12 +125,7 @@ test('pages that a write replaces leave the cache, and the others stay', (t) => 
   });
   const built = new Tree(pages);
   for (let key = 100; key < 200; key++) built.put(`${key}`, 'v'.repeat(100));
-  const root = encodeRoot({ collection: new Collection(1, built), replies: [] }, (body) => {
-    const name = names.next();
-    bodies.set(name, body);
-    return name;
-  });
-  const stored = decodeRoot(root, pages).collection?.tree as Tree;
+  const stored = writeAndRead(built, new PageWriter(pages, () => names.next(), Number.POSITIVE_INFINITY), bodies);
   const before = entriesOf(stored);
   reads = 0;
   stored.fork().put('150', 'new');

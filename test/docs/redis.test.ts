@@ -5,6 +5,6 @@ import { COMMANDS } from '../../src/redis/commands/table.js';
 test('docs/redis.md names every command', (t) => {
   const text = readFileSync(new URL('../../../docs/redis.md', import.meta.url), 'utf8');
   const [, commands = ''] = text.split('\n## Commands\n');
-  const missing = [...COMMANDS.keys()].filter((name) => !commands.includes(`\`${name.toUpperCase()}\``));
+  const missing = COMMANDS.map(({ name }) => name).filter((name) => !commands.includes(`\`${name.toUpperCase()}\``));
   t.deepEqual(missing, []);
 });

@@ -117,7 +117,7 @@ async function start(t: ExecutionContext, keys: KeyRing = keysOfAllKinds()) {
     grpcListen: { host: '127.0.0.1', port: 0 },
     commands: (db, keyCount, database, keyId) => {
       const rights = () => (keyId === undefined ? undefined : keys.rights(keyId));
-      return new HttpCommands(db, { nowMs: Date.now, scripts, keyCount, database, rights });
+      return new HttpCommands(db, { nowMs: Date.now, local: scripts, keyCount, database, rights });
     },
   });
   t.teardown(() => manager.close());

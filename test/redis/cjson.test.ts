@@ -80,10 +80,10 @@ test("cjson decodes a text during which Lua's memory grows", (t) => {
     redis.call('ping') local list = cjson.decode(text) redis.call('ping')
     return list[30000].a .. list[30001]`);
   const machine = new ScriptMachine(compileLua(readLua()));
-  const call = { keys: [], arguments: [Buffer.alloc(1e6)], isReadOnly: false };
+  const call = { keys: [], arguments: ['\0'.repeat(1e6)], isReadOnly: false };
   const sizes: number[] = [];
   const request = { script: { source, sha: '' }, call, seed: 1, wantsCompiled: false };
   const { reply } = machine.run(request, () => sizes.push(machine.memoryBytes), STEPS_UNLIMITED);
-  t.is(`${reply}`, '\n0.5');
+  t.is(reply, '\n0.5');
   t.true(sizes[1] > sizes[0]);
 });

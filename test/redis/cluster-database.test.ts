@@ -2,6 +2,7 @@ import test from 'ava';
 import { COMMANDS } from '../../src/redis/commands/table.js';
 import { managerApp } from '../harness/support/manager-app.js';
 import { RealNode } from '../harness/support/real-node.js';
+import { COMMAND_EXAMPLES } from './support/command-examples.js';
 import { connectionAt } from './support/connection.js';
 import { ENTRY_POINTS, httpEntryPoint, realScripts } from './support/entry-points.js';
 import { nativeClientAt } from './support/node-client.js';
@@ -173,8 +174,10 @@ test('over HTTP, a failed script is reported as not applied only if it has writt
 });
 
 test('the table of expected replies covers every key command that does not block', (t) => {
-  const named = TABLE.flatMap(([lines]) => lines.split(', ').map((line) => line.split(' ')[0].toLowerCase()));
-  const onKeys = [...COMMANDS.values()].filter((one) => (one.kind === 'server' ? one.isAboutAllKeys : one.keys[0] > 0));
+  const named = [...TABLE, ...COMMAND_EXAMPLES].flatMap(([lines]) =>
+    lines.split(', ').map((line) => line.split(' ')[0].toLowerCase()),
+  );
+  const onKeys = COMMANDS.filter((one) => (one.isListing ? one.steps : one.keys[0] > 0 || one.order === 'alone'));
   t.deepEqual(
     onKeys.filter(({ name, flags }) => !named.includes(name) && !flags.includes('blocking')).map(({ name }) => name),
     [],

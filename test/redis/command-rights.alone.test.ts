@@ -1,6 +1,6 @@
 import { setTimeout } from 'node:timers/promises';
 import test from 'ava';
-import { commandsOfDatabase } from '../../src/redis/commands/atomic/table.js';
+import { COMMANDS } from '../../src/redis/commands/table.js';
 import { redisPassword } from '../../src/redis/endpoint/password.js';
 import {
   AREAS,
@@ -24,8 +24,7 @@ import {
 
 test('every Redis command has a row in the table of rights', (t) => {
   const rows = [...COMMANDS_ON_NAMES, ...COMMANDS_OF_CONNECTIONS, ...LISTINGS, ...FLUSHES, ...OPEN_COMMANDS];
-  const all = new Set([...commandsOfDatabase(0).keys(), ...commandsOfDatabase(16).keys()]);
-  t.deepEqual([...new Set([...rows.map(([name]) => name), 'memdb.versions'])].sort(), [...all].sort());
+  t.deepEqual([...new Set(rows.map(([name]) => name))].sort(), COMMANDS.map(({ name }) => name).sort());
 });
 
 // The other kinds of key are in command-rights.extended.test.ts.

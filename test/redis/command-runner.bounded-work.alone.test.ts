@@ -1,9 +1,9 @@
 import { MemDbError } from '@memdb/client';
 import test from 'ava';
 import { TcpTransport } from '../../src/platform/network/tcp-transport.js';
-import type { ServerCommand, ServerContext } from '../../src/redis/commands/command.js';
+import type { Door } from '../../src/redis/commands/door.js';
 import { KEYS_IN_FLIGHT_MAX } from '../../src/redis/commands/key-window.js';
-import { COMMANDS } from '../../src/redis/commands/table.js';
+import { findCommand } from '../../src/redis/commands/table.js';
 import { managerApp } from '../harness/support/manager-app.js';
 import { RealNode } from '../harness/support/real-node.js';
 import { type EntryPoint, portEntryPoint } from './support/entry-points.js';
@@ -32,16 +32,13 @@ async function filled(t: Parameters<typeof portEntryPoint>[0], keys: readonly st
 
 function runOn(database: object, line: string) {
   const [name, ...given] = line.split(' ');
-  const { run } = COMMANDS.get(name) as ServerCommand;
-  return run(
-    given.map((word) => Buffer.from(word)),
-    { database } as ServerContext,
-  );
+  const command = findCommand(name);
+  return (command?.steps ?? command?.serve)?.(given, { database, selected: 0 } as Door);
 }
 
 test.serial('a SCAN that finds no match reads only as many pages as COUNT allows, then returns a cursor', async (t) => {
   const database = {
-    scan: async (cursor: number) => ({ keys: [Buffer.from('page')], next: (cursor + 1) % 1000 }),
+    scan: async (cursor: number) => ({ keys: ['page'], next: (cursor + 1) % 1000 }),
     get: async () => ({ value: Buffer.from('a string') }),
   };
   t.deepEqual(await runOn(database, 'scan 0 MATCH *:avatar'), ['4', []]);

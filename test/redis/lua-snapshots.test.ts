@@ -6,8 +6,8 @@ import { STEPS_UNLIMITED } from '../../src/redis/lua/steps.js';
 
 test('scripts that run out of steps leave nothing on the C stack, where it would damage later scripts', (t) => {
   const machine = new ScriptMachine(compileLua(readLua()));
-  const argument = Buffer.alloc(60_000, 'a');
-  const run = (source: string, given: Uint8Array[], steps: number): unknown => {
+  const argument = 'a'.repeat(60_000);
+  const run = (source: string, given: string[], steps: number): unknown => {
     const script = { source: Buffer.from(source), sha: '' };
     const call = { keys: [], arguments: given, isReadOnly: false };
     return machine.run({ script, call, seed: 1, wantsCompiled: false }, () => null, steps).reply;
@@ -17,6 +17,6 @@ test('scripts that run out of steps leave nothing on the C stack, where it would
 
   for (let count = 0; count < 400; count++) {
     t.throws(() => run(deep, [], 20_000), { message: 'unreachable' });
-    t.true(argument.equals(run('return ARGV[1]', [argument], STEPS_UNLIMITED) as Uint8Array), `after ${count}`);
+    t.true(argument === run('return ARGV[1]', [argument], STEPS_UNLIMITED), `after ${count}`);
   }
 });

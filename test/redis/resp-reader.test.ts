@@ -12,9 +12,7 @@ class RequestRecorder {
     onRequest: (request: RespRequest) => {
       if (this.capacity-- <= 0) return false;
       const { count } = request;
-      this.commands.push(
-        Array.from({ length: count }, (_, at) => Buffer.from(request.argument(at)).toString('latin1')),
-      );
+      this.commands.push(Array.from({ length: count }, (_, at) => request.word(at)));
       return true;
     },
   });
@@ -90,7 +88,7 @@ test('long requests that arrive in pieces share their buffers with other connect
   const heard: string[] = [];
   const onRequest = (request: RespRequest): boolean => {
     buffers.add(request.bytes.buffer);
-    return heard.push(Buffer.from(request.argument(0)).toString()) > 0;
+    return heard.push(request.word(0)) > 0;
   };
   const readers = [new RespReader({ limits, onRequest }), new RespReader({ limits, onRequest })];
   const push = (at: number, text: string): void => {

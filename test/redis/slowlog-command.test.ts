@@ -35,12 +35,7 @@ function slowLog(): (asker: ClientKey, line: string) => Promise<unknown> {
     const questions = [LIST_SLOW_REQUESTS, RESET_SLOW_LOG];
     return new AllEndpoints({ own, peers, clientKeys: () => [ALL, SHOP], questions });
   });
-  return async (key, line) =>
-    runSlowLogCommand(
-      endpoints,
-      { id: 1, key },
-      line.split(' ').map((word) => Buffer.from(word)),
-    );
+  return async (key, line) => runSlowLogCommand(endpoints, { id: 1, key }, line.split(' '));
 }
 
 test('SLOWLOG GET has the six fields of Redis, merges all nodes, and shows only what the asking key may read', async (t) => {
@@ -50,7 +45,7 @@ test('SLOWLOG GET has the six fields of Redis, merges all nodes, and shows only 
     entries.map(([id]) => id),
     [12, 11, 0],
   );
-  const words = ['GET', Buffer.from('shop:3'), '(db 16; client key all; stages: node 2 150)'];
+  const words = ['GET', 'shop:3', '(db 16; client key all; stages: node 2 150)'];
   t.deepEqual(entries[1], [11, 7, 150_500, words, 'h:1', 'web']);
   t.deepEqual(
     [await ask(SHOP, 'LEN'), await ask(ALL, 'LEN'), ((await ask(ALL, 'GET 2')) as unknown[]).length],

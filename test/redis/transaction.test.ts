@@ -1,8 +1,9 @@
 import test from 'ava';
 import { Redis } from 'ioredis';
-import { CROSS_SLOT_ERROR } from '../../src/redis/commands/key-view.js';
+import { transactionError } from '../../src/redis/dispatch/transaction.js';
 import { startNode, startNodeClient } from './support/node-client.js';
 
+const CROSS_SLOT_ERROR = transactionError().message;
 const ABORTED = 'EXECABORT Transaction discarded because of previous errors.';
 const NO_NUMBER = 'ERR value is not an integer or out of range';
 
@@ -12,6 +13,11 @@ const SEQUENCES: readonly (readonly [lines: string, last: unknown])[] = [
   ['MULTI, EXEC', []],
   ['MULTI, PING, TIME, EXEC, ECHO ok', 'ok'],
   ['EXEC', 'ERR EXEC without MULTI'],
+  [
+    'MULTI, SET a 1, EXEC now',
+    "EXECABORT Transaction discarded because of: wrong number of arguments for 'exec' command",
+  ],
+  ['MULTI, SET new 1, EXEC now, GET new', null],
   ['DISCARD', 'ERR DISCARD without MULTI'],
   // A command that is refused while queueing aborts the transaction.
   ['SET a 1, MULTI, NOPE, SET a 5, EXEC', ABORTED],

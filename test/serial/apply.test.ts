@@ -1,10 +1,10 @@
 import { Namespace, Opcode, SerialContent } from '@memdb/protocol';
 import { NO_BASE } from '@memdb/protocol/internal';
 import test from 'ava';
-import { PageReader } from '../../src/collections/page-reader.js';
+import { NO_PAGES, PageReader } from '../../src/collections/page-reader.js';
+import { PageWriter } from '../../src/collections/page-writer.js';
 import { Condition, Effect, Expiry, Returns } from '../../src/model/change.js';
 import type { LamportClock } from '../../src/model/lamport-clock.js';
-import { PageNameGenerator } from '../../src/model/page.js';
 import { RecordKind } from '../../src/model/record.js';
 import { type ApplyContext, applyOperation } from '../../src/serial/apply.js';
 import { ProposalDraft } from '../../src/serial/draft.js';
@@ -27,7 +27,7 @@ function opening(): ProposalDraft {
     valueStart: 0,
     valueLength: 4,
   };
-  const draft = new ProposalDraft(new PageReader({ read: () => undefined }), new PageNameGenerator(1, 1));
+  const draft = new ProposalDraft(new PageWriter(new PageReader(NO_PAGES), () => '', 0));
   draft.loadPlainVersion(true, found as unknown as FoundRecord, 1);
   return draft;
 }

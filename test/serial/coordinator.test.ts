@@ -33,7 +33,7 @@ test('a failed serial read reports "not applied", even for an error that gives a
   const outcomes: string[] = [];
   const coordinator = new SerialCoordinator({
     sets: { sets: [] },
-    commands: {},
+    commands: { writer: { pages: [] } },
     store: { lastLsn: 0 },
     ballots: { requirePrepareForAllKeys: () => {} },
     telemetry: { counter: () => ({ value: 0 }) },

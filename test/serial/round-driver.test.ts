@@ -37,6 +37,7 @@ class DriverFixture {
         store: { lastLsn: 0 },
         ballots: { markContended: () => {}, doubt: () => {}, msUntilRivalHasFinished: () => 0 },
         zones: { longLinkMs: 0 },
+        longKeys: { isOverdue: (_: number, deadlineMs: number, nowMs: number) => deadlineMs <= nowMs },
         turn: { nowMs: 0, wallMs: 0, wake: () => {} },
         random: { uint32: () => 0 },
         timers: { start: (_: number, then: () => void) => this.#timers.push(then), stop: () => {} },

@@ -1,4 +1,5 @@
 import { createHash } from 'node:crypto';
+import { FORMAT_WHOLE_REDIS } from '../../model/cluster-format.js';
 import type { Disk } from '../../ports/disk.js';
 import { IDENTITY_FILE } from '../../storage/recovery/identity-file.js';
 import { CliError, ExitCode } from '../../terminal/cli-error.js';
@@ -41,8 +42,8 @@ export interface SalvageLosses {
 }
 
 export interface BackupManifest {
-  /** 2 if a segment has records of collections, so that a program that cannot read them refuses the backup. */
-  readonly format: 1 | 2;
+  /** A program refuses a backup whose records it may not understand: 2 has collections, and 3 journals. */
+  readonly format: 1 | 2 | 3;
   /** UUID of the cluster. */
   readonly cluster: string;
   readonly epoch: number;
@@ -63,7 +64,8 @@ export function markIncomplete(disk: Disk, nowMs: number): void {
 }
 
 /** The lowest format that describes these logs. */
-export function manifestFormatOf(nodes: readonly BackupNode[]): BackupManifest['format'] {
+export function manifestFormatOf(nodes: readonly BackupNode[], clusterFormat: number): BackupManifest['format'] {
+  if (clusterFormat >= FORMAT_WHOLE_REDIS) return 3;
   return nodes.some(({ segments }) => segments.some(({ hasCollections }) => hasCollections)) ? 2 : 1;
 }
 
@@ -86,7 +88,7 @@ export function readManifest(disk: Disk, directory: string): BackupManifest | un
   const { manifest, checksum } = document;
   if (manifest === undefined || checksum !== manifestChecksum(manifest))
     return damaged(directory, 'its checksum is wrong');
-  if (manifest.format !== 1 && manifest.format !== 2) {
+  if (![1, 2, 3].includes(manifest.format)) {
     const message = `${directory} was written by a later version of memdb (format ${manifest.format}); use that one`;
     throw new CliError('unsupported-format', ExitCode.failed, message);
   }

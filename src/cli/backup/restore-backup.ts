@@ -1,5 +1,6 @@
 import type { Client } from '@memdb/client';
-import { CollectionType } from '@memdb/protocol';
+import { AtomicDatabase } from '../../collections/atomic-database.js';
+import type { Entry } from '../../collections/entry.js';
 import type { SizeLimits } from '../../model/long-commands.js';
 import type { Disk } from '../../ports/disk.js';
 import { type DescribedRecord, describeRecordAt, dumpSegment } from '../../storage/recovery/log-inspect.js';
@@ -194,10 +195,11 @@ function entriesOfRecord(
   if (serial?.hasRoot !== true) return [{ kind: 'key', key, value, expiresAtMs }];
   const source = pages.sourceFor(log);
   if (!hasAllPages(value, source)) return undefined;
-  const { collection, pages: reader } = openRoot(value, source);
-  const database = collection.type === CollectionType.database ? atomicDatabaseOfRoot(key) : undefined;
-  if (database === undefined) return partsOfCollection({ key: Uint8Array.from(key), expiresAtMs }, collection);
-  const snapshot = new DatabaseSnapshot(database, collection.tree, reader, nowMs);
+  const keys = openRoot(value, source);
+  const database = atomicDatabaseOfRoot(key);
+  if (database === undefined || !(keys instanceof AtomicDatabase))
+    return partsOfCollection({ key: Uint8Array.from(key), expiresAtMs }, keys.get('') as Entry);
+  const snapshot = new DatabaseSnapshot(database, keys, nowMs);
   return snapshot.isUnfinished ? undefined : snapshot;
 }
 

@@ -1,8 +1,5 @@
 import { textBytes } from '@memdb/protocol';
-import { AtomicDatabase } from '../../collections/atomic-database.js';
-import type { Collection } from '../../collections/collection.js';
-import type { PageReader } from '../../collections/page-reader.js';
-import type { Tree } from '../../collections/tree.js';
+import type { AtomicDatabase } from '../../collections/atomic-database.js';
 import { RESTORE_MARKER } from '../../model/database-prefix.js';
 import { CliError, ExitCode } from '../../terminal/cli-error.js';
 import type { KeyEntry } from '../exchange/entry.js';
@@ -24,31 +21,30 @@ export class DatabaseSnapshot {
   /** The number of its keys that have not expired, and of those that have. */
   readonly keys: number;
   readonly expired: number;
-  /** At the time 0 no key has expired, so reads never change the tree. */
-  readonly #timeless: AtomicDatabase;
-  readonly #nowMs: number;
+  readonly #content: AtomicDatabase;
 
-  constructor(number: number, tree: Tree, pages: PageReader, nowMs: number) {
+  constructor(number: number, content: AtomicDatabase, nowMs: number) {
     this.number = number;
-    this.#nowMs = nowMs;
-    this.#timeless = new AtomicDatabase(tree, { pages, nowMs: 0, version: 1 });
-    this.isUnfinished = this.#timeless.get(RESTORE_MARKER).value !== undefined;
-    this.keys = new AtomicDatabase(tree, { pages, nowMs, version: 1 }).size.keys;
-    this.expired = this.#timeless.size.keys - this.keys;
+    this.#content = content;
+    content.nowMs = nowMs;
+    this.isUnfinished = content.isRestoring;
+    this.keys = content.size;
+    this.expired = content.facts.keys - this.keys;
   }
 
   /** Its keys that have not expired, each collection in parts. */
   *entries(): Generator<KeyEntry, void> {
     let cursor = 0;
     do {
-      const { names, next } = this.#timeless.scan(cursor, NAMES_PER_WALK);
+      const { names, next } = this.#content.scan(cursor, NAMES_PER_WALK);
       for (const name of names) {
-        const { value, collection, expiresAtMs } = this.#timeless.get(name);
-        if (value === undefined || (expiresAtMs !== 0 && expiresAtMs <= this.#nowMs)) continue;
-        const head = { key: textBytes(name), database: this.number, expiresAtMs: expiresAtMs || undefined };
-        if (collection === undefined) yield { kind: 'key', ...head, value };
-        else yield* partsOfCollection(head, collection as Collection);
+        const entry = this.#content.get(name);
+        if (entry === undefined) continue;
+        const head = { key: textBytes(name), database: this.number, expiresAtMs: entry.expiresAtMs || undefined };
+        if (entry.tree === undefined) yield { kind: 'key', ...head, value: textBytes(entry.text) };
+        else yield* partsOfCollection(head, entry);
       }
+      this.#content.trim(0, Number.POSITIVE_INFINITY);
       cursor = next;
     } while (cursor !== 0);
   }

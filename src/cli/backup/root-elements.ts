@@ -1,5 +1,8 @@
 import { byteText, collectionTypeName } from '@memdb/protocol';
-import { type Collection, decodeRoot } from '../../collections/collection.js';
+import { decodeRoot } from '../../collections/collection.js';
+import type { Entry } from '../../collections/entry.js';
+import type { Keys } from '../../collections/keys.js';
+import { open } from '../../collections/open.js';
 import { PageReader, type PageSource } from '../../collections/page-reader.js';
 import type { Tree } from '../../collections/tree.js';
 import { CHILD_COUNT_BYTES, PAGE_NAME_BYTES } from '../../model/page.js';
@@ -32,24 +35,20 @@ export function hasAllPages(root: Uint8Array, source: PageSource): boolean {
   return isWhole(byteText(root));
 }
 
-/** The collection of a root. Its pages are read as they are needed, which throws if one is absent. */
-export function openRoot(
-  root: Uint8Array,
-  source: PageSource,
-): { readonly collection: Collection; readonly pages: PageReader } {
-  const pages = new PageReader(source);
-  const { collection } = decodeRoot(byteText(root), pages);
+/** The keys of a root. Their pages are read as they are needed, which throws if one is absent. */
+export function openRoot(root: Uint8Array, source: PageSource): Keys {
+  const { collection } = decodeRoot(byteText(root));
   if (collection === undefined) throw new Error('a root has no collection');
-  return { collection, pages };
+  return open(collection, new PageReader(source));
 }
 
 /** The parts of a key's collection. */
 export function partsOfCollection(
   head: Omit<CollectionHead, 'type'>,
-  { type: number, tree }: Collection,
+  { type: number, tree }: Entry,
 ): Iterable<CollectionPart> {
   const type = collectionTypeName(number) ?? '';
-  if (!isPartType(type)) throw new Error(`a key has a collection of the unknown type ${number}`);
+  if (!isPartType(type) || tree === undefined) throw new Error(`a key has a collection of the unknown type ${number}`);
   if (type !== 'stream') return partsOf({ ...head, type }, elementsOfTree(type, tree));
   const stream = new Stream(tree);
   return partsOf({ ...head, type, lastId: streamIdText(stream.lastId) }, entriesOfStream(stream));

@@ -1,4 +1,4 @@
-import { decodeTopology, formatUuid, viewOf, type WireTopology } from '@memdb/protocol';
+import { decodeTopology, formatOf, formatUuid, viewOf, type WireTopology } from '@memdb/protocol';
 import { EPOCH_META } from '../../cluster/epochs/epoch-roles.js';
 import { type Disk, DiskError } from '../../ports/disk.js';
 import {
@@ -79,7 +79,7 @@ export function salvageLogs(options: SalvageOptions): SalvageResult {
   }
   const numbered = nodes.map((node) => ({ ...node, number: nodeNumberOfUuid(topology, node.node) }));
   const manifest: BackupManifest = {
-    format: manifestFormatOf(numbered),
+    format: manifestFormatOf(numbered, formatOf(topology)),
     cluster: formatUuid(topology.clusterId),
     epoch: topology.epoch,
     begun: new Date(nowMs).toISOString(),

@@ -79,7 +79,7 @@ export async function takeBackup(options: BackupOptions): Promise<BackupResult> 
     };
     const nodes = await Promise.all(snapshots.map((snapshot) => downloadLog(options, snapshot, before, onTaken)));
     const begun = new Date(nowMs).toISOString();
-    const format = manifestFormatOf(nodes);
+    const format = manifestFormatOf(nodes, topology.format ?? 0);
     const manifest: BackupManifest = { format, cluster: topology.clusterId, epoch: topology.epoch, begun, nodes };
     for (const { node } of nodes) disk.syncDirectory(nodeDirectory(node));
     writeManifest(disk, manifest);

@@ -2,7 +2,7 @@ import { type Client, MemDbError } from '@memdb/client';
 import { decodeResp, type RespValue, textBytes } from '@memdb/protocol';
 import { databaseKeyPrefix, RESTORE_MARKER } from '../../model/database-prefix.js';
 import { LONG_COMMANDS } from '../../model/long-commands.js';
-import { UNCHANGED } from '../../redis/commands/transaction.js';
+import { UNCHANGED } from '../../redis/proposer/sent-commands.js';
 import { withRetries } from './attempt.js';
 import { errorOf, type Word, type Words } from './replies.js';
 

@@ -1,7 +1,9 @@
 import type { Client } from '@memdb/client';
+import { byteText, textBytes } from '@memdb/protocol';
 import { FORMAT_HIGHEST, FORMAT_WHOLE_REDIS } from '../../model/cluster-format.js';
-import { PROPOSER_COMMANDS } from '../../redis/commands/atomic/table.js';
+import { fitsArity, usedKeysOf } from '../../redis/commands/command-facts.js';
 import { RedisError } from '../../redis/commands/reply.js';
+import { findCommand } from '../../redis/commands/table.js';
 
 /** What import, export and compare learn from the table of Redis commands. */
 
@@ -17,16 +19,9 @@ export type Features = Readonly<Record<Feature, boolean>>;
 
 /** Whether a cluster of this format runs the command in some database. */
 export function isKnownCommand(name: string, format: number): boolean {
-  const command = PROPOSER_COMMANDS.get(name);
-  if (command?.kind !== 'keys' || command.keys[0] !== 0 || command.arity !== -1)
-    return command !== undefined && format > 0;
+  const command = findCommand(name);
   // Some rows only answer that MemDB lacks the command.
-  try {
-    command.step([], { nowMs: 0 });
-    return true;
-  } catch (error) {
-    return !(error instanceof RedisError && error.message.includes('lacks'));
-  }
+  return command !== undefined && command.format <= format && (command.usesKeys || command.group !== 'stream');
 }
 
 export function featuresOfFormat(format: number): Features {
@@ -53,19 +48,13 @@ export interface CommandKeys {
 
 /** The keys of a command with these arguments. Undefined if the table does not tell them. */
 export function keysOfCommand(name: string, given: readonly Uint8Array[]): CommandKeys | undefined {
-  const command = PROPOSER_COMMANDS.get(name);
-  if (command?.kind !== 'keys') return undefined;
+  const command = findCommand(name);
+  if (command?.isWrite !== true || !fitsArity(command.arity, given.length + 1)) return undefined;
   try {
-    const { written = [], read = [] } = command.usedKeys?.(given, 0) ?? {};
-    if (written.length > 0) return { written, read };
+    const { written = [], read = [] } = usedKeysOf(command, given.map(byteText), 0);
+    return written.length === 0 ? undefined : { written: written.map(textBytes), read: read.map(textBytes) };
   } catch (error) {
     if (error instanceof RedisError) return undefined;
     throw error;
   }
-  const [first, last, step] = command.keys;
-  if (first === 0) return undefined;
-  const written: Uint8Array[] = [];
-  const end = Math.min(given.length, last < 0 ? given.length + 1 + last : last);
-  for (let at = first; at <= end; at += step) written.push(given[at - 1]);
-  return { written, read: [] };
 }

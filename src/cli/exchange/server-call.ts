@@ -1,11 +1,12 @@
 import type { Client } from '@memdb/client';
 import { MemDbError, type RespValue, textBytes } from '@memdb/protocol';
 import { HttpCommands } from '../../daemon/http-commands.js';
+import { SCRIPT_TIMEOUT_MS } from '../../model/limits.js';
 import { SystemRandom } from '../../platform/process/system-random.js';
 import { SystemTimers } from '../../platform/process/system-time.js';
 import { createSystemLuaPort } from '../../platform/script-thread.js';
 import { JsonTelemetry } from '../../platform/telemetry/json-telemetry.js';
-import { ScriptLibrary } from '../../redis/lua/script-library.js';
+import { RedisExecutor } from '../../redis/proposer/executor.js';
 import type { CliContext } from '../context/cli-context.js';
 import type { ServerCall } from './replies.js';
 
@@ -22,7 +23,8 @@ export async function runRedisCommand(
   words: readonly Uint8Array[],
 ): Promise<CommandReply> {
   const telemetry = new JsonTelemetry({ format: 'pretty', write: (line) => report.note(line) });
-  const scripts = new ScriptLibrary({
+  const local = new RedisExecutor({
+    scriptTimeoutMs: () => SCRIPT_TIMEOUT_MS,
     lua: createSystemLuaPort(),
     timers: new SystemTimers(),
     random: new SystemRandom(),
@@ -30,12 +32,12 @@ export async function runRedisCommand(
   });
   const runner = new HttpCommands(client, {
     nowMs: () => io.nowMs(),
-    scripts,
+    local,
     senders: 'the commands of memdb redis',
     keyCount: () => 0,
     database,
   });
-  const [reply] = await runner.run([words], NO_REPLY_BOUND, () => {}).finally(() => scripts.shutDown());
+  const [reply] = await runner.run([words], NO_REPLY_BOUND, () => {}).finally(() => local.shutDown());
   if (reply instanceof Error && reply.cause instanceof MemDbError) throw reply.cause;
   return reply;
 }

@@ -1,14 +1,24 @@
-import { byteText } from '@memdb/protocol';
-import { type Arguments, integerOf, OptionReader, optionOf, syntaxError } from './arguments.js';
-import type { Command, ServerCommand, ServerContext } from './command.js';
-import type { Database } from './database.js';
+import { textBytes } from '@memdb/protocol';
+import type { AtomicDatabase } from '../../collections/atomic-database.js';
+import { STRING_TYPE } from '../../collections/entry.js';
+import { isAtomicDatabase } from '../../model/database-prefix.js';
+import { type Arguments, numberOf, OptionReader, optionOf, syntaxError } from './arguments.js';
+import { ReplyList } from './collections/reply-list.js';
+import { type Command, command, type RowOptions } from './command.js';
+import { crossSlotError } from './command-facts.js';
+import { type Database, type Door, executeOne } from './door.js';
 import { checkedPattern, literalPrefix, matchesGlob } from './glob.js';
+import type { KeySpace } from './key-space.js';
 import { KeyConcurrencyLimiter } from './key-window.js';
+import { typeName } from './keys.js';
 import { OK, RedisError, type Reply } from './reply.js';
 import { REPLY_BYTES_MAX } from './reply-size.js';
-import { typeNameOf } from './strings.js';
 
-const NO_BYTES = new Uint8Array(0);
+/**
+ * The commands that list, count or delete all keys. An atomic database runs them in one step. In the others they take a
+ * scan of the cluster.
+ */
+
 const CURSOR_PATTERN = /^\d{1,16}$/;
 const SCAN_DEFAULT_COUNT = 10;
 /** One SCAN command fetches at most COUNT / `COUNT_PER_PAGE` pages of keys, which bounds its work if few keys match. */
@@ -21,39 +31,31 @@ const LISTED_KEY_BYTES = 128;
 const EXACT_COUNT_KEYS_MAX = 10_000;
 const EXACT_COUNT_RECORDS_MAX = 100_000;
 
-function allKeysCommand(name: string, arity: number, flag: string, run: ServerCommand['run']): Command {
-  return { kind: 'server', name, arity, flags: [flag], keys: [0, 0, 0], isAboutAllKeys: true, run };
-}
+/** One SCAN of an atomic database visits at most this many keys, whatever its COUNT. */
+const SCAN_COUNT_MAX = 10_000;
+/** The steps for matching a name and judging the right to it. */
+const NAME_COST = 100;
 
-/** The commands that list, count or delete all keys. */
-export const ALL_KEYS_COMMANDS: readonly Command[] = [
-  allKeysCommand('dbsize', 1, 'readonly', countKeys),
-  allKeysCommand('scan', -2, 'readonly', scan),
-  allKeysCommand('keys', 2, 'readonly', listKeys),
-  allKeysCommand('flushdb', -1, 'write', (given, context) => flush('FLUSHDB', given, context)),
-  allKeysCommand('flushall', -1, 'write', (given, context) => flush('FLUSHALL', given, context)),
-];
-
-export interface ScanRequest {
+interface ScanRequest {
   readonly cursor: number;
-  readonly pattern: Uint8Array | undefined;
+  readonly pattern: string | undefined;
   readonly count: number;
   readonly type: string | undefined;
 }
 
 /** Parses the arguments of SCAN. Throws RedisError. */
-export function parseScanRequest(given: Arguments): ScanRequest {
-  const cursor = byteText(given[0]);
+function parseScanRequest(given: Arguments): ScanRequest {
+  const cursor = given[0];
   if (!CURSOR_PATTERN.test(cursor)) throw new RedisError('ERR invalid cursor');
   const options = new OptionReader(given, 1);
-  let pattern: Uint8Array | undefined;
+  let pattern: string | undefined;
   let count = SCAN_DEFAULT_COUNT;
   let type: string | undefined;
   while (!options.isExhausted) {
     const option = options.option();
     if (option === 'MATCH') pattern = checkedPattern(options.value());
     else if (option === 'COUNT') {
-      count = Number(integerOf(options.value()));
+      count = numberOf(options.value());
       if (count < 1) syntaxError();
     } else if (option === 'TYPE') type = optionOf(options.value()).toLowerCase();
     else syntaxError();
@@ -61,13 +63,13 @@ export function parseScanRequest(given: Arguments): ScanRequest {
   return { cursor: Number(cursor), pattern, count, type };
 }
 
-async function scan(given: Arguments, { database }: ServerContext): Promise<Reply> {
+async function scanCluster(given: Arguments, { database }: Door): Promise<Reply> {
   const { cursor, pattern, count, type } = parseScanRequest(given);
   const found = new KeyList();
   let next = cursor;
   let pagesLeft = Math.max(SCAN_PAGES_MIN, count / COUNT_PER_PAGE);
   do {
-    const page = await database.scan(next, pattern === undefined ? NO_BYTES : literalPrefix(pattern));
+    const page = await database.scan(next, pattern === undefined ? '' : literalPrefix(pattern));
     found.add(type === undefined ? page.keys : await keysOfType(database, page.keys, pattern, type), pattern);
     next = page.next;
   } while (next !== 0 && found.keys.length < count && --pagesLeft > 0 && !found.isFull);
@@ -75,18 +77,15 @@ async function scan(given: Arguments, { database }: ServerContext): Promise<Repl
 }
 
 /** Reads each matching key. A page of a scan does not say what its keys hold. */
-async function keysOfType(
-  database: Database,
-  keys: readonly Uint8Array[],
-  pattern: Uint8Array | undefined,
-  type: string,
-) {
+async function keysOfType(database: Database, keys: readonly string[], pattern: string | undefined, type: string) {
   const matching = keys.filter((key) => pattern === undefined || matchesGlob(pattern, key));
-  const types = await new KeyConcurrencyLimiter().map(matching, (key) => database.get(key).then(typeNameOf));
+  const types = await new KeyConcurrencyLimiter().map(matching, (key) =>
+    database.get(key).then(({ value, collection }) => typeName(value && (collection?.type ?? STRING_TYPE))),
+  );
   return matching.filter((_key, at) => types[at] === type);
 }
 
-async function listKeys([pattern]: Arguments, { database }: ServerContext): Promise<Reply> {
+async function listClusterKeys([pattern]: Arguments, { database }: Door): Promise<Reply> {
   const found = new KeyList();
   for await (const keys of database.pages(literalPrefix(checkedPattern(pattern)))) {
     found.add(keys, pattern);
@@ -97,7 +96,7 @@ async function listKeys([pattern]: Arguments, { database }: ServerContext): Prom
 
 /** Collects the matching keys for one SCAN or KEYS reply, and tracks the reply's size. */
 class KeyList {
-  readonly keys: Uint8Array[] = [];
+  readonly keys: string[] = [];
   #bytes = 0;
 
   get isFull(): boolean {
@@ -105,7 +104,7 @@ class KeyList {
   }
 
   /** Adds the keys that match `pattern`. */
-  add(keys: readonly Uint8Array[], pattern: Uint8Array | undefined): void {
+  add(keys: readonly string[], pattern: string | undefined): void {
     for (const key of keys) {
       if (pattern !== undefined && !matchesGlob(pattern, key)) continue;
       this.keys.push(key);
@@ -114,9 +113,9 @@ class KeyList {
   }
 }
 
-async function countKeys(
+async function countClusterKeys(
   _given: Arguments,
-  { database, selected, rights, estimateKeys }: ServerContext,
+  { database, selected, rights, estimateKeys }: Door,
 ): Promise<number> {
   // The estimate counts all keys, so it does not serve a client that may read only some.
   if (rights === undefined || rights.granted.allowsAll('read', selected)) {
@@ -124,7 +123,7 @@ async function countKeys(
     if (estimate > EXACT_COUNT_KEYS_MAX || versions > EXACT_COUNT_RECORDS_MAX) return estimate;
   }
   let count = 0;
-  for (const prefix of rights?.granted.prefixes('read') ?? [NO_BYTES])
+  for (const prefix of rights?.readablePrefixes ?? [''])
     for await (const keys of database.pages(prefix)) count += keys.length;
   return count;
 }
@@ -135,11 +134,83 @@ export function checkFlushMode(given: Arguments): void {
 }
 
 /** Deletes every key that exists when the command begins. */
-async function flush(command: 'FLUSHDB' | 'FLUSHALL', given: Arguments, context: ServerContext): Promise<Reply> {
+async function flush(name: 'FLUSHDB' | 'FLUSHALL', given: Arguments, door: Door): Promise<Reply> {
   checkFlushMode(given);
-  context.onFlush(command);
-  const database = command === 'FLUSHALL' ? context.allDatabases() : context.database;
+  door.onFlush(name);
+  if (name === 'FLUSHDB' && isAtomicDatabase(door.selected)) return executeOne(door.database, '', ['flushdb'], true);
+  const database = name === 'FLUSHALL' ? door.allDatabases() : door.database;
   const window = new KeyConcurrencyLimiter();
-  for await (const keys of database.pages(NO_BYTES)) await window.map(keys, (key) => database.delete(key));
+  for await (const keys of database.pages('')) await window.map(keys, (key) => database.delete(key));
   return OK;
 }
+
+export function atomicOf({ atomic }: KeySpace): AtomicDatabase {
+  if (atomic === undefined)
+    throw crossSlotError('this command works on all keys in one step, and a step works on one key');
+  return atomic;
+}
+
+/** Whether the sender may read a key. Undefined if it may read all. */
+function readableOf({ rights, selected }: KeySpace): ((name: string) => boolean) | undefined {
+  if (rights === undefined || rights.granted.allowsAll('read', selected)) return undefined;
+  return (name) => rights.granted.allowsName('read', textBytes(name));
+}
+
+function count(keys: KeySpace): number {
+  const database = atomicOf(keys);
+  if (readableOf(keys) === undefined) return database.size;
+  let found = 0;
+  for (const prefix of keys.rights?.readablePrefixes ?? []) database.eachName(prefix, () => found++);
+  return found;
+}
+
+function scan(keys: KeySpace, given: Arguments): Reply {
+  const { cursor, pattern, count, type } = parseScanRequest(given);
+  const { names, next } = atomicOf(keys).scan(Math.min(cursor, 2 ** 52), Math.min(count, SCAN_COUNT_MAX));
+  const isReadable = readableOf(keys);
+  const found = new ReplyList('give SCAN a lower COUNT');
+  for (const name of names) {
+    keys.spend(NAME_COST + name.length);
+    if ((pattern !== undefined && !matchesGlob(pattern, name)) || isReadable?.(name) === false) continue;
+    if (keys.has(name) && (type === undefined || type === typeName(keys.typeOf(name)))) found.addText(name);
+  }
+  return [`${next}`, found.items];
+}
+
+function list(keys: KeySpace, [pattern]: Arguments): Reply {
+  const isReadable = readableOf(keys);
+  const found = new ReplyList('list the keys with SCAN');
+  atomicOf(keys).eachName(literalPrefix(checkedPattern(pattern)), (name) => {
+    keys.spend(NAME_COST + name.length);
+    if (matchesGlob(pattern, name) && isReadable?.(name) !== false) found.addText(name);
+  });
+  return found.items.sort();
+}
+
+function listingCommand(name: string, arity: number, run: Command['run'], options: RowOptions): Command {
+  return command({ name, arity, flags: ['readonly'], group: 'keyspace', isListing: true, run, ...options });
+}
+
+function flushCommand(name: 'FLUSHDB' | 'FLUSHALL', run: Command['run']): Command {
+  const serve: Command['serve'] = (given, door) => flush(name, given, door);
+  const row = { arity: -1, flags: ['write'], group: 'keyspace', isDangerous: true, order: 'alone' } as const;
+  return command({ ...row, name: name.toLowerCase(), run, serve });
+}
+
+export const ALL_KEYS_COMMANDS: readonly Command[] = [
+  listingCommand('dbsize', 1, count, { steps: countClusterKeys }),
+  listingCommand('scan', -2, scan, { steps: scanCluster }),
+  listingCommand('keys', 2, list, { steps: listClusterKeys, isDangerous: true }),
+  listingCommand(
+    'randomkey',
+    1,
+    (keys) => atomicOf(keys).randomName(keys.randomBelow, readableOf(keys) ?? (() => true)) ?? null,
+    {},
+  ),
+  flushCommand('FLUSHDB', (keys, given) => {
+    checkFlushMode(given);
+    atomicOf(keys).clear();
+    return OK;
+  }),
+  flushCommand('FLUSHALL', undefined),
+];

@@ -1,25 +1,11 @@
-import { byteText } from '@memdb/protocol';
 import { type Arguments, optionOf, syntaxError } from './arguments.js';
 import type { Command } from './command.js';
 import { nameMatcher } from './glob.js';
 import { type Reply, Status } from './reply.js';
 import { helpOf, subcommandOf } from './subcommands.js';
 
-/** The commands in each of Redis's ACL categories. A command on a collection names its own; any other command on a key is in `string`. */
-const ACL_CATEGORIES: Readonly<Record<string, string>> = {
-  keyspace:
-    'del unlink exists touch type ttl pttl expiretime pexpiretime expire pexpire expireat pexpireat persist rename renamenx copy scan keys dbsize flushdb flushall',
-  connection: 'auth hello quit reset select client readonly readwrite ping echo wait command',
-  transaction: 'multi exec discard watch unwatch',
-  scripting: 'eval evalsha eval_ro evalsha_ro script',
-  pubsub: 'subscribe psubscribe unsubscribe punsubscribe ssubscribe sunsubscribe publish spublish pubsub',
-  dangerous: 'keys flushdb flushall info config',
-  admin: 'config',
-};
-
 /** Implements Redis's COMMAND, with its subcommands COUNT, LIST and INFO. */
-export function describeCommands(given: Arguments, commands: ReadonlyMap<string, Command>): Reply {
-  const all = [...commands.values()];
+export function describeCommands(given: Arguments, all: readonly Command[]): Reply {
   if (given.length === 0) return all.map(describeCommand);
   const [, ...rest] = given;
   // DOCS is left out, so that redis-cli falls back to its built-in help.
@@ -33,7 +19,7 @@ export function describeCommands(given: Arguments, commands: ReadonlyMap<string,
     default: {
       const described = new Map<string, Reply>(all.map((command) => [command.name, describeCommand(command)]));
       if (rest.length === 0) return [...described.values()];
-      return rest.map((name) => described.get(byteText(name).toLowerCase()) ?? null);
+      return rest.map((name) => described.get(name.toLowerCase()) ?? null);
     }
   }
 }
@@ -47,7 +33,7 @@ function parseCommandFilter(given: Arguments): (command: Command) => boolean {
     case 'MODULE':
       return () => false;
     case 'ACLCAT': {
-      const category = byteText(value).toLowerCase();
+      const category = value.toLowerCase();
       return (command) => aclCategoriesOf(command).includes(category);
     }
     case 'PATTERN': {
@@ -60,12 +46,11 @@ function parseCommandFilter(given: Arguments): (command: Command) => boolean {
 }
 
 function aclCategoriesOf(command: Command): string[] {
-  const { name, kind, flags, keys } = command;
-  const subjects = Object.keys(ACL_CATEGORIES).filter((subject) => ACL_CATEGORIES[subject].split(' ').includes(name));
-  if (kind === 'keys' && command.category !== undefined) subjects.push(command.category);
-  if (flags.includes('blocking')) subjects.push('blocking');
-  if (subjects.length === 0 && keys[0] === 1) subjects.push('string');
-  if (flags.includes('readonly') && kind !== 'script') subjects.push('read');
+  const { group, flags, isDangerous, script } = command;
+  const subjects: string[] = group === 'server' ? [] : [group];
+  if (isDangerous) subjects.push('dangerous');
+  subjects.push(...['admin', 'blocking'].filter((flag) => flags.includes(flag)));
+  if (flags.includes('readonly') && script === undefined) subjects.push('read');
   if (flags.includes('write')) subjects.push('write');
   return [...subjects, flags.includes('fast') ? 'fast' : 'slow'];
 }

@@ -2,8 +2,8 @@ import { viewOf } from '@memdb/protocol';
 import { DATABASE_PREFIX_BYTES, DATABASES, databaseAt, databaseKeyPrefix } from '../../model/database-prefix.js';
 import { RedisError } from './reply.js';
 
-/** The name by which an endpoint calls the one stored key of an atomic database, after its prefix. */
-export const ROOT_KEY: Uint8Array = new Uint8Array(0);
+/** The name by which a door calls the one stored key of an atomic database, after its prefix. */
+export const ROOT_KEY = '';
 
 /** The key prefix of a database. Throws RedisError if there is no such database. */
 export function prefixOfDatabase(number: bigint): Uint8Array {

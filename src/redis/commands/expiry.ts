@@ -1,28 +1,32 @@
-import { type ChangeExpiry, EXPIRES_AT_MS_MAX } from '@memdb/protocol';
-import type { KeyContent } from '../../model/apply-change.js';
+import { EXPIRES_AT_MS_MAX } from '@memdb/protocol';
 import {
   type Arguments,
   INTEGER_MAX,
   INTEGER_MIN,
   integerOf,
+  numberOf,
   type OptionReader,
   optionOf,
   printableArgument,
+  shortIntegerOf,
   syntaxError,
 } from './arguments.js';
-import { DELETED_CONTENT, type ModifyResult, oneIfApplied, type Plan, planChange } from './plan.js';
-import { RedisError, type Reply } from './reply.js';
+import { type Command, commandsOf } from './command.js';
+import type { KeySpace } from './key-space.js';
+import { RedisError } from './reply.js';
+
+const { read, write } = commandsOf('keyspace');
 
 /** The format of an expiry argument: seconds or milliseconds, relative to now or as Unix time. */
 export interface ExpiryFormat {
-  readonly unitMs: bigint;
+  readonly unitMs: number;
   readonly isAbsolute: boolean;
 }
 
-export const SECONDS: ExpiryFormat = { unitMs: 1000n, isAbsolute: false };
-export const MILLISECONDS: ExpiryFormat = { unitMs: 1n, isAbsolute: false };
-export const UNIX_SECONDS: ExpiryFormat = { unitMs: 1000n, isAbsolute: true };
-export const UNIX_MILLISECONDS: ExpiryFormat = { unitMs: 1n, isAbsolute: true };
+export const SECONDS: ExpiryFormat = { unitMs: 1000, isAbsolute: false };
+export const MILLISECONDS: ExpiryFormat = { unitMs: 1, isAbsolute: false };
+const UNIX_SECONDS: ExpiryFormat = { unitMs: 1000, isAbsolute: true };
+const UNIX_MILLISECONDS: ExpiryFormat = { unitMs: 1, isAbsolute: true };
 
 const EXPIRY_FORMAT_BY_OPTION: ReadonlyMap<string, ExpiryFormat> = new Map([
   ['EX', SECONDS],
@@ -36,7 +40,7 @@ export class ExpiryOption {
   readonly #command: string;
   readonly #other: string;
   #option: string | undefined;
-  #argument: Uint8Array | undefined;
+  #argument: string | undefined;
 
   /** `command` is the name for error messages. `other` is the option that it accepts besides EX, PX, EXAT and PXAT. */
   constructor(command: string, other: 'KEEPTTL' | 'PERSIST') {
@@ -54,38 +58,35 @@ export class ExpiryOption {
     return true;
   }
 
-  /** The expiry that the parsed option asks for; undefined if none was given. Throws RedisError for an invalid time. */
-  expiry(nowMs: number): ChangeExpiry | undefined {
+  get isAbsolute(): boolean {
+    return this.#option?.endsWith('AT') === true;
+  }
+
+  /**
+   * The expiry that the option asks for: Unix milliseconds, 0 for `PERSIST`, `keep` for `KEEPTTL`, and undefined if none
+   * was given. Throws RedisError for an invalid time.
+   */
+  expiry(nowMs: number): number | 'keep' | undefined {
     if (this.#option === undefined) return undefined;
     const form = EXPIRY_FORMAT_BY_OPTION.get(this.#option);
-    if (form === undefined) return { kind: this.#option === 'KEEPTTL' ? 'keep' : 'never' };
-    const ms = parsePositiveExpiryMs(this.#argument, form, nowMs, this.#command);
-    return { kind: 'at', ms, unlessSet: false, isAbsolute: form.isAbsolute };
+    if (form === undefined) return this.#option === 'KEEPTTL' ? 'keep' : 0;
+    return parsePositiveExpiryMs(this.#argument as string, form, nowMs, this.#command);
   }
 }
 
-/** Parses an expiry argument into Unix milliseconds, which may be in the past. Throws RedisError. */
-function parseExpiryMs(
-  argument: Uint8Array | undefined,
-  { unitMs, isAbsolute }: ExpiryFormat,
-  nowMs: number,
-  command: string,
-): number {
-  const number = integerOf(argument);
-  const base = isAbsolute ? 0n : BigInt(Math.floor(nowMs));
-  const ms = number * unitMs;
-  if (ms < INTEGER_MIN || ms + base > INTEGER_MAX) throw invalidExpiryError(command);
-  return Math.min(Number(ms + base), EXPIRES_AT_MS_MAX);
+/** Parses an expiry argument into Unix milliseconds, which may be in the past. Throws RedisError. Hot path. */
+function parseExpiryMs(argument: string, { unitMs, isAbsolute }: ExpiryFormat, nowMs: number, command: string): number {
+  const base = isAbsolute ? 0 : Math.floor(nowMs);
+  const short = shortIntegerOf(argument) * unitMs + base;
+  if (Number.isSafeInteger(short)) return Math.min(short, EXPIRES_AT_MS_MAX);
+  const ms = integerOf(argument) * BigInt(unitMs);
+  if (ms < INTEGER_MIN || ms + BigInt(base) > INTEGER_MAX) throw invalidExpiryError(command);
+  return Math.min(Number(ms) + base, EXPIRES_AT_MS_MAX);
 }
 
 /** Like `parseExpiryMs`, but the argument must be positive, as SET and SETEX demand. */
-export function parsePositiveExpiryMs(
-  argument: Uint8Array | undefined,
-  form: ExpiryFormat,
-  nowMs: number,
-  command: string,
-): number {
-  if (integerOf(argument) <= 0n) throw invalidExpiryError(command);
+export function parsePositiveExpiryMs(argument: string, form: ExpiryFormat, nowMs: number, command: string): number {
+  if (numberOf(argument) <= 0) throw invalidExpiryError(command);
   return parseExpiryMs(argument, form, nowMs, command);
 }
 
@@ -93,32 +94,26 @@ function invalidExpiryError(command: string): RedisError {
   return new RedisError(`ERR invalid expire time in '${command}' command`);
 }
 
-/** Builds the operation for EXPIRE, PEXPIRE, EXPIREAT or PEXPIREAT, including the options NX, XX, GT and LT. */
-export function planExpire(given: Arguments, form: ExpiryFormat, nowMs: number, command: string): Plan {
-  const conditions = parseExpireConditions(given);
-  const atMs = parseExpiryMs(given[1], form, nowMs, command);
-  const isExpired = atMs <= nowMs;
-  const { isAbsolute } = form;
-  if (conditions.size === 0) {
-    const effect = { kind: isExpired ? 'remove' : 'keep' } as const;
-    const expiry: ChangeExpiry = isExpired ? { kind: 'keep' } : { kind: 'at', ms: atMs, unlessSet: false, isAbsolute };
-    return planChange({ condition: { kind: 'present' }, effect, expiry }, oneIfApplied);
-  }
-  return {
-    kind: 'modify',
-    modify: ({ value, expiresAtMs }): ModifyResult => {
-      if (value === undefined) return { reply: 0 };
-      // No expiry counts as the latest possible one.
-      const currentExpiryMs = expiresAtMs === 0 ? Number.POSITIVE_INFINITY : expiresAtMs;
-      const isRefused =
-        (conditions.has('NX') && expiresAtMs !== 0) ||
-        (conditions.has('XX') && expiresAtMs === 0) ||
-        (conditions.has('GT') && atMs <= currentExpiryMs) ||
-        (conditions.has('LT') && atMs >= currentExpiryMs);
-      if (isRefused) return { reply: 0 };
-      return { reply: 1, next: isExpired ? DELETED_CONTENT : { value, expiresAtMs: atMs, isAbsolute } };
-    },
-  };
+/** EXPIRE or a relative, with the options NX, XX, GT and LT. */
+function expireCommand(name: string, form: ExpiryFormat): Command {
+  return write(name, -3, (keys, given) => {
+    const conditions = given.length > 2 ? parseExpireConditions(given) : undefined;
+    const atMs = parseExpiryMs(given[1], form, keys.nowMs, name);
+    const entry = keys.get(given[0]);
+    if (entry === undefined || (conditions !== undefined && !allowsExpiry(conditions, entry.expiresAtMs, atMs)))
+      return 0;
+    keys.isExpiryAbsolute = form.isAbsolute;
+    if (atMs <= keys.nowMs) keys.delete(given[0]);
+    else keys.setExpiry(given[0], atMs);
+    return 1;
+  });
+}
+
+function allowsExpiry(conditions: ReadonlySet<string>, expiresAtMs: number, atMs: number): boolean {
+  // No expiry counts as the latest possible one.
+  const currentMs = expiresAtMs === 0 ? Number.POSITIVE_INFINITY : expiresAtMs;
+  if (conditions.has(expiresAtMs === 0 ? 'XX' : 'NX')) return false;
+  return !(conditions.has('GT') && atMs <= currentMs) && !(conditions.has('LT') && atMs >= currentMs);
 }
 
 function parseExpireConditions(given: Arguments): ReadonlySet<string> {
@@ -138,28 +133,33 @@ function parseExpireConditions(given: Arguments): ReadonlySet<string> {
   return conditions;
 }
 
-/** PERSIST and GETEX PERSIST. A value without an expiry is not rewritten, since that would abort a WATCH on it. */
-export function planPersist(replyOf: (content: KeyContent, isExpiryRemoved: boolean) => Reply): Plan {
-  return {
-    kind: 'modify',
-    modify: (content): ModifyResult => {
-      const { value, expiresAtMs } = content;
-      const isExpiryRemoved = value !== undefined && expiresAtMs !== 0;
-      const reply = replyOf(content, isExpiryRemoved);
-      return isExpiryRemoved ? { reply, next: { value, expiresAtMs: 0 } } : { reply };
-    },
-  };
+/** Returns whether the key had an expiry. Otherwise it is not rewritten, since that would abort a WATCH on it. */
+export function persist(keys: KeySpace, name: string): boolean {
+  const hasExpiry = (keys.get(name)?.expiresAtMs ?? 0) !== 0;
+  if (hasExpiry) keys.setExpiry(name, 0);
+  return hasExpiry;
 }
 
-/** TTL, PTTL, EXPIRETIME and PEXPIRETIME: -2 for an absent key, -1 for a value that never expires. */
-export function planTimeLeft({ unitMs, isAbsolute }: ExpiryFormat, nowMs: number): Plan {
-  return {
-    kind: 'read',
-    reply: ({ value, expiresAtMs }) => {
-      if (value === undefined) return -2;
-      if (expiresAtMs === 0) return -1;
-      const ms = isAbsolute ? expiresAtMs : Math.max(0, expiresAtMs - nowMs);
-      return unitMs === 1n ? Math.ceil(ms) : Math.round(ms / 1000);
-    },
+/** TTL or a relative: -2 for an absent key, -1 for a value that never expires. */
+function timeLeftCommand(name: string, { unitMs, isAbsolute }: ExpiryFormat): Command {
+  const run: Command['run'] = (keys, [key]) => {
+    const expiresAtMs = keys.get(key)?.expiresAtMs;
+    if (expiresAtMs === undefined) return -2;
+    if (expiresAtMs === 0) return -1;
+    const ms = isAbsolute ? expiresAtMs : Math.max(0, expiresAtMs - keys.nowMs);
+    return unitMs === 1 ? Math.ceil(ms) : Math.round(ms / 1000);
   };
+  return read(name, 2, run, { plain: () => 'value' });
 }
+
+export const EXPIRY_COMMANDS: readonly Command[] = [
+  expireCommand('expire', SECONDS),
+  expireCommand('pexpire', MILLISECONDS),
+  expireCommand('expireat', UNIX_SECONDS),
+  expireCommand('pexpireat', UNIX_MILLISECONDS),
+  write('persist', 2, (keys, [key]) => Number(persist(keys, key))),
+  timeLeftCommand('ttl', SECONDS),
+  timeLeftCommand('pttl', MILLISECONDS),
+  timeLeftCommand('expiretime', UNIX_SECONDS),
+  timeLeftCommand('pexpiretime', UNIX_MILLISECONDS),
+];

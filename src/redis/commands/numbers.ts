@@ -1,4 +1,3 @@
-import { byteText, type ChangeExpiry } from '@memdb/protocol';
 import {
   type Arguments,
   INTEGER_MAX,
@@ -6,67 +5,73 @@ import {
   integerOf,
   NOT_A_FLOAT,
   OptionReader,
+  shortIntegerOf,
   syntaxError,
 } from './arguments.js';
+import { type Command, commandsOf } from './command.js';
 import { add, type Decimal, decimalOf, decimalText, isLess, subtract } from './decimal.js';
 import { ExpiryOption } from './expiry.js';
-import { type ModifyResult, type Plan, planChange } from './plan.js';
-import { DoubleReply, RedisError } from './reply.js';
-import { stringOf } from './strings.js';
+import type { KeySpace } from './key-space.js';
+import { DoubleReply, RedisError, type Reply } from './reply.js';
 
+const { write } = commandsOf('string');
+
+/** The steps for each digit of a decimal number. */
+const DIGIT_COST = 20;
+const INTEGER_MIN_TEXT = `${INTEGER_MIN}`;
 /** Maximum length of a float's text, as in Redis. Longer values are refused unparsed, which bounds parsing time. */
 const FLOAT_BYTES_MAX: number = 5 * 1024;
 
 export const OVERFLOW_ERROR = 'ERR increment or decrement would overflow';
 
-/** Builds the atomic 64-bit addition for INCR, DECR and INCRBY. */
-export function planAdd(amount: bigint): Plan {
-  const effect = { kind: 'add', amount, least: INTEGER_MIN, most: INTEGER_MAX, saturates: false } as const;
-  return planChange({ effect, tells: 'after' }, ({ applied, value }) => {
-    if (!applied) throw new RedisError(OVERFLOW_ERROR);
-    return parseStoredInteger(value);
-  });
+/** Adds two signed 64-bit integers. Throws RedisError, with `problem` if `stored` is none. Hot path. */
+export function sumOf(stored: string, amount: string, sign: 1 | -1, problem?: string): number | bigint {
+  const short = shortIntegerOf(stored) + sign * shortIntegerOf(amount);
+  if (!Number.isNaN(short)) return short;
+  const sum = integerOf(stored, problem) + BigInt(sign) * BigInt(amount);
+  if (sum < INTEGER_MIN || sum > INTEGER_MAX) throw new RedisError(OVERFLOW_ERROR);
+  return sum;
 }
 
-/** Builds the operation for DECRBY. Refuses the smallest 64-bit integer, which cannot be negated. */
-export function planSubtract(amount: bigint): Plan {
-  if (amount === INTEGER_MIN) throw new RedisError('ERR decrement would overflow');
-  return planAdd(-amount);
+/** Throws RedisError unless the text is a signed 64-bit integer. Hot path. */
+export function checkInteger(text: string): void {
+  if (Number.isNaN(shortIntegerOf(text))) integerOf(text);
 }
 
-function parseStoredInteger(value: Uint8Array | undefined): bigint {
-  return value === undefined ? 0n : BigInt(byteText(value));
+function increment(keys: KeySpace, name: string, amount: string, sign: 1 | -1): Reply {
+  checkInteger(amount);
+  if (sign === -1 && amount === INTEGER_MIN_TEXT) throw new RedisError('ERR decrement would overflow');
+  const sum = sumOf(keys.string(name) ?? '0', amount, sign);
+  keys.setString(name, `${sum}`, 'keep');
+  return sum;
 }
 
-/** Builds the read-modify-write for INCRBYFLOAT, using exact decimal arithmetic. */
-export function planAddFloat([, amount]: Arguments): Plan {
-  const by = parseFloatArgument(amount);
-  return {
-    kind: 'modify',
-    modify: (content): ModifyResult => {
-      const sum = decimalText(add(parseStoredDecimal(stringOf(content)), by));
-      return { reply: sum, next: { value: Buffer.from(sum), expiresAtMs: content.expiresAtMs } };
-    },
-  };
-}
-
-/** Parses a decimal number. Throws RedisError. */
-export function parseFloatArgument(argument: Uint8Array, problem: string = NOT_A_FLOAT): Decimal {
-  const number = argument.length > FLOAT_BYTES_MAX ? undefined : decimalOf(byteText(argument));
+/** Parses a decimal number, for exact arithmetic. Throws RedisError. */
+export function parseDecimal(text: string, problem: string = NOT_A_FLOAT): Decimal {
+  const number = text.length > FLOAT_BYTES_MAX ? undefined : decimalOf(text);
   if (number === undefined) throw new RedisError(problem);
   return number;
 }
 
-function parseStoredDecimal(value: Uint8Array | undefined): Decimal {
-  return value === undefined ? { digits: 0n, places: 0 } : parseFloatArgument(value);
+/** The steps that the arithmetic for this result has taken. */
+export function costOfDecimal(text: string): number {
+  return DIGIT_COST * (200 + text.length);
+}
+
+function incrementByFloat(keys: KeySpace, [name, amount]: Arguments): Reply {
+  const by = parseDecimal(amount);
+  const sum = decimalText(add(parseDecimal(keys.string(name) ?? '0'), by));
+  keys.spend(costOfDecimal(sum));
+  keys.setString(name, sum, 'keep');
+  return sum;
 }
 
 /** The options of INCREX. Numbers stay unparsed, since a later BYFLOAT decides their type. */
 interface IncrexOptions {
   readonly isFloat: boolean;
-  readonly amount: Uint8Array | undefined;
-  readonly least: Uint8Array | undefined;
-  readonly most: Uint8Array | undefined;
+  readonly amount: string | undefined;
+  readonly least: string | undefined;
+  readonly most: string | undefined;
   readonly saturates: boolean;
   readonly lifetime: ExpiryOption;
   readonly unlessSet: boolean;
@@ -75,15 +80,28 @@ interface IncrexOptions {
 const INVERTED_BOUNDS_ERROR = "ERR LBOUND can't be greater than UBOUND";
 
 /** INCREX: adds within bounds and sets the expiry atomically, as rate limiters need. */
-export function planBoundedAdd(given: Arguments, nowMs: number): Plan {
+function incrementWithinBounds(keys: KeySpace, given: Arguments): Reply {
+  const [name] = given;
   const request = parseIncrexOptions(given);
-  return request.isFloat ? planBoundedFloat(request, nowMs) : planBoundedInteger(request, nowMs);
+  const sumWithin = request.isFloat ? parseBoundedFloat(request) : parseBoundedInteger(request);
+  const expiry = request.lifetime.expiry(keys.nowMs) ?? 'keep';
+  if (request.unlessSet && (expiry === 'keep' || expiry === 0))
+    throw new RedisError('ERR ENX flag requires an expiration');
+  const { reply, sum } = sumWithin(keys.string(name) ?? '0');
+  keys.spend(costOfDecimal(sum ?? ''));
+  const keepsExpiry = request.unlessSet && (keys.get(name)?.expiresAtMs ?? 0) !== 0;
+  keys.isExpiryAbsolute = request.lifetime.isAbsolute;
+  if (sum !== undefined) keys.setString(name, sum, keepsExpiry ? 'keep' : expiry);
+  return reply;
 }
+
+/** `sum` is undefined if it would lie outside the bounds. */
+type BoundedSum = (stored: string) => { readonly reply: Reply; readonly sum: string | undefined };
 
 function parseIncrexOptions(given: Arguments): IncrexOptions {
   const options = new OptionReader(given, 1);
   const lifetime = new ExpiryOption('increx', 'PERSIST');
-  const values = new Map<string, Uint8Array>();
+  const values = new Map<string, string>();
   const flags = new Set<string>();
   while (!options.isExhausted) {
     const option = options.option();
@@ -108,53 +126,46 @@ function parseIncrexOptions(given: Arguments): IncrexOptions {
   };
 }
 
-function expiryOf({ lifetime, unlessSet }: IncrexOptions, nowMs: number): ChangeExpiry {
-  const expiry = lifetime.expiry(nowMs) ?? { kind: 'keep' };
-  if (expiry.kind === 'at') return { ...expiry, unlessSet };
-  if (unlessSet) throw new RedisError('ERR ENX flag requires an expiration');
-  return expiry;
-}
-
-function planBoundedInteger(request: IncrexOptions, nowMs: number): Plan {
-  const numberOf = (argument: Uint8Array | undefined, name: string, other: bigint): bigint =>
+function parseBoundedInteger(request: IncrexOptions): BoundedSum {
+  const numberOf = (argument: string | undefined, name: string, other: bigint): bigint =>
     argument === undefined ? other : integerOf(argument, `ERR ${name} is not an integer or out of range`);
   const amount = numberOf(request.amount, 'Increment', 1n);
   const least = numberOf(request.least, 'LBOUND', INTEGER_MIN);
   const most = numberOf(request.most, 'UBOUND', INTEGER_MAX);
   if (least > most) throw new RedisError(INVERTED_BOUNDS_ERROR);
-  const effect = { kind: 'add', amount, least, most, saturates: request.saturates } as const;
-  return planChange({ effect, expiry: expiryOf(request, nowMs), tells: 'before' }, ({ applied, value }) => {
-    const before = parseStoredInteger(value);
+  return (stored) => {
+    const before = integerOf(stored);
     const sum = before + amount;
-    const after = !applied ? before : sum < least ? least : sum > most ? most : sum;
-    return [after, after - before];
-  });
+    const isRefused = (sum < least || sum > most) && !request.saturates;
+    const after = isRefused ? before : sum < least ? least : sum > most ? most : sum;
+    return { reply: [after, after - before], sum: isRefused ? undefined : `${after}` };
+  };
 }
 
-function planBoundedFloat(request: IncrexOptions, nowMs: number): Plan {
-  const numberOf = (argument: Uint8Array | undefined, name: string): Decimal | undefined =>
-    argument === undefined ? undefined : parseFloatArgument(argument, `ERR ${name} is not a valid float`);
+function parseBoundedFloat(request: IncrexOptions): BoundedSum {
+  const numberOf = (argument: string | undefined, name: string): Decimal | undefined =>
+    argument === undefined ? undefined : parseDecimal(argument, `ERR ${name} is not a valid float`);
   const by = numberOf(request.amount, 'Increment') ?? { digits: 1n, places: 0 };
   const least = numberOf(request.least, 'LBOUND');
   const most = numberOf(request.most, 'UBOUND');
   if (least !== undefined && most !== undefined && isLess(most, least)) throw new RedisError(INVERTED_BOUNDS_ERROR);
-  const expiry = expiryOf(request, nowMs);
-  return {
-    kind: 'modify',
-    modify: (content): ModifyResult => {
-      const { expiresAtMs } = content;
-      const before = parseStoredDecimal(stringOf(content));
-      const sum = add(before, by);
-      const isBelow = least !== undefined && isLess(sum, least);
-      const isAbove = most !== undefined && isLess(most, sum);
-      const isRefused = (isBelow || isAbove) && !request.saturates;
-      const after = isRefused ? before : isBelow ? least : isAbove ? most : sum;
-      const reply = [after, subtract(after, before)].map((number) => new DoubleReply(decimalText(number)));
-      if (isRefused) return { reply };
-      const currentExpiryMs = expiry.kind === 'never' ? 0 : expiresAtMs;
-      const atMs = expiry.kind === 'at' && !(expiry.unlessSet && currentExpiryMs !== 0) ? expiry.ms : currentExpiryMs;
-      const isAbsolute = expiry.kind === 'at' && expiry.isAbsolute;
-      return { reply, next: { value: Buffer.from(decimalText(after)), expiresAtMs: atMs, isAbsolute } };
-    },
+  return (stored) => {
+    const before = parseDecimal(stored);
+    const sum = add(before, by);
+    const isBelow = least !== undefined && isLess(sum, least);
+    const isAbove = most !== undefined && isLess(most, sum);
+    const isRefused = (isBelow || isAbove) && !request.saturates;
+    const after = isRefused ? before : isBelow ? least : isAbove ? most : sum;
+    const reply = [after, subtract(after, before)].map((number) => new DoubleReply(decimalText(number)));
+    return { reply, sum: isRefused ? undefined : decimalText(after) };
   };
 }
+
+export const NUMBER_COMMANDS: readonly Command[] = [
+  write('incr', 2, (keys, given) => increment(keys, given[0], '1', 1)),
+  write('decr', 2, (keys, given) => increment(keys, given[0], '1', -1)),
+  write('incrby', 3, (keys, given) => increment(keys, given[0], given[1], 1)),
+  write('decrby', 3, (keys, given) => increment(keys, given[0], given[1], -1)),
+  write('incrbyfloat', 3, incrementByFloat),
+  write('increx', -2, incrementWithinBounds),
+];

@@ -1,17 +1,17 @@
-import { byteText, type KeyChange, textBytes, type WireStamp } from '@memdb/protocol';
-import type { AtomicDatabase } from '../../collections/atomic-database.js';
+import { byteText, type KeyChange, type WireStamp } from '@memdb/protocol';
 import { isAtomicDatabase } from '../../model/database-prefix.js';
 import { type Arguments, integerOf, OptionReader, syntaxError } from './arguments.js';
-import { wordsOf } from './collections/collection-command.js';
-import { type KeyCommand, keyCommand, type ServerContext } from './command.js';
-import type { Database } from './database.js';
+import { type Command, commandsOf } from './command.js';
+import { severalKeysError } from './command-facts.js';
 import { prefixOfDatabase } from './database-prefix.js';
-import { onlyKeyOf } from './key-view.js';
-import { DELETED_CONTENT } from './plan.js';
+import { type Database, type Door, executeOne } from './door.js';
+import type { KeySpace } from './key-space.js';
 import { decodedReply, OK, RedisError, type Reply } from './reply.js';
 import { Adoption, readRoot } from './roots.js';
 
 /** RENAME and COPY (docs/design/collections.md#copies). A copy appears whole, in one write of its key. */
+
+const { write } = commandsOf('keyspace');
 
 const RENAME_ATTEMPTS_MAX = 100;
 /** How often, and after what pause, a copy asks again whether its proposer has pulled the source's pages. */
@@ -23,7 +23,7 @@ const OTHER_DATABASE_ERROR =
 
 interface Place {
   readonly database: Database;
-  readonly key: Uint8Array;
+  readonly key: string;
 }
 
 /** The version of the source that was copied, or why none was. */
@@ -38,13 +38,9 @@ async function copy(source: Place, destination: Place, replaces: boolean): Promi
       return (await copyString(destination, value, expiresAtMs, replaces)) ? stamp : 'destination-exists';
     const read = await readRoot(source.database, source.key);
     if (read === undefined) continue;
-    const numbers = [read.hash, read.expiresAtMs, Number(replaces)].map((number) => textBytes(`${number}`));
-    const seal = read.seal === undefined ? [] : [read.seal];
-    const [reply] = await database.execute(
-      key,
-      [[textBytes('memdb.adopt'), key, read.root, ...numbers, ...seal]],
-      true,
-    );
+    const numbers = [read.hash, read.expiresAtMs, Number(replaces)].map(String);
+    const seal = read.seal === undefined ? [] : [byteText(read.seal)];
+    const reply = await executeOne(database, key, ['memdb.adopt', key, byteText(read.root), ...numbers, ...seal], true);
     const adoption = decodedReply(reply);
     if (adoption !== Adoption.pulling) return adoption === Adoption.done ? read.stamp : 'destination-exists';
     await database.pause(PULL_CHECK_MS);
@@ -82,36 +78,25 @@ async function rename(database: Database, [from, to]: Arguments, replaces: boole
   );
 }
 
-/** Returns 1 if it has copied, and 0 if the source is absent or the destination may not be replaced. */
-function copyAtomically(atomic: AtomicDatabase, from: string, to: string, replaces: boolean): number {
-  const content = atomic.get(from);
-  if (content.value === undefined || (!replaces && atomic.get(to).value !== undefined)) return 0;
-  atomic.set(to, content);
-  return 1;
+/** Returns whether it has copied: the source exists, and the destination may be replaced. */
+function copyInOneStep(keys: KeySpace, from: string, to: string, replaces: boolean): boolean {
+  if (!keys.has(from) || (!replaces && keys.has(to))) return false;
+  keys.copy(from, to);
+  return true;
 }
 
-function renameCommand(name: string, replaces: boolean): KeyCommand {
-  const toItself = (exists: unknown): Reply => {
-    if (Number(exists) === 0) throw new RedisError(NO_SUCH_KEY);
-    return replaces ? OK : 0;
+function renameCommand(name: string, replaces: boolean): Command {
+  const replyOf = (isRenamed: boolean): Reply => (replaces ? OK : Number(isRenamed));
+  const run: Command['run'] = (keys, [from, to]) => {
+    if (!keys.has(from)) throw new RedisError(NO_SUCH_KEY);
+    return replyOf(from !== to && copyInOneStep(keys, from, to, replaces) && keys.delete(from));
   };
-  const renameAtomically = (atomic: AtomicDatabase, [from, to]: readonly string[]): Reply => {
-    const content = atomic.get(from);
-    if (content.value === undefined || from === to) return toItself(content.value !== undefined);
-    if (copyAtomically(atomic, from, to, replaces) === 0) return 0;
-    atomic.set(from, DELETED_CONTENT);
-    return replaces ? OK : 1;
+  const steps: Command['steps'] = async ([from, to], { database }) => {
+    if (from !== to) return replyOf(await rename(database, [from, to], replaces));
+    if (!(await database.has(from))) throw new RedisError(NO_SUCH_KEY);
+    return replyOf(false);
   };
-  const command = keyCommand(name, 3, true, [1, 2, 1], (keys, { atomic }) => {
-    if (atomic !== undefined) return { plans: [], join: () => renameAtomically(atomic, wordsOf(keys, 0)) };
-    return { plans: [{ key: onlyKeyOf(keys), plan: { kind: 'exists' } }], join: ([exists]) => toItself(exists) };
-  });
-  const runAlone = async (keys: Arguments, { database }: ServerContext): Promise<Reply> => {
-    if (Buffer.compare(keys[0], keys[1]) === 0) return toItself(await database.has(keys[0]));
-    const isRenamed = await rename(database, keys, replaces);
-    return replaces ? OK : Number(isRenamed);
-  };
-  return { ...command, runAlone };
+  return write(name, 3, run, { keys: [1, 2, 1], steps });
 }
 
 /** Parses COPY's options. Returns the destination's database, and its prefix unless it is the selected one. */
@@ -128,7 +113,7 @@ function parseCopy(
     else syntaxError();
   }
   if (number === BigInt(selected)) {
-    if (Buffer.compare(given[0], given[1]) === 0) throw new RedisError(SAME_KEY_ERROR);
+    if (given[0] === given[1]) throw new RedisError(SAME_KEY_ERROR);
     return { replaces, database: selected, prefix: undefined };
   }
   const prefix = prefixOfDatabase(number);
@@ -136,31 +121,30 @@ function parseCopy(
   return { replaces, database: Number(number), prefix };
 }
 
-async function runCopy(given: Arguments, { database, allDatabases, selected }: ServerContext): Promise<Reply> {
+async function copyInSteps(given: Arguments, { database, allDatabases, selected }: Door): Promise<Reply> {
   const [from, to] = given;
   const { replaces, prefix } = parseCopy(given, selected);
   const destination =
-    prefix === undefined ? { database, key: to } : { database: allDatabases(), key: Buffer.concat([prefix, to]) };
+    prefix === undefined ? { database, key: to } : { database: allDatabases(), key: byteText(prefix) + to };
   return Number(typeof (await copy({ database, key: from }, destination, replaces)) !== 'string');
 }
 
-export const RENAME_COMMANDS: readonly KeyCommand[] = [
+const runCopy: Command['run'] = (keys, given) => {
+  const { replaces, prefix } = parseCopy(given, keys.selected);
+  if (prefix !== undefined) throw severalKeysError();
+  return Number(copyInOneStep(keys, given[0], given[1], replaces));
+};
+
+export const RENAME_COMMANDS: readonly Command[] = [
   renameCommand('rename', true),
   renameCommand('renamenx', false),
-  {
-    ...keyCommand('copy', -3, true, [1, 2, 1], (given, { atomic, selected = 0 }) => {
-      if (atomic !== undefined) {
-        const { replaces } = parseCopy(given, selected);
-        return { plans: [], join: () => copyAtomically(atomic, byteText(given[0]), byteText(given[1]), replaces) };
-      }
-      onlyKeyOf(given.slice(0, 2));
-      throw new RedisError(SAME_KEY_ERROR);
-    }),
-    runAlone: runCopy,
+  write('copy', -3, runCopy, {
+    keys: [1, 2, 1],
+    steps: copyInSteps,
     usedKeys: (given, selected) => ({
       read: [given[0]],
       written: [given[1]],
       writtenDatabase: parseCopy(given, selected).database,
     }),
-  },
+  }),
 ];

@@ -1,4 +1,4 @@
-import { decodeResp, type RespValue } from '@memdb/protocol';
+import { byteText, decodeResp, type RespValue } from '@memdb/protocol';
 
 /** A reply that consists of text. Its subclass decides how it is encoded. */
 class TextReply {
@@ -30,7 +30,7 @@ export type Resp3<List> =
   | { readonly type: 'boolean'; readonly plain: number }
   | { readonly type: 'big-number'; readonly plain: string }
   /** A RESP3 verbatim string. `format` is its type tag, such as `txt`, in Latin-1. */
-  | { readonly type: 'verbatim'; readonly format: string; readonly plain: Uint8Array }
+  | { readonly type: 'verbatim'; readonly format: string; readonly plain: string }
   | { readonly type: 'set'; readonly plain: List }
   /** A RESP3 map, as a flat list in which keys and values alternate. */
   | { readonly type: 'map'; readonly plain: List }
@@ -78,7 +78,7 @@ export class ErrorAfterWrite extends RedisError {
 /** The null array. RESP2 encodes it differently from the null bulk string. */
 export const NULL_ARRAY: unique symbol = Symbol('no list');
 
-/** The reply of a command, independent of the protocol version. Text and bytes are bulk strings, null is nil. */
+/** The reply of a command, independent of the protocol version. Null is nil. Bytes and strings are bulk strings, and a string has one character for each byte. */
 export type Reply =
   | null
   | typeof NULL_ARRAY
@@ -100,11 +100,22 @@ export const OK: Status = new Status('OK');
 export const QUEUED: Status = new Status('QUEUED');
 export const WRONG_TYPE_ERROR = 'WRONGTYPE Operation against a key holding the wrong kind of value';
 
-export const firstReply = (replies: readonly Reply[]): Reply => replies[0];
+export const STRING_TOO_LONG = 'ERR string exceeds maximum allowed size (proto-max-bulk-len)';
+
+/** Text for people as a bulk string. */
+export function textReply(text: string): string {
+  return Buffer.from(text).toString('latin1');
+}
 
 /** Decodes a reply if it is encoded. It must use only the types of RESP2. */
 export function plainReply(reply: Reply): Reply {
   return reply instanceof EncodedReply ? replyOfResp(decodeResp(reply.bytes)) : reply;
+}
+
+/** Whether a reply, which may be encoded, is the error with this text. */
+export function isError(reply: Reply | undefined, message: string): boolean {
+  if (!(reply instanceof EncodedReply)) return reply instanceof RedisError && reply.message === message;
+  return reply.bytes.length === message.length + 3 && byteText(reply.bytes) === `-${message}\r\n`;
 }
 
 /** Like `plainReply`, but throws an error reply. */

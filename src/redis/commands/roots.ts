@@ -1,12 +1,12 @@
-import { byteText, collectionTypeName, textBytes, type WireStamp } from '@memdb/protocol';
-import { Collection, decodeRoot, encodeRoot } from '../../collections/collection.js';
+import { CollectionType, collectionTypeName, textBytes, type WireStamp } from '@memdb/protocol';
+import { decodeRoot, encodeRoot } from '../../collections/collection.js';
 import type { CommandsCall } from '../../collections/executor.js';
-import { COLLECTION_VALUE } from '../../model/page.js';
+import type { Keys } from '../../collections/keys.js';
+import { FORMAT_WHOLE_REDIS } from '../../model/cluster-format.js';
 import { isValidExpiry } from '../../model/record.js';
-import { type Arguments, integerOf } from './arguments.js';
-import type { Database } from './database.js';
-import type { ModifyResult } from './plan.js';
-import { decodedReply, RedisError } from './reply.js';
+import { type Arguments, numberOf } from './arguments.js';
+import { type Database, executeOne } from './door.js';
+import { decodedReply, RedisError, type Reply } from './reply.js';
 import type { RootSeals } from './root-seals.js';
 
 /** The commands by which a collection's root is read at one key and stored at another, so that both share its pages. */
@@ -34,45 +34,34 @@ export type RootReply = [
 ];
 
 /** Returns undefined if the key holds no collection. */
-export async function readRoot(database: Pick<Database, 'execute'>, key: Uint8Array): Promise<ReadRoot | undefined> {
-  const [reply] = await database.execute(key, [[textBytes('memdb.root'), key]], false);
+export async function readRoot(database: Pick<Database, 'execute'>, key: string): Promise<ReadRoot | undefined> {
+  const reply = await executeOne(database, key, ['memdb.root', key], false);
   const [root, hash, counter, node, expiresAtMs, seal] = decodedReply(reply) as RootReply;
   return root && { root, hash, stamp: { counter, node }, expiresAtMs, seal };
 }
 
-/**
- * `memdb.root key`. Returns undefined while the round that it is part of has changes without pages. `seals` is set for a
- * restricted key.
- */
-export function runRoot({ content, hash }: CommandsCall, seals: RootSeals | undefined): ModifyResult | undefined {
-  const { collection, stamp, expiresAtMs } = content;
-  if (!(collection instanceof Collection)) return { reply: [] };
-  let isWritten = true;
-  const root = encodeRoot({ collection, replies: [] }, () => {
-    isWritten = false;
-    return '';
-  });
-  if (!isWritten) return undefined;
+/** `memdb.root key`. The keys must be as they are stored. `seals` is set for a restricted key. */
+export function runRoot(keys: Keys, { hash, facts: { stamp } }: CommandsCall, seals: RootSeals | undefined): Reply {
+  if (keys.stored === undefined) return [];
+  const root = encodeRoot({ collection: keys.stored, replies: [] });
   const seal = seals === undefined ? [] : [seals.sealOf(textBytes(root))];
-  return { reply: [textBytes(root), hash, stamp.counter, stamp.node, Math.floor(expiresAtMs), ...seal] };
+  return [root, hash, stamp.counter, stamp.node, Math.floor(keys.expiresAtMs), ...seal];
 }
 
 /** `memdb.adopt key root hash expiresAtMs replaces [seal]`. Replies with an `Adoption`. */
-export function runAdopt(
-  { content, hash, pages, obtainPages }: CommandsCall,
-  [, root, ...rest]: Arguments,
-): ModifyResult {
-  const [sourceHash, expiresAtMs, replaces] = [0, 1, 2].map((at) => Number(integerOf(rest[at])));
-  const { collection } = decodeRoot(byteText(root), pages);
+export function runAdopt(keys: Keys, { services, facts }: CommandsCall, [name, root = '', ...rest]: Arguments): Reply {
+  const [sourceHash, expiresAtMs, replaces] = [0, 1, 2].map((at) => numberOf(rest[at] ?? ''));
+  const { collection } = decodeRoot(root);
   if (
     collection === undefined ||
+    collection.type === CollectionType.database ||
     collectionTypeName(collection.type) === undefined ||
+    (collection.top === undefined && facts.format < FORMAT_WHOLE_REDIS) ||
     !isValidExpiryOrNone(expiresAtMs)
   )
     throw new RedisError('ERR this is not what memdb.root has returned');
-  if (replaces === 0 && content.value !== undefined) return { reply: Adoption.refused };
-  if (!obtainPages(hash, root, sourceHash >>> 0)) return { reply: Adoption.pulling };
-  return { reply: Adoption.done, next: { value: COLLECTION_VALUE, collection, expiresAtMs } };
+  if (replaces === 0 && keys.get(name) !== undefined) return Adoption.refused;
+  return services.adopt(collection, expiresAtMs, sourceHash >>> 0) ? Adoption.done : Adoption.pulling;
 }
 
 const isValidExpiryOrNone = (ms: number): boolean => ms === 0 || isValidExpiry(ms);

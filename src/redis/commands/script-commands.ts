@@ -1,83 +1,65 @@
-import { type CommandWords, textBytes } from '@memdb/protocol';
-import type { KeyContent } from '../../model/apply-change.js';
 import { checkFlushMode } from './all-keys.js';
-import type { Arguments } from './arguments.js';
-import { type Command, commandFinder, type FindCommand, type ScriptCommand, type ServerContext } from './command.js';
-import { publishAfterCommit } from './database.js';
-import { crossSlotError } from './key-view.js';
-import { OneKeyView } from './one-key-view.js';
-import type { ModifyResult } from './plan.js';
-import { firstReply, OK, RedisError, type Reply } from './reply.js';
-import { ScriptSources } from './script-sources.js';
-import { type ParsedScript, parseKeyCount, type Script, type ScriptOutcome, type ScriptRunning } from './scripts.js';
-import { serverCommand } from './server-commands.js';
+import { type Arguments, numberOf } from './arguments.js';
+import { type Command, command } from './command.js';
+import { crossSlotError } from './command-facts.js';
+import type { Door } from './door.js';
+import { OK, plainReply, RedisError, type Reply } from './reply.js';
+import type { Script, Scripts } from './scripts.js';
 import { helpOf, subcommandOf } from './subcommands.js';
-import type { ParsedCommandOrScript } from './transaction.js';
 
-const SEVERAL_KEYS_ERROR = crossSlotError('a script works on one key; this one names several');
+/** The end of EVAL's keys among its arguments. */
+function endOfKeys(given: Arguments): number {
+  const count = numberOf(given[1]);
+  if (count > given.length - 2) throw new RedisError("ERR Number of keys can't be greater than number of args");
+  if (count < 0) throw new RedisError("ERR Number of keys can't be negative");
+  return 2 + count;
+}
 
-const [EVAL, EVAL_RO] = ['eval', 'eval_ro'].map(textBytes);
-
-/** EVAL, EVALSHA and their read-only forms. */
+/** EVAL, EVALSHA or a read-only form. */
 function evalCommand(
   name: string,
   isReadOnly: boolean,
-  scriptOf: (first: Uint8Array, scripts: ScriptRunning) => Script,
-  find: FindCommand,
-  sources: ScriptSources,
+  scriptOf: (first: string, scripts: Scripts) => Script,
 ): Command {
-  const parse: ScriptCommand['parse'] = (given, scripts) => {
-    const end = 2 + parseKeyCount(given[1], given.length - 2);
-    const call = { keys: given.slice(2, end), arguments: given.slice(end), isReadOnly };
-    return { script: scriptOf(given[0], scripts), call };
-  };
-  const step: ScriptCommand['step'] = (given, context): ParsedCommandOrScript => {
-    const { scripts, database } = context;
-    if (parseKeyCount(given[1], given.length - 2) > 1) throw new RedisError(SEVERAL_KEYS_ERROR);
-    const parsed = parse(given, scripts);
-    const { script, call } = parsed;
-    const key = call.keys.at(0);
-    const modify = (content: KeyContent | undefined): ModifyResult | Promise<ModifyResult> => {
-      const outcome = scripts.run(script, call, () => new OneKeyView(find, key, content, context));
-      return outcome instanceof Promise ? outcome.then(toModifyResult) : toModifyResult(outcome);
-    };
-    const { needsProposer, mayPublish } = sources.traitsOf(script);
-    if (key === undefined) {
-      const join = async (): Promise<Reply> => {
-        const { reply, messages = [] } = await modify(undefined);
-        if (database !== undefined) await publishAfterCommit(database, messages);
-        return reply;
-      };
-      return { plans: [], join, mayPublish };
-    }
-    const words = evalWords(parsed, given);
-    const remote = needsProposer && context.hasCollections === true ? { words, isWrite: true } : undefined;
-    return { plans: [{ key, plan: { kind: 'script', modify, remote } }], join: firstReply, words, parsed, mayPublish };
-  };
-  const flags = ['noscript', 'movablekeys', ...(isReadOnly ? ['readonly'] : [])];
-  return { kind: 'script', name, arity: -3, flags, keys: [0, 0, 0], parse, step };
+  return command({
+    name,
+    arity: -3,
+    flags: ['noscript', 'movablekeys', ...(isReadOnly ? ['readonly'] : [])],
+    group: 'scripting',
+    // Each `redis.call` is checked when the script makes it.
+    usedKeys: (given) => ({ read: given.slice(2, endOfKeys(given)) }),
+    script: (given, scripts) => scriptOf(given[0], scripts),
+    run: (keys, given) => {
+      const end = endOfKeys(given);
+      const call = { keys: given.slice(2, end), arguments: given.slice(end), isReadOnly };
+      return keys.runScript(scriptOf(given[0], keys.scripts), call);
+    },
+    split: () => {
+      throw crossSlotError('a script works on one key; this one names several');
+    },
+  });
 }
 
-/** The command that runs a script at a proposer. That may not have the script, so it gets the source. */
-export function evalWords({ script, call }: ParsedScript, given: Arguments): CommandWords {
-  return [call.isReadOnly ? EVAL_RO : EVAL, script.source, ...given.slice(1)];
-}
+const cacheSource = (source: string, scripts: Scripts): Script => scripts.add(source);
 
-function toModifyResult({ reply, view }: ScriptOutcome<OneKeyView>): ModifyResult {
-  if (view.hasEndedInRefusal(reply)) return { reply };
-  const { next, messages } = view;
-  return next ? { reply, next, messages } : { reply, messages };
-}
-
-const cacheScriptFromSource = (source: Uint8Array, scripts: ScriptRunning): Script => scripts.add(source);
-
-function findScriptBySha(sha: Uint8Array, scripts: ScriptRunning): Script {
+function findBySha(sha: string, scripts: Scripts): Script {
   const script = scripts.find(sha);
   if (script === undefined) throw new RedisError('NOSCRIPT No matching script. Please use EVAL.');
   return script;
 }
 
-async function runScriptSubcommand(given: Arguments, { scripts }: ServerContext): Promise<Reply> {
+/** Returns the compiler's error, if there is one. Such a script leaves the cache. */
+async function compile(script: Script, door: Door): Promise<RedisError | undefined> {
+  if (script.isValid) return undefined;
+  const compiled = await door.local.runHere([['memdb.compile', script.source]], undefined, { ...door, version: 2 });
+  const reply = plainReply(compiled?.replies[0] ?? null);
+  script.isValid = !(reply instanceof RedisError);
+  if (!script.isValid) door.local.scripts.forget(script);
+  return reply instanceof RedisError ? reply : undefined;
+}
+
+async function runScriptSubcommand(given: Arguments, door: Door): Promise<Reply> {
+  const { scripts } = door.local;
   const subcommand = subcommandOf('script', given);
   const [, first, ...more] = given;
   switch (subcommand) {
@@ -86,13 +68,15 @@ async function runScriptSubcommand(given: Arguments, { scripts }: ServerContext)
     case 'LOAD': {
       // Added before it is compiled, since the next command of the connection may already call it.
       const script = scripts.add(first);
-      await scripts.compile(script);
+      const error = await compile(script, door);
+      if (error !== undefined) throw error;
+      await scripts.share(script);
       return script.sha;
     }
     case 'EXISTS': {
-      const found = [first, ...more].map((sha) => scripts.find(sha));
       const replies: number[] = [];
-      for (const script of found) replies.push(script !== undefined && (await scripts.isValid(script)) ? 1 : 0);
+      for (const script of [first, ...more].map((sha) => scripts.find(sha)))
+        replies.push(Number(script !== undefined && (await compile(script, door)) === undefined));
       return replies;
     }
     default:
@@ -102,19 +86,19 @@ async function runScriptSubcommand(given: Arguments, { scripts }: ServerContext)
   }
 }
 
-/** Defines EVAL, EVALSHA, their read-only forms, and SCRIPT. `all` returns the command table for `redis.call`. */
-export function scriptCommands(all: () => ReadonlyMap<string, Command>): readonly Command[] {
-  const find = commandFinder(all);
-  const sources = new ScriptSources((name) => {
-    const command = all().get(name);
-    const mayPublish = command?.kind === 'server' && command.messageOf !== undefined;
-    return { mayPublish, needsProposer: mayPublish || (command?.kind === 'keys' && command.category !== undefined) };
-  });
-  return [
-    evalCommand('eval', false, cacheScriptFromSource, find, sources),
-    evalCommand('evalsha', false, findScriptBySha, find, sources),
-    evalCommand('eval_ro', true, cacheScriptFromSource, find, sources),
-    evalCommand('evalsha_ro', true, findScriptBySha, find, sources),
-    serverCommand('script', -2, runScriptSubcommand, 'noscript'),
-  ];
-}
+export const SCRIPT_COMMANDS: readonly Command[] = [
+  evalCommand('eval', false, cacheSource),
+  evalCommand('evalsha', false, findBySha),
+  evalCommand('eval_ro', true, cacheSource),
+  evalCommand('evalsha_ro', true, findBySha),
+  command({ name: 'script', arity: -2, flags: ['noscript'], group: 'scripting', serve: runScriptSubcommand }),
+  /** `memdb.compile source`: nil, or the compiler's error. */
+  command({
+    name: 'memdb.compile',
+    arity: 2,
+    flags: [],
+    group: 'internal',
+    script: ([source], scripts) => scripts.add(source),
+    run: (keys, [source]) => keys.runScript(keys.scripts.add(source), undefined),
+  }),
+];

@@ -1,62 +1,56 @@
-import { byteText, type Message } from '@memdb/protocol';
+import { type Message, textBytes } from '@memdb/protocol';
+import { FORMAT_COLLECTIONS } from '../../model/cluster-format.js';
 import { DATABASES } from '../../model/database-prefix.js';
-import { ALL_KEYS_COMMANDS } from './all-keys.js';
 import { type Arguments, integerOf, optionOf, wrongArity } from './arguments.js';
-import { type Command, type Fields, keylessCommand, type ServerCommand, type ServerContext } from './command.js';
-import { describeCommands } from './command-info.js';
+import { type Command, command, type RowOptions } from './command.js';
+import type { Group } from './command-facts.js';
+import type { Door, Fields } from './door.js';
 import { nameMatcher } from './glob.js';
-import { OK, RedisError, type Reply, Status, VerbatimReply } from './reply.js';
+import { OK, RedisError, type Reply, Status, textReply, VerbatimReply } from './reply.js';
 import { helpOf, subcommandOf } from './subcommands.js';
 
-export function serverCommand(name: string, arity: number, run: ServerCommand['run'], flag = 'fast'): Command {
-  return { kind: 'server', name, arity, flags: [flag], keys: [0, 0, 0], isAboutAllKeys: false, run };
+function keylessCommand(name: string, arity: number, group: Group, options: RowOptions): Command {
+  return command({ name, arity, flags: ['fast'], group, ...options });
 }
 
-function publishCommand(name: string, isSharded: boolean): ServerCommand {
-  const messageOf = ([channel, payload]: Arguments): Message => ({ channel, payload, isSharded });
-  const run: ServerCommand['run'] = (given, { database }) => database.publish(messageOf(given));
-  return {
-    kind: 'server',
-    name,
-    arity: 3,
+function publishCommand(name: string, isSharded: boolean): Command {
+  const messageOf = ([channel, payload]: Arguments): Message => ({
+    channel: textBytes(channel),
+    payload: textBytes(payload),
+    isSharded,
+  });
+  return keylessCommand(name, 3, 'pubsub', {
     flags: ['pubsub', 'fast'],
-    keys: [0, 0, 0],
-    isAboutAllKeys: false,
-    run,
-    messageOf,
-  };
-}
-
-/** Defines the commands that take no key, such as PING and INFO. `commands` returns the full command table. */
-export function serverCommands(commands: () => ReadonlyMap<string, Command>): readonly Command[] {
-  return [
-    keylessCommand('ping', -1, ([text, ...more]) => {
-      if (more.length > 0) throw wrongArity('ping');
-      return text ?? new Status('PONG');
-    }),
-    keylessCommand('echo', 2, ([text]) => text),
-    keylessCommand('time', 1, (_given, { nowMs }) => {
-      const microseconds = Math.round((nowMs % 1000) * 1000);
-      return [`${Math.floor(nowMs / 1000)}`, `${microseconds}`];
-    }),
-    ...ALL_KEYS_COMMANDS,
-    publishCommand('publish', false),
-    publishCommand('spublish', true),
-    serverCommand('wait', 3, ([replicas, timeout]) => {
-      integerOf(replicas);
-      if (integerOf(timeout, 'ERR timeout is not an integer or out of range') < 0n)
-        throw new RedisError('ERR timeout is negative');
-      // An acknowledged write is on a majority already; further replicas are not counted.
+    format: FORMAT_COLLECTIONS,
+    // A message must not announce a write that its subscribers cannot read yet.
+    order: 'after',
+    serve: (given, { database }) => database.publish(messageOf(given)),
+    // A script's message goes out after the commit, so its number of receivers is not known.
+    run: (keys, given) => {
+      keys.publish(messageOf(given));
       return 0;
-    }),
-    serverCommand('role', 1, () => ['master', 0, []]),
-    serverCommand('info', -1, (given, context) => new VerbatimReply(infoText(given, context))),
-    serverCommand('config', -2, runConfigCommand, 'admin'),
-    serverCommand('command', -1, (given) => describeCommands(given, commands())),
-  ];
+    },
+  });
 }
 
-function infoText(given: Arguments, { facts }: ServerContext): string {
+const PONG = new Status('PONG');
+
+const ping: Command['run'] = (_keys, given) => {
+  if (given.length > 1) throw wrongArity('ping');
+  return given[0] ?? PONG;
+};
+
+const time: Command['run'] = ({ nowMs }) => [`${Math.floor(nowMs / 1000)}`, `${Math.round((nowMs % 1000) * 1000)}`];
+
+/** An acknowledged write is on a majority already; further replicas are not counted. */
+const wait: Command['serve'] = ([replicas, timeout]) => {
+  integerOf(replicas);
+  if (integerOf(timeout, 'ERR timeout is not an integer or out of range') < 0n)
+    throw new RedisError('ERR timeout is negative');
+  return 0;
+};
+
+function infoText(given: Arguments, { facts }: Door): string {
   const wanted = given.map(optionOf);
   const isAll = wanted.length === 0 || wanted.some((name) => ['ALL', 'DEFAULT', 'EVERYTHING'].includes(name));
   const sections = Object.entries(facts()).filter(([name]) => isAll || wanted.includes(name.toUpperCase()));
@@ -76,13 +70,13 @@ const FIXED_SETTINGS: Fields = {
   'notify-keyspace-events': 'AKE',
 };
 
-function runConfigCommand(given: Arguments, { settings }: ServerContext): Reply {
+function runConfigCommand(given: Arguments, { settings }: Door): Reply {
   const subcommand = subcommandOf('config', given);
   if (subcommand === 'HELP') return helpOf('config');
   const [, ...patterns] = given;
   if (subcommand === 'SET') {
     // Programs enable notifications before they subscribe. Here notifications are always on.
-    const [name, value] = patterns.map(byteText);
+    const [name, value] = patterns;
     const isOn = name.toLowerCase() === 'notify-keyspace-events' && /^[AKEg$xelshztd]+$/.test(value);
     if (isOn && patterns.length === 2) return OK;
     throw new RedisError('ERR MemDB is configured in /etc/memdb, and settings of the cluster by memdb setting');
@@ -91,5 +85,21 @@ function runConfigCommand(given: Arguments, { settings }: ServerContext): Reply 
   const matching = Object.entries({ ...FIXED_SETTINGS, ...settings() }).filter(([name]) =>
     matchers.some((one) => one(name)),
   );
-  return new Map(matching.map(([name, value]) => [name, `${value}`]));
+  return new Map(matching.map(([name, value]) => [name, textReply(`${value}`)]));
 }
+
+/** The commands that take no key. */
+export const SERVER_COMMANDS: readonly Command[] = [
+  keylessCommand('ping', -1, 'connection', { run: ping }),
+  keylessCommand('echo', 2, 'connection', { run: (_keys, [text]) => text }),
+  keylessCommand('time', 1, 'server', { run: time }),
+  publishCommand('publish', false),
+  publishCommand('spublish', true),
+  keylessCommand('wait', 3, 'connection', { serve: wait }),
+  keylessCommand('role', 1, 'server', { serve: () => ['master', 0, []] }),
+  keylessCommand('info', -1, 'server', {
+    isDangerous: true,
+    serve: (given, door) => new VerbatimReply(infoText(given, door)),
+  }),
+  keylessCommand('config', -2, 'server', { flags: ['admin'], isDangerous: true, serve: runConfigCommand }),
+];

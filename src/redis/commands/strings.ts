@@ -1,227 +1,250 @@
-import { type ChangeCondition, type ChangeExpiry, collectionTypeName, VALUE_BYTES_HARD_MAX } from '@memdb/protocol';
-import type { KeyContent } from '../../model/apply-change.js';
-import { recordBytes } from '../../model/record.js';
-import { type Arguments, integerOf, OptionReader, optionOf, syntaxError, wrongArity } from './arguments.js';
-import { type ExpiryFormat, ExpiryOption, parsePositiveExpiryMs, planPersist } from './expiry.js';
-import { DELETED_CONTENT, type ModifyResult, type NextContent, oneIfApplied, type Plan, planChange } from './plan.js';
-import { OK, RedisError, type Reply, Status, WRONG_TYPE_ERROR } from './reply.js';
+import { byteText } from '@memdb/protocol';
+import { STRING_TYPE } from '../../collections/entry.js';
+import { FORMAT_WHOLE_REDIS } from '../../model/cluster-format.js';
+import { type Arguments, numberOf, OptionReader, optionOf, syntaxError, wrongArity } from './arguments.js';
+import { ALL_ARGUMENTS, type Command, command, commandsOf, type RowOptions, splitByKey } from './command.js';
+import { crossSlotError } from './command-facts.js';
+import type { LocalRun } from './door.js';
+import { type ExpiryFormat, ExpiryOption, MILLISECONDS, parsePositiveExpiryMs, persist, SECONDS } from './expiry.js';
+import type { KeySpace } from './key-space.js';
+import { OK, RedisError, type Reply } from './reply.js';
+import { REPLY_BYTES_MAX, replyValueBytes } from './reply-size.js';
 
-const NO_BYTES = new Uint8Array(0);
-/**
- * The maximum value size under any configuration. Checked early, so that a huge value is never built only to be
- * refused.
- */
-export const STRING_BYTES_MAX: number = VALUE_BYTES_HARD_MAX;
-export const STRING_TOO_LONG = 'ERR string exceeds maximum allowed size (proto-max-bulk-len)';
+const { read, write } = commandsOf('string');
+const PLAIN_READ: RowOptions = { plain: () => 'value' };
+const PAIRS: RowOptions = { flags: ['write', 'denyoom'], keys: [1, -1, 2] };
 
-type WithValue = Pick<KeyContent, 'value' | 'collection'>;
+interface SetOptions {
+  /** NX, XX, IFEQ or IFNE; empty for none. */
+  readonly condition: string;
+  readonly compared: string;
+  readonly expiry: number | 'keep';
+  readonly isAbsolute: boolean;
+  readonly returnsOld: boolean;
+}
 
-/** The key's string; undefined if the key is absent. Throws RedisError if it holds a collection. */
-export function stringOf({ value, collection }: WithValue): Uint8Array | undefined {
-  if (collection !== undefined) throw new RedisError(WRONG_TYPE_ERROR);
+const NO_SET_OPTIONS: SetOptions = { condition: '', compared: '', expiry: 0, isAbsolute: false, returnsOld: false };
+
+function parseSetOptions(given: Arguments, nowMs: number): SetOptions {
+  if (given.length === 2) return NO_SET_OPTIONS;
+  const options = new OptionReader(given, 2);
+  const lifetime = new ExpiryOption('set', 'KEEPTTL');
+  let condition = '';
+  let compared = '';
+  let returnsOld = false;
+  while (!options.isExhausted) {
+    const option = options.option();
+    if (option === 'GET') returnsOld = true;
+    else if (!lifetime.consume(option, options)) {
+      if (option === 'IFEQ' || option === 'IFNE') compared = options.value();
+      else if (option !== 'NX' && option !== 'XX') syntaxError();
+      if (condition !== '' && condition !== option) syntaxError();
+      condition = option;
+    }
+  }
+  return { condition, compared, expiry: lifetime.expiry(nowMs) ?? 0, isAbsolute: lifetime.isAbsolute, returnsOld };
+}
+
+function meets(keys: KeySpace, name: string, condition: string, compared: string): boolean {
+  if (condition === 'NX' || condition === 'XX') return keys.has(name) === (condition === 'XX');
+  return condition === '' || (keys.string(name) === compared) === (condition === 'IFEQ');
+}
+
+function set(keys: KeySpace, given: Arguments): Reply {
+  const name = given[0];
+  const { condition, compared, expiry, isAbsolute, returnsOld } = parseSetOptions(given, keys.nowMs);
+  const old = returnsOld ? (keys.string(name) ?? null) : null;
+  if (!meets(keys, name, condition, compared)) return old;
+  keys.isExpiryAbsolute = isAbsolute;
+  keys.setString(name, given[1], expiry);
+  return returnsOld ? old : OK;
+}
+
+const plainSet: Command['plain'] = (given, nowMs) => {
+  const { condition, expiry, returnsOld } = parseSetOptions(given, nowMs);
+  return condition === '' && !returnsOld && expiry !== 'keep' ? 'nothing' : undefined;
+};
+
+function setWithTtlCommand(name: string, form: ExpiryFormat): Command {
+  const run: Command['run'] = (keys, [key, lifetime, value]) => {
+    keys.setString(key, value, parsePositiveExpiryMs(lifetime, form, keys.nowMs, name));
+    return OK;
+  };
+  const plain: Command['plain'] = ([, lifetime], nowMs) => {
+    parsePositiveExpiryMs(lifetime, form, nowMs, name);
+    return 'nothing';
+  };
+  return write(name, 4, run, { plain });
+}
+
+/** MGET may name one long value any number of times. */
+function checkedValues(values: readonly Reply[]): Reply {
+  if (replyValueBytes(values) <= REPLY_BYTES_MAX) return values;
+  throw new RedisError(`ERR the reply would exceed ${REPLY_BYTES_MAX / 2 ** 20} MiB; ask for fewer keys`);
+}
+
+function getAll(keys: KeySpace, names: Arguments): Reply {
+  return checkedValues(names.map((name) => (keys.typeOf(name) === STRING_TYPE ? (keys.string(name) as string) : null)));
+}
+
+function checkPairs(name: string, given: Arguments): void {
+  if (given.length % 2 !== 0) throw wrongArity(name);
+}
+
+function setAll(keys: KeySpace, given: Arguments): Reply {
+  checkPairs('mset', given);
+  for (let at = 0; at < given.length; at += 2) keys.setString(given[at], given[at + 1], 0);
+  return OK;
+}
+
+function setAllIfAbsent(keys: KeySpace, given: Arguments): Reply {
+  checkPairs('msetnx', given);
+  if (given.some((name, at) => at % 2 === 0 && keys.has(name))) return 0;
+  setAll(keys, given);
+  return 1;
+}
+
+function getAndExpire(keys: KeySpace, given: Arguments): Reply {
+  const name = given[0];
+  const options = new OptionReader(given, 1);
+  const lifetime = new ExpiryOption('getex', 'PERSIST');
+  while (!options.isExhausted) if (!lifetime.consume(options.option(), options)) syntaxError();
+  const expiry = lifetime.expiry(keys.nowMs);
+  const value = keys.string(name);
+  if (value === undefined || typeof expiry !== 'number') return value ?? null;
+  keys.isExpiryAbsolute = lifetime.isAbsolute;
+  if (expiry === 0) persist(keys, name);
+  else if (expiry <= keys.nowMs) keys.delete(name);
+  else keys.setExpiry(name, expiry);
   return value;
 }
 
-const valueOrNil = (content: WithValue): Reply => stringOf(content) ?? null;
-const valueLength = (content: WithValue): Reply => stringOf(content)?.length ?? 0;
-
-/** MGET shows a collection as nil. */
-export function planGetIfString(): Plan {
-  return { kind: 'read', reply: ({ value, collection }) => (collection === undefined ? (value ?? null) : null) };
-}
-
-export function planGet(): Plan {
-  return { kind: 'read', reply: valueOrNil };
-}
-
-/** The new content of a key after a write: the value with its expiry, or a deletion if it has already expired. */
-function contentAfterWrite(value: Uint8Array, expiresAtMs: number, nowMs: number, isAbsolute = false): NextContent {
-  const isExpired = expiresAtMs !== 0 && expiresAtMs <= nowMs;
-  return isExpired ? DELETED_CONTENT : { value, expiresAtMs, isAbsolute };
-}
-
-/**
- * Builds the operation for SET. It needs Paxos only with a condition, GET or KEEPTTL; otherwise it is a quorum write.
- */
-export function planSet(given: Arguments, nowMs: number): Plan {
-  const [, value] = given;
-  const { condition, expiry, returnsOldValue } = parseSetOptions(given, nowMs);
-  const atMs = expiry.kind === 'at' ? expiry.ms : 0;
-  if (condition === undefined && !returnsOldValue && expiry.kind !== 'keep') {
-    return {
-      kind: 'write',
-      next: contentAfterWrite(value, atMs, nowMs, expiry.kind === 'at' && expiry.isAbsolute),
-      reply: OK,
-    };
-  }
-  const isExpired = atMs !== 0 && atMs <= nowMs;
-  return {
-    kind: 'change',
-    change: {
-      condition: condition ?? { kind: 'none' },
-      effect: isExpired ? { kind: 'remove' } : { kind: 'put', value },
-      expiry: isExpired ? { kind: 'keep' } : expiry,
-      tells: returnsOldValue ? 'before' : 'nothing',
-    },
-    reply: ({ applied, value: before }) => (returnsOldValue ? (before ?? null) : applied ? OK : null),
-  };
-}
-
-interface SetOptions {
-  readonly condition: ChangeCondition | undefined;
-  readonly expiry: ChangeExpiry;
-  readonly returnsOldValue: boolean;
-}
-
-function parseSetOptions(given: Arguments, nowMs: number): SetOptions {
-  const options = new OptionReader(given, 2);
-  const lifetime = new ExpiryOption('set', 'KEEPTTL');
-  let condition: ChangeCondition | undefined;
-  let returnsOldValue = false;
-  while (!options.isExhausted) {
-    const option = options.option();
-    if (option === 'GET') returnsOldValue = true;
-    else if (!lifetime.consume(option, options)) {
-      const next = parseSetCondition(option, options);
-      if (condition !== undefined && condition.kind !== next.kind) syntaxError();
-      condition = next;
-    }
-  }
-  return { condition, expiry: lifetime.expiry(nowMs) ?? { kind: 'never' }, returnsOldValue };
-}
-
-function parseSetCondition(option: string, options: OptionReader): ChangeCondition {
-  switch (option) {
-    case 'NX':
-      return { kind: 'absent' };
-    case 'XX':
-      return { kind: 'present' };
-    case 'IFEQ':
-      return { kind: 'value', value: options.value() };
-    case 'IFNE':
-      return { kind: 'otherValue', value: options.value() };
-    default:
-      return syntaxError();
-  }
-}
-
-/** Builds the write for SETEX and PSETEX, which set a value with a TTL. */
-export function planSetWithTtl(given: Arguments, form: ExpiryFormat, nowMs: number, command: string): Plan {
-  const [, lifetime, value] = given;
-  return {
-    kind: 'write',
-    next: contentAfterWrite(value, parsePositiveExpiryMs(lifetime, form, nowMs, command), nowMs),
-    reply: OK,
-  };
-}
-
-/** Builds the operation for SETNX, which sets the key only if it is absent. */
-export function planSetIfAbsent([, value]: Arguments): Plan {
-  const effect = { kind: 'put', value } as const;
-  return planChange({ condition: { kind: 'absent' }, effect, expiry: { kind: 'never' } }, oneIfApplied);
-}
-
-/** Builds the operation for GETSET, which sets a value and returns the old one. */
-export function planGetSet([, value]: Arguments): Plan {
-  return planChange({ effect: { kind: 'put', value }, expiry: { kind: 'never' }, tells: 'before' }, valueOrNil);
-}
-
-/** Builds the operation for GETDEL, which deletes the key and returns its value. */
-export function planGetAndDelete(): Plan {
-  return planChange({ condition: { kind: 'present' }, effect: { kind: 'remove' }, tells: 'before' }, valueOrNil);
-}
-
-/** GETEX: a plain read, unless it has an expiry option. */
-export function planGetAndExpire(given: Arguments, nowMs: number): Plan {
-  const options = new OptionReader(given, 1);
-  if (options.isExhausted) return planGet();
-  const lifetime = new ExpiryOption('getex', 'PERSIST');
-  while (!options.isExhausted) if (!lifetime.consume(options.option(), options)) syntaxError();
-  const expiry = lifetime.expiry(nowMs) ?? { kind: 'keep' };
-  if (expiry.kind === 'never') return planPersist(valueOrNil);
-  const isExpired = expiry.kind === 'at' && expiry.ms <= nowMs;
-  const effect = { kind: isExpired ? 'remove' : 'keep' } as const;
-  return planChange({ condition: { kind: 'present' }, effect, expiry, tells: 'before' }, valueOrNil);
-}
-
-/** APPEND replies with the new length. */
-export function planAppend([, tail]: Arguments): Plan {
-  return planChange({ effect: { kind: 'append', value: tail }, tells: 'after' }, valueLength);
-}
-
-export function planStrlen(): Plan {
-  return { kind: 'read', reply: valueLength };
-}
-
 /** GETRANGE: negative offsets count from the end, and the last offset is inclusive. */
-export function planGetRange([, first, last]: Arguments): Plan {
-  const [from, to] = [integerOf(first), integerOf(last)];
-  return {
-    kind: 'read',
-    reply: (content) => {
-      const value = stringOf(content) ?? NO_BYTES;
-      const length = BigInt(value.length);
-      const place = (offset: bigint): bigint => {
-        const at = offset < 0n ? offset + length : offset;
-        return at < 0n ? 0n : at;
-      };
-      const start = place(from);
-      const end = place(to) >= length ? length - 1n : place(to);
-      if ((from < 0n && to < 0n && from > to) || start > end) return NO_BYTES;
-      return value.subarray(Number(start), Number(end) + 1);
-    },
-  };
+function getRange(keys: KeySpace, [name, first, last]: Arguments): Reply {
+  const [from, to] = [numberOf(first), numberOf(last)];
+  const length = keys.stringLength(name);
+  const place = (offset: number): number => Math.max(0, offset < 0 ? offset + length : offset);
+  const [start, end] = [place(from), Math.min(place(to), length - 1)];
+  return (from < 0 && to < 0 && from > to) || start > end ? '' : keys.substring(name, start, end + 1);
 }
 
-/** SETRANGE: a gap between the end of the value and the offset is filled with zero bytes. */
-export function planSetRange([, offset, part]: Arguments): Plan {
-  const at = integerOf(offset);
-  if (at < 0n) throw new RedisError('ERR offset is out of range');
-  return {
-    kind: 'modify',
-    modify: (content): ModifyResult => {
-      const value = stringOf(content) ?? NO_BYTES;
-      if (part.length === 0) return { reply: value.length };
-      return { reply: Math.max(value.length, Number(at) + part.length), patch: { at: Number(at), part } };
-    },
-  };
+function setRange(keys: KeySpace, [name, offset, part]: Arguments): Reply {
+  const at = numberOf(offset);
+  if (at < 0) throw new RedisError('ERR offset is out of range');
+  return part === '' ? keys.stringLength(name) : keys.patchString(name, at, part);
 }
 
 /** DELEX: deletes the key, optionally only if its value equals (IFEQ) or differs from (IFNE) the given one. */
-export function planDeleteIf(given: Arguments): Plan {
-  if (given.length === 1) return { kind: 'delete' };
+function deleteIf(keys: KeySpace, given: Arguments): Reply {
+  const [name, word, compared] = given;
+  if (given.length === 1) return Number(keys.delete(name));
   if (given.length !== 3) throw wrongArity('delex');
-  const [, word, value] = given;
-  const option = optionOf(word);
-  if (option !== 'IFEQ' && option !== 'IFNE') syntaxError();
-  return planConditionalDelete({ kind: option === 'IFEQ' ? 'value' : 'otherValue', value });
+  const condition = optionOf(word);
+  if (condition !== 'IFEQ' && condition !== 'IFNE') syntaxError();
+  return Number(meets(keys, name, condition, compared) && keys.delete(name));
 }
 
-export function planConditionalDelete(condition: ChangeCondition): Plan {
-  const change = { condition, effect: { kind: 'remove' }, tells: 'before' } as const;
-  // An absent key satisfies IFNE, but does not count as deleted.
-  return planChange(change, ({ applied, value }) => (applied && value !== undefined ? 1 : 0));
-}
+const LCS_CELLS_MAX: number = 2 ** 27;
+const NOT_STRINGS = 'ERR The specified keys must contain string values';
 
-/** MEMORY USAGE: the bytes that the key's record, or its elements, take on each replica. */
-export function planMemoryUsage(key: Uint8Array, given: Arguments): Plan {
-  const options = new OptionReader(given, 0);
-  while (!options.isExhausted) {
-    if (options.option() !== 'SAMPLES') syntaxError();
-    if (integerOf(options.value()) < 0n) syntaxError();
+/** LCS of two values. */
+function commonSubsequence(keys: KeySpace, [one, other, ...words]: Arguments): Reply {
+  const flags = new Set<string>();
+  let lengthMin = 0;
+  for (const options = new OptionReader(words, 0); !options.isExhausted; ) {
+    const option = options.option();
+    if (option === 'MINMATCHLEN') lengthMin = numberOf(options.value());
+    else flags.add(['LEN', 'IDX', 'WITHMATCHLEN'].includes(option) ? option : syntaxError());
   }
-  return {
-    kind: 'read',
-    reply: ({ value, collection }) =>
-      value === undefined ? null : recordBytes(key.length, value.length) + (collection?.bytes ?? 0),
-  };
+  if (flags.has('LEN') && flags.has('IDX'))
+    throw new RedisError('ERR If you want both the length and indexes, please just use IDX.');
+  const width = other.length + 1;
+  const cells = (one.length + 1) * width;
+  if (cells > LCS_CELLS_MAX)
+    throw new RedisError('ERR Insufficient memory, transient memory for LCS exceeds proto-max-bulk-len');
+  keys.spend(cells);
+  // The shorter value has less than 2^16 bytes.
+  const lengths = new Uint16Array(cells);
+  for (let row = 1; row <= one.length; row++) {
+    for (let column = 1, at = row * width + 1; column < width; column++, at++) {
+      const isEqual = one.charCodeAt(row - 1) === other.charCodeAt(column - 1);
+      lengths[at] = isEqual ? lengths[at - width - 1] + 1 : Math.max(lengths[at - width], lengths[at - 1]);
+    }
+  }
+  if (flags.has('LEN')) return lengths[cells - 1];
+  const matches: Reply[] = [];
+  let text = '';
+  for (let [row, column] = [one.length, other.length]; row > 0 && column > 0; ) {
+    let length = 0;
+    while (length < Math.min(row, column) && one[row - 1 - length] === other[column - 1 - length]) length++;
+    if (length === 0) {
+      if (lengths[(row - 1) * width + column] > lengths[row * width + column - 1]) row--;
+      else column--;
+      continue;
+    }
+    const ranges = [row, column].map((end) => [end - length, end - 1]);
+    if (length >= lengthMin) matches.push(flags.has('WITHMATCHLEN') ? [...ranges, length] : ranges);
+    text = one.slice(row - length, row) + text;
+    [row, column] = [row - length, column - length];
+  }
+  return flags.has('IDX') ? new Map<string, Reply>(Object.entries({ matches, len: text.length })) : text;
 }
 
-/** The type of a key, as TYPE spells it. */
-export function typeNameOf({ value, collection }: WithValue): string {
-  return value === undefined ? 'none' : (collectionTypeName(collection?.type ?? 0) ?? 'string');
-}
+const runLcs: Command['run'] = (keys, given) => {
+  const names = given.slice(0, 2);
+  if (names.some((name) => (keys.typeOf(name) ?? STRING_TYPE) !== STRING_TYPE)) throw new RedisError(NOT_STRINGS);
+  return commonSubsequence(keys, [...names.map((name) => keys.string(name) ?? ''), ...given.slice(2)]);
+};
 
-export function planType(): Plan {
-  return { kind: 'read', reply: (content) => new Status(typeNameOf(content)) };
-}
+/** Reads each key by itself, and computes at the door. */
+const lcsInSteps: Command['steps'] = async (given, door) => {
+  const contents = await Promise.all(given.slice(0, 2).map((name) => door.database.get(name, door.mayBeStale)));
+  if (contents.some(({ collection }) => collection !== undefined)) throw new RedisError(NOT_STRINGS);
+  const values = contents.map(({ value }) => (value === undefined ? '' : byteText(value)));
+  const ran = await door.local.runHere([['memdb.lcs', ...values, ...given.slice(2)]], undefined, door);
+  return (ran as LocalRun).replies[0];
+};
+
+export const STRING_COMMANDS: readonly Command[] = [
+  read('get', 2, (keys, given) => keys.string(given[0]) ?? null, PLAIN_READ),
+  read('mget', -2, getAll, {
+    ...PLAIN_READ,
+    keys: ALL_ARGUMENTS,
+    split: splitByKey(1, (replies) => checkedValues(replies.map((reply) => (reply as readonly Reply[])[0]))),
+  }),
+  read('strlen', 2, (keys, [name]) => keys.stringLength(name), PLAIN_READ),
+  read('getrange', 4, getRange, PLAIN_READ),
+  read('substr', 4, getRange, PLAIN_READ),
+  read('lcs', -3, runLcs, { format: FORMAT_WHOLE_REDIS, flags: ['readonly'], keys: [1, 2, 1], steps: lcsInSteps }),
+  command({ name: 'memdb.lcs', arity: -3, flags: [], group: 'internal', run: commonSubsequence }),
+  write('set', -3, set, { plain: plainSet }),
+  setWithTtlCommand('setex', SECONDS),
+  setWithTtlCommand('psetex', MILLISECONDS),
+  write('mset', -3, setAll, {
+    ...PAIRS,
+    plain: (given) => {
+      checkPairs('mset', given);
+      return 'nothing';
+    },
+    split: splitByKey(2, () => OK),
+  }),
+  write('msetnx', -3, setAllIfAbsent, {
+    ...PAIRS,
+    split: (given) => {
+      checkPairs('msetnx', given);
+      throw crossSlotError('MSETNX compares all its keys in one step, and a step works on one key');
+    },
+  }),
+  write('setnx', 3, setAllIfAbsent),
+  write('getset', 3, (keys, given) => set(keys, [...given, 'GET'])),
+  write('getdel', 2, (keys, [name]) => {
+    const value = keys.string(name) ?? null;
+    keys.delete(name);
+    return value;
+  }),
+  write('getex', -2, getAndExpire, { plain: (given) => (given.length === 1 ? 'value' : undefined) }),
+  write('append', 3, (keys, [name, tail]) => keys.patchString(name, keys.stringLength(name), tail)),
+  write('setrange', 4, setRange),
+  write('delex', -2, deleteIf, { plain: (given) => (given.length === 1 ? 'presence' : undefined) }),
+  write('delifeq', 3, (keys, [name, value]) => deleteIf(keys, [name, 'IFEQ', value])),
+];

@@ -1,5 +1,5 @@
 import { type Arguments, optionOf, printableArgument } from './arguments.js';
-import { checkArity } from './command.js';
+import { checkArity } from './command-facts.js';
 import { RedisError, type Reply, Status } from './reply.js';
 
 /** An arity counts the names of command and subcommand. A negative one is a minimum. */

@@ -1,4 +1,4 @@
-import { byteText, ProtocolError, textBytes } from '@memdb/protocol';
+import { ProtocolError } from '@memdb/protocol';
 import type { SlowLog } from '../../inspection/slow-log.js';
 import type { PeerQuestions } from '../../messages/peer-questions.js';
 import type { Arguments } from '../commands/arguments.js';
@@ -64,7 +64,7 @@ export class AllEndpoints {
     if (given.reduce((sum, { length }) => sum + length + 1, 0) > QUESTION_BYTES_MAX)
       throw new RedisError(`ERR the arguments of this command exceed ${QUESTION_BYTES_MAX / MiB} MiB`);
     const own = question.answer(this.own, asker, given);
-    const body = encodeJson([question.name, asker.key.id, `${asker.id}`, ...given.map(byteText)]);
+    const body = encodeJson([question.name, asker.key.id, `${asker.id}`, ...given]);
     return new Promise<Uint8Array[]>((resolve) => this.#options.peers.ask(body, resolve)).then((bodies) => [
       own,
       ...bodies.map((one) => {
@@ -85,7 +85,7 @@ export class AllEndpoints {
     const key = this.#options.clientKeys().find((one) => one.id === keyId);
     if (question === undefined || key === undefined) return NO_ANSWER;
     try {
-      const answer = encodeJson({ answer: question.answer(this.own, { id: Number(id), key }, given.map(textBytes)) });
+      const answer = encodeJson({ answer: question.answer(this.own, { id: Number(id), key }, given) });
       if (answer.length <= ANSWER_BYTES_MAX) return answer;
       throw new RedisError(`ERR the answer of another node exceeds ${ANSWER_BYTES_MAX / MiB} MiB; use a filter`);
     } catch (error) {

@@ -4,7 +4,7 @@ import { TopicKind } from '../../messages/interests.js';
 import { databaseKeyPrefix, isAtomicDatabase } from '../../model/database-prefix.js';
 import type { Timer, Timers } from '../../ports/timers.js';
 import type { Arguments } from '../commands/arguments.js';
-import type { Waiter } from '../commands/command.js';
+import type { Wait, Waiter } from '../commands/door.js';
 import { RedisError } from '../commands/reply.js';
 
 export interface BlockedClientsOptions {
@@ -64,17 +64,17 @@ class WaitedKey implements Listener {
  */
 export class BlockedClient implements Waiter {
   isClientGone = false;
-  readonly #keys: ReadonlyMap<WaitedKey, Uint8Array>;
+  readonly #keys: ReadonlyMap<WaitedKey, string>;
   readonly #onEnd: () => void;
-  readonly #isAtomic: boolean;
+  readonly #triesAllAtOnce: boolean;
   /** The keys that may have elements, and those whose pop is in flight. */
   readonly #woken: Set<WaitedKey>;
   #tried: readonly WaitedKey[] = [];
   #resume: (() => void) | undefined;
   #ending: 'timeout' | 'unblocked' | undefined;
 
-  constructor(keys: ReadonlyMap<WaitedKey, Uint8Array>, isAtomic: boolean, onEnd: () => void) {
-    this.#isAtomic = isAtomic;
+  constructor(keys: ReadonlyMap<WaitedKey, string>, triesAllAtOnce: boolean, onEnd: () => void) {
+    this.#triesAllAtOnce = triesAllAtOnce;
     this.#keys = keys;
     this.#onEnd = onEnd;
     this.#woken = new Set(keys.keys());
@@ -83,10 +83,10 @@ export class BlockedClient implements Waiter {
 
   *keysToTry(): Generator<Arguments> {
     const all = [...this.#keys.keys()];
-    for (const group of this.#isAtomic ? [all] : all.map((key) => [key])) {
+    for (const group of this.#triesAllAtOnce ? [all] : all.map((key) => [key])) {
       if (this.isClientGone) return;
       this.#tried = group.filter((key) => this.#woken.delete(key));
-      if (this.#tried.length !== 0) yield group.map((key) => this.#keys.get(key) as Uint8Array);
+      if (this.#tried.length !== 0) yield group.map((key) => this.#keys.get(key) as string);
       this.#tried = [];
     }
   }
@@ -101,8 +101,8 @@ export class BlockedClient implements Waiter {
     return this.#ending === undefined;
   }
 
-  onPopped(name: Uint8Array, left: number): void {
-    const [key] = [...this.#keys].find(([, one]) => one === name) as [WaitedKey, Uint8Array];
+  onPopped(name: string, left: number): void {
+    const [key] = [...this.#keys].find(([, one]) => one === name) as [WaitedKey, string];
     for (const other of this.#tried) if (other !== key) this.#woken.add(other);
     this.#tried = [];
     key.clients.delete(this);
@@ -131,7 +131,7 @@ export class BlockedClient implements Waiter {
   }
 }
 
-/** The blocking pops of a node's connections (docs/design/collections.md#blocking-pops). */
+/** The blocking pops of a node's connections (docs/design/collections.md#blocking-commands). */
 export class BlockedClients {
   readonly #options: BlockedClientsOptions;
   /** By type and key. A key stays for a while after its last client, since a worker comes back at once. */
@@ -147,15 +147,20 @@ export class BlockedClients {
     return this.#clients.size;
   }
 
-  block(database: number, keys: Arguments, type: number, timeoutMs: number): BlockedClient {
+  block(database: number, { keys, type, timeoutMs = 0 }: Wait, onEnd: () => void): BlockedClient {
     const { timers } = this.#options;
-    const waited = new Map(keys.map((key) => [this.#waitedKey(type, database, byteText(key)), key]));
+    const waited = new Map(keys.map((key) => [this.#waitedKey(type, database, key), key]));
     const expires = timeoutMs !== 0 && timeoutMs <= TIMEOUT_MS_MAX;
     const timer = expires ? timers.start(timeoutMs, () => client.stop('timeout')) : undefined;
-    const client: BlockedClient = new BlockedClient(waited, isAtomicDatabase(database), () => {
-      if (timer !== undefined) timers.stop(timer);
-      this.#clients.delete(client);
-    });
+    const client: BlockedClient = new BlockedClient(
+      waited,
+      isAtomicDatabase(database) || type === CollectionType.stream,
+      () => {
+        if (timer !== undefined) timers.stop(timer);
+        this.#clients.delete(client);
+        onEnd();
+      },
+    );
     this.#clients.add(client);
     this.#sweeper ??= timers.start(SWEEP_MS, this.#sweep);
     return client;

@@ -1,4 +1,3 @@
-import { byteText } from '@memdb/protocol';
 import { type Arguments, integerOf, OptionReader, optionOf, syntaxError } from '../commands/arguments.js';
 import { OK, RedisError, type Reply } from '../commands/reply.js';
 import type { AllEndpoints, Asker, Question } from './all-endpoints.js';
@@ -44,7 +43,7 @@ function parseFilters(killer: Asker, given: Arguments): Filter[] {
   return skipsKiller ? [...filters, ({ state }) => state.id !== killer.id] : filters;
 }
 
-function parseFilter(option: string, value: Uint8Array): Filter {
+function parseFilter(option: string, value: string): Filter {
   switch (option) {
     case 'ID': {
       const id = positiveNumberOf(value, 'ERR client-id should be greater than 0');
@@ -59,7 +58,7 @@ function parseFilter(option: string, value: Uint8Array): Filter {
     case 'TYPE':
       return typeFilter(value);
     case 'USER':
-      return ({ state }) => state.key?.id === byteText(value);
+      return ({ state }) => state.key?.id === value;
     case 'LADDR':
       throw new RedisError('ERR MemDB has no filter LADDR; use ID, ADDR, TYPE, USER or MAXAGE');
     default:
@@ -67,11 +66,11 @@ function parseFilter(option: string, value: Uint8Array): Filter {
   }
 }
 
-function addressFilter(address: Uint8Array): Filter {
-  return ({ state }) => state.remote === byteText(address);
+function addressFilter(address: string): Filter {
+  return ({ state }) => state.remote === address;
 }
 
-function positiveNumberOf(value: Uint8Array, problem: string): number {
+function positiveNumberOf(value: string, problem: string): number {
   const number = integerOf(value, problem);
   if (number < 1n) throw new RedisError(problem);
   return Number(number);

@@ -27,7 +27,7 @@ function parseClientFilter([word, ...values]: Arguments): (client: ClientInfo) =
 }
 
 /** The filter `TYPE name` of CLIENT LIST and CLIENT KILL. Throws RedisError. */
-export function typeFilter(name: Uint8Array): (client: ClientInfo) => boolean {
+export function typeFilter(name: string): (client: ClientInfo) => boolean {
   const type = optionOf(name);
   if (!['NORMAL', 'PUBSUB', 'MASTER', 'REPLICA', 'SLAVE'].includes(type)) {
     throw new RedisError(`ERR Unknown client type '${printableArgument(name)}'`);

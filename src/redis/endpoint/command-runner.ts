@@ -1,4 +1,4 @@
-import { byteText, MemDbError } from '@memdb/protocol';
+import { MemDbError } from '@memdb/protocol';
 import type { Inspection } from '../../inspection/inspection.js';
 import type { Broker } from '../../messages/broker.js';
 import { TopicKind } from '../../messages/interests.js';
@@ -6,43 +6,32 @@ import { isAtomicDatabase } from '../../model/database-prefix.js';
 import type { Telemetry } from '../../ports/telemetry.js';
 import type { LocalSession } from '../../server/local-client.js';
 import type { Arguments } from '../commands/arguments.js';
-import { commandsOfDatabase } from '../commands/atomic/table.js';
-import {
-  type Command,
-  checkArity,
-  type KeyCommand,
-  type KeyEstimate,
-  type ScriptCommand,
-  type ServerCommand,
-  type ServerContext,
-  unknownCommandError,
-} from '../commands/command.js';
+import { type Command, isAboutConnection } from '../commands/command.js';
+import { checkArity, unknownCommandError } from '../commands/command-facts.js';
 import { CommandRights } from '../commands/command-rights.js';
-import { ROOT_KEY } from '../commands/database-prefix.js';
-import { execute } from '../commands/execute.js';
-import { KEYS_IN_FLIGHT_MAX, KeyConcurrencyLimiter } from '../commands/key-window.js';
+import type { Door, KeyEstimate, Wait } from '../commands/door.js';
 import { RedisError, type Reply } from '../commands/reply.js';
-import { REPLY_BYTES_MAX, replyValueBytes } from '../commands/reply-size.js';
-import { keysOf, type ParsedCommandOrScript } from '../commands/transaction.js';
+import { replyValueBytes } from '../commands/reply-size.js';
+import { findCommand } from '../commands/table.js';
+import { CommandOrder, type Route } from '../dispatch/order.js';
+import { routeOf } from '../dispatch/route.js';
+import { TransactionQueue } from '../dispatch/transaction-queue.js';
 import type { AllEndpoints } from './all-endpoints.js';
 import type { BlockedClient, BlockedClients } from './blocked-clients.js';
-import { BusyKeys } from './busy-keys.js';
 import { runClientCommand } from './client-command.js';
 import type { ClientInfo } from './client-info.js';
 import type { ConnectionState } from './connection-state.js';
 import { errorText } from './error-text.js';
 import type { Subscriber } from './keyspace-notifications.js';
-import type { KeyspaceStats } from './keyspace-stats.js';
 import { NodeDatabase, type NodeDatabaseOptions } from './node-database.js';
 import { withReadableKeyspace } from './readable-info.js';
+import type { ReplyOrder } from './reply-order.js';
 import type { RespRequest } from './resp-reader.js';
 import { runSlowLogCommand } from './slowlog-command.js';
 import { describeSubscriptions, type SubscriptionKind, Subscriptions } from './subscriptions.js';
-import { TransactionQueue } from './transaction-queue.js';
 
-export interface RunnerContext extends NodeDatabaseOptions, Pick<ServerContext, 'scripts' | 'facts' | 'settings'> {
+export interface RunnerContext extends NodeDatabaseOptions, Pick<Door, 'local' | 'facts' | 'settings' | 'onLookup'> {
   readonly estimateKeys: (database: number) => KeyEstimate;
-  readonly lookups: KeyspaceStats;
   readonly telemetry: Telemetry;
   readonly broker: Broker;
   readonly inspection: Inspection;
@@ -65,23 +54,16 @@ const NOT_QUEUED_BY_MULTI: ReadonlySet<string> = new Set(['exec', 'discard', 'mu
 /** The only commands allowed while subscribed in RESP2, where a client cannot tell other replies from messages. */
 const ALLOWED_WHILE_SUBSCRIBED = /^(?:[ps]?(?:un)?subscribe|ping|quit|reset)$/;
 
-/**
- * Runs the commands of one connection concurrently. The exception is a command that reads a key and then writes it:
- * later commands on that key wait until it is done.
- */
+/** The door of one connection: it checks a command, and begins it when `CommandOrder` allows. */
 export class CommandRunner {
   readonly #context: RunnerContext;
   readonly #state: ConnectionState;
+  readonly #replies: ReplyOrder;
   readonly #database: NodeDatabase;
   readonly #allDatabases: () => NodeDatabase;
-  readonly #queue: TransactionQueue;
+  readonly #queue: TransactionQueue = new TransactionQueue();
+  readonly #order: CommandOrder = new CommandOrder();
   readonly #subscriptions: Subscriptions;
-  readonly #busy: BusyKeys = new BusyKeys();
-  /**
-   * True while a command that blocks all later ones is in flight: a subscription, a blocking pop, or a command on all or very many
-   * keys.
-   */
-  #isExclusive = false;
   #gatheredBytes = 0;
   /** The blocking pop in flight. */
   #blocked: BlockedClient | undefined;
@@ -89,36 +71,29 @@ export class CommandRunner {
   /** The name of the last recognized command. */
   lastCommand = 'NULL';
 
-  constructor(context: RunnerContext, session: LocalSession & Subscriber, state: ConnectionState) {
+  constructor(context: RunnerContext, session: LocalSession & Subscriber, state: ConnectionState, replies: ReplyOrder) {
+    this.#replies = replies;
     this.#context = context;
     this.#state = state;
     this.#database = new NodeDatabase(context, session, state);
     this.#allDatabases = () => new NodeDatabase(context, session, { prefix: undefined });
-    this.#queue = new TransactionQueue(this.#database, () => state.database);
     this.#subscriptions = new Subscriptions({ ...context, database: this.#database, subscriber: session });
   }
 
   /** Whether commands may take the `FastPath`, which bypasses this class. Hot path. */
   get allowsFastPath(): boolean {
-    const isIdle = !this.#mustWait() && !this.#queue.isOpen && !this.#isSubscriberOnly();
+    const isIdle = !this.#queue.isOpen && !this.#isSubscriberOnly();
     return isIdle && this.#state.isAuthenticated && !isAtomicDatabase(this.#state.database);
   }
 
-  /**
-   * Whether the connection is inside MULTI, where commands are queued and their arguments stay in memory until EXEC.
-   */
-  get isInTransaction(): boolean {
-    return this.#queue.isOpen;
+  /** Whether later commands on some keys must wait. Hot path. */
+  get holdsKeys(): boolean {
+    return this.#order.holdsKeys;
   }
 
-  /** Whether a command that reads a key and then writes it is in flight. Hot path. */
-  get hasBusyKeys(): boolean {
-    return !this.#busy.isEmpty;
-  }
-
-  /** Whether a read-then-write command is in flight on this command's key. Hot path while `hasBusyKeys` is false. */
-  isKeyBusyFor(command: RespRequest): boolean {
-    return this.hasBusyKeys && this.#busy.blocks([{ key: command.argument(1) }]);
+  /** Whether a command must wait for an earlier one on its first argument. Hot path. */
+  isKeyHeldFor(command: RespRequest): boolean {
+    return this.#order.holdsKeys && this.#order.holds(command.word(1));
   }
 
   /** Bytes of values that are buffered for incomplete replies. Hot path. */
@@ -149,41 +124,46 @@ export class CommandRunner {
     this.#subscriptions.clear();
   }
 
-  /** Runs or queues one command, or returns `RETRY_LATER` if it must wait. `pending` counts earlier unanswered commands. */
-  run(name: Uint8Array, given: Arguments, pending: number): RunResult {
-    if (this.#mustWait()) return RETRY_LATER;
-    const word = byteText(name).toLowerCase();
-    if (HTTP_REQUEST_MARKERS.has(word)) return HTTP_REQUEST_DETECTED;
+  /** Whether new commands must wait, for one that runs alone or because of backpressure. Hot path. */
+  get mustWait(): boolean {
+    return this.#order.isTaken || this.#database.isThrottled;
+  }
+
+  /** Runs or queues one command, or returns `RETRY_LATER`. Not while it `mustWait`. */
+  run(name: string, given: Arguments): RunResult {
+    const command = findCommand(name);
+    if (command === undefined && HTTP_REQUEST_MARKERS.has(name.toLowerCase())) return HTTP_REQUEST_DETECTED;
     try {
-      if (!this.#state.isAuthenticated && !ALLOWED_BEFORE_AUTH.has(word))
+      if (!this.#state.isAuthenticated && !ALLOWED_BEFORE_AUTH.has(command?.name ?? ''))
         throw new RedisError('NOAUTH Authentication required.');
-      const command = commandsOfDatabase(this.#state.database).get(word);
       if (command === undefined) throw unknownCommandError(name, given);
-      this.lastCommand = command.name;
-      checkArity(command, given);
-      if (this.#isSubscriberOnly()) {
-        if (!ALLOWED_WHILE_SUBSCRIBED.test(word)) throw notAllowedWhileSubscribedError(word);
-        if (word === 'ping' && given.length < 2) return ['pong', given[0] ?? ''];
-      }
-      this.#rights()?.check(command, given);
-      if (this.#queue.isOpen && !NOT_QUEUED_BY_MULTI.has(word)) return this.#queue.add(command, given);
-      return this.#dispatchCommand(command, given, pending);
+      return this.#run(command, given);
     } catch (error) {
-      if (!(error instanceof RedisError)) throw error;
-      this.#queue.markFailed();
-      return error;
+      const reply = error instanceof MemDbError ? new RedisError(errorText(error, true)) : error;
+      if (!(reply instanceof RedisError)) throw error;
+      return this.#queue.onRefused(command, reply);
     }
   }
 
-  /** Undefined if the connection's key may do everything. Hot path. */
-  #rights(): CommandRights | undefined {
-    const granted = this.#state.key?.rights;
-    return granted && new CommandRights(granted, this.#state.database);
-  }
-
-  /** Whether new commands must wait, for an exclusive command or because of backpressure. Hot path. */
-  #mustWait(): boolean {
-    return this.#isExclusive || this.#database.isThrottled;
+  #run(command: Command, given: Arguments): RunResult {
+    const { name } = command;
+    this.lastCommand = name;
+    checkArity(command, given);
+    if (this.#isSubscriberOnly()) {
+      if (!ALLOWED_WHILE_SUBSCRIBED.test(name)) throw notAllowedWhileSubscribedError(name);
+      if (name === 'ping' && given.length < 2) return ['pong', given[0] ?? ''];
+    }
+    const gathered = { bytes: 0 };
+    const door = this.#door(gathered);
+    door.rights?.check(command, given);
+    if (this.#queue.isOpen && !NOT_QUEUED_BY_MULTI.has(name)) return this.#queue.add(command, given, door);
+    const route = isAboutConnection(command) ? this.#routeOfOwn(name, given, door) : routeOf(command, given, door);
+    if (this.#order.blocks(route, this.#replies.pending)) return RETRY_LATER;
+    const running = this.#order.begin(route);
+    if (route.keys.length < 2 || !(running instanceof Promise)) return running;
+    return running.finally(() => {
+      this.#gatheredBytes -= gathered.bytes;
+    });
   }
 
   /** Whether the connection is subscribed in RESP2, where only a few commands are allowed. Hot path. */
@@ -191,156 +171,81 @@ export class CommandRunner {
     return this.#subscriptions.count !== 0 && this.#state.version === 2;
   }
 
-  /** Runs a command and blocks all later ones until it is done. */
-  #runExclusively(run: () => Reply | Promise<Reply>): Promise<Reply> {
-    const running = Promise.resolve(run());
-    this.#isExclusive = true;
-    return running.finally(() => {
-      this.#isExclusive = false;
-      this.#blocked = undefined;
-    });
-  }
-
-  #dispatchCommand(command: Command, given: Arguments, pending: number): RunResult {
-    switch (command.kind) {
-      case 'keys': {
-        const { runAlone } = command;
-        if (runAlone === undefined) return this.#runKeyCommand(command, given, pending);
-        return pending > 0 ? RETRY_LATER : this.#runExclusively(() => runAlone(given, this.#serverContext()));
-      }
-      case 'script':
-        // A waiting script is cheaper as bytes in the input buffer than as parsed objects.
-        return pending > 0 && this.#context.scripts.isPaused
-          ? RETRY_LATER
-          : this.#runKeyCommand(command, given, pending);
-      case 'server':
-        return this.#runServerCommand(command, given, pending);
-      case 'session':
-        return this.#runConnectionCommand(command.name, given, pending);
-    }
-  }
-
-  #runServerCommand({ isAboutAllKeys, messageOf, run }: ServerCommand, given: Arguments, pending: number): RunResult {
-    // A message must not announce a write that its subscribers cannot read yet.
-    if (pending > 0 && (isAboutAllKeys || messageOf !== undefined)) return RETRY_LATER;
-    if (isAboutAllKeys) return this.#runExclusively(() => run(given, this.#serverContext()));
-    try {
-      return run(given, this.#serverContext());
-    } catch (error) {
-      throw error instanceof MemDbError ? new RedisError(errorText(error, true)) : error;
-    }
-  }
-
-  #runKeyCommand(command: KeyCommand | ScriptCommand, given: Arguments, pending: number): RunResult {
-    const step: ParsedCommandOrScript = command.step(given, this.#serverContext());
-    if (step.mayPublish === true && pending > 0) return RETRY_LATER;
-    if (step.plans.length === 0) return step.join([]);
-    if (this.#busy.blocks(step.plans)) return RETRY_LATER;
-    const isLookup = command.kind === 'keys' && command.flags.includes('readonly');
-    const run = (plan: ParsedCommandOrScript['plans'][0]): Promise<Reply> =>
-      isLookup
-        ? this.#context.lookups.read(this.#database, plan, this.#state.isReadOnly)
-        : execute(this.#database, plan);
-    const { plans, join } = step;
-    // Operations on some of the keys start late, and a later command must not overtake them.
-    if (plans.length > KEYS_IN_FLIGHT_MAX) {
-      return this.#runExclusively(async () => {
-        // Request deadlines count from the start of the event loop turn, and parsing this command may take long.
-        await this.#database.pause();
-        return join(await this.#runOnEachKey(plans, run));
-      });
-    }
-    if (plans.length > 1) return this.#busy.markBusyUntilSettled(plans, this.#runOnEachKey(plans, run).then(join));
-    const reply = run(plans[0]);
-    return this.#busy.markBusyUntilSettled(
-      plans,
-      command.kind === 'script' ? reply : reply.then((only) => join([only])),
-    );
-  }
-
-  /** Runs a multi-key command's operation on each key, and accounts for the replies' memory until all have arrived. */
-  #runOnEachKey<Plan>(plans: readonly Plan[], run: (plan: Plan) => Promise<Reply>): Promise<Reply[]> {
-    let bytes = 0;
-    const count = (reply: Reply): Reply => {
-      bytes += replyValueBytes(reply);
-      this.#gatheredBytes += replyValueBytes(reply);
-      return reply;
-    };
-    const replies = new KeyConcurrencyLimiter().map(plans, (plan) => run(plan).then(count));
-    return replies.finally(() => {
-      this.#gatheredBytes -= bytes;
-    });
-  }
-
-  #runConnectionCommand(name: string, given: Arguments, pending: number): RunResult {
+  /** The commands about the connection itself. */
+  #routeOfOwn(name: string, given: Arguments, door: Door): Route {
+    const { endpoints, broker } = this.#context;
+    const route = (order: Route['order'], start: Route['start']): Route => ({ keys: [], order, start });
     switch (name) {
       case 'multi':
-        return this.#queue.open();
+        return route(undefined, () => this.#queue.open());
       case 'discard':
-        return this.#queue.discard();
-      case 'watch': {
-        // Later reads wait too, or one could see an older version than WATCH does.
-        const keys = (isAtomicDatabase(this.#state.database) ? [ROOT_KEY] : given).map((key) => ({ key }));
-        return this.#busy.blocks(keys)
-          ? RETRY_LATER
-          : this.#busy.markBusyUntilSettled(keys, Promise.resolve(this.#queue.watch(given)));
-      }
+        return route(undefined, () => this.#queue.discard());
+      case 'watch':
+        return this.#queue.routeOfWatch(given, door);
       case 'unwatch':
-        return this.#queue.unwatch();
-      case 'exec': {
-        const steps = this.#queue.steps(this.#serverContext());
-        const keys = keysOf(steps, this.#queue.watchedKey).map((key) => ({ key }));
-        if (this.#busy.blocks(keys) || (pending > 0 && steps.some(({ mayPublish }) => mayPublish))) return RETRY_LATER;
-        return this.#busy.markBusyUntilSettled(keys, this.#queue.run(steps).then(replyOrSizeError));
-      }
+        return route(undefined, () => this.#queue.unwatch());
+      case 'exec':
+        return this.#queue.routeOfExec(door);
       case 'subscribe':
       case 'psubscribe':
       case 'ssubscribe':
-        if (pending > 0) return RETRY_LATER;
-        return this.#runExclusively(() => this.#subscriptions.subscribe(subscriptionKindOf(name), given));
+        return route('alone', () => this.#subscriptions.subscribe(subscriptionKindOf(name), given));
       case 'unsubscribe':
       case 'punsubscribe':
       case 'sunsubscribe':
-        return pending > 0 ? RETRY_LATER : this.#subscriptions.unsubscribe(subscriptionKindOf(name), given);
+        return route('after', () => this.#subscriptions.unsubscribe(subscriptionKindOf(name), given));
       case 'client':
-        return pending > 0 ? RETRY_LATER : runClientCommand(this.#context.endpoints, this.#state, given);
+        return route('after', () => runClientCommand(endpoints, this.#state, given));
       case 'slowlog':
-        return pending > 0 ? RETRY_LATER : runSlowLogCommand(this.#context.endpoints, this.#state.asAsker(), given);
+        return route('after', () => runSlowLogCommand(endpoints, this.#state.asAsker(), given));
       case 'pubsub':
-        return describeSubscriptions(this.#context.broker, given, this.#state.key?.rights);
+        return route(undefined, () => describeSubscriptions(broker, given, door.rights?.granted));
       default:
-        // Wait for earlier commands: they must finish with the database and protocol version that they began with.
-        if (pending > 0) return RETRY_LATER;
-        if (name === 'reset') {
-          this.#queue.close();
-          this.#subscriptions.clear();
-        }
-        return this.#state.run(name, given);
+        // Earlier commands must end with the database and protocol version that they began with.
+        return route('after', () => {
+          if (name === 'reset') {
+            this.#queue.close();
+            this.#subscriptions.clear();
+          }
+          return this.#state.run(name, given);
+        });
     }
   }
 
-  #serverContext(): ServerContext {
-    const { turn, scripts, facts, settings, operations } = this.#context;
-    const rights = this.#rights();
+  #door(gathered: { bytes: number }): Door {
+    const { turn, local, facts, settings, operations, onLookup } = this.#context;
+    const { key, database: selected, version, isReadOnly } = this.#state;
+    const granted = key?.rights;
+    const { begun } = this.#replies;
     return {
-      rights,
-      nowMs: turn.beginMs,
-      hasCollections: operations.hasCollections,
       database: this.#database,
-      selected: this.#state.database,
+      selected,
+      format: operations.format,
+      nowMs: turn.beginMs,
+      version,
+      rights: granted && new CommandRights(granted, selected),
+      mayBeStale: isReadOnly,
+      local,
+      afterEarlierCommands: () => this.#replies.whenNext(begun),
+      onPartReply: (reply) => {
+        gathered.bytes += replyValueBytes(reply);
+        this.#gatheredBytes += replyValueBytes(reply);
+      },
+      onLookup,
       block: this.#block,
       allDatabases: this.#allDatabases,
       onFlush: this.#logFlush,
       estimateKeys: this.#estimateKeys,
-      scripts,
-      facts: rights === undefined ? facts : () => withReadableKeyspace(facts(), rights.granted),
+      facts: granted === undefined ? facts : () => withReadableKeyspace(facts(), granted),
       settings,
     };
   }
 
-  readonly #block = (keys: Arguments, type: number, timeoutMs: number): BlockedClient => {
-    this.#blocked = this.#context.blocked.block(this.#state.database, keys, type, timeoutMs);
-    const blocked = this.#blocked;
+  readonly #block = (wait: Wait): BlockedClient => {
+    const blocked = this.#context.blocked.block(this.#state.database, wait, () => {
+      this.#blocked = undefined;
+    });
+    this.#blocked = blocked;
     if (this.#isClientGone) this.onClientGone();
     return blocked;
   };
@@ -357,14 +262,6 @@ export class CommandRunner {
 function subscriptionKindOf(command: string): SubscriptionKind {
   if (command.startsWith('p')) return TopicKind.pattern;
   return command === 'ssubscribe' || command === 'sunsubscribe' ? TopicKind.shard : TopicKind.channel;
-}
-
-/** Replaces oversized replies with an error: a transaction may read one long value many times. */
-function replyOrSizeError(replies: Reply): Reply {
-  if (replyValueBytes(replies) <= REPLY_BYTES_MAX) return replies;
-  return new RedisError(
-    `ERR the transaction was run, but its replies exceed ${REPLY_BYTES_MAX / 2 ** 20} MiB and are left out`,
-  );
 }
 
 function notAllowedWhileSubscribedError(name: string): RedisError {

@@ -1,4 +1,3 @@
-import { byteText } from '@memdb/protocol';
 import { RELEASE } from '../../model/release.js';
 import { formatAddress } from '../../ports/address.js';
 import type { Address } from '../../ports/transport.js';
@@ -128,11 +127,11 @@ export class ConnectionState {
     return OK;
   }
 
-  #logIn(user: Uint8Array | undefined, password: Uint8Array): void {
+  #logIn(user: string | undefined, password: string): void {
     const keys = this.#context.clientKeys();
-    const id = user === undefined ? DEFAULT_USER : byteText(user);
+    const id = user ?? DEFAULT_USER;
     const isAny = id === DEFAULT_USER && !keys.some((key) => key.id === DEFAULT_USER);
-    const key = keyOfPassword(keys, isAny ? undefined : id, byteText(password));
+    const key = keyOfPassword(keys, isAny ? undefined : id, password);
     if (key === undefined) {
       this.#context.onAuthenticationFailed();
       throw new RedisError(WRONG_PASSWORD);
@@ -182,10 +181,10 @@ export class ConnectionState {
         this.name = parseClientName(option, 'Client names');
         return OK;
       case 'SETINFO': {
-        const text = parseClientName(value, byteText(option).toLowerCase());
+        const text = parseClientName(value, option.toLowerCase());
         if (optionOf(option) === 'LIB-NAME') this.library = text;
         else if (optionOf(option) === 'LIB-VER') this.libraryVersion = text;
-        else throw new RedisError(`ERR Unrecognized option '${byteText(option)}'`);
+        else throw new RedisError(`ERR Unrecognized option '${printableArgument(option)}'`);
         return OK;
       }
       default:
@@ -194,8 +193,7 @@ export class ConnectionState {
   }
 }
 
-function parseClientName(given: Uint8Array, what: string): string {
-  const text = byteText(given);
+function parseClientName(text: string, what: string): string {
   if (!CLIENT_NAME_PATTERN.test(text))
     throw new RedisError(`ERR ${what} cannot contain spaces, newlines or special characters.`);
   return text;

@@ -1,7 +1,6 @@
 import type { ErrorCodeName, MemDbError } from '@memdb/protocol';
 import { NOT_AN_INTEGER } from '../commands/arguments.js';
-import { WRONG_TYPE_ERROR } from '../commands/reply.js';
-import { STRING_TOO_LONG } from '../commands/strings.js';
+import { STRING_TOO_LONG, WRONG_TYPE_ERROR } from '../commands/reply.js';
 
 /**
  * The Redis error prefix for each MemDB error code. Clients retry automatically after some prefixes, so only errors

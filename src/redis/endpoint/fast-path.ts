@@ -17,11 +17,13 @@ import type { KeyValue } from '../../model/key-value.js';
 import type { ReplyTarget } from '../../replies/replies.js';
 import { Request } from '../../replies/request.js';
 import { SerialOperation } from '../../serial/operation.js';
-import { fitsArity } from '../commands/command.js';
+import { fitsArity } from '../commands/command-facts.js';
 import { KEYS_IN_FLIGHT_MAX } from '../commands/key-window.js';
 import { OVERFLOW_ERROR } from '../commands/numbers.js';
 import { OK, RedisError, type Reply } from '../commands/reply.js';
+import { beginBulk, beginInteger, writeError, writeNil } from '../commands/resp-writer.js';
 import { findCommand } from '../commands/table.js';
+import { goesWhole } from '../dispatch/key-plans.js';
 import type { CommandRunner, RunnerContext } from './command-runner.js';
 import type { ConnectionState } from './connection-state.js';
 import { errorText } from './error-text.js';
@@ -30,7 +32,6 @@ import { readConsistency } from './node-database.js';
 import { argumentsPerKey, NOT_PLAIN, plainTtlMs } from './plain-command.js';
 import { REQUEST_NUMBER_BITS, type ReplyOrder } from './reply-order.js';
 import type { RespRequest } from './resp-reader.js';
-import { beginBulk, beginInteger, writeError, writeNil } from './resp-writer.js';
 import { ReplyForm, serialCommandOf } from './serial-command.js';
 
 /** The parts of a connection that its fast path uses. */
@@ -88,7 +89,7 @@ export class FastPath {
         this.#trySendToProposer(command, bytes)
       );
     const isSet = command.count > 2;
-    if (runner.isKeyBusyFor(command) || (isSet && operations.isThrottled(target.inflight + 1, bytes))) return false;
+    if (runner.isKeyHeldFor(command) || (isSet && operations.isThrottled(target.inflight + 1, bytes))) return false;
     runner.lastCommand = isSet ? 'set' : 'get';
     this.#runGetOrSet(command, 1, isSet, ttlMs, order.assignRequestNumber());
     return true;
@@ -97,7 +98,7 @@ export class FastPath {
   #tryRunMgetOrMset(command: RespRequest, bytes: number): boolean {
     const { runner, order } = this.#connection;
     const each = argumentsPerKey(command);
-    if (each === NOT_PLAIN || runner.hasBusyKeys) return false;
+    if (each === NOT_PLAIN || runner.holdsKeys) return false;
     const isSet = each === 2;
     const keys = (command.count - 1) / each;
     if (keys > KEYS_IN_FLIGHT_MAX || (isSet && !this.#context.operations.canAdmit(keys, bytes))) return false;
@@ -120,7 +121,7 @@ export class FastPath {
     if (known === undefined) return false;
     const operation = REUSED_OPERATION.reset('change', Namespace.key);
     if (!known.fill(operation.change, command, Math.floor(turn.beginMs))) return false;
-    if (runner.isKeyBusyFor(command) || operations.isThrottled(target.inflight + 1, bytes)) return false;
+    if (runner.isKeyHeldFor(command) || operations.isThrottled(target.inflight + 1, bytes)) return false;
     runner.lastCommand = known.name;
     this.#pointToKey(operation, command);
     operations.runSerially(
@@ -130,15 +131,15 @@ export class FastPath {
     return true;
   }
 
-  /** Sends a command on a collection as it is. The key's proposer parses it, and encodes the reply. */
+  /** Sends a command as it is. The key's proposer parses it, and encodes the reply. */
   #trySendToProposer(command: RespRequest, bytes: number): boolean {
     const { operations } = this.#context;
     const { runner, order, target, state } = this.#connection;
     const { view, count, starts, lengths } = command;
-    const known = findCommand(command.bytes, starts[0], lengths[0]);
-    if (known?.kind !== 'keys' || known.isSentWhole !== true || !fitsArity(known.arity, count)) return false;
-    const isWrite = known.flags[0] === 'write';
-    if (runner.isKeyBusyFor(command) || (isWrite && operations.isThrottled(target.inflight + 1, bytes))) return false;
+    const known = findCommand(command.word(0));
+    if (known === undefined || !goesWhole(known, operations.format) || !fitsArity(known.arity, count)) return false;
+    const { isWrite } = known;
+    if (runner.isKeyHeldFor(command) || (isWrite && operations.isThrottled(target.inflight + 1, bytes))) return false;
     runner.lastCommand = known.name;
     const out = ENCODED_COMMAND;
     out.reserve(5);
@@ -206,7 +207,7 @@ export class FastPath {
     const correlation = frameCorrelation(view, start);
     const flags = frameFlags(view, start);
     const opcode = frameOpcode(view, start);
-    if (opcode === Opcode.get && (flags & Flag.error) === 0) this.#context.lookups.count((flags & Flag.absent) === 0);
+    if (opcode === Opcode.get && (flags & Flag.error) === 0) this.#context.onLookup((flags & Flag.absent) === 0);
     if (GatheredReplies.isPerKeyReply(correlation)) {
       this.gathered.addKeyReply(correlation, decodeKeyReply(bytes, view, start, end));
       return;

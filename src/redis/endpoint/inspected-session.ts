@@ -1,11 +1,11 @@
-import type { ReportedConnection } from '@memdb/protocol';
+import { type ReportedConnection, textBytes } from '@memdb/protocol';
 import type { ClientConnection } from '../../inspection/client-connection.js';
 import type { Inspection } from '../../inspection/inspection.js';
 import { keyInDatabase } from '../../inspection/named-key.js';
 import { latin1Of } from '../../model/page.js';
 import type { LogLevel } from '../../ports/telemetry.js';
 import type { Arguments } from '../commands/arguments.js';
-import { firstKeyOf } from '../commands/first-key.js';
+import { firstKeyOf } from '../commands/command-facts.js';
 import { RedisError } from '../commands/reply.js';
 import { findCommand } from '../commands/table.js';
 import type { ClientInfo } from './client-info.js';
@@ -22,7 +22,6 @@ export interface InspectedParts {
   readonly runner: Pick<ClientInfo, 'lastCommand'>;
 }
 
-const NO_KEY = new Uint8Array(0);
 /** An error's text begins with its code. That of a script may begin with anything. */
 const ERROR_CODE = /^[A-Z]{1,16}(?=\s|$)/;
 
@@ -74,13 +73,13 @@ export class InspectedRedisSession implements ClientConnection {
   }
 
   /** Notes the end of a command that did not take the fast path, with its reply or failure. Hot path. */
-  onCommandEnded(name: Uint8Array, given: Arguments, startedMs: number, outcome: unknown): void {
+  onCommandEnded(name: string, given: Arguments, startedMs: number, outcome: unknown): void {
     if (!this.#inspection.isSlowSince(startedMs)) return;
     const command = findCommand(name);
     // A blocking pop waits on purpose.
     if (command === undefined || command.flags.includes('blocking')) return;
     this.#inspection.onSlowCommand(this, startedMs, () => ({
-      key: keyInDatabase(this.#parts.state.database, firstKeyOf(command, given) ?? NO_KEY),
+      key: keyInDatabase(this.#parts.state.database, textBytes(firstKeyOf(command, given) ?? '')),
       operation: command.name,
       stages: '',
       error: outcome instanceof RedisError ? errorCodeOf(outcome.message) : undefined,

@@ -21,7 +21,7 @@ export interface Subscriber {
 
 /** A channel or pattern that hears of changed keys. */
 export interface KeyspaceSubscription {
-  readonly name: Uint8Array;
+  readonly name: string;
   readonly isPattern: boolean;
   readonly watch: WatchState;
 }
@@ -34,18 +34,18 @@ const RETRY_MS = 200;
 const WRITE_EVENTS = { string: 'set', hash: 'hset', set: 'sadd', zset: 'zadd', list: 'lpush', stream: 'xadd' } as const;
 
 /** Whether a channel, or every channel that a pattern matches, is one of keyspace notifications. */
-export function isKeyspaceName(name: Uint8Array): boolean {
-  return /^__key(?:space|event)@/.test(byteText(name));
+export function isKeyspaceName(name: string): boolean {
+  return /^__key(?:space|event)@/.test(name);
 }
 
 /** The subscription to the change feed that a channel or pattern needs; undefined if it hears of no key. */
-export function keyspaceSubscriptionOf(name: Uint8Array, isPattern: boolean): KeyspaceSubscription | undefined {
+export function keyspaceSubscriptionOf(name: string, isPattern: boolean): KeyspaceSubscription | undefined {
   const prefix = watchedPrefix(name, isPattern);
   return prefix && { name, isPattern, watch: new WatchState(Namespace.key, prefix, 'now', true) };
 }
 
-function watchedPrefix(name: Uint8Array, isPattern: boolean): Uint8Array | undefined {
-  const literal = byteText(isPattern ? literalPrefix(name) : name);
+function watchedPrefix(name: string, isPattern: boolean): Uint8Array | undefined {
+  const literal = isPattern ? literalPrefix(name) : name;
   // Notifications are always on, and a pattern such as `*` expects only what clients publish.
   if (!literal.startsWith('__key')) return undefined;
   const [, kind, database, key] = /^__(keyspace|keyevent)@(\d{1,3})__:(.*)$/s.exec(literal) ?? [];
@@ -93,11 +93,11 @@ function keyspaceMessagesFor({ name, isPattern }: KeyspaceSubscription, news: Wa
   const removal = news.expiresAtMs === 0 ? 'del' : 'expired';
   const event = news.kind === 'put' ? WRITE_EVENTS[news.collection ?? 'string'] : removal;
   const notifications = [
-    [textBytes(`${KEYSPACE}${database}__:${byteText(key)}`), event],
-    [textBytes(`${KEYEVENT}${database}__:${event}`), key],
+    [`${KEYSPACE}${database}__:${byteText(key)}`, event],
+    [`${KEYEVENT}${database}__:${event}`, key],
   ] as const;
   return notifications.flatMap(([channel, message]) => {
     if (isPattern) return matchesGlob(name, channel) ? [['pmessage', name, channel, message]] : [];
-    return byteText(name) === byteText(channel) ? [['message', channel, message]] : [];
+    return name === channel ? [['message', channel, message]] : [];
   });
 }

@@ -1,10 +1,7 @@
 import {
-  byteText,
   type ChangeReply,
   type CommandsReply,
-  type CommandWords,
   Consistency,
-  encodedCommandsBytes,
   type KeyChange,
   MemDbError,
   type Message,
@@ -21,11 +18,10 @@ import type { Turn } from '../../ports/turn.js';
 import type { ReplyError } from '../../replies/replies.js';
 import { LocalClient, type LocalSession, type ResultReceiver } from '../../server/local-client.js';
 import type { Operations } from '../../server/operations.js';
-import { ClusterDatabase } from '../commands/cluster-database.js';
-import { refuseIfMissing } from '../commands/command-rights.js';
-import type { KeySteps } from '../commands/key-steps.js';
-import { type KeyStep, KeyView } from '../commands/key-view.js';
+import type { Words } from '../commands/arguments.js';
 import { KEYS_IN_FLIGHT_MAX } from '../commands/key-window.js';
+import { ClusterDatabase } from '../dispatch/cluster-database.js';
+import { appendCommands } from '../proposer/sent-commands.js';
 import { BackpressureQueue } from './backpressure-queue.js';
 
 export interface NodeDatabaseOptions {
@@ -33,8 +29,6 @@ export interface NodeDatabaseOptions {
   readonly lamport: LamportClock;
   readonly turn: Turn;
   readonly timers: Timers;
-  /** Returns the node's executor of read-modify-writes, which all connections share. */
-  readonly steps: () => KeySteps;
 }
 
 /** A live view of which numbered database a connection has chosen with SELECT. */
@@ -45,38 +39,11 @@ export interface DatabaseSelection {
   readonly version?: number;
 }
 
-/** Receives an operation's result. `outcome` returns it directly if it has already arrived, and otherwise a promise. */
-class SyncOrAsyncReceiver<Result> implements ResultReceiver<Result> {
-  #outcome: Result | Promise<Result> | undefined;
-  #late: ResultReceiver<Result> | undefined;
-
-  resolve(result: Result): void {
-    this.#outcome = result;
-    this.#late?.resolve(result);
-  }
-
-  reject(error: MemDbError): void {
-    if (this.#late === undefined) this.#outcome = Promise.reject(error);
-    else this.#late.reject(error);
-  }
-
-  outcome(): Result | Promise<Result> {
-    return (
-      this.#outcome ??
-      new Promise((resolve, reject) => {
-        this.#late = { resolve, reject };
-      })
-    );
-  }
-}
-
 /** The `Database` of one Redis connection. Each call becomes a native operation that this node coordinates. */
 export class NodeDatabase extends ClusterDatabase {
   readonly #client: LocalClient;
   readonly #selection: DatabaseSelection;
   readonly #options: NodeDatabaseOptions;
-  /** For each key, the pending read that precedes a read-modify-write. Later ones on the key wait for the same read. */
-  readonly #firstReads: Map<string, Promise<KeyContent>> = new Map();
   readonly #backpressure: BackpressureQueue;
 
   constructor(options: NodeDatabaseOptions, session: LocalSession, selection: DatabaseSelection) {
@@ -98,19 +65,19 @@ export class NodeDatabase extends ClusterDatabase {
     return this.#client.out.end;
   }
 
-  get(key: Uint8Array, mayBeStale = false): Promise<KeyContent> {
+  get(key: string, mayBeStale = false): Promise<KeyContent> {
     const stored = this.withDatabasePrefix(key);
     return this.#runOperation(undefined, (receiver) => this.#client.get(stored, readConsistency(mayBeStale), receiver));
   }
 
-  has(key: Uint8Array, mayBeStale = false): Promise<boolean> {
+  has(key: string, mayBeStale = false): Promise<boolean> {
     const stored = this.withDatabasePrefix(key);
     return this.#runOperation(undefined, (receiver) =>
       this.#client.contains(stored, readConsistency(mayBeStale), receiver),
     );
   }
 
-  async set(key: Uint8Array, value: Uint8Array, expiresAtMs: number): Promise<void> {
+  async set(key: string, value: Uint8Array, expiresAtMs: number): Promise<void> {
     const { operations, turn } = this.#options;
     if (expiresAtMs - turn.beginMs < TTL_MS_MAX || operations.carriesExpiry) {
       const stored = this.withDatabasePrefix(key);
@@ -123,46 +90,16 @@ export class NodeDatabase extends ClusterDatabase {
     await this.change(key, { condition: { kind: 'none' }, effect: { kind: 'put', value }, expiry, tells: 'nothing' });
   }
 
-  delete(key: Uint8Array): Promise<void> {
+  delete(key: string): Promise<void> {
     const stored = this.withDatabasePrefix(key);
     return this.#runOperation(stored.length, (receiver) => this.#client.delete(stored, receiver));
   }
 
-  change(key: Uint8Array, change: KeyChange): Promise<ChangeReply> {
+  change(key: string, change: KeyChange): Promise<ChangeReply> {
     const { effect } = change;
     const stored = this.withDatabasePrefix(key);
     const bytes = key.length + ('value' in effect ? effect.value.length : 0);
     return this.#runOperation(bytes, (receiver) => this.#client.change(stored, change, receiver));
-  }
-
-  /**
-   * Runs an atomic read-modify-write. It reads the key first, which orders it after the connection's earlier commands
-   * and provides the version for the first compare-and-set.
-   */
-  step<Result>(key: Uint8Array, step: KeyStep<Result>): Promise<Result> {
-    const stored = this.withDatabasePrefix(key);
-    const missing = this.#client.rights?.missingKey('write', stored);
-    if (missing !== undefined) return this.#stepWithoutWrite(key, step, missing);
-    const steps = this.#options.steps();
-    const earlier = this.#firstReads.size === 0 ? undefined : this.#firstReads.get(byteText(stored));
-    if (earlier !== undefined) return earlier.then(() => steps.run(stored, undefined, step));
-    const receiver = new SyncOrAsyncReceiver<KeyContent>();
-    this.#startOrQueue(undefined, () => this.#client.getBeforeWrite(stored, receiver));
-    const guess = receiver.outcome();
-    if (!(guess instanceof Promise)) return steps.run(stored, guess, step);
-    const name = byteText(stored);
-    const forget = (): boolean => this.#firstReads.delete(name);
-    this.#firstReads.set(name, guess);
-    guess.then(forget, forget);
-    return guess.then((content) => steps.run(stored, content, step));
-  }
-
-  /** The node's shared read-modify-writes run with all rights, so a client that may not write the key stays out of them. */
-  async #stepWithoutWrite<Result>(key: Uint8Array, step: KeyStep<Result>, missing: string): Promise<Result> {
-    const view = new KeyView(await this.get(key));
-    const result = await step(view);
-    if (view.next !== undefined) refuseIfMissing(missing);
-    return result;
   }
 
   publish(message: Message): number | Promise<number> {
@@ -188,11 +125,12 @@ export class NodeDatabase extends ClusterDatabase {
     return this.#selection.prefix;
   }
 
-  protected sendCommands(key: Uint8Array, commands: readonly CommandWords[], isWrite: boolean): Promise<CommandsReply> {
+  protected sendCommands(key: string, commands: readonly Words[], isWrite: boolean): Promise<CommandsReply> {
     const stored = this.withDatabasePrefix(key);
     const { version = 2 } = this.#selection;
-    return this.#runOperation(isWrite ? encodedCommandsBytes(commands) : undefined, (receiver) =>
-      this.#client.execute(stored, commands, version, isWrite, receiver),
+    const bytes = commands.reduce((sum, words) => words.reduce((all, { length }) => all + length + 4, sum), 0);
+    return this.#runOperation(isWrite ? bytes : undefined, (receiver) =>
+      this.#client.execute(stored, (out) => appendCommands(out, commands, version), isWrite, receiver),
     );
   }
 

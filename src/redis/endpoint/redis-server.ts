@@ -1,22 +1,19 @@
+import { byteText } from '@memdb/protocol';
 import type { PeerQuestions } from '../../messages/peer-questions.js';
 import type { Counter } from '../../ports/telemetry.js';
 import type { Address, Connection, Listener, Transport } from '../../ports/transport.js';
-import type { LocalSession } from '../../server/local-client.js';
-import { KeySteps } from '../commands/key-steps.js';
 import { AllEndpoints, type Question } from './all-endpoints.js';
 import { BlockedClients, type BlockedClientsOptions } from './blocked-clients.js';
 import { type ConnectionNumbers, clusterWideId } from './client-ids.js';
 import { KILL_CLIENTS } from './client-kill.js';
 import { LIST_CLIENTS } from './client-list.js';
 import type { RunnerContext } from './command-runner.js';
-import { KeyspaceStats } from './keyspace-stats.js';
-import { type DatabaseSelection, NodeDatabase } from './node-database.js';
 import { AUTH_TIMEOUT_MS, type ClientKey } from './password.js';
 import { RedisSession, type RedisSessionContext } from './redis-session.js';
 import { LIST_SLOW_REQUESTS, RESET_SLOW_LOG } from './slowlog-command.js';
 
 export interface RedisServerOptions
-  extends Omit<RunnerContext, 'blocked' | 'steps' | 'lookups' | 'endpoints'>,
+  extends Omit<RunnerContext, 'blocked' | 'onLookup' | 'endpoints'>,
     BlockedClientsOptions {
   readonly clientKeys: () => readonly ClientKey[];
   readonly transport: Transport;
@@ -27,15 +24,6 @@ export interface RedisServerOptions
   readonly limits: () => { readonly connectionsMax: number; readonly inflightMax: number };
 }
 
-/**
- * A session that never closes. The read-modify-writes of all connections run in it, since they are batched together and
- * must survive any one client's disconnect.
- */
-const NODE_SESSION: LocalSession & DatabaseSelection = {
-  closed: false,
-  saturation: undefined,
-  prefix: new Uint8Array(0),
-};
 /** All that a command may ask the endpoints of the other nodes. */
 const QUESTIONS: readonly Question<unknown>[] = [LIST_CLIENTS, KILL_CLIENTS, LIST_SLOW_REQUESTS, RESET_SLOW_LOG];
 const AUTH_CHECK_INTERVAL_MS = 1000;
@@ -44,7 +32,8 @@ const READONLY_GRACE_MS = 1000;
 
 /** Accepts connections that speak the Redis protocol. */
 export class RedisServer {
-  readonly lookups: KeyspaceStats = new KeyspaceStats();
+  /** How many plain reads have found their key, and how many have not. */
+  readonly lookups: { hits: number; misses: number } = { hits: 0, misses: 0 };
   readonly blocked: BlockedClients;
   /** The TCP port on which the Redis server listens; 0 until it is bound. */
   port = 0;
@@ -71,8 +60,6 @@ export class RedisServer {
       'Redis connections that wait in a blocking pop.',
       () => this.blocked.count,
     );
-    const shared = { ...options, steps: () => steps };
-    const steps = new KeySteps(new NodeDatabase(shared, NODE_SESSION, NODE_SESSION));
     const own = {
       clients: (id?: number) =>
         [...this.#sessions.keys()].filter((one) => id === undefined || one.id === id).map(({ facts }) => facts),
@@ -81,10 +68,10 @@ export class RedisServer {
     };
     const endpoints = new AllEndpoints({ ...options, own, questions: QUESTIONS });
     this.#context = {
-      ...shared,
+      ...options,
       blocked: this.blocked,
       inflightMax: () => limits().inflightMax,
-      lookups: this.lookups,
+      onLookup: (isFound) => (isFound ? this.lookups.hits++ : this.lookups.misses++),
       endpoints,
       onAuthenticationFailed: () => failures.value++,
       onClosed: (session) => {
@@ -127,7 +114,7 @@ export class RedisServer {
 
   /** Caches a Lua script that a client loaded into a sibling process of this server, so that EVALSHA works here too. */
   addScript(source: Uint8Array): void {
-    this.#context.scripts.add(source);
+    this.#context.local.scripts.add(byteText(source));
   }
 
   #stopAccepting(): void {

@@ -8,6 +8,7 @@ import { StorageError } from '../../storage/log/storage-error.js';
 import type { Arguments } from '../commands/arguments.js';
 import { type Pushes, RedisError, type Reply } from '../commands/reply.js';
 import { REPLY_BYTES_MAX } from '../commands/reply-size.js';
+import { writeReply } from '../commands/resp-writer.js';
 import { isReadOnlyCommand } from '../commands/table.js';
 import { UnblockedError } from './blocked-clients.js';
 import type { ClientInfo } from './client-info.js';
@@ -19,7 +20,6 @@ import { InspectedRedisSession } from './inspected-session.js';
 import type { ClientKey } from './password.js';
 import { ReplyOrder } from './reply-order.js';
 import { RespError, type RespLimits, RespReader, type RespRequest } from './resp-reader.js';
-import { writeReply } from './resp-writer.js';
 
 export interface RedisSessionContext extends RunnerContext, ConnectionContext {
   /** Maximum number of unanswered requests per connection. */
@@ -94,7 +94,7 @@ export class RedisSession implements ConnectionHandler, ReplyTarget {
     this.#acceptedMs = context.turn.nowMs;
     this.#lastInputMs = this.#acceptedMs;
     this.#state = new ConnectionState(context, id, connection.remote);
-    this.#runner = new CommandRunner(context, this, this.#state);
+    this.#runner = new CommandRunner(context, this, this.#state, this.#order);
     this.#inspected = new InspectedRedisSession(context.inspection, {
       session: this,
       state: this.#state,
@@ -318,14 +318,13 @@ export class RedisSession implements ConnectionHandler, ReplyTarget {
     if (pending >= OVERLOAD_PENDING_MAX && this.#context.operations.serialInFlight >= SERIAL_IN_FLIGHT_MAX)
       return false;
     if (this.out.end + this.#order.outOfOrderBytes > SESSION_OUTPUT_PAUSE_BYTES) return false;
-    if (this.#fast.run(request, bytes)) return true;
-    const words = request.words(this.#runner.isInTransaction);
-    return this.#runOnSlowPath(words[0], words.slice(1));
+    if (this.#runner.mustWait) return false;
+    return this.#fast.run(request, bytes) || this.#runOnSlowPath(request.word(0), request.arguments());
   }
 
-  #runOnSlowPath(name: Uint8Array, given: Arguments): boolean {
+  #runOnSlowPath(name: string, given: Arguments): boolean {
     const startedMs = this.#context.turn.nowMs;
-    const running = this.#runner.run(name, given, this.#order.pending);
+    const running = this.#runner.run(name, given);
     if (running === RETRY_LATER) return false;
     if (running === HTTP_REQUEST_DETECTED) {
       this.close('warn', 'a web page, or another client that speaks HTTP, has sent a request');
@@ -351,7 +350,7 @@ export class RedisSession implements ConnectionHandler, ReplyTarget {
     return true;
   }
 
-  #fail(number: number, name: Uint8Array, error: unknown): void {
+  #fail(number: number, name: string, error: unknown): void {
     // As in Redis, a wait that ends with its connection gets no reply: libraries would report an error, and not retry.
     if (error instanceof UnblockedError) {
       this.end(this.#inputEndReason ?? 'closed during a blocking command');
@@ -367,7 +366,7 @@ export class RedisSession implements ConnectionHandler, ReplyTarget {
     });
   }
 
-  #errorReply(name: Uint8Array, error: unknown): RedisError {
+  #errorReply(name: string, error: unknown): RedisError {
     if (error instanceof RedisError) return error;
     if (error instanceof MemDbError) return new RedisError(errorText(error, !isReadOnlyCommand(name)));
     // A bug in MemDB. It is logged rather than thrown, so that one command cannot end the node.
@@ -395,6 +394,7 @@ export class RedisSession implements ConnectionHandler, ReplyTarget {
   #markClosed(level: LogLevel, reason: string): void {
     this.closed = true;
     this.#runner.onClientGone();
+    this.#order.close();
     for (const resolve of this.#pushWaiters.splice(0)) resolve();
     this.#reader.stop();
     this.#context.telemetry.log(level, 'redis-session-ended', { session: this.id, remote: this.#state.remote, reason });

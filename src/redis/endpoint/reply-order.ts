@@ -30,6 +30,8 @@ export class ReplyOrder {
   #nextToSend: number;
   #begun: number;
   #outOfOrderBytes = 0;
+  /** By the number of the request that waits for all earlier replies. Undefined once no more are written. */
+  #waiters: Map<number, () => void> | undefined = new Map();
 
   /** `begun` is the first request's sequence number. Tests set it to start near the wrap-around. */
   constructor(begun = 0) {
@@ -57,6 +59,19 @@ export class ReplyOrder {
     return this.#begun++ & NUMBER_MASK;
   }
 
+  /** Resolves when all requests are answered that came before the one which found this value of `begun`. */
+  whenNext(begun: number): Promise<void> {
+    const number = begun & NUMBER_MASK;
+    const waiters = number === this.#nextToSend ? undefined : this.#waiters;
+    return new Promise((resolve) => (waiters === undefined ? resolve() : waiters.set(number, resolve)));
+  }
+
+  /** The connection has closed, so nothing waits for a reply any more. */
+  close(): void {
+    for (const resolve of this.#waiters?.values() ?? []) resolve();
+    this.#waiters = undefined;
+  }
+
   /** The buffer for this request's reply. Write the whole reply at once, then call `markReplyWritten`. Hot path. */
   bufferFor(number: number): OutgoingBuffer {
     const buffer = number === this.#nextToSend ? this.out : this.#early;
@@ -73,7 +88,13 @@ export class ReplyOrder {
       return;
     }
     this.#nextToSend = (number + 1) & NUMBER_MASK;
-    if (this.#earlyCount === 0) return;
+    if (this.#earlyCount !== 0) this.#releaseEarlyReplies();
+    if (this.#waiters === undefined || this.#waiters.size === 0) return;
+    this.#waiters.get(this.#nextToSend)?.();
+    this.#waiters.delete(this.#nextToSend);
+  }
+
+  #releaseEarlyReplies(): void {
     const places = this.#earlyRanges;
     const early = this.#early;
     for (

@@ -1,4 +1,5 @@
-import { briefCopy, ownCopy, spareBuffers, viewOf } from '@memdb/protocol';
+import { spareBuffers, viewOf } from '@memdb/protocol';
+import { latin1Of } from '../../model/page.js';
 import { inlineWords } from './inline-command.js';
 
 /** Malformed input, after which the connection must close. The message is the one that Redis uses. */
@@ -21,24 +22,17 @@ export class RespRequest {
     this.lengths[this.count++] = length;
   }
 
-  /**
-   * Copies out the command's name and arguments. The copy uses pooled memory, unless it will be kept for long
-   * (`areKept`).
-   */
-  words(areKept: boolean): Uint8Array[] {
-    const { count, starts, lengths } = this;
-    const first = starts[0];
-    const copy = (areKept ? ownCopy : briefCopy)(this.bytes, first, starts[count - 1] + lengths[count - 1]);
-    const { buffer, byteOffset } = copy;
-    const words = new Array<Uint8Array>(count);
-    for (let at = 0; at < count; at++) words[at] = new Uint8Array(buffer, byteOffset + starts[at] - first, lengths[at]);
-    return words;
+  /** One word, with a character for each byte. */
+  word(index: number): string {
+    const start = this.starts[index];
+    return latin1Of(this.bytes, start, start + this.lengths[index]);
   }
 
-  /** A copy of one argument. */
-  argument(index: number): Uint8Array {
-    const start = this.starts[index];
-    return Uint8Array.prototype.slice.call(this.bytes, start, start + this.lengths[index]);
+  /** The words after the command's name. */
+  arguments(): string[] {
+    const given = new Array<string>(this.count - 1);
+    for (let at = 1; at < this.count; at++) given[at - 1] = this.word(at);
+    return given;
   }
 }
 

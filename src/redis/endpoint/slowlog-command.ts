@@ -71,7 +71,7 @@ function entryOf(request: SlowRequest): Reply {
     ...(stages === '' ? [] : [`stages: ${stages}`]),
     ...(error === undefined ? [] : [`error ${error}`]),
   ];
-  const name = key.name === '' ? [] : [textBytes(key.isCut ? `${key.name}...` : key.name)];
+  const name = key.name === '' ? [] : [key.isCut ? `${key.name}...` : key.name];
   const words = [operation.toUpperCase(), ...name, `(${notes.join('; ')})`];
   return [id, Math.floor(atMs / 1000), Math.round(tookMs * 1000), words, address, clientName];
 }

@@ -1,4 +1,4 @@
-import { byteText, KEY_BYTES_HARD_MAX, MemDbError, type Message, textBytes } from '@memdb/protocol';
+import { KEY_BYTES_HARD_MAX, MemDbError, type Message, textBytes } from '@memdb/protocol';
 import type { Broker, Listener } from '../../messages/broker.js';
 import { TopicKind } from '../../messages/interests.js';
 import type { Rights } from '../../model/rights.js';
@@ -28,7 +28,7 @@ export interface SubscriptionsOptions extends NotificationRoute {
 
 interface Subscription {
   readonly topic: string;
-  readonly name: Uint8Array;
+  readonly name: string;
   readonly keyspace: KeyspaceSubscription | undefined;
   readonly hearsMessages: boolean;
 }
@@ -85,11 +85,11 @@ export class Subscriptions implements Listener {
   }
 
   /** Throws RedisError. */
-  #subscriptionOf(kind: SubscriptionKind, given: Uint8Array): Subscription {
+  #subscriptionOf(kind: SubscriptionKind, given: string): Subscription {
     if (given.length > KEY_BYTES_HARD_MAX)
       throw new RedisError(`ERR a channel's name has at most ${KEY_BYTES_HARD_MAX} bytes`);
     const isPattern = kind === TopicKind.pattern;
-    const name = Uint8Array.from(isPattern ? checkedPattern(given) : given);
+    const name = isPattern ? checkedPattern(given) : given;
     const keyspace = kind === TopicKind.shard ? undefined : keyspaceSubscriptionOf(name, isPattern);
     const { rights } = this.#options.subscriber;
     // Keyspace notifications need the right to their keys, which the change feed checks.
@@ -98,7 +98,7 @@ export class Subscriptions implements Listener {
     const hearsMessages = keyspace === undefined || (hasCollections && !isKeyspaceName(name));
     if (hearsMessages && messagesRefusal !== undefined)
       throw new RedisError(errorText(errorOfRefusal(messagesRefusal), false));
-    return { topic: kind + byteText(name), name, keyspace, hearsMessages };
+    return { topic: kind + name, name, keyspace, hearsMessages };
   }
 
   #confirm(kind: SubscriptionKind, subscription: Subscription): Reply[] {
@@ -125,7 +125,7 @@ export class Subscriptions implements Listener {
     if (ended.length === 0) return new Pushes([[word, null, this.#reportedCount(kind)]]);
     return new Pushes(
       ended.map((name) => {
-        this.#remove(kind + byteText(name));
+        this.#remove(kind + name);
         return [word, name, this.#reportedCount(kind)];
       }),
     );
@@ -168,19 +168,18 @@ export class Subscriptions implements Listener {
  * `rights` do not cover.
  */
 export function describeSubscriptions(broker: Broker, given: Arguments, rights: Rights | undefined): Reply {
-  const isReadable = (name: Uint8Array): boolean => rights?.allowsName('read', name) !== false;
+  const isReadable = (name: string): boolean => rights?.allowsName('read', textBytes(name)) !== false;
   const subcommand = subcommandOf('pubsub', given);
   if (subcommand === 'HELP') return helpOf('pubsub');
   const kind = subcommand.startsWith('SHARD') ? TopicKind.shard : TopicKind.channel;
   const [, ...names] = given;
   if (subcommand === 'NUMPAT')
-    return broker.namesOf(TopicKind.pattern).filter((name) => isReadable(literalPrefix(textBytes(name)))).length;
+    return broker.namesOf(TopicKind.pattern).filter((name) => isReadable(literalPrefix(name))).length;
   if (subcommand.endsWith('NUMSUB'))
-    return names.flatMap((name) => [name, isReadable(name) ? broker.countOf(kind + byteText(name)) : 0]);
+    return names.flatMap((name) => [name, isReadable(name) ? broker.countOf(kind + name) : 0]);
   if (names.length > 1) throw wrongArity(`pubsub|${subcommand.toLowerCase()}`);
   const pattern = names[0] && checkedPattern(names[0]);
   return broker
     .namesOf(kind)
-    .map(textBytes)
     .filter((name) => isReadable(name) && (pattern === undefined || matchesGlob(pattern, name)));
 }

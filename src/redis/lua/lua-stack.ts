@@ -1,4 +1,4 @@
-import type { ByteStringCache } from '../commands/recent-words.js';
+import { latin1Of, writeLatin1 } from '../../model/page.js';
 import { GLOBALS, type LuaProgram, LuaType, type Pointer } from './lua-program.js';
 import type { CallValue } from './script.js';
 import { STEP_COSTS } from './steps.js';
@@ -17,6 +17,9 @@ const ASCII_MAX = 0x7f;
 const DIGIT_0 = 0x30;
 /** A double holds every integer of this many digits. */
 const EXACT_DIGITS_MAX = 15;
+
+/** Names of commands and keys recur, and a string that is reused has its hash already. */
+const RECENT_WORDS: string[] = new Array(1024).fill('');
 
 /** A function for Lua. It finds the arguments on its stack, pushes the results, and returns their number. */
 export type LuaFunction = (stack: LuaStack) => number;
@@ -212,23 +215,41 @@ export class LuaStack {
     return value;
   }
 
-  /** Copies the string or number at a Lua stack index into bytes. Short strings are cached in `recent` and reused. */
-  bytesAt(index: number, recent?: ByteStringCache<Uint8Array>): Uint8Array {
+  /** Copies the string or number at a Lua stack index into bytes. */
+  bytesAt(index: number): Uint8Array {
+    return Buffer.from(this.wordAt(index), 'latin1');
+  }
+
+  /** The string or number at a Lua stack index, with one character for each byte. Hot path. */
+  wordAt(index: number): string {
     const at = this.lua.lua_tolstring(this.state, index, this.#scratch);
     const { bytes, words } = this.lua;
     const length = words[this.#scratch / 4];
     this.chargeCopiedOutBytes(length);
-    // Only a bug in Lua leads here, but the copy would then expose memory of the node.
+    // Only a bug in Lua leads here.
     if (at < 0 || at + length > bytes.length) throw new RangeError("a string lies outside of Lua's memory");
-    const known = length <= SHORT_BYTES ? recent?.get(bytes, at, length) : undefined;
-    if (known !== undefined) return known;
-    const copy = Buffer.allocUnsafe(length);
-    if (length > SHORT_BYTES) bytes.copy(copy, 0, at, at + length);
-    else {
-      for (let offset = 0; offset < length; offset++) copy[offset] = bytes[at + offset];
-      recent?.set(copy, copy);
-    }
-    return copy;
+    if (length > SHORT_BYTES) return latin1Of(bytes, at, at + length);
+    let hash = length;
+    for (let offset = 0; offset < length; offset++) hash = (31 * hash + bytes[at + offset]) | 0;
+    const slot = (hash ^ (hash >>> 10)) & (RECENT_WORDS.length - 1);
+    const recent = RECENT_WORDS[slot];
+    let same = recent.length === length ? 0 : -1;
+    while (same >= 0 && same < length && recent.charCodeAt(same) === bytes[at + same]) same++;
+    if (same !== length) RECENT_WORDS[slot] = latin1Of(bytes, at, at + length);
+    return RECENT_WORDS[slot];
+  }
+
+  /** Pushes a string that has one character for each byte. Hot path. */
+  pushWord(word: string): void {
+    const { lua, state } = this;
+    const { length } = word;
+    const isShort = this.#chargeBudgetForCopy(length) <= SCRATCH_BYTES;
+    const at = isShort ? this.#scratch : lua.lua_newuserdata(state, length);
+    const { bytes } = lua;
+    if (length > SHORT_BYTES / 2) writeLatin1(bytes, at, word);
+    else for (let offset = 0; offset < length; offset++) bytes[at + offset] = word.charCodeAt(offset);
+    lua.lua_pushlstring(state, at, length);
+    if (!isShort) lua.lua_remove(state, -2);
   }
 
   /** Reads the string at a Lua stack index as JavaScript text, decoded as Latin-1 by default. */

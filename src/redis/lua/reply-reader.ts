@@ -1,11 +1,11 @@
+import { DoubleReply, oneLine, RedisError, type Reply, Resp3Reply, Status } from '../commands/reply.js';
 import { toLong } from './c-integers.js';
 import { LuaType } from './lua-program.js';
 import type { LuaStack } from './lua-stack.js';
-import type { ScriptValue } from './script.js';
 import { STEP_COSTS } from './steps.js';
 
 /**
- * Maximum nesting depth of tables in a script's reply. Replies are later processed recursively (thread messages, RESP
+ * Maximum nesting depth of tables in a script's reply. Replies are later processed recursively (RESP
  * and JSON writers, most clients), which overflows the stack at about twice this depth.
  */
 export const DEPTH_MAX = 1000;
@@ -26,7 +26,7 @@ export class ReplyReader {
   }
 
   /** Pops and converts the top value. `depth` is the number of tables that enclose it. */
-  pop(depth = 0): ScriptValue {
+  pop(depth = 0): Reply {
     this.#stack.chargeCopiedOutBytes(VALUE_OVERHEAD_BYTES);
     if (depth > 0) this.#stack.lua.spend(STEP_COSTS.replyItem);
     const value = this.#convertTopValue(depth);
@@ -34,12 +34,12 @@ export class ReplyReader {
     return value;
   }
 
-  #convertTopValue(depth: number): ScriptValue {
+  #convertTopValue(depth: number): Reply {
     const stack = this.#stack;
     switch (stack.typeAt(-1)) {
       case LuaType.boolean: {
         const plain = stack.lua.lua_toboolean(stack.state, -1);
-        if (this.#version === 3) return { type: 'boolean', plain };
+        if (this.#version === 3) return new Resp3Reply({ type: 'boolean', plain });
         return plain === 1 ? 1 : null;
       }
       case LuaType.number: {
@@ -47,7 +47,7 @@ export class ReplyReader {
         return Number.isSafeInteger(whole) ? whole + 0 : toLong(whole);
       }
       case LuaType.string:
-        return stack.bytesAt(-1);
+        return stack.wordAt(-1);
       case LuaType.table:
         if (depth >= DEPTH_MAX) stack.raise(`ERR the reply has tables nested more than ${DEPTH_MAX} deep`);
         stack.reserveSlots();
@@ -79,24 +79,30 @@ export class ReplyReader {
    * Converts a Lua table that names its reply type, such as `{ok = 'fine'}` or `{err = ...}`; undefined for other
    * tables. If several such fields are set, the first one checked wins.
    */
-  #convertTypedTable(depth: number): ScriptValue | undefined {
+  #convertTypedTable(depth: number): Reply | undefined {
     const stack = this.#stack;
     stack.lua.spend(STEP_COSTS.typedReply);
     const text = (): string => stack.textAt(-1, 'utf8');
     return (
-      this.#readFieldOfType('err', LuaType.string, () => ({ err: text() })) ??
-      this.#readFieldOfType('ok', LuaType.string, () => ({ ok: text() })) ??
-      this.#readFieldOfType('double', LuaType.number, () => ({ double: stack.numberAt(-1) })) ??
-      this.#readFieldOfType('big_number', LuaType.string, () => ({ type: 'big-number', plain: text() })) ??
+      this.#readFieldOfType('err', LuaType.string, () => new RedisError(text())) ??
+      this.#readFieldOfType('ok', LuaType.string, () => new Status(text())) ??
+      this.#readFieldOfType('double', LuaType.number, () => new DoubleReply(doubleText(stack.numberAt(-1)))) ??
+      this.#readFieldOfType(
+        'big_number',
+        LuaType.string,
+        () => new Resp3Reply({ type: 'big-number', plain: oneLine(stack.textAt(-1)) }),
+      ) ??
       this.#readFieldOfType('verbatim_string', LuaType.table, () => this.#convertVerbatimString()) ??
-      this.#readFieldOfType('map', LuaType.table, () => ({
-        type: 'map',
-        plain: this.#readTableEntries(depth + 1, true),
-      })) ??
-      this.#readFieldOfType('set', LuaType.table, () => ({
-        type: 'set',
-        plain: this.#readTableEntries(depth + 1, false),
-      }))
+      this.#readFieldOfType(
+        'map',
+        LuaType.table,
+        () => new Resp3Reply({ type: 'map', plain: this.#readTableEntries(depth + 1, true) }),
+      ) ??
+      this.#readFieldOfType(
+        'set',
+        LuaType.table,
+        () => new Resp3Reply({ type: 'set', plain: this.#readTableEntries(depth + 1, false) }),
+      )
     );
   }
 
@@ -107,16 +113,18 @@ export class ReplyReader {
     return value;
   }
 
-  #convertVerbatimString(): ScriptValue | undefined {
+  #convertVerbatimString(): Reply | undefined {
     const format = this.#readFieldOfType('format', LuaType.string, () => this.#stack.textAt(-1));
-    const plain = this.#readFieldOfType('string', LuaType.string, () => this.#stack.bytesAt(-1));
-    return format === undefined || plain === undefined ? undefined : { type: 'verbatim', format, plain };
+    const plain = this.#readFieldOfType('string', LuaType.string, () => this.#stack.wordAt(-1));
+    return format === undefined || plain === undefined
+      ? undefined
+      : new Resp3Reply({ type: 'verbatim', format, plain });
   }
 
   /** The keys of a table, each followed by its value if `withValues`. */
-  #readTableEntries(depth: number, withValues: boolean): ScriptValue[] {
+  #readTableEntries(depth: number, withValues: boolean): Reply[] {
     const { lua, state } = this.#stack;
-    const items: ScriptValue[] = [];
+    const items: Reply[] = [];
     this.#stack.push(null);
     while (lua.lua_next(state, -2) !== 0) {
       // `lua_next` needs the key again, so a copy is read.
@@ -129,9 +137,9 @@ export class ReplyReader {
   }
 
   /** The items of a table up to the first nil. */
-  #readListItems(depth: number): ScriptValue[] {
+  #readListItems(depth: number): Reply[] {
     const stack = this.#stack;
-    const items: ScriptValue[] = [];
+    const items: Reply[] = [];
     for (;;) {
       stack.lua.lua_rawgeti(stack.state, -1, items.length + 1);
       if (stack.typeAt(-1) === LuaType.nil) break;
@@ -140,4 +148,9 @@ export class ReplyReader {
     stack.pop();
     return items;
   }
+}
+
+/** Formats a double as the shortest text that round-trips. Infinity and NaN are spelled as in RESP3. */
+function doubleText(value: number): string {
+  return Object.is(value, -0) ? '-0' : `${value}`.replace('Infinity', 'inf').toLowerCase();
 }

@@ -1,132 +1,142 @@
 import { createHash } from 'node:crypto';
-import { byteText, ownCopy } from '@memdb/protocol';
+import { textBytes } from '@memdb/protocol';
+import { TOO_LONG, type Work } from '../../collections/work.js';
+import type { Random } from '../../ports/random.js';
 import type { LogLevel } from '../../ports/telemetry.js';
-import { ByteStringCache } from '../commands/recent-words.js';
-import { RedisError } from '../commands/reply.js';
-import type { Script, ScriptCall, ScriptOutcome, Scripts, ScriptView } from '../commands/scripts.js';
-import { luaValueToReply, type ScriptResult } from './script.js';
-import type { ScriptAttempt } from './script-queue.js';
-import { type RunnerOptions, ScriptRunner } from './script-runner.js';
+import { RedisError, type Reply } from '../commands/reply.js';
+import type { CallFromScript, Script, ScriptCall, Scripts } from '../commands/scripts.js';
+import { compileLua } from './lua-program.js';
+import type { CompiledScript, ScriptResult } from './script.js';
+import { ScriptMachine } from './script-machine.js';
+import { STEPS_UNLIMITED } from './steps.js';
 
 /** Limit for all cached scripts together: their source, and `ENTRY_OVERHEAD_BYTES` for each. */
 const CACHE_BYTES_MAX: number = 16 * 1024 * 1024;
 const ENTRY_OVERHEAD_BYTES = 256;
+/** Limit for all compiled scripts together. A short one takes 40 kB. */
+const COMPILED_BYTES_MAX: number = 16 * 1024 * 1024;
 /** Maps the level (0 to 3) that a script passes to `redis.log` to MemDB's log level. */
 const LOG_LEVELS: readonly LogLevel[] = ['debug', 'debug', 'info', 'warn'];
-/** A dummy view of the database, for compiling a script without running it. */
-const COMPILE_ONLY_VIEW: ScriptView = { call: () => null, work: 0 };
+const RECENT_SLOTS = 256;
+/** A script gets these further steps until it is cached compiled, or a long source would always need a thread. */
+const [COMPILE_STEPS_PER_BYTE, COMPILE_STEPS_MAX] = [40, 10_000_000];
 
-export interface LibraryOptions extends RunnerOptions {
-  /**
-   * Sends a loaded script to the server's other processes, since the client's next connection may reach any of them.
-   */
-  readonly shareScript?: ((source: Uint8Array) => Promise<void>) | undefined;
+export interface LibraryOptions {
+  readonly machine: () => ScriptMachine;
+  readonly random: Pick<Random, 'uint32'>;
+  readonly log: (level: LogLevel, fields: { readonly script: string; readonly message: string }) => void;
+  readonly share?: ((source: string) => Promise<void>) | undefined;
+  /** Returns the source of a script that is not cached here. */
+  readonly findElsewhere?: (sha: string) => string | undefined;
 }
 
-/** The node's cache of scripts: clients send a script once, and then its SHA-1. Evicts the least recently used. */
+/** Scripts leave no state in an interpreter, so all nodes of a process share one. */
+let sharedMachine: ScriptMachine | undefined;
+
+/** The main thread's interpreter. A script that needs more memory than that has at first is long. */
+export function mainThreadMachine(lua: { read(): Uint8Array }): ScriptMachine {
+  sharedMachine ??= new ScriptMachine(compileLua(lua.read()), () => {
+    throw TOO_LONG;
+  });
+  return sharedMachine;
+}
+
+/** A thread's cache of scripts: clients send a script once, and then its SHA-1. Evicts the least recently used. */
 export class ScriptLibrary implements Scripts {
   readonly #options: LibraryOptions;
-  readonly #runner: ScriptRunner;
   /** The cached scripts by SHA-1, least recently used first. */
   readonly #cache: Map<string, Script> = new Map();
-  /** Fast lookup of recent scripts. Many clients resend the source, and hashing it takes as long as running it. */
-  readonly #bySource: ByteStringCache<Script> = new ByteStringCache();
-  readonly #bySha: ByteStringCache<Script> = new ByteStringCache();
-  /** Caches whether each script compiles. */
-  readonly #validity: WeakMap<Script, boolean> = new WeakMap();
+  /** Recent scripts by the length of their source. Many clients resend it, and hashing it takes as long as running it. */
+  readonly #recent: (Script | undefined)[] = new Array(RECENT_SLOTS).fill(undefined);
+  /** By SHA-1, oldest first. */
+  readonly #compiled: Map<string, CompiledScript> = new Map();
+  readonly #called: WeakSet<Script> = new WeakSet();
   #lastUsed: Script | undefined;
   #cachedBytes = 0;
+  #compiledBytes = 0;
 
   constructor(options: LibraryOptions) {
     this.#options = options;
-    this.#runner = new ScriptRunner(options);
   }
 
-  get isPaused(): boolean {
-    return this.#runner.isPaused;
-  }
-
-  add(source: Uint8Array): Script {
-    const recent = this.#bySource.get(source);
-    if (recent !== undefined) return this.#markUsed(recent);
-    const sha = createHash('sha1').update(source).digest('hex');
+  /** Hot path. */
+  add(source: string): Script {
+    const slot = source.length % RECENT_SLOTS;
+    const recent = this.#recent[slot];
+    if (recent?.source === source) return this.#markUsed(recent);
+    const sha = createHash('sha1').update(source, 'latin1').digest('hex');
     const known = this.#cache.get(sha);
-    const script = this.#markUsed(known ?? { source: ownCopy(source, 0, source.length), sha });
+    const script = this.#markUsed(known ?? { source, sha, isValid: false, hasWritten: false });
     if (known === undefined) this.#cachedBytes += source.length + ENTRY_OVERHEAD_BYTES;
-    this.#bySource.set(script.source, script);
+    this.#recent[slot] = script;
     for (const oldest of this.#cache.values()) {
       if (this.#cachedBytes <= CACHE_BYTES_MAX) break;
-      this.#evictScript(oldest);
+      this.forget(oldest);
     }
     return script;
   }
 
-  find(sha: Uint8Array): Script | undefined {
-    const recent = this.#bySha.get(sha);
-    if (recent !== undefined) return this.#markUsed(recent);
-    const script = this.#cache.get(byteText(sha).toLowerCase());
-    if (script === undefined) return undefined;
-    this.#bySha.set(ownCopy(sha, 0, sha.length), script);
-    return this.#markUsed(script);
+  /** Hot path. */
+  find(sha: string): Script | undefined {
+    const script = this.#cache.get(sha) ?? this.#cache.get(sha.toLowerCase());
+    if (script !== undefined) return this.#markUsed(script);
+    const source = this.#options.findElsewhere?.(sha);
+    return source === undefined ? undefined : this.add(source);
+  }
+
+  forget({ sha, source }: Script): void {
+    if (!this.#cache.delete(sha)) return;
+    this.#cachedBytes -= source.length + ENTRY_OVERHEAD_BYTES;
+    this.#recent[source.length % RECENT_SLOTS] = undefined;
+    this.#lastUsed = undefined;
   }
 
   forgetAll(): void {
-    this.#cache.clear();
-    this.#cachedBytes = 0;
-    this.#clearLookupCaches();
-    this.#runner.forgetAll();
+    for (const script of this.#cache.values()) this.forget(script);
+    this.#compiled.clear();
+    this.#compiledBytes = 0;
   }
 
-  async isValid(script: Script): Promise<boolean> {
-    return this.#validity.get(script) ?? (await this.#compile(script)).isValid;
+  async share({ source }: Script): Promise<void> {
+    await this.#options.share?.(source);
   }
 
-  async compile(script: Script): Promise<void> {
-    const { reply } = await this.#compile(script);
-    const answer = luaValueToReply(reply);
-    if (answer instanceof RedisError) throw answer;
-    await this.#options.shareScript?.(script.source);
-  }
-
-  run<View extends ScriptView>(
-    script: Script,
-    call: ScriptCall,
-    open: () => View,
-  ): ScriptOutcome<View> | Promise<ScriptOutcome<View>> {
-    const attempt = this.#runner.run(script, call, open);
-    if (attempt instanceof Promise) return attempt.then((done) => this.#outcomeOf(script, done));
-    return this.#outcomeOf(script, attempt);
-  }
-
-  /** Like `run`, but returns undefined if the script would have to wait, or needs the worker thread. */
-  runNow<View extends ScriptView>(script: Script, call: ScriptCall, open: () => View): ScriptOutcome<View> | undefined {
-    const attempt = this.#runner.runNow(script, call, open);
-    return attempt && this.#outcomeOf(script, attempt);
-  }
-
-  /** Terminates the worker thread that runs slow scripts. Scripts that are still queued never get a reply. */
-  shutDown(): void {
-    this.#runner.stop();
-  }
-
-  #outcomeOf<View>(script: Script, { result, view }: ScriptAttempt<View>): ScriptOutcome<View> {
-    this.#recordValidity(script, result);
-    for (const { level, message } of result.logs) {
-      this.#options.telemetry.log(LOG_LEVELS[level] ?? 'info', 'script', { script: script.sha, message });
+  /** Hot path. */
+  run(script: Script, call: ScriptCall | undefined, onCall: CallFromScript, work: Work): Reply {
+    const { random, log } = this.#options;
+    const machine = this.#options.machine();
+    const compiled = this.#compiled.get(script.sha);
+    // A compiled script is cached only from its second call: some programs inline their data and never repeat one.
+    const wantsCompiled = compiled === undefined && (call === undefined || this.#called.has(script));
+    if (compiled === undefined) this.#called.add(script);
+    const seed = random.uint32() * 2 ** 16 + (random.uint32() >>> 16);
+    const request = {
+      script: compiled ?? { sha: script.sha, source: textBytes(script.source) },
+      call,
+      seed,
+      wantsCompiled,
+    };
+    if (compiled === undefined)
+      work.limit += Math.min(script.source.length * COMPILE_STEPS_PER_BYTE, COMPILE_STEPS_MAX);
+    const steps = Math.max(0, Math.min(Math.floor(work.limit - work.spent), STEPS_UNLIMITED));
+    let result: ScriptResult;
+    try {
+      result = machine.run(request, onCall, steps);
+    } catch (error) {
+      // If the cause is not the limit, the thread meets the same trap or overflow, and reports it.
+      const isOfLua = error instanceof RangeError || (error as Error).name === 'RuntimeError';
+      if (!isOfLua) throw error;
+      if (steps === STEPS_UNLIMITED)
+        throw new RedisError(`ERR the script has crashed, and nothing was changed: ${(error as Error).message}`);
+      work.spent += steps;
+      throw TOO_LONG;
     }
-    return { reply: luaValueToReply(result.reply), view };
-  }
-
-  async #compile(script: Script): Promise<ScriptResult> {
-    const attempt = this.#runner.run(script, undefined, () => COMPILE_ONLY_VIEW);
-    const { result } = attempt instanceof Promise ? await attempt : attempt;
-    this.#recordValidity(script, result);
-    return result;
-  }
-
-  #recordValidity(script: Script, { isValid }: ScriptResult): void {
-    if (!this.#validity.has(script)) this.#validity.set(script, isValid);
-    if (!isValid) this.#evictScript(script);
+    work.spent += steps - machine.stepsLeft;
+    script.isValid = result.isValid;
+    if (!result.isValid) this.forget(script);
+    if (result.compiled !== undefined) this.#cacheCompiled(result.compiled);
+    for (const { level, message } of result.logs) log(LOG_LEVELS[level] ?? 'info', { script: script.sha, message });
+    return result.reply;
   }
 
   #markUsed(script: Script): Script {
@@ -137,15 +147,17 @@ export class ScriptLibrary implements Scripts {
     return script;
   }
 
-  #evictScript({ sha, source }: Script): void {
-    if (!this.#cache.delete(sha)) return;
-    this.#cachedBytes -= source.length + ENTRY_OVERHEAD_BYTES;
-    this.#clearLookupCaches();
+  #cacheCompiled(compiled: CompiledScript): void {
+    this.#compiled.set(compiled.sha, compiled);
+    this.#compiledBytes += snapshotBytes(compiled);
+    for (const oldest of this.#compiled.values()) {
+      if (this.#compiledBytes <= COMPILED_BYTES_MAX) break;
+      this.#compiled.delete(oldest.sha);
+      this.#compiledBytes -= snapshotBytes(oldest);
+    }
   }
+}
 
-  #clearLookupCaches(): void {
-    this.#bySource.clear();
-    this.#bySha.clear();
-    this.#lastUsed = undefined;
-  }
+function snapshotBytes({ snapshot }: CompiledScript): number {
+  return snapshot.variables.length + snapshot.heap.length;
 }

@@ -1,8 +1,8 @@
 import { createHash } from 'node:crypto';
-import { RedisError } from '../commands/reply.js';
-import type { Script, ScriptCall } from '../commands/scripts.js';
+import { TOO_LONG } from '../../collections/work.js';
+import { RedisError, type Reply } from '../commands/reply.js';
+import type { CallFromScript, ScriptCall } from '../commands/scripts.js';
 import { openBit } from './bit.js';
-import { RedisCallArgumentReader } from './call-words.js';
 import { openCjson } from './cjson.js';
 import { openCmsgpack } from './cmsgpack.js';
 import { GLOBALS, type LuaProgram, type Pointer, startLua } from './lua-program.js';
@@ -10,20 +10,12 @@ import { LuaSnapshots } from './lua-snapshots.js';
 import { LuaStack } from './lua-stack.js';
 import { PRELUDE } from './prelude.js';
 import { Rand48 } from './rand48.js';
+import { pushReply, readWords } from './redis-call.js';
 import { ReplyReader } from './reply-reader.js';
-import type {
-  CallValue,
-  CompiledScript,
-  RedisCall,
-  ScriptLog,
-  ScriptRequest,
-  ScriptResult,
-  ScriptValue,
-  Snapshot,
-} from './script.js';
+import type { CompiledScript, ScriptLog, ScriptRequest, ScriptResult, ScriptSource, Snapshot } from './script.js';
 import { splitShebang } from './shebang.js';
 import { openLibraries } from './standard-library.js';
-import { STEP_COSTS } from './steps.js';
+import { STEP_COSTS, STEPS_UNLIMITED } from './steps.js';
 
 /** LUA_ERRRUN (lua.h): a runtime error, which has passed through the error handler. */
 const LUA_ERRRUN = 2;
@@ -43,14 +35,17 @@ const MEMORY_BYTES_MAX: number = 160 * 1024 * 1024;
 /** A compiled script is cached only if Lua's heap is at most this large; otherwise it is recompiled for each run. */
 const COMPILED_BYTES_MAX: number = 1024 * 1024;
 
-/** Executes a Redis command that a Lua script issues with `redis.call`, and returns the reply as a value for Lua. */
-export type RunCommand = (command: RedisCall) => CallValue;
+/**
+ * A command changes its keys in place, so it must not overflow the stack. In the main thread, a script that has used this
+ * much of Lua's C stack calls none.
+ */
+const C_STACK_BYTES_AT_CALL_MAX: number = 48 * 1024;
 
 interface RunningScript {
   readonly sha: string;
   readonly call: ScriptCall;
   readonly isReadOnly: boolean;
-  readonly command: RunCommand;
+  readonly command: CallFromScript;
   /** The RESP version (2 or 3) that the script has chosen with `redis.setresp`. */
   version: number;
 }
@@ -67,9 +62,10 @@ export class ScriptMachine {
   /** The initial snapshot: Lua with its libraries and the prelude. */
   readonly #initialSnapshot: Snapshot;
   readonly #random: Rand48 = new Rand48();
-  readonly #words: RedisCallArgumentReader = new RedisCallArgumentReader();
+  readonly #stackBase: Pointer;
+  #hasLimit = false;
   #running: RunningScript | undefined;
-  #reply: ScriptValue = null;
+  #reply: Reply = null;
   #logs: readonly ScriptLog[] = NO_LOGS;
 
   /**
@@ -81,6 +77,7 @@ export class ScriptMachine {
     this.#lua = lua;
     this.#snapshots = new LuaSnapshots(lua);
     this.#scratch = lua.emscripten_stack_get_end();
+    this.#stackBase = lua.stackSave();
     const inMemory = (text: string): Pointer => {
       const at = lua.malloc(text.length + 1);
       lua.bytes.write(`${text}\0`, at);
@@ -102,17 +99,13 @@ export class ScriptMachine {
     return this.#lua.stepsLeft();
   }
 
-  /** Deducts `steps` from the running script's execution budget, for the work of a Redis command that it called. */
-  spend(steps: number): void {
-    this.#lua.spend(steps);
-  }
-
   /**
    * Runs a script with a budget of execution `steps`. Throws if it exceeds the budget or overflows the stack; the
    * interpreter remains usable afterwards.
    */
-  run(request: ScriptRequest, command: RunCommand, steps: number): ScriptResult {
+  run(request: ScriptRequest, command: CallFromScript, steps: number): ScriptResult {
     this.#lua.allow(steps);
+    this.#hasLimit = steps !== STEPS_UNLIMITED;
     try {
       return this.#run(request, command);
     } catch (error) {
@@ -125,14 +118,14 @@ export class ScriptMachine {
     }
   }
 
-  #run({ script, call, seed, wantsCompiled }: ScriptRequest, command: RunCommand): ScriptResult {
+  #run({ script, call, seed, wantsCompiled }: ScriptRequest, command: CallFromScript): ScriptResult {
     const isCompiled = 'snapshot' in script;
     this.#snapshots.restore(isCompiled ? script.snapshot : this.#initialSnapshot);
     const loaded = isCompiled ? script : this.#compile(script);
-    if ('err' in loaded) return { reply: loaded, logs: NO_LOGS, isValid: false, compiled: undefined };
+    if (loaded instanceof RedisError) return { reply: loaded, logs: NO_LOGS, isValid: false, compiled: undefined };
     const compiled = isCompiled || !wantsCompiled ? undefined : this.#snapshotCompiled(script.sha, loaded.writes);
     if (call !== undefined && loaded.writes === true && call.isReadOnly)
-      this.#reply = { err: WRITE_SCRIPT_IN_READ_ONLY_ERROR };
+      this.#reply = new RedisError(WRITE_SCRIPT_IN_READ_ONLY_ERROR);
     else if (call !== undefined) {
       this.#running = {
         sha: script.sha,
@@ -144,19 +137,19 @@ export class ScriptMachine {
       this.#random.setState(seed);
       const status = this.#lua.lua_pcall(this.#state, 1, 0, ERROR_HANDLER_INDEX);
       // Other errors, such as lack of memory, bypass the handler and so lack the prefix.
-      if (status !== 0) this.#reply = { err: `${status === LUA_ERRRUN ? '' : 'ERR '}${this.#errorMessage()}` };
+      if (status !== 0) this.#reply = new RedisError(`${status === LUA_ERRRUN ? '' : 'ERR '}${this.#errorMessage()}`);
     }
     return { reply: this.#reply, logs: this.#logs, isValid: true, compiled };
   }
 
   /** Compiles a script and pushes it onto the Lua stack as a function. Returns its `#!lua` write flag, or the error. */
-  #compile({ source }: Script): Pick<CompiledScript, 'writes'> | { readonly err: string } {
+  #compile({ source }: ScriptSource): Pick<CompiledScript, 'writes'> | RedisError {
     const parts = splitShebang(source);
-    if (parts instanceof RedisError) return { err: parts.message };
+    if (parts instanceof RedisError) return parts;
     // Bytecode could do things that no source code can.
-    if (parts.code[0] === BYTECODE_FIRST_BYTE) return { err: 'ERR a script is text' };
+    if (parts.code[0] === BYTECODE_FIRST_BYTE) return new RedisError('ERR a script is text');
     const problem = this.#mainStack().load(parts.code, this.#names.chunk);
-    return problem === undefined ? parts : { err: `ERR Error compiling script (new function): ${problem}` };
+    return problem === undefined ? parts : new RedisError(`ERR Error compiling script (new function): ${problem}`);
   }
 
   #snapshotCompiled(sha: string, writes: boolean | undefined): CompiledScript | undefined {
@@ -209,9 +202,9 @@ export class ScriptMachine {
   readonly #callCompiledScript = (stack: LuaStack): number => {
     const { lua, state } = stack;
     const { call } = this.#runningScript;
-    stack.push(call.keys);
+    pushReply(stack, call.keys, 2);
     lua.lua_setfield(state, GLOBALS, this.#names.keys);
-    stack.push(call.arguments);
+    pushReply(stack, call.arguments, 2);
     lua.lua_setfield(state, GLOBALS, this.#names.arguments);
     lua.lua_call(state, 0, 1);
     this.#reply = new ReplyReader(stack, this.#runningScript.version).pop();
@@ -223,10 +216,11 @@ export class ScriptMachine {
    */
   #redisCall(stack: LuaStack, raises: boolean): number {
     const { isReadOnly, command, version } = this.#runningScript;
-    const words = this.#words.read(stack);
-    const reply = Array.isArray(words) ? command({ words, isReadOnly, version }) : words;
-    stack.push(reply);
-    if (typeof reply !== 'object' || reply === null || !('err' in reply)) return 1;
+    if (this.#hasLimit && this.#stackBase - stack.lua.stackSave() > C_STACK_BYTES_AT_CALL_MAX) throw TOO_LONG;
+    const words = readWords(stack);
+    const reply = words instanceof RedisError ? words : command(words, isReadOnly);
+    pushReply(stack, reply, version);
+    if (!(reply instanceof RedisError)) return 1;
     stack.lua.spend(STEP_COSTS.failedCommand);
     return raises ? stack.lua.lua_error(stack.state) : 1;
   }

@@ -3,8 +3,6 @@
  * counts its own (src/platform/wasm-meter.ts). A step takes about 5 ns.
  */
 
-/** The execution steps (about 5 ns each) that one script may take in the main thread, including its compilation. */
-export const MAIN_THREAD_STEPS_MAX = 400_000;
 export const STEPS_UNLIMITED: number = Number.MAX_SAFE_INTEGER;
 
 /**

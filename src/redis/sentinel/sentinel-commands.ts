@@ -1,4 +1,3 @@
-import { byteText } from '@memdb/protocol';
 import { parseAddress } from '../../ports/address.js';
 import type { Arguments } from '../commands/arguments.js';
 import { NULL_ARRAY, RedisError, type Reply, VerbatimReply } from '../commands/reply.js';
@@ -21,7 +20,7 @@ export function runSentinelCommand(given: Arguments, view: SentinelView, clientH
   if (subcommand === 'HELP') return helpOf('sentinel');
   if (subcommand === 'MASTERS')
     return namedMasters(view, clientHost).map(({ name, node }) => describeMaster(name, node, view));
-  const name = byteText(given[1]);
+  const name = given[1];
   const node = isMasterName(view, name) ? masterFor(view, name, clientHost) : undefined;
   if (subcommand === 'GET-MASTER-ADDR-BY-NAME') {
     if (node !== undefined) return hostAndPort(node.data);

@@ -1,12 +1,12 @@
-import { byteText, flushTo, OutgoingBuffer, textBytes } from '@memdb/protocol';
+import { flushTo, OutgoingBuffer } from '@memdb/protocol';
 import type { Connection, ConnectionHandler } from '../../ports/transport.js';
 import { type Arguments, optionOf, printableArgument } from '../commands/arguments.js';
-import { checkArity } from '../commands/command.js';
+import { checkArity } from '../commands/command-facts.js';
 import { checkedPattern, matchesGlob } from '../commands/glob.js';
 import { Pushes, RedisError, type Reply, Status } from '../commands/reply.js';
+import { writeReply } from '../commands/resp-writer.js';
 import { type ConnectionContext, ConnectionState } from '../endpoint/connection-state.js';
 import { RespError, type RespLimits, RespReader } from '../endpoint/resp-reader.js';
-import { writeReply } from '../endpoint/resp-writer.js';
 import { masterNames, type SentinelView } from './live-nodes.js';
 import { runSentinelCommand, sentinelInfo } from './sentinel-commands.js';
 import { eventsBetween } from './sentinel-events.js';
@@ -60,8 +60,7 @@ export class SentinelSession implements ConnectionHandler {
     this.#reader = new RespReader({
       limits: () => LIMITS,
       onRequest: (request) => {
-        const [name, ...given] = request.words(false);
-        this.#onCommand(name, given);
+        this.#onCommand(request.word(0), request.arguments());
         return true;
       },
     });
@@ -98,9 +97,9 @@ export class SentinelSession implements ConnectionHandler {
     if (now.nodes.length === 0) this.end();
     if (now.nodes.length === 0 || before === undefined) return;
     const messages = eventsBetween(before, now, this.#connection.remote.host).flatMap(([channel, payload]) => {
-      const matching = [...this.#patterns].filter((pattern) => matchesGlob(textBytes(pattern), textBytes(channel)));
+      const matching = [...this.#patterns].filter((pattern) => matchesGlob(pattern, channel));
       const direct = this.#channels.has(channel) ? [['message', channel, payload]] : [];
-      return [...direct, ...matching.map((pattern) => ['pmessage', textBytes(pattern), channel, payload])];
+      return [...direct, ...matching.map((pattern) => ['pmessage', pattern, channel, payload])];
     });
     this.#write(new Pushes(messages));
     this.#flush();
@@ -110,7 +109,7 @@ export class SentinelSession implements ConnectionHandler {
     return this.#channels.size + this.#patterns.size;
   }
 
-  #onCommand(name: Uint8Array, given: Arguments): void {
+  #onCommand(name: string, given: Arguments): void {
     try {
       this.#write(this.#run(name, given));
     } catch (error) {
@@ -121,8 +120,8 @@ export class SentinelSession implements ConnectionHandler {
     else this.onView(this.#context.view());
   }
 
-  #run(word: Uint8Array, given: Arguments): Reply {
-    const name = byteText(word).toLowerCase();
+  #run(word: string, given: Arguments): Reply {
+    const name = word.toLowerCase();
     if (!this.state.isAuthenticated && !ALLOWED_BEFORE_AUTH.has(name))
       throw new RedisError('NOAUTH Authentication required. Give the Redis password as the sentinel password too.');
     const arity = ARITIES.get(name);
@@ -162,7 +161,7 @@ export class SentinelSession implements ConnectionHandler {
       throw new RedisError(`ERR a connection to a sentinel has at most ${SUBSCRIPTIONS_MAX} subscriptions`);
     const isPattern = command === 'psubscribe';
     const confirmations = (isPattern ? names.map(checkedPattern) : names).map((name) => {
-      (isPattern ? this.#patterns : this.#channels).add(byteText(name));
+      (isPattern ? this.#patterns : this.#channels).add(name);
       return [command, name, this.#subscriptions];
     });
     return new Pushes(confirmations);
@@ -171,8 +170,8 @@ export class SentinelSession implements ConnectionHandler {
   /** Without names, it ends all subscriptions of that kind. */
   #unsubscribe(command: string, names: Arguments): Reply {
     const subscribed = command === 'punsubscribe' ? this.#patterns : this.#channels;
-    const confirmations = (names.length === 0 ? [...subscribed].map(textBytes) : names).map((name) => {
-      subscribed.delete(byteText(name));
+    const confirmations = (names.length === 0 ? [...subscribed] : names).map((name) => {
+      subscribed.delete(name);
       return [command, name, this.#subscriptions];
     });
     return new Pushes(confirmations.length === 0 ? [[command, null, this.#subscriptions]] : confirmations);

@@ -20,6 +20,8 @@ interface PinnedPages {
   /** The names (ids) of the pinned pages, as three 32-bit words each. */
   names: number[];
   sweeps: number;
+  /** Whether a root has been stored without reaching all of them. Until then each further page renews their pins. */
+  areLeftOver: boolean;
 }
 
 /**
@@ -113,7 +115,14 @@ export class Pages {
     segment.markLive(offset, segment.recordSizeAt(offset));
     this.recordBytes += segment.recordSizeAt(offset);
     this.#pagesAddedSinceFree++;
-    if (this.isCountingReferences) this.#pinFoundPage(view, offset);
+    if (!this.isCountingReferences) return;
+    this.#pinFoundPage(view, offset);
+    // Children come first, so most pages are whole at once. That leaves little to do when a root of many arrives.
+    const body = offset + PAGE_BODY_OFFSET;
+    if ((table.state & SUBTREE_COMPLETE_FLAG) !== 0 || !this.hasAllDescendantPages(view, body)) return;
+    this.#adjustChildReferenceCounts(view, body, REFERENCE_COUNT_UNIT);
+    table.findAt(view, at);
+    table.state |= SUBTREE_COMPLETE_FLAG;
   }
 
   /** Whether the page record at `offset` is still in use, that is, the index points to it. Hot path. */
@@ -201,9 +210,10 @@ export class Pages {
     const hash = view.getUint32(at + PAGE_NAME_BYTES, true);
     let pinned = this.#pinned.get(hash);
     if (pinned === undefined) {
-      pinned = { names: [], sweeps: 0 };
+      pinned = { names: [], sweeps: 0, areLeftOver: false };
       this.#pinned.set(hash, pinned);
     }
+    if (!pinned.areLeftOver) pinned.sweeps = 0;
     pinned.names.push(view.getInt32(at, true), view.getInt32(at + 4, true), view.getInt32(at + 8, true));
     this.#table.state += REFERENCE_COUNT_UNIT;
   }
@@ -225,6 +235,7 @@ export class Pages {
       }
     }
     pinned.names = kept;
+    pinned.areLeftOver = true;
     if (kept.length === 0) this.#pinned.delete(hash);
   }
 

@@ -50,7 +50,7 @@ export class ActiveLog {
   readonly #files: LogFiles | undefined;
   readonly #pool: BufferPool;
   /** Bytes of the largest record: it must fit into an empty segment, and its length into 28 bits. */
-  readonly #recordBytesMax: number;
+  readonly recordBytesMax: number;
   #nextId: number;
   /** Resident memory of all segments but the active one. */
   #sealedBytes = 0;
@@ -65,7 +65,7 @@ export class ActiveLog {
     this.#segments = segments;
     this.#files = files;
     this.#pool = pool;
-    this.#recordBytesMax = Math.min(RECORD_BYTES_MAX, largestRecordBytesFor(sizes.bytesMax));
+    this.recordBytesMax = Math.min(RECORD_BYTES_MAX, largestRecordBytesFor(sizes.bytesMax));
     this.#nextId = previous.id + 1;
     this.lastLsn = lastLsn;
     for (const segment of segments.ordered) {
@@ -84,7 +84,7 @@ export class ActiveLog {
     const { active } = this;
     const files = this.#files;
     // Such a record never fits. The configuration keeps values below this size.
-    if (bytes > this.#recordBytesMax) return 'memory-full';
+    if (bytes > this.recordBytesMax) return 'memory-full';
     const needed = active.tail + BATCH_OVERHEAD_BYTES + bytes;
     if (files === undefined) {
       return needed <= active.capacity || this.#segments.canOpenAnotherSegment ? 'ok' : 'memory-full';
@@ -126,9 +126,9 @@ export class ActiveLog {
   admissionForPeerRecords(bytes: number, largest: number): Admission {
     if (this.#files === undefined) return this.admission(largest);
     const { supply } = this.#files;
-    if (bytes <= this.#recordBytesMax) return this.admission(bytes);
+    if (bytes <= this.recordBytesMax) return this.admission(bytes);
     const free =
-      (this.#shouldRollOverOutgrownSegment() ? 0 : this.freeBytes) + supply.count * (this.#recordBytesMax - largest);
+      (this.#shouldRollOverOutgrownSegment() ? 0 : this.freeBytes) + supply.count * (this.recordBytesMax - largest);
     return bytes + largest <= free && this.#segments.canOpenAnotherSegment ? this.admission(largest) : 'busy';
   }
 
@@ -140,7 +140,7 @@ export class ActiveLog {
   reserveRecordSpace(bytes: number, following: number = bytes): number {
     let segment = this.active;
     if (bytes > this.freeBytes || (segment.tail > segment.fileBytes && this.#shouldRollOverOutgrownSegment())) {
-      segment = this.#rollToNextSegment(Math.max(bytes, Math.min(following, this.#recordBytesMax)));
+      segment = this.#rollToNextSegment(Math.max(bytes, Math.min(following, this.recordBytesMax)));
     }
     this.#files?.writer.openBatch(segment);
     return segment.tail;
@@ -214,7 +214,7 @@ export class ActiveLog {
 
   #rollToNextSegment(bytes: number): Segment {
     const sealed = this.active;
-    if (!this.#canOpenNextSegment() || bytes > this.#recordBytesMax) {
+    if (!this.#canOpenNextSegment() || bytes > this.recordBytesMax) {
       throw new StorageError('full', segmentPath(sealed.id), sealed.tail, `no space in the log for ${bytes} bytes`);
     }
     // Write an empty batch in two cases. A leftover closing header must be overwritten, so that the file ends where the

@@ -1,22 +1,22 @@
 import type { Mutant } from './mutants.js';
 
 const DATABASE = 'dist/src/collections/atomic-database.js';
-const EXECUTOR = 'dist/src/redis/command-executor.js';
+const COMMANDS = 'dist/src/serial/commands.js';
 
 const PLANTED: readonly Mutant[] = [
   {
     name: 'exec-compares-one-key',
     why: 'EXEC compares only the first of the watched keys.',
-    file: EXECUTOR,
-    find: 'at + 1 < first.length; at += 2',
+    file: 'dist/src/redis/proposer/run-step.js',
+    find: 'at + 1 < guard.length; at += 2',
     replace: 'at < 2; at += 2',
   },
   {
     name: 'key-keeps-its-version',
     why: 'A write gives a key of an atomic database no new version, so WATCH misses it.',
     file: DATABASE,
-    find: 'version: this.#options.version,',
-    replace: 'version: before?.version ?? this.#options.version,',
+    find: 'entry.version = this.version;',
+    replace: 'entry.version = before?.version ?? this.version;',
   },
   {
     name: 'repeated-script-runs-again',
@@ -28,10 +28,10 @@ const PLANTED: readonly Mutant[] = [
       if (operation.proposed`,
   },
   {
-    name: 'script-wakes-nobody',
-    why: 'A push by a script wakes no waiter.',
-    file: DATABASE,
-    find: 'for (const name of fork.#readyKeys) this.#readyKeys.add(name);',
+    name: 'long-command-wakes-nobody',
+    why: 'A push by a command that has run in a thread wakes no waiter.',
+    file: COMMANDS,
+    find: 'for (const name of readyKeys) draft.readyKeys.push(name);',
     replace: '',
   },
   {
@@ -67,32 +67,25 @@ const PLANTED: readonly Mutant[] = [
   {
     name: 'abandoned-script-writes',
     why: 'A script that starts again in the thread has already written to the database.',
-    file: 'dist/src/redis/commands/atomic/atomic-view.js',
-    find: 'new AtomicView(this.database.fork(), this.#options)',
-    replace: 'new AtomicView(this.database, this.#options)',
+    file: 'dist/src/redis/proposer/executor.js',
+    find: "keys.undo(mark); return 'long';",
+    replace: "return 'long';",
   },
   {
     name: 'database-expires-by-the-faster-clock',
     why: 'With two clocks left, the keys of an atomic database expire by the one that is ahead.',
     workload: 'atomic-clocks',
-    file: EXECUTOR,
-    find: 'openAtomicView(call, scope, wallMs, rights)',
-    replace: 'openAtomicView(call, scope, nowMs, rights)',
+    file: COMMANDS,
+    find: 'expiryMs: turn.wallMs,',
+    replace: 'expiryMs: turn.beginMs,',
   },
   {
     name: 'read-leaves-expired-keys',
     why: 'A read hides an expired key of an atomic database, and does not have its removal decided.',
     workload: 'atomic-clocks',
-    file: EXECUTOR,
-    find: 'finish({ out, view, replies }, reply) {',
-    replace: 'finish({ call, out, view, replies }, reply) {',
-    also: [
-      {
-        file: EXECUTOR,
-        find: 'next: view.database.next,',
-        replace: 'next: call.isReadOnly ? undefined : view.database.next,',
-      },
-    ],
+    file: COMMANDS,
+    find: 'keys.removesExpired = isInRound ||',
+    replace: 'keys.removesExpired = operation.isWrite &&',
   },
 ];
 

@@ -112,7 +112,7 @@ const OF_PAGES_AND_REPLIES: readonly Mutant[] = [
     name: 'slow-script-overwrites',
     why: 'The result of a slow script is stored although its key has changed meanwhile.',
     file: 'dist/src/serial/commands.js',
-    find: '&& ranOn?.counter === content.stamp.counter && ranOn.node === content.stamp.node',
+    find: '&& draft.hasContent(long.content)',
     replace: '',
   },
 ];
@@ -150,9 +150,9 @@ const OF_WAITS_AND_MESSAGES: readonly Mutant[] = [
     replace: "this.#ending ??= ending; this.isLate = ending === 'timeout';",
     also: [
       {
-        file: 'dist/src/redis/commands/collections/pops.js',
-        find: 'waiter.onPopped(popped.key, popped.left);',
-        replace: 'waiter.onPopped(popped.key, popped.left); if (waiter.isLate) return NULL_ARRAY;',
+        file: 'dist/src/redis/dispatch/blocking.js',
+        find: 'waiter.onPopped(taken.key, taken.left);',
+        replace: 'waiter.onPopped(taken.key, taken.left); if (waiter.isLate) return NULL_ARRAY;',
       },
     ],
   },

@@ -4,22 +4,22 @@ const PLANTED: readonly Mutant[] = [
   {
     name: 'rights-stay-behind',
     why: "A script goes to its proposer without its sender's rights.",
-    file: 'dist/src/redis/command-screen.js',
+    file: 'dist/src/redis/proposer/command-screen.js',
     find: 'this.#prependRights(granted, encoded);',
     replace: ';',
   },
   {
     name: 'script-names-its-key',
     why: "A proposer checks the name that a script gives its key, and not the operation's key.",
-    file: 'dist/src/redis/command-executor.js',
-    find: 'call.key.copy()',
+    file: 'dist/src/redis/proposer/run-step.js',
+    find: 'textBytes(this.#facts.key)',
     replace: 'undefined',
   },
   {
     name: 'refused-script-keeps-its-writes',
     why: 'What a script has written before a refusal is committed.',
-    file: 'dist/src/redis/commands/script-view.js',
-    find: 'this.#rights !== undefined && isRefusal(reply)',
+    file: 'dist/src/redis/commands/key-space.js',
+    find: 'this.rights !== undefined && isRefusal(reply)',
     replace: 'false',
   },
 ];

@@ -8,6 +8,7 @@ import { FOLLOW_MUTANTS } from './mutants-follow.js';
 import { GOSSIP_MUTANTS } from './mutants-gossip.js';
 import { INSPECTION_MUTANTS } from './mutants-inspection.js';
 import { JOIN_MUTANTS } from './mutants-joins.js';
+import { JOURNAL_MUTANTS } from './mutants-journals.js';
 import { MEMBERSHIP_MUTANTS } from './mutants-membership.js';
 import { MESSAGE_MUTANTS } from './mutants-messages.js';
 import { MOVE_MUTANTS } from './mutants-moves.js';
@@ -72,6 +73,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...COLLECTION_MUTANTS,
   ...MESSAGE_MUTANTS,
   ...ATOMIC_MUTANTS,
+  ...JOURNAL_MUTANTS,
   ...RIGHTS_MUTANTS,
   ...ZONE_MUTANTS,
   ...FOLLOW_MUTANTS,

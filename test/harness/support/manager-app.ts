@@ -12,25 +12,14 @@ import type { LogFields, ManagerOptions } from '@memdb/clustermanager/parts/opti
 import { StaticFiles } from '@memdb/clustermanager/parts/platform/static-files.js';
 import { IdempotentAnswers } from '@memdb/clustermanager/parts/requests/idempotency.js';
 import { HttpCommands } from '../../../src/daemon/http-commands.js';
-import type { Scripts } from '../../../src/redis/commands/scripts.js';
+import type { LocalCommands } from '../../../src/redis/commands/door.js';
+import { localCommands } from '../../redis/support/local-commands.js';
 
 /** Longest value of the tests. */
 export const VALUE_BYTES_MAX: number = 1024 * 1024;
 export const TOKEN = 'a-token-that-the-tests-have-configured';
 /** A token that grants access to data only. */
 export const DATA_TOKEN = 'a-token-for-data-that-the-tests-have-configured';
-const noScript = (): never => {
-  throw new Error('no test runs a script here');
-};
-const NO_SCRIPTS = {
-  add: noScript,
-  find: noScript,
-  forgetAll: noScript,
-  isPaused: false,
-  isValid: noScript,
-  compile: noScript,
-  run: noScript,
-};
 const ADMIN_SECRET = new Uint8Array(32).fill(7);
 const CLIENT_SECRET = new Uint8Array(32).fill(8);
 
@@ -41,7 +30,7 @@ export interface ManagerAppOptions {
   /** Whether the manager has a client key. Default: true. */
   readonly hasClientKey?: boolean;
   /** Default: no script may run. */
-  readonly scripts?: Scripts;
+  readonly scripts?: LocalCommands;
 }
 
 export interface ManagerApp {
@@ -68,7 +57,7 @@ export interface ManagerApp {
 /** Builds the REST API of a manager, backed by a stub database client and views of nodes 1 to 3. */
 export function managerApp(
   client: object,
-  { corsOrigins = [], token = TOKEN, hasClientKey = true, scripts = NO_SCRIPTS }: ManagerAppOptions = {},
+  { corsOrigins = [], token = TOKEN, hasClientKey = true, scripts = localCommands() }: ManagerAppOptions = {},
 ): ManagerApp {
   const audit: LogFields[] = [];
   const clock = { nowMs: 0 };
@@ -84,7 +73,7 @@ export function managerApp(
     dataToken: DATA_TOKEN,
     valueBytesMax: VALUE_BYTES_MAX,
     commands: (db, keyCount, database) =>
-      new HttpCommands(db, { nowMs: () => world.wallMs(), scripts, keyCount, database }),
+      new HttpCommands(db, { nowMs: () => world.wallMs(), local: scripts, keyCount, database }),
     sessionMs: 60_000,
     corsOrigins,
     tls: undefined,

@@ -1,10 +1,10 @@
 import { HttpCommands } from '../../../src/daemon/http-commands.js';
-import type { ScriptLibrary } from '../../../src/redis/lua/script-library.js';
+import type { RedisExecutor } from '../../../src/redis/proposer/executor.js';
 import type { RealNode } from '../../harness/support/real-node.js';
 import type { Teardown } from '../../system/e2e/teardown.js';
+import { localCommands } from './local-commands.js';
 import { clientAt, nativeClientAt } from './node-client.js';
 import { partsOf, type Words } from './raw-redis.js';
-import { scriptLibrary } from './script-library.js';
 
 /** Runs a command. In the reply, bytes are Latin-1 text, a status is `+text` and an error `-text`. */
 export type EntryPoint = (command: Words) => Promise<unknown>;
@@ -18,18 +18,24 @@ export async function portEntryPoint(t: Teardown, node: RealNode): Promise<Entry
 }
 
 /** Runs scripts in a thread that ends with the test. */
-export function realScripts(t: Teardown): ScriptLibrary {
-  const scripts = scriptLibrary();
+export function realScripts(t: Teardown): RedisExecutor {
+  const scripts = localCommands();
   t.teardown(() => scripts.shutDown());
   return scripts;
 }
 
 /** Runs commands through the manager's code for HTTP requests. */
-export async function httpEntryPoint(t: Teardown, node: RealNode, nowMs: () => number = Date.now): Promise<EntryPoint> {
+export async function httpEntryPoint(
+  t: Teardown,
+  node: RealNode,
+  nowMs: () => number = Date.now,
+  database = 0,
+): Promise<EntryPoint> {
   const commands = new HttpCommands(await nativeClientAt(t, node), {
     nowMs,
-    scripts: realScripts(t),
+    local: realScripts(t),
     keyCount: () => 0,
+    database,
   });
   return async (command) => {
     const words = command.map((word) => new Uint8Array(Buffer.from(word, 'latin1')));

@@ -86,7 +86,7 @@ export const GREEDY_SCRIPTS: Readonly<Record<string, string>> = {
   'a reply of many strings': "local t = {'a'} for i = 1, 8 do t = {t, t, t, t, t, t, t, t} end return t",
   'a reply of many errors': "local t = {err = 'a'} for i = 1, 40 do t = {t, t} end return t",
   'a reply of long strings': `${text(256)} local t = {} for i = 1, 200 do t[i] = s end return t`,
-  'a long source': `local x = 0 ${'x = x + 1 '.repeat(30_000)}`,
+  'a long source': `local x = 0 ${'x = x + 1 '.repeat(200_000)}`,
   'a source that compiles slowly': `local x return ${'x or '.repeat(5000)} 1`,
 };
 

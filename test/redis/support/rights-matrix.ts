@@ -96,7 +96,7 @@ export async function checkEachCommand(t: ExecutionContext, kind: Kind, database
   t.deepEqual(wrongCases(cases, joined), [], 'in a transaction');
 
   const native = await nativeClientOf(t, node, kind);
-  const options = { nowMs: Date.now, scripts: realScripts(t), keyCount: () => 0, database };
+  const options = { nowMs: Date.now, local: realScripts(t), keyCount: () => 0, database };
   const http = new HttpCommands(native, { ...options, rights: () => keys.rights(kind) });
   const bound = { admitRead: () => {}, admitWrite: () => {} };
   const overHttp = await http.run(

@@ -1,3 +1,5 @@
+import { commandsForRights } from './command-examples.js';
+
 /** Each Redis command, with the rights that it needs (docs/rights.md). */
 
 const words = (text: string): string[][] =>
@@ -30,7 +32,7 @@ export const COMMANDS_ON_NAMES: readonly (readonly string[])[] = words(`
   sort R, sort R by R* get # get R* store W, sort_ro R get R*
   xadd W 1-* f v, xtrim W maxlen 1, xdel W 1, xsetid W 9, xlen R, xrange R - +, xrevrange R + -, xread count 1 streams R R 0 0
   publish C v, spublish C v
-`);
+`).concat(commandsForRights());
 
 /** Like `COMMANDS_ON_NAMES`, but no script may call them. `H` is a channel that the command hears. */
 export const COMMANDS_OF_CONNECTIONS: readonly (readonly string[])[] = words(`

@@ -1,13 +1,15 @@
-import { createHash } from 'node:crypto';
+import { Entry } from '../../../src/collections/entry.js';
+import { OneKey } from '../../../src/collections/one-key.js';
+import { NO_PAGES, PageReader } from '../../../src/collections/page-reader.js';
+import { FORMAT_HIGHEST } from '../../../src/model/cluster-format.js';
 import { readLua } from '../../../src/platform/lua-file.js';
-import { OneKeyView } from '../../../src/redis/commands/one-key-view.js';
-import type { Reply } from '../../../src/redis/commands/reply.js';
-import { Status } from '../../../src/redis/commands/reply.js';
-import { COMMANDS } from '../../../src/redis/commands/table.js';
+import type { Command } from '../../../src/redis/commands/command.js';
+import { KeySpace } from '../../../src/redis/commands/key-space.js';
+import { type Reply, Status, textReply } from '../../../src/redis/commands/reply.js';
+import { findCommand } from '../../../src/redis/commands/table.js';
 import { compileLua } from '../../../src/redis/lua/lua-program.js';
-import { luaValueToReply, replyToLuaValue } from '../../../src/redis/lua/script.js';
+import { ScriptLibrary } from '../../../src/redis/lua/script-library.js';
 import { ScriptMachine } from '../../../src/redis/lua/script-machine.js';
-import { STEPS_UNLIMITED } from '../../../src/redis/lua/steps.js';
 
 const machine = new ScriptMachine(compileLua(readLua()));
 
@@ -30,25 +32,30 @@ export interface ScriptOutcome {
 /** Runs a script in this process. */
 export function runScript(text: string, setting: ScriptSetting = {}): ScriptOutcome {
   const { key, value, arguments: given = [], isReadOnly = false, seed = 1 } = setting;
-  const source = Buffer.from(text, 'latin1');
-  const script = { source, sha: createHash('sha1').update(source).digest('hex') };
-  const content = { value: value === undefined ? undefined : Buffer.from(value), expiresAtMs: 0, stamp: NO_STAMP };
-  const keys = key === undefined ? [] : [Buffer.from(key)];
-  const call = { keys, arguments: given.map((argument) => Buffer.from(argument)), isReadOnly };
-  const view = new OneKeyView((name) => COMMANDS.get(`${name}`.toLowerCase()), keys[0], content, {
-    nowMs: 1_700_000_000_250,
+  const seeds = [Math.floor(seed / 2 ** 16), (seed % 2 ** 16) * 2 ** 16];
+  const scripts = new ScriptLibrary({
+    machine: () => machine,
+    random: { uint32: () => seeds.shift() ?? 0 },
+    log: () => {},
   });
-  const { reply } = machine.run(
-    { script, call, seed, wantsCompiled: false },
-    (command) => replyToLuaValue(view.call(command.words, command.isReadOnly), command.version),
-    STEPS_UNLIMITED,
+  const keys = new OneKey(
+    new PageReader(NO_PAGES),
+    value === undefined ? Entry.absent() : Entry.ofString(textReply(value), 0),
   );
-  const { next } = view;
-  const held = next === undefined ? undefined : next.value === undefined ? null : Buffer.from(next.value).toString();
-  return { reply: shown(luaValueToReply(reply)), next: held };
+  const facts = {
+    database: 0,
+    format: FORMAT_HIGHEST,
+    nowMs: 1_700_000_000_250,
+    valueBytesMax: 2 ** 29,
+    isReadOnly: false,
+  };
+  const space = new KeySpace(keys, facts, { find: findCommand, scripts, randomBelow: () => 0 }, true);
+  const words = [...(key === undefined ? ['0'] : ['1', key]), ...given].map(textReply);
+  const reply = space.call(findCommand(isReadOnly ? 'eval_ro' : 'eval') as Command, [text, ...words]);
+  const held = keys.get()?.text;
+  const next = !keys.isChanged ? undefined : held === undefined ? null : Buffer.from(held, 'latin1').toString();
+  return { reply: shown(reply), next };
 }
-
-const NO_STAMP = { counter: 0, node: 0 };
 
 function shown(reply: Reply): unknown {
   if (reply instanceof Uint8Array) return Buffer.from(reply).toString('latin1');

@@ -1,20 +1,17 @@
-import { byteText, CollectionType, textBytes } from '@memdb/protocol';
-import { Tree } from '../../../collections/tree.js';
-import type { KeyContent } from '../../../model/apply-change.js';
-import { type Arguments, syntaxError } from '../arguments.js';
-import { type CollectionScope, type CommandContext, type KeyCommand, keyCommand } from '../command.js';
-import type { KeyPlan } from '../plan.js';
-import { decodedReply, firstReply, RedisError, type Reply } from '../reply.js';
-import { type Keys, onSeveralKeys } from '../several-keys.js';
-import type { ParsedCommand } from '../transaction.js';
-import { contentOf, planAtProposer, treeOf, type Words, wordsOf } from './collection-command.js';
+import { byteText, CollectionType } from '@memdb/protocol';
+import { WORK_COSTS } from '../../../collections/work.js';
+import { FORMAT_COLLECTIONS } from '../../../model/cluster-format.js';
+import { type Arguments, numberOf, syntaxError } from '../arguments.js';
+import { ALL_ARGUMENTS, type Command, commandsOf, NO_KEYS, type RowOptions } from '../command.js';
+import type { KeySpace } from '../key-space.js';
+import { decodedReply, RedisError, type Reply } from '../reply.js';
 import { eachMember, memberKey } from './members.js';
 import { ReplyList } from './reply-list.js';
 import { parseRangeQuery } from './score-ranges.js';
 import { decodeScore, encodeScore, SCORE_BYTES, scoreOf, scoreReply } from './scores.js';
 import { addMember, hasMember } from './sets.js';
 import { SortedSet } from './sorted-set.js';
-import { numberAtLeast, numberOf } from './words.js';
+import { numberAtLeast } from './words.js';
 
 /**
  * Unions, intersections and differences of sets and sorted sets. Outside an atomic database each key is read by
@@ -40,63 +37,97 @@ const AGGREGATES: ReadonlyMap<string, Combination['aggregate']> = new Map([
   ['MAX', Math.max],
 ]);
 const PLAIN: Omit<Combination, 'keys'> = { weights: [], aggregate: Math.min, withScores: false, limit: 0 };
-const [MEMBERS, SET, ZSET] = ['memdb.members', 'set', 'zset'].map(textBytes);
 
-/** The members of a set, and with `takesSorted` of a sorted set: each is its encoded score and then its name. */
-function listMembers(content: KeyContent, takesSorted: boolean, scope: CollectionScope): Reply {
-  const list = new ReplyList('use SSCAN or ZSCAN on each key');
-  const add = (member: string, score: number): void => list.addText(encodeScore(score) + member);
-  if (takesSorted && content.collection?.type === CollectionType.zset) {
-    const set = new SortedSet(treeOf(content, CollectionType.zset, scope));
-    set.each(0, set.count, add);
-  } else eachMember(treeOf(content, CollectionType.set, scope), (member) => add(member, 1));
-  return list.items;
+const sets = commandsOf('set', FORMAT_COLLECTIONS);
+const sortedSets = commandsOf('sortedset', FORMAT_COLLECTIONS);
+
+/** The members of one key with their scores. Those of a set have the score 1. */
+interface Source {
+  readonly size: number;
+  get(member: string): number | undefined;
+  each(visit: (score: number, member: string) => void): void;
 }
 
-function planMembers(key: Uint8Array, takesSorted: boolean, context: CommandContext): KeyPlan {
-  const words = [MEMBERS, key, takesSorted ? ZSET : SET];
-  const plan = planAtProposer(context, words, false, (content, scope) => ({
-    reply: listMembers(content, takesSorted, scope),
-  }));
-  return { key, plan };
-}
-
-/** `memdb.members key set|zset`, by which a node reads one key of a combination. */
-export const MEMBERS_COMMAND: KeyCommand = keyCommand('memdb.members', 3, false, [1, 1, 1], ([key, type], context) => ({
-  plans: [planMembers(key, byteText(type) === 'zset', context)],
-  join: firstReply,
-}));
-
-function combine(operator: Operator, replies: readonly Reply[], { weights, aggregate }: Combination): Scores {
-  const [result, ...others] = replies.map((reply, at): Scores => {
-    const entries = (decodedReply(reply) as readonly Uint8Array[]).map(byteText);
-    return new Map(entries.map((entry) => [entry.slice(SCORE_BYTES), decodeScore(entry) * (weights[at] ?? 1) || 0]));
-  });
-  for (const other of others) {
-    for (const [member, score] of other) {
-      const before = result.get(member);
-      if (operator === 'diff') result.delete(member);
-      else if (before !== undefined) result.set(member, aggregate(before, score));
-      else if (operator === 'union') result.set(member, score);
-    }
-    if (operator === 'inter') for (const member of result.keys()) if (!other.has(member)) result.delete(member);
+function sourceOf(keys: KeySpace, name: string, takesSorted: boolean): Source {
+  if (takesSorted && keys.typeOf(name) === CollectionType.zset) {
+    const set = new SortedSet(keys.tree(name, CollectionType.zset));
+    const each: Source['each'] = (visit) => set.each(0, set.count, (member, score) => visit(score, member));
+    return { size: set.count, get: (member) => set.scoreOf(member), each };
   }
+  const tree = keys.tree(name, CollectionType.set);
+  const each: Source['each'] = (visit) => eachMember(tree, (member) => visit(1, member));
+  return { size: tree.count, get: (member) => hasMember(tree, member) || undefined, each };
+}
+
+/** `memdb.members key set|zset`, by which a door reads one key of a combination: each member after its encoded score. */
+const MEMBERS_COMMAND: Command = commandsOf('internal', FORMAT_COLLECTIONS).read(
+  'memdb.members',
+  3,
+  (keys, [key, type]) => {
+    const list = new ReplyList('use SSCAN or ZSCAN on each key');
+    sourceOf(keys, key, type === 'zset').each((score, member) => list.addText(encodeScore(score) + member));
+    return list.items;
+  },
+);
+
+function sourceOfReply(reply: Reply): Source {
+  const entries = (decodedReply(reply) as readonly Uint8Array[]).map(byteText);
+  const scores: Scores = new Map(entries.map((entry) => [entry.slice(SCORE_BYTES), decodeScore(entry)]));
+  return { size: scores.size, get: (member) => scores.get(member), each: (visit) => scores.forEach(visit) };
+}
+
+/** An intersection visits only its smallest source, and a difference only its first. */
+function combine(operator: Operator, sources: readonly Source[], { weights, aggregate }: Combination): Scores {
+  const result: Scores = new Map();
+  const add = (member: string, score: number, at: number): void => {
+    const [before, weighted] = [result.get(member), score * (weights[at] ?? 1) || 0];
+    result.set(member, before === undefined ? weighted : aggregate(before, weighted));
+  };
+  if (operator === 'union') {
+    for (const [at, source] of sources.entries()) source.each((score, member) => add(member, score, at));
+  } else if (operator === 'diff') {
+    const others = sources.slice(1);
+    sources[0].each(
+      (score, member) => void (others.every((other) => other.get(member) === undefined) && add(member, score, 0)),
+    );
+  } else {
+    const smallest = sources.reduce((one, other) => (other.size < one.size ? other : one));
+    smallest.each((own, member) => {
+      const scores: number[] = [];
+      for (const source of sources) {
+        const score = source === smallest ? own : source.get(member);
+        if (score === undefined) return;
+        scores.push(score);
+      }
+      for (const [at, score] of scores.entries()) add(member, score, at);
+    });
+  }
+  return result;
+}
+
+function combineKeys(keys: KeySpace, operator: Operator, takesSorted: boolean, combination: Combination): Scores {
+  const result = combine(
+    operator,
+    combination.keys.map((name) => sourceOf(keys, name, takesSorted)),
+    combination,
+  );
+  keys.spend(result.size * WORK_COSTS.lookup);
   return result;
 }
 
 /** Parses `numkeys key… option…`. `options` names those that the command takes. */
 function parseCombination(name: string, given: Arguments, options: readonly string[]): Combination {
-  const count = name === 'sintercard' ? parseSetCount(given) : numberOf(byteText(given[0]));
+  const count = name === 'sintercard' ? parseSetCount(given) : numberOf(given[0]);
   if (count < 1) throw new RedisError(`ERR at least 1 input key is needed for '${name}' command`);
   if (count >= given.length) syntaxError();
-  const words = wordsOf(given, 1 + count);
+  const words = given.slice(1 + count);
   let { weights, withScores, limit } = PLAIN;
   let aggregate = 'SUM';
   for (let at = 0; at < words.length; at++) {
     const option = words[at].toUpperCase();
     const values = option === 'WEIGHTS' ? count : option === 'WITHSCORES' ? 0 : 1;
     if (!options.includes(option) || at + values >= words.length) syntaxError();
-    const taken: Words = words.slice(at + 1, at + 1 + values);
+    const taken = words.slice(at + 1, at + 1 + values);
     at += values;
     if (option === 'WEIGHTS') weights = taken.map((word) => scoreOf(word, 'ERR weight value is not a float'));
     else if (option === 'AGGREGATE') aggregate = taken[0].toUpperCase();
@@ -108,43 +139,63 @@ function parseCombination(name: string, given: Arguments, options: readonly stri
 }
 
 function parseSetCount(given: Arguments): number {
-  const count = numberAtLeast(1, byteText(given[0]), 'ERR numkeys should be greater than 0');
+  const count = numberAtLeast(1, given[0], 'ERR numkeys should be greater than 0');
   if (count >= given.length) throw new RedisError("ERR Number of keys can't be greater than number of args");
   return count;
 }
 
+/** The functions of a row that replies with a combination. */
 function reading(
   operator: Operator,
   takesSorted: boolean,
-  combination: Combination,
-  context: CommandContext,
-  replyOf: (result: Scores) => Reply,
-): ParsedCommand {
-  const plans = combination.keys.map((key) => planMembers(key, takesSorted, context));
-  return { plans, join: (replies) => replyOf(combine(operator, replies, combination)) };
+  parse: (given: Arguments) => Combination,
+  replyOf: (result: Scores, combination: Combination) => Reply,
+): RowOptions {
+  return {
+    run: (keys, given) => {
+      const combination = parse(given);
+      return replyOf(combineKeys(keys, operator, takesSorted, combination), combination);
+    },
+    split: (given) => {
+      const combination = parse(given);
+      return {
+        parts: combination.keys.map((key) => ({
+          command: MEMBERS_COMMAND,
+          given: [key, takesSorted ? 'zset' : 'set'],
+        })),
+        join: (replies) => replyOf(combine(operator, replies.map(sourceOfReply), combination), combination),
+      };
+    },
+  };
 }
 
-/** Replaces the first of `keys` by the members that `resultOf` computes from the contents of the others. */
-function storing(
-  words: Arguments,
-  keys: Arguments,
-  type: number,
-  context: CommandContext,
-  resultOf: (sources: readonly KeyContent[], scope: CollectionScope) => Scores,
-): ParsedCommand {
-  return onSeveralKeys(context, words, keys, (all, [destination, ...sources], scope) => {
-    const result = resultOf(
-      sources.map((name) => all.get(name)),
-      scope,
-    );
-    const tree = new Tree(scope.pages);
+/** Like `reading`, for a command that has its keys after `numkeys`. */
+function readingCounted(
+  name: string,
+  operator: Operator,
+  options: readonly string[],
+  replyOf: (result: Scores, combination: Combination) => Reply,
+): Command {
+  const parse = (given: Arguments): Combination => parseCombination(name, given, options);
+  const isSorted = name.startsWith('z');
+  const usedKeys: Command['usedKeys'] = (given) => ({ read: parse(given).keys });
+  return (isSorted ? sortedSets : sets).read(name, -3, undefined, {
+    ...reading(operator, isSorted, parse, replyOf),
+    keys: NO_KEYS,
+    usedKeys,
+  });
+}
+
+function store(keys: KeySpace, destination: string, type: number, result: Scores): number {
+  keys.delete(destination);
+  keys.edit(destination, type, (tree) => {
+    const set = new SortedSet(tree);
     for (const [member, score] of result) {
       if (type === CollectionType.set) addMember(tree, member);
-      else new SortedSet(tree).set(member, score, undefined);
+      else set.set(member, score, undefined);
     }
-    all.set(destination, contentOf(type, tree, 0));
-    return result.size;
   });
+  return result.size;
 }
 
 function storeCommand(
@@ -152,106 +203,76 @@ function storeCommand(
   operator: Operator,
   type: number,
   parse: (given: Arguments) => Combination,
-): KeyCommand {
+): Command {
   const isSorted = type === CollectionType.zset;
-  const command = keyCommand(name, isSorted ? -4 : -3, true, isSorted ? [1, 1, 1] : [1, -1, 1], (given, context) => {
-    const combination = parse(given.slice(1));
-    return storing([textBytes(name), ...given], [given[0], ...combination.keys], type, context, (sources, scope) => {
-      const members = sources.map((content) => listMembers(content, isSorted, scope));
-      return combine(operator, members, combination);
-    });
-  });
-  return { ...command, usedKeys: (given) => ({ written: [given[0]], read: parse(given.slice(1)).keys }) };
+  const run: Command['run'] = (keys, given) =>
+    store(keys, given[0], type, combineKeys(keys, operator, isSorted, parse(given.slice(1))));
+  const usedKeys: Command['usedKeys'] = (given) => ({ written: [given[0]], read: parse(given.slice(1)).keys });
+  return isSorted
+    ? sortedSets.write(name, -4, run, { usedKeys })
+    : sets.write(name, -3, run, { keys: ALL_ARGUMENTS, usedKeys });
 }
 
-/** Defines a command that reads the keys after its `numkeys`. */
-function countedKeysCommand(
-  name: string,
-  options: readonly string[],
-  step: (combination: Combination, context: CommandContext) => ParsedCommand,
-): KeyCommand {
-  const parse = (given: Arguments): Combination => parseCombination(name, given, options);
-  const command = keyCommand(name, -3, false, [0, 0, 0], (given, context) => step(parse(given), context));
-  return { ...command, usedKeys: (given) => ({ read: parse(given).keys }) };
+function listMembers(result: Scores): Reply {
+  const list = new ReplyList('use SSCAN on each key');
+  for (const member of result.keys()) list.addText(member);
+  return list.as('set');
 }
 
-function setCommands(operator: Operator): KeyCommand[] {
-  return [
-    keyCommand(`s${operator}`, -2, false, [1, -1, 1], (keys, context) =>
-      reading(operator, false, { ...PLAIN, keys }, context, (result) => {
-        const list = new ReplyList('use SSCAN on each key');
-        for (const member of result.keys()) list.addText(member);
-        return list.as('set');
-      }),
-    ),
-    storeCommand(`s${operator}store`, operator, CollectionType.set, (keys) => ({ ...PLAIN, keys })),
-  ];
+function listSortedMembers(result: Scores, { withScores }: Combination): Reply {
+  const list = new ReplyList('use ZSCAN on each key');
+  const sorted = [...result].sort(([one, low], [other, high]) =>
+    low < high || (low === high && one < other) ? -1 : 1,
+  );
+  for (const [member, score] of sorted) {
+    list.addText(member);
+    if (withScores) list.add(scoreReply(score));
+  }
+  return withScores ? list.as('pairs') : list.items;
 }
 
-function sortedSetCommands(operator: Operator): KeyCommand[] {
-  const [name, store] = [`z${operator}`, `z${operator}store`];
+function commandsOfOperator(operator: Operator): Command[] {
+  const parseSets = (keys: Arguments): Combination => ({ ...PLAIN, keys });
   const options = operator === 'diff' ? [] : ['WEIGHTS', 'AGGREGATE'];
+  const sortedStore = `z${operator}store`;
   return [
-    countedKeysCommand(name, [...options, 'WITHSCORES'], (combination, context) => {
-      return reading(operator, true, combination, context, (result) => {
-        const list = new ReplyList('use ZSCAN on each key');
-        const sorted = [...result].sort(([one, low], [other, high]) =>
-          low < high || (low === high && one < other) ? -1 : 1,
-        );
-        for (const [member, score] of sorted) {
-          list.addText(member);
-          if (combination.withScores) list.add(scoreReply(score));
-        }
-        return combination.withScores ? list.as('pairs') : list.items;
-      });
+    sets.read(`s${operator}`, -2, undefined, {
+      ...reading(operator, false, parseSets, listMembers),
+      keys: ALL_ARGUMENTS,
     }),
-    storeCommand(store, operator, CollectionType.zset, (given) => parseCombination(store, given, options)),
+    storeCommand(`s${operator}store`, operator, CollectionType.set, parseSets),
+    readingCounted(`z${operator}`, operator, [...options, 'WITHSCORES'], listSortedMembers),
+    storeCommand(sortedStore, operator, CollectionType.zset, (given) => parseCombination(sortedStore, given, options)),
   ];
 }
 
-function countCommand(name: string, takesSorted: boolean): KeyCommand {
-  return countedKeysCommand(name, ['LIMIT'], (combination, context) => {
-    return reading('inter', takesSorted, combination, context, ({ size }) => Math.min(size, combination.limit || size));
-  });
-}
+const countMembers = ({ size }: Scores, { limit }: Combination): Reply => Math.min(size, limit || size);
 
-function moveMember(keys: Keys, from: string, to: string, member: string, scope: CollectionScope): number {
-  const [source, destination] = [keys.get(from), keys.get(to)];
-  if (source.value === undefined) return 0;
-  const [taken, added] = [source, destination].map((content) => treeOf(content, CollectionType.set, scope));
-  if (from === to) return hasMember(taken, member);
-  if (!taken.delete(memberKey(member))) return 0;
-  keys.set(from, contentOf(CollectionType.set, taken, source.expiresAtMs));
-  if (addMember(added, member)) keys.set(to, contentOf(CollectionType.set, added, destination.expiresAtMs));
+const moveMember: Command['run'] = (keys, [from, to, member]) => {
+  if (!keys.has(from)) return 0;
+  const [source] = [from, to].map((name) => keys.tree(name, CollectionType.set));
+  if (from === to) return hasMember(source, member);
+  if (!keys.edit(from, CollectionType.set, (tree) => tree.delete(memberKey(member)))) return 0;
+  keys.edit(to, CollectionType.set, (tree) => addMember(tree, member));
   return 1;
-}
+};
 
-const OPERATORS: readonly Operator[] = ['union', 'inter', 'diff'];
+const storeRange: Command['run'] = (keys, given) => {
+  const { range } = parseRangeQuery(given.slice(2), undefined, true);
+  const set = new SortedSet(keys.tree(given[1], CollectionType.zset));
+  const result: Scores = new Map();
+  set.each(...range(set), (member, score) => result.set(member, score));
+  return store(keys, given[0], CollectionType.zset, result);
+};
 
-export const SET_COMBINATIONS: readonly KeyCommand[] = [
-  ...OPERATORS.flatMap(setCommands),
-  countCommand('sintercard', false),
-  keyCommand('smove', 4, true, [1, 2, 1], (given, context) =>
-    onSeveralKeys(context, [textBytes('smove'), ...given], given.slice(0, 2), (keys, [from, to], scope) =>
-      moveMember(keys, from, to, byteText(given[2]), scope),
-    ),
-  ),
-];
-
-export const SORTED_SET_COMBINATIONS: readonly KeyCommand[] = [
-  ...OPERATORS.flatMap(sortedSetCommands),
-  countCommand('zintercard', true),
-  {
-    ...keyCommand('zrangestore', -5, true, [1, 2, 1], (given, context) => {
-      const { range } = parseRangeQuery(wordsOf(given, 2), undefined, true);
-      const words = [textBytes('zrangestore'), ...given];
-      return storing(words, given.slice(0, 2), CollectionType.zset, context, ([content], scope) => {
-        const set = new SortedSet(treeOf(content, CollectionType.zset, scope));
-        const result: Scores = new Map();
-        set.each(...range(set), (member, score) => result.set(member, score));
-        return result;
-      });
-    }),
+export const COMBINATION_COMMANDS: readonly Command[] = [
+  ...(['union', 'inter', 'diff'] as const).flatMap(commandsOfOperator),
+  readingCounted('sintercard', 'inter', ['LIMIT'], countMembers),
+  readingCounted('zintercard', 'inter', ['LIMIT'], countMembers),
+  sets.write('smove', 4, moveMember, { keys: [1, 2, 1] }),
+  sortedSets.write('zrangestore', -5, storeRange, {
+    keys: [1, 2, 1],
     usedKeys: ([destination, source]) => ({ written: [destination], read: [source] }),
-  },
+  }),
+  MEMBERS_COMMAND,
 ];

@@ -1,15 +1,16 @@
-import { CollectionType, textBytes } from '@memdb/protocol';
+import { CollectionType } from '@memdb/protocol';
 import type { Tree } from '../../../collections/tree.js';
-import { INTEGER_MAX, INTEGER_MIN, integerOf, wrongArity } from '../arguments.js';
-import type { KeyCommand } from '../command.js';
+import { FORMAT_WHOLE_REDIS } from '../../../model/cluster-format.js';
+import { numberOf, optionOf, type Words, wrongArity } from '../arguments.js';
+import type { Command } from '../command.js';
 import { add, decimalText } from '../decimal.js';
-import { OVERFLOW_ERROR, parseFloatArgument } from '../numbers.js';
+import { checkInteger, costOfDecimal, parseDecimal, sumOf } from '../numbers.js';
 import { OK, RedisError } from '../reply.js';
-import { commandsOn, type RunOnTree, type Words } from './collection-command.js';
+import { commandsOn, type RunOnTree } from './collection-command.js';
 import { eachMember, memberKey, memberOfKey, parseRandomCount, parseScan, randomRanks } from './members.js';
 import { bulk, ReplyList } from './reply-list.js';
 
-const { read, write } = commandsOn(CollectionType.hash);
+const { read, write } = commandsOn('hash', CollectionType.hash);
 
 /** Sets the fields and values that alternate in `words`. Returns how many fields are new. */
 function setFields(tree: Tree, words: Words): number {
@@ -33,11 +34,10 @@ function listFields(tree: Tree, withFields: boolean, withValues: boolean): Reply
 }
 
 function parseIncrement([field, amount]: Words): RunOnTree {
-  const by = integerOf(textBytes(amount));
+  checkInteger(amount);
   return (tree) => {
     const key = memberKey(field);
-    const sum = by + integerOf(textBytes(tree.get(key) ?? '0'), 'ERR hash value is not an integer');
-    if (sum < INTEGER_MIN || sum > INTEGER_MAX) throw new RedisError(OVERFLOW_ERROR);
+    const sum = sumOf(tree.get(key) ?? '0', amount, 1, 'ERR hash value is not an integer');
     tree.put(key, `${sum}`);
     return sum;
   };
@@ -46,12 +46,11 @@ function parseIncrement([field, amount]: Words): RunOnTree {
 /** Like INCRBYFLOAT, it computes with exact decimals. */
 function parseFloatIncrement([field, amount]: Words): RunOnTree {
   if (/^[+-]?inf(?:inity)?$/i.test(amount)) throw new RedisError('ERR value is NaN or Infinity');
-  const by = parseFloatArgument(textBytes(amount));
-  return (tree) => {
+  const by = parseDecimal(amount);
+  return (tree, keys) => {
     const key = memberKey(field);
-    const sum = decimalText(
-      add(parseFloatArgument(textBytes(tree.get(key) ?? '0'), 'ERR hash value is not a float'), by),
-    );
+    const sum = decimalText(add(parseDecimal(tree.get(key) ?? '0', 'ERR hash value is not a float'), by));
+    keys.spend(costOfDecimal(sum));
     tree.put(key, sum);
     return sum;
   };
@@ -59,12 +58,11 @@ function parseFloatIncrement([field, amount]: Words): RunOnTree {
 
 function parseRandomFields(words: Words): RunOnTree {
   if (words.length === 0)
-    return (tree, scope) =>
-      tree.count === 0 ? null : bulk(memberOfKey(tree.entryAt(scope.randomBelow(tree.count))[0]));
+    return (tree, keys) => (tree.count === 0 ? null : bulk(memberOfKey(tree.entryAt(keys.randomBelow(tree.count))[0])));
   const [wanted, withValues] = parseRandomCount(words, 'WITHVALUES');
-  return (tree, scope) => {
+  return (tree, keys) => {
     const list = new ReplyList('ask for fewer fields');
-    for (const rank of randomRanks(tree.count, wanted, list, scope)) {
+    for (const rank of randomRanks(tree.count, wanted, list, keys)) {
       const [key, value] = tree.entryAt(rank);
       list.addText(memberOfKey(key));
       if (withValues) list.addText(value);
@@ -73,7 +71,27 @@ function parseRandomFields(words: Words): RunOnTree {
   };
 }
 
-export const HASH_COMMANDS: readonly KeyCommand[] = [
+/** Parses `FIELDS count field…`. */
+function parseFields([word, count, ...fields]: Words): Words {
+  if (optionOf(word) !== 'FIELDS')
+    throw new RedisError('ERR Mandatory argument FIELDS is missing or not at the right position');
+  if (numberOf(count) === fields.length) return fields;
+  throw new RedisError('ERR numfields should be greater than 0 and match the provided number of fields');
+}
+
+function parseGetAndDelete(words: Words): RunOnTree {
+  const fields = parseFields(words);
+  return (tree) => {
+    const list = new ReplyList('ask for fewer fields');
+    for (const key of fields.map(memberKey)) {
+      list.addText(tree.get(key));
+      tree.delete(key);
+    }
+    return list.items;
+  };
+}
+
+export const HASH_COMMANDS: readonly Command[] = [
   write('hset', -4, (words) => {
     const pairs = parsePairs('hset', words);
     return (tree) => setFields(tree, pairs);
@@ -87,6 +105,7 @@ export const HASH_COMMANDS: readonly KeyCommand[] = [
   }),
   write('hsetnx', 4, (words) => (tree) => (tree.has(memberKey(words[0])) ? 0 : setFields(tree, words))),
   write('hdel', -3, (fields) => (tree) => fields.filter((field) => tree.delete(memberKey(field))).length),
+  write('hgetdel', -5, parseGetAndDelete, { format: FORMAT_WHOLE_REDIS }),
   write('hincrby', 4, parseIncrement),
   write('hincrbyfloat', 4, parseFloatIncrement),
   read(

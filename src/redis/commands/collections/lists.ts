@@ -1,13 +1,14 @@
 import { CollectionType } from '@memdb/protocol';
 import type { Tree } from '../../../collections/tree.js';
-import { syntaxError, wrongArity } from '../arguments.js';
-import type { KeyCommand } from '../command.js';
+import type { Words } from '../arguments.js';
+import { numberOf, syntaxError, wrongArity } from '../arguments.js';
+import type { Command } from '../command.js';
 import { NULL_ARRAY, OK, RedisError } from '../reply.js';
-import { commandsOn, type RunOnTree, type Words } from './collection-command.js';
+import { commandsOn, type RunOnTree } from './collection-command.js';
 import { bulk, ReplyList } from './reply-list.js';
-import { NOT_POSITIVE, negatableNumberOf, numberAtLeast, numberOf, ranksOf } from './words.js';
+import { NOT_POSITIVE, negatableNumberOf, numberAtLeast, ranksOf } from './words.js';
 
-const { read, write } = commandsOn(CollectionType.list);
+const { read, write } = commandsOn('list', CollectionType.list);
 
 const ZERO_RANK_ERROR =
   "ERR RANK can't be zero: use 1 to start from the first match, 2 from the second ... or use negative to start from the end of the list";
@@ -103,7 +104,7 @@ function parsePositions([element, ...options]: Words): RunOnTree {
   };
 }
 
-export const LIST_COMMANDS: readonly KeyCommand[] = [
+export const LIST_COMMANDS: readonly Command[] = [
   write('lpush', -3, (elements) => (tree) => pushElements(tree, elements, true)),
   write('rpush', -3, (elements) => (tree) => pushElements(tree, elements, false)),
   write('lpushx', -3, (elements) => (tree) => tree.count && pushElements(tree, elements, true)),

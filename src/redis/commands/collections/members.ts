@@ -1,12 +1,12 @@
-import { textBytes } from '@memdb/protocol';
 import type { Tree } from '../../../collections/tree.js';
-import { syntaxError } from '../arguments.js';
-import type { CollectionScope } from '../command.js';
+import { WORK_COSTS } from '../../../collections/work.js';
+import type { Words } from '../arguments.js';
+import { numberOf, syntaxError } from '../arguments.js';
 import { checkedPattern, matchesGlob } from '../glob.js';
+import type { KeySpace } from '../key-space.js';
 import { RedisError, type Reply } from '../reply.js';
-import type { Words } from './collection-command.js';
 import { ReplyList } from './reply-list.js';
-import { negatableNumberOf, numberOf } from './words.js';
+import { negatableNumberOf } from './words.js';
 
 /**
  * What hashes, sets and sorted sets share. A member's key in the tree is its hash and then its name
@@ -75,7 +75,7 @@ export function parseScan(
     let bytes = 0;
     const visit: VisitMember = (member, value) => {
       bytes += member.length + value.length;
-      if (pattern !== undefined && !matchesGlob(pattern, textBytes(member))) return;
+      if (pattern !== undefined && !matchesGlob(pattern, member)) return;
       found.addText(member);
       if (shown !== undefined) found.addText(shown(value));
     };
@@ -98,12 +98,12 @@ export function parseScan(
   };
 }
 
-function parseScanOptions(words: Words): { readonly pattern: Uint8Array | undefined; readonly wanted: number } {
-  let pattern: Uint8Array | undefined;
+function parseScanOptions(words: Words): { readonly pattern: string | undefined; readonly wanted: number } {
+  let pattern: string | undefined;
   let wanted = SCAN_DEFAULT_COUNT;
   for (let at = 0; at < words.length; at += 2) {
     const [option, value] = [words[at].toUpperCase(), words[at + 1] ?? syntaxError()];
-    if (option === 'MATCH') pattern = checkedPattern(textBytes(value));
+    if (option === 'MATCH') pattern = checkedPattern(value);
     else if (option === 'COUNT') wanted = numberOf(value);
     else syntaxError();
     if (wanted < 1) syntaxError();
@@ -123,14 +123,11 @@ export function parseRandomCount(
 }
 
 /** Draws `wanted` distinct ranks below `count`, or all there are. With a negative `wanted` they may repeat. */
-export function randomRanks(
-  count: number,
-  wanted: number,
-  reply: ReplyList,
-  { randomBelow }: CollectionScope,
-): number[] {
+export function randomRanks(count: number, wanted: number, reply: ReplyList, keys: KeySpace): number[] {
+  const { randomBelow } = keys;
   const length = count === 0 ? 0 : wanted < 0 ? -wanted : Math.min(wanted, count);
   reply.expect(length);
+  keys.spend(length * WORK_COSTS.visit);
   if (wanted < 0) return Array.from({ length }, () => randomBelow(count));
   // Floyd's sampling.
   const ranks = new Set<number>();

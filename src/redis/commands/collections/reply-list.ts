@@ -1,4 +1,3 @@
-import { textBytes } from '@memdb/protocol';
 import { COLLECTION_REPLY_BYTES_MAX } from '../../../model/limits.js';
 import { RedisError, type Reply, Resp3Reply } from '../reply.js';
 
@@ -47,5 +46,5 @@ export class ReplyList {
 
 /** An element as a reply; nil if it is absent. */
 export function bulk(text: string | undefined): Reply {
-  return text === undefined ? null : textBytes(text);
+  return text ?? null;
 }

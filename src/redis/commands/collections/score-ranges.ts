@@ -1,9 +1,9 @@
-import { syntaxError } from '../arguments.js';
+import type { Words } from '../arguments.js';
+import { numberOf, syntaxError } from '../arguments.js';
 import { RedisError } from '../reply.js';
-import type { Words } from './collection-command.js';
 import { doubleOf } from './scores.js';
 import type { SortedSet } from './sorted-set.js';
-import { numberOf, ranksOf } from './words.js';
+import { ranksOf } from './words.js';
 
 /** The ranges of a sorted set that commands name. Each parser throws RedisError. */
 

@@ -1,13 +1,15 @@
 import { CollectionType } from '@memdb/protocol';
 import type { Tree } from '../../../collections/tree.js';
+import type { Words } from '../arguments.js';
 import { syntaxError } from '../arguments.js';
-import type { CollectionScope, KeyCommand } from '../command.js';
-import { commandsOn, type RunOnTree, type Words } from './collection-command.js';
+import type { Command } from '../command.js';
+import type { KeySpace } from '../key-space.js';
+import { commandsOn, type RunOnTree } from './collection-command.js';
 import { eachMember, memberKey, memberOfKey, parseRandomCount, parseScan, randomRanks } from './members.js';
 import { bulk, ReplyList } from './reply-list.js';
 import { NOT_POSITIVE, numberAtLeast } from './words.js';
 
-const { read, write } = commandsOn(CollectionType.set);
+const { read, write } = commandsOn('set', CollectionType.set);
 
 export function addMember(tree: Tree, member: string): boolean {
   const key = memberKey(member);
@@ -18,7 +20,7 @@ export function hasMember(tree: Tree, member: string): number {
   return Number(tree.has(memberKey(member)));
 }
 
-function drawMembers(tree: Tree, wanted: number, scope: CollectionScope, removes: boolean): ReplyList {
+function drawMembers(tree: Tree, wanted: number, scope: KeySpace, removes: boolean): ReplyList {
   const list = new ReplyList('ask for fewer members');
   const keys = randomRanks(tree.count, wanted, list, scope).map((rank) => tree.entryAt(rank)[0]);
   for (const key of keys) list.addText(memberOfKey(key));
@@ -41,7 +43,7 @@ function parseRandomMembers(words: Words): RunOnTree {
   return (tree, scope) => drawMembers(tree, wanted, scope, false).items;
 }
 
-export const SET_COMMANDS: readonly KeyCommand[] = [
+export const SET_COMMANDS: readonly Command[] = [
   write('sadd', -3, (members) => (tree) => members.filter((member) => addMember(tree, member)).length),
   write('srem', -3, (members) => (tree) => members.filter((member) => tree.delete(memberKey(member))).length),
   write('spop', -2, parsePop),

@@ -1,18 +1,16 @@
-import { byteText, CollectionType, textBytes } from '@memdb/protocol';
-import { Tree } from '../../../collections/tree.js';
-import type { KeyContent } from '../../../model/apply-change.js';
-import { type Arguments, syntaxError } from '../arguments.js';
-import { type CollectionScope, type KeyCommand, keyCommand, type UsedKeys } from '../command.js';
-import { SEVERAL_KEYS_ERROR } from '../key-view.js';
-import { firstReply, RedisError, type Reply } from '../reply.js';
-import type { Keys } from '../several-keys.js';
-import { contentOf, planAtProposer, treeOf, type Words, wordsOf } from './collection-command.js';
+import { CollectionType } from '@memdb/protocol';
+import { STRING_TYPE } from '../../../collections/entry.js';
+import { FORMAT_COLLECTIONS } from '../../../model/cluster-format.js';
+import { type Arguments, numberOf, syntaxError, type Words } from '../arguments.js';
+import { type Command, commandsOf } from '../command.js';
+import { severalKeysError, type UsedKeys } from '../command-facts.js';
+import type { KeySpace } from '../key-space.js';
+import type { Reply } from '../reply.js';
 import { pushElements } from './lists.js';
 import { eachMember, memberKey } from './members.js';
 import { ReplyList } from './reply-list.js';
 import { scoreOf } from './scores.js';
 import { SortedSet } from './sorted-set.js';
-import { numberOf } from './words.js';
 
 interface SortOptions {
   order: 'numbers' | 'text' | 'none';
@@ -28,6 +26,8 @@ interface SortOptions {
 /** Returns the value that a pattern names for an element; undefined if there is none. */
 type LookUp = (pattern: string, element: string) => string | undefined;
 
+/** The steps for weighing and sorting one element. */
+const ELEMENT_COST = 200;
 const TOO_LONG_ADVICE = 'read the collection in parts';
 
 function parseSortOptions(words: Words, mayStore: boolean): SortOptions {
@@ -57,36 +57,33 @@ function parseSortOptions(words: Words, mayStore: boolean): SortOptions {
   return options;
 }
 
-function elementsOf(content: KeyContent, scope: CollectionScope): string[] {
+function elementsOf(keys: KeySpace, name: string): string[] {
   const elements: string[] = [];
-  const size = new ReplyList(TOO_LONG_ADVICE);
-  const add = (element: string): void => {
-    size.addText(element);
-    elements.push(element);
-  };
-  const type = content.collection?.type;
-  if (type === CollectionType.set) eachMember(treeOf(content, type, scope), add);
+  const add = (element: string): void => void elements.push(element);
+  const type = keys.typeOf(name);
+  if (type === CollectionType.set) eachMember(keys.tree(name, type), add);
   else if (type === CollectionType.zset) {
-    const set = new SortedSet(treeOf(content, type, scope));
+    const set = new SortedSet(keys.tree(name, type));
     set.each(0, set.count, add);
   } else {
-    const tree = treeOf(content, CollectionType.list, scope);
+    const tree = keys.tree(name, CollectionType.list);
     tree.each(0, tree.count, (_key, element) => add(element));
   }
+  keys.spend(elements.length * ELEMENT_COST);
   return elements;
 }
 
 /** In a pattern the first `*` stands for the element, and `->` names a field of a hash. `#` is the element itself. */
-function lookUpIn(keys: Keys, scope: CollectionScope): LookUp {
+function lookUpIn(keys: KeySpace): LookUp {
   return (pattern, element) => {
     if (pattern === '#') return element;
     const [, before, after, field] = /^([^*]*)\*(.*?)(?:->(.+))?$/s.exec(pattern) ?? [];
     if (before === undefined) return undefined;
-    const content = keys.get(before + element + after);
-    const type = content.collection?.type;
+    const name = before + element + after;
+    const type = keys.typeOf(name);
     if (field !== undefined)
-      return type === CollectionType.hash ? treeOf(content, type, scope).get(memberKey(field)) : undefined;
-    return content.value === undefined || type !== undefined ? undefined : byteText(content.value);
+      return type === CollectionType.hash ? keys.tree(name, type).get(memberKey(field)) : undefined;
+    return type === STRING_TYPE ? keys.string(name) : undefined;
   };
 }
 
@@ -112,39 +109,32 @@ function sort(elements: readonly string[], options: SortOptions, lookUp: LookUp)
   return list;
 }
 
-function sortAtomically(keys: Keys, name: string, options: SortOptions, scope: CollectionScope): Reply {
-  const { items } = sort(elementsOf(keys.get(name), scope), options, lookUpIn(keys, scope));
-  if (options.destination === undefined) return items;
-  const tree = new Tree(scope.pages);
-  const elements = items.map((item) => (item instanceof Uint8Array ? byteText(item) : ''));
-  pushElements(tree, elements, false);
-  keys.set(options.destination, contentOf(CollectionType.list, tree, 0));
-  return tree.count;
+function runSort(keys: KeySpace, given: Arguments, mayStore: boolean): Reply {
+  const options = parseSortOptions(given.slice(1), mayStore);
+  const { by, gets, destination } = options;
+  if (keys.atomic === undefined && (by !== undefined || gets.length !== 0 || destination !== undefined))
+    throw severalKeysError();
+  const { items } = sort(elementsOf(keys, given[0]), options, lookUpIn(keys));
+  if (destination === undefined) return items;
+  keys.delete(destination);
+  const elements = items.map((item) => (item as string | null) ?? '');
+  return keys.edit(destination, CollectionType.list, (tree) => pushElements(tree, elements, false));
 }
 
 /** A pattern names keys that begin with its part before the `*`. Without a `*` it names none. */
 function keysOfSort(given: Arguments, mayStore: boolean): UsedKeys {
-  const { by, gets, destination } = parseSortOptions(wordsOf(given, 1), mayStore);
+  const { by, gets, destination } = parseSortOptions(given.slice(1), mayStore);
   const patterns = [by ?? '', ...gets].filter((pattern) => pattern.includes('*'));
   return {
-    read: [given[0], ...patterns.map((pattern) => textBytes(pattern.slice(0, pattern.indexOf('*'))))],
-    written: destination === undefined ? [] : [textBytes(destination)],
+    read: [given[0], ...patterns.map((pattern) => pattern.slice(0, pattern.indexOf('*')))],
+    written: destination === undefined ? [] : [destination],
   };
 }
 
+const { read, write } = commandsOf('list', FORMAT_COLLECTIONS);
+
 /** SORT of a list, set or sorted set. */
-export const SORT_COMMANDS: readonly KeyCommand[] = ['sort', 'sort_ro'].map((name) => ({
-  ...keyCommand(name, -2, name === 'sort', [1, 1, 1], (given, context) => {
-    const options = parseSortOptions(wordsOf(given, 1), name === 'sort');
-    const { atomic, scope } = context;
-    if (atomic !== undefined && scope !== undefined)
-      return { plans: [], join: () => sortAtomically(atomic, byteText(given[0]), options, scope) };
-    if (options.by !== undefined || options.gets.length !== 0 || options.destination !== undefined)
-      throw new RedisError(SEVERAL_KEYS_ERROR);
-    const plan = planAtProposer(context, [textBytes(name), ...given], false, (content, scope) => ({
-      reply: sort(elementsOf(content, scope), options, () => undefined).items,
-    }));
-    return { plans: [{ key: given[0], plan }], join: firstReply };
-  }),
-  usedKeys: (given) => keysOfSort(given, name === 'sort'),
-}));
+export const SORT_COMMANDS: readonly Command[] = [
+  write('sort', -2, (keys, given) => runSort(keys, given, true), { usedKeys: (given) => keysOfSort(given, true) }),
+  read('sort_ro', -2, (keys, given) => runSort(keys, given, false), { usedKeys: (given) => keysOfSort(given, false) }),
+];

@@ -1,9 +1,11 @@
 import { CollectionType } from '@memdb/protocol';
 import type { Tree } from '../../../collections/tree.js';
+import type { Words } from '../arguments.js';
 import { syntaxError, wrongArity } from '../arguments.js';
-import type { CollectionScope, KeyCommand } from '../command.js';
+import type { Command } from '../command.js';
+import type { KeySpace } from '../key-space.js';
 import { NULL_ARRAY, RedisError, type Reply } from '../reply.js';
-import { commandsOn, type RunOnTree, type Words } from './collection-command.js';
+import { commandsOn, type RunOnTree } from './collection-command.js';
 import { parseRandomCount, parseScan, randomRanks, type ScannedMembers } from './members.js';
 import { bulk, ReplyList } from './reply-list.js';
 import { type FixedRange, parseRange, parseRangeQuery, type RangeKind } from './score-ranges.js';
@@ -11,12 +13,12 @@ import { decodeScore, encodeScore, scoreOf, scoreReply, scoreText } from './scor
 import { BY_MEMBER, SortedSet } from './sorted-set.js';
 import { NOT_POSITIVE, numberAtLeast } from './words.js';
 
-const { read, write } = commandsOn(CollectionType.zset);
+const { read, write } = commandsOn('sortedset', CollectionType.zset);
 
 const ADD_OPTION_PATTERN = /^(?:NX|XX|GT|LT|CH|INCR)$/i;
 
-function onSet(run: (set: SortedSet, scope: CollectionScope) => Reply): RunOnTree {
-  return (tree, scope) => run(new SortedSet(tree), scope);
+function onSet(run: (set: SortedSet, keys: KeySpace) => Reply): RunOnTree {
+  return (tree, keys) => run(new SortedSet(tree), keys);
 }
 
 function parseAddOptions(words: Words): { readonly options: readonly string[]; readonly pairs: Words } {
@@ -88,7 +90,7 @@ function parsePop(words: Words, isLowest: boolean): RunOnTree {
   return onSet((set) => popMembers(set, wanted, isLowest).as('pairs'));
 }
 
-function rangeCommand(name: string, fixed?: FixedRange): KeyCommand {
+function rangeCommand(name: string, fixed?: FixedRange): Command {
   return read(name, -4, (words) => {
     const { range, isReversed, withScores } = parseRangeQuery(words, fixed);
     return onSet((set) => {
@@ -98,7 +100,7 @@ function rangeCommand(name: string, fixed?: FixedRange): KeyCommand {
   });
 }
 
-function countCommand(name: string, kind: RangeKind, removes: boolean): KeyCommand {
+function countCommand(name: string, kind: RangeKind, removes: boolean): Command {
   return (removes ? write : read)(name, 4, ([least, most]) => {
     const range = parseRange(kind, least, most);
     return onSet((set) => {
@@ -109,7 +111,7 @@ function countCommand(name: string, kind: RangeKind, removes: boolean): KeyComma
   });
 }
 
-function rankCommand(name: string, isReversed: boolean): KeyCommand {
+function rankCommand(name: string, isReversed: boolean): Command {
   return read(name, -3, ([member, option, ...more]) => {
     if (more.length !== 0) throw wrongArity(name);
     if (option !== undefined && option.toUpperCase() !== 'WITHSCORE') syntaxError();
@@ -125,11 +127,11 @@ function rankCommand(name: string, isReversed: boolean): KeyCommand {
 
 function parseRandomMembers(words: Words): RunOnTree {
   if (words.length === 0)
-    return onSet((set, scope) => (set.count === 0 ? null : bulk(set.entryAt(scope.randomBelow(set.count))[0])));
+    return onSet((set, keys) => (set.count === 0 ? null : bulk(set.entryAt(keys.randomBelow(set.count))[0])));
   const [wanted, withScores] = parseRandomCount(words, 'WITHSCORES');
-  return onSet((set, scope) => {
+  return onSet((set, keys) => {
     const list = new ReplyList('ask for fewer members');
-    for (const rank of randomRanks(set.count, wanted, list, scope)) {
+    for (const rank of randomRanks(set.count, wanted, list, keys)) {
       const [member, score] = set.entryAt(rank);
       list.addText(member);
       if (withScores) list.add(scoreReply(score));
@@ -148,7 +150,7 @@ function scannedMembers(tree: Tree): ScannedMembers {
   };
 }
 
-export const SORTED_SET_COMMANDS: readonly KeyCommand[] = [
+export const SORTED_SET_COMMANDS: readonly Command[] = [
   write('zadd', -4, parseAdd),
   write('zincrby', 4, (words) => parseAdd(['INCR', ...words])),
   write('zrem', -3, (members) => onSet((set) => members.filter((member) => set.delete(member)).length)),

@@ -1,55 +1,37 @@
-import { byteText, CollectionType, type CommandWords, textBytes } from '@memdb/protocol';
+import { byteText, CollectionType } from '@memdb/protocol';
+import { FORMAT_COLLECTIONS } from '../../../model/cluster-format.js';
 import { isAtomicDatabase } from '../../../model/database-prefix.js';
-import { type Arguments, optionOf, syntaxError } from '../arguments.js';
-import { type CommandContext, type KeyCommand, keyCommand, type ServerContext } from '../command.js';
+import { type Arguments, numberOf, optionOf, syntaxError } from '../arguments.js';
+import { type Command, commandsOf, NO_KEYS } from '../command.js';
+import type { Door, Wait } from '../door.js';
+import type { KeySpace } from '../key-space.js';
 import { KeyConcurrencyLimiter } from '../key-window.js';
-import type { KeyPlan } from '../plan.js';
-import { decodedReply, firstReply, NULL_ARRAY, RedisError, type Reply, Resp3Reply } from '../reply.js';
-import { planOnTree } from './collection-command.js';
+import { decodedReply, NULL_ARRAY, RedisError, type Reply, Resp3Reply } from '../reply.js';
 import { ReplyList } from './reply-list.js';
 import { parseStreamId, Stream, streamIdText } from './stream.js';
-import { numberOf } from './words.js';
 
-/** XREAD. It reads each key with a `memdb.xread`, and waits like a blocking pop. */
+/** XREAD. One that waits, or names several keys outside an atomic database, reads each key with a `memdb.xread`. */
 
 interface StreamRead {
-  readonly key: Uint8Array;
+  readonly key: string;
   /** The id after which entries are wanted; `$` stands for the stream's last. */
   readonly after: string;
   /** The most entries; 0 for any number. */
   readonly count: number;
 }
 
-const READ_STREAM = textBytes('memdb.xread');
+/** The id for which `after` stands, and the entries. That is the same in RESP2 and RESP3. */
+type Read<Id = string> = readonly [after: Id, entries: readonly Reply[]];
+
 const UNBALANCED_ERROR = "ERR Unbalanced XREAD list of streams: for each stream key an ID or '$' must be specified.";
 
-function wordsOfRead({ key, after, count }: StreamRead): CommandWords {
-  return [READ_STREAM, key, textBytes(after), textBytes(`${Math.min(count, 2 ** 48)}`)];
+function readStream(keys: KeySpace, read: StreamRead): Read {
+  const stream = new Stream(keys.tree(read.key, CollectionType.stream));
+  const after = read.after === '$' ? stream.lastId : parseStreamId(read.after, 0n);
+  const from = stream.rankOf(after + 1n);
+  const to = Math.min(stream.count, from + (read.count || stream.count));
+  return [streamIdText(after), stream.list(from, to, new ReplyList('give a COUNT'))];
 }
-
-/** Replies with the id for which `after` stands, and the entries. That is the same in RESP2 and RESP3. */
-function planRead(read: StreamRead, context: CommandContext): KeyPlan {
-  const plan = planOnTree(context, wordsOfRead(read), false, CollectionType.stream, (tree) => {
-    const stream = new Stream(tree);
-    const after = read.after === '$' ? stream.lastId : parseStreamId(read.after, 0n);
-    const from = stream.rankOf(after + 1n);
-    const to = Math.min(stream.count, from + (read.count || stream.count));
-    return [textBytes(streamIdText(after)), stream.list(from, to, new ReplyList('give a COUNT'))];
-  });
-  return { key: read.key, plan };
-}
-
-/** `memdb.xread key after count`. */
-export const READ_STREAM_COMMAND: KeyCommand = keyCommand(
-  'memdb.xread',
-  4,
-  false,
-  [1, 1, 1],
-  ([key, after, count], context) => ({
-    plans: [planRead({ key, after: byteText(after), count: numberOf(byteText(count)) }, context)],
-    join: firstReply,
-  }),
-);
 
 /** `timeoutMs` is 0 for ever, and undefined if the command does not wait. */
 function parseRead(given: Arguments): {
@@ -59,7 +41,7 @@ function parseRead(given: Arguments): {
   let [count, at] = [0, 0];
   let timeoutMs: number | undefined;
   for (; optionOf(given[at] ?? syntaxError()) !== 'STREAMS'; at += 2) {
-    const [option, value] = [optionOf(given[at]), byteText(given[at + 1] ?? syntaxError())];
+    const [option, value] = [optionOf(given[at]), given[at + 1] ?? syntaxError()];
     if (option === 'COUNT') count = Math.max(0, numberOf(value));
     else if (option === 'BLOCK') timeoutMs = numberOf(value, 'ERR timeout is not an integer or out of range');
     else syntaxError();
@@ -69,55 +51,54 @@ function parseRead(given: Arguments): {
   if (words.length === 0) syntaxError();
   if (words.length % 2 !== 0) throw new RedisError(UNBALANCED_ERROR);
   const reads = words.slice(0, words.length / 2).map((key, index) => {
-    const after = byteText(words[words.length / 2 + index]);
+    const after = words[words.length / 2 + index];
     if (after !== '$') parseStreamId(after, 0n);
     return { key, after, count };
   });
   return { reads, timeoutMs };
 }
 
-type Found = readonly [after: Uint8Array, entries: readonly Reply[]];
-
-function replyOf(reads: readonly StreamRead[], found: readonly Found[]): Reply {
+function replyOf(reads: readonly StreamRead[], found: readonly Read<unknown>[]): Reply {
   const plain = found.flatMap(([, entries], at) => (entries.length === 0 ? [] : [[reads[at].key, entries]]));
   return plain.length === 0 ? NULL_ARRAY : new Resp3Reply({ type: 'map-of-pairs', plain });
 }
 
-async function readAll(reads: readonly StreamRead[], { database, selected }: ServerContext): Promise<Found[]> {
+async function readAll(reads: readonly StreamRead[], { database, selected }: Door): Promise<Read<Uint8Array>[]> {
   const groups = isAtomicDatabase(selected) ? [reads] : reads.map((read) => [read]);
-  const replies = await new KeyConcurrencyLimiter().map(groups, (group) =>
-    database.execute(group[0].key, group.map(wordsOfRead), false),
+  const wordsOf = ({ key, after, count }: StreamRead) => ['memdb.xread', key, after, `${Math.min(count, 2 ** 48)}`];
+  const executed = await new KeyConcurrencyLimiter().map(groups, (group) =>
+    database.execute(group[0].key, group.map(wordsOf), false),
   );
-  return replies.flat().map((reply) => decodedReply(reply) as unknown as Found);
+  return executed.flatMap(({ replies }) => replies.map((reply) => decodedReply(reply) as unknown as Read<Uint8Array>));
 }
 
-async function readOrWait(given: Arguments, context: ServerContext): Promise<Reply> {
+function waitOf(given: Arguments): Wait {
   let { reads, timeoutMs } = parseRead(given);
-  const keys = reads.map(({ key }) => key);
-  const waiter = timeoutMs === undefined ? undefined : context.block(keys, CollectionType.stream, timeoutMs);
-  try {
-    do {
-      // All keys are read each time. This only marks the wake-ups as seen.
-      Array.from(waiter?.keysToTry() ?? []);
-      const found = await readAll(reads, context);
-      const reply = replyOf(reads, found);
-      if (reply !== NULL_ARRAY) return reply;
-      reads = reads.map((read, at) => ({ ...read, after: byteText(found[at][0]) }));
-    } while (await waiter?.woken());
-    return NULL_ARRAY;
-  } finally {
-    waiter?.end();
-  }
+  const attempt: Wait['attempt'] = async (_keys, door) => {
+    const found = await readAll(reads, door);
+    const reply = replyOf(reads, found);
+    reads = reads.map((read, at) => ({ ...read, after: byteText(found[at][0]) }));
+    return reply === NULL_ARRAY ? undefined : { reply };
+  };
+  return { keys: reads.map(({ key }) => key), type: CollectionType.stream, timeoutMs, attempt };
 }
 
-/** In a transaction or script it never waits. */
-export const XREAD_COMMAND: KeyCommand = {
-  ...keyCommand('xread', -4, false, [0, 0, 0], (given, context) => {
-    const { reads } = parseRead(given);
-    const join = (replies: readonly Reply[]): Reply => replyOf(reads, replies.map(decodedReply) as unknown as Found[]);
-    return { plans: reads.map((read) => planRead(read, context)), join };
-  }),
-  flags: ['readonly', 'blocking', 'movablekeys'],
-  runAlone: readOrWait,
-  usedKeys: (given) => ({ read: parseRead(given).reads.map(({ key }) => key) }),
+const runRead: Command['run'] = (keys, given) => {
+  const { reads } = parseRead(given);
+  return replyOf(
+    reads,
+    reads.map((read) => readStream(keys, read)),
+  );
 };
+
+export const STREAM_READ_COMMANDS: readonly Command[] = [
+  commandsOf('stream', FORMAT_COLLECTIONS).read('xread', -4, runRead, {
+    keys: NO_KEYS,
+    flags: ['readonly', 'blocking', 'movablekeys'],
+    usedKeys: (given) => ({ read: parseRead(given).reads.map(({ key }) => key) }),
+    wait: waitOf,
+  }),
+  commandsOf('internal', FORMAT_COLLECTIONS).read('memdb.xread', 4, (keys, [key, after, count]) =>
+    readStream(keys, { key, after, count: numberOf(count) }),
+  ),
+];

@@ -1,8 +1,7 @@
-import { textBytes } from '@memdb/protocol';
 import type { Tree } from '../../../collections/tree.js';
 import { CHILDLESS_PAGE_PREFIX, PageBodyParser, varint } from '../../../collections/tree-node.js';
+import type { Words } from '../arguments.js';
 import { RedisError, type Reply } from '../reply.js';
-import type { Words } from './collection-command.js';
 import type { ReplyList } from './reply-list.js';
 
 /** The id of a stream's entry: its milliseconds in the upper 64 bits, and its sequence number in the lower. */
@@ -105,7 +104,7 @@ export class Stream {
     const entries: Reply[] = [];
     const add = (id: StreamId, fields: Words): void => {
       for (const word of fields) size.addText(word);
-      entries.push([textBytes(streamIdText(id)), size.items.splice(0)]);
+      entries.push([streamIdText(id), size.items.splice(0)]);
     };
     this.each(from, to, add, isReversed);
     return entries;

@@ -1,13 +1,13 @@
 import { CollectionType } from '@memdb/protocol';
-import { syntaxError, wrongArity } from '../arguments.js';
-import { type KeyCommand, keylessCommand } from '../command.js';
+import type { Words } from '../arguments.js';
+import { numberOf, syntaxError, wrongArity } from '../arguments.js';
+import { type Command, command } from '../command.js';
 import { NULL_ARRAY, OK, RedisError } from '../reply.js';
-import { commandsOn, type RunOnTree, type Words } from './collection-command.js';
+import { commandsOn, type RunOnTree } from './collection-command.js';
 import { bulk, ReplyList } from './reply-list.js';
 import { ID_MAX, parseStreamId, SEQUENCE_MAX, Stream, type StreamId, streamIdText } from './stream.js';
-import { numberOf } from './words.js';
 
-const { read, write } = commandsOn(CollectionType.stream);
+const { read, write } = commandsOn('stream', CollectionType.stream);
 
 const ID_TOO_SMALL_ERROR = 'ERR The ID specified in XADD is equal or smaller than the target stream top item';
 
@@ -148,12 +148,18 @@ function parseSetId([word, ...options]: Words): RunOnTree {
 }
 
 const CONSUMER_GROUP_COMMANDS = ['xgroup', 'xreadgroup', 'xack', 'xclaim', 'xautoclaim', 'xpending'].map((name) =>
-  keylessCommand(name, -1, () => {
-    throw new RedisError(`ERR MemDB's streams have no consumer groups, so it lacks ${name.toUpperCase()}; use XREAD`);
+  command({
+    name,
+    arity: -1,
+    flags: ['fast'],
+    group: 'stream',
+    run: () => {
+      throw new RedisError(`ERR MemDB's streams have no consumer groups, so it lacks ${name.toUpperCase()}; use XREAD`);
+    },
   }),
 );
 
-export const STREAM_COMMANDS: readonly KeyCommand[] = [
+export const STREAM_COMMANDS: readonly Command[] = [
   write('xadd', -5, parseAdd),
   write('xtrim', -4, (words) => {
     const options = parseTrimOptions(words, false);

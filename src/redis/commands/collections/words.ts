@@ -1,16 +1,9 @@
-import { textBytes } from '@memdb/protocol';
-import { integerOf, NOT_AN_INTEGER } from '../arguments.js';
+import { numberOf } from '../arguments.js';
 import { RedisError } from '../reply.js';
 
 /** Parsers for the arguments of commands on collections. Each throws RedisError. */
 
-const SHORT_INTEGER_PATTERN = /^(?:0|-?[1-9][0-9]{0,14})$/;
 export const NOT_POSITIVE = 'ERR value is out of range, must be positive';
-
-/** A signed 64-bit integer. Beyond 2^53 it is rounded, which no rank or count notices. */
-export function numberOf(word: string, problem: string = NOT_AN_INTEGER): number {
-  return SHORT_INTEGER_PATTERN.test(word) ? Number(word) : Number(integerOf(textBytes(word), problem));
-}
 
 export function numberAtLeast(least: number, word: string, problem: string): number {
   const number = numberOf(word, problem);

@@ -31,6 +31,7 @@ export interface SimClusterOptions {
   readonly eviction?: 'reject' | 'lru' | 'allkeys-lru';
   readonly compression?: boolean;
   readonly serialOperationsMax?: number;
+  readonly replayStepsMax?: number;
   readonly watchLimits?: WatchLimits | undefined;
   readonly purgePace?: PurgeTiming | undefined;
   /** Every node has a Redis endpoint. It uses promises, so the world must be driven by `play` or `settle`. */
@@ -341,6 +342,7 @@ export class SimCluster {
         inflightMax: 8192,
         requestTimeoutMs: 2000,
         ...(options.serialOperationsMax === undefined ? {} : { serialOperationsMax: options.serialOperationsMax }),
+        ...(options.replayStepsMax === undefined ? {} : { replayStepsMax: options.replayStepsMax }),
         ...(options.watchLimits === undefined ? {} : { watch: options.watchLimits }),
         ...(options.purgePace === undefined ? {} : { purge: options.purgePace }),
       },

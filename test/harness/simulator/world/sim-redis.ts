@@ -2,9 +2,9 @@ import { byteText } from '@memdb/protocol';
 import type { RedisOptions } from '../../../../src/node/options.js';
 import { readLua } from '../../../../src/platform/lua-file.js';
 import { compileLua } from '../../../../src/redis/lua/lua-program.js';
-import type { Lua } from '../../../../src/redis/lua/script.js';
 import { ScriptMachine } from '../../../../src/redis/lua/script-machine.js';
-import { MAIN_THREAD_STEPS_MAX, STEPS_UNLIMITED } from '../../../../src/redis/lua/steps.js';
+import { MAIN_THREAD_STEPS_MAX } from '../../../../src/redis/proposer/executor.js';
+import { type Lua, longCallServer } from '../../../../src/redis/proposer/long-call.js';
 import { TEST_KEYS } from '../../support/test-keys.js';
 import type { SimPorts } from './sim-world.js';
 
@@ -14,10 +14,11 @@ export const SIM_SENTINEL_PORT = 26_379;
 /** A thread never answers a script that has this argument. Running an endless script would stop virtual time. */
 export const ENDLESS = 'endless';
 
-/** Times that a script may take in the thread. The longer ones let other commands change its key meanwhile. */
-const SCRIPT_MS = [0.05, 0.05, 1, 10];
-/** About what a short script needs. */
-const FEW_STEPS = 3000;
+/** Times that a command may take in a thread. The longest are beyond the timeout of a request. */
+const THREAD_MS = [0.05, 0.05, 1, 10];
+const [LONG_THREAD_MS, LONG_THREAD_RARITY] = [2500, 400];
+/** About what a short command or script needs. */
+const FEW_STEPS = 6000;
 
 /** One Lua VM serves the threads of all nodes and worlds, since a script leaves no state in it. */
 let machine: ScriptMachine | undefined;
@@ -43,22 +44,31 @@ export function simRedis(ports: SimPorts, host: string, sentinel: boolean | 'ope
   };
 }
 
-/** The real Lua machine, on virtual time. Half of all attempts have so few steps that they may be abandoned anywhere. */
+/** The real Lua machine and the real code of threads, on virtual time. Some operations have so few steps that they may be abandoned anywhere. */
 export function simLua({ timers, random }: SimPorts): Lua {
   return {
     read: readLua,
     get mainThreadSteps() {
-      return random.uint32() % 2 === 0 ? MAIN_THREAD_STEPS_MAX : random.uint32() % FEW_STEPS;
+      return random.uint32() % 8 === 0 ? random.uint32() % FEW_STEPS : MAIN_THREAD_STEPS_MAX;
     },
     startThread: (events) => {
       let hasEnded = false;
       timers.start(0, () => hasEnded || events.onReady());
+      const serve = longCallServer(() => {
+        machine ??= new ScriptMachine(compileLua(readLua()));
+        return machine;
+      }, events.onQuery);
       return {
         post: (request) => {
-          if (request.call?.arguments.some((word) => byteText(word) === ENDLESS)) return;
-          machine ??= new ScriptMachine(compileLua(readLua()));
-          const result = structuredClone(machine.run(structuredClone(request), events.onQuery, STEPS_UNLIMITED));
-          timers.start(SCRIPT_MS[random.uint32() % SCRIPT_MS.length], () => hasEnded || events.onReply(result));
+          const ms =
+            random.uint32() % LONG_THREAD_RARITY === 0 ? LONG_THREAD_MS : THREAD_MS[random.uint32() % THREAD_MS.length];
+          // The pages may change before they are read, and before the result arrives.
+          timers.start(ms / 2, () => {
+            if (hasEnded) return;
+            if (byteText(request.commands).includes(ENDLESS)) return void events.onQuery({ kind: 'script-begins' });
+            const result = structuredClone(serve(structuredClone(request)));
+            timers.start(ms / 2, () => hasEnded || events.onReply(result));
+          });
         },
         end: () => {
           hasEnded = true;

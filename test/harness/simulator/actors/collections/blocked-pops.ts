@@ -20,7 +20,7 @@ const TIMEOUTS_S = ['0', '0', '0', '0.005', '0.3'];
 const WAKE_MS = 1000;
 
 /**
- * Blocking pops (docs/design/collections.md#blocking-pops). An element reaches at most one waiter, and is lost only
+ * Blocking pops (docs/design/collections.md#blocking-commands). An element reaches at most one waiter, and is lost only
  * with a pop of unknown outcome. No waiter stays asleep beside an element.
  */
 export class BlockedPops extends Incidents {

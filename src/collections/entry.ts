@@ -1,0 +1,98 @@
+import type { PageReader } from './page-reader.js';
+import type { PageWriter } from './page-writer.js';
+import { Tree } from './tree.js';
+import { CHILDLESS_PAGE_PREFIX, type LeafValue, PageBodyBuilder, PageBodyParser, varint } from './tree-node.js';
+
+/** The type of a key that holds a string. Collections have a `CollectionType`. */
+export const STRING_TYPE = 0;
+const NO_TYPE = -1;
+
+/** What one key holds. A write makes a new entry, but may change the tree of the last one in place. */
+export class Entry {
+  readonly type: number;
+  /** A string's value, with one character for each byte. */
+  readonly text: string;
+  /** A collection's tree. Undefined too where only the collection's summary has been read. */
+  readonly tree: Tree | undefined;
+  /** The length of the string, or the bytes of the collection's elements. */
+  readonly bytes: number;
+  /** Unix milliseconds, or 0 for never. */
+  readonly expiresAtMs: number;
+
+  /** In an atomic database: changes with each operation that writes the key. */
+  version = 0;
+  /** In an atomic database: the key's place in the order of creation. */
+  position = 0;
+  /** The `Keys.generation` that has written it; 0 if it was read from the database's tree. */
+  generation = 0;
+  /** False if neither the database's tree nor a checkpoint in progress has a key of this name. */
+  replacesStored = true;
+
+  constructor(type: number, text: string, tree: Tree | undefined, bytes: number, expiresAtMs: number) {
+    this.type = type;
+    this.text = text;
+    this.tree = tree;
+    this.bytes = bytes;
+    this.expiresAtMs = expiresAtMs;
+  }
+
+  static ofString(text: string, expiresAtMs: number): Entry {
+    return new Entry(STRING_TYPE, text, undefined, text.length, expiresAtMs);
+  }
+
+  /** A key is deleted with its last element. */
+  static ofTree(type: number, tree: Tree, expiresAtMs: number): Entry {
+    return tree.count === 0 ? Entry.absent() : new Entry(type, '', tree, tree.bytes, expiresAtMs);
+  }
+
+  static absent(): Entry {
+    return new Entry(NO_TYPE, '', undefined, 0, 0);
+  }
+
+  get exists(): boolean {
+    return this.type !== NO_TYPE;
+  }
+
+  withExpiry(expiresAtMs: number): Entry {
+    return new Entry(this.type, this.text, this.tree, this.bytes, expiresAtMs);
+  }
+}
+
+/** The fields that the tree of an atomic database and its journal have for each entry. Hot path. */
+export function encodeFields({ type, version, expiresAtMs, position }: Entry): string {
+  return varint(type) + varint(version) + varint(expiresAtMs) + varint(position);
+}
+
+/** Reads what `encodeFields` has written. `make` reads the rest, and returns the entry. Hot path. */
+export function decodeFields(body: PageBodyParser, make: (type: number, expiresAtMs: number) => Entry): Entry {
+  const type = body.varint();
+  const version = body.varint();
+  const expiresAtMs = body.varint();
+  const position = body.varint();
+  const entry = make(type, expiresAtMs);
+  entry.version = version;
+  entry.position = position;
+  return entry;
+}
+
+/**
+ * The value for the tree of an atomic database (docs/log-format.md#atomic-databases). A collection is a page with the
+ * top of its own tree, so renaming, copying or deleting it touches no element. The nodes below must be written.
+ */
+export function storeEntry(entry: Entry, writer: PageWriter): LeafValue {
+  const { tree, text, bytes } = entry;
+  if (tree === undefined) return encodeFields(entry) + text;
+  return { name: writer.write(new PageBodyBuilder().text(encodeFields(entry)).node(tree.top).body), length: bytes };
+}
+
+/** Reads what `storeEntry` has returned. Throws if it is malformed. Hot path. */
+export function loadEntry(stored: LeafValue, pages: PageReader): Entry {
+  const body = new PageBodyParser(
+    typeof stored === 'string' ? CHILDLESS_PAGE_PREFIX + stored : pages.body(stored.name),
+  );
+  return decodeFields(body, (type, expiresAtMs) =>
+    type === STRING_TYPE
+      ? Entry.ofString(body.rest(), expiresAtMs)
+      : Entry.ofTree(type, new Tree(pages, body.node()), expiresAtMs),
+  );
+}

@@ -1,0 +1,154 @@
+import { CollectionType } from '@memdb/protocol';
+import { type Collection, encodeRoot, type JournalledCollection } from './collection.js';
+import { JournalPages, sealJournal } from './journal.js';
+import type { Keys } from './keys.js';
+import type { PageWriter } from './page-writer.js';
+import { PageBodyBuilder, TreeNode } from './tree-node.js';
+import { runSlice, type Sliced } from './work.js';
+
+/** When a journal gets its checkpoint, and how fast. */
+export interface Pace {
+  /** A checkpoint begins when a replay of the journal would take this many steps. It ends before that has doubled. */
+  readonly replayStepsMax: number;
+  /** A checkpoint begins too when it would free this many bytes, and as many as the collection has. */
+  readonly garbageBytesMin: number;
+  /** If above 0, a checkpoint is wanted now, and gets this many steps. */
+  readonly wantedSteps: number;
+}
+
+/** A checkpoint is to end when the next journal has grown to this share of its limit. */
+const CHECKPOINT_SHARE = 0.6;
+const NO_ENTRIES = new TreeNode(true, 0);
+
+/** Stores the changes of open keys round by round, and writes their checkpoints (docs/design/journal.md). Hot path. */
+export class Journalling {
+  readonly keys: Keys;
+  /** The steps of a replay of the pages in `#pages`, and their bytes. */
+  replaySteps: number;
+  #journalBytes: number;
+  #base: string;
+  #baseBytes: number;
+  #pages: JournalPages;
+  #checkpoint: Sliced<TreeNode> | undefined;
+  /** While a checkpoint is in progress: the page that stands for the journal before it, and the steps of that. */
+  #sealed = '';
+  #sealedSteps = 0;
+  #checkpointSteps = 0;
+  /** The steps that the last checkpoint has taken for each step of its journal. */
+  #stepsPerReplayStep = 4;
+
+  /** `keys` have replayed their journal, if they have one, in `replaySteps`. */
+  constructor(keys: Keys, replaySteps: number) {
+    const { stored } = keys;
+    const journalled = stored?.top === undefined ? stored : undefined;
+    this.keys = keys;
+    this.#base = journalled?.base ?? '';
+    this.#baseBytes = stored?.bytes ?? 0;
+    this.#pages = new JournalPages(journalled?.levels);
+    this.replaySteps = this.hasJournal ? replaySteps : 0;
+    this.#journalBytes = this.replaySteps / 4;
+    keys.isRecording = true;
+  }
+
+  get hasJournal(): boolean {
+    return this.#checkpoint !== undefined || this.#pages.levels.length !== 0;
+  }
+
+  get isInCheckpoint(): boolean {
+    return this.#checkpoint !== undefined;
+  }
+
+  /** About the bytes of pages that a checkpoint would free. */
+  get garbageBytes(): number {
+    return this.#journalBytes + Math.max(0, this.#baseBytes - this.keys.bytes);
+  }
+
+  /** Writes the records of one round and a slice of the checkpoint, and returns the collection for the round's root. */
+  commit(writer: PageWriter, { replayStepsMax, garbageBytesMin, wantedSteps }: Pace): Collection {
+    const { keys } = this;
+    const { records, replaySteps } = keys;
+    keys.records = '';
+    keys.replaySteps = 0;
+    this.replaySteps += replaySteps;
+    this.#journalBytes += records.length;
+    if (keys.takeCancellation()) this.#cancelCheckpoint();
+    const isDue =
+      wantedSteps > 0 ||
+      this.replaySteps >= replayStepsMax ||
+      this.garbageBytes >= Math.max(garbageBytesMin, keys.bytes);
+    const begins = this.#checkpoint === undefined && isDue && (records !== '' || this.hasJournal);
+    if (begins) {
+      if (records !== '') this.#pages.append(writer, records, '');
+      this.#beginCheckpoint(writer);
+    }
+    const first = writer.pages.length;
+    // A checkpoint that has fallen behind catches up.
+    const haste = 1 + (8 * Math.max(0, this.replaySteps - CHECKPOINT_SHARE * replayStepsMax)) / replayStepsMax;
+    const steps = (haste * this.#stepsPerReplayStep * replaySteps) / CHECKPOINT_SHARE;
+    const top = this.#goOn(Math.min(Math.max(steps, wantedSteps), replayStepsMax / 8));
+    // Until its base is in the root, nothing else refers to what the checkpoint has written.
+    let held = '';
+    if (top === undefined) for (let at = first; at < writer.pages.length; at++) held += writer.pages[at].name;
+    const unwritten = begins ? '' : records;
+    if (unwritten !== '' || held !== '') this.#pages.append(writer, unwritten, held);
+    if (top === undefined) {
+      if (this.#base === '') this.#setBase(writer, keys.stored?.top ?? NO_ENTRIES);
+      return this.#collection;
+    }
+    const isPlain = !this.hasJournal && keys.type !== CollectionType.database;
+    if (!isPlain) this.#setBase(writer, top);
+    const collection = isPlain ? { type: keys.type, bytes: top.size, top } : this.#collection;
+    writer.keepOnlyPagesOf(encodeRoot({ collection, replies: [] }));
+    return collection;
+  }
+
+  get #collection(): JournalledCollection {
+    const { type, bytes, facts } = this.keys;
+    const { levels } = this.#pages;
+    return {
+      type,
+      bytes,
+      top: undefined,
+      base: this.#base,
+      levels: this.#sealed === '' ? [...levels] : [...levels, this.#sealed],
+      facts,
+    };
+  }
+
+  #setBase(writer: PageWriter, top: TreeNode): void {
+    this.#base = writer.write(new PageBodyBuilder().node(top).body);
+    this.#baseBytes = top.size;
+  }
+
+  #beginCheckpoint(writer: PageWriter): void {
+    this.#sealed = sealJournal(writer, this.#pages.levels);
+    this.#sealedSteps = this.replaySteps;
+    this.#pages = new JournalPages();
+    this.replaySteps = 0;
+    this.#journalBytes = 0;
+    this.#checkpointSteps = 0;
+    this.#checkpoint = this.keys.beginCheckpoint(writer);
+  }
+
+  #cancelCheckpoint(): void {
+    if (this.#checkpoint === undefined) return;
+    this.#pages = new JournalPages([...this.#pages.levels, this.#sealed]);
+    this.replaySteps += this.#sealedSteps;
+    this.#sealed = '';
+    this.#checkpoint = undefined;
+  }
+
+  /** Returns the top of the new tree once the checkpoint has ended. */
+  #goOn(steps: number): TreeNode | undefined {
+    if (this.#checkpoint === undefined || steps === 0) return undefined;
+    const { work } = this.keys.pages;
+    const { spent } = work;
+    const step = runSlice(this.#checkpoint, work, steps);
+    this.#checkpointSteps += work.spent - spent;
+    if (!step.done) return undefined;
+    this.#stepsPerReplayStep = Math.max(1, this.#checkpointSteps / Math.max(1, this.#sealedSteps));
+    this.#checkpoint = undefined;
+    this.#sealed = '';
+    return step.value;
+  }
+}

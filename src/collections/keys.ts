@@ -1,0 +1,228 @@
+import type { CollectionSummary } from '../model/page.js';
+import type { Collection, DatabaseFacts, JournalledCollection } from './collection.js';
+import { Entry } from './entry.js';
+import { cutEdit, END_OF_EDITS, putEdit, readJournal } from './journal.js';
+import type { PageReader } from './page-reader.js';
+import type { PageWriter } from './page-writer.js';
+import { nextOwner, Tree, type TreeLog } from './tree.js';
+import type { PageBodyParser, TreeNode } from './tree-node.js';
+import type { Sliced } from './work.js';
+
+/** A write would need a page that does not fit into a segment of the log. */
+export class PageTooLongError extends Error {}
+
+/** The steps in which a new proposer replays a record, an edit of a tree, and a byte of either or of a page. */
+const REPLAY_COSTS = { record: 120, edit: 300, byte: 1 / 4, changedByte: 1 } as const;
+
+/** The edits that one command makes to one tree. */
+class Edits implements TreeLog {
+  count = 0;
+  /** Undefined if no journal is kept. */
+  text: string | undefined;
+  readonly #undo: (() => void)[];
+
+  constructor(undo: (() => void)[], isRecorded: boolean) {
+    this.#undo = undo;
+    this.text = isRecorded ? '' : undefined;
+  }
+
+  onPut(key: string, value: string, rank: number, replaces: boolean, undo: () => void): void {
+    this.count++;
+    this.#undo.push(undo);
+    if (this.text !== undefined) this.text += putEdit(key, value, rank, replaces);
+  }
+
+  onCut(from: number, to: number, undo: () => void): void {
+    this.count++;
+    this.#undo.push(undo);
+    if (this.text !== undefined) this.text += cutEdit(from, to);
+  }
+}
+
+/** How an entry came about, as far as a journal must know. */
+export type Write =
+  | { readonly kind: 'whole' }
+  | { readonly kind: 'expiry' }
+  | { readonly kind: 'copy'; readonly from: string }
+  | { readonly kind: 'edits'; readonly edits: string };
+
+const WHOLE: Write = { kind: 'whole' };
+const EXPIRY: Write = { kind: 'expiry' };
+
+/**
+ * The keys that one serial key stands for, opened at its proposer: that key itself, or all keys of an atomic database
+ * (docs/design/journal.md). Commands change them in place, and `undo` takes changes back. Names and values are text
+ * with one character for each byte. Hot path.
+ */
+export abstract class Keys implements CollectionSummary {
+  readonly pages: PageReader;
+  /** The collection that these keys equal, unless `isChanged`; undefined if there is none. */
+  stored: Collection | undefined;
+  isChanged = false;
+  /** Whether writes add to `records`. */
+  isRecording = false;
+  /** The journal's records since the last round, and the steps that their replay takes. */
+  records = '';
+  replaySteps = 0;
+  /** A write that would need a longer page throws `PageTooLongError`. */
+  pageBytesMax: number = Number.POSITIVE_INFINITY;
+  /** Trees with a lower owner may be part of a root or a checkpoint, and are forked before they are changed. */
+  protected generation: number = nextOwner();
+  protected readonly undoList: (() => void)[] = [];
+
+  constructor(pages: PageReader, stored: Collection | undefined) {
+    this.pages = pages;
+    this.stored = stored;
+  }
+
+  /** The type and size of the serial key's collection, as its root will say. */
+  abstract readonly type: number;
+  abstract readonly bytes: number;
+  abstract readonly facts: DatabaseFacts;
+  /** What the serial key holds now, unless that is a collection: a string, or `Entry.absent()`. */
+  abstract readonly plainEntry: Entry | undefined;
+  abstract readonly expiresAtMs: number;
+  /** Whether the next root must hold the tree itself, since the journal cannot express the changes or gains nothing. */
+  abstract readonly needsNoJournal: boolean;
+  /** An estimate of the memory that this object keeps. */
+  abstract readonly heldBytes: number;
+
+  /** Undefined if the key is absent. */
+  abstract get(name: string): Entry | undefined;
+
+  /** Stores an entry, with an item in `undoList`, and returns the journal's record. `before` is the result of `get`. */
+  protected abstract put(name: string, entry: Entry, before: Entry | undefined, write: Write): string;
+
+  protected abstract replayRecord(records: PageBodyParser): void;
+
+  /**
+   * Freezes the keys as they are, and returns the work that writes them. That ends with the top of the tree, and all
+   * nodes below it are written then. Commands go on between its slices.
+   */
+  abstract beginCheckpoint(writer: PageWriter): Sliced<TreeNode>;
+
+  /** Whether a checkpoint that has begun is no longer wanted. Once true, it is false again. */
+  takeCancellation(): boolean {
+    return false;
+  }
+
+  /** Makes the changes in a journal. */
+  *replay({ levels }: JournalledCollection): Sliced<void> {
+    for (const records of readJournal(this.pages, levels)) {
+      while (!records.isAtEnd) {
+        this.pages.work.spent += REPLAY_COSTS.record;
+        this.replayRecord(records);
+        yield;
+      }
+    }
+  }
+
+  setString(name: string, text: string, expiresAtMs: number): void {
+    this.#write(name, Entry.ofString(text, expiresAtMs), this.get(name), WHOLE, 0);
+  }
+
+  /** Returns whether the key existed. */
+  delete(name: string): boolean {
+    const before = this.get(name);
+    if (before !== undefined) this.remove(name, before);
+    return before !== undefined;
+  }
+
+  protected remove(name: string, before: Entry): void {
+    this.#write(name, Entry.absent(), before, WHOLE, 0);
+  }
+
+  /** The key must exist. */
+  setExpiry(name: string, expiresAtMs: number): void {
+    const before = this.get(name) as Entry;
+    this.#write(name, before.withExpiry(expiresAtMs), before, EXPIRY, this.#stepsToLoad(before));
+  }
+
+  /** `from` must exist. The two keys share the nodes of a tree. */
+  copy(from: string, to: string): void {
+    const source = this.get(from) as Entry;
+    this.#write(
+      to,
+      this.copyOf(source, source.expiresAtMs),
+      this.get(to),
+      { kind: 'copy', from },
+      this.#stepsToLoad(source),
+    );
+  }
+
+  protected copyOf({ type, text, tree, bytes }: Entry, expiresAtMs: number): Entry {
+    if (tree !== undefined && tree.owner > this.generation) tree.freeze();
+    return new Entry(type, text, tree?.fork(), bytes, expiresAtMs);
+  }
+
+  /**
+   * Lets `run` change the tree of a key that is absent or has this type. An absent key has an empty tree. `run` must not
+   * write that key in another way.
+   */
+  edit<Result>(name: string, type: number, run: (tree: Tree) => Result): Result {
+    const before = this.get(name);
+    const tree = this.editableTreeOf(before);
+    const edits = new Edits(this.undoList, this.isRecording);
+    const { changedBytes } = tree;
+    tree.log = edits;
+    tree.longestPageBytes = 0;
+    let result: Result;
+    try {
+      result = run(tree);
+    } finally {
+      tree.log = undefined;
+    }
+    if (edits.count === 0 || (before === undefined && tree.count === 0)) return result;
+    if (tree.longestPageBytes > this.pageBytesMax) throw new PageTooLongError();
+    const steps = edits.count * REPLAY_COSTS.edit + (tree.changedBytes - changedBytes) * REPLAY_COSTS.changedByte;
+    const write: Write = { kind: 'edits', edits: `${edits.text}${END_OF_EDITS}` };
+    const entry = Entry.ofTree(type, tree, before?.expiresAtMs ?? 0);
+    this.#write(name, entry, before, entry.exists ? write : WHOLE, steps + this.#stepsToLoad(before));
+    return result;
+  }
+
+  protected editableTreeOf(entry: Entry | undefined): Tree {
+    const tree = entry?.tree;
+    return tree === undefined ? new Tree(this.pages) : tree.owner > this.generation ? tree : tree.fork();
+  }
+
+  /** A replay reads a key from the tree unless the journal has written it. */
+  #stepsToLoad(entry: Entry | undefined): number {
+    return entry === undefined || entry.generation === this.generation ? 0 : 4 * REPLAY_COSTS.edit;
+  }
+
+  #write(name: string, entry: Entry, before: Entry | undefined, write: Write, steps: number): void {
+    entry.generation = this.generation;
+    this.record(this.put(name, entry, before, write), steps);
+  }
+
+  protected record(record: string, steps: number): void {
+    const { isChanged, records, replaySteps } = this;
+    this.undoList.push(() => {
+      this.isChanged = isChanged;
+      this.records = records;
+      this.replaySteps = replaySteps;
+    });
+    this.isChanged = true;
+    this.replaySteps += steps + REPLAY_COSTS.record + record.length * REPLAY_COSTS.byte;
+    if (this.isRecording) this.records += record;
+  }
+
+  /** A point to which `undo` can return. It differs from an earlier one exactly if something was written since. */
+  get mark(): number {
+    return this.undoList.length;
+  }
+
+  undo(mark: number): void {
+    const { undoList, pages } = this;
+    const { limit } = pages.work;
+    pages.work.limit = Number.POSITIVE_INFINITY;
+    while (undoList.length > mark) (undoList.pop() as () => void)();
+    pages.work.limit = limit;
+  }
+
+  /** Gives up all marks. */
+  keepChanges(): void {
+    if (this.undoList.length !== 0) this.undoList.length = 0;
+  }
+}

@@ -1,0 +1,90 @@
+import { type Collection, type DatabaseFacts, NO_FACTS } from './collection.js';
+import { Entry } from './entry.js';
+import { replayEdits } from './journal.js';
+import { Keys, type Write } from './keys.js';
+import type { PageReader } from './page-reader.js';
+import type { PageWriter } from './page-writer.js';
+import { nextOwner, type Tree } from './tree.js';
+import type { PageBodyParser, TreeNode } from './tree-node.js';
+import type { Sliced } from './work.js';
+
+/** The bytes of memory that a decoded node takes for each byte of its page. */
+const DECODED_BYTES_PER_BYTE = 3;
+
+/** One key of the databases 0 to 15, under whatever name. Its journal has only edits of its tree. */
+export class OneKey extends Keys {
+  readonly facts: DatabaseFacts = NO_FACTS;
+  #entry: Entry;
+  /** Whether the value has been replaced as a whole since it was stored. */
+  #isReplaced = false;
+
+  constructor(pages: PageReader, entry: Entry, stored?: Collection) {
+    super(pages, stored);
+    this.#entry = entry;
+    this.generation = nextOwner();
+  }
+
+  get type(): number {
+    return this.#entry.type;
+  }
+
+  get bytes(): number {
+    return this.#entry.bytes;
+  }
+
+  get plainEntry(): Entry | undefined {
+    return this.#entry.type > 0 ? undefined : this.#entry;
+  }
+
+  get expiresAtMs(): number {
+    return this.#entry.expiresAtMs;
+  }
+
+  /** The expiry lies beside the root, where operations without commands change it too. */
+  set expiresAtMs(ms: number) {
+    if (ms !== this.#entry.expiresAtMs) this.#entry = this.#entry.withExpiry(ms);
+  }
+
+  get needsNoJournal(): boolean {
+    return this.#isReplaced || this.#entry.tree?.top.isLeaf !== false;
+  }
+
+  get heldBytes(): number {
+    return DECODED_BYTES_PER_BYTE * (this.#entry.tree?.changedBytes ?? 0);
+  }
+
+  get(): Entry | undefined {
+    return this.#entry.exists ? this.#entry : undefined;
+  }
+
+  protected put(_name: string, entry: Entry, _before: Entry | undefined, write: Write): string {
+    const last = this.#entry;
+    const isReplaced = this.#isReplaced;
+    this.undoList.push(() => {
+      this.#entry = last;
+      this.#isReplaced = isReplaced;
+    });
+    this.#entry = entry;
+    this.#isReplaced ||= write.kind === 'whole' || !last.exists;
+    return write.kind === 'edits' ? write.edits : '';
+  }
+
+  protected replayRecord(records: PageBodyParser): void {
+    const { type, expiresAtMs } = this.#entry;
+    const tree = this.editableTreeOf(this.#entry);
+    replayEdits(records, tree);
+    this.#entry = Entry.ofTree(type, tree, expiresAtMs);
+  }
+
+  beginCheckpoint(writer: PageWriter): Sliced<TreeNode> {
+    const { top } = this.#entry.tree as Tree;
+    this.generation = nextOwner();
+    this.#isReplaced = false;
+    return writing(writer, top);
+  }
+}
+
+function* writing(writer: PageWriter, top: TreeNode): Sliced<TreeNode> {
+  yield* writer.writingBelow(top);
+  return top;
+}

@@ -1,0 +1,248 @@
+import { CollectionType } from '@memdb/protocol';
+import type { CollectionSummary } from '../model/page.js';
+import type { Span } from '../model/span.js';
+import { AtomicDatabase } from './atomic-database.js';
+import { type Collection, isSameJournal, type JournalledCollection } from './collection.js';
+import type { Entry } from './entry.js';
+import { Journalling } from './journalling.js';
+import type { Keys } from './keys.js';
+import { OneKey } from './one-key.js';
+import { open, opening, writeWhole } from './open.js';
+import type { PageReader } from './page-reader.js';
+import type { PageWriter } from './page-writer.js';
+import { runSlice, type Sliced } from './work.js';
+
+/** The steps of a replay at which a journal gets its checkpoint: about a tenth of a second. */
+export const REPLAY_STEPS_MAX = 24_000_000;
+/** All journals of a node together get their checkpoints at this many times that. */
+const JOURNALS_AT_LIMIT_MAX = 4;
+/** The most collections of the databases 0 to 15 that have a journal at one node. */
+const JOURNALS_MAX = 1024;
+/** A collection gets a journal when it is written again within this time, and a checkpoint when it is not. */
+const BUSY_MS = 1000;
+const JOURNAL_AGE_MS_MAX = 30_000;
+/** After this time without a command, nobody waits for a long slice of a checkpoint. */
+const UNUSED_MS = 100;
+const WRITE_TIME_SLOTS = 4096;
+/** The memory for open keys that the trees have too, for each of those steps, unless `storage.max_memory` is low. */
+const CACHED_BYTES_PER_REPLAY_STEP = 4;
+const SHORT_MEMORY_GARBAGE_BYTES: number = 64 * 1024;
+
+export interface OpenCollectionsOptions {
+  readonly pages: PageReader;
+  readonly nowMs: () => number;
+  readonly mayJournal: () => boolean;
+  readonly replayStepsMax: number;
+}
+
+/** A serial key's content while rounds run commands on it. Hot path. */
+export class OpenCollection implements CollectionSummary {
+  readonly keys: Keys;
+  /** Undefined if each round writes the tree. */
+  readonly journalling: Journalling | undefined;
+  usedMs = 0;
+  writtenMs = 0;
+  /** When the journal got its first record. */
+  journalSinceMs = 0;
+  /** If above 0, the next round begins or continues a checkpoint, with this many steps. */
+  wantedSteps = 0;
+  /** Whether later rounds must open the key anew. */
+  isClosed = false;
+  readonly #options: OpenCollectionsOptions;
+
+  constructor(keys: Keys, journalling: Journalling | undefined, options: OpenCollectionsOptions) {
+    this.keys = keys;
+    this.journalling = journalling;
+    this.#options = options;
+  }
+
+  get type(): number {
+    return this.keys.type;
+  }
+
+  get bytes(): number {
+    return this.keys.bytes;
+  }
+
+  /** Writes the pages of a round, and returns the collection for its root. */
+  commit(writer: PageWriter): Collection {
+    const { keys, journalling, wantedSteps } = this;
+    const { nowMs, mayJournal, replayStepsMax } = this.#options;
+    if (!keys.isChanged && wantedSteps === 0) return keys.stored as Collection;
+    if (keys.isChanged) this.writtenMs = nowMs();
+    if (journalling === undefined || keys.needsNoJournal) keys.stored = writeWhole(keys, writer, mayJournal());
+    else {
+      if (!journalling.hasJournal || journalling.isInCheckpoint) this.journalSinceMs = nowMs();
+      const garbageBytesMin = replayStepsMax / (keys.type === CollectionType.database ? 4 : 64);
+      keys.stored = journalling.commit(writer, { replayStepsMax, garbageBytesMin, wantedSteps });
+    }
+    keys.isChanged = false;
+    this.wantedSteps = 0;
+    this.isClosed = keys.stored.top !== undefined;
+    return keys.stored;
+  }
+}
+
+interface Slot {
+  /** The stored key. */
+  readonly key: Uint8Array;
+  /** Undefined until `replay` has ended. */
+  open: OpenCollection | undefined;
+  replay: { readonly of: JournalledCollection; readonly sliced: Sliced<Keys>; steps: number } | undefined;
+}
+
+export interface OpenRequest {
+  readonly key: Span;
+  readonly hash: number;
+  readonly isWrite: boolean;
+}
+
+/**
+ * The collections with a journal that this node keeps open between its rounds (docs/design/journal.md#the-cache). They
+ * are a cache: one is used only for a root with the very pages that its last round has stored.
+ */
+export class OpenCollections {
+  /** About the memory of all. `sweep` updates it. */
+  heldBytes = 0;
+  readonly #options: OpenCollectionsOptions;
+  /** By the hash of the key. */
+  readonly #slots: Map<number, Slot> = new Map();
+  readonly #writtenHashes: Uint32Array = new Uint32Array(WRITE_TIME_SLOTS);
+  readonly #writtenMs: Float64Array = new Float64Array(WRITE_TIME_SLOTS);
+  #cachedBytesMaxOfEach: number;
+
+  constructor(options: OpenCollectionsOptions) {
+    this.#options = options;
+    this.#cachedBytesMaxOfEach = CACHED_BYTES_PER_REPLAY_STEP * options.replayStepsMax;
+  }
+
+  get count(): number {
+    return this.#slots.size;
+  }
+
+  /** Opens a key of the databases 0 to 15 that holds a string, or nothing. Hot path. */
+  openString(entry: Entry): OpenCollection {
+    return new OpenCollection(new OneKey(this.#options.pages, entry), undefined, this.#options);
+  }
+
+  openEmptyDatabase(request: OpenRequest): OpenCollection {
+    const keys = new AtomicDatabase(this.#options.pages);
+    return this.#options.mayJournal()
+      ? this.#keep(request, keys, 0)
+      : new OpenCollection(keys, undefined, this.#options);
+  }
+
+  /** Returns undefined if its journal takes more than `steps` to replay; the next call goes on there. Hot path. */
+  open(request: OpenRequest, collection: Collection, steps: number): OpenCollection | undefined {
+    if (collection.top === undefined) return this.#openJournalled(request, collection, steps);
+    const { pages, mayJournal } = this.#options;
+    const keys = open(collection, pages);
+    const isWorthJournal =
+      collection.type === CollectionType.database ||
+      (request.isWrite && !keys.needsNoJournal && this.#isWrittenAgain(request.hash) && this.count < JOURNALS_MAX);
+    return isWorthJournal && mayJournal()
+      ? this.#keep(request, keys, 0)
+      : new OpenCollection(keys, undefined, this.#options);
+  }
+
+  #isWrittenAgain(hash: number): boolean {
+    const at = hash % WRITE_TIME_SLOTS;
+    const nowMs = this.#options.nowMs();
+    const isAgain = this.#writtenHashes[at] === hash && nowMs - this.#writtenMs[at] < BUSY_MS;
+    this.#writtenHashes[at] = hash;
+    this.#writtenMs[at] = nowMs;
+    return isAgain;
+  }
+
+  #openJournalled(request: OpenRequest, collection: JournalledCollection, steps: number): OpenCollection | undefined {
+    const { pages } = this.#options;
+    const slot = this.#slots.get(request.hash);
+    if (slot?.open !== undefined && isCurrent(slot.open, collection)) return slot.open;
+    const goesOn = slot?.replay !== undefined && isSameJournal(slot.replay.of, collection);
+    const replay = (goesOn && slot.replay) || { of: collection, sliced: opening(collection, pages), steps: 0 };
+    const { spent } = pages.work;
+    // If the replay throws, it is not continued.
+    this.#slots.delete(request.hash);
+    const step = runSlice(replay.sliced, pages.work, steps);
+    replay.steps += pages.work.spent - spent;
+    if (step.done) return this.#keep(request, step.value, replay.steps);
+    this.#slots.set(request.hash, { key: request.key.copy(), open: undefined, replay });
+    return undefined;
+  }
+
+  #keep({ key, hash }: OpenRequest, keys: Keys, replaySteps: number): OpenCollection {
+    const open = new OpenCollection(keys, new Journalling(keys, replaySteps), this.#options);
+    open.writtenMs = open.journalSinceMs = this.#options.nowMs();
+    this.#slots.set(hash, { key: key.copy(), open, replay: undefined });
+    return open;
+  }
+
+  /** The open keys of a collection, if they are here already. */
+  peek(hash: number, collection: Collection | undefined): OpenCollection | undefined {
+    const open = this.#slots.get(hash)?.open;
+    return open !== undefined && collection?.top === undefined && collection && isCurrent(open, collection)
+      ? open
+      : undefined;
+  }
+
+  /** Call after each operation, when nothing can be undone any more. Hot path. */
+  onUsed(open: OpenCollection, steps: number): void {
+    open.usedMs = this.#options.nowMs();
+    // A key is opened in no fewer steps.
+    if (open.keys instanceof AtomicDatabase) open.keys.trim(this.#cachedBytesMaxOfEach, 16 + steps / 50);
+  }
+
+  /**
+   * Closes what `isProposer` denies, and calls `startRound` for each key whose checkpoint should begin or go on.
+   * `memoryBytesMax` is 0 for no limit.
+   */
+  sweep(
+    memory: { readonly memoryBytesMax: number; readonly isShort: boolean },
+    isProposer: (key: Uint8Array, hash: number) => boolean,
+    startRound: (key: Uint8Array, hash: number) => void,
+  ): void {
+    const { replayStepsMax } = this.#options;
+    let [heldBytes, replaySteps, databases] = [0, 0, 0];
+    for (const [hash, { key, open }] of this.#slots) {
+      if (open?.isClosed || open?.keys.isChanged || !isProposer(key, hash)) this.#slots.delete(hash);
+      else if (open !== undefined) {
+        heldBytes += open.keys.heldBytes;
+        replaySteps += open.journalling?.replaySteps ?? 0;
+        if (open.keys instanceof AtomicDatabase) databases++;
+      }
+    }
+    this.heldBytes = heldBytes;
+    const cachedBytesMax = Math.min(
+      CACHED_BYTES_PER_REPLAY_STEP * replayStepsMax,
+      memory.memoryBytesMax / 16 || Infinity,
+    );
+    this.#cachedBytesMaxOfEach = cachedBytesMax / Math.max(1, databases);
+    const fairSteps = replaySteps > JOURNALS_AT_LIMIT_MAX * replayStepsMax ? replaySteps / this.count : Infinity;
+    const nowMs = this.#options.nowMs();
+    for (const [hash, { key, open }] of this.#slots) {
+      if (open?.journalling === undefined) continue;
+      const { journalling, keys } = open;
+      const isUnused = nowMs - open.usedMs > UNUSED_MS;
+      if (keys instanceof AtomicDatabase) {
+        const isForgotten = nowMs - open.usedMs > JOURNAL_AGE_MS_MAX;
+        keys.trim(isForgotten ? 0 : this.#cachedBytesMaxOfEach, isUnused ? 4096 : 256);
+      } else if (!journalling.hasJournal && nowMs - open.usedMs > BUSY_MS) this.#slots.delete(hash);
+      const isWanted =
+        journalling.isInCheckpoint ||
+        nowMs - open.writtenMs > BUSY_MS ||
+        nowMs - open.journalSinceMs > JOURNAL_AGE_MS_MAX ||
+        journalling.replaySteps >= fairSteps ||
+        (memory.isShort && journalling.garbageBytes > SHORT_MEMORY_GARBAGE_BYTES);
+      if (!isWanted || !journalling.hasJournal) continue;
+      open.wantedSteps = replayStepsMax / (isUnused || memory.isShort ? 8 : 256);
+      startRound(key, hash);
+    }
+  }
+}
+
+function isCurrent({ keys, isClosed }: OpenCollection, collection: JournalledCollection): boolean {
+  const { stored, isChanged } = keys;
+  return (
+    !isClosed && !isChanged && stored !== undefined && stored.top === undefined && isSameJournal(stored, collection)
+  );
+}

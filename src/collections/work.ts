@@ -1,0 +1,70 @@
+/**
+ * Work is counted in steps of about 5 ns, so that the same command is stopped at the same point on every machine
+ * (docs/design/commands.md#long-commands).
+ */
+export const WORK_COSTS = {
+  copiedByte: (1 / 8) as number,
+  /** Finding a key of a database. */
+  key: 60,
+  /** Finding an entry of a tree, or passing one in a range. */
+  lookup: 120,
+  visit: 50,
+  edit: 400,
+  decodedPage: 1200,
+  writtenPage: 1200,
+} as const;
+
+/** Thrown when a command has used up the steps that it may take in the main thread. */
+export const TOO_LONG: Error = new Error('this is too long for the main thread');
+
+/** The steps that a thread has taken on collections. Hot path. */
+export class Work {
+  spent = 0;
+  limit: number = Number.POSITIVE_INFINITY;
+
+  /** Throws `TOO_LONG` beyond the limit. Call it only where nothing is half changed. */
+  spend(steps: number): void {
+    this.spent += steps;
+    if (this.spent > this.limit) throw TOO_LONG;
+  }
+}
+
+/** Work that yields wherever it may pause. */
+export type Sliced<Result> = Generator<void, Result, void>;
+
+export function runToEnd<Result>(sliced: Sliced<Result>): Result {
+  for (;;) {
+    const step = sliced.next();
+    if (step.done) return step.value;
+  }
+}
+
+/** Goes on for about `steps`. Returns the last step, which says whether the work has ended. */
+export function runSlice<Result>(sliced: Sliced<Result>, work: Work, steps: number): IteratorResult<void, Result> {
+  const end = work.spent + steps;
+  let step = sliced.next();
+  while (!step.done && work.spent < end) step = sliced.next();
+  return step;
+}
+
+const SORTED_AT_ONCE = 128;
+const COMPARISON_COST = 20;
+
+/** Sorts in slices. */
+export function* sorted(texts: readonly string[], work: Work): Sliced<string[]> {
+  if (texts.length <= SORTED_AT_ONCE) {
+    work.spent += texts.length * Math.log2(SORTED_AT_ONCE) * COMPARISON_COST;
+    return texts.toSorted();
+  }
+  const left = yield* sorted(texts.slice(0, texts.length >>> 1), work);
+  const right = yield* sorted(texts.slice(texts.length >>> 1), work);
+  const merged = new Array<string>(texts.length);
+  for (let at = 0, one = 0, other = 0; at < merged.length; at++) {
+    const takesLeft = other === right.length || (one < left.length && left[one] <= right[other]);
+    merged[at] = takesLeft ? left[one++] : right[other++];
+    if (at % SORTED_AT_ONCE !== 0) continue;
+    work.spent += SORTED_AT_ONCE * COMPARISON_COST;
+    yield;
+  }
+  return merged;
+}

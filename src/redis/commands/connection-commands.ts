@@ -1,0 +1,50 @@
+import { FORMAT_WHOLE_REDIS } from '../../model/cluster-format.js';
+import { atomicOf } from './all-keys.js';
+import { ALL_ARGUMENTS, type Command, command, commandsOf } from './command.js';
+import type { Group } from './command-facts.js';
+
+/** The commands about a connection itself. `CommandRunner` implements them. */
+
+function connectionCommands(group: Group, arities: Readonly<Record<string, number>>): Command[] {
+  return Object.entries(arities).map(([name, arity]) => command({ name, arity, flags: ['noscript', 'fast'], group }));
+}
+
+/** `memdb.versions key…`: the version of each key of an atomic database. WATCH reads them, and EXEC compares. */
+const versions: Command['run'] = (keys, names) => {
+  const database = atomicOf(keys);
+  const draw = (): number => keys.randomBelow(2 ** 24) * 2 ** 24 + keys.randomBelow(2 ** 24);
+  return names.map((name) => database.versionToWatch(name, keys.format < FORMAT_WHOLE_REDIS ? undefined : draw));
+};
+
+export const CONNECTION_COMMANDS: readonly Command[] = [
+  ...connectionCommands('connection', {
+    auth: -2,
+    hello: -1,
+    quit: -1,
+    reset: 1,
+    select: 2,
+    client: -2,
+    readonly: 1,
+    readwrite: 1,
+  }),
+  ...connectionCommands('server', { slowlog: -2 }),
+  ...connectionCommands('transaction', { multi: 1, exec: 1, discard: 1 }),
+  command({
+    name: 'watch',
+    arity: -2,
+    flags: ['noscript', 'fast'],
+    group: 'transaction',
+    usedKeys: (read) => ({ read }),
+  }),
+  ...connectionCommands('transaction', { unwatch: 1 }),
+  ...connectionCommands('pubsub', {
+    subscribe: -2,
+    psubscribe: -2,
+    ssubscribe: -2,
+    unsubscribe: -1,
+    punsubscribe: -1,
+    sunsubscribe: -1,
+    pubsub: -2,
+  }),
+  commandsOf('internal').read('memdb.versions', -2, versions, { keys: ALL_ARGUMENTS }),
+];

@@ -1,0 +1,231 @@
+import { MemDbError, type Message, textBytes, VALUE_BYTES_HARD_MAX } from '@memdb/protocol';
+import { Entry } from '../../collections/entry.js';
+import { OneKey } from '../../collections/one-key.js';
+import { NO_PAGES, PageReader } from '../../collections/page-reader.js';
+import { TOO_LONG } from '../../collections/work.js';
+import type { KeyContent } from '../../model/apply-change.js';
+import { FORMAT_WHOLE_REDIS } from '../../model/cluster-format.js';
+import { isAtomicDatabase } from '../../model/database-prefix.js';
+import { latin1Of } from '../../model/page.js';
+import type { Words } from '../commands/arguments.js';
+import type { Call, Command, PlainNeed } from '../commands/command.js';
+import { keysOf } from '../commands/command-facts.js';
+import type { Door, Executed } from '../commands/door.js';
+import { KeySpace, NEEDS_PROPOSER } from '../commands/key-space.js';
+import { KeyConcurrencyLimiter } from '../commands/key-window.js';
+import { isError, type Reply } from '../commands/reply.js';
+import type { Script } from '../commands/scripts.js';
+import { runByCompareAndSet, takesCompareAndSet } from '../old-format/compare-and-set.js';
+import { SCRIPT_WRITES_ERROR } from '../proposer/run-step.js';
+
+/** **Commands on one key are a plain read or write, or go whole to the key's proposer** (docs/design/commands.md). */
+
+export interface KeyPlan {
+  /** Whether it takes several operations in turn. */
+  readonly hasSteps: boolean;
+  /** Resolves with a reply for each command; with none if the guard does not hold. */
+  readonly run: () => Promise<readonly Reply[]>;
+}
+
+/** The steps after which the commands that follow a plain write go to the proposer instead. */
+const PLAIN_STEPS_MAX = 1_000_000;
+const NO_COLLECTIONS = new PageReader(NO_PAGES);
+
+/** Plans commands that run in one step. `guard` is a `memdb.unchanged` that must hold. Throws RedisError. */
+export function planOnKey(key: string, calls: readonly Call[], door: Door, guard: Words | undefined): KeyPlan {
+  const need = guard === undefined ? plainNeedOf(calls, door) : undefined;
+  if (need === undefined) return planAtProposer(key, calls, door, guard);
+  if (need !== 'nothing') {
+    const hasSteps = calls.some(({ command }) => command.isWrite);
+    return { hasSteps, run: () => readAndRun(key, calls, need, door) };
+  }
+  // The first command replaces whatever the key holds.
+  const ran = tryToRun(calls, Entry.ofString('', 0), door);
+  return ran === undefined
+    ? planAtProposer(key, calls, door, guard)
+    : { hasSteps: false, run: () => write(key, ran, door) };
+}
+
+/** Whether a command's plan is, for all arguments, one operation at the proposer of its first. Hot path. */
+export function goesWhole({ hasOneKey, usesKeys, plain, steps, wait }: Command, format: number): boolean {
+  return (
+    hasOneKey &&
+    usesKeys &&
+    plain === undefined &&
+    steps === undefined &&
+    wait === undefined &&
+    format >= FORMAT_WHOLE_REDIS
+  );
+}
+
+/** What commands need of their key if they make a quorum read or write; undefined if they do not. */
+export function plainNeedOf(calls: readonly Call[], { selected, nowMs }: Door): PlainNeed | undefined {
+  if (isAtomicDatabase(selected)) return undefined;
+  const first = calls[0].command.plain?.(calls[0].given, nowMs);
+  if (calls.length === 1 || first === undefined) return first;
+  if (first === 'nothing') return calls.some(({ command }) => command.script !== undefined) ? undefined : first;
+  const onlyRead = calls.every(({ command, given }) => !command.isWrite && command.plain?.(given, nowMs) !== undefined);
+  return onlyRead ? 'value' : undefined;
+}
+
+interface PlainRun {
+  readonly replies: readonly Reply[];
+  readonly keys: OneKey;
+  readonly isExpiryAbsolute: boolean;
+}
+
+function runPlainly(calls: readonly Call[], entry: Entry, door: Door): PlainRun {
+  const keys = new OneKey(NO_COLLECTIONS, entry);
+  const { selected: database, format, nowMs, local } = door;
+  const space = new KeySpace(
+    keys,
+    { database, format, nowMs, valueBytesMax: VALUE_BYTES_HARD_MAX, isReadOnly: false },
+    local,
+    false,
+  );
+  const replies = calls.map(({ command, given }) => space.call(command, given));
+  return { replies, keys, isExpiryAbsolute: space.isExpiryAbsolute };
+}
+
+/** Undefined if the commands need a collection, or are long. */
+function tryToRun(calls: readonly Call[], entry: Entry, door: Door): PlainRun | undefined {
+  const { work } = NO_COLLECTIONS;
+  if (calls.length > 1) work.limit = work.spent + PLAIN_STEPS_MAX;
+  try {
+    return runPlainly(calls, entry, door);
+  } catch (error) {
+    if (error === NEEDS_PROPOSER || error === TOO_LONG) return undefined;
+    throw error;
+  } finally {
+    work.limit = Number.POSITIVE_INFINITY;
+  }
+}
+
+async function write(
+  key: string,
+  { replies, keys, isExpiryAbsolute }: PlainRun,
+  { database }: Door,
+): Promise<readonly Reply[]> {
+  const entry = keys.get();
+  if (!keys.isChanged) return replies;
+  if (entry === undefined) await database.delete(key);
+  else await database.set(key, textBytes(entry.text), entry.expiresAtMs, isExpiryAbsolute);
+  return replies;
+}
+
+function entryOf({ value, collection, expiresAtMs }: KeyContent): Entry {
+  if (value === undefined) return Entry.absent();
+  if (collection !== undefined) return new Entry(collection.type, '', undefined, collection.bytes, expiresAtMs);
+  return Entry.ofString(latin1Of(value, 0, value.length), expiresAtMs);
+}
+
+/** Reads a key from a quorum, runs commands on it, and writes what they have changed, whatever has happened meanwhile. */
+export async function readAndRun(
+  key: string,
+  calls: readonly Call[],
+  need: PlainNeed,
+  door: Door,
+): Promise<readonly Reply[]> {
+  const isLookup = calls.every(({ command }) => !command.isWrite);
+  const mayBeStale = isLookup && door.mayBeStale;
+  let entry: Entry;
+  if (need === 'value') entry = entryOf(await door.database.get(key, mayBeStale));
+  else entry = (await door.database.has(key, mayBeStale)) ? Entry.ofString('', 0) : Entry.absent();
+  if (isLookup) door.onLookup(entry.exists);
+  return write(key, runPlainly(calls, entry, door), door);
+}
+
+function planAtProposer(key: string, calls: readonly Call[], door: Door, guard: Words | undefined): KeyPlan {
+  const { database, format, selected } = door;
+  const scripts = calls.map(({ command, given }) => command.script?.(given, door.local.scripts));
+  const commands = withSources(calls, scripts);
+  // No replies mean that the guard does not hold, so there must be a command.
+  if (guard !== undefined) commands.splice(0, 0, guard, ...(calls.length === 0 ? [['ping']] : []));
+  const isWrite = calls.some(({ command }) => command.isWrite || command.script !== undefined);
+  const finish = (executed: Executed): Promise<readonly Reply[]> | readonly Reply[] => publishMessages(executed, door);
+  if (format < FORMAT_WHOLE_REDIS && takesCompareAndSet(calls, door))
+    return { hasSteps: true, run: () => runByCompareAndSet(key, commands, isWrite, door).then(finish) };
+  const [script] = scripts;
+  if (format < FORMAT_WHOLE_REDIS || isAtomicDatabase(selected) || commands.length > 1 || script?.hasWritten !== false)
+    return { hasSteps: false, run: () => database.execute(key, commands, isWrite).then(finish) };
+  // A script that only reads must not make its key serial.
+  const run = async (): Promise<readonly Reply[]> => {
+    const read = await database.execute(key, commands, false);
+    if (!isError(read.replies[0], SCRIPT_WRITES_ERROR)) return finish(read);
+    script.hasWritten = true;
+    return finish(await database.execute(key, commands, true));
+  };
+  return { hasSteps: true, run };
+}
+
+/** The proposer may not have a script, so it gets the source with the first call. A transaction may make a thousand. */
+function withSources(calls: readonly Call[], scripts: readonly (Script | undefined)[]): Words[] {
+  const sent = new Set<Script>();
+  return calls.map(({ command, given }, at) => {
+    const script = scripts[at];
+    if (script === undefined) return [command.name, ...given];
+    const isKnown = sent.has(script);
+    sent.add(script);
+    const name = `${isKnown ? 'evalsha' : 'eval'}${command.flags.includes('readonly') ? '_ro' : ''}`;
+    return [name, isKnown ? script.sha : script.source, ...given.slice(1)];
+  });
+}
+
+/** Runs a command that has no key, such as PING, or a script without one. */
+export function runWithoutKey({ command, given }: Call, door: Door): Reply | Promise<Reply> {
+  const script = command.script?.(given, door.local.scripts);
+  if (script === undefined) return runPlainly([{ command, given }], Entry.absent(), door).replies[0];
+  const running = door.local.runHere(withSources([{ command, given }], [script]), undefined, door);
+  return running.then(async (executed) => (await publishMessages(executed as Executed, door))[0]);
+}
+
+/** Runs the parts of a command or transaction, those of each key in one step. Resolves with their replies in order. */
+export async function runOnEachKey(
+  parts: readonly Call[],
+  door: Door,
+  runOnKey = (key: string, calls: readonly Call[]): Promise<readonly Reply[]> =>
+    planOnKey(key, calls, door, undefined).run(),
+): Promise<Reply[]> {
+  const replies = new Array<Reply>(parts.length);
+  await (door.keyLimiter ?? new KeyConcurrencyLimiter()).map([...indexesByKey(parts, door)], async ([key, indexes]) => {
+    const ofKey = await runOnKey(
+      key,
+      indexes.map((at) => parts[at]),
+    );
+    for (const [index, at] of indexes.entries()) {
+      replies[at] = ofKey[index];
+      door.onPartReply(ofKey[index]);
+    }
+  });
+  return replies;
+}
+
+/** For each key the indexes of the parts that use it. Each part has one key. */
+export function indexesByKey(parts: readonly Call[], { selected }: Door): Map<string, number[]> {
+  const groups = new Map<string, number[]>();
+  for (const [at, { command, given }] of parts.entries()) {
+    const [key] = keysOf(command, given, selected);
+    if (groups.get(key)?.push(at) === undefined) groups.set(key, [at]);
+  }
+  return groups;
+}
+
+/** Sends the messages of scripts whose writes are committed. If one is refused, the error says so. */
+function publishMessages({ replies, messages }: Executed, door: Door): readonly Reply[] | Promise<readonly Reply[]> {
+  return messages.length === 0 ? replies : publishInOrder(messages, door).then(() => replies);
+}
+
+async function publishInOrder(
+  messages: readonly Message[],
+  { database, afterEarlierCommands }: Pick<Door, 'database' | 'afterEarlierCommands'>,
+): Promise<void> {
+  // A message must not announce a write that its subscribers cannot read yet.
+  await afterEarlierCommands();
+  try {
+    for (const message of messages) await database.publish(message);
+  } catch (error) {
+    if (!(error instanceof MemDbError)) throw error;
+    const text = `the script has run, but not all of its messages were sent: ${error.message}`;
+    throw new MemDbError(error.code, text, { outcome: 'unknown', retryable: false, cause: error });
+  }
+}

@@ -1,0 +1,64 @@
+import { isAtomicDatabase } from '../../model/database-prefix.js';
+import type { Arguments } from '../commands/arguments.js';
+import type { Call, Command, Split } from '../commands/command.js';
+import { checkFormat, keysOf, severalKeysError } from '../commands/command-facts.js';
+import { ROOT_KEY } from '../commands/database-prefix.js';
+import type { Door } from '../commands/door.js';
+import { KEYS_IN_FLIGHT_MAX } from '../commands/key-window.js';
+import { decodedReply, RedisError, type Reply } from '../commands/reply.js';
+import { tryOrWait } from './blocking.js';
+import { planOnKey, runOnEachKey, runWithoutKey } from './key-plans.js';
+import type { Route } from './order.js';
+
+/**
+ * The way of a command from a door (docs/design/commands.md#the-way). Its arity and the rights to it have been checked.
+ * Throws RedisError.
+ */
+export function routeOf(command: Command, given: Arguments, door: Door): Route {
+  const { serve, steps, order } = command;
+  const isAtomic = isAtomicDatabase(door.selected);
+  const call = { command, given };
+  checkFormat(command, door.format);
+  if (serve !== undefined) return { keys: [], order, start: () => serve(given, door), writesSeveral: command.isWrite };
+  if (steps !== undefined && !isAtomic)
+    return { keys: [], order: 'alone', start: () => steps(given, door), writesSeveral: command.isWrite };
+  const keys = keysOfCall(call, door);
+  const wait = command.wait?.(given);
+  if (wait !== undefined && (wait.timeoutMs !== undefined || keys.length > 1)) {
+    if (keys.length > new Set(wait.keys).size) throw severalKeysError();
+    return { keys: [], order: 'alone', start: () => tryOrWait(wait, door) };
+  }
+  if (keys.length === 0) return { keys, order: undefined, start: () => runWithoutKey(call, door) };
+  if (keys.length === 1) {
+    const plan = planOnKey(keys[0], [call], door, undefined);
+    return { keys, order: plan.hasSteps ? 'hold' : undefined, start: () => plan.run().then(onlyReply) };
+  }
+  const { parts, join } = splitOf(call);
+  const start = async (): Promise<Reply> => {
+    // Request deadlines count from the start of the event loop turn, and parsing this command may have taken long.
+    if (keys.length > KEYS_IN_FLIGHT_MAX) await door.database.pause();
+    return join((await runOnEachKey(parts, door)).map(decodedReply));
+  };
+  const writesSeveral = command.isWrite;
+  return { keys, order: keys.length > KEYS_IN_FLIGHT_MAX ? 'alone' : 'hold', start, writesSeveral };
+}
+
+const onlyReply = (replies: readonly Reply[]): Reply => replies[0];
+
+/** The different keys to which a command goes. To a door an atomic database is one key. Throws RedisError. */
+export function keysOfCall({ command, given }: Call, { selected }: Door): Arguments {
+  if (!command.usesKeys) return [];
+  if (isAtomicDatabase(selected)) return [ROOT_KEY];
+  const keys = keysOf(command, given, selected);
+  return keys.length < 2 ? keys : [...new Set(keys)];
+}
+
+/** Throws RedisError if the command cannot work on each of its keys by itself. */
+export function splitOf({ command, given }: Call): Split {
+  if (command.split === undefined) throw severalKeysError();
+  return command.split(given, command);
+}
+
+export function isCrossSlot(error: unknown): boolean {
+  return error instanceof RedisError && error.message.startsWith('CROSSSLOT');
+}

@@ -1,0 +1,140 @@
+import { MemDbError } from '@memdb/protocol';
+import { isAtomicDatabase } from '../../model/database-prefix.js';
+import type { Words } from '../commands/arguments.js';
+import { type Call, isAboutConnection } from '../commands/command.js';
+import { crossSlotError } from '../commands/command-facts.js';
+import type { Door } from '../commands/door.js';
+import { KEYS_IN_FLIGHT_MAX } from '../commands/key-window.js';
+import { decodedReply, NULL_ARRAY, OK, RedisError, type Reply } from '../commands/reply.js';
+import { REPLY_BYTES_MAX, replyValueBytes } from '../commands/reply-size.js';
+import { indexesByKey, plainNeedOf, planOnKey, readAndRun, runOnEachKey, runWithoutKey } from './key-plans.js';
+import type { Route } from './order.js';
+import { isCrossSlot, keysOfCall, splitOf } from './route.js';
+
+/** What WATCH has read. In an atomic database `key` is the root key. */
+export interface Watch {
+  readonly key: string;
+  readonly hasFailed: boolean;
+  /** Resolves with the `memdb.unchanged` for EXEC, or with undefined if WATCH has failed. */
+  readonly guard: Promise<Words | undefined>;
+}
+
+export function transactionError(): RedisError {
+  return crossSlotError(
+    'Commands that read, compare or use a collection work on one key in a transaction; several keys may be set, deleted and checked for existence',
+  );
+}
+
+/** One command of a transaction: its parts with one key each, and how its reply comes about after the commit. */
+interface Queued {
+  readonly parts: readonly Call[];
+  readonly replyOf: (replies: readonly Reply[]) => Reply | Promise<Reply>;
+}
+
+/**
+ * The way of the commands between MULTI and EXEC. Those that read or compare must all use one key, which changes
+ * atomically. Plain writes, DEL and EXISTS may use several keys: each key gets one write, other clients may see some keys
+ * written before the rest, and DEL and EXISTS count what was there just before. Commands without a key, such as PUBLISH,
+ * run after the commit. Throws RedisError.
+ */
+export function routeOfTransaction(calls: readonly Call[], watch: Watch | undefined, shared: Door): Route {
+  if (watch?.hasFailed) return { keys: [], order: undefined, start: () => NULL_ARRAY };
+  const door = { ...shared, mayBeStale: false, onLookup: () => {} };
+  const keys = new Set(watch === undefined ? [] : [watch.key]);
+  const queued = calls.map((call) => queuedOf(call, keys, door));
+  const parts = queued.flatMap((one) => one.parts);
+  if (keys.size > 1 && watch !== undefined) throw transactionError();
+  const commit = keys.size > 1 ? planOnSeveralKeys(parts, door) : planOnOneKey([...keys], parts, watch, door);
+  const start = async (): Promise<Reply> => {
+    const committed = await commit.run();
+    if (committed === undefined) return NULL_ARRAY;
+    const replies: Reply[] = [];
+    let at = 0;
+    for (const { parts, replyOf } of queued) {
+      const reply = afterCommit(() => replyOf(committed.slice(at, at + parts.length)));
+      replies.push(reply instanceof Promise ? await reply : reply);
+      at += parts.length;
+    }
+    if (replyValueBytes(replies) <= REPLY_BYTES_MAX) return replies;
+    return new RedisError(
+      `ERR the transaction was run, but its replies exceed ${REPLY_BYTES_MAX / 2 ** 20} MiB and are left out`,
+    );
+  };
+  const waits = calls.some(({ command }) => command.order !== undefined && !command.usesKeys);
+  const writesSeveral = keys.size > 1 && parts.some(({ command }) => command.isWrite);
+  return { keys: [...keys], order: waits ? 'after' : commit.hasSteps ? 'hold' : undefined, start, writesSeveral };
+}
+
+/** Invalid arguments become that command's reply, and the others still run. Adds the command's keys to `keys`. */
+function queuedOf(call: Call, keys: Set<string>, door: Door): Queued {
+  const { command, given } = call;
+  // UNWATCH, and SELECT of the same database.
+  if (isAboutConnection(command)) return { parts: [], replyOf: () => OK };
+  try {
+    const own = keysOfCall(call, door);
+    if (own.length === 0)
+      return { parts: [], replyOf: () => command.serve?.(given, door) ?? runWithoutKey(call, door) };
+    command.script?.(given, door.local.scripts);
+    if (!isAtomicDatabase(door.selected)) command.plain?.(given, door.nowMs);
+    const split = own.length === 1 ? undefined : splitOf(call);
+    for (const key of own) keys.add(key);
+    if (split === undefined) return { parts: [call], replyOf: ([reply]) => reply };
+    return { parts: split.parts, replyOf: (replies) => split.join(replies.map(decodedReply)) };
+  } catch (error) {
+    // The other commands count on one that would have worked in Redis.
+    if (!(error instanceof RedisError) || isCrossSlot(error)) throw error;
+    return { parts: [], replyOf: () => error };
+  }
+}
+
+/** A failure after the commit is the reply of its command. As the reply to EXEC it would say that nothing was done. */
+function afterCommit(replyOf: () => Reply | Promise<Reply>): Reply | Promise<Reply> {
+  const failure = (error: unknown): Reply => {
+    if (error instanceof MemDbError) return new RedisError(`ERR ${error.message}`);
+    if (error instanceof RedisError) return error;
+    throw error;
+  };
+  try {
+    const reply = replyOf();
+    return reply instanceof Promise ? reply.catch(failure) : reply;
+  } catch (error) {
+    return failure(error);
+  }
+}
+
+interface Commit {
+  readonly hasSteps: boolean;
+  /** Resolves with the reply of each part; with undefined if a watched key has changed. */
+  readonly run: () => Promise<readonly Reply[] | undefined>;
+}
+
+function planOnOneKey([key]: readonly string[], parts: readonly Call[], watch: Watch | undefined, door: Door): Commit {
+  if (key === undefined) return { hasSteps: false, run: async () => [] };
+  if (watch === undefined && parts.length <= KEYS_IN_FLIGHT_MAX) return planOnKey(key, parts, door, undefined);
+  const run = async (): Promise<readonly Reply[] | undefined> => {
+    // Request deadlines count from the start of the event loop turn, and parsing a long transaction may take long.
+    if (parts.length > KEYS_IN_FLIGHT_MAX) await door.database.pause();
+    const guard = await watch?.guard;
+    // If WATCH has failed, the client already has its error. The key may have changed.
+    if (watch !== undefined && guard === undefined) return undefined;
+    const replies = await planOnKey(key, parts, door, guard).run();
+    return replies.length === 0 ? undefined : replies;
+  };
+  return { hasSteps: true, run };
+}
+
+function planOnSeveralKeys(parts: readonly Call[], door: Door): Commit {
+  const needs = parts.map((part) => plainNeedOf([part], door));
+  const firstNeeds = [...indexesByKey(parts, door).values()].map(([first]) => needs[first]);
+  const onlyCounts = needs.every((need) => need === 'nothing' || need === 'presence');
+  if (!onlyCounts && firstNeeds.some((need) => need !== 'nothing')) throw transactionError();
+  const runOnKey = (key: string, calls: readonly Call[]): Promise<readonly Reply[]> =>
+    plainNeedOf([calls[0]], door) === 'presence'
+      ? readAndRun(key, calls, 'presence', door)
+      : planOnKey(key, calls, door, undefined).run();
+  const run = async (): Promise<readonly Reply[]> => {
+    if (parts.length > KEYS_IN_FLIGHT_MAX) await door.database.pause();
+    return runOnEachKey(parts, door, runOnKey);
+  };
+  return { hasSteps: true, run };
+}

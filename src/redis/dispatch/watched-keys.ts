@@ -1,0 +1,73 @@
+import { type KeyChange, MemDbError } from '@memdb/protocol';
+import { isAtomicDatabase } from '../../model/database-prefix.js';
+import type { Arguments, Words } from '../commands/arguments.js';
+import { ROOT_KEY } from '../commands/database-prefix.js';
+import { type Database, executeOne } from '../commands/door.js';
+import { decodedReply } from '../commands/reply.js';
+import { UNCHANGED } from '../proposer/sent-commands.js';
+import { transactionError, type Watch } from './transaction.js';
+
+/** A write that only makes its key serial. Its condition never holds: no node has number 0. */
+const NO_CHANGE: KeyChange = {
+  condition: { kind: 'stamp', stamp: { counter: 1, node: 0 } },
+  effect: { kind: 'keep' },
+  expiry: { kind: 'keep' },
+  tells: 'nothing',
+};
+
+/** The keys that a connection watches, each with its version at its first WATCH. */
+export class WatchedKeys implements Watch {
+  readonly database: number;
+  readonly key: string;
+  hasFailed = false;
+  readonly #versions: Map<string, number> = new Map();
+  #read: Promise<Words> | undefined;
+
+  constructor(database: number, first: string) {
+    this.database = database;
+    this.key = isAtomicDatabase(database) ? ROOT_KEY : first;
+  }
+
+  get guard(): Promise<Words | undefined> {
+    return (this.#read as Promise<Words>).catch(() => undefined);
+  }
+
+  /** Throws RedisError for a second key outside an atomic database. Rejects if the versions cannot be read. */
+  add(database: Database, keys: Arguments): Promise<unknown> {
+    if (isAtomicDatabase(this.database))
+      this.#read = Promise.all([this.#readVersions(database, keys), this.#read]).then(([guard]) => guard);
+    else if (keys.some((key) => key !== this.key)) throw transactionError();
+    this.#read ??= guardOfKey(database, this.key);
+    return this.#read.catch((error: unknown) => {
+      this.hasFailed = true;
+      throw error;
+    });
+  }
+
+  async #readVersions(database: Database, keys: Arguments): Promise<Words> {
+    const versions = decodedReply(
+      await executeOne(database, ROOT_KEY, ['memdb.versions', ...keys], false),
+    ) as readonly number[];
+    for (const [at, key] of keys.entries()) if (!this.#versions.has(key)) this.#versions.set(key, versions[at]);
+    return [UNCHANGED, ...[...this.#versions].flatMap(([name, version]) => [name, `${version}`])];
+  }
+}
+
+/**
+ * An absent key is first made serial, so that only a write changes its stamp. Otherwise its stamp would be the purge
+ * watermark, which differs between replicas and rises without any write to the key.
+ */
+async function guardOfKey(database: Database, key: string): Promise<Words> {
+  let content = await database.get(key);
+  if (content.value === undefined) {
+    try {
+      await database.change(key, NO_CHANGE);
+    } catch (error) {
+      // A client that may only read the key does without. At worst its EXEC aborts although nothing was written.
+      if (!(error instanceof MemDbError && error.code === 'not-permitted')) throw error;
+    }
+    content = await database.get(key);
+  }
+  const { stamp, value } = content;
+  return [UNCHANGED, `${stamp.counter}`, `${stamp.node}`, `${Number(value !== undefined)}`];
+}

@@ -1,0 +1,206 @@
+import type { LongCall, LongOutcome } from '../../collections/executor.js';
+import { Span } from '../../model/span.js';
+import type { Random } from '../../ports/random.js';
+import type { Counter, Telemetry } from '../../ports/telemetry.js';
+import type { Thread } from '../../ports/thread.js';
+import type { Timer, Timers } from '../../ports/timers.js';
+import { StorageError } from '../../storage/log/storage-error.js';
+import { RedisError } from '../commands/reply.js';
+import type { Scripts } from '../commands/scripts.js';
+import {
+  type LongAnswer,
+  type LongQuery,
+  type LongRequest,
+  type LongResult,
+  type Lua,
+  unpackPages,
+} from './long-call.js';
+
+export interface CommandThreadsOptions {
+  readonly lua: Lua;
+  readonly timers: Timers;
+  readonly random: Random;
+  readonly telemetry: Telemetry;
+  readonly scripts: Scripts;
+  readonly scriptTimeoutMs: () => number;
+  readonly failAll: (commands: Span, error: unknown) => Span;
+}
+
+/** So that the endless scripts of one database leave threads for the others. */
+const [THREADS_OF_DATABASE_MAX, THREADS_MAX] = [4, 32];
+const IDLE_THREAD_MS = 60_000;
+/** A thread that has had this much input and output is ended, which returns its memory at once. */
+const REUSED_THREAD_BYTES_MAX: number = 16 * 1024 * 1024;
+const PAGE_BYTES_PER_ANSWER: number = 128 * 1024;
+
+interface Job {
+  readonly call: LongCall;
+  readonly done: (outcome: LongOutcome) => void;
+  worker: Worker | undefined;
+  movedBytes: number;
+}
+
+interface Worker {
+  readonly thread: Thread<LongRequest>;
+  job: Job | undefined;
+  /** Ends the job's scripts, or the idle thread. */
+  timer: Timer | undefined;
+}
+
+/** The threads in which long commands run, one in each (docs/design/commands.md#long-commands). They start on demand. */
+export class CommandThreads {
+  readonly #options: CommandThreadsOptions;
+  readonly #workers: Set<Worker> = new Set();
+  readonly #waiting: Set<Job> = new Set();
+  readonly #started: Counter;
+
+  constructor(options: CommandThreadsOptions) {
+    this.#options = options;
+    this.#started = options.telemetry.counter(
+      'redis_slow_scripts_total',
+      'Lua scripts and long commands that needed a thread.',
+    );
+  }
+
+  /** Returns the function that cancels the call. */
+  run(call: LongCall, done: (outcome: LongOutcome) => void): () => void {
+    const job: Job = { call, done, worker: undefined, movedBytes: call.commands.length };
+    this.#started.value++;
+    this.#waiting.add(job);
+    this.#startWaitingJobs();
+    return () => {
+      this.#waiting.delete(job);
+      if (job.worker !== undefined) this.#end(job.worker);
+    };
+  }
+
+  stop(): void {
+    this.#waiting.clear();
+    for (const worker of this.#workers) this.#end(worker);
+  }
+
+  #startWaitingJobs(): void {
+    for (const job of this.#waiting) {
+      const busy = [...this.#workers].flatMap((worker) => worker.job ?? []);
+      const ofDatabase = busy.filter(({ call }) => call.facts.database === job.call.facts.database);
+      if (busy.length === THREADS_MAX) return;
+      if (ofDatabase.length === THREADS_OF_DATABASE_MAX) continue;
+      this.#waiting.delete(job);
+      this.#start(job);
+    }
+  }
+
+  #start(job: Job): void {
+    const { random, timers } = this.#options;
+    const { store, ...call } = job.call;
+    try {
+      const worker = [...this.#workers].find((one) => one.job === undefined) ?? this.#startWorker();
+      this.#setTimer(worker, undefined);
+      worker.job = job;
+      job.worker = worker;
+      worker.thread.post({
+        ...call,
+        hasStore: store !== undefined,
+        seed: random.uint32() * 2 ** 16 + (random.uint32() >>> 16),
+      });
+    } catch (error) {
+      if (error instanceof StorageError) throw error;
+      timers.endOfTurn(() => this.#fail(job, threadError(error as Error)));
+    }
+  }
+
+  #startWorker(): Worker {
+    const thread = this.#options.lua.startThread({
+      onReady: () => {},
+      onQuery: (query) => this.#answer(worker, query),
+      onReply: (result) => this.#onResult(worker, result),
+      onFailed: (error) => {
+        // Damaged memory must end the node.
+        if (error instanceof StorageError) throw error;
+        if (worker.job === undefined) this.#end(worker);
+        else this.#fail(worker.job, threadError(error));
+      },
+    });
+    const worker: Worker = { thread, job: undefined, timer: undefined };
+    this.#workers.add(worker);
+    return worker;
+  }
+
+  #answer(worker: Worker, query: LongQuery): LongAnswer {
+    const { telemetry, scripts, timers, scriptTimeoutMs } = this.#options;
+    const job = worker.job as Job;
+    const { store } = job.call;
+    switch (query.kind) {
+      case 'pages': {
+        const bodies: (string | null)[] = [];
+        for (let bytes = 0; bodies.length < query.names.length && bytes < PAGE_BYTES_PER_ANSWER; ) {
+          const body = store?.pages.read(query.names[bodies.length]) ?? null;
+          bodies.push(body);
+          bytes += body?.length ?? 0;
+          job.movedBytes += body?.length ?? 0;
+        }
+        return bodies;
+      }
+      case 'names':
+        return store?.names.reserve(query.count);
+      case 'source':
+        return scripts.find(query.sha)?.source;
+      case 'log':
+        telemetry.log(query.level, query.event, query.fields);
+        return undefined;
+      case 'script-begins': {
+        const ms = scriptTimeoutMs();
+        const error = `ERR the script was stopped after ${ms / 1000} s (limits.script_timeout), and nothing was changed`;
+        this.#setTimer(
+          worker,
+          timers.start(ms, () => this.#fail(job, new RedisError(error))),
+        );
+        return undefined;
+      }
+    }
+  }
+
+  #onResult(worker: Worker, result: LongResult): void {
+    const job = worker.job as Job;
+    worker.job = undefined;
+    job.worker = undefined;
+    if (result.kind === 'done')
+      job.movedBytes += result.pageRuns.reduce((sum, run) => sum + run.length, result.reply.length);
+    const hasIdleThread = [...this.#workers].some((other) => other !== worker && other.job === undefined);
+    if (job.movedBytes > REUSED_THREAD_BYTES_MAX || (hasIdleThread && this.#waiting.size === 0)) this.#end(worker);
+    else
+      this.#setTimer(
+        worker,
+        this.#options.timers.start(IDLE_THREAD_MS, () => this.#end(worker)),
+      );
+    this.#startWaitingJobs();
+    job.done(
+      result.kind === 'stale' ? result : { ...result, pageRuns: result.pageRuns.map((run) => () => unpackPages(run)) },
+    );
+  }
+
+  /** Ends a job without effect. */
+  #fail(job: Job, error: RedisError): void {
+    if (job.worker !== undefined) this.#end(job.worker);
+    const reply = this.#options.failAll(new Span().pointToWholeArray(job.call.commands), error).copy();
+    job.done({ kind: 'done', reply, next: undefined, readyKeys: [], pageRuns: [] });
+  }
+
+  #setTimer(worker: Worker, timer: Timer | undefined): void {
+    if (worker.timer !== undefined) this.#options.timers.stop(worker.timer);
+    worker.timer = timer;
+  }
+
+  #end(worker: Worker): void {
+    this.#setTimer(worker, undefined);
+    worker.thread.end();
+    if (worker.job !== undefined) worker.job.worker = undefined;
+    worker.job = undefined;
+    this.#workers.delete(worker);
+    this.#startWaitingJobs();
+  }
+}
+
+function threadError({ message }: Error): RedisError {
+  return new RedisError(`ERR the script or command ended its thread, and nothing was changed: ${message}`);
+}

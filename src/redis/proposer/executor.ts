@@ -1,0 +1,232 @@
+import {
+  COMMANDS_REPLY_FIXED_BYTES,
+  decodeCommandsReply,
+  OutgoingBuffer,
+  textBytes,
+  VALUE_BYTES_HARD_MAX,
+  viewOf,
+} from '@memdb/protocol';
+import { Entry } from '../../collections/entry.js';
+import type {
+  CallFacts,
+  CommandExecutor,
+  CommandsCall,
+  LongCall,
+  LongOutcome,
+  Postponed,
+  WriteRefusal,
+} from '../../collections/executor.js';
+import type { Keys } from '../../collections/keys.js';
+import { OneKey } from '../../collections/one-key.js';
+import { NO_PAGES, PageReader } from '../../collections/page-reader.js';
+import { TOO_LONG } from '../../collections/work.js';
+import type { KeyContent } from '../../model/apply-change.js';
+import { latin1Of } from '../../model/page.js';
+import { Span } from '../../model/span.js';
+import type { Random } from '../../ports/random.js';
+import type { Telemetry } from '../../ports/telemetry.js';
+import type { Timers } from '../../ports/timers.js';
+import type { Words } from '../commands/arguments.js';
+import type { Command } from '../commands/command.js';
+import type { Door, LocalCommands, LocalRun } from '../commands/door.js';
+import { NEEDS_PROPOSER } from '../commands/key-space.js';
+import { EncodedReply, RedisError, type Reply } from '../commands/reply.js';
+import type { RootSeals } from '../commands/root-seals.js';
+import { runAdopt, runRoot } from '../commands/roots.js';
+import { findSentCommand } from '../commands/table.js';
+import { mainThreadMachine, ScriptLibrary } from '../lua/script-library.js';
+import { CommandThreads, type CommandThreadsOptions } from './command-threads.js';
+import { StepRunner, type StepRuntime, versionAt, writeReplies } from './run-step.js';
+import { appendCommands, CommandReader, countReplies, ROOT, rightsCommand, type SentCommand } from './sent-commands.js';
+
+/** The steps that one operation may take in the main thread: about 20 ms, and as many again in Lua. */
+export const MAIN_THREAD_STEPS_MAX = 4_000_000;
+const OCCUPIED_KEY_ERROR =
+  'ERR a client of another database has written the key that stores this one; select another database';
+/** Thrown when `memdb.root` meets changes that have no pages yet. */
+const NEXT_ROUND = new RedisError('the next round has the root');
+
+export interface ExecutorOptions extends Pick<CommandThreadsOptions, 'lua' | 'scriptTimeoutMs'> {
+  readonly timers: Timers;
+  readonly random: Random;
+  readonly telemetry: Telemetry;
+  /** Undefined at the manager and the command line, which are no proposers. */
+  readonly seals?: RootSeals;
+  readonly shareScript?: ((source: Uint8Array) => Promise<void>) | undefined;
+}
+
+/** Runs Redis commands in this process: those that reach a key's proposer, and those that a door runs itself. */
+export class RedisExecutor implements CommandExecutor, LocalCommands, StepRuntime {
+  readonly scripts: ScriptLibrary;
+  readonly find: (name: string) => Command | undefined = findSentCommand;
+  readonly #options: ExecutorOptions;
+  readonly #threads: CommandThreads;
+  readonly #out: OutgoingBuffer = new OutgoingBuffer();
+  readonly #reply: Span = new Span();
+  /** Counts the steps of the commands that doors run. */
+  readonly #noPages: PageReader = new PageReader(NO_PAGES);
+  #pausedUntil: Promise<void> | undefined;
+
+  constructor(options: ExecutorOptions) {
+    const { lua, random, telemetry, shareScript } = options;
+    this.#options = options;
+    this.scripts = new ScriptLibrary({
+      machine: () => mainThreadMachine(lua),
+      random,
+      log: (level, fields) => telemetry.log(level, 'script', fields),
+      share: shareScript && ((source) => shareScript(textBytes(source))),
+    });
+    this.#threads = new CommandThreads({
+      ...options,
+      scripts: this.scripts,
+      failAll: (commands, error) => this.failAll(commands, error),
+    });
+  }
+
+  get stepsMax(): number {
+    return this.#options.lua.mainThreadSteps ?? MAIN_THREAD_STEPS_MAX;
+  }
+
+  readonly randomBelow = (bound: number): number => Math.floor((this.#options.random.uint32() / 2 ** 32) * bound);
+
+  readonly onFailure = (error: unknown): RedisError => {
+    const message = error instanceof Error ? (error.stack ?? error.message) : String(error);
+    this.#options.telemetry.log('warn', 'redis-command-failed', { message });
+    return new RedisError('ERR the node failed to run this command; its log says why');
+  };
+
+  runNow(call: CommandsCall): Span | WriteRefusal | Postponed {
+    const { commands, keys, facts, services } = call;
+    if (keys === undefined) return this.failAll(commands, new RedisError(OCCUPIED_KEY_ERROR));
+    const runner = new StepRunner(keys, facts, this, true);
+    runner.runRootCommand = (sent) => this.#runRootCommand(sent, keys, call, runner);
+    const existed = keys.plainEntry?.exists !== false;
+    const { bytes } = keys;
+    const replies = this.#runWithinLimit(
+      runner,
+      keys,
+      new CommandReader(commands),
+      commands.start,
+      commands.start + commands.length,
+    );
+    if (replies === 'long') return replies;
+    if (replies[0] === NEXT_ROUND) return 'next-round';
+    const refusal =
+      keys.mark === 0 || keys.plainEntry?.exists === false
+        ? undefined
+        : services.refusalOfGrowth(keys.bytes - bytes, !existed);
+    if (refusal === undefined) return this.#encode(replies, runner, commands);
+    keys.undo(0);
+    return refusal;
+  }
+
+  /** Takes the changes back if the commands are too long. Throws `NEEDS_PROPOSER`. */
+  #runWithinLimit(
+    runner: StepRunner,
+    keys: Keys,
+    reader: CommandReader,
+    start: number,
+    end: number,
+  ): readonly Reply[] | 'long' {
+    const { mark, pages } = keys;
+    const { work } = pages;
+    work.limit = work.spent + this.stepsMax;
+    try {
+      return runner.run(reader.read(start, end, work));
+    } catch (error) {
+      if (error !== TOO_LONG) throw error;
+      keys.undo(mark);
+      return 'long';
+    } finally {
+      work.limit = Number.POSITIVE_INFINITY;
+    }
+  }
+
+  #runRootCommand({ name, given }: SentCommand, keys: Keys, call: CommandsCall, { space }: StepRunner): Reply {
+    if (name !== ROOT) return runAdopt(keys, call, given);
+    return keys.isChanged ? NEXT_ROUND : runRoot(keys, call, space.rights && this.#options.seals);
+  }
+
+  #encode(replies: readonly Reply[], runner: StepRunner | undefined, { bytes, start }: Span): Span {
+    const out = this.#out;
+    out.clearAndShrink();
+    writeReplies(out, replies, runner?.space, versionAt(bytes, start));
+    return this.#reply.point(out.bytes, out.view, 0, out.end);
+  }
+
+  failAll(commands: Span, error: unknown): Span {
+    const reply = error instanceof RedisError ? error : this.onFailure(error);
+    return this.#encode(new Array<Reply>(countReplies(commands)).fill(reply), undefined, commands);
+  }
+
+  runLong(call: LongCall, done: (outcome: LongOutcome) => void): () => void {
+    return this.#threads.run(call, done);
+  }
+
+  async runHere(words: readonly Words[], content: KeyContent | undefined, door: Door): Promise<LocalRun | undefined> {
+    while (this.#pausedUntil !== undefined) await this.#pausedUntil;
+    const encoded = new OutgoingBuffer();
+    appendCommands(
+      encoded,
+      door.rights === undefined ? words : [rightsCommand(door.rights.granted), ...words],
+      door.version,
+    );
+    const commands = new Span().point(encoded.bytes, encoded.view, 0, encoded.end);
+    const { value, expiresAtMs = 0, stamp = { counter: 0, node: 0 } } = content ?? {};
+    const text = value && latin1Of(value, 0, value.length);
+    const facts: CallFacts = {
+      isReadOnly: false,
+      key: '',
+      database: door.selected,
+      stamp,
+      format: door.format,
+      nowMs: door.nowMs,
+      expiryMs: door.nowMs,
+      valueBytesMax: VALUE_BYTES_HARD_MAX,
+      pageBytesMax: 0,
+    };
+    const keys = new OneKey(this.#noPages, text === undefined ? Entry.absent() : Entry.ofString(text, expiresAtMs));
+    const runner = new StepRunner(keys, facts, this, false);
+    try {
+      const replies = this.#runWithinLimit(runner, keys, new CommandReader(commands), 0, commands.length);
+      if (replies !== 'long') {
+        const next = keys.isChanged ? { value: keys.get()?.text, expiresAtMs: keys.expiresAtMs } : undefined;
+        return { replies, messages: runner.space.messages, next };
+      }
+    } catch (error) {
+      if (error === NEEDS_PROPOSER) return undefined;
+      throw error;
+    } finally {
+      this.#pauseIfBusy();
+    }
+    const call = {
+      commands: commands.subarray(),
+      facts,
+      content: { value: text, isRoot: false, expiresAtMs },
+      store: undefined,
+    };
+    const outcome = await new Promise<LongOutcome>((resolve) => this.runLong(call, resolve));
+    if (outcome.kind !== 'done') return undefined;
+    const body = Buffer.concat([new Uint8Array(COMMANDS_REPLY_FIXED_BYTES), outcome.reply]);
+    const { replies, messages } = decodeCommandsReply(body, viewOf(body), 0, body.length);
+    return { replies: replies.map((reply) => new EncodedReply(reply)), messages, next: outcome.next };
+  }
+
+  /** Many short scripts must not block the process, so from time to time they wait for its next turn. */
+  #pauseIfBusy(): void {
+    const { work } = this.#noPages;
+    if (work.spent < MAIN_THREAD_STEPS_MAX / 4) return;
+    work.spent = 0;
+    this.#pausedUntil = new Promise((resolve) =>
+      this.#options.timers.endOfTurn(() => {
+        this.#pausedUntil = undefined;
+        resolve();
+      }),
+    );
+  }
+
+  /** Ends the threads. The commands in them never get a reply. */
+  shutDown(): void {
+    this.#threads.stop();
+  }
+}

@@ -1,0 +1,227 @@
+import { CollectionType, OutgoingBuffer, ownCopy, viewOf } from '@memdb/protocol';
+import { AtomicDatabase } from '../../collections/atomic-database.js';
+import { type Collection, decodeRoot, encodeRoot } from '../../collections/collection.js';
+import { Entry } from '../../collections/entry.js';
+import type { LongCall, StoredContent } from '../../collections/executor.js';
+import type { Keys } from '../../collections/keys.js';
+import { OneKey } from '../../collections/one-key.js';
+import { open, writeWhole } from '../../collections/open.js';
+import { AbsentPageError, PageReader, type PageSource } from '../../collections/page-reader.js';
+import { PageWriter } from '../../collections/page-writer.js';
+import { PageBodyParser } from '../../collections/tree-node.js';
+import { FORMAT_WHOLE_REDIS } from '../../model/cluster-format.js';
+import { isAtomicDatabase } from '../../model/database-prefix.js';
+import { latin1Of, PAGE_NAME_BYTES, type Page, pageName } from '../../model/page.js';
+import { Span } from '../../model/span.js';
+import type { LuaPort } from '../../ports/lua.js';
+import type { LogLevel } from '../../ports/telemetry.js';
+import { NEEDS_PROPOSER } from '../commands/key-space.js';
+import { RedisError } from '../commands/reply.js';
+import { appendLatin1 } from '../commands/resp-writer.js';
+import { findSentCommand } from '../commands/table.js';
+import { Rand48 } from '../lua/rand48.js';
+import { ScriptLibrary } from '../lua/script-library.js';
+import type { ScriptMachine } from '../lua/script-machine.js';
+import { StepRunner, type StepRuntime, versionAt, writeReplies } from './run-step.js';
+import { appendLength, decodeCommands } from './sent-commands.js';
+
+/** What a thread does with a long command: it opens the key, runs the commands, and writes the whole tree. */
+
+export interface LongRequest extends Omit<LongCall, 'store'> {
+  readonly hasStore: boolean;
+  /** 48 random bits. */
+  readonly seed: number;
+}
+
+export type LongResult =
+  | { readonly kind: 'stale' }
+  | {
+      readonly kind: 'done';
+      readonly reply: Uint8Array;
+      readonly next: StoredContent | undefined;
+      readonly readyKeys: readonly string[];
+      /** For each page: its name, the u32 length of its body, and that. */
+      readonly pageRuns: readonly Uint8Array[];
+    };
+
+/** What the thread asks of the main thread, and waits for. */
+export type LongQuery =
+  /** The bodies of the first of these pages, as many as are convenient; null for an absent one. */
+  | { readonly kind: 'pages'; readonly names: readonly string[] }
+  | { readonly kind: 'names'; readonly count: number }
+  | { readonly kind: 'source'; readonly sha: string }
+  /** The time of scripts counts from here. */
+  | { readonly kind: 'script-begins' }
+  | {
+      readonly kind: 'log';
+      readonly level: LogLevel;
+      readonly event: string;
+      readonly fields: Readonly<Record<string, string>>;
+    };
+
+export type LongAnswer =
+  | readonly (string | null)[]
+  | { readonly writer: string; readonly first: number }
+  | string
+  | undefined;
+
+/** What the platform provides for scripts and long commands. */
+export interface Lua extends LuaPort<LongRequest, LongResult, LongQuery, LongAnswer> {
+  /** The steps that an operation may take in the main thread. Default `MAIN_THREAD_STEPS_MAX`. */
+  readonly mainThreadSteps?: number;
+}
+
+type Ask = (query: LongQuery) => LongAnswer;
+
+const NAMES_AT_ONCE = 65_536;
+const PAGE_RUN_BYTES: number = 1024 * 1024;
+const FETCHED_BYTES_MAX: number = 32 * 1024 * 1024;
+
+/** The pages of the main thread's store. Each question takes a turn of that thread, so it brings a page's siblings too. */
+class RemotePages implements PageSource {
+  readonly #ask: Ask;
+  #fetched: Map<string, string> = new Map();
+  #older: Map<string, string> = new Map();
+  #fetchedBytes = 0;
+  /** For the children of the pages that were read: all children of their parent. */
+  readonly #siblings: Map<string, readonly string[]> = new Map();
+
+  constructor(ask: Ask) {
+    this.#ask = ask;
+  }
+
+  read(name: string): string | undefined {
+    const body = this.#fetched.get(name) ?? this.#older.get(name) ?? this.#fetch(name);
+    if (body !== undefined) this.noteChildrenOf(body);
+    return body;
+  }
+
+  noteChildrenOf(body: string): void {
+    const children = new PageBodyParser(body).names();
+    for (const child of children) this.#siblings.set(child, children);
+  }
+
+  #fetch(name: string): string | undefined {
+    const others = (this.#siblings.get(name) ?? []).filter((other) => other !== name && !this.#fetched.has(other));
+    const names = [name, ...others];
+    const bodies = this.#ask({ kind: 'pages', names }) as readonly (string | null)[];
+    if (this.#fetchedBytes > FETCHED_BYTES_MAX)
+      [this.#older, this.#fetched, this.#fetchedBytes] = [this.#fetched, new Map(), 0];
+    for (const [at, body] of bodies.entries()) {
+      if (body === null) continue;
+      this.#fetched.set(names[at], body);
+      this.#fetchedBytes += body.length;
+    }
+    return bodies[0] ?? undefined;
+  }
+}
+
+/** Returns the function that answers the requests to one thread. */
+export function longCallServer(machine: () => ScriptMachine, ask: Ask): (request: LongRequest) => LongResult {
+  const generator = new Rand48();
+  const random = { uint32: (): number => Math.floor(generator.nextFraction() * 2 ** 32) };
+  let hasScriptBegun = false;
+  const scripts = new ScriptLibrary({
+    machine: () => {
+      if (!hasScriptBegun) ask({ kind: 'script-begins' });
+      hasScriptBegun = true;
+      return machine();
+    },
+    random,
+    log: (level, fields) => void ask({ kind: 'log', level, event: 'script', fields }),
+    findElsewhere: (sha) => ask({ kind: 'source', sha }) as string | undefined,
+  });
+  const runtime: StepRuntime = {
+    find: findSentCommand,
+    scripts,
+    randomBelow: (bound) => Math.floor(generator.nextFraction() * bound),
+    onFailure: (error) => {
+      const message = error instanceof Error ? (error.stack ?? error.message) : String(error);
+      ask({ kind: 'log', level: 'warn', event: 'redis-command-failed', fields: { message } });
+      return new RedisError('ERR the node failed to run this command; its log says why');
+    },
+  };
+  return (request) => {
+    generator.setState(request.seed);
+    hasScriptBegun = false;
+    try {
+      return runLongCall(request, runtime, ask);
+    } catch (error) {
+      if (error instanceof AbsentPageError || error === NEEDS_PROPOSER) return { kind: 'stale' };
+      throw error;
+    }
+  };
+}
+
+function runLongCall({ commands, facts, content, hasStore }: LongRequest, runtime: StepRuntime, ask: Ask): LongResult {
+  const source = new RemotePages(ask);
+  const pages = new PageReader(source);
+  if (content.isRoot) source.noteChildrenOf(content.value as string);
+  const keys = openContent(content, isAtomicDatabase(facts.database) && hasStore, pages);
+  if (keys instanceof AtomicDatabase) {
+    Object.assign(keys, { nowMs: facts.expiryMs, version: facts.stamp.counter + 1, removesExpired: true });
+    keys.absences = content.absences ?? keys.absences;
+  }
+  const runner = new StepRunner(keys, facts, runtime, hasStore);
+  runner.mayBeStale = true;
+  const replies = runner.run(decodeCommands(new Span().pointToWholeArray(commands)));
+  const out = new OutgoingBuffer();
+  writeReplies(out, replies, runner.space, versionAt(commands, 0));
+  const reply = ownCopy(out.bytes, 0, out.end);
+  if (!keys.isChanged) return { kind: 'done', reply, next: undefined, readyKeys: [], pageRuns: [] };
+  keys.keepChanges();
+  const { plainEntry, expiresAtMs } = keys;
+  if (plainEntry !== undefined) {
+    const next = { value: plainEntry.exists ? plainEntry.text : undefined, isRoot: false, expiresAtMs };
+    return { kind: 'done', reply, next, readyKeys: [], pageRuns: [] };
+  }
+  const writer = new PageWriter(pages, pageNames(ask), facts.pageBytesMax);
+  const root = encodeRoot({ collection: writeWhole(keys, writer, facts.format >= FORMAT_WHOLE_REDIS), replies: [] });
+  writer.keepOnlyPagesOf(root);
+  const database = keys instanceof AtomicDatabase ? keys : undefined;
+  const next = { value: root, isRoot: true, expiresAtMs, absences: database?.absences };
+  return { kind: 'done', reply, next, readyKeys: [...(database?.readyKeys ?? [])], pageRuns: packPages(writer.pages) };
+}
+
+function openContent({ value, isRoot, expiresAtMs }: StoredContent, isAtomic: boolean, pages: PageReader): Keys {
+  if (value === undefined) return isAtomic ? new AtomicDatabase(pages) : new OneKey(pages, Entry.absent());
+  if (!isRoot) return new OneKey(pages, Entry.ofString(value, expiresAtMs));
+  const keys = open(decodeRoot(value).collection as Collection, pages);
+  if (keys instanceof OneKey && keys.type !== CollectionType.database) keys.expiresAtMs = expiresAtMs;
+  return keys;
+}
+
+function pageNames(ask: Ask): () => string {
+  let block = { writer: '', first: 0 };
+  let used = NAMES_AT_ONCE;
+  return () => {
+    if (used === NAMES_AT_ONCE) [block, used] = [ask({ kind: 'names', count: NAMES_AT_ONCE }) as typeof block, 0];
+    return pageName(block.writer, block.first + used++);
+  };
+}
+
+function packPages(pages: readonly Page[]): Uint8Array[] {
+  const runs: Uint8Array[] = [];
+  const out = new OutgoingBuffer();
+  for (const [at, { name, body }] of pages.entries()) {
+    appendLatin1(out, name);
+    appendLength(out, body.length);
+    appendLatin1(out, body);
+    if (out.end < PAGE_RUN_BYTES && at !== pages.length - 1) continue;
+    runs.push(ownCopy(out.bytes, 0, out.end));
+    out.clear();
+  }
+  return runs;
+}
+
+export function unpackPages(run: Uint8Array): Page[] {
+  const view = viewOf(run);
+  const pages: Page[] = [];
+  for (let at = 0; at < run.length; ) {
+    const from = at + PAGE_NAME_BYTES + 4;
+    const name = latin1Of(run, at, at + PAGE_NAME_BYTES);
+    at = from + view.getUint32(from - 4, true);
+    pages.push({ name, body: latin1Of(run, from, at) });
+  }
+  return pages;
+}

@@ -1,0 +1,158 @@
+import { encodeMessage, type OutgoingBuffer, textBytes } from '@memdb/protocol';
+import { AtomicDatabase } from '../../collections/atomic-database.js';
+import type { CallFacts } from '../../collections/executor.js';
+import type { Keys } from '../../collections/keys.js';
+import { AbsentPageError } from '../../collections/page-reader.js';
+import { TOO_LONG } from '../../collections/work.js';
+import { RESTORE_MARKER } from '../../model/database-prefix.js';
+import { COLLECTION_REPLY_BYTES_MAX } from '../../model/limits.js';
+import { StorageError } from '../../storage/log/storage-error.js';
+import { unknownCommandError } from '../commands/command-facts.js';
+import { CommandRights } from '../commands/command-rights.js';
+import { KeySpace, NEEDS_EXECUTE, NEEDS_PROPOSER, type Runtime } from '../commands/key-space.js';
+import { RedisError, type Reply } from '../commands/reply.js';
+import { writeReply } from '../commands/resp-writer.js';
+import { ADOPT, appendLength, LONG, ROOT, type SentCommand, takeRights, UNCHANGED } from './sent-commands.js';
+
+/** The reply to a script that writes in a `query`. Its sender then uses `execute`. */
+export const SCRIPT_WRITES_ERROR = 'ERR the script writes, so it needs the operation execute';
+const RESTORING_ERROR =
+  'LOADING a restore has not finished this database; if it was interrupted, run memdb restore --merge, or empty the database with FLUSHDB';
+const REPLIES_BYTES_MAX: number = 2 * COLLECTION_REPLY_BYTES_MAX;
+const REPLIES_TOO_LONG = new RedisError(
+  `ERR the command was run, but its reply is left out: those of one transaction may have ${REPLIES_BYTES_MAX / 2 ** 20} MiB`,
+);
+const NO_REPLIES: readonly Reply[] = [];
+
+export interface StepRuntime extends Runtime {
+  /** Logs a fault of MemDB, and returns the reply for the command that met it. */
+  readonly onFailure: (error: unknown) => RedisError;
+}
+
+/**
+ * Runs steps on the keys of one operation, in whatever thread. A step is one command or one transaction, with its guard
+ * and its rights. Hot path.
+ */
+export class StepRunner {
+  readonly space: KeySpace;
+  /** Runs `memdb.root` or `memdb.adopt`. Set only in the main thread of a proposer. */
+  runRootCommand: ((command: SentCommand) => Reply) | undefined = undefined;
+  /** Whether an absent page means that the keys are outdated, and not that something is broken. */
+  mayBeStale = false;
+  readonly #keys: Keys;
+  readonly #facts: CallFacts;
+  readonly #runtime: StepRuntime;
+
+  constructor(keys: Keys, facts: CallFacts, runtime: StepRuntime, hasCollections: boolean) {
+    this.space = new KeySpace(keys, facts, runtime, hasCollections);
+    this.#keys = keys;
+    this.#facts = facts;
+    this.#runtime = runtime;
+    keys.pageBytesMax = facts.pageBytesMax;
+  }
+
+  /**
+   * Returns a reply for each command, or none if the guard does not hold. Messages are left in `space`. Throws `TOO_LONG`
+   * or `NEEDS_PROPOSER`; the caller then takes the changes back.
+   */
+  run(commands: SentCommand[]): readonly Reply[] {
+    const { space } = this;
+    const keys = this.#keys;
+    const granted = takeRights(commands);
+    const isAtomic = keys instanceof AtomicDatabase;
+    space.rights =
+      granted && new CommandRights(granted, space.selected, isAtomic ? undefined : textBytes(this.#facts.key));
+    space.dropMessages(0);
+    space.takesLongArguments = commands[0]?.name === LONG && commands[0].given.length === 0;
+    if (space.takesLongArguments) commands.shift();
+    const guard = commands[0]?.name === UNCHANGED ? (commands.shift() as SentCommand).given : undefined;
+    if (guard !== undefined && !this.#holds(guard)) return NO_REPLIES;
+    // A restore watches its marker.
+    let isLockedOut = isAtomic && keys.isRestoring && !(guard?.length === 2 && guard[0] === RESTORE_MARKER);
+    const replies = new Array<Reply>(commands.length);
+    for (let at = 0; at < commands.length; at++) {
+      // An earlier command may have been FLUSHDB.
+      isLockedOut &&= isAtomic && keys.isRestoring;
+      replies[at] = this.#runCommand(commands[at], commands.length === 1, isLockedOut);
+    }
+    return replies;
+  }
+
+  #holds(guard: readonly string[]): boolean {
+    const keys = this.#keys;
+    if (keys instanceof AtomicDatabase) {
+      for (let at = 0; at + 1 < guard.length; at += 2)
+        if (!keys.hasVersion(guard[at], Number(guard[at + 1]))) return false;
+      return true;
+    }
+    const [counter, node, isPresent] = guard.map(Number);
+    const { stamp } = this.#facts;
+    // A plain value that expires, or is evicted, keeps its stamp.
+    return stamp.counter === counter && stamp.node === node && (keys.get('') !== undefined) === (isPresent === 1);
+  }
+
+  #runCommand(sent: SentCommand, isAlone: boolean, isLockedOut: boolean): Reply {
+    const { name, given } = sent;
+    const keys = this.#keys;
+    const { mark } = keys;
+    const messages = this.space.messages.length;
+    try {
+      const command = this.#runtime.find(name);
+      if (command === undefined) return this.#runOtherCommand(sent, isAlone);
+      if (isLockedOut && command.name !== 'flushdb') return new RedisError(RESTORING_ERROR);
+      // The door sends a message. Only a script's goes through here.
+      if (command.run === undefined || command.group === 'pubsub')
+        return new RedisError(`ERR '${command.name}' is no command on a key`);
+      if (command.isWrite && this.#facts.isReadOnly) return mayWriteError(command.name);
+      return this.space.call(command, given);
+    } catch (error) {
+      const isStale = error instanceof AbsentPageError && this.mayBeStale;
+      if (error === TOO_LONG || error === NEEDS_PROPOSER || error instanceof StorageError || isStale) throw error;
+      keys.undo(mark);
+      this.space.dropMessages(messages);
+      if (error === NEEDS_EXECUTE) return new RedisError(SCRIPT_WRITES_ERROR);
+      return error instanceof RedisError ? error : this.#runtime.onFailure(error);
+    }
+  }
+
+  #runOtherCommand(sent: SentCommand, isAlone: boolean): Reply {
+    const { name, given } = sent;
+    if (name === '' && given.length === 0) return new RedisError('ERR the commands are malformed');
+    const isRootCommand = name === ROOT || (name === ADOPT && !this.#facts.isReadOnly);
+    if (!isRootCommand || !isAlone || this.#keys instanceof AtomicDatabase) return unknownCommandError(name, given);
+    return this.runRootCommand?.(sent) ?? new RedisError('TRYAGAIN the key has changed meanwhile');
+  }
+}
+
+const mayWriteError = (name: string): RedisError =>
+  new RedisError(`ERR '${name}' may write, so it needs the operation execute`);
+
+/** Writes the body of the reply to a `query` or `execute`. Hot path. */
+export function writeReplies(
+  out: OutgoingBuffer,
+  replies: readonly Reply[],
+  space: KeySpace | undefined,
+  version: number,
+): void {
+  const start = out.end;
+  appendLength(out, replies.length);
+  for (const reply of replies) {
+    const at = out.reserve(4);
+    writeReply(out, reply, version);
+    if (out.end - start > REPLIES_BYTES_MAX) {
+      out.end = at + 4;
+      writeReply(out, REPLIES_TOO_LONG, version);
+    }
+    out.view.setUint32(at, out.end - at - 4, true);
+  }
+  for (const message of space?.messages ?? []) {
+    const encoded = encodeMessage(message);
+    appendLength(out, encoded.length);
+    out.append(encoded);
+  }
+}
+
+/** The RESP version with which encoded commands begin. */
+export function versionAt(bytes: Uint8Array, at: number): number {
+  return bytes[at] === 3 ? 3 : 2;
+}

@@ -1,0 +1,152 @@
+import { createHash } from 'node:crypto';
+import { byteText, type OutgoingBuffer } from '@memdb/protocol';
+import type { Work } from '../../collections/work.js';
+import { LONG_COMMANDS } from '../../model/long-commands.js';
+import { latin1Of } from '../../model/page.js';
+import { Rights } from '../../model/rights.js';
+import type { Span } from '../../model/span.js';
+import type { Words } from '../commands/arguments.js';
+import { textReply } from '../commands/reply.js';
+import { appendLatin1 } from '../commands/resp-writer.js';
+
+/**
+ * The commands of a `query` or `execute` (PROTOCOL.md, "Commands"). The node that checks a sender's rights and the
+ * proposer that runs the commands both read them with this code, so they cannot understand them differently.
+ */
+
+/**
+ * `memdb.unchanged counter node isPresent`: the commands after it run only if the key still has that version. In an
+ * atomic database its arguments are keys and their versions in turn.
+ */
+export const UNCHANGED = 'memdb.unchanged';
+export const ROOT = 'memdb.root';
+export const ADOPT = 'memdb.adopt';
+export const LONG: string = byteText(LONG_COMMANDS);
+const RIGHTS = 'memdb.rights';
+
+/** The rights that have arrived lately, by their encoding. */
+const decodedRights: Map<string, Rights> = new Map();
+const DECODED_RIGHTS_MAX = 256;
+/** A shorter word is cut from the text of all commands. A longer one would keep that text alive, and compare slowly. */
+const CUT_WORD_LENGTH_MAX = 12;
+const CUT_TEXT_BYTES_MAX: number = 1024 * 1024;
+const WORD_COST = 25;
+
+/** A command as it was sent. Malformed commands come as one without a name. */
+export interface SentCommand {
+  readonly name: string;
+  readonly given: string[];
+}
+
+const MALFORMED: readonly SentCommand[] = [{ name: '', given: [] }];
+
+/** Reads commands from the bytes of one operation. Hot path. */
+export class CommandReader {
+  readonly #bytes: Uint8Array;
+  readonly #view: DataView;
+  readonly #start: number;
+  readonly #text: string;
+
+  constructor({ bytes, view, start, length }: Span) {
+    this.#bytes = bytes;
+    this.#view = view;
+    this.#start = start;
+    this.#text = length > CUT_TEXT_BYTES_MAX ? '' : latin1Of(bytes, start, start + length);
+  }
+
+  /** The commands in `[start, end)`, which begins with the RESP version. Throws `TOO_LONG` if `work` says so. */
+  read(start: number, end: number, work?: Work): SentCommand[] {
+    const view = this.#view;
+    const commands: SentCommand[] = [];
+    work?.spend((end - start) / 8);
+    for (let at = start + 1; at < end; ) {
+      const count = at + 4 <= end ? view.getUint32(at, true) : 0;
+      if (count === 0 || 4 * count > end - at) return [...MALFORMED];
+      work?.spend(count * WORD_COST);
+      const given = new Array<string>(count - 1);
+      let name = '';
+      at += 4;
+      for (let word = 0; word < count; word++) {
+        const from = at + 4;
+        at = from > end ? from : from + view.getUint32(at, true);
+        if (at > end) return [...MALFORMED];
+        if (word === 0) name = this.#wordAt(from, at);
+        else given[word - 1] = this.#wordAt(from, at);
+      }
+      commands.push({ name, given });
+    }
+    return commands;
+  }
+
+  #wordAt(from: number, to: number): string {
+    if (to - from > CUT_WORD_LENGTH_MAX || this.#text === '') return latin1Of(this.#bytes, from, to);
+    return this.#text.substring(from - this.#start, to - this.#start);
+  }
+}
+
+export function decodeCommands(encoded: Span): SentCommand[] {
+  return new CommandReader(encoded).read(encoded.start, encoded.start + encoded.length);
+}
+
+/** How many replies encoded commands get, at most. It decodes none of their arguments. */
+export function countReplies({ bytes, view, start, length }: Span): number {
+  const end = start + length;
+  let count = 0;
+  for (let at = start + 1; at + 8 <= end; ) {
+    const name = latin1Of(bytes, at + 8, Math.min(end, at + 8 + Math.min(view.getUint32(at + 4, true), 16)));
+    if (name !== RIGHTS && name !== LONG && name !== UNCHANGED) count++;
+    let left = view.getUint32(at, true);
+    for (at += 4; left > 0 && at + 4 <= end; left--) at += 4 + view.getUint32(at, true);
+  }
+  return Math.max(1, count);
+}
+
+/** Hot path. */
+export function appendCommand(out: OutgoingBuffer, words: Words): void {
+  appendLength(out, words.length);
+  for (const word of words) {
+    appendLength(out, word.length);
+    appendLatin1(out, word);
+  }
+}
+
+export function appendCommands(out: OutgoingBuffer, commands: readonly Words[], version: number): void {
+  const at = out.reserve(1);
+  out.bytes[at] = version;
+  for (const words of commands) appendCommand(out, words);
+}
+
+/** Hot path. */
+export function appendLength(out: OutgoingBuffer, length: number): void {
+  const at = out.reserve(4);
+  out.view.setUint32(at, length, true);
+}
+
+/** `memdb.rights json`: as the first command, it restricts the scripts and listings of the others. It has no reply. */
+export function rightsCommand({ keyId, grants }: Rights): Words {
+  const json = JSON.stringify([keyId, grants]);
+  // A proposer of release 0.3.0 caches rights by their last bytes, which would be alike for most keys.
+  const digest = createHash('sha256').update(json).digest('base64url').slice(0, 8);
+  return [RIGHTS, textReply(JSON.stringify([keyId, grants, digest]))];
+}
+
+/** Removes a leading `memdb.rights` from the commands, and returns its rights. Hot path. */
+export function takeRights(commands: SentCommand[]): Rights | undefined {
+  const first = commands[0];
+  if (first?.name !== RIGHTS || first.given.length !== 1) return undefined;
+  const [encoded] = first.given;
+  commands.shift();
+  let rights = decodedRights.get(encoded);
+  if (rights !== undefined) return rights;
+  try {
+    const [keyId, grants] = JSON.parse(Buffer.from(encoded, 'latin1').toString());
+    rights = new Rights(`${keyId}`, grants);
+  } catch {
+    // Only a client can have written this.
+    commands.splice(0, commands.length, ...MALFORMED);
+    return undefined;
+  }
+  if (decodedRights.size === DECODED_RIGHTS_MAX) decodedRights.clear();
+  decodedRights.set(encoded, rights);
+  return rights;
+}

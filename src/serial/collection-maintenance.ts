@@ -1,0 +1,107 @@
+import { keyHash, Namespace, viewOf } from '@memdb/protocol';
+import type { ReplicaSets } from '../cluster/epochs/replica-sets.js';
+import { factsOf } from '../collections/open.js';
+import { storedDatabaseRoot } from '../collections/stored-database.js';
+import { FORMAT_WHOLE_REDIS } from '../model/cluster-format.js';
+import { DATABASES, databaseKeyPrefix, PARTITIONED_DATABASES } from '../model/database-prefix.js';
+import type { Turn } from '../ports/turn.js';
+import type { Store } from '../storage/store.js';
+import type { ProposalCommandRunner } from './commands.js';
+import type { SerialCoordinator } from './coordinator.js';
+import { SerialOperation } from './operation.js';
+import type { SerialMaintenance } from './settler.js';
+
+export interface CollectionMaintenanceOptions {
+  readonly hashSeed: number;
+  readonly sets: ReplicaSets;
+  readonly store: Store;
+  readonly turn: Turn;
+  readonly commands: ProposalCommandRunner;
+  readonly coordinator: SerialCoordinator;
+  readonly serial: SerialMaintenance;
+}
+
+interface RootKey {
+  readonly key: Uint8Array;
+  readonly hash: number;
+}
+
+const TIMEOUT_MS = 2000;
+/** How often a node looks which atomic databases it holds. */
+const CENSUS_MS = 250;
+
+/**
+ * Starts the rounds that collections need without traffic: for checkpoints, and for the expired keys of atomic
+ * databases (docs/design/journal.md#checkpoints).
+ */
+export class CollectionMaintenance {
+  readonly #options: CollectionMaintenanceOptions;
+  readonly #template: SerialOperation = new SerialOperation();
+  readonly #rootKeys: RootKey[] = [];
+  #held: readonly RootKey[] = [];
+  #censusMs = 0;
+
+  constructor(options: CollectionMaintenanceOptions) {
+    this.#options = options;
+    for (let database = PARTITIONED_DATABASES; database < DATABASES; database++) {
+      const key = databaseKeyPrefix(database);
+      this.#rootKeys.push({ key, hash: keyHash(key, viewOf(key), 0, key.length, options.hashSeed) });
+    }
+  }
+
+  tick(nowMs: number): void {
+    const { store, sets, commands } = this.#options;
+    if (sets.format < FORMAT_WHOLE_REDIS) return;
+    const memory = { memoryBytesMax: store.bounds.memoryBytesMax, isShort: store.isShortOfMemory };
+    commands.collections.sweep(
+      memory,
+      (key, hash) => this.#isDriving(key, hash) || this.#isResponsible(key, hash),
+      this.#startRound,
+    );
+    store.openKeyBytes = commands.collections.heldBytes;
+    if (store.census.atomicDatabases === 0) return;
+    if (nowMs - this.#censusMs >= CENSUS_MS) {
+      this.#held = this.#rootKeys.filter(({ key, hash }) => this.#isResponsible(key, hash));
+      this.#censusMs = nowMs;
+    }
+    for (const { key, hash } of this.#held) if (this.#isDue(key, hash)) this.#startRound(key, hash);
+  }
+
+  #isResponsible(key: Uint8Array, hash: number): boolean {
+    const { store, serial } = this.#options;
+    const { found } = store;
+    if (!store.lookup(hash, viewOf(key), 0, key.length) || !found.serial || !found.head.isCollection) return false;
+    return found.segment !== undefined && serial.isResponsibleFor(found.segment, found.offset, hash);
+  }
+
+  #isDriving(key: Uint8Array, hash: number): boolean {
+    return this.#options.coordinator.roundDriverOf(this.#operationOn(key, hash)) !== undefined;
+  }
+
+  /** Whether a database has a key that has expired, or a journal that a lost proposer has left. */
+  #isDue(key: Uint8Array, hash: number): boolean {
+    const { store, turn, commands } = this.#options;
+    const root = this.#isResponsible(key, hash) ? storedDatabaseRoot(store, key, hash) : undefined;
+    if (root === undefined || root === 'incomplete') return false;
+    const { collection } = root;
+    const { dueMs } = factsOf(collection, commands.pages);
+    if (dueMs !== 0 && dueMs <= turn.wallMs) return true;
+    const hasJournal = collection.top === undefined && collection.levels.length !== 0;
+    return hasJournal && commands.collections.peek(hash, collection) === undefined;
+  }
+
+  #operationOn(key: Uint8Array, hash: number): SerialOperation {
+    const template = this.#template.reset('maintain', Namespace.key);
+    template.key.pointToWholeArray(key);
+    template.hash = hash;
+    return template;
+  }
+
+  readonly #startRound = (key: Uint8Array, hash: number): void => {
+    const { coordinator, turn, store } = this.#options;
+    const template = this.#operationOn(key, hash);
+    if (coordinator.roundDriverOf(template)?.hasOwnOperation === true || store.isDiskFull) return;
+    template.deadlineMs = turn.nowMs + TIMEOUT_MS;
+    coordinator.add(coordinator.pool.copyOf(template));
+  };
+}

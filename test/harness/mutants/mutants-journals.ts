@@ -1,0 +1,67 @@
+import type { Mutant } from './mutants.js';
+
+const DATABASE = 'dist/src/collections/atomic-database.js';
+const OPEN_KEYS = 'dist/src/collections/open-keys.js';
+const JOURNALLING = 'dist/src/collections/journalling.js';
+
+const PLANTED: readonly Mutant[] = [
+  {
+    name: 'journal-lacks-deletions',
+    why: 'The deletion of a key of an atomic database gets no record in the journal.',
+    file: DATABASE,
+    find: 'return Record.deletion + sized(name);',
+    replace: "return '';",
+  },
+  {
+    name: 'journal-keeps-undone-writes',
+    why: 'The records of an abandoned attempt stay in the journal.',
+    file: 'dist/src/collections/keys.js',
+    find: 'this.records = records;',
+    replace: '',
+  },
+  {
+    name: 'open-keys-outlive-their-round',
+    why: 'A proposer uses its open keys for a root that another round has stored.',
+    file: 'dist/src/collections/open-collections.js',
+    find: '&& isSameJournal(stored, collection)',
+    replace: '',
+  },
+  {
+    name: 'checkpoint-drops-its-journal',
+    why: 'While a checkpoint is in progress, the root lacks the journal that it replaces.',
+    file: JOURNALLING,
+    find: "this.#sealed === '' ? [...levels] : [...levels, this.#sealed]",
+    replace: '[...levels]',
+  },
+  {
+    name: 'checkpoint-holds-no-pages',
+    why: 'No root refers to the pages of a checkpoint before its end.',
+    file: JOURNALLING,
+    find: 'held += writer.pages[at].name;',
+    replace: ';',
+  },
+  {
+    name: 'checkpoint-skips-rewritten-keys',
+    why: 'A checkpoint leaves out the keys that were written again after it began.',
+    file: OPEN_KEYS,
+    find: 'frozen.replaced.get(name) ??',
+    replace: '',
+  },
+  {
+    name: 'unwritten-keys-are-closed',
+    why: 'Open keys are dropped for memory although the checkpoint in progress has yet to write them.',
+    file: OPEN_KEYS,
+    find: '(this.#frozen ?? this.#changes).generation',
+    replace: 'this.#changes.generation',
+  },
+  {
+    name: 'absent-key-stays-watched',
+    why: 'EXEC runs although a watched key of an atomic database was created and deleted.',
+    file: DATABASE,
+    find: 'this.#endAbsence(name);',
+    replace: ';',
+  },
+];
+
+/** Planted in journals, checkpoints and open keys (docs/design/journal.md). */
+export const JOURNAL_MUTANTS: readonly Mutant[] = PLANTED.map((mutant) => ({ workload: 'atomic', ...mutant }));
