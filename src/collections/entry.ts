@@ -1,20 +1,22 @@
 import type { PageReader } from './page-reader.js';
 import type { PageWriter } from './page-writer.js';
+import { PagedString } from './paged-string.js';
 import { Tree } from './tree.js';
 import { CHILDLESS_PAGE_PREFIX, type LeafValue, PageBodyBuilder, PageBodyParser, varint } from './tree-node.js';
 
 /** The type of a key that holds a string. Collections have a `CollectionType`. */
 export const STRING_TYPE = 0;
 const NO_TYPE = -1;
+/** How the log tells a paged string from one that lies in its entry. */
+const PAGED_STRING_TYPE = 64;
 
 /** What one key holds. A write makes a new entry, but may change the tree of the last one in place. */
 export class Entry {
   readonly type: number;
-  /** A string's value, with one character for each byte. */
-  readonly text: string;
-  /** A collection's tree. Undefined too where only the collection's summary has been read. */
+  readonly #text: string;
+  /** The tree of a collection or of a paged string. Undefined too where only the collection's summary has been read. */
   readonly tree: Tree | undefined;
-  /** The length of the string, or the bytes of the collection's elements. */
+  /** The length of the string, or the bytes in the tree. */
   readonly bytes: number;
   /** Unix milliseconds, or 0 for never. */
   readonly expiresAtMs: number;
@@ -30,7 +32,7 @@ export class Entry {
 
   constructor(type: number, text: string, tree: Tree | undefined, bytes: number, expiresAtMs: number) {
     this.type = type;
-    this.text = text;
+    this.#text = text;
     this.tree = tree;
     this.bytes = bytes;
     this.expiresAtMs = expiresAtMs;
@@ -42,7 +44,8 @@ export class Entry {
 
   /** A key is deleted with its last element. */
   static ofTree(type: number, tree: Tree, expiresAtMs: number): Entry {
-    return tree.count === 0 ? Entry.absent() : new Entry(type, '', tree, tree.bytes, expiresAtMs);
+    if (tree.count === 0) return Entry.absent();
+    return new Entry(type === PAGED_STRING_TYPE ? STRING_TYPE : type, '', tree, tree.bytes, expiresAtMs);
   }
 
   static absent(): Entry {
@@ -53,14 +56,26 @@ export class Entry {
     return this.type !== NO_TYPE;
   }
 
-  withExpiry(expiresAtMs: number): Entry {
-    return new Entry(this.type, this.text, this.tree, this.bytes, expiresAtMs);
+  /** Undefined unless it is a string in a tree. */
+  get paged(): PagedString | undefined {
+    return this.tree !== undefined && this.type === STRING_TYPE ? new PagedString(this.tree) : undefined;
+  }
+
+  /** A string's value, with one character for each byte. A paged one is read whole. */
+  get text(): string {
+    const { paged } = this;
+    return paged === undefined ? this.#text : paged.read(0, paged.length);
+  }
+
+  withExpiry(expiresAtMs: number, tree: Tree | undefined = this.tree): Entry {
+    return new Entry(this.type, this.#text, tree, this.bytes, expiresAtMs);
   }
 }
 
 /** The fields that the tree of an atomic database and its journal have for each entry. Hot path. */
-export function encodeFields({ type, version, expiresAtMs, position }: Entry): string {
-  return varint(type) + varint(version) + varint(expiresAtMs) + varint(position);
+export function encodeFields({ type, tree, version, expiresAtMs, position }: Entry): string {
+  const stored = type === STRING_TYPE && tree !== undefined ? PAGED_STRING_TYPE : type;
+  return varint(stored) + varint(version) + varint(expiresAtMs) + varint(position);
 }
 
 /** Reads what `encodeFields` has written. `make` reads the rest, and returns the entry. Hot path. */
@@ -80,8 +95,8 @@ export function decodeFields(body: PageBodyParser, make: (type: number, expiresA
  * top of its own tree, so renaming, copying or deleting it touches no element. The nodes below must be written.
  */
 export function storeEntry(entry: Entry, writer: PageWriter): LeafValue {
-  const { tree, text, bytes } = entry;
-  if (tree === undefined) return encodeFields(entry) + text;
+  const { tree, bytes } = entry;
+  if (tree === undefined) return encodeFields(entry) + entry.text;
   return { name: writer.write(new PageBodyBuilder().text(encodeFields(entry)).node(tree.top).body), length: bytes };
 }
 

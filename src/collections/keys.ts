@@ -150,9 +150,10 @@ export abstract class Keys implements CollectionSummary {
     );
   }
 
-  protected copyOf({ type, text, tree, bytes }: Entry, expiresAtMs: number): Entry {
+  protected copyOf(entry: Entry, expiresAtMs: number): Entry {
+    const { tree } = entry;
     if (tree !== undefined && tree.owner > this.generation) tree.freeze();
-    return new Entry(type, text, tree?.fork(), bytes, expiresAtMs);
+    return entry.withExpiry(expiresAtMs, tree?.fork());
   }
 
   /**
@@ -179,6 +180,16 @@ export abstract class Keys implements CollectionSummary {
     const entry = Entry.ofTree(type, tree, before?.expiresAtMs ?? 0);
     this.#write(name, entry, before, entry.exists ? write : WHOLE, steps + this.#stepsToLoad(before));
     return result;
+  }
+
+  /** Replaces a key of any type by the tree that `fill` makes. A key that exists keeps its place in a scan. */
+  replace(name: string, type: number, expiresAtMs: number, fill: (tree: Tree) => void): void {
+    if (expiresAtMs !== 0 || this.get(name) !== undefined) this.setString(name, '', expiresAtMs);
+    const { count } = this.edit(name, type, (tree) => {
+      fill(tree);
+      return tree;
+    });
+    if (count === 0) this.delete(name);
   }
 
   protected editableTreeOf(entry: Entry | undefined): Tree {

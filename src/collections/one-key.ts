@@ -29,7 +29,7 @@ export class OneKey extends Keys {
   }
 
   get bytes(): number {
-    return this.#entry.bytes;
+    return this.#entry.paged?.length ?? this.#entry.bytes;
   }
 
   get plainEntry(): Entry | undefined {

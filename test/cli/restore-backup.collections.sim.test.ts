@@ -123,6 +123,21 @@ for (const database of [0, 200]) {
   });
 }
 
+test('a restore brings back the paged strings of an atomic database, from its tree and from its journal', async (t) => {
+  const from = await running(13, { nodes: 1 });
+  await from.runIn(16, 'set', 'text', 'x'.repeat(20_000), 'pxat', `${FAR_MS}`);
+  await from.runIn(16, 'setrange', 'text', '16380', 'in two pieces');
+  await from.world.play(from.world.nowMs + 3000);
+  await from.runIn(16, 'setbit', 'bits', '200000', '1');
+  await from.backup();
+  const to = await running(14, { nodes: 1 });
+  t.like(await to.restore(from.disk), { keys: 2, written: 2 });
+  t.deepEqual(await to.contents(16), {
+    bits: ['string', -1, `${'\0'.repeat(25_000)}\x80`],
+    text: ['string', FAR_MS, `${'x'.repeat(16_380)}in two pieces`.padEnd(20_000, 'x')],
+  });
+});
+
 test('an atomic database refuses its clients until a restore has written all its keys, and merge never mixes two', async (t) => {
   const from = await running(11, { nodes: 1 });
   await from.runIn(16, 'mset', '', 'unnamed', 'lock', '\xff', 'brief', '');

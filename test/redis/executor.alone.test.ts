@@ -63,14 +63,22 @@ test.serial('expensive scripts are abandoned in the main thread, and do not affe
 
 test.serial('the bytes that commands copy count as steps, in a script and in a transaction', async (t) => {
   const { local, sent } = withIdleThread(t);
-  const script = "for _ = 1, 100 do redis.call('setrange', KEYS[1], 0, 'b') end return 1";
-  const commands = Array(100).fill(['setrange', 'key', '0', 'b']);
+  const script = "for _ = 1, 100 do redis.call('get', KEYS[1]) end return 1";
+  const commands = Array(100).fill(['get', 'key']);
   t.like(await evaluate(local, script, 'short'), { reply: 1 });
   await runOnValue(local, commands, 'short');
   t.is(sent.length, 0);
   t.like(await evaluate(local, script, 'a'.repeat(1e6)), IN_THREAD);
   await runOnValue(local, commands, 'a'.repeat(1e6));
   t.is(sent.length, 2);
+});
+
+test.serial('many small writes to a long string in one operation do not copy it each', async (t) => {
+  const { local, sent } = withIdleThread(t);
+  const script = "for at = 0, 999 do redis.call('setrange', KEYS[1], 1000 * at, 'b') end return 1";
+  const { next } = await evaluate(local, script, 'a'.repeat(1e6));
+  t.true(next?.value === 'b'.padEnd(1000, 'a').repeat(1000));
+  t.is(sent.length, 0);
 });
 
 test.serial('unwinding thousands of calls after an error counts as steps', async (t) => {

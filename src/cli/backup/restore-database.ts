@@ -1,5 +1,6 @@
 import { textBytes } from '@memdb/protocol';
 import type { AtomicDatabase } from '../../collections/atomic-database.js';
+import { STRING_TYPE } from '../../collections/entry.js';
 import { RESTORE_MARKER } from '../../model/database-prefix.js';
 import { CliError, ExitCode } from '../../terminal/cli-error.js';
 import type { KeyEntry } from '../exchange/entry.js';
@@ -41,7 +42,7 @@ export class DatabaseSnapshot {
         const entry = this.#content.get(name);
         if (entry === undefined) continue;
         const head = { key: textBytes(name), database: this.number, expiresAtMs: entry.expiresAtMs || undefined };
-        if (entry.tree === undefined) yield { kind: 'key', ...head, value: textBytes(entry.text) };
+        if (entry.type === STRING_TYPE) yield { kind: 'key', ...head, value: textBytes(entry.text) };
         else yield* partsOfCollection(head, entry);
       }
       this.#content.trim(0, Number.POSITIVE_INFINITY);

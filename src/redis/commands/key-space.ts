@@ -3,8 +3,15 @@ import { AtomicDatabase } from '../../collections/atomic-database.js';
 import { type Entry, STRING_TYPE } from '../../collections/entry.js';
 import type { CallFacts } from '../../collections/executor.js';
 import { type Keys, PageTooLongError } from '../../collections/keys.js';
+import {
+  PagedString,
+  patched,
+  UNPAGED_CHANGE_BYTES_MAX,
+  UNPAGED_SET_BYTES_MAX,
+} from '../../collections/paged-string.js';
 import { Tree } from '../../collections/tree.js';
 import { WORK_COSTS } from '../../collections/work.js';
+import { FORMAT_WHOLE_REDIS } from '../../model/cluster-format.js';
 import type { Arguments, Words } from './arguments.js';
 import {
   type CommandFacts,
@@ -71,6 +78,7 @@ export class KeySpace {
   /** Outside an atomic database: the name that the first command has given to the one key; null if there is no key. */
   #onlyKey: string | null | undefined = undefined;
   #isInScript = false;
+  #hasPatched = false;
   #messageBytes = 0;
 
   constructor(keys: Keys, facts: SpaceFacts, runtime: Runtime, hasCollections: boolean) {
@@ -176,39 +184,61 @@ export class KeySpace {
 
   /** Undefined if the key is absent. */
   string(name: string): string | undefined {
-    const text = this.#entryOfType(name, STRING_TYPE)?.text;
-    if (text !== undefined) this.spend(text.length * WORK_COSTS.copiedByte);
-    return text;
+    const entry = this.#entryOfType(name, STRING_TYPE);
+    if (entry === undefined) return undefined;
+    this.spend(lengthOf(entry) * WORK_COSTS.copiedByte);
+    return entry.text;
   }
 
   /** 0 if the key is absent. */
   stringLength(name: string): number {
-    return this.#entryOfType(name, STRING_TYPE)?.bytes ?? 0;
+    return lengthOf(this.#entryOfType(name, STRING_TYPE));
   }
 
   /** The bytes `[from, to)` of a string, as far as it has them. */
   substring(name: string, from: number, to: number): string {
-    return (this.string(name) ?? '').slice(from, to);
+    const entry = this.#entryOfType(name, STRING_TYPE);
+    const end = Math.min(to, lengthOf(entry));
+    if (entry === undefined || from >= end) return '';
+    this.spend((end - from) * WORK_COSTS.copiedByte);
+    return entry.paged?.read(from, end) ?? entry.text.slice(from, end);
   }
 
   /** Replaces a key of any type. The expiry is Unix milliseconds, or 0 for none; one in the past deletes the key. */
   setString(name: string, text: string, expiry: number | 'keep'): void {
     this.#checkLength(text.length, 'the value');
-    this.spend(WORK_COSTS.edit + text.length * WORK_COSTS.copiedByte);
-    if (expiry === 'keep') this.#keys.setString(name, text, this.get(name)?.expiresAtMs ?? 0);
-    else if (expiry !== 0 && expiry <= this.nowMs) this.delete(name);
-    else this.#keys.setString(name, text, expiry);
+    const expiresAtMs = expiry === 'keep' ? (this.get(name)?.expiresAtMs ?? 0) : expiry;
+    if (expiry !== 'keep' && expiry !== 0 && expiry <= this.nowMs) this.delete(name);
+    else if (text.length > UNPAGED_SET_BYTES_MAX && this.#storesPagedStrings)
+      this.#keys.replace(name, STRING_TYPE, expiresAtMs, (tree) => new PagedString(tree).write(0, text));
+    else {
+      this.spend(WORK_COSTS.edit + text.length * WORK_COSTS.copiedByte);
+      this.#keys.setString(name, text, expiresAtMs);
+    }
   }
 
   /** Writes `part` into a string at the offset `at`, after zero bytes if it is shorter. Returns its new length. */
   patchString(name: string, at: number, part: string): number {
-    const text = this.string(name) ?? '';
-    const length = Math.max(text.length, at + part.length);
+    const entry = this.#entryOfType(name, STRING_TYPE);
+    const length = Math.max(lengthOf(entry), at + part.length);
     this.#checkLength(length, 'the value');
-    const next =
-      at >= text.length ? text.padEnd(at, '\0') + part : text.slice(0, at) + part + text.slice(at + part.length);
-    this.setString(name, next, 'keep');
+    // Outside an atomic database the tree lasts for one operation, whose patches then need no copy each.
+    const mayPage = this.#storesPagedStrings || (this.#hasPatched && this.format >= FORMAT_WHOLE_REDIS);
+    this.#hasPatched = true;
+    if (entry?.tree !== undefined) this.#keys.edit(name, STRING_TYPE, (tree) => new PagedString(tree).write(at, part));
+    else if (length <= UNPAGED_CHANGE_BYTES_MAX || !mayPage)
+      this.setString(name, patched(this.string(name) ?? '', at, part), 'keep');
+    else
+      this.#keys.replace(name, STRING_TYPE, entry?.expiresAtMs ?? 0, (tree) => {
+        const paged = new PagedString(tree);
+        paged.write(0, entry?.text ?? '');
+        paged.write(at, part);
+      });
     return length;
+  }
+
+  get #storesPagedStrings(): boolean {
+    return this.format >= FORMAT_WHOLE_REDIS && this.#keys instanceof AtomicDatabase;
   }
 
   /** The tree of a collection, to read it. That of an absent key is empty. */
@@ -224,6 +254,12 @@ export class KeySpace {
     this.#entryOfType(name, type);
     if (!this.#hasCollections) throw NEEDS_PROPOSER;
     return this.#keys.edit(name, type, run);
+  }
+
+  /** Replaces a key of any type by the collection that `fill` makes, without an expiry. An empty one deletes the key. */
+  replace(name: string, type: number, fill: (tree: Tree) => void): void {
+    if (!this.#hasCollections) throw NEEDS_PROPOSER;
+    this.#keys.replace(name, type, 0, fill);
   }
 
   /** Keeps a script's message until after the commit. */
@@ -272,4 +308,8 @@ export class KeySpace {
     if (command.isWrite && this.isReadOnly) throw NEEDS_EXECUTE;
     return this.call(command, words.slice(1));
   };
+}
+
+function lengthOf(string: Entry | undefined): number {
+  return string === undefined ? 0 : (string.paged?.length ?? string.bytes);
 }

@@ -55,6 +55,20 @@ const PLANTED: readonly Mutant[] = [
     replace: 'this.#changes.generation',
   },
   {
+    name: 'patches-outlive-their-piece',
+    why: 'A piece of a paged string that is written anew keeps its old patches.',
+    file: 'dist/src/collections/paged-string.js',
+    find: 'tree.cut(first, after);',
+    replace: '',
+  },
+  {
+    name: 'copy-shares-open-tree',
+    why: 'The copy of a paged string changes with its source, until a checkpoint.',
+    file: 'dist/src/collections/keys.js',
+    find: 'tree.freeze();',
+    replace: ';',
+  },
+  {
     name: 'absent-key-stays-watched',
     why: 'EXEC runs although a watched key of an atomic database was created and deleted.',
     file: DATABASE,

@@ -187,8 +187,7 @@ function readingCounted(
 }
 
 function store(keys: KeySpace, destination: string, type: number, result: Scores): number {
-  keys.delete(destination);
-  keys.edit(destination, type, (tree) => {
+  keys.replace(destination, type, (tree) => {
     const set = new SortedSet(tree);
     for (const [member, score] of result) {
       if (type === CollectionType.set) addMember(tree, member);

@@ -116,9 +116,9 @@ function runSort(keys: KeySpace, given: Arguments, mayStore: boolean): Reply {
     throw severalKeysError();
   const { items } = sort(elementsOf(keys, given[0]), options, lookUpIn(keys));
   if (destination === undefined) return items;
-  keys.delete(destination);
   const elements = items.map((item) => (item as string | null) ?? '');
-  return keys.edit(destination, CollectionType.list, (tree) => pushElements(tree, elements, false));
+  keys.replace(destination, CollectionType.list, (tree) => pushElements(tree, elements, false));
+  return elements.length;
 }
 
 /** A pattern names keys that begin with its part before the `*`. Without a `*` it names none. */

@@ -534,6 +534,8 @@ export const PROFILES: Readonly<Record<string, ProfileMaker>> = {
   atomic: (random) => ({
     ...withCollections(random.pick([...AROUND_COLLECTIONS, serialWithWrongClocks])(random), random, true),
     collections: { clients: 2, hasRedis: true, isAtomic: true, endShare: 0.04 },
+    // A paged string has two pieces.
+    valueBytesMax: 32_768,
     operations: 800,
   }),
   /** Several nodes at once propose new epochs that change a setting. */
@@ -650,6 +652,7 @@ export const MUST_RISE: Readonly<Record<string, readonly string[]>> = {
     'jobs_moved',
     'entries_followed',
     'keys_seen_expiring',
+    'long_strings_patched',
   ],
   watch: ['watch_reads_total', 'watch_gaps_total'],
   'watch-cuts': ['watch_reads_total'],

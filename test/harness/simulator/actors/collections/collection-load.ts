@@ -4,6 +4,7 @@ import { sortedPairs, WRONG_TYPE } from '../../checks/collection-model.js';
 import type { Actor, WorkloadContext } from '../../run/workload.js';
 import { ExpiringKeys } from '../atomic/expiring-keys.js';
 import { FollowedStreams } from '../atomic/followed-streams.js';
+import { LongStrings } from '../atomic/long-strings.js';
 import { MovedJobs } from '../atomic/moved-jobs.js';
 import { Transfers } from '../atomic/transfers.js';
 import { BlockedPops } from './blocked-pops.js';
@@ -19,7 +20,7 @@ export interface CollectionMix {
   readonly clients: number;
   /** Some of them use the Redis endpoint, and there are blocking pops, renames and messages. */
   readonly hasRedis: boolean;
-  /** The incidents happen in atomic databases instead: transfers, moved jobs, streams and expiring keys. */
+  /** The incidents happen in atomic databases instead: transfers, moved jobs, streams, expiring keys and long strings. */
   readonly isAtomic?: boolean;
   /** The share of DEL, SET and PEXPIRE among the commands. */
   readonly endShare: number;
@@ -49,7 +50,9 @@ export class CollectionLoad {
       return new CollectionActor(context, this.#history, drawer, new Route(context, `${Route.name}-${index}`));
     });
     this.#reader = programs[0];
-    const kinds = isAtomic ? [Transfers, MovedJobs, FollowedStreams, ExpiringKeys] : [BlockedPops, Renames, Messages];
+    const kinds = isAtomic
+      ? [Transfers, MovedJobs, FollowedStreams, ExpiringKeys, LongStrings]
+      : [BlockedPops, Renames, Messages];
     this.#incidents = hasRedis ? kinds.map((Kind) => new Kind(context)) : [];
     this.actors = [...programs, ...this.#incidents];
   }
