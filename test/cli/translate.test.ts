@@ -53,6 +53,9 @@ test('a follower copies a key anew if a command on it crosses the prefix, or can
   t.is(followed('lmove x k2 left right'), '(anew k2)');
   t.is(followed('sunionstore k1 k2 x'), '(anew k1)');
   t.is(followed('sunionstore x k1 k2'), '');
+  t.is(followed('bitop or k1 k2 k3'), 'bitop or k1 k2 k3');
+  t.is(followed('pfmerge k1 k2', { database: 0 }), '(anew k1)');
+  t.is(followed('georadius k1 0 0 1 m storedist k2'), 'georadius k1 0 0 1 m storedist k2; (anew k2)');
   t.is(followed('json.set k $ 1'), '(anew k)');
   t.is(followed('mset k1 1 x 2 k2 3', { database: 0 }), 'set k1 1; set k2 3');
   t.is(followed('unlink x k1'), 'del k1');

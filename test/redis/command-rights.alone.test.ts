@@ -35,13 +35,17 @@ for (const database of [0, 16]) {
   );
 }
 
-test('SELECT, COPY and a key with the prefix of a database need the right to that database', async (t) => {
-  const shop = await redisClientOf(t, (await start(t)).node, 'shop');
+test('SELECT, COPY, MOVE and a key with the prefix of a database need the right to that database', async (t) => {
+  const { node } = await start(t);
+  const shop = await redisClientOf(t, node, 'shop');
   const refusal = '-NOPERM the client key "shop" has no right to use database 1';
   t.deepEqual(
     await run(shop, 'select 1', 'set shop:k v', 'copy shop:k shop:k db 1', 'get \xffdb\x01shop:k', 'get shop:k'),
     [refusal, '+OK', refusal, refusal, 'v'],
   );
+  t.deepEqual(await run(shop, 'move shop:k 1'), [refusal]);
+  const reader = await redisClientOf(t, node, 'reader');
+  t.regex(`${await run(reader, 'move shop:k 1')}`, /^-NOPERM/);
 });
 
 for (const database of [0, 16]) {

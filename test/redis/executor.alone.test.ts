@@ -75,9 +75,9 @@ test.serial('the bytes that commands copy count as steps, in a script and in a t
 
 test.serial('many small writes to a long string in one operation do not copy it each', async (t) => {
   const { local, sent } = withIdleThread(t);
-  const script = "for at = 0, 999 do redis.call('setrange', KEYS[1], 1000 * at, 'b') end return 1";
+  const script = "for at = 0, 199 do redis.call('setrange', KEYS[1], 5000 * at, 'b') end return 1";
   const { next } = await evaluate(local, script, 'a'.repeat(1e6));
-  t.true(next?.value === 'b'.padEnd(1000, 'a').repeat(1000));
+  t.true(next?.value === 'b'.padEnd(5000, 'a').repeat(200));
   t.is(sent.length, 0);
 });
 

@@ -44,6 +44,10 @@ test.serial('commands on several keys work in an atomic database, and elsewhere 
     ['SMOVE one two a', 1],
     ['MSETNX new1 a w1 b', 0],
     ['MSETNX new1 a new2 b', 1],
+    ['MSETEX 2 new1 a new3 b NX EX 100', 0],
+    ['BITOP OR bits w1 w2', 1],
+    ['PFMERGE visitors monday', '+OK'],
+    ['GEOSEARCHSTORE near places FROMLONLAT 0 0 BYRADIUS 1 m', 0],
   ] as const) {
     t.deepEqual(await atomic.ask(line), wanted, line);
     t.regex(`${await plain.ask(line)}`, /CROSSSLOT .*\/16/, line);
@@ -51,6 +55,55 @@ test.serial('commands on several keys work in an atomic database, and elsewhere 
   t.deepEqual(await atomic.ask('RENAME moved a', 'COPY a b', 'RPUSH a 4', 'LRANGE b 0 -1'), ['2', '3']);
   t.deepEqual(await atomic.ask('ZRANGE part 0 -1 WITHSCORES'), ['b', '6']);
   t.regex(`${await atomic.ask('COPY a b DB 0')}`, /cannot enter or leave/);
+});
+
+test.serial('MOVE takes a key to another of the databases 0 to 15, unless that has it', async (t) => {
+  const plain = await connectionAt(t, nodes[0]);
+  await plain.ask(
+    'SELECT 2',
+    'SET taken theirs',
+    'SELECT 1',
+    'SET taken ours',
+    'RPUSH free a',
+    'EXPIREAT free 99999999999',
+  );
+  t.deepEqual(await plain.pipeline('MOVE free 2', 'MOVE free 2', 'MOVE taken 2', 'KEYS *'), [1, 0, 0, ['taken']]);
+  t.regex(`${await plain.ask('MOVE taken 1')}`, /objects are the same/);
+  t.regex(`${await plain.ask('MOVE taken 16')}`, /MOVE cannot enter or leave/);
+  t.regex(`${await plain.ask('MULTI', 'MOVE taken 3', 'EXEC')}`, /not allowed|CROSSSLOT|EXECABORT/);
+  const moved = await plain.pipeline('SELECT 2', 'LPOS free a', 'EXPIRETIME free', 'GET taken', 'FLUSHALL');
+  t.deepEqual(moved.slice(1, -1), [0, 99999999999, 'theirs']);
+});
+
+test.serial('a scan meets a key that is replaced meanwhile, by a stored result or by a long string', async (t) => {
+  const [one] = await connections(t);
+  await one.ask('SADD set a', 'RPUSH list a', 'SET string a', 'SADD source 1');
+  const [cursor, first] = (await one.ask('SCAN 0 COUNT 1')) as [string, string[]];
+  await one.ask('SUNIONSTORE set source', 'SORT source STORE list', ['SET', 'string', 'x'.repeat(100_000)]);
+  t.deepEqual([first, await one.ask(`SCAN ${cursor}`)], [['source'], ['0', ['set', 'list', 'string']]]);
+});
+
+test.serial('a paged string is a string to every command, and its copy stays as it was', async (t) => {
+  const [one, other] = await connections(t);
+  const text = `${'\0'.repeat(100_000)}end`;
+  await one.ask(
+    'SET k a EX 1000',
+    'SETRANGE k 100000 end',
+    'SETRANGE k 0 \0',
+    'COPY k copy',
+    'APPEND k !',
+    'RENAME k new',
+  );
+  t.deepEqual(await other.pipeline('TYPE new', 'SCAN 0 TYPE string', 'STRLEN new', 'PERSIST new', 'MGET copy new'), [
+    '+string',
+    ['0', ['copy', 'new']],
+    100_004,
+    1,
+    [text, `${text}!`],
+  ]);
+  t.regex(`${await other.ask('LPUSH new a')}`, /WRONGTYPE/);
+  t.regex(`${await other.ask('SETBIT new 8388608 1')}`, /limits.max_value/);
+  t.deepEqual(await other.pipeline(['SET', 'copy', '1', 'IFEQ', text], 'INCR copy'), ['+OK', 2]);
 });
 
 test.serial('a script uses keys that it does not declare, lists keys, and keeps its writes if it fails', async (t) => {

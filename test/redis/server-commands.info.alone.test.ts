@@ -146,7 +146,7 @@ test.serial('COMMAND LIST applies its filters', async (t) => {
     ((await ask('COMMAND LIST FILTERBY PATTERN h*')) as string[]).filter((name) => name !== 'hello'),
   );
   t.deepEqual(await ask('COMMAND LIST FILTERBY ACLCAT stream'), await ask('COMMAND LIST FILTERBY PATTERN x*'));
-  t.deepEqual(await ask('COMMAND LIST FILTERBY ACLCAT geo'), []);
+  t.deepEqual(await ask('COMMAND LIST FILTERBY ACLCAT hyperloglog'), ['pfadd', 'pfcount', 'pfmerge']);
   t.deepEqual(await ask('COMMAND LIST FILTERBY MODULE json'), []);
   t.is(await ask('COMMAND LIST FILTERBY COLOUR red'), '-ERR syntax error');
 });

@@ -1,4 +1,5 @@
 import { createHash } from 'node:crypto';
+import { withoutCachedCount } from '../../redis/commands/hyperloglog/sketch.js';
 import { describeLibrary, type EntryOrRejection, type KeyEntry } from './entry.js';
 import { addressOfId, idOf, type KeyAddress } from './key-address.js';
 import { CollectionError } from './key-commands.js';
@@ -119,7 +120,7 @@ function suspectOf(
 
 function digestOf(entry: KeyEntry | undefined): string {
   const hash = createHash('sha1');
-  if (entry?.kind === 'key') hash.update(entry.value);
+  if (entry?.kind === 'key') hash.update(withoutCachedCount(entry.value));
   else if (entry !== undefined) {
     const words = entry.elements.map((element) => element.join());
     for (const word of entry.type === 'list' ? words : words.sort()) hash.update(word, 'latin1');

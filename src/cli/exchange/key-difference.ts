@@ -1,6 +1,7 @@
 import { textBytes } from '@memdb/protocol';
 import type { ConsumerGroup } from '../../rdb/values.js';
 import { scoreOf } from '../../redis/commands/collections/scores.js';
+import { withoutCachedCount } from '../../redis/commands/hyperloglog/sketch.js';
 import { showValue } from '../../terminal/value-text.js';
 import type { CollectionPart, Element } from './collection-part.js';
 import type { KeyEntry } from './entry.js';
@@ -21,7 +22,7 @@ export function differenceOf(source: KeyEntry | undefined, stored: KeyEntry | un
 
 function contentDifference(source: KeyEntry, stored: KeyEntry): string | undefined {
   if (source.kind === 'key' && stored.kind === 'key') {
-    const isSame = Buffer.compare(source.value, stored.value) === 0;
+    const isSame = Buffer.compare(withoutCachedCount(source.value), withoutCachedCount(stored.value)) === 0;
     return isSame ? undefined : `its value is ${sides(showValue(source.value, 40), showValue(stored.value, 40))}`;
   }
   if (source.kind === 'key' || stored.kind === 'key' || source.type !== stored.type)

@@ -4,6 +4,9 @@ import { RedisError } from './reply.js';
 /** The subject of a command: its ACL category in Redis, and its place in the manual. */
 export type Group =
   | 'string'
+  | 'bitmap'
+  | 'hyperloglog'
+  | 'geo'
   | 'keyspace'
   | 'hash'
   | 'set'

@@ -59,8 +59,9 @@ export function costOfDecimal(text: string): number {
 }
 
 function incrementByFloat(keys: KeySpace, [name, amount]: Arguments): Reply {
-  const by = parseDecimal(amount);
-  const sum = decimalText(add(parseDecimal(keys.string(name) ?? '0'), by));
+  const stored = parseDecimal(keys.string(name) ?? '0');
+  if (/^[+-]?inf(?:inity)?$/i.test(amount)) throw new RedisError('ERR increment would produce NaN or Infinity');
+  const sum = decimalText(add(stored, parseDecimal(amount)));
   keys.spend(costOfDecimal(sum));
   keys.setString(name, sum, 'keep');
   return sum;

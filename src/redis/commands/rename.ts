@@ -1,4 +1,5 @@
 import { byteText, type KeyChange, type WireStamp } from '@memdb/protocol';
+import { FORMAT_WHOLE_REDIS } from '../../model/cluster-format.js';
 import { isAtomicDatabase } from '../../model/database-prefix.js';
 import { type Arguments, integerOf, OptionReader, syntaxError } from './arguments.js';
 import { type Command, commandsOf } from './command.js';
@@ -9,7 +10,7 @@ import type { KeySpace } from './key-space.js';
 import { decodedReply, OK, RedisError, type Reply } from './reply.js';
 import { Adoption, readRoot } from './roots.js';
 
-/** RENAME and COPY (docs/design/collections.md#copies). A copy appears whole, in one write of its key. */
+/** RENAME, MOVE and COPY (docs/design/collections.md#copies). A copy appears whole, in one write of its key. */
 
 const { write } = commandsOf('keyspace');
 
@@ -18,8 +19,6 @@ const RENAME_ATTEMPTS_MAX = 100;
 const [PULL_CHECKS_MAX, PULL_CHECK_MS] = [3000, 20];
 const NO_SUCH_KEY = 'ERR no such key';
 const SAME_KEY_ERROR = 'ERR source and destination objects are the same';
-const OTHER_DATABASE_ERROR =
-  'ERR COPY cannot enter or leave an atomic database (16 to 255); use memdb export, then memdb import FILE';
 
 interface Place {
   readonly database: Database;
@@ -27,7 +26,8 @@ interface Place {
 }
 
 /** The version of the source that was copied, or why none was. */
-type Copied = WireStamp | 'no-source' | 'destination-exists';
+type Copied = WireStamp | NotCopied;
+type NotCopied = 'no-source' | 'destination-exists';
 
 async function copy(source: Place, destination: Place, replaces: boolean): Promise<Copied> {
   const { database, key } = destination;
@@ -58,20 +58,19 @@ async function copyString({ database, key }: Place, value: Uint8Array, expiresAt
   return (await database.change(key, change)).applied;
 }
 
-/** Copies the source, and deletes it if it is unchanged. Otherwise it copies again. Returns whether it renamed. */
-async function rename(database: Database, [from, to]: Arguments, replaces: boolean): Promise<boolean> {
+/** Copies the source, and deletes it if it is unchanged. Otherwise it copies again. */
+async function move(source: Place, destination: Place, replaces: boolean): Promise<'moved' | NotCopied> {
   for (let attempt = 0; attempt < RENAME_ATTEMPTS_MAX; attempt++) {
-    const stamp = await copy({ database, key: from }, { database, key: to }, replaces || attempt > 0);
-    if (stamp === 'no-source' && attempt === 0) throw new RedisError(NO_SUCH_KEY);
+    const stamp = await copy(source, destination, replaces || attempt > 0);
     // If somebody else has deleted the source meanwhile, the copy may be all that is left of it.
-    if (typeof stamp === 'string') return stamp === 'no-source';
+    if (typeof stamp === 'string') return attempt === 0 ? stamp : 'moved';
     const removal: KeyChange = {
       condition: { kind: 'stamp', stamp },
       effect: { kind: 'remove' },
       expiry: { kind: 'keep' },
       tells: 'nothing',
     };
-    if ((await database.change(from, removal)).applied) return true;
+    if ((await source.database.change(source.key, removal)).applied) return 'moved';
   }
   throw new RedisError(
     'ERR others change the source all the time; it stays, and the destination has an earlier version of it',
@@ -92,9 +91,9 @@ function renameCommand(name: string, replaces: boolean): Command {
     return replyOf(from !== to && copyInOneStep(keys, from, to, replaces) && keys.delete(from));
   };
   const steps: Command['steps'] = async ([from, to], { database }) => {
-    if (from !== to) return replyOf(await rename(database, [from, to], replaces));
-    if (!(await database.has(from))) throw new RedisError(NO_SUCH_KEY);
-    return replyOf(false);
+    const outcome = from === to ? undefined : await move({ database, key: from }, { database, key: to }, replaces);
+    if (from === to ? !(await database.has(from)) : outcome === 'no-source') throw new RedisError(NO_SUCH_KEY);
+    return replyOf(outcome === 'moved');
   };
   return write(name, 3, run, { keys: [1, 2, 1], steps });
 }
@@ -116,10 +115,29 @@ function parseCopy(
     if (given[0] === given[1]) throw new RedisError(SAME_KEY_ERROR);
     return { replaces, database: selected, prefix: undefined };
   }
-  const prefix = prefixOfDatabase(number);
-  if (isAtomicDatabase(selected) || isAtomicDatabase(Number(number))) throw new RedisError(OTHER_DATABASE_ERROR);
-  return { replaces, database: Number(number), prefix };
+  return { replaces, database: Number(number), prefix: prefixOfOther('COPY', selected, number) };
 }
+
+function prefixOfOther(name: string, selected: number, other: bigint): Uint8Array {
+  const prefix = prefixOfDatabase(other);
+  if (other === BigInt(selected)) throw new RedisError(SAME_KEY_ERROR);
+  if (!isAtomicDatabase(selected) && !isAtomicDatabase(Number(other))) return prefix;
+  const advice = 'use memdb export, then memdb import FILE';
+  throw new RedisError(`ERR ${name} cannot enter or leave an atomic database (16 to 255); ${advice}`);
+}
+
+const moveInSteps: Command['steps'] = async ([key, other], { database, allDatabases, selected }) => {
+  const destination = {
+    database: allDatabases(),
+    key: byteText(prefixOfOther('MOVE', selected, integerOf(other))) + key,
+  };
+  return Number((await move({ database, key }, destination, false)) === 'moved');
+};
+
+const refuseMove: Command['run'] = (keys, [, other]) => {
+  prefixOfOther('MOVE', keys.selected, integerOf(other));
+  throw severalKeysError();
+};
 
 async function copyInSteps(given: Arguments, { database, allDatabases, selected }: Door): Promise<Reply> {
   const [from, to] = given;
@@ -138,6 +156,14 @@ const runCopy: Command['run'] = (keys, given) => {
 export const RENAME_COMMANDS: readonly Command[] = [
   renameCommand('rename', true),
   renameCommand('renamenx', false),
+  write('move', 3, refuseMove, {
+    format: FORMAT_WHOLE_REDIS,
+    steps: moveInSteps,
+    usedKeys: ([key, other], selected) => {
+      prefixOfOther('MOVE', selected, integerOf(other));
+      return { read: [key], written: [key], writtenDatabase: Number(other) };
+    },
+  }),
   write('copy', -3, runCopy, {
     keys: [1, 2, 1],
     steps: copyInSteps,

@@ -2,7 +2,7 @@ import { byteText } from '@memdb/protocol';
 import { STRING_TYPE } from '../../collections/entry.js';
 import { FORMAT_WHOLE_REDIS } from '../../model/cluster-format.js';
 import { type Arguments, numberOf, OptionReader, optionOf, syntaxError, wrongArity } from './arguments.js';
-import { ALL_ARGUMENTS, type Command, command, commandsOf, type RowOptions, splitByKey } from './command.js';
+import { ALL_ARGUMENTS, type Command, command, commandsOf, NO_KEYS, type RowOptions, splitByKey } from './command.js';
 import { crossSlotError } from './command-facts.js';
 import type { LocalRun } from './door.js';
 import { type ExpiryFormat, ExpiryOption, MILLISECONDS, parsePositiveExpiryMs, persist, SECONDS } from './expiry.js';
@@ -103,6 +103,57 @@ function setAllIfAbsent(keys: KeySpace, given: Arguments): Reply {
   setAll(keys, given);
   return 1;
 }
+
+/** The keys and values of MSETEX, and the options after them. */
+function pairsAndOptions(given: Arguments): readonly [pairs: Arguments, options: Arguments] {
+  const problem = 'ERR invalid numkeys value or out of range';
+  const count = numberOf(given[0], problem);
+  if (count < 1 || count >= 2 ** 31) throw new RedisError(problem);
+  if (2 * count >= given.length) syntaxError();
+  return [given.slice(1, 1 + 2 * count), given.slice(1 + 2 * count)];
+}
+
+function parseOptionsOfAll(words: Arguments): { readonly condition: string; readonly lifetime: ExpiryOption } {
+  const lifetime = new ExpiryOption('msetex', 'KEEPTTL');
+  let condition = '';
+  for (const options = new OptionReader(words, 0); !options.isExhausted; ) {
+    const option = options.option();
+    if (lifetime.consume(option, options)) continue;
+    if ((option !== 'NX' && option !== 'XX') || (condition !== '' && condition !== option)) syntaxError();
+    condition = option;
+  }
+  return { condition, lifetime };
+}
+
+const namesOf = (pairs: Arguments): string[] => pairs.filter((_, at) => at % 2 === 0);
+
+function setAllWithExpiry(keys: KeySpace, given: Arguments): Reply {
+  const [pairs, words] = pairsAndOptions(given);
+  const { condition, lifetime } = parseOptionsOfAll(words);
+  const expiry = lifetime.expiry(keys.nowMs) ?? 0;
+  if (!namesOf(pairs).every((name) => meets(keys, name, condition, ''))) return 0;
+  keys.isExpiryAbsolute = lifetime.isAbsolute;
+  for (let at = 0; at < pairs.length; at += 2) keys.setString(pairs[at], pairs[at + 1], expiry);
+  return 1;
+}
+
+const SET_ALL_WITH_EXPIRY: Command = write('msetex', -4, setAllWithExpiry, {
+  flags: ['write', 'denyoom', 'movablekeys'],
+  keys: NO_KEYS,
+  usedKeys: (given) => ({ written: namesOf(pairsAndOptions(given)[0]) }),
+  format: FORMAT_WHOLE_REDIS,
+  plain: (given, nowMs) => {
+    const { condition, lifetime } = parseOptionsOfAll(pairsAndOptions(given)[1]);
+    return lifetime.expiry(nowMs) !== 'keep' && condition === '' ? 'nothing' : undefined;
+  },
+  split: (given, command) => {
+    const [pairs, words] = pairsAndOptions(given);
+    if (parseOptionsOfAll(words).condition !== '')
+      throw crossSlotError('MSETEX with NX or XX compares all its keys in one step, and a step works on one key');
+    const parts = namesOf(pairs).map((name, at) => ({ command, given: ['1', name, pairs[2 * at + 1], ...words] }));
+    return { parts, join: () => 1 };
+  },
+});
 
 function getAndExpire(keys: KeySpace, given: Arguments): Reply {
   const name = given[0];
@@ -205,8 +256,10 @@ const lcsInSteps: Command['steps'] = async (given, door) => {
   return (ran as LocalRun).replies[0];
 };
 
+export const GET_COMMAND: Command = read('get', 2, (keys, given) => keys.string(given[0]) ?? null, PLAIN_READ);
+
 export const STRING_COMMANDS: readonly Command[] = [
-  read('get', 2, (keys, given) => keys.string(given[0]) ?? null, PLAIN_READ),
+  GET_COMMAND,
   read('mget', -2, getAll, {
     ...PLAIN_READ,
     keys: ALL_ARGUMENTS,
@@ -235,6 +288,7 @@ export const STRING_COMMANDS: readonly Command[] = [
       throw crossSlotError('MSETNX compares all its keys in one step, and a step works on one key');
     },
   }),
+  SET_ALL_WITH_EXPIRY,
   write('setnx', 3, setAllIfAbsent),
   write('getset', 3, (keys, given) => set(keys, [...given, 'GET'])),
   write('getdel', 2, (keys, [name]) => {

@@ -1,4 +1,6 @@
 import { ALL_KEYS_COMMANDS } from './all-keys.js';
+import { BIT_FIELD_COMMANDS } from './bit-fields.js';
+import { BITMAP_COMMANDS } from './bitmaps.js';
 import { COMBINATION_COMMANDS } from './collections/combinations.js';
 import { HASH_COMMANDS } from './collections/hashes.js';
 import { LIST_COMMANDS } from './collections/lists.js';
@@ -12,6 +14,9 @@ import { type Command, command } from './command.js';
 import { describeCommands } from './command-info.js';
 import { CONNECTION_COMMANDS } from './connection-commands.js';
 import { EXPIRY_COMMANDS } from './expiry.js';
+import { PLACE_COMMANDS } from './geo/places.js';
+import { GEO_SEARCH_COMMANDS } from './geo/searches.js';
+import { HYPERLOGLOG_COMMANDS } from './hyperloglog/hyperloglogs.js';
 import { KEY_COMMANDS } from './keys.js';
 import { NUMBER_COMMANDS } from './numbers.js';
 import { RENAME_COMMANDS } from './rename.js';
@@ -22,6 +27,9 @@ import { STRING_COMMANDS } from './strings.js';
 const ROWS: readonly Command[] = [
   ...STRING_COMMANDS,
   ...NUMBER_COMMANDS,
+  ...BITMAP_COMMANDS,
+  ...BIT_FIELD_COMMANDS,
+  ...HYPERLOGLOG_COMMANDS,
   ...KEY_COMMANDS,
   ...EXPIRY_COMMANDS,
   ...RENAME_COMMANDS,
@@ -29,6 +37,8 @@ const ROWS: readonly Command[] = [
   ...HASH_COMMANDS,
   ...SET_COMMANDS,
   ...SORTED_SET_COMMANDS,
+  ...PLACE_COMMANDS,
+  ...GEO_SEARCH_COMMANDS,
   ...COMBINATION_COMMANDS,
   ...LIST_COMMANDS,
   ...POP_COMMANDS,

@@ -1,3 +1,5 @@
+const SICILY = 'GEOADD W1 13.361389 38.115556 Palermo 15.087269 37.502669 Catania';
+
 /**
  * Commands, and the reply to the last. `R1` is a key that its command reads, `W1` the same key where it is written, and so
  * on. The last command is also a row of the table of rights. A reply is as an `EntryPoint` shows it.
@@ -9,6 +11,32 @@ export const COMMAND_EXAMPLES: readonly (readonly [lines: string, last: unknown]
     ['matches', [[[4, 7], [5, 8], 4]], 'len', 6],
   ],
   ['SADD W1 a, LCS R1 R2 LEN', '-ERR The specified keys must contain string values'],
+  ['MSETEX 2 W1 a W2 b EX 100', 1],
+  ['MSETEX 2 W1 a W2 b EXAT 99999999999, MSETEX 2 W1 c W2 d KEEPTTL, EXPIRETIME R2', 99999999999],
+  ['SET W1 a, MSETEX 1 W1 b NX', 0],
+  ['HSET W1 a 1, HSCAN R1 0 NOVALUES', ['0', ['a']]],
+  ['ZADD W1 1 a 2 b, ZSCAN R1 0 NOSCORES', ['0', ['a', 'b']]],
+  ['INCRBYFLOAT W1 +inf', '-ERR increment would produce NaN or Infinity'],
+  ['SET W1 a, SETBIT W1 7 0', 1],
+  ['SETBIT W1 800000 1, SETBIT W1 9 1, GETBIT R1 800000', 1],
+  ['SET W1 foobar, BITCOUNT R1 5 30 BIT', 17],
+  ['SETBIT W1 800000 1, BITPOS R1 1 2', 800000],
+  ['BITFIELD W1 SET u8 #1 200 OVERFLOW SAT INCRBY u8 8 100 OVERFLOW FAIL INCRBY i8 8 -128', [0, 255, null]],
+  ['SET W1 ab, BITFIELD_RO R1 GET i4 12 GET u16 8', [2, 25088]],
+  ['SET W1 abc, BITOP XOR W1 R1 R1', 3],
+  ['PFADD W1 a b, PFADD W1 a', 0],
+  ['PFADD W1 a b c, PFADD W2 c d, PFCOUNT R1 R2 R3', 4],
+  ['PFADD W1 a, PFMERGE W1 R1', '+OK'],
+  [`${SICILY}, GEOADD W1 CH 13 38 Palermo 14 37 Gela`, 2],
+  [`${SICILY}, GEOPOS R1 Palermo`, [['13.36138933897018433', '38.11555639549629859']]],
+  [`${SICILY}, GEOHASH R1 Palermo Rome`, ['sqc8b49rny0', null]],
+  [`${SICILY}, GEODIST R1 Palermo Catania km`, '166.2742'],
+  [`${SICILY}, GEOSEARCH R1 BYPOLYGON 3 10 30 20 30 15 50 WITHDIST COUNT 1`, [['Catania', '88221.9747']]],
+  [`${SICILY}, GEOSEARCHSTORE W1 R1 FROMLONLAT 15 37 BYBOX 200 200 km STOREDIST`, 1],
+  [`${SICILY}, GEORADIUS R1 15 37 200 km STORE W1`, 2],
+  [`${SICILY}, GEORADIUS_RO R1 15 37 100 km WITHHASH`, [['Catania', 3479447370796909]]],
+  [`${SICILY}, GEORADIUSBYMEMBER R1 Palermo 200 km STOREDIST W1`, 2],
+  [`${SICILY}, GEORADIUSBYMEMBER_RO R1 Palermo 200 km DESC`, ['Catania', 'Palermo']],
   ['HSET W1 a 1 b 2, HGETDEL W1 FIELDS 3 a c a', ['1', null, null]],
 ];
 

@@ -46,9 +46,9 @@ export const LISTINGS: readonly (readonly string[])[] = words('dbsize, scan 0, k
 /** They need the right to write everything: in the selected database, or in all. */
 export const FLUSHES: readonly (readonly string[])[] = words('flushdb, flushall, script flush');
 
-/** They need no right. SELECT, CLIENT, PUBSUB and INFO have tests of their own too. */
+/** They need no right. SELECT, MOVE, CLIENT, PUBSUB and INFO have tests of their own too. */
 export const OPEN_COMMANDS: readonly (readonly string[])[] = words(`
-  ping, echo a, time, role, wait 0 0, info, config get save, command count, script exists 0, script load return
+  ping, echo a, time, role, wait 0 0, move k 300, info, config get save, command count, script exists 0, script load return
   xgroup, xreadgroup, xack, xclaim, xautoclaim, xpending
   auth wrong, hello, client list, client kill id 999999, slowlog len, pubsub channels, readonly, readwrite, multi, discard, exec, select 300, reset, quit
 `);

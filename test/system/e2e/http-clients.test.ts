@@ -93,8 +93,9 @@ test('@upstash/redis works unchanged: values, expiry, counts, pipelines and tran
   t.deepEqual(await redis.pipeline().rpush('l', 1, 2).lpop('l').sadd('s', 'a').smembers('s').exec(), [2, 1, 1, ['a']]);
   t.is(await redis.publish('news', 'unheard'), 0);
   await t.throwsAsync(redis.get('h'), { message: /WRONGTYPE/ });
-  await t.throwsAsync(redis.pfadd('p', 'a'), { message: /unknown command/ });
-  await t.throwsAsync(redis.multi().set('x', 1).pfadd('p', 'a').exec(), { message: /unknown command/ });
+  t.deepEqual(await redis.pipeline().pfadd('p', 'a').pfcount('p').setbit('bits', 9, 1).exec(), [1, 1, 0]);
+  await t.throwsAsync(redis.json.get('j'), { message: /unknown command/ });
+  await t.throwsAsync(redis.multi().set('x', 1).json.get('j').exec(), { message: /unknown command/ });
   t.is(await redis.exists('x'), 0, 'nothing of a transaction that was refused');
   await t.throwsAsync(new Redis({ url, token: 'wrong' }).get('a'), { message: /Bearer TOKEN/ });
 

@@ -38,7 +38,7 @@ async function useLikeIoredis(t: ExecutionContext, Client: typeof Redis): Promis
   const found = new Set<string>();
   for await (const keys of redis.scanStream({ match: 'many:*', count: 50 })) for (const key of keys) found.add(key);
   t.is(found.size, 200);
-  await t.throwsAsync(redis.pfadd('p', 'element'), { message: /^ERR unknown command 'pfadd'/ });
+  await t.throwsAsync(redis.call('json.get', 'j'), { message: /^ERR unknown command 'json.get'/ });
 
   await node.restart();
   t.is(await redis.get('kept'), 'Adä');

@@ -21,8 +21,8 @@ const BATCH_BYTES: number = 1024 * 1024;
 const KEYS_PER_FETCH = 256;
 /** A time to live is counted from now if the follower lags less than this. */
 const RECENT_MS = 500;
-/** They change no key. */
-const IGNORED: ReadonlySet<string> = new Set(['ping', 'replconf', 'publish', 'spublish', 'script']);
+/** They change no key. `PFCOUNT` only caches its result. */
+const IGNORED: ReadonlySet<string> = new Set(['ping', 'replconf', 'publish', 'spublish', 'script', 'pfcount']);
 /** They concern more than some keys. The steps before them are applied first. */
 const WHOLESALE: ReadonlySet<string> = new Set([
   'flushdb',

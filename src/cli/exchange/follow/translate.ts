@@ -80,6 +80,8 @@ export function translate(command: SourceCommand, keys: CommandKeys, context: Tr
     read.every(context.isKnown) && !(MOVES_EXPIRY.has(name) && all.some((id) => context.deadlines.concerns(id)));
   // Redis adds up the scores of its smallest set first, and so rounds in another way.
   if (/^z(union|inter)store$/.test(name) && read.length > 2) isExact = false;
+  // The last digit of a distance depends on the platform, and so does which of two equally far places a COUNT takes.
+  if (/^geo(searchstore|radius)/.test(name)) isExact = false;
   const startMs = (): number => {
     const ranAtMs = context.ranAtMs();
     isExact &&= ranAtMs !== undefined;

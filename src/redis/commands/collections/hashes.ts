@@ -145,6 +145,7 @@ export const HASH_COMMANDS: readonly Command[] = [
       prefix: '',
       eachInOrder: (visit) => eachMember(tree, visit),
       shown: (value) => value,
+      hiddenBy: 'NOVALUES',
     })),
   ),
 ];

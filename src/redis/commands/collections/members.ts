@@ -1,7 +1,7 @@
 import type { Tree } from '../../../collections/tree.js';
 import { WORK_COSTS } from '../../../collections/work.js';
 import type { Words } from '../arguments.js';
-import { numberOf, syntaxError } from '../arguments.js';
+import { numberOf, OptionReader, syntaxError } from '../arguments.js';
 import { checkedPattern, matchesGlob } from '../glob.js';
 import type { KeySpace } from '../key-space.js';
 import { RedisError, type Reply } from '../reply.js';
@@ -59,6 +59,8 @@ export interface ScannedMembers {
   readonly eachInOrder: (visit: VisitMember) => void;
   /** What the reply has after a member's name; undefined for nothing. */
   readonly shown: ((value: string) => string) | undefined;
+  /** The option that leaves that out. */
+  readonly hiddenBy?: 'NOVALUES' | 'NOSCORES';
 }
 
 /** Parses the cursor and options of HSCAN, SSCAN or ZSCAN. */
@@ -69,15 +71,15 @@ export function parseScan(
   if (!/^\d{1,20}$/.test(cursor)) throw new RedisError('ERR invalid cursor');
   return (tree) => {
     if (tree.count === 0) return ['0', []];
-    const { pattern, wanted } = parseScanOptions(options);
-    const { count, prefix, eachInOrder, shown } = membersOf(tree);
+    const { count, prefix, eachInOrder, shown, hiddenBy } = membersOf(tree);
+    const { pattern, wanted, isHidden } = parseScanOptions(options, hiddenBy);
     const found = new ReplyList('ask for single members');
     let bytes = 0;
     const visit: VisitMember = (member, value) => {
       bytes += member.length + value.length;
       if (pattern !== undefined && !matchesGlob(pattern, member)) return;
       found.addText(member);
-      if (shown !== undefined) found.addText(shown(value));
+      if (shown !== undefined && !isHidden) found.addText(shown(value));
     };
     if (count <= SMALL_COUNT_MAX && tree.bytes <= SCAN_BYTES && cursor === '0') {
       eachInOrder(visit);
@@ -98,17 +100,20 @@ export function parseScan(
   };
 }
 
-function parseScanOptions(words: Words): { readonly pattern: string | undefined; readonly wanted: number } {
+function parseScanOptions(words: Words, hiddenBy: string | undefined) {
   let pattern: string | undefined;
-  let wanted = SCAN_DEFAULT_COUNT;
-  for (let at = 0; at < words.length; at += 2) {
-    const [option, value] = [words[at].toUpperCase(), words[at + 1] ?? syntaxError()];
-    if (option === 'MATCH') pattern = checkedPattern(value);
-    else if (option === 'COUNT') wanted = numberOf(value);
+  let [wanted, isHidden] = [SCAN_DEFAULT_COUNT, false];
+  for (const options = new OptionReader(words, 0); !options.isExhausted; ) {
+    const option = options.option();
+    if (option === 'MATCH') pattern = checkedPattern(options.value());
+    else if (option === 'COUNT') wanted = numberOf(options.value());
+    else if (option === hiddenBy) isHidden = true;
+    else if (option === 'NOVALUES') throw new RedisError('ERR NOVALUES option can only be used in HSCAN');
+    else if (option === 'NOSCORES') throw new RedisError('ERR NOSCORES option can only be used in ZSCAN');
     else syntaxError();
     if (wanted < 1) syntaxError();
   }
-  return { pattern, wanted: Math.min(wanted, SCAN_COUNT_MAX) };
+  return { pattern, wanted: Math.min(wanted, SCAN_COUNT_MAX), isHidden };
 }
 
 /** The count of HRANDFIELD, SRANDMEMBER or ZRANDMEMBER, and whether `option` follows it. */

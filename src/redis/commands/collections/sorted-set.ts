@@ -65,6 +65,12 @@ export class SortedSet {
     this.#tree.each(count + from, count + to, visitKey, isReversed);
   }
 
+  /** Visits the ranks `[from, to)` upwards, until `visit` returns false. */
+  eachWhile(from: number, to: number, visit: (member: string, score: number) => boolean): void {
+    const { count } = this;
+    this.#tree.eachKey(count + from, count + to, (key) => visit(key.slice(1 + SCORE_BYTES), decodeScore(key, 1)));
+  }
+
   /** Removes the ranks `[from, to)`. */
   cut(from: number, to: number): void {
     const { count } = this;

@@ -45,23 +45,34 @@ function scoreAfterAdd(options: readonly string[], given: number, before: number
   return (options.includes('GT') && score <= before) || (options.includes('LT') && score >= before) ? undefined : score;
 }
 
+/** What ZADD does with these options. */
+export function addScores(
+  set: SortedSet,
+  options: readonly string[],
+  members: Words,
+  scores: readonly number[],
+): Reply {
+  let counted = 0;
+  let score: number | undefined;
+  for (let at = 0; at < scores.length; at++) {
+    const before = set.scoreOf(members[at]);
+    score = scoreAfterAdd(options, scores[at], before);
+    if (score === undefined || score === before) continue;
+    set.set(members[at], score, before);
+    if (before === undefined || options.includes('CH')) counted++;
+  }
+  return options.includes('INCR') ? scoreReply(score) : counted;
+}
+
 function parseAdd(words: Words): RunOnTree {
   const { options, pairs } = parseAddOptions(words);
+  const members: string[] = [];
   const scores: number[] = [];
-  for (let at = 0; at < pairs.length; at += 2) scores.push(scoreOf(pairs[at]));
-  return onSet((set) => {
-    let counted = 0;
-    let score: number | undefined;
-    for (let at = 0; at < scores.length; at++) {
-      const member = pairs[2 * at + 1];
-      const before = set.scoreOf(member);
-      score = scoreAfterAdd(options, scores[at], before);
-      if (score === undefined || score === before) continue;
-      set.set(member, score, before);
-      if (before === undefined || options.includes('CH')) counted++;
-    }
-    return options.includes('INCR') ? scoreReply(score) : counted;
-  });
+  for (let at = 0; at < pairs.length; at += 2) {
+    scores.push(scoreOf(pairs[at]));
+    members.push(pairs[at + 1]);
+  }
+  return onSet((set) => addScores(set, options, members, scores));
 }
 
 function listRange(set: SortedSet, from: number, to: number, isReversed: boolean, withScores: boolean): ReplyList {
@@ -147,6 +158,7 @@ function scannedMembers(tree: Tree): ScannedMembers {
     prefix: BY_MEMBER,
     eachInOrder: (visit) => set.each(0, set.count, (member, score) => visit(member, encodeScore(score))),
     shown: (encoded) => scoreText(decodeScore(encoded)),
+    hiddenBy: 'NOSCORES',
   };
 }
 

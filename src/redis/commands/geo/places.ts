@@ -1,0 +1,88 @@
+import { CollectionType } from '@memdb/protocol';
+import { FORMAT_WHOLE_REDIS } from '../../../model/cluster-format.js';
+import { type Arguments, optionOf, syntaxError } from '../arguments.js';
+import { scoreOf } from '../collections/scores.js';
+import { SortedSet } from '../collections/sorted-set.js';
+import { addScores } from '../collections/sorted-sets.js';
+import { type Command, commandsOf } from '../command.js';
+import type { KeySpace } from '../key-space.js';
+import { DoubleReply, NULL_ARRAY, RedisError, type Reply } from '../reply.js';
+import { distanceBetween } from './areas.js';
+import { geohashText, LATITUDE_MAX, LONGITUDE_MAX, type Point, pointOfScore, scoreOfPoint } from './geohash.js';
+
+/** The geo commands on single places. A place is a member of a sorted set, whose score is its geohash. */
+
+const { read, write } = commandsOf('geo', FORMAT_WHOLE_REDIS);
+
+/** The steps for parsing or printing a point. */
+export const POINT_COST = 300;
+const METRES_BY_UNIT: ReadonlyMap<string, number> = new Map(
+  Object.entries({ M: 1, KM: 1000, FT: 0.3048, MI: 1609.34 }),
+);
+
+/** Throws RedisError. */
+export function parsePoint(first: string, second: string): Point {
+  const [longitude, latitude] = [scoreOf(first), scoreOf(second)];
+  if (Math.abs(longitude) <= LONGITUDE_MAX && Math.abs(latitude) <= LATITUDE_MAX) return { longitude, latitude };
+  const pair = [longitude, latitude].map((degrees) => degrees.toFixed(6).replace('Infinity', 'inf'));
+  throw new RedisError(`ERR invalid longitude,latitude pair ${pair.join(',')}`);
+}
+
+/** The metres of a unit. Throws RedisError. */
+export function parseUnit(word: string): number {
+  const metres = METRES_BY_UNIT.get(optionOf(word));
+  if (metres === undefined) throw new RedisError('ERR unsupported unit provided. please use M, KM, FT, MI');
+  return metres;
+}
+
+export function pointReply({ longitude, latitude }: Point): Reply {
+  return [longitude, latitude].map((degrees) => new DoubleReply(degrees.toFixed(17).replace(/\.?0+$/, '')));
+}
+
+export function distanceReply(distance: number): Reply {
+  return distance.toFixed(4);
+}
+
+export function placesOf(keys: KeySpace, name: string): SortedSet {
+  return new SortedSet(keys.tree(name, CollectionType.zset));
+}
+
+function addPlaces(keys: KeySpace, [name, ...words]: Arguments): Reply {
+  const options: string[] = [];
+  while (/^(?:NX|XX|CH)$/i.test(words[options.length] ?? '')) options.push(optionOf(words[options.length]));
+  const count = (words.length - options.length) / 3;
+  if (count === 0 || !Number.isInteger(count) || (options.includes('NX') && options.includes('XX'))) syntaxError();
+  keys.spend(count * POINT_COST);
+  const [members, scores]: [string[], number[]] = [[], []];
+  for (let at = options.length; at < words.length; at += 3) {
+    scores.push(scoreOfPoint(parsePoint(words[at], words[at + 1])));
+    members.push(words[at + 2]);
+  }
+  return keys.edit(name, CollectionType.zset, (tree) => addScores(new SortedSet(tree), options, members, scores));
+}
+
+/** The point of each member; undefined for an absent one. */
+function pointsOf(keys: KeySpace, [name, ...members]: Arguments): (Point | undefined)[] {
+  const places = placesOf(keys, name);
+  keys.spend(members.length * POINT_COST);
+  return members.map((member) => {
+    const score = places.scoreOf(member);
+    return score === undefined ? undefined : pointOfScore(score);
+  });
+}
+
+function measure(keys: KeySpace, given: Arguments): Reply {
+  if (given.length > 4) syntaxError();
+  const unit = parseUnit(given[3] ?? 'M');
+  const [one, other] = pointsOf(keys, given.slice(0, 3));
+  return one === undefined || other === undefined ? null : distanceReply(distanceBetween(one, other) / unit);
+}
+
+const SLOW_READ = { flags: ['readonly'] };
+
+export const PLACE_COMMANDS: readonly Command[] = [
+  write('geoadd', -5, addPlaces, { flags: ['write', 'denyoom'] }),
+  read('geopos', -2, (keys, given) => pointsOf(keys, given).map((at) => (at ? pointReply(at) : NULL_ARRAY)), SLOW_READ),
+  read('geohash', -2, (keys, given) => pointsOf(keys, given).map((at) => (at ? geohashText(at) : null)), SLOW_READ),
+  read('geodist', -4, measure, SLOW_READ),
+];

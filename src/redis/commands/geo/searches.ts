@@ -1,0 +1,121 @@
+import { CollectionType } from '@memdb/protocol';
+import { FORMAT_WHOLE_REDIS } from '../../../model/cluster-format.js';
+import { type Arguments, printableArgument } from '../arguments.js';
+import { ReplyList } from '../collections/reply-list.js';
+import { SortedSet } from '../collections/sorted-set.js';
+import { type Command, commandsOf, type RowOptions } from '../command.js';
+import type { KeySpace } from '../key-space.js';
+import { RedisError, type Reply } from '../reply.js';
+import { type Area, cellsAround } from './areas.js';
+import { type Point, pointOfScore, scoresOfCell } from './geohash.js';
+import { distanceReply, POINT_COST, placesOf, pointReply } from './places.js';
+import { DETAILS, parseRadiusSearch, parseSearch, type Search } from './search-options.js';
+
+/** The geo commands that find the places in an area. */
+
+const { read, write } = commandsOf('geo', FORMAT_WHOLE_REDIS);
+
+/** The steps for sorting one place. */
+const SORTING_COST = 100;
+
+interface Found {
+  readonly member: string;
+  readonly score: number;
+  /** In the unit of the search. */
+  readonly distance: number;
+}
+
+function centreOf({ origin }: Search, places: SortedSet): Point {
+  if (typeof origin !== 'string') return origin;
+  const score = places.scoreOf(origin);
+  if (score === undefined) throw new RedisError(`ERR member ${printableArgument(origin)} does not exist`);
+  return pointOfScore(score);
+}
+
+function placesIn(keys: KeySpace, places: SortedSet, area: Area, unit: number, most: number): Found[] {
+  const found: Found[] = [];
+  const visit = (member: string, score: number): boolean => {
+    keys.spend(area.cost);
+    const distance = area.distanceTo(pointOfScore(score));
+    if (distance !== undefined) found.push({ member, score, distance: distance / unit });
+    return found.length < most;
+  };
+  for (const [from, to] of new Map(cellsAround(area).map(scoresOfCell)))
+    if (found.length < most) places.eachWhile(places.rankOf(from, ''), places.rankOf(to, ''), visit);
+  return found;
+}
+
+function find(keys: KeySpace, search: Search): Found[] {
+  const { source, shape, order, count, flags } = search;
+  const places = placesOf(keys, source);
+  if (places.count === 0) return [];
+  const area = shape.around(centreOf(search, places));
+  const found = placesIn(keys, places, area, shape.unit, flags.has('ANY') ? count : Number.POSITIVE_INFINITY);
+  if (order === undefined) return found;
+  keys.spend(found.length * SORTING_COST);
+  const sign = order === 'ASC' ? 1 : -1;
+  return found.sort((one, other) => sign * (one.distance - other.distance)).slice(0, count);
+}
+
+function listPlaces(keys: KeySpace, found: readonly Found[], { flags }: Search): Reply {
+  const list = new ReplyList('give the search a COUNT, or a smaller area');
+  const width = 1 + DETAILS.filter((detail) => flags.has(detail)).length;
+  keys.spend(found.length * (width - 1) * POINT_COST);
+  for (const { member, score, distance } of found) {
+    list.addText(member);
+    if (flags.has('WITHDIST')) list.add(distanceReply(distance));
+    if (flags.has('WITHHASH')) list.add(Math.trunc(score));
+    if (flags.has('WITHCOORD')) list.add(pointReply(pointOfScore(score)));
+  }
+  return width === 1 ? list.items : found.map((_, at) => list.items.slice(at * width, (at + 1) * width));
+}
+
+function runSearch(keys: KeySpace, search: Search): Reply {
+  const { destination, flags } = search;
+  const found = find(keys, search);
+  if (destination === undefined) return listPlaces(keys, found, search);
+  keys.replace(destination, CollectionType.zset, (tree) => {
+    const set = new SortedSet(tree);
+    for (const { member, score, distance } of found)
+      set.set(member, flags.has('STOREDIST') ? distance : score, undefined);
+  });
+  return found.length;
+}
+
+/** `storing` completes the row of a command that may store its result. */
+function searchCommand(
+  name: string,
+  arity: number,
+  parse: (given: Arguments) => Search,
+  storing?: RowOptions,
+): Command {
+  const run: Command['run'] = (keys, given) => {
+    keys.spend((given.length / 2) * POINT_COST);
+    return runSearch(keys, parse(given));
+  };
+  if (storing === undefined) return read(name, arity, run, { flags: ['readonly'] });
+  const usedKeys: Command['usedKeys'] = (given) => {
+    const { source, destination } = parse(given);
+    return { read: [source], written: destination === undefined ? [] : [destination] };
+  };
+  return write(name, arity, run, { usedKeys, ...storing });
+}
+
+function radiusCommands(name: string, arity: number, isByMember: boolean): Command[] {
+  return [
+    searchCommand(name, arity, (given) => parseRadiusSearch(name, given, isByMember, true), {
+      flags: ['write', 'denyoom', 'movablekeys'],
+    }),
+    searchCommand(`${name}_ro`, arity, (given) => parseRadiusSearch(name, given, isByMember, false)),
+  ];
+}
+
+export const GEO_SEARCH_COMMANDS: readonly Command[] = [
+  searchCommand('geosearch', -7, (given) => parseSearch('geosearch', given, false)),
+  searchCommand('geosearchstore', -8, (given) => parseSearch('geosearchstore', given, true), {
+    flags: ['write', 'denyoom'],
+    keys: [1, 2, 1],
+  }),
+  ...radiusCommands('georadius', -6, false),
+  ...radiusCommands('georadiusbymember', -5, true),
+];
