@@ -108,6 +108,7 @@ export const USAGE: string = `npm run bench -- WHAT [options]
   --rounds N       rounds of each side, in alternation (5)
   --seconds S      length of a round (1)
   --loads LIST     only these of workloads (${WORKLOAD_CHOICES.loads}), ycsb (${YCSB_CHOICES.loads}), redis (${REDIS_CHOICES.loads}), serial (${SERIAL_CHOICES.loads}), collections (${COLLECTION_CHOICES.loads}), queues (${QUEUE_CHOICES.loads}) or churn (${CHURN_CHOICES.loads})
+  --databases LIST only these of workloads (${WORKLOAD_CHOICES.databases})
   --depths LIST    only these of workloads and collections (${WORKLOAD_CHOICES.depths}), redis (${REDIS_CHOICES.depths}) or serial (${SERIAL_CHOICES.depths}; 64 is one node, the others are three)
   --keys LIST      only these of serial (${SERIAL_CHOICES.keys})
   --warm S         load before the rounds of workloads (40), ycsb (20), collections (5), queues (20) or serial (5 for one node, 20 for three)
@@ -129,6 +130,7 @@ export function parseOptions(args: readonly string[]): Options {
       rounds: { type: 'string', default: '5' },
       seconds: { type: 'string', default: '1' },
       loads: { type: 'string' },
+      databases: { type: 'string' },
       depths: { type: 'string' },
       keys: { type: 'string' },
       minutes: { type: 'string', default: '10' },

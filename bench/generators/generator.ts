@@ -66,6 +66,7 @@ export class Generator {
       case 'open':
         return await this.openLoop(job.rate, job.seconds, job.serverPids);
       case 'load':
+      case 'select':
       case 'chores':
       case 'skew':
       case 'scan':

@@ -37,6 +37,7 @@ export interface LoadJob {
 export type Job =
   | LoadJob
   | { readonly kind: 'connect'; readonly ports: readonly number[]; readonly connections: number }
+  | { readonly kind: 'select'; readonly database: number }
   /** Stores key numbers `first` to `first + count` once each; with `among`, as many random ones below that. */
   | {
       readonly kind: 'fill';

@@ -28,6 +28,8 @@ interface Run {
   readonly endMs: number;
   actionsLeft: number;
   commands: number;
+  /** Of those, the ones that were answered before the end of the round. */
+  answered: number;
 }
 
 /** Runs loads of Redis commands. The first wrong reply fails the job. One job runs at a time. */
@@ -52,6 +54,7 @@ export class PipelineGenerator {
     if (job.kind === 'disconnect') return void this.disconnect();
     if (this.failure !== undefined) throw this.failure;
     if (job.kind === 'load') return await this.runLoad(job);
+    if (job.kind === 'select') return void (await this.sendOnAll(read(['SELECT', `${job.database}`], OK)));
     if (job.kind !== 'connect') throw new Error(`a generator of pipelines does not ${job.kind}`);
     const Connection = this.wire === 'etcd' ? EtcdPipeline : PipelineConnection;
     this.connections = Array.from({ length: job.connections }, (_, index) => {
@@ -81,15 +84,22 @@ export class PipelineGenerator {
     const generatorCpuNs = cpuNanoseconds([process.pid]);
     const startMs = performance.now();
     const endMs = startMs + (job.seconds ?? Number.POSITIVE_INFINITY) * 1000;
-    const run: Run = { job, choices, endMs, actionsLeft: job.actions ?? Number.POSITIVE_INFINITY, commands: 0 };
+    const run: Run = {
+      job,
+      choices,
+      endMs,
+      actionsLeft: job.actions ?? Number.POSITIVE_INFINITY,
+      commands: 0,
+      answered: 0,
+    };
     const active = this.connections.slice(0, job.connections);
     await this.onAll(
       (connection, done) => (active.includes(connection) ? this.drive(connection, run, done) : done()),
       () => run.commands,
     );
     return {
-      operations: run.commands,
-      seconds: (performance.now() - startMs) / 1000,
+      operations: run.answered,
+      seconds: (Math.min(performance.now(), endMs) - startMs) / 1000,
       errors: 0,
       mismatches: 0,
       serverCpuNs: cpuNanoseconds(job.serverPids) - serverCpuNs,
@@ -101,7 +111,7 @@ export class PipelineGenerator {
   /** Each pipeline holds the next command of each caller. Actions that have begun are completed. */
   private drive(connection: Pipeline, run: Run, done: () => void): void {
     const callers = Array.from({ length: run.job.depth }, (): Caller => ({ commands: [], next: 0, key: 0 }));
-    let sentMs = 0;
+    let [sentMs, sent] = [0, 0];
     const send = (nowMs: number): void => {
       const before = run.commands;
       let hasWrite = false;
@@ -116,13 +126,14 @@ export class PipelineGenerator {
         run.commands++;
       }
       if (hasWrite && run.job.waitsForDisks === true) connection.add(WAIT_FOR_DISKS, 0);
-      sentMs = nowMs;
-      if (run.commands === before) done();
+      [sentMs, sent] = [nowMs, run.commands - before];
+      if (sent === 0) done();
       else connection.send();
     };
     connection.onAnswered = () => {
       const nowMs = performance.now();
       this.latency.record(nowMs - sentMs);
+      if (nowMs <= run.endMs) run.answered += sent;
       send(nowMs);
     };
     send(performance.now());

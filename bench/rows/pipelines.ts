@@ -9,10 +9,12 @@ import type { Side } from './rounds.js';
 export const CLIENTS = 51;
 
 /** A generator of Redis commands whose connections are spread over all nodes. Beside a single node it has its own core. */
-export async function pipelinesTo({ children }: Context, memdb: MemdbPeer): Promise<Side> {
+export async function pipelinesTo({ children }: Context, memdb: MemdbPeer, database = 0): Promise<Side> {
   const generator = startPipelines(children, memdb.pids.length === 1 ? GENERATOR_CORE : undefined, memdb.credentials);
   await generator.connect(memdb.redisPorts, CLIENTS);
-  return { generator, pids: memdb.pids };
+  const side = { generator, pids: memdb.pids };
+  if (database !== 0) await generator.ask({ kind: 'select', database });
+  return side;
 }
 
 /** Sends the command once for each of the first `count` keys. */

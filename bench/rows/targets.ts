@@ -13,7 +13,6 @@ type TargetName =
   | 'casDistinct'
   | 'casFresh'
   | 'serialAdds'
-  | 'workload'
   | 'firstSeconds'
   | 'serialOneNode'
   | 'serialThreeNodes'
@@ -64,7 +63,6 @@ export const TARGETS: Readonly<Record<TargetName, Targets>> = {
   casDistinct: { target: atLeast(4) },
   casFresh: { target: atLeast(3) },
   serialAdds: { target: atLeast(100) },
-  workload: { target: atLeast(1) },
   firstSeconds: { target: atLeast(0.7) },
   serialOneNode: { target: atMost(2, 'ratio') },
   serialThreeNodes: { target: atMost(2.5, 'ratio') },

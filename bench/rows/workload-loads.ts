@@ -13,10 +13,13 @@ import {
   value,
   write,
 } from '../generators/load.js';
+import { pushAndPop } from './collection-loads.js';
 
 export interface Workload extends Load {
-  /** Before the load begins, each of the first `count` keys gets this command. */
-  readonly fill?: { readonly count: number; readonly command: Command };
+  /** Before the load begins, each of the first `count` keys gets these commands. */
+  readonly fill?: { readonly count: number; readonly commands: readonly Command[] };
+  /** The least ratio to the durable Valkey; default 1. */
+  readonly target?: number;
 }
 
 /** Few enough that storing them is no warm-up. */
@@ -24,7 +27,10 @@ const STORED_KEYS = 20_000;
 const VALUE = value(VALUE_BYTES);
 const GET = read(['GET', KEY], VALUE);
 const SET = write(['SET', KEY, VALUE, 'EX', '3600'], OK);
-const STORED = { fill: { count: STORED_KEYS, command: SET }, keys: { order: 'uniform', count: STORED_KEYS } } as const;
+const STORED = {
+  fill: { count: STORED_KEYS, commands: [SET] },
+  keys: { order: 'uniform', count: STORED_KEYS },
+} as const;
 
 export const TOKEN_BYTES = 32;
 export const ACQUIRE: Command = write(['SET', KEY, value(TOKEN_BYTES), 'NX', 'PX', '600000'], OK);
@@ -33,6 +39,10 @@ export const RELEASE: Command = script(
   [value(TOKEN_BYTES)],
   integer(1),
 );
+
+const HASH_SETS = ['a', 'b', 'c', 'd'].map((name) => write(['HSET', `hash:${name}`, KEY, value(180)], integer(0, 1)));
+const [HASH_FIELDS, RANKED_MEMBERS, LISTS] = [50_000, 100_000, 8];
+const ADD_SCORE = write(['ZINCRBY', 'ranking', '1', KEY], { kind: 'exact', text: '$' });
 
 /** The loads of `workloads`, by the names that `--loads` takes. */
 export const WORKLOADS: Readonly<Record<string, Workload>> = {
@@ -59,6 +69,22 @@ export const WORKLOADS: Readonly<Record<string, Workload>> = {
     ],
   },
   lock: repeat(FRESH, ACQUIRE, RELEASE),
+  hashes: {
+    fill: { count: HASH_FIELDS, commands: HASH_SETS },
+    keys: { order: 'uniform', count: HASH_FIELDS },
+    actions: HASH_SETS.map((command) => ({ weight: 1, commands: [command] })),
+    target: 0.7,
+  },
+  ranking: {
+    fill: { count: RANKED_MEMBERS, commands: [ADD_SCORE] },
+    ...repeat(
+      { order: 'uniform', count: RANKED_MEMBERS },
+      ADD_SCORE,
+      read(['ZREVRANK', 'ranking', KEY], integer(0, RANKED_MEMBERS)),
+    ),
+    target: 0.7,
+  },
+  lists: repeat({ order: 'uniform', count: LISTS }, ...pushAndPop(KEY)),
 };
 
-export const WORKLOAD_CHOICES: Choices = { loads: Object.keys(WORKLOADS), depths: ['1', '16'] };
+export const WORKLOAD_CHOICES: Choices = { loads: Object.keys(WORKLOADS), databases: ['0', '16'], depths: ['1', '16'] };

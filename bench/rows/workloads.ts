@@ -4,13 +4,15 @@ import { startPipelines } from '../generators/generator-handle.js';
 import type { RunResult } from '../generators/jobs.js';
 import { withMemdb } from '../peers/memdb.js';
 import { startReplicatedValkey, VALKEY_INSTALL, valkeyVersion } from '../peers/redis.js';
+import { spread } from '../statistics.js';
 import { CLIENTS, fillWith, pipelinesTo } from './pipelines.js';
 import type { Side } from './rounds.js';
-import { rowOfRounds, type Targets } from './row.js';
+import { atLeast, type Rounds, rowOfRounds, type Targets } from './row.js';
 import { TARGETS } from './targets.js';
 import { WORKLOAD_CHOICES, WORKLOADS, type Workload } from './workload-loads.js';
 
 const FIRST_SECONDS = 20;
+const FILL_DEPTH = 16;
 /** By then the code is compiled, keys expire, and serial keys forget their operations. */
 const WARM_SECONDS = 40;
 
@@ -18,6 +20,7 @@ interface Trial {
   readonly context: Context;
   readonly name: string;
   readonly workload: Workload;
+  readonly database: number;
   readonly depth: number;
   readonly firstSeconds: number;
   readonly warmSeconds: number;
@@ -41,40 +44,56 @@ export async function workloadRows(context: Context): Promise<void> {
   );
   for (const name of chosen(choices, WORKLOAD_CHOICES, 'loads')) {
     for (const depth of chosen(choices, WORKLOAD_CHOICES, 'depths').map(Number)) {
-      const trial = { context, name, workload: WORKLOADS[name], depth, firstSeconds, warmSeconds };
-      const title = `${name}, depth ${depth}`;
-      await attempt(context, title, () => trialRows(trial, title));
+      const trial = { context, name, workload: WORKLOADS[name], database: 0, depth, firstSeconds, warmSeconds };
+      await attempt(context, `${name}, depth ${depth}`, () => trialRows(trial));
     }
   }
 }
 
-async function trialRows(trial: Trial, title: string): Promise<void> {
-  const { context } = trial;
-  const { otherCheckout } = context.options;
-  const first = `first ${trial.firstSeconds} s`;
-  context.progress(title);
-  const ours = await onMemdb(trial, undefined);
-  const compare = (peer: string, measure: () => Promise<Phases>, targets: Targets): Promise<void> =>
-    attempt(context, `${title}, on ${peer}`, async () => {
-      const theirs = await measure();
+/** One run of Valkey serves all databases. */
+async function trialRows(common: Trial): Promise<void> {
+  const { context, name, depth, workload } = common;
+  const { otherCheckout, choices } = context.options;
+  const first = `first ${common.firstSeconds} s`;
+  context.progress(`${name}, depth ${depth}`);
+  const valkey = valkeyVersion() === undefined ? undefined : await onValkey(common);
+  if (valkey === undefined) skip(context, 'valkey-server', VALKEY_INSTALL);
+  for (const database of chosen(choices, WORKLOAD_CHOICES, 'databases').map(Number)) {
+    const trial = { ...common, database };
+    const title = `${name}, database ${database}, depth ${depth}`;
+    const ours = await onMemdb(trial, undefined);
+    const compare = (peer: string, theirs: Phases, targets: Targets): void => {
       context.rows.push(
         rowOfRounds(`${title}, ${first} / ${peer}`, peer, { memdb: ours.first, peer: theirs.first }, targets),
-        rowOfRounds(`${title}, later / ${peer}`, peer, { memdb: ours.later, peer: theirs.later }, targets),
+        rowOfRounds(`${title}, later / ${peer}`, peer, withoutStalledPeer(ours.later, theirs.later), targets),
       );
-    });
-  const firstBesideEach = { memdb: ours.later.map(() => ours.first[0]), peer: ours.later };
-  context.rows.push(rowOfRounds(`${title}, ${first} / later`, 'MemDB later', firstBesideEach, TARGETS.firstSeconds));
-  if (valkeyVersion() === undefined) skip(context, 'valkey-server', VALKEY_INSTALL);
-  else await compare('Valkey', () => onValkey(trial), TARGETS.workload);
-  if (otherCheckout !== undefined) await compare('other checkout', () => onMemdb(trial, otherCheckout), {});
+    };
+    const firstBesideEach = { memdb: ours.later.map(() => ours.first[0]), peer: ours.later };
+    context.rows.push(rowOfRounds(`${title}, ${first} / later`, 'MemDB later', firstBesideEach, TARGETS.firstSeconds));
+    if (valkey !== undefined) compare('Valkey', valkey, { target: atLeast(workload.target ?? 1) });
+    if (otherCheckout !== undefined)
+      await attempt(context, `${title}, on the other checkout`, async () =>
+        compare('other checkout', await onMemdb(trial, otherCheckout), {}),
+      );
+  }
+}
+
+/** Leaves out the rounds in which the peer stayed below half of its median, since those would flatter MemDB. */
+function withoutStalledPeer(memdb: readonly RunResult[], peer: readonly RunResult[]): Rounds {
+  const rates = peer.map(({ operations, seconds }) => operations / seconds);
+  const isKept = (_run: RunResult, at: number): boolean => rates[at] >= spread(rates).median / 2;
+  return { memdb: memdb.filter(isKept), peer: peer.filter(isKept) };
 }
 
 async function onMemdb(trial: Trial, checkout: string | undefined): Promise<Phases> {
-  const { context, name, depth } = trial;
-  const profileDirectory = profileFolder(context, `${name}-${depth}${checkout === undefined ? '' : '-other'}`);
+  const { context, name, database, depth } = trial;
+  const profileDirectory = profileFolder(
+    context,
+    `${name}-${database}-${depth}${checkout === undefined ? '' : '-other'}`,
+  );
   const options = { durability: 'sync', nodes: 3, checkout, hasRedis: true, profileDirectory } as const;
   return await withMemdb(context.children, options, async (memdb) =>
-    phasesOf(trial, await pipelinesTo(context, memdb), false),
+    phasesOf(trial, await pipelinesTo(context, memdb, database), false),
   );
 }
 
@@ -93,7 +112,7 @@ async function phasesOf(trial: Trial, side: Side, waitsForDisks: boolean): Promi
   const { rounds, seconds } = trial.context.options;
   const run = (seconds: number): Promise<RunResult> =>
     side.generator.measure({ kind: 'load', load, depth, seconds, waitsForDisks, serverPids: side.pids });
-  if (load.fill !== undefined) await fillWith(side, load.fill.count, load.fill.command, depth);
+  for (const command of load.fill?.commands ?? []) await fillWith(side, load.fill?.count ?? 0, command, FILL_DEPTH);
   const first = [await run(firstSeconds)];
   if (warmSeconds > firstSeconds) await run(warmSeconds - firstSeconds);
   const later: RunResult[] = [];

@@ -36,7 +36,7 @@ async function generatorAtNode(t: ExecutionContext) {
 for (const [name, workload] of Object.entries(WORKLOADS)) {
   test(`bench: a node gives the replies that the load generator expects in the workload ${name}`, async (t) => {
     const run = await generatorAtNode(t);
-    if (workload.fill !== undefined) await run(repeat(FRESH, workload.fill.command), 10);
+    if (workload.fill !== undefined) await run(repeat(FRESH, ...workload.fill.commands), 10);
     const keys = 'count' in workload.keys ? { ...workload.keys, count: 10 } : workload.keys;
     const result = await run({ ...workload, keys }, 50);
     t.is(result?.operations, 50 * workload.actions[0].commands.length);
