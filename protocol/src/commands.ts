@@ -89,6 +89,18 @@ export function decodeCommandsReply(bytes: Uint8Array, view: DataView, start: nu
   body.stamp();
   const applied = body.flag('written');
   body.zeros(3);
+  return decodeRepliesAndMessages(applied, bytes, view, body.at, end);
+}
+
+/** Reads the part of that reply which begins with the number of replies. Throws ProtocolError. */
+export function decodeRepliesAndMessages(
+  applied: boolean,
+  bytes: Uint8Array,
+  view: DataView,
+  start: number,
+  end: number,
+): CommandsReply {
+  const body = new BodyReader('reply to commands', bytes, view, start, end);
   const replies: Uint8Array[] = [];
   for (let left = body.u32('replies'); left > 0; left--) replies.push(body.brief(body.u32('length'), 'reply'));
   const messages: Message[] = [];

@@ -42,6 +42,7 @@ export {
   collectionTypeName,
   decodeCommandsReply,
   decodeMessage,
+  decodeRepliesAndMessages,
   encodeCommands,
   encodedCommandsBytes,
   encodeMessage,

@@ -43,6 +43,8 @@ export class AtomicDatabase extends Keys {
   version = 1;
   /** Whether `get` removes a key that has expired. Otherwise a proposer whose clock is behind could show it again. */
   removesExpired = false;
+  /** Whether WATCH has read `version`. It would miss a further write of this operation. */
+  hasShownNewVersion = false;
   absences: WatchedAbsences = { versions: new Map(), untilMs: 0 };
   /** The keys that have got something for which a blocked client may be waiting. */
   readonly readyKeys: Set<string> = new Set();
@@ -186,6 +188,7 @@ export class AtomicDatabase extends Keys {
   /** The version that WATCH reads. For an absent key it is negative if `draw` is given, and otherwise 0. */
   versionToWatch(name: string, draw: (() => number) | undefined): number {
     const entry = this.get(name);
+    this.hasShownNewVersion ||= entry?.version === this.version;
     if (entry !== undefined || draw === undefined) return entry?.version ?? 0;
     const { absences, nowMs } = this;
     const { versions } = absences;

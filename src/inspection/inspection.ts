@@ -37,6 +37,7 @@ export interface InspectionOptions {
 
 const NO_KEY = new Uint8Array(0);
 
+export type OnEnded = (errorCode: string | undefined) => void;
 export type TimedRequest = Pick<SlowRequest, 'key' | 'operation' | 'stages' | 'error'>;
 
 /**
@@ -73,11 +74,35 @@ export class Inspection {
    */
   onOperation(request: Request, serial: SerialOperation | undefined): void {
     if (request.isForwarded) return;
+    const weight = this.#weightOfNext(request.opcode);
+    if (weight !== 0) this.#follow(request, serial, weight);
+  }
+
+  /**
+   * Like `onOperation`, for commands that travel in a frame. If they are sampled, it returns the function to call at
+   * their end. Hot path.
+   */
+  onStep(session: object, opcode: number, database: number, commands: Span): OnEnded | undefined {
+    const weight = this.#weightOfNext(opcode);
+    const connection = weight === 0 ? undefined : this.#connections.get(session);
+    if (connection === undefined) return undefined;
+    const subject = this.#options.subjectOf(commands);
+    return this.#beginSample(
+      connection,
+      opcode,
+      weight,
+      keyInDatabase(database, subject?.key ?? NO_KEY),
+      subject,
+      undefined,
+    );
+  }
+
+  /** 0 unless the next operation of this kind is sampled. Hot path. */
+  #weightOfNext(opcode: number): number {
     const { turn, operationLog } = this.#options;
     // An operator who has lowered `log.sample` wants at least that share of the operations.
     const intervalMax = operationLog.sampleEvery < DEFAULT_TRACE_ONE_IN_N ? operationLog.sampleEvery : 2 ** 20;
-    const weight = this.#samplers[request.opcode].next(turn.nowMs, intervalMax);
-    if (weight !== 0) this.#follow(request, serial, weight);
+    return this.#samplers[opcode].next(turn.nowMs, intervalMax);
   }
 
   #follow(request: Request, serial: SerialOperation | undefined, weight: number): void {
@@ -91,23 +116,34 @@ export class Inspection {
     const outer = isScan ? keyInDatabase(connection.describe().database ?? 0, NO_KEY) : storedKeyOf(request, serial);
     const isInside = subject?.key !== undefined && isAtomicDatabase(outer.database);
     const key = isInside ? keyInDatabase(outer.database, subject.key) : outer;
-    const operation = connection.command ?? subject?.name ?? operationName(opcode) ?? '';
-    const { clientKey } = connection;
     const trace = target.trace ?? new Trace(clock, undefined, opcode, request.consistency, request.keyValue.hash);
+    const onEnded = this.#beginSample(connection, opcode, weight, key, subject, trace);
     request.target = new PerRequestReplyTarget(target, request.returnsExpiry, trace, () => {
       trace.isOver = true;
+      onEnded(trace.errorCode);
+    });
+  }
+
+  #beginSample(
+    connection: ClientConnection,
+    opcode: number,
+    weight: number,
+    key: NamedKey,
+    subject: CommandSubject | undefined,
+    trace: Trace | undefined,
+  ): OnEnded {
+    const { clock } = this.#options;
+    const operation = connection.command ?? subject?.name ?? operationName(opcode) ?? '';
+    const { clientKey } = connection;
+    const startedMs = trace?.startedMs ?? clock.monotonicMs();
+    return (error) => {
       const nowMs = clock.monotonicMs();
-      const tookMs = nowMs - trace.startedMs;
+      const tookMs = nowMs - startedMs;
       this.#activity.addSample({ key, clientKey, operation, isWrite: !isRead(opcode), weight, tookMs }, nowMs);
       if (tookMs < this.thresholdMs) return;
       this.#lastSlowMs.set(connection, nowMs);
-      this.#logSlow(connection, tookMs, nowMs, () => ({
-        key,
-        operation,
-        stages: trace.stagesInWords,
-        error: trace.errorCode,
-      }));
-    });
+      this.#logSlow(connection, tookMs, nowMs, () => ({ key, operation, stages: trace?.stagesInWords ?? '', error }));
+    };
   }
 
   /** Whether a request that began then, and ends now, is slow. Hot path. */

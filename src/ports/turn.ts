@@ -8,7 +8,7 @@ import type { Timers } from './timers.js';
 export class Turn {
   readonly #timers: Timers;
   readonly #clock: Clock;
-  readonly #stages: (() => void)[] = [];
+  #stages: (() => void)[] = [];
   #isEndScheduled = false;
   /**
    * True while the end-of-turn callbacks run. Reading the clock then must not schedule them again, or the event loop
@@ -26,6 +26,11 @@ export class Turn {
 
   addStage(stage: () => void): void {
     this.#stages.push(stage);
+  }
+
+  /** For a stage that gives work to the others. */
+  addFirstStage(stage: () => void): void {
+    this.#stages = [stage, ...this.#stages];
   }
 
   /**

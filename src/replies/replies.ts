@@ -176,6 +176,11 @@ export class Replies {
     target.out.bytes.set(body, at);
   }
 
+  /** Counts a failure that no reply frame carries. */
+  countFailure(opcode: number, error: Pick<ReplyError, 'code' | 'outcome'>): void {
+    this.#failures.count(opcode, error);
+  }
+
   /** Notes that an error is about to answer a request of this target. The code of a later release has no name. */
   noteError({ trace, session }: ReplyTarget, code = 'other'): void {
     if (trace !== undefined) trace.errorCode = code;

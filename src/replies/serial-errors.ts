@@ -80,8 +80,3 @@ export const APPLIED_BUT_RESULT_LOST_ERROR: ReplyError = {
   message:
     'the change was applied once, but its answer was lost, and the key no longer has the value to return; read the key to see what it holds now',
 };
-
-export const COLLECTION_UPDATE_TOO_LARGE_ERROR: ReplyError = refusal(
-  'batch-too-large',
-  'an element or name is too long for a log segment, and nothing was changed; shorten it, or raise storage.segment_size',
-);

@@ -14,7 +14,6 @@ import { NUMBER_MAX, NUMBER_MIN } from '../model/change.js';
 import { type Replies, type ReplyTarget, WRONG_TYPE } from '../replies/replies.js';
 import {
   APPLIED_BUT_RESULT_LOST_ERROR,
-  COLLECTION_UPDATE_TOO_LARGE_ERROR,
   OPERATION_CANCELLED_ERROR,
   OPERATION_FORGOTTEN_ERROR,
   OVERTAKEN_BY_LATER_WRITE_ERROR,
@@ -31,7 +30,6 @@ const ERROR_BY_RESULT_KIND = {
   'too-long': VALUE_TOO_LONG,
   'result-lost': APPLIED_BUT_RESULT_LOST_ERROR,
   'wrong-type': WRONG_TYPE,
-  'too-many-pages': COLLECTION_UPDATE_TOO_LARGE_ERROR,
   'too-many-keys': MAX_ENTRIES_REACHED,
   'memory-full': ERROR_BY_STORE_ADMISSION_RESULT['memory-full'],
   overflow: COUNTER_OVERFLOW_ERROR,

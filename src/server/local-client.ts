@@ -1,10 +1,8 @@
 import {
   briefCopy,
   type ChangeReply,
-  type CommandsReply,
   Consistency,
   decodeChangeReply,
-  decodeCommandsReply,
   decodeCounterValue,
   decodeErrorBody,
   decodeScanReply,
@@ -146,13 +144,14 @@ export class LocalClient implements ReplyTarget {
   }
 
   /** Runs the Redis commands that `encode` appends on a key. Unless `isWrite`, they may only read. */
-  execute(
+  execute<Result>(
     key: Uint8Array,
     encode: (out: OutgoingBuffer) => void,
     isWrite: boolean,
-    receiver: ResultReceiver<CommandsReply>,
+    decode: ReplyDecoder<Result>,
+    receiver: ResultReceiver<Result>,
   ): void {
-    const call = this.#beginCall(isWrite ? Opcode.execute : Opcode.query, decodeCommandsReply, receiver);
+    const call = this.#beginCall(isWrite ? Opcode.execute : Opcode.query, decode, receiver);
     const request = fillKeyRequest(call, Consistency.serial, key, NO_BYTES);
     encode(KEY_AND_VALUE_BUFFER);
     const { bytes, view, end } = KEY_AND_VALUE_BUFFER;

@@ -21,6 +21,8 @@ import { FORMAT_COLLECTIONS } from '../model/cluster-format.js';
 import { consistencyOfRequest } from '../model/operation-table.js';
 import { expiryAfter, isValidExpiry } from '../model/record.js';
 import type { Rights } from '../model/rights.js';
+import type { Span } from '../model/span.js';
+import { isFrame } from '../model/step-frames.js';
 import type { Clock } from '../ports/clock.js';
 import type { Counter, Telemetry } from '../ports/telemetry.js';
 import type { Turn } from '../ports/turn.js';
@@ -211,7 +213,10 @@ export class Operations {
     const { opcode, ttlMs, expiresAtMs } = request;
     const { task, namespace, key, change } = operation;
     const limits = this.#options.limits();
-    this.metrics.count(opcode, Consistency.serial);
+    const hasCommands = task === 'query' || task === 'execute';
+    // The steps of a frame have been counted and sampled each by itself.
+    const hasSteps = hasCommands && isFrame(change.value);
+    if (!hasSteps) this.metrics.count(opcode, Consistency.serial);
     if (key.length === 0) return KEY_EMPTY;
     const { rights } = request.target;
     const denial = rights === undefined ? undefined : refusalOfSerialOperation(rights, operation, this.#options.screen);
@@ -221,7 +226,6 @@ export class Operations {
     if (ttlMs !== 0 && !isValidTtl(ttlMs)) return badTtl(ttlMs);
     if (expiresAtMs !== 0 && !isValidExpiry(expiresAtMs)) return badExpiry(Math.max(0, expiresAtMs));
     const valueLength = Math.max(change.compared.length, change.value.length);
-    const hasCommands = task === 'query' || task === 'execute';
     // The proposer limits each argument of a command.
     if (hasCommands && valueLength > VALUE_BYTES_HARD_MAX) return commandsTooLarge(valueLength);
     if (!hasCommands && valueLength > limits.valueBytesMax) return valueTooLarge(valueLength, limits);
@@ -242,9 +246,24 @@ export class Operations {
     request.keyValue.hash = operation.hash;
     request.consistency = Consistency.serial;
     if (request.returnsExpiry) request.target = new PerRequestReplyTarget(request.target, true);
-    this.#traceRequestIfSampled(request, 'serial', replication, operation);
+    if (this.metrics.isSampleDue()) this.metrics.sample(request, 'serial', () => replication.traces.nextId());
+    if (!hasSteps) this.#options.inspection.onOperation(request, operation);
     replication.keys.runSerially(operation.setReplyContext(request), request);
     return undefined;
+  }
+
+  /** Counts and checks commands that will travel in a frame, as `runSerially` would. It may replace `commands`. Hot path. */
+  admitStep(opcode: number, rights: Rights | undefined, key: Span, commands: Span): ReplyError | undefined {
+    this.metrics.count(opcode, Consistency.serial);
+    const denial = rights && notPermitted(this.#options.screen.admit(rights, key, commands));
+    if (denial === undefined) return undefined;
+    this.#refusedRequestsMetric.value++;
+    this.onStepFailed(opcode, denial);
+    return denial;
+  }
+
+  onStepFailed(opcode: number, error: Pick<ReplyError, 'code' | 'outcome'>): void {
+    this.#options.replies.countFailure(opcode, error);
   }
 
   /** Adds `amount` to the counter that the request's key names, or reads that counter if `amount` is undefined. */
@@ -321,14 +340,9 @@ export class Operations {
   }
 
   /** Times and traces the operation if it is its turn to be sampled. Hot path. */
-  #traceRequestIfSampled(
-    request: Request,
-    path: string,
-    { traces }: ReplicationComponents,
-    serial?: SerialOperation,
-  ): void {
+  #traceRequestIfSampled(request: Request, path: string, { traces }: ReplicationComponents): void {
     if (this.metrics.isSampleDue()) this.metrics.sample(request, path, () => traces.nextId());
-    this.#options.inspection.onOperation(request, serial);
+    this.#options.inspection.onOperation(request, undefined);
   }
 }
 

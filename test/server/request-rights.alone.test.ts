@@ -229,6 +229,13 @@ test('a restricted key cannot pass for a node that forwards an operation with an
   t.like(await send(Opcode.execute, body, Flag.forwarded), { code: 'bad-request' });
 });
 
+test('a restricted key cannot send a frame of steps', async (t) => {
+  const send = await rawClientOf(t, (await start(t)).node, 'shop');
+  const step = commands('get other:secret');
+  const frame = Buffer.concat([Uint8Array.of(0xff, step.length, 0, 0, 0), step]);
+  t.like(await send(Opcode.execute, serial(storedKey(16, ''), { value: frame })), { code: 'not-permitted' });
+});
+
 test('a restricted key cannot lift limits.max_value', async (t) => {
   const shop = await nativeClientOf(t, (await start(t)).node, 'shop');
   const lifted = [['memdb.long'], ['rpush', 'shop:list', 'a']].map((words) => words.map(textBytes));

@@ -1,3 +1,4 @@
+import { FORMAT_COLLECTIONS } from '../../model/cluster-format.js';
 import { type Arguments, printableArgument, wrongArity } from './arguments.js';
 import { RedisError } from './reply.js';
 
@@ -98,7 +99,8 @@ export function fitsArity(arity: number, words: number): boolean {
 export function checkFormat({ name, format: needed }: CommandFacts, format: number): void {
   if (needed <= format || format === 0) return;
   const advice = 'upgrade all nodes (memdb nodes), and leave cluster.format at "auto"';
-  throw new RedisError(`ERR ${name.toUpperCase()} needs cluster format ${needed}; ${advice}`);
+  const subject = needed === FORMAT_COLLECTIONS ? 'collections and messages need' : `${name.toUpperCase()} needs`;
+  throw new RedisError(`ERR ${subject} cluster format ${needed}; ${advice}`);
 }
 
 export function unknownCommandError(name: string, given: Arguments): RedisError {

@@ -35,9 +35,9 @@ export interface Database {
   change(key: string, change: KeyChange): Promise<ChangeReply>;
   /**
    * Runs commands at the key's proposer in one step. In an atomic database they may use any key, and of the methods on
-   * keys only this one works.
+   * keys only this one works. `bySha` are the same commands for a proposer that has their scripts.
    */
-  execute(key: string, commands: readonly Words[], isWrite: boolean): Promise<Executed>;
+  execute(key: string, commands: readonly Words[], isWrite: boolean, bySha?: readonly Words[]): Promise<Executed>;
   /** Returns the number of subscriptions that the message was sent to. */
   publish(message: Message): number | Promise<number>;
   /** A page of the keys that begin with `prefix`, from `cursor` on; 0 is the beginning. The next may repeat a key. */

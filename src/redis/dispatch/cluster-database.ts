@@ -38,12 +38,22 @@ export abstract class ClusterDatabase implements Database {
   protected abstract get prefix(): Uint8Array | undefined;
   /** Fetches one page of keys from the cluster, as they are stored: with their database prefixes. */
   protected abstract storedPage(place: ScanPlace, prefix: Uint8Array): Promise<ScanReply>;
-  protected abstract sendCommands(key: string, commands: readonly Words[], isWrite: boolean): Promise<CommandsReply>;
+  protected abstract sendCommands(
+    key: string,
+    commands: readonly Words[],
+    isWrite: boolean,
+    bySha?: readonly Words[],
+  ): Promise<CommandsReply>;
 
-  async execute(key: string, commands: readonly Words[], isWrite: boolean): Promise<Executed> {
+  async execute(
+    key: string,
+    commands: readonly Words[],
+    isWrite: boolean,
+    bySha?: readonly Words[],
+  ): Promise<Executed> {
     const { prefix = NO_BYTES } = this;
     const isAtomic = prefix.length !== 0 && isAtomicDatabase(prefix[DATABASE_PREFIX_BYTES - 1]);
-    const { applied, replies, messages } = await this.sendCommands(isAtomic ? ROOT_KEY : key, commands, isWrite);
+    const { applied, replies, messages } = await this.sendCommands(isAtomic ? ROOT_KEY : key, commands, isWrite, bySha);
     const encoded = replies.map((reply) => new EncodedReply(reply));
     const hasFailedAfterWrite = applied && replies.length === 1 && replies[0][0] === ERROR_MARK;
     return {

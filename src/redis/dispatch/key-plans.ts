@@ -46,16 +46,11 @@ export function planOnKey(key: string, calls: readonly Call[], door: Door, guard
     : { hasSteps: false, run: () => write(key, ran, door) };
 }
 
-/** Whether a command's plan is, for all arguments, one operation at the proposer of its first. Hot path. */
-export function goesWhole({ hasOneKey, usesKeys, plain, steps, wait }: Command, format: number): boolean {
-  return (
-    hasOneKey &&
-    usesKeys &&
-    plain === undefined &&
-    steps === undefined &&
-    wait === undefined &&
-    format >= FORMAT_WHOLE_REDIS
-  );
+/** Whether the plan of a command is, for all arguments, to send it as it is to the proposer of its first. Hot path. */
+export function goesWhole(command: Command, isAtomic: boolean, format: number): boolean {
+  if (!command.usesKeys || command.wait !== undefined || format < FORMAT_WHOLE_REDIS) return false;
+  if (isAtomic) return command.serve === undefined && command.script === undefined && !command.isListing;
+  return command.hasOneKey && command.plain === undefined && command.steps === undefined;
 }
 
 /** What commands need of their key if they make a quorum read or write; undefined if they do not. */
@@ -138,15 +133,19 @@ export async function readAndRun(
 function planAtProposer(key: string, calls: readonly Call[], door: Door, guard: Words | undefined): KeyPlan {
   const { database, format, selected } = door;
   const scripts = calls.map(({ command, given }) => command.script?.(given, door.local.scripts));
-  const commands = withSources(calls, scripts);
   // No replies mean that the guard does not hold, so there must be a command.
-  if (guard !== undefined) commands.splice(0, 0, guard, ...(calls.length === 0 ? [['ping']] : []));
+  const head = guard === undefined ? [] : calls.length === 0 ? [guard, ['ping']] : [guard];
+  const commands = [...head, ...withSources(calls, scripts, new Set())];
   const isWrite = calls.some(({ command }) => command.isWrite || command.script !== undefined);
   const finish = (executed: Executed): Promise<readonly Reply[]> | readonly Reply[] => publishMessages(executed, door);
   if (format < FORMAT_WHOLE_REDIS && takesCompareAndSet(calls, door))
     return { hasSteps: true, run: () => runByCompareAndSet(key, commands, isWrite, door).then(finish) };
+  if (isAtomicDatabase(selected)) {
+    const bySha = scripts.some(Boolean) ? [...head, ...withSources(calls, scripts, new Set(scripts))] : commands;
+    return { hasSteps: false, run: () => database.execute(key, commands, isWrite, bySha).then(finish) };
+  }
   const [script] = scripts;
-  if (format < FORMAT_WHOLE_REDIS || isAtomicDatabase(selected) || commands.length > 1 || script?.hasWritten !== false)
+  if (format < FORMAT_WHOLE_REDIS || commands.length > 1 || script?.hasWritten !== false)
     return { hasSteps: false, run: () => database.execute(key, commands, isWrite).then(finish) };
   // A script that only reads must not make its key serial.
   const run = async (): Promise<readonly Reply[]> => {
@@ -159,8 +158,11 @@ function planAtProposer(key: string, calls: readonly Call[], door: Door, guard: 
 }
 
 /** The proposer may not have a script, so it gets the source with the first call. A transaction may make a thousand. */
-function withSources(calls: readonly Call[], scripts: readonly (Script | undefined)[]): Words[] {
-  const sent = new Set<Script>();
+function withSources(
+  calls: readonly Call[],
+  scripts: readonly (Script | undefined)[],
+  sent: Set<Script | undefined>,
+): Words[] {
   return calls.map(({ command, given }, at) => {
     const script = scripts[at];
     if (script === undefined) return [command.name, ...given];
@@ -175,7 +177,7 @@ function withSources(calls: readonly Call[], scripts: readonly (Script | undefin
 export function runWithoutKey({ command, given }: Call, door: Door): Reply | Promise<Reply> {
   const script = command.script?.(given, door.local.scripts);
   if (script === undefined) return runPlainly([{ command, given }], Entry.absent(), door).replies[0];
-  const running = door.local.runHere(withSources([{ command, given }], [script]), undefined, door);
+  const running = door.local.runHere(withSources([{ command, given }], [script], new Set()), undefined, door);
   return running.then(async (executed) => (await publishMessages(executed as Executed, door))[0]);
 }
 

@@ -1,8 +1,6 @@
 import { MemDbError } from '@memdb/protocol';
-import type { Inspection } from '../../inspection/inspection.js';
 import type { Broker } from '../../messages/broker.js';
 import { TopicKind } from '../../messages/interests.js';
-import { isAtomicDatabase } from '../../model/database-prefix.js';
 import type { Telemetry } from '../../ports/telemetry.js';
 import type { LocalSession } from '../../server/local-client.js';
 import type { Arguments } from '../commands/arguments.js';
@@ -28,13 +26,13 @@ import { withReadableKeyspace } from './readable-info.js';
 import type { ReplyOrder } from './reply-order.js';
 import type { RespRequest } from './resp-reader.js';
 import { runSlowLogCommand } from './slowlog-command.js';
+import type { NumberedReplies, StepQueue } from './step-queue.js';
 import { describeSubscriptions, type SubscriptionKind, Subscriptions } from './subscriptions.js';
 
 export interface RunnerContext extends NodeDatabaseOptions, Pick<Door, 'local' | 'facts' | 'settings' | 'onLookup'> {
   readonly estimateKeys: (database: number) => KeyEstimate;
   readonly telemetry: Telemetry;
   readonly broker: Broker;
-  readonly inspection: Inspection;
   readonly blocked: BlockedClients;
   readonly endpoints: AllEndpoints;
 }
@@ -71,19 +69,28 @@ export class CommandRunner {
   /** The name of the last recognized command. */
   lastCommand = 'NULL';
 
-  constructor(context: RunnerContext, session: LocalSession & Subscriber, state: ConnectionState, replies: ReplyOrder) {
+  constructor(
+    context: RunnerContext,
+    session: LocalSession & Subscriber & NumberedReplies,
+    state: ConnectionState,
+    replies: ReplyOrder,
+  ) {
     this.#replies = replies;
     this.#context = context;
     this.#state = state;
-    this.#database = new NodeDatabase(context, session, state);
+    this.#database = new NodeDatabase(context, session, state, session);
     this.#allDatabases = () => new NodeDatabase(context, session, { prefix: undefined });
     this.#subscriptions = new Subscriptions({ ...context, database: this.#database, subscriber: session });
   }
 
   /** Whether commands may take the `FastPath`, which bypasses this class. Hot path. */
   get allowsFastPath(): boolean {
-    const isIdle = !this.#queue.isOpen && !this.#isSubscriberOnly();
-    return isIdle && this.#state.isAuthenticated && !isAtomicDatabase(this.#state.database);
+    return !this.#queue.isOpen && !this.#isSubscriberOnly() && this.#state.isAuthenticated;
+  }
+
+  /** Hot path. */
+  get steps(): StepQueue | undefined {
+    return this.#database.steps;
   }
 
   /** Whether later commands on some keys must wait. Hot path. */

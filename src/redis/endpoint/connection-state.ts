@@ -43,7 +43,7 @@ export class ConnectionState {
   readonly #context: ConnectionContext;
   readonly #id: () => number;
   #key: ClientKey | undefined;
-  #database = 0n;
+  #database = 0;
 
   constructor(context: ConnectionContext, id: () => number, remote: Address) {
     this.#context = context;
@@ -66,7 +66,7 @@ export class ConnectionState {
   }
 
   get database(): number {
-    return Number(this.#database);
+    return this.#database;
   }
 
   /** The authentication key with which the client logged in; undefined before AUTH. */
@@ -117,7 +117,7 @@ export class ConnectionState {
 
   #selectDatabase(number: bigint): void {
     this.prefix = prefixOfDatabase(number);
-    this.#database = number;
+    this.#database = Number(number);
   }
 
   #authenticate(given: Arguments): Reply {

@@ -1,4 +1,5 @@
-import type { ErrorCodeName, MemDbError } from '@memdb/protocol';
+import { type ErrorCodeName, MemDbError } from '@memdb/protocol';
+import type { ReplyError } from '../../replies/replies.js';
 import { NOT_AN_INTEGER } from '../commands/arguments.js';
 import { STRING_TOO_LONG, WRONG_TYPE_ERROR } from '../commands/reply.js';
 
@@ -25,4 +26,8 @@ export function errorText(error: MemDbError, isWrite: boolean): string {
   if (code === 'value-too-large') return `${STRING_TOO_LONG}: ${message}`;
   if (code === 'unavailable' || code === 'timeout') return `${isWrite ? 'NOREPLICAS' : 'CLUSTERDOWN'} ${message}`;
   return `${ERROR_PREFIXES[code] ?? (retryable ? 'TRYAGAIN' : 'ERR')} ${message}`;
+}
+
+export function errorOfRefusal({ code, message, outcome }: ReplyError): MemDbError {
+  return new MemDbError(code, message, { outcome });
 }

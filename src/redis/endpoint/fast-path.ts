@@ -13,6 +13,7 @@ import {
   OutgoingBuffer,
   STAMP_BYTES,
 } from '@memdb/protocol';
+import { isAtomicDatabase } from '../../model/database-prefix.js';
 import type { KeyValue } from '../../model/key-value.js';
 import type { ReplyTarget } from '../../replies/replies.js';
 import { Request } from '../../replies/request.js';
@@ -81,6 +82,7 @@ export class FastPath {
     const { operations } = this.#context;
     const { runner, order, target } = this.#connection;
     if (command.count < 2 || !runner.allowsFastPath) return false;
+    if (isAtomicDatabase(this.#connection.state.database)) return this.#tryAddStep(command);
     const ttlMs = plainTtlMs(command);
     if (ttlMs === NOT_PLAIN)
       return (
@@ -131,25 +133,34 @@ export class FastPath {
     return true;
   }
 
+  /** Adds a command as it is to the connection's steps in an atomic database. */
+  #tryAddStep(command: RespRequest): boolean {
+    const { operations, laneOf } = this.#context;
+    const { runner, order, state } = this.#connection;
+    const known = findCommand(command.word(0));
+    if (known === undefined || !goesWhole(known, true, operations.format) || !fitsArity(known.arity, command.count))
+      return false;
+    const { steps } = runner;
+    if (steps === undefined || runner.holdsKeys) return false;
+    runner.lastCommand = known.name;
+    const at = steps.beginStep();
+    appendRequest(steps.out, command, state.version);
+    steps.endStep(at, laneOf(state.database), known.isWrite, order.assignRequestNumber());
+    return true;
+  }
+
   /** Sends a command as it is. The key's proposer parses it, and encodes the reply. */
   #trySendToProposer(command: RespRequest, bytes: number): boolean {
     const { operations } = this.#context;
     const { runner, order, target, state } = this.#connection;
-    const { view, count, starts, lengths } = command;
     const known = findCommand(command.word(0));
-    if (known === undefined || !goesWhole(known, operations.format) || !fitsArity(known.arity, count)) return false;
+    if (known === undefined || !goesWhole(known, false, operations.format) || !fitsArity(known.arity, command.count))
+      return false;
     const { isWrite } = known;
     if (runner.isKeyHeldFor(command) || (isWrite && operations.isThrottled(target.inflight + 1, bytes))) return false;
     runner.lastCommand = known.name;
     const out = ENCODED_COMMAND;
-    out.reserve(5);
-    out.bytes[0] = state.version;
-    out.view.setUint32(1, count, true);
-    for (let word = 0; word < count; word++) {
-      const at = out.reserve(4);
-      out.view.setUint32(at, lengths[word], true);
-      out.appendRange(command.bytes, view, starts[word], lengths[word]);
-    }
+    appendRequest(out, command, state.version);
     const operation = REUSED_OPERATION.reset(isWrite ? 'execute' : 'query', Namespace.key);
     operation.change.value.point(out.bytes, out.view, 0, out.end);
     this.#pointToKey(operation, command);
@@ -248,6 +259,25 @@ export class FastPath {
       const at = beginInteger(out, end - body - VALUE_OFFSET);
       copyBytes(out.bytes, out.view, at, bytes, view, body + VALUE_OFFSET, end - body - VALUE_OFFSET);
     }
+  }
+}
+
+/** Encodes a request as the commands of a `query` or `execute`. */
+function appendRequest(
+  out: OutgoingBuffer,
+  { bytes, view, count, starts, lengths }: RespRequest,
+  version: number,
+): void {
+  let size = 5;
+  for (let word = 0; word < count; word++) size += 4 + lengths[word];
+  let at = out.reserve(size);
+  out.bytes[at] = version;
+  out.view.setUint32(at + 1, count, true);
+  at += 5;
+  for (let word = 0; word < count; word++) {
+    out.view.setUint32(at, lengths[word], true);
+    copyBytes(out.bytes, out.view, at + 4, bytes, view, starts[word], lengths[word]);
+    at += 4 + lengths[word];
   }
 }
 

@@ -2,8 +2,8 @@ import {
   type ChangeReply,
   type CommandsReply,
   Consistency,
+  decodeCommandsReply,
   type KeyChange,
-  MemDbError,
   type Message,
   type ScanPlace,
   type ScanReply,
@@ -11,24 +11,32 @@ import {
   type WatchReply,
   type WatchRequest,
 } from '@memdb/protocol';
+import type { Inspection } from '../../inspection/inspection.js';
 import type { KeyContent } from '../../model/apply-change.js';
+import { FORMAT_WHOLE_REDIS } from '../../model/cluster-format.js';
+import { DATABASE_PREFIX_BYTES, isAtomicDatabase } from '../../model/database-prefix.js';
 import type { LamportClock } from '../../model/lamport-clock.js';
 import type { Timers } from '../../ports/timers.js';
 import type { Turn } from '../../ports/turn.js';
-import type { ReplyError } from '../../replies/replies.js';
 import { LocalClient, type LocalSession, type ResultReceiver } from '../../server/local-client.js';
 import type { Operations } from '../../server/operations.js';
 import type { Words } from '../commands/arguments.js';
+import { ROOT_KEY } from '../commands/database-prefix.js';
 import { KEYS_IN_FLIGHT_MAX } from '../commands/key-window.js';
 import { ClusterDatabase } from '../dispatch/cluster-database.js';
 import { appendCommands } from '../proposer/sent-commands.js';
 import { BackpressureQueue } from './backpressure-queue.js';
+import { errorOfRefusal } from './error-text.js';
+import type { FrameLane } from './frame-lane.js';
+import { type Encode, type NumberedReplies, StepQueue } from './step-queue.js';
 
 export interface NodeDatabaseOptions {
   readonly operations: Operations;
   readonly lamport: LamportClock;
   readonly turn: Turn;
   readonly timers: Timers;
+  readonly inspection: Inspection;
+  readonly laneOf: (database: number) => FrameLane;
 }
 
 /** A live view of which numbered database a connection has chosen with SELECT. */
@@ -46,8 +54,19 @@ export class NodeDatabase extends ClusterDatabase {
   readonly #options: NodeDatabaseOptions;
   readonly #backpressure: BackpressureQueue;
 
-  constructor(options: NodeDatabaseOptions, session: LocalSession, selection: DatabaseSelection) {
+  /** Made on first use. From then on it has all steps in atomic databases. */
+  #steps: StepQueue | undefined;
+  readonly #replies: NumberedReplies | undefined;
+
+  /** Without `replies` it sends no frames. */
+  constructor(
+    options: NodeDatabaseOptions,
+    session: LocalSession,
+    selection: DatabaseSelection,
+    replies?: NumberedReplies,
+  ) {
     super();
+    this.#replies = replies;
     this.#options = options;
     this.#selection = selection;
     // Redis clients send no causal token, so assume that the client has seen every stamp that this node has.
@@ -125,12 +144,45 @@ export class NodeDatabase extends ClusterDatabase {
     return this.#selection.prefix;
   }
 
-  protected sendCommands(key: string, commands: readonly Words[], isWrite: boolean): Promise<CommandsReply> {
+  /** The queue for the steps in an atomic database; undefined while each must be an operation of its own. Hot path. */
+  get steps(): StepQueue | undefined {
+    const { operations, inspection } = this.#options;
+    const replies = this.#replies;
+    if (this.#steps !== undefined || replies === undefined || operations.format < FORMAT_WHOLE_REDIS)
+      return this.#steps;
+    // A frame could overtake the operations from before the upgrade.
+    if (this.#client.inflight !== 0 || this.isThrottled) return undefined;
+    const sendAlone = (encode: Encode, written: number | undefined): Promise<CommandsReply> =>
+      this.#execute(ROOT_KEY, encode, written);
+    this.#steps = new StepQueue({ operations, inspection, session: this.#client.session, replies, sendAlone });
+    return this.#steps;
+  }
+
+  protected sendCommands(
+    key: string,
+    commands: readonly Words[],
+    isWrite: boolean,
+    bySha: readonly Words[] = commands,
+  ): Promise<CommandsReply> {
+    const { version = 2, prefix } = this.#selection;
+    const encodeWhole: Encode = (out) => appendCommands(out, commands, version);
+    const database = prefix?.length === DATABASE_PREFIX_BYTES ? prefix[DATABASE_PREFIX_BYTES - 1] : 0;
+    const steps = isAtomicDatabase(database) ? this.steps : undefined;
+    if (steps === undefined) {
+      const bytes = commands.reduce((sum, words) => words.reduce((all, { length }) => all + length + 4, sum), 0);
+      return this.#execute(key, encodeWhole, isWrite ? bytes : undefined);
+    }
+    return new Promise((resolve, reject) => {
+      const at = steps.beginStep();
+      appendCommands(steps.out, bySha, version);
+      steps.endStep(at, this.#options.laneOf(database), isWrite, { resolve, reject, encodeWhole });
+    });
+  }
+
+  #execute(key: string, encode: Encode, written: number | undefined): Promise<CommandsReply> {
     const stored = this.withDatabasePrefix(key);
-    const { version = 2 } = this.#selection;
-    const bytes = commands.reduce((sum, words) => words.reduce((all, { length }) => all + length + 4, sum), 0);
-    return this.#runOperation(isWrite ? bytes : undefined, (receiver) =>
-      this.#client.execute(stored, (out) => appendCommands(out, commands, version), isWrite, receiver),
+    return this.#runOperation(written, (receiver) =>
+      this.#client.execute(stored, encode, written !== undefined, decodeCommandsReply, receiver),
     );
   }
 
@@ -163,8 +215,4 @@ export class NodeDatabase extends ClusterDatabase {
 /** The `Consistency` of a read. Hot path. */
 export function readConsistency(mayBeStale: boolean): number {
   return mayBeStale ? Consistency.one : Consistency.quorum;
-}
-
-export function errorOfRefusal({ code, message, outcome }: ReplyError): MemDbError {
-  return new MemDbError(code, message, { outcome });
 }

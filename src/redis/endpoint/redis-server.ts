@@ -1,5 +1,6 @@
 import { byteText } from '@memdb/protocol';
 import type { PeerQuestions } from '../../messages/peer-questions.js';
+import { PARTITIONED_DATABASES } from '../../model/database-prefix.js';
 import type { Counter } from '../../ports/telemetry.js';
 import type { Address, Connection, Listener, Transport } from '../../ports/transport.js';
 import { AllEndpoints, type Question } from './all-endpoints.js';
@@ -8,12 +9,13 @@ import { type ConnectionNumbers, clusterWideId } from './client-ids.js';
 import { KILL_CLIENTS } from './client-kill.js';
 import { LIST_CLIENTS } from './client-list.js';
 import type { RunnerContext } from './command-runner.js';
+import { FrameLane } from './frame-lane.js';
 import { AUTH_TIMEOUT_MS, type ClientKey } from './password.js';
 import { RedisSession, type RedisSessionContext } from './redis-session.js';
 import { LIST_SLOW_REQUESTS, RESET_SLOW_LOG } from './slowlog-command.js';
 
 export interface RedisServerOptions
-  extends Omit<RunnerContext, 'blocked' | 'onLookup' | 'endpoints'>,
+  extends Omit<RunnerContext, 'blocked' | 'laneOf' | 'onLookup' | 'endpoints'>,
     BlockedClientsOptions {
   readonly clientKeys: () => readonly ClientKey[];
   readonly transport: Transport;
@@ -67,8 +69,13 @@ export class RedisServer {
       clusterWideId: (number: number) => clusterWideId(options.member(), number),
     };
     const endpoints = new AllEndpoints({ ...options, own, questions: QUESTIONS });
+    const lanes: FrameLane[] = [];
     this.#context = {
       ...options,
+      laneOf: (database) => {
+        lanes[database - PARTITIONED_DATABASES] ??= new FrameLane(database, options);
+        return lanes[database - PARTITIONED_DATABASES];
+      },
       blocked: this.blocked,
       inflightMax: () => limits().inflightMax,
       onLookup: (isFound) => (isFound ? this.lookups.hits++ : this.lookups.misses++),

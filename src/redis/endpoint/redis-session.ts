@@ -20,6 +20,7 @@ import { InspectedRedisSession } from './inspected-session.js';
 import type { ClientKey } from './password.js';
 import { ReplyOrder } from './reply-order.js';
 import { RespError, type RespLimits, RespReader, type RespRequest } from './resp-reader.js';
+import type { NumberedReplies } from './step-queue.js';
 
 export interface RedisSessionContext extends RunnerContext, ConnectionContext {
   /** Maximum number of unanswered requests per connection. */
@@ -56,7 +57,7 @@ const PIPELINE_BYTES_MAX: number = LIMITS.requestBytesMax;
  *
  * Commands begin in order. A command that depends on an unfinished one waits, and so do all commands behind it.
  */
-export class RedisSession implements ConnectionHandler, ReplyTarget {
+export class RedisSession implements ConnectionHandler, ReplyTarget, NumberedReplies {
   readonly trace: undefined = undefined;
   /** The replies to fast-path commands, in MemDB's native format, until they are translated to RESP. */
   readonly out: OutgoingBuffer = new OutgoingBuffer();
@@ -187,6 +188,17 @@ export class RedisSession implements ConnectionHandler, ReplyTarget {
     this.#runner.onClientGone();
     this.#context.turn.wake();
     if (!this.closed) this.#flushSoon();
+  }
+
+  /** Hot path. */
+  onReply(number: number, bytes: Uint8Array, view: DataView, start: number, end: number): void {
+    if (this.closed) return;
+    this.#order.bufferFor(number).appendRange(bytes, view, start, end - start);
+    this.#order.markReplyWritten(number);
+  }
+
+  onFailure(number: number, error: MemDbError, isWrite: boolean): void {
+    this.#queueReply(number, new RedisError(errorText(error, isWrite)));
   }
 
   /** Sends the replies that are ready, and closes. */

@@ -8,7 +8,7 @@ import { missingToSubscribe, refuseIfMissing } from '../commands/command-rights.
 import { checkedPattern, literalPrefix, matchesGlob } from '../commands/glob.js';
 import { Pushes, RedisError, type Reply } from '../commands/reply.js';
 import { helpOf, subcommandOf } from '../commands/subcommands.js';
-import { errorText } from './error-text.js';
+import { errorOfRefusal, errorText } from './error-text.js';
 import {
   forwardNotifications,
   isKeyspaceName,
@@ -16,7 +16,6 @@ import {
   keyspaceSubscriptionOf,
   type NotificationRoute,
 } from './keyspace-notifications.js';
-import { errorOfRefusal } from './node-database.js';
 
 /** What a subscription's name is: a channel, a pattern of channels, or a sharded channel. */
 export type SubscriptionKind = Exclude<TopicKind, typeof TopicKind.ready>;

@@ -43,6 +43,8 @@ export function mainThreadMachine(lua: { read(): Uint8Array }): ScriptMachine {
 
 /** A thread's cache of scripts: clients send a script once, and then its SHA-1. Evicts the least recently used. */
 export class ScriptLibrary implements Scripts {
+  /** How often `find` has found nothing. */
+  misses = 0;
   readonly #options: LibraryOptions;
   /** The cached scripts by SHA-1, least recently used first. */
   readonly #cache: Map<string, Script> = new Map();
@@ -81,6 +83,7 @@ export class ScriptLibrary implements Scripts {
     const script = this.#cache.get(sha) ?? this.#cache.get(sha.toLowerCase());
     if (script !== undefined) return this.#markUsed(script);
     const source = this.#options.findElsewhere?.(sha);
+    if (source === undefined) this.misses++;
     return source === undefined ? undefined : this.add(source);
   }
 

@@ -3,6 +3,7 @@ import { databaseAt, isAtomicDatabase } from '../../model/database-prefix.js';
 import { latin1Of } from '../../model/page.js';
 import type { Rights } from '../../model/rights.js';
 import type { Span } from '../../model/span.js';
+import { isFrame } from '../../model/step-frames.js';
 import type { CommandsScreen } from '../../server/request-rights.js';
 import type { Words } from '../commands/arguments.js';
 import { fitsArity } from '../commands/command-facts.js';
@@ -36,6 +37,7 @@ export class CommandScreen implements CommandsScreen {
 
   /** Hot path. */
   admit(granted: Rights, key: Span, encoded: Span): string | undefined {
+    if (isFrame(encoded)) return 'only a node sends a frame of steps';
     const database = databaseAt(key.view, key.start, key.length);
     const isAtomic = isAtomicDatabase(database);
     const missing = isAtomic

@@ -6,6 +6,7 @@ import {
   VALUE_BYTES_HARD_MAX,
   viewOf,
 } from '@memdb/protocol';
+import { AtomicDatabase } from '../../collections/atomic-database.js';
 import { Entry } from '../../collections/entry.js';
 import type {
   CallFacts,
@@ -21,8 +22,10 @@ import { OneKey } from '../../collections/one-key.js';
 import { NO_PAGES, PageReader } from '../../collections/page-reader.js';
 import { TOO_LONG } from '../../collections/work.js';
 import type { KeyContent } from '../../model/apply-change.js';
+import { FORMAT_WHOLE_REDIS } from '../../model/cluster-format.js';
 import { latin1Of } from '../../model/page.js';
 import { Span } from '../../model/span.js';
+import { beginStepReply, endStepReply, isFrame, StepStatus } from '../../model/step-frames.js';
 import type { Random } from '../../ports/random.js';
 import type { Telemetry } from '../../ports/telemetry.js';
 import type { Timers } from '../../ports/timers.js';
@@ -37,10 +40,19 @@ import { findSentCommand } from '../commands/table.js';
 import { mainThreadMachine, ScriptLibrary } from '../lua/script-library.js';
 import { CommandThreads, type CommandThreadsOptions } from './command-threads.js';
 import { StepRunner, type StepRuntime, versionAt, writeReplies } from './run-step.js';
-import { appendCommands, CommandReader, countReplies, ROOT, rightsCommand, type SentCommand } from './sent-commands.js';
+import {
+  appendCommands,
+  appendLength,
+  CommandReader,
+  countReplies,
+  ROOT,
+  rightsCommand,
+  type SentCommand,
+} from './sent-commands.js';
 
 /** The steps that one operation may take in the main thread: about 20 ms, and as many again in Lua. */
 export const MAIN_THREAD_STEPS_MAX = 4_000_000;
+const FRAME_REPLY_BYTES_MAX: number = 512 * 1024;
 const OCCUPIED_KEY_ERROR =
   'ERR a client of another database has written the key that stores this one; select another database';
 /** Thrown when `memdb.root` meets changes that have no pages yet. */
@@ -100,6 +112,7 @@ export class RedisExecutor implements CommandExecutor, LocalCommands, StepRuntim
     if (keys === undefined) return this.failAll(commands, new RedisError(OCCUPIED_KEY_ERROR));
     const runner = new StepRunner(keys, facts, this, true);
     runner.runRootCommand = (sent) => this.#runRootCommand(sent, keys, call, runner);
+    if (isFrame(commands)) return this.#runFrame(call, keys, runner);
     const existed = keys.plainEntry?.exists !== false;
     const { bytes } = keys;
     const replies = this.#runWithinLimit(
@@ -118,6 +131,53 @@ export class RedisExecutor implements CommandExecutor, LocalCommands, StepRuntim
     if (refusal === undefined) return this.#encode(replies, runner, commands);
     keys.undo(0);
     return refusal;
+  }
+
+  /** Runs the steps of a frame, as far as they belong into this round. Hot path. */
+  #runFrame({ commands, facts, services }: CommandsCall, keys: Keys, runner: StepRunner): Span {
+    const { bytes, view, start, length } = commands;
+    const out = this.#beginFrameReply();
+    // Below that format, a node of an older release may have passed the frame on unchecked. A node sends it again.
+    if (!(keys instanceof AtomicDatabase) || facts.format < FORMAT_WHOLE_REDIS) return this.#replyInOut();
+    const reader = new CommandReader(commands);
+    const replyBytesMax = facts.isReadOnly
+      ? FRAME_REPLY_BYTES_MAX
+      : Math.min(FRAME_REPLY_BYTES_MAX, facts.valueBytesMax);
+    keys.hasShownNewVersion = false;
+    for (let to = start + 1; to + 4 < start + length; ) {
+      const from = to + 4;
+      to = Math.min(from + view.getUint32(to, true), start + length);
+      const { mark, bytes: before, plainEntry } = keys;
+      const { misses } = this.scripts;
+      const replies = this.#runWithinLimit(runner, keys, reader, from, to);
+      let status: keyof typeof StepStatus = keys.mark === mark ? 'unchanged' : 'written';
+      if (replies === 'long' || this.scripts.misses !== misses) status = 'alone';
+      else if (status === 'written' && keys.plainEntry === undefined)
+        status = services.refusalOfGrowth(keys.bytes - before, plainEntry !== undefined) ?? status;
+      const at = beginStepReply(out, StepStatus[status]);
+      if (status !== 'written' && status !== 'unchanged') keys.undo(mark);
+      else writeReplies(out, replies as readonly Reply[], runner.space, versionAt(bytes, from));
+      // The replies of the earlier steps must be kept for a retry.
+      if (out.end > replyBytesMax && from !== start + 5) {
+        keys.undo(mark);
+        out.end = at;
+        break;
+      }
+      endStepReply(out, at);
+      if (status === 'alone' || out.end > replyBytesMax || keys.hasShownNewVersion || services.isTurnOver()) break;
+    }
+    return this.#replyInOut();
+  }
+
+  #beginFrameReply(): OutgoingBuffer {
+    this.#out.clearAndShrink();
+    appendLength(this.#out, 0);
+    return this.#out;
+  }
+
+  #replyInOut(): Span {
+    const { bytes, view, end } = this.#out;
+    return this.#reply.point(bytes, view, 0, end);
   }
 
   /** Takes the changes back if the commands are too long. Throws `NEEDS_PROPOSER`. */
@@ -151,10 +211,15 @@ export class RedisExecutor implements CommandExecutor, LocalCommands, StepRuntim
     const out = this.#out;
     out.clearAndShrink();
     writeReplies(out, replies, runner?.space, versionAt(bytes, start));
-    return this.#reply.point(out.bytes, out.view, 0, out.end);
+    return this.#replyInOut();
   }
 
   failAll(commands: Span, error: unknown): Span {
+    if (isFrame(commands)) {
+      const out = this.#beginFrameReply();
+      endStepReply(out, beginStepReply(out, StepStatus.alone));
+      return this.#replyInOut();
+    }
     const reply = error instanceof RedisError ? error : this.onFailure(error);
     return this.#encode(new Array<Reply>(countReplies(commands)).fill(reply), undefined, commands);
   }

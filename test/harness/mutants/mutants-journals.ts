@@ -2,6 +2,7 @@ import type { Mutant } from './mutants.js';
 
 const DATABASE = 'dist/src/collections/atomic-database.js';
 const OPEN_KEYS = 'dist/src/collections/open-keys.js';
+const EXECUTOR = 'dist/src/redis/proposer/executor.js';
 const JOURNALLING = 'dist/src/collections/journalling.js';
 
 const PLANTED: readonly Mutant[] = [
@@ -75,7 +76,28 @@ const PLANTED: readonly Mutant[] = [
     find: 'this.#endAbsence(name);',
     replace: ';',
   },
+  {
+    name: 'frame-goes-on-after-watch',
+    why: 'A later step of a frame writes a key under the version that WATCH has just read.',
+    file: EXECUTOR,
+    find: 'keys.hasShownNewVersion ||',
+    replace: '',
+  },
+  {
+    name: 'frame-goes-on-after-a-long-step',
+    why: 'The steps behind one that must come alone run before it.',
+    file: EXECUTOR,
+    find: "status === 'alone' ||",
+    replace: '',
+  },
+  {
+    name: 'frame-runs-again',
+    why: 'The steps of a frame that has timed out are sent again.',
+    file: 'dist/src/redis/endpoint/frame-lane.js',
+    find: 'source.onFrameFailed(error);',
+    replace: ';',
+  },
 ];
 
-/** Planted in journals, checkpoints and open keys (docs/design/journal.md). */
+/** Planted in frames, journals, checkpoints and open keys (docs/design/journal.md). */
 export const JOURNAL_MUTANTS: readonly Mutant[] = PLANTED.map((mutant) => ({ workload: 'atomic', ...mutant }));

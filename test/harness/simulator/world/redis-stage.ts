@@ -18,10 +18,15 @@ export class RedisStage {
     this.world.chains++;
   }
 
+  /** A name that stands for a further connection to a node. */
+  connect(node: string): string {
+    return `${node} ${this.#connections.size}`;
+  }
+
   /** Sends a pipeline; the list fills with its replies. */
   send(node: string, commands: readonly Words[]): (string | undefined)[] {
     const known = this.#connections.get(node);
-    const connection = known?.isClosed === false ? known : new RedisConnection(this.#ports, node);
+    const connection = known?.isClosed === false ? known : new RedisConnection(this.#ports, node.split(' ')[0]);
     this.#connections.set(node, connection);
     this.world.runUntil(() => connection.isReady, this.world.nowMs + 1000);
     const replies: (string | undefined)[] = [];

@@ -32,6 +32,8 @@ export interface SimClusterOptions {
   readonly compression?: boolean;
   readonly serialOperationsMax?: number;
   readonly replayStepsMax?: number;
+  /** Only commands that are long move to a thread. */
+  readonly hasUsualSteps?: boolean;
   readonly watchLimits?: WatchLimits | undefined;
   readonly purgePace?: PurgeTiming | undefined;
   /** Every node has a Redis endpoint. It uses promises, so the world must be driven by `play` or `settle`. */
@@ -165,7 +167,7 @@ export class SimCluster {
         disk: durability === 'none' ? undefined : ports.disk,
         config: this.#config(name, host ?? name, advertised ?? host ?? name),
         redis: this.#options.redis === true ? simRedis(ports, host ?? name, this.#options.sentinel) : undefined,
-        lua: simLua(ports),
+        lua: simLua(ports, this.#options.hasUsualSteps),
         keys: this.#options.keysOf?.(name) ?? TEST_NODE_KEYS,
         part: this.#options.partOf?.(name),
         keyAgreement: simKeyAgreement(() => {

@@ -45,11 +45,11 @@ export function simRedis(ports: SimPorts, host: string, sentinel: boolean | 'ope
 }
 
 /** The real Lua machine and the real code of threads, on virtual time. Some operations have so few steps that they may be abandoned anywhere. */
-export function simLua({ timers, random }: SimPorts): Lua {
+export function simLua({ timers, random }: SimPorts, hasUsualSteps = false): Lua {
   return {
     read: readLua,
     get mainThreadSteps() {
-      return random.uint32() % 8 === 0 ? random.uint32() % FEW_STEPS : MAIN_THREAD_STEPS_MAX;
+      return !hasUsualSteps && random.uint32() % 8 === 0 ? random.uint32() % FEW_STEPS : MAIN_THREAD_STEPS_MAX;
     },
     startThread: (events) => {
       let hasEnded = false;

@@ -6,7 +6,7 @@ import { type Value, WRONG_TYPE } from '../../checks/collection-model.js';
 
 const SHORT_WORD = /^[\w.]+~(\d+)/;
 /** Errors after which a command had no effect (docs/redis.md#errors). */
-const NOT_APPLIED = /^-(NOREPLICAS|CLUSTERDOWN|TRYAGAIN|LOADING|OOM|.* need cluster format)/;
+const NOT_APPLIED = /^-(NOREPLICAS|CLUSTERDOWN|TRYAGAIN|LOADING|OOM|.* needs? cluster format)/;
 
 /** Runs the commands in its arguments, each of which is its number of words and then those words. */
 const SCRIPT = `local replies, at = {}, 1

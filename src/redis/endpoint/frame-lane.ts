@@ -1,0 +1,126 @@
+import { COMMANDS_REPLY_FIXED_BYTES, type MemDbError, type OutgoingBuffer } from '@memdb/protocol';
+import { databaseKeyPrefix } from '../../model/database-prefix.js';
+import type { LamportClock } from '../../model/lamport-clock.js';
+import { Span } from '../../model/span.js';
+import { FRAME_MARK } from '../../model/step-frames.js';
+import type { Timers } from '../../ports/timers.js';
+import type { Turn } from '../../ports/turn.js';
+import { LocalClient } from '../../server/local-client.js';
+import type { Operations } from '../../server/operations.js';
+import { BackpressureQueue } from './backpressure-queue.js';
+
+export interface FrameLaneOptions {
+  readonly operations: Operations;
+  readonly lamport: LamportClock;
+  readonly turn: Turn;
+  readonly timers: Timers;
+}
+
+/** The steps of one connection, as its lane sees them. It is in at most one frame, which keeps their order. */
+export interface StepSource {
+  /** Whether one of the steps that wait may write. */
+  readonly mayWrite: boolean;
+  /** Appends the steps that wait, and returns their number. */
+  appendSteps(out: OutgoingBuffer): number;
+  /** Takes the reply to its oldest step. */
+  onStepReply(bytes: Uint8Array, view: DataView, start: number, end: number): void;
+  /** Fails all its steps in the frame. */
+  onFrameFailed(error: MemDbError): void;
+  /** Steps without a reply have not run. */
+  onFrameEnded(): void;
+}
+
+/** A frame takes no further connection beyond this size. */
+const FRAME_BYTES_MAX: number = 512 * 1024;
+/** For writes, and for reads. With more, frames are smaller, and each costs as much. */
+const FRAMES_IN_FLIGHT_MAX = 2;
+
+const onlyReads = ({ mayWrite }: StepSource): boolean => !mayWrite;
+
+/**
+ * Sends the steps of all connections of this node to one atomic database, in a few operations for each turn
+ * (docs/design/atomic-databases.md#frames). Reads have frames of their own, since the replies of an `execute` are stored.
+ */
+export class FrameLane {
+  readonly database: number;
+  readonly key: Span;
+  readonly #options: FrameLaneOptions;
+  readonly #backpressure: BackpressureQueue;
+  /** Each has one frame in flight, so that no frame waits for another. */
+  readonly #idleWriters: LocalClient[];
+  readonly #idleReaders: LocalClient[];
+  readonly #waiting: StepSource[] = [];
+
+  constructor(database: number, options: FrameLaneOptions) {
+    const { operations, lamport, timers, turn } = options;
+    const newClient = (): LocalClient =>
+      new LocalClient(operations, { closed: false, saturation: undefined }, () => lamport.current);
+    this.database = database;
+    this.key = new Span().pointToWholeArray(databaseKeyPrefix(database));
+    this.#options = options;
+    this.#backpressure = new BackpressureQueue(timers, turn, () => operations.deadlineOf(0));
+    this.#idleWriters = Array.from({ length: FRAMES_IN_FLIGHT_MAX }, newClient);
+    this.#idleReaders = Array.from({ length: FRAMES_IN_FLIGHT_MAX }, newClient);
+    turn.addFirstStage(() => this.#sendFrames());
+  }
+
+  /** The source has steps that wait, and none in flight. Hot path. */
+  add(source: StepSource): void {
+    this.#waiting.push(source);
+    this.#options.turn.wake();
+  }
+
+  #sendFrames(): void {
+    const waiting = this.#waiting;
+    while (this.#idleReaders.length !== 0 && waiting.some(onlyReads)) this.#send(false);
+    while (this.#idleWriters.length !== 0 && this.#backpressure.isEmpty && !waiting.every(onlyReads)) {
+      if (this.#isThrottled())
+        this.#backpressure.add({ isThrottled: this.#isThrottled, begin: () => this.#send(true) });
+      else this.#send(true);
+    }
+  }
+
+  readonly #isThrottled = (): boolean => this.#options.operations.isThrottled(1, 0);
+
+  #send(isWrite: boolean): void {
+    const waiting = this.#waiting;
+    const idle = isWrite ? this.#idleWriters : this.#idleReaders;
+    const client = idle.pop() as LocalClient;
+    const sources: StepSource[] = [];
+    const counts: number[] = [];
+    const encode = (out: OutgoingBuffer): void => {
+      const start = out.reserve(1);
+      out.bytes[start] = FRAME_MARK;
+      let kept = 0;
+      for (const source of waiting) {
+        if (source.mayWrite !== isWrite || out.end - start > FRAME_BYTES_MAX) waiting[kept++] = source;
+        else {
+          sources.push(source);
+          counts.push(source.appendSteps(out));
+        }
+      }
+      waiting.length = kept;
+    };
+    const end = (): void => {
+      idle.push(client);
+      for (const source of sources) source.onFrameEnded();
+      if (waiting.length !== 0) this.#options.turn.wake();
+    };
+    const deliver = (bytes: Uint8Array, view: DataView, body: number): void => {
+      let at = body + COMMANDS_REPLY_FIXED_BYTES + 4;
+      let left = view.getUint32(at - 4, true);
+      for (let index = 0; left > 0; index++) {
+        for (let count = Math.min(left, counts[index]); count > 0; count--, left--) {
+          const start = at + 4;
+          at = start + view.getUint32(at, true);
+          sources[index].onStepReply(bytes, view, start, at);
+        }
+      }
+    };
+    const reject = (error: MemDbError): void => {
+      for (const source of sources) source.onFrameFailed(error);
+      end();
+    };
+    client.execute(this.key.bytes, encode, isWrite, deliver, { resolve: end, reject });
+  }
+}
