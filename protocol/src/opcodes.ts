@@ -78,6 +78,7 @@ export const Opcode = {
   disconnect: 0x66,
   usage: 0x67,
   question: 0x68,
+  serialExpiry: 0x69,
 
   hello: 0x70,
   welcome: 0x71,

@@ -195,7 +195,7 @@ export class CounterReads extends QuorumReads<CounterRead> {
     if (mergeEntriesIntoStore(store, read.hash, read.name, this.#scratchEntries, onOwnWritesRecovered)) {
       turn.wake();
       this.queryLocalReplica(read);
-    } else read.failed |= 1 << selfIndex;
+    } else this.onReplicaFailed(read, selfIndex);
   }
 
   protected override finish(read: CounterRead): void {
@@ -237,7 +237,11 @@ export function mergeEntriesIntoStore(
 ): boolean {
   // Like a repair, this may exceed the memory limit, since it only restores acknowledged adds.
   const size = store.entries.entryRecordBytes(name.length);
+  const own = new CounterEntryList();
+  store.entries.collectEntries(hash, viewOf(name), 0, name.length, own);
   for (let index = 0; index < entries.count; index++) {
+    const at = own.find(entries.node(index), entries.generation(index));
+    if (at !== -1 && own.counter(at) >= entries.counter(index)) continue;
     if (store.admission(size, RecordKind.tombstone) !== 'ok') return false;
     const kept = store.entries.merge(hash, name, 0, name.length, entries, index);
     if (kept && entries.node(index) === store.entries.self) onOwnWritesRecovered();

@@ -80,7 +80,10 @@ export class CounterReplica {
       );
       return;
     }
-    this.#replyOnceSynced(target, Opcode.counterMerge, correlation, NO_BYTES, this.#store.lastLsn);
+    const { entries: own } = this.#store;
+    this.#scratchEntries.clear();
+    own.collectEntries(hash, view, start, length, this.#scratchEntries);
+    this.#replyOnceSynced(target, Opcode.counterMerge, correlation, NO_BYTES, own.lastLsn);
   }
 
   #replyOnceSynced(target: ReplyTarget, opcode: number, correlation: number, body: Uint8Array, lsn: number): void {

@@ -104,8 +104,8 @@ export class KeyReads extends QuorumReads<KeyRead> {
 
   protected override start(read: KeyRead): void {
     const { sets } = this.#options;
-    const isReplica = sets.ofPartition(read.partition).selfIndex !== -1;
-    const has = isReplica && this.#lookupKey(read);
+    const { selfIndex } = sets.ofPartition(read.partition);
+    const has = selfIndex !== -1 && (read.leftOut & (1 << selfIndex)) === 0 && this.#lookupKey(read);
     const { found } = this.#options.store;
     if (has && found.serial) {
       this.#startFastPathPaxosRead(read);
@@ -315,8 +315,8 @@ export class KeyReads extends QuorumReads<KeyRead> {
     version.expiresAtMs = read.expiresAtMs;
     const stored = replica.store(recordKindOf(read.kind), read.counter, read.node, version);
     if (stored === 'serial') this.#fallBackToPaxosRead(read);
-    else if (stored === 'full') read.failed |= 1 << set.selfIndex;
-    else if (store.lastLsn <= store.durableLsn) read.holders |= 1 << set.selfIndex;
+    else if (stored === 'full') this.onReplicaFailed(read, set.selfIndex);
+    else if (stored === 'durable' || store.lastLsn <= store.durableLsn) read.holders |= 1 << set.selfIndex;
     else {
       this.awaitDurable(read, store.lastLsn);
       turn.wake();

@@ -187,7 +187,7 @@ export class Replica {
     const stored = this.store(kind, counter, node, version);
     if (stored === 'serial') this.#replies.error(target, Opcode.repair, correlation, KEY_IS_SERIAL_ERROR);
     else if (stored === 'full') this.#replies.error(target, Opcode.repair, correlation, LOG_FULL_ERROR);
-    else if (this.#store.lastLsn <= this.#store.durableLsn) {
+    else if (stored === 'durable' || this.#store.lastLsn <= this.#store.durableLsn) {
       this.#replies.begin(target, Opcode.repair, 0, correlation, 0);
     } else
       this.#repliesAwaitingDurability.holdReply(
@@ -221,7 +221,7 @@ export class Replica {
     if (compareVersions(found.counter, found.node, heldKind, counter, node, kind) >= 0) {
       // A flipped bit may make it look newer.
       if (has) found.verify();
-      return 'stored';
+      return has && found.durable ? 'durable' : 'stored';
     }
     // Like a tombstone, a repair may exceed the memory limit, since it only restores an acknowledged write.
     const size = RECORD_HEADER_BYTES + keyLength + expiryBytes(expiresAtMs) + valueLength;
@@ -274,10 +274,11 @@ export class Replica {
 }
 
 /**
- * The result of storing a version on a replica: `stored` (also if a newer one was already there), `full` (no space in
+ * The result of storing a version on a replica: `stored` (also if a newer one was already there), `durable` (that one
+ * is on disk, so nothing need wait for later records), `full` (no space in
  * the log), or `serial` (refused, since the key is managed by Paxos).
  */
-export type StoreOutcome = 'stored' | 'full' | 'serial';
+export type StoreOutcome = 'stored' | 'durable' | 'full' | 'serial';
 
 const NO_BYTES = new Uint8Array(0);
 const LOG_FULL_ERROR: ReplyError = refusal('overloaded', 'no free space in the log of this node');

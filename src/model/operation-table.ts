@@ -97,6 +97,7 @@ const OPERATION_ROWS: Readonly<Record<keyof typeof Opcode, OperationTableRow>> =
   repair: ['node', 'replica'],
   serialPrepare: ['node', 'acceptor'],
   serialAccept: ['node', 'acceptor'],
+  serialExpiry: ['node', 'acceptor'],
   pageFetch: ['node', 'pages'],
   pagePush: ['node', 'pages'],
   working: ['node', 'long-keys'],

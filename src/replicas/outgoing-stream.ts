@@ -65,6 +65,8 @@ export interface OutgoingStreamOptions {
 export class OutgoingStream {
   /** The LSN up to which the peer has acknowledged every record that is meant for it. Hot path. */
   acknowledgedLsn: number;
+  /** Whether the peer's last answer was a refusal, as when its disk is full. */
+  isRefused = false;
   readonly #peer: number;
   readonly #options: OutgoingStreamOptions;
   #link: PeerLink | undefined;
@@ -229,6 +231,7 @@ export class OutgoingStream {
       this.#windowBytes = Math.min(this.#windowBytes * 2, STREAM_WINDOW_BYTES);
     }
     if (lsn > this.acknowledgedLsn) this.acknowledgedLsn = lsn;
+    this.isRefused = false;
     this.#options.onProgress();
     this.flush();
   }
@@ -239,6 +242,7 @@ export class OutgoingStream {
    */
   onStreamRefused(streamId: number): void {
     if (streamId !== this.#streamId || this.#state.kind === 'down' || this.#state.kind === 'refused') return;
+    this.isRefused = true;
     this.#clearSendQueueAndUnackedFrames();
     this.#windowBytes = REPLICATION_BATCH_BYTES_MAX;
     this.#state = {

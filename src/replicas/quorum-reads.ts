@@ -40,6 +40,11 @@ export class QuorumRead extends QuorumRequest {
   holders = 0;
   /** Bit mask of the replicas that were sent a read repair. */
   repairSentMask = 0;
+  /**
+   * Bit mask of the replicas that are not asked for their versions, because too few others could store the newest
+   * one. That write is not acknowledged, so a quorum without them gives a valid result too.
+   */
+  leftOut = 0;
   /** The LSN that must be durable locally before this node's own answer counts; 0 if it is not waiting. */
   awaitedLsn = 0;
   /** The error for the client when too few replicas answer. */
@@ -153,12 +158,13 @@ export abstract class QuorumReads<R extends QuorumRead> extends QuorumRequests<R
     read.quorum = read.quorumOf(set);
     read.requestedMs = turn.nowMs;
     this.begin(read);
-    const alive = this.reachable(set);
+    const alive = this.reachable(set) & ~read.leftOut;
+    const asksSelf = selfIndex !== -1 && (alive & (1 << selfIndex)) !== 0;
     if (!read.isQuorum(alive)) {
       this.fail(read, unavailable(alive, read.quorum, set));
       return;
     }
-    if (selfIndex !== -1) read.queried |= 1 << selfIndex;
+    if (asksSelf) read.queried |= 1 << selfIndex;
     const preference = zones.nearestReplicas(read.partition);
     for (let place = 0; place < preference.length && this.#needsMoreReplicas(read); place++) {
       const at = members.indexOf(preference[place]);
@@ -169,12 +175,15 @@ export abstract class QuorumReads<R extends QuorumRead> extends QuorumRequests<R
       if ((alive & (1 << at)) !== 0) this.#queryReplica(read, at);
     }
     // Last, because this answer may complete the read.
-    if (selfIndex !== -1) this.queryLocalReplica(read);
+    if (asksSelf) this.queryLocalReplica(read);
   }
 
   /** Restarts all reads in the new epoch. */
   onEpoch(): void {
-    for (const read of this.all()) this.start(read);
+    for (const read of this.all()) {
+      read.leftOut = 0;
+      this.start(read);
+    }
   }
 
   /** Handles a replica's reply. Throws `ProtocolError` when it is malformed. */
@@ -232,13 +241,14 @@ export abstract class QuorumReads<R extends QuorumRead> extends QuorumRequests<R
 
   /** Begins read repair once enough replicas have answered, and finishes once enough hold the result. */
   protected advance(read: R): void {
+    const { id } = read;
     if (!read.isRepairing) {
       if (!this.hasEnoughAnswers(read)) return;
       read.isRepairing = true;
       read.target?.trace?.markStage('quorum');
       if (!read.isQuorum(read.holders)) this.readRepair(read, read.answered);
     }
-    if (read.id !== 0 && read.isQuorum(read.holders)) this.finish(read);
+    if (read.id === id && id !== 0 && read.isQuorum(read.holders)) this.finish(read);
   }
 
   /** Sends the read's merged result to each replica in the bit mask `replicas` that lacks it. */
@@ -267,7 +277,12 @@ export abstract class QuorumReads<R extends QuorumRead> extends QuorumRequests<R
     this.#contactRemainingReplicas(read);
     if (read.id !== id) return;
     const possible = this.replicasThatMayStillAnswer(read) & ~(read.failed & ~read.done);
-    if (!read.isQuorum(possible)) this.fail(read, read.refusal);
+    if (read.isQuorum(possible)) return;
+    const leftOut = read.leftOut | read.holders;
+    if (read.isRepairing && leftOut !== read.leftOut && read.isQuorum(this.reachable(read.set) & ~leftOut)) {
+      read.leftOut = leftOut;
+      this.start(read);
+    } else this.fail(read, read.refusal);
   }
 
   protected fail(read: R, error: ReplyError): void {
@@ -281,6 +296,7 @@ export abstract class QuorumReads<R extends QuorumRead> extends QuorumRequests<R
     this.forget(read);
     read.target = undefined;
     read.awaitedLsn = 0;
+    read.leftOut = 0;
   }
 
   /** Milliseconds left until the read's deadline (at least 1), sent to replicas as the request's timeout. */
@@ -295,7 +311,7 @@ export abstract class QuorumReads<R extends QuorumRead> extends QuorumRequests<R
   #queryReplica(read: R, at: number): boolean {
     const member = read.set.members[at];
     const link = this.#options.links[member];
-    if (link?.isUp !== true || (read.queried & (1 << at)) !== 0) return false;
+    if (link?.isUp !== true || ((read.queried | read.leftOut) & (1 << at)) !== 0) return false;
     read.queried |= 1 << at;
     this.query(read, link);
     const trace = read.target?.trace;

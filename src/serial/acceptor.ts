@@ -22,6 +22,8 @@ import {
   viewOf,
 } from '@memdb/protocol';
 import { fillSerialHead, SerialHead } from '@memdb/protocol/internal';
+import type { ReplicaSets } from '../cluster/epochs/replica-sets.js';
+import { type RestartCounts, restartSumOf } from '../cluster/links/restart-sum.js';
 import {
   acceptProposal,
   handleDuplicateAccept,
@@ -29,13 +31,16 @@ import {
   promiseBallot,
   stateWithExpiryApplied,
 } from '../model/acceptor-rules.js';
+import type { LamportClock } from '../model/lamport-clock.js';
 import { CHILD_COUNT_BYTES, collectionSummaryOfRoot } from '../model/page.js';
 import { nameHash, RecordKind } from '../model/record.js';
 import type { Turn } from '../ports/turn.js';
-import type { Replies, ReplyError, ReplyTarget } from '../replies/replies.js';
+import { type Replies, type ReplyError, type ReplyTarget, refusal } from '../replies/replies.js';
 import { ERROR_BY_STORE_ADMISSION_RESULT } from '../replies/write-errors.js';
 import type { Store } from '../storage/store.js';
 import type { Ballots } from './ballots.js';
+import { decodeExpiryQuestion, type ExpiryQuestion } from './full-disk-read.js';
+import type { MissingPageFetcher } from './page-pulls.js';
 
 /** Receives the Paxos acceptor's answer, once the state that it reports is on disk, or else an error. */
 export type OnAnswer = (answer: SerialAnswer | ReplyError) => void;
@@ -44,30 +49,39 @@ export function isReplyError(answer: SerialAnswer | ReplyError): answer is Reply
   return 'code' in answer;
 }
 
+export interface SerialAcceptorOptions extends RestartCounts {
+  readonly store: Store;
+  readonly replies: Replies;
+  readonly hashSeed: number;
+  readonly turn: Pick<Turn, 'wallMs' | 'nowMs'>;
+  readonly ballots: Ballots;
+  readonly sets: ReplicaSets;
+  readonly lamport: LamportClock;
+  readonly pulls: MissingPageFetcher;
+}
+
+const EXPIRY_NOT_CONFIRMED: ReplyError = refusal('unavailable', 'this replica cannot confirm the expiry yet');
+
 /**
  * This node's Paxos acceptor for request frames (docs/design/serial-keys.md#rounds); `IncomingPaxosStates` handles the
  * proposals that arrive as log records. Promises and accepted states are on disk before it answers. A node without a
  * disk gets a new identity at each restart, so it is never queried about promises that it forgot.
  */
 export class SerialAcceptor {
+  readonly #options: SerialAcceptorOptions;
   readonly #store: Store;
   readonly #replies: Replies;
   readonly #hashSeed: number;
   readonly #turn: Pick<Turn, 'wallMs' | 'nowMs'>;
   readonly #ballots: Ballots;
 
-  constructor(
-    store: Store,
-    replies: Replies,
-    hashSeed: number,
-    turn: Pick<Turn, 'wallMs' | 'nowMs'>,
-    ballots: Ballots,
-  ) {
-    this.#ballots = ballots;
-    this.#turn = turn;
-    this.#store = store;
-    this.#replies = replies;
-    this.#hashSeed = hashSeed;
+  constructor(options: SerialAcceptorOptions) {
+    this.#options = options;
+    this.#ballots = options.ballots;
+    this.#turn = options.turn;
+    this.#store = options.store;
+    this.#replies = options.replies;
+    this.#hashSeed = options.hashSeed;
   }
 
   /** Handles a peer's read, Prepare or Accept. Throws `ProtocolError` when it is malformed. */
@@ -82,6 +96,9 @@ export class SerialAcceptor {
     if (opcode === Opcode.serialRead) {
       const { namespace, key } = decodeSerialRead(bytes, view, body, end);
       this.read(namespace, this.#hashOf(namespace, key), key, answer);
+    } else if (opcode === Opcode.serialExpiry) {
+      const question = decodeExpiryQuestion(bytes, view, body, end);
+      this.confirmExpiry(this.#hashOf(question.namespace, question.key), question, answer);
     } else if (opcode === Opcode.serialPrepare) {
       const { namespace, ballot, key } = decodeSerialPrepare(bytes, view, body, end);
       assertCounterWithinSenderClock(view, start, ballot.counter);
@@ -129,7 +146,26 @@ export class SerialAcceptor {
     const state = this.#withExpiryApplied(
       ownSerialState({ ...held, operations: NO_OPERATIONS, replies: undefined, value }),
     );
-    this.#whenSynced(() => answer({ kind: 'state', state }));
+    const store = this.#store;
+    // Only the key's own record must be synced. Later ones may wait for disk space.
+    const has = store.lookup(hash, viewOf(key), 0, key.length, namespace);
+    if (has ? store.found.lsn <= store.syncedLsn : store.isDiskFull) answer({ kind: 'state', state });
+    else this.#whenSynced(() => answer({ kind: 'state', state }));
+  }
+
+  /**
+   * A read that also confirms that the key's expiry time has passed here. No proposal that was made so far and is in no
+   * log is accepted afterwards (docs/design/serial-keys.md#reads-on-full-disks).
+   */
+  confirmExpiry(hash: number, { namespace, key, expiresAtMs, restartSum }: ExpiryQuestion, answer: OnAnswer): void {
+    const { sets, lamport, pulls } = this.#options;
+    if (this.#turn.wallMs < expiresAtMs || restartSumOf(sets.ofHash(hash).members, this.#options) !== restartSum) {
+      answer(EXPIRY_NOT_CONFIRMED);
+      return;
+    }
+    this.#ballots.close(hash, lamport.current);
+    pulls.dropDeferredPaxosState(hash);
+    this.read(namespace, hash, key, answer);
   }
 
   prepare(namespace: number, hash: number, key: Uint8Array, ballot: Ballot, answer: OnAnswer): void {
@@ -164,7 +200,9 @@ export class SerialAcceptor {
         proposal.accepted.counter,
         fillSerialHead(new SerialHead(), state),
       );
-      const next = isClosed && namespace === Namespace.key ? undefined : acceptProposal(state, proposal, watermark);
+      const isRefused =
+        (isClosed && namespace === Namespace.key) || this.#ballots.isClosed(hash, proposal.accepted.counter);
+      const next = isRefused ? undefined : acceptProposal(state, proposal, watermark);
       if (next === undefined || this.#store.serialIntake.requestPagesIfMissing(hash, key, next, true)) {
         this.#refuseBallot(state, watermark, answer);
         return;

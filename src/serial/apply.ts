@@ -61,7 +61,7 @@ function applyRedisCommands(draft: ProposalDraft, operation: SerialOperation, co
   const { result, isWrite, valueBytesMax } = operation;
   const { commands } = context;
   const progress =
-    operation.task === 'maintain' ? commands.maintain(draft, operation) : commands.apply(draft, operation, true);
+    operation.task === 'maintain' ? commands.maintain(draft, operation) : commands.apply(draft, operation, 'round');
   if (progress !== 'done') return false;
   if (!isWrite) {
     if (result.kind === 'applied') draft.setStamp(context.lamport.next(0), context.self);

@@ -28,6 +28,8 @@ export class Ballots {
    */
   #unconfirmedPromiseLsn: number;
   readonly #unconfirmedPromiseLsns: Float64Array = new Float64Array(KEY_HASH_SLOTS);
+  /** For each slot of key hashes, the highest ballot counter that `close` was given. */
+  readonly #closedCounters: Float64Array = new Float64Array(KEY_HASH_SLOTS);
   readonly #contendedHashes: Uint32Array = new Uint32Array(KEY_HASH_SLOTS);
   readonly #contendedUntilMs: Float64Array = new Float64Array(KEY_HASH_SLOTS);
   /** For each slot of key hashes, the latest Prepare: its key, its proposer, and when it came. */
@@ -66,6 +68,15 @@ export class Ballots {
     const isAlive =
       content === SerialContent.value && (expiresAtMs === 0 || expiresAtMs > this.#purgeCutoffsMs[partition]);
     return acceptedCounter === 0 || !isAlive;
+  }
+
+  /** Closes a key's ballots up to `counter`, because a read is about to find its value expired without a round. */
+  close(hash: number, counter: number): void {
+    this.#closedCounters[hash & (KEY_HASH_SLOTS - 1)] = counter;
+  }
+
+  isClosed(hash: number, counter: number): boolean {
+    return counter <= this.#closedCounters[hash & (KEY_HASH_SLOTS - 1)];
   }
 
   /**

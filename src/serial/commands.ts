@@ -19,7 +19,7 @@ import { WORK_COSTS } from '../collections/work.js';
 import { FORMAT_WHOLE_REDIS } from '../model/cluster-format.js';
 import { databaseAt, isAtomicDatabase } from '../model/database-prefix.js';
 import { latin1Of, PAGE_KEY_BYTES, PageNameGenerator } from '../model/page.js';
-import { RECORD_HEADER_BYTES, RecordKind } from '../model/record.js';
+import { RECORD_HEADER_BYTES } from '../model/record.js';
 import { Span } from '../model/span.js';
 import type { Turn } from '../ports/turn.js';
 import { StorageError } from '../storage/log/storage-error.js';
@@ -116,11 +116,13 @@ export class ProposalCommandRunner {
 
   /**
    * Runs an operation's commands, sets its result, and puts what they have written into the draft. Unless that is `done`
-   * nothing has changed. A `query` writes too if it meets an expired key of an atomic database.
+   * nothing has changed. A `query` writes too if it meets an expired key of an atomic database, except in a `poll` of
+   * replicas whose disks are full.
    */
-  apply(draft: ProposalDraft, operation: SerialOperation, isInRound: boolean): Progress {
+  apply(draft: ProposalDraft, operation: SerialOperation, attempt: 'round' | 'read' | 'poll'): Progress {
     const { result, long, hash } = operation;
-    const { executor, store } = this.#options;
+    const { executor } = this.#options;
+    const isInRound = attempt === 'round';
     if (long?.hasEnded === true && draft.hasContent(long.content)) {
       if (long.failure !== undefined) return this.#fail(operation, long.failure);
       const progress = long.outcome && this.#applyLongOutcome(draft, operation, long.outcome, isInRound);
@@ -143,7 +145,7 @@ export class ProposalCommandRunner {
       keys.nowMs = facts.expiryMs;
       // Each write gives the root a higher stamp, also after it was deleted.
       keys.version = facts.stamp.counter + 1;
-      keys.removesExpired = isInRound || store.admission(RECORD_HEADER_BYTES, RecordKind.tombstone) === 'ok';
+      keys.removesExpired = attempt !== 'poll';
     }
     this.#hash = hash;
     this.#adopted = undefined;

@@ -1,6 +1,7 @@
 import {
   Consistency,
   decodeSerialAnswer,
+  ErrorCode,
   FRAME_HEADER_BYTES,
   frameOpcode,
   isRegisterState,
@@ -26,6 +27,7 @@ import {
 } from '../replies/serial-errors.js';
 import { ERROR_BY_STORE_ADMISSION_RESULT, MAX_ENTRIES_REACHED } from '../replies/write-errors.js';
 import { writeOperationReply } from './answer.js';
+import { FullDisks } from './full-disks.js';
 import { OperationIdRetention } from './id-retention.js';
 import { LongRunner, type LongRunnerOptions } from './long-runner.js';
 import { OperationPool, type SerialOperation } from './operation.js';
@@ -62,6 +64,7 @@ export class SerialCoordinator extends QuorumRequests<RoundDriver> implements Se
    * there is none. Set by the router.
    */
   forwardToPageSource: (hash: number, take: () => readonly SerialOperation[]) => boolean = () => false;
+  readonly fullDisks: FullDisks = new FullDisks();
   readonly #retention: OperationIdRetention;
   readonly #idleDrivers: RoundDriver[] = [];
   /**
@@ -218,6 +221,12 @@ export class SerialCoordinator extends QuorumRequests<RoundDriver> implements Se
       throw new ProtocolError('bad-request', start, 'the state of a register is malformed');
     }
     driver.onAnswer(driver.set.members.indexOf(link.number), answered);
+  }
+
+  protected override onRefused(driver: RoundDriver, at: number, view: DataView, body: number, end: number): void {
+    const isFull = end - body >= 2 && view.getUint16(body, true) === ErrorCode['storage-full'];
+    if (isFull) this.fullDisks.onRefusal(driver.set.members[at], this.options.turn.nowMs);
+    driver.onAcceptorFailed(at);
   }
 
   protected override onReplicaFailed(driver: RoundDriver, at: number): void {

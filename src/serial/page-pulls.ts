@@ -21,7 +21,7 @@ import {
   PAGES_PER_FETCH_MAX,
 } from '../model/limits.js';
 import type { Page } from '../model/page.js';
-import { RecordKind } from '../model/record.js';
+import { RecordKind, recordBytes } from '../model/record.js';
 import type { Counter, Telemetry } from '../ports/telemetry.js';
 import type { Turn } from '../ports/turn.js';
 import type { Replies, ReplyTarget } from '../replies/replies.js';
@@ -186,6 +186,12 @@ export class MissingPageFetcher {
       store.serialIntake.storeRelayedState(Namespace.key, hash, key, state);
   }
 
+  /** Lets a key's pull go on, but does not store the state that waits for it. */
+  dropDeferredPaxosState(hash: number): void {
+    const pull = this.#pulls.get(hash);
+    if (pull !== undefined) pull.wanted = { ...pull.wanted, relayed: undefined };
+  }
+
   /** Handles the reply to a `pageFetch`. Throws `ProtocolError` when it is malformed. */
   onReply(bytes: Uint8Array, view: DataView, start: number, end: number): void {
     const correlation = frameCorrelation(view, start);
@@ -198,6 +204,11 @@ export class MissingPageFetcher {
     this.#endPageRequest(correlation, inFlight, !isError && sent.length === pages.length);
     // Without space in the log, the next sweep tries again.
     this.#hasPullsToAdvance = this.#storePages(inFlight.pull.hash, sent);
+    if (this.#hasPullsToAdvance) return;
+    // On a full disk the pull would never end, and would send the key's reads to its source all the while.
+    const largest = sent.reduce((most, { name, body }) => Math.max(most, recordBytes(name.length, body.length)), 0);
+    if (this.#options.store.admission(largest, RecordKind.tombstone) === 'disk-full')
+      this.#pulls.delete(inFlight.pull.hash);
   }
 
   #endPageRequest(correlation: number, { pull, wanted, member }: PageFetchRequest, isSourceGood: boolean): void {

@@ -11,6 +11,8 @@ import {
 } from '@memdb/protocol';
 import type { Quorum } from '../cluster/epochs/quorum.js';
 import type { ReplicaSet } from '../cluster/epochs/replica-sets.js';
+import { type RestartCounts, restartSumOf } from '../cluster/links/restart-sum.js';
+import { FORMAT_WHOLE_REDIS } from '../model/cluster-format.js';
 import {
   SERIAL_BACKOFF_MS_MAX,
   SERIAL_BACKOFF_MS_MIN,
@@ -25,10 +27,19 @@ import type { Zones } from '../replicas/zones.js';
 import type { LongKeys } from '../replies/long-keys.js';
 import type { ReplyError } from '../replies/replies.js';
 import type { Trace, Traces } from '../replies/traces.js';
-import { unavailable } from '../replies/write-errors.js';
+import { ERROR_BY_STORE_ADMISSION_RESULT, unavailable } from '../replies/write-errors.js';
 import { isReplyError, type OnAnswer, type SerialAcceptor } from './acceptor.js';
 import { applyOperation } from './apply.js';
 import type { Progress } from './commands.js';
+import {
+  EXPIRY_CONFIRMATIONS,
+  encodeExpiryQuestion,
+  lastExpiryMsOf,
+  provenStateOf,
+  type ReplicaStates,
+  withoutValue,
+} from './full-disk-read.js';
+import type { FullDisks } from './full-disks.js';
 import type { LongRunner } from './long-runner.js';
 import type { SerialOperation } from './operation.js';
 import type { MissingPageFetcher } from './page-pulls.js';
@@ -44,8 +55,9 @@ const PHASE_TIMEOUT_ROUND_TRIPS = 4;
  * clock, and would otherwise be ahead again when the Prepare arrives.
  */
 const BALLOT_LEAD_ON_LONG_LINKS = 65_536;
+const NO_STATES: ReplicaStates = [];
 
-export interface RoundOptions extends ProposerOptions {
+export interface RoundOptions extends ProposerOptions, RestartCounts {
   readonly zones: Zones;
   readonly timers: Timers;
   readonly random: Random;
@@ -65,6 +77,7 @@ export interface SerialContext {
   readonly options: RoundOptions;
   readonly proposer: Proposer;
   readonly longRunner: LongRunner;
+  readonly fullDisks: FullDisks;
   majorityOf(set: ReplicaSet): Quorum;
   /** The reachable replicas, as a bit mask. */
   reachable(set: ReplicaSet): number;
@@ -103,10 +116,10 @@ export interface SerialContext {
 }
 
 /**
- * The phase of the current Paxos attempt on a key. `due` means scheduled to start, `waiting` means backing off, and
- * `running` that the first operation's `LongRun` is under way.
+ * The phase of the current Paxos attempt on a key. `due` means scheduled to start, `waiting` means backing off,
+ * `running` that the first operation's `LongRun` is under way, and `polling` a read of all replicas, whose disks are too full for a round.
  */
-type Phase = 'idle' | 'due' | 'reading' | 'preparing' | 'accepting' | 'waiting' | 'running';
+type Phase = 'idle' | 'due' | 'reading' | 'polling' | 'preparing' | 'accepting' | 'waiting' | 'running';
 
 /**
  * Runs the Paxos rounds for the operations on one key or counter. The waiting operations go into one round together
@@ -142,6 +155,10 @@ export class RoundDriver extends Round {
    * time.
    */
   #timeoutMs: number = SERIAL_PHASE_TIMEOUT_MS;
+  /** While polling: the expiry time that the replicas are asked to confirm, and how often they were asked. */
+  #expiry: { readonly expiresAtMs: number; readonly confirmations: number } | undefined = undefined;
+  /** The answers to the last poll in this epoch that proved nothing. */
+  #lastPoll: ReplicaStates = NO_STATES;
   /** Traces of the sampled operations on this key. */
   #traces: Trace[] | undefined = undefined;
   #timer: Timer | undefined = undefined;
@@ -162,6 +179,7 @@ export class RoundDriver extends Round {
   }
 
   #findReplicas(): void {
+    this.#lastPoll = NO_STATES;
     this.set = this.#context.options.sets.ofHash(this.hash);
     this.quorum = this.#context.majorityOf(this.set);
   }
@@ -240,7 +258,8 @@ export class RoundDriver extends Round {
     this.#recordStageInTraces(`node ${this.set.members[at]}`);
     if (answer.kind === 'state') this.#answeringMembers[this.#answers.push(answer) - 1] = this.set.members[at];
     if (!this.isQuorum(this.answered)) return;
-    if (this.#phase === 'reading') this.#onReadQuorum();
+    if (this.#phase === 'polling') this.#advancePoll();
+    else if (this.#phase === 'reading') this.#onReadQuorum();
     else if (this.#phase === 'preparing') this.#onPrepareQuorum();
     else this.onDecided(this.answered);
   }
@@ -255,6 +274,7 @@ export class RoundDriver extends Round {
     if (!this.#isAwaitingReplies || (this.answered & (1 << at)) !== 0) return;
     this.failed |= 1 << at;
     if (!this.isQuorum(this.#answeredOrPendingMask)) this.#retryInHigherBallot();
+    else if (this.#phase === 'polling') this.#advancePoll();
   }
 
   /** Fails operations that are past their deadline, and begins another attempt if acceptors do not answer. */
@@ -280,15 +300,31 @@ export class RoundDriver extends Round {
     else if (
       nowMs - this.beganMs > this.#timeoutMs &&
       nowMs - this.beganMs > PHASE_TIMEOUT_ROUND_TRIPS * context.roundTripMsOf(this) &&
-      (context.reachable(this.set) & ~this.#answeredOrPendingMask) !== 0
+      ((context.reachable(this.set) & ~this.#answeredOrPendingMask) !== 0 || this.#isStreamedInVain)
     ) {
       this.#timeoutMs = Math.min(SERIAL_PHASE_TIMEOUT_MS_MAX, 2 * this.#timeoutMs);
       this.#retryInHigherBallot();
     }
   }
 
+  /** Whether so many replicas refuse this node's streams that the proposal on them cannot be decided. */
+  get #isStreamedInVain(): boolean {
+    if (this.#phase !== 'accepting' || this.lsn === 0) return false;
+    const { streams } = this.#context.options;
+    const open = this.set.members.reduce(
+      (mask, member, at) => (streams[member]?.isRefused ? mask : mask | (1 << at)),
+      0,
+    );
+    return !this.isQuorum(open & this.queried);
+  }
+
   get #isAwaitingReplies(): boolean {
-    return this.#phase === 'reading' || this.#phase === 'preparing' || this.#phase === 'accepting';
+    return (
+      this.#phase === 'reading' ||
+      this.#phase === 'polling' ||
+      this.#phase === 'preparing' ||
+      this.#phase === 'accepting'
+    );
   }
 
   /** Bit mask of the replicas that have answered the current request, or still may. */
@@ -351,8 +387,9 @@ export class RoundDriver extends Round {
       this.#failQueuedOperations(({ isSent }) => !isSent, unavailable(alive, this.quorum, this.set));
       if (this.waiting.size === 0) this.#scheduleAttemptOrGoIdle();
       else this.#backOff();
-    } else if (this.#attempts === 0 && this.reads === this.size && areAllReads(this.waiting.first))
-      this.#sendQuorumRead(alive);
+    } else if (this.#isOutOfDisk(alive)) this.#failWritesAndPoll(alive);
+    else if (this.#attempts === 0 && this.reads === this.size && areAllReads(this.waiting.first))
+      this.#sendQuorumRead(alive, 'reading');
     else if (!this.#mustPrepare && context.proposer.buildProposalWithoutPrepare(this, this.#attempts === 0)) {
       this.#ballot = NO_BALLOT;
       this.#sendProposal(alive);
@@ -365,25 +402,84 @@ export class RoundDriver extends Round {
     this.beganMs = this.#context.options.turn.nowMs;
   }
 
-  #sendQuorumRead(alive: number): void {
+  #sendQuorumRead(alive: number, phase: 'reading' | 'polling'): void {
     const { namespace, hash } = this;
     const key = this.key.copy();
     // Reads that arrive later wait for the next attempt, since a write may have been acknowledged in between.
     for (const operation of this.waiting.drain()) this.batch.push(operation);
-    this.#enterPhase('reading');
+    this.#enterPhase(phase);
     this.#sendToAcceptors(alive, Opcode.serialRead, encodeSerialRead({ namespace, key }), (answer) =>
       this.#context.options.acceptor.read(namespace, hash, key, answer),
     );
   }
 
   #onReadQuorum(): void {
-    const context = this.#context;
-    const state = decidedStateOfQuorum(this.#answers, context.options.turn.wallMs);
+    this.#answerReadsOrRequeue(decidedStateOfQuorum(this.#answers, this.#context.options.turn.wallMs));
+  }
+
+  /** Whether full disks rule out a round with these replicas. Hot path. */
+  #isOutOfDisk(alive: number): boolean {
+    const { fullDisks, proposer, options } = this.#context;
+    const full = fullDisks.maskOf(this.set, options.turn.nowMs);
+    // A node that has started on a full disk cannot log that it takes ballots.
+    return full !== 0 && (!this.isQuorum(alive & ~full) || (options.store.isDiskFull && !proposer.hasStamps(0)));
+  }
+
+  #failWritesAndPoll(alive: number): void {
+    this.#failQueuedOperations((operation) => !isRead(operation), ERROR_BY_STORE_ADMISSION_RESULT['disk-full']);
+    this.#expiry = undefined;
+    if (this.waiting.size === 0) this.#scheduleAttemptOrGoIdle();
+    else this.#sendQuorumRead(alive, 'polling');
+  }
+
+  /** Answers the reads as soon as the replicas' answers prove a state, and tries again later if all of them do not. */
+  #advancePoll(): void {
+    const { wallMs } = this.#context.options.turn;
+    const states = this.set.members.map((member) => this.#answers[this.#answeringMembers.indexOf(member)]?.state);
+    const state = provenStateOf(states, this.#lastPoll, this);
+    if (state !== undefined && (state.expiresAtMs === 0 || state.expiresAtMs > wallMs)) {
+      this.#answerReadsOrRequeue(state);
+      return;
+    }
+    if ((this.queried & ~this.answered & ~this.failed) !== 0) return;
+    // The acceptors themselves report a plain value as expired, once their clocks have come so far.
+    const isSerial = state !== undefined && state.accepted.counter !== 0;
+    const expiresAtMs = isSerial ? lastExpiryMsOf(state, states, this) : Number.POSITIVE_INFINITY;
+    if (isSerial && expiresAtMs <= wallMs) this.#confirmExpiry(state, expiresAtMs);
+    else {
+      this.#lastPoll = states;
+      this.#retryInHigherBallot();
+    }
+  }
+
+  #confirmExpiry(state: SerialState, expiresAtMs: number): void {
+    const { options } = this.#context;
+    const { namespace, hash, set } = this;
+    const confirmations = this.#expiry?.expiresAtMs === expiresAtMs ? this.#expiry.confirmations : 0;
+    const restartSum = restartSumOf(set.members, options);
+    const isUnderstood = set.members.length === 1 || options.sets.format >= FORMAT_WHOLE_REDIS;
+    if (confirmations === EXPIRY_CONFIRMATIONS) this.#answerReadsOrRequeue(withoutValue(state));
+    else if (restartSum === undefined || !isUnderstood) this.#retryInHigherBallot();
+    else {
+      const question = { namespace, key: this.key.copy(), expiresAtMs, restartSum };
+      this.#expiry = { expiresAtMs, confirmations: confirmations + 1 };
+      this.#sendToAcceptors(this.answered, Opcode.serialExpiry, encodeExpiryQuestion(question), (answer) =>
+        options.acceptor.confirmExpiry(hash, question, answer),
+      );
+    }
+  }
+
+  /** Answers the batch from a decided state. Without one, or if a read needs a round, the next attempt is a round. */
+  #answerReadsOrRequeue(state: SerialState | undefined): void {
     if (state !== undefined && includesReadOnlyCommands(this.batch.first) && !this.#ensurePagesOrAbortAttempt(state))
       return;
     const progress = state === undefined ? 'round' : this.#answerReads(state);
+    if (progress === 'round' && this.#phase === 'polling') {
+      this.#retryInHigherBallot();
+      return;
+    }
     this.#requeueBatchedOperations();
-    if (progress === 'round') this.#attempts = 1;
+    this.#attempts = progress === 'round' ? 1 : 0;
     this.#scheduleAttemptOrGoIdle();
   }
 
@@ -397,7 +493,7 @@ export class RoundDriver extends Round {
       if (operation.task !== 'query') applyOperation(draft, operation, context.options);
       else {
         operation.result.set('applied', state.stamp.counter, state.stamp.node);
-        const progress = commands.apply(draft, operation, false);
+        const progress = commands.apply(draft, operation, this.#phase === 'polling' ? 'poll' : 'read');
         if (progress !== 'done') {
           if (operation.long !== undefined)
             operation.long.content ??= draft.snapshot(commands.absencesOf(this.hash, draft));
@@ -439,6 +535,7 @@ export class RoundDriver extends Round {
     const lead = this.#preemptedBy !== 0 && zones.longLinkMs !== 0 ? BALLOT_LEAD_ON_LONG_LINKS : 0;
     const ballot = { counter: lamport.next(this.#preemptedBy + lead), node: self, generation };
     if (ballot.counter === 0) {
+      if (this.#context.options.store.isDiskFull) this.#context.fullDisks.onRefusal(self, turn.nowMs);
       this.#retryInHigherBallot();
       return;
     }
@@ -540,6 +637,7 @@ export class RoundDriver extends Round {
     const context = this.#context;
     const { members, selfIndex } = this.set;
     this.#answers = [];
+    this.#answeringMembers = [];
     context.begin(this);
     const { id } = this;
     for (const [at, member] of members.entries()) {
@@ -550,6 +648,8 @@ export class RoundDriver extends Round {
     if (selfIndex === -1) return;
     this.queried |= 1 << selfIndex;
     askSelf((answer) => {
+      if (isReplyError(answer) && answer.code === 'storage-full')
+        context.fullDisks.onRefusal(members[selfIndex], context.options.turn.nowMs);
       if (id === this.id && isReplyError(answer)) this.onAcceptorFailed(selfIndex);
       else if (id === this.id && !isReplyError(answer)) this.onAnswer(selfIndex, answer);
       context.options.turn.wake();
@@ -656,7 +756,10 @@ function includesReadOnlyCommands(first: SerialOperation | undefined): boolean {
 
 function areAllReads(first: SerialOperation | undefined): boolean {
   let operation = first;
-  while (operation?.task === 'read' || operation?.task === 'query' || operation?.task === 'sum')
-    operation = operation.next;
+  while (operation !== undefined && isRead(operation)) operation = operation.next;
   return operation === undefined;
+}
+
+function isRead({ task }: SerialOperation): boolean {
+  return task === 'read' || task === 'query' || task === 'sum';
 }

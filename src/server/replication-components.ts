@@ -167,7 +167,7 @@ export class ReplicationComponents {
       onOwnWritesRecovered,
     };
 
-    const acceptor = new SerialAcceptor(store, replies, hashSeed, turn, ballots);
+    const acceptor = new SerialAcceptor(shared);
     const coordinator = new SerialCoordinator({ ...shared, acceptor });
     const router = new SerialRouter({ ...shared, coordinator });
     this.serial = { acceptor, coordinator, router, pulls };

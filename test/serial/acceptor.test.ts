@@ -1,7 +1,6 @@
 import { type Ballot, FRESH_SERIAL_STATE, Namespace, SerialContent, type SerialState } from '@memdb/protocol';
 import test from 'ava';
-import type { Replies } from '../../src/replies/replies.js';
-import { SerialAcceptor } from '../../src/serial/acceptor.js';
+import { isReplyError, type OnAnswer, SerialAcceptor, type SerialAcceptorOptions } from '../../src/serial/acceptor.js';
 import { Ballots } from '../../src/serial/ballots.js';
 import { bytesOf, StorageWorld, viewOf } from '../harness/support/storage-world.js';
 
@@ -17,13 +16,8 @@ test("a Paxos Accept still promises the proposer's next ballot if a repair deliv
   world.untilAdmitted(4096);
   const hash = world.hashOf('k');
   const { hashSeed } = world.store.placement;
-  const acceptor = new SerialAcceptor(
-    world.store,
-    undefined as unknown as Replies,
-    hashSeed,
-    { wallMs: 0, nowMs: 0 },
-    new Ballots(1, 0),
-  );
+  const parts = { store: world.store, hashSeed, turn: { wallMs: 0, nowMs: 0 }, ballots: new Ballots(1, 0) };
+  const acceptor = new SerialAcceptor(parts as SerialAcceptorOptions);
   const said: unknown[] = [];
   const proposal: SerialState = {
     ...FRESH_SERIAL_STATE,
@@ -49,4 +43,33 @@ test("a Paxos Accept still promises the proposer's next ballot if a repair deliv
   world.crash({ powerLoss: true });
   world.open();
   t.deepEqual(world.store.serial.read(Namespace.key, hash, viewOf(KEY), 0, KEY.length).promised, higher);
+});
+
+test('an acceptor confirms an expiry only by its own clock and links, and then refuses the proposals made so far', (t) => {
+  const world = new StorageWorld(1, { partitions: 1 });
+  world.untilAdmitted(4096);
+  const [hash, name] = [world.hashOf('k'), Buffer.from('k')];
+  const acceptor = new SerialAcceptor({
+    store: world.store,
+    turn: { wallMs: 100, nowMs: 0 },
+    ballots: new Ballots(1, 0),
+    sets: { ofHash: () => ({ members: [1] }) },
+    lamport: { current: 50 },
+    pulls: { dropDeferredPaxosState: () => {} },
+    self: 1,
+    generation: 3,
+  } as unknown as SerialAcceptorOptions);
+  const said: string[] = [];
+  const note: OnAnswer = (answer) => said.push(isReplyError(answer) ? answer.code : answer.kind);
+  const confirm = (expiresAtMs: number, restartSum: number): void =>
+    acceptor.confirmExpiry(hash, { namespace: 0, key: name, expiresAtMs, restartSum }, note);
+  confirm(101, 3);
+  confirm(100, 4);
+  confirm(100, 3);
+  for (const counter of [50, 51]) {
+    const accepted = { counter, node: 2, generation: 1 };
+    acceptor.accept(0, hash, name, { ...FRESH_SERIAL_STATE, accepted, promised: accepted, isVote: true }, note);
+  }
+  world.settle();
+  t.deepEqual(said, ['unavailable', 'unavailable', 'state', 'refused', 'accepted']);
 });

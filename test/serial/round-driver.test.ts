@@ -3,6 +3,7 @@ import test from 'ava';
 import { quorumOf } from '../../src/cluster/epochs/quorum.js';
 import type { QuorumRequest } from '../../src/replicas/quorum-requests.js';
 import type { ReplyError } from '../../src/replies/replies.js';
+import { FullDisks } from '../../src/serial/full-disks.js';
 import { RoundDriver, type SerialContext } from '../../src/serial/round-driver.js';
 import { writeOf } from '../harness/support/serial-rounds.js';
 
@@ -46,6 +47,7 @@ class DriverFixture {
           accept: () => this.asked.push('accept 1'),
         },
       },
+      fullDisks: new FullDisks(),
       reachable: () => this.alive,
       roundTripMsOf: () => this.roundTripMs,
       begin: (quorumRequest: QuorumRequest) => {

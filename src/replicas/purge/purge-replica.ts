@@ -1,5 +1,5 @@
 import type { ReplicaSet, ReplicaSets } from '../../cluster/epochs/replica-sets.js';
-import type { PeerLink } from '../../cluster/links/peer-link.js';
+import { type RestartCounts, restartSumOf } from '../../cluster/links/restart-sum.js';
 import type { LamportClock } from '../../model/lamport-clock.js';
 import type { PurgeTiming } from '../../model/limits.js';
 import type { Counter, Telemetry } from '../../ports/telemetry.js';
@@ -9,18 +9,13 @@ import type { Store } from '../../storage/store.js';
 import { LamportClockHistory } from './counter-history.js';
 import type { PurgeCommit, PurgeSurveyReply } from './messages.js';
 
-export interface PurgeReplicaOptions {
-  readonly self: number;
-  /** How many times a node has been started on this data directory. */
-  readonly generation: number;
+export interface PurgeReplicaOptions extends RestartCounts {
   readonly sets: ReplicaSets;
   readonly store: Store;
   readonly lamport: LamportClock;
   readonly turn: Turn;
   readonly telemetry: Telemetry;
   readonly purgePace: PurgeTiming;
-  /** The connection to each peer, indexed by member number. */
-  readonly links: readonly (PeerLink | undefined)[];
   /**
    * Returns the LSN of this node's oldest unanswered plain (non-Paxos) write to a replica set; infinity if there is
    * none.
@@ -64,7 +59,7 @@ export class PurgeReplica {
     const { sets, store, lamport, turn, purgePace, pendingLsn, closeBallots } = this.#options;
     const { partition, counter, watermark } = request;
     const set = sets.ofPartition(partition);
-    const restartSum = this.#sumOfReplicaRestartCounts(set);
+    const restartSum = restartSumOf(set.members, this.#options);
     lamport.observe(counter);
     if (!set.coordinates || set.nextMask !== 0 || restartSum === undefined || !lamport.hasStamps(0, 1))
       return undefined;
@@ -100,22 +95,5 @@ export class PurgeReplica {
     this.erased += erased ?? 0;
     this.#purgedKeysMetric.value += erased ?? 0;
     return erased !== undefined;
-  }
-
-  /**
-   * The sum of the restart counts of a partition's replicas; undefined if one is disconnected. A purge requires the
-   * same sum at all replicas: a crashed node may have sent records that its own log lost, and a peer ignores those only
-   * once it knows of the restart.
-   */
-  #sumOfReplicaRestartCounts({ members }: ReplicaSet): number | undefined {
-    const { self, generation, links } = this.#options;
-    let restartSum = generation;
-    for (const member of members) {
-      if (member === self) continue;
-      const link = links[member];
-      if (link?.isUp !== true) return undefined;
-      restartSum += link.generation;
-    }
-    return restartSum;
   }
 }

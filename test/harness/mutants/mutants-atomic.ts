@@ -84,8 +84,8 @@ const PLANTED: readonly Mutant[] = [
     why: 'A read hides an expired key of an atomic database, and does not have its removal decided.',
     workload: 'atomic-clocks',
     file: COMMANDS,
-    find: 'keys.removesExpired = isInRound ||',
-    replace: 'keys.removesExpired = operation.isWrite &&',
+    find: "keys.removesExpired = attempt !== 'poll';",
+    replace: 'keys.removesExpired = operation.isWrite;',
   },
 ];
 

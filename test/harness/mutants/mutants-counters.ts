@@ -67,8 +67,8 @@ export const COUNTER_MUTANTS: readonly Mutant[] = [
     why: 'A counter read skips read repair, so the next read may miss an entry that only one replica holds.',
     workload: 'counters',
     file: READS,
-    find: 'if (read.id !== 0 && read.isQuorum(read.holders))',
-    replace: 'if (read.id !== 0)',
+    find: 'id !== 0 && read.isQuorum(read.holders))',
+    replace: 'id !== 0)',
   },
   {
     name: 'counter-add-failed-too-late',

@@ -9,8 +9,8 @@ export const READ_MUTANTS: readonly Mutant[] = [
     name: 'write-back-skipped',
     why: 'A quorum read returns a version that only one replica may hold.',
     file: READS,
-    find: 'if (read.id !== 0 && read.isQuorum(read.holders))',
-    replace: 'if (read.id !== 0)',
+    find: 'id !== 0 && read.isQuorum(read.holders))',
+    replace: 'id !== 0)',
   },
   {
     name: 'read-answered-by-one',

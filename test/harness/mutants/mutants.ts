@@ -5,6 +5,7 @@ import { COUNTER_MUTANTS } from './mutants-counters.js';
 import { CUSTODY_MUTANTS } from './mutants-custody.js';
 import { EPOCH_MUTANTS } from './mutants-epochs.js';
 import { FOLLOW_MUTANTS } from './mutants-follow.js';
+import { FULL_DISK_MUTANTS } from './mutants-full-disks.js';
 import { GOSSIP_MUTANTS } from './mutants-gossip.js';
 import { INSPECTION_MUTANTS } from './mutants-inspection.js';
 import { JOIN_MUTANTS } from './mutants-joins.js';
@@ -72,6 +73,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...SENTINEL_MUTANTS,
   ...COLLECTION_MUTANTS,
   ...MESSAGE_MUTANTS,
+  ...FULL_DISK_MUTANTS,
   ...ATOMIC_MUTANTS,
   ...JOURNAL_MUTANTS,
   ...RIGHTS_MUTANTS,

@@ -43,6 +43,7 @@ import { simulateCounterexamples } from './simulate-counterexamples.js';
 import { simulateDistantWrites } from './simulate-distant-writes.js';
 import { simulateFollow } from './simulate-follow.js';
 import { simulateFormerSelves } from './simulate-former-selves.js';
+import { simulateFullDisks } from './simulate-full-disks.js';
 import { simulateGossip } from './simulate-gossip.js';
 import { simulateHedges } from './simulate-hedges.js';
 import { simulateInspection } from './simulate-inspection.js';
@@ -148,6 +149,7 @@ export const SCENARIOS: ReadonlyMap<string, Simulation> = new Map<string, Simula
   ['wake-ups', simulateWakeUps],
   ['questions', simulateQuestions],
   ['restarts', simulateRestarts],
+  ['full-disks', simulateFullDisks],
   ['rights', simulateRights],
   ['follow', simulateFollow],
   ['atomic-clocks', simulateAtomicClocks],
