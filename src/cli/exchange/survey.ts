@@ -5,10 +5,10 @@ import { placeOf } from './key-address.js';
 import type { Feature } from './known-commands.js';
 import { exceededLimit } from './size-limits.js';
 
-/** What MemDB needs beside the bytes of keys and values, as `accounted_bytes` shows it. */
+/** What MemDB needs beside the bytes of keys and values, as the metrics of live records and the index show it. */
 const KEY_OVERHEAD_BYTES = 60;
 const COLLECTION_OVERHEAD_BYTES = 120;
-const ELEMENT_OVERHEAD_BYTES = { list: 4, set: 10, hash: 12, zset: 30, stream: 28 } as const;
+const ELEMENT_OVERHEAD_BYTES = { list: 4, set: 10, hash: 12, zset: 30, stream: 10 } as const;
 const OVERSIZED_LISTED_MAX = 10;
 
 /** Counts what the keys of a source are, and what they would need in MemDB. */
