@@ -248,7 +248,8 @@ export class RedisExecutor implements CommandExecutor, LocalCommands, StepRuntim
       nowMs: door.nowMs,
       expiryMs: door.nowMs,
       valueBytesMax: VALUE_BYTES_HARD_MAX,
-      pageBytesMax: 0,
+      // A door stores no page.
+      pageBytesMax: Number.POSITIVE_INFINITY,
     };
     const keys = new OneKey(this.#noPages, text === undefined ? Entry.absent() : Entry.ofString(text, expiresAtMs));
     const runner = new StepRunner(keys, facts, this, false);
