@@ -96,7 +96,7 @@ test('a restore brings back collections of every type and size, with their expir
   await run('lpop', 'drained');
   await run('sadd', 'replaced', 'member');
   await run('set', 'replaced', 'string');
-  t.is((await from.backup()).format, 2);
+  t.is((await from.backup()).format, 3);
 
   // With more nodes than replicas, a key's replicas must pull the pages from those of the staging key.
   const to = await running(2, { nodes: 5, partitions: 16 });
@@ -189,8 +189,8 @@ test('an atomic database refuses its clients until a restore has written all its
   t.deepEqual(await to.contents(16), {});
 });
 
-test('a backup has format 2 as long as one of its segments has a collection, and format 1 before', async (t) => {
-  const { db, settle, run, backup } = await running(3, { nodes: 1 });
+test('in cluster format 3 a backup has format 2 once a segment has a collection, and format 1 before', async (t) => {
+  const { db, settle, run, backup } = await running(3, { nodes: 1, formats: new Map([['n1', 3]]) });
   await settle(db.set('lock', 'held', { consistency: 'serial' }));
   t.is((await backup()).format, 1);
   await run('sadd', 'set', 'a');

@@ -18,8 +18,8 @@ test('a zone or host name is accepted if it is well-formed or already used in th
   for (const zone of ['a b', '\u001b[31m', 'x'.repeat(64), '-a']) {
     t.regex(zoneOrHostNameError({ nodes }, zone, 'h') ?? '', /^a zone must be empty, or 1 to 63 letters/);
   }
-  for (const host of ['', 'ü', 'a b'])
-    t.regex(zoneOrHostNameError({ nodes }, '', host) ?? '', /^a host must be 1 to 63/);
+  for (const host of ['', 'ü', 'a b', 'h'.repeat(254)])
+    t.regex(zoneOrHostNameError({ nodes }, '', host) ?? '', /^a host must be 1 to 253/);
 });
 
 test('memdb move rejects an invalid zone or host name before it requests a reconfiguration', async (t) => {

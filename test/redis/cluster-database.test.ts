@@ -60,6 +60,7 @@ const TABLE: readonly (readonly [lines: string, last: unknown])[] = [
   ['HINCRBY hash a 2, HINCRBYFLOAT hash b 0.1, HMGET hash a b c', ['3', '2.1', null]],
   ['HGET hash a, HEXISTS hash a, HSTRLEN hash a, HLEN hash, HKEYS hash, HVALS hash', ['3', '2.1']],
   ['HDEL hash b, HRANDFIELD hash, HSCAN hash 0', ['0', ['a', '3']]],
+  ['SET leaving 1, MOVE leaving 9, EXISTS leaving', 0],
   ['EXPIRE hash 60 NX, RENAME hash moved, RENAMENX moved hash, COPY hash copy, TTL copy', MINUTE],
   ['TYPE copy', '+hash'],
   ['GET copy', /^-WRONGTYPE/],

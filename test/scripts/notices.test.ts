@@ -12,7 +12,7 @@ test('every bundled package has the terms of its licence in the notices, and a c
     .replace(/^.*\n\n/, '')
     .split(`\n\n${'-'.repeat(72)}\n\n`);
   const byName = new Map(sections.map((section) => [section.split(' ', 1)[0], section]));
-  for (const name of ['ioredis', 'hono', 'preact', 'uplot', '@fontsource-variable/inter', 'wasmoon-lua5.1']) {
+  for (const name of ['commander', 'hono', 'preact', 'uplot', '@fontsource-variable/inter', 'wasmoon-lua5.1']) {
     t.true(byName.has(name), name);
   }
   for (const [name, section] of byName) {
