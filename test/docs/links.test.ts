@@ -1,28 +1,12 @@
-import { existsSync, readdirSync, readFileSync, statSync } from 'node:fs';
+import { existsSync, statSync } from 'node:fs';
 import { dirname, join, normalize } from 'node:path';
-import { fileURLToPath } from 'node:url';
 import test from 'ava';
-
-const repository = fileURLToPath(new URL('../../..', import.meta.url));
-const FOLDERS = 'src protocol ring clients clustermanager test bench scripts bin etc examples docs'.split(' ');
-const NOT_OURS = /(^|\/)(node_modules|dist)(\/|$)/;
+import { files, pages, read, repository } from './repository-files.js';
 
 interface Link {
   readonly from: string;
   readonly file: string;
   readonly heading: string | undefined;
-}
-
-function filesBelow(folder: string): string[] {
-  return readdirSync(join(repository, folder), { withFileTypes: true }).flatMap((entry) => {
-    const path = `${folder}/${entry.name}`;
-    if (NOT_OURS.test(path)) return [];
-    return entry.isDirectory() ? filesBelow(path) : [path];
-  });
-}
-
-function read(path: string): string {
-  return readFileSync(join(repository, path), 'utf8');
 }
 
 /** The anchors of a page's headings, as GitHub generates them. */
@@ -58,8 +42,6 @@ function linksOfSource(from: string): Link[] {
   return [...read(from).matchAll(named)].map(([, file = '', heading]) => ({ from, file, heading }));
 }
 
-const files = ['README.md', ...FOLDERS.flatMap(filesBelow)];
-const pages = files.filter((path) => path.endsWith('.md'));
 const sources = files.filter((path) => /\.(ts|js|svelte|toml|service)$/.test(path));
 
 function broken(links: readonly Link[]): string[] {
@@ -78,6 +60,18 @@ test('links in the docs point to existing files and headings', (t) => {
   const links = pages.flatMap(linksOfPage);
   t.true(links.length > 50);
   t.deepEqual(broken(links), []);
+});
+
+test('links lead from the README to every page of the manual', (t) => {
+  const reached = new Set(['README.md']);
+  for (const page of reached) {
+    for (const { file } of linksOfPage(page)) if (pages.includes(file)) reached.add(file);
+  }
+  const manual = pages.filter((page) => page.startsWith('docs/') || !page.includes('/'));
+  t.deepEqual(
+    manual.filter((page) => !reached.has(page)),
+    [],
+  );
 });
 
 test('files and folders mentioned in the docs exist', (t) => {

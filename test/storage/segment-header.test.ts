@@ -7,7 +7,7 @@ import { SimFile } from '../harness/simulator/world/sim-file.js';
 import { StorageWorld } from '../harness/support/storage-world.js';
 
 /** The tests run from the repository's root. */
-const DOCUMENT = readFileSync('docs/log-format.md', 'utf8');
+const DOCUMENT = readFileSync('test/storage/log-examples.md', 'utf8');
 
 /** The bytes of each hex block of the document, in order: rows of an offset, bytes, and a comment. */
 function hexBlocks(): Uint8Array[] {

@@ -1,0 +1,79 @@
+import test, { type ExecutionContext } from 'ava';
+import { Command } from 'commander';
+import { commandsFor } from '../../src/cli/command-table.js';
+import type { CliContext } from '../../src/cli/context/cli-context.js';
+import { clusterSettingNames } from '../../src/config/cluster-settings.js';
+import { nameOf } from '../../src/config/load-config.js';
+import { settings } from '../../src/config/schema.js';
+import { FORMAT_HIGHEST } from '../../src/model/cluster-format.js';
+import { files, pages, read } from './repository-files.js';
+
+/** Checks the first group of each match of `pattern` in the pages. */
+function checkQuoted(t: ExecutionContext, pattern: RegExp, exists: (name: string) => boolean, where = pages): void {
+  const quoted = where.flatMap((page) => [...read(page).matchAll(pattern)].map(([, name = '']) => ({ page, name })));
+  t.true(quoted.length > 10);
+  t.deepEqual(
+    quoted.filter(({ name }) => !exists(name)),
+    [],
+  );
+}
+
+async function commandLine(): Promise<Command> {
+  const program = new Command('memdb');
+  // Only a command that runs uses its context.
+  for (const register of await commandsFor([])) register(program, {} as CliContext);
+  return program;
+}
+
+/** Whether the words name existing subcommands and options. */
+function accepts(command: Command, words: readonly string[]): boolean {
+  const [first = '', ...rest] = words;
+  if (command.commands.length > 0 && /^[a-z]/.test(first)) {
+    return command.commands.some((child) => child.name() === first && accepts(child, rest));
+  }
+  const options = ['--json', '--help', '--version', ...command.options.map(({ long }) => long)];
+  return words.every((word) => !/^--\w/.test(word) || options.includes(word));
+}
+
+test('the source files that pages name without their whole path exist', (t) => {
+  checkQuoted(t, /`(\w[\w./-]*\.ts)`/g, (name) => files.some((path) => `/${path}`.endsWith(`/${name}`)));
+});
+
+test('the classes, methods and constants that the design pages name are in the code', (t) => {
+  const sources = files.filter((path) => /(^|\/)src\/.*\.ts$/.test(path));
+  const words = new Set(sources.flatMap((path) => read(path).match(/\w+/g) ?? []));
+  const design = pages.filter((page) => page.startsWith('docs/design/'));
+  const exists = (name: string): boolean => name.split(/\.#?/).every((word) => words.has(word));
+  checkQuoted(t, /`((?=[\w.#]*(?:[A-Z][a-z]|[A-Z]_))[\w.#]+)`/g, exists, design);
+});
+
+test('the command lines in pages use existing commands and options', async (t) => {
+  const program = await commandLine();
+  checkQuoted(t, /(?:^ *|`|npx |sudo |-- )memdb ([a-z][^`#|;)\n]*)/gm, (line) => accepts(program, line.split(/ +/)));
+});
+
+test('docs/cli.md names every command', async (t) => {
+  const text = read('docs/cli.md');
+  const names = (await commandLine()).commands.map((command) => command.name());
+  t.deepEqual(
+    names.filter((name) => !new RegExp(`(\`|memdb )${name}[\` ]`).test(text)),
+    [],
+  );
+});
+
+test('the npm scripts that pages name exist', (t) => {
+  const { scripts } = JSON.parse(read('package.json'));
+  checkQuoted(t, /npm run ([a-z][\w:-]*)/g, (name) => name in scripts);
+});
+
+test('the settings that pages name exist', (t) => {
+  const names = [...settings.map(nameOf), ...clusterSettingNames().map(({ name }) => name)];
+  // Lua's functions begin with `redis.` too, and the chart's values with `tls.`.
+  const pattern = /`((?:node|cluster|auth|storage|limits|manager|log|transfer)\.(?!ts|json)[a-z_]+)[` ]/g;
+  checkQuoted(t, pattern, (name) => names.includes(name));
+});
+
+test('docs/upgrading.md has a row for this release and its formats', (t) => {
+  const { version } = JSON.parse(read('package.json'));
+  t.true(read('docs/upgrading.md').includes(`| ${version} | 1 to ${FORMAT_HIGHEST} |`));
+});

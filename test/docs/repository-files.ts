@@ -1,0 +1,23 @@
+import { readdirSync, readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { fileURLToPath } from 'node:url';
+
+export const repository: string = fileURLToPath(new URL('../../..', import.meta.url));
+const FOLDERS = 'src protocol ring clients clustermanager test bench scripts bin etc examples docs'.split(' ');
+const NOT_OURS = /(^|\/)(node_modules|dist)(\/|$)/;
+
+function filesBelow(folder: string): string[] {
+  return readdirSync(join(repository, folder), { withFileTypes: true }).flatMap((entry) => {
+    const path = `${folder}/${entry.name}`;
+    if (NOT_OURS.test(path)) return [];
+    return entry.isDirectory() ? filesBelow(path) : [path];
+  });
+}
+
+export function read(path: string): string {
+  return readFileSync(join(repository, path), 'utf8');
+}
+
+/** The project's own files, relative to the repository root. */
+export const files: string[] = ['README.md', 'CONTRIBUTING.md', 'SECURITY.md', ...FOLDERS.flatMap(filesBelow)];
+export const pages: string[] = files.filter((path) => path.endsWith('.md'));
