@@ -37,12 +37,8 @@ export class AtomicDatabase extends Keys {
   readonly type: number = CollectionType.database;
   readonly expiresAtMs: number = 0;
   readonly needsNoJournal: boolean = false;
-  /** The Unix milliseconds by which keys expire. Time stands still during an operation. */
-  nowMs = 0;
   /** The version of the keys that this operation writes. It is above 0, and above that of each earlier operation. */
   version = 1;
-  /** Whether `get` removes a key that has expired. Otherwise a proposer whose clock is behind could show it again. */
-  removesExpired = false;
   /** Whether WATCH has read `version`. It would miss a further write of this operation. */
   hasShownNewVersion = false;
   absences: WatchedAbsences = { versions: new Map(), untilMs: 0 };
@@ -86,7 +82,7 @@ export class AtomicDatabase extends Keys {
     this.pages.work.spend(WORK_COSTS.key);
     const entry = this.#keys.find(name);
     if (!entry.exists) return undefined;
-    if (entry.expiresAtMs === 0 || entry.expiresAtMs > this.nowMs) return entry;
+    if (!entry.hasEnded(this.nowMs)) return entry;
     if (this.removesExpired) this.remove(name, entry);
     return undefined;
   }
@@ -172,11 +168,13 @@ export class AtomicDatabase extends Keys {
     this.#keys.trim(bytesMax, most);
   }
 
-  /** Removes up to `most` keys that have expired. No `undo` may take that back. Hot path. */
+  /** Removes up to `most` keys that have expired, and about as many fields. No `undo` may take that back. Hot path. */
   removeExpired(most: number): void {
     const keys = this.#keys;
+    let fields = most;
     if (keys.expiring !== 0 && keys.dueMs <= this.nowMs)
-      for (const name of keys.takeDueNames(this.nowMs, most)) this.get(name);
+      for (const name of keys.takeDueNames(this.nowMs, most))
+        if (this.get(name)?.fieldTimes !== undefined) fields -= this.removeExpiredFields(name, Math.max(1, fields));
     this.keepChanges();
   }
 

@@ -1,3 +1,11 @@
+import { textBytes, viewOf } from '@memdb/protocol';
+import {
+  encodeRootTimes,
+  FIELD_TIMES_MARK,
+  type FieldTimes,
+  ROOT_TIMES_BYTES,
+  readRootTimes,
+} from '../model/field-times.js';
 import { INLINE_STORED_REPLY_BYTES_MAX } from '../model/limits.js';
 import { COLLECTION_SUMMARY_BYTES, type CollectionSummary, encodeSummaryAsLatin1 } from '../model/page.js';
 import type { PageWriter } from './page-writer.js';
@@ -43,7 +51,12 @@ export interface JournalledCollection extends CollectionSummary {
 }
 
 /** A hash, set, sorted set, list, stream or atomic database as it is stored. Immutable. */
-export type Collection = PlainCollection | JournalledCollection;
+export type Collection = (PlainCollection | JournalledCollection) & { readonly fieldTimes?: FieldTimes };
+
+/** Hot path. */
+export function withFieldTimes(collection: Collection, fieldTimes: FieldTimes | undefined): Collection {
+  return fieldTimes === undefined ? collection : { ...collection, fieldTimes };
+}
 
 /** The reply to an operation, stored with the key so that a retry gets the same one; empty if none was stored. */
 export type ReplyKeptForRetry = LeafValue;
@@ -53,6 +66,8 @@ export interface Root {
   readonly collection: Collection | undefined;
   /** The reply for each operation in the key's deduplication list. An empty array if none of them has a reply. */
   readonly replies: readonly ReplyKeptForRetry[];
+  /** The expiry of the key itself. Only a root with `fieldTimes` stores it. */
+  readonly keyMs?: number | undefined;
 }
 
 const EMPTY_LEAF = new TreeNode(true, 0);
@@ -74,6 +89,9 @@ export function decodeRoot(text: string): Root {
   const body = new PageBodyParser(text);
   const summary = body.text(COLLECTION_SUMMARY_BYTES);
   const type = summary.charCodeAt(0);
+  const times = body.skips(FIELD_TIMES_MARK)
+    ? readRootTimes(viewOf(textBytes(body.text(ROOT_TIMES_BYTES))), 0)
+    : undefined;
   let collection: Collection | undefined;
   if (body.skips(JOURNAL_MARK)) {
     let bytes = 0;
@@ -85,7 +103,7 @@ export function decodeRoot(text: string): Root {
   }
   const replies: ReplyKeptForRetry[] = [];
   for (let left = body.varint(); left > 0; left--) replies.push(body.value());
-  return { collection, replies };
+  return { collection: collection && withFieldTimes(collection, times), replies, keyMs: times?.keyMs };
 }
 
 function decodeJournalled(body: PageBodyParser, type: number, bytes: number): JournalledCollection {
@@ -104,8 +122,9 @@ function decodeJournalled(body: PageBodyParser, type: number, bytes: number): Jo
 }
 
 /** Long replies get pages of their own. Hot path. */
-export function encodeRoot({ collection, replies }: Root, writer?: PageWriter): string {
+export function encodeRoot({ collection, replies, keyMs = 0 }: Root, writer?: PageWriter): string {
   const body = new PageBodyBuilder().text(encodeSummaryAsLatin1(collection?.type ?? 0, collection?.bytes ?? 0));
+  if (collection?.fieldTimes !== undefined) body.text(encodeRootTimes(collection.fieldTimes, keyMs));
   if (collection === undefined || collection.top !== undefined) body.node(collection?.top ?? EMPTY_LEAF);
   else encodeJournalled(body, collection);
   body.text(varint(replies.length));

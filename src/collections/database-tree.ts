@@ -3,6 +3,7 @@ import type { DatabaseFacts } from './collection.js';
 import { type Entry, loadEntry, storeEntry } from './entry.js';
 import type { PageReader } from './page-reader.js';
 import type { PageWriter } from './page-writer.js';
+import { NUMBER_BYTES, sortableNumber, sortableNumberAt } from './sortable-number.js';
 import { Tree } from './tree.js';
 import type { TreeNode } from './tree-node.js';
 import { type Sliced, sorted } from './work.js';
@@ -12,14 +13,13 @@ import { type Sliced, sorted } from './work.js';
  * expiry, and the keys themselves with their contents.
  */
 const [BY_CREATION, BY_EXPIRY, BY_NAME] = ['c', 'e', 'k'];
-const NUMBER_BYTES = 7;
 /** About the length of `encodeFields`. */
 const FIELDS_BYTES = 12;
 
 /** About the bytes that a key adds to the tree. Hot path. */
 export function bytesInTree(name: string, entry: Entry | undefined): number {
   if (entry?.exists !== true) return 0;
-  const indexBytes = (entry.expiresAtMs === 0 ? 1 : 2) * (1 + NUMBER_BYTES + name.length);
+  const indexBytes = (entry.dueMs === 0 ? 1 : 2) * (1 + NUMBER_BYTES + name.length);
   return indexBytes + 1 + name.length + entry.bytes + (entry.tree === undefined ? FIELDS_BYTES : 0);
 }
 
@@ -138,7 +138,7 @@ function addChangesByNumber(changes: string[], name: string, old: Entry | undefi
     if (after !== 0) changes.push(range + sortableNumber(after) + ADDS + name);
   };
   compare(BY_CREATION, old?.position ?? 0, entry.position);
-  compare(BY_EXPIRY, old?.expiresAtMs ?? 0, entry.expiresAtMs);
+  compare(BY_EXPIRY, old?.dueMs ?? 0, entry.dueMs);
 }
 
 function applyChangeByNumber(tree: Tree, change: string): void {
@@ -148,23 +148,7 @@ function applyChangeByNumber(tree: Tree, change: string): void {
   tree.swap(key, change[1 + NUMBER_BYTES] === ADDS ? value : undefined);
 }
 
-/** A whole number below 2^53 as text that sorts like it. */
-function sortableNumber(number: number): string {
-  const high = Math.floor(number / 2 ** 32);
-  return String.fromCharCode(
-    high >>> 16,
-    (high >>> 8) & 255,
-    high & 255,
-    number >>> 24,
-    (number >>> 16) & 255,
-    (number >>> 8) & 255,
-    number & 255,
-  );
-}
-
 /** The number after the first character of a key of the tree. */
 function numberAt(key: string): number {
-  let number = 0;
-  for (let at = 1; at <= NUMBER_BYTES; at++) number = number * 256 + key.charCodeAt(at);
-  return number;
+  return sortableNumberAt(key, 1);
 }

@@ -1,3 +1,6 @@
+import { CollectionType } from '@memdb/protocol';
+import { earlierExpiry, type FieldTimes } from '../model/field-times.js';
+import { Hash } from './hash.js';
 import type { PageReader } from './page-reader.js';
 import type { PageWriter } from './page-writer.js';
 import { PagedString } from './paged-string.js';
@@ -20,6 +23,8 @@ export class Entry {
   readonly bytes: number;
   /** Unix milliseconds, or 0 for never. */
   readonly expiresAtMs: number;
+  /** Undefined unless it is a hash with a field that expires. */
+  readonly fieldTimes: FieldTimes | undefined;
 
   /** In an atomic database: changes with each operation that writes the key. */
   version = 0;
@@ -36,6 +41,7 @@ export class Entry {
     this.tree = tree;
     this.bytes = bytes;
     this.expiresAtMs = expiresAtMs;
+    this.fieldTimes = tree !== undefined && type === CollectionType.hash ? new Hash(tree).times : undefined;
   }
 
   static ofString(text: string, expiresAtMs: number): Entry {
@@ -54,6 +60,17 @@ export class Entry {
 
   get exists(): boolean {
     return this.type !== NO_TYPE;
+  }
+
+  /** When the key or its first field expires; 0 for never. */
+  get dueMs(): number {
+    return this.fieldTimes === undefined ? this.expiresAtMs : earlierExpiry(this.expiresAtMs, this.fieldTimes.firstMs);
+  }
+
+  /** Whether the key or its last field has expired. */
+  hasEnded(nowMs: number): boolean {
+    const endMs = earlierExpiry(this.expiresAtMs, this.fieldTimes?.lastMs ?? 0);
+    return endMs !== 0 && endMs <= nowMs;
   }
 
   /** Undefined unless it is a string in a tree. */

@@ -82,6 +82,7 @@ export function cutEdit(from: number, to: number): string {
 
 /** Makes the edits up to the next `END_OF_EDITS`. */
 export function replayEdits(records: PageBodyParser, tree: Tree): void {
+  tree.mayHaveExpiries ||= undefined;
   for (let edit = records.varint(); edit !== Edit.end; edit = records.varint()) {
     if (edit === Edit.put) {
       tree.put(records.sized(), records.sized());

@@ -1,6 +1,8 @@
+import type { FieldTimes } from '../model/field-times.js';
 import type { CollectionSummary } from '../model/page.js';
 import type { Collection, DatabaseFacts, JournalledCollection } from './collection.js';
 import { Entry } from './entry.js';
+import { Hash } from './hash.js';
 import { cutEdit, END_OF_EDITS, putEdit, readJournal } from './journal.js';
 import type { PageReader } from './page-reader.js';
 import type { PageWriter } from './page-writer.js';
@@ -59,6 +61,10 @@ export abstract class Keys implements CollectionSummary {
   /** The collection that these keys equal, unless `isChanged`; undefined if there is none. */
   stored: Collection | undefined;
   isChanged = false;
+  /** The Unix milliseconds by which keys and fields expire. Time stands still during an operation. */
+  nowMs = 0;
+  /** Whether a command removes what it finds expired. Otherwise a proposer whose clock is behind could show it again. */
+  removesExpired = false;
   /** Whether writes add to `records`. */
   isRecording = false;
   /** The journal's records since the last round, and the steps that their replay takes. */
@@ -86,6 +92,11 @@ export abstract class Keys implements CollectionSummary {
   abstract readonly needsNoJournal: boolean;
   /** An estimate of the memory that this object keeps. */
   abstract readonly heldBytes: number;
+
+  /** Undefined unless the serial key is a hash with a field that expires. */
+  get fieldTimes(): FieldTimes | undefined {
+    return undefined;
+  }
 
   /** Undefined if the key is absent. */
   abstract get(name: string): Entry | undefined;
@@ -180,6 +191,25 @@ export abstract class Keys implements CollectionSummary {
     const entry = Entry.ofTree(type, tree, before?.expiresAtMs ?? 0);
     this.#write(name, entry, before, entry.exists ? write : WHOLE, steps + this.#stepsToLoad(before));
     return result;
+  }
+
+  /** Removes up to `most` expired fields, if the key is a hash. Returns their number. */
+  removeExpiredFields(name: string, most: number): number {
+    const entry = this.get(name);
+    if (entry?.fieldTimes === undefined || entry.fieldTimes.firstMs > this.nowMs) return 0;
+    return this.edit(name, entry.type, (tree) => new Hash(tree).removeExpired(this.nowMs, most));
+  }
+
+  /** A hash as a command sees it. `entry` is the result of `get`. */
+  withoutExpiredFields(name: string, entry: Entry): Entry | undefined {
+    if (entry.dueMs > this.nowMs) return entry;
+    if (this.removesExpired) {
+      this.removeExpiredFields(name, Number.POSITIVE_INFINITY);
+      return this.get(name);
+    }
+    const tree = (entry.tree as Tree).fork();
+    new Hash(tree).removeExpired(this.nowMs, Number.POSITIVE_INFINITY);
+    return entry.withExpiry(entry.expiresAtMs, tree);
   }
 
   /** Replaces a key of any type by the tree that `fill` makes. A key that exists keeps its place in a scan. */

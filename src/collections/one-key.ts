@@ -1,3 +1,4 @@
+import type { FieldTimes } from '../model/field-times.js';
 import { type Collection, type DatabaseFacts, NO_FACTS } from './collection.js';
 import { Entry } from './entry.js';
 import { replayEdits } from './journal.js';
@@ -43,6 +44,10 @@ export class OneKey extends Keys {
   /** The expiry lies beside the root, where operations without commands change it too. */
   set expiresAtMs(ms: number) {
     if (ms !== this.#entry.expiresAtMs) this.#entry = this.#entry.withExpiry(ms);
+  }
+
+  override get fieldTimes(): FieldTimes | undefined {
+    return this.#entry.fieldTimes;
   }
 
   get needsNoJournal(): boolean {

@@ -2,7 +2,7 @@ import { CollectionType } from '@memdb/protocol';
 import type { CollectionSummary } from '../model/page.js';
 import type { Span } from '../model/span.js';
 import { AtomicDatabase } from './atomic-database.js';
-import { type Collection, isSameJournal, type JournalledCollection } from './collection.js';
+import { type Collection, isSameJournal, type JournalledCollection, withFieldTimes } from './collection.js';
 import type { Entry } from './entry.js';
 import { Journalling } from './journalling.js';
 import type { Keys } from './keys.js';
@@ -74,7 +74,10 @@ export class OpenCollection implements CollectionSummary {
     else {
       if (!journalling.hasJournal || journalling.isInCheckpoint) this.journalSinceMs = nowMs();
       const garbageBytesMin = replayStepsMax / (keys.type === CollectionType.database ? 4 : 64);
-      keys.stored = journalling.commit(writer, { replayStepsMax, garbageBytesMin, wantedSteps });
+      keys.stored = withFieldTimes(
+        journalling.commit(writer, { replayStepsMax, garbageBytesMin, wantedSteps }),
+        keys.fieldTimes,
+      );
     }
     keys.isChanged = false;
     this.wantedSteps = 0;

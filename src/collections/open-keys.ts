@@ -103,16 +103,17 @@ export class OpenKeys {
 
   #note(name: string, entry: Entry, last: Entry | undefined): void {
     const changes = this.#changes;
-    const { position, expiresAtMs } = entry;
+    const { position, dueMs } = entry;
     if (last?.generation !== changes.generation) changes.names.push(name);
-    if (expiresAtMs !== 0 && expiresAtMs !== last?.expiresAtMs) changes.deadlines.add(expiresAtMs, name);
+    // A hash may have lost only some of the fields of a deadline that has been taken.
+    if (dueMs !== 0 && (dueMs !== last?.dueMs || entry.fieldTimes !== undefined)) changes.deadlines.add(dueMs, name);
     if (position === this.nextPosition) this.#created.push(name);
     this.#place(name, entry, last);
   }
 
   #count(name: string, from: Entry, to: Entry): void {
     this.count += Number(to.exists) - Number(from.exists);
-    this.expiring += Number(to.expiresAtMs !== 0) - Number(from.expiresAtMs !== 0);
+    this.expiring += Number(to.dueMs !== 0) - Number(from.dueMs !== 0);
     this.bytes += bytesInTree(name, to) - bytesInTree(name, from);
     if (name.length === RESTORE_MARKER.length && name === RESTORE_MARKER) this.isRestoring = to.exists;
   }
@@ -170,8 +171,7 @@ export class OpenKeys {
     const names = new Set<string>();
     const visit = (name: string): void => {
       this.#work.spend(WORK_COSTS.lookup);
-      const { expiresAtMs } = this.#entries.get(name) ?? this.#tree.get(name) ?? { expiresAtMs: 0 };
-      if (expiresAtMs !== 0 && expiresAtMs <= nowMs) names.add(name);
+      if ((this.#entries.get(name) ?? this.#tree.get(name))?.hasEnded(nowMs)) names.add(name);
     };
     if (this.dueMs > nowMs) return names;
     this.#tree.eachExpiry(this.#treeExpiriesDone, (atMs, name) => atMs <= nowMs && visit(name));

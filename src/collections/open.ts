@@ -1,6 +1,6 @@
 import { CollectionType } from '@memdb/protocol';
 import { AtomicDatabase } from './atomic-database.js';
-import type { Collection, DatabaseFacts } from './collection.js';
+import { type Collection, type DatabaseFacts, withFieldTimes } from './collection.js';
 import { DatabaseTree } from './database-tree.js';
 import { Entry } from './entry.js';
 import type { Keys } from './keys.js';
@@ -39,7 +39,8 @@ export function factsOf(collection: Collection, pages: PageReader): DatabaseFact
 export function writeWhole(keys: Keys, writer: PageWriter, mayJournal: boolean): Collection {
   const { type } = keys;
   const top = runToEnd(keys.beginCheckpoint(writer));
-  if (!mayJournal || type !== CollectionType.database) return { type, bytes: top.size, top };
+  if (!mayJournal || type !== CollectionType.database)
+    return withFieldTimes({ type, bytes: top.size, top }, keys.fieldTimes);
   const base = writer.write(new PageBodyBuilder().node(top).body);
   return { type, bytes: keys.bytes, top: undefined, base, levels: [], facts: keys.facts };
 }

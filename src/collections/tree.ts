@@ -46,6 +46,8 @@ export class Tree {
   /** The bytes of the longest value, or the longest node, that a `put` has made. */
   longestPageBytes = 0;
   log: TreeLog | undefined = undefined;
+  /** What `Hash` has found out. Once true it stays so, since an undo may bring an expiry back. */
+  mayHaveExpiries: boolean | undefined = undefined;
   readonly #pages: PageReader;
   /** Whether the entry that `rankOf` last looked for exists. */
   #isFound = false;
@@ -75,6 +77,12 @@ export class Tree {
   /** Total size in bytes of all keys and values in the tree. */
   get bytes(): number {
     return this.top.size;
+  }
+
+  get lastKey(): string | undefined {
+    let node = this.top;
+    while (!node.isLeaf) node = this.#loadNode(node.items[node.items.length - 1]);
+    return node.keys.at(-1);
   }
 
   get(key: string): string | undefined {

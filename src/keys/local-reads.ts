@@ -1,4 +1,5 @@
 import { copyBytes, Flag, Opcode, STAMP_BYTES, writeStamp } from '@memdb/protocol';
+import { timesOfRoot } from '../model/field-times.js';
 import { collectionSummaryOfRoot } from '../model/page.js';
 import { expiryBytes, RecordKind, writeExpiry } from '../model/record.js';
 import type { Turn } from '../ports/turn.js';
@@ -74,7 +75,8 @@ export class LocalReads {
    */
   #replyWithCollectionSummary({ target, opcode, correlation }: Request): void {
     const { store, replies } = this.#options;
-    const { bytes, view, valueStart, counter, node, expiresAtMs, durable } = store.found;
+    const { bytes, view, valueStart, counter, node, durable } = store.found;
+    const expiresAtMs = timesOfRoot(view, valueStart)?.keyMs ?? store.found.expiresAtMs;
     const summary = Uint8Array.from(collectionSummaryOfRoot(bytes, view, valueStart));
     const answer = (): void => replies.collection(target, opcode, correlation, { counter, node, expiresAtMs }, summary);
     if (durable) answer();

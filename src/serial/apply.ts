@@ -26,7 +26,7 @@ export interface ApplyContext extends TimestampSource {
 /** Deletes the key's value in the draft (the Paxos proposal being built) if it has expired at `wallMs`. Hot path. */
 export function deleteValueIfExpired(draft: ProposalDraft, wallMs: number, { self, lamport }: TimestampSource): void {
   const { head } = draft;
-  if (head.expiresAtMs === 0 || head.expiresAtMs > wallMs) return;
+  if (draft.endMs === 0 || draft.endMs > wallMs) return;
   head.content = SerialContent.tombstone;
   head.expiresAtMs = 0;
   draft.value.length = 0;

@@ -1,4 +1,4 @@
-import { keyHash, Namespace, viewOf } from '@memdb/protocol';
+import { keyHash, Namespace, textBytes, viewOf } from '@memdb/protocol';
 import type { ReplicaSets } from '../cluster/epochs/replica-sets.js';
 import { factsOf } from '../collections/open.js';
 import { storedDatabaseRoot } from '../collections/stored-database.js';
@@ -29,10 +29,12 @@ interface RootKey {
 const TIMEOUT_MS = 2000;
 /** How often a node looks which atomic databases it holds. */
 const CENSUS_MS = 250;
+/** At how many hashes a tick looks for expired fields, and for how many it may start a round. */
+const [HASHES_PER_TICK, HASH_ROUNDS_PER_TICK] = [4096, 64];
 
 /**
- * Starts the rounds that collections need without traffic: for checkpoints, and for the expired keys of atomic
- * databases (docs/design/journal.md#checkpoints).
+ * Starts the rounds that collections need without traffic: for checkpoints, expired fields, and the expired keys
+ * of atomic databases (docs/design/journal.md#checkpoints).
  */
 export class CollectionMaintenance {
   readonly #options: CollectionMaintenanceOptions;
@@ -59,12 +61,25 @@ export class CollectionMaintenance {
       this.#startRound,
     );
     store.openKeyBytes = commands.collections.heldBytes;
+    this.#removeExpiredFields();
     if (store.census.atomicDatabases === 0) return;
     if (nowMs - this.#censusMs >= CENSUS_MS) {
       this.#held = this.#rootKeys.filter(({ key, hash }) => this.#isResponsible(key, hash));
       this.#censusMs = nowMs;
     }
     for (const { key, hash } of this.#held) if (this.#isDue(key, hash)) this.#startRound(key, hash);
+  }
+
+  #removeExpiredFields(): void {
+    const { store, turn, hashSeed } = this.#options;
+    let left = HASH_ROUNDS_PER_TICK;
+    for (const name of store.census.expiringHashes.due(turn.wallMs, HASHES_PER_TICK)) {
+      const key = textBytes(name);
+      const hash = keyHash(key, viewOf(key), 0, key.length, hashSeed);
+      if (!this.#isResponsible(key, hash)) continue;
+      this.#startRound(key, hash);
+      if (--left === 0) return;
+    }
   }
 
   #isResponsible(key: Uint8Array, hash: number): boolean {

@@ -116,8 +116,8 @@ export class ProposalCommandRunner {
 
   /**
    * Runs an operation's commands, sets its result, and puts what they have written into the draft. Unless that is `done`
-   * nothing has changed. A `query` writes too if it meets an expired key of an atomic database, except in a `poll` of
-   * replicas whose disks are full.
+   * nothing has changed. A `query` writes too if it meets an expired field, or key of an atomic database, except in a
+   * `poll` of replicas whose disks are full.
    */
   apply(draft: ProposalDraft, operation: SerialOperation, attempt: 'round' | 'read' | 'poll'): Progress {
     const { result, long, hash } = operation;
@@ -141,12 +141,12 @@ export class ProposalCommandRunner {
     if (typeof open === 'string') return postpone(operation, open);
     const keys = open?.keys;
     const typeBefore = draft.collection?.type;
-    if (keys instanceof AtomicDatabase) {
+    if (keys !== undefined) {
       keys.nowMs = facts.expiryMs;
-      // Each write gives the root a higher stamp, also after it was deleted.
-      keys.version = facts.stamp.counter + 1;
       keys.removesExpired = attempt !== 'poll';
     }
+    // Each write gives the root a higher stamp, also after it was deleted.
+    if (keys instanceof AtomicDatabase) keys.version = facts.stamp.counter + 1;
     this.#hash = hash;
     this.#adopted = undefined;
     const commands = operation.change.value;
@@ -268,8 +268,8 @@ export class ProposalCommandRunner {
   }
 
   /**
-   * Lets the round go on with the key's checkpoint, and removes expired keys of an atomic database. The result is
-   * `applied` if that has written.
+   * Lets the round go on with the key's checkpoint, and removes expired fields, and keys of an atomic database. The
+   * result is `applied` if that has written.
    */
   maintain(draft: ProposalDraft, operation: SerialOperation): Progress {
     const { key, result, long } = operation;
@@ -285,11 +285,19 @@ export class ProposalCommandRunner {
       this.#fail(operation, error);
     }
     if (typeof open === 'string') return postpone(operation, open);
-    if (!(open?.keys instanceof AtomicDatabase)) return 'done';
+    if (open === undefined) return 'done';
     const { keys } = open;
     keys.nowMs = turn.wallMs;
     keys.removesExpired = true;
-    const { keys: count, dueMs } = keys.facts;
+    if (!(keys instanceof AtomicDatabase)) {
+      if (this.isTurnOver || keys.removeExpiredFields('', EXPIRED_PER_MAINTENANCE) === 0) return 'done';
+      this.#keepChanges(draft, open, keys.type, 0);
+      result.kind = 'applied';
+      return 'done';
+    }
+    keys.version = draft.head.stampCounter + 1;
+    const { bytes } = keys;
+    const { dueMs } = keys.facts;
     if (keys.plainEntry === undefined && (dueMs === 0 || dueMs > keys.nowMs)) {
       // The root may have said that a key is due which has got another expiry since.
       if (keys.stored?.top === undefined && keys.stored?.facts.dueMs !== dueMs) keys.touch();
@@ -298,7 +306,7 @@ export class ProposalCommandRunner {
     }
     keys.touch();
     this.#keepChanges(draft, open, keys.type, EXPIRED_PER_MAINTENANCE);
-    if (keys.plainEntry !== undefined || keys.facts.keys !== count) result.kind = 'applied';
+    if (keys.plainEntry !== undefined || keys.bytes !== bytes) result.kind = 'applied';
     return 'done';
   }
 

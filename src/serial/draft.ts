@@ -11,6 +11,7 @@ import { fillSerialHead, NO_BASE, SerialHead, serialStateOf } from '@memdb/proto
 import { type Collection, decodeRoot, encodeRoot } from '../collections/collection.js';
 import { OpenCollection } from '../collections/open-collections.js';
 import type { PageWriter } from '../collections/page-writer.js';
+import { earlierExpiry } from '../model/field-times.js';
 import { encodeCollectionSummary, latin1Of, type Page, writeLatin1 } from '../model/page.js';
 import { RecordKind } from '../model/record.js';
 import { readSerialHead } from '../model/serial-record.js';
@@ -33,6 +34,12 @@ export class ProposalDraft {
   number = 0n;
   /** Whether the Paxos round being built has written a new version of the key. */
   isWritten = false;
+  /**
+   * When the loaded value ends, as its record says. A hash may end before its key expires, with its last
+   * field. Operations find the key's own expiry in `head`, and `finish` keeps it in `#keyMs`.
+   */
+  endMs = 0;
+  #keyMs: number | undefined = undefined;
   #isRegister = false;
   /** One copy of the key's long value, shared by all results of the round that return that value. */
   readonly #sharedValue: Span = new Span();
@@ -108,6 +115,8 @@ export class ProposalDraft {
   #loadDeduplicationList(namespace: number, bytes: Uint8Array, view: DataView, at: number): void {
     const { head, remembered, value } = this;
     this.isWritten = false;
+    this.endMs = head.expiresAtMs;
+    this.#keyMs = undefined;
     this.#hasSharedValue = false;
     this.#isRegister = namespace === Namespace.counter;
     remembered.load(bytes, view, at, head.operations, this.#isRegister);
@@ -124,8 +133,9 @@ export class ProposalDraft {
 
   #decodeCollectionRoot(): void {
     const { value, remembered } = this;
-    const { collection, replies } = decodeRoot(latin1Of(value.bytes, value.start, value.start + value.length));
+    const { collection, replies, keyMs } = decodeRoot(latin1Of(value.bytes, value.start, value.start + value.length));
     this.#collection = collection;
+    if (keyMs !== undefined) this.head.expiresAtMs = keyMs;
     // The answer to a read has no operations.
     if (replies.length === remembered.count) remembered.replies = [...replies];
   }
@@ -145,7 +155,7 @@ export class ProposalDraft {
     return {
       value: this.hasValue ? latin1Of(value.bytes, value.start, value.start + value.length) : undefined,
       isRoot: head.isCollection,
-      expiresAtMs: head.expiresAtMs,
+      expiresAtMs: this.#keyMs ?? head.expiresAtMs,
       stamp: { counter: head.stampCounter, node: head.stampNode },
       absences,
     };
@@ -279,7 +289,9 @@ export class ProposalDraft {
     const collection = current instanceof OpenCollection ? current.commit(this.#writer) : current;
     this.#collection = collection;
     head.hasRoot = collection !== undefined || replies.length !== 0;
-    this.#setValue(head.hasRoot ? encodeRoot({ collection, replies }, this.#writer) : '');
+    this.#keyMs = head.expiresAtMs;
+    head.expiresAtMs = earlierExpiry(this.#keyMs, collection?.fieldTimes?.lastMs ?? 0);
+    this.#setValue(head.hasRoot ? encodeRoot({ collection, replies, keyMs: this.#keyMs }, this.#writer) : '');
   }
 
   /** Copies the finished draft into a standalone `SerialState`. Allocates, so it is not for the hot path. */

@@ -174,7 +174,7 @@ export class Proposer {
     const most = this.#retention.maxIdsToKeep(waiting.size, remembered.count);
     head.isCompact = isCompact;
     this.#canAcceptLocally = canAcceptLocally;
-    if (head.expiresAtMs !== 0) deleteValueIfExpired(draft, options.turn.wallMs, options);
+    if (draft.endMs !== 0) deleteValueIfExpired(draft, options.turn.wallMs, options);
     let ids = 0;
     while (batch.size < OPERATIONS_PER_PAXOS_ROUND_MAX && ids < OPERATION_IDS_PER_PAXOS_ROUND_MAX) {
       const operation = waiting.shift();

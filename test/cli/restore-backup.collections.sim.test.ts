@@ -105,6 +105,21 @@ test('a restore brings back collections of every type and size, with their expir
 });
 
 for (const database of [0, 200]) {
+  test(`a restore brings back the expiries of fields in database ${database}, apart from those of their keys`, async (t) => {
+    const from = await running(9, { nodes: 1 });
+    const run = (...words: string[]) => from.runIn(database, ...words);
+    await run('hsetex', 'all', 'pxat', `${FAR_MS}`, 'fields', '2', '0', 'v', '1', 'v');
+    await run('hset', 'some', ...numbered(1200, (at) => [`${at}`, 'v']));
+    await run('hpexpireat', 'some', `${FAR_MS}`, 'fields', '1', '1');
+    await run('pexpireat', 'some', `${FAR_MS + 1}`);
+    await from.backup();
+    const to = await running(10, { nodes: 1 });
+    await to.restore(from.disk);
+    t.deepEqual(await to.contents(database), await from.contents(database));
+    t.deepEqual(await to.runIn(database, 'hpexpiretime', 'all', 'fields', '2', '0', '1'), [FAR_MS, FAR_MS]);
+    t.deepEqual(await to.runIn(database, 'hpexpiretime', 'some', 'fields', '2', '0', '1'), [-1, FAR_MS]);
+  });
+
   test(`a restore brings back the streams of database ${database} with their last ids, also empty ones`, async (t) => {
     const from = await running(9, { nodes: 1 });
     const run = (...words: string[]) => from.runIn(database, ...words);

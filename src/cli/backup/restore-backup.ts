@@ -1,6 +1,8 @@
 import type { Client } from '@memdb/client';
+import { viewOf } from '@memdb/protocol';
 import { AtomicDatabase } from '../../collections/atomic-database.js';
 import type { Entry } from '../../collections/entry.js';
+import { timesOfRoot } from '../../model/field-times.js';
 import type { SizeLimits } from '../../model/long-commands.js';
 import type { Disk } from '../../ports/disk.js';
 import { type DescribedRecord, describeRecordAt, dumpSegment } from '../../storage/recovery/log-inspect.js';
@@ -197,8 +199,9 @@ function entriesOfRecord(
   if (!hasAllPages(value, source)) return undefined;
   const keys = openRoot(value, source);
   const database = atomicDatabaseOfRoot(key);
+  const keyMs = timesOfRoot(viewOf(value), 0)?.keyMs ?? expiresAtMs;
   if (database === undefined || !(keys instanceof AtomicDatabase))
-    return partsOfCollection({ key: Uint8Array.from(key), expiresAtMs }, keys.get('') as Entry);
+    return partsOfCollection({ key: Uint8Array.from(key), expiresAtMs: keyMs || undefined }, keys.get('') as Entry);
   const snapshot = new DatabaseSnapshot(database, keys, nowMs);
   return snapshot.isUnfinished ? undefined : snapshot;
 }

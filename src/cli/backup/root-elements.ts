@@ -1,6 +1,7 @@
 import { byteText, collectionTypeName } from '@memdb/protocol';
 import { decodeRoot } from '../../collections/collection.js';
 import type { Entry } from '../../collections/entry.js';
+import { Hash } from '../../collections/hash.js';
 import type { Keys } from '../../collections/keys.js';
 import { open } from '../../collections/open.js';
 import { PageReader, type PageSource } from '../../collections/page-reader.js';
@@ -65,13 +66,19 @@ function* entriesOfStream(stream: Stream): Generator<Element, void> {
 
 function* elementsOfTree(type: PartType, tree: Tree): Generator<Element, void> {
   const sorted = type === 'zset' ? new SortedSet(tree) : undefined;
-  const { count } = sorted ?? tree;
+  const hash = type === 'hash' ? new Hash(tree) : undefined;
+  const { count } = sorted ?? hash ?? tree;
   for (let from = 0; from < count; from += ELEMENTS_PER_WALK) {
     const to = Math.min(count, from + ELEMENTS_PER_WALK);
     const found: Element[] = [];
     if (sorted !== undefined) sorted.each(from, to, (member, score) => found.push([member, scoreText(score)]));
-    else if (type === 'hash') tree.each(from, to, (key, value) => found.push([memberOfKey(key), value]));
+    else if (hash !== undefined) tree.each(from, to, (key, value) => found.push(fieldOf(hash, key, value)));
     else tree.each(from, to, (key, value) => found.push([type === 'set' ? memberOfKey(key) : value]));
     yield* found;
   }
+}
+
+function fieldOf(hash: Hash, key: string, value: string): Element {
+  const atMs = hash.expiryOf(key);
+  return atMs === 0 ? [memberOfKey(key), value] : [memberOfKey(key), value, `${atMs}`];
 }

@@ -25,8 +25,8 @@ export interface ExpiryFormat {
 
 export const SECONDS: ExpiryFormat = { unitMs: 1000, isAbsolute: false };
 export const MILLISECONDS: ExpiryFormat = { unitMs: 1, isAbsolute: false };
-const UNIX_SECONDS: ExpiryFormat = { unitMs: 1000, isAbsolute: true };
-const UNIX_MILLISECONDS: ExpiryFormat = { unitMs: 1, isAbsolute: true };
+export const UNIX_SECONDS: ExpiryFormat = { unitMs: 1000, isAbsolute: true };
+export const UNIX_MILLISECONDS: ExpiryFormat = { unitMs: 1, isAbsolute: true };
 
 const EXPIRY_FORMAT_BY_OPTION: ReadonlyMap<string, ExpiryFormat> = new Map([
   ['EX', SECONDS],
@@ -64,13 +64,13 @@ export class ExpiryOption {
 
   /**
    * The expiry that the option asks for: Unix milliseconds, 0 for `PERSIST`, `keep` for `KEEPTTL`, and undefined if none
-   * was given. Throws RedisError for an invalid time.
+   * was given. Throws RedisError for an invalid time, or one below `least`.
    */
-  expiry(nowMs: number): number | 'keep' | undefined {
+  expiry(nowMs: number, least = 1): number | 'keep' | undefined {
     if (this.#option === undefined) return undefined;
     const form = EXPIRY_FORMAT_BY_OPTION.get(this.#option);
     if (form === undefined) return this.#option === 'KEEPTTL' ? 'keep' : 0;
-    return parsePositiveExpiryMs(this.#argument as string, form, nowMs, this.#command);
+    return parseExpiryMsFrom(least, this.#argument as string, form, nowMs, this.#command);
   }
 }
 
@@ -86,8 +86,19 @@ function parseExpiryMs(argument: string, { unitMs, isAbsolute }: ExpiryFormat, n
 
 /** Like `parseExpiryMs`, but the argument must be positive, as SET and SETEX demand. */
 export function parsePositiveExpiryMs(argument: string, form: ExpiryFormat, nowMs: number, command: string): number {
-  if (numberOf(argument) <= 0) throw invalidExpiryError(command);
-  return parseExpiryMs(argument, form, nowMs, command);
+  return parseExpiryMsFrom(1, argument, form, nowMs, command);
+}
+
+/** Like `parseExpiryMs`, but the argument must be at least `least`. The result is not 0, which means never. */
+export function parseExpiryMsFrom(
+  least: number,
+  argument: string,
+  form: ExpiryFormat,
+  nowMs: number,
+  command: string,
+): number {
+  if (numberOf(argument) < least) throw invalidExpiryError(command);
+  return parseExpiryMs(argument, form, nowMs, command) || 1;
 }
 
 function invalidExpiryError(command: string): RedisError {
@@ -97,7 +108,7 @@ function invalidExpiryError(command: string): RedisError {
 /** EXPIRE or a relative, with the options NX, XX, GT and LT. */
 function expireCommand(name: string, form: ExpiryFormat): Command {
   return write(name, -3, (keys, given) => {
-    const conditions = given.length > 2 ? parseExpireConditions(given) : undefined;
+    const conditions = given.length > 2 ? parseExpireConditions(given.slice(2)) : undefined;
     const atMs = parseExpiryMs(given[1], form, keys.nowMs, name);
     const entry = keys.get(given[0]);
     if (entry === undefined || (conditions !== undefined && !allowsExpiry(conditions, entry.expiresAtMs, atMs)))
@@ -109,16 +120,16 @@ function expireCommand(name: string, form: ExpiryFormat): Command {
   });
 }
 
-function allowsExpiry(conditions: ReadonlySet<string>, expiresAtMs: number, atMs: number): boolean {
+export function allowsExpiry(conditions: ReadonlySet<string>, expiresAtMs: number, atMs: number): boolean {
   // No expiry counts as the latest possible one.
   const currentMs = expiresAtMs === 0 ? Number.POSITIVE_INFINITY : expiresAtMs;
   if (conditions.has(expiresAtMs === 0 ? 'XX' : 'NX')) return false;
   return !(conditions.has('GT') && atMs <= currentMs) && !(conditions.has('LT') && atMs >= currentMs);
 }
 
-function parseExpireConditions(given: Arguments): ReadonlySet<string> {
+export function parseExpireConditions(options: Arguments): ReadonlySet<string> {
   const conditions = new Set<string>();
-  for (const argument of given.slice(2)) {
+  for (const argument of options) {
     const option = optionOf(argument);
     if (!['NX', 'XX', 'GT', 'LT'].includes(option))
       throw new RedisError(`ERR Unsupported option ${printableArgument(argument)}`);
@@ -140,15 +151,16 @@ export function persist(keys: KeySpace, name: string): boolean {
   return hasExpiry;
 }
 
-/** TTL or a relative: -2 for an absent key, -1 for a value that never expires. */
-function timeLeftCommand(name: string, { unitMs, isAbsolute }: ExpiryFormat): Command {
-  const run: Command['run'] = (keys, [key]) => {
-    const expiresAtMs = keys.get(key)?.expiresAtMs;
-    if (expiresAtMs === undefined) return -2;
-    if (expiresAtMs === 0) return -1;
-    const ms = isAbsolute ? expiresAtMs : Math.max(0, expiresAtMs - keys.nowMs);
-    return unitMs === 1 ? Math.ceil(ms) : Math.round(ms / 1000);
-  };
+/** The reply of TTL or a relative: -2 for what is absent, -1 for what never expires. */
+export function timeLeft(expiresAtMs: number | undefined, { unitMs, isAbsolute }: ExpiryFormat, nowMs: number): number {
+  if (expiresAtMs === undefined) return -2;
+  if (expiresAtMs === 0) return -1;
+  const ms = isAbsolute ? expiresAtMs : Math.max(0, expiresAtMs - nowMs);
+  return unitMs === 1 ? Math.ceil(ms) : Math.round(ms / 1000);
+}
+
+function timeLeftCommand(name: string, form: ExpiryFormat): Command {
+  const run: Command['run'] = (keys, [key]) => timeLeft(keys.get(key)?.expiresAtMs, form, keys.nowMs);
   return read(name, 2, run, { plain: () => 'value' });
 }
 

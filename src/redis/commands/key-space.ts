@@ -179,7 +179,7 @@ export class KeySpace {
   #entryOfType(name: string, type: number): Entry | undefined {
     const entry = this.#keys.get(name);
     if (entry !== undefined && entry.type !== type) throw new RedisError(WRONG_TYPE_ERROR);
-    return entry;
+    return entry?.fieldTimes === undefined ? entry : this.#keys.withoutExpiredFields(name, entry);
   }
 
   /** Undefined if the key is absent. */

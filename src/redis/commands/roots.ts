@@ -56,7 +56,8 @@ export function runAdopt(keys: Keys, { services, facts }: CommandsCall, [name, r
     collection === undefined ||
     collection.type === CollectionType.database ||
     collectionTypeName(collection.type) === undefined ||
-    (collection.top === undefined && facts.format < FORMAT_WHOLE_REDIS) ||
+    ((collection.top === undefined || collection.fieldTimes !== undefined) && facts.format < FORMAT_WHOLE_REDIS) ||
+    !isValidExpiryOrNone(collection.fieldTimes?.lastMs ?? 0) ||
     !isValidExpiryOrNone(expiresAtMs)
   )
     throw new RedisError('ERR this is not what memdb.root has returned');

@@ -2,6 +2,7 @@ import { ALL_KEYS_COMMANDS } from './all-keys.js';
 import { BIT_FIELD_COMMANDS } from './bit-fields.js';
 import { BITMAP_COMMANDS } from './bitmaps.js';
 import { COMBINATION_COMMANDS } from './collections/combinations.js';
+import { FIELD_EXPIRY_COMMANDS } from './collections/field-expiry.js';
 import { HASH_COMMANDS } from './collections/hashes.js';
 import { LIST_COMMANDS } from './collections/lists.js';
 import { POP_COMMANDS } from './collections/pops.js';
@@ -35,6 +36,7 @@ const ROWS: readonly Command[] = [
   ...RENAME_COMMANDS,
   ...ALL_KEYS_COMMANDS,
   ...HASH_COMMANDS,
+  ...FIELD_EXPIRY_COMMANDS,
   ...SET_COMMANDS,
   ...SORTED_SET_COMMANDS,
   ...PLACE_COMMANDS,

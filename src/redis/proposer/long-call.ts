@@ -158,8 +158,10 @@ function runLongCall({ commands, facts, content, hasStore }: LongRequest, runtim
   const pages = new PageReader(source);
   if (content.isRoot) source.noteChildrenOf(content.value as string);
   const keys = openContent(content, isAtomicDatabase(facts.database) && hasStore, pages);
+  keys.nowMs = facts.expiryMs;
+  keys.removesExpired = true;
   if (keys instanceof AtomicDatabase) {
-    Object.assign(keys, { nowMs: facts.expiryMs, version: facts.stamp.counter + 1, removesExpired: true });
+    keys.version = facts.stamp.counter + 1;
     keys.absences = content.absences ?? keys.absences;
   }
   const runner = new StepRunner(keys, facts, runtime, hasStore);

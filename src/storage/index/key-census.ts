@@ -9,6 +9,7 @@ import {
 } from '../../model/record.js';
 import { recordHasValue, valueExpiresAtMs } from '../../model/serial-record.js';
 import type { SegmentTable } from '../log/segment-table.js';
+import { ExpiringHashes } from './expiring-hashes.js';
 import type { KeyIndex } from './hash-table.js';
 import type { PartitionDigests } from './partition-digests.js';
 
@@ -54,6 +55,7 @@ const SAMPLE_CACHE_MS = 250;
 export class DatabaseKeyCounts {
   /** How many atomic databases have their root key here. The keys inside them are not counted. */
   atomicDatabases = 0;
+  readonly expiringHashes: ExpiringHashes = new ExpiringHashes();
   readonly #directory: KeyDirectoryToSample;
   readonly #withoutExpiry: Int32Array = new Int32Array(PARTITIONED_DATABASES);
   readonly #withExpiry: Int32Array = new Int32Array(PARTITIONED_DATABASES);
@@ -66,6 +68,7 @@ export class DatabaseKeyCounts {
   reset(): void {
     this.#cached = undefined;
     this.atomicDatabases = 0;
+    this.expiringHashes.clear();
     this.#withoutExpiry.fill(0);
     this.#withExpiry.fill(0);
   }
@@ -76,6 +79,7 @@ export class DatabaseKeyCounts {
     const database = databaseOfRecord(view, offset);
     if (isAtomicDatabase(database)) this.atomicDatabases += delta;
     else (hasExpiry ? this.#withExpiry : this.#withoutExpiry)[database] += delta;
+    if (isSerial) this.expiringHashes.count(view, offset, delta);
   }
 
   /** Returns the counts of each database; `nowMs` is the wall clock. */

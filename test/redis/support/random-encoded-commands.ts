@@ -1,6 +1,7 @@
 import fc from 'fast-check';
 import { mostly, numbers, oneOf, optional } from './random-arguments.js';
 import { corrupted, inOneScript, row, some, type Text, type Texts, word } from './random-commands.js';
+import { fieldCommands } from './random-field-commands.js';
 import type { Words } from './raw-redis.js';
 
 /** Random commands on what is encoded in strings and sorted sets: bitmaps, HyperLogLogs and places. */
@@ -138,6 +139,7 @@ export function encodedConversations(isAtomic: boolean): Readonly<Record<string,
   return {
     bitmaps: conversationsOf(bitmaps, (key) => ['get', key], isAtomic),
     HyperLogLogs: conversationsOf(hyperLogLogs, (key) => ['get', key], isAtomic).map(counted),
+    'fields that expire': conversationsOf(fieldCommands, (key) => ['hgetall', key], isAtomic),
     places: conversationsOf(places, (key) => ['zrange', key, '0', '-1', 'withscores'], isAtomic),
   };
 }

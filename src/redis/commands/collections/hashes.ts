@@ -1,21 +1,32 @@
 import { CollectionType } from '@memdb/protocol';
+import { Hash } from '../../../collections/hash.js';
 import type { Tree } from '../../../collections/tree.js';
 import { FORMAT_WHOLE_REDIS } from '../../../model/cluster-format.js';
-import { numberOf, optionOf, type Words, wrongArity } from '../arguments.js';
+import { type Words, wrongArity } from '../arguments.js';
 import type { Command } from '../command.js';
 import { add, decimalText } from '../decimal.js';
 import { checkInteger, costOfDecimal, parseDecimal, sumOf } from '../numbers.js';
 import { OK, RedisError } from '../reply.js';
 import { commandsOn, type RunOnTree } from './collection-command.js';
-import { eachMember, memberKey, memberOfKey, parseRandomCount, parseScan, randomRanks } from './members.js';
+import { parseFields } from './field-expiry.js';
+import {
+  eachMember,
+  fieldKey,
+  memberOfKey,
+  parseRandomCount,
+  parseScan,
+  randomRanks,
+  type VisitMember,
+} from './members.js';
 import { bulk, ReplyList } from './reply-list.js';
 
 const { read, write } = commandsOn('hash', CollectionType.hash);
 
 /** Sets the fields and values that alternate in `words`. Returns how many fields are new. */
 function setFields(tree: Tree, words: Words): number {
+  const hash = new Hash(tree);
   let added = 0;
-  for (let at = 0; at < words.length; at += 2) if (tree.put(memberKey(words[at]), words[at + 1])) added++;
+  for (let at = 0; at < words.length; at += 2) if (hash.set(fieldKey(words[at]), words[at + 1])) added++;
   return added;
 }
 
@@ -25,18 +36,20 @@ function parsePairs(name: string, words: Words): Words {
 }
 
 function listFields(tree: Tree, withFields: boolean, withValues: boolean): ReplyList {
-  const list = new ReplyList('use HSCAN').expect(tree.count);
-  eachMember(tree, (field, value) => {
+  const { count } = new Hash(tree);
+  const list = new ReplyList('use HSCAN').expect(count);
+  const add: VisitMember = (field, value) => {
     if (withFields) list.addText(field);
     if (withValues) list.addText(value);
-  });
+  };
+  eachMember(tree, add, count);
   return list;
 }
 
 function parseIncrement([field, amount]: Words): RunOnTree {
   checkInteger(amount);
   return (tree) => {
-    const key = memberKey(field);
+    const key = fieldKey(field);
     const sum = sumOf(tree.get(key) ?? '0', amount, 1, 'ERR hash value is not an integer');
     tree.put(key, `${sum}`);
     return sum;
@@ -48,7 +61,7 @@ function parseFloatIncrement([field, amount]: Words): RunOnTree {
   if (/^[+-]?inf(?:inity)?$/i.test(amount)) throw new RedisError('ERR value is NaN or Infinity');
   const by = parseDecimal(amount);
   return (tree, keys) => {
-    const key = memberKey(field);
+    const key = fieldKey(field);
     const sum = decimalText(add(parseDecimal(tree.get(key) ?? '0', 'ERR hash value is not a float'), by));
     keys.spend(costOfDecimal(sum));
     tree.put(key, sum);
@@ -58,11 +71,12 @@ function parseFloatIncrement([field, amount]: Words): RunOnTree {
 
 function parseRandomFields(words: Words): RunOnTree {
   if (words.length === 0)
-    return (tree, keys) => (tree.count === 0 ? null : bulk(memberOfKey(tree.entryAt(keys.randomBelow(tree.count))[0])));
+    return (tree, keys) =>
+      tree.count === 0 ? null : bulk(memberOfKey(tree.entryAt(keys.randomBelow(new Hash(tree).count))[0]));
   const [wanted, withValues] = parseRandomCount(words, 'WITHVALUES');
   return (tree, keys) => {
     const list = new ReplyList('ask for fewer fields');
-    for (const rank of randomRanks(tree.count, wanted, list, keys)) {
+    for (const rank of randomRanks(new Hash(tree).count, wanted, list, keys)) {
       const [key, value] = tree.entryAt(rank);
       list.addText(memberOfKey(key));
       if (withValues) list.addText(value);
@@ -71,21 +85,13 @@ function parseRandomFields(words: Words): RunOnTree {
   };
 }
 
-/** Parses `FIELDS count field…`. */
-function parseFields([word, count, ...fields]: Words): Words {
-  if (optionOf(word) !== 'FIELDS')
-    throw new RedisError('ERR Mandatory argument FIELDS is missing or not at the right position');
-  if (numberOf(count) === fields.length) return fields;
-  throw new RedisError('ERR numfields should be greater than 0 and match the provided number of fields');
-}
-
 function parseGetAndDelete(words: Words): RunOnTree {
   const fields = parseFields(words);
   return (tree) => {
     const list = new ReplyList('ask for fewer fields');
-    for (const key of fields.map(memberKey)) {
+    for (const key of fields.map(fieldKey)) {
       list.addText(tree.get(key));
-      tree.delete(key);
+      new Hash(tree).delete(key);
     }
     return list.items;
   };
@@ -103,8 +109,8 @@ export const HASH_COMMANDS: readonly Command[] = [
       return OK;
     };
   }),
-  write('hsetnx', 4, (words) => (tree) => (tree.has(memberKey(words[0])) ? 0 : setFields(tree, words))),
-  write('hdel', -3, (fields) => (tree) => fields.filter((field) => tree.delete(memberKey(field))).length),
+  write('hsetnx', 4, (words) => (tree) => (tree.has(fieldKey(words[0])) ? 0 : setFields(tree, words))),
+  write('hdel', -3, (fields) => (tree) => fields.filter((field) => new Hash(tree).delete(fieldKey(field))).length),
   write('hgetdel', -5, parseGetAndDelete, { format: FORMAT_WHOLE_REDIS }),
   write('hincrby', 4, parseIncrement),
   write('hincrbyfloat', 4, parseFloatIncrement),
@@ -113,11 +119,11 @@ export const HASH_COMMANDS: readonly Command[] = [
     3,
     ([field]) =>
       (tree) =>
-        bulk(tree.get(memberKey(field))),
+        bulk(tree.get(fieldKey(field))),
   ),
   read('hmget', -3, (fields) => (tree) => {
     const list = new ReplyList('ask for fewer fields');
-    for (const field of fields) list.addText(tree.get(memberKey(field)));
+    for (const field of fields) list.addText(tree.get(fieldKey(field)));
     return list.items;
   }),
   read(
@@ -125,25 +131,25 @@ export const HASH_COMMANDS: readonly Command[] = [
     3,
     ([field]) =>
       (tree) =>
-        Number(tree.has(memberKey(field))),
+        Number(tree.has(fieldKey(field))),
   ),
   read(
     'hstrlen',
     3,
     ([field]) =>
       (tree) =>
-        tree.get(memberKey(field))?.length ?? 0,
+        tree.get(fieldKey(field))?.length ?? 0,
   ),
-  read('hlen', 2, () => (tree) => tree.count),
+  read('hlen', 2, () => (tree) => new Hash(tree).count),
   read('hkeys', 2, () => (tree) => listFields(tree, true, false).items),
   read('hvals', 2, () => (tree) => listFields(tree, false, true).items),
   read('hgetall', 2, () => (tree) => listFields(tree, true, true).as('map')),
   read('hrandfield', -2, parseRandomFields),
   read('hscan', -3, (words) =>
     parseScan(words, (tree) => ({
-      count: tree.count,
+      count: new Hash(tree).count,
       prefix: '',
-      eachInOrder: (visit) => eachMember(tree, visit),
+      eachInOrder: (visit) => eachMember(tree, visit, new Hash(tree).count),
       shown: (value) => value,
       hiddenBy: 'NOVALUES',
     })),

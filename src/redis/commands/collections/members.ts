@@ -1,3 +1,4 @@
+import { EXPIRIES_PREFIX } from '../../../collections/hash.js';
 import type { Tree } from '../../../collections/tree.js';
 import { WORK_COSTS } from '../../../collections/work.js';
 import type { Words } from '../arguments.js';
@@ -30,6 +31,13 @@ export function memberKey(member: string): string {
   return hashText(hash) + member;
 }
 
+/** The key of a hash's field. Throws RedisError for the one name in 2^64 whose key would lie among the expiries. Hot path. */
+export function fieldKey(field: string): string {
+  const key = memberKey(field);
+  if (field.charCodeAt(0) !== 255 || !key.startsWith(EXPIRIES_PREFIX)) return key;
+  throw new RedisError('ERR this name of a field is reserved; choose one that does not begin with four bytes 0xff');
+}
+
 export function memberOfKey(key: string): string {
   return key.slice(HASH_BYTES);
 }
@@ -39,13 +47,13 @@ function hashText(hash: number): string {
 }
 
 /** Visits all members of a hash or set. Those of a small one come sorted, as numbers if all are integers. */
-export function eachMember(tree: Tree, visit: VisitMember): void {
-  if (tree.count > SMALL_COUNT_MAX) {
-    tree.each(0, tree.count, (key, value) => void visit(memberOfKey(key), value));
+export function eachMember(tree: Tree, visit: VisitMember, count: number = tree.count): void {
+  if (count > SMALL_COUNT_MAX) {
+    tree.each(0, count, (key, value) => void visit(memberOfKey(key), value));
     return;
   }
   const entries: [string, string][] = [];
-  tree.each(0, tree.count, (key, value) => entries.push([memberOfKey(key), value]));
+  tree.each(0, count, (key, value) => entries.push([memberOfKey(key), value]));
   const areIntegers = entries.every(([member]) => INTEGER_PATTERN.test(member));
   entries.sort(([one], [other]) => ((areIntegers ? BigInt(one) < BigInt(other) : one < other) ? -1 : 1));
   for (const [member, value] of entries) visit(member, value);

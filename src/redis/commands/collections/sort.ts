@@ -7,7 +7,7 @@ import { severalKeysError, type UsedKeys } from '../command-facts.js';
 import type { KeySpace } from '../key-space.js';
 import type { Reply } from '../reply.js';
 import { pushElements } from './lists.js';
-import { eachMember, memberKey } from './members.js';
+import { eachMember, fieldKey } from './members.js';
 import { ReplyList } from './reply-list.js';
 import { scoreOf } from './scores.js';
 import { SortedSet } from './sorted-set.js';
@@ -82,7 +82,7 @@ function lookUpIn(keys: KeySpace): LookUp {
     const name = before + element + after;
     const type = keys.typeOf(name);
     if (field !== undefined)
-      return type === CollectionType.hash ? keys.tree(name, type).get(memberKey(field)) : undefined;
+      return type === CollectionType.hash ? keys.tree(name, type).get(fieldKey(field)) : undefined;
     return type === STRING_TYPE ? keys.string(name) : undefined;
   };
 }

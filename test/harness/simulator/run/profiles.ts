@@ -1,11 +1,12 @@
 import { SERIAL_OPERATIONS_MAX } from '@memdb/protocol';
-import { FORMAT_COLLECTIONS } from '../../../../src/model/cluster-format.js';
+import { FORMAT_COLLECTIONS, FORMAT_WHOLE_REDIS } from '../../../../src/model/cluster-format.js';
 import {
   type PurgeTiming,
   SERIAL_REMEMBERED_IDS,
   WATCH_LIMITS,
   type WatchLimits,
 } from '../../../../src/model/limits.js';
+import { ExpiringFields } from '../actors/collections/expiring-fields.js';
 import type { FaultKind } from '../faults/fault-plan.js';
 import type { SimRandom } from '../world/sim-random.js';
 import type { Membership, Setup } from './topologies.js';
@@ -530,6 +531,13 @@ export const PROFILES: Readonly<Record<string, ProfileMaker>> = {
   }),
   /** Collections through the Redis endpoint too, with blocking pops, renames and messages. */
   'redis-collections': (random) => withCollections(random.pick(AROUND_COLLECTIONS)(random), random, true),
+  /** Fields of hashes that expire, in both kinds of database. */
+  'expiring-fields': (random) => ({
+    ...withCollections(random.pick([...AROUND_COLLECTIONS, serialWithWrongClocks])(random), random, true),
+    collections: { clients: 1, hasRedis: true, only: ExpiringFields, endShare: 0.04 },
+    formatMin: FORMAT_WHOLE_REDIS,
+    operations: 800,
+  }),
   /** Transfers, moved jobs, streams and expiring keys in atomic databases. */
   atomic: (random) => ({
     ...withCollections(random.pick([...AROUND_COLLECTIONS, serialWithWrongClocks])(random), random, true),
@@ -583,7 +591,7 @@ const VARIANTS: Readonly<Record<string, readonly string[]>> = {
   atomic: ['atomic', 'redis-collections', 'watch'],
   epochs: ['epochs', 'epochs', 'short-lived', 'short-lived'],
   wide: ['wide', 'short-lived-redis'],
-  bare: ['bare', 'atomic'],
+  bare: ['bare', 'atomic', 'expiring-fields'],
   deaths: ['deaths', 'deaths', 'sentinel'],
   hot: ['hot', 'quick-purges'],
   lru: ['lru', 'lru', 'allkeys-lru'],
@@ -643,6 +651,7 @@ export const MUST_RISE: Readonly<Record<string, readonly string[]>> = {
     'serial_keys_purged',
   ],
   'backup-collections': ['collections_restored'],
+  'expiring-fields': ['fields_seen_expiring'],
   'redis-collections': ['collection_pages_pulled_total', 'blocking_pops', 'renames', 'messages_heard'],
   atomic: [
     'deep_trees',

@@ -55,6 +55,12 @@ class Run extends ClientRun {
     await this.#expect(names, read, absent);
     for (const name of names) this.world.jumpWallClock(name, -1000);
     await this.#expect(names, ['EXISTS', 'brief'], ':0\r\n');
+    await this.#expect(names, ['HSET', 'hash', 'lasting', 'v'], ':1\r\n');
+    await this.#expect(names, ['HSETEX', 'hash', 'PX', '1', 'FIELDS', '1', 'brief', 'v'], ':1\r\n');
+    for (const ms of [1000, -2000]) {
+      for (const name of names) this.world.jumpWallClock(name, ms);
+      await this.#expect(names, ['HLEN', 'hash'], ':1\r\n');
+    }
   }
 
   async #splitClocks(): Promise<void> {

@@ -22,6 +22,10 @@ export interface CollectionMix {
   readonly hasRedis: boolean;
   /** The incidents happen in atomic databases instead: transfers, moved jobs, streams, expiring keys and long strings. */
   readonly isAtomic?: boolean;
+  /** The only incidents. */
+  readonly only?: new (
+    context: WorkloadContext,
+  ) => Incidents;
   /** The share of DEL, SET and PEXPIRE among the commands. */
   readonly endShare: number;
 }
@@ -39,7 +43,7 @@ export class CollectionLoad {
   readonly #incidents: readonly Incidents[];
   #restored = 0;
 
-  constructor(context: WorkloadContext, { clients, hasRedis, isAtomic, endShare }: CollectionMix) {
+  constructor(context: WorkloadContext, { clients, hasRedis, isAtomic, only, endShare }: CollectionMix) {
     const { world } = context;
     this.#context = context;
     this.#history = new CollectionHistory(world);
@@ -53,7 +57,7 @@ export class CollectionLoad {
     const kinds = isAtomic
       ? [Transfers, MovedJobs, FollowedStreams, ExpiringKeys, LongStrings]
       : [BlockedPops, Renames, Messages];
-    this.#incidents = hasRedis ? kinds.map((Kind) => new Kind(context)) : [];
+    this.#incidents = hasRedis ? (only ? [only] : kinds).map((Kind) => new Kind(context)) : [];
     this.actors = [...programs, ...this.#incidents];
   }
 
