@@ -6,9 +6,11 @@ const FIGURE_WIDTH = 50;
 const LINE = 20;
 const TOP = 34;
 
-/** An SVG image with a bar for each rate that was measured beside another product: MemDB's over that of the peer. */
+/** An SVG image with a bar for each rate that has a target beside another product: MemDB's over that of the peer. */
 export function chartOf(rows: readonly Row[]): string {
-  const shown = rows.filter(({ unit, peer }) => unit === 'ops/s' && !peer.startsWith('MemDB'));
+  const shown = rows.filter(
+    ({ unit, peer, target }) => unit === 'ops/s' && target !== undefined && !peer.startsWith('MemDB'),
+  );
   const scale = (WIDTH - LABEL_WIDTH - FIGURE_WIDTH) / Math.max(1, ...shown.map(({ ratio }) => ratio.median));
   const height = TOP + LINE * shown.length + LINE / 2;
   const even = Math.round(LABEL_WIDTH + scale);

@@ -1,4 +1,4 @@
-import { type ChildProcess, execFileSync, spawn, spawnSync } from 'node:child_process';
+import { type ChildProcess, spawn, spawnSync } from 'node:child_process';
 import { closeSync, mkdtempSync, openSync, readFileSync, rmSync } from 'node:fs';
 import { createServer } from 'node:net';
 import { join } from 'node:path';
@@ -120,11 +120,6 @@ function isFree(port: number): Promise<boolean> {
   });
 }
 
-/** The processes that one has started. */
-export function childrenOf(pid: number): number[] {
-  return readFileSync(`/proc/${pid}/task/${pid}/children`, 'latin1').split(' ').filter(Boolean).map(Number);
-}
-
 /** Whether `command` can be started here; the text is its version line. */
 export function versionOf(command: string, args: readonly string[]): string | undefined {
   const result = spawnSync(command, args, { encoding: 'utf8' });
@@ -139,16 +134,6 @@ let setpriv: boolean | undefined;
 export function hasTaskset(): boolean {
   taskset ??= versionOf('taskset', ['--version']) !== undefined;
   return taskset;
-}
-
-/** Pins all threads of a process that runs to one core. */
-export function setCore(pid: number, core: number): void {
-  if (hasTaskset()) execFileSync('taskset', ['--all-tasks', '--cpu-list', '--pid', String(core), String(pid)]);
-}
-
-/** From now on the process runs only while no other wants its core: sched(7), SCHED_IDLE. */
-export function setAside(pid: number): void {
-  execFileSync('chrt', ['--all-tasks', '--idle', '--pid', '0', String(pid)]);
 }
 
 function pinnedTo(core: number | undefined): string[] {

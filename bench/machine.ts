@@ -2,8 +2,7 @@ import { statfsSync } from 'node:fs';
 import { availableParallelism, cpus, loadavg, release, totalmem } from 'node:os';
 import { hasTaskset } from './children.js';
 import { etcdVersion } from './peers/etcd.js';
-import { memcachedVersion } from './peers/memcached.js';
-import { redisVersion, valkeyVersion } from './peers/redis.js';
+import { valkeyVersion } from './peers/valkey.js';
 
 /** `f_type` of a file system that is memory (statfs(2)): syncing there costs nothing. */
 const TMPFS_MAGIC = 0x01021994;
@@ -36,9 +35,7 @@ export function describeMachine(directory: string): Machine {
     loadBefore: loadavg()[0],
     versions: {
       node: process.versions.node,
-      redis: redisVersion() ?? 'not installed',
       valkey: valkeyVersion() ?? 'not installed',
-      memcached: memcachedVersion() ?? 'not installed',
       etcd: etcdVersion() ?? 'not installed',
     },
     warnings,

@@ -2,69 +2,11 @@
 import { writeFileSync } from 'node:fs';
 import { chartOf } from './chart.js';
 import { Children } from './children.js';
-import { attempt, type Context } from './context.js';
-import { machineTicks } from './cpu-time.js';
+import { attempt, type Context, type Options } from './context.js';
 import { describeMachine } from './machine.js';
-import { type Options, type Part, parseOptions, USAGE } from './options.js';
+import { PARTS, parseOptions, USAGE } from './options.js';
 import { type Results, reportText } from './report.js';
-import { backgroundRows } from './rows/background.js';
-import { casRows } from './rows/cas.js';
-import { measureCeiling } from './rows/ceiling.js';
-import { churnRows } from './rows/churn.js';
-import { clientRows } from './rows/client.js';
-import { clusterRows } from './rows/cluster.js';
-import { collectionRows } from './rows/collections.js';
-import { durableRows } from './rows/durable.js';
-import { httpRows } from './rows/http.js';
-import { importRows } from './rows/import.js';
-import { javaRows } from './rows/java.js';
-import { joinRows } from './rows/join.js';
-import { latencyRows } from './rows/latency.js';
-import { memoryRows } from './rows/memory.js';
-import { overloadRows } from './rows/overload.js';
-import { processRows } from './rows/processes.js';
-import { queueRows } from './rows/queues.js';
-import { redisRows } from './rows/redis.js';
-import { restartRows } from './rows/restart.js';
-import { scaleRows } from './rows/scale.js';
-import { scanRows } from './rows/scan.js';
-import { serialRows } from './rows/serial.js';
-import { sizeRows } from './rows/sizes.js';
-import { speedRows } from './rows/speed.js';
-import { versusRows } from './rows/versus.js';
-import { watchRows } from './rows/watch.js';
-import { workloadRows } from './rows/workloads.js';
-import { ycsbRows } from './rows/ycsb.js';
-
-const MEASURE: Readonly<Record<Part, (context: Context) => Promise<void>>> = {
-  workloads: workloadRows,
-  ycsb: ycsbRows,
-  overload: overloadRows,
-  serial: serialRows,
-  collections: collectionRows,
-  queues: queueRows,
-  churn: churnRows,
-  speed: speedRows,
-  processes: processRows,
-  durable: durableRows,
-  cluster: clusterRows,
-  cas: casRows,
-  memory: memoryRows,
-  restart: restartRows,
-  client: clientRows,
-  sizes: sizeRows,
-  java: javaRows,
-  redis: redisRows,
-  http: httpRows,
-  latency: latencyRows,
-  scan: scanRows,
-  import: importRows,
-  join: joinRows,
-  watch: watchRows,
-  background: backgroundRows,
-  scale: scaleRows,
-  versus: versusRows,
-};
+import { machineTicks } from './usage.js';
 
 async function measure(options: Options, children: Children): Promise<Results> {
   const machine = describeMachine(options.directory);
@@ -72,15 +14,14 @@ async function measure(options: Options, children: Children): Promise<Results> {
   const progress = (text: string): void => {
     process.stderr.write(`${text}\n`);
   };
-  const context: Context = { children, options, rows: [], notes: [], missing: [], progress };
-  if (options.parts.includes('speed')) await measureCeiling(context);
-  for (const part of options.parts) await attempt(context, part, () => MEASURE[part](context));
-  const { rows, notes, missing } = context;
+  const context: Context = { children, options, rows: [], notes: [], progress };
+  for (const part of options.parts) await attempt(context, part, () => PARTS[part].measure(context));
+  const { rows, notes } = context;
   const after = machineTicks();
   const stolen = Math.round((100 * (after.stolen - before.stolen)) / (after.all - before.all));
   if (stolen > 0)
     notes.unshift(`warning: the host took ${stolen} % of this machine's time: rates and latencies are unsure`);
-  return { machine, rounds: options.rounds, seconds: options.seconds, rows, notes, missing };
+  return { machine, rounds: options.rounds, seconds: options.seconds, rows, notes };
 }
 
 async function main(): Promise<void> {

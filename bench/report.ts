@@ -1,6 +1,5 @@
 import type { Machine } from './machine.js';
-import type { MissingPeer } from './peers/peer.js';
-import { type Bound, keeps, type Row } from './rows/row.js';
+import { meetsTarget, type Row } from './rows/row.js';
 import type { Spread } from './statistics.js';
 
 /** Everything a run found out. */
@@ -10,7 +9,6 @@ export interface Results {
   readonly seconds: number;
   readonly rows: readonly Row[];
   readonly notes: readonly string[];
-  readonly missing: readonly MissingPeer[];
 }
 
 export function reportText(results: Results): string {
@@ -19,18 +17,16 @@ export function reportText(results: Results): string {
   const lines = [
     `${machine.cores} cores, ${machine.cpu}, ${machine.memoryGiB} GiB, Linux ${machine.kernel}, load ${machine.loadBefore.toFixed(2)} before`,
     versions.join(', '),
-    `median of ${results.rounds} rounds of ${results.seconds} s in alternation (least – greatest); 16-byte keys, 100-byte values unless a row says otherwise`,
+    `median of ${results.rounds} rounds of ${results.seconds} s (least – greatest); 16-byte keys, 100-byte values unless a row says otherwise`,
     ...machine.warnings.map((warning) => `warning: ${warning}`),
-    ...results.missing.map((peer) => `skipped: ${peer.name} is not installed (${peer.install})`),
     ...results.notes,
   ];
-  if (rows.length > 0)
-    lines.push('', ...figureTable(rows), '', ...cpuTable(rows), '', ...latencyTable(rows), ...chart(rows));
+  if (rows.length > 0) lines.push('', ...figureTable(rows), '', ...cpuTable(rows), '', ...latencyTable(rows));
   return `${lines.join('\n')}\n`;
 }
 
 function figureTable(rows: readonly Row[]): string[] {
-  const head = ['', 'MemDB', 'peer', 'against', 'MemDB / peer', 'floor', 'target', ''];
+  const head = ['', 'MemDB', 'peer', 'against', 'MemDB / peer', 'target', ''];
   return aligned([
     head,
     ...rows.map((row) => [
@@ -39,8 +35,7 @@ function figureTable(rows: readonly Row[]): string[] {
       figure(row.theirs.median, row.unit),
       row.peer,
       range(row.ratio),
-      bound(row.targets.floor, row),
-      bound(row.targets.target, row),
+      bound(row),
       verdict(row),
     ]),
   ]);
@@ -54,18 +49,20 @@ function cpuTable(rows: readonly Row[]): string[] {
     'MemDB',
     'peer',
     'peer / MemDB',
-    'target',
     'other end, MemDB',
     'other end, peer',
+    'busiest server, MemDB',
+    'busiest server, peer',
   ];
   const body = measured.map((row) => [
     row.title,
     nanoseconds(row.cpu?.memdb),
     nanoseconds(row.cpu?.peer),
     row.cpuRatio === undefined ? '' : range(row.cpuRatio),
-    row.targets.cpuTarget === undefined ? '' : `≥ ${row.targets.cpuTarget} ×`,
     nanoseconds(row.otherCpu?.memdb),
     nanoseconds(row.otherCpu?.peer),
+    nanoseconds(row.busiestCpu?.memdb),
+    nanoseconds(row.busiestCpu?.peer),
   ]);
   return [
     ...aligned([head, ...body]),
@@ -87,40 +84,15 @@ function latencyTable(rows: readonly Row[]): string[] {
   return [...aligned([['latency in ms', '', 'p50', 'p90', 'p99', 'p99.9', 'max'], ...body]), ''];
 }
 
-/** Characters of the chart for a factor of two, and the smallest factor that it shows. */
-const CELLS_PER_DOUBLING = 6;
-const CHART_FROM = 0.125;
-
-/** Ratios on a logarithmic axis: `:` marks equality, `|` the target. */
-function chart(all: readonly Row[]): string[] {
-  const rows = all.filter((row) => Number.isFinite(row.ratio.median) && row.targets.target?.of !== 'excess');
-  if (rows.length === 0) return [];
-  const cell = (ratio: number): number => Math.round(Math.log2(ratio / CHART_FROM) * CELLS_PER_DOUBLING);
-  const width = Math.max(...rows.map((row) => row.title.length));
-  const bars = rows.map((row) => {
-    const target = row.targets.target?.of === 'ratio' ? cell(row.targets.target.value) : -1;
-    const end = Math.max(0, cell(row.ratio.median));
-    let bar = '';
-    for (let at = 0; at <= Math.max(end, target, cell(1)); at++) {
-      const mark = at === target ? '|' : at === cell(1) ? ':' : ' ';
-      bar += at < end ? (mark === ' ' ? '█' : mark) : mark;
-    }
-    return `${row.title.padEnd(width)}  ${bar.trimEnd()}  ${times(row.ratio.median)}`;
-  });
-  return ['MemDB / peer, logarithmic (: equal, | target)', ...bars];
-}
-
 function verdict(row: Row): string {
-  const { floor, target } = row.targets;
-  if (keeps(row, floor) === false) return 'below the floor';
-  if (keeps(row, target) === false) return 'target missed';
-  return floor === undefined && target === undefined ? '' : 'ok';
+  if (row.target === undefined) return '';
+  return meetsTarget(row) ? 'ok' : 'target missed';
 }
 
-function bound(limit: Bound | undefined, row: Row): string {
-  if (limit === undefined) return '';
-  const value = limit.of === 'ratio' ? `${limit.value} ×` : figure(limit.value, row.unit);
-  return `${limit.kind === 'at least' ? '≥' : '≤'} ${value}${limit.of === 'excess' ? ' more' : ''}`;
+function bound({ target, unit }: Row): string {
+  if (target === undefined) return '';
+  const value = target.of === 'ratio' ? `${target.value} ×` : figure(target.value, unit);
+  return `${target.kind === 'at least' ? '≥' : '≤'} ${value}`;
 }
 
 function figure(value: number, unit: Row['unit']): string {

@@ -5,14 +5,13 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Queue, Worker } from 'bullmq';
 import { Redis } from 'ioredis';
-import { cpuNanoseconds } from '../cpu-time.js';
+import { startCpuMeter } from '../usage.js';
 import type { Job, RunResult } from './jobs.js';
 import { serveJobs } from './serve-jobs.js';
 
 const QUEUE = 'bench';
 const DATA = { to: 'ada@example.com', template: 'welcome', attempt: 1 };
 const LEAD_MS = 200;
-const FILL_BATCH = 200;
 
 let queues: Queue[] = [];
 let clients: Redis[] = [];
@@ -36,25 +35,6 @@ function connect(ports: readonly number[], connections: number): void {
   queues = clients.map((connection) => new Queue(QUEUE, { connection, defaultJobOptions }).on('error', countError));
 }
 
-/** Adds one job through BullMQ and copies its hash, which is several times faster than a script for each job. */
-async function fill(count: number): Promise<void> {
-  const [[queue], [redis]] = [queues, clients];
-  const waitingBefore = await queue.getWaitingCount();
-  const { id = '' } = await queue.add('mail', DATA);
-  const fields = await redis.hgetall(queue.toKey(id));
-  for (let left = count - 1; left > 0; left -= FILL_BATCH) {
-    const size = Math.min(left, FILL_BATCH);
-    const last = await redis.incrby(queue.toKey('id'), size);
-    const ids = Array.from({ length: size }, (_, at) => String(last - size + 1 + at));
-    const batch = redis.multi();
-    for (const copy of ids) batch.hset(queue.toKey(copy), fields);
-    const replies = await batch.lpush(queue.toKey('wait'), ...ids).exec();
-    for (const [error] of replies ?? []) if (error !== null) throw error;
-  }
-  const added = (await queue.getWaitingCount()) - waitingBefore;
-  if (added !== count) throw new Error(`BullMQ sees ${added} of the ${count} jobs that were added`);
-}
-
 function startWorker(at: number, concurrency: number): Worker {
   const work = async (): Promise<void> => {
     await gate;
@@ -72,7 +52,7 @@ async function measure({ depth, seconds, serverPids }: Job & { kind: 'closed' })
   if (workers.length === 0) workers = clients.map((_, at) => startWorker(at, depth));
   openGate();
   await sleep(LEAD_MS);
-  const cpu = { own: cpuNanoseconds([process.pid]), server: cpuNanoseconds(serverPids) };
+  const cpu = startCpuMeter(serverPids);
   const before = { atMs: performance.now(), operations };
   await sleep(seconds * 1000);
   const result: RunResult = {
@@ -80,8 +60,7 @@ async function measure({ depth, seconds, serverPids }: Job & { kind: 'closed' })
     seconds: (performance.now() - before.atMs) / 1000,
     errors,
     mismatches: 0,
-    serverCpuNs: cpuNanoseconds(serverPids) - cpu.server,
-    generatorCpuNs: cpuNanoseconds([process.pid]) - cpu.own,
+    ...cpu(),
     latency: undefined,
   };
   gate = new Promise((resolve) => {
@@ -98,7 +77,7 @@ async function untilIdle(): Promise<void> {
 async function run(job: Job): Promise<RunResult | undefined> {
   if (job.kind === 'closed') return await measure(job);
   if (job.kind === 'connect') connect(job.ports, job.connections);
-  else if (job.kind === 'fill') await fill(job.count);
+  else if (job.kind === 'fill') for (let added = 0; added < job.count; added++) await queues[0].add('mail', DATA);
   else throw new Error(`BullMQ does not ${job.kind}`);
   return undefined;
 }

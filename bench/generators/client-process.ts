@@ -2,12 +2,13 @@
  * The process that calls a client library through its public interface, `client-process.js LIBRARY`: `depth` callers,
  * each of which awaits its answer before it asks again. It speaks the generator's jobs.
  */
-import { cpuNanoseconds } from '../cpu-time.js';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { startCpuMeter } from '../usage.js';
 import type { Job, RunResult } from './jobs.js';
 import { keyText, randomOrder, valueText } from './key-space.js';
 import type { Operation } from './request-pool.js';
 import { serveJobs } from './serve-jobs.js';
-import { sizedValue, skewedOrder } from './skewed-keys.js';
+import { skewedOrder } from './skewed-keys.js';
 
 const POOL_REQUESTS = 131_072;
 const LEAD_MS = 100;
@@ -21,10 +22,7 @@ interface Library {
 
 /** Loads only the library that is measured. */
 async function open(name: string | undefined, url: string): Promise<Library> {
-  if (name === 'memdb' || name?.startsWith('file:')) {
-    const { connect }: typeof import('@memdb/client') = await import(name === 'memdb' ? '@memdb/client' : name);
-    return await connect(url);
-  }
+  if (name === 'memdb') return await (await import('@memdb/client')).connect(url);
   if (name !== 'ioredis') throw new Error(`no such library: ${name}`);
   const { Redis } = await import('ioredis');
   const redis = new Redis(url, { enableAutoPipelining: true });
@@ -52,12 +50,10 @@ function prepare(next: Operation, keyCount: number, seed: number): void {
 }
 
 /** Each value is made once, however often its key is drawn. */
-function skew(valueBytes: number, areBuffers = false): void {
-  const made: (string | Buffer)[] = [];
-  const make = (index: number) =>
-    areBuffers ? Buffer.from(sizedValue(index, valueBytes)) : sizedValue(index, valueBytes);
+function skew(valueBytes: number): void {
+  const made: Buffer[] = [];
   orderOf = skewedOrder;
-  valueFor = (index) => (made[index] ??= make(index));
+  valueFor = (index) => (made[index] ??= Buffer.alloc(valueBytes, valueText(index), 'latin1'));
 }
 
 async function fill(first: number, count: number, depth: number): Promise<void> {
@@ -88,7 +84,7 @@ async function measure(job: Job & { kind: 'closed' }): Promise<RunResult> {
   const callers = Promise.all(Array.from({ length: job.depth }, () => caller()));
   // A caller that fails ends the job at once.
   await Promise.race([callers, sleep(LEAD_MS)]);
-  const cpu = { own: cpuNanoseconds([process.pid]), server: cpuNanoseconds(job.serverPids) };
+  const cpu = startCpuMeter(job.serverPids);
   const before = { atMs: performance.now(), operations, mismatches };
   await Promise.race([callers, sleep(job.seconds * 1000)]);
   const result: RunResult = {
@@ -96,8 +92,7 @@ async function measure(job: Job & { kind: 'closed' }): Promise<RunResult> {
     seconds: (performance.now() - before.atMs) / 1000,
     errors: 0,
     mismatches: mismatches - before.mismatches,
-    serverCpuNs: cpuNanoseconds(job.serverPids) - cpu.server,
-    generatorCpuNs: cpuNanoseconds([process.pid]) - cpu.own,
+    ...cpu(),
     latency: undefined,
   };
   running = false;
@@ -105,15 +100,11 @@ async function measure(job: Job & { kind: 'closed' }): Promise<RunResult> {
   return result;
 }
 
-function sleep(milliseconds: number): Promise<void> {
-  return new Promise((resolve) => setTimeout(resolve, milliseconds));
-}
-
 async function run(job: Job): Promise<RunResult | undefined> {
   if (job.kind === 'closed') return await measure(job);
   if (job.kind === 'fill') await fill(job.first, job.count, job.depth);
   else if (job.kind === 'prepare') prepare(job.operation, job.keyCount, job.seed);
-  else if (job.kind === 'skew') skew(job.valueBytes, job.areBuffers);
+  else if (job.kind === 'skew') skew(job.valueBytes);
   else throw new Error(`a client library does not ${job.kind}`);
   return undefined;
 }

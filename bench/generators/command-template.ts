@@ -16,8 +16,6 @@ export class CommandTemplate {
   readonly name: string;
   readonly isWrite: boolean;
   readonly bytes: Buffer;
-  /** The size of the value that the command writes or must get; 0 if there is none. */
-  readonly valueBytes: number;
   private readonly keyOffsets: number[] = [];
   private readonly kind: Reply['kind'];
   /** What the reply begins with. */
@@ -39,8 +37,6 @@ export class CommandTemplate {
     this.name = String(words[0]);
     this.isWrite = isWrite;
     this.bytes = Buffer.from(text, 'latin1');
-    const value = [...words, reply].find((part) => typeof part !== 'string' && part.kind === 'value');
-    this.valueBytes = value?.bytes ?? 0;
     this.kind = reply.kind;
     this.head = Buffer.from(headOf(reply), 'latin1');
     this.min = reply.kind === 'integer' ? reply.min : 1;

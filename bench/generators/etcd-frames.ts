@@ -37,12 +37,12 @@ function headerBlock(path: string): Buffer {
   ]);
 }
 
-/** The HEADERS frame of a call, with stream 0. */
-export function headersFrame(method: 'Put' | 'Range'): Buffer {
-  return frame(FrameType.headers, END_HEADERS, 0, headerBlock(`/etcdserverpb.KV/${method}`));
+/** The HEADERS frame of a put, with stream 0. */
+export function headersFrame(): Buffer {
+  return frame(FrameType.headers, END_HEADERS, 0, headerBlock('/etcdserverpb.KV/Put'));
 }
 
-/** The DATA frame of PutRequest { key = 1, value = 2 } or RangeRequest { key = 1 }, with stream 0. */
+/** The DATA frame of PutRequest { key = 1, value = 2 }, with stream 0. */
 export function requestFrame(...fields: readonly string[]): Buffer {
   const body = Buffer.concat(
     fields.flatMap((text, at) => [Buffer.from([8 * at + 0x0a, ...varint(text.length)]), Buffer.from(text, 'latin1')]),

@@ -15,15 +15,15 @@ import type { LoadConnection, Opening, ReplyReader, Wire } from './load-connecti
 import { type Operation, RequestPool } from './request-pool.js';
 
 /**
- * etcd's gRPC API (`KV/Put`, `KV/Range`) over HTTP/2 (RFC 9113) with frames and protobuf encoded beforehand, so that
+ * etcd's gRPC API (`KV/Put`) over HTTP/2 (RFC 9113) with frames and protobuf encoded beforehand, so that
  * the client costs etcd's machine as little as the other generators cost theirs. A request is one HEADERS and one DATA
  * frame whose stream ids are patched in; a reply is counted at its END_STREAM.
  */
 export const etcdWire: Wire = { pool, reader: () => new EtcdReader(), opening: () => new EtcdOpening(), patch };
 
 function pool(operation: Operation, order: Uint32Array): RequestPool {
-  const headers = headersFrame(operation === 'set' ? 'Put' : 'Range');
-  const data = (key: number): Buffer => requestFrame(keyText(key), ...(operation === 'set' ? [valueText(key)] : []));
+  const headers = headersFrame();
+  const data = (key: number): Buffer => requestFrame(keyText(key), valueText(key));
   const requestBytes = headers.length + data(0).length;
   return new RequestPool(operation, order, requestBytes, headers.length + KEY_OFFSET, (bytes, offset, _index, key) => {
     headers.copy(bytes, offset);

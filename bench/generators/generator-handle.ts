@@ -4,32 +4,21 @@ import type { Answer, Credentials, Job, RunResult } from './jobs.js';
 import { redisPassword } from './redis-opening.js';
 
 /** Jobs that say what they found. */
-type Measured = Job & { readonly kind: 'closed' | 'open' | 'load' | 'scan' | 'watch' | 'chores' };
+type Measured = Job & { readonly kind: 'closed' | 'load' };
 
 const GENERATOR_FILE = fileURLToPath(new URL('./generator-process.js', import.meta.url));
 const PIPELINE_FILE = fileURLToPath(new URL('./pipeline-process.js', import.meta.url));
-const ETCD_CAS_FILE = fileURLToPath(new URL('./etcd-cas-process.js', import.meta.url));
-const SCAN_FILE = fileURLToPath(new URL('./scan-process.js', import.meta.url));
-const WATCH_FILE = fileURLToPath(new URL('./watch-process.js', import.meta.url));
-const CHORES_FILE = fileURLToPath(new URL('./chores-process.js', import.meta.url));
 const BULLMQ_FILE = fileURLToPath(new URL('./bullmq-process.js', import.meta.url));
 const CLIENT_FILE = fileURLToPath(new URL('./client-process.js', import.meta.url));
 
-/**
- * A process that sends pre-encoded requests. Credentials are for MemDB; without them no handshake takes place. The token is for
- * servers of HTTP.
- */
+/** A process that sends pre-encoded requests. Credentials are for MemDB. */
 export function startGenerator(
   children: Children,
-  wire: `${'memdb' | 'memdb-serial'}${'' | '-fresh'}` | 'memdb-one' | 'redis' | 'memcached' | 'etcd' | 'http',
+  wire: 'memdb' | 'memdb-serial' | 'redis' | 'etcd',
   core: number | undefined,
   credentials?: Credentials,
-  token?: string,
 ): GeneratorHandle {
-  const env = {
-    ...(credentials === undefined ? {} : { MEMDB_BENCH_CREDENTIALS: JSON.stringify(credentials) }),
-    ...(token === undefined ? {} : { MEMDB_BENCH_TOKEN: token }),
-  };
+  const env = credentials === undefined ? {} : { MEMDB_BENCH_CREDENTIALS: JSON.stringify(credentials) };
   return new GeneratorHandle(children, `generator-${wire}`, [GENERATOR_FILE, wire], { core, env });
 }
 
@@ -43,11 +32,6 @@ export function startPipelines(
   return new GeneratorHandle(children, 'pipelines', [PIPELINE_FILE], { core, env });
 }
 
-/** A process that runs loads of GET and SET as ranges and puts of etcd. */
-export function startEtcdPipelines(children: Children): GeneratorHandle {
-  return new GeneratorHandle(children, 'etcd-pipelines', [PIPELINE_FILE, 'etcd'], { env: {} });
-}
-
 /** A process with the producers and workers of a BullMQ queue. Credentials are for MemDB. */
 export function startBullMq(children: Children, database: number, credentials?: Credentials): GeneratorHandle {
   const env = {
@@ -57,42 +41,15 @@ export function startBullMq(children: Children, database: number, credentials?: 
   return new GeneratorHandle(children, 'bullmq', [BULLMQ_FILE], { env });
 }
 
-/** A process that calls a client library, which is named or is the entry file of a checkout's client; `url` says where the server is. */
+/** A process that calls a client library; `url` says where the server is. */
 export function startClient(
   children: Children,
-  library: 'memdb' | 'ioredis' | URL,
+  library: 'memdb' | 'ioredis',
   core: number | undefined,
   url: string,
 ): GeneratorHandle {
   const options = { core, env: { MEMDB_BENCH_URL: url } };
-  return new GeneratorHandle(
-    children,
-    `client-${library instanceof URL ? 'memdb' : library}`,
-    [CLIENT_FILE, String(library)],
-    options,
-  );
-}
-
-/** A process whose clients all add to one key of etcd. */
-export function startEtcdAdder(children: Children): GeneratorHandle {
-  return new GeneratorHandle(children, 'etcd-adders', [ETCD_CAS_FILE], { core: undefined, env: {} });
-}
-
-/** A process that lists all keys of a MemDB node. */
-export function startScanner(children: Children, core: number | undefined, credentials: Credentials): GeneratorHandle {
-  const env = { MEMDB_BENCH_CREDENTIALS: JSON.stringify(credentials) };
-  return new GeneratorHandle(children, 'scanner', [SCAN_FILE], { core, env });
-}
-
-/** A process that holds watches at a MemDB node. */
-export function startWatcher(children: Children, credentials: Credentials): GeneratorHandle {
-  const env = { MEMDB_BENCH_CREDENTIALS: JSON.stringify(credentials) };
-  return new GeneratorHandle(children, 'watcher', [WATCH_FILE], { core: undefined, env });
-}
-
-/** A process that backs up the MemDB node with this port, and writes to its cluster. */
-export function startChores(children: Children, url: string, port: number): GeneratorHandle {
-  return new GeneratorHandle(children, 'chores', [CHORES_FILE, String(port)], { env: { MEMDB_BENCH_URL: url } });
+  return new GeneratorHandle(children, `client-${library}`, [CLIENT_FILE, library], options);
 }
 
 /** The harness's end of a process that loads a server. */
@@ -105,28 +62,18 @@ export class GeneratorHandle {
     this.child = children.start(name, process.execPath, args, { ...options, messages: true });
   }
 
-  get pid(): number {
-    return this.child.pid;
-  }
-
   async connect(ports: readonly number[], connections: number): Promise<void> {
     await this.ask({ kind: 'connect', ports, connections });
   }
 
   /** Runs a job that measures; an error or a wrong value in any reply fails the benchmark. */
   async measure(job: Measured): Promise<RunResult> {
-    const result = await this.measureUnchecked(job);
+    const result = await this.ask(job);
+    if (result === undefined) throw new Error(`${this.child.name} measured nothing`);
     if (result.errors > 0 || result.mismatches > 0) {
       const found = `${result.errors} error replies, ${result.mismatches} wrong values`;
       throw new Error(`${this.child.name}: ${found}\n${logTail(this.child, 3)}`);
     }
-    return result;
-  }
-
-  /** As `measure`, against a responder that is known to answer nonsense. */
-  async measureUnchecked(job: Measured): Promise<RunResult> {
-    const result = await this.ask(job);
-    if (result === undefined || result.operations === 0) throw new Error(`${this.child.name} measured nothing`);
     return result;
   }
 

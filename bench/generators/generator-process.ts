@@ -3,14 +3,10 @@
  * answers travel over the message channel of the process that started it.
  */
 
-import { Consistency } from '@memdb/protocol';
 import { etcdWire } from './etcd-wire.js';
-import { withFreshKeys } from './fresh-keys.js';
 import { Generator } from './generator.js';
-import { httpWire } from './http-wire.js';
 import type { Credentials } from './jobs.js';
 import type { Wire } from './load-connection.js';
-import { memcachedWire } from './memcached-wire.js';
 import { MemdbOpening } from './memdb-opening.js';
 import { memdbSerialWire } from './memdb-serial-wire.js';
 import { memdbWire } from './memdb-wire.js';
@@ -21,25 +17,13 @@ import { serveJobs } from './serve-jobs.js';
 function wireNamed(name: string | undefined, credentials: Credentials | undefined): Wire {
   switch (name) {
     case 'memdb':
-    case 'memdb-one':
-      return memdbWire(
-        () => (credentials === undefined ? undefined : new MemdbOpening(credentials)),
-        name === 'memdb' ? Consistency.quorum : Consistency.one,
-      );
+      return memdbWire(() => (credentials === undefined ? undefined : new MemdbOpening(credentials)));
     case 'memdb-serial':
       return memdbSerialWire(() => (credentials === undefined ? undefined : new MemdbOpening(credentials)));
-    case 'memdb-fresh':
-      return withFreshKeys(wireNamed('memdb', credentials));
-    case 'memdb-serial-fresh':
-      return withFreshKeys(wireNamed('memdb-serial', credentials));
     case 'redis':
       return redisWire(() => (credentials === undefined ? undefined : new RedisOpening(credentials)));
-    case 'memcached':
-      return memcachedWire;
     case 'etcd':
       return etcdWire;
-    case 'http':
-      return httpWire(process.env.MEMDB_BENCH_TOKEN ?? '');
     default:
       throw new Error(`no such protocol: ${name}`);
   }

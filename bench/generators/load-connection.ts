@@ -1,12 +1,9 @@
 import { connect, type Socket } from 'node:net';
-import type { Histogram } from './histogram.js';
 import type { Operation, RequestPool } from './request-pool.js';
 
 /** Room in front of the shared receive buffer for the part of a reply that the last read left over. */
 const HEADROOM = 4096;
 const RECEIVE_BYTES = 262_144;
-/** Outstanding requests of a connection whose intended start is known; a power of two that divides a pool's length. */
-const INTENDED_SLOTS = 1024;
 
 /**
  * One buffer for all connections of a generator: a read is taken apart before the next one begins, and what is left of
@@ -36,8 +33,6 @@ export class LoadConnection {
   sentAt = 0;
   /** HTTP/2: the next stream id. */
   nextStream = 1;
-  /** Set for a load with a set rate: latency of every reply, from the intended start of its request. */
-  latency: Histogram | undefined;
   load: Load;
   pool: RequestPool | undefined;
   reader: ReplyReader | undefined;
@@ -49,7 +44,6 @@ export class LoadConnection {
   private readonly stash: Buffer = Buffer.allocUnsafeSlow(HEADROOM);
   private stashed = 0;
   private scratch: Buffer = Buffer.alloc(0);
-  private readonly intendedAt: Float64Array = new Float64Array(INTENDED_SLOTS);
   private opening: Opening | undefined;
   private onOpen: (() => void) | undefined;
 
@@ -80,22 +74,6 @@ export class LoadConnection {
     this.outstanding += count;
     if (this.wire.patch === undefined) this.socket.write(requests);
     else this.sendPatched(requests, count, this.wire.patch);
-  }
-
-  /** As `send(1)`, for a request that should have left at `intendedAt` (milliseconds of `performance.now`). */
-  sendIntended(intendedAt: number): void {
-    this.intendedAt[this.sendCursor & (INTENDED_SLOTS - 1)] = intendedAt;
-    this.send(1);
-  }
-
-  /** Whether one more request would overwrite the intended start of an outstanding one. */
-  get full(): boolean {
-    return this.outstanding >= INTENDED_SLOTS;
-  }
-
-  /** Called by readers for the reply to request `index`, when `latency` is set. */
-  completed(index: number): void {
-    this.latency?.record(performance.now() - this.intendedAt[index & (INTENDED_SLOTS - 1)]);
   }
 
   /** Bytes that are not requests (acknowledgements of the protocol). */
@@ -173,8 +151,8 @@ export interface ReplyReader {
   /** Spot-checked replies whose value was not the one that was stored. */
   mismatches: number;
   /**
-   * Takes whole replies from `bytes[start, end)`, advances `connection.receiveCursor` by one for each (and calls
-   * `connection.completed` where latency is wanted), and answers where the first incomplete one begins. Hot path.
+   * Takes whole replies from `bytes[start, end)`, advances `connection.receiveCursor` by one for each,
+   * and answers where the first incomplete one begins. Hot path.
    */
   read(bytes: Buffer, view: DataView, start: number, end: number, connection: LoadConnection): number;
 }

@@ -26,8 +26,6 @@ export type Keys =
   | { readonly order: 'fresh' }
   /** Any of the first `count`. */
   | { readonly order: 'uniform'; readonly count: number }
-  /** Any of the first `count`, key n about as often as 1 / (n + 1) ^ 0.99, as in YCSB. */
-  | { readonly order: 'zipfian'; readonly count: number }
   /** Any of `count` neighbours, which move on by one key every `hits` actions. So a key is used about `hits` times. */
   | { readonly order: 'sliding'; readonly count: number; readonly hits: number };
 

@@ -9,8 +9,6 @@ const IDENTITY_BYTES = 16;
 
 /** The dialing side of the handshake, as a client. */
 export class MemdbOpening implements Opening {
-  /** The features that both sides support; 0 until the handshake is done. */
-  features = 0;
   private readonly handshake: ClientHandshake;
   private readonly out: OutgoingBuffer = new OutgoingBuffer();
   private readonly frames: FrameReader;
@@ -46,9 +44,7 @@ export class MemdbOpening implements Opening {
   private onFrame(bytes: Uint8Array, view: DataView, start: number, end: number): void {
     const step = this.handshake.onFrame(bytes, view, start, end, this.out);
     if (step.kind === 'failed') throw step.error;
-    if (step.kind !== 'done') return;
-    this.done = true;
-    this.features = step.result.features;
+    if (step.kind === 'done') this.done = true;
   }
 
   private take(): Uint8Array {

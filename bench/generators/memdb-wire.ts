@@ -20,16 +20,11 @@ const GET_REPLY_BYTES: number = FRAME_HEADER_BYTES + STAMP_BYTES + VALUE_BYTES;
 const BAD_FLAGS: number = Flag.error | Flag.absent;
 
 /** MemDB's frames. The correlation id of a request is its index in the pool. `opening` is made for each connection. */
-export function memdbWire(opening: () => Opening | undefined, consistency: number = Consistency.quorum): Wire {
-  return {
-    pool: (operation, order) => pool(operation, order, consistency),
-    reader: (requests) => new MemdbReader(requests),
-    opening,
-    patch: undefined,
-  };
+export function memdbWire(opening: () => Opening | undefined): Wire {
+  return { pool, reader: (requests) => new MemdbReader(requests), opening, patch: undefined };
 }
 
-function pool(operation: Operation, order: Uint32Array, consistency: number): RequestPool {
+function pool(operation: Operation, order: Uint32Array): RequestPool {
   const isSet = operation === 'set';
   const bodyBytes = REQUEST_HEAD + KEY_BYTES + (isSet ? VALUE_BYTES : 0);
   const keyOffset = FRAME_HEADER_BYTES + REQUEST_HEAD;
@@ -38,20 +33,10 @@ function pool(operation: Operation, order: Uint32Array, consistency: number): Re
   return new RequestPool(operation, order, FRAME_HEADER_BYTES + bodyBytes, keyOffset, (bytes, offset, index, key) => {
     view ??= new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
     writeFrameHeader(view, offset, bodyBytes, opcode, 0, index, DEADLINE_MS, 0, 0);
-    view.setUint32(offset + FRAME_HEADER_BYTES, consistency | (KEY_BYTES << 16), true);
+    view.setUint32(offset + FRAME_HEADER_BYTES, Consistency.quorum | (KEY_BYTES << 16), true);
     writeKey(bytes, offset + keyOffset, key);
     if (isSet) writeValue(bytes, offset + keyOffset + KEY_BYTES, key);
   });
-}
-
-/** One GET frame for a key of 16 bytes. */
-export function getRequest(key: string): Uint8Array {
-  const bytes = Buffer.alloc(FRAME_HEADER_BYTES + REQUEST_HEAD + KEY_BYTES);
-  const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
-  writeFrameHeader(view, 0, REQUEST_HEAD + KEY_BYTES, Opcode.get, 0, 1, DEADLINE_MS, 0, 0);
-  view.setUint32(FRAME_HEADER_BYTES, Consistency.quorum | (KEY_BYTES << 16), true);
-  bytes.write(key, FRAME_HEADER_BYTES + REQUEST_HEAD, 'latin1');
-  return bytes;
 }
 
 class MemdbReader implements ReplyReader {
@@ -79,7 +64,6 @@ class MemdbReader implements ReplyReader {
           this.pool.keyMatches(frameCorrelation(view, at), view, at + FRAME_HEADER_BYTES + STAMP_BYTES);
         if (!matches) this.mismatches++;
       }
-      if (connection.latency !== undefined) connection.completed(frameCorrelation(view, at));
       replies++;
       at = next;
     }

@@ -7,17 +7,8 @@ const RECEIVED: Buffer = Buffer.allocUnsafeSlow(262_144);
 const SHOWN_BYTES = 200;
 
 /** A connection that sends a pipeline of commands, checks every reply, and only then sends the next one. */
-export interface Pipeline {
+export class PipelineConnection {
   /** Called when the whole pipeline was answered. */
-  onAnswered: () => void;
-  /** Adds a command for key number `key` to the next pipeline. */
-  add(command: CommandTemplate, key: number): void;
-  send(): void;
-  close(): void;
-}
-
-/** Pipelines in the protocol of Redis. */
-export class PipelineConnection implements Pipeline {
   onAnswered: () => void = () => {};
   private readonly socket: Socket;
   private readonly fail: (error: Error) => void;
@@ -43,7 +34,7 @@ export class PipelineConnection implements Pipeline {
     this.socket.on('close', () => this.fail(new Error('the server closed a connection')));
   }
 
-  /** Hot path. */
+  /** Adds a command for key number `key` to the next pipeline. Hot path. */
   add(command: CommandTemplate, key: number): void {
     const end = this.outEnd + command.bytes.length;
     if (end > this.out.length) this.out = Buffer.concat([this.out], 2 * end);

@@ -1,12 +1,10 @@
-import { cpuNanoseconds } from '../cpu-time.js';
+import { startCpuMeter } from '../usage.js';
 import { CommandTemplate } from './command-template.js';
-import { EtcdPipeline } from './etcd-pipeline.js';
 import { Histogram } from './histogram.js';
 import type { Job, LoadJob, RunResult } from './jobs.js';
 import { nextRandom } from './key-space.js';
 import { type Command, type Keys, OK, read, scriptLoad } from './load.js';
-import { type Pipeline, PipelineConnection } from './pipeline-connection.js';
-import { zipfianKeys } from './skewed-keys.js';
+import { PipelineConnection } from './pipeline-connection.js';
 
 /** A server that answers nothing for so long fails the job. */
 const SILENCE_MS = 30_000;
@@ -30,23 +28,21 @@ interface Run {
   commands: number;
   /** Of those, the ones that were answered before the end of the round. */
   answered: number;
+  readonly latenciesMs: number[];
 }
 
 /** Runs loads of Redis commands. The first wrong reply fails the job. One job runs at a time. */
 export class PipelineGenerator {
   private readonly password: string | undefined;
-  private readonly wire: 'redis' | 'etcd';
   private readonly latency: Histogram = new Histogram();
   private readonly loadedScripts: Set<string> = new Set();
-  private connections: Pipeline[] = [];
-  private readonly zipfian: Map<number, (fraction: number) => number> = new Map();
+  private connections: PipelineConnection[] = [];
   private nextAction = 0;
   private random = 1;
   private failure: Error | undefined;
   private reject: (error: Error) => void = () => {};
 
-  constructor(password: string | undefined, wire: 'redis' | 'etcd' = 'redis') {
-    this.wire = wire;
+  constructor(password: string | undefined) {
     this.password = password;
   }
 
@@ -56,11 +52,9 @@ export class PipelineGenerator {
     if (job.kind === 'load') return await this.runLoad(job);
     if (job.kind === 'select') return void (await this.sendOnAll(read(['SELECT', `${job.database}`], OK)));
     if (job.kind !== 'connect') throw new Error(`a generator of pipelines does not ${job.kind}`);
-    const Connection = this.wire === 'etcd' ? EtcdPipeline : PipelineConnection;
     this.connections = Array.from({ length: job.connections }, (_, index) => {
-      return new Connection(job.ports[index % job.ports.length], (error) => this.fail(error));
+      return new PipelineConnection(job.ports[index % job.ports.length], (error) => this.fail(error));
     });
-    if (this.wire === 'etcd') return undefined;
     await this.sendOnAll(
       this.password === undefined
         ? read(['PING'], { kind: 'exact', text: '+PONG\r\n' })
@@ -80,8 +74,7 @@ export class PipelineGenerator {
     });
     this.nextAction = job.firstAction ?? this.nextAction;
     this.latency.clear();
-    const serverCpuNs = cpuNanoseconds(job.serverPids);
-    const generatorCpuNs = cpuNanoseconds([process.pid]);
+    const cpu = startCpuMeter(job.serverPids);
     const startMs = performance.now();
     const endMs = startMs + (job.seconds ?? Number.POSITIVE_INFINITY) * 1000;
     const run: Run = {
@@ -91,10 +84,10 @@ export class PipelineGenerator {
       actionsLeft: job.actions ?? Number.POSITIVE_INFINITY,
       commands: 0,
       answered: 0,
+      latenciesMs: [],
     };
-    const active = this.connections.slice(0, job.connections);
     await this.onAll(
-      (connection, done) => (active.includes(connection) ? this.drive(connection, run, done) : done()),
+      (connection, done) => this.drive(connection, run, done),
       () => run.commands,
     );
     return {
@@ -102,14 +95,14 @@ export class PipelineGenerator {
       seconds: (Math.min(performance.now(), endMs) - startMs) / 1000,
       errors: 0,
       mismatches: 0,
-      serverCpuNs: cpuNanoseconds(job.serverPids) - serverCpuNs,
-      generatorCpuNs: cpuNanoseconds([process.pid]) - generatorCpuNs,
+      ...cpu(),
+      latenciesMs: run.latenciesMs,
       latency: this.latency.percentiles(),
     };
   }
 
   /** Each pipeline holds the next command of each caller. Actions that have begun are completed. */
-  private drive(connection: Pipeline, run: Run, done: () => void): void {
+  private drive(connection: PipelineConnection, run: Run, done: () => void): void {
     const callers = Array.from({ length: run.job.depth }, (): Caller => ({ commands: [], next: 0, key: 0 }));
     let [sentMs, sent] = [0, 0];
     const send = (nowMs: number): void => {
@@ -133,6 +126,7 @@ export class PipelineGenerator {
     connection.onAnswered = () => {
       const nowMs = performance.now();
       this.latency.record(nowMs - sentMs);
+      if (run.job.listsLatencies) run.latenciesMs.push(nowMs - sentMs);
       if (nowMs <= run.endMs) run.answered += sent;
       send(nowMs);
     };
@@ -152,11 +146,6 @@ export class PipelineGenerator {
         return action;
       case 'uniform':
         return this.below(keys.count);
-      case 'zipfian': {
-        const draw = this.zipfian.get(keys.count) ?? zipfianKeys(keys.count);
-        this.zipfian.set(keys.count, draw);
-        return draw(this.below(2 ** 32) / 2 ** 32);
-      }
       case 'sliding':
         return Math.floor(action / keys.hits) + this.below(keys.count);
     }
@@ -178,7 +167,7 @@ export class PipelineGenerator {
 
   /** Resolves when every connection is done. `progress` grows as long as the server answers. */
   private async onAll(
-    start: (connection: Pipeline, done: () => void) => void,
+    start: (connection: PipelineConnection, done: () => void) => void,
     progress: () => number = () => 0,
   ): Promise<void> {
     let seen = 0;

@@ -2,9 +2,6 @@
 import { PipelineGenerator } from './pipeline-generator.js';
 import { serveJobs } from './serve-jobs.js';
 
-const generator = new PipelineGenerator(
-  process.env.MEMDB_BENCH_PASSWORD,
-  process.argv[2] === 'etcd' ? 'etcd' : 'redis',
-);
+const generator = new PipelineGenerator(process.env.MEMDB_BENCH_PASSWORD);
 
 serveJobs((job) => generator.run(job));

@@ -13,34 +13,12 @@ export function redisWire(opening: Wire['opening']): Wire {
   return { pool, reader: (pool) => new RedisReader(pool), opening, patch: undefined };
 }
 
-/** Keys of one MSET, as `redis-benchmark` has it. */
-const SET_AT_ONCE = 10;
-
 function pool(operation: Operation, order: Uint32Array): RequestPool {
   if (operation === 'incr') {
     const head = `*2\r\n$4\r\nINCR\r\n$${KEY_BYTES}\r\n`;
     return new RequestPool(operation, order, head.length + KEY_BYTES + 2, head.length, (bytes, offset, _index, key) => {
       // The other keys hold no numbers.
       bytes.write(`${head}n${keyText(key).slice(1)}\r\n`, offset, 'latin1');
-    });
-  }
-  // As in `redis-benchmark`, all requests go to one hash or list.
-  if (operation === 'hset' || operation === 'lpush') {
-    const head = `${operation === 'hset' ? '*4\r\n$4\r\nHSET\r\n$4\r\nhash' : '*3\r\n$5\r\nLPUSH\r\n$4\r\nlist'}\r\n$${KEY_BYTES}\r\n`;
-    const text = (key: number): string => `${head}${keyText(key)}\r\n${operation === 'hset' ? '$3\r\nxxx\r\n' : ''}`;
-    return new RequestPool(operation, order, text(0).length, head.length, (bytes, offset, _index, key) => {
-      bytes.write(text(key), offset, 'latin1');
-    });
-  }
-  if (operation === 'mset') {
-    const head = `*${1 + 2 * SET_AT_ONCE}\r\n$4\r\nMSET\r\n`;
-    const pairs = (key: number): string =>
-      Array.from({ length: SET_AT_ONCE }, (_, at) => {
-        return `$${KEY_BYTES}\r\n${keyText(key + at)}\r\n$${VALUE_BYTES}\r\n${valueText(key + at)}\r\n`;
-      }).join('');
-    const requestBytes = head.length + pairs(0).length;
-    return new RequestPool(operation, order, requestBytes, head.length, (bytes, offset, _index, key) => {
-      bytes.write(`${head}${pairs(key)}`, offset, 'latin1');
     });
   }
   const head = operation === 'get' ? `*2\r\n$3\r\nGET\r\n$${KEY_BYTES}\r\n` : `*3\r\n$3\r\nSET\r\n$${KEY_BYTES}\r\n`;
@@ -86,7 +64,6 @@ class RedisReader implements ReplyReader {
         if (bytes[at] !== PLUS && bytes[at] !== COLON) this.errors++;
       }
       at = next;
-      if (connection.latency !== undefined) connection.completed(connection.receiveCursor);
       connection.receiveCursor++;
     }
     return at;

@@ -1,8 +1,7 @@
 /** Requests that follow the last one again, so that a burst never has to wrap: the greatest depth plus one. */
 const OVERHANG = 1024;
 
-/** `cas` finds its own value, `create` none, `add` is a serial one to one counter. */
-export type Operation = 'get' | 'set' | 'cas' | 'create' | 'add' | 'incr' | 'mset' | 'hset' | 'lpush';
+export type Operation = 'get' | 'set' | 'cas' | 'incr';
 
 /** Requests of one size, encoded before the clock starts; request `i` asks for key number `order[i]`. */
 export class RequestPool {

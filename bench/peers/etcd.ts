@@ -2,7 +2,6 @@ import { type Child, type Children, freePort, untilReady, versionOf } from '../c
 import type { Peer } from './peer.js';
 
 const MEMBERS = 3;
-export const ETCD_INSTALL = 'apt-get install etcd-server';
 
 /** "etcd Version: 3.4.23" shortened to the version, or undefined when etcd is not installed. */
 export function etcdVersion(): string | undefined {
@@ -14,6 +13,7 @@ export function etcdVersion(): string | undefined {
  * answered when a majority has it on disk). Not pinned: three processes share all cores, as MemDB's three nodes do.
  */
 export async function startEtcd(children: Children): Promise<Peer> {
+  if (etcdVersion() === undefined) throw new Error('etcd is not on the PATH: apt-get install etcd-server');
   const clientPorts: number[] = [];
   const peerPorts: number[] = [];
   for (let member = 0; member < MEMBERS; member++) {

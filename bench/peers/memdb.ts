@@ -2,34 +2,26 @@ import { randomBytes } from 'node:crypto';
 import { rmSync, writeFileSync } from 'node:fs';
 import { delimiter, dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { type Child, type Children, childrenOf, freePort, freePorts, SERVER_CORE, untilReady } from '../children.js';
+import { type Child, type Children, freePort, SERVER_CORE, untilReady } from '../children.js';
 import type { Credentials } from '../generators/jobs.js';
 import type { Peer } from './peer.js';
 
 /** The checkout that the benchmark belongs to. */
-export const CHECKOUT: string = fileURLToPath(new URL('../../..', import.meta.url));
+const CHECKOUT: string = fileURLToPath(new URL('../../..', import.meta.url));
 /** What a server finds: this very runtime under its name, and what `bin/memdb.js` sets when it is the one to be started. */
-export const ENVIRONMENT: Readonly<Record<string, string>> = {
+const ENVIRONMENT: Readonly<Record<string, string>> = {
   PATH: `${dirname(process.execPath)}${delimiter}${process.env.PATH}`,
   GLIBC_TUNABLES: process.env.GLIBC_TUNABLES ?? 'glibc.malloc.hugetlb=1',
   // As under a service manager: whoever has it set in his shell has Node.js read a file of certificates at each start, for 50 ms.
   NODE_EXTRA_CA_CERTS: '',
 };
 
-export interface MemdbOptions {
+interface MemdbOptions {
   readonly durability: 'none' | 'sync';
   /** Founders of the cluster; more than one run unpinned. */
   readonly nodes: 1 | 3;
-  /** Nodes that are not started, and join when they are. */
-  readonly joiners?: number;
-  /** Of a single node's server; its ports and pids are those of all of them. */
-  readonly processes?: number;
-  /** Whether all run on one core; by default a single node does. */
-  readonly isPinned?: boolean;
   /** The built checkout whose server is started, if not this one. */
   readonly checkout?: string | undefined;
-  /** Whether clients of Redis get a port. By default not in another checkout, which may be too old for them. */
-  readonly hasRedis?: boolean;
   readonly profileDirectory: string | undefined;
 }
 
@@ -39,11 +31,9 @@ export interface MemdbPeer extends Peer {
   readonly redisPorts: readonly number[];
   readonly dataDirectories: readonly string[];
   readonly credentials: Credentials;
-  /** Keys of all roles. */
-  readonly keysFile: string;
   /** The connection URL for the client library. */
   readonly url: string;
-  /** Starts the process of a node that was stopped, on its directory, or of one that is to join; does not wait. */
+  /** Starts the process of a node that was stopped, on its directory; does not wait. */
   launch(node: number): Child;
 }
 
@@ -55,12 +45,11 @@ export async function startMemdb(children: Children, options: MemdbOptions): Pro
   const keysFile = join(directory, 'keys.toml');
   const tables = [keyTable('client', client), keyTable('node', node), keyTable('admin', newKey())];
   writeFileSync(keysFile, tables.join(''), { mode: 0o600 });
-  const { processes = 1, isPinned = options.nodes === 1, hasRedis = options.checkout === undefined } = options;
   const ports: number[] = [];
   const httpPorts: number[] = [];
   const redisPorts: number[] = [];
-  for (let index = 0; index < options.nodes + (options.joiners ?? 0); index++) {
-    ports.push(...(await freePorts(processes)));
+  for (let index = 0; index < options.nodes; index++) {
+    ports.push(await freePort());
     httpPorts.push(await freePort());
     redisPorts.push(await freePort());
   }
@@ -68,22 +57,15 @@ export async function startMemdb(children: Children, options: MemdbOptions): Pro
   const launch = (index: number): Child => {
     const args = ['server', '--data', dataDirectories[index]];
     args.push('--listen', `127.0.0.1:${ports[index]}`, '--http', `127.0.0.1:${httpPorts[index]}`);
-    args.push(
-      '--seeds',
-      ports
-        .slice(0, options.nodes)
-        .map((port) => `127.0.0.1:${port}`)
-        .join(','),
-    );
+    args.push('--seeds', ports.map((port) => `127.0.0.1:${port}`).join(','));
     const settings = {
       'cluster.founders': options.nodes,
-      ...(processes === 1 ? {} : { 'node.processes': processes }),
       'auth.keys_file': keysFile,
       'storage.durability': options.durability,
-      ...(hasRedis ? { 'redis.listen': `127.0.0.1:${redisPorts[index]}` } : {}),
+      'redis.listen': `127.0.0.1:${redisPorts[index]}`,
     };
     for (const [name, value] of Object.entries(settings)) args.push('--set', `${name}=${value}`);
-    const core = isPinned ? SERVER_CORE : undefined;
+    const core = options.nodes === 1 ? SERVER_CORE : undefined;
     const [command, ...words] = commandFor(options.profileDirectory, options.checkout);
     return children.start(`memdb${index}`, command, [...words, ...args], { core, env: ENVIRONMENT });
   };
@@ -96,9 +78,8 @@ export async function startMemdb(children: Children, options: MemdbOptions): Pro
     httpPorts,
     redisPorts,
     dataDirectories,
-    pids: running.flatMap(({ pid }) => (processes === 1 ? [pid] : [pid, ...childrenOf(pid)])),
+    pids: running.map(({ pid }) => pid),
     credentials: client,
-    keysFile,
     url: `memdb://${client.keyId}:${client.secret}@${ports.map((port) => `127.0.0.1:${port}`).join(',')}/`,
     launch,
     stop: async () => {

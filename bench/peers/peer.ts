@@ -4,9 +4,3 @@ export interface Peer {
   readonly pids: readonly number[];
   stop(): Promise<void>;
 }
-
-/** Why a comparison cannot be made here, and what would make it possible. */
-export interface MissingPeer {
-  readonly name: string;
-  readonly install: string;
-}

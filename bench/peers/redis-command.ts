@@ -30,14 +30,3 @@ export async function redisAnswers(port: number): Promise<boolean> {
     return false;
   }
 }
-
-/** The text of a key, or undefined while the server cannot answer or has no such key. */
-export async function redisGet(port: number, key: string): Promise<string | undefined> {
-  const whole = (reply: string): boolean => /^-.*\r\n$|^\$-1\r\n$|^\$\d+\r\n.*\r\n$/s.test(reply);
-  try {
-    const reply = await redisCommand(port, `GET ${key}\r\n`, whole);
-    return /^\$\d+\r\n(.*)\r\n$/s.exec(reply)?.[1];
-  } catch {
-    return undefined;
-  }
-}

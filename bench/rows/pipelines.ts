@@ -1,12 +1,25 @@
 import { GENERATOR_CORE } from '../children.js';
-import type { Context } from '../context.js';
+import { type Context, profileFolder } from '../context.js';
 import { startPipelines } from '../generators/generator-handle.js';
 import { type Command, FRESH, repeat } from '../generators/load.js';
-import type { MemdbPeer } from '../peers/memdb.js';
+import { type MemdbPeer, withMemdb } from '../peers/memdb.js';
+import type { Peer } from '../peers/peer.js';
 import type { Side } from './rounds.js';
 
 /** A third of them for each of three nodes. */
 export const CLIENTS = 51;
+export const ATOMIC_DATABASE = 16;
+
+/** Three nodes with disks and default settings, of this checkout or another. `row` names the folder of their profiles. */
+export function onThreeNodes<Result>(
+  context: Context,
+  row: string,
+  checkout: string | undefined,
+  use: (memdb: MemdbPeer) => Promise<Result>,
+): Promise<Result> {
+  const profileDirectory = profileFolder(context, checkout === undefined ? row : `${row}-other`);
+  return withMemdb(context.children, { durability: 'sync', nodes: 3, checkout, profileDirectory }, use);
+}
 
 /** A generator of Redis commands whose connections are spread over all nodes. Beside a single node it has its own core. */
 export async function pipelinesTo({ children }: Context, memdb: MemdbPeer, database = 0): Promise<Side> {
@@ -15,6 +28,12 @@ export async function pipelinesTo({ children }: Context, memdb: MemdbPeer, datab
   const side = { generator, pids: memdb.pids };
   if (database !== 0) await generator.ask({ kind: 'select', database });
   return side;
+}
+
+export async function pipelinesToValkey({ children }: Context, { ports, pids }: Peer): Promise<Side> {
+  const generator = startPipelines(children, undefined);
+  await generator.connect(ports, CLIENTS);
+  return { generator, pids };
 }
 
 /** Sends the command once for each of the first `count` keys. */

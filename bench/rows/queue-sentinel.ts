@@ -1,7 +1,7 @@
 import { JobLedger } from '../../examples/job-ledger.js';
-import { type Context, skip } from '../context.js';
-import { VALKEY_INSTALL, valkeyVersion } from '../peers/redis.js';
+import type { Context } from '../context.js';
 import { PRIMARY_NAME, SentinelGroup } from '../peers/sentinel.js';
+import { requireValkey } from '../peers/valkey.js';
 
 const JOBS = 20_000;
 const KILLS = 3;
@@ -10,7 +10,7 @@ const RESTARTS = { 'after the fail-over': 2 / 3, 'at once': 0 };
 
 /** The jobs of `examples/job-queue.ts` on Valkey with Sentinel, whose primary is killed: how many are lost? */
 export async function sentinelNotes(context: Context): Promise<void> {
-  if (valkeyVersion() === undefined) return skip(context, 'valkey-server', VALKEY_INSTALL);
+  requireValkey();
   for (const [when, restartAt] of Object.entries(RESTARTS)) {
     const group = await SentinelGroup.start(context.children);
     const sentinels = group.sentinelPorts.map((port) => ({ host: '127.0.0.1', port }));

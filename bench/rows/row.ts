@@ -6,16 +6,8 @@ import { ratios, type Spread, spread } from '../statistics.js';
 export interface Bound {
   readonly kind: 'at least' | 'at most';
   readonly value: number;
-  /** What it bounds: MemDB's figure over the peer's, MemDB's figure itself, or by how much it exceeds the peer's. */
-  readonly of: 'ratio' | 'figure' | 'excess';
-}
-
-/** What a row is held to (docs/benchmarks.md), and the least that a release may show. */
-export interface Targets {
-  readonly target?: Bound;
-  readonly floor?: Bound;
-  /** The least (CPU of the peer) / (CPU of MemDB). */
-  readonly cpuTarget?: number;
+  /** What it bounds: MemDB's figure over the peer's, or MemDB's figure itself. */
+  readonly of: 'ratio' | 'figure';
 }
 
 export interface CpuPerOperation {
@@ -38,11 +30,13 @@ export interface Row {
   readonly cpuRatio?: Spread;
   /** Nanoseconds of the process at the other end (the generator, or the server in the client rows). */
   readonly otherCpu?: CpuPerOperation;
+  /** Nanoseconds of the server that used most. */
+  readonly busiestCpu?: CpuPerOperation;
   readonly latency?: { readonly memdb: Percentiles; readonly peer: Percentiles };
-  readonly targets: Targets;
+  readonly target: Bound | undefined;
 }
 
-/** Rounds of two sides, in alternation. */
+/** The rounds of two sides. */
 export interface Rounds {
   readonly memdb: readonly RunResult[];
   readonly peer: readonly RunResult[];
@@ -54,10 +48,11 @@ export type UnderTest = 'server' | 'client';
 export function rowOfRounds(
   title: string,
   peer: string,
-  rounds: Rounds,
-  targets: Targets,
+  all: Rounds,
+  target?: Bound,
   underTest: UnderTest = 'server',
 ): Row {
+  const rounds = withoutStalledPeer(all);
   const rates = sides(rounds, (run) => run.operations / run.seconds);
   const server = sides(rounds, (run) => run.serverCpuNs / run.operations);
   const generator = sides(rounds, (run) => run.generatorCpuNs / run.operations);
@@ -72,40 +67,18 @@ export function rowOfRounds(
     ratio: spread(ratios(rates.memdb, rates.peer)),
     cpu: spreads(cpu),
     cpuRatio: spread(ratios(cpu.peer, cpu.memdb)),
+    busiestCpu: spreads(sides(rounds, (run) => run.busiestCpuNs / run.operations)),
     otherCpu: spreads(underTest === 'server' ? generator : server),
     ...(latency === undefined ? {} : { latency }),
-    targets,
+    target,
   };
 }
 
 /** The CPU time of the server for each operation, of one side over that of the other. */
-export function rowOfCpu(title: string, peer: string, rounds: Rounds, targets: Targets): Row {
+export function rowOfCpu(title: string, peer: string, rounds: Rounds, target?: Bound): Row {
   const cpu = sides(rounds, (run) => run.serverCpuNs / run.operations);
   const ratio = spread(ratios(cpu.memdb, cpu.peer));
-  return { title, unit: 'nanoseconds', peer, memdb: spread(cpu.memdb), theirs: spread(cpu.peer), ratio, targets };
-}
-
-/** The 99th percentile of each window of `during` over the median of those of `before`. */
-export function rowOfP99(
-  title: string,
-  peer: string,
-  during: readonly RunResult[],
-  before: readonly RunResult[],
-  targets: Targets,
-): Row {
-  const rounds: Rounds = { memdb: during, peer: before };
-  const p99 = sides(rounds, (run) => run.latency?.p99Ms ?? Number.NaN);
-  const theirs = spread(p99.peer);
-  const ratio = spread(p99.memdb.map((value) => value / theirs.median));
-  const latency = latencies(rounds);
-  const cpu = spreads(sides(rounds, (run) => run.serverCpuNs / run.operations));
-  const figures = { memdb: spread(p99.memdb), theirs, ratio, cpu, ...(latency === undefined ? {} : { latency }) };
-  return { title, unit: 'milliseconds', peer, ...figures, targets };
-}
-
-/** Bytes for each key, which are measured once. */
-export function rowOfBytes(title: string, peer: string, ours: number, theirs: number, targets: Targets): Row {
-  return rowOfFigures(title, 'bytes/key', peer, ours, theirs, targets);
+  return { title, unit: 'nanoseconds', peer, memdb: spread(cpu.memdb), theirs: spread(cpu.peer), ratio, target };
 }
 
 /** Two figures that were measured once. */
@@ -115,30 +88,32 @@ export function rowOfFigures(
   peer: string,
   ours: number,
   theirs: number,
-  targets: Targets,
+  target?: Bound,
 ): Row {
   const figures = { memdb: spread([ours]), theirs: spread([theirs]), ratio: spread([ours / theirs]) };
-  return { title, unit, peer, ...figures, targets };
+  return { title, unit, peer, ...figures, target };
 }
 
 export function atLeast(ratio: number): Bound {
   return { kind: 'at least', value: ratio, of: 'ratio' };
 }
-export function atMost(value: number, of: Bound['of']): Bound {
+export function atMost(value: number, of: Bound['of'] = 'ratio'): Bound {
   return { kind: 'at most', value, of };
 }
 
-/** The number of a row that a bound of this kind applies to. */
-export function bounded(row: Row, of: Bound['of']): number {
-  if (of === 'ratio') return row.ratio.median;
-  return row.memdb.median - (of === 'excess' ? row.theirs.median : 0);
+export function meetsTarget({ target, ratio, memdb }: Row): boolean {
+  if (target === undefined) return true;
+  const { median } = target.of === 'ratio' ? ratio : memdb;
+  return target.kind === 'at least' ? median >= target.value : median <= target.value;
 }
 
-/** Whether the row's median keeps the bound; undefined without one. */
-export function keeps(row: Row, bound: Bound | undefined): boolean | undefined {
-  if (bound === undefined) return undefined;
-  const value = bounded(row, bound.of);
-  return bound.kind === 'at least' ? value >= bound.value : value <= bound.value;
+/** Leaves out the rounds in which the peer stayed below half of its median, since those would flatter MemDB. */
+function withoutStalledPeer({ memdb, peer }: Rounds): Rounds {
+  const rates = peer.map(({ operations, seconds }) => operations / seconds);
+  const { median } = spread(rates);
+  if (median === 0) throw new Error('the peer answered nothing in most rounds');
+  const isKept = (_run: RunResult, at: number): boolean => rates[at] >= median / 2;
+  return { memdb: memdb.filter(isKept), peer: peer.filter(isKept) };
 }
 
 interface BySide {

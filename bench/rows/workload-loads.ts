@@ -13,20 +13,22 @@ import {
   value,
   write,
 } from '../generators/load.js';
-import { pushAndPop } from './collection-loads.js';
 
 export interface Workload extends Load {
   /** Before the load begins, each of the first `count` keys gets these commands. */
   readonly fill?: { readonly count: number; readonly commands: readonly Command[] };
-  /** The least ratio to the durable Valkey; default 1. */
+  /** The least ratio to the durable Valkey in database 0; default 1. */
   readonly target?: number;
+  /** The same in an atomic database; by default none. */
+  readonly atomicTarget?: number;
 }
 
 /** Few enough that storing them is no warm-up. */
 const STORED_KEYS = 20_000;
 const VALUE = value(VALUE_BYTES);
-const GET = read(['GET', KEY], VALUE);
+export const GET: Command = read(['GET', KEY], VALUE);
 const SET = write(['SET', KEY, VALUE, 'EX', '3600'], OK);
+export const PLAIN_SET: Command = write(['SET', KEY, VALUE], OK);
 const STORED = {
   fill: { count: STORED_KEYS, commands: [SET] },
   keys: { order: 'uniform', count: STORED_KEYS },
@@ -52,6 +54,7 @@ export const WORKLOADS: Readonly<Record<string, Workload>> = {
       { weight: 9, commands: [GET] },
       { weight: 1, commands: [SET] },
     ],
+    atomicTarget: 1,
   },
   limiter: {
     ...repeat(
@@ -60,6 +63,8 @@ export const WORKLOADS: Readonly<Record<string, Workload>> = {
       // The key may expire between the two commands.
       write(['PEXPIRE', KEY, '10000'], integer(0, 1)),
     ),
+    target: 0.9,
+    atomicTarget: 1,
   },
   session: {
     ...STORED,
@@ -67,8 +72,10 @@ export const WORKLOADS: Readonly<Record<string, Workload>> = {
       { weight: 9, commands: [GET, write(['EXPIRE', KEY, '3600'], integer(1))] },
       { weight: 1, commands: [GET, SET] },
     ],
+    target: 0.65,
+    atomicTarget: 1,
   },
-  lock: repeat(FRESH, ACQUIRE, RELEASE),
+  lock: { ...repeat(FRESH, ACQUIRE, RELEASE), target: 0.7, atomicTarget: 1 },
   hashes: {
     fill: { count: HASH_FIELDS, commands: HASH_SETS },
     keys: { order: 'uniform', count: HASH_FIELDS },
@@ -84,7 +91,11 @@ export const WORKLOADS: Readonly<Record<string, Workload>> = {
     ),
     target: 0.7,
   },
-  lists: repeat({ order: 'uniform', count: LISTS }, ...pushAndPop(KEY)),
+  lists: repeat(
+    { order: 'uniform', count: LISTS },
+    write(['LPUSH', KEY, VALUE], integer(1, Number.MAX_SAFE_INTEGER)),
+    write(['RPOP', KEY], VALUE),
+  ),
 };
 
 export const WORKLOAD_CHOICES: Choices = { loads: Object.keys(WORKLOADS), databases: ['0', '16'], depths: ['1', '16'] };

@@ -1,14 +1,10 @@
 import { chosen } from '../choices.js';
-import { attempt, type Context, profileFolder, skip } from '../context.js';
-import { startPipelines } from '../generators/generator-handle.js';
+import { attempt, type Context, OTHER, type Part } from '../context.js';
 import type { RunResult } from '../generators/jobs.js';
-import { withMemdb } from '../peers/memdb.js';
-import { startReplicatedValkey, VALKEY_INSTALL, valkeyVersion } from '../peers/redis.js';
-import { spread } from '../statistics.js';
-import { CLIENTS, fillWith, pipelinesTo } from './pipelines.js';
-import type { Side } from './rounds.js';
-import { atLeast, type Rounds, rowOfRounds, type Targets } from './row.js';
-import { TARGETS } from './targets.js';
+import { startReplicatedValkey, valkeyVersion } from '../peers/valkey.js';
+import { fillWith, onThreeNodes, pipelinesTo, pipelinesToValkey } from './pipelines.js';
+import { inRounds, type Side } from './rounds.js';
+import { atLeast, rowOfRounds } from './row.js';
 import { WORKLOAD_CHOICES, WORKLOADS, type Workload } from './workload-loads.js';
 
 const FIRST_SECONDS = 20;
@@ -32,11 +28,18 @@ interface Phases {
   readonly later: readonly RunResult[];
 }
 
+export const workloads: Part = {
+  about: 'what people use Redis for: three nodes beside an equally durable Valkey',
+  choices: WORKLOAD_CHOICES,
+  takesOther: true,
+  measure: workloadRows,
+};
+
 /**
  * What people use Redis for, on three nodes with default settings beside a Valkey that is as durable. The clusters run one after the
  * other and not in alternation: one that rested would do its background work in the time of the other.
  */
-export async function workloadRows(context: Context): Promise<void> {
+async function workloadRows(context: Context): Promise<void> {
   const { choices, warmSeconds = WARM_SECONDS } = context.options;
   const firstSeconds = Math.min(FIRST_SECONDS, warmSeconds);
   context.notes.push(
@@ -57,42 +60,36 @@ async function trialRows(common: Trial): Promise<void> {
   const first = `first ${common.firstSeconds} s`;
   context.progress(`${name}, depth ${depth}`);
   const valkey = valkeyVersion() === undefined ? undefined : await onValkey(common);
-  if (valkey === undefined) skip(context, 'valkey-server', VALKEY_INSTALL);
+  if (valkey === undefined) context.notes.push(`${name}, depth ${depth}: valkey-server is not on the PATH`);
   for (const database of chosen(choices, WORKLOAD_CHOICES, 'databases').map(Number)) {
     const trial = { ...common, database };
     const title = `${name}, database ${database}, depth ${depth}`;
     const ours = await onMemdb(trial, undefined);
-    const compare = (peer: string, theirs: Phases, targets: Targets): void => {
+    const compare = (peer: string, theirs: Phases, least?: number): void => {
       context.rows.push(
-        rowOfRounds(`${title}, ${first} / ${peer}`, peer, { memdb: ours.first, peer: theirs.first }, targets),
-        rowOfRounds(`${title}, later / ${peer}`, peer, withoutStalledPeer(ours.later, theirs.later), targets),
+        rowOfRounds(`${title}, ${first} / ${peer}`, peer, { memdb: ours.first, peer: theirs.first }),
+        rowOfRounds(
+          `${title}, later / ${peer}`,
+          peer,
+          { memdb: ours.later, peer: theirs.later },
+          least === undefined ? undefined : atLeast(least),
+        ),
       );
     };
     const firstBesideEach = { memdb: ours.later.map(() => ours.first[0]), peer: ours.later };
-    context.rows.push(rowOfRounds(`${title}, ${first} / later`, 'MemDB later', firstBesideEach, TARGETS.firstSeconds));
-    if (valkey !== undefined) compare('Valkey', valkey, { target: atLeast(workload.target ?? 1) });
+    context.rows.push(rowOfRounds(`${title}, ${first} / later`, 'MemDB later', firstBesideEach, atLeast(0.8)));
+    if (valkey !== undefined)
+      compare('Valkey', valkey, database === 0 ? (workload.target ?? 1) : workload.atomicTarget);
     if (otherCheckout !== undefined)
       await attempt(context, `${title}, on the other checkout`, async () =>
-        compare('other checkout', await onMemdb(trial, otherCheckout), {}),
+        compare(OTHER, await onMemdb(trial, otherCheckout)),
       );
   }
 }
 
-/** Leaves out the rounds in which the peer stayed below half of its median, since those would flatter MemDB. */
-function withoutStalledPeer(memdb: readonly RunResult[], peer: readonly RunResult[]): Rounds {
-  const rates = peer.map(({ operations, seconds }) => operations / seconds);
-  const isKept = (_run: RunResult, at: number): boolean => rates[at] >= spread(rates).median / 2;
-  return { memdb: memdb.filter(isKept), peer: peer.filter(isKept) };
-}
-
 async function onMemdb(trial: Trial, checkout: string | undefined): Promise<Phases> {
   const { context, name, database, depth } = trial;
-  const profileDirectory = profileFolder(
-    context,
-    `${name}-${database}-${depth}${checkout === undefined ? '' : '-other'}`,
-  );
-  const options = { durability: 'sync', nodes: 3, checkout, hasRedis: true, profileDirectory } as const;
-  return await withMemdb(context.children, options, async (memdb) =>
+  return await onThreeNodes(context, `${name}-${database}-${depth}`, checkout, async (memdb) =>
     phasesOf(trial, await pipelinesTo(context, memdb, database), false),
   );
 }
@@ -100,23 +97,19 @@ async function onMemdb(trial: Trial, checkout: string | undefined): Promise<Phas
 async function onValkey(trial: Trial): Promise<Phases> {
   const { children } = trial.context;
   const valkey = await startReplicatedValkey(children);
-  const generator = startPipelines(children, undefined);
-  await generator.connect(valkey.ports, CLIENTS);
-  const phases = await phasesOf(trial, { generator, pids: valkey.pids }, true);
+  const phases = await phasesOf(trial, await pipelinesToValkey(trial.context, valkey), true);
   await valkey.stop();
   return phases;
 }
 
 async function phasesOf(trial: Trial, side: Side, waitsForDisks: boolean): Promise<Phases> {
   const { workload: load, depth, firstSeconds, warmSeconds } = trial;
-  const { rounds, seconds } = trial.context.options;
   const run = (seconds: number): Promise<RunResult> =>
     side.generator.measure({ kind: 'load', load, depth, seconds, waitsForDisks, serverPids: side.pids });
   for (const command of load.fill?.commands ?? []) await fillWith(side, load.fill?.count ?? 0, command, FILL_DEPTH);
   const first = [await run(firstSeconds)];
   if (warmSeconds > firstSeconds) await run(warmSeconds - firstSeconds);
-  const later: RunResult[] = [];
-  for (let round = 0; round < rounds; round++) later.push(await run(seconds));
+  const later = await inRounds(trial.context, run);
   await side.generator.stop();
   return { first, later };
 }

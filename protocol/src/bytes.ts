@@ -5,7 +5,7 @@ const WORD_COPY_BYTES_MAX = 224;
 
 /**
  * Copies `source[start, start + length)` to `target` at `offset`; each view covers the same memory as its bytes.
- * The two ranges must not overlap. Hot path: `bench -- node` watches it.
+ * The two ranges must not overlap. Hot path: `bench -- speed` watches it.
  */
 export function copyBytes(
   target: Uint8Array,

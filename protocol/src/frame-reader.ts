@@ -40,7 +40,7 @@ export interface FrameReaderOptions {
  * of a chunk is kept, and later moved into the headroom that the transport leaves before the next chunk. If it does not
  * fit there, or needs more chunks, it is collected in a buffer that grows only as bytes arrive: a peer that announces
  * 8 MiB and sends 1 KiB holds 2 KiB. Large buffers are reused (`SpareBuffers`).
- * Hot path: `bench -- node` and `bench -- sizes` watch it.
+ * Hot path: `bench -- speed` and `bench -- client` watch it.
  */
 export class FrameReader {
   readonly #onFrame: FrameReaderOptions['onFrame'];

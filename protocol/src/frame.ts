@@ -11,7 +11,7 @@
  *    24 u32 epoch        topology epoch of the sender, 0 if it knows none
  *    28     body
  *
- * Accessors take a view and the offset of the frame and are hot: `bench -- node` watches them.
+ * Accessors take a view and the offset of the frame and are hot: `bench -- speed` watches them.
  */
 export const PROTOCOL_VERSION = 1;
 export const FRAME_HEADER_BYTES = 28;

@@ -20,7 +20,7 @@ import { expiryOption } from './request-expiry.js';
  *    30 u16 key bytes
  *    32     key, then for set a u64 with option 1 or 128, and the value
  *
- * Everything here is hot: `bench -- node` and `bench -- client` watch it.
+ * Everything here is hot: `bench -- speed` and `bench -- client` watch it.
  */
 export const KEY_OFFSET: number = FRAME_HEADER_BYTES + KEY_REQUEST_FIXED_BYTES;
 

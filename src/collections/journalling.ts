@@ -58,6 +58,11 @@ export class Journalling {
     return this.#checkpoint !== undefined;
   }
 
+  /** The steps of a successor's replay, which includes the journal of a checkpoint in progress. */
+  get successorSteps(): number {
+    return this.replaySteps + (this.isInCheckpoint ? this.#sealedSteps : 0);
+  }
+
   /** About the bytes of pages that a checkpoint would free. */
   get garbageBytes(): number {
     return this.#journalBytes + Math.max(0, this.#baseBytes - this.keys.bytes);

@@ -123,6 +123,10 @@ export class OpenCollections {
     return this.#slots.size;
   }
 
+  get journals(): Journalling[] {
+    return [...this.#slots.values()].flatMap(({ open }) => open?.journalling ?? []);
+  }
+
   /** Opens a key of the databases 0 to 15 that holds a string, or nothing. Hot path. */
   openString(entry: Entry): OpenCollection {
     return new OpenCollection(new OneKey(this.#options.pages, entry), undefined, this.#options);

@@ -261,7 +261,7 @@ export const SCAN_PAGE_BYTES: number = 16 * 1024;
 
 /**
  * Keys that all scans of a node may visit per timer tick, which is a millisecond. With verifying, merging and encoding
- * that is a quarter of a core; a million keys take 4 s or more. `npm run bench -- scan` measures the impact.
+ * that is a quarter of a core; a million keys take 4 s or more.
  */
 export const SCAN_KEYS_PER_TICK = 256;
 

@@ -4,6 +4,7 @@ import { factsOf } from '../collections/open.js';
 import { storedDatabaseRoot } from '../collections/stored-database.js';
 import { FORMAT_WHOLE_REDIS } from '../model/cluster-format.js';
 import { DATABASES, databaseKeyPrefix, PARTITIONED_DATABASES } from '../model/database-prefix.js';
+import type { Telemetry } from '../ports/telemetry.js';
 import type { Turn } from '../ports/turn.js';
 import type { Store } from '../storage/store.js';
 import type { ProposalCommandRunner } from './commands.js';
@@ -16,6 +17,7 @@ export interface CollectionMaintenanceOptions {
   readonly sets: ReplicaSets;
   readonly store: Store;
   readonly turn: Turn;
+  readonly telemetry: Telemetry;
   readonly commands: ProposalCommandRunner;
   readonly coordinator: SerialCoordinator;
   readonly serial: SerialMaintenance;
@@ -49,6 +51,15 @@ export class CollectionMaintenance {
       const key = databaseKeyPrefix(database);
       this.#rootKeys.push({ key, hash: keyHash(key, viewOf(key), 0, key.length, options.hashSeed) });
     }
+    const { collections } = options.commands;
+    options.telemetry.gauge('journal_replay_steps', 'The work of replaying the journals that this node writes.', () =>
+      collections.journals.reduce((sum, journal) => sum + journal.successorSteps, 0),
+    );
+    options.telemetry.gauge(
+      'checkpoints_running',
+      'Checkpoints that this node is writing.',
+      () => collections.journals.filter((journal) => journal.isInCheckpoint).length,
+    );
   }
 
   tick(nowMs: number): void {

@@ -2,17 +2,15 @@ import { once } from 'node:events';
 import { type AddressInfo, createServer } from 'node:net';
 import test, { type ExecutionContext } from 'ava';
 import { CommandTemplate, replyEnd } from '../../bench/generators/command-template.js';
-import { withFreshKeys } from '../../bench/generators/fresh-keys.js';
 import { Generator } from '../../bench/generators/generator.js';
 import type { LoadJob } from '../../bench/generators/jobs.js';
 import { keyText } from '../../bench/generators/key-space.js';
 import { FRESH, integer, KEY, NIL, OK, type Reply, read, repeat, value, write } from '../../bench/generators/load.js';
 import { MemdbOpening } from '../../bench/generators/memdb-opening.js';
 import { memdbSerialWire } from '../../bench/generators/memdb-serial-wire.js';
+import { memdbWire } from '../../bench/generators/memdb-wire.js';
 import { PipelineGenerator } from '../../bench/generators/pipeline-generator.js';
 import { redisPassword } from '../../bench/generators/redis-opening.js';
-import { CHURN_LOADS } from '../../bench/rows/churn-loads.js';
-import { SERIAL_LOADS } from '../../bench/rows/serial-loads.js';
 import { WORKLOADS } from '../../bench/rows/workload-loads.js';
 import { RealNode } from '../harness/support/real-node.js';
 import { TEST_KEYS } from '../harness/support/test-keys.js';
@@ -43,33 +41,20 @@ for (const [name, workload] of Object.entries(WORKLOADS)) {
   });
 }
 
-test('bench: a node gives the expected replies to the commands of the serial and churn benchmarks', async (t) => {
-  const run = await generatorAtNode(t);
-  const actions = [
-    ...Object.values(SERIAL_LOADS).flatMap(({ fill, known, fresh }) => [
-      [fill, known.before, known.command, known.before, known.command],
-      [fresh.before, fresh.command],
-    ]),
-    ...Object.values(CHURN_LOADS).map((load) => load.actions[0].commands),
-  ];
-  for (const [firstAction, action] of actions.entries()) {
-    const commands = action.filter((command) => command !== undefined);
-    t.is((await run(repeat(FRESH, ...commands), 1, { firstAction }))?.operations, commands.length);
-  }
-});
-
-test('bench: prebuilt create-if-absent requests succeed again only if their keys are renewed', async (t) => {
+test('bench: prebuilt compare-and-set requests succeed only on keys that hold their value', async (t) => {
   const node = await RealNode.start();
   t.teardown(() => node.stop());
-  const wire = memdbSerialWire(() => new MemdbOpening(CREDENTIALS));
-  const fillTwice = async (generator: Generator) => {
+  const [plain, serial] = [memdbWire, memdbSerialWire].map(
+    (wire) => new Generator(wire(() => new MemdbOpening(CREDENTIALS))),
+  );
+  for (const generator of [plain, serial]) {
     t.teardown(async () => void (await generator.run({ kind: 'disconnect' })));
     await generator.run({ kind: 'connect', ports: [node.node.address.port], connections: 2 });
-    const fill = { kind: 'fill', operation: 'create', first: 1000, count: 10, depth: 4 } as const;
-    for (const job of [fill, fill]) await generator.run(job);
-  };
-  await fillTwice(new Generator(withFreshKeys(wire)));
-  await t.throwsAsync(fillTwice(new Generator(wire)), { message: '10 of 10 values were not stored' });
+  }
+  await plain.run({ kind: 'fill', first: 0, count: 7, depth: 1 });
+  await t.throwsAsync(serial.run({ kind: 'fill', first: 0, count: 10, depth: 1 }), {
+    message: '3 of 10 values were not stored',
+  });
 });
 
 test('bench: an error reply fails the run, with a message that quotes the command and the reply', async (t) => {

@@ -62,7 +62,7 @@ export class SocketConnection implements Connection, ReceiveSink {
     if (this.#socket !== undefined && handler.onEnd !== undefined) this.#socket.allowHalfOpen = true;
   }
 
-  /** Passes received bytes to the handler. Hot path: runs once per read, and is measured by `bench -- node`. */
+  /** Passes received bytes to the handler. Hot path: runs once per read, and is measured by `bench -- speed`. */
   receive(bytes: Uint8Array, view: DataView, start: number, end: number): void {
     if (!this.#ended) this.#handler?.onData(bytes, view, start, end);
   }
@@ -73,7 +73,7 @@ export class SocketConnection implements Connection, ReceiveSink {
 
   /**
    * Sends `bytes[start, end)`; returns false if the socket still needs the buffer. Hot path: runs once per connection
-   * and event loop iteration, and is measured by `bench -- node`.
+   * and event loop iteration, and is measured by `bench -- speed`.
    */
   write(bytes: Uint8Array, start: number, end: number, onSent?: () => void): boolean {
     const socket = this.#socket;

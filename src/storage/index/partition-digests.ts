@@ -18,7 +18,7 @@ const LAMPORT_COUNTER_HIGH_WORD_MASK: number = 2 ** 21 - 1;
  * included.
  *
  * Hot path: `xorVersionIntoDigest` runs once for each version admitted and once for each it replaces, about 10 ns with
- * its memory; `bench/micro/version-table.ts` watches it.
+ * its memory.
  */
 export class PartitionDigests {
   /** All digests in one flat array: two 32-bit words for each hash bucket of each partition. */

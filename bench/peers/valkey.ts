@@ -3,48 +3,34 @@ import { type Child, type Children, freePort, SERVER_CORE, untilReady, versionOf
 import type { Peer } from './peer.js';
 import { redisAnswers, redisCommand } from './redis-command.js';
 
-export type RedisPersistence =
-  /** Memory only. */
-  | 'none'
-  /** Append-only file, fdatasync before each reply. */
-  | 'always'
-  /** Append-only file, synced once a second. */
-  | 'everysec';
+/** Memory only, or an append-only file with fdatasync before each reply. */
+type Persistence = 'none' | 'always';
 
-export const REDIS_INSTALL = 'apt-get install redis-server';
-export const VALKEY_INSTALL = 'conda install -c conda-forge valkey-server, and put it on the PATH';
-
-/** Valkey takes the options of Redis, and answers as it does. */
-type Program = 'redis-server' | 'valkey-server';
-
-/** "Redis server v=7.0.15 …" shortened to the version, or undefined when Redis is not installed. */
-export function redisVersion(): string | undefined {
-  return versionOfProgram('redis-server');
+export interface ValkeyPeer extends Peer {
+  readonly directory: string;
+  /** Starts the stopped server again; does not wait. */
+  launch(): Child;
 }
 
+/** Undefined when Valkey is not installed. */
 export function valkeyVersion(): string | undefined {
-  return versionOfProgram('valkey-server');
+  return versionOf('valkey-server', ['--version'])?.replace(/.*v=(\S+).*/, '$1');
 }
 
-function versionOfProgram(program: Program): string | undefined {
-  const line = versionOf(program, ['--version']);
-  return line === undefined ? undefined : (/v=(\S+)/.exec(line)?.[1] ?? line);
+export function requireValkey(): void {
+  if (valkeyVersion() === undefined)
+    throw new Error('valkey-server is not on the PATH: conda install -c conda-forge valkey-server');
 }
 
-/** A Redis server on loopback with a directory of its own. */
-export async function startRedis(children: Children, persistence: RedisPersistence): Promise<Peer> {
-  return await start(children, persistence, 'redis-server');
-}
-
-export async function startValkey(children: Children, persistence: RedisPersistence): Promise<Peer> {
-  return await start(children, persistence, 'valkey-server');
-}
-
-async function start(children: Children, persistence: RedisPersistence, program: Program): Promise<Peer> {
-  const port = await freePort();
-  const child = launchRedis(children, persistence, children.makeDirectory(program), port, program);
+/** One server on loopback with a directory of its own, pinned to the servers' core. */
+export async function startValkey(children: Children, persistence: Persistence): Promise<ValkeyPeer> {
+  requireValkey();
+  const [port, directory] = [await freePort(), children.makeDirectory('valkey-server')];
+  const launch = (): Child =>
+    children.start('valkey-server', 'valkey-server', argumentsFor(persistence, directory, port), { core: SERVER_CORE });
+  const child = launch();
   await untilReady(child, () => redisAnswers(port));
-  return { ports: [port], pids: [child.pid], stop: () => children.stop(child) };
+  return { ports: [port], pids: [child.pid], directory, launch, stop: () => children.stop(child) };
 }
 
 /**
@@ -52,6 +38,7 @@ async function start(children: Children, persistence: RedisPersistence, program:
  * MemDB's three nodes do. Stopping it removes its files.
  */
 export async function startReplicatedValkey(children: Children): Promise<Peer> {
+  requireValkey();
   const ports: number[] = [];
   const directories: string[] = [];
   const servers: Child[] = [];
@@ -76,18 +63,7 @@ async function bothReplicasSync(port: number): Promise<boolean> {
   return (await redisCommand(port, 'SET ready 1\r\nWAITAOF 1 2 200\r\n', isWhole)).endsWith(':1\r\n:2\r\n');
 }
 
-/** Starts the process only; the restart row does its own waiting. */
-export function launchRedis(
-  children: Children,
-  persistence: RedisPersistence,
-  directory: string,
-  port: number,
-  program: Program = 'redis-server',
-): Child {
-  return children.start(program, program, argumentsFor(persistence, directory, port), { core: SERVER_CORE });
-}
-
-function argumentsFor(persistence: RedisPersistence, directory: string, port: number): string[] {
+function argumentsFor(persistence: Persistence, directory: string, port: number): string[] {
   const appendOnly =
     persistence === 'none'
       ? ['--appendonly', 'no']
@@ -96,8 +72,8 @@ function argumentsFor(persistence: RedisPersistence, directory: string, port: nu
   return ['--bind', '127.0.0.1', '--port', String(port), '--save', '', '--dir', directory, ...appendOnly];
 }
 
-/** `used_memory` of INFO: what Redis has allocated for its data, in bytes. */
-export async function redisUsedMemory(port: number): Promise<number> {
+/** `used_memory` of INFO: what Valkey has allocated for its data, in bytes. */
+export async function valkeyUsedMemory(port: number): Promise<number> {
   const info = await redisCommand(port, 'INFO memory\r\n', (reply) => reply.includes('used_memory_dataset:'));
   return Number(/used_memory:(\d+)/.exec(info)?.[1] ?? Number.NaN);
 }

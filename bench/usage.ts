@@ -1,11 +1,33 @@
-import { readdirSync, readFileSync } from 'node:fs';
+import { readdirSync, readFileSync, statSync } from 'node:fs';
+import { join } from 'node:path';
+
+export interface CpuTimes {
+  readonly serverCpuNs: number;
+  /** Of the server that used most. On machines of their own, that one would set the rate. */
+  readonly busiestCpuNs: number;
+  readonly generatorCpuNs: number;
+}
+
+/** Returns a function that tells what the servers and this process have used since this call. */
+export function startCpuMeter(serverPids: readonly number[]): () => CpuTimes {
+  const pids = [process.pid, ...serverPids];
+  const before = pids.map((pid) => cpuNanoseconds([pid]));
+  return () => {
+    const [generatorCpuNs, ...servers] = pids.map((pid, at) => cpuNanoseconds([pid]) - before[at]);
+    return {
+      serverCpuNs: servers.reduce((sum, ns) => sum + ns, 0),
+      busiestCpuNs: Math.max(0, ...servers),
+      generatorCpuNs,
+    };
+  };
+}
 
 /**
  * CPU nanoseconds that all threads of the processes have used, from `/proc/<pid>/task/<tid>/schedstat` (first field:
  * time on a CPU). Clock ticks of `stat` are 10 ms, too coarse for rounds of a second. Threads that have ended are not
  * counted, and a system without `/proc` answers not-a-number.
  */
-export function cpuNanoseconds(pids: readonly number[]): number {
+function cpuNanoseconds(pids: readonly number[]): number {
   let sum = 0;
   for (const pid of pids) {
     try {
@@ -43,4 +65,11 @@ export function residentBytes(pid: number): number {
   } catch {
     return Number.NaN;
   }
+}
+
+/** The blocks of all files, as `du` counts them. A file may be gone by the time it is looked at. */
+export function diskBytes(directory: string): number {
+  return readdirSync(directory, { recursive: true, encoding: 'utf8' })
+    .map((name) => statSync(join(directory, name), { throwIfNoEntry: false })?.blocks ?? 0)
+    .reduce((sum, blocks) => sum + blocks * 512, 0);
 }
