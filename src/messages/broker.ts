@@ -47,6 +47,8 @@ export interface SubscriberSession extends ReplyTarget {
   readonly identity: string | undefined;
 }
 
+type PeerTopicWatcher = (peer: SubscriberSession, topic: string, isListening: boolean) => void;
+
 interface SubscribingPeer {
   readonly session: SubscriberSession;
   readonly interests: Interests;
@@ -101,6 +103,9 @@ export class Broker {
   #hasLeft: (() => boolean) | undefined;
   /** The topics whose local subscriber counts have changed since the last update that was sent to the peers. */
   readonly #changedTopics: Set<string> = new Set();
+  /** Whether the peers get an update in this turn, be it empty. */
+  #isUpdateDue = false;
+  readonly #watchers: PeerTopicWatcher[] = [];
   #gapMs: number = Number.NEGATIVE_INFINITY;
   #lastUpdateNumber = 0;
   #waiting: { readonly change: number; readonly done: () => void }[] = [];
@@ -156,13 +161,37 @@ export class Broker {
   #setLocalSubscriberCount(topic: string, count: number): void {
     this.#own.set(topic, count);
     this.#changedTopics.add(topic);
+    this.#isUpdateDue = true;
     this.#options.turn.wake();
   }
 
   /** Calls `done` once all connected peers have acknowledged this node's current subscriptions; never synchronously. */
   whenKnown(done: () => void): void {
-    this.#waiting.push({ change: this.#lastUpdateNumber + Number(this.#changedTopics.size !== 0), done });
+    this.#waiting.push({ change: this.#lastUpdateNumber + Number(this.#isUpdateDue), done });
     this.#options.turn.wake();
+  }
+
+  /** Like `whenKnown`, and all that the connected peers have sent to this node's listeners by now has arrived. */
+  whenCaughtUp(done: () => void): void {
+    this.#isUpdateDue = true;
+    this.whenKnown(done);
+  }
+
+  /** Reports what the peers listen to, and then each change. The end of a peer's connection is not reported. */
+  watchPeerTopics(watcher: PeerTopicWatcher): void {
+    this.#watchers.push(watcher);
+    for (const { session, interests } of this.#subscribers.values())
+      for (const topic of interests.counts.keys()) watcher(session, topic, true);
+  }
+
+  listenersOf(topic: string): Iterable<Listener> {
+    return this.#listeners.get(topic) ?? [];
+  }
+
+  hasListenerAtPeer(topic: string): boolean {
+    for (const { session, interests } of this.#subscribers.values())
+      if (!session.closed && interests.counts.has(topic)) return true;
+    return false;
   }
 
   /** The number of subscribers to a topic in the whole cluster. */
@@ -259,7 +288,9 @@ export class Broker {
     if (subscriber !== undefined && subscriber.session.id > session.id) return;
     if (subscriber?.session !== session) subscriber = { session, interests: new Interests(), state: 'announcing' };
     this.#subscribers.set(session.identity, subscriber);
-    subscriber.interests.decode(bytes, view, start, end);
+    subscriber.interests.decode(bytes, view, start, end, (topic, count) => {
+      for (const watcher of this.#watchers) watcher(session, topic, count !== 0);
+    });
     if (correlation === 0) {
       // Only the last frame of an update has a sequence number. An empty frame without one acknowledges the end.
       if (start === end && this.#end !== undefined) subscriber.state = 'ended';
@@ -379,7 +410,8 @@ export class Broker {
   flush(): void {
     this.gate.openIfReady();
     if (this.#hasLeft?.() === true) this.end(true);
-    if (this.#changedTopics.size !== 0) {
+    if (this.#isUpdateDue) {
+      this.#isUpdateDue = false;
       this.#lastUpdateNumber++;
       const bodies = this.#publishers.size === 0 ? [] : this.#own.encode(this.#changedTopics);
       this.#changedTopics.clear();

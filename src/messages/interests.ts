@@ -13,6 +13,8 @@ export const TopicKind = {
    * set.
    */
   ready: 'r',
+  /** A blocked client's place in the lines of its keys. Nothing is sent to it. */
+  waiter: 'w',
 } as const;
 export type TopicKind = (typeof TopicKind)[keyof typeof TopicKind];
 
@@ -62,11 +64,19 @@ export class Interests {
    * Applies the subscriber counts in the body of a peer's `interest` request. Throws `ProtocolError` if it is
    * malformed.
    */
-  decode(bytes: Uint8Array, view: DataView, start: number, end: number): void {
+  decode(
+    bytes: Uint8Array,
+    view: DataView,
+    start: number,
+    end: number,
+    onTopic?: (topic: string, count: number) => void,
+  ): void {
     const body = new BodyReader('interests', bytes, view, start, end);
     while (body.at < end) {
       const count = body.u32('listeners');
-      this.set(byteText(body.brief(body.u32('length'), 'topic')), count);
+      const topic = byteText(body.brief(body.u32('length'), 'topic'));
+      this.set(topic, count);
+      onTopic?.(topic, count);
     }
   }
 }

@@ -133,6 +133,27 @@ test.serial('a client that closes its side while it waits is disconnected withou
   }
 });
 
+test.serial(
+  'CLIENT UNBLOCK ends a wait at another node with nil or an error, and the connection goes on',
+  async (t) => {
+    const [other, waiter] = await connectionsAt(t, nodes);
+    const id = await waiter.ask('CLIENT ID');
+    for (const [line, reason, wanted] of [
+      ['BLPOP idle 0', '', null],
+      ['XREAD BLOCK 0 STREAMS idle $', ' timeout', null],
+      ['BZPOPMIN idle 0', ' ERROR', '-UNBLOCKED client unblocked via CLIENT UNBLOCK'],
+    ] as const) {
+      const replies = waiter.pipeline(line, 'PING');
+      await untilBlocked(t, nodes[1], 1);
+      t.is(await other.ask(`CLIENT UNBLOCK ${id}${reason}`), 1);
+      t.deepEqual(await replies, [wanted, '+PONG']);
+    }
+    t.is(await other.ask(`CLIENT UNBLOCK ${id}`), 0);
+    t.regex(`${await other.ask(`CLIENT UNBLOCK ${id} NOW`)}`, /TIMEOUT or ERROR/);
+    t.regex(`${await other.ask('CLIENT UNBLOCK it')}`, /not an integer/);
+  },
+);
+
 test.serial('a node that stops ends its waits, and the waiters of the others go on', async (t) => {
   const keys = Array.from({ length: 12 }, (_, at) => `last${at}`);
   const waiters = [];

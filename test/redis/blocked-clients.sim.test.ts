@@ -1,4 +1,5 @@
 import test from 'ava';
+import { simulateTurns } from '../harness/simulator/run/simulate-turns.js';
 import { simulateWakeUps } from '../harness/simulator/run/simulate-wake-ups.js';
 import { RedisStage } from '../harness/simulator/world/redis-stage.js';
 
@@ -16,4 +17,8 @@ test('a waiter is woken when a list replaces a collection of another type in one
 
 test('a slow or lost link, or a crash, leaves no waiter asleep and no subscriber unaware of a lost message', async (t) => {
   t.deepEqual((await simulateWakeUps({ seed: 1 })).broken, []);
+});
+
+test('waiters take turns across nodes, one that hung up takes nothing, and empty keys cost no rounds', async (t) => {
+  t.deepEqual((await simulateTurns({ seed: 1 })).broken, []);
 });

@@ -59,6 +59,17 @@ export interface Found {
   };
 }
 
+/** An attempt has stopped at a key that has elements, but too few for it and the earlier waiters. */
+interface Reserved {
+  readonly reservedKey: string;
+}
+
+/** The keys of one attempt, and for each the number of clients that have waited longer for it. */
+export interface KeysToTry {
+  readonly keys: Arguments;
+  readonly ahead: readonly number[];
+}
+
 /** A command that tries its keys until one has something for it (docs/design/collections.md#blocking-commands). */
 export interface Wait {
   readonly keys: Arguments;
@@ -67,21 +78,29 @@ export interface Wait {
   /** Milliseconds, or 0 for ever; undefined if it tries each key once. */
   readonly timeoutMs: number | undefined;
   /** Tries some of the keys. `isWoken`: it has waited already. Resolves with undefined if they have nothing. */
-  attempt(keys: Arguments, door: Door, isWoken: boolean): Promise<Found | undefined>;
+  attempt(
+    keys: Arguments,
+    door: Door,
+    isWoken: boolean,
+    ahead: KeysToTry['ahead'],
+  ): Promise<Found | Reserved | undefined>;
 }
 
 /** A client that waits for elements of some keys. */
 export interface Waiter {
   readonly isClientGone: boolean;
+  /** Finds out which keys need no attempt. Undefined if there are too few for that. */
+  survey(database: Database): Promise<void> | undefined;
   /**
    * The keys that may have elements: at first all. They come in groups for one attempt each. The caller asks for the next
-   * group only if the last was empty.
+   * group only if the last was empty or reserved.
    */
-  keysToTry(): Iterable<Arguments>;
+  keysToTry(): Iterable<KeysToTry>;
   /** Resolves with true when there are keys to try, and with false at the timeout. Rejects with a RedisError. */
   woken(): Promise<boolean>;
   /** Reports that a key of the last group had elements, and how many are left for other clients. */
   onPopped(key: string, left: number): void;
+  onReserved(key: string): void;
   end(): void;
 }
 

@@ -19,6 +19,7 @@ const SUBCOMMANDS: Readonly<Record<Container, Readonly<Record<string, Subcommand
     SETINFO: [4, 'LIB-NAME|LIB-VER <text>', 'Notes which library this connection uses.'],
     INFO: [2, '', 'Describes this connection.'],
     LIST: [-2, '[TYPE <type> | ID <id> ...]', 'Describes the Redis connections, one in each line.'],
+    UNBLOCK: [-3, '<id> [TIMEOUT|ERROR]', 'Ends the blocking command of a connection that uses the same client key.'],
     KILL: [
       -3,
       '<address> | [ID <id>] [ADDR <address>] [TYPE <type>] [USER <key id>] [MAXAGE <seconds>] [SKIPME yes|no]',

@@ -1,19 +1,15 @@
 import { CollectionType } from '@memdb/protocol';
-import type { Arguments } from '../commands/arguments.js';
-import type { Door, Found, Wait } from '../commands/door.js';
+import type { Door, Found, Wait, Waiter } from '../commands/door.js';
 import { NULL_ARRAY, type Reply } from '../commands/reply.js';
 
 /** The loop of all blocking commands: try, wait, try again (docs/design/collections.md#blocking-commands). */
 export async function tryOrWait(wait: Wait, door: Door): Promise<Reply> {
-  if (wait.timeoutMs === undefined) {
-    const groups = wait.type === CollectionType.stream ? [wait.keys] : wait.keys.map((key) => [key]);
-    return (await findFirst(wait, groups, door, false))?.reply ?? NULL_ARRAY;
-  }
+  if (wait.timeoutMs === undefined) return tryOnce(wait, door);
   const waiter = door.block(wait);
   try {
     // An attempt that is in flight at the timeout is awaited, or its element would be lost.
     for (let isWoken = false; !isWoken || (await waiter.woken()); isWoken = true) {
-      const found = await findFirst(wait, waiter.keysToTry(), door, isWoken);
+      const found = await findFirst(wait, waiter, door, isWoken);
       if (found === undefined) continue;
       const { reply, taken } = found;
       if (taken !== undefined) waiter.onPopped(taken.key, taken.left);
@@ -27,15 +23,22 @@ export async function tryOrWait(wait: Wait, door: Door): Promise<Reply> {
   }
 }
 
-async function findFirst(
-  wait: Wait,
-  groups: Iterable<Arguments>,
-  door: Door,
-  isWoken: boolean,
-): Promise<Found | undefined> {
-  for (const keys of groups) {
-    const found = await wait.attempt(keys, door, isWoken);
-    if (found !== undefined) return found;
+async function tryOnce(wait: Wait, door: Door): Promise<Reply> {
+  for (const keys of wait.type === CollectionType.stream ? [wait.keys] : wait.keys.map((key) => [key])) {
+    const found = await wait.attempt(keys, door, false, []);
+    if (found !== undefined && 'reply' in found) return found.reply;
+  }
+  return NULL_ARRAY;
+}
+
+async function findFirst(wait: Wait, waiter: Waiter, door: Door, isWoken: boolean): Promise<Found | undefined> {
+  const survey = waiter.survey(door.database);
+  if (survey !== undefined) await survey;
+  for (const { keys, ahead } of waiter.keysToTry()) {
+    const found = await wait.attempt(keys, door, isWoken, ahead);
+    if (found === undefined) continue;
+    if ('reply' in found) return found;
+    waiter.onReserved(found.reservedKey);
   }
   return undefined;
 }

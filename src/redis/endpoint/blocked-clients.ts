@@ -1,15 +1,21 @@
 import { byteText, CollectionType } from '@memdb/protocol';
-import type { Broker, Listener } from '../../messages/broker.js';
+import type { Broker } from '../../messages/broker.js';
 import { TopicKind } from '../../messages/interests.js';
+import { FORMAT_WHOLE_REDIS } from '../../model/cluster-format.js';
 import { databaseKeyPrefix, isAtomicDatabase } from '../../model/database-prefix.js';
 import type { Timer, Timers } from '../../ports/timers.js';
-import type { Arguments } from '../commands/arguments.js';
-import type { Wait, Waiter } from '../commands/door.js';
-import { RedisError } from '../commands/reply.js';
+import type { Turn } from '../../ports/turn.js';
+import type { Operations } from '../../server/operations.js';
+import type { Wait } from '../commands/door.js';
+import { BlockedClient, type BlockedClientOptions } from './blocked-client.js';
+import { lineOf, PeerWaiters } from './peer-waiters.js';
+import { WaitedKey, type WaitedKeyContext } from './waited-key.js';
 
 export interface BlockedClientsOptions {
   readonly broker: Broker;
   readonly timers: Timers;
+  readonly turn: Turn;
+  readonly operations: Operations;
   /** Whether this node has a link to every other, so that it would hear of each push. */
   readonly isFullyLinked: () => boolean;
 }
@@ -18,149 +24,67 @@ export interface BlockedClientsOptions {
 const SWEEP_MS = 5000;
 /** A longer timeout is none. Timers cannot count further. */
 const TIMEOUT_MS_MAX: number = 2 ** 31 - 1;
-
-/** A wait has ended because its connection is about to close. */
-export class UnblockedError extends RedisError {
-  constructor() {
-    super('UNBLOCKED the connection is closing');
-  }
-}
-
-/** The clients of this node that wait for one key to hold one type, the oldest first. */
-class WaitedKey implements Listener {
-  /** Its own topic. In an atomic database also that of the root key, which a new proposer notifies. */
-  readonly topics: readonly string[];
-  readonly clients: Set<BlockedClient> = new Set();
-  wasUsed = true;
-  /** Whether clients take what they find. Otherwise each waits for something else, and all are woken. */
-  readonly #isConsumed: boolean;
-
-  constructor(topics: readonly string[], type: number) {
-    this.topics = topics;
-    this.#isConsumed = type !== CollectionType.stream;
-  }
-
-  /** The key may have got elements. */
-  onMessage(): void {
-    this.wake(this.#isConsumed ? 1 : this.clients.size);
-  }
-
-  onGap(): void {
-    this.onMessage();
-  }
-
-  /** Has up to `count` more clients try the key. */
-  wake(count: number): void {
-    let left = count;
-    for (const client of this.clients) {
-      if (left === 0) return;
-      if (client.wake(this)) left--;
-    }
-  }
-}
-
-/**
- * One blocking command. Invariant: a client that was woken for a key either finds it empty, or hands the wake-up on.
- */
-export class BlockedClient implements Waiter {
-  isClientGone = false;
-  readonly #keys: ReadonlyMap<WaitedKey, string>;
-  readonly #onEnd: () => void;
-  readonly #triesAllAtOnce: boolean;
-  /** The keys that may have elements, and those whose pop is in flight. */
-  readonly #woken: Set<WaitedKey>;
-  #tried: readonly WaitedKey[] = [];
-  #resume: (() => void) | undefined;
-  #ending: 'timeout' | 'unblocked' | undefined;
-
-  constructor(keys: ReadonlyMap<WaitedKey, string>, triesAllAtOnce: boolean, onEnd: () => void) {
-    this.#triesAllAtOnce = triesAllAtOnce;
-    this.#keys = keys;
-    this.#onEnd = onEnd;
-    this.#woken = new Set(keys.keys());
-    for (const key of keys.keys()) key.clients.add(this);
-  }
-
-  *keysToTry(): Generator<Arguments> {
-    const all = [...this.#keys.keys()];
-    for (const group of this.#triesAllAtOnce ? [all] : all.map((key) => [key])) {
-      if (this.isClientGone) return;
-      this.#tried = group.filter((key) => this.#woken.delete(key));
-      if (this.#tried.length !== 0) yield group.map((key) => this.#keys.get(key) as string);
-      this.#tried = [];
-    }
-  }
-
-  async woken(): Promise<boolean> {
-    if (this.#woken.size === 0 && this.#ending === undefined) {
-      await new Promise<void>((resolve) => {
-        this.#resume = resolve;
-      });
-    }
-    if (this.#ending === 'unblocked') throw new UnblockedError();
-    return this.#ending === undefined;
-  }
-
-  onPopped(name: string, left: number): void {
-    const [key] = [...this.#keys].find(([, one]) => one === name) as [WaitedKey, string];
-    for (const other of this.#tried) if (other !== key) this.#woken.add(other);
-    this.#tried = [];
-    key.clients.delete(this);
-    key.wake(left);
-  }
-
-  end(): void {
-    for (const key of this.#tried) this.#woken.add(key);
-    for (const key of this.#keys.keys()) key.clients.delete(this);
-    for (const key of this.#woken) key.wake(1);
-    this.#onEnd();
-  }
-
-  /** Returns false if the client will try this key anyway. */
-  wake(key: WaitedKey): boolean {
-    if (this.#woken.has(key)) return false;
-    this.#woken.add(key);
-    this.#resume?.();
-    return true;
-  }
-
-  /** Ends the wait, but not a pop in flight. */
-  stop(ending: 'timeout' | 'unblocked'): void {
-    this.#ending ??= ending;
-    this.#resume?.();
-  }
-}
+/** A pop on more keys passes over those that are known to be empty. */
+const ALWAYS_TRIED_KEYS_MAX = 4;
+/** How long a key counts as empty without a notification: with all links, and without one. */
+const [TRUSTED_MS, TRUSTED_WITHOUT_LINK_MS] = [60_000, 1000];
+/** How long such a pop waits for the notifications of a peer that has fallen silent. */
+const SILENT_PEER_MS = 500;
 
 /** The blocking pops of a node's connections (docs/design/collections.md#blocking-commands). */
 export class BlockedClients {
   readonly #options: BlockedClientsOptions;
+  readonly #context: WaitedKeyContext;
   /** By type and key. A key stays for a while after its last client, since a worker comes back at once. */
   readonly #keys: Map<string, WaitedKey> = new Map();
   readonly #clients: Set<BlockedClient> = new Set();
   #sweeper: Timer | undefined;
+  /** When the last pop began that has waited in vain for a peer's notifications. */
+  #silenceMs: number = Number.NEGATIVE_INFINITY;
 
   constructor(options: BlockedClientsOptions) {
+    const { broker, timers, turn } = options;
+    const [peers, reserved] = [new PeerWaiters(), new Map<number, WaitedKey>()];
     this.#options = options;
+    this.#context = { timers, turn, peers, reserved };
+    broker.watchPeerTopics((peer, topic, isListening) => {
+      if (topic.startsWith(TopicKind.waiter))
+        peers.update(peer, topic, isListening, (line) => reserved.get(line)?.onLineMoved());
+      else if (isListening && topic.startsWith(TopicKind.ready)) this.#announceWaitersOf(topic);
+    });
   }
 
   get count(): number {
     return this.#clients.size;
   }
 
-  block(database: number, { keys, type, timeoutMs = 0 }: Wait, onEnd: () => void): BlockedClient {
-    const { timers } = this.#options;
-    const waited = new Map(keys.map((key) => [this.#waitedKey(type, database, key), key]));
+  block(
+    database: number,
+    { keys, type, timeoutMs = 0 }: Wait,
+    { onAsleep, onEnd }: Pick<BlockedClientOptions, 'onAsleep' | 'onEnd'>,
+  ): BlockedClient {
+    const { timers, turn, broker, operations } = this.#options;
+    const prefix = byteText(databaseKeyPrefix(database));
+    const isAtomic = isAtomicDatabase(database);
+    const waited = new Map(keys.map((key) => [this.#waitedKey(type, prefix, key, isAtomic), key]));
     const expires = timeoutMs !== 0 && timeoutMs <= TIMEOUT_MS_MAX;
     const timer = expires ? timers.start(timeoutMs, () => client.stop('timeout')) : undefined;
-    const client: BlockedClient = new BlockedClient(
-      waited,
-      isAtomicDatabase(database) || type === CollectionType.stream,
-      () => {
+    const isStream = type === CollectionType.stream;
+    const client: BlockedClient = new BlockedClient({
+      keys: waited,
+      ticket: this.#context.peers.nextTicket(turn.wallMs),
+      broker,
+      tries: isAtomic || isStream ? 'all-at-once' : waited.size > ALWAYS_TRIED_KEYS_MAX ? 'unless-empty' : 'each',
+      takesTurns: !isStream && operations.format >= FORMAT_WHOLE_REDIS,
+      whenNotified: this.#whenNotified,
+      trustedSinceMs: this.#trustedSinceMs,
+      onAsleep,
+      onEnd: () => {
         if (timer !== undefined) timers.stop(timer);
         this.#clients.delete(client);
         onEnd();
       },
-    );
+    });
     this.#clients.add(client);
     this.#sweeper ??= timers.start(SWEEP_MS, this.#sweep);
     return client;
@@ -169,11 +93,35 @@ export class BlockedClients {
   /** Ends all waits, because the node is stopping. */
   stop(): void {
     if (this.#sweeper !== undefined) this.#options.timers.stop(this.#sweeper);
-    for (const client of this.#clients) client.stop('unblocked');
+    for (const client of this.#clients) client.stop('closing');
+    for (const key of this.#keys.values()) key.endTurnTimer();
   }
 
-  #waitedKey(type: number, database: number, name: string): WaitedKey {
-    const prefix = byteText(databaseKeyPrefix(database));
+  #announceWaitersOf(topic: string): void {
+    for (const key of this.#options.broker.listenersOf(topic))
+      if (key instanceof WaitedKey && key.topics[0] === topic) for (const client of key.clients) client.announce();
+  }
+
+  readonly #whenNotified = (): Promise<void> =>
+    new Promise((resolve) => {
+      const { broker, timers, turn } = this.#options;
+      const sinceMs = turn.nowMs;
+      const timer = timers.start(SILENT_PEER_MS, () => {
+        this.#silenceMs = sinceMs;
+        resolve();
+      });
+      broker.whenCaughtUp(() => {
+        timers.stop(timer);
+        resolve();
+      });
+    });
+
+  readonly #trustedSinceMs = (): number => {
+    const { turn, isFullyLinked } = this.#options;
+    return Math.max(this.#silenceMs, turn.nowMs - (isFullyLinked() ? TRUSTED_MS : TRUSTED_WITHOUT_LINK_MS));
+  };
+
+  #waitedKey(type: number, prefix: string, name: string, isAtomic: boolean): WaitedKey {
     const stored = prefix + name;
     const known = this.#keys.get(type + stored);
     if (known !== undefined) {
@@ -181,11 +129,9 @@ export class BlockedClients {
       return known;
     }
     const { broker } = this.#options;
-    const names = isAtomicDatabase(database) && name !== '' ? [stored, prefix] : [stored];
-    const key = new WaitedKey(
-      names.map((one) => TopicKind.ready + one),
-      type,
-    );
+    const names = isAtomic && name !== '' ? [stored, prefix] : [stored];
+    const topics = names.map((one) => TopicKind.ready + one);
+    const key = new WaitedKey(this.#context, topics, lineOf(type + stored), type);
     this.#keys.set(type + stored, key);
     for (const topic of key.topics) broker.listen(topic, key);
     // A push may come between the first pop and the moment when its proposer knows of this node's interest.

@@ -4,6 +4,7 @@ import { subcommandOf } from '../commands/subcommands.js';
 import type { AllEndpoints } from './all-endpoints.js';
 import { killClients } from './client-kill.js';
 import { clientLine, LIST_CLIENTS } from './client-list.js';
+import { UNBLOCK_CLIENT } from './client-unblock.js';
 import type { ConnectionState } from './connection-state.js';
 
 /** Runs CLIENT for an authenticated connection. Throws RedisError. */
@@ -20,6 +21,8 @@ export function runClientCommand(
       return endpoints.ask(LIST_CLIENTS, asker, given.slice(1)).then((lists) => lists.join(''));
     case 'KILL':
       return killClients(endpoints, asker, given.slice(1));
+    case 'UNBLOCK':
+      return endpoints.ask(UNBLOCK_CLIENT, asker, given.slice(1)).then((ended) => Number(ended.includes(true)));
     default:
       return state.run('client', given);
   }

@@ -30,4 +30,6 @@ export interface ClientInfo {
   readonly outputBytes: number;
   /** Closes the connection at once. */
   readonly close: (reason: string) => void;
+  /** Ends its blocking command. Returns whether it had one. */
+  readonly unblock: (ending: 'timeout' | 'error') => boolean;
 }

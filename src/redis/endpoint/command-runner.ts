@@ -15,7 +15,8 @@ import { CommandOrder, type Route } from '../dispatch/order.js';
 import { routeOf } from '../dispatch/route.js';
 import { TransactionQueue } from '../dispatch/transaction-queue.js';
 import type { AllEndpoints } from './all-endpoints.js';
-import type { BlockedClient, BlockedClients } from './blocked-clients.js';
+import type { BlockedClient, Ending } from './blocked-client.js';
+import type { BlockedClients } from './blocked-clients.js';
 import { runClientCommand } from './client-command.js';
 import type { ClientInfo } from './client-info.js';
 import type { ConnectionState } from './connection-state.js';
@@ -68,6 +69,7 @@ export class CommandRunner {
   #isClientGone = false;
   /** The name of the last recognized command. */
   lastCommand = 'NULL';
+  onAsleep: () => void = () => {};
 
   constructor(
     context: RunnerContext,
@@ -118,9 +120,14 @@ export class CommandRunner {
     };
   }
 
-  /** Ends a blocking pop, since the connection is about to close. */
-  unblock(): void {
-    this.#blocked?.stop('unblocked');
+  /** Whether a blocking command has found nothing, so that it may hold up later commands for any time. */
+  get isAsleep(): boolean {
+    return this.#blocked?.hasSlept === true;
+  }
+
+  /** Ends a blocking command. Returns whether there was one. */
+  unblock(ending: Ending = 'closing'): boolean {
+    return this.#blocked?.stop(ending) === true;
   }
 
   /** The client has closed its side, so nothing is popped for it or sent to it any more. */
@@ -249,8 +256,11 @@ export class CommandRunner {
   }
 
   readonly #block = (wait: Wait): BlockedClient => {
-    const blocked = this.#context.blocked.block(this.#state.database, wait, () => {
-      this.#blocked = undefined;
+    const blocked = this.#context.blocked.block(this.#state.database, wait, {
+      onAsleep: this.onAsleep,
+      onEnd: () => {
+        this.#blocked = undefined;
+      },
     });
     this.#blocked = blocked;
     if (this.#isClientGone) this.onClientGone();

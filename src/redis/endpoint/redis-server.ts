@@ -8,6 +8,7 @@ import { BlockedClients, type BlockedClientsOptions } from './blocked-clients.js
 import { type ConnectionNumbers, clusterWideId } from './client-ids.js';
 import { KILL_CLIENTS } from './client-kill.js';
 import { LIST_CLIENTS } from './client-list.js';
+import { UNBLOCK_CLIENT } from './client-unblock.js';
 import type { RunnerContext } from './command-runner.js';
 import { FrameLane } from './frame-lane.js';
 import { AUTH_TIMEOUT_MS, type ClientKey } from './password.js';
@@ -27,7 +28,13 @@ export interface RedisServerOptions
 }
 
 /** All that a command may ask the endpoints of the other nodes. */
-const QUESTIONS: readonly Question<unknown>[] = [LIST_CLIENTS, KILL_CLIENTS, LIST_SLOW_REQUESTS, RESET_SLOW_LOG];
+const QUESTIONS: readonly Question<unknown>[] = [
+  LIST_CLIENTS,
+  KILL_CLIENTS,
+  UNBLOCK_CLIENT,
+  LIST_SLOW_REQUESTS,
+  RESET_SLOW_LOG,
+];
 const AUTH_CHECK_INTERVAL_MS = 1000;
 /** The time that a new connection has to say READONLY, at a node that keeps only such connections. */
 const READONLY_GRACE_MS = 1000;

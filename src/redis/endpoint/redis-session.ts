@@ -10,7 +10,7 @@ import { type Pushes, RedisError, type Reply } from '../commands/reply.js';
 import { REPLY_BYTES_MAX } from '../commands/reply-size.js';
 import { writeReply } from '../commands/resp-writer.js';
 import { isReadOnlyCommand } from '../commands/table.js';
-import { UnblockedError } from './blocked-clients.js';
+import { UnblockedError } from './blocked-client.js';
 import type { ClientInfo } from './client-info.js';
 import { CommandRunner, HTTP_REQUEST_DETECTED, RETRY_LATER, type RunnerContext } from './command-runner.js';
 import { type ConnectionContext, ConnectionState } from './connection-state.js';
@@ -96,6 +96,7 @@ export class RedisSession implements ConnectionHandler, ReplyTarget, NumberedRep
     this.#lastInputMs = this.#acceptedMs;
     this.#state = new ConnectionState(context, id, connection.remote);
     this.#runner = new CommandRunner(context, this, this.#state, this.#order);
+    this.#runner.onAsleep = () => this.#pauseOrResumeReading();
     this.#inspected = new InspectedRedisSession(context.inspection, {
       session: this,
       state: this.#state,
@@ -146,6 +147,7 @@ export class RedisSession implements ConnectionHandler, ReplyTarget, NumberedRep
       inputBytes: this.#reader.bufferedBytes,
       outputBytes: this.#unsentReplyBytes,
       close: (reason) => this.close('info', reason),
+      unblock: (ending) => this.#runner.unblock(ending),
     };
   }
 
@@ -294,8 +296,11 @@ export class RedisSession implements ConnectionHandler, ReplyTarget, NumberedRep
   }
 
   #pauseOrResumeReading(): void {
-    const waitingMax = this.#isPaused && this.isAuthenticated ? PIPELINE_BYTES_MAX : INPUT_PAUSE_BYTES;
+    const { isAsleep } = this.#runner;
+    const waitingMax = isAsleep || (this.#isPaused && this.isAuthenticated) ? PIPELINE_BYTES_MAX : INPUT_PAUSE_BYTES;
     const receives = !(this.#isWaiting && this.#reader.bufferedBytes > waitingMax);
+    // Only reading shows that a waiter has hung up, and it must not take an element then.
+    if (isAsleep && !receives) this.close('warn', `over ${waitingMax / MiB} MiB wait behind a blocking command`);
     if (this.closed || receives === this.#isReceiving) return;
     this.#isReceiving = receives;
     if (receives) this.#connection.resume();

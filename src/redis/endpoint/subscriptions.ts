@@ -18,7 +18,7 @@ import {
 } from './keyspace-notifications.js';
 
 /** What a subscription's name is: a channel, a pattern of channels, or a sharded channel. */
-export type SubscriptionKind = Exclude<TopicKind, typeof TopicKind.ready>;
+export type SubscriptionKind = (typeof TopicKind)['channel' | 'pattern' | 'shard'];
 
 export interface SubscriptionsOptions extends NotificationRoute {
   readonly broker: Broker;

@@ -4,6 +4,7 @@ const INTAKE = 'dist/src/storage/index/serial-intake.js';
 const PAGES = 'dist/src/storage/index/pages.js';
 const PULLS = 'dist/src/serial/page-pulls.js';
 const APPLY = 'dist/src/serial/apply.js';
+const WAITED = 'dist/src/redis/endpoint/waited-key.js';
 const BLOCKED = 'dist/src/redis/endpoint/blocked-clients.js';
 const BROKER = 'dist/src/messages/broker.js';
 
@@ -122,8 +123,8 @@ const OF_WAITS_AND_MESSAGES: readonly Mutant[] = [
     name: 'wake-up-is-not-handed-on',
     why: 'A waiter that leaves elements behind wakes no other waiter of its node.',
     workload: 'wake-ups',
-    file: BLOCKED,
-    find: 'key.wake(left);',
+    file: WAITED,
+    find: 'this.wake(left);',
     replace: '',
   },
   {
@@ -138,16 +139,16 @@ const OF_WAITS_AND_MESSAGES: readonly Mutant[] = [
     name: 'wait-is-not-renewed',
     why: 'A waiter sleeps on although a wake-up may have been lost with a link.',
     workload: 'wake-ups',
-    file: BLOCKED,
-    find: 'onGap() { this.onMessage(); }',
-    replace: 'onGap() {}',
+    file: WAITED,
+    find: 'onGap() { this.onMessage();',
+    replace: 'onGap() {',
   },
   {
     name: 'timeout-drops-a-pop',
     why: 'A waiter whose timeout has passed gets nil, although its pop in flight took an element.',
-    file: BLOCKED,
-    find: 'this.#ending ??= ending;',
-    replace: "this.#ending ??= ending; this.isLate = ending === 'timeout';",
+    file: 'dist/src/redis/endpoint/blocked-client.js',
+    find: 'this.#ending = ending;',
+    replace: "this.#ending = ending; this.isLate = ending === 'timeout';",
     also: [
       {
         file: 'dist/src/redis/dispatch/blocking.js',

@@ -23,6 +23,7 @@ import { SENTINEL_MUTANTS } from './mutants-sentinel.js';
 import { SERIAL_MUTANTS } from './mutants-serial.js';
 import { SERVER_MUTANTS } from './mutants-servers.js';
 import { STORAGE_MUTANTS } from './mutants-storage.js';
+import { TURN_MUTANTS } from './mutants-turns.js';
 import { UPKEEP_MUTANTS } from './mutants-upkeep.js';
 import { WATCH_MUTANTS } from './mutants-watch.js';
 import { WRITE_MUTANTS } from './mutants-writes.js';
@@ -72,6 +73,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...REDIS_MUTANTS,
   ...SENTINEL_MUTANTS,
   ...COLLECTION_MUTANTS,
+  ...TURN_MUTANTS,
   ...MESSAGE_MUTANTS,
   ...FULL_DISK_MUTANTS,
   ...ATOMIC_MUTANTS,

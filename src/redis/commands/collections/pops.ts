@@ -31,7 +31,7 @@ interface Pop extends Attempt {
   readonly replyOf: (key: string, items: Words) => Reply;
 }
 
-/** The index of the key, the number of its elements that are left, and the items. Empty if no key had any. */
+/** The index of the key, the number of its elements that are left, and the items: none if they are reserved. Empty if no key had any. */
 type Popped = readonly [] | readonly [at: number, left: number, items: Words];
 
 const LIST_ENDS: readonly End[] = ['LEFT', 'RIGHT'];
@@ -54,11 +54,16 @@ function popFromTree(tree: Tree, { from, count }: Attempt): readonly [left: numb
 }
 
 /** Pops from the first key that has elements. A client that has waited goes on waiting while a key has another type. */
-function popFirst(keys: KeySpace, attempt: Attempt, isWoken: boolean): Popped {
+function popFirst(keys: KeySpace, attempt: Attempt, isWoken: boolean, ahead: readonly number[] = []): Popped {
   const { to } = attempt;
   const type = typeOf(attempt.from);
   for (const [at, name] of attempt.keys.entries()) {
     if (isWoken ? keys.typeOf(name) !== type : !keys.has(name)) continue;
+    if (ahead[at] > 0) {
+      const tree = keys.tree(name, type);
+      const size = type === CollectionType.list ? tree.count : new SortedSet(tree).count;
+      if (size < ahead[at] + attempt.count) return [at, size, []];
+    }
     return keys.edit(name, type, (tree): Popped => {
       const [left, items] = popFromTree(tree, attempt);
       if (to?.key === name) return [at, pushElements(tree, items, to.end === 'LEFT'), items];
@@ -73,17 +78,19 @@ function keysOfAttempt({ keys, to }: Attempt): Arguments {
   return to === undefined ? keys : [...keys, to.key];
 }
 
-/** `memdb.pop end count to isWoken key…`. Unless `to` is empty, it is an end of the last key. */
-const runAttempt: Command['run'] = (keys, [end, count, toEnd, isWoken, ...names]) => {
+/** `memdb.pop end count to isWoken[,ahead…] key…`. Unless `to` is empty, it is an end of the last key. */
+const runAttempt: Command['run'] = (keys, [end, count, toEnd, turn, ...names]) => {
+  const [isWoken, ...ahead] = turn.split(',', 1 + names.length).map(Number);
   const from = endOf(end, toEnd === '' ? [...LIST_ENDS, ...SORTED_SET_ENDS] : LIST_ENDS);
   const to = toEnd === '' ? undefined : { key: names.pop() as string, end: endOf(toEnd, LIST_ENDS) };
-  return popFirst(keys, { keys: names, from, count: parseCount(count), to }, isWoken === '1').flat();
+  return popFirst(keys, { keys: names, from, count: parseCount(count), to }, isWoken === 1, ahead).flat();
 };
 
 function waitOf(pop: Pop): Wait {
   const { from, count, to, timeoutMs } = pop;
-  const attempt: Wait['attempt'] = async (keys, { database }, isWoken) => {
-    const options = [from, `${Math.min(count, 2 ** 48)}`, to?.end ?? '', `${Number(isWoken)}`];
+  const attempt: Wait['attempt'] = async (keys, { database }, isWoken, ahead) => {
+    const turn = [Number(isWoken), ...(ahead.some(Boolean) ? ahead : [])].join();
+    const options = [from, `${Math.min(count, 2 ** 48)}`, to?.end ?? '', turn];
     const reply = await executeOne(
       database,
       keys[0],
@@ -91,7 +98,7 @@ function waitOf(pop: Pop): Wait {
       true,
     );
     const [at, left, ...bytes] = decodedReply(reply) as [number, number, ...Uint8Array[]];
-    if (bytes.length === 0) return undefined;
+    if (bytes.length === 0) return at === undefined ? undefined : { reservedKey: keys[at] };
     const [key, items] = [keys[at], bytes.map(byteText)];
     const start =
       typeOf(from) === CollectionType.list ? [from === 'LEFT' ? 'lpush' : 'rpush', key] : ['zadd', key, 'NX'];

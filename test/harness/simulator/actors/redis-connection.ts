@@ -83,6 +83,11 @@ export class RedisConnection {
     this.#connection.write(bytes, 0, bytes.length);
   }
 
+  /** Closes its own side, behind all that it has sent. */
+  end(): void {
+    this.#connection.end();
+  }
+
   close(): void {
     if (this.isClosed) return;
     this.isClosed = true;

@@ -60,6 +60,7 @@ import { simulateRights } from './simulate-rights.js';
 import { simulateSentinel } from './simulate-sentinel.js';
 import { simulateServers } from './simulate-servers.js';
 import { simulateStarts } from './simulate-starts.js';
+import { simulateTurns } from './simulate-turns.js';
 import { simulateWakeUps } from './simulate-wake-ups.js';
 import { type Setup, setupOf } from './topologies.js';
 import { busyShare, Workload } from './workload.js';
@@ -146,6 +147,7 @@ export const SCENARIOS: ReadonlyMap<string, Simulation> = new Map<string, Simula
   ['pipelines', simulatePipelines],
   ['memory', simulateMemory],
   ['inspection', simulateInspection],
+  ['turns', simulateTurns],
   ['wake-ups', simulateWakeUps],
   ['questions', simulateQuestions],
   ['restarts', simulateRestarts],

@@ -14,6 +14,8 @@ interface Jobs {
   asleep: number;
 }
 
+/** With all of them a pop passes over the keys that its node knows to be empty. */
+const EMPTY_KEYS = ['a', 'b', 'c', 'd', 'e'].map((name) => `redis:empty-${name}`);
 const DELAYS_MS = [0, 2, 20, 300, 1500];
 const TIMEOUTS_S = ['0', '0', '0', '0.005', '0.3'];
 /** Time for a waiter to pop after a read has decided a push of unknown outcome. */
@@ -49,7 +51,7 @@ export class BlockedPops extends Incidents {
     // Most waiters of a key share a node, where one hands its wake-up on to the next.
     const connection = await this.connect(random.chance(0.7) ? random.fork(jobs.key) : random);
     const timeout = random.pick(TIMEOUTS_S);
-    const keys = random.chance(0.2) ? [jobs.key, 'redis:empty'] : [jobs.key];
+    const keys = random.chance(0.3) ? [jobs.key, ...EMPTY_KEYS.slice(random.pick([0, 4]))] : [jobs.key];
     jobs.asleep++;
     const answer = await this.ask(connection, [jobs.isList ? 'BLPOP' : 'BZPOPMIN', ...keys, timeout]);
     jobs.asleep--;

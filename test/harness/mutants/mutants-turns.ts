@@ -1,0 +1,45 @@
+import type { Mutant } from './mutants.js';
+
+const CLIENT = 'dist/src/redis/endpoint/blocked-client.js';
+const CLIENTS = 'dist/src/redis/endpoint/blocked-clients.js';
+
+const OF_WAITERS: readonly Mutant[] = [
+  {
+    name: 'waiter-is-not-announced',
+    why: 'The waiters nearest to the proposer get every element.',
+    file: CLIENT,
+    find: 'broker.listen(this.#topic, DEAF);',
+    replace: '',
+  },
+  {
+    name: 'line-moves-unnoticed',
+    why: 'A waiter goes on leaving an element to one at another node that has been served.',
+    file: CLIENTS,
+    find: 'reserved.get(line)?.onLineMoved()',
+    replace: '{}',
+  },
+  {
+    name: 'hang-up-is-not-read',
+    why: 'A node stops reading behind a blocking pop, and pops for a client that has gone.',
+    file: 'dist/src/redis/endpoint/redis-session.js',
+    find: 'const { isAsleep } = this.#runner;',
+    replace: 'const isAsleep = false;',
+  },
+  {
+    name: 'empty-keys-are-tried',
+    why: 'Each pop on many keys takes a round for each of them.',
+    file: CLIENT,
+    find: "tries === 'unless-empty' && key.isEmpty",
+    replace: 'false',
+  },
+  {
+    name: 'pop-overtakes-a-notification',
+    why: 'A pop on many keys passes over one whose push is acknowledged.',
+    file: CLIENTS,
+    find: 'broker.whenCaughtUp(',
+    replace: 'broker.whenKnown(',
+  },
+];
+
+/** Planted bugs in the turns that clients at different nodes take. */
+export const TURN_MUTANTS: readonly Mutant[] = OF_WAITERS.map((mutant) => ({ ...mutant, workload: 'turns' }));
