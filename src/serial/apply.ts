@@ -43,6 +43,7 @@ export function applyOperation(draft: ProposalDraft, operation: SerialOperation,
   if (operation.proposed !== undefined && reuseProposedResult(draft, operation)) return true;
   if (operation.isWrite && (operation.sequence !== 0 || operation.isRepeated) && answerIfDuplicate(draft, operation))
     return true;
+  if (operation.isWrite && stamper.commands.claims.holdsBack(draft, operation)) return false;
   result.set('applied', head.stampCounter, head.stampNode);
   if (task === 'change') change(draft, operation, stamper);
   else if (task === 'read') draft.copyValueToResult(result);
@@ -71,6 +72,7 @@ function applyRedisCommands(draft: ProposalDraft, operation: SerialOperation, co
     result.kind === 'applied'
       ? stampAndRememberWrite(draft, operation, context)
       : rememberFailedRetry(draft, operation);
+  commands.claims.onStamped(draft);
   const { bytes, start, length } = result.value;
   if (index !== -1 && result.hasValue && length <= valueBytesMax)
     draft.remembered.setReply(index, latin1Of(bytes, start, start + length));

@@ -24,6 +24,7 @@ import { Span } from '../model/span.js';
 import type { Turn } from '../ports/turn.js';
 import { StorageError } from '../storage/log/storage-error.js';
 import type { Store } from '../storage/store.js';
+import { Claims, isClaimCommand } from './claims.js';
 import type { ProposalDraft } from './draft.js';
 import { LongRun } from './long-run.js';
 import type { SerialOperation } from './operation.js';
@@ -52,6 +53,7 @@ export class ProposalCommandRunner {
   readonly pages: PageReader;
   readonly names: PageNameGenerator;
   readonly writer: PageWriter;
+  readonly claims: Claims;
   readonly collections: OpenCollections;
   /** Whether eviction will make room for a write of `bytes`. Undefined on a node that evicts nothing. */
   canEvictFor: ((bytes: number) => boolean) | undefined;
@@ -67,6 +69,7 @@ export class ProposalCommandRunner {
   constructor(options: CommandRunnerOptions) {
     const { store, sets, turn, replayStepsMax } = options;
     this.#options = options;
+    this.claims = new Claims(store, turn);
     this.pages = new PageReader(store.pages);
     this.names = new PageNameGenerator(options.self, options.generation);
     const pageBytesMax = store.recordBytesMax - RECORD_HEADER_BYTES - PAGE_KEY_BYTES - 64;
@@ -120,6 +123,7 @@ export class ProposalCommandRunner {
    * `poll` of replicas whose disks are full.
    */
   apply(draft: ProposalDraft, operation: SerialOperation, attempt: 'round' | 'read' | 'poll'): Progress {
+    if (isClaimCommand(operation)) return this.claims.run(draft, operation, attempt);
     const { result, long, hash } = operation;
     const { executor } = this.#options;
     const isInRound = attempt === 'round';

@@ -12,6 +12,7 @@ import type { OutgoingStream } from '../replicas/outgoing-stream.js';
 import type { Store } from '../storage/store.js';
 import { applyOperation, deleteValueIfExpired } from './apply.js';
 import type { Ballots } from './ballots.js';
+import { putPassingFirst, tokenOf } from './claims.js';
 import type { ProposalCommandRunner } from './commands.js';
 import { ProposalDraft } from './draft.js';
 import type { OperationIdRetention } from './id-retention.js';
@@ -175,6 +176,7 @@ export class Proposer {
     head.isCompact = isCompact;
     this.#canAcceptLocally = canAcceptLocally;
     if (draft.endMs !== 0) deleteValueIfExpired(draft, options.turn.wallMs, options);
+    if (tokenOf(draft) !== 0) putPassingFirst(waiting);
     let ids = 0;
     while (batch.size < OPERATIONS_PER_PAXOS_ROUND_MAX && ids < OPERATION_IDS_PER_PAXOS_ROUND_MAX) {
       const operation = waiting.shift();
@@ -195,6 +197,7 @@ export class Proposer {
       draft.setStamp(options.lamport.next(0), options.self);
     }
     if (remembered.count !== 0) remembered.dropOldestIds(head, most, this.#retention.oldCounter, batch.size);
+    round.claimedCounter = tokenOf(draft) === 0 ? 0 : head.stampCounter;
     round.stampCounter = draft.isWritten ? head.stampCounter : 0;
     this.#finishProposal(
       round,

@@ -24,9 +24,9 @@ import type { SerialOperation } from './operation.js';
 const IDS_DROPPED_PER_OPERATION_MAX = 4;
 /**
  * Buffer size, in entries: the longest deduplication list, plus the ids that one Paxos round can add (one per
- * operation, and two for the versions on which the round builds).
+ * operation, two for the versions on which the round builds, and a claim).
  */
-const CAPACITY: number = SERIAL_OPERATIONS_MAX + OPERATION_IDS_PER_PAXOS_ROUND_MAX + 2;
+const CAPACITY: number = SERIAL_OPERATIONS_MAX + OPERATION_IDS_PER_PAXOS_ROUND_MAX + 3;
 
 /** A key with a string keeps this many bytes of replies, since each round writes them all again. */
 const REPLIES_OF_STRING_BYTES_MAX: number = 16 * 1024;
@@ -187,6 +187,25 @@ export class DeduplicationList {
    */
   addPlainWrite(counter: number, node: number): void {
     this.#appendEntry(counter, node, 0, SerialVerdict.applied, counter, node);
+  }
+
+  /** Records that a version is claimed, as an entry without sequence and node. */
+  addClaim(token: number, counter: number, node: number): void {
+    this.#appendEntry(0, 0, token, SerialVerdict.applied, counter, node);
+  }
+
+  /** The token of the claim on the newest version, or 0. Of the applied entries only an opening's base can follow it. */
+  claimOn(counter: number, node: number): number {
+    const view = this.#view;
+    for (let index = this.count - 1, left = 2; index >= 0 && left > 0; index--) {
+      if (!this.isAppliedAt(index)) continue;
+      const at = index * ENTRY_BYTES;
+      const isClaim = view.getInt32(at + SESSION_LOW_OFFSET, true) === 0 && readCounter(view, at) === 0;
+      if (isClaim && this.counterAt(index) === counter && this.nodeAt(index) === node)
+        return view.getInt32(at + SESSION_HIGH_OFFSET, true);
+      left--;
+    }
+    return 0;
   }
 
   /** Whether the list has an applied plain (non-Paxos) write that the given operation's coordinator made after it. */

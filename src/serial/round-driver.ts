@@ -30,6 +30,7 @@ import type { Trace, Traces } from '../replies/traces.js';
 import { ERROR_BY_STORE_ADMISSION_RESULT, unavailable } from '../replies/write-errors.js';
 import { isReplyError, type OnAnswer, type SerialAcceptor } from './acceptor.js';
 import { applyOperation } from './apply.js';
+import { passesClaim } from './claims.js';
 import type { Progress } from './commands.js';
 import {
   EXPIRY_CONFIRMATIONS,
@@ -55,6 +56,8 @@ const PHASE_TIMEOUT_ROUND_TRIPS = 4;
  * clock, and would otherwise be ahead again when the Prepare arrives.
  */
 const BALLOT_LEAD_ON_LONG_LINKS = 65_536;
+/** How often writes that wait for a claim look whether it has ended. */
+const CLAIM_POLL_MS = 10;
 const NO_STATES: ReplicaStates = [];
 
 export interface RoundOptions extends ProposerOptions, RestartCounts {
@@ -225,6 +228,7 @@ export class RoundDriver extends Round {
     if (!operation.isWrite) this.reads++;
     const trace = operation.target?.trace;
     if (trace !== undefined) this.#traces = [...(this.#traces ?? []), trace];
+    if (this.claimedCounter !== 0 && this.#phase === 'waiting' && passesClaim(operation)) this.#abortAttempt();
     if (this.#phase === 'idle') this.#scheduleAttemptOrGoIdle();
   }
 
@@ -356,6 +360,11 @@ export class RoundDriver extends Round {
   #scheduleAttemptOrGoIdle(): void {
     const context = this.#context;
     const { first } = this.waiting;
+    if (this.claimedCounter !== 0 && context.options.commands.claims.isRoundInVain(this)) {
+      this.#wait(CLAIM_POLL_MS);
+      return;
+    }
+    this.claimedCounter = 0;
     if (first?.long?.content !== undefined && !first.long.hasEnded) {
       this.#phase = 'running';
       context.longRunner.start(first, first.long, first.long.content, this.#onLongRunEnded);
@@ -674,6 +683,7 @@ export class RoundDriver extends Round {
   }
 
   #abortAttempt(): void {
+    this.claimedCounter = 0;
     this.#mustPrepare ||= this.#phase === 'preparing' || this.#phase === 'accepting';
     if (this.#phase === 'accepting') {
       const { self: node } = this.#context.options;

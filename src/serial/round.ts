@@ -16,6 +16,8 @@ export abstract class Round extends QuorumRequest {
   /** The Lamport counter of the last version that the current proposal writes; 0 if it writes none. */
   stampCounter = 0;
   isOpening = false;
+  /** The counter of the version that the last proposal has left claimed; otherwise 0. */
+  claimedCounter = 0;
   /** Whether a blocked client may be waiting for what the current proposal leaves in its key. */
   wakesWaiters = false;
   /** The keys of an atomic database for which the same holds; undefined if there are none. */

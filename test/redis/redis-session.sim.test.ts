@@ -105,6 +105,20 @@ test('WATCH of an absent key notices a set and a delete, even after the tombston
   t.is((await stage.call('n3', ['MULTI'], ['SET', 'key', 'new'], ['EXEC']))[2], `*1\r\n${OK}`);
 });
 
+test('WATCH in an atomic database notices writes, even after the database was emptied and purged', async (t) => {
+  const stage = new RedisStage({ nodes: 3 });
+  const { world, cluster } = stage;
+  await stage.call('n2', ['SELECT', '16'], ['SET', 'present', 'v']);
+  await stage.call('n1', ['SELECT', '16'], ['WATCH', 'absent']);
+  await stage.call('n3', ['SELECT', '16'], ['WATCH', 'present']);
+  await stage.call('n2', ['SET', 'absent', 'v'], ['DEL', 'absent', 'present']);
+  const isPurged = () => cluster.names.every((name) => cluster.node(name).store?.serial.keys === 0);
+  t.true(world.runUntil(isPurged, world.nowMs + 300_000));
+  await stage.call('n2', ['SET', 'present', 'v'], ['WATCH', 'absent']);
+  for (const node of ['n1', 'n3']) t.is((await stage.call(node, ['MULTI'], ['INCR', 'n'], ['EXEC']))[2], '*-1\r\n');
+  t.is((await stage.call('n2', ['MULTI'], ['INCR', 'n'], ['EXEC']))[2], '*1\r\n:1\r\n');
+});
+
 test('a script always sees the write of the previous script on its connection', async (t) => {
   const stage = new RedisStage({ nodes: 3 });
   for (let step = 0; step < 40; step++) {

@@ -57,6 +57,12 @@ const SEQUENCES: readonly (readonly [lines: string, last: unknown])[] = [
   ['WATCH absent, SET absent 9 XX, DEL absent, MULTI, SET absent 10, EXEC', ['OK']],
   // Scripts run in order with the other commands.
   ['MULTI, SET a 5, EVAL return{redis.call("incr",KEYS[1])} 1 a, GET a, EVAL return(7) 0, EXEC', ['OK', [6], '6', 7]],
+  ['DEL a, EVAL return(redis.call("incr",KEYS[1])+redis.call("incr",KEYS[2])) 2 a a', 3],
+  ['DEL a, MULTI, EVAL return(redis.call("incr",KEYS[2])) 2 a a, EXEC', [1]],
+  ['DEL a, MULTI, RPUSH a 1, EXEC now, LLEN a', 0],
+  ['DEL a, WATCH a, MULTI, NOSUCH, EXEC, RPUSH a 1, MULTI, LPOP a, EXEC', ['1']],
+  ['SELECT 16, MULTI, RPUSH a 1, EXEC now, LLEN a', 0],
+  ['SELECT 16, SET b 1, WATCH a, FLUSHALL, MULTI, EXISTS b, EXEC', [0]],
   ['WATCH a, SET a 1, MULTI, EVAL return(redis.call("incr",KEYS[1])) 1 a, EXEC, GET a', '1'],
 ];
 

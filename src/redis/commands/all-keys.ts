@@ -1,7 +1,7 @@
-import { textBytes } from '@memdb/protocol';
+import { byteText, textBytes } from '@memdb/protocol';
 import type { AtomicDatabase } from '../../collections/atomic-database.js';
 import { STRING_TYPE } from '../../collections/entry.js';
-import { isAtomicDatabase } from '../../model/database-prefix.js';
+import { databaseKeyPrefix, isAtomicDatabase } from '../../model/database-prefix.js';
 import { type Arguments, numberOf, OptionReader, optionOf, syntaxError } from './arguments.js';
 import { ReplyList } from './collections/reply-list.js';
 import { type Command, command, type RowOptions } from './command.js';
@@ -11,7 +11,7 @@ import { checkedPattern, literalPrefix, matchesGlob } from './glob.js';
 import type { KeySpace } from './key-space.js';
 import { KeyConcurrencyLimiter } from './key-window.js';
 import { typeName } from './keys.js';
-import { OK, RedisError, type Reply } from './reply.js';
+import { OK, plainReply, RedisError, type Reply } from './reply.js';
 import { REPLY_BYTES_MAX } from './reply-size.js';
 
 /**
@@ -140,7 +140,13 @@ async function flush(name: 'FLUSHDB' | 'FLUSHALL', given: Arguments, door: Door)
   if (name === 'FLUSHDB' && isAtomicDatabase(door.selected)) return executeOne(door.database, '', ['flushdb'], true);
   const database = name === 'FLUSHALL' ? door.allDatabases() : door.database;
   const window = new KeyConcurrencyLimiter();
-  for await (const keys of database.pages('')) await window.map(keys, (key) => database.delete(key));
+  const remove = async (key: string): Promise<void> => {
+    // Deleting its root would abort each WATCH of an absent key in the selected atomic database.
+    const isOwnRoot = isAtomicDatabase(door.selected) && key === byteText(databaseKeyPrefix(door.selected));
+    const reply = isOwnRoot ? plainReply(await executeOne(door.database, '', ['flushdb'], true)) : undefined;
+    if (reply === undefined || reply instanceof RedisError) await database.delete(key);
+  };
+  for await (const keys of database.pages('')) await window.map(keys, remove);
   return OK;
 }
 

@@ -1,81 +1,22 @@
-import { byteText, type KeyChange, type WireStamp } from '@memdb/protocol';
+import { byteText } from '@memdb/protocol';
 import { FORMAT_WHOLE_REDIS } from '../../model/cluster-format.js';
 import { isAtomicDatabase } from '../../model/database-prefix.js';
 import { type Arguments, integerOf, OptionReader, syntaxError } from './arguments.js';
 import { type Command, commandsOf } from './command.js';
 import { severalKeysError } from './command-facts.js';
 import { prefixOfDatabase } from './database-prefix.js';
-import { type Database, type Door, executeOne } from './door.js';
+import type { Door } from './door.js';
+import { copy } from './key-copies.js';
+import { move } from './key-moves.js';
 import type { KeySpace } from './key-space.js';
-import { decodedReply, OK, RedisError, type Reply } from './reply.js';
-import { Adoption, readRoot } from './roots.js';
+import { OK, RedisError, type Reply } from './reply.js';
 
-/** RENAME, MOVE and COPY (docs/design/collections.md#copies). A copy appears whole, in one write of its key. */
+/** RENAME, MOVE and COPY (docs/design/collections.md#copies). */
 
 const { write } = commandsOf('keyspace');
 
-const RENAME_ATTEMPTS_MAX = 100;
-/** How often, and after what pause, a copy asks again whether its proposer has pulled the source's pages. */
-const [PULL_CHECKS_MAX, PULL_CHECK_MS] = [3000, 20];
 const NO_SUCH_KEY = 'ERR no such key';
 const SAME_KEY_ERROR = 'ERR source and destination objects are the same';
-
-interface Place {
-  readonly database: Database;
-  readonly key: string;
-}
-
-/** The version of the source that was copied, or why none was. */
-type Copied = WireStamp | NotCopied;
-type NotCopied = 'no-source' | 'destination-exists';
-
-async function copy(source: Place, destination: Place, replaces: boolean): Promise<Copied> {
-  const { database, key } = destination;
-  for (let checks = 0; checks < PULL_CHECKS_MAX; checks++) {
-    const { value, collection, expiresAtMs, stamp } = await source.database.get(source.key);
-    if (value === undefined) return 'no-source';
-    if (collection === undefined)
-      return (await copyString(destination, value, expiresAtMs, replaces)) ? stamp : 'destination-exists';
-    const read = await readRoot(source.database, source.key);
-    if (read === undefined) continue;
-    const numbers = [read.hash, read.expiresAtMs, Number(replaces)].map(String);
-    const seal = read.seal === undefined ? [] : [byteText(read.seal)];
-    const reply = await executeOne(database, key, ['memdb.adopt', key, byteText(read.root), ...numbers, ...seal], true);
-    const adoption = decodedReply(reply);
-    if (adoption !== Adoption.pulling) return adoption === Adoption.done ? read.stamp : 'destination-exists';
-    await database.pause(PULL_CHECK_MS);
-  }
-  throw new RedisError(
-    "TRYAGAIN the destination's nodes could not fetch the collection in time; the source is unchanged",
-  );
-}
-
-async function copyString({ database, key }: Place, value: Uint8Array, expiresAtMs: number, replaces: boolean) {
-  if (replaces) return database.set(key, value, expiresAtMs, true).then(() => true);
-  const expiry: KeyChange['expiry'] =
-    expiresAtMs === 0 ? { kind: 'never' } : { kind: 'at', ms: expiresAtMs, unlessSet: false, isAbsolute: true };
-  const change: KeyChange = { condition: { kind: 'absent' }, effect: { kind: 'put', value }, expiry, tells: 'nothing' };
-  return (await database.change(key, change)).applied;
-}
-
-/** Copies the source, and deletes it if it is unchanged. Otherwise it copies again. */
-async function move(source: Place, destination: Place, replaces: boolean): Promise<'moved' | NotCopied> {
-  for (let attempt = 0; attempt < RENAME_ATTEMPTS_MAX; attempt++) {
-    const stamp = await copy(source, destination, replaces || attempt > 0);
-    // If somebody else has deleted the source meanwhile, the copy may be all that is left of it.
-    if (typeof stamp === 'string') return attempt === 0 ? stamp : 'moved';
-    const removal: KeyChange = {
-      condition: { kind: 'stamp', stamp },
-      effect: { kind: 'remove' },
-      expiry: { kind: 'keep' },
-      tells: 'nothing',
-    };
-    if ((await source.database.change(source.key, removal)).applied) return 'moved';
-  }
-  throw new RedisError(
-    'ERR others change the source all the time; it stays, and the destination has an earlier version of it',
-  );
-}
 
 /** Returns whether it has copied: the source exists, and the destination may be replaced. */
 function copyInOneStep(keys: KeySpace, from: string, to: string, replaces: boolean): boolean {
@@ -90,8 +31,10 @@ function renameCommand(name: string, replaces: boolean): Command {
     if (!keys.has(from)) throw new RedisError(NO_SUCH_KEY);
     return replyOf(from !== to && copyInOneStep(keys, from, to, replaces) && keys.delete(from));
   };
-  const steps: Command['steps'] = async ([from, to], { database }) => {
-    const outcome = from === to ? undefined : await move({ database, key: from }, { database, key: to }, replaces);
+  const steps: Command['steps'] = async ([from, to], door) => {
+    const { database } = door;
+    const outcome =
+      from === to ? undefined : await move({ database, key: from }, { database, key: to }, replaces, door);
     if (from === to ? !(await database.has(from)) : outcome === 'no-source') throw new RedisError(NO_SUCH_KEY);
     return replyOf(outcome === 'moved');
   };
@@ -126,12 +69,13 @@ function prefixOfOther(name: string, selected: number, other: bigint): Uint8Arra
   throw new RedisError(`ERR ${name} cannot enter or leave an atomic database (16 to 255); ${advice}`);
 }
 
-const moveInSteps: Command['steps'] = async ([key, other], { database, allDatabases, selected }) => {
+const moveInSteps: Command['steps'] = async ([key, other], door) => {
+  const { database, allDatabases, selected } = door;
   const destination = {
     database: allDatabases(),
     key: byteText(prefixOfOther('MOVE', selected, integerOf(other))) + key,
   };
-  return Number((await move({ database, key }, destination, false)) === 'moved');
+  return Number((await move({ database, key }, destination, false, door)) === 'moved');
 };
 
 const refuseMove: Command['run'] = (keys, [, other]) => {

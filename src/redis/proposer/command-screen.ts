@@ -1,4 +1,5 @@
 import { OutgoingBuffer, textBytes } from '@memdb/protocol';
+import { CLAIM } from '../../model/claim-words.js';
 import { databaseAt, isAtomicDatabase } from '../../model/database-prefix.js';
 import { latin1Of } from '../../model/page.js';
 import type { Rights } from '../../model/rights.js';
@@ -69,6 +70,7 @@ export class CommandScreen implements CommandsScreen {
         given.filter((_word, at) => at % 2 === 0),
       );
     if (name === LONG) return rights.granted.missingAll('write', undefined, 'an element above limits.max_value');
+    if (name === CLAIM) return rights.missingKeys('write', [given[0] ?? '']);
     if (name !== ADOPT) return undefined;
     const [key = '', root = '', , , , seal = ''] = given;
     if (this.#seals.isSealed(textBytes(root), textBytes(seal))) return rights.missingKeys('write', [key]);

@@ -160,9 +160,18 @@ const OF_WAITS_AND_MESSAGES: readonly Mutant[] = [
   {
     name: 'rename-deletes-a-changed-source',
     why: 'RENAME deletes its source although that was written after the copy.',
-    file: 'dist/src/redis/commands/rename.js',
+    workload: 'redis-collections-format3',
+    file: 'dist/src/redis/commands/key-moves.js',
     find: "condition: { kind: 'stamp', stamp },",
     replace: "condition: { kind: 'present' },",
+  },
+  {
+    name: 'claim-is-not-checked',
+    why: 'Two renames take one key at once, and both delete it.',
+    file: 'dist/src/serial/claims.js',
+    find: "verb !== 'take' && held !== token",
+    replace: 'false',
+    also: [{ file: APPLY, find: 'stamper.commands.claims.holdsBack(draft, operation)', replace: 'false' }],
   },
   {
     name: 'gap-is-not-reported',

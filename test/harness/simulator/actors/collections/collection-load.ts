@@ -13,6 +13,7 @@ import { CommandDrawer, isRead, READ_ALL, shapeOf } from './draw-commands.js';
 import type { Incidents } from './incidents.js';
 import { Messages } from './messages.js';
 import { Renames } from './renames.js';
+import { RivalRenames } from './rival-renames.js';
 import { AttemptsRoute, LibraryRoute, RedisRoute } from './routes.js';
 
 export interface CollectionMix {
@@ -56,7 +57,7 @@ export class CollectionLoad {
     this.#reader = programs[0];
     const kinds = isAtomic
       ? [Transfers, MovedJobs, FollowedStreams, ExpiringKeys, LongStrings]
-      : [BlockedPops, Renames, Messages];
+      : [BlockedPops, Renames, RivalRenames, Messages];
     this.#incidents = hasRedis ? (only ? [only] : kinds).map((Kind) => new Kind(context)) : [];
     this.actors = [...programs, ...this.#incidents];
   }
