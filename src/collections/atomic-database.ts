@@ -20,8 +20,6 @@ const DRAWS_MAX = 32;
 const WATCHED_ABSENT_KEYS_MAX = 100_000;
 /** For how long after a `WATCH` of an absent key an empty database keeps its root. */
 const EMPTY_ROOT_MS = 60_000;
-/** A checkpoint between commands writes its changed nodes when they have this many bytes. */
-const SLICE_BYTES: number = 64 * 1024;
 
 /**
  * The absent keys that connections watch, each with the version that stands for its absence until it is written. They
@@ -155,7 +153,7 @@ export class AtomicDatabase extends Keys {
   beginCheckpoint(writer: PageWriter): Sliced<TreeNode> {
     this.generation = nextOwner();
     this.#checkpointed = this.#keys;
-    return this.#keys.beginCheckpoint(this.generation, writer, this.isRecording ? SLICE_BYTES : 256 * SLICE_BYTES);
+    return this.#keys.beginCheckpoint(this.generation, writer);
   }
 
   override takeCancellation(): boolean {
@@ -173,8 +171,9 @@ export class AtomicDatabase extends Keys {
     const keys = this.#keys;
     let fields = most;
     if (keys.expiring !== 0 && keys.dueMs <= this.nowMs)
-      for (const name of keys.takeDueNames(this.nowMs, most))
+      keys.eachDue(this.nowMs, most, (name) => {
         if (this.get(name)?.fieldTimes !== undefined) fields -= this.removeExpiredFields(name, Math.max(1, fields));
+      });
     this.keepChanges();
   }
 

@@ -5,7 +5,9 @@ import type { PageReader } from './page-reader.js';
 import type { PageWriter } from './page-writer.js';
 import { NUMBER_BYTES, sortableNumber, sortableNumberAt } from './sortable-number.js';
 import { Tree } from './tree.js';
+import { type Change, merging } from './tree-merge.js';
 import type { TreeNode } from './tree-node.js';
+import { searchWrittenTree } from './tree-search.js';
 import { type Sliced, sorted } from './work.js';
 
 /**
@@ -56,7 +58,7 @@ export class DatabaseTree {
 
   /** Hot path. */
   get(name: string): Entry | undefined {
-    const stored = this.#tree.count === 0 ? undefined : this.#tree.storedValueOf(BY_NAME + name);
+    const stored = this.#tree.count === 0 ? undefined : searchWrittenTree(this.top, BY_NAME + name, this.#pages);
     return stored === undefined ? undefined : loadEntry(stored, this.#pages);
   }
 
@@ -87,65 +89,70 @@ export class DatabaseTree {
     return [numberAt(key), name];
   }
 
-  /**
-   * Writes a tree in which the keys `names` have the entries that `entryOf` returns; it leaves a key alone for undefined.
-   * The changes are made in the tree's order, so that each page is written about once, whenever `unwrittenBytesMax` have
-   * changed.
-   */
-  *writingWith(
-    names: readonly string[],
-    entryOf: (name: string) => Entry | undefined,
-    writer: PageWriter,
-    unwrittenBytesMax: number,
-  ): Sliced<DatabaseTree> {
+  /** Writes a tree that has the changes too. */
+  *writingWith({ byCreation, byExpiry, byName }: DatabaseChanges, writer: PageWriter): Sliced<DatabaseTree> {
     const { work } = this.#pages;
-    const tree = this.#tree.fork();
-    /** The changes of the first two ranges. */
-    const byNumber: string[] = [];
-    let writtenBytes = 0;
-    const writing = (): Sliced<void> => {
-      writtenBytes = tree.changedBytes;
-      return writer.writingBelow(tree.freeze());
-    };
-    let last: string | undefined;
-    for (const name of yield* sorted(names, work)) {
-      const entry = name === last ? undefined : entryOf(name);
-      last = name;
-      if (entry === undefined) continue;
-      if (entry.tree !== undefined) yield* writer.writingBelow(entry.tree.top);
-      const old = tree.swap(BY_NAME + name, entry.exists ? storeEntry(entry, writer) : undefined);
-      addChangesByNumber(byNumber, name, old === undefined ? undefined : loadEntry(old, this.#pages), entry);
-      if (tree.changedBytes - writtenBytes > unwrittenBytesMax) yield* writing();
-      yield;
-    }
-    for (const change of yield* sorted(byNumber, work)) {
-      applyChangeByNumber(tree, change);
-      if (tree.changedBytes - writtenBytes > unwrittenBytesMax) yield* writing();
-      yield;
-    }
-    yield* writing();
-    return new DatabaseTree(this.#pages, tree.top);
+    const changes = inTreeOrder(
+      yield* sorted(byCreation, comparePositions, work),
+      yield* sorted(byExpiry, compareExpiries, work),
+      yield* sorted(byName, compareNames, work),
+      writer,
+    );
+    return new DatabaseTree(this.#pages, yield* merging(this.top, changes, writer));
   }
 }
 
-/** A change is the range and number of its key, a mark, and the name. So a position is given up before it is taken. */
-const [REMOVES, ADDS] = ['0', '1'];
-
-function addChangesByNumber(changes: string[], name: string, old: Entry | undefined, entry: Entry): void {
-  const compare = (range: string, before: number, after: number): void => {
-    if (before === after) return;
-    if (before !== 0) changes.push(range + sortableNumber(before) + REMOVES + name);
-    if (after !== 0) changes.push(range + sortableNumber(after) + ADDS + name);
-  };
-  compare(BY_CREATION, old?.position ?? 0, entry.position);
-  compare(BY_EXPIRY, old?.dueMs ?? 0, entry.dueMs);
+interface NamedEntry {
+  readonly name: string;
+  readonly entry: Entry;
 }
 
-function applyChangeByNumber(tree: Tree, change: string): void {
-  const start = change.slice(0, 1 + NUMBER_BYTES);
-  const name = change.slice(2 + NUMBER_BYTES);
-  const [key, value] = change[0] === BY_CREATION ? [start, name] : [start + name, ''];
-  tree.swap(key, change[1 + NUMBER_BYTES] === ADDS ? value : undefined);
+/** A key enters or leaves one of the first two ranges. */
+interface IndexChange {
+  readonly name: string;
+  readonly number: number;
+  readonly adds: boolean;
+}
+
+/** What a checkpoint changes in the three ranges. */
+export class DatabaseChanges {
+  readonly byCreation: IndexChange[] = [];
+  readonly byExpiry: IndexChange[] = [];
+  readonly byName: NamedEntry[] = [];
+
+  /** Call once for a key, with the numbers that the tree has for it, or 0. The nodes below its top must be written. */
+  add(name: string, entry: Entry, position: number, dueMs: number): void {
+    this.byName.push({ name, entry });
+    addIndexChanges(this.byCreation, name, position, entry.position);
+    addIndexChanges(this.byExpiry, name, dueMs, entry.dueMs);
+  }
+}
+
+function addIndexChanges(changes: IndexChange[], name: string, before: number, after: number): void {
+  if (before === after) return;
+  if (before !== 0) changes.push({ name, number: before, adds: false });
+  if (after !== 0) changes.push({ name, number: after, adds: true });
+}
+
+const compareNames = (one: NamedEntry, other: NamedEntry): number => (one.name < other.name ? -1 : 1);
+/** A position is given up before it is taken. */
+const comparePositions = (one: IndexChange, other: IndexChange): number =>
+  one.number - other.number || (one.adds ? 1 : -1);
+const compareExpiries = (one: IndexChange, other: IndexChange): number =>
+  (one.number === other.number ? one.name < other.name : one.number < other.number) ? -1 : 1;
+
+function* inTreeOrder(
+  byCreation: readonly IndexChange[],
+  byExpiry: readonly IndexChange[],
+  byName: readonly NamedEntry[],
+  writer: PageWriter,
+): Generator<Change, void> {
+  for (const { name, number, adds } of byCreation)
+    yield { key: BY_CREATION + sortableNumber(number), value: adds ? name : undefined };
+  for (const { name, number, adds } of byExpiry)
+    yield { key: BY_EXPIRY + sortableNumber(number) + name, value: adds ? '' : undefined };
+  for (const { name, entry } of byName)
+    yield { key: BY_NAME + name, value: entry.exists ? storeEntry(entry, writer) : undefined };
 }
 
 /** The number after the first character of a key of the tree. */

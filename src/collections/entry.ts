@@ -32,8 +32,6 @@ export class Entry {
   position = 0;
   /** The `Keys.generation` that has written it; 0 if it was read from the database's tree. */
   generation = 0;
-  /** False if neither the database's tree nor a checkpoint in progress has a key of this name. */
-  replacesStored = true;
 
   constructor(type: number, text: string, tree: Tree | undefined, bytes: number, expiresAtMs: number) {
     this.type = type;
@@ -89,10 +87,19 @@ export class Entry {
   }
 }
 
+/** The writes of one operation mostly have the same fields. */
+const last = { stored: NO_TYPE, version: 0, expiresAtMs: 0, text: '' };
+
 /** The fields that the tree of an atomic database and its journal have for each entry. Hot path. */
 export function encodeFields({ type, tree, version, expiresAtMs, position }: Entry): string {
   const stored = type === STRING_TYPE && tree !== undefined ? PAGED_STRING_TYPE : type;
-  return varint(stored) + varint(version) + varint(expiresAtMs) + varint(position);
+  if (stored !== last.stored || version !== last.version || expiresAtMs !== last.expiresAtMs) {
+    last.stored = stored;
+    last.version = version;
+    last.expiresAtMs = expiresAtMs;
+    last.text = varint(stored) + varint(version) + varint(expiresAtMs);
+  }
+  return last.text + varint(position);
 }
 
 /** Reads what `encodeFields` has written. `make` reads the rest, and returns the entry. Hot path. */

@@ -1,7 +1,7 @@
 import type { FieldTimes } from '../model/field-times.js';
 import type { CollectionSummary } from '../model/page.js';
 import type { Collection, DatabaseFacts, JournalledCollection } from './collection.js';
-import { Entry } from './entry.js';
+import { Entry, STRING_TYPE } from './entry.js';
 import { Hash } from './hash.js';
 import { cutEdit, END_OF_EDITS, putEdit, readJournal } from './journal.js';
 import type { PageReader } from './page-reader.js';
@@ -15,6 +15,8 @@ export class PageTooLongError extends Error {}
 
 /** The steps in which a new proposer replays a record, an edit of a tree, and a byte of either or of a page. */
 const REPLAY_COSTS = { record: 120, edit: 300, byte: 1 / 4, changedByte: 1 } as const;
+
+const REPEATED_BYTES_MAX = 512;
 
 /** The edits that one command makes to one tree. */
 class Edits implements TreeLog {
@@ -146,7 +148,11 @@ export abstract class Keys implements CollectionSummary {
   /** The key must exist. */
   setExpiry(name: string, expiresAtMs: number): void {
     const before = this.get(name) as Entry;
-    this.#write(name, before.withExpiry(expiresAtMs), before, EXPIRY, this.#stepsToLoad(before));
+    const steps = this.#stepsToLoad(before);
+    // A replay takes a short string from the journal faster than from the tree.
+    const isRepeated =
+      steps !== 0 && before.type === STRING_TYPE && before.tree === undefined && before.bytes <= REPEATED_BYTES_MAX;
+    this.#write(name, before.withExpiry(expiresAtMs), before, isRepeated ? WHOLE : EXPIRY, isRepeated ? 0 : steps);
   }
 
   /** `from` must exist. The two keys share the nodes of a tree. */

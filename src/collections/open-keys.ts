@@ -1,20 +1,40 @@
 import { RESTORE_MARKER } from '../model/database-prefix.js';
 import type { DatabaseFacts } from './collection.js';
-import { bytesInTree, type DatabaseTree } from './database-tree.js';
+import { bytesInTree, DatabaseChanges, type DatabaseTree } from './database-tree.js';
 import { Deadlines } from './deadlines.js';
 import { Entry } from './entry.js';
 import type { PageWriter } from './page-writer.js';
 import type { TreeNode } from './tree-node.js';
 import { type Sliced, WORK_COSTS, type Work } from './work.js';
 
+const UNKNOWN = -1;
+
+/** A name that has been written or read lately. */
+class OpenKey {
+  readonly name: string;
+  entry: Entry;
+  /** The entry that the checkpoint in progress must write, if a later write has replaced it. */
+  frozenEntry: Entry | undefined = undefined;
+  /** The generation of the last `Changes` that list it. */
+  listedIn = 0;
+  /** What the tree has for it, with the checkpoint in progress: 0 for nothing. After a replay the position is `UNKNOWN`. */
+  storedPosition: number;
+  storedDueMs: number;
+
+  constructor(name: string, entry: Entry, storedPosition: number) {
+    this.name = name;
+    this.entry = entry;
+    this.storedPosition = storedPosition;
+    this.storedDueMs = entry.dueMs;
+  }
+}
+
 /** The keys that have been written since one checkpoint began, and until the next began. */
 class Changes {
   readonly generation: number;
-  /** A name may be here twice, or although its write was undone. */
-  readonly names: string[] = [];
+  /** A key may be here although its write was undone. */
+  readonly keys: OpenKey[] = [];
   readonly deadlines: Deadlines = new Deadlines();
-  /** While a checkpoint writes these changes: those of their entries that later writes have replaced. */
-  readonly replaced: Map<string, Entry> = new Map();
 
   constructor(generation: number) {
     this.generation = generation;
@@ -22,7 +42,8 @@ class Changes {
 }
 
 /** The memory of an open key beside its name and value. */
-const ENTRY_OVERHEAD_BYTES = 160;
+const ENTRY_OVERHEAD_BYTES = 240;
+const ABSENT: Entry = Entry.absent();
 
 /**
  * The keys of an atomic database: its tree, and in front of it the keys that were written since, or read lately
@@ -37,7 +58,10 @@ export class OpenKeys {
   heldBytes = 0;
   #tree: DatabaseTree;
   readonly #work: Work;
-  readonly #entries: Map<string, Entry> = new Map();
+  readonly #open: Map<string, OpenKey> = new Map();
+  /** A command asks for its key several times. */
+  #lastFound: OpenKey | undefined;
+  #lastName = '';
   #changes: Changes;
   /** The changes that the checkpoint in progress writes. */
   #frozen: Changes | undefined;
@@ -47,7 +71,7 @@ export class OpenKeys {
   /** How many of the tree's earliest expiries have been dealt with, and the time of the next; 0 if it is unknown. */
   #treeExpiriesDone = 0;
   #treeDueMs = 0;
-  #oldestFirst: Iterator<[string, Entry]> | undefined;
+  #oldestFirst: Iterator<OpenKey> | undefined;
 
   constructor(tree: DatabaseTree, facts: DatabaseFacts, bytes: number, generation: number, work: Work) {
     this.#tree = tree;
@@ -72,43 +96,71 @@ export class OpenKeys {
 
   /** The entry of a key, also of an absent one. */
   find(name: string): Entry {
-    let entry = this.#entries.get(name);
-    if (entry !== undefined) return entry;
-    entry = this.#tree.get(name) ?? Entry.absent();
-    this.#place(name, entry, undefined);
-    return entry;
+    return this.#openKey(name).entry;
+  }
+
+  #openKey(name: string): OpenKey {
+    if (this.#lastFound !== undefined && this.#lastName === name) return this.#lastFound;
+    let key = this.#open.get(name);
+    if (key === undefined) {
+      const entry = this.#tree.get(name) ?? ABSENT;
+      key = this.#add(name, entry, entry.position);
+    }
+    this.#lastName = name;
+    this.#lastFound = key;
+    return key;
+  }
+
+  #add(name: string, entry: Entry, storedPosition: number): OpenKey {
+    const key = new OpenKey(name, entry, storedPosition);
+    this.#open.set(name, key);
+    this.heldBytes += ENTRY_OVERHEAD_BYTES + name.length + heldBytesOf(entry);
+    return key;
+  }
+
+  #close({ name, entry }: OpenKey): void {
+    this.#open.delete(name);
+    this.#lastFound = undefined;
+    this.heldBytes -= ENTRY_OVERHEAD_BYTES + name.length + heldBytesOf(entry);
   }
 
   /** Stores the entry that a command has written, and returns the function that takes it back. */
   write(name: string, entry: Entry): () => void {
-    const last = this.find(name);
+    const key = this.#openKey(name);
+    const last = key.entry;
     const isNew = entry.exists && !last.exists;
     if (entry.exists) entry.position = isNew ? this.nextPosition : last.position;
-    entry.replacesStored = last.generation === entry.generation ? last.replacesStored : last.exists;
-    if (last.generation === this.#frozen?.generation) this.#frozen.replaced.set(name, last);
-    this.#note(name, entry, last);
+    if (last.generation === this.#frozen?.generation) key.frozenEntry = last;
+    this.#note(key, entry);
     this.#count(name, last, entry);
     return () => {
       if (isNew) this.#created.pop();
       this.#count(name, entry, last);
-      this.#place(name, last, entry);
+      this.#place(key, last);
     };
   }
 
   /** Stores an entry from the journal, without reading the tree. The root has had the counts. */
   replay(name: string, entry: Entry): void {
     entry.generation = this.#changes.generation;
-    this.#note(name, entry, this.#entries.get(name));
+    const key = this.#lastName === name ? this.#lastFound : undefined;
+    this.#note(key ?? this.#open.get(name) ?? this.#add(name, ABSENT, UNKNOWN), entry);
   }
 
-  #note(name: string, entry: Entry, last: Entry | undefined): void {
-    const changes = this.#changes;
+  #note(key: OpenKey, entry: Entry): void {
     const { position, dueMs } = entry;
-    if (last?.generation !== changes.generation) changes.names.push(name);
-    // A hash may have lost only some of the fields of a deadline that has been taken.
-    if (dueMs !== 0 && (dueMs !== last?.dueMs || entry.fieldTimes !== undefined)) changes.deadlines.add(dueMs, name);
-    if (position === this.nextPosition) this.#created.push(name);
-    this.#place(name, entry, last);
+    const dueBefore = key.entry.dueMs;
+    this.#list(key);
+    // A key whose expiry is put off keeps its earlier deadline, and gets the next one then.
+    if (dueMs !== 0 && (dueBefore === 0 || dueMs < dueBefore)) this.#changes.deadlines.add(dueMs, key.name);
+    if (position === this.nextPosition) this.#created.push(key.name);
+    this.#place(key, entry);
+  }
+
+  #list(key: OpenKey): void {
+    const { generation, keys } = this.#changes;
+    if (key.listedIn !== generation) keys.push(key);
+    key.listedIn = generation;
   }
 
   #count(name: string, from: Entry, to: Entry): void {
@@ -118,25 +170,22 @@ export class OpenKeys {
     if (name.length === RESTORE_MARKER.length && name === RESTORE_MARKER) this.isRestoring = to.exists;
   }
 
-  #place(name: string, entry: Entry, last: Entry | undefined): void {
-    this.#entries.set(name, entry);
-    this.heldBytes += heldBytesOf(name, entry) - (last === undefined ? 0 : heldBytesOf(name, last));
+  #place(key: OpenKey, entry: Entry): void {
+    this.heldBytes += heldBytesOf(entry) - heldBytesOf(key.entry);
+    key.entry = entry;
   }
 
   /** Looks at up to `most` open keys while they take more than `bytesMax`, and closes those that the tree has. */
   trim(bytesMax: number, most: number): void {
     const oldest = (this.#frozen ?? this.#changes).generation;
     for (let left = most; left > 0 && this.heldBytes > bytesMax; left--) {
-      this.#oldestFirst ??= this.#entries.entries();
+      this.#oldestFirst ??= this.#open.values();
       const { done, value } = this.#oldestFirst.next();
       if (done) {
         this.#oldestFirst = undefined;
         return;
       }
-      const [name, entry] = value;
-      if (entry.generation >= oldest) continue;
-      this.#entries.delete(name);
-      this.heldBytes -= heldBytesOf(name, entry);
+      if (value.listedIn < oldest) this.#close(value);
     }
   }
 
@@ -153,8 +202,16 @@ export class OpenKeys {
     return Math.min(this.#treeDueMs, this.#changes.deadlines.firstMs, this.#frozen?.deadlines.firstMs ?? Infinity);
   }
 
-  /** Takes up to `most` names of keys that may have expired at `nowMs`. The caller must remove those that have. */
-  takeDueNames(nowMs: number, most: number): string[] {
+  /** Calls `expire` for up to `most` keys that may be due at `nowMs`. It must remove what has expired. */
+  eachDue(nowMs: number, most: number, expire: (name: string) => void): void {
+    for (const name of this.#takeDueNames(nowMs, most)) {
+      expire(name);
+      const { dueMs } = this.find(name);
+      if (dueMs !== 0) this.#changes.deadlines.add(dueMs, name);
+    }
+  }
+
+  #takeDueNames(nowMs: number, most: number): string[] {
     const names: string[] = [];
     if (this.#treeDueMs <= nowMs) {
       this.#tree.eachExpiry(this.#treeExpiriesDone, (atMs, name) => atMs <= nowMs && names.push(name) < most);
@@ -171,7 +228,7 @@ export class OpenKeys {
     const names = new Set<string>();
     const visit = (name: string): void => {
       this.#work.spend(WORK_COSTS.lookup);
-      if ((this.#entries.get(name) ?? this.#tree.get(name))?.hasEnded(nowMs)) names.add(name);
+      if ((this.#open.get(name)?.entry ?? this.#tree.get(name))?.hasEnded(nowMs)) names.add(name);
     };
     if (this.dueMs > nowMs) return names;
     this.#tree.eachExpiry(this.#treeExpiriesDone, (atMs, name) => atMs <= nowMs && visit(name));
@@ -187,7 +244,7 @@ export class OpenKeys {
   eachName(prefix: string, visit: (name: string) => void): void {
     const end = this.#treeEndPosition;
     this.#tree.eachName(prefix, (name) => {
-      const entry = this.#entries.get(name);
+      const entry = this.#open.get(name)?.entry;
       if (entry === undefined || (entry.exists && entry.position < end)) visit(name);
     });
     for (const [at, name] of this.#created.entries()) {
@@ -223,31 +280,34 @@ export class OpenKeys {
 
   /** A key that is not open is as the tree has it. */
   #hasPosition(name: string, position: number): boolean {
-    const entry = this.#entries.get(name);
+    const entry = this.#open.get(name)?.entry;
     return entry === undefined ? position < this.#treeEndPosition : entry.position === position;
   }
 
   /** No other checkpoint may be in progress. Later writes have the generation `next`. */
-  beginCheckpoint(next: number, writer: PageWriter, unwrittenBytesMax: number): Sliced<TreeNode> {
+  beginCheckpoint(next: number, writer: PageWriter): Sliced<TreeNode> {
     const frozen = this.#changes;
     this.#frozen = frozen;
     this.#changes = new Changes(next);
-    return this.#writing(frozen, this.#created.length, this.bytes, writer, unwrittenBytesMax);
+    return this.#writing(frozen, this.#created.length, this.bytes, writer);
   }
 
-  *#writing(frozen: Changes, created: number, bytes: number, writer: PageWriter, unwrittenBytesMax: number) {
-    const entryOf = (name: string): Entry | undefined => {
-      const entry = frozen.replaced.get(name) ?? this.#entries.get(name);
-      return entry?.generation === frozen.generation && (entry.exists || entry.replacesStored) ? entry : undefined;
-    };
-    // Most locks and jobs have come and gone, and need not be sorted.
-    const names: string[] = [];
-    for (const name of frozen.names) {
-      if (entryOf(name) !== undefined) names.push(name);
+  *#writing({ keys, generation }: Changes, created: number, bytes: number, writer: PageWriter): Sliced<TreeNode> {
+    const changes = new DatabaseChanges();
+    for (let at = 0; at < keys.length; at++) {
+      const key = keys[at];
+      const entry = key.entry.generation === generation ? key.entry : key.frozenEntry;
+      key.frozenEntry = undefined;
+      if (entry?.generation === generation) {
+        if (entry.tree !== undefined) yield* writer.writingBelow(entry.tree.top);
+        this.#addChange(changes, key, entry);
+      }
+      // Most locks and jobs have come and gone.
+      if (key.listedIn === generation && !key.entry.exists) this.#close(key);
       this.#work.spent += WORK_COSTS.key;
-      yield;
+      if (at % 16 === 0) yield;
     }
-    const tree = yield* this.#tree.writingWith(names, entryOf, writer, unwrittenBytesMax);
+    const tree = yield* this.#tree.writingWith(changes, writer);
     this.#tree = tree;
     this.#frozen = undefined;
     this.#created = this.#created.slice(created);
@@ -257,9 +317,19 @@ export class OpenKeys {
     this.bytes = Math.max(0, this.bytes + tree.top.size - bytes);
     return tree.top;
   }
+
+  #addChange(changes: DatabaseChanges, key: OpenKey, entry: Entry): void {
+    const stored = key.storedPosition === UNKNOWN ? (this.#tree.get(key.name) ?? ABSENT) : undefined;
+    const position = stored?.position ?? key.storedPosition;
+    if (entry.exists || position !== 0) changes.add(key.name, entry, position, stored?.dueMs ?? key.storedDueMs);
+    // The old tree serves until the checkpoint has ended, so only the next one may close a key that this one removes.
+    if (!entry.exists && position !== 0) this.#list(key);
+    key.storedPosition = entry.position;
+    key.storedDueMs = entry.dueMs;
+  }
 }
 
-function heldBytesOf(name: string, { bytes, tree }: Entry): number {
+function heldBytesOf({ bytes, tree }: Entry): number {
   // Of a collection only the top node is held here.
-  return ENTRY_OVERHEAD_BYTES + name.length + (tree === undefined ? bytes : 2 * Math.min(bytes, 1024) + 200);
+  return tree === undefined ? bytes : 2 * Math.min(bytes, 1024) + 200;
 }

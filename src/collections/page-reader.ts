@@ -1,4 +1,5 @@
 import { PAGE_BYTES, PAGES_CACHED_MAX } from '../model/limits.js';
+import type { Page } from '../model/page.js';
 import { CHILDLESS_PAGE_PREFIX, type OverflowValueRef, PageBodyParser, type TreeNode } from './tree-node.js';
 import { WORK_COSTS, Work } from './work.js';
 
@@ -26,6 +27,8 @@ const decodeNode = (body: string): TreeNode => new PageBodyParser(body).node();
 export class PageReader {
   /** The work of all trees that read through this object. */
   readonly work: Work = new Work();
+  /** The pages that have been written, and that the source does not have yet. */
+  unlogged: readonly Page[] = [];
   readonly #source: PageSource;
   #recent: Map<string, object> = new Map();
   #older: Map<string, object> = new Map();
@@ -81,10 +84,10 @@ export class PageReader {
     return typeof value === 'string' ? value : this.body(value.name).slice(CHILDLESS_PAGE_PREFIX.length);
   }
 
-  body(name: string): string {
-    const body = this.#source.read(name);
+  body(name: string, steps: number = WORK_COSTS.decodedPage): string {
+    const body = this.#source.read(name) ?? this.unlogged.findLast((page) => page.name === name)?.body;
     if (body === undefined) throw new AbsentPageError();
-    this.work.spent += WORK_COSTS.decodedPage + body.length * WORK_COSTS.copiedByte;
+    this.work.spent += steps + body.length * WORK_COSTS.copiedByte;
     return body;
   }
 }

@@ -15,6 +15,7 @@ export class PageWriter {
   constructor(reader: PageReader, nextName: () => string, pageBytesMax: number) {
     this.pageBytesMax = pageBytesMax;
     this.reader = reader;
+    reader.unlogged = this.pages;
     this.#nextName = nextName;
   }
 
@@ -24,6 +25,12 @@ export class PageWriter {
     this.reader.work.spent += WORK_COSTS.writtenPage + body.length * WORK_COSTS.copiedByte;
     this.pages.push({ name, body });
     return name;
+  }
+
+  /** Writes a node whose children are written, with its long values. Returns the name of its page. */
+  writeNode(node: TreeNode): string {
+    if (node.isLeaf) this.writeBelow(node);
+    return this.write(new PageBodyBuilder().node(node).body);
   }
 
   /** Drops the collected pages that a root does not reach, since later ones have replaced them. */

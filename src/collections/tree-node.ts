@@ -112,10 +112,19 @@ export function varint(number: number): string {
   if (number >= 2 ** 28) {
     const high = Math.floor(number / 2 ** 28);
     const low = number - high * 2 ** 28;
-    const [a, b, c, d] = [low & 127, (low >>> 7) & 127, (low >>> 14) & 127, low >>> 21];
-    return String.fromCharCode(128 | a, 128 | b, 128 | c, 128 | d) + varint(high);
+    return (
+      String.fromCharCode(
+        128 | (low & 127),
+        128 | ((low >>> 7) & 127),
+        128 | ((low >>> 14) & 127),
+        128 | (low >>> 21),
+      ) + varint(high)
+    );
   }
-  return String.fromCharCode(128 + (number % 128)) + varint(Math.floor(number / 128));
+  const first = 128 | (number & 127);
+  const second = 128 | ((number >>> 7) & 127);
+  if (number < 2 ** 21) return String.fromCharCode(first, second, number >>> 14);
+  return String.fromCharCode(first, second, 128 | ((number >>> 14) & 127), number >>> 21);
 }
 
 /**

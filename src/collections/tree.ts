@@ -188,18 +188,6 @@ export class Tree {
     this.#putAndLog('', value, rank, true);
   }
 
-  /** Sets or removes the stored value of a key, without telling the log. Returns the earlier value. */
-  swap(key: string, value: LeafValue | undefined): LeafValue | undefined {
-    this.#pages.work.spent += WORK_COSTS.edit;
-    if (value !== undefined) this.#putAndSplitRoot(key, value, -1, true);
-    else {
-      const rank = this.rankOf(key);
-      if (!this.#isFound) return undefined;
-      this.#removeOne(rank);
-    }
-    return this.#oldValue;
-  }
-
   #putAndLog(key: string, value: string, rank: number, replaces: boolean): LeafValue | undefined {
     this.#pages.work.spend(WORK_COSTS.edit + (key.length + value.length) * WORK_COSTS.copiedByte);
     this.#putAndSplitRoot(key, value, rank, replaces);
@@ -454,13 +442,13 @@ function indexOfFirstKeyAtLeast(keys: readonly string[], key: string): number {
   return low;
 }
 
-function childIndexForKey({ keys }: TreeNode, key: string): number {
+export function childIndexForKey({ keys }: TreeNode, key: string): number {
   const at = indexOfFirstKeyAtLeast(keys, key);
   return keys[at] === key ? at : at - 1;
 }
 
 /** The shortest prefix of `key` that sorts after `before`, for use as the separator between two leaves. */
-function shortestSeparatorKey(before: string, key: string): string {
+export function shortestSeparatorKey(before: string, key: string): string {
   let same = 0;
   while (same < before.length && before.charCodeAt(same) === key.charCodeAt(same)) same++;
   return key.slice(0, same + 1);

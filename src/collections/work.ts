@@ -11,6 +11,7 @@ export const WORK_COSTS = {
   visit: 50,
   edit: 400,
   decodedPage: 1200,
+  searchedPage: 200,
   writtenPage: 1200,
 } as const;
 
@@ -48,20 +49,25 @@ export function runSlice<Result>(sliced: Sliced<Result>, work: Work, steps: numb
 }
 
 const SORTED_AT_ONCE = 128;
-const COMPARISON_COST = 20;
+const COMPARISON_COST = 10;
 
-/** Sorts in slices. */
-export function* sorted(texts: readonly string[], work: Work): Sliced<string[]> {
-  if (texts.length <= SORTED_AT_ONCE) {
-    work.spent += texts.length * Math.log2(SORTED_AT_ONCE) * COMPARISON_COST;
-    return texts.toSorted();
+/** Sorts in slices. Items that are nearly in order take few comparisons. */
+export function* sorted<Item>(
+  items: readonly Item[],
+  compare: (one: Item, other: Item) => number,
+  work: Work,
+): Sliced<Item[]> {
+  if (items.length <= SORTED_AT_ONCE) {
+    work.spent += items.length * Math.log2(SORTED_AT_ONCE) * COMPARISON_COST;
+    return items.toSorted(compare);
   }
-  const left = yield* sorted(texts.slice(0, texts.length >>> 1), work);
-  const right = yield* sorted(texts.slice(texts.length >>> 1), work);
-  const merged = new Array<string>(texts.length);
-  for (let at = 0, one = 0, other = 0; at < merged.length; at++) {
-    const takesLeft = other === right.length || (one < left.length && left[one] <= right[other]);
-    merged[at] = takesLeft ? left[one++] : right[other++];
+  const left = yield* sorted(items.slice(0, items.length >>> 1), compare, work);
+  const right = yield* sorted(items.slice(items.length >>> 1), compare, work);
+  const merged = left.concat(right);
+  // From the end, and only as far as the halves overlap.
+  for (let one = left.length - 1, other = right.length - 1; other >= 0; ) {
+    const at = one + other + 1;
+    merged[at] = one >= 0 && compare(left[one], right[other]) > 0 ? left[one--] : right[other--];
     if (at % SORTED_AT_ONCE !== 0) continue;
     work.spent += SORTED_AT_ONCE * COMPARISON_COST;
     yield;

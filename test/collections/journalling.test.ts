@@ -149,3 +149,26 @@ test('a root with a journal has no node where release 0.3.0 reads one, so that i
   body.text(COLLECTION_SUMMARY_BYTES);
   t.throws(() => body.node());
 });
+
+test('a checkpoint can read the pages that it has just written, also those too long for the cache', (t) => {
+  const writer = new Replica().newWriter();
+  const keys = new AtomicDatabase(writer.reader);
+  for (const name of 'abcdef') keys.setString(name.repeat(4096), 'value', 7);
+  t.like(writeWhole(keys, writer, true), { facts: { keys: 6, dueMs: 7 } });
+});
+
+test('a key whose expiry was put off is removed at its new time, with or without a checkpoint in between', (t) => {
+  for (const hasCheckpoint of [false, true]) {
+    const writer = new Replica().newWriter();
+    const keys = Object.assign(new AtomicDatabase(writer.reader), { removesExpired: true });
+    keys.setString('key', 'value', 10);
+    if (hasCheckpoint) writeWhole(keys, writer, true);
+    keys.setExpiry('key', 20);
+    const counts = [15, 19, 20].map((nowMs) => {
+      keys.nowMs = nowMs;
+      keys.removeExpired(10);
+      return keys.facts.keys;
+    });
+    t.deepEqual(counts, [1, 1, 0]);
+  }
+});

@@ -45,8 +45,15 @@ const PLANTED: readonly Mutant[] = [
     name: 'checkpoint-skips-rewritten-keys',
     why: 'A checkpoint leaves out the keys that were written again after it began.',
     file: OPEN_KEYS,
-    find: 'frozen.replaced.get(name) ??',
-    replace: '',
+    find: 'key.frozenEntry = last;',
+    replace: ';',
+  },
+  {
+    name: 'deleted-keys-are-closed-early',
+    why: 'A checkpoint closes a deleted key while the old tree, which has it, still serves.',
+    file: OPEN_KEYS,
+    find: '!entry.exists && position !== 0',
+    replace: 'false',
   },
   {
     name: 'unwritten-keys-are-closed',
