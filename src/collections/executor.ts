@@ -74,6 +74,8 @@ export interface LongCall {
 export type LongOutcome =
   | {
       readonly kind: 'done';
+      /** The commands were ended from outside. They must not run again, even if the key has changed meanwhile. */
+      readonly isStopped?: true;
       /** As from `CommandExecutor.runNow`. */
       readonly reply: Uint8Array;
       /** Undefined if nothing was written. */

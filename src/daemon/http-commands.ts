@@ -8,6 +8,7 @@ import { type Call, type Command, isAboutConnection } from '../redis/commands/co
 import { checkArity, unknownCommandError } from '../redis/commands/command-facts.js';
 import { CommandRights } from '../redis/commands/command-rights.js';
 import type { Door, KeyEstimate, LocalCommands } from '../redis/commands/door.js';
+import { LibraryReads } from '../redis/commands/functions/library-reads.js';
 import { KeyConcurrencyLimiter } from '../redis/commands/key-window.js';
 import {
   DoubleReply,
@@ -46,7 +47,7 @@ export interface HttpCommandsOptions {
   readonly rights?: () => Rights | undefined;
 }
 
-interface RequestParts extends Pick<Door, 'afterEarlierCommands' | 'keyLimiter'> {
+interface RequestParts extends Pick<Door, 'afterEarlierCommands' | 'keyLimiter' | 'libraryReads'> {
   readonly log: CallerLog;
 }
 
@@ -72,11 +73,14 @@ export class HttpCommands implements CommandRunner {
   run(commands: readonly CommandWords[], bound: ReplyBound, log: CallerLog): Promise<readonly CommandReply[]> {
     const order = new PerKeyCommandQueue();
     const keyLimiter = new KeyConcurrencyLimiter();
+    const libraryReads = new LibraryReads();
     const replies: Promise<Reply>[] = [];
     for (const [at, words] of commands.entries()) {
       const afterEarlierCommands = async (): Promise<void> => void (await Promise.allSettled(replies.slice(0, at)));
       replies.push(
-        convertErrorsToReply(() => order.add(this.#routeOf(words, bound, { log, afterEarlierCommands, keyLimiter }))),
+        convertErrorsToReply(() =>
+          order.add(this.#routeOf(words, bound, { log, afterEarlierCommands, keyLimiter, libraryReads })),
+        ),
       );
     }
     return Promise.all(replies.map((reply) => reply.then(toResp2Reply)));
@@ -108,7 +112,10 @@ export class HttpCommands implements CommandRunner {
     const queue = new TransactionQueue();
     queue.open();
     const reply = await convertErrorsToReply(async () => {
-      const door = this.#door({ log, afterEarlierCommands: async () => {} }, () => {});
+      const door = this.#door(
+        { log, afterEarlierCommands: async () => {}, libraryReads: new LibraryReads() },
+        () => {},
+      );
       const queued = commands.map(lookUpCommand);
       for (const { command, given } of queued) queue.add(command, given, door);
       const replies = await withUnknownOutcomeOnPartialWrite(queue.routeOfExec(door));

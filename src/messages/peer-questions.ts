@@ -26,6 +26,8 @@ type OnAnswer = (answer: Uint8Array | undefined) => void;
 export class PeerQuestions {
   /** Answers a peer's question. Throws `ProtocolError` if it is malformed. An empty answer counts as none. */
   answerer: (question: Uint8Array) => Uint8Array = () => NO_ANSWER;
+  /** Comes before `answerer`, for the questions that need no Redis endpoint. Returns undefined for the others. */
+  nodeAnswerer: (question: Uint8Array) => Uint8Array | undefined = () => undefined;
   readonly #options: PeerQuestionsOptions;
   /** The awaited answers of each peer, by correlation id. */
   readonly #awaited: Map<PeerLink, Map<number, OnAnswer>> = new Map();
@@ -76,7 +78,7 @@ export class PeerQuestions {
   }
 
   onQuestion(session: ReplyTarget, correlation: number, question: Uint8Array): void {
-    const answer = this.answerer(question);
+    const answer = this.nodeAnswerer(question) ?? this.answerer(question);
     session.inflight++;
     this.#options.replies.sendUnlessOutputFull(session, Opcode.question, correlation, answer);
   }

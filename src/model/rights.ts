@@ -1,4 +1,5 @@
 import { DATABASE_PREFIX_BYTES, DATABASES, databaseOfBytes, isAtomicDatabase } from './database-prefix.js';
+import { isLibrariesKey } from './libraries-key.js';
 import { PrefixList } from './prefix-list.js';
 
 /** The right to write includes the right to read. */
@@ -77,9 +78,10 @@ export class Rights {
 
   /**
    * Whether the right covers a key as it is stored: with the prefix of its Redis database, if it has one. The root key
-   * of an atomic database stands for all keys in it. Hot path.
+   * of an atomic database stands for all keys in it. Every client key may read the libraries, to call them. Hot path.
    */
   allowsKey(access: Access, bytes: Uint8Array, start = 0, length: number = bytes.length): boolean {
+    if (isLibrariesKey(bytes, start, length)) return access === 'read' && !this.isViewer;
     const database = databaseOfBytes(bytes, start, length);
     const skipped = database === 0 ? 0 : DATABASE_PREFIX_BYTES;
     return this.#databases[database] === 1 && this.allowsName(access, bytes, start + skipped, length - skipped);

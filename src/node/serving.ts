@@ -96,6 +96,7 @@ export function makeServer(node: NodeState, options: ServingOptions): ServingCom
   const executor = new RedisExecutor({
     ...ports,
     seals,
+    peers: questions,
     scriptTimeoutMs: () => limits().scriptTimeoutMs ?? SCRIPT_TIMEOUT_MS,
     shareScript: ports.redis?.shareScript,
   });

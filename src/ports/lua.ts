@@ -24,3 +24,6 @@ export interface Meter {
   /** The remaining budget of execution steps; negative once the module has exceeded it and trapped. */
   stepsLeft(): number;
 }
+
+/** Lua refuses to assign to a table that has this bit at this offset, among the marks of the garbage collector. */
+export const READ_ONLY_TABLE = { offset: 5, bit: 0x80, error: 'Attempt to modify a readonly table' } as const;

@@ -17,6 +17,20 @@ export function writePayload(value: WritableValue, nowMs: number): Uint8Array {
   const type = typeOf(value, version);
   out.byte(type);
   writeValue(out, value, type, { version, nowMs });
+  return withFooter(out, version);
+}
+
+/** What `FUNCTION DUMP` returns for libraries with this code. */
+export function writeLibrariesPayload(codes: readonly string[]): Uint8Array {
+  const out = new Output();
+  for (const code of codes) {
+    out.byte(RdbOpcode.library);
+    out.string(code);
+  }
+  return withFooter(out, VERSION_REDIS_7);
+}
+
+function withFooter(out: Output, version: number): Uint8Array {
   out.integer(version, 2);
   const bytes = out.take();
   return Buffer.concat([bytes, new Crc64().add(bytes).bytes]);

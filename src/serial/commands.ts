@@ -127,7 +127,8 @@ export class ProposalCommandRunner {
     const { result, long, hash } = operation;
     const { executor } = this.#options;
     const isInRound = attempt === 'round';
-    if (long?.hasEnded === true && draft.hasContent(long.content)) {
+    const isStopped = long?.outcome?.kind === 'done' && long.outcome.isStopped;
+    if (long?.hasEnded === true && (isStopped || draft.hasContent(long.content))) {
       if (long.failure !== undefined) return this.#fail(operation, long.failure);
       const progress = long.outcome && this.#applyLongOutcome(draft, operation, long.outcome, isInRound);
       if (progress !== undefined) return progress;
@@ -267,7 +268,7 @@ export class ProposalCommandRunner {
     operation.result.kind = next === undefined ? 'unmet' : 'applied';
     operation.result.setValue(new Span().pointToWholeArray(reply), 0);
     // If this round is lost, its pages may go with it, and the commands run again.
-    operation.long = undefined;
+    if (!outcome.isStopped) operation.long = undefined;
     return 'done';
   }
 

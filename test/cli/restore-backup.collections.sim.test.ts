@@ -10,8 +10,11 @@ import { KeyWriter } from '../../src/cli/exchange/key-writer.js';
 import { readKey } from '../../src/cli/exchange/read-key.js';
 import { scanDatabase } from '../../src/cli/exchange/scan-database.js';
 import { readSizeLimits } from '../../src/cli/exchange/size-limits.js';
+import { ClientDatabase } from '../../src/daemon/client-database.js';
 import { databaseKeyPrefix } from '../../src/model/database-prefix.js';
 import type { Disk } from '../../src/ports/disk.js';
+import { NO_LIBRARIES } from '../../src/redis/commands/functions/libraries.js';
+import { StoredLibraries } from '../../src/redis/commands/functions/stored-libraries.js';
 import { SIM_PORT, SimCluster, type SimClusterOptions } from '../harness/simulator/world/sim-cluster.js';
 import { SimWorld } from '../harness/simulator/world/sim-world.js';
 import { TEST_KEYS } from '../harness/support/test-keys.js';
@@ -79,6 +82,27 @@ async function running(seed: number, options: Partial<SimClusterOptions> = {}) {
     },
   };
 }
+
+test('a restore adds the libraries of functions to those of the cluster, and counts them as no key', async (t) => {
+  const [from, to] = [await running(1), await running(2)];
+  const stored = ({ db }: typeof from) =>
+    new StoredLibraries(new ClientDatabase(db, { nowMs: () => 0, prefix: undefined }), { libraries: NO_LIBRARIES });
+  const library = (name: string, code: string) => ({
+    name,
+    code,
+    functions: [{ name, description: '\xff\n', flags: [] }],
+  });
+  const saved = [library('a', 'saved\n'.repeat(3000)), library('b', 'saved')];
+  const present = [library('b', 'present'), library('c', 'present')];
+  await from.settle(stored(from).change((none) => none.with(saved)));
+  await to.settle(stored(to).change((none) => none.with(present)));
+  await from.backup();
+
+  t.like(await to.restore(from.disk, { existing: 'merge' }), { keys: 0, written: 0 });
+  t.deepEqual((await to.settle(stored(to).read())).all, [saved[0], ...present]);
+  await to.restore(from.disk, { existing: 'overwrite' });
+  t.deepEqual((await to.settle(stored(to).read())).all, [...saved, present[1]]);
+});
 
 test('a restore brings back collections of every type and size, with their expiry, and no deleted one', async (t) => {
   const from = await running(1);

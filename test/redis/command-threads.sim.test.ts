@@ -52,3 +52,25 @@ for (const database of ['0', '16']) {
     t.deepEqual(replies, [':2\r\n', '*1\r\n$4\r\n1000\r\n']);
   });
 }
+
+test('SCRIPT KILL at any node ends the scripts of all databases, and those delay no script of another', async (t) => {
+  const stage = new RedisStage({ nodes: 3 });
+  // Scripts without a key run at their node, so these take all of its threads.
+  const endless = (database: number, ...keys: string[]) =>
+    stage.send(stage.connect('n1'), [
+      ['SELECT', `${database}`],
+      ['EVAL', keys.length === 0 ? 'while true do end' : SCRIPT, `${keys.length}`, ...keys, ENDLESS],
+    ]);
+  const calls = [...Array.from({ length: 32 }, (_, at) => endless(at % 8)), endless(8, 'list'), endless(16, 'list')];
+  await stage.world.play(stage.world.nowMs + 5000);
+  const [, slow] = await stage.call('n1', ['SELECT', '9'], ['EVAL', 'for i = 1, 5e6 do end return 1', '0']);
+  t.is(slow, ':1\r\n');
+
+  t.deepEqual(await stage.call('n2', ['SCRIPT', 'KILL']), ['+OK\r\n']);
+  await stage.until(() => calls.every(({ length }) => length === 2));
+  for (const [, reply] of calls)
+    t.is(reply, '-ERR Script killed by user with SCRIPT KILL, and nothing was changed\r\n');
+  t.regex(`${await stage.call('n3', ['SCRIPT', 'KILL'])}`, /^-NOTBUSY/);
+  for (const database of ['8', '16'])
+    t.is((await stage.call('n3', ['SELECT', database], ['EXISTS', 'list']))[1], ':0\r\n');
+});

@@ -111,8 +111,8 @@ test.serial('many scripts in a row yield to the event loop and keep their order'
 
 test.serial('a compiled script sees nothing of its earlier runs', async (t) => {
   const { local } = withIdleThread(t);
-  const script = `local seen = {rawget(_G, 'left') or 0, string.left or 0, #KEYS, ('a'):len(), redis.call('get', KEYS[1]) == false}
-    rawset(_G, 'left', 1) string.left = 1 KEYS[2] = 'b' getmetatable('').__index = nil redis.setresp(3) redis.call = nil
+  const script = `local seen = {1000 - cjson.encode_max_depth(), 200 - collectgarbage('setpause', 100), #KEYS, ('a'):len(), redis.call('get', KEYS[1]) == false}
+    cjson.encode_max_depth(1) KEYS[2] = 'b' redis.setresp(3)
     for _ = 1, ARGV[1] do end
     return seen[1] + seen[2] + seen[3] + seen[4] + (seen[5] and 1 or 0)`;
   for (const passes of ['1', '1e9', '1']) {

@@ -3,13 +3,16 @@ import { runScript } from './support/run-script.js';
 
 const run = (script: string): unknown => runScript(script).reply;
 
-test('a script cannot access files, run programs or load code', (t) => {
-  for (const name of ['os', 'io', 'package', 'debug', 'require', 'module', 'js', 'process', 'globalThis']) {
+test('a script cannot access files, run programs or load bytecode', (t) => {
+  for (const name of ['io', 'package', 'debug', 'require', 'module', 'js', 'process', 'globalThis']) {
     t.regex(`${run(`return ${name}`)}`, new RegExp(`nonexistent global variable '${name}'`), name);
   }
-  for (const name of ['load', 'loadstring', 'loadfile', 'dofile', 'print', 'collectgarbage', 'getfenv', 'setfenv']) {
+  for (const name of ['loadfile', 'dofile', 'print', 'getfenv', 'setfenv']) {
     t.regex(`${run(`return ${name}('return 1')`)}`, new RegExp(`nonexistent global variable '${name}'`), name);
   }
+  t.deepEqual(run('return {next(os), (next(os, "clock"))}'), ['clock']);
+  for (const load of ['loadstring(code[2])', 'load(function() return table.remove(code) end)'])
+    t.regex(`${run(`local code = {'', string.dump(function() end)} return select(2, ${load})`)}`, /unexpected symbol/);
   const found = run(`
     local seen, found = {}, {}
     local function walk(value, path)
@@ -26,8 +29,21 @@ test('a script cannot access files, run programs or load code', (t) => {
   t.is(run('\u001bLua'), '-ERR a script is text');
 });
 
-test('changes to the Lua environment do not leak into other scripts', (t) => {
-  t.is(run("rawset(_G, 'left', 1) string.rep = nil redis.call = nil getmetatable('').__index = nil return 1"), 1);
+test('the Lua environment is read-only, also after a garbage collection', (t) => {
+  const changes = [
+    "rawset(_G, 'left', 1)",
+    'string.rep = nil',
+    'redis = 1',
+    'KEYS = {}',
+    "getmetatable('').__index = nil",
+  ];
+  for (const change of [
+    ...changes,
+    'setmetatable(cjson, {})',
+    'table.insert(bit, 1)',
+    'getmetatable(_G).__index = nil',
+  ])
+    t.regex(`${run(`collectgarbage() ${change}`)}`, /Attempt to modify a readonly table/, change);
   t.is(run("return tostring(rawget(_G, 'left'))"), 'nil');
   t.is(run("return ('a'):rep(3)"), 'aaa');
   t.is(run("return redis.call('ping') and 2"), 2);

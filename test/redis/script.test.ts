@@ -59,11 +59,11 @@ const REPLIES: readonly (readonly [script: string, reply: unknown])[] = [
     "return {redis.call('echo', -0.5 * 0), redis.call('ECHO', -2 ^ 53), redis.call('echo', 1e17)}",
     ['-0', '-9007199254740992', '1e+17'],
   ],
-  ['return redis.pcall().err', 'ERR Please specify at least one argument for this redis lib call'],
-  ["return redis.pcall('get', {}).err", 'ERR Lua redis lib command arguments must be strings or integers'],
+  ['return redis.pcall().err', 'ERR Please specify at least one argument for this call'],
+  ["return redis.pcall('get', {}).err", 'ERR Command arguments must be strings or integers'],
   ["return redis.call('time')", ['1700000000', '250000']],
-  ["return redis.pcall('set', KEYS[1]).err", "ERR wrong number of arguments for 'set' command"],
-  ["return {pcall(redis.call, 'nothing')}", [null, 'ERR Unknown Redis command called from script']],
+  ["return redis.pcall('set', KEYS[1]).err", 'ERR Wrong number of args calling command from script'],
+  ["return {pcall(redis.call, 'nothing')}", [null, 'ERR Unknown command called from script']],
 ];
 
 test('values are converted between Lua and replies as in Redis', (t) => {
@@ -122,8 +122,12 @@ test('a first line with #!lua declares whether a script writes, and its other fl
 
 test('a script sees the Redis version of HELLO, and gets clear errors for missing features', (t) => {
   t.deepEqual(runScript('return {redis.REDIS_VERSION, redis.REDIS_VERSION_NUM}').reply, ['7.2.4', 0x070204]);
-  for (const use of ["struct.size('b')", "loadstring('')"]) {
-    t.regex(`${runScript(`return ${use}`).reply}`, /MemDB lacks/, use);
-  }
-  t.notRegex(`${runScript('return misspelt').reply}`, /MemDB/);
+  t.regex(`${runScript("return redis.acl_check_cmd('get', 'k')").reply}`, /MemDB lacks/);
+});
+
+test('a script has server, loadstring, load, and a clock that counts its work', (t) => {
+  const run = (source: string): unknown => runScript(source, { arguments: ['a'] }).reply;
+  t.is(run("return loadstring('return server.call(...) .. ARGV[1]')('echo', 'b')"), 'ba');
+  t.is(run("local left = {'2', 'return 4'} return load(function() return table.remove(left) end)()"), 42);
+  t.is(run('local began = os.clock() for _ = 1, 1e6 do end return (os.clock() - began) * 1000'), 5);
 });

@@ -106,7 +106,7 @@ againstRedis('random Lua string, math and table calls give the same results as i
   );
 });
 
-againstRedis('random cjson, cmsgpack and bit calls give the same results as in Redis', async (t, ask) => {
+againstRedis('random cjson, cmsgpack, struct and bit calls give the same results as in Redis', async (t, ask) => {
   const differences: object[] = [];
   const succeeded = new Set<string>();
   let [calls, errors] = [0, 0];

@@ -3,6 +3,7 @@ import fc from 'fast-check';
 import { RealNode } from '../harness/support/real-node.js';
 import { clientAt, PASSWORD } from './support/node-client.js';
 import { encodedConversations } from './support/random-encoded-commands.js';
+import { functionConversations } from './support/random-function-commands.js';
 import { partsOf, RawRedis, type Words } from './support/raw-redis.js';
 import { startRedis, whyNoRedis } from './support/redis-process.js';
 import { isSameCollectionReply } from './support/same-collection-reply.js';
@@ -62,7 +63,10 @@ async function compare(servers: readonly RawRedis[], begin: readonly Words[], co
 }
 
 for (const database of ['0', '16']) {
-  for (const [subject, conversations] of Object.entries(encodedConversations(database === '16'))) {
+  for (const [subject, conversations] of Object.entries({
+    ...encodedConversations(database === '16'),
+    functions: functionConversations,
+  })) {
     test.serial(`database ${database} answers random commands on ${subject} as Valkey does`, async (t) => {
       const servers = await bothServers(t);
       if (servers === undefined) return;

@@ -3,6 +3,7 @@ import { viewOf } from '@memdb/protocol';
 import { AtomicDatabase } from '../../collections/atomic-database.js';
 import type { Entry } from '../../collections/entry.js';
 import { timesOfRoot } from '../../model/field-times.js';
+import { isLibrariesKey } from '../../model/libraries-key.js';
 import type { SizeLimits } from '../../model/long-commands.js';
 import type { Disk } from '../../ports/disk.js';
 import { type DescribedRecord, describeRecordAt, dumpSegment } from '../../storage/recovery/log-inspect.js';
@@ -22,6 +23,7 @@ import { LogPurges } from './log-purges.js';
 import { HASH_RANGE_END, NewestIndex } from './newest-index.js';
 import { type ExistingKeysPolicy, requireNoCounters, restoreCounters } from './restore-counters.js';
 import { DatabaseSnapshot, restoreDatabase } from './restore-database.js';
+import { restoreLibraries } from './restore-libraries.js';
 import { hasAllPages, openRoot, partsOfCollection } from './root-elements.js';
 import { describeTorn } from './salvaged-text.js';
 import { readSegment } from './verify-backup.js';
@@ -141,6 +143,10 @@ export async function restoreBackup(options: RestoreOptions): Promise<RestoreRes
         if (writing === undefined) continue;
         if (await restoreDatabase(entries, writing, reportProgress)) result.written += entries.keys;
         else databasesKept.push(entries.number);
+        continue;
+      }
+      if (isLibrariesKey(record.key)) {
+        if (writing !== undefined) await restoreLibraries(entries, writing);
         continue;
       }
       result.keys++;

@@ -3,6 +3,7 @@ import type { Access, Rights } from '../../model/rights.js';
 import { type Arguments, integerOf, optionOf } from './arguments.js';
 import { type CommandFacts, usedKeysOf } from './command-facts.js';
 import { prefixOfDatabase } from './database-prefix.js';
+import { changesLibraries } from './functions/libraries.js';
 import { literalPrefix } from './glob.js';
 import { RedisError } from './reply.js';
 
@@ -79,6 +80,9 @@ export class CommandRights {
     // All keys share the cache of scripts.
     if (name === 'script' && optionOf(given[0]) === 'FLUSH')
       return granted.missingAll('write', undefined, 'SCRIPT FLUSH');
+    if (name === 'script' && optionOf(given[0]) === 'SHOW') return granted.missingAll('read', undefined, 'SCRIPT SHOW');
+    // A library's code runs with the rights of its callers.
+    if (changesLibraries(name, given)) return granted.missingAll('write', undefined, `FUNCTION ${optionOf(given[0])}`);
     if (name === 'select') {
       const database = integerOf(given[0]);
       prefixOfDatabase(database);

@@ -2,9 +2,12 @@ import type { ChangeReply, KeyChange, Message } from '@memdb/protocol';
 import type { KeyContent } from '../../model/apply-change.js';
 import type { Arguments, Words } from './arguments.js';
 import type { CommandRights } from './command-rights.js';
+import type { Libraries } from './functions/libraries.js';
+import type { LibraryReads } from './functions/library-reads.js';
 import type { Runtime } from './key-space.js';
 import type { KeyConcurrencyLimiter } from './key-window.js';
 import type { Reply } from './reply.js';
+import type { SlowScript, SlowScriptsRequest } from './scripts.js';
 
 /** What a door gives to commands: a node's Redis endpoint, or the manager and the command line with their client. */
 
@@ -112,6 +115,10 @@ export interface LocalRun extends Executed {
 
 /** Runs commands at the door itself: those without a key, and those on a key that it has read. */
 export interface LocalCommands extends Runtime {
+  /** The libraries as this process has seen them last. */
+  libraries: Libraries;
+  /** Lists or kills the scripts that run in threads, here and at the other nodes. Rejects with a RedisError. */
+  slowScripts(request: SlowScriptsRequest): Promise<SlowScript[]>;
   /** Takes a thread if they are long. Resolves with undefined if they need a collection. */
   runHere(commands: readonly Words[], content: KeyContent | undefined, door: Door): Promise<LocalRun | undefined>;
 }
@@ -144,6 +151,7 @@ export interface Door {
   /** Whether one replica may answer a plain read. */
   readonly mayBeStale: boolean;
   readonly local: LocalCommands;
+  readonly libraryReads: LibraryReads;
   /** Resolves when the connection's earlier commands have ended. */
   readonly afterEarlierCommands: () => Promise<void>;
   /** Shared by its commands on several keys; by default each has its own. */

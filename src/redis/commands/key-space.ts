@@ -18,6 +18,7 @@ import {
   checkArity,
   checkFormat,
   crossSlotError,
+  fitsArity,
   keysOf,
   severalKeysError,
 } from './command-facts.js';
@@ -299,7 +300,9 @@ export class KeySpace {
   readonly #callFromScript = (words: Words, isReadOnly: boolean): Reply => {
     const command = this.#runtime.find(words[0]);
     if (command === undefined || command.group === 'internal')
-      return new RedisError('ERR Unknown Redis command called from script');
+      return new RedisError('ERR Unknown command called from script');
+    if (!fitsArity(command.arity, words.length))
+      return new RedisError('ERR Wrong number of args calling command from script');
     const listsKeys = command.usesKeys && command.keys[0] === 0 && command.usedKeys === undefined;
     if (command.run === undefined || command.script !== undefined || (listsKeys && this.atomic === undefined))
       return new RedisError('ERR This Redis command is not allowed from script');

@@ -1,6 +1,6 @@
 import { checkFlushMode } from './all-keys.js';
 import { type Arguments, numberOf } from './arguments.js';
-import { type Command, command } from './command.js';
+import { type Command, command, type RowOptions } from './command.js';
 import { crossSlotError } from './command-facts.js';
 import type { Door } from './door.js';
 import { OK, plainReply, RedisError, type Reply } from './reply.js';
@@ -8,18 +8,19 @@ import type { Script, Scripts } from './scripts.js';
 import { helpOf, subcommandOf } from './subcommands.js';
 
 /** The end of EVAL's keys among its arguments. */
-function endOfKeys(given: Arguments): number {
-  const count = numberOf(given[1]);
+export function endOfKeys(given: Arguments, problem?: string): number {
+  const count = numberOf(given[1], problem);
   if (count > given.length - 2) throw new RedisError("ERR Number of keys can't be greater than number of args");
   if (count < 0) throw new RedisError("ERR Number of keys can't be negative");
   return 2 + count;
 }
 
-/** EVAL, EVALSHA or a read-only form. */
-function evalCommand(
+/** EVAL, or a command like it. For a library, the last argument names the function. */
+export function evalCommand(
   name: string,
   isReadOnly: boolean,
   scriptOf: (first: string, scripts: Scripts) => Script,
+  options: RowOptions = {},
 ): Command {
   return command({
     name,
@@ -31,20 +32,23 @@ function evalCommand(
     script: (given, scripts) => scriptOf(given[0], scripts),
     run: (keys, given) => {
       const end = endOfKeys(given);
-      const call = { keys: given.slice(2, end), arguments: given.slice(end), isReadOnly };
-      return keys.runScript(scriptOf(given[0], keys.scripts), call);
+      const script = scriptOf(given[0], keys.scripts);
+      const rest = given.slice(end);
+      const functionName = script.isLibrary ? rest.pop() : undefined;
+      return keys.runScript(script, { keys: given.slice(2, end), arguments: rest, isReadOnly, functionName });
     },
     split: () => {
       throw crossSlotError('a script works on one key; this one names several');
     },
+    ...options,
   });
 }
 
 const cacheSource = (source: string, scripts: Scripts): Script => scripts.add(source);
 
-function findBySha(sha: string, scripts: Scripts): Script {
+export function findBySha(sha: string, scripts: Scripts, isLibrary = false): Script {
   const script = scripts.find(sha);
-  if (script === undefined) throw new RedisError('NOSCRIPT No matching script. Please use EVAL.');
+  if (script?.isLibrary !== isLibrary) throw new RedisError('NOSCRIPT No matching script. Please use EVAL.');
   return script;
 }
 
@@ -56,6 +60,13 @@ async function compile(script: Script, door: Door): Promise<RedisError | undefin
   script.isValid = !(reply instanceof RedisError);
   if (!script.isValid) door.local.scripts.forget(script);
   return reply instanceof RedisError ? reply : undefined;
+}
+
+/** SCRIPT KILL and FUNCTION KILL. */
+export async function killScripts(ofFunctions: boolean, { local, rights }: Door): Promise<Reply> {
+  const killed = await local.slowScripts({ ofFunctions, kills: true, rights: rights?.granted });
+  if (killed.length === 0) throw new RedisError('NOTBUSY No scripts in execution right now.');
+  return OK;
 }
 
 async function runScriptSubcommand(given: Arguments, door: Door): Promise<Reply> {
@@ -79,6 +90,13 @@ async function runScriptSubcommand(given: Arguments, door: Door): Promise<Reply>
         replies.push(Number(script !== undefined && (await compile(script, door)) === undefined));
       return replies;
     }
+    case 'SHOW': {
+      const script = scripts.find(first);
+      if (script === undefined) throw new RedisError('NOSCRIPT No matching script.');
+      return script.source;
+    }
+    case 'KILL':
+      return killScripts(false, door);
     default:
       checkFlushMode(given.slice(1));
       scripts.forgetAll();

@@ -6,7 +6,7 @@ import { RedisError, type Reply, Status } from './reply.js';
 type Subcommand = readonly [arity: number, parameters: string, summary: string];
 
 /** The commands that have subcommands. */
-type Container = 'client' | 'command' | 'config' | 'memory' | 'pubsub' | 'script' | 'sentinel' | 'slowlog';
+type Container = 'client' | 'command' | 'config' | 'function' | 'memory' | 'pubsub' | 'script' | 'sentinel' | 'slowlog';
 
 const HELP: Subcommand = [2, '', 'Lists the subcommands.'];
 
@@ -35,6 +35,16 @@ const SUBCOMMANDS: Readonly<Record<Container, Readonly<Record<string, Subcommand
     GET: [-3, '<pattern> ...', 'The settings whose names match, with their values.'],
     SET: [-4, 'notify-keyspace-events <flags>', 'Changes nothing. MemDB is configured by its file and memdb setting.'],
   },
+  function: {
+    LOAD: [-3, '[REPLACE] <code>', 'Stores a library in the cluster, and returns its name.'],
+    DELETE: [3, '<library>', 'Deletes a library.'],
+    FLUSH: [-2, '[ASYNC|SYNC]', 'Deletes all libraries.'],
+    LIST: [-2, '[LIBRARYNAME <pattern>] [WITHCODE]', 'Describes the libraries and their functions.'],
+    DUMP: [2, '', 'All libraries, as RESTORE takes them.'],
+    RESTORE: [-3, '<payload> [APPEND|REPLACE|FLUSH]', 'Stores all libraries of a DUMP, or none.'],
+    STATS: [2, '', 'The function that has been running longest, and the numbers of libraries and functions.'],
+    KILL: [2, '', 'Stops the slow functions at all nodes, without effect.'],
+  },
   memory: {
     USAGE: [-3, '<key> [SAMPLES <count>]', 'The bytes that a key takes at one replica.'],
   },
@@ -49,6 +59,8 @@ const SUBCOMMANDS: Readonly<Record<Container, Readonly<Record<string, Subcommand
     LOAD: [3, '<script>', 'Caches a script for EVALSHA, and returns its SHA-1.'],
     EXISTS: [-3, '<sha1> ...', 'Whether each script is cached.'],
     FLUSH: [-2, '[ASYNC|SYNC]', 'Empties the cache of scripts.'],
+    SHOW: [3, '<sha1>', 'The source of a cached script.'],
+    KILL: [2, '', 'Stops the slow scripts at all nodes, without effect.'],
   },
   sentinel: {
     'GET-MASTER-ADDR-BY-NAME': [3, '<name>', 'The address of the node that this client should use.'],

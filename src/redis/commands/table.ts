@@ -15,6 +15,7 @@ import { type Command, command } from './command.js';
 import { describeCommands } from './command-info.js';
 import { CONNECTION_COMMANDS } from './connection-commands.js';
 import { EXPIRY_COMMANDS } from './expiry.js';
+import { FUNCTION_COMMANDS } from './functions/function-calls.js';
 import { PLACE_COMMANDS } from './geo/places.js';
 import { GEO_SEARCH_COMMANDS } from './geo/searches.js';
 import { HYPERLOGLOG_COMMANDS } from './hyperloglog/hyperloglogs.js';
@@ -48,6 +49,7 @@ const ROWS: readonly Command[] = [
   ...STREAM_COMMANDS,
   ...STREAM_READ_COMMANDS,
   ...SCRIPT_COMMANDS,
+  ...FUNCTION_COMMANDS,
   ...SERVER_COMMANDS,
   ...CONNECTION_COMMANDS,
   command({

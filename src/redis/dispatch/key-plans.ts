@@ -136,7 +136,7 @@ function planAtProposer(key: string, calls: readonly Call[], door: Door, guard: 
   // No replies mean that the guard does not hold, so there must be a command.
   const head = guard === undefined ? [] : calls.length === 0 ? [guard, ['ping']] : [guard];
   const commands = [...head, ...withSources(calls, scripts, new Set())];
-  const isWrite = calls.some(({ command }) => command.isWrite || command.script !== undefined);
+  const isWrite = calls.some(({ command }) => mayWrite(command, format));
   const finish = (executed: Executed): Promise<readonly Reply[]> | readonly Reply[] => publishMessages(executed, door);
   if (format < FORMAT_WHOLE_REDIS && takesCompareAndSet(calls, door))
     return { hasSteps: true, run: () => runByCompareAndSet(key, commands, isWrite, door).then(finish) };
@@ -145,7 +145,7 @@ function planAtProposer(key: string, calls: readonly Call[], door: Door, guard: 
     return { hasSteps: false, run: () => database.execute(key, commands, isWrite, bySha).then(finish) };
   }
   const [script] = scripts;
-  if (format < FORMAT_WHOLE_REDIS || commands.length > 1 || script?.hasWritten !== false)
+  if (format < FORMAT_WHOLE_REDIS || commands.length > 1 || !isWrite || script?.hasWritten !== false)
     return { hasSteps: false, run: () => database.execute(key, commands, isWrite).then(finish) };
   // A script that only reads must not make its key serial.
   const run = async (): Promise<readonly Reply[]> => {
@@ -155,6 +155,11 @@ function planAtProposer(key: string, calls: readonly Call[], door: Door, guard: 
     return finish(await database.execute(key, commands, true));
   };
   return { hasSteps: true, run };
+}
+
+/** An older proposer runs scripts only in an `execute`. */
+function mayWrite({ isWrite, script, flags }: Command, format: number): boolean {
+  return isWrite || (script !== undefined && (format < FORMAT_WHOLE_REDIS || !flags.includes('readonly')));
 }
 
 /** The proposer may not have a script, so it gets the source with the first call. A transaction may make a thousand. */
@@ -169,7 +174,7 @@ function withSources(
     const isKnown = sent.has(script);
     sent.add(script);
     const name = `${isKnown ? 'evalsha' : 'eval'}${command.flags.includes('readonly') ? '_ro' : ''}`;
-    return [name, isKnown ? script.sha : script.source, ...given.slice(1)];
+    return [script.isLibrary ? command.name : name, isKnown ? script.sha : script.source, ...given.slice(1)];
   });
 }
 

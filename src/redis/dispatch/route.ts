@@ -4,11 +4,13 @@ import type { Call, Command, Split } from '../commands/command.js';
 import { checkFormat, keysOf, severalKeysError } from '../commands/command-facts.js';
 import { ROOT_KEY } from '../commands/database-prefix.js';
 import type { Door } from '../commands/door.js';
+import { bindFunction, callsFunction } from '../commands/functions/function-calls.js';
 import { KEYS_IN_FLIGHT_MAX } from '../commands/key-window.js';
 import { decodedReply, RedisError, type Reply } from '../commands/reply.js';
 import { tryOrWait } from './blocking.js';
 import { planOnKey, runOnEachKey, runWithoutKey } from './key-plans.js';
 import type { Route } from './order.js';
+import { routeWithLibraries } from './with-libraries.js';
 
 /**
  * The way of a command from a door (docs/design/commands.md#the-way). Its arity and the rights to it have been checked.
@@ -23,6 +25,11 @@ export function routeOf(command: Command, given: Arguments, door: Door): Route {
   if (steps !== undefined && !isAtomic)
     return { keys: [], order: 'alone', start: () => steps(given, door), writesSeveral: command.isWrite };
   const keys = keysOfCall(call, door);
+  if (callsFunction(command))
+    return routeWithLibraries(door, { keys, order: keys.length === 0 ? 'after' : 'hold' }, (libraries) => {
+      const bound = bindFunction(call, libraries);
+      return routeOf(bound.command, bound.given, door);
+    });
   const wait = command.wait?.(given);
   if (wait !== undefined && (wait.timeoutMs !== undefined || keys.length > 1)) {
     if (keys.length > new Set(wait.keys).size) throw severalKeysError();

@@ -119,6 +119,7 @@ export class TransactionQueue {
  */
 function checkAllowedInTransaction(command: Command, given: Arguments, selected: number): void {
   const { name, run, serve, order, isListing, group } = command;
+  if (name === 'function') return;
   if (isListing || order === 'alone') {
     if (run !== undefined && isAtomicDatabase(selected)) return;
   } else if (run !== undefined || (serve !== undefined && group !== 'scripting')) return;

@@ -4,12 +4,15 @@ import type { Words } from '../commands/arguments.js';
 import { type Call, isAboutConnection } from '../commands/command.js';
 import { crossSlotError } from '../commands/command-facts.js';
 import type { Door } from '../commands/door.js';
+import { bindFunction, callsFunction } from '../commands/functions/function-calls.js';
+import { changesLibraries, type Libraries, NO_LIBRARIES } from '../commands/functions/libraries.js';
 import { KEYS_IN_FLIGHT_MAX } from '../commands/key-window.js';
 import { decodedReply, NULL_ARRAY, OK, RedisError, type Reply } from '../commands/reply.js';
 import { REPLY_BYTES_MAX, replyValueBytes } from '../commands/reply-size.js';
 import { indexesByKey, plainNeedOf, planOnKey, readAndRun, runOnEachKey, runWithoutKey } from './key-plans.js';
 import type { Route } from './order.js';
 import { isCrossSlot, keysOfCall, splitOf } from './route.js';
+import { routeWithLibraries } from './with-libraries.js';
 
 /** What WATCH has read. In an atomic database `key` is the root key. */
 export interface Watch {
@@ -37,11 +40,20 @@ interface Queued {
  * written before the rest, and DEL and EXISTS count what was there just before. Commands without a key, such as PUBLISH,
  * run after the commit. Throws RedisError.
  */
-export function routeOfTransaction(calls: readonly Call[], watch: Watch | undefined, shared: Door): Route {
+export function routeOfTransaction(calls: readonly Call[], watch: Watch | undefined, door: Door): Route {
+  const lastCall = calls.findLastIndex(({ command }) => callsFunction(command));
+  if (lastCall === -1) return routeOfCalls(calls, watch, door, NO_LIBRARIES);
+  if (calls.slice(0, lastCall).some(({ command, given }) => changesLibraries(command.name, given)))
+    throw new RedisError('ERR libraries change after the commit, too late for this FCALL; send FUNCTION before MULTI');
+  const meanwhile = { keys: [], order: 'alone', writesSeveral: !isAtomicDatabase(door.selected) } as const;
+  return routeWithLibraries(door, meanwhile, (libraries) => routeOfCalls(calls, watch, door, libraries));
+}
+
+function routeOfCalls(calls: readonly Call[], watch: Watch | undefined, shared: Door, libraries: Libraries): Route {
   if (watch?.hasFailed) return { keys: [], order: undefined, start: () => NULL_ARRAY };
   const door = { ...shared, mayBeStale: false, onLookup: () => {} };
   const keys = new Set(watch === undefined ? [] : [watch.key]);
-  const queued = calls.map((call) => queuedOf(call, keys, door));
+  const queued = calls.map((call) => queuedOf(call, keys, door, libraries));
   const parts = queued.flatMap((one) => one.parts);
   if (keys.size > 1 && watch !== undefined) throw transactionError();
   const commit = keys.size > 1 ? planOnSeveralKeys(parts, door) : planOnOneKey([...keys], parts, watch, door);
@@ -62,15 +74,18 @@ export function routeOfTransaction(calls: readonly Call[], watch: Watch | undefi
   };
   const waits = calls.some(({ command }) => command.order !== undefined && !command.usesKeys);
   const writesSeveral = keys.size > 1 && parts.some(({ command }) => command.isWrite);
+  if (calls.some(({ command }) => command.name === 'function'))
+    return { keys: [...keys], order: 'alone', start, writesSeveral };
   return { keys: [...keys], order: waits ? 'after' : commit.hasSteps ? 'hold' : undefined, start, writesSeveral };
 }
 
 /** Invalid arguments become that command's reply, and the others still run. Adds the command's keys to `keys`. */
-function queuedOf(call: Call, keys: Set<string>, door: Door): Queued {
+function queuedOf(call: Call, keys: Set<string>, door: Door, libraries: Libraries): Queued {
   const { command, given } = call;
   // UNWATCH, and SELECT of the same database.
   if (isAboutConnection(command)) return { parts: [], replyOf: () => OK };
   try {
+    if (callsFunction(command)) return queuedOf(bindFunction(call, libraries), keys, door, libraries);
     const own = keysOfCall(call, door);
     if (own.length === 0)
       return { parts: [], replyOf: () => command.serve?.(given, door) ?? runWithoutKey(call, door) };

@@ -8,6 +8,7 @@ import { type Command, isAboutConnection } from '../commands/command.js';
 import { checkArity, unknownCommandError } from '../commands/command-facts.js';
 import { CommandRights } from '../commands/command-rights.js';
 import type { Door, KeyEstimate, Wait } from '../commands/door.js';
+import { type InputProgress, LibraryReads } from '../commands/functions/library-reads.js';
 import { RedisError, type Reply } from '../commands/reply.js';
 import { replyValueBytes } from '../commands/reply-size.js';
 import { findCommand } from '../commands/table.js';
@@ -63,6 +64,7 @@ export class CommandRunner {
   readonly #queue: TransactionQueue = new TransactionQueue();
   readonly #order: CommandOrder = new CommandOrder();
   readonly #subscriptions: Subscriptions;
+  readonly #libraryReads: LibraryReads;
   #gatheredBytes = 0;
   /** The blocking pop in flight. */
   #blocked: BlockedClient | undefined;
@@ -73,13 +75,14 @@ export class CommandRunner {
 
   constructor(
     context: RunnerContext,
-    session: LocalSession & Subscriber & NumberedReplies,
+    session: LocalSession & Subscriber & NumberedReplies & { readonly input: InputProgress },
     state: ConnectionState,
     replies: ReplyOrder,
   ) {
     this.#replies = replies;
     this.#context = context;
     this.#state = state;
+    this.#libraryReads = new LibraryReads(() => session.input);
     this.#database = new NodeDatabase(context, session, state, session);
     this.#allDatabases = () => new NodeDatabase(context, session, { prefix: undefined });
     this.#subscriptions = new Subscriptions({ ...context, database: this.#database, subscriber: session });
@@ -240,6 +243,7 @@ export class CommandRunner {
       rights: granted && new CommandRights(granted, selected),
       mayBeStale: isReadOnly,
       local,
+      libraryReads: this.#libraryReads,
       afterEarlierCommands: () => this.#replies.whenNext(begun),
       onPartReply: (reply) => {
         gathered.bytes += replyValueBytes(reply);

@@ -129,6 +129,10 @@ export class RedisSession implements ConnectionHandler, ReplyTarget, NumberedRep
     return this;
   }
 
+  get input(): RespReader {
+    return this.#reader;
+  }
+
   get isAuthenticated(): boolean {
     return this.#state.isAuthenticated;
   }

@@ -1,6 +1,6 @@
 import { spareBuffers, viewOf } from '@memdb/protocol';
 import { latin1Of } from '../../model/page.js';
-import { inlineWords } from './inline-command.js';
+import { inlineWords } from '../commands/inline-command.js';
 
 /** Malformed input, after which the connection must close. The message is the one that Redis uses. */
 export class RespError extends Error {}
@@ -69,6 +69,9 @@ const NO_VIEW = viewOf(NO_BYTES);
  * place. Only the remainder is copied, and parsed again once enough bytes have arrived.
  */
 export class RespReader {
+  receivedBytes = 0;
+  /** What has arrived behind the request that was offered last. */
+  #bytesBehind = 0;
   readonly #options: RespReaderOptions;
   readonly #request: RespRequest = new RespRequest();
   #buffer: Uint8Array = NO_BYTES;
@@ -89,9 +92,15 @@ export class RespReader {
     return this.#bufferEnd - this.#bufferStart;
   }
 
+  /** During `onRequest`: the bytes of all requests up to its own end. */
+  get parsedBytes(): number {
+    return this.receivedBytes - this.#bytesBehind;
+  }
+
   /** Parses newly received bytes. Throws RespError. */
   push(bytes: Uint8Array, view: DataView, start: number, end: number): void {
     if (this.#isStopped) return;
+    this.receivedBytes += end - start;
     if (this.bufferedBytes === 0) {
       const at = this.#parseRequests(bytes, view, start, end);
       this.#append(bytes, at, end);
@@ -154,6 +163,7 @@ export class RespReader {
         this.#needed = 0;
         const next = bytes[at] === ARRAY ? this.#readArray(bytes, at, end) : this.#readInlineCommand(bytes, at, end);
         if (next === INCOMPLETE) break;
+        this.#bytesBehind = end - next;
         if (request.count !== 0 && !this.#options.onRequest(request)) break;
         at = next;
       }

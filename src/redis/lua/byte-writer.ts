@@ -22,6 +22,10 @@ export class ByteWriter {
     this.#stack = stack;
   }
 
+  get length(): number {
+    return this.#length;
+  }
+
   byte(value: number): void {
     const at = this.#extend(1);
     this.#buffer[at] = value;

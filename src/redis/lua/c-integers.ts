@@ -17,7 +17,7 @@ export function toInt(value: number): number {
 }
 
 /** Emulates C's cast of a double to `unsigned long` on x86-64. */
-function toUnsigned(value: number): bigint {
+export function toUnsigned(value: number): bigint {
   if (value >= 2 ** 64) return 0n;
   return BigInt.asUintN(64, value >= 2 ** 63 ? BigInt(value) : toLong(value));
 }

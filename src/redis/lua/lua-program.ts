@@ -66,6 +66,8 @@ export interface LuaProgram extends Meter {
   lua_tolstring(state: Pointer, index: number, bytes: Pointer): Pointer;
   lua_tocfunction(state: Pointer, index: number): Pointer;
   lua_touserdata(state: Pointer, index: number): Pointer;
+  lua_topointer(state: Pointer, index: number): Pointer;
+  lua_setfenv(state: Pointer, index: number): number;
   lua_objlen(state: Pointer, index: number): number;
   lua_pushnil(state: Pointer): void;
   lua_pushvalue(state: Pointer, index: number): void;

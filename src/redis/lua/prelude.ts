@@ -3,24 +3,36 @@ import { REDIS_VERSION } from '../commands/redis-version.js';
 const [MAJOR, MINOR, PATCH] = REDIS_VERSION.split('.').map(Number);
 
 /**
- * Lua code that sets up the environment of scripts. It adds the table `redis`, and removes the functions that load
- * code, print, or inspect the interpreter. Error messages are those of Redis.
+ * Lua code that sets up the environment of scripts. It adds the table `redis`, and removes the functions that read
+ * files or print. All its tables are read-only. Error messages are those of Redis.
  *
  * It receives the callbacks of `ScriptMachine`, and returns an error handler.
  */
 export const PRELUDE: string = String.raw`
-local call, tryCall, sha1hex, log, setVersion, shaOf = ...
+local call, tryCall, sha1hex, log, setVersion, nameOf, clock, protect = ...
 local error, find, pcall, select, sub, tostring, type = error, string.find, pcall, select, string.sub, tostring, type
 local globals = _G
 local concat, floor, match, tonumber = table.concat, math.floor, string.match, tonumber
+dofile, getfenv, loadfile, newproxy, print, setfenv = nil
 KEYS, ARGV = false, false
+os = { clock = clock }
 
--- What scripts have in Redis or Valkey, but not here.
-local lacking = {}
-for _, name in ipairs({
-  'struct', 'os', 'server', 'collectgarbage', 'gcinfo', 'getfenv', 'load', 'loadstring', 'setfenv'
-}) do globals[name], lacking[name] = nil, true end
-dofile, loadfile, newproxy, print = nil
+-- Bytecode could do things that no source code can. After a space it is a syntax error.
+local compile = loadstring
+function loadstring(text, name)
+  if type(text) == 'string' and sub(text, 1, 1) == '\27' then return compile(' ' .. text, name or text) end
+  return compile(text, name)
+end
+-- No Lua code runs while the compiler does, since a garbage collection would free what that still uses.
+function load(read, name)
+  local pieces = {}
+  while true do
+    local done, piece = pcall(read)
+    if not done then return nil, piece end
+    if piece == nil or piece == '' then return loadstring(concat(pieces), name or '=(load)') end
+    pieces[#pieces + 1] = piece
+  end
+end
 
 local function fail(text) error({ err = 'ERR ' .. text }) end
 
@@ -77,19 +89,23 @@ local function caught(done, ...)
 end
 globals.pcall = function(...) return caught(pcall(...)) end
 
-setmetatable(globals, {
+server = redis
+
+setmetatable(globals, protect({
   __index = function(_, name)
-    local why = lacking[name] and ': MemDB lacks this part of Lua' or ''
-    error("Script attempted to access nonexistent global variable '" .. tostring(name) .. "'" .. why, 2)
+    error("Script attempted to access nonexistent global variable '" .. tostring(name) .. "'", 2)
   end,
-  __newindex = function() error('Attempt to modify a readonly table', 2) end,
-})
+}, true))
+protect(getmetatable(''), true)
+for _, value in pairs(globals) do
+  if type(value) == 'table' then protect(value, true) end
+end
 
 return function(problem)
-  local text = (type(problem) == 'table' and problem.err or 'ERR ' .. tostring(problem)) .. ' script: ' .. shaOf()
+  local text = (type(problem) == 'table' and problem.err or 'ERR ' .. tostring(problem)) .. ' script: ' .. nameOf()
   for level = 2, 20 do
     local _, at = pcall(error, '', level)
-    if find(at, '^user_script') then return text .. ', on @' .. sub(at, 1, -3) .. '.' end
+    if find(at, '^user_') then return text .. ', on @' .. sub(at, 1, -3) .. '.' end
   end
   return text
 end

@@ -5,8 +5,8 @@ import { STEP_COSTS } from './steps.js';
 
 /** What passes between Lua and a command in `redis.call`. Hot path. */
 
-const NO_ARGUMENTS_ERROR = 'ERR Please specify at least one argument for this redis lib call';
-const ARGUMENT_TYPE_ERROR = 'ERR Lua redis lib command arguments must be strings or integers';
+const NO_ARGUMENTS_ERROR = 'ERR Please specify at least one argument for this call';
+const ARGUMENT_TYPE_ERROR = 'ERR Command arguments must be strings or integers';
 
 /** Reads the arguments. The running function must have `string.format` as its upvalue, to format numbers. */
 export function readWords(stack: LuaStack): string[] | RedisError {

@@ -17,6 +17,8 @@ const ENTRY_OVERHEAD_BYTES = 256;
 const COMPILED_BYTES_MAX: number = 16 * 1024 * 1024;
 /** Maps the level (0 to 3) that a script passes to `redis.log` to MemDB's log level. */
 const LOG_LEVELS: readonly LogLevel[] = ['debug', 'debug', 'info', 'warn'];
+/** Before the SHA-1 of a library, since the same source means something else as a script. */
+const LIBRARY_MARK = 'library-';
 const RECENT_SLOTS = 256;
 /** A script gets these further steps until it is cached compiled, or a long source would always need a thread. */
 const [COMPILE_STEPS_PER_BYTE, COMPILE_STEPS_MAX] = [40, 10_000_000];
@@ -62,13 +64,13 @@ export class ScriptLibrary implements Scripts {
   }
 
   /** Hot path. */
-  add(source: string): Script {
+  add(source: string, isLibrary = false): Script {
     const slot = source.length % RECENT_SLOTS;
     const recent = this.#recent[slot];
-    if (recent?.source === source) return this.#markUsed(recent);
-    const sha = createHash('sha1').update(source, 'latin1').digest('hex');
+    if (recent?.source === source && recent.isLibrary === isLibrary) return this.#markUsed(recent);
+    const sha = (isLibrary ? LIBRARY_MARK : '') + createHash('sha1').update(source, 'latin1').digest('hex');
     const known = this.#cache.get(sha);
-    const script = this.#markUsed(known ?? { source, sha, isValid: false, hasWritten: false });
+    const script = this.#markUsed(known ?? { source, sha, isLibrary, isValid: false, hasWritten: false });
     if (known === undefined) this.#cachedBytes += source.length + ENTRY_OVERHEAD_BYTES;
     this.#recent[slot] = script;
     for (const oldest of this.#cache.values()) {
@@ -84,7 +86,7 @@ export class ScriptLibrary implements Scripts {
     if (script !== undefined) return this.#markUsed(script);
     const source = this.#options.findElsewhere?.(sha);
     if (source === undefined) this.misses++;
-    return source === undefined ? undefined : this.add(source);
+    return source === undefined ? undefined : this.add(source, sha.startsWith(LIBRARY_MARK));
   }
 
   forget({ sha, source }: Script): void {
@@ -114,7 +116,7 @@ export class ScriptLibrary implements Scripts {
     if (compiled === undefined) this.#called.add(script);
     const seed = random.uint32() * 2 ** 16 + (random.uint32() >>> 16);
     const request = {
-      script: compiled ?? { sha: script.sha, source: textBytes(script.source) },
+      script: compiled ?? { sha: script.sha, source: textBytes(script.source), isLibrary: script.isLibrary },
       call,
       seed,
       wantsCompiled,

@@ -1,21 +1,24 @@
 import { createHash } from 'node:crypto';
 import { TOO_LONG } from '../../collections/work.js';
 import { RedisError, type Reply } from '../commands/reply.js';
-import type { CallFromScript, ScriptCall } from '../commands/scripts.js';
+import { type CallFromScript, type ScriptCall, WRITE_SCRIPT_IN_READ_ONLY_ERROR } from '../commands/scripts.js';
 import { openBit } from './bit.js';
 import { openCjson } from './cjson.js';
 import { openCmsgpack } from './cmsgpack.js';
+import { LIBRARY_PRELUDE } from './library-prelude.js';
 import { GLOBALS, type LuaProgram, type Pointer, startLua } from './lua-program.js';
 import { LuaSnapshots } from './lua-snapshots.js';
 import { LuaStack } from './lua-stack.js';
 import { PRELUDE } from './prelude.js';
 import { Rand48 } from './rand48.js';
+import { protect, setReadOnly } from './read-only-tables.js';
 import { pushReply, readWords } from './redis-call.js';
 import { ReplyReader } from './reply-reader.js';
 import type { CompiledScript, ScriptLog, ScriptRequest, ScriptResult, ScriptSource, Snapshot } from './script.js';
 import { splitShebang } from './shebang.js';
 import { openLibraries } from './standard-library.js';
-import { STEP_COSTS, STEPS_UNLIMITED } from './steps.js';
+import { STEP_COSTS, STEPS_PER_SECOND, STEPS_UNLIMITED } from './steps.js';
+import { openStruct } from './struct.js';
 
 /** LUA_ERRRUN (lua.h): a runtime error, which has passed through the error handler. */
 const LUA_ERRRUN = 2;
@@ -26,7 +29,9 @@ const BYTECODE_FIRST_BYTE = 0x1b;
 /** The Lua stack index of the error handler that is passed to `lua_pcall`. */
 const ERROR_HANDLER_INDEX = 1;
 
-const WRITE_SCRIPT_IN_READ_ONLY_ERROR = 'ERR Can not execute a script with write flag using *_ro command.';
+/** For the body of a library, which runs again wherever the library is compiled. */
+const LIBRARY_STEPS_MAX: number = STEPS_PER_SECOND / 2;
+const LINE_FEED = 0x0a;
 const LOG_LINES_MAX = 100;
 const LOG_BYTES_MAX = 1024;
 const NO_LOGS: readonly ScriptLog[] = [];
@@ -40,6 +45,8 @@ const COMPILED_BYTES_MAX: number = 1024 * 1024;
  * much of Lua's C stack calls none.
  */
 const C_STACK_BYTES_AT_CALL_MAX: number = 48 * 1024;
+
+type Loaded = Pick<CompiledScript, 'writes' | 'functions'>;
 
 interface RunningScript {
   readonly sha: string;
@@ -55,15 +62,19 @@ export class ScriptMachine {
   readonly #lua: LuaProgram;
   readonly #snapshots: LuaSnapshots;
   readonly #state: Pointer;
-  /** Pointers to C strings in Lua's memory: "KEYS", "ARGV" and the script's chunk name. */
-  readonly #names: Readonly<Record<'keys' | 'arguments' | 'chunk', Pointer>>;
+  /** Pointers to C strings in Lua's memory: "KEYS", "ARGV" and the names of chunks. */
+  readonly #names: Readonly<Record<'keys' | 'arguments' | 'chunk' | 'library' | 'prelude', Pointer>>;
+  readonly #globals: Pointer;
+  /** The C functions with which a library is loaded. */
+  readonly #forLibraries: Readonly<Record<'run' | 'protect' | 'setEnvironment', Pointer>>;
   /** Scratch memory at the far end of the C stack, which is unused whenever Lua calls JavaScript. */
   readonly #scratch: Pointer;
   /** The initial snapshot: Lua with its libraries and the prelude. */
   readonly #initialSnapshot: Snapshot;
   readonly #random: Rand48 = new Rand48();
   readonly #stackBase: Pointer;
-  #hasLimit = false;
+  /** The budget with which the current run began. */
+  #steps = 0;
   #running: RunningScript | undefined;
   #reply: Reply = null;
   #logs: readonly ScriptLog[] = NO_LOGS;
@@ -83,9 +94,22 @@ export class ScriptMachine {
       lua.bytes.write(`${text}\0`, at);
       return at;
     };
-    this.#names = { keys: inMemory('KEYS'), arguments: inMemory('ARGV'), chunk: inMemory('@user_script') };
+    this.#names = {
+      keys: inMemory('KEYS'),
+      arguments: inMemory('ARGV'),
+      chunk: inMemory('@user_script'),
+      library: inMemory('@user_function'),
+      prelude: inMemory('=redis'),
+    };
     this.#state = lua.luaL_newstate();
-    this.#loadLibrariesAndPrelude(inMemory('=redis'));
+    this.#globals = lua.lua_topointer(this.#state, GLOBALS);
+    const main = this.#mainStack();
+    this.#forLibraries = {
+      run: main.register(this.#runLibraryBody),
+      protect: main.register(protect),
+      setEnvironment: main.register(({ state }) => lua.lua_setfenv(state, 1)),
+    };
+    this.#loadLibrariesAndPrelude();
     this.#initialSnapshot = this.#snapshots.takeSnapshot();
   }
 
@@ -105,7 +129,7 @@ export class ScriptMachine {
    */
   run(request: ScriptRequest, command: CallFromScript, steps: number): ScriptResult {
     this.#lua.allow(steps);
-    this.#hasLimit = steps !== STEPS_UNLIMITED;
+    this.#steps = steps;
     try {
       return this.#run(request, command);
     } catch (error) {
@@ -121,12 +145,12 @@ export class ScriptMachine {
   #run({ script, call, seed, wantsCompiled }: ScriptRequest, command: CallFromScript): ScriptResult {
     const isCompiled = 'snapshot' in script;
     this.#snapshots.restore(isCompiled ? script.snapshot : this.#initialSnapshot);
-    const loaded = isCompiled ? script : this.#compile(script);
+    const loaded = isCompiled ? script : script.isLibrary ? this.#loadLibrary(script) : this.#compile(script);
     if (loaded instanceof RedisError) return { reply: loaded, logs: NO_LOGS, isValid: false, compiled: undefined };
-    const compiled = isCompiled || !wantsCompiled ? undefined : this.#snapshotCompiled(script.sha, loaded.writes);
-    if (call !== undefined && loaded.writes === true && call.isReadOnly)
-      this.#reply = new RedisError(WRITE_SCRIPT_IN_READ_ONLY_ERROR);
-    else if (call !== undefined) {
+    const compiled = isCompiled || !wantsCompiled ? undefined : this.#snapshotCompiled(script.sha, loaded);
+    if (call === undefined) this.#reply = loaded.functions ?? null;
+    else if (loaded.writes === true && call.isReadOnly) this.#reply = new RedisError(WRITE_SCRIPT_IN_READ_ONLY_ERROR);
+    else {
       this.#running = {
         sha: script.sha,
         call,
@@ -143,7 +167,7 @@ export class ScriptMachine {
   }
 
   /** Compiles a script and pushes it onto the Lua stack as a function. Returns its `#!lua` write flag, or the error. */
-  #compile({ source }: ScriptSource): Pick<CompiledScript, 'writes'> | RedisError {
+  #compile({ source }: ScriptSource): Loaded | RedisError {
     const parts = splitShebang(source);
     if (parts instanceof RedisError) return parts;
     // Bytecode could do things that no source code can.
@@ -152,11 +176,45 @@ export class ScriptMachine {
     return problem === undefined ? parts : new RedisError(`ERR Error compiling script (new function): ${problem}`);
   }
 
-  #snapshotCompiled(sha: string, writes: boolean | undefined): CompiledScript | undefined {
+  /** Compiles a library, runs its body, and pushes the table of its functions. */
+  #loadLibrary({ source }: ScriptSource): Loaded | RedisError {
+    const lua = this.#lua;
+    lua.lua_pushcclosure(this.#state, this.#forLibraries.run, 0);
+    // From the line break on, so that it cannot be bytecode, and lines keep their numbers.
+    const problem = this.#mainStack().load(source.subarray(source.indexOf(LINE_FEED)), this.#names.library);
+    if (problem !== undefined) return new RedisError(`ERR Error compiling function: ${problem}`);
+    const failure = (why: string): RedisError => new RedisError(`ERR Error registering functions: ERR ${why}`);
+    const withheld = Math.max(0, lua.stepsLeft() - LIBRARY_STEPS_MAX);
+    lua.spend(withheld);
+    try {
+      const status = lua.lua_pcall(this.#state, 1, 1, 0);
+      lua.spend(-withheld);
+      return status === 0 ? { writes: undefined, functions: this.#reply } : failure(this.#errorMessage());
+    } catch (error) {
+      if (withheld === 0 || lua.stepsLeft() >= 0) throw error;
+      this.#snapshots.repairAfterTrap();
+      lua.allow(withheld);
+      return failure('FUNCTION LOAD timeout');
+    }
+  }
+
+  /** Called by Lua with the compiled body of a library. The description of its functions becomes the reply. */
+  readonly #runLibraryBody = (stack: LuaStack): number => {
+    const { lua, state } = stack;
+    if (stack.load(Buffer.from(LIBRARY_PRELUDE), this.#names.prelude) !== undefined) lua.lua_error(state);
+    lua.lua_insert(state, 1);
+    lua.lua_pushcclosure(state, this.#forLibraries.protect, 0);
+    lua.lua_pushcclosure(state, this.#forLibraries.setEnvironment, 0);
+    lua.lua_call(state, 3, 2);
+    this.#reply = new ReplyReader(stack, 2).pop();
+    return 1;
+  };
+
+  #snapshotCompiled(sha: string, { writes, functions = null }: Loaded): CompiledScript | undefined {
     if (this.#snapshots.heapBytes > COMPILED_BYTES_MAX) return undefined;
     // Otherwise each run might begin just before the same garbage collection.
     this.#lua.lua_gc(this.#state, LUA_GCCOLLECT, 0);
-    return { sha, writes, snapshot: this.#snapshots.takeSnapshot() };
+    return { sha, writes, functions, snapshot: this.#snapshots.takeSnapshot() };
   }
 
   /** The running script. Only for callbacks, which run only while there is one. */
@@ -172,15 +230,15 @@ export class ScriptMachine {
     return this.#mainStack().textAt(-1, 'utf8');
   }
 
-  #loadLibrariesAndPrelude(name: Pointer): void {
+  #loadLibrariesAndPrelude(): void {
     const lua = this.#lua;
     const main = this.#mainStack();
-    const problem = main.load(Buffer.from(PRELUDE), name);
+    const problem = main.load(Buffer.from(PRELUDE), this.#names.prelude);
     if (problem !== undefined) throw new Error(problem);
     // In this order the libraries fill the gaps that compiling has left, and snapshots are smaller.
     lua.lua_gc(main.state, LUA_GCCOLLECT, 0);
     openLibraries(lua, main, this.#random);
-    for (const open of [openBit, openCjson, openCmsgpack]) open(main);
+    for (const open of [openBit, openCjson, openCmsgpack, openStruct]) open(main);
     lua.lua_settop(main.state, 1);
     for (const raises of [true, false]) {
       main.push('string');
@@ -189,24 +247,30 @@ export class ScriptMachine {
       lua.lua_remove(main.state, -2);
       main.pushFunction((stack) => this.#redisCall(stack, raises), 1);
     }
-    for (const callback of [luaSha1Hex, this.#log, this.#setVersion, this.#pushSha]) main.pushFunction(callback);
+    for (const callback of [luaSha1Hex, this.#log, this.#setVersion, this.#pushName, this.#clock, protect])
+      main.pushFunction(callback);
     if (lua.lua_pcall(main.state, main.size - 1, 1, 0) !== 0) throw new Error(this.#errorMessage());
     main.pushFunction(this.#callCompiledScript);
     lua.lua_gc(main.state, LUA_GCCOLLECT, 0);
   }
 
   /**
-   * Called by Lua with the compiled script as its argument: sets KEYS and ARGV, runs the script and reads its reply. It
+   * Called by Lua with the compiled script, or the functions of a library: passes keys and arguments, runs it and reads its reply. It
    * runs inside `lua_pcall`, since each of these steps can raise a Lua error.
    */
   readonly #callCompiledScript = (stack: LuaStack): number => {
     const { lua, state } = stack;
     const { call } = this.#runningScript;
+    if (call.functionName !== undefined) stack.pushField(call.functionName);
     pushReply(stack, call.keys, 2);
-    lua.lua_setfield(state, GLOBALS, this.#names.keys);
     pushReply(stack, call.arguments, 2);
-    lua.lua_setfield(state, GLOBALS, this.#names.arguments);
-    lua.lua_call(state, 0, 1);
+    if (call.functionName === undefined) {
+      setReadOnly(lua, this.#globals, false);
+      lua.lua_setfield(state, GLOBALS, this.#names.arguments);
+      lua.lua_setfield(state, GLOBALS, this.#names.keys);
+      setReadOnly(lua, this.#globals, true);
+    }
+    lua.lua_call(state, call.functionName === undefined ? 0 : 2, 1);
     this.#reply = new ReplyReader(stack, this.#runningScript.version).pop();
     return 0;
   };
@@ -216,7 +280,8 @@ export class ScriptMachine {
    */
   #redisCall(stack: LuaStack, raises: boolean): number {
     const { isReadOnly, command, version } = this.#runningScript;
-    if (this.#hasLimit && this.#stackBase - stack.lua.stackSave() > C_STACK_BYTES_AT_CALL_MAX) throw TOO_LONG;
+    if (this.#steps !== STEPS_UNLIMITED && this.#stackBase - stack.lua.stackSave() > C_STACK_BYTES_AT_CALL_MAX)
+      throw TOO_LONG;
     const words = readWords(stack);
     const reply = words instanceof RedisError ? words : command(words, isReadOnly);
     pushReply(stack, reply, version);
@@ -238,13 +303,21 @@ export class ScriptMachine {
     return 0;
   };
 
-  readonly #pushSha = (stack: LuaStack): number => {
-    stack.push(this.#runningScript.sha);
+  /** `os.clock`: the seconds of work so far, from the counted steps. */
+  readonly #clock = (stack: LuaStack): number => {
+    stack.push((this.#steps - stack.lua.stepsLeft()) / STEPS_PER_SECOND);
+    return 1;
+  };
+
+  readonly #pushName = (stack: LuaStack): number => {
+    const { call, sha } = this.#runningScript;
+    stack.push(call.functionName ?? sha);
     return 1;
   };
 }
 
 function luaSha1Hex(stack: LuaStack): number {
+  if (stack.size !== 1) stack.raise('ERR wrong number of arguments');
   const bytes = stack.bytesAt(1);
   stack.lua.spend(STEP_COSTS.hash + bytes.length * STEP_COSTS.hashedByte);
   stack.push(createHash('sha1').update(bytes).digest('hex'));

@@ -16,6 +16,7 @@ export type CallValue =
 export interface ScriptSource {
   readonly sha: string;
   readonly source: Uint8Array;
+  readonly isLibrary?: boolean;
 }
 
 /** A snapshot of Lua's memory after compiling a script. Each run of the script begins with a copy. */
@@ -23,6 +24,8 @@ export interface CompiledScript {
   readonly sha: string;
   /** Whether the `#!lua` line allows writes; undefined for a script without that line. */
   readonly writes: boolean | undefined;
+  /** For a library: the name, description and flags of each function. */
+  readonly functions?: Reply;
   readonly snapshot: Snapshot;
 }
 

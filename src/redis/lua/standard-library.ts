@@ -2,6 +2,7 @@ import { INTEGER_BASES, parseUnsigned, printInteger, toInt, toLong } from './c-i
 import type { LuaProgram } from './lua-program.js';
 import type { LuaStack } from './lua-stack.js';
 import type { Rand48 } from './rand48.js';
+import { refuseReadOnlyTable } from './read-only-tables.js';
 import { STEP_COSTS } from './steps.js';
 
 /**
@@ -25,6 +26,7 @@ export function openLibraries(lua: LuaProgram, main: LuaStack, random: Rand48): 
   for (const open of [lua.luaopen_base, lua.luaopen_string, lua.luaopen_table, lua.luaopen_math]) open(main.state);
   const adapters: Readonly<Record<string, LuaFunctionAdapter>> = {
     '_G.select': intArgumentsAdapter(1),
+    '_G.setmetatable': refuseReadOnlyTable,
     '_G.tonumber': toNumber,
     '_G.unpack': intArgumentsAdapter(2, 3),
     'math.frexp': (stack, original) => {

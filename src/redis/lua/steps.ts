@@ -3,6 +3,7 @@
  * counts its own (src/platform/wasm-meter.ts). A step takes about 5 ns.
  */
 
+export const STEPS_PER_SECOND = 200_000_000;
 export const STEPS_UNLIMITED: number = Number.MAX_SAFE_INTEGER;
 
 /**

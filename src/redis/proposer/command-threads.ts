@@ -26,7 +26,7 @@ export interface CommandThreadsOptions {
   readonly failAll: (commands: Span, error: unknown) => Span;
 }
 
-/** So that the endless scripts of one database leave threads for the others. */
+/** A database gets its first thread even beyond these, so that endless scripts delay no other database. */
 const [THREADS_OF_DATABASE_MAX, THREADS_MAX] = [4, 32];
 const IDLE_THREAD_MS = 60_000;
 /** A thread that has had this much input and output is ended, which returns its memory at once. */
@@ -38,6 +38,7 @@ interface Job {
   readonly done: (outcome: LongOutcome) => void;
   worker: Worker | undefined;
   movedBytes: number;
+  hasScript: boolean;
 }
 
 interface Worker {
@@ -64,7 +65,7 @@ export class CommandThreads {
 
   /** Returns the function that cancels the call. */
   run(call: LongCall, done: (outcome: LongOutcome) => void): () => void {
-    const job: Job = { call, done, worker: undefined, movedBytes: call.commands.length };
+    const job: Job = { call, done, worker: undefined, movedBytes: call.commands.length, hasScript: false };
     this.#started.value++;
     this.#waiting.add(job);
     this.#startWaitingJobs();
@@ -72,6 +73,13 @@ export class CommandThreads {
       this.#waiting.delete(job);
       if (job.worker !== undefined) this.#end(job.worker);
     };
+  }
+
+  /** The calls in which a script has begun, each with the function that ends it without effect. */
+  get runningScripts(): { readonly call: LongCall; readonly stop: (error: RedisError) => void }[] {
+    return [...this.#workers].flatMap(({ job }) =>
+      job?.hasScript ? [{ call: job.call, stop: (error: RedisError) => this.#fail(job, error) }] : [],
+    );
   }
 
   stop(): void {
@@ -83,8 +91,7 @@ export class CommandThreads {
     for (const job of this.#waiting) {
       const busy = [...this.#workers].flatMap((worker) => worker.job ?? []);
       const ofDatabase = busy.filter(({ call }) => call.facts.database === job.call.facts.database);
-      if (busy.length === THREADS_MAX) return;
-      if (ofDatabase.length === THREADS_OF_DATABASE_MAX) continue;
+      if (ofDatabase.length >= (busy.length < THREADS_MAX ? THREADS_OF_DATABASE_MAX : 1)) continue;
       this.#waiting.delete(job);
       this.#start(job);
     }
@@ -149,6 +156,7 @@ export class CommandThreads {
         telemetry.log(query.level, query.event, query.fields);
         return undefined;
       case 'script-begins': {
+        job.hasScript = true;
         const ms = scriptTimeoutMs();
         const error = `ERR the script was stopped after ${ms / 1000} s (limits.script_timeout), and nothing was changed`;
         this.#setTimer(
@@ -183,7 +191,7 @@ export class CommandThreads {
   #fail(job: Job, error: RedisError): void {
     if (job.worker !== undefined) this.#end(job.worker);
     const reply = this.#options.failAll(new Span().pointToWholeArray(job.call.commands), error).copy();
-    job.done({ kind: 'done', reply, next: undefined, readyKeys: [], pageRuns: [] });
+    job.done({ kind: 'done', isStopped: true, reply, next: undefined, readyKeys: [], pageRuns: [] });
   }
 
   #setTimer(worker: Worker, timer: Timer | undefined): void {

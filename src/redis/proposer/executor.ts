@@ -32,6 +32,7 @@ import type { Timers } from '../../ports/timers.js';
 import type { Words } from '../commands/arguments.js';
 import type { Command } from '../commands/command.js';
 import type { Door, LocalCommands, LocalRun } from '../commands/door.js';
+import { type Libraries, NO_LIBRARIES } from '../commands/functions/libraries.js';
 import { NEEDS_PROPOSER } from '../commands/key-space.js';
 import { EncodedReply, RedisError, type Reply } from '../commands/reply.js';
 import type { RootSeals } from '../commands/root-seals.js';
@@ -49,6 +50,7 @@ import {
   rightsCommand,
   type SentCommand,
 } from './sent-commands.js';
+import { type Peers, SlowScripts } from './slow-scripts.js';
 
 /** The steps that one operation may take in the main thread: about 20 ms, and as many again in Lua. */
 export const MAIN_THREAD_STEPS_MAX = 4_000_000;
@@ -64,12 +66,15 @@ export interface ExecutorOptions extends Pick<CommandThreadsOptions, 'lua' | 'sc
   readonly telemetry: Telemetry;
   /** Undefined at the manager and the command line, which are no proposers. */
   readonly seals?: RootSeals;
+  readonly peers?: Peers;
   readonly shareScript?: ((source: Uint8Array) => Promise<void>) | undefined;
 }
 
 /** Runs Redis commands in this process: those that reach a key's proposer, and those that a door runs itself. */
 export class RedisExecutor implements CommandExecutor, LocalCommands, StepRuntime {
   readonly scripts: ScriptLibrary;
+  readonly slowScripts: LocalCommands['slowScripts'];
+  libraries: Libraries = NO_LIBRARIES;
   readonly find: (name: string) => Command | undefined = findSentCommand;
   readonly #options: ExecutorOptions;
   readonly #threads: CommandThreads;
@@ -93,6 +98,8 @@ export class RedisExecutor implements CommandExecutor, LocalCommands, StepRuntim
       scripts: this.scripts,
       failAll: (commands, error) => this.failAll(commands, error),
     });
+    const slowScripts = new SlowScripts(this.#threads, options.peers);
+    this.slowScripts = (request) => slowScripts.ask(request);
   }
 
   get stepsMax(): number {

@@ -3,7 +3,7 @@ import { RecordKind } from '../../model/record.js';
 import { recordHasValue } from '../../model/serial-record.js';
 import type { Segment } from '../log/segment.js';
 import { verifyRecord } from '../log/verify-record.js';
-import { databaseOfRecord } from './key-census.js';
+import { databaseOfRecord, holdsLibraries } from './key-census.js';
 import type { KeyDirectory } from './key-directory.js';
 
 /**
@@ -28,7 +28,9 @@ export class EvictionCandidates {
   /** Number of keys that may be evicted. */
   get keys(): number {
     const { keys, serialKeys, serialTombstones, census } = this.#directory;
-    return this.includesSerial ? keys - census.atomicDatabases : keys - (serialKeys - serialTombstones);
+    return this.includesSerial
+      ? keys - census.atomicDatabases - census.libraryKeys
+      : keys - (serialKeys - serialTombstones);
   }
 
   /** Bytes that only eviction can free: live records and the index. */
@@ -86,7 +88,9 @@ export class EvictionCandidates {
   }
 }
 
-/** Whether a serial key's record has a value, other than the root of an atomic database. */
+/** Whether a serial key's record has a value, other than the root of an atomic database or the libraries. */
 function isEvictable(view: DataView, offset: number): boolean {
-  return recordHasValue(view, offset) && !isAtomicDatabase(databaseOfRecord(view, offset));
+  return (
+    recordHasValue(view, offset) && !isAtomicDatabase(databaseOfRecord(view, offset)) && !holdsLibraries(view, offset)
+  );
 }

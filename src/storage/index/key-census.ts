@@ -1,4 +1,5 @@
 import { databaseAt, isAtomicDatabase, PARTITIONED_DATABASES } from '../../model/database-prefix.js';
+import { isLibrariesKey } from '../../model/libraries-key.js';
 import {
   kindOf,
   RECORD_HEADER_BYTES,
@@ -56,6 +57,8 @@ export class DatabaseKeyCounts {
   /** How many atomic databases have their root key here. The keys inside them are not counted. */
   atomicDatabases = 0;
   readonly expiringHashes: ExpiringHashes = new ExpiringHashes();
+  /** 1 if the key of the libraries is here. It counts in no database. */
+  libraryKeys = 0;
   readonly #directory: KeyDirectoryToSample;
   readonly #withoutExpiry: Int32Array = new Int32Array(PARTITIONED_DATABASES);
   readonly #withExpiry: Int32Array = new Int32Array(PARTITIONED_DATABASES);
@@ -69,6 +72,7 @@ export class DatabaseKeyCounts {
     this.#cached = undefined;
     this.atomicDatabases = 0;
     this.expiringHashes.clear();
+    this.libraryKeys = 0;
     this.#withoutExpiry.fill(0);
     this.#withExpiry.fill(0);
   }
@@ -78,6 +82,7 @@ export class DatabaseKeyCounts {
     const hasExpiry = isSerial ? valueExpiresAtMs(view, offset) !== 0 : recordFlags(view, offset) !== 0;
     const database = databaseOfRecord(view, offset);
     if (isAtomicDatabase(database)) this.atomicDatabases += delta;
+    else if (isSerial && holdsLibraries(view, offset)) this.libraryKeys += delta;
     else (hasExpiry ? this.#withExpiry : this.#withoutExpiry)[database] += delta;
     if (isSerial) this.expiringHashes.count(view, offset, delta);
   }
@@ -136,4 +141,8 @@ export class DatabaseKeyCounts {
 
 export function databaseOfRecord(view: DataView, offset: number): number {
   return databaseAt(view, offset + RECORD_HEADER_BYTES, recordKeyLength(view, offset));
+}
+
+export function holdsLibraries(view: DataView, offset: number): boolean {
+  return isLibrariesKey(view, offset + RECORD_HEADER_BYTES, recordKeyLength(view, offset));
 }

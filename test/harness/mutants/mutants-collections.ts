@@ -113,7 +113,7 @@ const OF_PAGES_AND_REPLIES: readonly Mutant[] = [
     name: 'slow-script-overwrites',
     why: 'The result of a slow script is stored although its key has changed meanwhile.',
     file: 'dist/src/serial/commands.js',
-    find: '&& draft.hasContent(long.content)',
+    find: '&& (isStopped || draft.hasContent(long.content))',
     replace: '',
   },
 ];

@@ -96,6 +96,17 @@ const CALLS: readonly (readonly [name: string, call: Code])[] = [
   called('cmsgpack.unpack_one', messagePack, small),
   called('cmsgpack.unpack_limit', messagePack, small, small),
 ];
+const layout = joined(
+  rarely(among('<  >  b  B  h  H  i  I2  i3  l  L  T  x  c2  c0  s  !  !4'), among('!3  i33  z  ?'), 30),
+  4,
+).map(quoted);
+const field = fc.oneof(small, boundary, tie, among("'12'  'abc'"));
+const STRUCT_CALLS = [
+  called('struct.pack', layout, field, field, field),
+  called('struct.unpack', layout, bytes(24).map(quoted), among('nil  nil  1  2  0')),
+  called('struct.unpack', among("'>fd'  '<f!d'"), code`struct.pack(${among("'>fd'  '!fd'")}, ${small} / 4, ${small})`),
+  called('struct.size', layout),
+];
 const BIT_CALLS = [
   ...['tobit', 'bnot', 'bswap'].map((name) => called(`bit.${name}`, operand)),
   ...['band', 'bor', 'bxor'].map((name) =>
@@ -109,7 +120,9 @@ const BIT_CALLS = [
 ];
 
 /** The names in the lines that `codecScripts` return. */
-export const CODEC_CALLS: ReadonlySet<string> = new Set([...CALLS, ...BIT_CALLS].map(([name]) => name));
+export const CODEC_CALLS: ReadonlySet<string> = new Set(
+  [...CALLS, ...STRUCT_CALLS, ...BIT_CALLS].map(([name]) => name),
+);
 
 const tried = (calls: typeof CALLS): Code =>
   fc.oneof(...calls.map(([name, call]) => code`try('${fc.constant(name)}', function() return all(${call}) end)`));
@@ -132,7 +145,7 @@ local function all(...)
 end`;
 
 /**
- * Scripts that call `cjson`, `cmsgpack` and `bit`, and return a line for each call. They use `cjson.new()`, since Redis
+ * Scripts that call `cjson`, `cmsgpack`, `struct` and `bit`, and return a line for each call. They use `cjson.new()`, since Redis
  * would keep the settings of `cjson` for later scripts.
  */
 export const codecScripts: Code = code`${fc.constant(`${BEGIN}\n${SHOW_TABLES}`)}
@@ -141,5 +154,6 @@ ${tried(CALLS)}
 ${tried(CALLS)}
 ${tried(CALLS)}
 ${tried(CALLS)}
+${tried(STRUCT_CALLS)}
 ${tried(BIT_CALLS)}
 return lines`;

@@ -36,7 +36,7 @@ export const COMMANDS_ON_NAMES: readonly (readonly string[])[] = words(`
 
 /** Like `COMMANDS_ON_NAMES`, but no script may call them. `H` is a channel that the command hears. */
 export const COMMANDS_OF_CONNECTIONS: readonly (readonly string[])[] = words(`
-  eval return 1 R, eval_ro return 1 R, evalsha 0 1 R, evalsha_ro 0 1 R
+  eval return 1 R, eval_ro return 1 R, evalsha 0 1 R, evalsha_ro 0 1 R, fcall f 1 R, fcall_ro f 1 R
   watch R, unwatch, subscribe H, unsubscribe, ssubscribe H, sunsubscribe, psubscribe H*, punsubscribe
 `);
 
@@ -44,10 +44,13 @@ export const COMMANDS_OF_CONNECTIONS: readonly (readonly string[])[] = words(`
 export const LISTINGS: readonly (readonly string[])[] = words('dbsize, scan 0, keys *, randomkey');
 
 /** They need the right to write everything: in the selected database, or in all. */
-export const FLUSHES: readonly (readonly string[])[] = words('flushdb, flushall, script flush');
+export const FLUSHES: readonly (readonly string[])[] = words(
+  'flushdb, flushall, script flush, function flush, function load x, function delete x, function restore x',
+);
 
 /** They need no right. SELECT, MOVE, CLIENT, PUBSUB and INFO have tests of their own too. */
 export const OPEN_COMMANDS: readonly (readonly string[])[] = words(`
+  function list, function dump, function stats, function kill, script kill
   ping, echo a, time, role, wait 0 0, move k 300, info, config get save, command count, script exists 0, script load return
   xgroup, xreadgroup, xack, xclaim, xautoclaim, xpending
   auth wrong, hello, client list, client kill id 999999, slowlog len, pubsub channels, readonly, readwrite, multi, discard, exec, select 300, reset, quit

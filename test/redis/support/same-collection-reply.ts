@@ -65,6 +65,6 @@ export function isSameCollectionReply({ command, memdb, redis }: Answers): boole
 function isSameError(memdb: string, redis: string): boolean {
   // MemDB checks all arguments before it looks at the key.
   if (redis.startsWith('-WRONGTYPE')) return memdb.startsWith('-ERR');
-  // An arity error has the same text inside and outside scripts.
-  return redis.startsWith('-ERR Wrong number of args calling') && memdb.startsWith('-ERR wrong number of arguments');
+  // MemDB has Valkey's wording.
+  return redis.startsWith('-ERR Wrong number of args calling') && memdb.startsWith('-ERR Wrong number of args calling');
 }

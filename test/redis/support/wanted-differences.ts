@@ -64,7 +64,7 @@ const WANTED: readonly WantedDifference[] = [
     matches: ({ memdb, redis }, isNewer) => isNewer && memdb.startsWith('-') && redis.startsWith('-'),
   },
   {
-    why: 'an arity error has the same text inside and outside scripts',
+    why: "an arity error in a script has Valkey's wording",
     matches: ({ redis }) => redis === '-ERR Wrong number of args calling Redis command from script\r\n',
   },
   {

@@ -1,0 +1,77 @@
+import { FORMAT_WHOLE_REDIS } from '../../../model/cluster-format.js';
+import type { Arguments } from '../arguments.js';
+import { type Call, type Command, command } from '../command.js';
+import { RedisError } from '../reply.js';
+import { endOfKeys, evalCommand, findBySha } from '../script-commands.js';
+import { type Script, type Scripts, WRITE_SCRIPT_IN_READ_ONLY_ERROR } from '../scripts.js';
+import { runFunctionCommand } from './function-command.js';
+import type { Libraries } from './libraries.js';
+import { CHANGE_LIBRARIES } from './stored-libraries.js';
+
+const format = FORMAT_WHOLE_REDIS;
+const BAD_COUNT_ERROR = 'ERR Bad number of keys provided';
+
+function libraryOf(codeOrSha: string, scripts: Scripts): Script {
+  return codeOrSha.startsWith('#!') ? scripts.add(codeOrSha, true) : findBySha(codeOrSha, scripts, true);
+}
+
+/** `memdb.fcall library count key ... argument ... function`, and its read-only form. */
+const [BOUND, BOUND_READ_ONLY] = [false, true].map((isReadOnly) =>
+  evalCommand(`memdb.fcall${isReadOnly ? '_ro' : ''}`, isReadOnly, libraryOf, { arity: -4, group: 'internal', format }),
+);
+
+function unbound(): never {
+  throw new RedisError('ERR send FCALL to the Redis port, or over HTTP');
+}
+
+const usedKeys: Command['usedKeys'] = (given) => ({ read: given.slice(2, endOfKeys(given, BAD_COUNT_ERROR)) });
+const FCALL = evalCommand('fcall', false, unbound, { format, usedKeys });
+const FCALL_RO = evalCommand('fcall_ro', true, unbound, { format, usedKeys });
+
+/** Whether a command must pass `bindFunction` before it is routed. */
+export function callsFunction(command: Command): boolean {
+  return command === FCALL || command === FCALL_RO;
+}
+
+/** Turns FCALL into a command that carries its library, so that a proposer needs no other key. Throws RedisError. */
+export function bindFunction({ command, given }: Call, libraries: Libraries): Call {
+  const found = libraries.functions.get(given[0].toLowerCase());
+  if (found === undefined) throw new RedisError('ERR Function not found');
+  endOfKeys(given, BAD_COUNT_ERROR);
+  const isReadOnly = found.flags.includes('no-writes');
+  if (command === FCALL_RO && !isReadOnly) throw new RedisError(WRITE_SCRIPT_IN_READ_ONLY_ERROR);
+  return { command: isReadOnly ? BOUND_READ_ONLY : BOUND, given: [found.library.code, ...given.slice(1), found.name] };
+}
+
+/** The FCALL that a bound command stands for, up to its keys; undefined for any other command. */
+export function unboundWords(name: string, given: Arguments): string[] | undefined {
+  if (name !== BOUND.name && name !== BOUND_READ_ONLY.name) return undefined;
+  return ['fcall', ...given.slice(-1), ...given.slice(1, 2 + Number(given[1]))];
+}
+
+export const FUNCTION_COMMANDS: readonly Command[] = [
+  FCALL,
+  FCALL_RO,
+  command({
+    name: 'function',
+    arity: -2,
+    flags: ['noscript'],
+    group: 'scripting',
+    format,
+    order: 'alone',
+    serve: runFunctionCommand,
+  }),
+  BOUND,
+  BOUND_READ_ONLY,
+  CHANGE_LIBRARIES,
+  /** `memdb.functions code`: the name, description and flags of each function of a library, or its error. */
+  command({
+    name: 'memdb.functions',
+    arity: 2,
+    flags: [],
+    group: 'internal',
+    format,
+    script: ([code], scripts) => libraryOf(code, scripts),
+    run: (keys, [code]) => keys.runScript(libraryOf(code, keys.scripts), undefined),
+  }),
+];

@@ -1,0 +1,145 @@
+import { byteText, textBytes } from '@memdb/protocol';
+import { readLibrariesPayload, writeLibrariesPayload } from '../../../rdb/payload.js';
+import { RdbError } from '../../../rdb/values.js';
+import { type Arguments, optionOf, printableArgument } from '../arguments.js';
+import type { Door } from '../door.js';
+import { nameMatcher } from '../glob.js';
+import { decodedReply, OK, RedisError, type Reply, Resp3Reply, Status } from '../reply.js';
+import { killScripts } from '../script-commands.js';
+import { helpOf, subcommandOf } from '../subcommands.js';
+import { checkedName, Libraries, type Library, NO_LIBRARIES, nameOfLibrary } from './libraries.js';
+import { StoredLibraries } from './stored-libraries.js';
+
+/** A reply has bytes if it comes from a thread. */
+type Text = string | Uint8Array;
+
+const textOf = (text: Text): string => (typeof text === 'string' ? text : byteText(text));
+const mapOf = (fields: Readonly<Record<string, Reply>>): Reply => new Map(Object.entries(fields));
+
+/** Runs FUNCTION. */
+export async function runFunctionCommand(given: Arguments, door: Door): Promise<Reply> {
+  const stored = new StoredLibraries(door.allDatabases(), door.local);
+  const rest = given.slice(1);
+  // It runs alone, so the connection's next FCALL reads what it has changed.
+  door.libraryReads.forget();
+  switch (subcommandOf('function', given)) {
+    case 'LOAD':
+      return load(rest, stored, door);
+    case 'DELETE':
+      await stored.change((before) => {
+        if (before.get(rest[0]) === undefined) throw new RedisError('ERR Library not found');
+        return new Libraries(before.all.filter(({ name }) => name !== rest[0]));
+      });
+      return OK;
+    case 'FLUSH':
+      checkAtMost(2, given);
+      if (!['SYNC', 'ASYNC'].includes(optionOf(rest[0] ?? 'SYNC')))
+        throw new RedisError('ERR FUNCTION FLUSH only supports SYNC|ASYNC option');
+      await stored.flush();
+      return OK;
+    case 'LIST':
+      return list(rest, stored);
+    case 'DUMP':
+      return writeLibrariesPayload((await stored.read()).all.map(({ code }) => code));
+    case 'RESTORE':
+      checkAtMost(3, given);
+      return restore(rest, stored, door);
+    case 'STATS':
+      return stats(stored, door);
+    case 'KILL':
+      return killScripts(true, door);
+    default:
+      return helpOf('function');
+  }
+}
+
+function checkAtMost(count: number, given: Arguments): void {
+  if (given.length > count)
+    throw new RedisError(`ERR unknown subcommand or wrong number of arguments for '${given[0]}'. Try FUNCTION HELP.`);
+}
+
+/** Runs the body of a library, to learn its functions. */
+async function compile(code: string, door: Door): Promise<Library> {
+  const name = nameOfLibrary(code);
+  const ran = await door.local.runHere([['memdb.functions', code]], undefined, { ...door, version: 2 });
+  const described = decodedReply(ran?.replies[0] ?? []) as readonly (readonly [Text, Text | null, Text[]])[];
+  if (described.length === 0) throw new RedisError('ERR No functions registered');
+  const functions = described.map(([name, description, flags]) => ({
+    name: checkedName('Function', textOf(name)),
+    description: description === null ? null : textOf(description),
+    flags: flags.map(textOf),
+  }));
+  return new Libraries([{ name, code, functions }]).all[0];
+}
+
+async function load(given: Arguments, stored: StoredLibraries, door: Door): Promise<Reply> {
+  const unknown = given.slice(0, -1).find((option) => optionOf(option) !== 'REPLACE');
+  if (unknown !== undefined) throw new RedisError(`ERR Unknown option given: ${printableArgument(unknown)}`);
+  const library = await compile(given[given.length - 1], door);
+  await stored.change((before) => {
+    if (given.length === 1 && before.get(library.name) !== undefined)
+      throw new RedisError(`ERR Library '${library.name}' already exists`);
+    return before.with([library]);
+  });
+  return library.name;
+}
+
+async function restore([payload, option = 'APPEND']: Arguments, stored: StoredLibraries, door: Door): Promise<Reply> {
+  const policy = optionOf(option);
+  if (!['FLUSH', 'APPEND', 'REPLACE'].includes(policy))
+    throw new RedisError('ERR Wrong restore policy given, value should be either FLUSH, APPEND or REPLACE.');
+  const added: Library[] = [];
+  try {
+    for (const code of readLibrariesPayload(textBytes(payload))) added.push(await compile(code, door));
+  } catch (error) {
+    throw error instanceof RdbError ? new RedisError('ERR DUMP payload version or checksum are wrong') : error;
+  }
+  await stored.change((before) => {
+    const existing = policy === 'APPEND' ? added.find(({ name }) => before.get(name) !== undefined) : undefined;
+    if (existing !== undefined) throw new RedisError(`ERR Library ${existing.name} already exists`);
+    return (policy === 'FLUSH' ? NO_LIBRARIES : before).with(added);
+  });
+  return OK;
+}
+
+async function list(given: Arguments, stored: StoredLibraries): Promise<Reply> {
+  let withCode = false;
+  let pattern: string | undefined;
+  for (let at = 0; at < given.length; at++) {
+    const option = optionOf(given[at]);
+    if (option === 'WITHCODE' && !withCode) withCode = true;
+    else if (option !== 'LIBRARYNAME' || pattern !== undefined)
+      throw new RedisError(`ERR Unknown argument ${printableArgument(given[at])}`);
+    else if (++at === given.length) throw new RedisError('ERR library name argument was not given');
+    else pattern = given[at];
+  }
+  const matches = nameMatcher(pattern ?? '*');
+  const found = (await stored.read()).all.filter(({ name }) => matches(name.toLowerCase()));
+  return found.map((library) => {
+    const functions = library.functions.map(({ name, description, flags }) =>
+      mapOf({
+        name,
+        description,
+        flags: new Resp3Reply({ type: 'set', plain: flags.map((flag) => new Status(flag)) }),
+      }),
+    );
+    return mapOf({
+      library_name: library.name,
+      engine: 'LUA',
+      functions,
+      ...(withCode && { library_code: library.code }),
+    });
+  });
+}
+
+async function stats(stored: StoredLibraries, { local, rights, nowMs }: Door): Promise<Reply> {
+  const { all, functions } = await stored.read();
+  const running = await local.slowScripts({ ofFunctions: true, kills: false, rights: rights?.granted });
+  const [oldest = null] = running
+    .sort((one, other) => one.beganAtMs - other.beganAtMs)
+    .map(({ words, beganAtMs }) =>
+      mapOf({ name: words[1], command: words, duration_ms: Math.max(0, Math.round(nowMs - beganAtMs)) }),
+    );
+  const counts = mapOf({ libraries_count: all.length, functions_count: functions.size });
+  return mapOf({ running_script: oldest, engines: mapOf({ LUA: counts }) });
+}
