@@ -483,12 +483,6 @@ export const POOLED_OPERATION_BUFFER_BYTES_MAX = 2048;
  */
 export const PENDING_PAXOS_VALUE_BYTES_MAX: number = 128 * 1024 * 1024;
 /**
- * The most forwarded Paxos operations that may wait for this node to reach their sender's epoch (cluster
- * configuration). It is half of a connection's limit on requests in flight, so they do not crowd out others.
- * `PENDING_PAXOS_VALUE_BYTES_MAX` applies too.
- */
-export const OPERATIONS_AWAITING_EPOCH_MAX = 4096;
-/**
  * Memory limit for operations queued behind an earlier operation of their connection on the same key. Each counts as
  * 500 bytes plus its key and values, so a hundred thousand short ones fit.
  */

@@ -21,11 +21,6 @@ export const TOO_MANY_QUEUED_BYTES_ERROR: ReplyError = refusal(
   'serial operations with long values wait at this node; try again in a moment',
 );
 
-export const TOO_MANY_AWAITING_NEW_REPLICA_ERROR: ReplyError = refusal(
-  'overloaded',
-  'too many serial operations wait for a node that is about to own their keys; try again in a moment',
-);
-
 export const SERIAL_TIMEOUT_NOT_APPLIED: ReplyError = refusal(
   'timeout',
   'no majority of the replicas answered before the deadline, and nothing was proposed; try again',

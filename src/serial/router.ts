@@ -3,13 +3,11 @@ import type { ReplicaSets } from '../cluster/epochs/replica-sets.js';
 import type { PeerLink } from '../cluster/links/peer-link.js';
 import { FORMAT_COLLECTIONS, FORMAT_WITH_STREAMED_PROPOSALS } from '../model/cluster-format.js';
 import type { LamportClock } from '../model/lamport-clock.js';
-import { OPERATIONS_AWAITING_EPOCH_MAX, PENDING_PAXOS_VALUE_BYTES_MAX } from '../model/limits.js';
 import type { Turn } from '../ports/turn.js';
 import type { Zones } from '../replicas/zones.js';
 import type { Forwarder, PaxosForwardingCallbacks } from '../replies/forwarder.js';
 import type { LongKeys } from '../replies/long-keys.js';
 import type { ReplyContext, Request } from '../replies/request.js';
-import { TOO_MANY_AWAITING_NEW_REPLICA_ERROR } from '../replies/serial-errors.js';
 import { CLOCK_LEASE_EXHAUSTED } from '../replies/write-errors.js';
 import type { Store } from '../storage/store.js';
 import { AnsweredIds } from './answered-ids.js';
@@ -36,28 +34,16 @@ export interface SerialRouterOptions {
   readonly links: readonly (PeerLink | undefined)[];
 }
 
-/** A forwarded operation that waits until this node reaches its sender's newer epoch (cluster configuration). */
-interface OperationAwaitingEpoch {
-  readonly operation: SerialOperation;
-  readonly epoch: number;
-}
-
 /**
  * Sends a serial operation to its key's current proposer, so that operations share rounds and do not preempt each other
  * (docs/design/serial-keys.md#who-drives-a-key). If that node is lost, the operation is retried here or at another
  * replica, under the same id.
- *
- * Invariant: a forwarded operation is forwarded again only in an epoch that is not older than the sender's. So
- * operations do not circle between nodes that know different replicas.
  */
 export class SerialRouter implements PaxosForwardingCallbacks<SerialOperation> {
   readonly #options: SerialRouterOptions;
   readonly #template: SerialOperation = new SerialOperation();
   readonly #answered: AnsweredIds;
   readonly #keyUse: KeyUse = new KeyUse();
-  #awaitingEpoch: OperationAwaitingEpoch[] = [];
-  /** Bytes of the values in `#awaitingEpoch`. */
-  #awaitingEpochBytes = 0;
   /**
    * The number assigned to each client connection. Operation ids include this number, so that a replica can detect a
    * retry that arrives after a later write of the same connection.
@@ -71,7 +57,7 @@ export class SerialRouter implements PaxosForwardingCallbacks<SerialOperation> {
     options.forwarder.sender = this;
     options.coordinator.forwardToPageSource = (hash, take) => {
       const source = this.#livePageSourceOf(hash);
-      if (source !== 0) for (const operation of take()) this.submit(operation, source, 0);
+      if (source !== 0) for (const operation of take()) this.submit(operation, source);
       return source !== 0;
     };
   }
@@ -85,54 +71,17 @@ export class SerialRouter implements PaxosForwardingCallbacks<SerialOperation> {
     return source !== 0 && this.isLiveReplica(source, hash) ? source : 0;
   }
 
-  /** Number of forwarded operations that wait for this node to reach a newer epoch (cluster configuration). */
-  get waiting(): number {
-    return this.#awaitingEpoch.length;
-  }
-
-  /** Called when the epoch (cluster configuration) changes: resubmits the forwarded operations that waited for that. */
-  onEpoch(): void {
-    this.#awaitingEpochBytes = 0;
-    for (const { operation, epoch } of this.#awaitingEpoch.splice(0))
-      this.submit(operation, this.chooseProposer(operation, true), epoch);
-  }
-
-  /**
-   * Times out forwarded operations that are still waiting for a newer epoch (cluster configuration) at their deadline.
-   */
-  sweep(nowMs: number): void {
+  sweep(): void {
     if (this.#followsZones) this.#keyUse.sweep(this.#options.store.lastLsn);
-    if (this.#awaitingEpoch.length === 0) return;
-    const { coordinator } = this.#options;
-    const due = this.#awaitingEpoch.filter(({ operation }) => operation.deadlineMs <= nowMs);
-    this.#awaitingEpoch = this.#awaitingEpoch.filter(({ operation }) => operation.deadlineMs > nowMs);
-    for (const { operation } of due) {
-      this.#awaitingEpochBytes -= operation.heldBytes;
-      coordinator.expire(operation);
-      coordinator.pool.release(operation);
-    }
   }
 
-  /**
-   * Queues an operation for a local Paxos round if `member`, its chosen proposer, is this node; otherwise forwards it
-   * to `member`. `epoch` is the configuration epoch of the node that forwarded the operation here, or 0. Hot path.
-   */
-  submit(operation: SerialOperation, member: number, epoch: number): void {
-    const { self, sets, coordinator } = this.#options;
+  /** Queues an operation for a local round if `member`, its chosen proposer, is this node, or else forwards it. Hot path. */
+  submit(operation: SerialOperation, member: number): void {
+    const { self, coordinator } = this.#options;
     if (this.#followsZones && operation.isWrite) this.#noteWriter(operation);
     if (member === self) coordinator.add(operation);
     else if (operation.target === undefined) coordinator.pool.release(operation);
-    else if (epoch <= sets.epoch) this.#forwardToProposer(operation, member);
-    else if (
-      this.#awaitingEpoch.length >= OPERATIONS_AWAITING_EPOCH_MAX ||
-      this.#awaitingEpochBytes > PENDING_PAXOS_VALUE_BYTES_MAX
-    ) {
-      coordinator.refuse(operation, TOO_MANY_AWAITING_NEW_REPLICA_ERROR);
-    } else {
-      // By this node's older epoch, the operation might go back to its sender. It waits for the newer epoch.
-      this.#awaitingEpochBytes += operation.heldBytes;
-      this.#awaitingEpoch.push({ operation, epoch });
-    }
+    else this.#forwardToProposer(operation, member);
   }
 
   /**
@@ -196,7 +145,7 @@ export class SerialRouter implements PaxosForwardingCallbacks<SerialOperation> {
     if (this.#isIdAssignedByThisNode(operation)) this.#answered.onOperationEnded(operation.sequence, false);
     operation.isRepeated = true;
     operation.isElsewhere = true;
-    this.submit(operation, next, 0);
+    this.submit(operation, next);
   }
 
   #isIdAssignedByThisNode({ sequence, sessionLow, sessionHigh }: SerialOperation): boolean {
@@ -238,7 +187,7 @@ export class SerialRouter implements PaxosForwardingCallbacks<SerialOperation> {
       // This node may not know the key's current proposer yet.
       this.#options.ballots.markContended(operation.hash, this.#options.turn.nowMs);
     }
-    this.submit(operation, this.chooseProposer(operation, false), 0);
+    this.submit(operation, this.chooseProposer(operation, false));
   }
 
   /**
@@ -249,7 +198,7 @@ export class SerialRouter implements PaxosForwardingCallbacks<SerialOperation> {
     const operation = this.createReadOperation(replyTo, Namespace.counter, key, hash);
     operation.amount = entries;
     // It stays here, because another node would read the entries again.
-    this.submit(operation, this.chooseProposer(operation, true), 0);
+    this.submit(operation, this.chooseProposer(operation, true));
   }
 
   /**

@@ -80,6 +80,9 @@ const SCRATCH_KEY_SPAN = new Span();
  * The operations of one session (a connection) on one key take effect in the order in which they came
  * (docs/client.md#order-and-sessions). An operation that could overtake an earlier one waits in a `KeyQueue`, and
  * begins at the end of a turn once nothing blocks it. So does a write for which eviction has yet to free memory.
+ *
+ * Invariant: an operation is forwarded again only in an epoch that is not older than its sender's, and waits here until
+ * then. So operations do not circle between nodes that know different replicas.
  */
 export class KeyRouter {
   readonly #options: KeyRouterOptions;
@@ -167,18 +170,10 @@ export class KeyRouter {
    * refers to the request's buffer, so it is copied first. Hot path.
    */
   runSerially(template: SerialOperation, { target, isForwarded, epoch }: Request): void {
-    const { router, coordinator } = this.#options;
-    const operation = coordinator.pool.copyOf(template);
-    const { task, hash } = operation;
-    // Adds to a counter commute, and a resolve asks about another operation.
-    if (task === 'add' || task === 'resolve')
-      router.submit(operation, router.chooseProposer(operation, isForwarded), epoch);
-    else if (
-      this.#hasQueuedOperationsOnKey(target.session, hash) ||
-      !this.#tryBeginPaxosOperation(operation, target, isForwarded, epoch)
-    ) {
+    const operation = this.#options.coordinator.pool.copyOf(template);
+    const isBehind = isOrdered(operation) && this.#hasQueuedOperationsOnKey(target.session, operation.hash);
+    if (isBehind || !this.#tryBeginPaxosOperation(operation, target, isForwarded, epoch))
       this.#enqueuePaxosOperation(operation, target, isForwarded, epoch, false);
-    }
   }
 
   /**
@@ -191,13 +186,16 @@ export class KeyRouter {
     isForwarded: boolean,
     epoch: number,
   ): boolean {
-    const { self, router, evictor } = this.#options;
+    const { self, sets, router, evictor } = this.#options;
     const { key, hash, isWrite } = operation;
     const member = router.chooseProposer(operation, isForwarded);
-    if (!this.#canBeginWithoutReordering(session, hash, isWrite, true, member, isForwarded)) return false;
-    const bytes = evictor === undefined || member !== self || operation.isRepeated ? 0 : operation.writtenBytes;
-    if (bytes !== 0 && evictor?.mustWriteWaitForMemory(hash, key, bytes) === true) return false;
-    router.submit(operation, member, epoch);
+    if (member !== self && epoch > sets.epoch) return false;
+    if (isOrdered(operation)) {
+      if (!this.#canBeginWithoutReordering(session, hash, isWrite, true, member, isForwarded)) return false;
+      const bytes = evictor === undefined || member !== self || operation.isRepeated ? 0 : operation.writtenBytes;
+      if (bytes !== 0 && evictor?.mustWriteWaitForMemory(hash, key, bytes) === true) return false;
+    }
+    router.submit(operation, member);
     return true;
   }
 
@@ -235,7 +233,6 @@ export class KeyRouter {
     const isWrite = opcode === Opcode.set || opcode === Opcode.delete;
     if (consistency !== Consistency.serial || opcode === Opcode.quorumGet) {
       const set = sets.ofHash(hash);
-      // By this node's older epoch, a forwarded request might go back to its sender. It waits for the newer epoch.
       if (!set.coordinates && isForwarded && request.epoch > sets.epoch) return false;
       const member = set.coordinates ? self : forwarder.chooseReplica(zones.nearestReplicasOfHash(hash));
       if (this.#canBeginWithoutReordering(session, hash, isWrite, false, member, isForwarded)) {
@@ -250,7 +247,7 @@ export class KeyRouter {
     const proposer = router.chooseProposer(operation, false);
     const mayBegin = this.#canBeginWithoutReordering(session, hash, isWrite, true, proposer, isForwarded);
     const isBegun = mayBegin && !(proposer === self && this.#mustWaitForEviction(request));
-    if (isBegun) router.submit(operation, proposer, 0);
+    if (isBegun) router.submit(operation, proposer);
     else coordinator.pool.release(operation);
     return isBegun;
   }
@@ -359,11 +356,11 @@ export class KeyRouter {
   /** Fails the waiting operations that are past their deadline. */
   sweep(nowMs: number): void {
     for (const queue of this.#queues.all()) {
-      const due = queue.waiting.filter(({ deadlineMs }) =>
-        this.#options.longKeys.isOverdue(queue.hash, deadlineMs, nowMs),
-      );
+      const isDue = ({ deadlineMs }: WaitingOperation): boolean =>
+        this.#options.longKeys.isOverdue(queue.hash, deadlineMs, nowMs);
+      const due = queue.waiting.filter(isDue);
       if (due.length === 0) continue;
-      queue.waiting = queue.waiting.filter(({ deadlineMs }) => deadlineMs > nowMs);
+      queue.waiting = queue.waiting.filter((operation) => !isDue(operation));
       for (const { bytes, fail } of due) {
         this.#queuedOperationBytes -= bytes + WAITING_OPERATION_OVERHEAD_BYTES;
         fail(this.#options.evictor?.hasWaitingWrites === true ? EVICTION_TOO_SLOW : TIMEOUT_BEHIND_EARLIER_OPERATION);
@@ -376,6 +373,11 @@ export class KeyRouter {
     while (queue !== undefined && !(queue.hash === hash && queue.session === session)) queue = queue.following;
     return queue;
   }
+}
+
+/** Adds to a counter commute, and a resolve asks about another operation. Hot path. */
+function isOrdered({ task }: SerialOperation): boolean {
+  return task !== 'add' && task !== 'resolve';
 }
 
 /**

@@ -113,7 +113,7 @@ export const TOO_MANY_QUEUED_OPERATIONS_ERROR: ReplyError = refusal(
 );
 export const TIMEOUT_BEHIND_EARLIER_OPERATION: ReplyError = refusal(
   'timeout',
-  'an earlier operation of this connection on the key was not answered before the deadline of this one; try again',
+  'an earlier operation of this connection on the key, or a move of the key, did not end before the deadline; try again',
 );
 
 export const EVICTION_TOO_SLOW: ReplyError = refusal(

@@ -259,7 +259,6 @@ export class ReplicationComponents {
     this.counters.reads.onEpoch();
     this.serial.pulls.onEpoch();
     this.serial.coordinator.onEpoch();
-    this.serial.router.onEpoch();
     this.scans.onEpoch();
     this.antiEntropy.onEpoch(topology);
     this.purger.onEpoch(topology);
@@ -299,7 +298,7 @@ export class ReplicationComponents {
   get pending(): number {
     const { writes, reads, counters, forwarder, scans, serial, keys } = this;
     const parts = [writes, reads, counters.adds, counters.reads, forwarder, scans, serial.coordinator, keys];
-    return parts.reduce((sum, { pending }) => sum + pending, serial.router.waiting);
+    return parts.reduce((sum, { pending }) => sum + pending, 0);
   }
 
   /** Whether prefetching pays off: the store has so many keys that lookups miss the processor's cache. */
@@ -544,7 +543,7 @@ export class ReplicationComponents {
     this.#expiry.tick();
     this.scans.sweep(nowMs);
     this.serial.coordinator.sweep(nowMs);
-    this.serial.router.sweep(nowMs);
+    this.serial.router.sweep();
     this.serial.pulls.sweep(nowMs);
     this.#serialMaintenance.tick(nowMs);
     this.#collectionMaintenance.tick(nowMs);

@@ -41,6 +41,7 @@ const KEPT: Readonly<Record<string, readonly number[]>> = {
   servers: [1665973765],
   // A replica refused a plain write for a serial key, and then purged that key.
   'short-lived': [2121],
+  // A read that had waited for an epoch overtook the forwarded writes of its connection.
   'short-lived-redis': [1],
   'allkeys-lru': [1],
   watch: [1, 15],
