@@ -7,8 +7,7 @@ import { spawnSync } from 'node:child_process';
 import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join, relative } from 'node:path';
 import { fileURLToPath, pathToFileURL } from 'node:url';
-import { type BuildOptions, build } from 'esbuild';
-import { type Plugin, rolldown } from 'rolldown';
+import { type InputOptions, type OutputOptions, type Plugin, rolldown } from 'rolldown';
 import { type ExportsOf, HotPathRewrites } from './hot-path-rewrites.js';
 
 interface OutputFile {
@@ -22,79 +21,76 @@ const folder = 'dist/program';
 /** The entry points: the program, the disk worker thread, and the script thread. */
 const entries = ['main.js', 'platform/disk-worker.js', 'script-thread-main.js'];
 
-const common = {
-  absWorkingDir: root,
-  bundle: true,
-  platform: 'node',
-  target: 'node20',
-  sourcemap: true,
-  sourcesContent: false,
-  // Identifiers are kept for profiles and stack traces. The rest is minified, so that it parses faster.
-  minifyWhitespace: true,
-  minifySyntax: true,
-  // Native and optional.
-  external: ['lz4', 'lz4-napi', 'bufferutil', 'utf-8-validate'],
-  write: false,
-  logLevel: 'warning',
-} as const satisfies BuildOptions;
+const TARGET = 'node20';
 
-const commands = await build({
-  ...common,
-  entryPoints: entries.map((entry) => `dist/src/${entry}`),
-  outbase: 'dist/src',
-  outdir: folder,
-  // Modules that load a file beside them are in platform/, so the relative paths also hold in the bundle.
-  chunkNames: 'platform/[name]-[hash]',
-  // Lazily loaded code stays in separate chunks, and no code is duplicated.
-  splitting: true,
-  format: 'esm',
-  // CommonJS packages need `require` for built-in modules. The banner's names collide with none in a module.
-  banner: {
-    js: "import { createRequire as $makeRequire } from 'node:module'; const require = $makeRequire(import.meta.url);",
+const commands = bundle(
+  {
+    input: Object.fromEntries(entries.map((entry) => [entry.replace(/\.js$/, ''), `dist/src/${entry}`])),
+    plugins: [ownSourceMaps()],
+    transform: { target: TARGET },
   },
-});
+  // Modules that load a file beside them are in platform/, so the relative paths also hold in the bundle.
+  { format: 'esm', chunkFileNames: 'platform/[name]-[hash].js' },
+);
 
-/**
- * The server alone, as one function: V8's code cache works for a script, but not for an ES module. Unlike esbuild,
- * Rolldown leaves constants `const`, so V8 can fold them.
- */
-const serverBuild = await rolldown({
-  cwd: root,
-  input: 'dist/src/server-main.js',
-  platform: 'node',
-  external: common.external,
-  plugins: [ownModules()],
-  transform: { target: common.target, define: { 'import.meta.url': '$url' } },
-  optimization: { inlineConst: { mode: 'all', pass: 5 } },
-});
-const { output } = await serverBuild.generate({
-  file: `${folder}/platform/server.cjs`,
-  format: 'cjs',
-  codeSplitting: false,
-  sourcemap: true,
-  sourcemapExcludeSources: true,
-  minify: { mangle: false, compress: { keepNames: { function: true, class: true } }, codegen: { asciiOnly: true } },
-  postBanner: '(function(require,$url){"use strict";',
-  postFooter: '})',
-});
-const server = output.map((file) => ({
-  path: join(root, folder, 'platform', file.fileName),
-  contents: file.type === 'chunk' ? file.code : file.source,
-}));
+/** The server alone, as one function: V8's code cache works for a script, but not for an ES module. */
+const server = bundle(
+  {
+    input: 'dist/src/server-main.js',
+    plugins: [ownSourceMaps(), hotPaths()],
+    transform: { target: TARGET, define: { 'import.meta.url': '$url' } },
+    optimization: { inlineConst: { mode: 'all', pass: 5 } },
+  },
+  {
+    format: 'cjs',
+    entryFileNames: 'platform/server.cjs',
+    codeSplitting: false,
+    postBanner: '(function(require,$url){"use strict";',
+    postFooter: '})',
+  },
+);
 
-write([...server, ...commands.outputFiles]);
+write((await Promise.all([server, commands])).flat());
 // Lets the bundle's `readLua` load Lua already metered, instead of instrumenting it again.
 const { readLua } = await import(new URL('../src/platform/lua-file.js', import.meta.url).href);
 writeFileSync(join(root, folder, 'platform/lua.wasm'), readLua());
 writeCodeCache();
 
-/** Loads MemDB's own modules with their source maps, and rewrites them for speed. */
-function ownModules(): Plugin {
-  const rewrites = new HotPathRewrites();
-  const isOwn = (id: string): boolean => /^(?:dist\/src|protocol\/dist|ring\/dist)\//.test(relative(root, id));
+async function bundle(input: InputOptions, options: OutputOptions): Promise<OutputFile[]> {
+  // Native and optional.
+  const external = ['lz4', 'lz4-napi', 'bufferutil', 'utf-8-validate'];
+  const build = await rolldown({ cwd: root, platform: 'node', external, ...input });
+  const { output } = await build.generate({
+    dir: folder,
+    sourcemap: true,
+    sourcemapExcludeSources: true,
+    // Identifiers are kept for profiles and stack traces. The rest is minified, so that it parses faster.
+    minify: { mangle: false, compress: { keepNames: { function: true, class: true } }, codegen: { asciiOnly: true } },
+    ...options,
+  });
+  return output.map((file) => ({
+    path: join(root, folder, file.fileName),
+    contents: file.type === 'chunk' ? file.code : file.source,
+  }));
+}
+
+function isOwn(id: string): boolean {
+  return /^(?:dist\/src|(?:protocol|ring|clients\/typescript|clustermanager)\/dist)\//.test(relative(root, id));
+}
+
+/** Loads MemDB's own modules with their source maps. */
+function ownSourceMaps(): Plugin {
   return {
-    name: 'own-modules',
+    name: 'own-source-maps',
     load: (id) => (isOwn(id) ? { code: readFileSync(id, 'utf8'), map: readFileSync(`${id}.map`, 'utf8') } : null),
+  };
+}
+
+/** Rewrites MemDB's own modules for speed. */
+function hotPaths(): Plugin {
+  const rewrites = new HotPathRewrites();
+  return {
+    name: 'hot-paths',
     async transform(code, id) {
       if (!isOwn(id)) return null;
       const exportsOf: ExportsOf = async (specifier) => {

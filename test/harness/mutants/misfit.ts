@@ -1,4 +1,4 @@
-import { transformSync } from 'esbuild';
+import { parseSync } from 'rolldown/utils';
 import type { Mutant } from './mutants.js';
 import { replaceOnce } from './replace-once.js';
 
@@ -11,7 +11,10 @@ export function misfitOf(mutant: Mutant, read: (file: string) => string): string
       mutated.set(file, replaceOnce(source, find, replace));
       if (mutated.get(file) === source) return `it changes nothing in ${file}`;
     }
-    for (const source of mutated.values()) transformSync(source, { logLevel: 'silent' });
+    for (const [file, source] of mutated) {
+      const [error] = parseSync(file, source, { sourceType: 'module', showSemanticErrors: true }).errors;
+      if (error !== undefined) return error.message;
+    }
   } catch (error) {
     return error instanceof Error ? error.message : String(error);
   }
