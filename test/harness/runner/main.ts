@@ -21,7 +21,7 @@ function main(args: readonly string[]): number {
   const given = paths.length === 0 ? ['test'] : paths.map((path) => resolve(process.env.INIT_CWD ?? '.', path));
   let files: string[];
   try {
-    files = [...new Set(given.flatMap((path) => selectTests(ROOT, path, tier)))];
+    files = [...new Set(given.flatMap((path) => selectTests(ROOT, path, tier, console.log)))];
   } catch (error) {
     if (!(error instanceof SelectionError)) throw error;
     console.error(`${error.message}\nusage: npm test -- [TEST FILE | FOLDER | SOURCE FILE]... [--match 'TITLE*']`);

@@ -32,7 +32,7 @@ export function testsIn(root: string, folder: string): string[] {
  * The test files that a path stands for: a test file itself, the tests in a folder, or the tests of a source. Except in
  * the first case these are those of one tier. Throws `SelectionError`.
  */
-export function selectTests(root: string, given: string, tier: Tier): string[] {
+export function selectTests(root: string, given: string, tier: Tier, note?: (text: string) => void): string[] {
   const path = relative(root, resolve(root, given)).replace(/^dist\/(.*)\.js$/, '$1.ts');
   if (!existsSync(join(root, path))) throw new SelectionError(`there is no file or folder ${given}`);
   if (path.endsWith('.test.ts')) return [path];
@@ -42,7 +42,7 @@ export function selectTests(root: string, given: string, tier: Tier): string[] {
   if (all.length === 0) throw new SelectionError(`${folder}/ has no ${tier} tests`);
   const own = isFolder ? [] : all.filter((file) => isNamedAfter(file, path) || imports(root, file, path));
   // A source without tests of its own is tested through its neighbours.
-  if (own.length === 0 && !isFolder) console.log(`No test is named after ${path} or imports it. Those of its folder:`);
+  if (own.length === 0 && !isFolder) note?.(`No test is named after ${path} or imports it. Those of its folder:`);
   const selected = own.length === 0 ? all : own;
   return path.startsWith('src/cli/commands/') ? [...selected, ...endToEndTestsOf(root, path, tier)] : selected;
 }
