@@ -197,7 +197,7 @@ export class KeyWrites extends WriteQueues {
         this.conflicts.recordConflict(bytes, keyStart, keyLength, winner, store.found);
       }
     }
-    const lsn = store.appendForLookedUpKey(
+    const lsn = store.appender.appendForLookedUpKey(
       kind,
       counter,
       self,

@@ -236,7 +236,7 @@ export class Proposer {
     const bytes = RECORD_HEADER_BYTES + key.length + head.bytes + operations.length + value.length;
     // Like a repair, consensus may exceed the memory limit.
     if (store.admission(bytes, RecordKind.tombstone) !== 'ok') return 0;
-    const lsn = store.appendPaxosState(namespace, hash, key, head, operations, value);
+    const lsn = store.appender.appendPaxosState(namespace, hash, key, head, operations, value);
     this.#replicateAppendedRecord(set);
     return lsn;
   }

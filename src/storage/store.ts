@@ -1,21 +1,7 @@
-import { copyBytes, Namespace, type SerialState, viewOf } from '@memdb/protocol';
-import type { SerialHead } from '@memdb/protocol/internal';
-import { contentHash, copyAndHash } from '../model/content-hash.js';
+import { Namespace, type SerialState } from '@memdb/protocol';
 import { allowedKeyCountOvershoot, EVICTION_CEILING_START_FRACTION, PAGES_FREED_PER_TURN } from '../model/limits.js';
-import { PAGE_KEY_BYTES, PAGE_NAME_BYTES, type Page, writeLatin1 } from '../model/page.js';
-import {
-  expiryBytes,
-  paddedRecordBytes,
-  paxosRecordKindOf,
-  RECORD_HEADER_BYTES,
-  RecordFlag,
-  RecordKind,
-  recordBytes,
-  recordSalt,
-  writeExpiry,
-  writeRecordHeader,
-} from '../model/record.js';
-import type { Span } from '../model/span.js';
+import { PAGE_KEY_BYTES, type Page } from '../model/page.js';
+import { paddedRecordBytes, RECORD_HEADER_BYTES, RecordKind } from '../model/record.js';
 import type { Timer } from '../ports/timers.js';
 import { Compactor } from './compaction/compactor.js';
 import { rebuildPageReferenceCounts } from './index/count-roots.js';
@@ -40,6 +26,7 @@ import { type LogSnapshot, takeSnapshot } from './log/log-snapshot.js';
 import type { Admission, Appended, Durability, StorageBounds, StoreOptions, StoreStats } from './log/options.js';
 import { SegmentSizes } from './log/segment-sizes.js';
 import { PartitionVersions } from './partition-versions.js';
+import { RecordAppender } from './record-appender.js';
 import { closeLogFiles, makeLogFiles } from './recovery/make-log-files.js';
 import { openLog } from './recovery/open-log.js';
 import type { RecoveredLog } from './recovery/recovery.js';
@@ -51,7 +38,6 @@ export type { Admission, Durability, StoreOptions, StoreStats } from './log/opti
 export type { RefusedRecordCallback } from './run-intake.js';
 
 const UTF_8 = new TextEncoder();
-const NO_BYTES = new Uint8Array(0);
 
 /**
  * The keys and values of a node: the log, in memory and on disk, and the index over it.
@@ -107,14 +93,8 @@ export class Store {
   readonly scanWindow: ScanWindow;
   /** Location of the record that was appended last. */
   readonly appended: Appended;
-  /**
-   * Source buffer of the last appended key. Its `DataView` is cached, like the value's, since callers reuse a few
-   * buffers.
-   */
-  #keyBytes: Uint8Array = NO_BYTES;
-  #keyView: DataView = viewOf(NO_BYTES);
-  #valueBytes: Uint8Array = NO_BYTES;
-  #valueView: DataView = viewOf(NO_BYTES);
+  readonly appender: RecordAppender;
+  readonly append: RecordAppender['append'];
   #announcedLsn: number;
   /** LSN of the newest record at the time of the last `commit` call. */
   #committedLsn: number;
@@ -149,14 +129,16 @@ export class Store {
       readLsn: options.readLsn ?? (() => Number.POSITIVE_INFINITY),
       keysHint: () => this.#directory.keys + this.#directory.tombstones,
     });
-    this.serial = new SerialStates(this.#directory, this.append.bind(this));
+    this.appender = new RecordAppender(this.#log, this.#directory, this.found);
+    this.append = this.appender.append.bind(this.appender);
+    this.appended = this.appender.appended;
+    this.serial = new SerialStates(this.#directory, this.append);
     this.serialIntake = new IncomingPaxosStates(this.#directory, this.serial);
     this.#intake = new PeerRecordAppender(this.#directory, this.#log, this.serialIntake);
     this.#drops = new PartitionDrops(this.#directory, options.timers);
     this.scanWindow = new ScanWindow(this.#directory);
     this.entries = new CounterEntries(this.#directory, this);
     this.#scrub = new Scrub({ ...options, segments: this.#directory.segments });
-    this.appended = { segment: this.#log.active, offset: 0, bytes: 0 };
     this.#compactor = new Compactor({
       ...options,
       ...recovered,
@@ -347,176 +329,12 @@ export class Store {
   }
 
   /**
-   * Appends a record with the stamp (`counter`, `node`), copying key and value, and returns its LSN. `expiresAtMs` is
-   * the value's expiry in Unix milliseconds, or 0 for none. The index is updated if the stamp is the key's newest.
-   * Call `admission` first: this throws `StorageError` `full` when the log has no space. Hot path.
-   */
-  append(
-    kind: number,
-    counter: number,
-    node: number,
-    hash: number,
-    bytes: Uint8Array,
-    keyStart: number,
-    keyLength: number,
-    valueBytes: Uint8Array,
-    valueStart: number,
-    valueLength: number,
-    expiresAtMs: number,
-  ): number {
-    if (bytes !== this.#keyBytes) {
-      this.#keyBytes = bytes;
-      this.#keyView = viewOf(bytes);
-    }
-    if (valueBytes !== this.#valueBytes) {
-      this.#valueBytes = valueBytes;
-      this.#valueView = viewOf(valueBytes);
-    }
-    const log = this.#log;
-    const expiry = expiryBytes(expiresAtMs);
-    const size = recordBytes(keyLength, expiry + valueLength);
-    const offset = log.reserveRecordSpace(size);
-    const segment = log.active;
-    const { bytes: own, view } = segment;
-    const lsnLow = (log.lastLsn + 1) >>> 0;
-    // Zeroes the padding. The rest of this word is overwritten below.
-    view.setUint32(offset + size - 4, 0, true);
-    view.setUint32(offset, lsnLow, true);
-    const length = RECORD_HEADER_BYTES + keyLength + expiry + valueLength;
-    const flags = expiry === 0 ? 0 : RecordFlag.expires;
-    writeRecordHeader(view, offset, kind, length, keyLength, counter, node, flags);
-    const keyAt = offset + RECORD_HEADER_BYTES;
-    copyBytes(own, view, keyAt, bytes, this.#keyView, keyStart, keyLength);
-    if (expiry !== 0) writeExpiry(view, keyAt + keyLength, expiresAtMs);
-    copyBytes(own, view, keyAt + keyLength + expiry, valueBytes, this.#valueView, valueStart, valueLength);
-    const checksum = contentHash(view, offset + 8, offset + size) + recordSalt(segment.generation, offset, lsnLow);
-    view.setInt32(offset + 4, checksum | 0, true);
-    const lsn = log.advancePastRecord(size);
-    if (kind === RecordKind.meta) this.#directory.metas.indexRecord(segment, offset, lsn);
-    else this.#directory.indexIfNewest(segment, offset, hash);
-    const { appended } = this;
-    appended.segment = segment;
-    appended.offset = offset;
-    appended.bytes = size;
-    return lsn;
-  }
-
-  /**
-   * A faster `append` of a value or tombstone for the key of the last `lookup`. The stamp must be above the one found,
-   * and key and value come from one buffer. Hot path: nearly every write.
-   */
-  appendForLookedUpKey(
-    kind: number,
-    counter: number,
-    node: number,
-    hash: number,
-    bytes: Uint8Array,
-    view: DataView,
-    keyStart: number,
-    keyLength: number,
-    valueStart: number,
-    valueLength: number,
-    expiresAtMs: number,
-  ): number {
-    if (counter <= this.found.counter) throw new Error(`stamp ${counter} is not above ${this.found.counter}`);
-    const log = this.#log;
-    const expiry = expiryBytes(expiresAtMs);
-    const length = keyLength + expiry + valueLength;
-    const size = paddedRecordBytes(RECORD_HEADER_BYTES + length);
-    const offset = log.reserveRecordSpace(size);
-    const segment = log.active;
-    const own = segment.view;
-    const lsnLow = (log.lastLsn + 1) >>> 0;
-    own.setUint32(offset, lsnLow, true);
-    const flags = expiry === 0 ? 0 : RecordFlag.expires;
-    writeRecordHeader(own, offset, kind, RECORD_HEADER_BYTES + length, keyLength, counter, node, flags);
-    let content: number;
-    if (expiry === 0 && valueStart === keyStart + keyLength)
-      content = copyAndHash(own, offset + 8, view, keyStart, length);
-    else {
-      const keyAt = offset + RECORD_HEADER_BYTES;
-      // Zeroes the padding.
-      own.setUint32(offset + size - 4, 0, true);
-      copyBytes(segment.bytes, own, keyAt, bytes, view, keyStart, keyLength);
-      if (expiry !== 0) writeExpiry(own, keyAt + keyLength, expiresAtMs);
-      copyBytes(segment.bytes, own, keyAt + keyLength + expiry, bytes, view, valueStart, valueLength);
-      content = contentHash(own, offset + 8, offset + size);
-    }
-    own.setInt32(offset + 4, (content + recordSalt(segment.generation, offset, lsnLow)) | 0, true);
-    const lsn = log.advancePastRecord(size);
-    this.#directory.indexNewerVersionOfFoundKey(segment, offset, size, kind, counter, hash);
-    const { appended } = this;
-    appended.segment = segment;
-    appended.offset = offset;
-    appended.bytes = size;
-    return lsn;
-  }
-
-  /**
-   * Appends a new Paxos acceptor state for the key that `lookup` was last called with, and returns its LSN. The caller
-   * must have checked the Paxos rules, and with `admission` that the log has space. Hot path.
-   */
-  appendPaxosState(
-    namespace: number,
-    hash: number,
-    key: Span,
-    head: SerialHead,
-    operations: Span,
-    value: Span,
-  ): number {
-    const log = this.#log;
-    const length = RECORD_HEADER_BYTES + key.length + head.bytes + operations.length + value.length;
-    const size = paddedRecordBytes(length);
-    const offset = log.reserveRecordSpace(size);
-    const segment = log.active;
-    const { bytes, view } = segment;
-    const lsnLow = (log.lastLsn + 1) >>> 0;
-    view.setUint32(offset + size - 4, 0, true);
-    view.setUint32(offset, lsnLow, true);
-    const kind = paxosRecordKindOf(namespace);
-    writeRecordHeader(view, offset, kind, length, key.length, head.acceptedCounter, head.acceptedNode, 0);
-    const operationsAt = head.write(view, key.copyTo(bytes, view, offset + RECORD_HEADER_BYTES));
-    value.copyTo(bytes, view, operations.copyTo(bytes, view, operationsAt));
-    const checksum = contentHash(view, offset + 8, offset + size) + recordSalt(segment.generation, offset, lsnLow);
-    view.setInt32(offset + 4, checksum | 0, true);
-    const lsn = log.advancePastRecord(size);
-    this.#directory.indexAtFoundSlot(segment, offset, hash);
-    const { appended } = this;
-    appended.segment = segment;
-    appended.offset = offset;
-    appended.bytes = size;
-    return lsn;
-  }
-
-  /**
    * Appends a B+tree page of the collection whose key has this hash, and returns its LSN; 0 if the log has no space.
    * The memory limit does not apply, since removing elements writes pages too. Hot path.
    */
-  appendPage(hash: number, { name, body }: Page): number {
-    const log = this.#log;
-    const length = RECORD_HEADER_BYTES + PAGE_KEY_BYTES + body.length;
-    if (this.admission(length, RecordKind.tombstone) !== 'ok') return 0;
-    const size = paddedRecordBytes(length);
-    const offset = log.reserveRecordSpace(size);
-    const segment = log.active;
-    const { bytes, view } = segment;
-    const lsnLow = (log.lastLsn + 1) >>> 0;
-    const keyAt = offset + RECORD_HEADER_BYTES;
-    view.setUint32(offset + size - 4, 0, true);
-    view.setUint32(offset, lsnLow, true);
-    writeLatin1(bytes, keyAt, name);
-    view.setUint32(keyAt + PAGE_NAME_BYTES, hash, true);
-    writeLatin1(bytes, keyAt + PAGE_KEY_BYTES, body);
-    writeRecordHeader(view, offset, RecordKind.page, length, PAGE_KEY_BYTES, 0, view.getUint16(keyAt, true), 0);
-    const checksum = contentHash(view, offset + 8, offset + size) + recordSalt(segment.generation, offset, lsnLow);
-    view.setInt32(offset + 4, checksum | 0, true);
-    const lsn = log.advancePastRecord(size);
-    this.pages.add(segment, offset);
-    const { appended } = this;
-    appended.segment = segment;
-    appended.offset = offset;
-    appended.bytes = size;
-    return lsn;
+  appendPage(hash: number, page: Page): number {
+    const length = RECORD_HEADER_BYTES + PAGE_KEY_BYTES + page.body.length;
+    return this.admission(length, RecordKind.tombstone) === 'ok' ? this.appender.appendPage(hash, page) : 0;
   }
 
   /** The longest record that fits into a segment. */

@@ -74,7 +74,7 @@ test('appendForLookedUpKey throws for a key that was not looked up last, and for
   world.set('b', 'first', 5);
   const bytes = bytesOf('asecond');
   const append = (counter: number): number =>
-    world.store.appendForLookedUpKey(
+    world.store.appender.appendForLookedUpKey(
       RecordKind.value,
       counter,
       1,

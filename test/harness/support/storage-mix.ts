@@ -194,7 +194,7 @@ export class StorageMix {
     const { store } = world;
     store.lookup(hash, viewOf(bytes), 0, key.length);
     const length = value?.length ?? 0;
-    const lsn = store.appendForLookedUpKey(
+    const lsn = store.appender.appendForLookedUpKey(
       kind,
       counter,
       SELF,

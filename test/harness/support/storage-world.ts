@@ -175,7 +175,7 @@ export class StorageWorld {
     const counter = this.store.found.counter + 1;
     const valueStart = 1 + length;
     const { length: valueLength } = valueBytes;
-    this.store.appendForLookedUpKey(
+    this.store.appender.appendForLookedUpKey(
       kind,
       counter,
       1,
