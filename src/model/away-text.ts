@@ -1,4 +1,5 @@
-import { serversOf, type WireNode, type WireTopology } from '@memdb/protocol';
+import type { WireNode, WireTopology } from '@memdb/protocol';
+import { majorityOf, votersAmong } from './majority.js';
 
 /** The most unreachable nodes that a message lists by name; the rest appear as "N more". */
 const NODES_LISTED_MAX = 5;
@@ -49,9 +50,9 @@ export function blockingNodesText({ nodes, isAway, isAwaited, isPending }: Block
  * Undefined while a majority is reachable.
  */
 export function lostMajorityText(nodes: readonly NodeSummary[], isAway: (node: number) => boolean): string | undefined {
-  const voters = serversOf(nodes.filter(({ standing }) => standing === 'member')).map(([first]) => first);
+  const voters = votersAmong(nodes);
   const away = voters.filter(({ number }) => isAway(number));
-  const lacking = Math.floor(voters.length / 2) + 1 - (voters.length - away.length);
+  const lacking = majorityOf(voters.length) - (voters.length - away.length);
   if (lacking <= 0) return undefined;
   const which = away.length === lacking ? (lacking === 1 ? 'it' : 'them') : `${lacking} of them`;
   return `${formatNodeList(away)} cannot be reached, and without a majority of its nodes a cluster can neither change nor remove any: bring ${which} back. If that is impossible: memdb salvage saves what is left for a new cluster`;

@@ -2,6 +2,7 @@ import type { WireTopology } from '@memdb/protocol';
 import { votersOf } from '../cluster/epochs/epoch-roles.js';
 import type { Membership } from '../cluster/gossip/membership.js';
 import { lostMajorityText } from '../model/away-text.js';
+import { holdsForMajority } from '../model/majority.js';
 
 /** What readiness depends on. The components are undefined until the cluster is formed. */
 export interface ReadinessFacts {
@@ -15,8 +16,7 @@ export interface ReadinessFacts {
 /** Whether this node reaches a majority of the voters. Without one, its clients are better off at another node. */
 export function reachesMajority({ topology, membership }: ReadinessFacts): boolean {
   if (topology === undefined || membership?.admitted !== true) return false;
-  const voters = votersOf(topology);
-  return 2 * voters.filter((voter) => membership.reachable(voter)).length > voters.length;
+  return holdsForMajority(votersOf(topology), (voter) => membership.reachable(voter));
 }
 
 /**

@@ -7,6 +7,7 @@ import { Broker } from '../messages/broker.js';
 import { PeerQuestions } from '../messages/peer-questions.js';
 import { FORMAT_WHOLE_REDIS } from '../model/cluster-format.js';
 import { SCRIPT_TIMEOUT_MS } from '../model/limits.js';
+import { holdsForMajority } from '../model/majority.js';
 import type { Turn } from '../ports/turn.js';
 import { matchesGlob } from '../redis/commands/glob.js';
 import { RootSeals } from '../redis/commands/root-seals.js';
@@ -107,7 +108,7 @@ export function makeServer(node: NodeState, options: ServingOptions): ServingCom
     broker,
     hasMajority: () => {
       const voters = node.topology === undefined ? [] : votersOf(node.topology);
-      return 2 * voters.filter((voter) => cluster()?.isLinked(voter)).length > voters.length;
+      return holdsForMajority(voters, (voter) => cluster()?.isLinked(voter) === true);
     },
     replies,
     turn,

@@ -5,6 +5,7 @@ import type { Reconfigurer } from '../cluster/reconfiguration/reconfigurer.js';
 import { FORMAT_HIGHEST } from '../model/cluster-format.js';
 import type { LamportClock } from '../model/lamport-clock.js';
 import type { SizeLimits } from '../model/long-commands.js';
+import { majorityOf } from '../model/majority.js';
 import { formatAddress } from '../ports/address.js';
 import type { HostProcess } from '../ports/host-process.js';
 import type { Telemetry } from '../ports/telemetry.js';
@@ -151,7 +152,7 @@ function countPartitionsWithoutQuorum(
   { partitions, replicas, owners }: WireTopology,
   reachable: ReadonlySet<number>,
 ): number {
-  const majority = Math.floor(replicas / 2) + 1;
+  const majority = majorityOf(replicas);
   let count = 0;
   for (let partition = 0; partition < partitions; partition++) {
     if (preferenceListOf(owners, replicas, partition).filter((replica) => reachable.has(replica)).length < majority)

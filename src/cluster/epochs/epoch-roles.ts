@@ -1,4 +1,5 @@
-import { decodeTopology, serversOf, viewOf, type WireNode, type WireTopology } from '@memdb/protocol';
+import { decodeTopology, viewOf, type WireNode, type WireTopology } from '@memdb/protocol';
+import { votersAmong } from '../../model/majority.js';
 
 /** Name of the metadata record in the log that holds the current topology. */
 export const EPOCH_META = 'epoch';
@@ -12,8 +13,7 @@ export function decodeEpochTopology(encoded: Uint8Array): WireTopology {
 
 /** The Paxos voters for the next epoch: the first full member of each server (docs/design/membership.md#epochs). */
 export function votersOf(topology: WireTopology): number[] {
-  const members = topology.nodes.filter(({ standing }) => standing === 'member');
-  return serversOf(members).map(([first]) => first.number);
+  return votersAmong(topology.nodes).map(({ number }) => number);
 }
 
 export function nodeOf(topology: WireTopology, number: number): WireNode | undefined {

@@ -1,4 +1,5 @@
 import { type Ballot, compareBallots, NO_BALLOT } from '@memdb/protocol';
+import { holdsForMajority } from '../../model/majority.js';
 
 /**
  * Single-decree Paxos (Lamport, "Paxos Made Simple", 2.2) as pure state transitions. Messages, storage and timers are
@@ -113,5 +114,5 @@ function acceptedWithHigherBallot<V>(
 }
 
 function isMajority(voters: readonly number[], answered: readonly number[]): boolean {
-  return voters.filter((voter) => answered.includes(voter)).length > voters.length / 2;
+  return holdsForMajority(voters, (voter) => answered.includes(voter));
 }

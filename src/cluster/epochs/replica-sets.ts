@@ -1,6 +1,7 @@
 import type { WireTopology } from '@memdb/protocol';
 import { formatOf, partitionOfHash } from '@memdb/protocol';
 import { FORMAT_FIRST } from '../../model/cluster-format.js';
+import { majorityOf } from '../../model/majority.js';
 import { preferenceListOf } from './epoch-roles.js';
 
 /**
@@ -101,8 +102,8 @@ function buildReplicaSet(index: number, now: readonly number[], then: readonly n
     coordinates: now.includes(self),
     currentMask: bitsOf(now),
     nextMask: isMoving ? bitsOf(then) : 0,
-    majority: Math.floor(now.length / 2) + 1,
-    nextMajority: isMoving ? Math.floor(then.length / 2) + 1 : 0,
+    majority: majorityOf(now.length),
+    nextMajority: isMoving ? majorityOf(then.length) : 0,
   };
 }
 

@@ -8,6 +8,7 @@ import {
   MemDbError,
   Opcode,
 } from '@memdb/protocol';
+import { majorityOf } from '../../model/majority.js';
 import type { Member } from './member.js';
 import type { PeerLink } from './peer-link.js';
 
@@ -102,8 +103,4 @@ export class AdmissionClient {
     const self = this.#options.self().uuid;
     return this.#options.voters().filter((uuid) => uuid === self || this.#acceptingPeerUuids.has(uuid)).length;
   }
-}
-
-function majorityOf(voters: number): number {
-  return Math.floor(voters / 2) + 1;
 }

@@ -1,3 +1,4 @@
+import { majorityOf } from '../../model/majority.js';
 import type { Clock } from '../../ports/clock.js';
 
 /** The last reading of a member's clock. */
@@ -76,7 +77,7 @@ export class MajorityClock {
   /** Recomputes the corrections of the local clock from the connected members' clock readings. `nowMs` is monotonic. */
   update(clocks: readonly ReportedClock[], nowMs: number): void {
     const readings = clocks.filter(({ wallMs }) => wallMs !== 0);
-    const majority = Math.floor((readings.length + 1) / 2) + 1;
+    const majority = majorityOf(readings.length + 1);
     const roundTripMs = ({ requestedMs, heardMs }: ReportedClock): number =>
       Math.min(heardMs - requestedMs, ROUND_TRIP_MS_MAX);
     // A recent reading is not extrapolated to now, because the local monotonic clock may jump.

@@ -1,5 +1,6 @@
 import { formatOf, type WireTopology } from '@memdb/protocol';
 import { FORMAT_WHOLE_REDIS } from '../../model/cluster-format.js';
+import { holdsForMajority } from '../../model/majority.js';
 import { joiningNodesOf, preferenceListOf } from '../epochs/epoch-roles.js';
 
 /**
@@ -12,7 +13,7 @@ export function connectingFirstIfNeeded(next: WireTopology, reachable: (node: nu
   if (pending === undefined || formatOf(next) < FORMAT_WHOLE_REDIS) return next;
   const joiners = joiningNodesOf(next);
   const hasQuorum = (list: Uint16Array): boolean =>
-    2 * list.filter((node) => !joiners.includes(node) && reachable(node)).length > list.length;
+    holdsForMajority([...list], (node) => !joiners.includes(node) && reachable(node));
   for (let partition = 0; partition < partitions; partition++) {
     const then = preferenceListOf(pending.owners, pending.replicas, partition);
     const needsJoiners = !hasQuorum(then) && then.some((node) => joiners.includes(node));

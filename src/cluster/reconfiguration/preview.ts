@@ -1,4 +1,5 @@
 import type { WireNode, WireRequest, WireTopology } from '@memdb/protocol';
+import { holdsForMajority } from '../../model/majority.js';
 import { nodeOf, preferenceListOf } from '../epochs/epoch-roles.js';
 import {
   beginReconfiguration,
@@ -71,7 +72,7 @@ export function previewReconfiguration(
   const nodes = after.nodes.map((node) => previewOfNode(node, rows));
   const isNew = new Set(after.nodes.filter(({ standing }) => standing === 'joining').map(({ number }) => number));
   const isAlive = (node: number): boolean => isNew.has(node) || facts.reachable(node);
-  const lacks = (row: readonly number[]): boolean => row.filter(isAlive).length < Math.floor(row.length / 2) + 1;
+  const lacks = (row: readonly number[]): boolean => !holdsForMajority(row, isAlive);
   const without = rows.flatMap(({ now, next: later }, partition) => (lacks(now) || lacks(later) ? [partition] : []));
   return {
     epoch: topology.epoch,
