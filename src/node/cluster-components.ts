@@ -17,6 +17,7 @@ import type { PeerQuestions } from '../messages/peer-questions.js';
 import { PURGE_TIMING, WATCH_LIMITS } from '../model/limits.js';
 import type { Operations } from '../server/operations.js';
 import { OperationsForWatches } from '../server/operations-for-watches.js';
+import { routePeerReply } from '../server/peer-replies.js';
 import { ReplicationComponents } from '../server/replication-components.js';
 import { Watches } from '../watch/watches.js';
 import { CatchUp } from './catch-up.js';
@@ -111,7 +112,7 @@ export function joinCluster(options: ClusterOptions): ClusterComponents {
         const epoch = frameEpoch(view, start);
         if (epoch !== epochs.current.epoch) epochs.onPeerEpoch(peer.number, epoch);
         if (transfers.onReply(peer, bytes, view, start, end)) return;
-        if (replication.onReply(peer, bytes, view, start, end)) return;
+        if (routePeerReply(replication, peer, bytes, view, start, end)) return;
         if (broker.onReply(peer, bytes, view, start, end)) return;
         if (questions.onReply(peer, bytes, view, start, end)) return;
         if (reconfigurer.onReply(peer, bytes, view, start, end)) return;

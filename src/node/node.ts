@@ -8,23 +8,13 @@ import { MajorityClock } from '../cluster/links/majority-clock.js';
 import type { PeerLink, PeerLinkContext } from '../cluster/links/peer-link.js';
 import type { Transfers } from '../cluster/rebalance/transfers.js';
 import type { Reconfigurer } from '../cluster/reconfiguration/reconfigurer.js';
-import { type ClusterSettings, clusterSettings } from '../config/cluster-settings.js';
 import type { LamportClock } from '../model/lamport-clock.js';
-import {
-  DEFAULT_TRACE_ONE_IN_N,
-  GOODBYE_WAIT_MS,
-  SLOW_OPERATION_MS,
-  TRANSFER_BYTES_PER_SECOND,
-} from '../model/limits.js';
-import { RecordKind } from '../model/record.js';
 import { RELEASE } from '../model/release.js';
 import { formatAddress } from '../ports/address.js';
 import type { HostProcess } from '../ports/host-process.js';
-import type { Timer } from '../ports/timers.js';
 import type { Address } from '../ports/transport.js';
 import { Turn } from '../ports/turn.js';
 import type { RedisServer } from '../redis/endpoint/redis-server.js';
-import { type ReplyError, refusal } from '../replies/replies.js';
 import type { ReplicationComponents } from '../server/replication-components.js';
 import type { Server } from '../server/server.js';
 import type { Store } from '../storage/store.js';
@@ -32,6 +22,8 @@ import { reportAtomicDatabases } from './atomic-databases.js';
 import type { CatchUp } from './catch-up.js';
 import { type ClusterComponents, joinCluster, memberNumber } from './cluster-components.js';
 import { describeDeparture } from './departure.js';
+import { drainNode, SHUTTING_DOWN_ERROR } from './drain.js';
+import { EffectiveSettings } from './effective-settings.js';
 import {
   incomingHandshakeOptions,
   outgoingHandshakeOptions,
@@ -47,17 +39,9 @@ import { SelfChecks } from './self-checks.js';
 import { MOVE_AWAY_MS, Sentinel } from './sentinel.js';
 import { makeServer, type ServingComponents } from './serving.js';
 import { nodeStatus, registerGauges } from './status.js';
+import { whenStorageIsReady } from './storage-ready.js';
 
 type Phase = 'new' | 'running' | 'draining' | 'stopped';
-
-/** How often a draining node checks whether all requests are answered. */
-const DRAIN_POLL_MS = 10;
-/** Time for the other nodes to read a stopping node's goodbye, and for their last forwarded requests to arrive. */
-const PEER_GOODBYE_MS = 100;
-/** How long a stopping node waits for the others to acknowledge the end of its messages. */
-const MESSAGES_END_MS = 500;
-/** How often a starting node checks whether its log is ready for writes, or the disk is full. */
-const DISK_POLL_MS = 10;
 
 /**
  * One node: all its components, wired together.
@@ -72,11 +56,7 @@ export function createNode(options: NodeOptions): Node {
 
 export class Node {
   readonly #options: NodeOptions;
-  #config: NodeConfig;
-  /** The cluster-wide settings of the current epoch. */
-  #clusterSettings: ClusterSettings = clusterSettings([]);
-  /** The effective request limits, recomputed whenever the configuration or the cluster-wide settings change. */
-  #limits: NodeConfig['limits'];
+  readonly #settings: EffectiveSettings;
   /** The wall clock for expiry and for times shown to operators. */
   readonly #clock: MajorityClock;
   readonly #turn: Turn;
@@ -96,7 +76,7 @@ export class Node {
   #topology: WireTopology | undefined;
   #memberNumber = 0;
   #address: Address;
-  #drainTimer: Timer | undefined;
+  #cancelDrain: (() => void) | undefined;
   /**
    * Callbacks of all pending `stop` calls. None runs before everything is closed, since any of them may exit the
    * process.
@@ -108,8 +88,7 @@ export class Node {
 
   constructor(options: NodeOptions) {
     this.#options = options;
-    this.#config = options.config;
-    this.#limits = this.#computeEffectiveLimits();
+    this.#settings = new EffectiveSettings(options);
     this.#clock = new MajorityClock(options.clock);
     this.#turn = new Turn(options.timers, {
       monotonicMs: () => options.clock.monotonicMs(),
@@ -197,7 +176,7 @@ export class Node {
   }
 
   get config(): NodeConfig {
-    return this.#config;
+    return this.#settings.config;
   }
 
   /** The advertised address; its port is final once the node listens. */
@@ -217,33 +196,9 @@ export class Node {
       return;
     }
     this.#phase = 'running';
-    this.#whenStorageIsReady(() => this.#listen(done));
+    const isRunning = (): boolean => this.#phase === 'running';
+    whenStorageIsReady(this.#requireRecoveredComponents(), this.#options.timers, isRunning, () => this.#listen(done));
     this.#turn.wake();
-  }
-
-  /**
-   * Calls `begin` once the node can issue Lamport stamps and its log is writable, or once the disk turns out to be
-   * full (the node then serves only reads).
-   */
-  #whenStorageIsReady(begin: () => void): void {
-    const { lamport, store } = this.#requireRecoveredComponents();
-    let hasStamps = false;
-    let hasBegun = false;
-    const check = (): void => {
-      if (hasBegun || this.#phase !== 'running') return;
-      const admission = store.admissionForClient(0, RecordKind.value);
-      hasBegun = admission === 'disk-full' || (hasStamps && admission !== 'busy');
-      if (hasBegun) begin();
-    };
-    const poll = (): void => {
-      check();
-      if (!hasBegun && this.#phase === 'running') this.#options.timers.start(DISK_POLL_MS, poll);
-    };
-    lamport.extendLease(() => {
-      hasStamps = true;
-      check();
-    });
-    poll();
   }
 
   /** Returns the reason why the node does not serve; undefined if it does. `readinessProblem` asks for more. */
@@ -265,8 +220,7 @@ export class Node {
   /** Applies the authentication keys and the limits of a reloaded configuration. Other sections need a restart. */
   reloadKeysAndLimits({ limits }: NodeConfig): void {
     redialWithCurrentKey(this.#openLinks, this.#options);
-    this.#config = { ...this.#config, limits };
-    this.#limits = this.#computeEffectiveLimits();
+    this.#settings.reload(limits);
   }
 
   /**
@@ -279,35 +233,15 @@ export class Node {
       return;
     }
     this.#phase = 'draining';
-    const server = this.#servingComponents?.server;
-    server?.stopAccepting();
-    let hasRedisClients = true;
-    this.sendRedisClientsAway(() => {
-      hasRedisClients = false;
+    this.#cancelDrain = drainNode({
+      ports: this.#options,
+      replies: this.#requireRecoveredComponents().replies,
+      serving: this.#servingComponents,
+      cluster: () => this.#clusterComponents,
+      answerTimeoutMs: () => this.#settings.limits.requestTimeoutMs + (this.#sentinel === undefined ? 0 : MOVE_AWAY_MS),
+      sendRedisClientsAway: (gone) => this.sendRedisClientsAway(gone),
+      onDrained: () => this.stop(done),
     });
-    this.#clusterComponents?.watches.refuseAll(SHUTTING_DOWN_ERROR);
-    const peers = server?.peerSessionsThatHeedGoodbye ?? [];
-    for (const session of [...(server?.clientSessions ?? []), ...peers])
-      this.#components?.replies.sendGoodbye(session, SHUTTING_DOWN_ERROR);
-    const { timers, clock } = this.#options;
-    const beganMs = clock.monotonicMs();
-    const broker = this.#servingComponents?.broker;
-    let endedAtMs: number | undefined;
-    const poll = (): void => {
-      const tookMs = clock.monotonicMs() - beganMs;
-      const isAnswered =
-        ((this.#clusterComponents?.replication.pending ?? 0) === 0 && !hasRedisClients) ||
-        tookMs > this.#limits.requestTimeoutMs + (this.#sentinel === undefined ? 0 : MOVE_AWAY_MS);
-      const isAlone = tookMs > GOODBYE_WAIT_MS || (server?.clientSessions ?? []).length === 0;
-      if (isAnswered && isAlone) {
-        broker?.end();
-        endedAtMs ??= tookMs;
-      }
-      const isHeard = endedAtMs !== undefined && (broker?.isEnding !== true || tookMs - endedAtMs > MESSAGES_END_MS);
-      if (isAnswered && isHeard && (peers.length === 0 || tookMs >= PEER_GOODBYE_MS)) this.stop(done);
-      else this.#drainTimer = timers.start(DRAIN_POLL_MS, poll);
-    };
-    poll();
   }
 
   /** Has the sentinels name other nodes, and then closes each Redis connection once its commands are answered. */
@@ -327,7 +261,7 @@ export class Node {
     this.#phase = 'stopped';
     const stopping = [done];
     this.#pendingStopCallbacks = stopping;
-    if (this.#drainTimer !== undefined) this.#options.timers.stop(this.#drainTimer);
+    this.#cancelDrain?.();
     this.#servingComponents?.broker.gate.open();
     this.#clusterComponents?.replication.saveCursors();
     this.#flushNetworkAndDiskOutput();
@@ -379,7 +313,7 @@ export class Node {
       components: this.#requireRecoveredComponents(),
       bootstrap,
       handshake: () => incomingHandshakeOptions(this, this.#requireRecoveredComponents().identity, this.#options),
-      limits: () => this.#limits,
+      limits: () => this.#settings.limits,
       closing: () => (this.#phase === 'running' ? undefined : SHUTTING_DOWN_ERROR),
       cluster: () => this.#clusterComponents,
     });
@@ -388,9 +322,9 @@ export class Node {
     this.#selfChecks = new SelfChecks(this, this.#options, this.#requireRecoveredComponents(), {
       server: serving.server,
       redis: () => this.#redis,
-      connectionsMax: () => this.#limits.connectionsMax,
+      connectionsMax: () => this.#settings.limits.connectionsMax,
     });
-    const listenOn = this.#config.node.listen;
+    const listenOn = this.#settings.config.node.listen;
     serving.server.listen(listenOn, (error, bound) => {
       if (error !== undefined) {
         done(new ListenFailure('node.listen', listenOn, error));
@@ -422,7 +356,7 @@ export class Node {
       serving,
       isFullyLinked: () =>
         this.#topology?.nodes.every(({ number }) => this.#clusterComponents?.isLinked(number)) === true,
-      limits: () => this.#limits,
+      limits: () => this.#settings.limits,
     });
     this.#redis = server;
     server.listen(redis.listen, (error, bound) => {
@@ -439,7 +373,7 @@ export class Node {
         server,
         peers: serving.redisPorts,
         turn: this.#turn,
-        connectionsMax: () => this.#limits.connectionsMax,
+        connectionsMax: () => this.#settings.limits.connectionsMax,
       });
       this.#sentinel.start(done);
     });
@@ -447,7 +381,7 @@ export class Node {
 
   #makeBootstrap(onBootstrapped: (topology: WireTopology) => void): Bootstrap {
     const { timers } = this.#options;
-    const { cluster } = this.#config;
+    const { cluster } = this.#settings.config;
     const { store } = this.#requireRecoveredComponents();
     const self = this;
     return new Bootstrap({
@@ -458,7 +392,7 @@ export class Node {
       initialMembers: cluster.founders,
       name: cluster.name,
       placing: { partitions: cluster.partitions, replicationFactor: cluster.replicationFactor },
-      format: highestAllowedFormatVersion(this.#config),
+      format: highestAllowedFormatVersion(this.#settings.config),
       store,
       timers,
       link: this.#createPeerLinkContext(),
@@ -470,7 +404,7 @@ export class Node {
 
   /** This node's address, zone, host and weight, as configured. */
   #describeThisNode(): Omit<NodeRecord, 'uuid'> {
-    const { http, zone, host, weight } = this.#config.node;
+    const { http, zone, host, weight } = this.#settings.config.node;
     const address = formatAddress(this.#address);
     return { address, http: http === undefined ? '' : formatAddress(http), zone, host, weight };
   }
@@ -538,35 +472,13 @@ export class Node {
 
   #applyTopology(topology: WireTopology): void {
     this.#topology = topology;
-    const agreed = clusterSettings(topology.settings);
-    this.#clusterSettings = agreed;
-    this.#limits = this.#computeEffectiveLimits();
-    this.#options.onClusterSettings?.(agreed);
-    const { operationLog } = this.#requireRecoveredComponents();
-    operationLog.sampleEvery = agreed.tracedEvery ?? DEFAULT_TRACE_ONE_IN_N;
-    operationLog.slowMs = agreed.slowOperationMs ?? SLOW_OPERATION_MS;
+    this.#settings.adopt(topology, this.#requireRecoveredComponents().operationLog);
     this.#applyTransferRateLimit();
   }
 
-  /**
-   * Computes the effective limits: cluster-wide settings override the configuration, and the connection limit is
-   * divided among a server's processes.
-   */
-  #computeEffectiveLimits(): NodeConfig['limits'] {
-    const { requestTimeoutMs, inflightMax, connectionsMax } = this.#clusterSettings;
-    const configured = this.#config.limits;
-    return {
-      ...configured,
-      requestTimeoutMs: requestTimeoutMs ?? configured.requestTimeoutMs,
-      inflightMax: inflightMax ?? configured.inflightMax,
-      connectionsMax: Math.ceil((connectionsMax ?? configured.connectionsMax) / (this.#options.part?.processes ?? 1)),
-    };
-  }
-
   #applyTransferRateLimit(): void {
-    const bytesPerSecond = this.#clusterSettings.transferBytesPerSecond ?? TRANSFER_BYTES_PER_SECOND;
     const transfers = this.#clusterComponents?.transfers;
-    if (transfers !== undefined) transfers.bytesPerSecond = bytesPerSecond || Number.MAX_SAFE_INTEGER;
+    if (transfers !== undefined) transfers.bytesPerSecond = this.#settings.transferBytesPerSecond;
   }
 
   /** Shuts this node down because the cluster no longer lists it. `last` is the previous topology, if known. */
@@ -634,5 +546,3 @@ export class Node {
     };
   }
 }
-
-const SHUTTING_DOWN_ERROR: ReplyError = refusal('shutting-down', 'this node is stopping; ask another one');

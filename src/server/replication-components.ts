@@ -1,5 +1,4 @@
 import type { WireTopology } from '@memdb/protocol';
-import { Flag, frameCorrelation, frameEpoch, frameFlags, frameOpcode, Opcode, partitionOfHash } from '@memdb/protocol';
 import { nodeOf } from '../cluster/epochs/epoch-roles.js';
 import { ReplicaSets } from '../cluster/epochs/replica-sets.js';
 import type { PeerLink } from '../cluster/links/peer-link.js';
@@ -16,22 +15,18 @@ import type { Replica } from '../keys/replica.js';
 import { ScanPages } from '../keys/scan-pages.js';
 import { Scans } from '../keys/scans.js';
 import { KeyWrites } from '../keys/writes.js';
-import { recordHash } from '../model/counter-entry.js';
 import type { LamportClock } from '../model/lamport-clock.js';
 import { PREFETCH_STORED_KEYS_MIN, type PurgeTiming, SWEEP_INTERVAL_MS } from '../model/limits.js';
-import { operationOf } from '../model/operation-table.js';
-import { PAGE_NAME_BYTES } from '../model/page.js';
-import { isPaxosRecordKind, RecordKind } from '../model/record.js';
-import { readPaxosHeaderIntoScratch } from '../model/serial-record.js';
 import type { Span } from '../model/span.js';
 import type { Clock } from '../ports/clock.js';
 import type { Random } from '../ports/random.js';
-import type { Counter, Telemetry } from '../ports/telemetry.js';
+import type { Telemetry } from '../ports/telemetry.js';
 import type { Timer, Timers } from '../ports/timers.js';
 import type { Turn } from '../ports/turn.js';
 import { AntiEntropy } from '../replicas/anti-entropy/anti-entropy.js';
 import { CURSOR_SAVE_INTERVAL_MS } from '../replicas/cursors.js';
-import { OutgoingStream } from '../replicas/outgoing-stream.js';
+import type { OutgoingStream } from '../replicas/outgoing-stream.js';
+import { OutgoingStreams } from '../replicas/outgoing-streams.js';
 import { Purger } from '../replicas/purge/purger.js';
 import { StreamPositions } from '../replicas/stream-positions.js';
 import { Zones } from '../replicas/zones.js';
@@ -51,7 +46,6 @@ import type { SerialOperation } from '../serial/operation.js';
 import { MissingPageFetcher } from '../serial/page-pulls.js';
 import { SerialRouter } from '../serial/router.js';
 import { SerialMaintenance } from '../serial/settler.js';
-import type { LogCursor } from '../storage/log/log-cursor.js';
 import type { Store } from '../storage/store.js';
 import { KeyRouter } from './key-router.js';
 
@@ -88,7 +82,7 @@ export interface ReplicationComponentsOptions {
 
 /**
  * Creates the parts of a node that handle data (plain writes and reads, counters, serial keys, scans, anti-entropy, and
- * a stream to every other member) and wires them together. It passes events on to them: epochs, links, peer replies,
+ * a stream to every other member) and wires them together. It passes events on to them: epochs, links,
  * syncs and timers. Requests of clients enter through `Operations`.
  */
 export class ReplicationComponents {
@@ -119,11 +113,11 @@ export class ReplicationComponents {
   readonly scanPages: ScanPages;
   readonly scans: Scans;
   /** The outgoing replication stream to each peer, indexed by member number. */
-  readonly streams: (OutgoingStream | undefined)[] = [];
+  readonly streams: (OutgoingStream | undefined)[];
+  readonly outgoing: OutgoingStreams;
   readonly #options: ReplicationComponentsOptions;
   readonly #streamPositions: StreamPositions;
   #topology: WireTopology;
-  readonly #refusedStreamsMetric: Counter;
   #periodicCheckTimer: Timer | undefined;
   #cursorSaveTimer: Timer | undefined;
 
@@ -136,11 +130,24 @@ export class ReplicationComponents {
     this.sets = new ReplicaSets(topology, self);
     this.zones = new Zones(options);
     this.#streamPositions = new StreamPositions(store, self);
-    this.#refusedStreamsMetric = options.telemetry.counter(
-      'streams_refused_total',
-      'Streams that a peer refused because it was full; each restarts.',
-    );
-    this.#createMissingStreams(topology);
+    this.outgoing = new OutgoingStreams({
+      ...options,
+      sets: this.sets,
+      hashSeed: this.hashSeed,
+      positions: this.#streamPositions,
+      onRefused: (peer, lsn, held, serial) => {
+        this.writes.onRefused(peer, lsn, held, serial);
+        if (serial) this.serial.coordinator.streamed.onRefused(peer, lsn, held.counter);
+      },
+      onProgress: (peer, acknowledgedLsn) => {
+        this.traces.onAcknowledged(peer, acknowledgedLsn);
+        this.writes.release();
+        this.serial.coordinator.streamed.advanceAcknowledgedProposals();
+        this.counters.adds.release();
+      },
+    });
+    this.streams = this.outgoing.streams;
+    this.outgoing.setMembers(topology.nodes);
     const { sets, zones, streams, hashSeed } = this;
     const { replies, turn, eviction } = options;
     const onOwnWritesRecovered = (): void => this.onOwnWritesRecovered();
@@ -240,18 +247,12 @@ export class ReplicationComponents {
     this.sets.update(topology);
     this.zones.onEpoch(topology);
     const isMember = nodeOf(topology, this.#options.self) !== undefined;
-    const members = new Set(isMember ? topology.nodes.map(({ number }) => number) : []);
     if (!isMember) {
       this.writes.failAll(NODE_REMOVED);
       this.counters.adds.failAll(NODE_REMOVED);
       this.serial.coordinator.failAllOperations(NODE_REMOVED);
     }
-    for (const [number, stream] of this.streams.entries()) {
-      if (stream === undefined || members.has(number)) continue;
-      stream.close();
-      this.streams[number] = undefined;
-    }
-    if (isMember) this.#createMissingStreams(topology);
+    this.outgoing.setMembers(isMember ? topology.nodes : []);
     this.writes.onEpoch();
     this.#streamPositions.onEpoch(topology.epoch, this.streams);
     this.reads.onEpoch();
@@ -393,60 +394,6 @@ export class ReplicationComponents {
   }
 
   /**
-   * Passes a peer's reply to the component that sent the request; returns false if it is for none of these components.
-   */
-  onReply(link: PeerLink, bytes: Uint8Array, view: DataView, start: number, end: number): boolean {
-    const opcode = frameOpcode(view, start);
-    switch (operationOf(opcode)?.part) {
-      case 'streams':
-        this.#onStreamReply(link, view, start, end);
-        return true;
-      case 'replica':
-        if (opcode === Opcode.readVersion) this.reads.onReply(link, bytes, view, start, end);
-        else this.reads.onReadRepairAcknowledged(link, view, start, end);
-        return true;
-      case 'acceptor':
-        this.serial.coordinator.onReply(link, bytes, view, start, end);
-        return true;
-      case 'pages':
-        this.serial.pulls.onReply(bytes, view, start, end);
-        return true;
-      case 'entries':
-        if (opcode === Opcode.counterEntries) this.counters.reads.onReply(link, bytes, view, start, end);
-        else this.counters.reads.onReadRepairAcknowledged(link, view, start, end);
-        return true;
-      case 'scans':
-        this.scans.onReply(link, bytes, view, start, end);
-        return true;
-      case 'anti-entropy':
-        this.antiEntropy.onReply(link, bytes, view, start, end);
-        return true;
-      case 'purge':
-        this.purger.onReply(link, bytes, view, start, end);
-        return true;
-      // Replies to forwarded requests.
-      case 'keys':
-      case 'serial':
-      case 'counters':
-        this.forwarder.onReply(bytes, view, start, end);
-        return true;
-      default:
-        return false;
-    }
-  }
-
-  #onStreamReply(link: PeerLink, view: DataView, start: number, end: number): void {
-    const stream = this.streams[link.number];
-    if (frameOpcode(view, start) === Opcode.streamAck) {
-      // An acknowledgement from another epoch does not count: those records are sent again.
-      if (frameEpoch(view, start) === this.sets.epoch) stream?.onAcknowledged(view, start, end);
-    } else if ((frameFlags(view, start) & Flag.error) !== 0) {
-      this.#refusedStreamsMetric.value++;
-      stream?.onStreamRefused(frameCorrelation(view, start));
-    }
-  }
-
-  /**
    * Begins queued operations and sends new log records to the peers. Called at the end of each event-loop iteration.
    */
   flush(): void {
@@ -460,72 +407,6 @@ export class ReplicationComponents {
   /** Persists how far each peer has acknowledged its replication stream. Called during a graceful shutdown. */
   saveCursors(): void {
     this.#streamPositions.saveCursors(this.streams);
-  }
-
-  #createMissingStreams(topology: WireTopology): void {
-    const { self, store, timers, links } = this.#options;
-    for (const { number } of topology.nodes) {
-      if (number === self || this.streams[number] !== undefined) continue;
-      const stream: OutgoingStream = new OutgoingStream(number, {
-        store,
-        timers,
-        cursor: this.#streamPositions.cursorOf(number),
-        isForPeer: (bytes, view, cursor) => this.#shouldStreamRecordToPeer(number, bytes, view, cursor),
-        onRefused: (peer, lsn, held, serial) => {
-          this.writes.onRefused(peer, lsn, held, serial);
-          if (serial) this.serial.coordinator.streamed.onRefused(peer, lsn, held.counter);
-        },
-        onProgress: () => {
-          this.traces.onAcknowledged(number, stream.acknowledgedLsn);
-          this.writes.release();
-          this.serial.coordinator.streamed.advanceAcknowledgedProposals();
-          this.counters.adds.release();
-        },
-      });
-      this.streams[number] = stream;
-      this.#registerPeerGauges(number);
-      const link = links[number];
-      if (link?.isUp === true) stream.open(link);
-    }
-  }
-
-  /**
-   * Registers a peer's replication gauges. They vanish once the peer leaves the cluster, so that alerts about it end.
-   */
-  #registerPeerGauges(peer: number): void {
-    const { telemetry } = this.#options;
-    const labels = { peer };
-    const stream = (): OutgoingStream | undefined => this.streams[peer];
-    telemetry.gauge(
-      'peer_lag_records',
-      'Records that this peer has not acknowledged.',
-      () => stream()?.lagRecords,
-      labels,
-    );
-    telemetry.gauge(
-      'peer_stream_live',
-      '1 while this peer receives writes live; 0 while it is away or catching up.',
-      () => {
-        const state = stream()?.state;
-        return state === undefined ? undefined : Number(state === 'live');
-      },
-      labels,
-    );
-  }
-
-  /** Whether a record in the log is one that this node coordinated for a peer. */
-  #shouldStreamRecordToPeer(peer: number, bytes: Uint8Array, view: DataView, cursor: LogCursor): boolean {
-    const isPlain = cursor.kind === RecordKind.value || cursor.kind === RecordKind.tombstone;
-    if (cursor.node !== this.#options.self) return false;
-    // A freed page is left out. The peer refuses the old roots that need it, and takes the newest.
-    const isPage = cursor.kind === RecordKind.page && this.#options.store.pages.isLive(cursor.segment, cursor.offset);
-    if (!isPlain && !isPage && cursor.kind !== RecordKind.counterEntry && !isPaxosProposalRecord(view, cursor))
-      return false;
-    const hash = isPage
-      ? view.getUint32(cursor.keyStart + PAGE_NAME_BYTES, true)
-      : recordHash(cursor.kind, bytes, view, cursor.keyStart, cursor.keyLength, this.hashSeed);
-    if (!this.sets.ofHash(hash).members.includes(peer)) return false;
-    return cursor.lsn > this.#streamPositions.streamStartLsn(peer, partitionOfHash(hash, this.sets.partitions));
   }
 
   readonly #runPeriodicChecks = (): void => {
@@ -556,13 +437,4 @@ export class ReplicationComponents {
     this.#options.turn.wake();
     this.#cursorSaveTimer = this.#options.timers.start(CURSOR_SAVE_INTERVAL_MS, this.#saveCursorsPeriodically);
   };
-}
-
-/**
- * Whether a log record is a Paxos proposal, which must be streamed to the replicas. Records that only hold a promise,
- * or a state copied from another node, are not.
- */
-function isPaxosProposalRecord(view: DataView, { kind, offset }: LogCursor): boolean {
-  const head = isPaxosRecordKind(kind) ? readPaxosHeaderIntoScratch(view, offset) : undefined;
-  return head?.isVote === true && head.promisesNext;
 }

@@ -179,8 +179,8 @@ export const MOVE_MUTANTS: readonly Mutant[] = [
     replace: 'if (frameEpoch(view, start) === 0)',
     also: [
       {
-        file: 'dist/src/server/replication-components.js',
-        find: 'if (frameEpoch(view, start) === this.sets.epoch)',
+        file: 'dist/src/replicas/outgoing-streams.js',
+        find: 'if (frameEpoch(view, start) === this.#options.sets.epoch)',
         replace: 'if (true)',
       },
     ],

@@ -169,7 +169,7 @@ export const WRITE_MUTANTS: readonly Mutant[] = [
   {
     name: 'catch-up-drops-deletes',
     why: 'Catch-up omits tombstones.',
-    file: 'dist/src/server/replication-components.js',
+    file: 'dist/src/replicas/outgoing-streams.js',
     find: 'const isPlain = cursor.kind === RecordKind.value || cursor.kind === RecordKind.tombstone;',
     replace: 'const isPlain = cursor.kind === RecordKind.value;',
   },

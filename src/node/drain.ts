@@ -1,0 +1,63 @@
+import { GOODBYE_WAIT_MS } from '../model/limits.js';
+import type { Timer } from '../ports/timers.js';
+import { type ReplyError, refusal } from '../replies/replies.js';
+import type { ClusterComponents } from './cluster-components.js';
+import type { NodeOptions } from './options.js';
+import type { NodeComponents } from './recovery.js';
+import type { ServingComponents } from './serving.js';
+
+/** How often a draining node checks whether all requests are answered. */
+const DRAIN_POLL_MS = 10;
+/** Time for the other nodes to read a stopping node's goodbye, and for their last forwarded requests to arrive. */
+const PEER_GOODBYE_MS = 100;
+/** How long a stopping node waits for the others to acknowledge the end of its messages. */
+const MESSAGES_END_MS = 500;
+
+export const SHUTTING_DOWN_ERROR: ReplyError = refusal('shutting-down', 'this node is stopping; ask another one');
+
+export interface DrainOptions {
+  readonly ports: NodeOptions;
+  readonly replies: NodeComponents['replies'];
+  readonly serving: ServingComponents | undefined;
+  readonly cluster: () => ClusterComponents | undefined;
+  /** How long to wait for the answers to accepted requests. */
+  readonly answerTimeoutMs: () => number;
+  readonly sendRedisClientsAway: (done: () => void) => void;
+  readonly onDrained: () => void;
+}
+
+/** Sends clients and peers elsewhere, and waits until the node may close. Returns a function that ends the wait. */
+export function drainNode(options: DrainOptions): () => void {
+  const { ports, replies, serving, cluster, answerTimeoutMs, sendRedisClientsAway, onDrained } = options;
+  const server = serving?.server;
+  server?.stopAccepting();
+  let hasRedisClients = true;
+  sendRedisClientsAway(() => {
+    hasRedisClients = false;
+  });
+  cluster()?.watches.refuseAll(SHUTTING_DOWN_ERROR);
+  const peers = server?.peerSessionsThatHeedGoodbye ?? [];
+  for (const session of [...(server?.clientSessions ?? []), ...peers])
+    replies.sendGoodbye(session, SHUTTING_DOWN_ERROR);
+  const { timers, clock } = ports;
+  const beganMs = clock.monotonicMs();
+  const broker = serving?.broker;
+  let timer: Timer | undefined;
+  let endedAtMs: number | undefined;
+  const poll = (): void => {
+    const tookMs = clock.monotonicMs() - beganMs;
+    const isAnswered = ((cluster()?.replication.pending ?? 0) === 0 && !hasRedisClients) || tookMs > answerTimeoutMs();
+    const isAlone = tookMs > GOODBYE_WAIT_MS || (server?.clientSessions ?? []).length === 0;
+    if (isAnswered && isAlone) {
+      broker?.end();
+      endedAtMs ??= tookMs;
+    }
+    const isHeard = endedAtMs !== undefined && (broker?.isEnding !== true || tookMs - endedAtMs > MESSAGES_END_MS);
+    if (isAnswered && isHeard && (peers.length === 0 || tookMs >= PEER_GOODBYE_MS)) onDrained();
+    else timer = timers.start(DRAIN_POLL_MS, poll);
+  };
+  poll();
+  return () => {
+    if (timer !== undefined) timers.stop(timer);
+  };
+}
