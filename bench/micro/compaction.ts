@@ -2,8 +2,8 @@ import { mkdtempSync, openSync, readdirSync, readSync, rmSync, statSync } from '
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { keyHash } from '@memdb/protocol';
-import { MIN_LOG_FILE_SIZE_DIVISOR } from '../../src/model/limits.js';
 import { RecordKind, recordBytes } from '../../src/model/record.js';
+import { MIN_LOG_FILE_SIZE_DIVISOR } from '../../src/node/recovery.js';
 import { FileDisk } from '../../src/platform/disk/file-disk.js';
 import { SystemClock, SystemTimers } from '../../src/platform/process/system-time.js';
 import type { Counter, Histogram, Telemetry } from '../../src/ports/telemetry.js';

@@ -6,10 +6,15 @@ import {
   ROOT_TIMES_BYTES,
   readRootTimes,
 } from '../model/field-times.js';
-import { INLINE_STORED_REPLY_BYTES_MAX } from '../model/limits.js';
 import { COLLECTION_SUMMARY_BYTES, type CollectionSummary, encodeSummaryAsLatin1 } from '../model/page.js';
 import type { PageWriter } from './page-writer.js';
 import { type LeafValue, PageBodyBuilder, PageBodyParser, TreeNode, varint } from './tree-node.js';
+
+/**
+ * Longest reply, kept to answer retries, that is stored inline in a collection key's value. A longer one gets its own
+ * page.
+ */
+const INLINE_STORED_REPLY_BYTES_MAX = 32;
 
 /** Roots: the stored values of collections (docs/log-format.md#collections). */
 

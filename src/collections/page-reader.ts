@@ -1,5 +1,6 @@
-import { PAGE_BYTES, PAGES_CACHED_MAX } from '../model/limits.js';
+import { PAGES_CACHED_MAX } from '../model/limits.js';
 import type { Page } from '../model/page.js';
+import { PAGE_BYTES } from './limits.js';
 import { CHILDLESS_PAGE_PREFIX, type OverflowValueRef, PageBodyParser, type TreeNode } from './tree-node.js';
 import { WORK_COSTS, Work } from './work.js';
 

@@ -1,5 +1,5 @@
-import { PAGE_INLINE_VALUE_BYTES_MAX } from '../model/limits.js';
 import type { Page } from '../model/page.js';
+import { PAGE_INLINE_VALUE_BYTES_MAX } from './limits.js';
 import type { PageReader } from './page-reader.js';
 import { CHILDLESS_PAGE_PREFIX, type LeafValue, PageBodyBuilder, PageBodyParser, type TreeNode } from './tree-node.js';
 import { type Sliced, WORK_COSTS } from './work.js';

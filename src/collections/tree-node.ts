@@ -1,5 +1,5 @@
-import { PAGE_INLINE_VALUE_BYTES_MAX } from '../model/limits.js';
 import { CHILD_COUNT_BYTES, encodeLittleEndianAsLatin1, PAGE_NAME_BYTES } from '../model/page.js';
+import { PAGE_INLINE_VALUE_BYTES_MAX } from './limits.js';
 
 /**
  * The nodes of a collection's tree, and their encoding (docs/log-format.md#collections). All keys, values and encodings

@@ -1,4 +1,4 @@
-import { PAGE_BYTES } from '../model/limits.js';
+import { PAGE_BYTES } from './limits.js';
 import type { PageReader } from './page-reader.js';
 import { INNER_ENTRY_OVERHEAD_BYTES, type Item, type LeafValue, leafEntryBytes, TreeNode } from './tree-node.js';
 import { WORK_COSTS } from './work.js';

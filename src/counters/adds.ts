@@ -1,7 +1,6 @@
 import { type CounterAdd, CounterEntryList, partitionOfHash } from '@memdb/protocol';
 import type { ReplicaSet } from '../cluster/epochs/replica-sets.js';
 import type { LamportClock } from '../model/lamport-clock.js';
-import { COUNTER_ENTRIES_SOFT_MAX } from '../model/limits.js';
 import { RecordKind } from '../model/record.js';
 import type { Counter, Telemetry } from '../ports/telemetry.js';
 import { WriteQueues, type WriteQueuesOptions } from '../replicas/write-queues.js';
@@ -16,6 +15,13 @@ import {
   TOO_MANY_COUNTER_ENTRIES_ERROR,
 } from './errors.js';
 import { addToEntry, CounterSum } from './sum.js';
+
+/**
+ * Soft limit on the per-node entries of one counter: at this many, no node creates another. It is half of what a frame
+ * can carry, so entries created concurrently still fit. A counter has an entry for each node that added to it, and
+ * gains another each time its partition moves back to a node.
+ */
+const COUNTER_ENTRIES_SOFT_MAX = 1024;
 
 export interface CounterAddsOptions extends WriteQueuesOptions {
   readonly store: Store;

@@ -11,7 +11,6 @@ import {
   writeCounterList,
 } from '@memdb/protocol';
 import type { PeerLink } from '../cluster/links/peer-link.js';
-import { COUNTER_READS_MAX } from '../model/limits.js';
 import { RecordKind } from '../model/record.js';
 import type { Counter, Telemetry } from '../ports/telemetry.js';
 import { QuorumRead, QuorumReads, type QuorumReadsOptions } from '../replicas/quorum-reads.js';
@@ -22,6 +21,9 @@ import type { Store } from '../storage/store.js';
 import { COUNTER_OUT_OF_RANGE_ERROR } from './errors.js';
 import { MergedCounterEntries } from './merged-entries.js';
 import { CounterSum } from './sum.js';
+
+/** Concurrent quorum reads of counters. */
+const COUNTER_READS_MAX = 16_384;
 
 export interface CounterReadsOptions extends QuorumReadsOptions {
   readonly store: Store;

@@ -6,11 +6,13 @@ import {
   Opcode,
   readCounterMerge,
 } from '@memdb/protocol';
-import { COUNTER_REPLIES_AWAITING_SYNC_MAX } from '../model/limits.js';
 import { type Replies, type ReplyTarget, refusal } from '../replies/replies.js';
 import type { Store } from '../storage/store.js';
 import { TOO_MANY_UNSYNCED_REPLIES_ERROR } from './errors.js';
 import { mergeEntriesIntoStore } from './reads.js';
+
+/** The most replies to peers' counter reads that may wait for a log sync: typically 4096 × 3 × 36 bytes = 450 KB. */
+const COUNTER_REPLIES_AWAITING_SYNC_MAX = 4096;
 
 /**
  * The replica side of counter reads: reports a counter's per-node entries to coordinators, and stores entries that this

@@ -1,11 +1,15 @@
-import {
-  CONFLICT_AGE_MS_MAX,
-  CONFLICT_VALUE_BYTES_MAX,
-  CONFLICTS_KEPT,
-  CONFLICTS_PER_SECOND_MAX,
-} from '../model/limits.js';
 import { RecordKind } from '../model/record.js';
 import type { Turn } from '../ports/turn.js';
+
+/** Conflicts that a node remembers: 256 × (4 KiB of key + 2 × 256 bytes of value) = 1.2 MiB at most. */
+export const CONFLICTS_KEPT = 256;
+export const CONFLICT_VALUE_BYTES_MAX = 256;
+
+/** Rate limit of the conflict log, for workloads where every write conflicts. The metric still counts all. */
+export const CONFLICTS_PER_SECOND_MAX = 32;
+
+/** How long the conflict log keeps an entry: a day, so that overwritten values do not stay visible in it. */
+export const CONFLICT_AGE_MS_MAX: number = 24 * 3_600_000;
 
 /** The winning or the losing version in a write conflict. */
 export interface ConflictVersion {

@@ -6,13 +6,7 @@ import {
   EVICTION_CEILING_MAX_FRACTION,
   EVICTION_CEILING_MIN_FRACTION,
   EVICTION_CEILING_START_FRACTION,
-  EVICTION_HIGH_USAGE_FRACTION,
   EVICTION_KEYS_PER_STEP_MAX,
-  EVICTION_LOW_USAGE_FRACTION,
-  EVICTION_SLOTS_PER_STEP,
-  EVICTION_TIME_CONSTANT_MS,
-  EVICTION_URGENT_FRACTION,
-  EVICTION_URGENT_TIME_CONSTANT_MS,
 } from '../model/limits.js';
 import { expiryBytes, RecordKind, recordBytes } from '../model/record.js';
 import { collectionBytes } from '../model/serial-record.js';
@@ -24,6 +18,29 @@ import type { Segment } from '../storage/log/segment.js';
 import type { Store } from '../storage/store.js';
 import type { Expiry } from './expiry.js';
 import type { Remover } from './remover.js';
+
+/** The most index slots searched for eviction candidates in one batch: 2 ns each when nothing is found. */
+const EVICTION_SLOTS_PER_STEP = 16_384;
+
+/**
+ * The eviction threshold is lowered while more than this fraction of `max_memory` is in use, and raised while less than
+ * `EVICTION_LOW_USAGE_FRACTION` is.
+ */
+const EVICTION_HIGH_USAGE_FRACTION = 0.92;
+const EVICTION_LOW_USAGE_FRACTION = 0.87;
+
+/**
+ * Time constant with which eviction removes the data above its threshold. It is long compared with a tombstone's
+ * replication delay, so that each replica sees what the others evict. It is short compared with the time in which
+ * writes at full load (100 MB/s) fill the gap between the threshold and `max_memory`.
+ */
+const EVICTION_TIME_CONSTANT_MS = 50;
+
+/** The shorter time constant with which eviction removes excess data when a hard limit is about to be reached. */
+const EVICTION_URGENT_TIME_CONSTANT_MS = 5;
+
+/** Eviction is urgent while more than this fraction of max_memory is in use. */
+const EVICTION_URGENT_FRACTION = 0.95;
 
 /** Limits above which the least recently used keys are evicted; 0 for no limit. */
 export interface EvictionLimits {

@@ -1,15 +1,20 @@
 import { keyHash } from '@memdb/protocol';
-import {
-  EARLY_DELETION_THRESHOLD_BYTES,
-  EXPIRED_VALUES_DELETED_PER_TICK,
-  EXPIRY_COUNT_SLOTS_PER_TICK,
-  EXPIRY_SCAN_SLOTS_PER_TICK,
-} from '../model/limits.js';
+import { EARLY_DELETION_THRESHOLD_BYTES } from '../model/limits.js';
 import { RECORD_HEADER_BYTES, RecordKind, recordKeyLength } from '../model/record.js';
 import type { Turn } from '../ports/turn.js';
 import { verifyRecord } from '../storage/log/verify-record.js';
 import type { Store } from '../storage/store.js';
 import type { Remover } from './remover.js';
+
+/**
+ * Index slots scanned for expired values per tick: 100 ns each at worst, 0.4 ms; a million keys take 6 s. The lower rate
+ * applies while only the metric `expired_keys` needs the result.
+ */
+const EXPIRY_SCAN_SLOTS_PER_TICK = 4096;
+const EXPIRY_COUNT_SLOTS_PER_TICK = 256;
+
+/** The most expired values that a node deletes early (before the periodic purge) in one tick: 25,000 a second. */
+const EXPIRED_VALUES_DELETED_PER_TICK = 512;
 
 export interface ExpiryOptions {
   readonly hashSeed: number;

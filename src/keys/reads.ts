@@ -18,7 +18,6 @@ import type { PeerLink } from '../cluster/links/peer-link.js';
 import { FORMAT_WITH_STREAMED_PROPOSALS } from '../model/cluster-format.js';
 import { IntrusiveHashTable } from '../model/hash-chains.js';
 import { KeyValue } from '../model/key-value.js';
-import { CONCURRENT_QUORUM_READS_MAX, IN_FLIGHT_READ_VALUE_BYTES_MAX } from '../model/limits.js';
 import { expiryBytes, RecordKind, writeExpiry } from '../model/record.js';
 import { isFirm } from '../model/serial-record.js';
 import type { Counter, Telemetry } from '../ports/telemetry.js';
@@ -28,6 +27,15 @@ import type { ReplyContext, Request } from '../replies/request.js';
 import type { Store } from '../storage/store.js';
 import { KeyRead, type ReadMemoryUsage, ReportedVersion, recordKindOf } from './read-state.js';
 import { type Replica, readVersionExpiry } from './replica.js';
+
+/** Concurrent quorum reads on a node. Pooled read objects keep buffers of 4 KiB at most. */
+const CONCURRENT_QUORUM_READS_MAX = 65_536;
+
+/**
+ * New quorum reads are refused while those in flight hold more than this many bytes of values (128 values of 1 MiB).
+ * The reads in flight may still receive as much again from other replicas.
+ */
+export const IN_FLIGHT_READ_VALUE_BYTES_MAX: number = 128 * 1024 * 1024;
 
 export interface KeyReadsOptions extends QuorumReadsOptions {
   readonly store: Store;

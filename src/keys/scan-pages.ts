@@ -7,13 +7,6 @@ import {
   ScanReach,
 } from '@memdb/protocol';
 import {
-  INDEX_RANGES_PER_SCAN_PAGE_MAX,
-  SCAN_KEYS_PER_TICK,
-  SCAN_PAGE_BYTES,
-  SCAN_PAGES_MAX,
-  SCAN_SLICE_BYTES,
-} from '../model/limits.js';
-import {
   kindOf,
   lengthOf,
   RECORD_HEADER_BYTES,
@@ -28,6 +21,28 @@ import type { Timer, Timers } from '../ports/timers.js';
 import type { Turn } from '../ports/turn.js';
 import type { ScanWindow } from '../storage/index/ordered-scan.js';
 import { NO_WATERMARK, type Watermark } from '../storage/index/watermarks.js';
+import { SCAN_PAGE_BYTES } from './limits.js';
+
+/** The most scan pages that a replica builds at once, for all coordinators: 32 × 32 KiB = 1 MiB. */
+const SCAN_PAGES_MAX = 32;
+
+/**
+ * Keys that all scans of a node may visit per timer tick, which is a millisecond. With verifying, merging and encoding
+ * that is a quarter of a core; a million keys take 4 s or more.
+ */
+const SCAN_KEYS_PER_TICK = 256;
+
+/**
+ * A scan yields to other work once it has checksummed this many bytes, which takes 0.1 ms. The last record may add up
+ * to 8 MiB (the default value limit), or 2 ms, just as reading that record would.
+ */
+const SCAN_SLICE_BYTES: number = 256 * 1024;
+
+/**
+ * The most index ranges read for one scan page. So with a rare prefix a page is returned after about 36 ms, even if
+ * empty.
+ */
+const INDEX_RANGES_PER_SCAN_PAGE_MAX = 32;
 
 /** Receives a finished, encoded scan page, and the highest LSN among its records (0 if it has none). */
 export type OnScanPageBuilt = (body: Uint8Array, lsn: number) => void;

@@ -15,16 +15,25 @@ import {
   scannedNamespace,
 } from '@memdb/protocol';
 import type { PeerLink } from '../cluster/links/peer-link.js';
-import { SCAN_PAGE_BYTES, SCAN_PARTITIONS_MAX, SCANS_MAX, VERSIONS_EXAMINED_PER_SCAN_REPLY } from '../model/limits.js';
 import { nameHash } from '../model/record.js';
 import type { Counter, Telemetry } from '../ports/telemetry.js';
 import { QuorumRead, QuorumReads, type QuorumReadsOptions } from '../replicas/quorum-reads.js';
 import { type ReplyError, refusal } from '../replies/replies.js';
 import type { ReplyContext, Request } from '../replies/request.js';
 import type { Store } from '../storage/store.js';
+import { SCAN_PAGE_BYTES } from './limits.js';
 import { mergePages } from './merge-pages.js';
 import { mayShow } from './readable-names.js';
 import type { ScanPages } from './scan-pages.js';
+
+/** Scans that a node coordinates at once; one more is refused. Each holds 7 pages of 32 KiB at most: 1.4 MiB in all. */
+const SCANS_MAX = 6;
+
+/** Partitions covered by one scan reply, so that small partitions do not take a request each. */
+const SCAN_PARTITIONS_MAX = 64;
+
+/** Approximate number of stored versions examined for one scan reply: about as many as one replica's page can cover. */
+const VERSIONS_EXAMINED_PER_SCAN_REPLY = 8192;
 
 export interface ScansOptions extends QuorumReadsOptions {
   readonly hashSeed: number;

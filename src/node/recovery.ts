@@ -1,6 +1,5 @@
 import { readCounter, viewOf, writeCounter } from '@memdb/protocol';
 import { LamportClock } from '../model/lamport-clock.js';
-import { MIN_LOG_FILE_SIZE_DIVISOR } from '../model/limits.js';
 import type { Turn } from '../ports/turn.js';
 import { FailureCounts } from '../replies/failure-counts.js';
 import { HeldReplies } from '../replies/held-replies.js';
@@ -10,6 +9,12 @@ import { Store } from '../storage/store.js';
 import { type Identity, loadIdentityForRun } from './identity.js';
 import { freeBytesOf } from './limit-readings.js';
 import type { NodeOptions } from './options.js';
+
+/**
+ * A log file has at least `storage.segment_size` divided by this, 2 MiB by default, however little data there is. Each
+ * new file costs a sync: at 70 MB/s a file of 512 KiB is full after 7 ms, which costs a fifth of the throughput.
+ */
+export const MIN_LOG_FILE_SIZE_DIVISOR = 8;
 
 /** The components that need only the data directory, and exist before the node knows a cluster. */
 export interface NodeComponents {

@@ -16,12 +16,15 @@ import {
   writeStamp,
   writeStreamAckHeader,
 } from '@memdb/protocol';
-import { REFUSALS_AWAITING_SYNC_MAX, REFUSALS_PER_REPLICATION_ACK_MAX } from '../model/limits.js';
+import { REFUSALS_AWAITING_SYNC_MAX } from '../model/limits.js';
 import type { Turn } from '../ports/turn.js';
 import type { Replies, ReplyTarget } from '../replies/replies.js';
 import type { Traces } from '../replies/traces.js';
 import { StorageError } from '../storage/log/storage-error.js';
 import type { Store } from '../storage/store.js';
+
+/** The most refused records that one replication acknowledgement (`streamAck`) lists: 20 bytes each, so 80 KiB. */
+const REFUSALS_PER_REPLICATION_ACK_MAX = 4096;
 
 const TWO_32 = 4294967296;
 /** Most traced records whose arrival is awaited at once. By default one record in 64 is traced. */

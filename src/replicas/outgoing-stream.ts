@@ -16,12 +16,17 @@ import {
   writeStreamRunHeader,
 } from '@memdb/protocol';
 import type { PeerLink } from '../cluster/links/peer-link.js';
-import { REPLICATION_BATCH_BYTES_MAX, STREAM_FRAMES_BEFORE_BATCHING, STREAM_WINDOW_BYTES } from '../model/limits.js';
+import { REPLICATION_BATCH_BYTES_MAX, STREAM_WINDOW_BYTES } from '../model/limits.js';
 import { RecordKind, recordChecksum, recordSalt } from '../model/record.js';
 import type { Timer, Timers } from '../ports/timers.js';
 import type { LogCursor } from '../storage/log/log-cursor.js';
 import type { Segment } from '../storage/log/segment.js';
 import type { Store } from '../storage/store.js';
+
+/**
+ * Once this many replication frames to a peer are unacknowledged, small batches of records are held back and merged.
+ */
+const STREAM_FRAMES_BEFORE_BATCHING = 4;
 
 type StreamState =
   | { readonly kind: 'down' }

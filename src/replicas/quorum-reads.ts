@@ -2,7 +2,6 @@ import { FRAME_HEADER_BYTES, TraceAbout } from '@memdb/protocol';
 import { type Quorum, quorumOf } from '../cluster/epochs/quorum.js';
 import type { ReplicaSet } from '../cluster/epochs/replica-sets.js';
 import type { PeerLink } from '../cluster/links/peer-link.js';
-import { READ_HEDGE_MS } from '../model/limits.js';
 import type { Turn } from '../ports/turn.js';
 import { READ_TIMEOUT, READ_UNAVAILABLE } from '../replies/read-errors.js';
 import type { Replies, ReplyError, ReplyTarget } from '../replies/replies.js';
@@ -10,6 +9,9 @@ import type { Traces } from '../replies/traces.js';
 import { unavailable } from '../replies/write-errors.js';
 import { QuorumRequest, QuorumRequests, type QuorumRequestsOptions } from './quorum-requests.js';
 import type { Zones } from './zones.js';
+
+/** A quorum read that waits longer than this asks the remaining replicas too. */
+const READ_HEDGE_MS = 60;
 
 /** A phase of a read on a long link is late after this many round trips, plus the time for a slow sync. */
 const HEDGE_ROUND_TRIPS = 2;

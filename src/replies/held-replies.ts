@@ -1,6 +1,8 @@
 import { copyBytes, Opcode, OutgoingBuffer, STAMP_BYTES } from '@memdb/protocol';
-import { REPLY_BYTES_AWAITING_SYNC_MAX } from '../model/limits.js';
 import { type Replies, type ReplyError, type ReplyTarget, refusal } from './replies.js';
+
+/** Memory limit, across all connections, for replies held back until their record is durable: 64 replies of 1 MiB. */
+const REPLY_BYTES_AWAITING_SYNC_MAX: number = 64 * 1024 * 1024;
 
 /** The queue of held replies is compacted only after this many were released, which amortises the copying. */
 const COMPACT_AFTER_ENTRIES = 1024;

@@ -1,12 +1,17 @@
 import { Opcode, requestIdOf, TRACE_BYTES, TraceAbout, type WireTrace, writeTrace } from '@memdb/protocol';
 import type { ReplicaSet } from '../cluster/epochs/replica-sets.js';
 import type { PeerLink } from '../cluster/links/peer-link.js';
-import { TRACES_MAX } from '../model/limits.js';
 import { consistencyName, consistencyOfRequest, operationName } from '../model/operation-table.js';
 import type { Clock } from '../ports/clock.js';
 import type { LogFields } from '../ports/telemetry.js';
 import type { Store } from '../storage/store.js';
 import type { OperationLog } from './operation-log.js';
+
+/**
+ * The most write traces that a node keeps open at once, and also the most spans that it keeps for other nodes' traces.
+ * Each takes 200 bytes; the limit allows 10,000 a second that last 100 ms.
+ */
+const TRACES_MAX = 1024;
 
 /** Most stages per trace: enough for two for each of seven replicas, and some Paxos rounds. */
 const STAGES_MAX = 32;

@@ -1,7 +1,12 @@
 import { partitionOfHash, SerialContent } from '@memdb/protocol';
 import type { SerialHead } from '@memdb/protocol/internal';
-import { KEY_CONTENTION_WINDOW_MS } from '../model/limits.js';
 import type { Zones } from '../replicas/zones.js';
+
+/**
+ * How long a key counts as contended after a Paxos Prepare or a failed round. Meanwhile its operations are routed to
+ * its first live replica, so that proposers do not compete.
+ */
+const KEY_CONTENTION_WINDOW_MS = 1000;
 
 /** Size of the tables that are indexed by key hash; a power of two. */
 const KEY_HASH_SLOTS = 4096;

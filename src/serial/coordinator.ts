@@ -14,7 +14,7 @@ import { type Quorum, quorumOf } from '../cluster/epochs/quorum.js';
 import type { ReplicaSet } from '../cluster/epochs/replica-sets.js';
 import type { PeerLink } from '../cluster/links/peer-link.js';
 import { IntrusiveHashTable } from '../model/hash-chains.js';
-import { PENDING_PAXOS_VALUE_BYTES_MAX, POOLED_PAXOS_OBJECTS_MAX, SERIAL_WAITING_MAX } from '../model/limits.js';
+import { PENDING_PAXOS_VALUE_BYTES_MAX } from '../model/limits.js';
 import { RecordKind, recordBytes } from '../model/record.js';
 import type { Counter, Telemetry } from '../ports/telemetry.js';
 import { QuorumRequests, type QuorumRequestsOptions } from '../replicas/quorum-requests.js';
@@ -29,11 +29,18 @@ import { ERROR_BY_STORE_ADMISSION_RESULT, MAX_ENTRIES_REACHED } from '../replies
 import { writeOperationReply } from './answer.js';
 import { FullDisks } from './full-disks.js';
 import { OperationIdRetention } from './id-retention.js';
+import { POOLED_PAXOS_OBJECTS_MAX } from './limits.js';
 import { LongRunner, type LongRunnerOptions } from './long-runner.js';
 import { OperationPool, type SerialOperation } from './operation.js';
 import { Proposer } from './proposer.js';
 import { ALREADY_ANSWERED_SENTINEL, RoundDriver, type RoundOptions, type SerialContext } from './round-driver.js';
 import { StreamedProposals } from './streamed-proposals.js';
+
+/**
+ * The most operations queued at a node for one key's Paxos rounds; more are refused. They fill 32 rounds if all have
+ * ids.
+ */
+const SERIAL_WAITING_MAX = 8192;
 
 /** Buckets in the hash table of keys with operations in flight; a power of two. */
 const IN_FLIGHT_TABLE_BUCKETS = 4096;

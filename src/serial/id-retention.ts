@@ -1,10 +1,22 @@
-import {
-  DEDUPLICATION_ID_RETENTION_MS,
-  DEDUPLICATION_IDS_PER_QUEUED_OPERATION,
-  EXTRA_DEDUPLICATION_IDS_PER_SWEEP,
-  SERIAL_REMEMBERED_IDS,
-  SERIAL_RETRY_WINDOW_MS,
-} from '../model/limits.js';
+import { DEDUPLICATION_IDS_PER_QUEUED_OPERATION, SERIAL_REMEMBERED_IDS } from './limits.js';
+
+/**
+ * An id in a key's deduplication list counts as old after one to two times this long. A key keeps at most 8 old ids
+ * (224 bytes).
+ */
+export const DEDUPLICATION_ID_RETENTION_MS = 30_000;
+
+/**
+ * For this long after a peer is lost or a retry arrives, keys keep as many operation ids for deduplication as they can.
+ * It is five times a client's default timeout.
+ */
+export const SERIAL_RETRY_WINDOW_MS = 10_000;
+
+/**
+ * How many deduplication ids beyond the usual limit all Paxos rounds of a node may carry per `SWEEP_INTERVAL_MS`: 34
+ * MB/s. That is enough for one key with hundreds of writers, which has a few hundred rounds a second.
+ */
+const EXTRA_DEDUPLICATION_IDS_PER_SWEEP = 24_000;
 
 /**
  * Decides how many operation ids a key remembers after a round. A retry whose first attempt may be forgotten ends as

@@ -13,13 +13,6 @@ import {
 } from '@memdb/protocol';
 import type { ReplicaSets } from '../cluster/epochs/replica-sets.js';
 import type { PeerLink } from '../cluster/links/peer-link.js';
-import {
-  KEYS_FETCHING_PAGES_MAX,
-  PAGE_FETCH_TIMEOUT_MS,
-  PAGE_FETCHES_IN_FLIGHT_MAX,
-  PAGE_FRAME_BYTES,
-  PAGES_PER_FETCH_MAX,
-} from '../model/limits.js';
 import type { Page } from '../model/page.js';
 import { RecordKind, recordBytes } from '../model/record.js';
 import type { Counter, Telemetry } from '../ports/telemetry.js';
@@ -27,6 +20,23 @@ import type { Turn } from '../ports/turn.js';
 import type { Replies, ReplyTarget } from '../replies/replies.js';
 import type { Store } from '../storage/store.js';
 import { decodePageList, encodePageList } from './page-messages.js';
+
+/**
+ * The most collection pages in one `pageFetch` request. `PAGE_FRAME_BYTES` is the approximate size limit of a frame of
+ * pages.
+ */
+const PAGES_PER_FETCH_MAX = 1024;
+const PAGE_FRAME_BYTES: number = 1024 * 1024;
+
+/** Timeout of a request for missing collection pages, after which another replica is tried. */
+const PAGE_FETCH_TIMEOUT_MS = 2000;
+
+/**
+ * The most keys whose missing collection pages a node fetches at once; others are fetched when they are next needed.
+ * `PAGE_FETCHES_IN_FLIGHT_MAX` limits the requests in flight.
+ */
+const KEYS_FETCHING_PAGES_MAX = 4096;
+const PAGE_FETCHES_IN_FLIGHT_MAX = 16;
 
 export interface MissingPageFetcherOptions {
   readonly self: number;

@@ -4,7 +4,6 @@ import type { ReplicaSet, ReplicaSets } from '../cluster/epochs/replica-sets.js'
 import { mayWakeWaiters } from '../collections/atomic-database.js';
 import { FORMAT_WHOLE_REDIS, FORMAT_WITH_STREAMED_PROPOSALS } from '../model/cluster-format.js';
 import type { LamportClock } from '../model/lamport-clock.js';
-import { OPERATION_IDS_PER_PAXOS_ROUND_MAX, OPERATIONS_PER_PAXOS_ROUND_MAX } from '../model/limits.js';
 import type { Page } from '../model/page.js';
 import { RECORD_HEADER_BYTES, RecordKind } from '../model/record.js';
 import type { Turn } from '../ports/turn.js';
@@ -16,7 +15,11 @@ import { putPassingFirst, tokenOf } from './claims.js';
 import type { ProposalCommandRunner } from './commands.js';
 import { ProposalDraft } from './draft.js';
 import type { OperationIdRetention } from './id-retention.js';
+import { OPERATION_IDS_PER_PAXOS_ROUND_MAX } from './limits.js';
 import type { Round } from './round.js';
+
+/** Operations in one Paxos round. Building a full proposal takes 0.2 ms. */
+const OPERATIONS_PER_PAXOS_ROUND_MAX = 1024;
 
 export interface ProposerOptions {
   readonly self: number;

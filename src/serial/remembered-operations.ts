@@ -12,9 +12,9 @@ import {
 import type { SerialHead } from '@memdb/protocol/internal';
 import type { ReplyKeptForRetry } from '../collections/collection.js';
 import { CHILDLESS_PAGE_PREFIX, PageBodyParser, sized } from '../collections/tree-node.js';
-import { OPERATION_IDS_PER_PAXOS_ROUND_MAX } from '../model/limits.js';
 import { latin1Of } from '../model/page.js';
 import { Span } from '../model/span.js';
+import { OPERATION_IDS_PER_PAXOS_ROUND_MAX } from './limits.js';
 import type { SerialOperation } from './operation.js';
 
 /**

@@ -13,13 +13,6 @@ import type { Quorum } from '../cluster/epochs/quorum.js';
 import type { ReplicaSet } from '../cluster/epochs/replica-sets.js';
 import { type RestartCounts, restartSumOf } from '../cluster/links/restart-sum.js';
 import { FORMAT_WHOLE_REDIS } from '../model/cluster-format.js';
-import {
-  SERIAL_BACKOFF_MS_MAX,
-  SERIAL_BACKOFF_MS_MIN,
-  SERIAL_PHASE_TIMEOUT_MS,
-  SERIAL_PHASE_TIMEOUT_MS_MAX,
-  SERIAL_REMEMBERED_IDS,
-} from '../model/limits.js';
 import type { Span } from '../model/span.js';
 import type { Random } from '../ports/random.js';
 import type { Timer, Timers } from '../ports/timers.js';
@@ -41,6 +34,13 @@ import {
   withoutValue,
 } from './full-disk-read.js';
 import type { FullDisks } from './full-disks.js';
+import {
+  SERIAL_BACKOFF_MS_MAX,
+  SERIAL_BACKOFF_MS_MIN,
+  SERIAL_PHASE_TIMEOUT_MS,
+  SERIAL_PHASE_TIMEOUT_MS_MAX,
+  SERIAL_REMEMBERED_IDS,
+} from './limits.js';
 import type { LongRunner } from './long-runner.js';
 import type { SerialOperation } from './operation.js';
 import type { MissingPageFetcher } from './page-pulls.js';

@@ -1,7 +1,6 @@
 import { Namespace } from '@memdb/protocol';
 import type { ReplicaSets } from '../cluster/epochs/replica-sets.js';
 import { Condition, Effect, Expiry, Returns } from '../model/change.js';
-import { LAGGING_KEY_CATCH_UP_DELAY_MS, SERIAL_CATCH_UP_KEYS_PER_TICK } from '../model/limits.js';
 import { RECORD_HEADER_BYTES, recordKeyLength } from '../model/record.js';
 import { readPaxosHeaderIntoScratch } from '../model/serial-record.js';
 import type { Turn } from '../ports/turn.js';
@@ -11,6 +10,18 @@ import type { Store } from '../storage/store.js';
 import type { SerialCoordinator } from './coordinator.js';
 import { SerialOperation } from './operation.js';
 import type { SerialRouter } from './router.js';
+
+/**
+ * How many Paxos-managed keys on which this replica is behind are caught up per tick. Each takes a full Paxos round.
+ */
+const SERIAL_CATCH_UP_KEYS_PER_TICK = 8;
+
+/**
+ * A replica that is behind on a key starts a catch-up Paxos round after this long, times its rank in the preference
+ * list. By then a live proposer has finished (`SERIAL_PHASE_TIMEOUT_MS`), and so has the round of a replica of earlier
+ * rank.
+ */
+const LAGGING_KEY_CATCH_UP_DELAY_MS = 1000;
 
 export interface SerialMaintenanceOptions {
   readonly self: number;

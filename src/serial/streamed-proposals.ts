@@ -1,11 +1,16 @@
 import type { ReplicaSet, ReplicaSets } from '../cluster/epochs/replica-sets.js';
 import type { PeerLink } from '../cluster/links/peer-link.js';
-import { SERIAL_FIRST_PROPOSAL_WAIT_MS } from '../model/limits.js';
 import type { Timer, Timers } from '../ports/timers.js';
 import type { Turn } from '../ports/turn.js';
 import type { OutgoingStream } from '../replicas/outgoing-stream.js';
 import type { Store } from '../storage/store.js';
 import { type Round, RoundList } from './round.js';
+
+/**
+ * How long a key's first Paxos proposal, which needs all replicas, waits at least for the rest once a majority has
+ * accepted it: a few syncs of a busy disk.
+ */
+const SERIAL_FIRST_PROPOSAL_WAIT_MS = 8;
 
 export interface StreamedProposalsOptions {
   readonly sets: ReplicaSets;

@@ -9,12 +9,22 @@ import {
   ProtocolError,
   STAMP_BYTES,
 } from '@memdb/protocol';
-import { BATCH_REPLY_BYTES_MAX, BATCH_RESULTS_BYTES_MAX } from '../model/limits.js';
 import type { Rights } from '../model/rights.js';
 import type { Replies, ReplyError, ReplyTarget } from '../replies/replies.js';
 import type { Request } from '../replies/request.js';
 import type { Operations } from './operations.js';
 import { BATCH_REPLY_FULL_ERROR } from './refusals.js';
+
+/**
+ * Once a batch has this many bytes of results, its other values are refused: 4096 values of 1000 bytes fit. The reply
+ * stays below `maxReplyFrameBytes`: 4 MiB + one more value + 4096 × 524 bytes of errors.
+ */
+export const BATCH_REPLY_BYTES_MAX: number = 4 * 1024 * 1024;
+
+/**
+ * Memory limit, across all connections, for partial results of unfinished batch requests: enough for 16 full batches.
+ */
+export const BATCH_RESULTS_BYTES_MAX: number = 64 * 1024 * 1024;
 
 /** Kinds of items in a batch reply (PROTOCOL.md, "Batches"). */
 const ITEM_KIND = { value: 0, absent: 1, error: 2 } as const;

@@ -16,7 +16,6 @@ import type { KeyReads } from '../keys/reads.js';
 import type { KeyWrites } from '../keys/writes.js';
 import { IntrusiveHashTable } from '../model/hash-chains.js';
 import type { KeyValue } from '../model/key-value.js';
-import { PER_KEY_ORDERING_QUEUE_BYTES_MAX } from '../model/limits.js';
 import { Span } from '../model/span.js';
 import type { Zones } from '../replicas/zones.js';
 import type { Forwarder } from '../replies/forwarder.js';
@@ -28,6 +27,7 @@ import type { SerialCoordinator } from '../serial/coordinator.js';
 import type { SerialOperation } from '../serial/operation.js';
 import type { SerialRouter } from '../serial/router.js';
 import type { Store } from '../storage/store.js';
+import { PER_KEY_ORDERING_QUEUE_BYTES_MAX } from './limits.js';
 import { EVICTION_TOO_SLOW, TIMEOUT_BEHIND_EARLIER_OPERATION, TOO_MANY_QUEUED_OPERATIONS_ERROR } from './refusals.js';
 
 export interface KeyRouterOptions {

@@ -1,5 +1,10 @@
 import { FRAME_HEADER_BYTES, frameOpcode, keyHash, Opcode } from '@memdb/protocol';
-import { PREFETCHED_REQUESTS_MAX, PREFETCHED_REQUESTS_MIN } from '../model/limits.js';
+
+/** The most requests whose keys are prefetched together: 64 × 4 cache lines fill half of the processor's L1 cache. */
+export const PREFETCHED_REQUESTS_MAX = 64;
+
+/** Prefetching does not pay for fewer requests than this. */
+export const PREFETCHED_REQUESTS_MIN = 4;
 
 /** The store's interface for prefetching the keys of pipelined requests into the CPU cache. */
 export interface PrefetchTarget {

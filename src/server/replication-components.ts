@@ -16,7 +16,7 @@ import { ScanPages } from '../keys/scan-pages.js';
 import { Scans } from '../keys/scans.js';
 import { KeyWrites } from '../keys/writes.js';
 import type { LamportClock } from '../model/lamport-clock.js';
-import { PREFETCH_STORED_KEYS_MIN, type PurgeTiming, SWEEP_INTERVAL_MS } from '../model/limits.js';
+import { type PurgeTiming, SWEEP_INTERVAL_MS } from '../model/limits.js';
 import type { Span } from '../model/span.js';
 import type { Clock } from '../ports/clock.js';
 import type { Random } from '../ports/random.js';
@@ -48,6 +48,7 @@ import { SerialRouter } from '../serial/router.js';
 import { SerialMaintenance } from '../serial/settler.js';
 import type { Store } from '../storage/store.js';
 import { KeyRouter } from './key-router.js';
+import { PREFETCH_STORED_KEYS_MIN } from './limits.js';
 
 export interface ReplicationComponentsOptions {
   readonly self: number;

@@ -12,7 +12,7 @@ import {
   Role,
 } from '@memdb/protocol';
 import type { Inspection } from '../inspection/inspection.js';
-import { PEER_FRAME_BYTES_MAX, SESSION_SWEEP_MS, SESSIONS_UNAUTHENTICATED_MIN } from '../model/limits.js';
+import { PEER_FRAME_BYTES_MAX } from '../model/limits.js';
 import { operationOf } from '../model/operation-table.js';
 import type { Rights } from '../model/rights.js';
 import type { Counter, Telemetry } from '../ports/telemetry.js';
@@ -24,6 +24,7 @@ import type { AdminRequests } from './admin-requests.js';
 import type { ClientRequests } from './client-requests.js';
 import { HandshakeQueue } from './handshake-queue.js';
 import { InspectedSession } from './inspected-session.js';
+import { SESSION_SWEEP_MS } from './limits.js';
 import { isFrameTooLarge, longFrameBytesMax } from './long-frames.js';
 import type { Lookahead } from './lookahead.js';
 import type { PeerRequests } from './peer-requests.js';
@@ -31,6 +32,12 @@ import { type RequestLimits, UNSUPPORTED_OPTIONS } from './refusals.js';
 import { AUTH_KEY_REMOVED, RevokedKeySweeper } from './removed-keys.js';
 import { VIEWER_OPCODES } from './request-rights.js';
 import { OutputBufferPool, Session } from './session.js';
+
+/**
+ * Unauthenticated connections that are allowed however low `limits.max_connections` is, because all members of the
+ * largest cluster dial a node that starts. Each costs about 10 KB.
+ */
+export const SESSIONS_UNAUTHENTICATED_MIN = 1024;
 
 export interface ServerOptions {
   readonly transport: Transport;

@@ -15,14 +15,7 @@ import {
   tlsUnknownFrame,
   VALUE_BYTES_HARD_MAX,
 } from '@memdb/protocol';
-import {
-  HANDSHAKE_TIMEOUT_MS,
-  SESSION_OUTPUT_MAX_BYTES,
-  SESSION_OUTPUT_PAUSE_BYTES,
-  SESSION_STALL_MS,
-  SESSION_SWEEP_MS,
-  SLOW_FRAME_KEEPALIVE_MS,
-} from '../model/limits.js';
+import { SESSION_OUTPUT_PAUSE_BYTES } from '../model/limits.js';
 import type { Rights } from '../model/rights.js';
 import type { LogLevel, Telemetry } from '../ports/telemetry.js';
 import type { Connection, ConnectionHandler } from '../ports/transport.js';
@@ -30,6 +23,13 @@ import type { Turn } from '../ports/turn.js';
 import type { IncomingStream } from '../replicas/incoming-stream.js';
 import { type ReplyError, type ReplyTarget, TARGET_SATURATED } from '../replies/replies.js';
 import type { HandshakeQueue } from './handshake-queue.js';
+import {
+  HANDSHAKE_TIMEOUT_MS,
+  SESSION_OUTPUT_MAX_BYTES,
+  SESSION_STALL_MS,
+  SESSION_SWEEP_MS,
+  SLOW_FRAME_KEEPALIVE_MS,
+} from './limits.js';
 
 /** A frame up to this size that exceeds the limits is skipped and refused. A longer one closes the connection. */
 const SKIPPED_FRAME_BYTES_MAX: number = maxFrameBytes(KEY_BYTES_HARD_MAX, VALUE_BYTES_HARD_MAX);

@@ -1,7 +1,12 @@
-import { SNAPSHOT_IDLE_MS, SNAPSHOTS_MAX } from '../model/limits.js';
 import type { Timer, Timers } from '../ports/timers.js';
 import type { LogSnapshot, SnapshotSegment } from './log/log-snapshot.js';
 import type { Store } from './store.js';
+
+/** Backups that a node serves at once. Each keeps the segments of its snapshot from being compacted. */
+export const SNAPSHOTS_MAX = 2;
+
+/** A backup's snapshot is released after this long without a request. */
+export const SNAPSHOT_IDLE_MS = 30_000;
 
 /** A snapshot that a backup reads in chunks. */
 export interface SnapshotSession {

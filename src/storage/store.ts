@@ -1,5 +1,5 @@
 import { Namespace, type SerialState } from '@memdb/protocol';
-import { allowedKeyCountOvershoot, EVICTION_CEILING_START_FRACTION, PAGES_FREED_PER_TURN } from '../model/limits.js';
+import { allowedKeyCountOvershoot, EVICTION_CEILING_START_FRACTION } from '../model/limits.js';
 import { PAGE_KEY_BYTES, type Page } from '../model/page.js';
 import { paddedRecordBytes, RECORD_HEADER_BYTES, RecordKind } from '../model/record.js';
 import type { Timer } from '../ports/timers.js';
@@ -33,6 +33,9 @@ import type { RecoveredLog } from './recovery/recovery.js';
 import { PeerRecordAppender, type RecordRun, type RefusedRecordCallback } from './run-intake.js';
 import { Scrub } from './scrub/scrub.js';
 import { storeStats } from './store-stats.js';
+
+/** Unreferenced collection pages freed per event-loop turn (about 0.5 ms), plus one for each newly stored page. */
+const PAGES_FREED_PER_TURN = 1024;
 
 export type { Admission, Durability, StoreOptions, StoreStats } from './log/options.js';
 export type { RefusedRecordCallback } from './run-intake.js';

@@ -1,5 +1,7 @@
-import { DELETIONS_KEPT_LOW_MEMORY_MS } from '../model/limits.js';
 import type { Store } from '../storage/store.js';
+
+/** How long tombstones are kept for watchers while memory is low: still far longer than `WATCH_IDLE_MS`. */
+const DELETIONS_KEPT_LOW_MEMORY_MS = 5000;
 
 /**
  * Delays the purge of the last minute's tombstones and expired values while watchers follow this log, and for a minute

@@ -7,13 +7,7 @@ import {
   writeLogNamesHead,
 } from '@memdb/protocol';
 import type { ReplicaSets } from '../cluster/epochs/replica-sets.js';
-import {
-  LOG_CURSORS_KEPT,
-  LOG_LONG_POLL_MS,
-  LOG_PAGE_BYTES,
-  LOG_WALK_BYTES,
-  type WatchLimits,
-} from '../model/limits.js';
+import type { WatchLimits } from '../model/limits.js';
 import { ENTRY_ID_BYTES, isReplicatedKind, namespaceOf, RecordKind } from '../model/record.js';
 import type { Timer, Timers } from '../ports/timers.js';
 import type { Turn } from '../ports/turn.js';
@@ -21,6 +15,26 @@ import type { LogCursor } from '../storage/log/log-cursor.js';
 import type { Store } from '../storage/store.js';
 import { TombstoneRetention } from './kept-deletions.js';
 import { PrefixSet } from './prefix-set.js';
+
+/** A page of changed keys ends once this many bytes of log were scanned. */
+const LOG_WALK_BYTES: number = 8 * 1024 * 1024;
+
+/**
+ * A page of changed keys ends once its keys total this many bytes: about as many short keys as the change feed reads in
+ * one batch.
+ */
+const LOG_PAGE_BYTES: number = 1024 * 1024;
+
+/**
+ * How many log cursors a node caches, so that the next page of the change feed resumes without a search: 100 bytes
+ * each.
+ */
+const LOG_CURSORS_KEPT = 64;
+
+/**
+ * Timeout of the change feed's long poll for a peer's new log records. By then the requester has polled again anyway.
+ */
+const LOG_LONG_POLL_MS = 2000;
 
 export interface LogPagesOptions {
   readonly store: Store;

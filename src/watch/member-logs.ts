@@ -14,9 +14,14 @@ import {
 } from '@memdb/protocol';
 import type { ReplicaSets } from '../cluster/epochs/replica-sets.js';
 import type { PeerLink } from '../cluster/links/peer-link.js';
-import { LOG_STRAGGLER_TIMEOUT_MS } from '../model/limits.js';
 import type { Timers } from '../ports/timers.js';
 import type { LogPages } from './log-pages.js';
+
+/**
+ * How long the change feed waits for slow replicas before it proceeds with the logs of a majority: longer than a busy
+ * disk takes to sync.
+ */
+const LOG_STRAGGLER_TIMEOUT_MS = 1000;
 
 export interface MemberLogsOptions {
   readonly self: number;

@@ -1,5 +1,6 @@
 import { byteText, type LogNames, OutgoingBuffer } from '@memdb/protocol';
-import { WATCH_CONCURRENT_READS_MAX, WATCH_STEP_BYTES } from '../model/limits.js';
+import { WATCH_STEP_BYTES } from '../model/limits.js';
+import { WATCH_CONCURRENT_READS_MAX } from './limits.js';
 import type { WatchedPrefixes } from './prefix-set.js';
 import type { KeyNamePage, WatchedKeyRead, WatchReads } from './watch-reads.js';
 import { LISTING_DONE, type Positions, UNKNOWN_POSITION } from './watch-tokens.js';

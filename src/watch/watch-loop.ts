@@ -1,21 +1,15 @@
 import type { LogNames } from '@memdb/protocol';
-import {
-  WATCH_CONCURRENT_READS_INITIAL,
-  WATCH_CONCURRENT_READS_INITIAL_SHORT,
-  WATCH_IDLE_MS,
-  WATCH_PAUSE_MS_PER_REPLY,
-  WATCH_PROMPT_BURST_MS,
-  WATCH_PROMPT_VERSIONS_PER_MS,
-  WATCH_SHORT_VERSION_BYTES,
-  WATCH_STEP_INTERVAL_MS,
-  WATCH_STEP_INTERVAL_MS_PER_WATCHER,
-  WATCH_STEP_REPLY_BYTES,
-  type WatchLimits,
-} from '../model/limits.js';
+import type { WatchLimits } from '../model/limits.js';
 import type { Counter } from '../ports/telemetry.js';
 import type { Timer, Timers } from '../ports/timers.js';
 import type { Turn } from '../ports/turn.js';
 import { type ReplyError, refusal } from '../replies/replies.js';
+import {
+  WATCH_CONCURRENT_READS_INITIAL,
+  WATCH_CONCURRENT_READS_INITIAL_SHORT,
+  WATCH_IDLE_MS,
+  WATCH_SHORT_VERSION_BYTES,
+} from './limits.js';
 import type { LogsRequest, MemberLogs } from './member-logs.js';
 import { commonPrefix, WatchedPrefixes } from './prefix-set.js';
 import { WatchStep } from './step.js';
@@ -23,6 +17,28 @@ import type { KeyNamePage, WatchReads } from './watch-reads.js';
 import type { WatchReplies } from './watch-replies.js';
 import { LISTING_DONE, type Positions } from './watch-tokens.js';
 import type { Watcher } from './watcher.js';
+
+/**
+ * Once the change feed's replies for one batch total this many bytes, the remaining watchers wait for the next batch.
+ */
+const WATCH_STEP_REPLY_BYTES: number = 32 * 1024 * 1024;
+
+/**
+ * Least time from the start of one batch of the change feed to that of the next. Each watcher extends it, since a batch
+ * looks at all of them.
+ */
+const WATCH_STEP_INTERVAL_MS = 2;
+const WATCH_STEP_INTERVAL_MS_PER_WATCHER = 0.003;
+
+/**
+ * While the change feed sends more versions than this, it pauses after each batch, for each reply at most
+ * `WATCH_PAUSE_MS_PER_REPLY`. So many busy watchers get larger replies instead of loading the node more.
+ */
+const WATCH_PROMPT_VERSIONS_PER_MS = 8;
+const WATCH_PAUSE_MS_PER_REPLY = 0.4;
+
+/** For how long the change feed may save up its allowance of versions. */
+const WATCH_PROMPT_BURST_MS = 100;
 
 export interface WatchLoopOptions {
   readonly logs: MemberLogs;

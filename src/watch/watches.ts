@@ -1,9 +1,9 @@
 import { KEY_BYTES_HARD_MAX, Namespace, type WatchRequest, type WireTopology } from '@memdb/protocol';
-import { WATCH_SWEEP_MS, WATCHERS_BYTES_MAX } from '../model/limits.js';
 import type { Telemetry } from '../ports/telemetry.js';
 import type { Timer } from '../ports/timers.js';
 import { type Replies, type ReplyError, refusal } from '../replies/replies.js';
 import type { ReplyContext } from '../replies/request.js';
+import { WATCH_SWEEP_MS } from './limits.js';
 import { LogPages, type LogPagesOptions } from './log-pages.js';
 import { MemberLogs, type MemberLogsOptions } from './member-logs.js';
 import { WatchLoop, type WatchLoopOptions } from './watch-loop.js';
@@ -11,6 +11,9 @@ import type { WatchReads } from './watch-reads.js';
 import { WatchReplies } from './watch-replies.js';
 import { isToken, WatchTokens } from './watch-tokens.js';
 import { Watcher } from './watcher.js';
+
+/** Memory for the watch requests that wait at a node: 60,000 of them, or fewer with long prefixes. */
+const WATCHERS_BYTES_MAX: number = 64 * 1024 * 1024;
 
 export interface WatchesOptions
   extends LogPagesOptions,

@@ -1,9 +1,9 @@
 import test from 'ava';
+import { MEMBERS_MAX } from '../../src/cluster/gossip/limits.js';
 import type { SwimAction, SwimMessage } from '../../src/cluster/gossip/message.js';
 import { Swim } from '../../src/cluster/gossip/swim.js';
 import type { LivenessClaim, Member } from '../../src/cluster/links/member.js';
 import { FORGET_DEAD_AFTER_MS, INDIRECT_PROBE_TIMEOUT_MS, ROUND_MS, TICK_MS } from '../../src/cluster/links/timing.js';
-import { MEMBERS_MAX } from '../../src/model/limits.js';
 import { startOf } from '../harness/simulator/world/gossip-world.js';
 import { SimRandom } from '../harness/simulator/world/sim-random.js';
 

@@ -1,9 +1,9 @@
 import test from 'ava';
 import { decodeRoot, encodeRoot } from '../../src/collections/collection.js';
+import { PAGE_BYTES } from '../../src/collections/limits.js';
 import { PageReader } from '../../src/collections/page-reader.js';
 import { PageWriter } from '../../src/collections/page-writer.js';
 import { Tree } from '../../src/collections/tree.js';
-import { PAGE_BYTES } from '../../src/model/limits.js';
 import { PageNameGenerator } from '../../src/model/page.js';
 
 function writeAndRead(tree: Tree, writer: PageWriter, bodies: Map<string, string>): Tree {

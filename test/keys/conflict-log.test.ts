@@ -1,11 +1,12 @@
 import test from 'ava';
-import { ConflictLog, type KeyVersionInBuffer } from '../../src/keys/conflict-log.js';
 import {
   CONFLICT_AGE_MS_MAX,
   CONFLICT_VALUE_BYTES_MAX,
   CONFLICTS_KEPT,
   CONFLICTS_PER_SECOND_MAX,
-} from '../../src/model/limits.js';
+  ConflictLog,
+  type KeyVersionInBuffer,
+} from '../../src/keys/conflict-log.js';
 import { RecordKind } from '../../src/model/record.js';
 import type { Turn } from '../../src/ports/turn.js';
 

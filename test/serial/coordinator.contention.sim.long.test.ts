@@ -1,7 +1,7 @@
 import { type Client, createClient } from '@memdb/client';
 import { clientOperationId, encodeSerialAdd, Flag, Opcode, OutgoingBuffer, Role } from '@memdb/protocol';
 import test from 'ava';
-import { DEDUPLICATION_ID_RETENTION_MS } from '../../src/model/limits.js';
+import { DEDUPLICATION_ID_RETENTION_MS } from '../../src/serial/id-retention.js';
 import { BareClient, type BareReply } from '../harness/simulator/actors/bare-client.js';
 import { SIM_PORT, SimCluster } from '../harness/simulator/world/sim-cluster.js';
 import { SimWorld } from '../harness/simulator/world/sim-world.js';

@@ -1,13 +1,9 @@
 import { SERIAL_OPERATIONS_MAX } from '@memdb/protocol';
 import test from 'ava';
-import {
-  DEDUPLICATION_IDS_PER_QUEUED_OPERATION,
-  SERIAL_REMEMBERED_IDS,
-  SERIAL_RETRY_WINDOW_MS,
-} from '../../src/model/limits.js';
 import { NODE_REMOVED } from '../../src/replies/write-errors.js';
 import { SerialCoordinator, type SerialCoordinatorOptions } from '../../src/serial/coordinator.js';
-import { OperationIdRetention } from '../../src/serial/id-retention.js';
+import { OperationIdRetention, SERIAL_RETRY_WINDOW_MS } from '../../src/serial/id-retention.js';
+import { DEDUPLICATION_IDS_PER_QUEUED_OPERATION, SERIAL_REMEMBERED_IDS } from '../../src/serial/limits.js';
 import { operationOf } from '../harness/support/serial-rounds.js';
 
 const USUAL = SERIAL_REMEMBERED_IDS + DEDUPLICATION_IDS_PER_QUEUED_OPERATION;

@@ -1,7 +1,7 @@
 import { type Client, createClient, type NodeSnapshot, type SnapshotSegment } from '@memdb/client';
 import test from 'ava';
-import { SNAPSHOT_IDLE_MS, SNAPSHOTS_MAX } from '../../src/model/limits.js';
 import { dumpSegment, verifySegment } from '../../src/storage/recovery/log-inspect.js';
+import { SNAPSHOT_IDLE_MS, SNAPSHOTS_MAX } from '../../src/storage/snapshot-sessions.js';
 import { SIM_PORT, SimCluster } from '../harness/simulator/world/sim-cluster.js';
 import { SimWorld } from '../harness/simulator/world/sim-world.js';
 import { TEST_KEYS } from '../harness/support/test-keys.js';

@@ -1,12 +1,9 @@
 import { createClient } from '@memdb/client';
 import { clientOperationId, Namespace, Opcode } from '@memdb/protocol';
 import test from 'ava';
-import {
-  BATCH_REPLY_BYTES_MAX,
-  BATCH_RESULTS_BYTES_MAX,
-  IN_FLIGHT_READ_VALUE_BYTES_MAX,
-  SESSION_OUTPUT_MAX_BYTES,
-} from '../../src/model/limits.js';
+import { IN_FLIGHT_READ_VALUE_BYTES_MAX } from '../../src/keys/reads.js';
+import { BATCH_REPLY_BYTES_MAX, BATCH_RESULTS_BYTES_MAX } from '../../src/server/batch.js';
+import { SESSION_OUTPUT_MAX_BYTES } from '../../src/server/limits.js';
 import { type BareClient, type BareReply, LEVEL } from '../harness/simulator/actors/bare-client.js';
 import { hashOf } from '../harness/simulator/world/sim-anti-entropy.js';
 import { SIM_PORT, SimCluster } from '../harness/simulator/world/sim-cluster.js';

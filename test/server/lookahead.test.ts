@@ -1,7 +1,11 @@
 import { keyHash, Opcode } from '@memdb/protocol';
 import test from 'ava';
-import { PREFETCHED_REQUESTS_MAX, PREFETCHED_REQUESTS_MIN } from '../../src/model/limits.js';
-import { Lookahead, type PrefetchTarget } from '../../src/server/lookahead.js';
+import {
+  Lookahead,
+  PREFETCHED_REQUESTS_MAX,
+  PREFETCHED_REQUESTS_MIN,
+  type PrefetchTarget,
+} from '../../src/server/lookahead.js';
 import { placed, viewOf, written } from '../harness/support/protocol-frames.js';
 import { writeFrame } from '../harness/support/wire.js';
 

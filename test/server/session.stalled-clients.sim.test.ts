@@ -1,6 +1,6 @@
 import { Opcode, OutgoingBuffer } from '@memdb/protocol';
 import test from 'ava';
-import { SESSION_STALL_MS } from '../../src/model/limits.js';
+import { SESSION_STALL_MS } from '../../src/server/limits.js';
 import { type BareClient, LEVEL } from '../harness/simulator/actors/bare-client.js';
 import { SimCluster } from '../harness/simulator/world/sim-cluster.js';
 import { SimSession } from '../harness/simulator/world/sim-session.js';

@@ -1,5 +1,5 @@
 import test from 'ava';
-import { MIN_LOG_FILE_SIZE_DIVISOR } from '../../src/model/limits.js';
+import { MIN_LOG_FILE_SIZE_DIVISOR } from '../../src/node/recovery.js';
 import { SMALL_SEGMENT_BYTES, StorageWorld } from '../harness/support/storage-world.js';
 
 const KEYS = 20_000;

@@ -1,4 +1,3 @@
-import { MEMBERS_MAX, RUMORS_PER_MESSAGE_MAX } from '../../model/limits.js';
 import type { Random } from '../../ports/random.js';
 import { compareRuns, isAliveOrSuspect, type Member, mergeMembers, type Profile } from '../links/member.js';
 import {
@@ -10,6 +9,7 @@ import {
   stateExchangeIntervalMs,
   TICK_MS,
 } from '../links/timing.js';
+import { MEMBERS_MAX, RUMORS_PER_MESSAGE_MAX } from './limits.js';
 import { LocalHealth } from './local-health.js';
 import type { SwimAction, SwimMessage } from './message.js';
 import { PauseAwareClock } from './pause-aware-clock.js';

@@ -9,7 +9,6 @@ import {
   VERSION_HEADER_BYTES,
   writeStamp,
 } from '@memdb/protocol';
-import { HANDOVER_RECORDS_IN_FLIGHT_MAX, TRANSFER_WAIT_MS } from '../../model/limits.js';
 import {
   kindOf,
   lengthOf,
@@ -24,7 +23,11 @@ import { missingVersions } from '../../storage/index/missing-versions.js';
 import { ANTI_ENTROPY_TABLE_WORDS } from '../../storage/index/partition-digests.js';
 import type { Segment } from '../../storage/log/segment.js';
 import type { Store } from '../../storage/store.js';
+import { TRANSFER_WAIT_MS } from './limits.js';
 import type { OutgoingRequests, PeerAnswer } from './outgoing-requests.js';
+
+/** The most records in flight from a former replica to a current one that lacks them: 64 × 1 MiB at worst. */
+const HANDOVER_RECORDS_IN_FLIGHT_MAX = 64;
 
 export interface HandoverOptions {
   readonly store: Store;

@@ -12,19 +12,21 @@ import {
   type TransferVersion,
   type WireFloor,
 } from '@memdb/protocol';
-import {
-  ANTI_ENTROPY_VERSIONS_PER_FETCH_MAX,
-  TRANSFER_PAGE_BYTES,
-  TRANSFER_POLLS_MAX,
-  TRANSFER_WAIT_MS,
-} from '../../model/limits.js';
+import { ANTI_ENTROPY_VERSIONS_PER_FETCH_MAX } from '../../model/limits.js';
 import { missingVersions } from '../../storage/index/missing-versions.js';
 import { ANTI_ENTROPY_TABLE_WORDS, differingBuckets, hasNoBucket } from '../../storage/index/partition-digests.js';
 import { NO_WATERMARK } from '../../storage/index/watermarks.js';
 import { ingestRecords } from '../../storage/ingest-records.js';
 import type { Store } from '../../storage/store.js';
+import { TRANSFER_PAGE_BYTES, TRANSFER_WAIT_MS } from './limits.js';
 import type { OutgoingRequests, PeerAnswer } from './outgoing-requests.js';
 import type { PartitionCopyPlan } from './transfer-plan.js';
+
+/**
+ * How many times a partition transfer polls for versions in flight before it lists the partition again: 2 seconds in
+ * all.
+ */
+const TRANSFER_POLLS_MAX = 20;
 
 export interface PartitionCopyTaskOptions {
   readonly store: Store;

@@ -1,7 +1,7 @@
 import { strict as assert } from 'node:assert';
 import type { WireTopology } from '@memdb/protocol';
 import type { LamportClock } from '../../model/lamport-clock.js';
-import { INCOMING_TRANSFERS_MAX, TRANSFER_BYTES_PER_SECOND } from '../../model/limits.js';
+import { TRANSFER_BYTES_PER_SECOND } from '../../model/limits.js';
 import {
   lengthOf,
   paddedRecordBytes,
@@ -17,6 +17,9 @@ import { CopiedPartitionsLedger } from './fill-ledger.js';
 import type { OutgoingRequests } from './outgoing-requests.js';
 import { PartitionCopyTask } from './partition-fill.js';
 import { type PartitionCopyPlan, planPartitionCopies } from './transfer-plan.js';
+
+/** Partitions that a node receives at once: one waits for its source's disk while another one's page is in flight. */
+const INCOMING_TRANSFERS_MAX = 4;
 
 export interface PartitionReceiverOptions {
   readonly self: number;

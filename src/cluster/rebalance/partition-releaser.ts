@@ -1,10 +1,12 @@
 import type { WireTopology } from '@memdb/protocol';
-import { HANDOVERS_MAX } from '../../model/limits.js';
 import { RecordKind, recordBytes } from '../../model/record.js';
 import type { Counter, Telemetry } from '../../ports/telemetry.js';
 import { preferenceListOf } from '../epochs/epoch-roles.js';
 import { Handover, type HandoverOptions } from './handover.js';
 import { isReplicaOf, partitionsToEraseBeforeEpoch, partitionsToHandOver } from './transfer-plan.js';
+
+/** Partitions that a former replica hands over at once. */
+const HANDOVERS_MAX = 4;
 
 export interface PartitionReleaserOptions extends HandoverOptions {
   readonly self: number;

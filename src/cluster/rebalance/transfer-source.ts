@@ -13,12 +13,6 @@ import {
 } from '@memdb/protocol';
 import { recordHash } from '../../model/counter-entry.js';
 import {
-  INDEX_RANGES_PER_TRANSFER_REPLY_MAX,
-  PENDING_TRANSFER_REPLIES_MAX,
-  TRANSFER_PAGE_BYTES,
-  VERSIONS_PER_TRANSFER_LIST,
-} from '../../model/limits.js';
-import {
   kindOf,
   lengthOf,
   paddedRecordBytes,
@@ -36,6 +30,25 @@ import { isPurgedPaxosState, versionListEntryOf } from '../../storage/partition-
 import type { Store } from '../../storage/store.js';
 import { preferenceListOf } from '../epochs/epoch-roles.js';
 import type { PeerRequest } from '../links/peer-request.js';
+import { TRANSFER_PAGE_BYTES } from './limits.js';
+
+/**
+ * The most replies to partition-transfer requests that a node builds, or holds for a log sync, at once: 16 × 256 KiB =
+ * 4 MiB.
+ */
+const PENDING_TRANSFER_REPLIES_MAX = 16;
+
+/**
+ * A listing of a partition's versions for a transfer ends once it has this many. The last index range read may add 4096
+ * more, which still fits the 8192 that a frame holds.
+ */
+const VERSIONS_PER_TRANSFER_LIST = 4096;
+
+/**
+ * The most index ranges read for one reply in a partition transfer. Each takes 0.3 ms in its own event-loop turn, 20 ms
+ * in all.
+ */
+const INDEX_RANGES_PER_TRANSFER_REPLY_MAX = 64;
 
 export interface TransferSourceOptions {
   readonly self: number;

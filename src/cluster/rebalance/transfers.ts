@@ -8,7 +8,6 @@ import {
   type WireTopology,
 } from '@memdb/protocol';
 import type { LamportClock } from '../../model/lamport-clock.js';
-import { ANNOUNCE_HELD_PARTITIONS_INTERVAL_MS, TRANSFER_TICK_MS } from '../../model/limits.js';
 import type { Telemetry } from '../../ports/telemetry.js';
 import type { Timer, Timers } from '../../ports/timers.js';
 import type { Turn } from '../../ports/turn.js';
@@ -20,6 +19,15 @@ import { OutgoingRequests } from './outgoing-requests.js';
 import { PartitionReceiver } from './partition-receiver.js';
 import { PartitionReleaser } from './partition-releaser.js';
 import { TransferSource } from './transfer-source.js';
+
+/** How often a node checks for partitions to receive or to hand over. */
+const TRANSFER_TICK_MS = 20;
+
+/**
+ * How often a former replica announces which partitions it still stores. The announcement repeats, since nodes that
+ * were down or had another cluster configuration miss it.
+ */
+const ANNOUNCE_HELD_PARTITIONS_INTERVAL_MS = 500;
 
 export interface TransfersOptions {
   readonly self: number;

@@ -1,11 +1,11 @@
 import { frameEpoch, type WireTopology } from '@memdb/protocol';
 import type { ReplicaSets } from '../../cluster/epochs/replica-sets.js';
 import type { PeerLink } from '../../cluster/links/peer-link.js';
-import { ANTI_ENTROPY_TICK_MS } from '../../model/limits.js';
 import type { Telemetry } from '../../ports/telemetry.js';
 import type { Timer, Timers } from '../../ports/timers.js';
 import type { Turn } from '../../ports/turn.js';
 import type { Store } from '../../storage/store.js';
+import { ANTI_ENTROPY_TICK_MS } from './limits.js';
 import { type AntiEntropyMetrics, antiEntropyMetrics } from './metrics.js';
 import { PeerAntiEntropy } from './peer-anti-entropy.js';
 

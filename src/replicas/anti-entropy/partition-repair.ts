@@ -1,5 +1,15 @@
 import type { AuditVersion } from '@memdb/protocol';
-import { ANTI_ENTROPY_BUCKETS_LISTED_MAX, ANTI_ENTROPY_BUSY_PARTITION_RECHECKS_MAX } from '../../model/limits.js';
+
+/**
+ * How many differing hash buckets of a partition anti-entropy lists key by key before it compares the digests again.
+ */
+const ANTI_ENTROPY_BUCKETS_LISTED_MAX = 8;
+
+/**
+ * How often anti-entropy rechecks a partition whose differences keep changing (busy keys), before it lists the keys of
+ * the differing buckets anyway.
+ */
+const ANTI_ENTROPY_BUSY_PARTITION_RECHECKS_MAX = 4;
 
 /** The state of the repair of one partition that differs from a peer's. */
 export class PartitionRepair {

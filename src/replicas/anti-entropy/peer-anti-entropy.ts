@@ -18,22 +18,35 @@ import {
   Opcode,
 } from '@memdb/protocol';
 import type { PeerLink } from '../../cluster/links/peer-link.js';
-import {
-  ANTI_ENTROPY_CYCLE_MS,
-  ANTI_ENTROPY_DIGEST_REQUESTS_PER_TICK,
-  ANTI_ENTROPY_PASSES_PER_PARTITION_MAX,
-  ANTI_ENTROPY_RECHECK_MS,
-  ANTI_ENTROPY_REPAIRS_MAX,
-  ANTI_ENTROPY_TICK_MS,
-  ANTI_ENTROPY_TIMEOUT_MS,
-  ANTI_ENTROPY_VERSIONS_PER_FETCH_MAX,
-} from '../../model/limits.js';
+import { ANTI_ENTROPY_TIMEOUT_MS, ANTI_ENTROPY_VERSIONS_PER_FETCH_MAX } from '../../model/limits.js';
 import { missingVersions } from '../../storage/index/missing-versions.js';
 import { ANTI_ENTROPY_TABLE_WORDS } from '../../storage/index/partition-digests.js';
 import { ingestRecords } from '../../storage/ingest-records.js';
 import type { Store } from '../../storage/store.js';
+import { ANTI_ENTROPY_TICK_MS } from './limits.js';
 import type { AntiEntropyMetrics } from './metrics.js';
 import { PartitionRepair } from './partition-repair.js';
+
+/** Minimum duration of an anti-entropy cycle over all partitions. */
+const ANTI_ENTROPY_CYCLE_MS = 2000;
+
+/**
+ * Delay before a partition that differed is checked again: writes in flight explain most differences, and they
+ * arrive within milliseconds.
+ */
+const ANTI_ENTROPY_RECHECK_MS = 250;
+
+/** How many partitions anti-entropy repairs concurrently with one peer. */
+const ANTI_ENTROPY_REPAIRS_MAX = 16;
+
+/**
+ * The most consecutive compare-and-repair passes on one partition. At 8 buckets a pass, 16 passes cover all 64 hash
+ * buckets twice.
+ */
+const ANTI_ENTROPY_PASSES_PER_PARTITION_MAX = 20;
+
+/** Digest tables requested from one peer per tick: each may cost a partition scan, 120 µs at a million keys. */
+const ANTI_ENTROPY_DIGEST_REQUESTS_PER_TICK = 4;
 
 export interface PeerAntiEntropyOptions {
   readonly store: Store;

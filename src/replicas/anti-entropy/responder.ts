@@ -11,11 +11,14 @@ import {
   OutgoingBuffer,
   ProtocolError,
 } from '@memdb/protocol';
-import { ANTI_ENTROPY_REPLIES_AWAITING_SYNC_MAX, REPLICATION_BATCH_BYTES_MAX } from '../../model/limits.js';
+import { REPLICATION_BATCH_BYTES_MAX } from '../../model/limits.js';
 import type { Replies, ReplyTarget } from '../../replies/replies.js';
 import { ANTI_ENTROPY_BUCKETS } from '../../storage/index/partition-digests.js';
 import { appendRecordForPeer } from '../../storage/log/moved-record.js';
 import type { Store } from '../../storage/store.js';
+
+/** Anti-entropy replies that wait for a log sync, for all peers: 64 × a list of 256 KiB = 16 MiB. */
+const ANTI_ENTROPY_REPLIES_AWAITING_SYNC_MAX = 64;
 
 /**
  * Answers peers' anti-entropy requests for roots, tables, lists and records (docs/design/replication.md#anti-entropy).

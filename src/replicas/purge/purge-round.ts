@@ -1,8 +1,13 @@
-import { PURGE_ATTEMPTS_MAX } from '../../model/limits.js';
 import { ALL_BUCKETS, type Buckets, differingBuckets, hasNoBucket } from '../../storage/index/partition-digests.js';
 import type { PurgeSurveyRequest } from '../../storage/index/purge.js';
 import { higherWatermark, isWatermarkHigherInAnyField, type Watermark } from '../../storage/index/watermarks.js';
 import type { PurgeSurveyReply } from './messages.js';
+
+/**
+ * How many times one purge compares the replicas' bucket digests before it gives up. At full load, writes in flight
+ * make a quarter of the buckets differ in each comparison.
+ */
+const PURGE_ATTEMPTS_MAX = 10;
 
 /**
  * One attempt to purge the tombstones of a partition, run by its first replica. It asks all replicas for their digests,

@@ -2,12 +2,6 @@ import { Opcode, ProtocolError, type WireTopology } from '@memdb/protocol';
 import type { PeerLink } from '../../cluster/links/peer-link.js';
 import { OutgoingRequests } from '../../cluster/rebalance/outgoing-requests.js';
 import { FORMAT_WITH_STREAMED_PROPOSALS } from '../../model/cluster-format.js';
-import {
-  CONCURRENT_PURGES_MAX,
-  PURGE_KEYS_PER_TICK,
-  PURGE_KEYS_PER_TICK_NEAR_LIMITS,
-  PURGE_SCAN_KEYS_PER_TOMBSTONE,
-} from '../../model/limits.js';
 import type { Timer, Timers } from '../../ports/timers.js';
 import { type Replies, type ReplyTarget, refusal } from '../../replies/replies.js';
 import {
@@ -24,6 +18,22 @@ import {
 } from './messages.js';
 import { PurgeReplica, type PurgeReplicaOptions } from './purge-replica.js';
 import { PurgeRound } from './purge-round.js';
+
+/**
+ * How many keys are examined per tick for tombstones to purge; a single large partition may exceed this. A key that is
+ * not in the CPU cache takes up to half a microsecond, so this is 1 % of a core, and 8 % on a node near its limits.
+ */
+const PURGE_KEYS_PER_TICK = 2048;
+const PURGE_KEYS_PER_TICK_NEAR_LIMITS = 16_384;
+
+/**
+ * Each key that a purge erases lets purging examine this many more keys. So purging keeps up with any write rate, and
+ * speeds up by itself once more than a quarter of the keys can be purged.
+ */
+const PURGE_SCAN_KEYS_PER_TOMBSTONE = 4;
+
+/** Partitions whose purge a node runs at once. */
+const CONCURRENT_PURGES_MAX = 128;
 
 export interface PurgerOptions extends PurgeReplicaOptions {
   readonly topology: WireTopology;

@@ -1,7 +1,12 @@
 import { viewOf } from '@memdb/protocol';
 import { isNewer, type VersionIdentity } from '../../model/acceptor-rules.js';
-import { SERIAL_LAGGING_KEYS_MAX } from '../../model/limits.js';
 import type { SerialStates } from './serial-states.js';
+
+/**
+ * The most Paxos-managed keys that a replica tracks as needing catch-up: usually 200 bytes each, and 4 MiB in all with
+ * keys of 4 KiB.
+ */
+const SERIAL_LAGGING_KEYS_MAX = 1024;
 
 /**
  * A key or counter that is out of date here, because this node's Paxos promise made it refuse a newer state from

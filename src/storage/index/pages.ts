@@ -1,11 +1,16 @@
 import { viewOf } from '@memdb/protocol';
-import { PAGE_PIN_TIMEOUT_SWEEPS } from '../../model/limits.js';
 import { CHILD_COUNT_BYTES, contentsOffset, latin1Of, PAGE_KEY_BYTES, PAGE_NAME_BYTES } from '../../model/page.js';
 import { lengthOf, RECORD_HEADER_BYTES, recordKindLength } from '../../model/record.js';
 import type { Segment } from '../log/segment.js';
 import type { SegmentTable } from '../log/segment-table.js';
 import { verifyRecord } from '../log/verify-record.js';
 import { PageTable } from './page-table.js';
+
+/**
+ * How many periodic sweeps (5 seconds in all) a received collection page is kept while no stored tree refers to it and
+ * its key is not being fetched.
+ */
+const PAGE_PIN_TIMEOUT_SWEEPS = 250;
 
 /**
  * Lowest bit of a page's state word: set once all the page's descendants are stored on this node. The other bits hold

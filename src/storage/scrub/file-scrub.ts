@@ -1,8 +1,10 @@
-import { SCRUB_FILE_PIECE_BYTES } from '../../model/limits.js';
 import { COMPRESSED_FILE_START, type CompressedPlace, type Disk, type DiskError } from '../../ports/disk.js';
 import type { Segment } from '../log/segment.js';
 import { segmentFile } from '../log/segment-header.js';
 import type { SegmentTable } from '../log/segment-table.js';
+
+/** Bytes of a file read at once by the scrub: comparing them with memory takes 0.1 ms, opening and reading 0.2. */
+const SCRUB_FILE_PIECE_BYTES: number = 512 * 1024;
 
 export interface FileScrubOptions {
   readonly disk: Disk;

@@ -1,16 +1,22 @@
-import {
-  SCRUB_CYCLE_MS,
-  SCRUB_SLICE_BYTES_MAX,
-  SCRUB_SLICE_BYTES_MIN,
-  SCRUB_TICK_MS_MAX,
-  SCRUB_TICK_MS_MIN,
-} from '../../model/limits.js';
+import { SCRUB_SLICE_BYTES_MAX, SCRUB_SLICE_BYTES_MIN } from '../../model/limits.js';
 import type { Disk } from '../../ports/disk.js';
 import type { Counter, Telemetry } from '../../ports/telemetry.js';
 import type { Timer, Timers } from '../../ports/timers.js';
 import type { SegmentTable } from '../log/segment-table.js';
 import { FileScrub } from './file-scrub.js';
 import { MemoryScrub } from './memory-scrub.js';
+
+/**
+ * Target duration of one background checksum pass (the scrub) over all memory and files. A pass takes longer if the
+ * scrub's rate limit requires it.
+ */
+const SCRUB_CYCLE_MS = 20_000;
+
+/**
+ * The longest pause between two slices of the background checksum scrub. The less data there is, the longer the pause.
+ */
+const SCRUB_TICK_MS_MAX = 500;
+const SCRUB_TICK_MS_MIN = 20;
 
 export interface ScrubOptions {
   readonly segments: SegmentTable;

@@ -1,11 +1,7 @@
 import { SERIAL_OPERATIONS_MAX } from '@memdb/protocol';
 import { FORMAT_COLLECTIONS, FORMAT_WHOLE_REDIS } from '../../../../src/model/cluster-format.js';
-import {
-  type PurgeTiming,
-  SERIAL_REMEMBERED_IDS,
-  WATCH_LIMITS,
-  type WatchLimits,
-} from '../../../../src/model/limits.js';
+import { type PurgeTiming, WATCH_LIMITS, type WatchLimits } from '../../../../src/model/limits.js';
+import { SERIAL_REMEMBERED_IDS } from '../../../../src/serial/limits.js';
 import { ExpiringFields } from '../actors/collections/expiring-fields.js';
 import type { FaultKind } from '../faults/fault-plan.js';
 import type { SimRandom } from '../world/sim-random.js';
