@@ -30,8 +30,8 @@ export const EPOCH_MUTANTS: readonly Mutant[] = [
     name: 'joiners-vote-on-epochs',
     why: 'Joining nodes vote on epochs, so their death blocks even an abort.',
     workload: 'contest',
-    file: 'dist/src/cluster/epochs/epoch-roles.js',
-    find: "standing === 'member');",
-    replace: "standing !== 'departing');",
+    file: 'dist/src/model/majority.js',
+    find: "standing === 'member'",
+    replace: "standing !== 'departing'",
   },
 ];

@@ -18,8 +18,8 @@ export const SENTINEL_MUTANTS: readonly Mutant[] = [
     why: 'A node that is cut off believes that it has a majority.',
     workload,
     file: 'dist/src/node/readiness.js',
-    find: '.length > voters.length',
-    replace: '.length > 0',
+    find: 'holdsForMajority(votersOf(topology),',
+    replace: 'votersOf(topology).some(',
   },
   {
     name: 'stopping-node-is-named',

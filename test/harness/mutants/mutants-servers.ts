@@ -17,9 +17,9 @@ export const SERVER_MUTANTS: readonly Mutant[] = [
     name: 'every-process-votes',
     why: 'Each process has a vote: when the largest server is dead, the others cannot remove it.',
     workload,
-    file: 'dist/src/cluster/epochs/epoch-roles.js',
-    find: 'serversOf(members).map(([first]) => first.number)',
-    replace: 'members.map(({ number }) => number)',
+    file: 'dist/src/model/majority.js',
+    find: '.map(([first]) => first)',
+    replace: '.flat()',
   },
   {
     name: 'dead-server-removed-in-part',

@@ -121,8 +121,8 @@ export const UPKEEP_MUTANTS: readonly Mutant[] = [
     name: 'over-by-one-of-two-clocks',
     why: 'Where only two nodes reach each other, values expire by the clock that is ahead.',
     file: 'dist/src/cluster/links/majority-clock.js',
-    find: 'Math.floor((readings.length + 1) / 2) + 1',
-    replace: 'Math.floor(readings.length / 2) + 1',
+    find: 'majorityOf(readings.length + 1)',
+    replace: 'majorityOf(readings.length)',
     workload: 'atomic-clocks',
   },
 ];
