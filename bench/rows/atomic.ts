@@ -28,11 +28,12 @@ export const atomic: Part = partOfLoads('an atomic database of three nodes at it
 /** Only one node is the proposer of an atomic database, so each node gets the pipeline, and the slowest counts. */
 async function pipelineRows(context: Context): Promise<void> {
   const { otherCheckout } = context.options;
-  const title = `one pipeline of ${(2 * KEYS).toLocaleString('en')} SET and GET, database 16`;
+  const keys = Math.min(KEYS, context.options.keys ?? KEYS);
+  const title = `one pipeline of ${(2 * keys).toLocaleString('en')} SET and GET, database 16`;
   const slowest = (database: number, checkout?: string): Promise<number> =>
     onThreeNodes(context, `pipeline-${database}`, checkout, async (memdb) => {
       const seconds: number[] = [];
-      for (const port of memdb.redisPorts) seconds.push(await pipelineSeconds(memdb, port, database));
+      for (const port of memdb.redisPorts) seconds.push(await pipelineSeconds(memdb, port, database, keys));
       const each = seconds.map((figure) => figure.toFixed(2)).join(', ');
       context.notes.push(`pipeline in database ${database}${checkout ? ` of the ${OTHER}` : ''}, by node: ${each} s`);
       return Math.max(...seconds);
@@ -43,13 +44,13 @@ async function pipelineRows(context: Context): Promise<void> {
     context.rows.push(rowOfFigures(title, 'seconds', OTHER, ours, await slowest(ATOMIC_DATABASE, otherCheckout)));
 }
 
-function pipelineSeconds({ credentials }: MemdbPeer, port: number, database: number): Promise<number> {
+function pipelineSeconds({ credentials }: MemdbPeer, port: number, database: number, keys: number): Promise<number> {
   return new Promise((resolve, reject) => {
     const connection = new PipelineConnection(port, reject);
     connection.add(new CommandTemplate(read(['AUTH', redisPassword(credentials)], OK)), 0);
     connection.add(new CommandTemplate(read(['SELECT', `${database}`], OK)), 0);
     const templates = [PLAIN_SET, GET].map((command) => new CommandTemplate(command));
-    for (let key = 0; key < KEYS; key++) for (const template of templates) connection.add(template, key);
+    for (let key = 0; key < keys; key++) for (const template of templates) connection.add(template, key);
     const startMs = performance.now();
     connection.onAnswered = () => {
       connection.close();
