@@ -104,6 +104,8 @@ export const Flag = {
   expires: 16,
   /** In the reply to a get between nodes: the key holds a collection, and the value is its type and size. */
   collection: 32,
+  /** In the reply to a `query` or `execute` between nodes: the frame has only a part of it. */
+  part: 64,
 } as const;
 
 /** How many replicas an operation waits for. */

@@ -33,8 +33,10 @@ export class PageReader {
   readonly #source: PageSource;
   #recent: Map<string, object> = new Map();
   #older: Map<string, object> = new Map();
+  readonly #cachedMax: number;
 
-  constructor(source: PageSource) {
+  constructor(source: PageSource, cachedMax: number = PAGES_CACHED_MAX) {
+    this.#cachedMax = cachedMax;
     this.#source = source;
   }
 
@@ -74,7 +76,7 @@ export class PageReader {
   }
 
   #remember(name: string, decoded: object): void {
-    if (2 * this.#recent.size >= PAGES_CACHED_MAX) {
+    if (2 * this.#recent.size >= this.#cachedMax) {
       this.#older = this.#recent;
       this.#recent = new Map();
     }

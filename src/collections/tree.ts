@@ -79,6 +79,16 @@ export class Tree {
     return this.top.size;
   }
 
+  /** The bytes of the keys and values before a rank. */
+  bytesBelow(rank: number, node: TreeNode = this.top): number {
+    let bytes = 0;
+    for (let at = 0, left = rank; left > 0; left -= node.isLeaf ? 1 : node.counts[at], at++) {
+      if (node.isLeaf) bytes += node.keys[at].length + (node.items[at] as LeafValue).length;
+      else bytes += left < node.counts[at] ? this.bytesBelow(left, this.#loadNode(node.items[at])) : node.sizes[at];
+    }
+    return bytes;
+  }
+
   get lastKey(): string | undefined {
     let node = this.top;
     while (!node.isLeaf) node = this.#loadNode(node.items[node.items.length - 1]);

@@ -165,7 +165,9 @@ export const WATCH_STEP_BYTES_MAX: number = 32 * 1024 * 1024;
 /** How many decoded B+tree pages of collections are cached. */
 export const PAGES_CACHED_MAX = 2048;
 /** The longest reply of a command on a collection. */
-export const COLLECTION_REPLY_BYTES_MAX: number = 32 * 1024 * 1024;
+export const COLLECTION_REPLY_BYTES_MAX: number = 512 * 1024 * 1024;
+/** How much of a long reply is copied and sent in one turn. */
+export const REPLY_PART_BYTES_MAX: number = 1024 * 1024;
 
 /** The default of `limits.script_timeout`. */
 export const SCRIPT_TIMEOUT_MS = 30_000;

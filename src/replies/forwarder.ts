@@ -20,10 +20,11 @@ import {
 } from '@memdb/protocol';
 import type { PeerLink } from '../cluster/links/peer-link.js';
 import { IntrusiveHashTable } from '../model/hash-chains.js';
-import { PENDING_PAXOS_VALUE_BYTES_MAX, SWEEP_INTERVAL_MS } from '../model/limits.js';
+import { PENDING_PAXOS_VALUE_BYTES_MAX, REPLY_PART_BYTES_MAX, SWEEP_INTERVAL_MS } from '../model/limits.js';
 import { isRead } from '../model/operation-table.js';
 import type { Turn } from '../ports/turn.js';
 import type { LongKeys } from './long-keys.js';
+import { ArrivingReply, type LongReplies } from './long-replies.js';
 import { type Replies, type ReplyError, type ReplyTarget, refusal, WRONG_TYPE } from './replies.js';
 import type { ReplyContext } from './request.js';
 import { SERIAL_TIMEOUT_OUTCOME_UNKNOWN } from './serial-errors.js';
@@ -36,6 +37,7 @@ export interface ForwarderOptions {
   readonly reachable: (member: number) => boolean;
   readonly traces: Traces;
   readonly longKeys: LongKeys;
+  readonly longReplies: LongReplies;
 }
 
 /** The fields of a serial (Paxos) operation that are needed to forward it to another node. */
@@ -83,6 +85,7 @@ export interface ForwardedRequest<Operation> {
   order: number;
   /** The serial (Paxos) operation that was forwarded; undefined for other requests. */
   operation: Operation | undefined;
+  arriving: ArrivingReply | undefined;
 }
 
 /** Most requests forwarded at once: a slot number is the low half of the correlation id. */
@@ -237,6 +240,10 @@ export class Forwarder<Operation extends ForwardableSerialOperation = Forwardabl
     if (forwarded?.target === undefined || forwarded.use !== correlation >>> 16) return;
     if (frameOpcode(view, start) !== forwarded.opcode) return;
     const { target } = forwarded;
+    if ((frameFlags(view, start) & Flag.part) !== 0) {
+      this.#onPart(forwarded, target, bytes.subarray(start + FRAME_HEADER_BYTES, end));
+      return;
+    }
     const bodyBytes = end - start - FRAME_HEADER_BYTES;
     const flags = frameFlags(view, start) & (Flag.absent | Flag.error | Flag.expires | Flag.collection);
     const isRepeated = mayEarlierAttemptBeApplied(forwarded);
@@ -261,6 +268,20 @@ export class Forwarder<Operation extends ForwardableSerialOperation = Forwardabl
     copyBytes(out.bytes, out.view, at, bytes, view, start + FRAME_HEADER_BYTES, bodyBytes);
     if (!isRepeated || (flags & Flag.error) === 0) return;
     if (!DEFINITE_PAXOS_ERROR_CODES.has(out.view.getUint16(at, true))) markUnknown(out.view, at);
+  }
+
+  #onPart(forwarded: ForwardedRequest<Operation>, target: ReplyTarget, body: Uint8Array): void {
+    const { longKeys, longReplies, replies } = this.#options;
+    forwarded.arriving ??= new ArrivingReply(body);
+    const { arriving, opcode, correlation, member, hash } = forwarded;
+    const { head, rest } = arriving;
+    // Neither this request nor those that wait for it may time out while it makes progress.
+    if (rest.length > REPLY_PART_BYTES_MAX) longKeys.onNotice(member, hash);
+    if (!arriving.add(body)) return;
+    this.#finishRequest(forwarded, true);
+    const saturation = isRead(opcode) ? target.saturation : undefined;
+    if (saturation !== undefined) replies.error(target, opcode, correlation, saturation);
+    else longReplies.send(target, { opcode, correlation, head, rest }, REPLY_PART_BYTES_MAX);
   }
 
   /**
@@ -367,6 +388,7 @@ export class Forwarder<Operation extends ForwardableSerialOperation = Forwardabl
       bytes: 0,
       order: 0,
       operation: undefined,
+      arriving: undefined,
     });
     return this.#slots.length - 1;
   }
@@ -479,6 +501,7 @@ export class Forwarder<Operation extends ForwardableSerialOperation = Forwardabl
     }
     forwarded.body = undefined;
     forwarded.operation = undefined;
+    forwarded.arriving = undefined;
     this.#freeSlotIndexes.push(forwarded.slot);
   }
 }

@@ -48,8 +48,21 @@ export interface ReplyTarget {
   readonly isPeerThatHeedsGoodbye?: boolean;
   /** Whether the replies to `watch` and `serialRead` may name the type of a collection. */
   readonly knowsCollections?: boolean;
+  /** The output that has not left this process, if the target is a connection. */
+  readonly unsentBytes?: number | undefined;
+  /** Takes a reply without copying it. Returns false if it must come as a frame. */
+  takeLongReply?(reply: LongReply): boolean;
   /** Sends the contents of `out`. Called at the end of the turn. */
   flush(): void;
+}
+
+/** The reply to a `query` or `execute`. Its bytes never change. */
+export interface LongReply {
+  readonly opcode: number;
+  readonly correlation: number;
+  /** The stamp, and whether the key was written. */
+  readonly head: Uint8Array;
+  readonly rest: Uint8Array;
 }
 
 /** The content of an error reply; `message` says what the user can do. */
@@ -100,11 +113,17 @@ export class Replies {
 
   /** Begins a reply and returns the offset of its body in `target.out`, to be filled at once. Hot path. */
   begin(target: ReplyTarget, opcode: number, flags: number, correlation: number, bodyBytes: number): number {
+    target.inflight--;
+    return this.beginPart(target, opcode, flags, correlation, bodyBytes);
+  }
+
+  /** Like `begin`, but the request does not count as answered. Hot path. */
+  beginPart(target: ReplyTarget, opcode: number, flags: number, correlation: number, bodyBytes: number): number {
     const { out } = target;
     const offset = out.reserve(FRAME_HEADER_BYTES + bodyBytes);
     const counter = this.#lamport.current;
     writeFrameHeader(out.view, offset, bodyBytes, opcode, flags | Flag.reply, correlation, 0, counter, this.#epoch());
-    this.#markAnsweredAndScheduleFlush(target);
+    this.#scheduleFlush(target);
     return offset + FRAME_HEADER_BYTES;
   }
 
@@ -194,9 +213,7 @@ export class Replies {
   sendGoodbye(target: ReplyTarget, error: ReplyError): void {
     if (target.closed) return;
     writeGoodbye(target.out, this.#lamport.current, this.#epoch(), { ...error, node: this.#nodeNumber() });
-    // It answers no request, so this makes up for the decrement in `#markAnsweredAndScheduleFlush`.
-    target.inflight++;
-    this.#markAnsweredAndScheduleFlush(target);
+    this.#scheduleFlush(target);
   }
 
   /** Sends a reply whose body is already encoded. */
@@ -231,11 +248,11 @@ export class Replies {
     }
     const returnedExpiry = { ...reply, expiresAtMs: expiryToIncludeInReply(target, reply.expiresAtMs) };
     writeQuorumGetReply(target.out, correlation, this.#lamport.current, this.#epoch(), returnedExpiry);
-    this.#markAnsweredAndScheduleFlush(target);
+    target.inflight--;
+    this.#scheduleFlush(target);
   }
 
-  #markAnsweredAndScheduleFlush(target: ReplyTarget): void {
-    target.inflight--;
+  #scheduleFlush(target: ReplyTarget): void {
     if (target.dirty) return;
     target.dirty = true;
     this.#targetsToFlush.push(target);

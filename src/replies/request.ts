@@ -1,6 +1,6 @@
 import type { OutgoingBuffer } from '@memdb/protocol';
 import { KeyValue } from '../model/key-value.js';
-import type { ReplyError, ReplyTarget } from './replies.js';
+import type { LongReply, ReplyError, ReplyTarget } from './replies.js';
 import type { Trace } from './traces.js';
 
 /**
@@ -105,6 +105,13 @@ export class PerRequestReplyTarget implements ReplyTarget {
   }
   get session(): object {
     return this.#target.session;
+  }
+  get unsentBytes(): number | undefined {
+    return this.#target.unsentBytes;
+  }
+
+  takeLongReply(reply: LongReply): boolean {
+    return this.#target.takeLongReply?.(reply) === true;
   }
 
   flush(): void {

@@ -6,11 +6,13 @@ import {
   Opcode,
   REGISTER_NUMBER_BYTES,
   STAMP_BYTES,
+  viewOf,
   writeCounter,
   writeStamp,
 } from '@memdb/protocol';
 import { COUNTER_OUT_OF_RANGE_ERROR, COUNTER_OVERFLOW_ERROR } from '../counters/errors.js';
 import { NUMBER_MAX, NUMBER_MIN } from '../model/change.js';
+import { type LongReplies, partBytesFor } from '../replies/long-replies.js';
 import { type Replies, type ReplyTarget, WRONG_TYPE } from '../replies/replies.js';
 import {
   APPLIED_BUT_RESULT_LOST_ERROR,
@@ -44,7 +46,7 @@ export interface AcceptorsWithDecidedState {
 
 /** Writes the reply for the decided result of an operation. Hot path. */
 export function writeOperationReply(
-  replies: Replies,
+  { replies, longReplies }: { readonly replies: Replies; readonly longReplies: LongReplies },
   target: ReplyTarget,
   operation: SerialOperation,
   round: AcceptorsWithDecidedState,
@@ -61,7 +63,7 @@ export function writeOperationReply(
   else if (kind !== 'applied' && kind !== 'unmet')
     replies.error(target, opcode, correlation, ERROR_BY_RESULT_KIND[kind]);
   else if (opcode === Opcode.change || opcode === Opcode.cas) writeChangeReply(replies, target, operation);
-  else if (task === 'query' || task === 'execute') writeCommandsReply(replies, target, operation);
+  else if (task === 'query' || task === 'execute') writeCommandsReply(replies, longReplies, target, operation);
   else if (task === 'change') replies.stamp(target, opcode, 0, correlation, counter, node);
   else if (task === 'read') writeReadReply(replies, target, operation, round);
   else writeNumberReply(replies, target, operation);
@@ -91,14 +93,20 @@ function writeChangeReply(
 
 function writeCommandsReply(
   replies: Replies,
+  longReplies: LongReplies,
   target: ReplyTarget,
-  { opcode, correlation, result }: SerialOperation,
+  { opcode, correlation, result, valueBytesMax }: SerialOperation,
 ): void {
   const isApplied = result.kind === 'applied';
   const saturation = opcode === Opcode.query ? target.saturation : undefined;
   if (target.closed) target.inflight--;
   else if (saturation !== undefined) replies.error(target, opcode, correlation, saturation);
-  else {
+  else if (result.value.length > partBytesFor(valueBytesMax)) {
+    const head = new Uint8Array(COMMANDS_REPLY_FIXED_BYTES);
+    writeStamp(viewOf(head), 0, result.counter, result.node);
+    head[STAMP_BYTES] = Number(isApplied);
+    longReplies.send(target, { opcode, correlation, head, rest: result.value.subarray() }, partBytesFor(valueBytesMax));
+  } else {
     const at = replies.begin(target, opcode, 0, correlation, COMMANDS_REPLY_FIXED_BYTES + result.value.length);
     const { bytes, view } = target.out;
     writeStamp(view, at, result.counter, result.node);

@@ -18,6 +18,7 @@ import { PENDING_PAXOS_VALUE_BYTES_MAX } from '../model/limits.js';
 import { RecordKind, recordBytes } from '../model/record.js';
 import type { Counter, Telemetry } from '../ports/telemetry.js';
 import { QuorumRequests, type QuorumRequestsOptions } from '../replicas/quorum-requests.js';
+import type { LongReplies } from '../replies/long-replies.js';
 import type { Replies, ReplyError } from '../replies/replies.js';
 import {
   KEY_QUEUE_FULL_ERROR,
@@ -46,6 +47,7 @@ const SERIAL_WAITING_MAX = 8192;
 const IN_FLIGHT_TABLE_BUCKETS = 4096;
 
 export interface SerialCoordinatorOptions extends RoundOptions, LongRunnerOptions, QuorumRequestsOptions {
+  readonly longReplies: LongReplies;
   /** The most operation ids that a key keeps for deduplicating retries. */
   readonly operationsMax: number;
   readonly replies: Replies;
@@ -314,7 +316,7 @@ export class SerialCoordinator extends QuorumRequests<RoundDriver> implements Se
   answer(operation: SerialOperation, driver: RoundDriver): void {
     if (operation.target === undefined) return;
     this.#operations.value++;
-    writeOperationReply(this.options.replies, operation.target, operation, driver);
+    writeOperationReply(this.options, operation.target, operation, driver);
   }
 
   fail(operation: SerialOperation, error: ReplyError): void {

@@ -3,6 +3,7 @@ import {
   type ChangeReply,
   Consistency,
   decodeChangeReply,
+  decodeCommandsReply,
   decodeCounterValue,
   decodeErrorBody,
   decodeScanReply,
@@ -31,7 +32,8 @@ import type { KeyContent } from '../model/apply-change.js';
 import { COLLECTION_VALUE, readSummary } from '../model/page.js';
 import { EXPIRY_BYTES, readExpiry } from '../model/record.js';
 import type { Rights } from '../model/rights.js';
-import type { ReplyError, ReplyTarget } from '../replies/replies.js';
+import { splitReplies } from '../replies/long-replies.js';
+import type { LongReply, ReplyError, ReplyTarget } from '../replies/replies.js';
 import { Request } from '../replies/request.js';
 import { SerialOperation } from '../serial/operation.js';
 import type { Operations } from './operations.js';
@@ -195,6 +197,17 @@ export class LocalClient implements ReplyTarget {
     const { out } = this;
     for (let at = 0; at < out.end; at += frameBytes(out.view, at)) this.#deliverReply(out.bytes, out.view, at);
     out.clearAndShrink();
+  }
+
+  takeLongReply({ correlation, head, rest }: LongReply): boolean {
+    const call = this.#pendingCalls.get(correlation);
+    if (call === undefined || !Object.is(call.decode, decodeCommandsReply)) return false;
+    this.#pendingCalls.delete(correlation);
+    const { replies, messages } = splitReplies(rest);
+    const withoutReplies = Buffer.concat([head, new Uint8Array(4), messages]);
+    const decoded = decodeCommandsReply(withoutReplies, viewOf(withoutReplies), 0, withoutReplies.length);
+    call.receiver.resolve({ ...decoded, replies } as never);
+    return true;
   }
 
   #beginCall<Result>(opcode: number, decode: ReplyDecoder<Result>, receiver: ResultReceiver<Result>): Request {

@@ -33,6 +33,7 @@ import { Zones } from '../replicas/zones.js';
 import { Forwarder } from '../replies/forwarder.js';
 import type { HeldReplies } from '../replies/held-replies.js';
 import { LongKeys } from '../replies/long-keys.js';
+import { LongReplies } from '../replies/long-replies.js';
 import type { OperationLog } from '../replies/operation-log.js';
 import type { Replies } from '../replies/replies.js';
 import { Traces } from '../replies/traces.js';
@@ -154,7 +155,8 @@ export class ReplicationComponents {
     const onOwnWritesRecovered = (): void => this.onOwnWritesRecovered();
     const traces = new Traces({ ...options, log: options.operationLog });
     const longKeys = new LongKeys(options);
-    const forwarder = new Forwarder<SerialOperation>({ ...options, traces, longKeys });
+    const longReplies = new LongReplies({ ...options, format: () => sets.format });
+    const forwarder = new Forwarder<SerialOperation>({ ...options, traces, longKeys, longReplies });
     this.longKeys = longKeys;
     this.traces = traces;
     this.forwarder = forwarder;
@@ -165,6 +167,7 @@ export class ReplicationComponents {
       pulls,
       commands: new ProposalCommandRunner({ ...options, sets, pulls }),
       longKeys,
+      longReplies,
       sets,
       zones,
       streams,

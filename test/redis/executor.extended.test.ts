@@ -79,7 +79,7 @@ test.serial('a step that would change several keys gets CROSSSLOT, and changes n
 test.serial('a reply or an element that is too long is refused with advice', async (t) => {
   const client = await connectionAt(t, nodes[2]);
   await client.ask('HSET wide a 1');
-  t.regex(`${await client.ask('HRANDFIELD wide -9999999999')}`, /^-ERR the reply would exceed 32 MiB.*fewer fields$/);
+  t.regex(`${await client.ask('HRANDFIELD wide -9999999999')}`, /^-ERR the reply would exceed 512 MiB.*fewer fields$/);
   t.regex(`${await client.ask(['HSET', 'wide', 'a', 'x'.repeat(2 ** 20 + 1)])}`, /limits.max_value/);
   t.is(await client.ask('HGET wide a'), '1');
 });

@@ -1,5 +1,6 @@
 import test from 'ava';
 import { type RespLimits, RespReader, type RespRequest } from '../../src/redis/endpoint/resp-reader.js';
+import { encoded } from './support/raw-redis.js';
 
 const LIMITS: RespLimits = { argumentsMax: 100, argumentBytesMax: 1000, requestBytesMax: 5000 };
 
@@ -101,4 +102,19 @@ test('long requests that arrive in pieces share their buffers with other connect
   }
   t.true(heard.length === 6 && heard.every((text, at) => text === 'abcdef'[at].repeat(60_000)));
   t.is(buffers.size, 2);
+});
+
+test('a request of many words is parsed across chunks and deferrals, and decoded in several steps', (t) => {
+  const words = Array.from({ length: 40_000 }, (_, at) => `${at}`);
+  const seen: string[][] = [];
+  const reader = new RespReader({
+    limits: () => ({ argumentsMax: 1e6, argumentBytesMax: 10, requestBytesMax: 1e6 }),
+    onRequest: (request) => request.decodeSome() && seen.push(request.arguments()) > 0,
+  });
+  const bytes = Buffer.from(`ECHO a\r\n${encoded(['DEL', ...words])}${encoded(['ECHO', 'b'])}`);
+  const view = new DataView(bytes.buffer, bytes.byteOffset);
+  for (let at = 0; at < bytes.length; at += 7001) reader.push(bytes, view, at, Math.min(bytes.length, at + 7001));
+  t.is(seen.length, 1);
+  reader.resume();
+  t.true(seen.join(' ') === `a ${words} b`);
 });

@@ -18,6 +18,8 @@ export interface Call {
 export interface Split {
   readonly parts: readonly Call[];
   readonly join: (replies: readonly Reply[]) => Reply;
+  /** From cluster format 4 on: reads less than `parts` would, and replies. */
+  readonly gather?: (door: Door) => Promise<Reply>;
 }
 
 /** Each function of a row may throw RedisError. docs/design/commands.md says how rows are routed. */

@@ -26,6 +26,8 @@ export interface Executed {
 
 /** The operations on the keys of the selected database. Failures are `MemDbError`s. */
 export interface Database {
+  /** How long a command may be that the door makes up itself. */
+  readonly commandBytesMax: number;
   /** Reads a key from a quorum. With `mayBeStale` one replica may answer, so no write may depend on the result. */
   get(key: string, mayBeStale?: boolean): Promise<KeyContent>;
   has(key: string, mayBeStale?: boolean): Promise<boolean>;
@@ -121,6 +123,8 @@ export interface LocalCommands extends Runtime {
   slowScripts(request: SlowScriptsRequest): Promise<SlowScript[]>;
   /** Takes a thread if they are long. Resolves with undefined if they need a collection. */
   runHere(commands: readonly Words[], content: KeyContent | undefined, door: Door): Promise<LocalRun | undefined>;
+  /** For a command without a key that is known to be long. */
+  runInThread(words: readonly Uint8Array[], door: Door): Promise<Reply>;
 }
 
 export interface KeyEstimate {

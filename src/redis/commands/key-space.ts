@@ -122,8 +122,9 @@ export class KeySpace {
   #check(command: RunnableCommand, given: Arguments): void {
     checkArity(command, given);
     checkFormat(command, this.format);
-    // A script's source is no value.
-    const first = this.takesLongArguments ? given.length : Number(command.script !== undefined);
+    // Neither a script's source is a value, nor what a door has read and passes on.
+    const isExempt = this.takesLongArguments || (command.group === 'internal' && !command.isWrite);
+    const first = isExempt ? given.length : Number(command.script !== undefined);
     for (let at = first; at < given.length; at++) this.#checkLength(given[at].length, 'an argument');
     if (this.#isInScript) this.rights?.check(command, given);
     if (!command.usesKeys || this.#keys instanceof AtomicDatabase) return;

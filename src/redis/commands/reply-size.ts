@@ -11,5 +11,7 @@ export function replyValueBytes(reply: Reply): number {
   if (reply instanceof EncodedReply) return reply.bytes.length;
   if (reply instanceof Resp3Reply) return replyValueBytes(reply.value.plain);
   if (!Array.isArray(reply) && !(reply instanceof Map)) return 0;
-  return [...reply.values()].reduce((sum: number, item: Reply) => sum + replyValueBytes(item), 0);
+  let sum = 0;
+  for (const item of reply.values()) sum += replyValueBytes(item);
+  return sum;
 }

@@ -2,6 +2,7 @@ import {
   byteText,
   type ChangeReply,
   type CommandsReply,
+  FRAME_BYTES_FLOOR,
   KEY_BYTES_HARD_MAX,
   type KeyChange,
   type Message,
@@ -26,6 +27,9 @@ const POSITIONS_PER_PARTITION: number = 2 ** 32;
  * Base class of the node's and the client's `Database`. Implements scans, and the key prefixes of numbered databases.
  */
 export abstract class ClusterDatabase implements Database {
+  /** Every node takes this much from a client, beside the longest key. */
+  readonly commandBytesMax: number = FRAME_BYTES_FLOOR / 4;
+
   abstract get(key: string, mayBeStale?: boolean): Promise<KeyContent>;
   abstract has(key: string, mayBeStale?: boolean): Promise<boolean>;
   abstract set(key: string, value: Uint8Array, expiresAtMs: number, isAbsolute?: boolean): Promise<void>;

@@ -1,3 +1,4 @@
+import { FORMAT_WHOLE_REDIS } from '../../model/cluster-format.js';
 import { isAtomicDatabase } from '../../model/database-prefix.js';
 import type { Arguments } from '../commands/arguments.js';
 import type { Call, Command, Split } from '../commands/command.js';
@@ -9,6 +10,7 @@ import { KEYS_IN_FLIGHT_MAX } from '../commands/key-window.js';
 import { decodedReply, RedisError, type Reply } from '../commands/reply.js';
 import { tryOrWait } from './blocking.js';
 import { planOnKey, runOnEachKey, runWithoutKey } from './key-plans.js';
+import { routeOfManyKeys } from './many-keys.js';
 import type { Route } from './order.js';
 import { routeWithLibraries } from './with-libraries.js';
 
@@ -24,6 +26,8 @@ export function routeOf(command: Command, given: Arguments, door: Door): Route {
   if (serve !== undefined) return { keys: [], order, start: () => serve(given, door), writesSeveral: command.isWrite };
   if (steps !== undefined && !isAtomic)
     return { keys: [], order: 'alone', start: () => steps(given, door), writesSeveral: command.isWrite };
+  const ofMany = isAtomic ? undefined : routeOfManyKeys(call, door);
+  if (ofMany !== undefined) return ofMany;
   const keys = keysOfCall(call, door);
   if (callsFunction(command))
     return routeWithLibraries(door, { keys, order: keys.length === 0 ? 'after' : 'hold' }, (libraries) => {
@@ -40,10 +44,11 @@ export function routeOf(command: Command, given: Arguments, door: Door): Route {
     const plan = planOnKey(keys[0], [call], door, undefined);
     return { keys, order: plan.hasSteps ? 'hold' : undefined, start: () => plan.run().then(onlyReply) };
   }
-  const { parts, join } = splitOf(call);
+  const { parts, join, gather } = splitOf(call);
   const start = async (): Promise<Reply> => {
     // Request deadlines count from the start of the event loop turn, and parsing this command may have taken long.
     if (keys.length > KEYS_IN_FLIGHT_MAX) await door.database.pause();
+    if (gather !== undefined && door.format >= FORMAT_WHOLE_REDIS) return gather(door);
     return join((await runOnEachKey(parts, door)).map(decodedReply));
   };
   const writesSeveral = command.isWrite;

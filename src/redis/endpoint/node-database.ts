@@ -49,6 +49,7 @@ export interface DatabaseSelection {
 
 /** The `Database` of one Redis connection. Each call becomes a native operation that this node coordinates. */
 export class NodeDatabase extends ClusterDatabase {
+  override readonly commandBytesMax: number = 8 * 1024 * 1024;
   readonly #client: LocalClient;
   readonly #selection: DatabaseSelection;
   readonly #options: NodeDatabaseOptions;

@@ -3,10 +3,11 @@ import { SESSION_OUTPUT_PAUSE_BYTES } from '../../model/limits.js';
 import type { Rights } from '../../model/rights.js';
 import type { LogLevel } from '../../ports/telemetry.js';
 import type { Connection, ConnectionHandler } from '../../ports/transport.js';
-import { type ReplyError, type ReplyTarget, TARGET_SATURATED } from '../../replies/replies.js';
+import { splitReplies } from '../../replies/long-replies.js';
+import { type LongReply, type ReplyError, type ReplyTarget, TARGET_SATURATED } from '../../replies/replies.js';
 import { StorageError } from '../../storage/log/storage-error.js';
 import type { Arguments } from '../commands/arguments.js';
-import { type Pushes, RedisError, type Reply } from '../commands/reply.js';
+import { EncodedReply, type Pushes, RedisError, type Reply } from '../commands/reply.js';
 import { REPLY_BYTES_MAX } from '../commands/reply-size.js';
 import { writeReply } from '../commands/resp-writer.js';
 import { isReadOnlyCommand } from '../commands/table.js';
@@ -17,6 +18,7 @@ import { type ConnectionContext, ConnectionState } from './connection-state.js';
 import { errorText } from './error-text.js';
 import { FastPath } from './fast-path.js';
 import { InspectedRedisSession } from './inspected-session.js';
+import { isLongReply, LongOutput } from './long-output.js';
 import type { ClientKey } from './password.js';
 import { ReplyOrder } from './reply-order.js';
 import { RespError, type RespLimits, RespReader, type RespRequest } from './resp-reader.js';
@@ -29,7 +31,7 @@ export interface RedisSessionContext extends RunnerContext, ConnectionContext {
 }
 
 const MiB: number = 1024 * 1024;
-const LIMITS: RespLimits = { argumentsMax: MiB, argumentBytesMax: 64 * MiB, requestBytesMax: 128 * MiB };
+const LIMITS: RespLimits = { argumentsMax: 16 * MiB, argumentBytesMax: 64 * MiB, requestBytesMax: 128 * MiB };
 const UNAUTHENTICATED_LIMITS: RespLimits = { argumentsMax: 10, argumentBytesMax: 1024, requestBytesMax: 4096 };
 /**
  * Approximate limit for the bytes of a connection's unanswered commands, each counted as at least `COMMAND_BYTES_MIN`.
@@ -70,6 +72,7 @@ export class RedisSession implements ConnectionHandler, ReplyTarget, NumberedRep
   readonly #order: ReplyOrder = new ReplyOrder();
   readonly #state: ConnectionState;
   readonly #runner: CommandRunner;
+  readonly #long: LongOutput;
   readonly #fast: FastPath;
   readonly #inspected: InspectedRedisSession;
   readonly #acceptedMs: number;
@@ -92,6 +95,7 @@ export class RedisSession implements ConnectionHandler, ReplyTarget, NumberedRep
   constructor(id: () => number, connection: Connection, context: RedisSessionContext) {
     this.#connection = connection;
     this.#context = context;
+    this.#long = new LongOutput(connection, this.#order, this);
     this.#acceptedMs = context.turn.nowMs;
     this.#lastInputMs = this.#acceptedMs;
     this.#state = new ConnectionState(context, id, connection.remote);
@@ -169,7 +173,7 @@ export class RedisSession implements ConnectionHandler, ReplyTarget, NumberedRep
   }
 
   get #unsentReplyBytes(): number {
-    const incomplete = this.out.end + this.#fast.gathered.bytes + this.#runner.bufferedReplyBytes;
+    const incomplete = this.out.end + this.#fast.gathered.bytes + this.#runner.bufferedReplyBytes + this.#long.bytes;
     return incomplete + this.#order.out.end + this.#order.outOfOrderBytes + this.#connection.retainedBytes();
   }
 
@@ -201,6 +205,15 @@ export class RedisSession implements ConnectionHandler, ReplyTarget, NumberedRep
     if (this.closed) return;
     this.#order.bufferFor(number).appendRange(bytes, view, start, end - start);
     this.#order.markReplyWritten(number);
+  }
+
+  onOwnReply(number: number, bytes: Uint8Array): void {
+    this.#queueReply(number, new EncodedReply(bytes));
+  }
+
+  takeLongReply({ correlation, rest }: LongReply): boolean {
+    this.onOwnReply(correlation, splitReplies(rest).replies[0]);
+    return true;
   }
 
   onFailure(number: number, error: MemDbError, isWrite: boolean): void {
@@ -288,7 +301,7 @@ export class RedisSession implements ConnectionHandler, ReplyTarget, NumberedRep
     for (let at = 0; at < end; at += frameBytes(view, at))
       this.#fast.translateReplyFrame(bytes, view, at, at + frameBytes(view, at));
     out.clearAndShrink();
-    if (!this.closed) flushTo(this.#order.out, this.#connection);
+    if (!this.closed && !this.#long.isInReply) flushTo(this.#order.out, this.#connection);
   }
 
   #resumeIfOutputDrained(): void {
@@ -339,8 +352,11 @@ export class RedisSession implements ConnectionHandler, ReplyTarget, NumberedRep
     if (pending >= OVERLOAD_PENDING_MAX && this.#context.operations.serialInFlight >= SERIAL_IN_FLIGHT_MAX)
       return false;
     if (this.out.end + this.#order.outOfOrderBytes > SESSION_OUTPUT_PAUSE_BYTES) return false;
-    if (this.#runner.mustWait) return false;
-    return this.#fast.run(request, bytes) || this.#runOnSlowPath(request.word(0), request.arguments());
+    if (this.#runner.mustWait || this.#long.bytes !== 0) return false;
+    if (this.#fast.run(request, bytes)) return true;
+    if (request.decodeSome()) return this.#runOnSlowPath(request.word(0), request.arguments());
+    this.#flushSoon();
+    return false;
   }
 
   #runOnSlowPath(name: string, given: Arguments): boolean {
@@ -398,6 +414,10 @@ export class RedisSession implements ConnectionHandler, ReplyTarget, NumberedRep
 
   #queueReply(number: number, reply: Reply): void {
     if (this.closed) return;
+    if (isLongReply(reply)) {
+      void this.#long.send(number, reply, this.#state.version);
+      return;
+    }
     writeReply(this.#order.bufferFor(number), reply, this.#state.version);
     this.#order.markReplyWritten(number);
     this.#flushSoon();

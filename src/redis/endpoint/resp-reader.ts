@@ -5,6 +5,9 @@ import { inlineWords } from '../commands/inline-command.js';
 /** Malformed input, after which the connection must close. The message is the one that Redis uses. */
 export class RespError extends Error {}
 
+/** A request with more words is parsed as it arrives, and decoded over several turns. */
+const [PARSED_AGAIN_WORDS_MAX, DECODED_AT_ONCE_MAX] = [64, 32_768];
+
 /** One request, as ranges of `bytes`; the first is the command's name. Reused, so valid only during `onRequest`. */
 export class RespRequest {
   bytes: Uint8Array = new Uint8Array(0);
@@ -12,6 +15,26 @@ export class RespRequest {
   count = 0;
   starts: Int32Array = new Int32Array(16);
   lengths: Int32Array = new Int32Array(16);
+
+  #decoded: string[] | undefined = undefined;
+
+  /** Hot path. */
+  clear(): void {
+    if (this.count > DECODED_AT_ONCE_MAX) {
+      [this.starts, this.lengths] = [new Int32Array(16), new Int32Array(16)];
+      this.#decoded = undefined;
+    }
+    this.count = 0;
+  }
+
+  /** Does a turn's share of the work of `arguments`, and returns whether little is left. */
+  decodeSome(): boolean {
+    if (this.count <= DECODED_AT_ONCE_MAX) return true;
+    this.#decoded ??= [];
+    const end = Math.min(this.count, this.#decoded.length + DECODED_AT_ONCE_MAX);
+    for (let at = this.#decoded.length + 1; at < end; at++) this.#decoded.push(this.word(at));
+    return end === this.count;
+  }
 
   add(start: number, length: number): void {
     if (this.count === this.starts.length) {
@@ -30,6 +53,7 @@ export class RespRequest {
 
   /** The words after the command's name. */
   arguments(): string[] {
+    if (this.#decoded?.length === this.count - 1) return this.#decoded;
     const given = new Array<string>(this.count - 1);
     for (let at = 1; at < this.count; at++) given[at - 1] = this.word(at);
     return given;
@@ -80,6 +104,8 @@ export class RespReader {
   #bufferEnd = 0;
   /** The known minimum size of the incomplete request. Parsing is not retried until this many bytes are buffered. */
   #needed = 0;
+  /** Where the request began whose words `#request` has so far. */
+  #requestStart = 0;
   #isStopped = false;
   #isReading = false;
 
@@ -159,12 +185,13 @@ export class RespReader {
       while (at < end && !this.#isStopped) {
         request.bytes = bytes;
         request.view = view;
-        request.count = 0;
+        if (request.count <= PARSED_AGAIN_WORDS_MAX || bytes[at] !== ARRAY) request.clear();
         this.#needed = 0;
         const next = bytes[at] === ARRAY ? this.#readArray(bytes, at, end) : this.#readInlineCommand(bytes, at, end);
         if (next === INCOMPLETE) break;
         this.#bytesBehind = end - next;
         if (request.count !== 0 && !this.#options.onRequest(request)) break;
+        request.clear();
         at = next;
       }
     } finally {
@@ -179,7 +206,14 @@ export class RespReader {
     if (at === INCOMPLETE) return INCOMPLETE;
     const count = parseNumberBeforeCrlf(bytes, start + 1, at);
     if (Number.isNaN(count) || count > argumentsMax) throw new RespError('invalid multibulk length');
-    for (let index = 0; index < count; index++) {
+    const { count: parsed, starts, lengths } = this.#request;
+    if (parsed !== 0) {
+      const shift = start - this.#requestStart;
+      if (shift !== 0) for (let index = 0; index < parsed; index++) starts[index] += shift;
+      at = starts[parsed - 1] + lengths[parsed - 1] + 2;
+    }
+    this.#requestStart = start;
+    for (let index = parsed; index < count; index++) {
       if (at >= end) return INCOMPLETE;
       if (bytes[at] !== BULK) throw new RespError(`expected '$', got '${printableCharacter(bytes[at])}'`);
       const lengthStart = at + 1;

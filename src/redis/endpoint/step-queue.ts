@@ -13,6 +13,8 @@ export type Encode = (out: OutgoingBuffer) => void;
 /** Takes the outcome of the steps that have a request's number, and no receiver. Each is one command. */
 export interface NumberedReplies {
   onReply(number: number, bytes: Uint8Array, view: DataView, start: number, end: number): void;
+  /** Like `onReply`, for bytes that never change. */
+  onOwnReply(number: number, bytes: Uint8Array): void;
   onFailure(number: number, error: MemDbError, isWrite: boolean): void;
   flush(): void;
 }
@@ -186,10 +188,7 @@ export class StepQueue implements StepSource {
     if (!(outcome instanceof Error)) step.onEnded?.(undefined);
     if (outcome instanceof Error) this.#fail(step, outcome);
     else if (typeof receiver !== 'number') receiver.resolve(outcome);
-    else {
-      const { bytes, view, start, length } = new Span().pointToWholeArray(outcome.replies[0]);
-      replies.onReply(receiver, bytes, view, start, start + length);
-    }
+    else replies.onOwnReply(receiver, outcome.replies[0]);
     this.onFrameEnded();
   }
 }

@@ -3,11 +3,11 @@ import type { CommandSubject } from '../../inspection/inspection.js';
 import type { Span } from '../../model/span.js';
 import { firstKeyOf } from '../commands/command-facts.js';
 import { findSentCommand } from '../commands/table.js';
-import { decodeCommands } from './sent-commands.js';
+import { commandHeads } from './sent-commands.js';
 
 /** The first known command among the encoded commands of a `query` or `execute`, which may be malformed. */
 export function subjectOfCommands(commands: Span): CommandSubject | undefined {
-  for (const { name, given } of decodeCommands(commands)) {
+  for (const { name, given } of commandHeads(commands)) {
     const command = findSentCommand(name);
     if (command === undefined) continue;
     const key = firstKeyOf(command, given);

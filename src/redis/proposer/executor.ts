@@ -1,15 +1,7 @@
-import {
-  COMMANDS_REPLY_FIXED_BYTES,
-  decodeCommandsReply,
-  OutgoingBuffer,
-  textBytes,
-  VALUE_BYTES_HARD_MAX,
-  viewOf,
-} from '@memdb/protocol';
+import { COMMANDS_REPLY_FIXED_BYTES, decodeCommandsReply, OutgoingBuffer, textBytes, viewOf } from '@memdb/protocol';
 import { AtomicDatabase } from '../../collections/atomic-database.js';
 import { Entry } from '../../collections/entry.js';
 import type {
-  CallFacts,
   CommandExecutor,
   CommandsCall,
   LongCall,
@@ -40,6 +32,7 @@ import { runAdopt, runRoot } from '../commands/roots.js';
 import { findSentCommand } from '../commands/table.js';
 import { mainThreadMachine, ScriptLibrary } from '../lua/script-library.js';
 import { CommandThreads, type CommandThreadsOptions } from './command-threads.js';
+import { factsAtDoor, runInThread } from './door-thread.js';
 import { StepRunner, type StepRuntime, versionAt, writeReplies } from './run-step.js';
 import {
   appendCommands,
@@ -235,6 +228,10 @@ export class RedisExecutor implements CommandExecutor, LocalCommands, StepRuntim
     return this.#threads.run(call, done);
   }
 
+  runInThread(words: readonly Uint8Array[], door: Door): Promise<Reply> {
+    return runInThread(this, words, door);
+  }
+
   async runHere(words: readonly Words[], content: KeyContent | undefined, door: Door): Promise<LocalRun | undefined> {
     while (this.#pausedUntil !== undefined) await this.#pausedUntil;
     const encoded = new OutgoingBuffer();
@@ -246,18 +243,7 @@ export class RedisExecutor implements CommandExecutor, LocalCommands, StepRuntim
     const commands = new Span().point(encoded.bytes, encoded.view, 0, encoded.end);
     const { value, expiresAtMs = 0, stamp = { counter: 0, node: 0 } } = content ?? {};
     const text = value && latin1Of(value, 0, value.length);
-    const facts: CallFacts = {
-      isReadOnly: false,
-      key: '',
-      database: door.selected,
-      stamp,
-      format: door.format,
-      nowMs: door.nowMs,
-      expiryMs: door.nowMs,
-      valueBytesMax: VALUE_BYTES_HARD_MAX,
-      // A door stores no page.
-      pageBytesMax: Number.POSITIVE_INFINITY,
-    };
+    const facts = factsAtDoor(door, stamp);
     const keys = new OneKey(this.#noPages, text === undefined ? Entry.absent() : Entry.ofString(text, expiresAtMs));
     const runner = new StepRunner(keys, facts, this, false);
     try {

@@ -73,9 +73,11 @@ export interface Lua extends LuaPort<LongRequest, LongResult, LongQuery, LongAns
 
 type Ask = (query: LongQuery) => LongAnswer;
 
+/** Enough for lookups all over a million elements. */
+const DECODED_PAGES_MAX = 262_144;
 const NAMES_AT_ONCE = 65_536;
 const PAGE_RUN_BYTES: number = 1024 * 1024;
-const FETCHED_BYTES_MAX: number = 32 * 1024 * 1024;
+const FETCHED_BYTES_MAX: number = 256 * 1024 * 1024;
 
 /** The pages of the main thread's store. Each question takes a turn of that thread, so it brings a page's siblings too. */
 class RemotePages implements PageSource {
@@ -155,7 +157,7 @@ export function longCallServer(machine: () => ScriptMachine, ask: Ask): (request
 
 function runLongCall({ commands, facts, content, hasStore }: LongRequest, runtime: StepRuntime, ask: Ask): LongResult {
   const source = new RemotePages(ask);
-  const pages = new PageReader(source);
+  const pages = new PageReader(source, DECODED_PAGES_MAX);
   if (content.isRoot) source.noteChildrenOf(content.value as string);
   const keys = openContent(content, isAtomicDatabase(facts.database) && hasStore, pages);
   keys.nowMs = facts.expiryMs;
@@ -169,7 +171,7 @@ function runLongCall({ commands, facts, content, hasStore }: LongRequest, runtim
   const replies = runner.run(decodeCommands(new Span().pointToWholeArray(commands)));
   const out = new OutgoingBuffer();
   writeReplies(out, replies, runner.space, versionAt(commands, 0));
-  const reply = ownCopy(out.bytes, 0, out.end);
+  const reply = out.bytes.subarray(0, out.end);
   if (!keys.isChanged) return { kind: 'done', reply, next: undefined, readyKeys: [], pageRuns: [] };
   keys.keepChanges();
   const { plainEntry, expiresAtMs } = keys;

@@ -18,9 +18,8 @@ import { ADOPT, appendLength, LONG, ROOT, type SentCommand, takeRights, UNCHANGE
 export const SCRIPT_WRITES_ERROR = 'ERR the script writes, so it needs the operation execute';
 const RESTORING_ERROR =
   'LOADING a restore has not finished this database; if it was interrupted, run memdb restore --merge, or empty the database with FLUSHDB';
-const REPLIES_BYTES_MAX: number = 2 * COLLECTION_REPLY_BYTES_MAX;
 const REPLIES_TOO_LONG = new RedisError(
-  `ERR the command was run, but its reply is left out: those of one transaction may have ${REPLIES_BYTES_MAX / 2 ** 20} MiB`,
+  `ERR the command was run, but its reply is left out: those of one transaction may have ${COLLECTION_REPLY_BYTES_MAX / 2 ** 20} MiB`,
 );
 const NO_REPLIES: readonly Reply[] = [];
 
@@ -139,7 +138,7 @@ export function writeReplies(
   for (const reply of replies) {
     const at = out.reserve(4);
     writeReply(out, reply, version);
-    if (out.end - start > REPLIES_BYTES_MAX) {
+    if (out.end - start > COLLECTION_REPLY_BYTES_MAX && replies.length > 1) {
       out.end = at + 4;
       writeReply(out, REPLIES_TOO_LONG, version);
     }

@@ -1,5 +1,5 @@
 import { createHash } from 'node:crypto';
-import { byteText, type OutgoingBuffer } from '@memdb/protocol';
+import { byteText, KEY_BYTES_HARD_MAX, type OutgoingBuffer } from '@memdb/protocol';
 import type { Work } from '../../collections/work.js';
 import { LONG_COMMANDS } from '../../model/long-commands.js';
 import { latin1Of } from '../../model/page.js';
@@ -30,6 +30,7 @@ const DECODED_RIGHTS_MAX = 256;
 /** A shorter word is cut from the text of all commands. A longer one would keep that text alive, and compare slowly. */
 const CUT_WORD_LENGTH_MAX = 12;
 const CUT_TEXT_BYTES_MAX: number = 1024 * 1024;
+const HEAD_WORDS = 1024;
 const WORD_COST = 25;
 
 /** A command as it was sent. Malformed commands come as one without a name. */
@@ -86,6 +87,22 @@ export class CommandReader {
 
 export function decodeCommands(encoded: Span): SentCommand[] {
   return new CommandReader(encoded).read(encoded.start, encoded.start + encoded.length);
+}
+
+/** The first commands, each with only its first arguments. It takes little time, however long they are. */
+export function* commandHeads({ bytes, view, start, length }: Span): Generator<SentCommand, void> {
+  const end = start + length;
+  for (let at = start + 1; at + 8 <= end; ) {
+    const words: string[] = [];
+    let left = view.getUint32(at, true);
+    for (at += 4; left > 0 && at + 4 <= end; left--) {
+      const from = at + 4;
+      at = from + view.getUint32(at, true);
+      if (words.length < HEAD_WORDS) words.push(latin1Of(bytes, from, Math.min(at, end, from + KEY_BYTES_HARD_MAX)));
+    }
+    if (left !== 0 || at > end || words.length === 0) return;
+    yield { name: words[0], given: words.slice(1) };
+  }
 }
 
 /** How many replies encoded commands get, at most. It decodes none of their arguments. */

@@ -10,6 +10,14 @@ const BROKER = 'dist/src/messages/broker.js';
 
 const OF_PAGES_AND_REPLIES: readonly Mutant[] = [
   {
+    name: 'first-part-counts-as-the-reply',
+    why: 'A node passes a long reply on before all of its parts have arrived.',
+    workload: 'redis-collections',
+    file: 'dist/src/replies/long-replies.js',
+    find: 'return this.arrivedBytes === this.rest.length;',
+    replace: 'return true;',
+  },
+  {
     name: 'vote-without-pages',
     why: 'An acceptor that lacks pages of a proposal votes for it, and pulls them afterwards.',
     file: INTAKE,

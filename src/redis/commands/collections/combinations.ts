@@ -1,24 +1,34 @@
-import { byteText, CollectionType } from '@memdb/protocol';
+import { byteText, CollectionType, textBytes } from '@memdb/protocol';
 import { WORK_COSTS } from '../../../collections/work.js';
-import { FORMAT_COLLECTIONS } from '../../../model/cluster-format.js';
+import { FORMAT_COLLECTIONS, FORMAT_WHOLE_REDIS } from '../../../model/cluster-format.js';
 import { type Arguments, numberOf, syntaxError } from '../arguments.js';
-import { ALL_ARGUMENTS, type Command, commandsOf, NO_KEYS, type RowOptions } from '../command.js';
+import { ALL_ARGUMENTS, type Command, command, commandsOf, NO_KEYS, type RowOptions } from '../command.js';
+import type { Door } from '../door.js';
 import type { KeySpace } from '../key-space.js';
-import { decodedReply, RedisError, type Reply } from '../reply.js';
-import { eachMember, memberKey } from './members.js';
+import { RedisError, type Reply } from '../reply.js';
+import { memberKey } from './members.js';
 import { ReplyList } from './reply-list.js';
 import { parseRangeQuery } from './score-ranges.js';
-import { decodeScore, encodeScore, SCORE_BYTES, scoreOf, scoreReply } from './scores.js';
+import { scoreOf, scoreReply } from './scores.js';
 import { addMember, hasMember } from './sets.js';
 import { SortedSet } from './sorted-set.js';
-import { numberAtLeast } from './words.js';
+import {
+  MEMBERS_COMMAND,
+  type Operator,
+  PACKED_COMMAND,
+  readSources,
+  type Source,
+  sourceOf,
+  sourceOfPacked,
+  sourceOfReply,
+} from './sources.js';
+import { NOT_POSITIVE, numberAtLeast } from './words.js';
 
 /**
  * Unions, intersections and differences of sets and sorted sets. Outside an atomic database each key is read by
  * itself, and a result can be stored only if it replaces its only source.
  */
 
-type Operator = 'union' | 'inter' | 'diff';
 type Scores = Map<string, number>;
 
 interface Combination {
@@ -41,43 +51,33 @@ const PLAIN: Omit<Combination, 'keys'> = { weights: [], aggregate: Math.min, wit
 const sets = commandsOf('set', FORMAT_COLLECTIONS);
 const sortedSets = commandsOf('sortedset', FORMAT_COLLECTIONS);
 
-/** The members of one key with their scores. Those of a set have the score 1. */
-interface Source {
-  readonly size: number;
-  get(member: string): number | undefined;
-  each(visit: (score: number, member: string) => void): void;
-}
+/** A door combines more members, or bytes, in a thread. */
+const [DOOR_MEMBERS_MAX, DOOR_BYTES_MAX] = [10_000, 1024 * 1024];
 
-function sourceOf(keys: KeySpace, name: string, takesSorted: boolean): Source {
-  if (takesSorted && keys.typeOf(name) === CollectionType.zset) {
-    const set = new SortedSet(keys.tree(name, CollectionType.zset));
-    const each: Source['each'] = (visit) => set.each(0, set.count, (member, score) => visit(score, member));
-    return { size: set.count, get: (member) => set.scoreOf(member), each };
-  }
-  const tree = keys.tree(name, CollectionType.set);
-  const each: Source['each'] = (visit) => eachMember(tree, (member) => visit(1, member));
-  return { size: tree.count, get: (member) => hasMember(tree, member) || undefined, each };
-}
+/** How each command that replies with a combination makes that reply from its keys. */
+const REPLY_BY_NAME: Map<string, (given: Arguments, sources: readonly Source[]) => Reply> = new Map();
 
-/** `memdb.members key set|zset`, by which a door reads one key of a combination: each member after its encoded score. */
-const MEMBERS_COMMAND: Command = commandsOf('internal', FORMAT_COLLECTIONS).read(
-  'memdb.members',
-  3,
-  (keys, [key, type]) => {
-    const list = new ReplyList('use SSCAN or ZSCAN on each key');
-    sourceOf(keys, key, type === 'zset').each((score, member) => list.addText(encodeScore(score) + member));
-    return list.items;
+/** `memdb.combine name words word… (count members)…`, which a door runs on what it has read. */
+const COMBINE_COMMAND: Command = command({
+  name: 'memdb.combine',
+  arity: -6,
+  flags: [],
+  group: 'internal',
+  format: FORMAT_WHOLE_REDIS,
+  run: (keys, given) => {
+    const end = 2 + numberAtLeast(1, given[1], NOT_POSITIVE);
+    const sources: Source[] = [];
+    for (let at = end; at + 1 < given.length; at += 2) {
+      keys.spend(given[at + 1].length * WORK_COSTS.visit);
+      sources.push(sourceOfPacked(numberOf(given[at]), given[at + 1]));
+    }
+    if (sources.length === 0) syntaxError();
+    return (REPLY_BY_NAME.get(given[0]) ?? syntaxError())(given.slice(2, end), sources);
   },
-);
+});
 
-function sourceOfReply(reply: Reply): Source {
-  const entries = (decodedReply(reply) as readonly Uint8Array[]).map(byteText);
-  const scores: Scores = new Map(entries.map((entry) => [entry.slice(SCORE_BYTES), decodeScore(entry)]));
-  return { size: scores.size, get: (member) => scores.get(member), each: (visit) => scores.forEach(visit) };
-}
-
-/** An intersection visits only its smallest source, and a difference only its first. */
-function combine(operator: Operator, sources: readonly Source[], { weights, aggregate }: Combination): Scores {
+/** An intersection visits only its smallest source, and a difference none that is larger than its first. */
+function combine(operator: Operator, sources: readonly Source[], { weights, aggregate, limit }: Combination): Scores {
   const result: Scores = new Map();
   const add = (member: string, score: number, at: number): void => {
     const [before, weighted] = [result.get(member), score * (weights[at] ?? 1) || 0];
@@ -86,20 +86,22 @@ function combine(operator: Operator, sources: readonly Source[], { weights, aggr
   if (operator === 'union') {
     for (const [at, source] of sources.entries()) source.each((score, member) => add(member, score, at));
   } else if (operator === 'diff') {
-    const others = sources.slice(1);
-    sources[0].each(
-      (score, member) => void (others.every((other) => other.get(member) === undefined) && add(member, score, 0)),
-    );
+    sources[0].each((score, member) => result.set(member, score));
+    for (const other of sources.slice(1)) {
+      if (other.size <= result.size) other.each((_, member) => void result.delete(member));
+      else for (const member of result.keys()) if (other.get(member) !== undefined) result.delete(member);
+    }
   } else {
     const smallest = sources.reduce((one, other) => (other.size < one.size ? other : one));
     smallest.each((own, member) => {
       const scores: number[] = [];
       for (const source of sources) {
         const score = source === smallest ? own : source.get(member);
-        if (score === undefined) return;
+        if (score === undefined) return true;
         scores.push(score);
       }
       for (const [at, score] of scores.entries()) add(member, score, at);
+      return result.size !== limit;
     });
   }
   return result;
@@ -146,11 +148,31 @@ function parseSetCount(given: Arguments): number {
 
 /** The functions of a row that replies with a combination. */
 function reading(
+  name: string,
   operator: Operator,
   takesSorted: boolean,
   parse: (given: Arguments) => Combination,
   replyOf: (result: Scores, combination: Combination) => Reply,
 ): RowOptions {
+  const replyFrom = (given: Arguments, sources: readonly Source[]): Reply => {
+    const combination = parse(given);
+    return replyOf(combine(operator, sources, combination), combination);
+  };
+  REPLY_BY_NAME.set(name, replyFrom);
+  const gather = async (given: Arguments, names: Arguments, door: Door): Promise<Reply> => {
+    const all = await readSources(names, operator, takesSorted, door);
+    const load = all.reduce((sum, [count, { length }]) => sum + count / DOOR_MEMBERS_MAX + length / DOOR_BYTES_MAX, 0);
+    if (load <= 1)
+      return replyFrom(
+        given,
+        all.map(([count, members]) => sourceOfPacked(count, byteText(members))),
+      );
+    const head = [COMBINE_COMMAND.name, name, `${given.length}`, ...given].map(textBytes);
+    return door.local.runInThread(
+      head.concat(all.flatMap(([count, members]) => [textBytes(`${count}`), members])),
+      door,
+    );
+  };
   return {
     run: (keys, given) => {
       const combination = parse(given);
@@ -163,7 +185,8 @@ function reading(
           command: MEMBERS_COMMAND,
           given: [key, takesSorted ? 'zset' : 'set'],
         })),
-        join: (replies) => replyOf(combine(operator, replies.map(sourceOfReply), combination), combination),
+        join: (replies) => replyFrom(given, replies.map(sourceOfReply)),
+        gather: (door) => gather(given, combination.keys, door),
       };
     },
   };
@@ -180,7 +203,7 @@ function readingCounted(
   const isSorted = name.startsWith('z');
   const usedKeys: Command['usedKeys'] = (given) => ({ read: parse(given).keys });
   return (isSorted ? sortedSets : sets).read(name, -3, undefined, {
-    ...reading(operator, isSorted, parse, replyOf),
+    ...reading(name, operator, isSorted, parse, replyOf),
     keys: NO_KEYS,
     usedKeys,
   });
@@ -236,7 +259,7 @@ function commandsOfOperator(operator: Operator): Command[] {
   const sortedStore = `z${operator}store`;
   return [
     sets.read(`s${operator}`, -2, undefined, {
-      ...reading(operator, false, parseSets, listMembers),
+      ...reading(`s${operator}`, operator, false, parseSets, listMembers),
       keys: ALL_ARGUMENTS,
     }),
     storeCommand(`s${operator}store`, operator, CollectionType.set, parseSets),
@@ -245,7 +268,7 @@ function commandsOfOperator(operator: Operator): Command[] {
   ];
 }
 
-const countMembers = ({ size }: Scores, { limit }: Combination): Reply => Math.min(size, limit || size);
+const countMembers = ({ size }: Scores): Reply => size;
 
 const moveMember: Command['run'] = (keys, [from, to, member]) => {
   if (!keys.has(from)) return 0;
@@ -274,4 +297,6 @@ export const COMBINATION_COMMANDS: readonly Command[] = [
     usedKeys: ([destination, source]) => ({ written: [destination], read: [source] }),
   }),
   MEMBERS_COMMAND,
+  PACKED_COMMAND,
+  COMBINE_COMMAND,
 ];

@@ -22,7 +22,8 @@ const SCAN_DEFAULT_COUNT = 10;
 const [SCAN_COUNT_MAX, SCAN_BYTES] = [100_000, 4 * 1024 * 1024];
 const INTEGER_PATTERN = /^(?:0|-?[1-9][0-9]{0,18})$/;
 
-export type VisitMember = (member: string, value: string) => void;
+/** Returning `false` ends the visits. */
+export type VisitMember = (member: string, value: string) => unknown;
 
 /** The key of a member in the tree. Its hash is FNV-1a, which is part of the log's format. Hot path. */
 export function memberKey(member: string): string {
@@ -49,14 +50,14 @@ function hashText(hash: number): string {
 /** Visits all members of a hash or set. Those of a small one come sorted, as numbers if all are integers. */
 export function eachMember(tree: Tree, visit: VisitMember, count: number = tree.count): void {
   if (count > SMALL_COUNT_MAX) {
-    tree.each(0, count, (key, value) => void visit(memberOfKey(key), value));
+    tree.each(0, count, (key, value) => visit(memberOfKey(key), value));
     return;
   }
   const entries: [string, string][] = [];
   tree.each(0, count, (key, value) => entries.push([memberOfKey(key), value]));
   const areIntegers = entries.every(([member]) => INTEGER_PATTERN.test(member));
   entries.sort(([one], [other]) => ((areIntegers ? BigInt(one) < BigInt(other) : one < other) ? -1 : 1));
-  for (const [member, value] of entries) visit(member, value);
+  for (const [member, value] of entries) if (visit(member, value) === false) return;
 }
 
 /** How one type shows itself to a scan. */

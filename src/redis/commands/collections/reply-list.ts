@@ -1,3 +1,4 @@
+import type { Tree } from '../../../collections/tree.js';
 import { COLLECTION_REPLY_BYTES_MAX } from '../../../model/limits.js';
 import { RedisError, type Reply, Resp3Reply } from '../reply.js';
 
@@ -15,9 +16,9 @@ export class ReplyList {
     this.#advice = advice;
   }
 
-  /** Refuses a reply of this many items before any is read. */
-  expect(count: number): this {
-    if (count * ITEM_OVERHEAD_BYTES > COLLECTION_REPLY_BYTES_MAX) this.#refuse();
+  /** Refuses a reply of this many items and bytes before any is read. */
+  expect(count: number, bytes = 0): this {
+    if (count * ITEM_OVERHEAD_BYTES + bytes > COLLECTION_REPLY_BYTES_MAX) this.#refuse();
     return this;
   }
 
@@ -42,6 +43,11 @@ export class ReplyList {
     const size = `${COLLECTION_REPLY_BYTES_MAX / 2 ** 20} MiB`;
     throw new RedisError(`ERR the reply would exceed ${size}, and nothing was changed; ${this.#advice}`);
   }
+}
+
+/** The bytes of the entries `[from, to)`, for `expect`; 0 if the whole tree is far from the limit. Hot path. */
+export function bytesIfLong(tree: Tree, from: number, to: number): number {
+  return tree.bytes < COLLECTION_REPLY_BYTES_MAX / 2 ? 0 : tree.bytesBelow(to) - tree.bytesBelow(from);
 }
 
 /** An element as a reply; nil if it is absent. */

@@ -74,8 +74,13 @@ export class SortedSet {
   /** Removes the ranks `[from, to)`. */
   cut(from: number, to: number): void {
     const { count } = this;
-    if (to - from === count) {
+    // Putting a member back costs about four times as much as removing one.
+    if (to - from >= 0.8 * count) {
+      const kept: [member: string, score: number][] = [];
+      this.each(0, from, (...entry) => kept.push(entry));
+      this.each(to, count, (...entry) => kept.push(entry));
       this.#tree.cut(0, 2 * count);
+      for (const [member, score] of kept) this.set(member, score, undefined);
       return;
     }
     const members: string[] = [];
