@@ -91,7 +91,9 @@ export class AtomicDatabase extends Keys {
     entry.version = this.version;
     this.undoList.push(this.#keys.write(name, entry));
     if (this.absences.versions.size !== 0) this.#endAbsence(name);
-    if (mayWakeWaiters(entry.type, entry.type !== before?.type)) this.readyKeys.add(name);
+    // The readers of a group also wait for the end of their stream.
+    const wakes = mayWakeWaiters(entry.type, entry.type !== before?.type) || before?.type === CollectionType.stream;
+    if (wakes && !this.isDelivering) this.readyKeys.add(name);
     if (!this.isRecording) return '';
     if (!entry.exists) return Record.deletion + sized(name);
     const head = sized(name) + encodeFields(entry);
@@ -147,6 +149,8 @@ export class AtomicDatabase extends Keys {
       this.#keys = keys;
     });
     this.#keys = this.#noKeys();
+    // All waiters listen to the root key.
+    this.readyKeys.add('');
     this.record(Record.flush, 0);
   }
 

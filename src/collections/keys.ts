@@ -67,6 +67,10 @@ export abstract class Keys implements CollectionSummary {
   nowMs = 0;
   /** Whether a command removes what it finds expired. Otherwise a proposer whose clock is behind could show it again. */
   removesExpired = false;
+  /** Set while a command only records the deliveries of a stream. No blocked client waits for that. */
+  isDelivering = false;
+  /** Whether there was any other write since the proposer has cleared this. */
+  hasNews = false;
   /** Whether writes add to `records`. */
   isRecording = false;
   /** The journal's records since the last round, and the steps that their replay takes. */
@@ -240,6 +244,7 @@ export abstract class Keys implements CollectionSummary {
 
   #write(name: string, entry: Entry, before: Entry | undefined, write: Write, steps: number): void {
     entry.generation = this.generation;
+    this.hasNews ||= !this.isDelivering;
     this.record(this.put(name, entry, before, write), steps);
   }
 

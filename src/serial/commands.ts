@@ -218,8 +218,9 @@ export class ProposalCommandRunner {
     }
     keys.keepChanges();
     const { plainEntry } = keys;
-    if (plainEntry === undefined) draft.setCollection(open, keys.expiresAtMs, keys.type !== typeBefore);
+    if (plainEntry === undefined) draft.setCollection(open, keys.expiresAtMs, keys.type !== typeBefore, keys.hasNews);
     else draft.setString(plainEntry.exists ? plainEntry.text : undefined, plainEntry.expiresAtMs);
+    keys.hasNews = false;
   }
 
   /**

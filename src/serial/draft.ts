@@ -1,5 +1,6 @@
 import {
   briefCopy,
+  CollectionType,
   Namespace,
   OutgoingBuffer,
   REGISTER_NUMBER_BYTES,
@@ -53,6 +54,9 @@ export class ProposalDraft {
    * may be waiting for it.
    */
   wasEmpty = false;
+  /** Whether the key held a stream when this round began, and whether commands have changed more than its deliveries. */
+  wasStream = false;
+  hasNews = false;
   /** The keys of an atomic database that this Paxos round gives something for which a blocked client may be waiting. */
   readonly readyKeys: string[] = [];
   /**
@@ -126,6 +130,8 @@ export class ProposalDraft {
     this.wasEmpty = !head.isCollection;
     if (head.hasRoot) this.#decodeCollectionRoot();
     else if (head.replies.length !== 0) remembered.decodeReplies(head.replies);
+    this.wasStream = this.collection?.type === CollectionType.stream;
+    this.hasNews = false;
     if (!this.#isRegister) return;
     this.number = value.length === 0 ? 0n : value.view.getBigInt64(value.start, true);
     remembered.loadCounterAddResults(value);
@@ -175,9 +181,15 @@ export class ProposalDraft {
   }
 
   /** Stores what Redis commands have written. The caller then assigns the new stamp. */
-  setCollection(collection: Collection | OpenCollection, expiresAtMs: number, isOfOtherType: boolean): void {
+  setCollection(
+    collection: Collection | OpenCollection,
+    expiresAtMs: number,
+    isOfOtherType: boolean,
+    isNews = true,
+  ): void {
     const { head } = this;
     this.wasEmpty ||= isOfOtherType;
+    this.hasNews ||= isNews;
     head.content = SerialContent.value;
     head.expiresAtMs = expiresAtMs;
     head.hasRoot = true;

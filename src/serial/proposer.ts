@@ -206,7 +206,8 @@ export class Proposer {
       round,
       ballot === BALLOT_TO_BE_CHOSEN ? round.stampCounter || options.lamport.next(0) : ballot,
     );
-    round.wakesWaiters = (draft.wasEmpty || draft.isWritten) && mayWakeWaiters(draft.collection?.type, draft.wasEmpty);
+    round.wakesWaiters =
+      (draft.wasEmpty || draft.hasNews) && (draft.wasStream || mayWakeWaiters(draft.collection?.type, draft.wasEmpty));
     round.readyKeys = draft.readyKeys.length === 0 ? undefined : new Set(draft.readyKeys);
     const long = waiting.first?.long;
     if (long !== undefined) long.content ??= draft.snapshot(options.commands.absencesOf(round.hash, draft));

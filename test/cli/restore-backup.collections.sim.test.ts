@@ -46,7 +46,8 @@ async function running(seed: number, options: Partial<SimClusterOptions> = {}) {
   await settle(db.ready());
   /** `database` is 0 or an atomic one. */
   const callIn = async (database: number, ...words: string[]): Promise<unknown> => {
-    const key = database === 0 ? words[1] : databaseKeyPrefix(database);
+    const key =
+      database === 0 ? words[{ xgroup: 2, xinfo: 2, xreadgroup: 5 }[words[0]] ?? 1] : databaseKeyPrefix(database);
     const { replies } = await db.relayCommands(key, [words.map(textBytes)], true);
     return shown(decodeResp(replies[0]));
   };
@@ -144,10 +145,13 @@ for (const database of [0, 200]) {
     t.deepEqual(await to.runIn(database, 'hpexpiretime', 'some', 'fields', '2', '0', '1'), [-1, FAR_MS]);
   });
 
-  test(`a restore brings back the streams of database ${database} with their last ids, also empty ones`, async (t) => {
+  test(`a restore brings back the streams of database ${database} with their last ids and groups, also empty ones`, async (t) => {
     const from = await running(9, { nodes: 1 });
     const run = (...words: string[]) => from.runIn(database, ...words);
     for (let at = 1; at <= 30; at++) await run('xadd', 'large', `${at}-7`, 'same', 'v'.repeat(20_000), 'same', '\xff');
+    await run('xgroup', 'create', 'large', '\xff', '27-7');
+    await run('xreadgroup', 'group', '\xff', 'ann', 'streams', 'large', '>');
+    await run('xclaim', 'large', '\xff', '', '0', '29-7');
     await run('xdel', 'large', '30-7');
     await run('pexpireat', 'large', `${FAR_MS}`);
     await run('xadd', 'trimmed', 'maxlen', '0', '18446744073709551615-5', 'a', 'b');
@@ -158,6 +162,8 @@ for (const database of [0, 200]) {
     t.like(await to.restore(from.disk), { keys: 3, written: 3 });
     const restored = await to.contents(database);
     t.deepEqual(restored, await from.contents(database));
+    for (const line of ['xinfo stream large', 'xinfo stream unused', 'xinfo groups large', 'xpending large \xff'])
+      t.deepEqual(await to.runIn(database, ...line.split(' ')), await run(...line.split(' ')));
     t.deepEqual(restored.trimmed, ['stream', -1, [], ['18446744073709551615-5', []]]);
   });
 }

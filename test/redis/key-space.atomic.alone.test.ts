@@ -178,6 +178,5 @@ test.serial('XADD wakes every XREAD that waits for its stream, in any database',
     await writer.ask('XADD events MAXLEN ~ 1 1-* new 2');
     for (const reply of replies) t.deepEqual(await reply, [['events', [['1-2', ['new', '2']]]]]);
     t.is(await writer.ask('XREAD BLOCK 1 STREAMS events $'), null);
-    t.regex(`${await writer.ask('XGROUP CREATE events workers 0')}`, /no consumer groups/);
   }
 });

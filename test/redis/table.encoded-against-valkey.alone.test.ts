@@ -4,6 +4,7 @@ import { RealNode } from '../harness/support/real-node.js';
 import { clientAt, PASSWORD } from './support/node-client.js';
 import { encodedConversations } from './support/random-encoded-commands.js';
 import { functionConversations } from './support/random-function-commands.js';
+import { comparableGroupReply } from './support/random-group-commands.js';
 import { partsOf, RawRedis, type Words } from './support/raw-redis.js';
 import { startRedis, whyNoRedis } from './support/redis-process.js';
 import { isSameCollectionReply } from './support/same-collection-reply.js';
@@ -46,6 +47,8 @@ function withoutCount(reply: string): string {
 function isSame(answers: Answers): boolean {
   const { command, memdb, redis } = answers;
   if (withoutCount(memdb) === withoutCount(redis)) return true;
+  if (/^x/i.test(command[0]) && comparableGroupReply(command, memdb) === comparableGroupReply(command, redis))
+    return true;
   // MemDB checks all arguments before it looks for the key or the member.
   if (/^geo/i.test(command[0]) && memdb.startsWith('-ERR') && redis.startsWith('-ERR member')) return true;
   if (/^georadiusbymember/i.test(command[0]) && /^-ERR .*(unit|radius)/.test(memdb) && /^(-ERR|[*:]0)/.test(redis))

@@ -10,7 +10,9 @@ import { CHILD_COUNT_BYTES, PAGE_NAME_BYTES } from '../../model/page.js';
 import { memberOfKey } from '../../redis/commands/collections/members.js';
 import { scoreText } from '../../redis/commands/collections/scores.js';
 import { SortedSet } from '../../redis/commands/collections/sorted-set.js';
-import { Stream, streamIdText } from '../../redis/commands/collections/stream.js';
+import { Stream } from '../../redis/commands/collections/stream.js';
+import { idText } from '../../redis/commands/collections/stream-ids.js';
+import { streamStateOf } from '../../redis/commands/groups/stream-state.js';
 import {
   type CollectionHead,
   type CollectionPart,
@@ -52,14 +54,14 @@ export function partsOfCollection(
   if (!isPartType(type) || tree === undefined) throw new Error(`a key has a collection of the unknown type ${number}`);
   if (type !== 'stream') return partsOf({ ...head, type }, elementsOfTree(type, tree));
   const stream = new Stream(tree);
-  return partsOf({ ...head, type, lastId: streamIdText(stream.lastId) }, entriesOfStream(stream));
+  return partsOf({ ...head, type, ...streamStateOf(tree) }, entriesOfStream(stream));
 }
 
 function* entriesOfStream(stream: Stream): Generator<Element, void> {
   for (let from = 0; from < stream.count; from += ELEMENTS_PER_WALK) {
     const found: Element[] = [];
     const to = Math.min(stream.count, from + ELEMENTS_PER_WALK);
-    stream.each(from, to, (id, fields) => found.push([streamIdText(id), ...fields]));
+    stream.each(from, to, (id, fields) => found.push([idText(id), ...fields]));
     yield* found;
   }
 }

@@ -1,7 +1,7 @@
 import { bytesOfBase64, byteText, isWellFormed, parseExpiresAtMs, textBytes, textOfUtf8 } from '@memdb/protocol';
 import type { StreamState } from '../../rdb/values.js';
 import { scoreOf } from '../../redis/commands/collections/scores.js';
-import { parseStreamId, streamIdText } from '../../redis/commands/collections/stream.js';
+import { idText, keyOfId, parseStreamId } from '../../redis/commands/collections/stream-ids.js';
 import { RedisError } from '../../redis/commands/reply.js';
 import type { JsonObject } from '../../terminal/json-value.js';
 import { type CollectionPart, type Element, isPartType, type PartType } from './collection-part.js';
@@ -95,11 +95,11 @@ function streamIdsProblem(entries: readonly Element[], lastId: string | undefine
   let highest = 0n;
   for (const [text] of entries) {
     const id = streamIdOf(text) ?? 0n;
-    if (id <= highest) return `the ids of a stream must rise, and ${text} is not above ${streamIdText(highest)}`;
+    if (id <= highest) return `the ids of a stream must rise, and ${text} is not above ${idText(keyOfId(highest))}`;
     highest = id;
   }
   const isValid = lastId === undefined || (streamIdOf(lastId) ?? -1n) >= highest;
-  return isValid ? undefined : `its lastId must be an id from ${streamIdText(highest)} up`;
+  return isValid ? undefined : `its lastId must be an id from ${idText(keyOfId(highest))} up`;
 }
 
 function streamIdOf(text: unknown): bigint | undefined {

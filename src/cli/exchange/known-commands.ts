@@ -20,8 +20,7 @@ export type Features = Readonly<Record<Feature, boolean>>;
 /** Whether a cluster of this format runs the command in some database. */
 export function isKnownCommand(name: string, format: number): boolean {
   const command = findCommand(name);
-  // Some rows only answer that MemDB lacks the command.
-  return command !== undefined && command.format <= format && (command.usesKeys || command.group !== 'stream');
+  return command !== undefined && command.format <= format;
 }
 
 export function featuresOfFormat(format: number): Features {

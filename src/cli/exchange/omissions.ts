@@ -1,18 +1,16 @@
 import type { JsonObject } from '../../terminal/json-value.js';
 import { describeKey, describeLibrary } from './entry.js';
 import { type KeyAddress, placeOf } from './key-address.js';
-import { whyLacking } from './known-commands.js';
-import type { Omission } from './write-options.js';
+import { type Feature, whyLacking } from './known-commands.js';
 
 /** Maximum number of entries of each kind that an import lists individually; further ones are only counted. */
 const REFUSALS_LISTED_MAX = 100;
 const OMISSIONS_LISTED_MAX = 10;
 
-export const NOUNS: Readonly<Record<Omission, readonly [one: string, many: string]>> = {
+export const NOUNS: Readonly<Record<Feature, readonly [one: string, many: string]>> = {
   consumerGroups: ['consumer group', 'consumer groups'],
   fieldExpiries: ['expiry of a hash field', 'expiries of hash fields'],
   libraries: ['function library', 'function libraries'],
-  deletedPendingEntries: ['pending entry', 'pending entries'],
 };
 
 export function countWithNoun(count: number, one: string, many = `${one}s`): string {
@@ -24,7 +22,7 @@ export class Omissions {
   readonly #note: (text: string) => void;
   readonly #refusals: { place: string; reason: string }[] = [];
   readonly #otherTypes: Map<string, number> = new Map();
-  readonly #omitted: Map<Omission, { count: number; places: string[] }> = new Map();
+  readonly #omitted: Map<Feature, { count: number; places: string[] }> = new Map();
   refused = 0;
 
   /** `note` gets a line for each of the first ones. */
@@ -38,7 +36,7 @@ export class Omissions {
     this.#note(`${place}: ${reason}`);
   };
 
-  readonly onOmitted = (omission: Omission, count: number, address: KeyAddress): void =>
+  readonly onOmitted = (omission: Feature, count: number, address: KeyAddress): void =>
     this.#omit(omission, count, describeKey(placeOf(address).name));
 
   onLibraryOmitted(code: string): void {
@@ -49,7 +47,7 @@ export class Omissions {
     this.#otherTypes.set(type, (this.#otherTypes.get(type) ?? 0) + 1);
   }
 
-  #omit(omission: Omission, count: number, place: string): void {
+  #omit(omission: Feature, count: number, place: string): void {
     const omitted = this.#omitted.get(omission) ?? { count: 0, places: [] };
     this.#omitted.set(omission, omitted);
     omitted.count += count;
@@ -82,11 +80,10 @@ export class Omissions {
     return [
       ...(this.refused === 0 ? [] : [`${this.refused} refused`]),
       ...(types === '' ? [] : [`not read, since MemDB has no such type: ${types}`]),
-      ...[...this.#omitted].map(([omission, { count }]) => {
-        const reason =
-          omission === 'deletedPendingEntries' ? 'the stream no longer has the entry' : whyLacking(omission);
-        return `${countWithNoun(count, ...NOUNS[omission])} left out, since ${reason}`;
-      }),
+      ...[...this.#omitted].map(
+        ([omission, { count }]) =>
+          `${countWithNoun(count, ...NOUNS[omission])} left out, since ${whyLacking(omission)}`,
+      ),
     ];
   }
 }

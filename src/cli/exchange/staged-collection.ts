@@ -1,9 +1,8 @@
 import { createHash } from 'node:crypto';
-import { EXPIRES_AT_MS_MAX, type RespValue } from '@memdb/protocol';
+import { EXPIRES_AT_MS_MAX } from '@memdb/protocol';
 import { Adoption, type RootReply } from '../../redis/commands/roots.js';
 import type { CollectionHead, CollectionPart } from './collection-part.js';
 import { CollectionError, isTooLarge, type KeyCommand, type KeyCommands } from './key-commands.js';
-import { listOf } from './replies.js';
 import { addCommands, expiryCommands, groupCommands, lastIdCommands } from './write-commands.js';
 import type { WriteOptions } from './write-options.js';
 
@@ -44,11 +43,10 @@ export class StagedCollection {
       await this.#writeAll(elements, (some) => addCommands(type, some));
       if (hasMore) return undefined;
       await this.#writeAll(lastIdCommands(part), (some) => some);
-      const deleted = await this.#writeAll(
+      await this.#writeAll(
         groups.flatMap((group) => [...groupCommands(group)]),
         (some) => some,
       );
-      if (deleted > 0) this.#options.onOmitted?.('deletedPendingEntries', deleted, part);
       const isStored = await this.#publish(replaces);
       await this.discard();
       return isStored;
@@ -59,36 +57,28 @@ export class StagedCollection {
     }
   }
 
-  /** Returns the number of `XCLAIM`s that found no entry. */
   async #writeAll<Item>(
     items: readonly Item[],
     commandsOf: (some: readonly Item[]) => readonly KeyCommand[],
-  ): Promise<number> {
-    let unclaimed = 0;
+  ): Promise<void> {
     for (let at = 0; at < items.length; ) {
       const some = items.slice(at, at + this.#itemsMax);
       try {
-        const commands = commandsOf(some);
-        const replies = await this.#write(commands, some.length === 1);
-        unclaimed += commands.filter(
-          ([name], index) => name === 'xclaim' && listOf(replies[index]).length === 0,
-        ).length;
+        await this.#write(commandsOf(some), some.length === 1);
         at += some.length;
       } catch (error) {
         if (some.length === 1 || !isTooLarge(error)) throw error;
         this.#itemsMax = Math.ceil(some.length / 2);
       }
     }
-    return unclaimed;
   }
 
-  async #write(commands: readonly KeyCommand[], isIndivisible = false): Promise<RespValue[]> {
+  async #write(commands: readonly KeyCommand[], isIndivisible = false): Promise<void> {
     const isFirst = this.#writtenAtMs === undefined;
     const all: KeyCommand[] = [[isFirst ? 'del' : 'exists'], ...commands, ['pexpire', STAGING_TTL_MS]];
-    const [existed, ...replies] = await this.#commands.write(this.#stagingKey, all, isIndivisible);
+    const [existed] = await this.#commands.write(this.#stagingKey, all, isIndivisible);
     if (!isFirst && existed === 0) throw new CollectionError(STAGING_KEY_LOST);
     this.#writtenAtMs = this.#options.nowMs();
-    return replies;
   }
 
   /** Stores the collection at its key. Returns false if that key exists and must not be replaced. */

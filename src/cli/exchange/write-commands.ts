@@ -8,7 +8,7 @@ import type { KeyCommand } from './key-commands.js';
 
 const CREATE_EMPTY_STREAM: readonly KeyCommand[] = [
   ['xadd', 'maxlen', 0, '0-1', '', ''],
-  ['xsetid', '0-0'],
+  ['xsetid', '0-0', 'entriesadded', 0],
 ];
 
 /** Without elements, a stream must not exist yet. */
@@ -33,7 +33,6 @@ export function lastIdCommands({ lastId, entriesAdded, maxDeletedId }: Collectio
   return lastId === undefined ? [] : [['xsetid', lastId, ...added, ...deleted]];
 }
 
-/** `XCLAIM` replies with an empty list if the stream no longer has the entry. */
 export function* groupCommands({
   name,
   lastId,
@@ -44,7 +43,7 @@ export function* groupCommands({
   yield ['xgroup create', name, lastId, ...(entriesRead === undefined ? [] : ['entriesread', entriesRead])];
   for (const consumer of consumers) yield ['xgroup createconsumer', name, consumer];
   for (const { id, consumer = '', deliveredAtMs, deliveries } of pending)
-    yield ['xclaim', name, consumer, 0, id, 'time', deliveredAtMs, 'retrycount', deliveries, 'force', 'justid'];
+    yield ['memdb.xclaim', name, consumer, 0, id, 'time', deliveredAtMs, 'retrycount', deliveries, 'force', 'justid'];
 }
 
 export function expiryCommands(

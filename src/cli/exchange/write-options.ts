@@ -7,9 +7,6 @@ import { CollectionError, isTooLarge } from './key-commands.js';
 import type { Feature } from './known-commands.js';
 import type { ReadOptions } from './read-key.js';
 
-/** What a key may be stored without: a feature that the cluster lacks, or pending entries that their stream has lost. */
-export type Omission = Feature | 'deletedPendingEntries';
-
 export interface WriteOptions extends ReadOptions {
   /** Sends commands. Default: `client`. */
   readonly relay?: Pick<Client, 'relayCommands'>;
@@ -19,7 +16,7 @@ export interface WriteOptions extends ReadOptions {
   readonly keepsExisting: boolean;
   /** Called for an item that the cluster refuses, such as an oversized one. If unset, a refusal fails the writer. */
   readonly onRefused?: (place: string, reason: string) => void;
-  readonly onOmitted?: ((omission: Omission, count: number, address: KeyAddress) => void) | undefined;
+  readonly onOmitted?: ((omission: Feature, count: number, address: KeyAddress) => void) | undefined;
   /** Called for a plain write that is repeated although its first attempt may still take effect. */
   readonly onRepeated?: (address: KeyAddress) => void;
 }

@@ -1,4 +1,4 @@
-import type { Message } from '@memdb/protocol';
+import { CollectionType, type Message } from '@memdb/protocol';
 import { AtomicDatabase } from '../../collections/atomic-database.js';
 import { type Entry, STRING_TYPE } from '../../collections/entry.js';
 import type { CallFacts } from '../../collections/executor.js';
@@ -70,6 +70,8 @@ export class KeySpace {
   takesLongArguments = false;
   /** Whether the last expiry was given as a point in time. The manager sends others on as a time to live. */
   isExpiryAbsolute = false;
+  /** By how much `editDeliveries` has grown the keys in this step. The memory limit spares that, so a full queue drains. */
+  deliveryBytes = 0;
   /** What scripts have published. It goes out after the commit. */
   readonly messages: Message[] = [];
   readonly #keys: Keys;
@@ -256,6 +258,20 @@ export class KeySpace {
     this.#entryOfType(name, type);
     if (!this.#hasCollections) throw NEEDS_PROPOSER;
     return this.#keys.edit(name, type, run);
+  }
+
+  /** Like `edit`, for a command that only records what a stream has delivered. It wakes nobody. */
+  editDeliveries<Result>(name: string, run: (tree: Tree) => Result): Result {
+    const keys = this.#keys;
+    const before = keys.get(name)?.bytes ?? 0;
+    keys.isDelivering = true;
+    try {
+      const result = this.edit(name, CollectionType.stream, run);
+      this.deliveryBytes += Math.max(0, (keys.get(name)?.bytes ?? 0) - before);
+      return result;
+    } finally {
+      keys.isDelivering = false;
+    }
   }
 
   /** Replaces a key of any type by the collection that `fill` makes, without an expiry. An empty one deletes the key. */

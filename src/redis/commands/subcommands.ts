@@ -6,7 +6,18 @@ import { RedisError, type Reply, Status } from './reply.js';
 type Subcommand = readonly [arity: number, parameters: string, summary: string];
 
 /** The commands that have subcommands. */
-type Container = 'client' | 'command' | 'config' | 'function' | 'memory' | 'pubsub' | 'script' | 'sentinel' | 'slowlog';
+type Container =
+  | 'client'
+  | 'command'
+  | 'config'
+  | 'function'
+  | 'memory'
+  | 'pubsub'
+  | 'script'
+  | 'sentinel'
+  | 'slowlog'
+  | 'xgroup'
+  | 'xinfo';
 
 const HELP: Subcommand = [2, '', 'Lists the subcommands.'];
 
@@ -75,6 +86,18 @@ const SUBCOMMANDS: Readonly<Record<Container, Readonly<Record<string, Subcommand
     LEN: [2, '', 'The number of those requests.'],
     RESET: [2, '', 'Empties the log for this client key.'],
   },
+  xgroup: {
+    CREATE: [-5, '<key> <group> <id>|$ [MKSTREAM] [ENTRIESREAD <count>]', 'Adds a group that reads on after this id.'],
+    SETID: [-5, '<key> <group> <id>|$ [ENTRIESREAD <count>]', 'Lets a group read on after this id.'],
+    DESTROY: [4, '<key> <group>', 'Removes a group with its consumers and pending entries.'],
+    CREATECONSUMER: [5, '<key> <group> <consumer>', 'Adds a consumer, as its first read would.'],
+    DELCONSUMER: [5, '<key> <group> <consumer>', 'Removes a consumer, and counts the pending entries that go with it.'],
+  },
+  xinfo: {
+    STREAM: [-3, '<key> [FULL [COUNT <count>]]', 'Describes a stream; with FULL also its entries and groups.'],
+    GROUPS: [3, '<key>', 'How far each group has read.'],
+    CONSUMERS: [4, '<key> <group>', 'How many entries each consumer has pending, and how long it has been idle.'],
+  },
 };
 
 function subcommandsOf(command: Container): Readonly<Record<string, Subcommand>> {
@@ -90,6 +113,13 @@ export function subcommandOf(command: Container, given: Arguments): string {
   }
   checkArity({ name: `${command}|${name.toLowerCase()}`, arity: known[name][0] }, given);
   return name;
+}
+
+export function subcommandSyntaxError(command: Container, [name]: Arguments): never {
+  const advice = `Try ${command.toUpperCase()} HELP.`;
+  throw new RedisError(
+    `ERR unknown subcommand or wrong number of arguments for '${printableArgument(name)}'. ${advice}`,
+  );
 }
 
 /** The reply to the subcommand HELP. */

@@ -18,6 +18,10 @@ import { EXPIRY_COMMANDS } from './expiry.js';
 import { FUNCTION_COMMANDS } from './functions/function-calls.js';
 import { PLACE_COMMANDS } from './geo/places.js';
 import { GEO_SEARCH_COMMANDS } from './geo/searches.js';
+import { PENDING_COMMANDS } from './groups/pending.js';
+import { XGROUP } from './groups/xgroup.js';
+import { XINFO } from './groups/xinfo.js';
+import { GROUP_READ_COMMANDS } from './groups/xreadgroup.js';
 import { HYPERLOGLOG_COMMANDS } from './hyperloglog/hyperloglogs.js';
 import { KEY_COMMANDS } from './keys.js';
 import { NUMBER_COMMANDS } from './numbers.js';
@@ -48,6 +52,10 @@ const ROWS: readonly Command[] = [
   ...SORT_COMMANDS,
   ...STREAM_COMMANDS,
   ...STREAM_READ_COMMANDS,
+  ...GROUP_READ_COMMANDS,
+  ...PENDING_COMMANDS,
+  XGROUP,
+  XINFO,
   ...SCRIPT_COMMANDS,
   ...FUNCTION_COMMANDS,
   ...SERVER_COMMANDS,

@@ -127,7 +127,7 @@ export class RedisExecutor implements CommandExecutor, LocalCommands, StepRuntim
     const refusal =
       keys.mark === 0 || keys.plainEntry?.exists === false
         ? undefined
-        : services.refusalOfGrowth(keys.bytes - bytes, !existed);
+        : services.refusalOfGrowth(keys.bytes - bytes - runner.space.deliveryBytes, !existed);
     if (refusal === undefined) return this.#encode(replies, runner, commands);
     keys.undo(0);
     return refusal;
@@ -153,7 +153,9 @@ export class RedisExecutor implements CommandExecutor, LocalCommands, StepRuntim
       let status: keyof typeof StepStatus = keys.mark === mark ? 'unchanged' : 'written';
       if (replies === 'long' || this.scripts.misses !== misses) status = 'alone';
       else if (status === 'written' && keys.plainEntry === undefined)
-        status = services.refusalOfGrowth(keys.bytes - before, plainEntry !== undefined) ?? status;
+        status =
+          services.refusalOfGrowth(keys.bytes - before - runner.space.deliveryBytes, plainEntry !== undefined) ??
+          status;
       const at = beginStepReply(out, StepStatus[status]);
       if (status !== 'written' && status !== 'unchanged') keys.undo(mark);
       else writeReplies(out, replies as readonly Reply[], runner.space, versionAt(bytes, from));

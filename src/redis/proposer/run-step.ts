@@ -62,6 +62,7 @@ export class StepRunner {
     space.rights =
       granted && new CommandRights(granted, space.selected, isAtomic ? undefined : textBytes(this.#facts.key));
     space.dropMessages(0);
+    space.deliveryBytes = 0;
     space.takesLongArguments = commands[0]?.name === LONG && commands[0].given.length === 0;
     if (space.takesLongArguments) commands.shift();
     const guard = commands[0]?.name === UNCHANGED ? (commands.shift() as SentCommand).given : undefined;

@@ -7,6 +7,7 @@ import { EPOCH_MUTANTS } from './mutants-epochs.js';
 import { FOLLOW_MUTANTS } from './mutants-follow.js';
 import { FULL_DISK_MUTANTS } from './mutants-full-disks.js';
 import { GOSSIP_MUTANTS } from './mutants-gossip.js';
+import { GROUP_MUTANTS } from './mutants-groups.js';
 import { INSPECTION_MUTANTS } from './mutants-inspection.js';
 import { JOIN_MUTANTS } from './mutants-joins.js';
 import { JOURNAL_MUTANTS } from './mutants-journals.js';
@@ -77,6 +78,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...MESSAGE_MUTANTS,
   ...FULL_DISK_MUTANTS,
   ...ATOMIC_MUTANTS,
+  ...GROUP_MUTANTS,
   ...JOURNAL_MUTANTS,
   ...RIGHTS_MUTANTS,
   ...ZONE_MUTANTS,

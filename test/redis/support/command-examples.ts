@@ -1,4 +1,6 @@
 const SICILY = 'GEOADD W1 13.361389 38.115556 Palermo 15.087269 37.502669 Catania';
+const GROUP = 'XADD W1 1 f a, XADD W1 2 f b, XGROUP CREATE W1 g 0';
+const DELIVERED = `${GROUP}, XREADGROUP GROUP g ann STREAMS W1 >`;
 
 /**
  * Commands, and the reply to the last. `R1` is a key that its command reads, `W1` the same key where it is written, and so
@@ -35,6 +37,14 @@ export const COMMAND_EXAMPLES: readonly (readonly [lines: string, last: unknown]
   ['BITFIELD W1 SET u8 #1 200 OVERFLOW SAT INCRBY u8 8 100 OVERFLOW FAIL INCRBY i8 8 -128', [0, 255, null]],
   ['SET W1 ab, BITFIELD_RO R1 GET i4 12 GET u16 8', [2, 25088]],
   ['SET W1 abc, BITOP XOR W1 R1 R1', 3],
+  [`${DELIVERED}, XGROUP DELCONSUMER W1 g ann`, 2],
+  [`${DELIVERED}, XGROUP CREATE W2 g $ MKSTREAM, XREADGROUP GROUP g bob STREAMS W1 W2 > >`, null],
+  [`${DELIVERED}, XACK W1 g 1 1 3`, 1],
+  [`${DELIVERED}, XPENDING R1 g`, [2, '1-0', '2-0', [['ann', '2']]]],
+  [`${DELIVERED}, XCLAIM W1 g bob 0 2`, [['2-0', ['f', 'b']]]],
+  [`${DELIVERED}, XDEL W1 1, XAUTOCLAIM W1 g bob 0 - JUSTID`, ['0-0', ['2-0'], ['1-0']]],
+  [`${GROUP}, XINFO CONSUMERS R1 g`, []],
+  [`${GROUP}, XCLAIM W1 g bob 0 2 RETRYCOUNT 9007199254740993`, '-ERR value is out of range, must be below 2^53'],
   ['PFADD W1 a b, PFADD W1 a', 0],
   ['PFADD W1 a b c, PFADD W2 c d, PFCOUNT R1 R2 R3', 4],
   ['PFADD W1 a, PFMERGE W1 R1', '+OK'],

@@ -2,6 +2,7 @@ import fc from 'fast-check';
 import { mostly, numbers, oneOf, optional } from './random-arguments.js';
 import { corrupted, inOneScript, row, some, type Text, type Texts, word } from './random-commands.js';
 import { fieldCommands } from './random-field-commands.js';
+import { groupCommands, withGroups } from './random-group-commands.js';
 import type { Words } from './raw-redis.js';
 
 /** Random commands on what is encoded in strings and sorted sets: bitmaps, HyperLogLogs and places. */
@@ -112,13 +113,18 @@ const places: Commands = (key, other) => [
   on('zscan', key, oneOf('0'), on('count', oneOf('1000')), optional(on('noscores'))),
 ];
 
-function conversationsOf(commands: Commands, readWhole: (key: string) => Words, isAtomic: boolean) {
+function conversationsOf(
+  commands: Commands,
+  readWhole: (key: string) => Words,
+  isAtomic: boolean,
+  corrupt = corrupted,
+) {
   const names = ['a', 'b', 'c'];
   const keys = mostly(fc.constantFrom(...names), oneOf('a-list'));
   // A corrupted command may name another key.
   const onKey = (name: string): Texts =>
     isAtomic
-      ? corrupted(fc.oneof(...commands(fc.constant(name), keys)), ODD_WORDS)
+      ? corrupt(fc.oneof(...commands(fc.constant(name), keys)), ODD_WORDS)
       : fc.oneof(...commands(fc.constant(name), fc.constant(name)));
   const batchOn = (name: string) => fc.array(onKey(name), { maxLength: 5 });
   const part = keys.chain((name) =>
@@ -140,6 +146,13 @@ export function encodedConversations(isAtomic: boolean): Readonly<Record<string,
     bitmaps: conversationsOf(bitmaps, (key) => ['get', key], isAtomic),
     HyperLogLogs: conversationsOf(hyperLogLogs, (key) => ['get', key], isAtomic).map(counted),
     'fields that expire': conversationsOf(fieldCommands, (key) => ['hgetall', key], isAtomic),
+    'consumer groups': conversationsOf(
+      groupCommands,
+      (key) => ['xinfo', 'stream', key, 'full', 'count', '0'],
+      isAtomic,
+      // A misplaced number would be an idle time of milliseconds.
+      (words) => words,
+    ).map(withGroups),
     places: conversationsOf(places, (key) => ['zrange', key, '0', '-1', 'withscores'], isAtomic),
   };
 }

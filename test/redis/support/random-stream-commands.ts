@@ -40,7 +40,10 @@ end`;
 export function streamCommands(key: Text): Texts[] {
   const on = commandOn(key);
   const entry = row(NEW_IDS, some(row(ELEMENTS, ELEMENTS), 1));
-  const after = fc.oneof(IDS, oneOf('0 $'));
+  const after = fc.oneof(
+    IDS.filter((id) => id !== '+'),
+    oneOf('0 $'),
+  );
   const streams = fc.oneof(row(key, after), row(key, key, after, after), row(key, after, after));
   return [
     row(fc.constant(['eval', FILL_STREAM, '1']), key, numbers(0, 5), numbers(1, 50)),
@@ -59,6 +62,5 @@ export function streamCommands(key: Text): Texts[] {
       word('streams'),
       streams,
     ),
-    on('xsetid', IDS),
   ];
 }

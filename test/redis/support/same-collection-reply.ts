@@ -66,5 +66,6 @@ function isSameError(memdb: string, redis: string): boolean {
   // MemDB checks all arguments before it looks at the key.
   if (redis.startsWith('-WRONGTYPE')) return memdb.startsWith('-ERR');
   // MemDB has Valkey's wording.
+  if (redis.startsWith('-ERR Unbalanced XREAD')) return memdb.startsWith("-ERR Unbalanced 'xread'");
   return redis.startsWith('-ERR Wrong number of args calling') && memdb.startsWith('-ERR Wrong number of args calling');
 }

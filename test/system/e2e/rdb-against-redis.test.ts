@@ -36,13 +36,18 @@ function respOf(reply: RespValue): string {
   return errorOf(reply) === undefined ? `+${textOf(reply)}\r\n` : `-${errorOf(reply)}\r\n`;
 }
 
+const inRedis = ([name, ...given]: CommandWords): CommandWords => [
+  textBytes(textOf(name).replace('memdb.xclaim', 'xclaim')),
+  ...given,
+];
+
 /** The options of an import into database 16, which the server at this port plays. */
 async function targetAt(t: ExecutionContext, port: number, hasExpiries: boolean) {
   const source = sourceOptions(`redis://127.0.0.1:${port}`);
   const connection = await RedisConnection.open(source.address, source);
   t.teardown(() => connection.close());
   const relayCommands = async (_key: unknown, commands: readonly CommandWords[]) => ({
-    replies: (await connection.pipeline(commands)).map((reply) => textBytes(respOf(reply))),
+    replies: (await connection.pipeline(commands.map(inRedis))).map((reply) => textBytes(respOf(reply))),
   });
   return {
     ...{ client: { relayCommands } as unknown as Client, call: connection.attempt, timeoutMs: 60_000, nowMs: Date.now },

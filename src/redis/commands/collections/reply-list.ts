@@ -34,6 +34,13 @@ export class ReplyList {
     this.items.push(item);
   }
 
+  /** Counts the items of a nested list, and returns them. */
+  row(items: readonly Reply[]): readonly Reply[] {
+    for (const item of items) this.#bytes += ITEM_OVERHEAD_BYTES + (typeof item === 'string' ? item.length : 0);
+    if (this.#bytes > COLLECTION_REPLY_BYTES_MAX) this.#refuse();
+    return items;
+  }
+
   /** The items as a RESP3 type. RESP2 shows each as a flat array. */
   as(type: 'set' | 'map' | 'pairs'): Reply {
     return new Resp3Reply({ type, plain: this.items });

@@ -1,20 +1,22 @@
-import { byteText, CollectionType } from '@memdb/protocol';
+import { byteText, CollectionType, textBytes } from '@memdb/protocol';
 import { FORMAT_COLLECTIONS } from '../../../model/cluster-format.js';
 import { isAtomicDatabase } from '../../../model/database-prefix.js';
-import { type Arguments, numberOf, optionOf, syntaxError } from '../arguments.js';
+import { type Arguments, numberOf } from '../arguments.js';
 import { type Command, commandsOf, NO_KEYS } from '../command.js';
 import type { Door, Wait } from '../door.js';
 import type { KeySpace } from '../key-space.js';
 import { KeyConcurrencyLimiter } from '../key-window.js';
-import { decodedReply, NULL_ARRAY, RedisError, type Reply, Resp3Reply } from '../reply.js';
+import { decodedReply, isError, NULL_ARRAY, type Reply, Resp3Reply, WRONG_TYPE_ERROR } from '../reply.js';
 import { ReplyList } from './reply-list.js';
-import { parseStreamId, Stream, streamIdText } from './stream.js';
+import { Stream } from './stream.js';
+import { idText, justAfter, parseIdKey } from './stream-ids.js';
+import { ANY_COUNT, parseReadOptions } from './stream-read-options.js';
 
 /** XREAD. One that waits, or names several keys outside an atomic database, reads each key with a `memdb.xread`. */
 
 interface StreamRead {
   readonly key: string;
-  /** The id after which entries are wanted; `$` stands for the stream's last. */
+  /** The id after which entries are wanted; `$` stands for the stream's last, and `+` for its last entry's predecessor. */
   readonly after: string;
   /** The most entries; 0 for any number. */
   readonly count: number;
@@ -23,39 +25,17 @@ interface StreamRead {
 /** The id for which `after` stands, and the entries. That is the same in RESP2 and RESP3. */
 type Read<Id = string> = readonly [after: Id, entries: readonly Reply[]];
 
-const UNBALANCED_ERROR = "ERR Unbalanced XREAD list of streams: for each stream key an ID or '$' must be specified.";
-
 function readStream(keys: KeySpace, read: StreamRead): Read {
   const stream = new Stream(keys.tree(read.key, CollectionType.stream));
-  const after = read.after === '$' ? stream.lastId : parseStreamId(read.after, 0n);
-  const from = stream.rankOf(after + 1n);
-  const to = Math.min(stream.count, from + (read.count || stream.count));
-  return [streamIdText(after), stream.list(from, to, new ReplyList('give a COUNT'))];
+  const after = read.after === '$' || read.after === '+' ? stream.lastId : parseIdKey(read.after);
+  const from = read.after === '+' ? Math.max(0, stream.count - 1) : stream.rankOf(justAfter(after));
+  return [idText(after), stream.list(from, from + (read.count || ANY_COUNT), new ReplyList('give a COUNT'))];
 }
 
-/** `timeoutMs` is 0 for ever, and undefined if the command does not wait. */
-function parseRead(given: Arguments): {
-  readonly reads: readonly StreamRead[];
-  readonly timeoutMs: number | undefined;
-} {
-  let [count, at] = [0, 0];
-  let timeoutMs: number | undefined;
-  for (; optionOf(given[at] ?? syntaxError()) !== 'STREAMS'; at += 2) {
-    const [option, value] = [optionOf(given[at]), given[at + 1] ?? syntaxError()];
-    if (option === 'COUNT') count = Math.max(0, numberOf(value));
-    else if (option === 'BLOCK') timeoutMs = numberOf(value, 'ERR timeout is not an integer or out of range');
-    else syntaxError();
-    if (timeoutMs !== undefined && timeoutMs < 0) throw new RedisError('ERR timeout is negative');
-  }
-  const words = given.slice(at + 1);
-  if (words.length === 0) syntaxError();
-  if (words.length % 2 !== 0) throw new RedisError(UNBALANCED_ERROR);
-  const reads = words.slice(0, words.length / 2).map((key, index) => {
-    const after = words[words.length / 2 + index];
-    if (after !== '$') parseStreamId(after, 0n);
-    return { key, after, count };
-  });
-  return { reads, timeoutMs };
+function parseRead(given: Arguments): Pick<Wait, 'timeoutMs'> & { readonly reads: readonly StreamRead[] } {
+  const { keys, ids, count, timeoutMs } = parseReadOptions(given, 'xread');
+  for (const id of ids) if (id !== '$' && id !== '+') parseIdKey(id);
+  return { reads: keys.map((key, at) => ({ key, after: ids[at], count })), timeoutMs };
 }
 
 function replyOf(reads: readonly StreamRead[], found: readonly Read<unknown>[]): Reply {
@@ -63,19 +43,30 @@ function replyOf(reads: readonly StreamRead[], found: readonly Read<unknown>[]):
   return plain.length === 0 ? NULL_ARRAY : new Resp3Reply({ type: 'map-of-pairs', plain });
 }
 
-async function readAll(reads: readonly StreamRead[], { database, selected }: Door): Promise<Read<Uint8Array>[]> {
+/** A client that has waited goes on waiting while a key has another type. */
+async function readAll(
+  reads: readonly StreamRead[],
+  { database, selected }: Door,
+  isWoken: boolean,
+): Promise<Read<Uint8Array>[]> {
   const groups = isAtomicDatabase(selected) ? [reads] : reads.map((read) => [read]);
-  const wordsOf = ({ key, after, count }: StreamRead) => ['memdb.xread', key, after, `${Math.min(count, 2 ** 48)}`];
+  const wordsOf = ({ key, after, count }: StreamRead) => ['memdb.xread', key, after, `${count}`];
   const executed = await new KeyConcurrencyLimiter().map(groups, (group) =>
     database.execute(group[0].key, group.map(wordsOf), false),
   );
-  return executed.flatMap(({ replies }) => replies.map((reply) => decodedReply(reply) as unknown as Read<Uint8Array>));
+  return executed
+    .flatMap(({ replies }) => replies)
+    .map((reply, at) =>
+      isWoken && isError(reply, WRONG_TYPE_ERROR)
+        ? [textBytes(reads[at].after), []]
+        : (decodedReply(reply) as unknown as Read<Uint8Array>),
+    );
 }
 
 function waitOf(given: Arguments): Wait {
   let { reads, timeoutMs } = parseRead(given);
-  const attempt: Wait['attempt'] = async (_keys, door) => {
-    const found = await readAll(reads, door);
+  const attempt: Wait['attempt'] = async (_keys, door, isWoken) => {
+    const found = await readAll(reads, door, isWoken);
     const reply = replyOf(reads, found);
     reads = reads.map((read, at) => ({ ...read, after: byteText(found[at][0]) }));
     return reply === NULL_ARRAY ? undefined : { reply };

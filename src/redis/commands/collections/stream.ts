@@ -1,52 +1,49 @@
 import type { Tree } from '../../../collections/tree.js';
-import { CHILDLESS_PAGE_PREFIX, PageBodyParser, varint } from '../../../collections/tree-node.js';
+import { CHILDLESS_PAGE_PREFIX, PageBodyParser, sized, varint } from '../../../collections/tree-node.js';
 import type { Words } from '../arguments.js';
-import { RedisError, type Reply } from '../reply.js';
+import type { Reply } from '../reply.js';
 import type { ReplyList } from './reply-list.js';
+import { ID_BYTES, type IdKey, idText, keyOfId, ZERO_KEY } from './stream-ids.js';
 
-/** The id of a stream's entry: its milliseconds in the upper 64 bits, and its sequence number in the lower. */
-export type StreamId = bigint;
-
-export const SEQUENCE_MAX: bigint = 2n ** 64n - 1n;
-export const ID_MAX: StreamId = 2n ** 128n - 1n;
-const INVALID_ID_ERROR = 'ERR Invalid stream ID specified as stream command argument';
 /** The key of the tree's first entry, which every stream has, so that it outlives its last element. */
 const HEADER_KEY = '';
-const ID_BUFFER = Buffer.alloc(16);
+const LOWEST_ENTRY_KEY = keyOfId(1n);
 
-/** Parses `ms-sequence`, or `ms` with `missingSequence`. Throws RedisError. */
-export function parseStreamId(word: string, missingSequence: bigint): StreamId {
-  const [, ms, sequence] = /^(\d{1,40})(?:-(\d{1,40}))?$/.exec(word) ?? [];
-  if (ms === undefined) throw new RedisError(INVALID_ID_ERROR);
-  const [high, low] = [BigInt(ms), sequence === undefined ? missingSequence : BigInt(sequence)];
-  if (high > SEQUENCE_MAX || low > SEQUENCE_MAX) throw new RedisError(INVALID_ID_ERROR);
-  return (high << 64n) | low;
+interface Header {
+  /** Later ids must exceed it. */
+  readonly floor: IdKey;
+  /** How many entries were trimmed or deleted. */
+  readonly removed: number;
+  /** The highest id that XDEL has removed. */
+  readonly maxDeleted: IdKey;
 }
 
-export function streamIdText(id: StreamId): string {
-  return `${id >> 64n}-${id & SEQUENCE_MAX}`;
-}
-
-function keyOfId(id: StreamId): string {
-  ID_BUFFER.writeBigUInt64BE(id >> 64n, 0);
-  ID_BUFFER.writeBigUInt64BE(id & SEQUENCE_MAX, 8);
-  return ID_BUFFER.toString('latin1');
-}
-
-function idOfKey(key: string): StreamId {
-  ID_BUFFER.write(key, 'latin1');
-  return (ID_BUFFER.readBigUInt64BE(0) << 64n) | ID_BUFFER.readBigUInt64BE(8);
+export function parserOf(value: string): PageBodyParser {
+  return new PageBodyParser(CHILDLESS_PAGE_PREFIX + value);
 }
 
 /** The fields and values in the stored value of a stream's entry. */
 function decodeFields(value: string): string[] {
-  const body = new PageBodyParser(CHILDLESS_PAGE_PREFIX + value);
-  return Array.from({ length: body.varint() }, () => body.text(body.varint()));
+  const body = parserOf(value);
+  const fields: string[] = [];
+  for (let left = body.varint(); left > 0; left--) fields.push(body.sized());
+  return fields;
 }
 
-/** A stream in a tree (docs/log-format.md#collections). Ranks count its entries from 0. */
+/** An entry as XRANGE replies it. `size` counts it against the limit of a reply. */
+export function entryReply(id: IdKey, fields: Words, size: ReplyList): Reply {
+  for (const word of fields) size.addText(word);
+  return [idText(id), size.items.splice(0)];
+}
+
+/**
+ * A stream in a tree (docs/log-format.md#collections): a header, the records of its groups, and its entries. Ranks count
+ * the entries from 0. Make one for each command.
+ */
 export class Stream {
   readonly #tree: Tree;
+  #count: number | undefined;
+  #header: Header | undefined;
 
   constructor(tree: Tree) {
     this.#tree = tree;
@@ -57,56 +54,101 @@ export class Stream {
   }
 
   get count(): number {
-    return Math.max(0, this.#tree.count - 1);
+    this.#count ??= this.#tree.count - this.#tree.rankOf(LOWEST_ENTRY_KEY);
+    return this.#count;
   }
 
-  /** The highest id that the stream has ever had. The header has it, unless the last entry does. */
-  get lastId(): StreamId {
-    const header = this.#tree.get(HEADER_KEY);
-    let last = header ?? '';
-    this.#tree.eachKey(this.count, this.count + 1, (key) => {
-      if (key > last) last = key;
+  /** The tree's rank of the first entry. */
+  get #start(): number {
+    return this.#tree.count - this.count;
+  }
+
+  get header(): Header {
+    if (this.#header === undefined) {
+      const body = parserOf(this.#tree.get(HEADER_KEY) ?? '');
+      const floor = body.isAtEnd ? ZERO_KEY : body.text(ID_BYTES);
+      this.#header = { floor, removed: body.isAtEnd ? 0 : body.varint(), maxDeleted: body.rest() || ZERO_KEY };
+    }
+    return this.#header;
+  }
+
+  /** Creates the stream if it is absent. `floor` must not be below the id of the last entry. */
+  setHeader(changes: Partial<Header>): void {
+    this.#header = { ...this.header, ...changes };
+    const { floor, removed, maxDeleted } = this.#header;
+    this.#tree.put(HEADER_KEY, floor + varint(removed) + (maxDeleted === ZERO_KEY ? '' : maxDeleted));
+  }
+
+  /** How many entries it has ever had. */
+  get added(): number {
+    return this.count + this.header.removed;
+  }
+
+  /** 0-0 if it is empty. */
+  get firstId(): IdKey {
+    return this.#idAt(this.#start);
+  }
+
+  /** The highest id that it has ever had. The header has it, unless the last entry does. */
+  get lastId(): IdKey {
+    const [{ floor }, last] = [this.header, this.#idAt(this.#tree.count - 1)];
+    return last > floor ? last : floor;
+  }
+
+  #idAt(rank: number): IdKey {
+    let id = ZERO_KEY;
+    this.#tree.eachKey(rank, rank + 1, (key) => {
+      if (key.length === ID_BYTES) id = key;
     });
-    return last === '' ? 0n : idOfKey(last);
+    return id;
   }
 
   /** `id` must be above `lastId`. */
-  add(id: StreamId, fields: Words): void {
-    if (!this.exists) this.#tree.put(HEADER_KEY, '');
-    this.#tree.put(keyOfId(id), varint(fields.length) + fields.map((word) => varint(word.length) + word).join(''));
+  add(id: IdKey, fields: Words): void {
+    // With a whole header from the start, no deletion makes the stream larger, which a full node would refuse.
+    if (!this.exists) this.setHeader({});
+    this.#tree.put(id, varint(fields.length) + fields.map(sized).join(''));
+    if (this.#count !== undefined) this.#count++;
   }
 
-  /** `id` must not be below that of the last entry. */
-  setLastId(id: StreamId): void {
-    this.#tree.put(HEADER_KEY, keyOfId(id));
+  has(id: IdKey): boolean {
+    return this.#tree.has(id);
   }
 
-  /** The number of entries whose id is below this one. */
-  rankOf(id: StreamId): number {
-    return id > ID_MAX || !this.exists ? this.count : this.#tree.rankOf(keyOfId(id)) - 1;
+  fieldsOf(id: IdKey): Words | undefined {
+    const value = this.#tree.get(id);
+    return value === undefined ? undefined : decodeFields(value);
+  }
+
+  /** The number of entries below a bound. */
+  rankOf(bound: string): number {
+    return Math.max(0, this.#tree.rankOf(bound) - this.#start);
   }
 
   /** Removes the ranks `[from, to)`, and returns their number. */
-  cut(from: number, to: number): number {
+  cut(from: number, to: number, deleted: IdKey = ZERO_KEY): number {
     if (from >= to) return 0;
-    if (to === this.count) this.setLastId(this.lastId);
-    this.#tree.cut(1 + from, 1 + to);
+    const { count, header } = this;
+    this.setHeader({
+      floor: to === count ? this.lastId : header.floor,
+      removed: header.removed + to - from,
+      maxDeleted: deleted > header.maxDeleted ? deleted : header.maxDeleted,
+    });
+    this.#tree.cut(this.#start + from, this.#start + to);
+    this.#count = count - (to - from);
     return to - from;
   }
 
   /** Visits the ranks `[from, to)`, upwards or, with `isReversed`, downwards. */
-  each(from: number, to: number, visit: (id: StreamId, fields: Words) => unknown, isReversed = false): void {
-    this.#tree.each(1 + from, 1 + to, (key, value) => visit(idOfKey(key), decodeFields(value)), isReversed);
+  each(from: number, to: number, visit: (id: IdKey, fields: Words) => unknown, isReversed = false): void {
+    const start = this.#start;
+    this.#tree.each(start + from, start + to, (key, value) => visit(key, decodeFields(value)), isReversed);
   }
 
-  /** The ranks `[from, to)` as XRANGE replies them. `size` counts them against the limit of a reply. */
+  /** The ranks `[from, to)` as XRANGE replies them. */
   list(from: number, to: number, size: ReplyList, isReversed = false): Reply[] {
     const entries: Reply[] = [];
-    const add = (id: StreamId, fields: Words): void => {
-      for (const word of fields) size.addText(word);
-      entries.push([streamIdText(id), size.items.splice(0)]);
-    };
-    this.each(from, to, add, isReversed);
+    this.each(from, to, (id, fields) => entries.push(entryReply(id, fields, size)), isReversed);
     return entries;
   }
 }

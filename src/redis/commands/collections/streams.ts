@@ -1,11 +1,25 @@
 import { CollectionType } from '@memdb/protocol';
 import type { Words } from '../arguments.js';
 import { numberOf, syntaxError, wrongArity } from '../arguments.js';
-import { type Command, command } from '../command.js';
+import type { Command } from '../command.js';
 import { NULL_ARRAY, OK, RedisError } from '../reply.js';
 import { commandsOn, type RunOnTree } from './collection-command.js';
-import { bulk, ReplyList } from './reply-list.js';
-import { ID_MAX, parseStreamId, SEQUENCE_MAX, Stream, type StreamId, streamIdText } from './stream.js';
+import { ReplyList } from './reply-list.js';
+import { Stream } from './stream.js';
+import {
+  ID_MAX,
+  idOfKey,
+  idText,
+  justAfter,
+  keyOfId,
+  parseIdKey,
+  parseRangeEnd,
+  parseStreamId,
+  SEQUENCE_MAX,
+  type StreamId,
+  ZERO_KEY,
+} from './stream-ids.js';
+import { storedCountOf } from './words.js';
 
 const { read, write } = commandsOn('stream', CollectionType.stream);
 
@@ -59,7 +73,7 @@ function parseMaxLength(word: string): (stream: Stream) => number {
 }
 
 function parseMinId(word: string): (stream: Stream) => number {
-  const id = parseStreamId(word, 0n);
+  const id = parseIdKey(word);
   return (stream) => stream.rankOf(id);
 }
 
@@ -88,25 +102,16 @@ function parseAdd(words: Words): RunOnTree {
   return (tree, { nowMs }) => {
     const stream = new Stream(tree);
     if (!stream.exists && !options.mayCreate) return null;
-    const last = stream.lastId;
+    const last = idOfKey(stream.lastId);
     if (last === ID_MAX)
       throw new RedisError('ERR The stream has exhausted the last possible ID, unable to add more items');
     const id = idAfter(last, nowMs);
     if (id <= last) throw new RedisError(ID_TOO_SMALL_ERROR);
-    stream.add(id, fields);
+    const key = keyOfId(id);
+    stream.add(key, fields);
     trim(stream, options);
-    return bulk(streamIdText(id));
+    return idText(key);
   };
-}
-
-/** Parses an end of XRANGE's range. `step` is 1 for the lower end, and -1 for the upper. */
-function parseRangeEnd(word: string, step: bigint): StreamId {
-  if (word === '-' || word === '+') return word === '-' ? 0n : ID_MAX;
-  const isExclusive = word.length > 1 && word.startsWith('(');
-  const id =
-    parseStreamId(word.slice(Number(isExclusive)), step === 1n ? 0n : SEQUENCE_MAX) + (isExclusive ? step : 0n);
-  if (id < 0n || id > ID_MAX) throw new RedisError(`ERR invalid ${step === 1n ? 'start' : 'end'} ID for the interval`);
-  return id;
 }
 
 function parseRange(start: string, end: string, options: Words, isReversed: boolean): RunOnTree {
@@ -120,7 +125,7 @@ function parseRange(start: string, end: string, options: Words, isReversed: bool
   return (tree) => {
     const stream = new Stream(tree);
     if (count === 0) return stream.exists ? NULL_ARRAY : [];
-    const [from, to] = [stream.rankOf(first), stream.rankOf(last + 1n)];
+    const [from, to] = [stream.rankOf(first), stream.rankOf(justAfter(last))];
     const size = new ReplyList('give a COUNT');
     return isReversed
       ? stream.list(Math.max(from, to - count), to, size, true)
@@ -128,36 +133,32 @@ function parseRange(start: string, end: string, options: Words, isReversed: bool
   };
 }
 
-/** The options of XSETID concern consumer groups, so they are checked and have no effect. */
+function refuseSetId(subject: string, bound: string): never {
+  throw new RedisError(`ERR The ${subject} specified in XSETID is smaller than ${bound}`);
+}
+
 function parseSetId([word, ...options]: Words): RunOnTree {
-  const id = parseStreamId(word, 0n);
+  const id = parseIdKey(word);
+  let added: number | undefined;
+  let maxDeleted = ZERO_KEY;
   for (let at = 0; at < options.length; at += 2) {
     const [option, value] = [options[at].toUpperCase(), options[at + 1] ?? syntaxError()];
-    if (option === 'ENTRIESADDED') numberOf(value);
-    else if (option === 'MAXDELETEDID') parseStreamId(value, 0n);
-    else syntaxError();
+    if (option === 'ENTRIESADDED') added = storedCountOf(value);
+    else maxDeleted = option === 'MAXDELETEDID' ? parseIdKey(value) : syntaxError();
+    if (added !== undefined && added < 0) throw new RedisError('ERR entries_added must be positive');
+    if (id < maxDeleted) refuseSetId('ID', 'the provided max_deleted_entry_id');
   }
   return (tree) => {
     const stream = new Stream(tree);
     if (!stream.exists) throw new RedisError('ERR no such key');
-    if (stream.rankOf(id + 1n) !== stream.count)
-      throw new RedisError('ERR The ID specified in XSETID is smaller than the target stream top item');
-    stream.setLastId(id);
+    if (id < stream.header.maxDeleted) refuseSetId('ID', 'current max_deleted_entry_id');
+    if (stream.rankOf(justAfter(id)) !== stream.count) refuseSetId('ID', 'the target stream top item');
+    const removed = (added ?? stream.added) - stream.count;
+    if (removed < 0) refuseSetId('entries_added', 'the target stream length');
+    stream.setHeader({ floor: id, removed, ...(maxDeleted !== ZERO_KEY && { maxDeleted }) });
     return OK;
   };
 }
-
-const CONSUMER_GROUP_COMMANDS = ['xgroup', 'xreadgroup', 'xack', 'xclaim', 'xautoclaim', 'xpending'].map((name) =>
-  command({
-    name,
-    arity: -1,
-    flags: ['fast'],
-    group: 'stream',
-    run: () => {
-      throw new RedisError(`ERR MemDB's streams have no consumer groups, so it lacks ${name.toUpperCase()}; use XREAD`);
-    },
-  }),
-);
 
 export const STREAM_COMMANDS: readonly Command[] = [
   write('xadd', -5, parseAdd),
@@ -167,12 +168,11 @@ export const STREAM_COMMANDS: readonly Command[] = [
   }),
   write('xdel', -3, (words) => (tree) => {
     const stream = new Stream(tree);
-    const ids = stream.exists ? words.map((word) => parseStreamId(word, 0n)) : [];
-    return ids.reduce((sum, id) => sum + stream.cut(stream.rankOf(id), stream.rankOf(id + 1n)), 0);
+    const ids = stream.exists ? words.map(parseIdKey) : [];
+    return ids.reduce((sum, id) => sum + stream.cut(stream.rankOf(id), stream.rankOf(justAfter(id)), id), 0);
   }),
   write('xsetid', -3, parseSetId),
   read('xlen', 2, () => (tree) => new Stream(tree).count),
   read('xrange', -4, ([start, end, ...options]) => parseRange(start, end, options, false)),
   read('xrevrange', -4, ([end, start, ...options]) => parseRange(start, end, options, true)),
-  ...CONSUMER_GROUP_COMMANDS,
 ];

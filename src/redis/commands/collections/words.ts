@@ -23,3 +23,10 @@ export function ranksOf(first: number, last: number, count: number): readonly [f
   const to = Math.min(count, (last < 0 ? last + count : last) + 1);
   return from < to ? [from, to] : [0, 0];
 }
+
+/** A count that is stored, and so must be exact. */
+export function storedCountOf(word: string, problem?: string): number {
+  const count = numberOf(word, problem);
+  if (count > Number.MAX_SAFE_INTEGER) throw new RedisError('ERR value is out of range, must be below 2^53');
+  return count;
+}

@@ -2,6 +2,7 @@ import { SERIAL_OPERATIONS_MAX } from '@memdb/protocol';
 import { FORMAT_COLLECTIONS, FORMAT_WHOLE_REDIS } from '../../../../src/model/cluster-format.js';
 import { type PurgeTiming, WATCH_LIMITS, type WatchLimits } from '../../../../src/model/limits.js';
 import { SERIAL_REMEMBERED_IDS } from '../../../../src/serial/limits.js';
+import { ConsumerGroups } from '../actors/atomic/consumer-groups.js';
 import { ExpiringFields } from '../actors/collections/expiring-fields.js';
 import type { FaultKind } from '../faults/fault-plan.js';
 import type { SimRandom } from '../world/sim-random.js';
@@ -534,6 +535,12 @@ export const PROFILES: Readonly<Record<string, ProfileMaker>> = {
     formatMin: FORMAT_WHOLE_REDIS,
     operations: 800,
   }),
+  /** Consumer groups in both kinds of database. */
+  groups: (random) => ({
+    ...PROFILES.atomic(random),
+    collections: { clients: 1, hasRedis: true, only: ConsumerGroups, endShare: 0.04 },
+    formatMin: FORMAT_WHOLE_REDIS,
+  }),
   /** Transfers, moved jobs, streams and expiring keys in atomic databases. */
   atomic: (random) => ({
     ...withCollections(random.pick([...AROUND_COLLECTIONS, serialWithWrongClocks])(random), random, true),
@@ -589,7 +596,7 @@ const VARIANTS: Readonly<Record<string, readonly string[]>> = {
   wide: ['wide', 'short-lived-redis'],
   bare: ['bare', 'atomic', 'expiring-fields'],
   deaths: ['deaths', 'deaths', 'sentinel'],
-  hot: ['hot', 'quick-purges'],
+  hot: ['hot', 'quick-purges', 'groups'],
   lru: ['lru', 'lru', 'allkeys-lru'],
   'serial-detours': ['serial-detours', 'collections'],
   backup: ['backup', 'backup', 'backup-collections'],
@@ -646,6 +653,7 @@ export const MUST_RISE: Readonly<Record<string, readonly string[]>> = {
     'transfer_partitions_total',
     'serial_keys_purged',
   ],
+  groups: ['entries_delivered'],
   'backup-collections': ['collections_restored'],
   'expiring-fields': ['fields_seen_expiring'],
   'redis-collections': ['collection_pages_pulled_total', 'blocking_pops', 'renames', 'messages_heard'],

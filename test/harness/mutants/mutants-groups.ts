@@ -1,0 +1,28 @@
+import type { Mutant } from './mutants.js';
+
+const PLANTED: readonly Mutant[] = [
+  {
+    name: 'delivery-is-not-journalled',
+    why: 'Only the proposer knows of a delivery, so its successor delivers the entry again.',
+    file: 'dist/src/collections/keys.js',
+    find: 'if (this.isRecording) this.records += record;',
+    replace: 'if (this.isRecording && !this.isDelivering) this.records += record;',
+  },
+  {
+    name: 'delivery-hides-an-entry',
+    why: 'A delivery takes the wake-up away from an XADD in the same round.',
+    file: 'dist/src/serial/draft.js',
+    find: 'this.hasNews ||= isNews;',
+    replace: 'this.hasNews = isNews;',
+  },
+  {
+    name: 'deleted-stream-wakes-nobody',
+    why: 'The consumers of a deleted stream wait for ever.',
+    file: 'dist/src/serial/proposer.js',
+    find: 'draft.wasStream ||',
+    replace: '',
+  },
+];
+
+/** Planted in the rules for consumer groups (docs/design/collections.md#consumer-groups). */
+export const GROUP_MUTANTS: readonly Mutant[] = PLANTED.map((mutant) => ({ workload: 'groups', ...mutant }));
