@@ -8,6 +8,7 @@ type Measured = Job & { readonly kind: 'closed' | 'load' };
 
 const GENERATOR_FILE = fileURLToPath(new URL('./generator-process.js', import.meta.url));
 const PIPELINE_FILE = fileURLToPath(new URL('./pipeline-process.js', import.meta.url));
+const GROUP_FILE = fileURLToPath(new URL('./group-process.js', import.meta.url));
 const BULLMQ_FILE = fileURLToPath(new URL('./bullmq-process.js', import.meta.url));
 const CLIENT_FILE = fileURLToPath(new URL('./client-process.js', import.meta.url));
 
@@ -32,13 +33,21 @@ export function startPipelines(
   return new GeneratorHandle(children, 'pipelines', [PIPELINE_FILE], { core, env });
 }
 
-/** A process with the producers and workers of a BullMQ queue. Credentials are for MemDB. */
-export function startBullMq(children: Children, database: number, credentials?: Credentials): GeneratorHandle {
-  const env = {
+function queueEnvironment(database: number, credentials: Credentials | undefined): Record<string, string> {
+  return {
     MEMDB_BENCH_DATABASE: String(database),
     ...(credentials === undefined ? {} : { MEMDB_BENCH_PASSWORD: redisPassword(credentials) }),
   };
-  return new GeneratorHandle(children, 'bullmq', [BULLMQ_FILE], { env });
+}
+
+/** A process with the producers and workers of a BullMQ queue. Credentials are for MemDB. */
+export function startBullMq(children: Children, database: number, credentials?: Credentials): GeneratorHandle {
+  return new GeneratorHandle(children, 'bullmq', [BULLMQ_FILE], { env: queueEnvironment(database, credentials) });
+}
+
+/** The same for the readers of a consumer group. */
+export function startGroupReaders(children: Children, database: number, credentials?: Credentials): GeneratorHandle {
+  return new GeneratorHandle(children, 'readers', [GROUP_FILE], { env: queueEnvironment(database, credentials) });
 }
 
 /** A process that calls a client library; `url` says where the server is. */

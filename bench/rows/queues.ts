@@ -3,6 +3,7 @@ import { startBullMq } from '../generators/generator-handle.js';
 import type { RunResult } from '../generators/jobs.js';
 import type { MemdbPeer } from '../peers/memdb.js';
 import { startValkey } from '../peers/valkey.js';
+import { groupRows } from './groups.js';
 import { ATOMIC_DATABASE, onThreeNodes } from './pipelines.js';
 import { sentinelNotes } from './queue-sentinel.js';
 import { alternate, closedLoop, fill, type Side } from './rounds.js';
@@ -15,12 +16,13 @@ const CONCURRENCY = 32;
 const WARM_SECONDS = 20;
 const TITLE = 'BullMQ jobs, added and done';
 
-export const queues: Part = partOfLoads('BullMQ in an atomic database of three nodes', {
+export const queues: Part = partOfLoads('BullMQ in an atomic database, and consumer groups, on three nodes', {
   rate: rateRows,
   steady: (context) =>
     onQueue(context, 'steady', undefined, (side, memdb) =>
       steadyRows(context, TITLE, memdb, async (seconds) => (await closedLoop(side, CONCURRENCY, seconds)).operations),
     ),
+  groups: groupRows,
   sentinel: sentinelNotes,
 });
 
