@@ -102,7 +102,9 @@ for (const database of [0, 3, 16]) {
     const [a, b] = [{ value: 'a' }, { valueBase64: btoa('b') }];
     await edit('hash', undefined, { field: a, value: a });
     t.deepEqual(await bodyOf('PUT', `/keys/hash/expiry${query}`, { ttlMs: 9_999_999 }), { applied: true });
+    await redis.ask(select, 'HPEXPIREAT hash 4102444800000 FIELDS 1 a');
     await edit('hash', { field: a }, { field: b, value: a });
+    t.is((await bodyOf('GET', `/keys/hash/elements${query}`)).elements[0].expiresAt, '2100-01-01T00:00:00.000Z');
     t.deepEqual(await redis.ask(select, 'HGETALL hash'), ['b', 'a']);
     t.true(Number(await redis.ask('PTTL hash')) > 0, 'renaming the only field keeps the expiry');
     await api.call('PUT', `/keys/hash/expiry${query}`, { ttlMs: null });
@@ -121,6 +123,9 @@ for (const database of [0, 3, 16]) {
     await edit('stream', undefined, { field: a, value: b });
     const [entry] = (await bodyOf('GET', `/keys/stream/elements${query}`)).elements;
     t.is(entry.value.value, 'a b');
+    await redis.ask('XGROUP CREATE stream g 0', 'XREADGROUP GROUP g ann STREAMS stream >');
+    const [group] = (await bodyOf('GET', `/keys/stream/elements${query}`)).groups;
+    t.like(group, { name: { value: 'g' }, consumers: 1, pending: 1, lastDeliveredId: entry.field.value, lag: 0 });
     await edit('stream', { field: { value: entry.field.value } });
     t.is(await redis.ask('XLEN stream'), 0);
     const wrongType = { type: 'set', after: { value: a } };

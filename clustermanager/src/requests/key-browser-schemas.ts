@@ -58,8 +58,21 @@ export const elementPageSchema = z
         value: valueSchema,
         score: z.string().optional().describe('of a sorted set'),
         index: z.number().optional().describe('in a list or sorted set'),
+        expiresAt: z.iso.datetime().optional().describe('of a field that expires'),
       }),
     ),
+    groups: z
+      .array(
+        z.object({
+          name: valueSchema,
+          consumers: z.number(),
+          pending: z.number(),
+          lastDeliveredId: z.string(),
+          lag: z.number().nullable().describe('entries that it has yet to read; null: unknown'),
+        }),
+      )
+      .optional()
+      .describe('the consumer groups of a stream'),
     cursor: nextCursor,
   })
   .openapi('ElementPage');

@@ -8,12 +8,23 @@ import { badCursorError } from './key-pages.js';
 
 type EditableType = 'hash' | 'set' | 'zset' | 'list' | 'stream';
 
+interface GroupFacts {
+  readonly name: Uint8Array;
+  readonly consumers: number;
+  readonly pending: number;
+  readonly lastDeliveredId: string;
+  /** How many entries it has yet to read; null if that is unknown. */
+  readonly lag: number | null;
+}
+
 export interface ElementPage {
   readonly type: EditableType;
   /** The number of all elements. */
   readonly size: number;
-  /** The elements of a list and of a sorted set have their `index`. */
-  readonly elements: readonly (PreviewedElement & { readonly index?: number })[];
+  /** The elements of a list and of a sorted set have their `index`, and a field that expires has `expiresAt`. */
+  readonly elements: readonly (PreviewedElement & { readonly index?: number; readonly expiresAt?: Date })[];
+  /** The consumer groups of a stream. */
+  readonly groups?: readonly GroupFacts[];
   /** Where the next page begins; undefined after the last. */
   readonly cursor: string | undefined;
 }
@@ -34,6 +45,8 @@ export interface ElementEdit {
 }
 
 const ELEMENTS_PER_PAGE = 50;
+/** Whether the cluster's format has consumer groups and expiries of fields. */
+const hasFormat4 = ({ topology }: Client): boolean => (topology?.format ?? 0) >= 4;
 const SCORE = /^[+-]?(?:inf|(?:\d+\.?\d*|\.\d+)(?:e[+-]?\d{1,2})?)$/i;
 /** A list's indexes shift, so this script first compares the element. Without a third argument it removes it. */
 const EDIT_LIST = `if redis.call('LINDEX', KEYS[1], ARGV[1]) ~= ARGV[2] then return 0 end
@@ -41,6 +54,10 @@ local removed = '\\255memdb-removed-element'
 redis.call('LSET', KEYS[1], ARGV[1], ARGV[3] or removed)
 if not ARGV[3] then redis.call('LREM', KEYS[1], 1, removed) end
 return 1`;
+/** Gives a field a new value, and perhaps a new name. It keeps its expiry. */
+const EDIT_FIELD = `local ms = redis.call('HPEXPIRETIME', KEYS[1], 'FIELDS', 1, ARGV[1])[1]
+redis.call('HSET', KEYS[1], ARGV[2], ARGV[3])
+if ms > 0 then redis.call('HPEXPIREAT', KEYS[1], string.format('%.0f', ms), 'FIELDS', 1, ARGV[2]) end`;
 
 /** Reads a page of a collection; the first has the cursor undefined. Returns undefined if the key holds none. */
 export async function readElements(
@@ -56,17 +73,31 @@ export async function readElements(
     throw badCursorError();
   const [reply = null] = await runOnKey(client, place, [pageCommand(type, place.name, cursor)], false, options);
   const elements = elementsOf(type, reply);
+  const listOf = async (command: Command): Promise<RespValue[]> =>
+    hasFormat4(client) ? ((await runOnKey(client, place, [command], false, options))[0] as RespValue[]) : [];
   if (type === 'hash' || type === 'set') {
+    const fields = elements.flatMap(({ field }) => (field === undefined ? [] : [field]));
+    const times =
+      fields.length === 0 ? [] : await listOf(['hpexpiretime', place.name, 'fields', fields.length, ...fields]);
+    const dated = elements.map((one, at) =>
+      Number(times[at]) > 0 ? { ...one, expiresAt: new Date(Number(times[at])) } : one,
+    );
     const next = byteText((reply as [Uint8Array, RespValue])[0]);
-    return { type, size, elements, cursor: next === '0' ? undefined : next };
+    return { type, size, elements: dated, cursor: next === '0' ? undefined : next };
   }
   if (type === 'stream') {
     const next = elements[ELEMENTS_PER_PAGE]?.field;
-    return { type, size, elements: elements.slice(0, ELEMENTS_PER_PAGE), cursor: next && byteText(next) };
+    const groups = (await listOf(['xinfo', 'groups', place.name])).map(groupOf);
+    return { type, size, groups, elements: elements.slice(0, ELEMENTS_PER_PAGE), cursor: next && byteText(next) };
   }
   const [from, to] = [Number(cursor ?? 0), Number(cursor ?? 0) + ELEMENTS_PER_PAGE];
   const numbered = elements.map((element, at) => ({ ...element, index: from + at }));
   return { type, size, elements: numbered, cursor: to < size ? `${to}` : undefined };
+}
+
+function groupOf(reply: RespValue): GroupFacts {
+  const [name, consumers, pending, id, , lag] = (reply as RespValue[]).filter((_, at) => at % 2 === 1);
+  return { name, consumers, pending, lastDeliveredId: byteText(id as Uint8Array), lag } as GroupFacts;
 }
 
 function pageCommand(type: EditableType, name: Uint8Array, cursor: string | undefined): Command {
@@ -87,11 +118,11 @@ export async function editElement(
   edit: ElementEdit,
   options?: OperationOptions,
 ): Promise<boolean> {
-  const [reply] = await runOnKey(client, place, commandsOfEdit(place.name, edit), true, options);
+  const [reply] = await runOnKey(client, place, commandsOfEdit(place.name, edit, hasFormat4(client)), true, options);
   return edit.type !== 'list' || reply !== 0;
 }
 
-function commandsOfEdit(name: Uint8Array, { type, before, after }: ElementEdit): Command[] {
+function commandsOfEdit(name: Uint8Array, { type, before, after }: ElementEdit, hasExpiries: boolean): Command[] {
   const part = <Name extends keyof EditedElement>(
     element: EditedElement | undefined,
     wanted: Name,
@@ -113,7 +144,8 @@ function commandsOfEdit(name: Uint8Array, { type, before, after }: ElementEdit):
   const commands: Command[] = [];
   // Adding comes first, since a collection would vanish with its last element, and lose its expiry.
   if (newName !== undefined) {
-    if (type === 'hash') commands.push(['hset', name, newName, part(after, 'value')]);
+    const set = hasExpiries && oldName !== undefined ? ['eval', EDIT_FIELD, 1, name, oldName] : ['hset', name];
+    if (type === 'hash') commands.push([...set, newName, part(after, 'value')]);
     else commands.push(type === 'set' ? ['sadd', name, newName] : ['zadd', name, part(after, 'score'), newName]);
   }
   if (oldName !== undefined && (newName === undefined || byteText(oldName) !== byteText(newName)))

@@ -1,7 +1,7 @@
 import { useEffect, useState } from 'preact/hooks';
 import { call, messageOf, withQuery } from '../api.js';
 import type { ElementPage } from '../documents.js';
-import { showNumberOf, showText, TYPE_NAMES } from '../format.js';
+import { showExpiry, showNumberOf, showText, TYPE_NAMES } from '../format.js';
 import { ConfirmDialog } from './confirm-dialog.js';
 import { type Column, DataTable } from './data-table.js';
 import { Problem } from './problem.js';
@@ -28,6 +28,13 @@ const PARTS: Readonly<Record<CollectionType, readonly (readonly [Part, string])[
     ['value', 'Fields'],
   ],
 };
+const GROUP_COLUMNS: Column<NonNullable<ElementPage['groups']>[0]>[] = [
+  { label: 'Consumer group', kind: 'wide', cell: ({ name }) => <code>{elementText(name)}</code> },
+  { label: 'Last delivered', kind: 'wide', cell: ({ lastDeliveredId }) => <code>{lastDeliveredId}</code> },
+  { label: 'Consumers', kind: 'number', cell: ({ consumers }) => consumers },
+  { label: 'Pending', kind: 'number', cell: ({ pending }) => pending },
+  { label: 'Unread', kind: 'number', cell: ({ lag }) => lag ?? 'unknown' },
+];
 export const COLLECTION_TYPES = Object.keys(PARTS) as readonly CollectionType[];
 
 export interface CollectionElementsProps {
@@ -73,6 +80,8 @@ export function CollectionElements({ type, path, version, onChanged }: Collectio
     cell: (element) => (part === 'score' ? element.score : <code>{elementText(element[part])}</code>),
   }));
   if (type === 'list') columns.unshift({ label: 'Index', kind: 'number', cell: ({ index }) => index });
+  if (page?.elements.some(({ expiresAt }) => expiresAt !== undefined))
+    columns.push({ label: 'Expires', kind: 'number', cell: ({ expiresAt }) => showExpiry(expiresAt ?? null) });
   columns.push({
     label: 'Actions',
     kind: 'row-actions',
@@ -118,6 +127,9 @@ export function CollectionElements({ type, path, version, onChanged }: Collectio
         </button>
       </div>
       <Problem text={problem} />
+      {page?.groups?.length ? (
+        <DataTable columns={GROUP_COLUMNS} rows={page.groups} idOf={({ name }) => JSON.stringify(name)} />
+      ) : null}
       <DataTable
         columns={columns}
         rows={page?.elements ?? []}

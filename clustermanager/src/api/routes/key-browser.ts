@@ -126,8 +126,10 @@ export function registerKeyBrowser(api: Api, context: ManagerContext): void {
       ...rest,
       field: field && showElement(field),
       value: showElement(value),
+      expiresAt: rest.expiresAt?.toISOString(),
     }));
-    return request.json({ ...page, elements, cursor: page.cursor ?? null }, 200);
+    const groups = page.groups?.map((group) => ({ ...group, name: showElement(group.name) }));
+    return request.json({ ...page, elements, groups, cursor: page.cursor ?? null }, 200);
   });
   api.openapi(editElementRoute, async (request) => {
     const place = placeOf(request.req.valid('param'), request.req.valid('query'));
