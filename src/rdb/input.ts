@@ -24,6 +24,8 @@ export class Input {
   readonly #checksum: Crc64 = new Crc64();
   /** The length of the string that the last step waits for, if it does. */
   awaitedString: number | undefined;
+  /** Hears the length of a compressed string before it is expanded, and may throw. */
+  onExpanding: ((length: number) => void) | undefined;
 
   /** Copies the bytes, at the latest when it returns true: the step that starved can then go on. */
   push(bytes: Uint8Array): boolean {
@@ -124,6 +126,7 @@ export class Input {
     if (encoding < LZF) return Buffer.from(`${this.#bytes.readIntLE(this.#advance(1 << encoding), 1 << encoding)}`);
     if (encoding !== LZF) damaged(`a string has the unknown encoding ${encoding}`);
     const [packedLength, length] = [this.length(), plausible(this.length())];
+    this.onExpanding?.(length);
     return expandLzf(this.#stringOf(packedLength), length);
   }
 

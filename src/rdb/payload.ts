@@ -36,9 +36,16 @@ function withFooter(out: Output, version: number): Uint8Array {
   return Buffer.concat([bytes, new Crc64().add(bytes).bytes]);
 }
 
+/** Hears how a payload grows while it is read, and may throw. */
+export interface PayloadGuard {
+  readonly onExpanding: Input['onExpanding'];
+  readonly onElements: (elements: ElementsValue['elements']) => void;
+}
+
 /** Reads a whole value. Throws RdbError. */
-export function readPayload(payload: Uint8Array): RdbValue {
+export function readPayload(payload: Uint8Array, guard?: PayloadGuard): RdbValue {
   const pieces = readWhole(payload, function* (input, version): Reading<RdbValue> {
+    input.onExpanding = guard?.onExpanding;
     let type = input.byte();
     if (type === RdbOpcode.keyMetadata && version < VERSION_VALKEY_9) {
       for (let left = input.length(); left > 0; left--) {
@@ -47,7 +54,10 @@ export function readPayload(payload: Uint8Array): RdbValue {
       }
       type = input.byte();
     }
-    yield* readValue(input, type, version);
+    for (const piece of readValue(input, type, version)) {
+      if (piece !== STARVED && 'elements' in piece) guard?.onElements(piece.elements);
+      yield piece;
+    }
   });
   const last = pieces[pieces.length - 1];
   if (last.type === 'string' || last.type === 'other') return last;

@@ -1,29 +1,13 @@
 import { byteText, collectionTypeName } from '@memdb/protocol';
 import { decodeRoot } from '../../collections/collection.js';
 import type { Entry } from '../../collections/entry.js';
-import { Hash } from '../../collections/hash.js';
 import type { Keys } from '../../collections/keys.js';
 import { open } from '../../collections/open.js';
 import { PageReader, type PageSource } from '../../collections/page-reader.js';
-import type { Tree } from '../../collections/tree.js';
 import { CHILD_COUNT_BYTES, PAGE_NAME_BYTES } from '../../model/page.js';
-import { memberOfKey } from '../../redis/commands/collections/members.js';
-import { scoreText } from '../../redis/commands/collections/scores.js';
-import { SortedSet } from '../../redis/commands/collections/sorted-set.js';
-import { Stream } from '../../redis/commands/collections/stream.js';
-import { idText } from '../../redis/commands/collections/stream-ids.js';
+import { elementsOfTree } from '../../redis/commands/collections/plain-values.js';
 import { streamStateOf } from '../../redis/commands/groups/stream-state.js';
-import {
-  type CollectionHead,
-  type CollectionPart,
-  type Element,
-  isPartType,
-  type PartType,
-  partsOf,
-} from '../exchange/collection-part.js';
-
-/** How many elements are read with one walk down the tree. */
-const ELEMENTS_PER_WALK = 64;
+import { type CollectionHead, type CollectionPart, isPartType, partsOf } from '../exchange/collection-part.js';
 
 /** Whether `source` has every page that a root reaches. */
 export function hasAllPages(root: Uint8Array, source: PageSource): boolean {
@@ -52,35 +36,5 @@ export function partsOfCollection(
 ): Iterable<CollectionPart> {
   const type = collectionTypeName(number) ?? '';
   if (!isPartType(type) || tree === undefined) throw new Error(`a key has a collection of the unknown type ${number}`);
-  if (type !== 'stream') return partsOf({ ...head, type }, elementsOfTree(type, tree));
-  const stream = new Stream(tree);
-  return partsOf({ ...head, type, ...streamStateOf(tree) }, entriesOfStream(stream));
-}
-
-function* entriesOfStream(stream: Stream): Generator<Element, void> {
-  for (let from = 0; from < stream.count; from += ELEMENTS_PER_WALK) {
-    const found: Element[] = [];
-    const to = Math.min(stream.count, from + ELEMENTS_PER_WALK);
-    stream.each(from, to, (id, fields) => found.push([idText(id), ...fields]));
-    yield* found;
-  }
-}
-
-function* elementsOfTree(type: PartType, tree: Tree): Generator<Element, void> {
-  const sorted = type === 'zset' ? new SortedSet(tree) : undefined;
-  const hash = type === 'hash' ? new Hash(tree) : undefined;
-  const { count } = sorted ?? hash ?? tree;
-  for (let from = 0; from < count; from += ELEMENTS_PER_WALK) {
-    const to = Math.min(count, from + ELEMENTS_PER_WALK);
-    const found: Element[] = [];
-    if (sorted !== undefined) sorted.each(from, to, (member, score) => found.push([member, scoreText(score)]));
-    else if (hash !== undefined) tree.each(from, to, (key, value) => found.push(fieldOf(hash, key, value)));
-    else tree.each(from, to, (key, value) => found.push([type === 'set' ? memberOfKey(key) : value]));
-    yield* found;
-  }
-}
-
-function fieldOf(hash: Hash, key: string, value: string): Element {
-  const atMs = hash.expiryOf(key);
-  return atMs === 0 ? [memberOfKey(key), value] : [memberOfKey(key), value, `${atMs}`];
+  return partsOf({ ...head, type, ...(type === 'stream' && streamStateOf(tree)) }, elementsOfTree(type, tree));
 }

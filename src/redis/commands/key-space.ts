@@ -127,7 +127,7 @@ export class KeySpace {
     // Neither a script's source is a value, nor what a door has read and passes on.
     const isExempt = this.takesLongArguments || (command.group === 'internal' && !command.isWrite);
     const first = isExempt ? given.length : Number(command.script !== undefined);
-    for (let at = first; at < given.length; at++) this.#checkLength(given[at].length, 'an argument');
+    for (let at = first; at < given.length; at++) this.checkLength(given[at].length, 'an argument');
     if (this.#isInScript) this.rights?.check(command, given);
     if (!command.usesKeys || this.#keys instanceof AtomicDatabase) return;
     for (const name of keysOf(command, given, this.selected)) {
@@ -139,7 +139,8 @@ export class KeySpace {
     }
   }
 
-  #checkLength(bytes: number, subject: string): void {
+  /** Throws if `subject` exceeds `limits.max_value`. */
+  checkLength(bytes: number, subject: string): void {
     const { valueBytesMax } = this.#facts;
     if (bytes > valueBytesMax)
       throw new RedisError(
@@ -210,7 +211,7 @@ export class KeySpace {
 
   /** Replaces a key of any type. The expiry is Unix milliseconds, or 0 for none; one in the past deletes the key. */
   setString(name: string, text: string, expiry: number | 'keep'): void {
-    this.#checkLength(text.length, 'the value');
+    this.checkLength(text.length, 'the value');
     const expiresAtMs = expiry === 'keep' ? (this.get(name)?.expiresAtMs ?? 0) : expiry;
     if (expiry !== 'keep' && expiry !== 0 && expiry <= this.nowMs) this.delete(name);
     else if (text.length > UNPAGED_SET_BYTES_MAX && this.#storesPagedStrings)
@@ -225,7 +226,7 @@ export class KeySpace {
   patchString(name: string, at: number, part: string): number {
     const entry = this.#entryOfType(name, STRING_TYPE);
     const length = Math.max(lengthOf(entry), at + part.length);
-    this.#checkLength(length, 'the value');
+    this.checkLength(length, 'the value');
     // Outside an atomic database the tree lasts for one operation, whose patches then need no copy each.
     const mayPage = this.#storesPagedStrings || (this.#hasPatched && this.format >= FORMAT_WHOLE_REDIS);
     this.#hasPatched = true;

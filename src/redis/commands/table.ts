@@ -14,6 +14,7 @@ import { STREAM_COMMANDS } from './collections/streams.js';
 import { type Command, command } from './command.js';
 import { describeCommands } from './command-info.js';
 import { CONNECTION_COMMANDS } from './connection-commands.js';
+import { DUMP_COMMANDS } from './dump.js';
 import { EXPIRY_COMMANDS } from './expiry.js';
 import { FUNCTION_COMMANDS } from './functions/function-calls.js';
 import { PLACE_COMMANDS } from './geo/places.js';
@@ -38,6 +39,7 @@ const ROWS: readonly Command[] = [
   ...HYPERLOGLOG_COMMANDS,
   ...KEY_COMMANDS,
   ...EXPIRY_COMMANDS,
+  ...DUMP_COMMANDS,
   ...RENAME_COMMANDS,
   ...ALL_KEYS_COMMANDS,
   ...HASH_COMMANDS,

@@ -45,6 +45,8 @@ export const COMMAND_EXAMPLES: readonly (readonly [lines: string, last: unknown]
   [`${DELIVERED}, XDEL W1 1, XAUTOCLAIM W1 g bob 0 - JUSTID`, ['0-0', ['2-0'], ['1-0']]],
   [`${GROUP}, XINFO CONSUMERS R1 g`, []],
   [`${GROUP}, XCLAIM W1 g bob 0 2 RETRYCOUNT 9007199254740993`, '-ERR value is out of range, must be below 2^53'],
+  ['DUMP R1', null],
+  ['SET W1 a, RESTORE W1 0 x', '-BUSYKEY Target key name already exists.'],
   ['PFADD W1 a b, PFADD W1 a', 0],
   ['PFADD W1 a b c, PFADD W2 c d, PFCOUNT R1 R2 R3', 4],
   ['PFADD W1 a, PFMERGE W1 R1', '+OK'],

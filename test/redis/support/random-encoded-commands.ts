@@ -3,6 +3,7 @@ import { mostly, numbers, oneOf, optional } from './random-arguments.js';
 import { corrupted, inOneScript, row, some, type Text, type Texts, word } from './random-commands.js';
 import { fieldCommands } from './random-field-commands.js';
 import { groupCommands, withGroups } from './random-group-commands.js';
+import { payloadCommands } from './random-payload-commands.js';
 import type { Words } from './raw-redis.js';
 
 /** Random commands on what is encoded in strings and sorted sets: bitmaps, HyperLogLogs and places. */
@@ -131,7 +132,10 @@ function conversationsOf(
     fc.oneof(
       { weight: 8, arbitrary: onKey(name).map((words) => [words]) },
       { weight: 1, arbitrary: batchOn(name).map((batch) => [['multi'], ...batch, ['exec']]) },
-      { weight: Number(isAtomic), arbitrary: batchOn(name).map((batch) => [inOneScript(batch)]) },
+      {
+        weight: Number(isAtomic),
+        arbitrary: batchOn(name).map((batch) => [inOneScript(batch.filter(([name]) => name !== 'eval'))]),
+      },
     ),
   );
   return fc
@@ -153,6 +157,12 @@ export function encodedConversations(isAtomic: boolean): Readonly<Record<string,
       // A misplaced number would be an idle time of milliseconds.
       (words) => words,
     ).map(withGroups),
+    payloads: conversationsOf(
+      payloadCommands,
+      (key) => ['pexpiretime', key],
+      isAtomic,
+      (words) => words,
+    ),
     places: conversationsOf(places, (key) => ['zrange', key, '0', '-1', 'withscores'], isAtomic),
   };
 }

@@ -6,7 +6,7 @@ import test, { type ExecutionContext } from 'ava';
 import { Queue, Worker } from 'bullmq';
 import { Cluster, Redis } from 'ioredis';
 import { startDev } from './dev-process.js';
-import { fillWithEveryType } from './every-type.js';
+import { fillWithEveryType, LIBRARY, newestReaderOf } from './every-type.js';
 import { freePorts } from './free-ports.js';
 import { runMemDb, temporaryDirectory } from './memdb-process.js';
 import { lacksRedis, SOURCE_WORDS, startFollower, startLink, stopFollower, untilInStep } from './moving.js';
@@ -16,7 +16,7 @@ import { startRedis } from './redis-process.js';
 const SCRIPT = `redis.call('hincrby', KEYS[1], ARGV[1], 1) redis.call('pexpire', KEYS[1], 600000)
   return redis.call('zincrby', KEYS[2], 0.5, ARGV[1])`;
 
-/** Writes keys of all types until `stop`. Errors of a fail-over are ignored. */
+/** Writes keys of all types until `stop`. Errors are ignored: those of a fail-over, and of what an older server lacks. */
 function startLoad(current: () => Redis | Cluster): { rounds(more: number): Promise<void>; stop(): Promise<void> } {
   let [isRunning, rounds] = [true, 0];
   const running = (async () => {
@@ -35,6 +35,13 @@ function startLoad(current: () => Redis | Cluster): { rounds(more: number): Prom
         redis.eval(SCRIPT, 2, `${tag}hash`, `${tag}zset`, name),
         rounds % 3 === 0 ? redis.spop(`${tag}set`) : redis.sadd(`${tag}set`, name),
         redis.xadd(`${tag}events`, 'MAXLEN', '~', 150, '*', 'round', rounds),
+        redis.xgroup('CREATE', `${tag}events`, 'readers', 0),
+        redis.xreadgroup('GROUP', 'readers', name, 'COUNT', 2, 'STREAMS', `${tag}events`, '>'),
+        redis
+          .xautoclaim(`${tag}events`, 'readers', 'thief', 100, 0, 'COUNT', 2, 'JUSTID')
+          .then(([, ids]) => redis.xack(`${tag}events`, 'readers', (ids as string[])[1] ?? '0')),
+        redis.call('hsetex', `${tag}tokens`, 'PX', rounds % 3 === 0 ? 300 : 600_000, 'FIELDS', 1, name, rounds),
+        redis.call('hpexpire', `${tag}hash`, 600_000, 'FIELDS', 1, name),
         redis.del(`session:${(rounds * 3) % 50}`),
       ]);
       await pause(10);
@@ -85,12 +92,6 @@ test.serial(
     };
     await fillWithEveryType(redis);
     await redis.call('debug', 'populate', 10_000, 'cache', 200);
-    // What this cluster cannot store would be a difference.
-    const { lackingFeatures } = JSON.parse((await run(['import', '--from', link.url, '--dry-run', '--json'])).stdout);
-    if (lackingFeatures.consumerGroups)
-      await redis.multi().xgroup('DESTROY', 'stream', 'readers').del('empty stream').exec();
-    if (lackingFeatures.fieldExpiries) await redis.del('hash', 'long hash');
-    if (lackingFeatures.libraries) await redis.call('function', 'flush');
 
     const [added, done] = [new Set<number>(), new Map<number, number>()];
     const workerAt = (connection: Redis, delayMs: number): Worker => {
@@ -116,6 +117,7 @@ test.serial(
     await load.rounds(100);
     process.kill(nodes[0].pid ?? Number.NaN, 'SIGKILL');
     await load.rounds(100);
+    await redis.call('function', 'load', 'replace', LIBRARY.replace('return 1', 'return 2 --[[ä]]'));
     link.cut();
     await load.rounds(100);
     link.mend();
@@ -142,9 +144,7 @@ test.serial(
       [],
     );
 
-    const server =
-      lackingFeatures.fieldExpiries || !/valkey_version:9/.test(await redis.info()) ? 'redis-7.0' : 'valkey-9';
-    const exported = await raw(['export', '--format', 'rdb', '--for', server]);
+    const exported = await raw(['export', '--format', 'rdb', '--for', await newestReaderOf(redis)]);
     t.is(exported.code, 0, exported.stderr);
     writeFileSync(join(directory, 'dump.rdb'), exported.stdout);
     await startRedis(t, port + 1, ['--dir', directory]);

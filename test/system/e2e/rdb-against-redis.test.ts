@@ -16,7 +16,7 @@ import { errorOf, textOf } from '../../../src/cli/exchange/replies.js';
 import { Selection } from '../../../src/cli/exchange/selection.js';
 import { openScratchFile } from '../../../src/platform/disk/scratch-file.js';
 import { readPayload, writePayload } from '../../../src/rdb/payload.js';
-import { fillWithEveryType, hasCommand, LIBRARY } from './every-type.js';
+import { contentsOf, fillWithEveryType, hasCommand, LIBRARY } from './every-type.js';
 import { freePorts } from './free-ports.js';
 import { temporaryDirectory } from './memdb-process.js';
 import { hasRedis, startRedis } from './redis-process.js';
@@ -56,36 +56,6 @@ async function targetAt(t: ExecutionContext, port: number, hasExpiries: boolean)
     keepsExisting: false,
     onProgress: () => {},
   };
-}
-
-/** All that a server has, without the times that depend on when it is asked. */
-async function contentsOf(redis: Redis): Promise<unknown> {
-  const contents: Record<string, unknown> = { libraries: await redis.call('function', 'list', 'withcode') };
-  const hasExpiries = await hasCommand(redis, 'hpexpiretime');
-  const inMinutes = (ms: unknown): number =>
-    Number(ms) > 4e12 || Number(ms) < 0 ? Number(ms) : Math.round((Number(ms) - Date.now()) / 600_000);
-  for (const key of await redis.keysBuffer('*')) {
-    const type = await redis.type(key);
-    const facts: unknown[] = [inMinutes(await redis.pexpiretime(key))];
-    if (type === 'hash') {
-      const fields = Object.entries(await redis.hgetall(key)).sort();
-      const times = hasExpiries
-        ? await redis.call('hpexpiretime', key, 'fields', fields.length, ...fields.map(([name]) => name))
-        : [];
-      facts.push(fields, (times as unknown[]).map(inMinutes));
-    } else if (type === 'stream') {
-      const groups = (await redis.xinfo('GROUPS', key)) as string[][];
-      const pending = await Promise.all(groups.map(([, name]) => redis.xpending(key, name, '-', '+', 100)));
-      const info = (await redis.xinfo('STREAM', key)) as unknown[];
-      const state = ['last-generated-id', 'max-deleted-entry-id', 'entries-added'].map(
-        (name) => info[info.indexOf(name) + 1],
-      );
-      const owners = (pending.flat() as unknown[][]).map((row) => row.toSpliced(2, 1));
-      facts.push(await redis.xrange(key, '-', '+'), groups.length === 0 ? state[0] : state, groups, owners);
-    } else facts.push(await redis.call('debug', 'digest-value', key));
-    contents[key.toString('latin1')] = facts;
-  }
-  return contents;
 }
 
 function withTwo(
