@@ -81,7 +81,7 @@ export type LongOutcome =
       /** Undefined if nothing was written. */
       readonly next: StoredContent | undefined;
       readonly readyKeys: readonly string[];
-      /** The new pages of `next`, children before their parents, in runs of about a mebibyte. */
+      /** The new pages of `next`, children before their parents, in runs for one turn each. */
       readonly pageRuns: readonly (() => readonly Page[])[];
     }
   | { readonly kind: 'refused'; readonly refusal: WriteRefusal }

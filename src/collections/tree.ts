@@ -79,6 +79,11 @@ export class Tree {
     return this.top.size;
   }
 
+  /** Pays in advance for putting entries into a reply, so that a long one leaves the main thread before it is read. */
+  spendOnListing(count: number): void {
+    this.#pages.work.spend(count * WORK_COSTS.lookup);
+  }
+
   /** The bytes of the keys and values before a rank. */
   bytesBelow(rank: number, node: TreeNode = this.top): number {
     let bytes = 0;

@@ -34,6 +34,14 @@ interface Queued {
   readonly replyOf: (replies: readonly Reply[]) => Reply | Promise<Reply>;
 }
 
+interface Plan {
+  readonly keys: Set<string>;
+  readonly queued: Queued[];
+  readonly parts: Call[];
+}
+
+const CALLS_PER_TURN = 8192;
+
 /**
  * The way of the commands between MULTI and EXEC. Those that read or compare must all use one key, which changes
  * atomically. Plain writes, DEL and EXISTS may use several keys: each key gets one write, other clients may see some keys
@@ -53,8 +61,32 @@ function routeOfCalls(calls: readonly Call[], watch: Watch | undefined, shared: 
   if (watch?.hasFailed) return { keys: [], order: undefined, start: () => NULL_ARRAY };
   const door = { ...shared, mayBeStale: false, onLookup: () => {} };
   const keys = new Set(watch === undefined ? [] : [watch.key]);
-  const queued = calls.map((call) => queuedOf(call, keys, door, libraries));
-  const parts = queued.flatMap((one) => one.parts);
+  const plan: Plan = { keys, queued: [], parts: [] };
+  const add = (call: Call): void => {
+    const one = queuedOf(call, keys, door, libraries);
+    plan.queued.push(one);
+    for (const part of one.parts) plan.parts.push(part);
+  };
+  if (calls.length <= CALLS_PER_TURN) {
+    calls.forEach(add);
+    return routeOfPlan(calls, plan, watch, door);
+  }
+  const start = async (): Promise<Reply> => {
+    for (let at = 0; at < calls.length; at += CALLS_PER_TURN) {
+      calls.slice(at, at + CALLS_PER_TURN).forEach(add);
+      await door.database.pause();
+    }
+    return routeOfPlan(calls, plan, watch, door).start();
+  };
+  return { keys: [], order: 'alone', start, writesSeveral: !isAtomicDatabase(door.selected) };
+}
+
+function routeOfPlan(
+  calls: readonly Call[],
+  { keys, queued, parts }: Plan,
+  watch: Watch | undefined,
+  door: Door,
+): Route {
   if (keys.size > 1 && watch !== undefined) throw transactionError();
   const commit = keys.size > 1 ? planOnSeveralKeys(parts, door) : planOnOneKey([...keys], parts, watch, door);
   const start = async (): Promise<Reply> => {
@@ -66,6 +98,7 @@ function routeOfCalls(calls: readonly Call[], watch: Watch | undefined, shared: 
       const reply = afterCommit(() => replyOf(committed.slice(at, at + parts.length)));
       replies.push(reply instanceof Promise ? await reply : reply);
       at += parts.length;
+      if (replies.length % CALLS_PER_TURN === 0) await door.database.pause();
     }
     if (replyValueBytes(replies) <= REPLY_BYTES_MAX) return replies;
     return new RedisError(

@@ -177,7 +177,7 @@ export class CommandRunner {
     const route = isAboutConnection(command) ? this.#routeOfOwn(name, given, door) : routeOf(command, given, door);
     if (this.#order.blocks(route, this.#replies.pending)) return RETRY_LATER;
     const running = this.#order.begin(route);
-    if (route.keys.length < 2 || !(running instanceof Promise)) return running;
+    if ((route.keys.length < 2 && !route.writesSeveral) || !(running instanceof Promise)) return running;
     return running.finally(() => {
       this.#gatheredBytes -= gathered.bytes;
     });

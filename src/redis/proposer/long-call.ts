@@ -76,7 +76,7 @@ type Ask = (query: LongQuery) => LongAnswer;
 /** Enough for lookups all over a million elements. */
 const DECODED_PAGES_MAX = 262_144;
 const NAMES_AT_ONCE = 65_536;
-const PAGE_RUN_BYTES: number = 1024 * 1024;
+const PAGE_RUN_BYTES: number = 256 * 1024;
 const FETCHED_BYTES_MAX: number = 256 * 1024 * 1024;
 
 /** The pages of the main thread's store. Each question takes a turn of that thread, so it brings a page's siblings too. */

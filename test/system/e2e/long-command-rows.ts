@@ -1,6 +1,7 @@
 /**
  * The commands whose work grows with their input, by subject, each with the first line of its reply. `{a b}` repeats
- * its words for each element, with `#` as its number. Those that begin with `!` need an atomic database.
+ * its words for each element, with `#` as its number; after MULTI they are a command for every tenth.
+ * Those that begin with `!` need an atomic database.
  */
 export function longCommandRows(n: number): Readonly<Record<string, readonly (readonly [string, string])[]>> {
   const [all, half, tenth] = [n, n / 2, n / 10];
@@ -63,7 +64,7 @@ export function longCommandRows(n: number): Readonly<Record<string, readonly (re
     streams: [
       [`EVAL for\ti=1,${all}\tdo\tredis.call('xadd',KEYS[1],i,'a',i)end 1 x`, '$-1'],
       ['XRANGE x - +', `*${all}`],
-      ['XREAD STREAMS x 0', '*1'],
+      ['XREAD BLOCK 1 STREAMS x 0', '*1'],
       [`XTRIM x MAXLEN ${half}`, `:${half}`],
       ['XDEL x {#}', `:${half - 1}`],
     ],
@@ -72,6 +73,8 @@ export function longCommandRows(n: number): Readonly<Record<string, readonly (re
       [`SETBIT b ${64 * all} 1`, ':0'],
       ['BITCOUNT b', ':1'],
       ['BITOP NOT b b', `:${8 * all + 1}`],
+      ['MULTI {INCR count}', '+OK'],
+      ['INCR count', `:${tenth + 1}`],
       ['MSET {k# #}', '+OK'],
       ['MGET {k#}', `*${all}`],
       ['KEYS k*', `*${all}`],

@@ -16,6 +16,8 @@ const PAUSE_MS = 20;
 function requestOf(line: string): Buffer {
   const [before, repeated] = line.split(/ \{|\}/);
   const [words, each] = [before.split(' '), repeated?.split(' ') ?? []];
+  if (before === 'MULTI')
+    return Buffer.from(`MULTI\r\n${encoded(each).repeat(ELEMENTS / 10)}EXEC\r\n${encoded(['ECHO', END])}`);
   for (let at = 0; each.length !== 0 && at < ELEMENTS; at++)
     for (const word of each) words.push(word.replace('#', `${at}`));
   return Buffer.from(encoded(words) + encoded(['ECHO', END]));

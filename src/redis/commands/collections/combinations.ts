@@ -108,13 +108,11 @@ function combine(operator: Operator, sources: readonly Source[], { weights, aggr
 }
 
 function combineKeys(keys: KeySpace, operator: Operator, takesSorted: boolean, combination: Combination): Scores {
-  const result = combine(
-    operator,
-    combination.keys.map((name) => sourceOf(keys, name, takesSorted)),
-    combination,
-  );
-  keys.spend(result.size * WORK_COSTS.lookup);
-  return result;
+  const sources = combination.keys.map((name) => sourceOf(keys, name, takesSorted));
+  const sizes = sources.map(({ size }) => size);
+  const most = sizes.reduce((one, other) => ({ union: one + other, inter: Math.min(one, other), diff: one })[operator]);
+  keys.spend(Math.min(most, combination.limit || most) * WORK_COSTS.edit);
+  return combine(operator, sources, combination);
 }
 
 /** Parses `numkeys key… option…`. `options` names those that the command takes. */

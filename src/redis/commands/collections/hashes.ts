@@ -18,7 +18,7 @@ import {
   randomRanks,
   type VisitMember,
 } from './members.js';
-import { bulk, bytesIfLong, ReplyList } from './reply-list.js';
+import { bulk, ReplyList } from './reply-list.js';
 
 const { read, write } = commandsOn('hash', CollectionType.hash);
 
@@ -37,7 +37,7 @@ function parsePairs(name: string, words: Words): Words {
 
 function listFields(tree: Tree, withFields: boolean, withValues: boolean): ReplyList {
   const { count } = new Hash(tree);
-  const list = new ReplyList('use HSCAN').expect(count, withFields && withValues ? bytesIfLong(tree, 0, count) : 0);
+  const list = new ReplyList('use HSCAN').expectEntries(tree, 0, count, withFields && withValues);
   const add: VisitMember = (field, value) => {
     if (withFields) list.addText(field);
     if (withValues) list.addText(value);

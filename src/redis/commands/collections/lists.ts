@@ -5,7 +5,7 @@ import { numberOf, syntaxError, wrongArity } from '../arguments.js';
 import type { Command } from '../command.js';
 import { NULL_ARRAY, OK, RedisError } from '../reply.js';
 import { commandsOn, type RunOnTree } from './collection-command.js';
-import { bulk, bytesIfLong, ReplyList } from './reply-list.js';
+import { bulk, ReplyList } from './reply-list.js';
 import { NOT_POSITIVE, negatableNumberOf, numberAtLeast, ranksOf } from './words.js';
 
 const { read, write } = commandsOn('list', CollectionType.list);
@@ -23,7 +23,7 @@ export function pushElements(tree: Tree, elements: Words, isLeft: boolean): numb
 export function popElements(tree: Tree, wanted: number, isLeft: boolean): ReplyList {
   const count = Math.min(wanted, tree.count);
   const from = isLeft ? 0 : tree.count - count;
-  const list = new ReplyList('pop fewer elements').expect(count, bytesIfLong(tree, from, from + count));
+  const list = new ReplyList('pop fewer elements').expectEntries(tree, from, from + count);
   tree.each(from, from + count, (_key, element) => list.addText(element), !isLeft);
   tree.cut(from, from + count);
   return list;
@@ -138,7 +138,7 @@ export const LIST_COMMANDS: readonly Command[] = [
     const [first, last] = words.map((word) => numberOf(word));
     return (tree) => {
       const [from, to] = ranksOf(first, last, tree.count);
-      const list = new ReplyList('use LRANGE with a shorter range').expect(to - from, bytesIfLong(tree, from, to));
+      const list = new ReplyList('use LRANGE with a shorter range').expectEntries(tree, from, to);
       tree.each(from, to, (_key, element) => list.addText(element));
       return list.items;
     };

@@ -141,7 +141,7 @@ export function randomRanks(count: number, wanted: number, reply: ReplyList, key
   const { randomBelow } = keys;
   const length = count === 0 ? 0 : wanted < 0 ? -wanted : Math.min(wanted, count);
   reply.expect(length);
-  keys.spend(length * WORK_COSTS.visit);
+  keys.spend(length * WORK_COSTS.lookup);
   if (wanted < 0) return Array.from({ length }, () => randomBelow(count));
   // Floyd's sampling.
   const ranks = new Set<number>();

@@ -1,11 +1,12 @@
-import { byteText, CollectionType } from '@memdb/protocol';
+import { CollectionType } from '@memdb/protocol';
 import type { Tree } from '../../../collections/tree.js';
 import { FORMAT_COLLECTIONS } from '../../../model/cluster-format.js';
 import { type Arguments, optionOf, syntaxError, type Words } from '../arguments.js';
 import { type Command, commandsOf, NO_KEYS } from '../command.js';
 import { executeOne, type Wait } from '../door.js';
 import type { KeySpace } from '../key-space.js';
-import { DoubleReply, decodedReply, NULL_ARRAY, RedisError, type Reply } from '../reply.js';
+import { DoubleReply, NULL_ARRAY, RedisError, type Reply } from '../reply.js';
+import { wordsOfReply } from './flat-reply.js';
 import { popElements, pushElements } from './lists.js';
 import { doubleOf } from './scores.js';
 import { SortedSet } from './sorted-set.js';
@@ -97,9 +98,10 @@ function waitOf(pop: Pop): Wait {
       ['memdb.pop', ...options, ...keysOfAttempt({ ...pop, keys })],
       true,
     );
-    const [at, left, ...bytes] = decodedReply(reply) as [number, number, ...Uint8Array[]];
-    if (bytes.length === 0) return at === undefined ? undefined : { reservedKey: keys[at] };
-    const [key, items] = [keys[at], bytes.map(byteText)];
+    const items = await wordsOfReply(reply, database);
+    const [at, left] = items.splice(0, 2).map(Number);
+    if (items.length === 0) return at === undefined ? undefined : { reservedKey: keys[at] };
+    const key = keys[at];
     const start =
       typeOf(from) === CollectionType.list ? [from === 'LEFT' ? 'lpush' : 'rpush', key] : ['zadd', key, 'NX'];
     // Reversed, the items are the innermost element first, or scores and members in turn.
@@ -157,7 +159,7 @@ function parseMultiplePop(given: Arguments, ends: readonly End[]): Pop {
   const wanted = count === undefined ? 1 : parseCount(count);
   if (more.length !== 0) syntaxError();
   const pairsOf = (items: Words): Reply =>
-    items.flatMap((item, at) => (at % 2 === 0 ? [[item, new DoubleReply(items[at + 1])]] : []));
+    Array.from({ length: items.length / 2 }, (_, at) => [items[2 * at], new DoubleReply(items[2 * at + 1])]);
   const replyOf: Pop['replyOf'] = (key, items) => [key, ends === LIST_ENDS ? items : pairsOf(items)];
   return { keys: given.slice(1, 1 + keyCount), from, count: wanted, replyOf };
 }

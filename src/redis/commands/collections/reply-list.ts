@@ -22,6 +22,14 @@ export class ReplyList {
     return this;
   }
 
+  /** Like `expect`, for the entries `[from, to)` of a tree. Hot path. */
+  expectEntries(tree: Tree, from: number, to: number, countsBytes = true): this {
+    const mayBeTooLong = countsBytes && tree.bytes > COLLECTION_REPLY_BYTES_MAX / 2;
+    this.expect(to - from, mayBeTooLong ? tree.bytesBelow(to) - tree.bytesBelow(from) : 0);
+    tree.spendOnListing(to - from);
+    return this;
+  }
+
   /** Adds an element, or nil. */
   addText(text: string | undefined): void {
     this.#bytes += text?.length ?? 0;
@@ -50,11 +58,6 @@ export class ReplyList {
     const size = `${COLLECTION_REPLY_BYTES_MAX / 2 ** 20} MiB`;
     throw new RedisError(`ERR the reply would exceed ${size}, and nothing was changed; ${this.#advice}`);
   }
-}
-
-/** The bytes of the entries `[from, to)`, for `expect`; 0 if the whole tree is far from the limit. Hot path. */
-export function bytesIfLong(tree: Tree, from: number, to: number): number {
-  return tree.bytes < COLLECTION_REPLY_BYTES_MAX / 2 ? 0 : tree.bytesBelow(to) - tree.bytesBelow(from);
 }
 
 /** An element as a reply; nil if it is absent. */

@@ -57,7 +57,7 @@ export const SET_COMMANDS: readonly Command[] = [
   ),
   read('smismember', -3, (members) => (tree) => members.map((member) => hasMember(tree, member))),
   read('smembers', 2, () => (tree) => {
-    const list = new ReplyList('use SSCAN').expect(tree.count, tree.bytes);
+    const list = new ReplyList('use SSCAN').expectEntries(tree, 0, tree.count);
     eachMember(tree, (member) => list.addText(member));
     return list.as('set');
   }),

@@ -114,6 +114,9 @@ function runSort(keys: KeySpace, given: Arguments, mayStore: boolean): Reply {
   const { by, gets, destination } = options;
   if (keys.atomic === undefined && (by !== undefined || gets.length !== 0 || destination !== undefined))
     throw severalKeysError();
+  // As in Redis, what is stored must not depend on the order in which a set happens to lie.
+  if (options.order === 'none' && destination !== undefined && keys.typeOf(given[0]) === CollectionType.set)
+    Object.assign(options, { order: 'text', by: undefined });
   const { items } = sort(elementsOf(keys, given[0]), options, lookUpIn(keys));
   if (destination === undefined) return items;
   const elements = items.map((item) => (item as string | null) ?? '');

@@ -61,6 +61,7 @@ export class SortedSet {
   /** Visits the ranks `[from, to)`, upwards or, with `isReversed`, downwards. */
   each(from: number, to: number, visit: (member: string, score: number) => void, isReversed = false): void {
     const { count } = this;
+    this.#tree.spendOnListing(to - from);
     const visitKey = (key: string): void => void visit(key.slice(1 + SCORE_BYTES), decodeScore(key, 1));
     this.#tree.each(count + from, count + to, visitKey, isReversed);
   }

@@ -1,5 +1,6 @@
 import { byteText, CollectionType } from '@memdb/protocol';
 import { CHILDLESS_PAGE_PREFIX, PageBodyParser, sized } from '../../../collections/tree-node.js';
+import { WORK_COSTS } from '../../../collections/work.js';
 import { FORMAT_COLLECTIONS, FORMAT_WHOLE_REDIS } from '../../../model/cluster-format.js';
 import { type Arguments, numberOf } from '../arguments.js';
 import { type Command, commandsOf } from '../command.js';
@@ -99,6 +100,7 @@ export const PACKED_COMMAND: Command = commandsOf('internal', FORMAT_WHOLE_REDIS
     const add = (score: number | undefined, member: string): void => {
       if (score !== undefined) list.addText(encodeScore(score) + sized(member));
     };
+    keys.spend(among === undefined ? source.size * WORK_COSTS.edit : among.length);
     if (among === undefined) source.each(add);
     else sourceOfPacked(0, among).each((_, member) => add(source.get(member), member));
     return [list.items.length, list.items.join('')];

@@ -1,4 +1,4 @@
-import { byteText, CollectionType, textBytes } from '@memdb/protocol';
+import { CollectionType } from '@memdb/protocol';
 import { FORMAT_COLLECTIONS } from '../../../model/cluster-format.js';
 import { isAtomicDatabase } from '../../../model/database-prefix.js';
 import { type Arguments, numberOf } from '../arguments.js';
@@ -6,7 +6,8 @@ import { type Command, commandsOf, NO_KEYS } from '../command.js';
 import type { Door, Wait } from '../door.js';
 import type { KeySpace } from '../key-space.js';
 import { KeyConcurrencyLimiter } from '../key-window.js';
-import { decodedReply, isError, NULL_ARRAY, type Reply, Resp3Reply, WRONG_TYPE_ERROR } from '../reply.js';
+import { type EncodedReply, isError, NULL_ARRAY, type Reply, Resp3Reply, WRONG_TYPE_ERROR } from '../reply.js';
+import { wordAndListOf } from './flat-reply.js';
 import { ReplyList } from './reply-list.js';
 import { Stream } from './stream.js';
 import { idText, justAfter, parseIdKey } from './stream-ids.js';
@@ -23,7 +24,7 @@ interface StreamRead {
 }
 
 /** The id for which `after` stands, and the entries. That is the same in RESP2 and RESP3. */
-type Read<Id = string> = readonly [after: Id, entries: readonly Reply[]];
+type Read = readonly [after: string, entries: readonly Reply[] | EncodedReply];
 
 function readStream(keys: KeySpace, read: StreamRead): Read {
   const stream = new Stream(keys.tree(read.key, CollectionType.stream));
@@ -38,17 +39,15 @@ function parseRead(given: Arguments): Pick<Wait, 'timeoutMs'> & { readonly reads
   return { reads: keys.map((key, at) => ({ key, after: ids[at], count })), timeoutMs };
 }
 
-function replyOf(reads: readonly StreamRead[], found: readonly Read<unknown>[]): Reply {
-  const plain = found.flatMap(([, entries], at) => (entries.length === 0 ? [] : [[reads[at].key, entries]]));
+function replyOf(reads: readonly StreamRead[], found: readonly Read[]): Reply {
+  const plain = found.flatMap(([, entries], at) =>
+    Array.isArray(entries) && entries.length === 0 ? [] : [[reads[at].key, entries]],
+  );
   return plain.length === 0 ? NULL_ARRAY : new Resp3Reply({ type: 'map-of-pairs', plain });
 }
 
 /** A client that has waited goes on waiting while a key has another type. */
-async function readAll(
-  reads: readonly StreamRead[],
-  { database, selected }: Door,
-  isWoken: boolean,
-): Promise<Read<Uint8Array>[]> {
+async function readAll(reads: readonly StreamRead[], { database, selected }: Door, isWoken: boolean): Promise<Read[]> {
   const groups = isAtomicDatabase(selected) ? [reads] : reads.map((read) => [read]);
   const wordsOf = ({ key, after, count }: StreamRead) => ['memdb.xread', key, after, `${count}`];
   const executed = await new KeyConcurrencyLimiter().map(groups, (group) =>
@@ -56,11 +55,7 @@ async function readAll(
   );
   return executed
     .flatMap(({ replies }) => replies)
-    .map((reply, at) =>
-      isWoken && isError(reply, WRONG_TYPE_ERROR)
-        ? [textBytes(reads[at].after), []]
-        : (decodedReply(reply) as unknown as Read<Uint8Array>),
-    );
+    .map((reply, at) => (isWoken && isError(reply, WRONG_TYPE_ERROR) ? [reads[at].after, []] : wordAndListOf(reply)));
 }
 
 function waitOf(given: Arguments): Wait {
@@ -68,7 +63,7 @@ function waitOf(given: Arguments): Wait {
   const attempt: Wait['attempt'] = async (_keys, door, isWoken) => {
     const found = await readAll(reads, door, isWoken);
     const reply = replyOf(reads, found);
-    reads = reads.map((read, at) => ({ ...read, after: byteText(found[at][0]) }));
+    reads = reads.map((read, at) => ({ ...read, after: found[at][0] }));
     return reply === NULL_ARRAY ? undefined : { reply };
   };
   return { keys: reads.map(({ key }) => key), type: CollectionType.stream, timeoutMs, attempt };

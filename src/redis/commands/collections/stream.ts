@@ -148,6 +148,8 @@ export class Stream {
   /** The ranks `[from, to)` as XRANGE replies them. */
   list(from: number, to: number, size: ReplyList, isReversed = false): Reply[] {
     const entries: Reply[] = [];
+    // An entry has at least two arrays and three words.
+    this.#tree.spendOnListing(5 * Math.max(0, to - from));
     this.each(from, to, (id, fields) => entries.push(entryReply(id, fields, size)), isReversed);
     return entries;
   }
