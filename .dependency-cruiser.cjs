@@ -50,7 +50,7 @@ const innerLayers = [
   {
     name: 'redis',
     folder: 'src/redis',
-    layers: ['sentinel', 'endpoint', 'dispatch', 'old-format', 'proposer', 'lua', 'commands'],
+    layers: ['sentinel', 'endpoint', 'events', 'dispatch', 'old-format', 'proposer', 'lua', 'commands'],
     shared: [],
   },
   {

@@ -1,7 +1,9 @@
 import { CollectionType } from '@memdb/protocol';
+import { FLUSH } from '../model/key-events.js';
 import { type Collection, type DatabaseFacts, type JournalledCollection, NO_FACTS } from './collection.js';
 import { DatabaseTree } from './database-tree.js';
 import { decodeFields, Entry, encodeFields, STRING_TYPE } from './entry.js';
+import type { EventRecorder } from './event-recorder.js';
 import { replayEdits } from './journal.js';
 import { Keys, PageTooLongError, type Write } from './keys.js';
 import { OpenKeys } from './open-keys.js';
@@ -42,6 +44,8 @@ export class AtomicDatabase extends Keys {
   absences: WatchedAbsences = { versions: new Map(), untilMs: 0 };
   /** The keys that have got something for which a blocked client may be waiting. */
   readonly readyKeys: Set<string> = new Set();
+  /** Undefined unless somebody listens to the events of this operation. */
+  events: EventRecorder | undefined = undefined;
   #keys: OpenKeys;
   /** The keys that the last checkpoint was begun for. */
   #checkpointed: OpenKeys | undefined;
@@ -81,8 +85,43 @@ export class AtomicDatabase extends Keys {
     const entry = this.#keys.find(name);
     if (!entry.exists) return undefined;
     if (!entry.hasEnded(this.nowMs)) return entry;
-    if (this.removesExpired) this.remove(name, entry);
+    if (!this.removesExpired) return undefined;
+    const hasExpired = entry.expiresAtMs !== 0 && entry.expiresAtMs <= this.nowMs;
+    this.discard(name, entry, hasExpired ? ['expired'] : ['hexpired', 'del']);
     return undefined;
+  }
+
+  /** Removes a key for a reason that is no command's. */
+  discard(name: string, entry: Entry, events: readonly string[]): void {
+    this.#writeWithEvents(name, events, () => this.remove(name, entry));
+  }
+
+  override removeExpiredFields(name: string, most: number): number {
+    return this.#writeWithEvents(name, ['hexpired'], () => super.removeExpiredFields(name, most));
+  }
+
+  #writeWithEvents<Result>(name: string, named: readonly string[], write: () => Result): Result {
+    const { events, mark } = this;
+    this.events = undefined;
+    try {
+      const result = write();
+      if (this.mark !== mark) for (const event of named) events?.add(event, name, this.mark, '');
+      return result;
+    } finally {
+      this.events = events;
+    }
+  }
+
+  /** Records an event, if somebody listens. Only a write has events, so the operation becomes one. */
+  notify(event: string, name: string): void {
+    if (this.events === undefined) return;
+    this.touch();
+    this.events.add(event, name, this.mark);
+  }
+
+  override undo(mark: number): void {
+    super.undo(mark);
+    this.events?.undo(mark);
   }
 
   protected put(name: string, entry: Entry, before: Entry | undefined, write: Write): string {
@@ -90,6 +129,7 @@ export class AtomicDatabase extends Keys {
     if (before === undefined && 2 * name.length > this.pageBytesMax) throw new PageTooLongError();
     entry.version = this.version;
     this.undoList.push(this.#keys.write(name, entry));
+    this.events?.onWrite(name, before, entry, this.mark);
     if (this.absences.versions.size !== 0) this.#endAbsence(name);
     // The readers of a group also wait for the end of their stream.
     const wakes = mayWakeWaiters(entry.type, entry.type !== before?.type) || before?.type === CollectionType.stream;
@@ -152,6 +192,7 @@ export class AtomicDatabase extends Keys {
     // All waiters listen to the root key.
     this.readyKeys.add('');
     this.record(Record.flush, 0);
+    this.notify(FLUSH, '');
   }
 
   beginCheckpoint(writer: PageWriter): Sliced<TreeNode> {

@@ -1,4 +1,5 @@
 import type { WireStamp } from '@memdb/protocol';
+import type { KeyEvent } from '../model/key-events.js';
 import type { Page, PageNameGenerator } from '../model/page.js';
 import type { Span } from '../model/span.js';
 import type { WatchedAbsences } from './atomic-database.js';
@@ -67,6 +68,8 @@ export interface LongCall {
   readonly commands: Uint8Array;
   readonly facts: CallFacts;
   readonly content: StoredContent;
+  /** Whether somebody listens to the events of the atomic database. */
+  readonly hasListeners?: boolean;
   /** Undefined where there are no collections: at a node that is not the proposer, and at the manager. */
   readonly store: { readonly pages: PageSource; readonly names: PageNameGenerator } | undefined;
 }
@@ -81,6 +84,8 @@ export type LongOutcome =
       /** Undefined if nothing was written. */
       readonly next: StoredContent | undefined;
       readonly readyKeys: readonly string[];
+      /** Undefined if nobody listened, or they were too many. */
+      readonly events?: readonly KeyEvent[] | undefined;
       /** The new pages of `next`, children before their parents, in runs for one turn each. */
       readonly pageRuns: readonly (() => readonly Page[])[];
     }

@@ -13,6 +13,7 @@ import {
   textBytes,
 } from '@memdb/protocol';
 import type { PeerLink } from '../cluster/links/peer-link.js';
+import type { Notices } from '../model/notices.js';
 import type { Span } from '../model/span.js';
 import type { Counter, Telemetry } from '../ports/telemetry.js';
 import type { Timers } from '../ports/timers.js';
@@ -70,6 +71,8 @@ interface PublishingPeer {
 const NO_BYTES = new Uint8Array(0);
 /** Kinds of `message` frame, sent in the correlation id field: a published message, a wake-up for blocking pops, or the end of the sender's messages. */
 const [PUBLISHED_MESSAGE_KIND, KEY_READY_KIND, END_KIND] = [0, 1, 2];
+/** A frame of `Notices`: a message whose channel is its topic. */
+const NOTICE_KIND = 4;
 /** Mask for the low bits of a subscription update's sequence number, which are sent as its correlation id. */
 const UPDATE_NUMBER_MASK = 0x3fffffff;
 const SLOW_SUBSCRIBER_NODE_ERROR: ReplyError = refusal(
@@ -83,7 +86,7 @@ const ENDED_ERROR: ReplyError = refusal('shutting-down', 'this node stops or lea
  *
  * Invariant: once `whenKnown` has called back, a listener gets every later message of its topic, or else `onGap`.
  */
-export class Broker {
+export class Broker implements Notices {
   readonly gate: StartGate;
   /** By UUID, how far a peer's log was synced when it ended its messages. Kept until its next link. */
   readonly lsnsAtEnd: Map<string, number> = new Map();
@@ -247,6 +250,24 @@ export class Broker {
     if (this.#listeners.size !== 0) this.#wakeLocalBlockingPops(textBytes(stored ?? byteText(key.subarray()) + name));
   }
 
+  /** Hot path. */
+  hasListeners(topic: string): boolean {
+    for (const { session, interests } of this.#subscribers.values())
+      if (interests.counts.has(topic) && !session.closed) return true;
+    return this.#listeners.has(topic);
+  }
+
+  notify(topic: string, payload: Uint8Array): void {
+    const message = { channel: textBytes(topic), payload, isSharded: false };
+    let body: Uint8Array | undefined;
+    for (const { session, interests } of this.#subscribers.values()) {
+      if (!interests.counts.has(topic) || session.closed || session.saturation !== undefined) continue;
+      body ??= encodeMessage(message);
+      this.#sendToSubscriberNode(session, NOTICE_KIND, body);
+    }
+    this.#deliverToLocalListeners(topic, message);
+  }
+
   #sendToSubscriberNode(session: ReplyTarget, form: number, body: Uint8Array): void {
     // The message answers no request, but sending it as a reply decrements this count.
     session.inflight++;
@@ -366,7 +387,8 @@ export class Broker {
     else if (correlation === KEY_READY_KIND) this.#wakeLocalBlockingPops(bytes.subarray(body, end));
     else {
       const message = decodeMessage(bytes, view, body, end);
-      this.#deliverToLocalListeners(channelTopicOf(message), message);
+      const topic = correlation === NOTICE_KIND ? byteText(message.channel) : channelTopicOf(message);
+      this.#deliverToLocalListeners(topic, message);
     }
     return true;
   }

@@ -170,6 +170,7 @@ export function joinCluster(options: ClusterOptions): ClusterComponents {
     replayStepsMax: config.limits.replayStepsMax ?? REPLAY_STEPS_MAX,
     requestTimeoutMs: () => options.operations.deadlineOf(0) - turn.nowMs,
     onElements: (key, name) => broker.onElements(key, name),
+    notices: broker,
     purgePace: config.limits.purge ?? PURGE_TIMING,
   });
   const watches = new Watches({

@@ -2,6 +2,7 @@ import { Opcode, Resolution, SerialContent, SerialVerdict } from '@memdb/protoco
 import { SerialHead } from '@memdb/protocol/internal';
 import { applyChangeInPlace } from '../model/apply-change.js';
 import { NUMBER_MAX, NUMBER_MIN, Returns } from '../model/change.js';
+import { FLUSH } from '../model/key-events.js';
 import type { LamportClock } from '../model/lamport-clock.js';
 import { latin1Of } from '../model/page.js';
 import { Span } from '../model/span.js';
@@ -30,6 +31,7 @@ export function deleteValueIfExpired(draft: ProposalDraft, wallMs: number, { sel
   head.content = SerialContent.tombstone;
   head.expiresAtMs = 0;
   draft.value.length = 0;
+  draft.events = undefined;
   draft.setStamp(lamport.next(0), self);
 }
 
@@ -195,6 +197,7 @@ function change(draft: ProposalDraft, operation: SerialOperation, stamper: Times
   result.kind = applyChangeInPlace(draft.head, draft.value, change, operation.valueBytesMax);
   if (result.kind === 'applied') stampAndRememberWrite(draft, operation, stamper);
   else rememberFailedRetry(draft, operation);
+  if (result.kind === 'applied') draft.events?.push({ event: FLUSH, key: '', origin: '' });
   if (returns === Returns.after || (returns === Returns.refused && result.kind === 'unmet'))
     draft.copyValueToResult(result);
 }

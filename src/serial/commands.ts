@@ -1,8 +1,9 @@
-import { briefCopy, CollectionType, textBytes, type WireStamp } from '@memdb/protocol';
+import { briefCopy, CollectionType, SerialContent, textBytes, type WireStamp } from '@memdb/protocol';
 import type { ReplicaSets } from '../cluster/epochs/replica-sets.js';
 import { AtomicDatabase } from '../collections/atomic-database.js';
 import { type Collection, decodeRoot, encodeRoot } from '../collections/collection.js';
 import { Entry } from '../collections/entry.js';
+import { EventRecorder } from '../collections/event-recorder.js';
 import type {
   CallFacts,
   CommandExecutor,
@@ -18,6 +19,7 @@ import { PageWriter } from '../collections/page-writer.js';
 import { WORK_COSTS } from '../collections/work.js';
 import { FORMAT_WHOLE_REDIS } from '../model/cluster-format.js';
 import { databaseAt, isAtomicDatabase } from '../model/database-prefix.js';
+import type { Notices } from '../model/notices.js';
 import { latin1Of, PAGE_KEY_BYTES, PageNameGenerator } from '../model/page.js';
 import { RECORD_HEADER_BYTES } from '../model/record.js';
 import { Span } from '../model/span.js';
@@ -30,6 +32,7 @@ import { LongRun } from './long-run.js';
 import type { SerialOperation } from './operation.js';
 import type { MissingPageFetcher } from './page-pulls.js';
 import { PER_RESULT_VALUE_COPY_BYTES_MAX } from './result.js';
+import { RoundAnnouncer } from './round-announcer.js';
 
 export interface CommandRunnerOptions {
   readonly self: number;
@@ -40,6 +43,7 @@ export interface CommandRunnerOptions {
   readonly executor: CommandExecutor;
   readonly pulls: MissingPageFetcher;
   readonly replayStepsMax: number;
+  readonly notices: Notices;
 }
 
 /** `later`: the operation waits for the next attempt, or for its `long` run. `round`: a read has to write. */
@@ -55,6 +59,7 @@ export class ProposalCommandRunner {
   readonly writer: PageWriter;
   readonly claims: Claims;
   readonly collections: OpenCollections;
+  readonly announcer: RoundAnnouncer;
   /** Whether eviction will make room for a write of `bytes`. Undefined on a node that evicts nothing. */
   canEvictFor: ((bytes: number) => boolean) | undefined;
   readonly #options: CommandRunnerOptions;
@@ -70,6 +75,7 @@ export class ProposalCommandRunner {
     const { store, sets, turn, replayStepsMax } = options;
     this.#options = options;
     this.claims = new Claims(store, turn);
+    this.announcer = new RoundAnnouncer(options.notices);
     this.pages = new PageReader(store.pages);
     this.names = new PageNameGenerator(options.self, options.generation);
     const pageBytesMax = store.recordBytesMax - RECORD_HEADER_BYTES - PAGE_KEY_BYTES - 64;
@@ -150,8 +156,13 @@ export class ProposalCommandRunner {
       keys.nowMs = facts.expiryMs;
       keys.removesExpired = attempt !== 'poll';
     }
-    // Each write gives the root a higher stamp, also after it was deleted.
-    if (keys instanceof AtomicDatabase) keys.version = facts.stamp.counter + 1;
+    if (keys instanceof AtomicDatabase) {
+      // Each write gives the root a higher stamp, also after it was deleted.
+      keys.version = facts.stamp.counter + 1;
+      keys.events = draft.events && new EventRecorder();
+      // The stamp of a key without a record is a watermark of purges, which a listener would take for a round.
+      if (draft.head.content === SerialContent.never) result.counter = 0;
+    }
     this.#hash = hash;
     this.#adopted = undefined;
     const commands = operation.change.value;
@@ -213,6 +224,8 @@ export class ProposalCommandRunner {
     const { keys } = open;
     if (keys instanceof AtomicDatabase) {
       keys.removeExpired(expiredMax);
+      draft.addEvents(keys.events?.finish());
+      keys.events = undefined;
       for (const name of keys.readyKeys) draft.readyKeys.push(name);
       if (keys.readyKeys.size !== 0) keys.readyKeys.clear();
     }
@@ -266,6 +279,7 @@ export class ProposalCommandRunner {
       draft.setCollection(collection, next.expiresAtMs, collection.type !== draft.collection?.type);
     } else if (next !== undefined) draft.setString(next.value, next.expiresAtMs);
     for (const name of readyKeys) draft.readyKeys.push(name);
+    if (next !== undefined) draft.addEvents(outcome.events);
     operation.result.kind = next === undefined ? 'unmet' : 'applied';
     operation.result.setValue(new Span().pointToWholeArray(reply), 0);
     // If this round is lost, its pages may go with it, and the commands run again.
@@ -304,6 +318,7 @@ export class ProposalCommandRunner {
     keys.version = draft.head.stampCounter + 1;
     const { bytes } = keys;
     const { dueMs } = keys.facts;
+    keys.events = draft.events && new EventRecorder();
     if (keys.plainEntry === undefined && (dueMs === 0 || dueMs > keys.nowMs)) {
       // The root may have said that a key is due which has got another expiry since.
       if (keys.stored?.top === undefined && keys.stored?.facts.dueMs !== dueMs) keys.touch();

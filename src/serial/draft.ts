@@ -13,6 +13,7 @@ import { type Collection, decodeRoot, encodeRoot } from '../collections/collecti
 import { OpenCollection } from '../collections/open-collections.js';
 import type { PageWriter } from '../collections/page-writer.js';
 import { earlierExpiry } from '../model/field-times.js';
+import type { KeyEvent } from '../model/key-events.js';
 import { encodeCollectionSummary, latin1Of, type Page, writeLatin1 } from '../model/page.js';
 import { RecordKind } from '../model/record.js';
 import { readSerialHead } from '../model/serial-record.js';
@@ -59,6 +60,8 @@ export class ProposalDraft {
   hasNews = false;
   /** The keys of an atomic database that this Paxos round gives something for which a blocked client may be waiting. */
   readonly readyKeys: string[] = [];
+  /** What this Paxos round does in an atomic database; undefined if nobody listens, or some of it is unknown. */
+  events: KeyEvent[] | undefined = undefined;
   /**
    * The key's collection, valid only while `head.isCollection`. `value` is then outdated until `finish` encodes it
    * again.
@@ -127,6 +130,7 @@ export class ProposalDraft {
     if (!head.isCompact) head.forgottenRetries = remembered.inferHighestDroppedId(head);
     if (this.pages.length !== 0) this.pages.length = 0;
     if (this.readyKeys.length !== 0) this.readyKeys.length = 0;
+    this.events = undefined;
     this.wasEmpty = !head.isCollection;
     if (head.hasRoot) this.#decodeCollectionRoot();
     else if (head.replies.length !== 0) remembered.decodeReplies(head.replies);
@@ -195,6 +199,11 @@ export class ProposalDraft {
     head.hasRoot = true;
     this.#collection = collection;
     this.value.length = 0;
+  }
+
+  addEvents(events: readonly KeyEvent[] | undefined): void {
+    if (events === undefined) this.events = undefined;
+    else for (const event of events) this.events?.push(event);
   }
 
   /** Like `setCollection`. Undefined deletes the key. */

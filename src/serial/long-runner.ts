@@ -102,6 +102,7 @@ export class LongRunner {
       commands: change.value.length > OWN_BUFFER_BYTES ? change.value.subarray() : change.value.copy(),
       facts,
       content,
+      hasListeners: commands.announcer.hasListeners(facts.database),
       store: { pages: store.pages, names: commands.names },
     };
     return executor.runLong(call, (outcome) => {

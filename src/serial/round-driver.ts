@@ -621,6 +621,7 @@ export class RoundDriver extends Round {
     ) {
       this.#timeoutMs /= 2;
     }
+    this.#context.options.commands.announcer.announce(this, true);
     this.#wakeWaiters();
     this.#replyToBatchedOperations();
   }
@@ -693,6 +694,7 @@ export class RoundDriver extends Round {
         if (earlier.counter !== 0) operation.proposed = [...(operation.proposed ?? []), earlier];
       }
       this.#context.expectRetries();
+      this.#context.options.commands.announcer.announce(this, false);
       // The proposal may yet be decided, so wake the blocking pops: their next round completes it.
       if (this.size !== 0) this.#wakeWaiters();
     }

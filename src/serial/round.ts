@@ -1,4 +1,5 @@
 import { Namespace } from '@memdb/protocol';
+import type { RoundEvents } from '../model/key-events.js';
 import { Span } from '../model/span.js';
 import { QuorumRequest } from '../replicas/quorum-requests.js';
 import { OperationList } from './operation.js';
@@ -22,6 +23,8 @@ export abstract class Round extends QuorumRequest {
   wakesWaiters = false;
   /** The keys of an atomic database for which the same holds; undefined if there are none. */
   readyKeys: ReadonlySet<string> | undefined = undefined;
+  /** What the current proposal does in an atomic database, until that is announced. */
+  events: RoundEvents | undefined = undefined;
 
   /**
    * The LSN of the proposal's log record, if it is sent on the replication streams. `refused` is the bit mask of the

@@ -17,6 +17,7 @@ import { Scans } from '../keys/scans.js';
 import { KeyWrites } from '../keys/writes.js';
 import type { LamportClock } from '../model/lamport-clock.js';
 import { type PurgeTiming, SWEEP_INTERVAL_MS } from '../model/limits.js';
+import type { Notices } from '../model/notices.js';
 import type { Span } from '../model/span.js';
 import type { Clock } from '../ports/clock.js';
 import type { Random } from '../ports/random.js';
@@ -77,6 +78,7 @@ export interface ReplicationComponentsOptions {
   readonly requestTimeoutMs: () => number;
   /** Wakes the clients that wait for elements of a key, or of the key `name` in the atomic database with that root key. */
   readonly onElements: (key: Span, name: string) => void;
+  readonly notices: Notices;
   /** The connection to each peer, indexed by member number. */
   readonly links: readonly (PeerLink | undefined)[];
   readonly reachable: (member: number) => boolean;

@@ -96,7 +96,7 @@ export function fitsArity(arity: number, words: number): boolean {
 }
 
 /** Throws RedisError if the cluster's format is too low for a command. The format 0 is not known yet. */
-export function checkFormat({ name, format: needed }: CommandFacts, format: number): void {
+export function checkFormat({ name, format: needed }: Pick<CommandFacts, 'name' | 'format'>, format: number): void {
   if (needed <= format || format === 0) return;
   const advice = 'upgrade all nodes (memdb nodes), and leave cluster.format at "auto"';
   const subject = needed === FORMAT_COLLECTIONS ? 'collections and messages need' : `${name.toUpperCase()} needs`;

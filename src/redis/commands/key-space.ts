@@ -13,6 +13,7 @@ import { Tree } from '../../collections/tree.js';
 import { WORK_COSTS } from '../../collections/work.js';
 import { FORMAT_WHOLE_REDIS } from '../../model/cluster-format.js';
 import type { Arguments, Words } from './arguments.js';
+import { nameEvents } from './command-events.js';
 import {
   type CommandFacts,
   checkArity,
@@ -112,7 +113,9 @@ export class KeySpace {
     try {
       this.spend(COMMAND_COST);
       this.#check(command, given);
-      return (command.run as NonNullable<RunnableCommand['run']>)(this, given);
+      const reply = (command.run as NonNullable<RunnableCommand['run']>)(this, given);
+      if (keys instanceof AtomicDatabase) nameEvents(keys, command, given, reply, this.nowMs);
+      return reply;
     } catch (error) {
       const reply = error instanceof PageTooLongError ? new RedisError(PAGE_TOO_LONG_ERROR) : error;
       if (!(reply instanceof RedisError)) throw error;
@@ -279,6 +282,11 @@ export class KeySpace {
   replace(name: string, type: number, fill: (tree: Tree) => void): void {
     if (!this.#hasCollections) throw NEEDS_PROPOSER;
     this.#keys.replace(name, type, 0, fill);
+  }
+
+  /** Sends a keyspace notification that `command-events.ts` cannot derive, before those that it does. */
+  notify(event: string, name: string): void {
+    this.atomic?.notify(event, name);
   }
 
   /** Keeps a script's message until after the commit. */

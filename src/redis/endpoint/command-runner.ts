@@ -15,6 +15,7 @@ import { findCommand } from '../commands/table.js';
 import { CommandOrder, type Route } from '../dispatch/order.js';
 import { routeOf } from '../dispatch/route.js';
 import { TransactionQueue } from '../dispatch/transaction-queue.js';
+import type { AtomicNotifications } from '../events/atomic-notifications.js';
 import type { AllEndpoints } from './all-endpoints.js';
 import type { BlockedClient, Ending } from './blocked-client.js';
 import type { BlockedClients } from './blocked-clients.js';
@@ -35,6 +36,7 @@ export interface RunnerContext extends NodeDatabaseOptions, Pick<Door, 'local' |
   readonly estimateKeys: (database: number) => KeyEstimate;
   readonly telemetry: Telemetry;
   readonly broker: Broker;
+  readonly notifications: AtomicNotifications;
   readonly blocked: BlockedClients;
   readonly endpoints: AllEndpoints;
 }

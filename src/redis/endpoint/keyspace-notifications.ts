@@ -4,7 +4,7 @@ import type { Rights } from '../../model/rights.js';
 import type { Timers } from '../../ports/timers.js';
 import { databaseOfKey, prefixOfDatabase } from '../commands/database-prefix.js';
 import { literalPrefix, matchesGlob } from '../commands/glob.js';
-import { Pushes, RedisError, type Reply } from '../commands/reply.js';
+import { Pushes, type Reply } from '../commands/reply.js';
 import type { NodeDatabase } from './node-database.js';
 
 /** The parts of a connection that its subscriptions use. */
@@ -28,7 +28,6 @@ export interface KeyspaceSubscription {
 
 const KEYSPACE = '__keyspace@';
 const KEYEVENT = '__keyevent@';
-const NO_NOTIFICATIONS_ERROR = 'ERR only databases 0 to 15 send keyspace notifications';
 const RETRY_MS = 200;
 /** The change feed says what a key holds, not which command wrote it. So one event stands for all writes of a type. */
 const WRITE_EVENTS = { string: 'set', hash: 'hset', set: 'sadd', zset: 'zadd', list: 'lpush', stream: 'xadd' } as const;
@@ -49,7 +48,7 @@ function watchedPrefix(name: string, isPattern: boolean): Uint8Array | undefined
   // Notifications are always on, and a pattern such as `*` expects only what clients publish.
   if (!literal.startsWith('__key')) return undefined;
   const [, kind, database, key] = /^__(keyspace|keyevent)@(\d{1,3})__:(.*)$/s.exec(literal) ?? [];
-  if (kind !== undefined && isAtomicDatabase(Number(database))) throw new RedisError(NO_NOTIFICATIONS_ERROR);
+  if (kind !== undefined && isAtomicDatabase(Number(database))) return undefined;
   if (kind !== undefined)
     return textBytes(byteText(prefixOfDatabase(BigInt(database))) + (kind === 'keyspace' ? key : ''));
   const isOpen = isPattern && literal.length < name.length;

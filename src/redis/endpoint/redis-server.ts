@@ -3,6 +3,8 @@ import type { PeerQuestions } from '../../messages/peer-questions.js';
 import { PARTITIONED_DATABASES } from '../../model/database-prefix.js';
 import type { Counter } from '../../ports/telemetry.js';
 import type { Address, Connection, Listener, Transport } from '../../ports/transport.js';
+import { AtomicNotifications } from '../events/atomic-notifications.js';
+import { Feeds } from '../events/feeds.js';
 import { AllEndpoints, type Question } from './all-endpoints.js';
 import { BlockedClients, type BlockedClientsOptions } from './blocked-clients.js';
 import { type ConnectionNumbers, clusterWideId } from './client-ids.js';
@@ -16,7 +18,7 @@ import { RedisSession, type RedisSessionContext } from './redis-session.js';
 import { LIST_SLOW_REQUESTS, RESET_SLOW_LOG } from './slowlog-command.js';
 
 export interface RedisServerOptions
-  extends Omit<RunnerContext, 'blocked' | 'laneOf' | 'onLookup' | 'endpoints'>,
+  extends Omit<RunnerContext, 'blocked' | 'notifications' | 'laneOf' | 'onLookup' | 'endpoints'>,
     BlockedClientsOptions {
   readonly clientKeys: () => readonly ClientKey[];
   readonly transport: Transport;
@@ -76,6 +78,7 @@ export class RedisServer {
       clusterWideId: (number: number) => clusterWideId(options.member(), number),
     };
     const endpoints = new AllEndpoints({ ...options, own, questions: QUESTIONS });
+    const feeds = new Feeds(options);
     const lanes: FrameLane[] = [];
     this.#context = {
       ...options,
@@ -84,6 +87,7 @@ export class RedisServer {
         return lanes[database - PARTITIONED_DATABASES];
       },
       blocked: this.blocked,
+      notifications: new AtomicNotifications(feeds, options),
       inflightMax: () => limits().inflightMax,
       onLookup: (isFound) => (isFound ? this.lookups.hits++ : this.lookups.misses++),
       endpoints,

@@ -1,13 +1,20 @@
 import { KEY_BYTES_HARD_MAX, MemDbError, type Message, textBytes } from '@memdb/protocol';
 import type { Broker, Listener } from '../../messages/broker.js';
 import { TopicKind } from '../../messages/interests.js';
+import { FORMAT_WHOLE_REDIS } from '../../model/cluster-format.js';
 import type { Rights } from '../../model/rights.js';
 import type { Operations } from '../../server/operations.js';
 import { type Arguments, wrongArity } from '../commands/arguments.js';
+import { checkFormat } from '../commands/command-facts.js';
 import { missingToSubscribe, refuseIfMissing } from '../commands/command-rights.js';
 import { checkedPattern, literalPrefix, matchesGlob } from '../commands/glob.js';
 import { Pushes, RedisError, type Reply } from '../commands/reply.js';
 import { helpOf, subcommandOf } from '../commands/subcommands.js';
+import {
+  type AtomicNotifications,
+  type AtomicSubscription,
+  atomicDatabasesOf,
+} from '../events/atomic-notifications.js';
 import { errorOfRefusal, errorText } from './error-text.js';
 import {
   forwardNotifications,
@@ -23,12 +30,14 @@ export type SubscriptionKind = (typeof TopicKind)['channel' | 'pattern' | 'shard
 export interface SubscriptionsOptions extends NotificationRoute {
   readonly broker: Broker;
   readonly operations: Operations;
+  readonly notifications: AtomicNotifications;
 }
 
 interface Subscription {
   readonly topic: string;
   readonly name: string;
   readonly keyspace: KeyspaceSubscription | undefined;
+  readonly atomic: AtomicSubscription | undefined;
   readonly hearsMessages: boolean;
 }
 
@@ -60,7 +69,7 @@ export class Subscriptions implements Listener {
 
   /** Confirms the subscriptions only once they are active, so that the client hears all that comes later. */
   async subscribe(kind: SubscriptionKind, names: Arguments): Promise<Reply> {
-    const { broker, subscriber } = this.#options;
+    const { broker, subscriber, notifications } = this.#options;
     const wanted = names.map((name) => this.#subscriptionOf(kind, name));
     const watches = wanted.flatMap(({ keyspace }) => keyspace?.watch ?? []);
     if (this.#keyspaceCount + watches.length > KEYSPACE_SUBSCRIPTIONS_MAX) {
@@ -71,7 +80,9 @@ export class Subscriptions implements Listener {
     if (!broker.gate.isOpen) await new Promise<void>((resolve) => broker.whenKnown(resolve));
     try {
       await Promise.all(watches.map(async (watch) => watch.take(await this.#options.database.watch(watch.request()))));
+      await Promise.all(wanted.map(({ atomic }) => atomic && notifications.add(atomic)));
     } catch (error) {
+      for (const { atomic } of wanted) if (atomic !== undefined) notifications.remove(atomic);
       throw error instanceof MemDbError ? new RedisError(errorText(error, false)) : error;
     }
     const topics = wanted.filter(({ hearsMessages }) => hearsMessages).map(({ topic }) => topic);
@@ -90,18 +101,31 @@ export class Subscriptions implements Listener {
     const isPattern = kind === TopicKind.pattern;
     const name = isPattern ? checkedPattern(given) : given;
     const keyspace = kind === TopicKind.shard ? undefined : keyspaceSubscriptionOf(name, isPattern);
-    const { rights } = this.#options.subscriber;
+    const { subscriber } = this.#options;
+    const { rights } = subscriber;
+    const databases = kind === TopicKind.shard ? [] : atomicDatabasesOf(name, isPattern);
+    const atomic = databases.length === 0 ? undefined : { name, isPattern, databases, subscriber, isConfirmed: false };
+    if (atomic !== undefined && keyspace === undefined) {
+      checkFormat(
+        { name: `${WORD_PREFIXES[kind]}subscribe`, format: FORMAT_WHOLE_REDIS },
+        this.#options.operations.format,
+      );
+      if (rights !== undefined) refuseIfMissing(missingToHear(rights, atomic));
+      return { topic: kind + name, name, keyspace, atomic, hearsMessages: false };
+    }
     // Keyspace notifications need the right to their keys, which the change feed checks.
     if (rights !== undefined && keyspace === undefined) refuseIfMissing(missingToSubscribe(rights, name, isPattern));
     const { hasCollections, messagesRefusal } = this.#options.operations;
     const hearsMessages = keyspace === undefined || (hasCollections && !isKeyspaceName(name));
     if (hearsMessages && messagesRefusal !== undefined)
       throw new RedisError(errorText(errorOfRefusal(messagesRefusal), false));
-    return { topic: kind + name, name, keyspace, hearsMessages };
+    return { topic: kind + name, name, keyspace, atomic, hearsMessages };
   }
 
   #confirm(kind: SubscriptionKind, subscription: Subscription): Reply[] {
-    const { topic, name, keyspace } = subscription;
+    const { topic, name, keyspace, atomic } = subscription;
+    if (atomic !== undefined && this.#confirmed.has(topic)) this.#options.notifications.remove(atomic);
+    else if (atomic !== undefined) atomic.isConfirmed = true;
     if (!this.#confirmed.has(topic)) {
       this.#confirmed.set(topic, subscription);
       this.#counts[kind]++;
@@ -140,6 +164,7 @@ export class Subscriptions implements Listener {
     this.#confirmed.delete(topic);
     this.#counts[topic[0] as SubscriptionKind]--;
     if (subscription.keyspace !== undefined) this.#keyspaceCount--;
+    if (subscription.atomic !== undefined) this.#options.notifications.remove(subscription.atomic);
     this.#options.broker.unlisten(topic, this);
   }
 
@@ -160,6 +185,15 @@ export class Subscriptions implements Listener {
     if ([...this.#confirmed.values()].some(({ hearsMessages }) => hearsMessages))
       this.#options.subscriber.end('messages of another node may have been missed');
   }
+}
+
+/** A subscription that covers many keys hears those that the client may read. */
+function missingToHear(
+  rights: Rights,
+  { name, isPattern, databases: [database] }: AtomicSubscription,
+): string | undefined {
+  const key = isPattern ? undefined : /^__keyspace@\d+__:(.*)$/s.exec(name)?.[1];
+  return key === undefined ? rights.missingDatabase(database) : rights.missingKeyIn('read', database, textBytes(key));
 }
 
 /**

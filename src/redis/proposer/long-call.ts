@@ -2,6 +2,7 @@ import { CollectionType, OutgoingBuffer, ownCopy, viewOf } from '@memdb/protocol
 import { AtomicDatabase } from '../../collections/atomic-database.js';
 import { type Collection, decodeRoot, encodeRoot } from '../../collections/collection.js';
 import { Entry } from '../../collections/entry.js';
+import { EventRecorder } from '../../collections/event-recorder.js';
 import type { LongCall, StoredContent } from '../../collections/executor.js';
 import type { Keys } from '../../collections/keys.js';
 import { OneKey } from '../../collections/one-key.js';
@@ -11,6 +12,7 @@ import { PageWriter } from '../../collections/page-writer.js';
 import { PageBodyParser } from '../../collections/tree-node.js';
 import { FORMAT_WHOLE_REDIS } from '../../model/cluster-format.js';
 import { isAtomicDatabase } from '../../model/database-prefix.js';
+import type { KeyEvent } from '../../model/key-events.js';
 import { latin1Of, PAGE_NAME_BYTES, type Page, pageName } from '../../model/page.js';
 import { Span } from '../../model/span.js';
 import type { LuaPort } from '../../ports/lua.js';
@@ -40,6 +42,7 @@ export type LongResult =
       readonly reply: Uint8Array;
       readonly next: StoredContent | undefined;
       readonly readyKeys: readonly string[];
+      readonly events?: readonly KeyEvent[] | undefined;
       /** For each page: its name, the u32 length of its body, and that. */
       readonly pageRuns: readonly Uint8Array[];
     };
@@ -147,7 +150,8 @@ export function longCallServer(machine: () => ScriptMachine, ask: Ask): (request
     generator.setState(request.seed);
     hasScriptBegun = false;
     try {
-      return runLongCall(request, runtime, ask);
+      const recorder = request.hasListeners === true ? new EventRecorder() : undefined;
+      return { ...runLongCall(request, runtime, ask, recorder), events: recorder?.finish() };
     } catch (error) {
       if (error instanceof AbsentPageError || error === NEEDS_PROPOSER) return { kind: 'stale' };
       throw error;
@@ -155,7 +159,12 @@ export function longCallServer(machine: () => ScriptMachine, ask: Ask): (request
   };
 }
 
-function runLongCall({ commands, facts, content, hasStore }: LongRequest, runtime: StepRuntime, ask: Ask): LongResult {
+function runLongCall(
+  { commands, facts, content, hasStore }: LongRequest,
+  runtime: StepRuntime,
+  ask: Ask,
+  events: EventRecorder | undefined,
+): LongResult & { kind: 'done' } {
   const source = new RemotePages(ask);
   const pages = new PageReader(source, DECODED_PAGES_MAX);
   if (content.isRoot) source.noteChildrenOf(content.value as string);
@@ -165,6 +174,7 @@ function runLongCall({ commands, facts, content, hasStore }: LongRequest, runtim
   if (keys instanceof AtomicDatabase) {
     keys.version = facts.stamp.counter + 1;
     keys.absences = content.absences ?? keys.absences;
+    keys.events = events;
   }
   const runner = new StepRunner(keys, facts, runtime, hasStore);
   runner.mayBeStale = true;

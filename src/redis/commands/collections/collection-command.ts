@@ -7,7 +7,7 @@ import type { KeySpace } from '../key-space.js';
 import type { Reply } from '../reply.js';
 
 /** What a command does to its collection. An absent key is an empty tree. */
-export type RunOnTree = (tree: Tree, keys: KeySpace) => Reply;
+export type RunOnTree = (tree: Tree, keys: KeySpace, name: string) => Reply;
 
 /** `parse` gets the arguments after the key. */
 type Define = (name: string, arity: number, parse: (words: Words) => RunOnTree, options?: RowOptions) => Command;
@@ -17,11 +17,11 @@ export function commandsOn(group: Group, type: number): { readonly read: Define;
   const { read, write } = commandsOf(group, FORMAT_COLLECTIONS);
   return {
     read: (name, arity, parse, options) =>
-      read(name, arity, (keys, given) => parse(given.slice(1))(keys.tree(given[0], type), keys), options),
+      read(name, arity, (keys, given) => parse(given.slice(1))(keys.tree(given[0], type), keys, given[0]), options),
     write: (name, arity, parse, options) => {
       const run: Command['run'] = (keys, given) => {
         const edit = parse(given.slice(1));
-        return keys.edit(given[0], type, (tree) => edit(tree, keys));
+        return keys.edit(given[0], type, (tree) => edit(tree, keys, given[0]));
       };
       return write(name, arity, run, options);
     },

@@ -99,17 +99,18 @@ function parseAdd(words: Words): RunOnTree {
   const idAfter = parseNewId(word);
   if (fields.length === 0 || fields.length % 2 !== 0) throw wrongArity('xadd');
   if (/^0+(?:-0+)?$/.test(word)) throw new RedisError('ERR The ID specified in XADD must be greater than 0-0');
-  return (tree, { nowMs }) => {
+  return (tree, keys, name) => {
     const stream = new Stream(tree);
     if (!stream.exists && !options.mayCreate) return null;
     const last = idOfKey(stream.lastId);
     if (last === ID_MAX)
       throw new RedisError('ERR The stream has exhausted the last possible ID, unable to add more items');
-    const id = idAfter(last, nowMs);
+    const id = idAfter(last, keys.nowMs);
     if (id <= last) throw new RedisError(ID_TOO_SMALL_ERROR);
     const key = keyOfId(id);
     stream.add(key, fields);
-    trim(stream, options);
+    keys.notify('xadd', name);
+    if (trim(stream, options) !== 0) keys.notify('xtrim', name);
     return idText(key);
   };
 }

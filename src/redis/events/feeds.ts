@@ -1,0 +1,27 @@
+import { AtomicFeed } from './atomic-feed.js';
+import type { Feed, FeedListener, FeedOptions } from './feed.js';
+
+/** The feeds of a node. Each exists while it has a listener. */
+export class Feeds {
+  readonly #options: FeedOptions;
+  readonly #feeds: Map<number, Feed> = new Map();
+
+  constructor(options: FeedOptions) {
+    this.#options = options;
+  }
+
+  /** Needs cluster format 4. */
+  join(database: number, listener: FeedListener): Feed {
+    const feed = this.#feeds.get(database) ?? new AtomicFeed(database, this.#options);
+    this.#feeds.set(database, feed);
+    feed.listeners.add(listener);
+    return feed;
+  }
+
+  leave(database: number, listener: FeedListener): void {
+    const feed = this.#feeds.get(database);
+    if (feed?.listeners.delete(listener) !== true || feed.listeners.size !== 0) return;
+    this.#feeds.delete(database);
+    feed.close();
+  }
+}
