@@ -9,6 +9,7 @@ import { Keys, PageTooLongError, type Write } from './keys.js';
 import { OpenKeys } from './open-keys.js';
 import type { PageReader } from './page-reader.js';
 import type { PageWriter } from './page-writer.js';
+import type { Recency } from './recency.js';
 import { nextOwner } from './tree.js';
 import { malformed, type PageBodyParser, sized, type TreeNode } from './tree-node.js';
 import { type Sliced, WORK_COSTS } from './work.js';
@@ -46,6 +47,12 @@ export class AtomicDatabase extends Keys {
   readonly readyKeys: Set<string> = new Set();
   /** Undefined unless somebody listens to the events of this operation. */
   events: EventRecorder | undefined = undefined;
+  /** Undefined unless the database evicts. */
+  recency: Recency | undefined = undefined;
+  /** Whether a key that is read or written now stays as idle as it was. */
+  isPeeking = false;
+  /** The Unix milliseconds of the first operation on these open keys. */
+  openedMs = 0;
   #keys: OpenKeys;
   /** The keys that the last checkpoint was begun for. */
   #checkpointed: OpenKeys | undefined;
@@ -75,6 +82,11 @@ export class AtomicDatabase extends Keys {
     return this.#keys.heldBytes;
   }
 
+  /** Some of the keys may have expired. */
+  get count(): number {
+    return this.#keys.count;
+  }
+
   get isRestoring(): boolean {
     return this.#keys.isRestoring;
   }
@@ -84,11 +96,49 @@ export class AtomicDatabase extends Keys {
     this.pages.work.spend(WORK_COSTS.key);
     const entry = this.#keys.find(name);
     if (!entry.exists) return undefined;
-    if (!entry.hasEnded(this.nowMs)) return entry;
+    if (!entry.hasEnded(this.nowMs)) return this.isPeeking ? entry : this.#use(entry);
     if (!this.removesExpired) return undefined;
     const hasExpired = entry.expiresAtMs !== 0 && entry.expiresAtMs <= this.nowMs;
     this.discard(name, entry, hasExpired ? ['expired'] : ['hexpired', 'del']);
     return undefined;
+  }
+
+  #use(entry: Entry): Entry {
+    const { recency, nowMs } = this;
+    entry.usedSecond = Math.floor(nowMs / 1000);
+    if (recency !== undefined && (entry.expiresAtMs !== 0 || !recency.isVolatile)) recency.use(entry.position, nowMs);
+    return entry;
+  }
+
+  #forgetUse(recency: Recency, { position }: Entry): void {
+    const usedMs = recency.usedMs(position);
+    recency.delete(position);
+    if (usedMs !== undefined) this.undoList.push(() => recency.set(position, usedMs));
+  }
+
+  /** A lower bound for a key that exists, since no time of use is stored. */
+  idleSecondsOf(name: string): number {
+    const { usedSecond, position } = this.#keys.find(name);
+    const usedMs =
+      1000 * usedSecond ||
+      this.recency?.usedMs(position) ||
+      Math.max(this.openedMs || this.nowMs, 1000 * this.#keys.closedUsedSecond);
+    return Math.max(0, Math.floor(this.nowMs / 1000) - Math.floor(usedMs / 1000));
+  }
+
+  /** Visits the keys that were created before `position`, the newest first, until `visit` returns false. */
+  eachCreatedBefore(position: number, visit: (position: number, name: string) => boolean): void {
+    this.#keys.eachCreatedBefore(position, visit);
+  }
+
+  /** The key with this place in the order of creation, if it still exists. */
+  nameAt(position: number): string | undefined {
+    let found: string | undefined;
+    this.eachCreatedBefore(position + 1, (at, name) => {
+      if (at === position) found = name;
+      return false;
+    });
+    return found;
   }
 
   /** Removes a key for a reason that is no command's. */
@@ -129,6 +179,9 @@ export class AtomicDatabase extends Keys {
     if (before === undefined && 2 * name.length > this.pageBytesMax) throw new PageTooLongError();
     entry.version = this.version;
     this.undoList.push(this.#keys.write(name, entry));
+    if (entry.exists && !this.isPeeking) this.#use(entry);
+    else if (entry.exists) entry.usedSecond = before?.usedSecond ?? 0;
+    else if (this.recency !== undefined && before !== undefined) this.#forgetUse(this.recency, before);
     this.events?.onWrite(name, before, entry, this.mark);
     if (this.absences.versions.size !== 0) this.#endAbsence(name);
     // The readers of a group also wait for the end of their stream.
@@ -215,6 +268,7 @@ export class AtomicDatabase extends Keys {
   removeExpired(most: number): void {
     const keys = this.#keys;
     let fields = most;
+    this.isPeeking = true;
     if (keys.expiring !== 0 && keys.dueMs <= this.nowMs)
       keys.eachDue(this.nowMs, most, (name) => {
         if (this.get(name)?.fieldTimes !== undefined) fields -= this.removeExpiredFields(name, Math.max(1, fields));

@@ -30,6 +30,8 @@ export class Entry {
   version = 0;
   /** In an atomic database: the key's place in the order of creation. */
   position = 0;
+  /** In an atomic database: the Unix second of its last use; 0 if that was before it was opened. */
+  usedSecond = 0;
   /** The `Keys.generation` that has written it; 0 if it was read from the database's tree. */
   generation = 0;
 

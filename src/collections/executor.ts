@@ -10,7 +10,7 @@ import type { PageSource } from './page-reader.js';
 /** How a proposer runs the Redis commands of a `query` or `execute` (docs/design/commands.md). */
 
 /** Why what commands have written is discarded. */
-export type WriteRefusal = 'too-many-keys' | 'memory-full';
+export type WriteRefusal = 'too-many-keys' | 'memory-full' | 'database-full';
 
 /** What commands may depend on besides their keys. It can be passed to a thread. */
 export interface CallFacts {

@@ -56,6 +56,8 @@ export class OpenKeys {
   bytes: number;
   isRestoring: boolean;
   heldBytes = 0;
+  /** The latest `usedSecond` of the keys that were closed. */
+  closedUsedSecond = 0;
   #tree: DatabaseTree;
   readonly #work: Work;
   readonly #open: Map<string, OpenKey> = new Map();
@@ -120,6 +122,7 @@ export class OpenKeys {
 
   #close({ name, entry }: OpenKey): void {
     this.#open.delete(name);
+    this.closedUsedSecond = Math.max(this.closedUsedSecond, entry.usedSecond);
     this.#lastFound = undefined;
     this.heldBytes -= ENTRY_OVERHEAD_BYTES + name.length + heldBytesOf(entry);
   }

@@ -1,4 +1,6 @@
-import { nearest } from '@memdb/protocol';
+import { formatOf, nearest, SETTINGS_MAX, type WireTopology } from '@memdb/protocol';
+import { FORMAT_WHOLE_REDIS } from '../model/cluster-format.js';
+import { databaseOfEvictionSetting, EVICTION_POLICIES } from '../model/eviction-policy.js';
 import type { ConfiguredLogLevel } from './config.js';
 import type { SettingKind } from './setting-kind.js';
 import * as kind from './setting-kind.js';
@@ -55,9 +57,33 @@ function setting<T>(name: string, settingKind: SettingKind<T>, help: string): Cl
 
 const allClusterSettings: readonly ClusterSetting<unknown>[] = Object.values(schema);
 
-/** Name and description of every cluster-wide setting. */
-export function clusterSettingNames(): readonly { readonly name: string; readonly help: string }[] {
-  return allClusterSettings;
+function evictionSetting(name: string): ClusterSetting<unknown> {
+  return setting(name, kind.oneOf(...EVICTION_POLICIES), 'what this atomic database (16 to 255) may evict');
+}
+
+const isEviction = (name: string): boolean => databaseOfEvictionSetting(name) !== undefined;
+
+function findSetting(name: string): ClusterSetting<unknown> | undefined {
+  return isEviction(name) ? evictionSetting(name) : allClusterSettings.find((candidate) => candidate.name === name);
+}
+
+/** Name and description of every cluster-wide setting. Of the atomic databases it has the first, and those in `set`. */
+export function clusterSettingNames(
+  set: readonly { readonly name: string }[] = [],
+): readonly { readonly name: string; readonly help: string }[] {
+  const evictions = new Set(['database.16.eviction', ...set.map(({ name }) => name).filter(isEviction)]);
+  return [...allClusterSettings, ...[...evictions].map(evictionSetting)];
+}
+
+/** Like `clusterSettingError`, for a cluster as it is now. */
+export function settingErrorIn(topology: WireTopology, name: string, value: string | undefined): string | undefined {
+  if (value === undefined || !isEviction(name)) return clusterSettingError(name, value);
+  if (formatOf(topology) < FORMAT_WHOLE_REDIS)
+    return `${name} needs cluster format ${FORMAT_WHOLE_REDIS}; upgrade all nodes (memdb nodes), and leave cluster.format at "auto"`;
+  const others = topology.settings.filter((one) => one.name !== name && isEviction(one.name));
+  if (others.length >= SETTINGS_MAX / 2)
+    return `at most ${SETTINGS_MAX / 2} databases have an eviction setting; unset one`;
+  return clusterSettingError(name, value);
 }
 
 /**
@@ -66,9 +92,9 @@ export function clusterSettingNames(): readonly { readonly name: string; readonl
  * @example clusterSettingRefusal('log.level', 'loud') = 'log.level is "loud" and must be one of "debug", …'
  */
 export function clusterSettingError(name: string, value: string | undefined): string | undefined {
-  const found = allClusterSettings.find((candidate) => candidate.name === name);
+  const found = findSetting(name);
   if (found === undefined) {
-    const names = allClusterSettings.map((candidate) => candidate.name);
+    const names = clusterSettingNames().map((candidate) => candidate.name);
     const close = nearest(name, names);
     const hint = close === undefined ? `there are ${names.join(', ')}` : `did you mean ${close}?`;
     return `${name} is no setting of a whole cluster; ${hint}`;
@@ -79,7 +105,7 @@ export function clusterSettingError(name: string, value: string | undefined): st
 
 /** A valid value in the canonical form that every release can read: "32mb" becomes "32000000B". */
 export function canonicalSettingValue(name: string, value: string): string {
-  const found = allClusterSettings.find((candidate) => candidate.name === name)?.kind;
+  const found = findSetting(name)?.kind;
   const parsed = found?.parse(value);
   if (found === undefined || parsed === undefined) return value;
   return String(JSON.parse(found.format(parsed)));

@@ -1,4 +1,10 @@
+import type { Message } from '@memdb/protocol';
 import { DATABASES } from './database-prefix.js';
+
+export interface NoticeListener {
+  onMessage(topic: string, message: Message): void;
+  onGap(): void;
+}
 
 /** How the parts of nodes tell each other something, at most once (PROTOCOL.md, "Messages"). It needs cluster format 4. */
 export interface Notices {
@@ -6,7 +12,12 @@ export interface Notices {
   hasListeners(topic: string): boolean;
   /** A node that cannot keep up is left out. */
   notify(topic: string, payload: Uint8Array): void;
+  listen(topic: string, listener: NoticeListener): void;
+  unlisten(topic: string, listener: NoticeListener): void;
 }
+
+/** Replicas say there how large the atomic databases that evict may be. */
+export const BUDGETS_TOPIC = 'b';
 
 const EVENTS_TOPICS: readonly string[] = Array.from({ length: DATABASES }, (_, database) => `e${database}`);
 

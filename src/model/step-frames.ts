@@ -17,6 +17,7 @@ export const StepStatus = {
   'too-many-keys': 3,
   /** It has not run, and must come as an operation of its own, with the sources of its scripts. */
   alone: 4,
+  'database-full': 5,
 } as const;
 
 export function isFrame({ bytes, start, length }: Span): boolean {

@@ -10,7 +10,7 @@ import { Transfers } from '../cluster/rebalance/transfers.js';
 import { Reconfigurer } from '../cluster/reconfiguration/reconfigurer.js';
 import type { CommandExecutor } from '../collections/executor.js';
 import { REPLAY_STEPS_MAX } from '../collections/open-collections.js';
-import { clusterSettingError } from '../config/cluster-settings.js';
+import { settingErrorIn } from '../config/cluster-settings.js';
 import { Replica } from '../keys/replica.js';
 import type { Broker } from '../messages/broker.js';
 import type { PeerQuestions } from '../messages/peer-questions.js';
@@ -236,7 +236,7 @@ export function joinCluster(options: ClusterOptions): ClusterComponents {
     isSurplus: part !== undefined && part.process > part.processes,
     isDiskless: config.storage.durability === 'none',
     isReleased: (entry) => transfers.isReleased(entry),
-    settingRefusal: clusterSettingError,
+    settingRefusal: (name, value): string | undefined => settingErrorIn(epochs.current, name, value),
   });
   const joining = (): string | undefined => {
     if (nodeOf(epochs.current, self)?.standing !== 'joining') return undefined;

@@ -1,3 +1,4 @@
+import { isAtomicDatabase } from '../model/database-prefix.js';
 import type { Fields, InfoSections } from '../redis/commands/door.js';
 import { SERVER_INFO } from '../redis/endpoint/connection-state.js';
 import type { RedisServer } from '../redis/endpoint/redis-server.js';
@@ -5,6 +6,8 @@ import type { NodeConfig, NodeOptions } from './options.js';
 import type { NodeState } from './status.js';
 
 export interface RedisInfoSources {
+  /** The one that the client has selected. */
+  readonly database: number;
   readonly node: NodeState;
   readonly server: RedisServer;
   readonly ports: NodeOptions;
@@ -24,6 +27,7 @@ export function redisInfoSections(sources: RedisInfoSources): InfoSections {
     Clients: () => ({
       connected_clients: server.connections,
       maxclients: limits.connectionsMax,
+      tracking_clients: server.tracking.trackers.size,
       blocked_clients: server.blocked.count,
     }),
     Memory: () => ({
@@ -43,6 +47,7 @@ export function redisInfoSections(sources: RedisInfoSources): InfoSections {
       evicted_keys: node.replication?.evictions ?? 0,
       keyspace_hits: server.lookups.hits,
       keyspace_misses: server.lookups.misses,
+      ...server.tracking.facts,
     }),
     Replication: () => ({ role: 'master', connected_slaves: 0 }),
     Cluster: () => ({ cluster_enabled: 0 }),
@@ -87,7 +92,8 @@ function memoryLimit({ node }: RedisInfoSources): number {
 }
 
 /** The name of the Redis eviction policy that is closest to this node's configured one. */
-function evictionPolicy({ ports }: RedisInfoSources): string {
+function evictionPolicy({ ports, node, database }: RedisInfoSources): string {
+  if (isAtomicDatabase(database)) return node.replication?.budgets.evictorOf(database)?.policy ?? 'noeviction';
   return ports.config.storage.eviction === 'reject' ? 'noeviction' : 'allkeys-lru';
 }
 

@@ -2,6 +2,7 @@ import { SLOW_REQUESTS_KEPT } from '../inspection/slow-log.js';
 import type { Turn } from '../ports/turn.js';
 import { ConnectionNumbers } from '../redis/endpoint/client-ids.js';
 import { RedisServer } from '../redis/endpoint/redis-server.js';
+import { atomicFactsOf } from './atomic-databases.js';
 import { keyEstimateOfDatabase } from './keyspace.js';
 import type { NodeConfig, NodeOptions, RedisOptions } from './options.js';
 import type { NodeComponents } from './recovery.js';
@@ -25,7 +26,7 @@ export function makeRedisServer(node: NodeState, wiring: RedisServerDependencies
   const { operations, broker, executor, inspection, questions } = serving;
   const { timers, telemetry } = ports;
   const { lamport, store, identity } = components;
-  const sources = (): RedisInfoSources => ({ node, server, ports, limits: limits() });
+  const sources = (database: number): RedisInfoSources => ({ database, node, server, ports, limits: limits() });
   const server: RedisServer = new RedisServer({
     transport: redis.transport,
     clientKeys: redis.clientKeys,
@@ -47,9 +48,13 @@ export function makeRedisServer(node: NodeState, wiring: RedisServerDependencies
       // A node that owns nothing yet has no estimate, and counts with a scan.
       return keyspace === undefined ? { keys: 0, versions: 0 } : keyEstimateOfDatabase(keyspace, database);
     },
-    facts: () => redisInfoSections(sources()),
-    settings: () => ({
-      ...redisConfigSettings(sources()),
+    atomicDatabases: () => atomicFactsOf(node),
+    knowsAtomicFacts: (database) =>
+      (node.topology?.nodes.length ?? 0) <= (node.topology?.replicas ?? 0) &&
+      !node.replication?.budgets.evictorOf(database),
+    facts: (database) => redisInfoSections(sources(database)),
+    settings: (database) => ({
+      ...redisConfigSettings(sources(database)),
       'slowlog-log-slower-than': 1000 * inspection.thresholdMs,
       'slowlog-max-len': SLOW_REQUESTS_KEPT,
     }),

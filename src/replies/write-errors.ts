@@ -29,8 +29,16 @@ export const ERROR_BY_STORE_ADMISSION_RESULT: Record<'busy' | 'disk-full' | 'mem
     'storage-full',
     'the disk of this node is full: free space under node.data_dir; writing resumes by itself',
   ),
-  'memory-full': refusal('memory-full', `storage.max_memory is reached: delete data, raise it, ${EVICTION_ADVICE}`),
+  'memory-full': refusal(
+    'memory-full',
+    `storage.max_memory is reached: delete data, raise it, ${EVICTION_ADVICE}; an atomic database evicts only with the cluster setting database.N.eviction`,
+  ),
 };
+
+export const DATABASE_FULL: ReplyError = refusal(
+  'memory-full',
+  'no eviction makes room for this in the database (INFO memory has its limit), and volatile-lru evicts only keys with an expiry: delete keys, or raise storage.max_memory',
+);
 
 export const MAX_ENTRIES_REACHED: ReplyError = refusal(
   'memory-full',

@@ -23,7 +23,7 @@ import {
   VALUE_NOT_INTEGER_ERROR,
   VALUE_TOO_LONG,
 } from '../replies/serial-errors.js';
-import { ERROR_BY_STORE_ADMISSION_RESULT, MAX_ENTRIES_REACHED } from '../replies/write-errors.js';
+import { DATABASE_FULL, ERROR_BY_STORE_ADMISSION_RESULT, MAX_ENTRIES_REACHED } from '../replies/write-errors.js';
 import type { SerialOperation } from './operation.js';
 
 /** Maps each kind of failed result of a serial (Paxos) operation to the error that the client receives. */
@@ -32,6 +32,7 @@ const ERROR_BY_RESULT_KIND = {
   'too-long': VALUE_TOO_LONG,
   'result-lost': APPLIED_BUT_RESULT_LOST_ERROR,
   'wrong-type': WRONG_TYPE,
+  'database-full': DATABASE_FULL,
   'too-many-keys': MAX_ENTRIES_REACHED,
   'memory-full': ERROR_BY_STORE_ADMISSION_RESULT['memory-full'],
   overflow: COUNTER_OVERFLOW_ERROR,

@@ -1,5 +1,6 @@
 import { keyHash, Namespace, textBytes, viewOf } from '@memdb/protocol';
 import type { ReplicaSets } from '../cluster/epochs/replica-sets.js';
+import { AtomicDatabase } from '../collections/atomic-database.js';
 import { factsOf } from '../collections/open.js';
 import { storedDatabaseRoot } from '../collections/stored-database.js';
 import { FORMAT_WHOLE_REDIS } from '../model/cluster-format.js';
@@ -71,7 +72,8 @@ export class CollectionMaintenance {
       (key, hash) => this.#isDriving(key, hash) || this.#isResponsible(key, hash),
       this.#startRound,
     );
-    store.openKeyBytes = commands.collections.heldBytes;
+    commands.budgets.tick(nowMs, (key, hash) => this.#isDriving(key, hash) || this.#isResponsible(key, hash));
+    store.openKeyBytes = commands.collections.heldBytes + commands.budgets.heldBytes;
     this.#removeExpiredFields();
     if (store.census.atomicDatabases === 0) return;
     if (nowMs - this.#censusMs >= CENSUS_MS) {
@@ -104,14 +106,19 @@ export class CollectionMaintenance {
     return this.#options.coordinator.roundDriverOf(this.#operationOn(key, hash)) !== undefined;
   }
 
-  /** Whether a database has a key that has expired, or a journal that a lost proposer has left. */
+  /** Whether a database has a key that has expired or must be evicted, or a journal that a lost proposer has left. */
   #isDue(key: Uint8Array, hash: number): boolean {
     const { store, turn, commands } = this.#options;
     const root = this.#isResponsible(key, hash) ? storedDatabaseRoot(store, key, hash) : undefined;
     if (root === undefined || root === 'incomplete') return false;
     const { collection } = root;
-    const { dueMs } = factsOf(collection, commands.pages);
+    const { dueMs, keys: count, isRestoring } = factsOf(collection, commands.pages);
     if (dueMs !== 0 && dueMs <= turn.wallMs) return true;
+    const evictor = commands.budgets.evictorOf(key[key.length - 1]);
+    if (evictor?.isOverBudget({ bytes: collection.bytes, count, isRestoring })) {
+      const keys = commands.collections.peek(hash, collection)?.keys;
+      if (!(keys instanceof AtomicDatabase && evictor.hasNothingIn(keys))) return true;
+    }
     const hasJournal = collection.top === undefined && collection.levels.length !== 0;
     return hasJournal && commands.collections.peek(hash, collection) === undefined;
   }

@@ -12,6 +12,7 @@ import type {
   StoredContent,
   WriteRefusal,
 } from '../collections/executor.js';
+import type { KeyEvictor } from '../collections/key-evictor.js';
 import { OneKey } from '../collections/one-key.js';
 import { OpenCollection, OpenCollections } from '../collections/open-collections.js';
 import { PageReader } from '../collections/page-reader.js';
@@ -28,6 +29,7 @@ import { StorageError } from '../storage/log/storage-error.js';
 import type { Store } from '../storage/store.js';
 import { Claims, isClaimCommand } from './claims.js';
 import type { ProposalDraft } from './draft.js';
+import { EvictionBudgets } from './eviction-budgets.js';
 import { LongRun } from './long-run.js';
 import type { SerialOperation } from './operation.js';
 import type { MissingPageFetcher } from './page-pulls.js';
@@ -51,6 +53,8 @@ export type Progress = 'done' | 'later' | 'round';
 
 /** How many expired keys of an atomic database a write removes beside those that it uses, and how many a `maintain`. */
 const [EXPIRED_PER_WRITE, EXPIRED_PER_MAINTENANCE] = [64, 1024];
+/** The steps for which one operation evicts. The rest is left to the next. */
+const EVICTION_STEPS_MAX = 2_000_000;
 
 /** Runs the Redis commands of `query` and `execute` on the proposal being built (docs/design/commands.md). Hot path. */
 export class ProposalCommandRunner {
@@ -60,6 +64,7 @@ export class ProposalCommandRunner {
   readonly claims: Claims;
   readonly collections: OpenCollections;
   readonly announcer: RoundAnnouncer;
+  readonly budgets: EvictionBudgets;
   /** Whether eviction will make room for a write of `bytes`. Undefined on a node that evicts nothing. */
   canEvictFor: ((bytes: number) => boolean) | undefined;
   readonly #options: CommandRunnerOptions;
@@ -69,6 +74,8 @@ export class ProposalCommandRunner {
   /** By how many bytes this turn's commands have made their keys larger. The store counts them once they are logged. */
   #grownBytes = 0;
   #hash = 0;
+  /** That of the operation's database. */
+  #evictor: KeyEvictor | undefined;
   #adopted: { readonly collection: Collection; readonly expiresAtMs: number } | undefined;
 
   constructor(options: CommandRunnerOptions) {
@@ -77,6 +84,7 @@ export class ProposalCommandRunner {
     this.claims = new Claims(store, turn);
     this.announcer = new RoundAnnouncer(options.notices);
     this.pages = new PageReader(store.pages);
+    this.budgets = new EvictionBudgets(options, this.pages);
     this.names = new PageNameGenerator(options.self, options.generation);
     const pageBytesMax = store.recordBytesMax - RECORD_HEADER_BYTES - PAGE_KEY_BYTES - 64;
     this.writer = new PageWriter(this.pages, () => this.names.next(), pageBytesMax);
@@ -88,7 +96,7 @@ export class ProposalCommandRunner {
     });
     this.#services = {
       isTurnOver: () => this.isTurnOver,
-      refusalOfGrowth: (bytes, isNew) => this.#refusalOfGrowth(bytes, isNew),
+      refusalOfGrowth: (bytes, isNew) => this.#refusalOfGrowth(bytes, isNew, this.#evictor),
       adopt: (collection, expiresAtMs, sourceHash) => {
         const root = textBytes(encodeRoot({ collection, replies: [] }));
         if (!options.pulls.ensurePagesForKeyCopy(this.#hash, root, sourceHash)) return false;
@@ -152,6 +160,7 @@ export class ProposalCommandRunner {
     if (typeof open === 'string') return postpone(operation, open);
     const keys = open?.keys;
     const typeBefore = draft.collection?.type;
+    this.#evictor = undefined;
     if (keys !== undefined) {
       keys.nowMs = facts.expiryMs;
       keys.removesExpired = attempt !== 'poll';
@@ -159,7 +168,7 @@ export class ProposalCommandRunner {
     if (keys instanceof AtomicDatabase) {
       // Each write gives the root a higher stamp, also after it was deleted.
       keys.version = facts.stamp.counter + 1;
-      keys.events = draft.events && new EventRecorder();
+      this.#observe(keys, facts.database, draft);
       // The stamp of a key without a record is a watermark of purges, which a listener would take for a round.
       if (draft.head.content === SerialContent.never) result.counter = 0;
     }
@@ -181,6 +190,15 @@ export class ProposalCommandRunner {
     if (hasWritten) this.#keepChanges(draft, open, typeBefore, EXPIRED_PER_WRITE);
     this.collections.onUsed(open, this.pages.work.spent - spent);
     return 'done';
+  }
+
+  /** Has an operation record its events and its uses of keys, as far as those are wanted. */
+  #observe(keys: AtomicDatabase, database: number, draft: ProposalDraft): void {
+    keys.events = draft.events && new EventRecorder();
+    keys.openedMs ||= keys.nowMs;
+    this.#evictor = this.budgets.evictorOf(database);
+    if (this.#evictor === undefined) keys.recency = undefined;
+    else this.#evictor.attach(keys);
   }
 
   #takeAdopted(draft: ProposalDraft): void {
@@ -224,6 +242,7 @@ export class ProposalCommandRunner {
     const { keys } = open;
     if (keys instanceof AtomicDatabase) {
       keys.removeExpired(expiredMax);
+      this.#evictor?.evict(keys, EVICTION_STEPS_MAX);
       draft.addEvents(keys.events?.finish());
       keys.events = undefined;
       for (const name of keys.readyKeys) draft.readyKeys.push(name);
@@ -240,20 +259,30 @@ export class ProposalCommandRunner {
    * A write that does not grow its key is exempt from the memory limit, so that a queue can still be drained when memory
    * is full. So is a write for which eviction will make room: it was admitted while there was some, and later ones wait.
    */
-  #refusalOfGrowth(bytes: number, isNew: boolean): WriteRefusal | undefined {
+  #refusalOfGrowth(bytes: number, isNew: boolean, evictor: KeyEvictor | undefined): WriteRefusal | undefined {
     const { store } = this.#options;
     if (isNew && store.isFull && (this.canEvictFor === undefined || store.candidates.keys === 0))
       return 'too-many-keys';
     if (bytes <= 0) return undefined;
+    if (evictor?.refuses(bytes)) return 'database-full';
     const isFull = store.wouldExceedMemoryLimit(RECORD_HEADER_BYTES + this.#grownBytes + bytes);
-    if (isFull && this.canEvictFor?.(bytes) !== true) return 'memory-full';
+    const getsRoom = evictor !== undefined && this.budgets.expectsRoom;
+    if (isFull && !getsRoom && this.canEvictFor?.(bytes) !== true) return 'memory-full';
     this.#grownBytes += bytes;
     return undefined;
   }
 
-  refusalOfLongWrite(before: StoredContent, next: StoredContent | undefined): WriteRefusal | undefined {
+  refusalOfLongWrite(
+    before: StoredContent,
+    next: StoredContent | undefined,
+    database: number,
+  ): WriteRefusal | undefined {
     if (next?.value === undefined) return undefined;
-    return this.#refusalOfGrowth(bytesOf(next) - bytesOf(before), before.value === undefined);
+    return this.#refusalOfGrowth(
+      bytesOf(next) - bytesOf(before),
+      before.value === undefined,
+      this.budgets.evictorOf(database),
+    );
   }
 
   /** Returns undefined if the commands must run again. */
@@ -294,7 +323,8 @@ export class ProposalCommandRunner {
   maintain(draft: ProposalDraft, operation: SerialOperation): Progress {
     const { key, result, long } = operation;
     const { turn } = this.#options;
-    const isAtomic = isAtomicDatabase(databaseAt(key.view, key.start, key.length));
+    const database = databaseAt(key.view, key.start, key.length);
+    const isAtomic = isAtomicDatabase(database);
     result.kind = 'unmet';
     if (draft.collection === undefined || (long?.hasEnded === true && long.failure !== undefined)) return 'done';
     let open: OpenCollection | LongRun['kind'] | undefined;
@@ -318,8 +348,8 @@ export class ProposalCommandRunner {
     keys.version = draft.head.stampCounter + 1;
     const { bytes } = keys;
     const { dueMs } = keys.facts;
-    keys.events = draft.events && new EventRecorder();
-    if (keys.plainEntry === undefined && (dueMs === 0 || dueMs > keys.nowMs)) {
+    this.#observe(keys, database, draft);
+    if (keys.plainEntry === undefined && !this.#evictor?.isOverBudget(keys) && (dueMs === 0 || dueMs > keys.nowMs)) {
       // The root may have said that a key is due which has got another expiry since.
       if (keys.stored?.top === undefined && keys.stored?.facts.dueMs !== dueMs) keys.touch();
       keys.keepChanges();

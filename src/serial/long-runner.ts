@@ -106,7 +106,8 @@ export class LongRunner {
       store: { pages: store.pages, names: commands.names },
     };
     return executor.runLong(call, (outcome) => {
-      const refusal = outcome.kind === 'done' ? commands.refusalOfLongWrite(content, outcome.next) : undefined;
+      const refusal =
+        outcome.kind === 'done' ? commands.refusalOfLongWrite(content, outcome.next, facts.database) : undefined;
       const finish = (last: LongOutcome): void => {
         run.outcome = last;
         end();

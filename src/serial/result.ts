@@ -6,7 +6,7 @@ import { Span } from '../model/span.js';
  *
  * - `applied`: it wrote a version, or read one.
  * - `unmet`, `no-number`, `too-long`, `overflow`, `wrong-type`: it was evaluated, and had no effect.
- * - `too-many-keys`, `memory-full`: what its commands wrote exceeds a limit, and was discarded.
+ * - `too-many-keys`, `memory-full`, `database-full`: what its commands wrote exceeds a limit, and was discarded.
  * - `result-lost`: it was applied earlier, and the value that it was to return is no longer known.
  * - `cancelled`: a `resolve` cancelled it, or an earlier attempt failed its comparison.
  * - `overtaken`: it was not applied, and never will be, since a later write of its connection was applied first.
@@ -20,6 +20,7 @@ export type ResultKind =
   | 'overflow'
   | 'wrong-type'
   | 'too-many-keys'
+  | 'database-full'
   | 'memory-full'
   | 'result-lost'
   | 'cancelled'

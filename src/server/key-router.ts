@@ -24,6 +24,7 @@ import type { Replies, ReplyError, ReplyTarget } from '../replies/replies.js';
 import type { ReplyContext, Request } from '../replies/request.js';
 import type { Traces } from '../replies/traces.js';
 import type { SerialCoordinator } from '../serial/coordinator.js';
+import type { EvictionBudgets } from '../serial/eviction-budgets.js';
 import type { SerialOperation } from '../serial/operation.js';
 import type { SerialRouter } from '../serial/router.js';
 import type { Store } from '../storage/store.js';
@@ -42,6 +43,7 @@ export interface KeyRouterOptions {
   readonly forwarder: Forwarder<SerialOperation>;
   /** Evicts keys to free memory; undefined if eviction is turned off. */
   readonly evictor: Evictor | undefined;
+  readonly budgets: Pick<EvictionBudgets, 'mustWait'>;
   readonly store: Store;
   readonly replies: Replies;
   readonly traces: Traces;
@@ -194,6 +196,7 @@ export class KeyRouter {
       if (!this.#canBeginWithoutReordering(session, hash, isWrite, true, member, isForwarded)) return false;
       const bytes = evictor === undefined || member !== self || operation.isRepeated ? 0 : operation.writtenBytes;
       if (bytes !== 0 && evictor?.mustWriteWaitForMemory(hash, key, bytes) === true) return false;
+      if (member === self && operation.task === 'execute' && this.#options.budgets.mustWait(key)) return false;
     }
     router.submit(operation, member);
     return true;

@@ -44,6 +44,7 @@ import { Ballots } from '../serial/ballots.js';
 import { CollectionMaintenance } from '../serial/collection-maintenance.js';
 import { ProposalCommandRunner } from '../serial/commands.js';
 import { SerialCoordinator } from '../serial/coordinator.js';
+import type { EvictionBudgets } from '../serial/eviction-budgets.js';
 import type { SerialOperation } from '../serial/operation.js';
 import { MissingPageFetcher } from '../serial/page-pulls.js';
 import { SerialRouter } from '../serial/router.js';
@@ -109,6 +110,7 @@ export class ReplicationComponents {
   readonly #collectionMaintenance: CollectionMaintenance;
   readonly keys: KeyRouter;
   readonly longKeys: LongKeys;
+  readonly budgets: EvictionBudgets;
   readonly antiEntropy: AntiEntropy;
   readonly purger: Purger;
   readonly #expiry: Expiry;
@@ -180,6 +182,8 @@ export class ReplicationComponents {
       onOwnWritesRecovered,
     };
 
+    this.budgets = shared.commands.budgets;
+    this.budgets.onEpoch(topology);
     const acceptor = new SerialAcceptor(shared);
     const coordinator = new SerialCoordinator({ ...shared, acceptor });
     const router = new SerialRouter({ ...shared, coordinator });
@@ -214,7 +218,16 @@ export class ReplicationComponents {
     this.#evictor = evictor;
     shared.commands.canEvictFor = evictor?.canFreeMemoryFor.bind(evictor);
     const localReads = new LocalReads(options);
-    this.keys = new KeyRouter({ ...shared, writes, reads, localReads, coordinator, router, evictor });
+    this.keys = new KeyRouter({
+      ...shared,
+      writes,
+      reads,
+      localReads,
+      coordinator,
+      router,
+      evictor,
+      budgets: this.budgets,
+    });
     this.counters = {
       adds: new CounterAdds(shared),
       reads: new CounterReads({ ...shared, onRegister: (...read) => router.submitCounterRead(...read) }),
@@ -252,6 +265,7 @@ export class ReplicationComponents {
     this.#topology = topology;
     this.sets.update(topology);
     this.zones.onEpoch(topology);
+    this.budgets.onEpoch(topology);
     const isMember = nodeOf(topology, this.#options.self) !== undefined;
     if (!isMember) {
       this.writes.failAll(NODE_REMOVED);

@@ -22,6 +22,8 @@ const CASES = [
   'ZADD a 1 m 2 n, ZADD a 1 m, ZINCRBY a 0 m, ZADD a XX INCR 1 m, BZPOPMAX a 1, ZRANGESTORE b a 0 -1, BZMPOP 1 1 a MIN',
   'HSETEX h EX 99 FIELDS 2 f 1 g 2, HSETEX h KEEPTTL FIELDS 1 f 2, HSETEX h EX 0 FIELDS 1 x 1, HSETEX h EXAT 1 FIELDS 2 f 1 g 1, HSETEX h PX 0 FIELDS 1 f 1',
   'HSET h f 1 g 2, HGETEX h PERSIST FIELDS 1 f, HGETEX h EX 99 FIELDS 1 f, HGETEX h PERSIST FIELDS 1 f, HGETEX h PXAT 1 FIELDS 1 f, HEXPIRE h 0 FIELDS 1 g',
+  'XGROUP CREATE a g 0 MKSTREAM, XGROUP SETID a g 0, XGROUP CREATECONSUMER a g c, XGROUP CREATECONSUMER a g c, XGROUP DELCONSUMER a g d, XGROUP DELCONSUMER a g c',
+  'XADD a 1 f v, XGROUP CREATE a g 0, XREADGROUP GROUP g c STREAMS a >, XCLAIM a g d 0 1, XAUTOCLAIM a g e 0 0, XACK a g 1, XGROUP DESTROY a g',
   'XADD a 1 f v, XADD a MAXLEN 1 2 f v, XSETID a 2, XSETID a 9, XTRIM a MAXLEN 5, XDEL a 7, XDEL a 2',
 ];
 
@@ -86,8 +88,10 @@ test('commands in an atomic database send the keyspace notifications that Valkey
   const servers = await bothServers(t);
   if (servers === undefined) return;
   const random = fc.oneof({ weight: 6, arbitrary: ATOMIC_CONVERSATIONS }, ...Object.values(encodedConversations(true)));
+  // Some examples show what only MemDB refuses.
+  const examples = COMMAND_EXAMPLES.filter(([, last]) => !`${last}`.startsWith('-ERR'));
   const conversations = [
-    ...[...CASES, ...COMMAND_EXAMPLES.map(([lines]) => lines.replaceAll(/\bR(\d)/g, 'W$1'))].map(linesOf),
+    ...[...CASES, ...examples.map(([lines]) => lines.replaceAll(/\bR(\d)/g, 'W$1'))].map(linesOf),
     ...fc.sample(random, Math.ceil(COMMANDS / COMMANDS_EACH)),
   ];
   const differences: string[] = [];

@@ -131,6 +131,20 @@ test('a subscriber hears only the channels and keys that it may read, and PUBSUB
   ]);
 });
 
+test('events and invalidations of an atomic database name only keys that the client may read', async (t) => {
+  const { node } = await start(t);
+  const [changes, target, tracking] = await Promise.all([1, 2, 3].map(() => redisClientOf(t, node, 'shop')));
+  const full = await redisClientOf(t, node, 'full');
+  t.regex(`${await run(changes, 'subscribe __keyspace@16__:other:k')}`, /^-NOPERM/);
+  await run(changes, 'subscribe __keyevent@16__:set');
+  const [id] = await run(target, 'client id', 'subscribe __redis__:invalidate');
+  t.regex(`${await run(full, `client tracking on redirect ${id}`)}`, /does not exist/);
+  t.deepEqual(await run(tracking, 'select 16', `client tracking on bcast redirect ${id}`), ['+OK', '+OK']);
+  await run(full, 'select 16', 'mset other:k v catalog:k v');
+  t.deepEqual((await changes.receive(1)).map(fromResp), [['message', '__keyevent@16__:set', 'catalog:k']]);
+  t.deepEqual((await target.receive(1)).map(fromResp), [['message', '__redis__:invalidate', ['catalog:k']]]);
+});
+
 test('CLIENT LIST shows a restricted key only its own connections, and a viewer cannot log in', async (t) => {
   const { node } = await start(t);
   const [shop, , reader] = await Promise.all(

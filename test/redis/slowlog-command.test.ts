@@ -31,7 +31,12 @@ function slowLog(): (asker: ClientKey, line: string) => Promise<unknown> {
     ask: (question, done) => done([peers.answerer(question)]),
   };
   const [endpoints] = logs.map((log, node) => {
-    const own = { slowLog: log, clients: () => [], clusterWideId: (id: number) => 10 * node + id };
+    const own = {
+      slowLog: log,
+      atomicDatabases: () => [],
+      clients: () => [],
+      clusterWideId: (id: number) => 10 * node + id,
+    };
     const questions = [LIST_SLOW_REQUESTS, RESET_SLOW_LOG];
     return new AllEndpoints({ own, peers, clientKeys: () => [ALL, SHOP], questions });
   });

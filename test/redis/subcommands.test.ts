@@ -8,7 +8,17 @@ test('the HELP that an error advises lists subcommands that exist, in every kind
   const connection = await connectionAt(t, node);
   for (const database of [0, 16]) {
     await connection.ask(`SELECT ${database}`);
-    for (const command of ['CLIENT', 'COMMAND', 'CONFIG', 'FUNCTION', 'MEMORY', 'PUBSUB', 'SCRIPT', 'SLOWLOG']) {
+    for (const command of [
+      'CLIENT',
+      'COMMAND',
+      'CONFIG',
+      'FUNCTION',
+      'MEMORY',
+      'OBJECT',
+      'PUBSUB',
+      'SCRIPT',
+      'SLOWLOG',
+    ]) {
       t.is(await connection.ask(`${command} nope`), `-ERR unknown subcommand 'nope'. Try ${command} HELP.`);
       const [title, ...lines] = (await connection.ask(`${command} help`)) as string[];
       t.is(title, `+${command} <subcommand> takes one of these:`);

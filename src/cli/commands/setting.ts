@@ -56,7 +56,11 @@ function planSettingChange(name: string, value: string | undefined): Reconfigura
 async function printAllSettings(context: CliContext, options: ReconfigurationOptions): Promise<void> {
   await withAdmin(context, options, async (client) => {
     const topology = await client.admin.topology();
-    const settings = clusterSettingNames().map(({ name, help }) => ({ name, value: settingOf(topology, name), help }));
+    const settings = clusterSettingNames(topology.settings).map(({ name, help }) => ({
+      name,
+      value: settingOf(topology, name),
+      help,
+    }));
     const rows = settings.map(({ name, value, help }) => [name, value ?? '-', help]);
     const document = settings.map(({ name, value }) => ({ name, value: value ?? null }));
     context.report.result(

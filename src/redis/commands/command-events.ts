@@ -151,7 +151,8 @@ const RULES: ReadonlyMap<string, Rule> = new Map(
     zincrby: edits('zincr'),
     geoadd: edits('zadd'),
     'georadius georadiusbymember': stores('georadiusstore'),
-    xadd: NONE,
+    'xadd xack xclaim xautoclaim xreadgroup': NONE,
+    xgroup: eachWrite((_write, [subcommand]) => [`xgroup-${subcommand.toLowerCase()}`]),
     xsetid: always('xsetid'),
   }).flatMap(([names, rule]) => names.split(' ').map((name) => [name, rule] as const)),
 );

@@ -47,6 +47,8 @@ export interface DeclaredFacts {
   readonly usedKeys: ((given: Arguments, selected: number) => UsedKeys) | undefined;
   /** Whether it lists keys, and leaves out those that the sender may not read. */
   readonly isListing: boolean;
+  /** Whether it looks at keys without using them, so that they are evicted as soon as before. */
+  readonly isPeek: boolean;
   /** Whether Redis counts it among the dangerous commands. */
   readonly isDangerous: boolean;
 }

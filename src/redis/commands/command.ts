@@ -66,6 +66,7 @@ export function command(row: Pick<Row, 'name' | 'arity' | 'flags' | 'group'> & R
     keys,
     usedKeys,
     isListing: row.isListing ?? false,
+    isPeek: row.isPeek ?? row.isListing ?? false,
     isDangerous: row.isDangerous ?? false,
     run,
     plain: row.plain,

@@ -16,6 +16,9 @@ const versions: Command['run'] = (keys, names) => {
   return names.map((name) => database.versionToWatch(name, keys.format < FORMAT_WHOLE_REDIS ? undefined : draw));
 };
 
+/** `memdb.tracked token` ends a step of a tracking connection. It replies with the keys that scripts have read. */
+export const TRACKED = 'memdb.tracked';
+
 export const CONNECTION_COMMANDS: readonly Command[] = [
   ...connectionCommands('connection', {
     auth: -2,
@@ -45,6 +48,14 @@ export const CONNECTION_COMMANDS: readonly Command[] = [
     punsubscribe: -1,
     sunsubscribe: -1,
     pubsub: -2,
+  }),
+  command({
+    name: TRACKED,
+    arity: 2,
+    flags: [],
+    group: 'internal',
+    format: FORMAT_WHOLE_REDIS,
+    run: ({ scriptReads = [] }) => [...scriptReads],
   }),
   commandsOf('internal').read('memdb.versions', -2, versions, { keys: ALL_ARGUMENTS }),
 ];

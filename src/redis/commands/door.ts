@@ -170,9 +170,11 @@ export interface Door {
   /** Called before FLUSHDB or FLUSHALL deletes anything, to log which client sent it. */
   readonly onFlush: (command: 'FLUSHDB' | 'FLUSHALL') => void;
   readonly estimateKeys: () => KeyEstimate | Promise<KeyEstimate>;
-  readonly facts: () => InfoSections;
+  readonly facts: (database: number) => InfoSections;
+  /** Adds what the replicas of atomic databases know. */
+  readonly withAtomicFacts?: (sections: InfoSections) => Promise<InfoSections>;
   /** The CONFIG GET settings that depend on the node's configuration. */
-  readonly settings: () => Fields;
+  readonly settings: (database: number) => Fields;
 }
 
 /** Runs one command at its key's proposer. Its reply is still encoded. */

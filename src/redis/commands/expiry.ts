@@ -161,7 +161,7 @@ export function timeLeft(expiresAtMs: number | undefined, { unitMs, isAbsolute }
 
 function timeLeftCommand(name: string, form: ExpiryFormat): Command {
   const run: Command['run'] = (keys, [key]) => timeLeft(keys.get(key)?.expiresAtMs, form, keys.nowMs);
-  return read(name, 2, run, { plain: () => 'value' });
+  return read(name, 2, run, { plain: () => 'value', isPeek: true });
 }
 
 export const EXPIRY_COMMANDS: readonly Command[] = [

@@ -75,6 +75,8 @@ export class KeySpace {
   deliveryBytes = 0;
   /** What scripts have published. It goes out after the commit. */
   readonly messages: Message[] = [];
+  /** The keys that the scripts of this step have read; undefined unless its sender tracks them. */
+  scriptReads: Set<string> | undefined = undefined;
   readonly #keys: Keys;
   readonly #facts: SpaceFacts;
   readonly #runtime: Runtime;
@@ -113,6 +115,7 @@ export class KeySpace {
     try {
       this.spend(COMMAND_COST);
       this.#check(command, given);
+      if (keys instanceof AtomicDatabase) keys.isPeeking = command.isPeek;
       const reply = (command.run as NonNullable<RunnableCommand['run']>)(this, given);
       if (keys instanceof AtomicDatabase) nameEvents(keys, command, given, reply, this.nowMs);
       return reply;
@@ -132,6 +135,8 @@ export class KeySpace {
     const first = isExempt ? given.length : Number(command.script !== undefined);
     for (let at = first; at < given.length; at++) this.checkLength(given[at].length, 'an argument');
     if (this.#isInScript) this.rights?.check(command, given);
+    if (this.scriptReads !== undefined && this.#isInScript && !command.isWrite)
+      for (const name of keysOf(command, given, this.selected)) this.scriptReads.add(name);
     if (!command.usesKeys || this.#keys instanceof AtomicDatabase) return;
     for (const name of keysOf(command, given, this.selected)) {
       if (this.#onlyKey === undefined) this.#onlyKey = name;

@@ -36,10 +36,10 @@ const count: Command['run'] = (keys, given) => given.filter((name) => keys.has(n
 const remove: Command['run'] = (keys, given) => given.filter((name) => keys.delete(name)).length;
 
 export const KEY_COMMANDS: readonly Command[] = [
-  read('exists', -2, count, COUNTING_KEYS),
+  read('exists', -2, count, { ...COUNTING_KEYS, isPeek: true }),
   read('touch', -2, count, COUNTING_KEYS),
   write('del', -2, remove, COUNTING_KEYS),
   write('unlink', -2, remove, COUNTING_KEYS),
-  read('type', 2, (keys, [name]) => new Status(typeName(keys.typeOf(name))), { plain: () => 'value' }),
-  read('memory', -2, memory, { flags: ['readonly'], keys: [2, 2, 1], plain: () => 'value' }),
+  read('type', 2, (keys, [name]) => new Status(typeName(keys.typeOf(name))), { plain: () => 'value', isPeek: true }),
+  read('memory', -2, memory, { flags: ['readonly'], keys: [2, 2, 1], plain: () => 'value', isPeek: true }),
 ];

@@ -50,10 +50,12 @@ const wait: Command['serve'] = ([replicas, timeout]) => {
   return 0;
 };
 
-function infoText(given: Arguments, { facts }: Door): string {
+async function infoText(given: Arguments, { facts, withAtomicFacts, selected }: Door): Promise<string> {
   const wanted = given.map(optionOf);
   const isAll = wanted.length === 0 || wanted.some((name) => ['ALL', 'DEFAULT', 'EVERYTHING'].includes(name));
-  const sections = Object.entries(facts()).filter(([name]) => isAll || wanted.includes(name.toUpperCase()));
+  const isOfDatabases = isAll || wanted.some((name) => ['MEMORY', 'STATS', 'KEYSPACE'].includes(name));
+  const all = isOfDatabases && withAtomicFacts ? await withAtomicFacts(facts(selected)) : facts(selected);
+  const sections = Object.entries(all).filter(([name]) => isAll || wanted.includes(name.toUpperCase()));
   const lines = sections.map(([name, fields]) => {
     const texts = Object.entries(fields()).map(([field, value]) => `${field}:${value}\r\n`);
     return `# ${name}\r\n${texts.join('')}`;
@@ -70,7 +72,7 @@ const FIXED_SETTINGS: Fields = {
   'notify-keyspace-events': 'AKE',
 };
 
-function runConfigCommand(given: Arguments, { settings }: Door): Reply {
+function runConfigCommand(given: Arguments, { settings, selected }: Door): Reply {
   const subcommand = subcommandOf('config', given);
   if (subcommand === 'HELP') return helpOf('config');
   const [, ...patterns] = given;
@@ -82,7 +84,7 @@ function runConfigCommand(given: Arguments, { settings }: Door): Reply {
     throw new RedisError('ERR MemDB is configured in /etc/memdb, and settings of the cluster by memdb setting');
   }
   const matchers = patterns.map(nameMatcher);
-  const matching = Object.entries({ ...FIXED_SETTINGS, ...settings() }).filter(([name]) =>
+  const matching = Object.entries({ ...FIXED_SETTINGS, ...settings(selected) }).filter(([name]) =>
     matchers.some((one) => one(name)),
   );
   return new Map(matching.map(([name, value]) => [name, textReply(`${value}`)]));
@@ -99,7 +101,7 @@ export const SERVER_COMMANDS: readonly Command[] = [
   keylessCommand('role', 1, 'server', { serve: () => ['master', 0, []] }),
   keylessCommand('info', -1, 'server', {
     isDangerous: true,
-    serve: (given, door) => new VerbatimReply(infoText(given, door)),
+    serve: async (given, door) => new VerbatimReply(await infoText(given, door)),
   }),
   keylessCommand('config', -2, 'server', { flags: ['admin'], isDangerous: true, serve: runConfigCommand }),
 ];

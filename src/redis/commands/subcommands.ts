@@ -12,6 +12,7 @@ type Container =
   | 'config'
   | 'function'
   | 'memory'
+  | 'object'
   | 'pubsub'
   | 'script'
   | 'sentinel'
@@ -29,6 +30,14 @@ const SUBCOMMANDS: Readonly<Record<Container, Readonly<Record<string, Subcommand
     SETNAME: [3, '<name>', 'Names this connection.'],
     SETINFO: [4, 'LIB-NAME|LIB-VER <text>', 'Notes which library this connection uses.'],
     INFO: [2, '', 'Describes this connection.'],
+    TRACKING: [
+      -3,
+      'ON|OFF [REDIRECT <id>] [BCAST] [PREFIX <prefix> ...] [OPTIN|OPTOUT] [NOLOOP]',
+      'Tells this connection when keys change that it may have cached.',
+    ],
+    CACHING: [3, 'YES|NO', 'With OPTIN or OPTOUT: whether the keys of the next command are tracked.'],
+    GETREDIR: [2, '', 'The id of the connection that gets the invalidations: 0 for this one, -1 without tracking.'],
+    TRACKINGINFO: [2, '', 'The options of tracking.'],
     LIST: [-2, '[TYPE <type> | ID <id> ...]', 'Describes the Redis connections, one in each line.'],
     UNBLOCK: [-3, '<id> [TIMEOUT|ERROR]', 'Ends the blocking command of a connection that uses the same client key.'],
     KILL: [
@@ -58,6 +67,12 @@ const SUBCOMMANDS: Readonly<Record<Container, Readonly<Record<string, Subcommand
   },
   memory: {
     USAGE: [-3, '<key> [SAMPLES <count>]', 'The bytes that a key takes at one replica.'],
+  },
+  object: {
+    ENCODING: [3, '<key>', 'raw for a string, and btree for a collection.'],
+    IDLETIME: [3, '<key>', 'In an atomic database: the seconds for which a key has not been used, at least.'],
+    REFCOUNT: [3, '<key>', '1 for a key that exists.'],
+    FREQ: [3, '<key>', 'An error, since no eviction policy counts uses.'],
   },
   pubsub: {
     CHANNELS: [-2, '[<pattern>]', 'The channels that have a subscriber at any node.'],

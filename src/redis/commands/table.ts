@@ -26,6 +26,7 @@ import { GROUP_READ_COMMANDS } from './groups/xreadgroup.js';
 import { HYPERLOGLOG_COMMANDS } from './hyperloglog/hyperloglogs.js';
 import { KEY_COMMANDS } from './keys.js';
 import { NUMBER_COMMANDS } from './numbers.js';
+import { OBJECT_COMMAND } from './object.js';
 import { RENAME_COMMANDS } from './rename.js';
 import { SCRIPT_COMMANDS } from './script-commands.js';
 import { SERVER_COMMANDS } from './server-commands.js';
@@ -38,6 +39,7 @@ const ROWS: readonly Command[] = [
   ...BIT_FIELD_COMMANDS,
   ...HYPERLOGLOG_COMMANDS,
   ...KEY_COMMANDS,
+  OBJECT_COMMAND,
   ...EXPIRY_COMMANDS,
   ...DUMP_COMMANDS,
   ...RENAME_COMMANDS,

@@ -20,6 +20,10 @@ export class TransactionQueue {
   #hasFailed = false;
   #watch: WatchedKeys | undefined;
 
+  get calls(): readonly Call[] {
+    return this.#queued ?? [];
+  }
+
   get isOpen(): boolean {
     return this.#queued !== undefined;
   }

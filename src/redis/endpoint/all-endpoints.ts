@@ -6,11 +6,25 @@ import { RedisError } from '../commands/reply.js';
 import type { ClientInfo } from './client-info.js';
 import type { ClientKey } from './password.js';
 
+/** An atomic database as one node has it. */
+export interface AtomicFacts {
+  readonly database: number;
+  /** Higher at a replica with a later state. */
+  readonly version: number;
+  readonly keys: number;
+  readonly expiring: number;
+  readonly liveBytes: number;
+  /** Undefined unless it evicts above that. */
+  readonly budgetBytes: number | undefined;
+  readonly evictions: number;
+}
+
 /** What a question may look at, or change, in the endpoint that answers it. */
 export interface Endpoint {
   /** The connection with this id, or all connections. */
   readonly clients: (id?: number) => readonly ClientInfo[];
   readonly slowLog: SlowLog;
+  readonly atomicDatabases: () => readonly AtomicFacts[];
   /** Makes an id that is unique in the cluster of a number that is unique in this node. */
   readonly clusterWideId: (number: number) => number;
 }

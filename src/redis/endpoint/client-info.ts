@@ -23,6 +23,12 @@ export interface ClientInfo {
   readonly patterns: number;
   readonly shards: number;
   readonly isBlocked: boolean;
+  readonly tracking: {
+    readonly flags: string;
+    readonly redirect: number;
+    /** Sends it an invalidation of these keys, or of all. Returns false if it is closed. */
+    receive(keys: readonly string[] | null): boolean;
+  };
   /** The number and size of the commands queued since MULTI; undefined outside a transaction. */
   readonly queued: { readonly commands: number; readonly bytes: number } | undefined;
   /** Bytes received from the client whose commands have not started yet. */

@@ -1,6 +1,7 @@
 import { MemDbError } from '@memdb/protocol';
 import type { Broker } from '../../messages/broker.js';
 import { TopicKind } from '../../messages/interests.js';
+import { isAtomicDatabase } from '../../model/database-prefix.js';
 import type { Telemetry } from '../../ports/telemetry.js';
 import type { LocalSession } from '../../server/local-client.js';
 import type { Arguments } from '../commands/arguments.js';
@@ -17,10 +18,12 @@ import { routeOf } from '../dispatch/route.js';
 import { TransactionQueue } from '../dispatch/transaction-queue.js';
 import type { AtomicNotifications } from '../events/atomic-notifications.js';
 import type { AllEndpoints } from './all-endpoints.js';
+import { DESCRIBE_DATABASES, withAtomicDatabases } from './atomic-info.js';
 import type { BlockedClient, Ending } from './blocked-client.js';
 import type { BlockedClients } from './blocked-clients.js';
 import { runClientCommand } from './client-command.js';
 import type { ClientInfo } from './client-info.js';
+import { ClientTracking, type TrackingContext } from './client-tracking.js';
 import type { ConnectionState } from './connection-state.js';
 import { errorText } from './error-text.js';
 import type { Subscriber } from './keyspace-notifications.js';
@@ -32,8 +35,13 @@ import { runSlowLogCommand } from './slowlog-command.js';
 import type { NumberedReplies, StepQueue } from './step-queue.js';
 import { describeSubscriptions, type SubscriptionKind, Subscriptions } from './subscriptions.js';
 
-export interface RunnerContext extends NodeDatabaseOptions, Pick<Door, 'local' | 'facts' | 'settings' | 'onLookup'> {
+export interface RunnerContext
+  extends NodeDatabaseOptions,
+    TrackingContext,
+    Pick<Door, 'local' | 'facts' | 'settings' | 'onLookup'> {
   readonly estimateKeys: (database: number) => KeyEstimate;
+  /** Whether INFO in this database needs no other node. */
+  readonly knowsAtomicFacts: (database: number) => boolean;
   readonly telemetry: Telemetry;
   readonly broker: Broker;
   readonly notifications: AtomicNotifications;
@@ -58,6 +66,7 @@ const ALLOWED_WHILE_SUBSCRIBED = /^(?:[ps]?(?:un)?subscribe|ping|quit|reset)$/;
 
 /** The door of one connection: it checks a command, and begins it when `CommandOrder` allows. */
 export class CommandRunner {
+  readonly tracking: ClientTracking;
   readonly #context: RunnerContext;
   readonly #state: ConnectionState;
   readonly #replies: ReplyOrder;
@@ -88,10 +97,19 @@ export class CommandRunner {
     this.#database = new NodeDatabase(context, session, state, session);
     this.#allDatabases = () => new NodeDatabase(context, session, { prefix: undefined });
     this.#subscriptions = new Subscriptions({ ...context, database: this.#database, subscriber: session });
+    this.tracking = new ClientTracking(context, {
+      session,
+      state,
+      replies,
+      isBlocked: () => this.#blocked !== undefined,
+      isSubscribed: () => this.#subscriptions.count !== 0,
+    });
+    this.#database.tracking = this.tracking;
   }
 
   /** Whether commands may take the `FastPath`, which bypasses this class. Hot path. */
   get allowsFastPath(): boolean {
+    if (this.tracking.tracker !== undefined) return false;
     return !this.#queue.isOpen && !this.#isSubscriberOnly() && this.#state.isAuthenticated;
   }
 
@@ -140,6 +158,7 @@ export class CommandRunner {
     this.#isClientGone = true;
     if (this.#blocked !== undefined) this.#blocked.isClientGone = true;
     this.unblock();
+    this.tracking.end();
     this.#subscriptions.clear();
   }
 
@@ -156,12 +175,23 @@ export class CommandRunner {
       if (!this.#state.isAuthenticated && !ALLOWED_BEFORE_AUTH.has(command?.name ?? ''))
         throw new RedisError('NOAUTH Authentication required.');
       if (command === undefined) throw unknownCommandError(name, given);
-      return this.#run(command, given);
+      const result = this.#run(command, given);
+      if (result !== RETRY_LATER) this.#endCaching(command);
+      return result;
     } catch (error) {
       const reply = error instanceof MemDbError ? new RedisError(errorText(error, true)) : error;
       if (!(reply instanceof RedisError)) throw error;
-      return this.#queue.onRefused(command, reply);
+      const refusal = this.#queue.onRefused(command, reply);
+      this.#endCaching(command);
+      return refusal;
     }
+  }
+
+  /** CLIENT CACHING holds for the next command or transaction. */
+  #endCaching(command: Command | undefined): void {
+    const { tracker } = this.tracking;
+    if (tracker === undefined || command?.name === 'client') return;
+    if (command?.name === 'exec' || !this.#queue.isOpen) tracker.isExcepted = false;
   }
 
   #run(command: Command, given: Arguments): RunResult {
@@ -176,7 +206,8 @@ export class CommandRunner {
     const door = this.#door(gathered);
     door.rights?.check(command, given);
     if (this.#queue.isOpen && !NOT_QUEUED_BY_MULTI.has(name)) return this.#queue.add(command, given, door);
-    const route = isAboutConnection(command) ? this.#routeOfOwn(name, given, door) : routeOf(command, given, door);
+    const untracked = isAboutConnection(command) ? this.#routeOfOwn(name, given, door) : routeOf(command, given, door);
+    const route = this.tracking.routeOf(untracked, { command, given }, this.#queue.calls, door);
     if (this.#order.blocks(route, this.#replies.pending)) return RETRY_LATER;
     const running = this.#order.begin(route);
     if ((route.keys.length < 2 && !route.writesSeveral) || !(running instanceof Promise)) return running;
@@ -224,6 +255,7 @@ export class CommandRunner {
         return route('after', () => {
           if (name === 'reset') {
             this.#queue.close();
+            this.tracking.end();
             this.#subscriptions.clear();
           }
           return this.#state.run(name, given);
@@ -254,9 +286,10 @@ export class CommandRunner {
       onLookup,
       block: this.#block,
       allDatabases: this.#allDatabases,
-      onFlush: this.#logFlush,
+      onFlush: this.#onFlush,
       estimateKeys: this.#estimateKeys,
-      facts: granted === undefined ? facts : () => withReadableKeyspace(facts(), granted),
+      facts: granted === undefined ? facts : (database) => withReadableKeyspace(facts(database), granted),
+      withAtomicFacts: this.#withAtomicFacts,
       settings,
     };
   }
@@ -273,12 +306,23 @@ export class CommandRunner {
     return blocked;
   };
 
+  readonly #withAtomicFacts: NonNullable<Door['withAtomicFacts']> = async (sections) => {
+    const { endpoints, knowsAtomicFacts } = this.#context;
+    const [asker, selected] = [this.#state.asAsker(), this.#state.database];
+    const answers = knowsAtomicFacts(selected)
+      ? [DESCRIBE_DATABASES.answer(endpoints.own, asker, [])]
+      : await endpoints.ask(DESCRIBE_DATABASES, asker, []);
+    return withAtomicDatabases(sections, answers.flat(), selected);
+  };
+
   readonly #estimateKeys = (): KeyEstimate => this.#context.estimateKeys(this.#state.database);
 
-  readonly #logFlush = (command: string): void => {
+  readonly #onFlush = (command: string): void => {
     const { key, remote, database } = this.#state;
     const fields = { command, key: key?.id, remote, ...(command === 'FLUSHDB' && { database }) };
     this.#context.telemetry.log('warn', 'flush', fields);
+    if (command === 'FLUSHALL') this.#context.tracking.onFlush(undefined);
+    else if (!isAtomicDatabase(database)) this.#context.tracking.onFlush(database);
   };
 }
 

@@ -24,6 +24,7 @@ import type { Words } from '../commands/arguments.js';
 import { ROOT_KEY } from '../commands/database-prefix.js';
 import { KEYS_IN_FLIGHT_MAX } from '../commands/key-window.js';
 import { ClusterDatabase } from '../dispatch/cluster-database.js';
+import type { ReadTracker } from '../events/read-tracker.js';
 import { appendCommands } from '../proposer/sent-commands.js';
 import { BackpressureQueue } from './backpressure-queue.js';
 import { errorOfRefusal } from './error-text.js';
@@ -50,6 +51,8 @@ export interface DatabaseSelection {
 /** The `Database` of one Redis connection. Each call becomes a native operation that this node coordinates. */
 export class NodeDatabase extends ClusterDatabase {
   override readonly commandBytesMax: number = 8 * 1024 * 1024;
+  /** Set if the connection can have CLIENT TRACKING. */
+  tracking: { readonly tracker: ReadTracker | undefined } | undefined = undefined;
   readonly #client: LocalClient;
   readonly #selection: DatabaseSelection;
   readonly #options: NodeDatabaseOptions;
@@ -165,9 +168,24 @@ export class NodeDatabase extends ClusterDatabase {
     isWrite: boolean,
     bySha: readonly Words[] = commands,
   ): Promise<CommandsReply> {
-    const { version = 2, prefix } = this.#selection;
-    const encodeWhole: Encode = (out) => appendCommands(out, commands, version);
+    const { prefix } = this.#selection;
     const database = prefix?.length === DATABASE_PREFIX_BYTES ? prefix[DATABASE_PREFIX_BYTES - 1] : 0;
+    const tracker = isAtomicDatabase(database) ? this.tracking?.tracker : undefined;
+    if (tracker === undefined) return this.#send(database, key, commands, isWrite, bySha);
+    return tracker.sendStep(database, isWrite, (last) =>
+      this.#send(database, key, [...commands, ...last], isWrite, [...bySha, ...last]),
+    );
+  }
+
+  #send(
+    database: number,
+    key: string,
+    commands: readonly Words[],
+    isWrite: boolean,
+    bySha: readonly Words[],
+  ): Promise<CommandsReply> {
+    const { version = 2 } = this.#selection;
+    const encodeWhole: Encode = (out) => appendCommands(out, commands, version);
     const steps = isAtomicDatabase(database) ? this.steps : undefined;
     if (steps === undefined) {
       const bytes = commands.reduce((sum, words) => words.reduce((all, { length }) => all + length + 4, sum), 0);

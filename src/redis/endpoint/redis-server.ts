@@ -5,7 +5,9 @@ import type { Counter } from '../../ports/telemetry.js';
 import type { Address, Connection, Listener, Transport } from '../../ports/transport.js';
 import { AtomicNotifications } from '../events/atomic-notifications.js';
 import { Feeds } from '../events/feeds.js';
-import { AllEndpoints, type Question } from './all-endpoints.js';
+import { TrackingTable } from '../events/tracking-table.js';
+import { AllEndpoints, type Endpoint, type Question } from './all-endpoints.js';
+import { DESCRIBE_DATABASES } from './atomic-info.js';
 import { BlockedClients, type BlockedClientsOptions } from './blocked-clients.js';
 import { type ConnectionNumbers, clusterWideId } from './client-ids.js';
 import { KILL_CLIENTS } from './client-kill.js';
@@ -16,13 +18,15 @@ import { FrameLane } from './frame-lane.js';
 import { AUTH_TIMEOUT_MS, type ClientKey } from './password.js';
 import { RedisSession, type RedisSessionContext } from './redis-session.js';
 import { LIST_SLOW_REQUESTS, RESET_SLOW_LOG } from './slowlog-command.js';
+import { INVALIDATE } from './tracking-redirect.js';
 
 export interface RedisServerOptions
-  extends Omit<RunnerContext, 'blocked' | 'notifications' | 'laneOf' | 'onLookup' | 'endpoints'>,
+  extends Omit<RunnerContext, 'blocked' | 'notifications' | 'tracking' | 'laneOf' | 'onLookup' | 'endpoints'>,
     BlockedClientsOptions {
   readonly clientKeys: () => readonly ClientKey[];
   readonly transport: Transport;
   readonly peers: PeerQuestions;
+  readonly atomicDatabases: Endpoint['atomicDatabases'];
   readonly connectionNumbers: ConnectionNumbers;
   /** This node's member number; 0 until it is in a cluster. */
   readonly member: () => number;
@@ -31,6 +35,8 @@ export interface RedisServerOptions
 
 /** All that a command may ask the endpoints of the other nodes. */
 const QUESTIONS: readonly Question<unknown>[] = [
+  INVALIDATE,
+  DESCRIBE_DATABASES,
   LIST_CLIENTS,
   KILL_CLIENTS,
   UNBLOCK_CLIENT,
@@ -46,6 +52,7 @@ export class RedisServer {
   /** How many plain reads have found their key, and how many have not. */
   readonly lookups: { hits: number; misses: number } = { hits: 0, misses: 0 };
   readonly blocked: BlockedClients;
+  readonly tracking: TrackingTable;
   /** The TCP port on which the Redis server listens; 0 until it is bound. */
   port = 0;
   readonly #options: RedisServerOptions;
@@ -74,11 +81,13 @@ export class RedisServer {
     const own = {
       clients: (id?: number) =>
         [...this.#sessions.keys()].filter((one) => id === undefined || one.id === id).map(({ facts }) => facts),
+      atomicDatabases: options.atomicDatabases,
       slowLog: options.inspection.slowLog,
       clusterWideId: (number: number) => clusterWideId(options.member(), number),
     };
     const endpoints = new AllEndpoints({ ...options, own, questions: QUESTIONS });
     const feeds = new Feeds(options);
+    this.tracking = new TrackingTable(feeds);
     const lanes: FrameLane[] = [];
     this.#context = {
       ...options,
@@ -87,6 +96,7 @@ export class RedisServer {
         return lanes[database - PARTITIONED_DATABASES];
       },
       blocked: this.blocked,
+      tracking: this.tracking,
       notifications: new AtomicNotifications(feeds, options),
       inflightMax: () => limits().inflightMax,
       onLookup: (isFound) => (isFound ? this.lookups.hits++ : this.lookups.misses++),

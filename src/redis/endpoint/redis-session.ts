@@ -149,6 +149,7 @@ export class RedisSession implements ConnectionHandler, ReplyTarget, NumberedRep
     const { nowMs } = this.#context.turn;
     return {
       ...this.#runner.facts,
+      tracking: this.#runner.tracking,
       state: this.#state,
       ageMs: nowMs - this.#acceptedMs,
       idleMs: nowMs - this.#lastInputMs,
@@ -301,6 +302,7 @@ export class RedisSession implements ConnectionHandler, ReplyTarget, NumberedRep
     for (let at = 0; at < end; at += frameBytes(view, at))
       this.#fast.translateReplyFrame(bytes, view, at, at + frameBytes(view, at));
     out.clearAndShrink();
+    this.#runner.tracking.tracker?.held.release();
     if (!this.closed && !this.#long.isInReply) flushTo(this.#order.out, this.#connection);
   }
 

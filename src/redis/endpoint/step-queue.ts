@@ -2,7 +2,7 @@ import { type CommandsReply, decodeRepliesAndMessages, MemDbError, Opcode, Outgo
 import type { Inspection, OnEnded } from '../../inspection/inspection.js';
 import { Span } from '../../model/span.js';
 import { StepStatus } from '../../model/step-frames.js';
-import { ERROR_BY_STORE_ADMISSION_RESULT, MAX_ENTRIES_REACHED } from '../../replies/write-errors.js';
+import { DATABASE_FULL, ERROR_BY_STORE_ADMISSION_RESULT, MAX_ENTRIES_REACHED } from '../../replies/write-errors.js';
 import type { LocalSession, ResultReceiver } from '../../server/local-client.js';
 import type { Operations } from '../../server/operations.js';
 import { errorOfRefusal } from './error-text.js';
@@ -113,6 +113,7 @@ export class StepQueue implements StepSource {
   onStepReply(bytes: Uint8Array, view: DataView, start: number, end: number): void {
     const status = bytes[start];
     if (status === StepStatus.alone) this.#mustGoAlone = true;
+    else if (status === StepStatus['database-full']) this.#failOldest(errorOfRefusal(DATABASE_FULL));
     else if (status > StepStatus.written) {
       const refusal =
         status === StepStatus['memory-full'] ? ERROR_BY_STORE_ADMISSION_RESULT['memory-full'] : MAX_ENTRIES_REACHED;

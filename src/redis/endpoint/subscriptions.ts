@@ -15,6 +15,7 @@ import {
   type AtomicSubscription,
   atomicDatabasesOf,
 } from '../events/atomic-notifications.js';
+import { INVALIDATIONS_CHANNEL } from './client-tracking.js';
 import { errorOfRefusal, errorText } from './error-text.js';
 import {
   forwardNotifications,
@@ -114,7 +115,8 @@ export class Subscriptions implements Listener {
       return { topic: kind + name, name, keyspace, atomic, hearsMessages: false };
     }
     // Keyspace notifications need the right to their keys, which the change feed checks.
-    if (rights !== undefined && keyspace === undefined) refuseIfMissing(missingToSubscribe(rights, name, isPattern));
+    if (rights !== undefined && keyspace === undefined && name !== INVALIDATIONS_CHANNEL)
+      refuseIfMissing(missingToSubscribe(rights, name, isPattern));
     const { hasCollections, messagesRefusal } = this.#options.operations;
     const hearsMessages = keyspace === undefined || (hasCollections && !isKeyspaceName(name));
     if (hearsMessages && messagesRefusal !== undefined)

@@ -1,5 +1,7 @@
+import { isAtomicDatabase } from '../../model/database-prefix.js';
 import { AtomicFeed } from './atomic-feed.js';
 import type { Feed, FeedListener, FeedOptions } from './feed.js';
+import { WatchedFeed } from './watched-feed.js';
 
 /** The feeds of a node. Each exists while it has a listener. */
 export class Feeds {
@@ -12,7 +14,8 @@ export class Feeds {
 
   /** Needs cluster format 4. */
   join(database: number, listener: FeedListener): Feed {
-    const feed = this.#feeds.get(database) ?? new AtomicFeed(database, this.#options);
+    const Kind = isAtomicDatabase(database) ? AtomicFeed : WatchedFeed;
+    const feed = this.#feeds.get(database) ?? new Kind(database, this.#options);
     this.#feeds.set(database, feed);
     feed.listeners.add(listener);
     return feed;

@@ -9,6 +9,7 @@ import { COLLECTION_REPLY_BYTES_MAX } from '../../model/limits.js';
 import { StorageError } from '../../storage/log/storage-error.js';
 import { unknownCommandError } from '../commands/command-facts.js';
 import { CommandRights } from '../commands/command-rights.js';
+import { TRACKED } from '../commands/connection-commands.js';
 import { KeySpace, NEEDS_EXECUTE, NEEDS_PROPOSER, type Runtime } from '../commands/key-space.js';
 import { RedisError, type Reply } from '../commands/reply.js';
 import { writeReply } from '../commands/resp-writer.js';
@@ -21,6 +22,7 @@ const RESTORING_ERROR =
 const REPLIES_TOO_LONG = new RedisError(
   `ERR the command was run, but its reply is left out: those of one transaction may have ${COLLECTION_REPLY_BYTES_MAX / 2 ** 20} MiB`,
 );
+const TOKEN_BYTES_MAX = 16;
 const NO_REPLIES: readonly Reply[] = [];
 
 export interface StepRuntime extends Runtime {
@@ -67,6 +69,10 @@ export class StepRunner {
     if (space.takesLongArguments) commands.shift();
     const guard = commands[0]?.name === UNCHANGED ? (commands.shift() as SentCommand).given : undefined;
     if (guard !== undefined && !this.#holds(guard)) return NO_REPLIES;
+    const last = commands[commands.length - 1];
+    const token = last?.name === TRACKED ? last.given[0]?.slice(0, TOKEN_BYTES_MAX) : undefined;
+    space.scriptReads = token === undefined ? undefined : new Set();
+    if (isAtomic && keys.events !== undefined) keys.events.origin = token ?? '';
     // A restore watches its marker.
     let isLockedOut = isAtomic && keys.isRestoring && !(guard?.length === 2 && guard[0] === RESTORE_MARKER);
     const replies = new Array<Reply>(commands.length);

@@ -8,7 +8,7 @@ import {
   recordKeyLength,
   recordKindLength,
 } from '../../model/record.js';
-import { recordHasValue, valueExpiresAtMs } from '../../model/serial-record.js';
+import { collectionBytes, recordHasValue, valueExpiresAtMs } from '../../model/serial-record.js';
 import type { SegmentTable } from '../log/segment-table.js';
 import { ExpiringHashes } from './expiring-hashes.js';
 import type { KeyIndex } from './hash-table.js';
@@ -56,6 +56,8 @@ const SAMPLE_CACHE_MS = 250;
 export class DatabaseKeyCounts {
   /** How many atomic databases have their root key here. The keys inside them are not counted. */
   atomicDatabases = 0;
+  /** The bytes of the elements of all collections, and of the keys of atomic databases. */
+  collectionBytes = 0;
   readonly expiringHashes: ExpiringHashes = new ExpiringHashes();
   /** 1 if the key of the libraries is here. It counts in no database. */
   libraryKeys = 0;
@@ -71,6 +73,7 @@ export class DatabaseKeyCounts {
   reset(): void {
     this.#cached = undefined;
     this.atomicDatabases = 0;
+    this.collectionBytes = 0;
     this.expiringHashes.clear();
     this.libraryKeys = 0;
     this.#withoutExpiry.fill(0);
@@ -84,6 +87,7 @@ export class DatabaseKeyCounts {
     if (isAtomicDatabase(database)) this.atomicDatabases += delta;
     else if (isSerial && holdsLibraries(view, offset)) this.libraryKeys += delta;
     else (hasExpiry ? this.#withExpiry : this.#withoutExpiry)[database] += delta;
+    if (isSerial) this.collectionBytes += delta * collectionBytes(view, offset);
     if (isSerial) this.expiringHashes.count(view, offset, delta);
   }
 

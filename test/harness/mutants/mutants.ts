@@ -4,6 +4,7 @@ import { COLLECTION_MUTANTS } from './mutants-collections.js';
 import { COUNTER_MUTANTS } from './mutants-counters.js';
 import { CUSTODY_MUTANTS } from './mutants-custody.js';
 import { EPOCH_MUTANTS } from './mutants-epochs.js';
+import { EVENT_MUTANTS } from './mutants-events.js';
 import { FOLLOW_MUTANTS } from './mutants-follow.js';
 import { FULL_DISK_MUTANTS } from './mutants-full-disks.js';
 import { GOSSIP_MUTANTS } from './mutants-gossip.js';
@@ -79,6 +80,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...FULL_DISK_MUTANTS,
   ...ATOMIC_MUTANTS,
   ...GROUP_MUTANTS,
+  ...EVENT_MUTANTS,
   ...JOURNAL_MUTANTS,
   ...RIGHTS_MUTANTS,
   ...ZONE_MUTANTS,

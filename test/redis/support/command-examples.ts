@@ -15,6 +15,8 @@ export const COMMAND_EXAMPLES: readonly (readonly [lines: string, last: unknown]
   ['SADD W1 a, LCS R1 R2 LEN', '-ERR The specified keys must contain string values'],
   ['MSETEX 2 W1 a W2 b EX 100', 1],
   ['MSETEX 2 W1 a W2 b EXAT 99999999999, MSETEX 2 W1 c W2 d KEEPTTL, EXPIRETIME R2', 99999999999],
+  ['SET W1 a, OBJECT REFCOUNT R1', 1],
+  ['OBJECT ENCODING R1', null],
   ['SET W1 a, MSETEX 1 W1 b NX', 0],
   ['HSET W1 a 1 b 2, HEXPIRE W1 100 NX FIELDS 3 a a c', [1, 0, -2]],
   ['HSET W1 a 1, HPEXPIRE W1 0 FIELDS 1 a', [2]],

@@ -110,7 +110,7 @@ function claiming(
     const nowMs = Math.floor(keys.nowMs);
     const claim = new Claim(new Stream(tree), Group.find(tree, name) ?? noKeyOrGroup(key, name), consumer);
     const reply = run(claim, nowMs);
-    claim.group.see(consumer, nowMs, claim.taken.length !== 0);
+    if (claim.group.see(consumer, nowMs, claim.taken.length !== 0)) keys.notify('xgroup-createconsumer', key);
     return reply;
   });
 }

@@ -78,7 +78,8 @@ function readGroup(keys: KeySpace, given: Arguments, hasWaited: boolean): Reply 
       const entries = after === undefined ? deliverNew(reading, options) : deliverAgain(reading, options, after);
       const hasNew = after === undefined && entries.length !== 0;
       if (hasNew || after !== undefined) plain.push([key, entries]);
-      if (hasNew || !hasWaited) group.see(options.consumer, nowMs, hasNew && options.needsAck);
+      if ((hasNew || !hasWaited) && group.see(options.consumer, nowMs, hasNew && options.needsAck))
+        keys.notify('xgroup-createconsumer', key);
     });
   return plain.length === 0 ? NULL_ARRAY : new Resp3Reply({ type: 'map-of-pairs', plain });
 }

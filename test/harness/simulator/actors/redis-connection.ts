@@ -102,7 +102,7 @@ export class RedisConnection {
     for (let end = endOfReply(this.#received, 0); end !== -1 && !this.isClosed; end = endOfReply(this.#received, 0)) {
       const reply = this.#received.slice(0, end);
       this.#received = this.#received.slice(end);
-      const done = this.#waiting.shift() ?? this.onPush;
+      const done = reply[0] === '>' ? this.onPush : (this.#waiting.shift() ?? this.onPush);
       if (done === undefined) throw new Error(`${this.host} sent a reply to no command: ${reply}`);
       done(reply);
     }

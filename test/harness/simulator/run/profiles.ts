@@ -2,7 +2,11 @@ import { SERIAL_OPERATIONS_MAX } from '@memdb/protocol';
 import { FORMAT_COLLECTIONS, FORMAT_WHOLE_REDIS } from '../../../../src/model/cluster-format.js';
 import { type PurgeTiming, WATCH_LIMITS, type WatchLimits } from '../../../../src/model/limits.js';
 import { SERIAL_REMEMBERED_IDS } from '../../../../src/serial/limits.js';
+import { CachedKeys } from '../actors/atomic/cached-keys.js';
 import { ConsumerGroups } from '../actors/atomic/consumer-groups.js';
+import { EvictedKeys } from '../actors/atomic/evicted-keys.js';
+import { HeardEvents } from '../actors/atomic/heard-events.js';
+import type { CollectionMix } from '../actors/collections/collection-load.js';
 import { ExpiringFields } from '../actors/collections/expiring-fields.js';
 import type { FaultKind } from '../faults/fault-plan.js';
 import type { SimRandom } from '../world/sim-random.js';
@@ -232,6 +236,15 @@ const AROUND_COLLECTIONS: readonly ProfileMaker[] = [
     faults: { always: ['bit-rot', 'reset', 'slow-disk'], others: false },
   }),
 ];
+
+function withIncidents(only: NonNullable<CollectionMix['only']>, random: SimRandom): Profile {
+  return {
+    ...withCollections(random.pick(AROUND_COLLECTIONS)(random), random, true),
+    collections: { clients: 1, hasRedis: true, only, endShare: 0.04 },
+    formatMin: FORMAT_WHOLE_REDIS,
+    operations: 800,
+  };
+}
 
 function serialWithWrongClocks(random: SimRandom): Profile {
   return {
@@ -549,6 +562,16 @@ export const PROFILES: Readonly<Record<string, ProfileMaker>> = {
     valueBytesMax: 32_768,
     operations: 800,
   }),
+  /** Subscribers of the keyspace notifications of atomic databases. */
+  notifications: (random) => withIncidents(HeardEvents, random),
+  /** Clients with CLIENT TRACKING, in both kinds of database. */
+  tracking: (random) => withIncidents(CachedKeys, random),
+  /** Atomic databases that evict. */
+  'atomic-eviction': (random) => ({
+    ...withIncidents(EvictedKeys, random),
+    memoryBytesMax: 6_000_000,
+    segmentBytes: 262_144,
+  }),
   /** Several nodes at once propose new epochs that change a setting. */
   epochs: (random) => ({ ...mixed(random), epochMs: random.pick([50, 200, 800]) }),
   /** Plain keys, on disks so slow that partitions move while many writes are not durable. */
@@ -597,6 +620,8 @@ const VARIANTS: Readonly<Record<string, readonly string[]>> = {
   bare: ['bare', 'atomic', 'expiring-fields'],
   deaths: ['deaths', 'deaths', 'sentinel'],
   hot: ['hot', 'quick-purges', 'groups'],
+  scans: ['scans', 'scans', 'notifications', 'tracking'],
+  reject: ['reject', 'reject', 'atomic-eviction'],
   lru: ['lru', 'lru', 'allkeys-lru'],
   'serial-detours': ['serial-detours', 'collections'],
   backup: ['backup', 'backup', 'backup-collections'],
@@ -669,6 +694,9 @@ export const MUST_RISE: Readonly<Record<string, readonly string[]>> = {
   ],
   watch: ['watch_reads_total', 'watch_gaps_total'],
   'watch-cuts': ['watch_reads_total'],
+  notifications: ['expiries_heard', 'subscribers_kept'],
+  tracking: ['invalidations_heard', 'cached_values_judged'],
+  'atomic-eviction': ['atomic_keys_evicted'],
   'watch-purge': ['watch_gaps_total', 'audit_purged_total', 'compaction_groups_total'],
   shrinking: ['members_lost', 'transfer_partitions_total'],
   processes: ['transfer_partitions_total', 'transfer_partitions_dropped_total'],

@@ -1,0 +1,58 @@
+import type { Timers } from '../../ports/timers.js';
+import { RedisError } from '../commands/reply.js';
+import type { Invalidation } from '../events/held-invalidations.js';
+import { NO_SUCH_REDIRECT } from '../events/tracking-options.js';
+import type { AllEndpoints, Asker, Endpoint, Question } from './all-endpoints.js';
+import type { ClientInfo } from './client-info.js';
+
+/** Beyond this, the keys that wait for another node become one message about all keys. */
+const WAITING_BYTES_MAX: number = 512 * 1024;
+
+/** Only a connection that uses the same client key may hear of its keys. */
+function targetOf({ clients }: Endpoint, { key }: Asker, id: number): ClientInfo | undefined {
+  return clients(id).find(({ state }) => state.key?.id === key.id);
+}
+
+/** Its arguments are the id of a connection, and its messages in JSON. The answer says whether that connection is here. */
+export const INVALIDATE: Question<boolean> = {
+  name: 'invalidate',
+  answer(endpoint, asker, [id, ...messages]) {
+    const target = targetOf(endpoint, asker, Number(id));
+    for (const message of messages) target?.tracking.receive(JSON.parse(message));
+    return target !== undefined;
+  },
+};
+
+export interface RedirectOptions {
+  readonly endpoints: AllEndpoints;
+  readonly timers: Timers;
+  readonly asker: Asker;
+  readonly id: number;
+  /** A message has not arrived. `isClosed`: the target is known to be closed, so that its program has noticed. */
+  readonly onLost: (isClosed: boolean) => void;
+}
+
+/** Finds the target of a REDIRECT at any node, and returns the function that sends to it. Rejects with a RedisError. */
+export async function openRedirect(options: RedirectOptions): Promise<(keys: Invalidation) => void> {
+  const { endpoints, timers, asker, id, onLost } = options;
+  const local = targetOf(endpoints.own, asker, id);
+  if (local !== undefined)
+    return (keys) => {
+      if (local.state.key?.id !== asker.key.id) onLost(false);
+      else if (!local.tracking.receive(keys)) onLost(true);
+    };
+  const ask = async (messages: readonly string[]): Promise<boolean> =>
+    (await endpoints.ask(INVALIDATE, asker, [`${id}`, ...messages])).includes(true);
+  if (!(await ask([]))) throw new RedisError(NO_SUCH_REDIRECT);
+  let [waiting, bytes] = [[] as string[], 0];
+  const flush = async (): Promise<void> => {
+    const messages = bytes > WAITING_BYTES_MAX ? ['null'] : waiting;
+    [waiting, bytes] = [[], 0];
+    if (!(await ask(messages))) onLost(false);
+  };
+  return (keys) => {
+    const message = JSON.stringify(keys);
+    bytes += message.length + 1;
+    if (waiting.push(message) === 1) timers.endOfTurn(() => void flush());
+  };
+}
