@@ -4,7 +4,7 @@ import { JournalPages, sealJournal } from './journal.js';
 import type { Keys } from './keys.js';
 import type { PageWriter } from './page-writer.js';
 import { PageBodyBuilder, TreeNode } from './tree-node.js';
-import { runSlice, type Sliced } from './work.js';
+import type { Sliced } from './work.js';
 
 /** When a journal gets its checkpoint, and how fast. */
 export interface Pace {
@@ -90,7 +90,7 @@ export class Journalling {
     // A checkpoint that has fallen behind catches up.
     const haste = 1 + (8 * Math.max(0, this.replaySteps - CHECKPOINT_SHARE * replayStepsMax)) / replayStepsMax;
     const steps = (haste * this.#stepsPerReplayStep * replaySteps) / CHECKPOINT_SHARE;
-    const top = this.#goOn(Math.min(Math.max(steps, wantedSteps), replayStepsMax / 8));
+    const top = this.#goOn(writer, Math.min(Math.max(steps, wantedSteps), replayStepsMax / 8));
     // Until its base is in the root, nothing else refers to what the checkpoint has written.
     let held = '';
     if (top === undefined) for (let at = first; at < writer.pages.length; at++) held += writer.pages[at].name;
@@ -144,11 +144,14 @@ export class Journalling {
   }
 
   /** Returns the top of the new tree once the checkpoint has ended. */
-  #goOn(steps: number): TreeNode | undefined {
+  #goOn(writer: PageWriter, steps: number): TreeNode | undefined {
     if (this.#checkpoint === undefined || steps === 0) return undefined;
     const { work } = this.keys.pages;
     const { spent } = work;
-    const step = runSlice(this.#checkpoint, work, steps);
+    // The log may have only one further segment ready, and would refuse a larger round again and again.
+    const endBytes = writer.writtenBytes + writer.pageBytesMax / 2;
+    let step = this.#checkpoint.next();
+    while (!step.done && work.spent < spent + steps && writer.writtenBytes < endBytes) step = this.#checkpoint.next();
     this.#checkpointSteps += work.spent - spent;
     if (!step.done) return undefined;
     this.#stepsPerReplayStep = Math.max(1, this.#checkpointSteps / Math.max(1, this.#sealedSteps));

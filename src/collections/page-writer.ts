@@ -7,6 +7,8 @@ import { type Sliced, WORK_COSTS } from './work.js';
 /** Gives new pages their names, and collects them for the log, children before their parents. Hot path. */
 export class PageWriter {
   readonly pages: Page[] = [];
+  /** Of all pages so far. */
+  writtenBytes = 0;
   readonly reader: PageReader;
   /** The longest body that fits into a segment of the log. */
   readonly pageBytesMax: number;
@@ -23,6 +25,7 @@ export class PageWriter {
   write(body: string): string {
     const name = this.#nextName();
     this.reader.work.spent += WORK_COSTS.writtenPage + body.length * WORK_COSTS.copiedByte;
+    this.writtenBytes += body.length;
     this.pages.push({ name, body });
     return name;
   }
