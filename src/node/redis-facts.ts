@@ -29,6 +29,7 @@ export function redisInfoSections(sources: RedisInfoSources): InfoSections {
       maxclients: limits.connectionsMax,
       tracking_clients: server.tracking.trackers.size,
       blocked_clients: server.blocked.count,
+      ...server.blocked.keyCounts,
     }),
     Memory: () => ({
       ...byteSizeFields('used_memory', node.store?.accountedBytes ?? 0),

@@ -78,6 +78,8 @@ export interface KeysToTry {
 /** A command that tries its keys until one has something for it (docs/design/collections.md#blocking-commands). */
 export interface Wait {
   readonly keys: Arguments;
+  /** Whether it ends with an error when one of them is deleted. */
+  readonly needsItsKeys?: boolean;
   /** The type of collection that it waits for. */
   readonly type: number;
   /** Milliseconds, or 0 for ever; undefined if it tries each key once. */

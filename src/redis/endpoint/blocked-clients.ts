@@ -38,6 +38,7 @@ export class BlockedClients {
   /** By type and key. A key stays for a while after its last client, since a worker comes back at once. */
   readonly #keys: Map<string, WaitedKey> = new Map();
   readonly #clients: Set<BlockedClient> = new Set();
+  readonly #needingTheirKeys: WeakSet<object> = new WeakSet();
   #sweeper: Timer | undefined;
   /** When the last pop began that has waited in vain for a peer's notifications. */
   #silenceMs: number = Number.NEGATIVE_INFINITY;
@@ -60,7 +61,7 @@ export class BlockedClients {
 
   block(
     database: number,
-    { keys, type, timeoutMs = 0 }: Wait,
+    { keys, type, timeoutMs = 0, needsItsKeys }: Wait,
     { onAsleep, onEnd }: Pick<BlockedClientOptions, 'onAsleep' | 'onEnd'>,
   ): BlockedClient {
     const { timers, turn, broker, operations } = this.#options;
@@ -86,8 +87,20 @@ export class BlockedClients {
       },
     });
     this.#clients.add(client);
+    if (needsItsKeys) this.#needingTheirKeys.add(client);
     this.#sweeper ??= timers.start(SWEEP_MS, this.#sweep);
     return client;
+  }
+
+  /** For INFO: how many keys clients wait for, and how many of those a client needs to exist. */
+  get keyCounts(): Readonly<Record<string, number>> {
+    const count = (counts: (client: object) => boolean): number =>
+      new Set([...this.#keys.values()].flatMap(({ clients, topics }) => ([...clients].some(counts) ? topics[0] : [])))
+        .size;
+    return {
+      total_blocking_keys: count(() => true),
+      total_blocking_keys_on_nokey: count((client) => this.#needingTheirKeys.has(client)),
+    };
   }
 
   /** Ends all waits, because the node is stopping. */
