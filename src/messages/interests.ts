@@ -15,6 +15,8 @@ export const TopicKind = {
   ready: 'r',
   /** A blocked client's place in the lines of its keys. Nothing is sent to it. */
   waiter: 'w',
+  /** The commands of all Redis clients. It has no name. */
+  monitor: 'm',
 } as const;
 export type TopicKind = (typeof TopicKind)[keyof typeof TopicKind];
 

@@ -87,7 +87,7 @@ export class Claims {
       this.#taken = token;
     }
     if (verb !== 'take') return answer(operation, true, ':1');
-    const expiry = `:${Math.floor(draft.head.expiresAtMs)}`;
+    const expiry = `:${Math.floor(draft.endMs)}`;
     if (draft.collection !== undefined) return answer(operation, true, `*1\r\n${expiry}`);
     return answer(operation, true, `*2\r\n${expiry}\r\n$${draft.value.length}\r\n`, draft.value);
   }

@@ -42,7 +42,7 @@ test.serial('each blocking command wakes for each kind of write that gives its k
     ['BRPOPLPUSH k k 0', ['RPUSH source a b', 'COPY source k'], 'b'],
   ] as const) {
     const { reply } = await block(t, nodes[1], line);
-    await writer.ask(...writes);
+    t.notRegex(`${await writer.ask(...writes)}`, /^-/);
     t.deepEqual(await reply, wanted, line);
     await writer.ask('DEL k');
   }

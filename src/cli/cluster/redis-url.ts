@@ -1,5 +1,6 @@
 import { type Address, formatAddress } from '../../config/address.js';
 import type { SharedKey } from '../../config/key-ring.js';
+import { PARTITIONED_DATABASES } from '../../model/database-prefix.js';
 import { redisPassword } from '../../redis/endpoint/password.js';
 
 /** The URL with which a Redis client logs in as `key`. */
@@ -7,3 +8,6 @@ export function redisUrl(key: SharedKey, address: Address, isEncrypted: boolean)
   const scheme = isEncrypted ? 'rediss' : 'redis';
   return `${scheme}://${key.id}:${redisPassword(key.secret)}@${formatAddress(address)}`;
 }
+
+/** The first atomic database. */
+export const ATOMIC_DATABASE: number = PARTITIONED_DATABASES;

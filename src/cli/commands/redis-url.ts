@@ -12,7 +12,7 @@ import { asText } from '../../terminal/value-text.js';
 import { defaultDataDirectory, keysFileName } from '../cluster/cluster-file.js';
 import { runningDevCluster } from '../cluster/connection.js';
 import { type InstalledNode, readInstalledNode } from '../cluster/installed-node.js';
-import { redisUrl } from '../cluster/redis-url.js';
+import { ATOMIC_DATABASE, redisUrl } from '../cluster/redis-url.js';
 import type { CliContext } from '../context/cli-context.js';
 
 const devKeysFile = join(defaultDataDirectory, keysFileName);
@@ -23,6 +23,7 @@ interface RedisUrlOptions {
   readonly address?: string;
   readonly tls?: true;
   readonly key?: string;
+  readonly atomic?: true;
   readonly sentinel?: true;
 }
 
@@ -41,6 +42,7 @@ export function registerRedisUrl(program: Command, context: CliContext): void {
     .description(
       'print the URL for clients of Redis: of the development cluster that runs here, else of an installed node',
     )
+    .option('--atomic', `select database ${ATOMIC_DATABASE}, where a step may use any keys, as in a single Redis`)
     .option('--config <file>', `configuration file of the node (default: ${defaultConfigFile}, if it exists)`)
     .option('--keys <file>', 'auth.keys_file')
     .option('--address <host:port>', 'where clients connect, if that is not redis.listen')
@@ -50,20 +52,21 @@ export function registerRedisUrl(program: Command, context: CliContext): void {
       '--sentinel',
       'print what a client needs to find a live node through Sentinel; --address is then a sentinel',
     )
-    .action((options: RedisUrlOptions) => {
+    .action(({ atomic, ...options }: RedisUrlOptions) => {
       const isOfDev = Object.keys(options).every((option) => option === 'key' || option === 'sentinel');
       if (options.sentinel === true) {
         const ofDev = isOfDev ? sentinelsOfDevCluster(options.key, context.io) : undefined;
-        printSentinels(ofDev ?? sentinelOfInstalledNode(options, context), context);
+        printSentinels(ofDev ?? sentinelOfInstalledNode(options, context), atomic, context);
         return;
       }
-      const url =
+      const base =
         (isOfDev ? redisUrlOfDevCluster(options.key, context.io) : undefined) ??
         redisUrlOfInstalledNode(options, context.io);
+      const url = atomic ? `${base}/${ATOMIC_DATABASE}` : base;
       const { protocol, username, password, hostname, port } = new URL(url);
       const host = hostname.replace(/^\[(.*)\]$/, '$1');
       const document = { url, host, port: Number(port), username, password, tls: protocol === 'rediss:' };
-      context.report.result(document, `${url}\n`);
+      context.report.result({ ...document, ...(atomic && { database: ATOMIC_DATABASE }) }, `${url}\n`);
     });
 }
 
@@ -114,7 +117,11 @@ function sentinelOfInstalledNode(options: RedisUrlOptions, { io, report }: CliCo
   return { name: config.cluster.name, sentinels: [address], key: findKey(keys, options.key), tls };
 }
 
-function printSentinels({ name, sentinels, key, tls }: SentinelAccess, { report }: CliContext): void {
+function printSentinels(
+  { name, sentinels, key, tls }: SentinelAccess,
+  atomic: true | undefined,
+  { report }: CliContext,
+): void {
   const password = redisPassword(key.secret);
   const rows = [
     ['name', name],
@@ -123,6 +130,7 @@ function printSentinels({ name, sentinels, key, tls }: SentinelAccess, { report 
     ['password', password],
     ['sentinel-password', password],
     ['tls', `${tls}`],
+    ...(atomic ? [['database', `${ATOMIC_DATABASE}`]] : []),
   ];
   const document = {
     name,
@@ -131,6 +139,7 @@ function printSentinels({ name, sentinels, key, tls }: SentinelAccess, { report 
     password,
     sentinelPassword: password,
     tls,
+    ...(atomic && { database: ATOMIC_DATABASE }),
   };
   report.result(document, textTable(rows));
 }

@@ -1,6 +1,7 @@
 import type { CliIo } from '../../terminal/cli-io.js';
 import { shellWord } from '../../terminal/text-table.js';
 import { type ClusterFile, defaultDataDirectory } from '../cluster/cluster-file.js';
+import { ATOMIC_DATABASE } from '../cluster/redis-url.js';
 import { type DevNodePlan, portMax, redisPortOf, sentinelPortOf } from './dev-plan.js';
 
 /**
@@ -33,7 +34,7 @@ export function clusterReadyMessage(cluster: ClusterFile, directory: string, mem
   const adminUrl = findsItself ? '' : ` --url '${cluster.adminUrl}'`;
   const adminKey = /^memdb:\/\/([^@]*)@/.exec(cluster.adminUrl)?.[1] ?? '';
   const last = members.at(-1);
-  const redis = cluster.redisUrl === null ? '' : `\nWith a client of Redis:\n  redis-cli -u ${cluster.redisUrl}\n`;
+  const redis = cluster.redisUrl === null ? '' : redisText(cluster.redisUrl);
   const http =
     cluster.http && `  curl -H 'Authorization: Bearer ${cluster.http.token}' '${cluster.http.url}/get?key=greeting'\n`;
   return `MemDB serves: ${members.length} ${members.length === 1 ? 'node' : 'nodes'}, data in ${directory}
@@ -50,6 +51,16 @@ ${redis}${http === undefined ? '' : `\nOver HTTP:\n${http}`}
 From a program: connect('${cluster.clientUrl}')
 Admin key: ${adminKey}
 Logs: ${directory}/node1/memdb.log and so on. Ctrl-C stops everything; the data stays.
+`;
+}
+
+function redisText(url: string): string {
+  return `
+With a client of Redis:
+  redis-cli -u ${url}
+    for caches, sessions and locks: the keys lie all over the cluster, and a step uses one
+  redis-cli -u ${url}/${ATOMIC_DATABASE}
+    for job queues and existing Redis applications: an atomic database, where a step uses any keys
 `;
 }
 

@@ -1,5 +1,6 @@
 import { FORMAT_COLLECTIONS } from '../../model/cluster-format.js';
 import { type Arguments, printableArgument, wrongArity } from './arguments.js';
+import { otherWayOf } from './other-ways.js';
 import { RedisError } from './reply.js';
 
 /** The subject of a command: its ACL category in Redis, and its place in the manual. */
@@ -106,6 +107,9 @@ export function checkFormat({ name, format: needed }: Pick<CommandFacts, 'name' 
 }
 
 export function unknownCommandError(name: string, given: Arguments): RedisError {
+  const way = otherWayOf(name);
+  // Libraries tell by these first words that they must do without the command.
+  if (way !== undefined) return new RedisError(`ERR unknown command '${name}': ${way}`);
   const shown = given
     .slice(0, 64)
     .map((argument) => `'${printableArgument(argument)}' `)

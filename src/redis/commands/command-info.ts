@@ -1,19 +1,24 @@
 import { type Arguments, optionOf, syntaxError } from './arguments.js';
 import type { Command } from './command.js';
+import { docsOf } from './command-docs.js';
+import { fitsArity, keysOf } from './command-facts.js';
 import { nameMatcher } from './glob.js';
-import { type Reply, Status } from './reply.js';
+import { RedisError, type Reply, Status } from './reply.js';
 import { helpOf, subcommandOf } from './subcommands.js';
 
-/** Implements Redis's COMMAND, with its subcommands COUNT, LIST and INFO. */
+/** Implements Redis's COMMAND. */
 export function describeCommands(given: Arguments, all: readonly Command[]): Reply {
   if (given.length === 0) return all.map(describeCommand);
   const [, ...rest] = given;
-  // DOCS is left out, so that redis-cli falls back to its built-in help.
   switch (subcommandOf('command', given)) {
     case 'HELP':
       return helpOf('command');
     case 'COUNT':
       return all.length;
+    case 'DOCS':
+      return rest.length === 0 ? docsOf(all) : docsOfNames(rest, all);
+    case 'GETKEYS':
+      return keysOfWords(rest, all);
     case 'LIST':
       return all.filter(parseCommandFilter(rest)).map(({ name }) => name);
     default: {
@@ -22,6 +27,27 @@ export function describeCommands(given: Arguments, all: readonly Command[]): Rep
       return rest.map((name) => described.get(name.toLowerCase()) ?? null);
     }
   }
+}
+
+/** A name may be that of a subcommand, as in `client|id`. */
+function docsOfNames(given: Arguments, all: readonly Command[]): Reply {
+  const names = [...new Set(given.map((name) => name.toLowerCase()))];
+  const wanted = new Set(names.map((name) => name.split('|', 1)[0]));
+  const docs = docsOf(all.filter(({ name }) => wanted.has(name)));
+  for (const one of [...docs.values()] as Map<string, Map<string, Reply>>[])
+    for (const [name, ofSubcommand] of one.get('subcommands') ?? []) docs.set(name, ofSubcommand);
+  return new Map(names.filter((name) => docs.has(name)).map((name) => [name, docs.get(name) as Reply]));
+}
+
+function keysOfWords([word, ...given]: Arguments, all: readonly Command[]): Reply {
+  const wanted = word.toLowerCase();
+  const command = all.find(({ name }) => name === wanted);
+  if (command === undefined) throw new RedisError('ERR Invalid command specified');
+  if (!fitsArity(command.arity, given.length + 1))
+    throw new RedisError('ERR Invalid number of arguments specified for command');
+  const keys = new Set(keysOf(command, given, 0));
+  if (keys.size === 0 && command.group !== 'scripting') throw new RedisError('ERR The command has no key arguments');
+  return given.filter((one) => keys.delete(one));
 }
 
 /** Parses the FILTERBY clause of COMMAND LIST into a predicate. Throws RedisError on a syntax error. */

@@ -31,6 +31,14 @@ export const CONNECTION_COMMANDS: readonly Command[] = [
     readwrite: 1,
   }),
   ...connectionCommands('server', { slowlog: -2 }),
+  command({
+    name: 'monitor',
+    arity: 1,
+    flags: ['admin', 'noscript'],
+    group: 'server',
+    format: FORMAT_WHOLE_REDIS,
+    isDangerous: true,
+  }),
   ...connectionCommands('transaction', { multi: 1, exec: 1, discard: 1 }),
   command({
     name: 'watch',

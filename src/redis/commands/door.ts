@@ -82,6 +82,8 @@ export interface Wait {
   readonly needsItsKeys?: boolean;
   /** The type of collection that it waits for. */
   readonly type: number;
+  /** The consumer group, if it takes a stream's entries away from others. */
+  readonly group?: string;
   /** Milliseconds, or 0 for ever; undefined if it tries each key once. */
   readonly timeoutMs: number | undefined;
   /** Tries some of the keys. `isWoken`: it has waited already. Resolves with undefined if they have nothing. */

@@ -98,6 +98,10 @@ export const SERVER_COMMANDS: readonly Command[] = [
   publishCommand('publish', false),
   publishCommand('spublish', true),
   keylessCommand('wait', 3, 'connection', { serve: wait }),
+  keylessCommand('module', -2, 'server', {
+    flags: ['admin'],
+    serve: (given) => (subcommandOf('module', given) === 'HELP' ? helpOf('module') : []),
+  }),
   keylessCommand('role', 1, 'server', { serve: () => ['master', 0, []] }),
   keylessCommand('info', -1, 'server', {
     isDangerous: true,

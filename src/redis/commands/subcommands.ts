@@ -1,5 +1,6 @@
 import { type Arguments, optionOf, printableArgument } from './arguments.js';
 import { checkArity } from './command-facts.js';
+import { otherWayOf } from './other-ways.js';
 import { RedisError, type Reply, Status } from './reply.js';
 
 /** An arity counts the names of command and subcommand. A negative one is a minimum. */
@@ -12,6 +13,7 @@ type Container =
   | 'config'
   | 'function'
   | 'memory'
+  | 'module'
   | 'object'
   | 'pubsub'
   | 'script'
@@ -39,6 +41,7 @@ const SUBCOMMANDS: Readonly<Record<Container, Readonly<Record<string, Subcommand
     GETREDIR: [2, '', 'The id of the connection that gets the invalidations: 0 for this one, -1 without tracking.'],
     TRACKINGINFO: [2, '', 'The options of tracking.'],
     LIST: [-2, '[TYPE <type> | ID <id> ...]', 'Describes the Redis connections, one in each line.'],
+    REPLY: [3, 'ON|OFF|SKIP', 'Turns the replies to this connection on or off, or leaves out the next.'],
     UNBLOCK: [-3, '<id> [TIMEOUT|ERROR]', 'Ends the blocking command of a connection that uses the same client key.'],
     KILL: [
       -3,
@@ -47,6 +50,8 @@ const SUBCOMMANDS: Readonly<Record<Container, Readonly<Record<string, Subcommand
     ],
   },
   command: {
+    DOCS: [-2, '[<command> ...]', 'The arguments and purpose of these commands, or of all.'],
+    GETKEYS: [-3, '<command> [<arg> ...]', 'The keys that a command names.'],
     COUNT: [2, '', 'The number of commands.'],
     LIST: [-2, '[FILTERBY PATTERN <pattern> | FILTERBY ACLCAT <category>]', 'The names of the commands.'],
     INFO: [-2, '[<command> ...]', 'The arity, flags and key positions of these commands, or of all.'],
@@ -67,6 +72,9 @@ const SUBCOMMANDS: Readonly<Record<Container, Readonly<Record<string, Subcommand
   },
   memory: {
     USAGE: [-3, '<key> [SAMPLES <count>]', 'The bytes that a key takes at one replica.'],
+  },
+  module: {
+    LIST: [2, '', 'An empty list, since MemDB loads no modules.'],
   },
   object: {
     ENCODING: [3, '<key>', 'raw for a string, and btree for a collection.'],
@@ -119,11 +127,17 @@ function subcommandsOf(command: Container): Readonly<Record<string, Subcommand>>
   return { ...SUBCOMMANDS[command], HELP };
 }
 
+export function findSubcommands(command: string): Readonly<Record<string, Subcommand>> | undefined {
+  return Object.hasOwn(SUBCOMMANDS, command) ? subcommandsOf(command as Container) : undefined;
+}
+
 /** Returns the subcommand (the first argument) in upper case. Throws RedisError if it or its arity is wrong. */
 export function subcommandOf(command: Container, given: Arguments): string {
   const name = optionOf(given[0]);
   const known = subcommandsOf(command);
   if (!Object.hasOwn(known, name)) {
+    const way = otherWayOf(`${command}|${name}`);
+    if (way !== undefined) throw new RedisError(`ERR unknown subcommand '${given[0]}': ${way}`);
     throw new RedisError(`ERR unknown subcommand '${printableArgument(given[0])}'. Try ${command.toUpperCase()} HELP.`);
   }
   checkArity({ name: `${command}|${name.toLowerCase()}`, arity: known[name][0] }, given);

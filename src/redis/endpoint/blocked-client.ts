@@ -38,6 +38,8 @@ interface Tried {
   readonly isWoken: boolean;
 }
 
+/** A pop on more keys spends nothing on those that are known to be empty. */
+export const FEW_KEYS = 4;
 /** Nothing is sent to a waiter's own topic. */
 const DEAF: Listener = { onMessage: () => {}, onGap: () => {} };
 
@@ -98,11 +100,21 @@ export class BlockedClient implements Waiter, KeyClient {
 
   *#attempt(group: readonly WaitedKey[]): Generator<KeysToTry> {
     if (this.isClientGone) return;
-    const ahead = group.map((key) => (this.#takesTurns ? key.countAhead(this) : 0));
+    const ahead = this.#aheadAt(group);
     for (const [at, key] of group.entries())
       this.#tried.set(key, { version: key.version, ahead: ahead[at], isWoken: this.#woken.delete(key) });
     yield { keys: group.map((key) => this.#options.keys.get(key) as string), ahead };
     this.#endAttempt(undefined);
+  }
+
+  /** An earlier waiter takes only one element, perhaps of another key. Otherwise all keys would wait for the same one. */
+  #aheadAt(group: readonly WaitedKey[]): number[] {
+    let filled = 0;
+    for (const key of this.#options.keys.keys()) if (key.isWorthTrying) filled++;
+    return group.map((key) => {
+      if (!this.#takesTurns || (key.isEmpty && group.length > FEW_KEYS)) return 0;
+      return Math.max(0, key.countAhead(this) - filled + Number(key.isWorthTrying));
+    });
   }
 
   /** The attempt has stopped at the key `name`: those before it were empty, and those after it are untried. */
@@ -129,7 +141,8 @@ export class BlockedClient implements Waiter, KeyClient {
     this.#heldAt = key;
     this.#hasYielded = true;
     key.onReserved(this);
-    if (this.#woken.has(key) || key.countAhead(this) < ahead) this.#retryHeldKey();
+    if (this.#woken.has(key)) this.#retryHeldKey();
+    else if (this.#aheadAt([key])[0] < ahead) key.onLineMoved();
   }
 
   #retryHeldKey(): void {
@@ -166,6 +179,12 @@ export class BlockedClient implements Waiter, KeyClient {
 
   sleepsOn(key: WaitedKey): boolean {
     return this.hasSlept && !this.#tried.has(key);
+  }
+
+  isBusyBeside(key: WaitedKey): boolean {
+    for (const other of this.#woken) if (other !== key && other.isWorthTrying) return true;
+    for (const [other, { isWoken }] of this.#tried) if (other !== key && isWoken && other.isWorthTrying) return true;
+    return false;
   }
 
   announce(): void {

@@ -7,8 +7,9 @@ import type { Timer, Timers } from '../../ports/timers.js';
 import type { Turn } from '../../ports/turn.js';
 import type { Operations } from '../../server/operations.js';
 import type { Wait } from '../commands/door.js';
-import { BlockedClient, type BlockedClientOptions } from './blocked-client.js';
+import { BlockedClient, type BlockedClientOptions, FEW_KEYS } from './blocked-client.js';
 import { lineOf, PeerWaiters } from './peer-waiters.js';
+import { WaitedGroup } from './waited-group.js';
 import { WaitedKey, type WaitedKeyContext } from './waited-key.js';
 
 export interface BlockedClientsOptions {
@@ -24,23 +25,21 @@ export interface BlockedClientsOptions {
 const SWEEP_MS = 5000;
 /** A longer timeout is none. Timers cannot count further. */
 const TIMEOUT_MS_MAX: number = 2 ** 31 - 1;
-/** A pop on more keys passes over those that are known to be empty. */
-const ALWAYS_TRIED_KEYS_MAX = 4;
 /** How long a key counts as empty without a notification: with all links, and without one. */
 const [TRUSTED_MS, TRUSTED_WITHOUT_LINK_MS] = [60_000, 1000];
-/** How long such a pop waits for the notifications of a peer that has fallen silent. */
+/** How long a pop on many keys waits for the notifications of a peer that has fallen silent. */
 const SILENT_PEER_MS = 500;
 
 /** The blocking pops of a node's connections (docs/design/collections.md#blocking-commands). */
 export class BlockedClients {
   readonly #options: BlockedClientsOptions;
   readonly #context: WaitedKeyContext;
-  /** By type and key. A key stays for a while after its last client, since a worker comes back at once. */
+  /** By type or group, and key. A key stays for a while after its last client, since a worker comes back at once. */
   readonly #keys: Map<string, WaitedKey> = new Map();
   readonly #clients: Set<BlockedClient> = new Set();
   readonly #needingTheirKeys: WeakSet<object> = new WeakSet();
   #sweeper: Timer | undefined;
-  /** When the last pop began that has waited in vain for a peer's notifications. */
+  /** When a pop has last waited in vain for a peer's notifications. */
   #silenceMs: number = Number.NEGATIVE_INFINITY;
 
   constructor(options: BlockedClientsOptions) {
@@ -61,13 +60,13 @@ export class BlockedClients {
 
   block(
     database: number,
-    { keys, type, timeoutMs = 0, needsItsKeys }: Wait,
+    { keys, type, group, timeoutMs = 0, needsItsKeys }: Wait,
     { onAsleep, onEnd }: Pick<BlockedClientOptions, 'onAsleep' | 'onEnd'>,
   ): BlockedClient {
     const { timers, turn, broker, operations } = this.#options;
     const prefix = byteText(databaseKeyPrefix(database));
     const isAtomic = isAtomicDatabase(database);
-    const waited = new Map(keys.map((key) => [this.#waitedKey(type, prefix, key, isAtomic), key]));
+    const waited = new Map(keys.map((key) => [this.#waitedKey(type, group, prefix, key, isAtomic), key]));
     const expires = timeoutMs !== 0 && timeoutMs <= TIMEOUT_MS_MAX;
     const timer = expires ? timers.start(timeoutMs, () => client.stop('timeout')) : undefined;
     const isStream = type === CollectionType.stream;
@@ -75,8 +74,8 @@ export class BlockedClients {
       keys: waited,
       ticket: this.#context.peers.nextTicket(turn.wallMs),
       broker,
-      tries: isAtomic || isStream ? 'all-at-once' : waited.size > ALWAYS_TRIED_KEYS_MAX ? 'unless-empty' : 'each',
-      takesTurns: !isStream && operations.format >= FORMAT_WHOLE_REDIS,
+      tries: isAtomic || isStream ? 'all-at-once' : waited.size > FEW_KEYS ? 'unless-empty' : 'each',
+      takesTurns: (!isStream || group !== undefined) && operations.format >= FORMAT_WHOLE_REDIS,
       whenNotified: this.#whenNotified,
       trustedSinceMs: this.#trustedSinceMs,
       onAsleep,
@@ -118,9 +117,8 @@ export class BlockedClients {
   readonly #whenNotified = (): Promise<void> =>
     new Promise((resolve) => {
       const { broker, timers, turn } = this.#options;
-      const sinceMs = turn.nowMs;
       const timer = timers.start(SILENT_PEER_MS, () => {
-        this.#silenceMs = sinceMs;
+        this.#silenceMs = turn.nowMs;
         resolve();
       });
       broker.whenCaughtUp(() => {
@@ -131,12 +129,14 @@ export class BlockedClients {
 
   readonly #trustedSinceMs = (): number => {
     const { turn, isFullyLinked } = this.#options;
-    return Math.max(this.#silenceMs, turn.nowMs - (isFullyLinked() ? TRUSTED_MS : TRUSTED_WITHOUT_LINK_MS));
+    const hearsAll = isFullyLinked() && turn.nowMs - this.#silenceMs > SILENT_PEER_MS;
+    return turn.nowMs - (hearsAll ? TRUSTED_MS : TRUSTED_WITHOUT_LINK_MS);
   };
 
-  #waitedKey(type: number, prefix: string, name: string, isAtomic: boolean): WaitedKey {
+  #waitedKey(type: number, group: string | undefined, prefix: string, name: string, isAtomic: boolean): WaitedKey {
     const stored = prefix + name;
-    const known = this.#keys.get(type + stored);
+    const id = group === undefined ? type + stored : `g${group.length} ${group}${stored}`;
+    const known = this.#keys.get(id);
     if (known !== undefined) {
       known.wasUsed = true;
       return known;
@@ -144,8 +144,8 @@ export class BlockedClients {
     const { broker } = this.#options;
     const names = isAtomic && name !== '' ? [stored, prefix] : [stored];
     const topics = names.map((one) => TopicKind.ready + one);
-    const key = new WaitedKey(this.#context, topics, lineOf(type + stored), type);
-    this.#keys.set(type + stored, key);
+    const key = new (group === undefined ? WaitedKey : WaitedGroup)(this.#context, topics, lineOf(id), type);
+    this.#keys.set(id, key);
     for (const topic of key.topics) broker.listen(topic, key);
     // A push may come between the first pop and the moment when its proposer knows of this node's interest.
     broker.whenKnown(() => key.onGap());

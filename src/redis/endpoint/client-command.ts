@@ -1,16 +1,18 @@
-import type { Arguments } from '../commands/arguments.js';
-import type { Reply } from '../commands/reply.js';
+import { type Arguments, optionOf, syntaxError } from '../commands/arguments.js';
+import { OK, type Reply } from '../commands/reply.js';
 import { subcommandOf } from '../commands/subcommands.js';
 import type { AllEndpoints } from './all-endpoints.js';
 import { killClients } from './client-kill.js';
 import { clientLine, LIST_CLIENTS } from './client-list.js';
 import { UNBLOCK_CLIENT } from './client-unblock.js';
 import type { ConnectionState } from './connection-state.js';
+import type { ReplyOrder } from './reply-order.js';
 
 /** Runs CLIENT for an authenticated connection. Throws RedisError. */
 export function runClientCommand(
   endpoints: AllEndpoints,
   state: ConnectionState,
+  replies: ReplyOrder,
   given: Arguments,
 ): Reply | Promise<Reply> {
   const asker = state.asAsker();
@@ -21,6 +23,9 @@ export function runClientCommand(
       return endpoints.ask(LIST_CLIENTS, asker, given.slice(1)).then((lists) => lists.join(''));
     case 'KILL':
       return killClients(endpoints, asker, given.slice(1));
+    case 'REPLY':
+      replies.setMode((['ON', 'OFF', 'SKIP'] as const).find((mode) => mode === optionOf(given[1])) ?? syntaxError());
+      return OK;
     case 'UNBLOCK':
       return endpoints.ask(UNBLOCK_CLIENT, asker, given.slice(1)).then((ended) => Number(ended.includes(true)));
     default:

@@ -23,6 +23,7 @@ export interface ClientInfo {
   readonly patterns: number;
   readonly shards: number;
   readonly isBlocked: boolean;
+  readonly isMonitor: boolean;
   readonly tracking: {
     readonly flags: string;
     readonly redirect: number;

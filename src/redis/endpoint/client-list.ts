@@ -42,7 +42,7 @@ export function isSubscriber({ channels, patterns, shards }: ClientInfo): boolea
 /** Formats one line of CLIENT LIST. Fields for Redis buffers that MemDB lacks are 0, since clients expect them. */
 export function clientLine(client: ClientInfo): string {
   const { state, queued, inputBytes, outputBytes } = client;
-  const flags = `${isSubscriber(client) ? 'P' : ''}${queued === undefined ? '' : 'x'}${client.isBlocked ? 'b' : ''}${client.tracking.flags}${state.isReadOnly ? 'r' : ''}`;
+  const flags = `${client.isMonitor ? 'O' : ''}${isSubscriber(client) ? 'P' : ''}${queued === undefined ? '' : 'x'}${client.isBlocked ? 'b' : ''}${client.tracking.flags}${state.isReadOnly ? 'r' : ''}`;
   const fields = {
     id: state.id,
     addr: state.remote,

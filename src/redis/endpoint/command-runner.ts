@@ -6,11 +6,11 @@ import type { Telemetry } from '../../ports/telemetry.js';
 import type { LocalSession } from '../../server/local-client.js';
 import type { Arguments } from '../commands/arguments.js';
 import { type Command, isAboutConnection } from '../commands/command.js';
-import { checkArity, unknownCommandError } from '../commands/command-facts.js';
+import { checkArity, checkFormat, unknownCommandError } from '../commands/command-facts.js';
 import { CommandRights } from '../commands/command-rights.js';
 import type { Door, KeyEstimate, Wait } from '../commands/door.js';
 import { type InputProgress, LibraryReads } from '../commands/functions/library-reads.js';
-import { RedisError, type Reply } from '../commands/reply.js';
+import { OK, RedisError, type Reply } from '../commands/reply.js';
 import { replyValueBytes } from '../commands/reply-size.js';
 import { findCommand } from '../commands/table.js';
 import { CommandOrder, type Route } from '../dispatch/order.js';
@@ -27,6 +27,7 @@ import { ClientTracking, type TrackingContext } from './client-tracking.js';
 import type { ConnectionState } from './connection-state.js';
 import { errorText } from './error-text.js';
 import type { Subscriber } from './keyspace-notifications.js';
+import type { Monitors } from './monitors.js';
 import { NodeDatabase, type NodeDatabaseOptions } from './node-database.js';
 import { withReadableKeyspace } from './readable-info.js';
 import type { ReplyOrder } from './reply-order.js';
@@ -46,6 +47,7 @@ export interface RunnerContext
   readonly broker: Broker;
   readonly notifications: AtomicNotifications;
   readonly blocked: BlockedClients;
+  readonly monitors: Monitors;
   readonly endpoints: AllEndpoints;
 }
 
@@ -80,6 +82,8 @@ export class CommandRunner {
   /** The blocking pop in flight. */
   #blocked: BlockedClient | undefined;
   #isClientGone = false;
+  readonly #subscriber: Subscriber;
+  #endMonitor: (() => void) | undefined;
   /** The name of the last recognized command. */
   lastCommand = 'NULL';
   onAsleep: () => void = () => {};
@@ -91,6 +95,7 @@ export class CommandRunner {
     replies: ReplyOrder,
   ) {
     this.#replies = replies;
+    this.#subscriber = session;
     this.#context = context;
     this.#state = state;
     this.#libraryReads = new LibraryReads(() => session.input);
@@ -133,11 +138,15 @@ export class CommandRunner {
     return this.#gatheredBytes + this.#database.replyBytes;
   }
 
-  get facts(): Pick<ClientInfo, 'lastCommand' | 'channels' | 'patterns' | 'shards' | 'queued' | 'isBlocked'> {
+  get facts(): Pick<
+    ClientInfo,
+    'lastCommand' | 'channels' | 'patterns' | 'shards' | 'queued' | 'isBlocked' | 'isMonitor'
+  > {
     const { lastCommand } = this;
     return {
       ...this.#subscriptions.facts,
       lastCommand,
+      isMonitor: this.#endMonitor !== undefined,
       queued: this.#queue.size,
       isBlocked: this.#blocked !== undefined,
     };
@@ -158,6 +167,7 @@ export class CommandRunner {
     this.#isClientGone = true;
     if (this.#blocked !== undefined) this.#blocked.isClientGone = true;
     this.unblock();
+    this.#stopMonitor();
     this.tracking.end();
     this.#subscriptions.clear();
   }
@@ -206,6 +216,7 @@ export class CommandRunner {
     const door = this.#door(gathered);
     door.rights?.check(command, given);
     if (this.#queue.isOpen && !NOT_QUEUED_BY_MULTI.has(name)) return this.#queue.add(command, given, door);
+    checkFormat(command, door.format);
     const untracked = isAboutConnection(command) ? this.#routeOfOwn(name, given, door) : routeOf(command, given, door);
     const route = this.tracking.routeOf(untracked, { command, given }, this.#queue.calls, door);
     if (this.#order.blocks(route, this.#replies.pending)) return RETRY_LATER;
@@ -245,7 +256,9 @@ export class CommandRunner {
       case 'sunsubscribe':
         return route('after', () => this.#subscriptions.unsubscribe(subscriptionKindOf(name), given));
       case 'client':
-        return route('after', () => runClientCommand(endpoints, this.#state, given));
+        return route('after', () => runClientCommand(endpoints, this.#state, this.#replies, given));
+      case 'monitor':
+        return route('alone', () => this.#monitor());
       case 'slowlog':
         return route('after', () => runSlowLogCommand(endpoints, this.#state.asAsker(), given));
       case 'pubsub':
@@ -254,6 +267,8 @@ export class CommandRunner {
         // Earlier commands must end with the database and protocol version that they began with.
         return route('after', () => {
           if (name === 'reset') {
+            this.#stopMonitor();
+            this.#replies.setMode('ON');
             this.#queue.close();
             this.tracking.end();
             this.#subscriptions.clear();
@@ -261,6 +276,22 @@ export class CommandRunner {
           return this.#state.run(name, given);
         });
     }
+  }
+
+  /** Answers once all nodes send their commands. No line comes before that answer. */
+  #monitor(): Promise<Reply> {
+    const { monitors, broker } = this.#context;
+    const replies = this.#replies;
+    const { begun } = replies;
+    this.#endMonitor ??= monitors.add(this.#state, (line) => {
+      if (replies.begun - replies.pending > begun) this.#subscriber.push(line);
+    });
+    return new Promise((resolve) => broker.whenKnown(() => resolve(OK)));
+  }
+
+  #stopMonitor(): void {
+    this.#endMonitor?.();
+    this.#endMonitor = undefined;
   }
 
   #door(gathered: { bytes: number }): Door {

@@ -6,8 +6,9 @@ import { latin1Of } from '../../model/page.js';
 import type { LogLevel } from '../../ports/telemetry.js';
 import type { Arguments } from '../commands/arguments.js';
 import { firstKeyOf } from '../commands/command-facts.js';
-import { RedisError } from '../commands/reply.js';
+import { EncodedReply, RedisError } from '../commands/reply.js';
 import { findCommand } from '../commands/table.js';
+import { isCrossSlot } from '../dispatch/route.js';
 import type { ClientInfo } from './client-info.js';
 import { isSubscriber } from './client-list.js';
 
@@ -20,10 +21,13 @@ export interface InspectedParts {
   };
   readonly state: ClientInfo['state'];
   readonly runner: Pick<ClientInfo, 'lastCommand'>;
+  readonly onCrossSlot: (client: ClientInfo) => void;
 }
 
 /** An error's text begins with its code. That of a script may begin with anything. */
 const ERROR_CODE = /^[A-Z]{1,16}(?=\s|$)/;
+
+const CROSS_SLOT = Buffer.from('-CROSSSLOT');
 
 /** What an operator sees of a Redis connection. */
 export class InspectedRedisSession implements ClientConnection {
@@ -69,11 +73,15 @@ export class InspectedRedisSession implements ClientConnection {
 
   /** Counts the error reply whose text begins at `bytes[start]`. */
   onErrorReply(bytes: Uint8Array, start: number): void {
-    this.#inspection.countError(this, errorCodeOf(latin1Of(bytes, start, Math.min(start + 17, bytes.length))));
+    const code = errorCodeOf(latin1Of(bytes, start, Math.min(start + 17, bytes.length)));
+    this.#inspection.countError(this, code);
+    if (code === 'CROSSSLOT') this.#parts.onCrossSlot(this.#parts.session.facts);
   }
 
   /** Notes the end of a command that did not take the fast path, with its reply or failure. Hot path. */
   onCommandEnded(name: string, given: Arguments, startedMs: number, outcome: unknown): void {
+    if (Array.isArray(outcome) && findCommand(name)?.name === 'exec' && outcome.some(isCrossSlotReply))
+      this.#parts.onCrossSlot(this.#parts.session.facts);
     if (!this.#inspection.isSlowSince(startedMs)) return;
     const command = findCommand(name);
     // A blocking pop waits on purpose.
@@ -85,6 +93,12 @@ export class InspectedRedisSession implements ClientConnection {
       error: outcome instanceof RedisError ? errorCodeOf(outcome.message) : undefined,
     }));
   }
+}
+
+function isCrossSlotReply(reply: unknown): boolean {
+  if (!(reply instanceof EncodedReply)) return isCrossSlot(reply);
+  const { bytes } = reply;
+  return bytes[0] === CROSS_SLOT[0] && CROSS_SLOT.equals(bytes.subarray(0, CROSS_SLOT.length));
 }
 
 function errorCodeOf(text: string): string {

@@ -4,7 +4,7 @@ import type { Rights } from '../../model/rights.js';
 import type { Timers } from '../../ports/timers.js';
 import { databaseOfKey, prefixOfDatabase } from '../commands/database-prefix.js';
 import { literalPrefix, matchesGlob } from '../commands/glob.js';
-import { Pushes, type Reply } from '../commands/reply.js';
+import { Pushes, type Reply, type Status } from '../commands/reply.js';
 import type { NodeDatabase } from './node-database.js';
 
 /** The parts of a connection that its subscriptions use. */
@@ -12,7 +12,7 @@ export interface Subscriber {
   readonly closed: boolean;
   readonly rights?: Rights | undefined;
   /** Sends messages. A client that is too far behind is disconnected instead. */
-  push(messages: Pushes): void;
+  push(messages: Pushes | Status): void;
   /** Resolves once the client has read enough of its output, or is gone. */
   drained(): Promise<void>;
   /** Closes the connection. */

@@ -10,18 +10,23 @@ import { AllEndpoints, type Endpoint, type Question } from './all-endpoints.js';
 import { DESCRIBE_DATABASES } from './atomic-info.js';
 import { BlockedClients, type BlockedClientsOptions } from './blocked-clients.js';
 import { type ConnectionNumbers, clusterWideId } from './client-ids.js';
+import type { ClientInfo } from './client-info.js';
 import { KILL_CLIENTS } from './client-kill.js';
 import { LIST_CLIENTS } from './client-list.js';
 import { UNBLOCK_CLIENT } from './client-unblock.js';
 import type { RunnerContext } from './command-runner.js';
 import { FrameLane } from './frame-lane.js';
+import { Monitors } from './monitors.js';
 import { AUTH_TIMEOUT_MS, type ClientKey } from './password.js';
 import { RedisSession, type RedisSessionContext } from './redis-session.js';
 import { LIST_SLOW_REQUESTS, RESET_SLOW_LOG } from './slowlog-command.js';
 import { INVALIDATE } from './tracking-redirect.js';
 
 export interface RedisServerOptions
-  extends Omit<RunnerContext, 'blocked' | 'notifications' | 'tracking' | 'laneOf' | 'onLookup' | 'endpoints'>,
+  extends Omit<
+      RunnerContext,
+      'blocked' | 'monitors' | 'notifications' | 'tracking' | 'laneOf' | 'onLookup' | 'endpoints'
+    >,
     BlockedClientsOptions {
   readonly clientKeys: () => readonly ClientKey[];
   readonly transport: Transport;
@@ -63,6 +68,8 @@ export class RedisServer {
   #listener: Listener | undefined;
   readonly #onFinished: (() => void)[] = [];
   #accepted = 0;
+  /** The ids of the client keys that have got CROSSSLOT. */
+  readonly #warnedKeys: Set<string | undefined> = new Set();
   /** Commands received by connections that have closed. */
   #commandsOfClosedSessions = 0;
 
@@ -96,6 +103,8 @@ export class RedisServer {
         return lanes[database - PARTITIONED_DATABASES];
       },
       blocked: this.blocked,
+      monitors: new Monitors(options.broker, options.turn),
+      onCrossSlot: (client) => this.#warnOfCrossSlot(client),
       tracking: this.tracking,
       notifications: new AtomicNotifications(feeds, options),
       inflightMax: () => limits().inflightMax,
@@ -143,6 +152,16 @@ export class RedisServer {
   /** Caches a Lua script that a client loaded into a sibling process of this server, so that EVALSHA works here too. */
   addScript(source: Uint8Array): void {
     this.#context.local.scripts.add(byteText(source));
+  }
+
+  /** Libraries swallow that error. */
+  #warnOfCrossSlot({ state, lastCommand }: ClientInfo): void {
+    const { key, remote, name, library, database } = state;
+    if (this.#warnedKeys.has(key?.id)) return;
+    this.#warnedKeys.add(key?.id);
+    const message = 'a client got CROSSSLOT, so it needs an atomic database such as 16: memdb redis-url --atomic';
+    const client = { key: key?.id, remote, name: name.slice(0, 128), library: library.slice(0, 128) };
+    this.#options.telemetry.log('warn', 'crossslot', { ...client, database, lastCommand, message });
   }
 
   #stopAccepting(): void {

@@ -7,7 +7,7 @@ import { splitReplies } from '../../replies/long-replies.js';
 import { type LongReply, type ReplyError, type ReplyTarget, TARGET_SATURATED } from '../../replies/replies.js';
 import { StorageError } from '../../storage/log/storage-error.js';
 import type { Arguments } from '../commands/arguments.js';
-import { EncodedReply, type Pushes, RedisError, type Reply } from '../commands/reply.js';
+import { EncodedReply, type Pushes, RedisError, type Reply, type Status } from '../commands/reply.js';
 import { REPLY_BYTES_MAX } from '../commands/reply-size.js';
 import { writeReply } from '../commands/resp-writer.js';
 import { isReadOnlyCommand } from '../commands/table.js';
@@ -27,6 +27,7 @@ import type { NumberedReplies } from './step-queue.js';
 export interface RedisSessionContext extends RunnerContext, ConnectionContext {
   /** Maximum number of unanswered requests per connection. */
   readonly inflightMax: () => number;
+  readonly onCrossSlot: (client: ClientInfo) => void;
   readonly onClosed: (session: RedisSession) => void;
 }
 
@@ -105,6 +106,7 @@ export class RedisSession implements ConnectionHandler, ReplyTarget, NumberedRep
       session: this,
       state: this.#state,
       runner: this.#runner,
+      onCrossSlot: context.onCrossSlot,
     });
     context.inspection.addConnection(this, this.#inspected);
     this.#order.onError = (bytes, start) => this.#inspected.onErrorReply(bytes, start);
@@ -120,6 +122,7 @@ export class RedisSession implements ConnectionHandler, ReplyTarget, NumberedRep
       limits: () => (this.#state.isAuthenticated ? LIMITS : UNAUTHENTICATED_LIMITS),
       onRequest: (request) => {
         this.#isWaiting = !this.#onRequest(request);
+        if (context.monitors.mayBeOn && !this.#isWaiting) context.monitors.report(this.#state, request);
         return !this.#isWaiting;
       },
     });
@@ -229,7 +232,7 @@ export class RedisSession implements ConnectionHandler, ReplyTarget, NumberedRep
     this.#connection.end();
   }
 
-  push(messages: Pushes): void {
+  push(messages: Pushes | Status): void {
     if (this.#unsentReplyBytes > SUBSCRIBER_BEHIND_BYTES_MAX)
       this.close('warn', 'a subscriber does not read its messages fast enough');
     if (this.closed) return;
@@ -417,7 +420,8 @@ export class RedisSession implements ConnectionHandler, ReplyTarget, NumberedRep
   #queueReply(number: number, reply: Reply): void {
     if (this.closed) return;
     if (isLongReply(reply)) {
-      void this.#long.send(number, reply, this.#state.version);
+      if (this.#order.isMuted(number)) this.#queueReply(number, null);
+      else void this.#long.send(number, reply, this.#state.version);
       return;
     }
     writeReply(this.#order.bufferFor(number), reply, this.#state.version);

@@ -30,6 +30,8 @@ export class ReplyOrder {
   #nextToSend: number;
   #begun: number;
   #outOfOrderBytes = 0;
+  /** The replies to the requests before this value of `begun` are left out. */
+  #mutedUntil = 0;
   /** By the number of the request that waits for all earlier replies. Undefined once no more are written. */
   #waiters: Map<number, () => void> | undefined = new Map();
 
@@ -66,6 +68,17 @@ export class ReplyOrder {
     return new Promise((resolve) => (waiters === undefined ? resolve() : waiters.set(number, resolve)));
   }
 
+  /** Implements CLIENT REPLY, which is the next request. All earlier ones are answered. */
+  setMode(mode: 'ON' | 'OFF' | 'SKIP'): void {
+    if (mode === 'SKIP') this.#mutedUntil = Math.max(this.#mutedUntil, this.#begun + 2);
+    else this.#mutedUntil = mode === 'ON' ? 0 : Number.POSITIVE_INFINITY;
+  }
+
+  /** Hot path. */
+  isMuted(number: number): boolean {
+    return this.#mutedUntil !== 0 && this.#begun - ((this.#begun - number) & NUMBER_MASK) < this.#mutedUntil;
+  }
+
   /** The connection has closed, so nothing waits for a reply any more. */
   close(): void {
     for (const resolve of this.#waiters?.values() ?? []) resolve();
@@ -81,8 +94,10 @@ export class ReplyOrder {
 
   /** Marks a request's reply as written, and releases any later replies that were waiting for it. Hot path. */
   markReplyWritten(number: number): void {
-    const { bytes, end } = number === this.#nextToSend ? this.out : this.#early;
+    const buffer = number === this.#nextToSend ? this.out : this.#early;
+    const { bytes, end } = buffer;
     if (bytes[this.#start] === ERROR_MARK && end > this.#start) this.onError(bytes, this.#start + 1);
+    if (this.isMuted(number)) buffer.end = this.#start;
     if (number !== this.#nextToSend) {
       this.#recordOutOfOrderReply(number);
       return;

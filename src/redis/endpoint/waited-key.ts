@@ -6,6 +6,8 @@ import type { PeerWaiters } from './peer-waiters.js';
 
 /** How long an element is left to a waiter at another node. */
 const TURN_MS = 500;
+/** While others are still ahead, one attempt serves for all moves of the line within this time. */
+const RETRY_MS = 10;
 /** A pop leaves at most this many elements to others, which bounds the cost of counting them. */
 const AHEAD_MAX = 64;
 
@@ -14,6 +16,8 @@ export interface KeyClient {
   readonly ticket: number;
   /** Whether it has a place in the key's line, and no pop on its way there. */
   sleepsOn(key: WaitedKey): boolean;
+  /** Whether it is woken for another key that seems to have elements. */
+  isBusyBeside(key: WaitedKey): boolean;
   /** Has it try the key. Returns false if it will do so anyway. */
   wake(key: WaitedKey): boolean;
   /** The key whose elements it had to leave to others is empty now. */
@@ -41,16 +45,17 @@ export class WaitedKey implements Listener {
   wasUsed = true;
   /** Counts the signs of elements. That the key was empty counts only if none has come during the attempt. */
   version = 0;
-  readonly #context: WaitedKeyContext;
+  protected readonly context: WaitedKeyContext;
   /** Whether clients take what they find. Otherwise each waits for something else, and all are woken. */
   readonly #isConsumed: boolean;
   #state: 'unknown' | 'empty' | 'worth-trying' = 'unknown';
   #emptyAtMs = 0;
   #looking: Promise<void> | undefined;
+  #retryTimer: Timer | undefined;
   #turnTimer: Timer | undefined;
 
   constructor(context: WaitedKeyContext, topics: readonly string[], line: number, type: number) {
-    this.#context = context;
+    this.context = context;
     this.topics = topics;
     this.line = line;
     this.#isConsumed = type !== CollectionType.stream;
@@ -60,15 +65,19 @@ export class WaitedKey implements Listener {
     return this.#state === 'empty';
   }
 
+  get isWorthTrying(): boolean {
+    return this.#state === 'worth-trying';
+  }
+
   /** The key may have got elements. */
-  onMessage(): void {
-    this.#onSignOfElements();
+  onMessage(topic: string | undefined): void {
+    this.version++;
+    this.#state = topic === this.topics[0] ? 'worth-trying' : 'unknown';
     this.wake(this.#isConsumed ? 1 : this.clients.size);
   }
 
   onGap(): void {
-    this.onMessage();
-    this.#state = 'unknown';
+    this.onMessage(undefined);
   }
 
   #onSignOfElements(): void {
@@ -76,13 +85,14 @@ export class WaitedKey implements Listener {
     this.#state = 'worth-trying';
   }
 
-  /** Has up to `count` more clients try the key. */
+  /** Has up to `count` more clients try the key. Those that are about to pop from another key come last. */
   wake(count: number): void {
     let left = count;
-    for (const client of this.clients) {
-      if (left === 0) return;
-      if (client.wake(this)) left--;
-    }
+    for (const isChoosy of [this.isWorthTrying, false])
+      for (const client of this.clients) {
+        if (left === 0) return;
+        if (!(isChoosy && client.isBusyBeside(this)) && client.wake(this)) left--;
+      }
   }
 
   /** How many waiters of the cluster came before a client. */
@@ -92,7 +102,7 @@ export class WaitedKey implements Listener {
       if (other === client || count === AHEAD_MAX) break;
       if (other.sleepsOn(this)) count++;
     }
-    return count + this.#context.peers.countAhead(this.line, client.ticket, AHEAD_MAX - count);
+    return count + this.context.peers.countAhead(this.line, client.ticket, AHEAD_MAX - count);
   }
 
   /** An attempt that began at `version` has left the key empty. */
@@ -102,7 +112,7 @@ export class WaitedKey implements Listener {
       return;
     }
     this.#state = 'empty';
-    this.#emptyAtMs = this.#context.turn.nowMs;
+    this.#emptyAtMs = this.context.turn.nowMs;
     this.endTurnTimer();
     for (const client of this.held) client.release();
   }
@@ -114,7 +124,7 @@ export class WaitedKey implements Listener {
 
   /** A client has left the key's elements to earlier waiters. Nobody will notify of those again. */
   onReserved(client: KeyClient): void {
-    const { timers, peers, reserved } = this.#context;
+    const { timers, peers, reserved } = this.context;
     this.#onSignOfElements();
     this.held.add(client);
     if (this.#turnTimer !== undefined) return;
@@ -127,17 +137,27 @@ export class WaitedKey implements Listener {
     });
   }
 
-  /** A waiter has left, with or without what was reserved for it. The oldest client here finds out for all. */
+  /** A waiter has left, with or without what was reserved for it. The oldest free client here finds out for all. */
   onLineMoved(): void {
     if (this.#turnTimer === undefined && this.held.size === 0) return;
-    const [oldest] = this.clients;
-    oldest?.wake(this);
+    const next = this.#nextClient;
+    if (next === undefined || this.context.peers.countAhead(this.line, next.ticket, 1) === 0) next?.wake(this);
+    else
+      this.#retryTimer ??= this.context.timers.start(RETRY_MS, () => {
+        this.#retryTimer = undefined;
+        if (!this.isEmpty) this.#nextClient?.wake(this);
+      });
+  }
+
+  get #nextClient(): KeyClient | undefined {
+    for (const client of this.clients) if (!client.isBusyBeside(this)) return client;
+    return this.clients.values().next().value;
   }
 
   endTurnTimer(): void {
     if (this.#turnTimer === undefined) return;
-    this.#context.timers.stop(this.#turnTimer);
-    this.#context.reserved.delete(this.line);
+    this.context.timers.stop(this.#turnTimer);
+    this.context.reserved.delete(this.line);
     this.#turnTimer = undefined;
   }
 

@@ -148,8 +148,8 @@ const OF_WAITS_AND_MESSAGES: readonly Mutant[] = [
     why: 'A waiter sleeps on although a wake-up may have been lost with a link.',
     workload: 'wake-ups',
     file: WAITED,
-    find: 'onGap() { this.onMessage();',
-    replace: 'onGap() {',
+    find: 'this.onMessage(undefined);',
+    replace: '',
   },
   {
     name: 'timeout-drops-a-pop',

@@ -19,6 +19,20 @@ const OF_WAITERS: readonly Mutant[] = [
     replace: '{}',
   },
   {
+    name: 'frozen-waiter-keeps-its-turn',
+    why: 'An element stays reserved for a waiter whose node does nothing.',
+    file: 'dist/src/redis/endpoint/waited-key.js',
+    find: 'peers.passOver(first);',
+    replace: ';',
+  },
+  {
+    name: 'consumers-race',
+    why: 'The consumers nearest to the proposer get every entry of their group.',
+    file: 'dist/src/redis/endpoint/waited-group.js',
+    find: 'continue;',
+    replace: ';',
+  },
+  {
     name: 'hang-up-is-not-read',
     why: 'A node stops reading behind a blocking pop, and pops for a client that has gone.',
     file: 'dist/src/redis/endpoint/redis-session.js',
@@ -41,5 +55,15 @@ const OF_WAITERS: readonly Mutant[] = [
   },
 ];
 
-/** Planted bugs in the turns that clients at different nodes take. */
-export const TURN_MUTANTS: readonly Mutant[] = OF_WAITERS.map((mutant) => ({ ...mutant, workload: 'turns' }));
+/** Planted bugs in what makes clients at different nodes equal. */
+export const TURN_MUTANTS: readonly Mutant[] = [
+  ...OF_WAITERS.map((mutant) => ({ ...mutant, workload: 'turns' })),
+  {
+    name: 'monitor-sees-only-its-node',
+    why: 'A node without a monitor of its own reports no commands.',
+    workload: 'questions',
+    file: 'dist/src/redis/endpoint/monitors.js',
+    find: 'this.mayBeOn ||= topic === TopicKind.monitor;',
+    replace: '',
+  },
+];

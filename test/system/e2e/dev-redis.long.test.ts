@@ -30,7 +30,9 @@ test('memdb dev prints the Redis URL, and runs a node without Redis while its Re
   const { redisUrl } = dev.cluster();
   const url = redisUrl ?? '';
   t.true(dev.program.stdout.includes(`\n  redis-cli -u ${url}\n`));
+  t.true(dev.program.stdout.includes(`\n  redis-cli -u ${url}/16\n`));
   t.is((await runMemDb(t, ['redis-url'], { directory })).stdout.toString(), `${url}\n`);
+  t.is((await runMemDb(t, ['redis-url', '--atomic'], { directory })).stdout.toString(), `${url}/16\n`);
   t.true(url.endsWith(`@127.0.0.1:${port + 200}`));
   const sentinels = (...nodes: number[]) => nodes.map((node) => `127.0.0.1:${port + 299 + node}`);
   t.deepEqual(dev.cluster().sentinel, { name: 'dev', addresses: sentinels(1, 3) });

@@ -132,7 +132,7 @@ function waitOf(given: Arguments): Wait {
       : sendToEach(door, words.slice(0, -2 * keys.length), options));
     return bytes && { reply: new EncodedReply(bytes) };
   };
-  return { keys, needsItsKeys: true, type: CollectionType.stream, timeoutMs, attempt };
+  return { keys, needsItsKeys: true, type: CollectionType.stream, group: options.group, timeoutMs, attempt };
 }
 
 const { read, write } = commandsOf('internal', FORMAT_WHOLE_REDIS);

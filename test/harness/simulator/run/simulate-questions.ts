@@ -19,7 +19,7 @@ interface Client {
 
 /**
  * Clients list and kill each other across the cluster, while one node fails. A reply comes in time, and covers every
- * node that the fault has spared. No client id is given twice.
+ * node that the fault has spared, as does MONITOR. No client id is given twice.
  */
 export function simulateQuestions(options: SimulateOptions): Promise<RunReport> {
   return new Run(options.seed).play(options, 'questions', INCIDENTS);
@@ -54,6 +54,19 @@ class Run extends ClientRun {
     const fault = random.pick(FAULTS);
     const spared = fault === 'none' || fault === 'slow' ? clients : others;
     this.begin(fault, `${victim}, asked at ${asker.connection.host}`);
+    const monitor = await this.#connect(asker.connection.host);
+    const lines: string[] = [];
+    monitor.connection.onPush = (line) => lines.push(line);
+    const checkMonitor = async (senders: readonly Client[]): Promise<void> => {
+      lines.length = 0;
+      for (const sender of senders) await this.#ask(sender, ['ECHO', sender.id], REPLY_MS);
+      await this.pass(REPLY_MS);
+      for (const { id, connection } of senders)
+        if (lines.filter((line) => line.includes(`"ECHO" "${id}"`)).length !== 1)
+          this.fail(`a monitor at ${monitor.connection.host} has not seen a command at ${connection.host} once`);
+    };
+    await this.#ask(monitor, ['MONITOR'], REPLY_MS);
+    await checkMonitor(clients);
     // The fault may strike while the first question is under way.
     world.at(world.nowMs + random.between(0, 3), () => this.#strike(fault, victim, asker.connection.host));
     await this.pass(random.pick([0, 2, 5]));
@@ -61,6 +74,7 @@ class Run extends ClientRun {
     await this.pass(5);
     await this.#checkList(asker, spared, FIRST_REPLY_MS);
     await this.#checkList(asker, spared, REPLY_MS);
+    await checkMonitor(spared);
 
     const target = random.pick(spared.filter((one) => one !== asker));
     const killed = await this.#ask(asker, ['CLIENT', 'KILL', 'ID', target.id], REPLY_MS);
@@ -78,7 +92,8 @@ class Run extends ClientRun {
     await this.pass(FIRST_REPLY_MS);
     const newcomer = await this.#connect(victim);
     await this.#checkList(asker, [newcomer], REPLY_MS);
-    for (const { connection } of [...clients, newcomer]) connection.close();
+    await checkMonitor([newcomer]);
+    for (const { connection } of [...clients, monitor, newcomer]) connection.close();
   }
 
   #strike(fault: Fault, victim: string, asked: string): void {

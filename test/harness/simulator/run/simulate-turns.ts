@@ -11,7 +11,7 @@ const QUEUES = 40;
 
 /** Stages waiters at several nodes, and checks who gets an element, and at what cost. */
 export function simulateTurns(options: SimulateOptions): Promise<RunReport> {
-  return new Run(options.seed).play(options, 'turns', 10);
+  return new Run(options.seed).play(options, 'turns', 14);
 }
 
 class Run extends ClientRun {
@@ -34,7 +34,7 @@ class Run extends ClientRun {
   }
 
   protected async incident(count: number): Promise<void> {
-    const stages = [this.#line, this.#token, this.#hangUp, this.#manyKeys, this.#lostNode];
+    const stages = [this.#line, this.#lateNews, this.#group, this.#token, this.#hangUp, this.#manyKeys, this.#lostNode];
     this.#database = count % 2 === 0 ? this.random.pick([0, 5]) : 16;
     this.#isList = this.random.chance(0.6);
     await stages[count >> 1].call(this, `key-${count}`);
@@ -53,6 +53,40 @@ class Run extends ClientRun {
       const pending = waiters.map((waiter) => waiter.pending);
       if (pending.some((one, at) => one !== Number(at >= pushed)))
         this.fail(`${key}: after ${pushed} elements the line is ${pending}`);
+    }
+  }
+
+  /** An element that was left to a waiter who is served already is taken as soon as that is known. */
+  async #lateNews(key: string): Promise<void> {
+    this.begin('late-news', key);
+    const [there, here, third] = this.#cluster.names;
+    const waiters = [await this.#sleeper([key], there), await this.#sleeper([key], here)];
+    const producer = await this.#connect(third);
+    this.world.network.link(there, here).detour(80);
+    for (const waiter of waiters) {
+      await this.settle(this.#push(producer, key, 'job'));
+      if (!(await this.#until(() => waiter.pending === 0, SOON_MS + 100)))
+        this.fail(`${key}: ${waiter.host} sleeps on`);
+    }
+    this.world.heal();
+  }
+
+  /** The consumers of a group are served in turn too. */
+  async #group(key: string): Promise<void> {
+    this.begin('group', key);
+    const producer = await this.#connect();
+    await this.settle(this.#ask(producer, ['XGROUP', 'CREATE', key, 'g', '$', 'MKSTREAM']));
+    const consumers: RedisConnection[] = [];
+    for (const name of 'abcde') {
+      const consumer = await this.#connect();
+      consumers.push(consumer);
+      void this.#ask(consumer, ['XREADGROUP', 'GROUP', 'g', name, 'BLOCK', '0', 'STREAMS', key, '>']);
+      await this.pass(150);
+    }
+    for (const consumer of consumers) {
+      await this.settle(this.#ask(producer, ['XADD', key, '*', 'field', 'value']));
+      await this.pass(SOON_MS);
+      if (consumer.pending !== 0) this.fail(`${key}: the consumers are ${consumers.map(({ pending }) => pending)}`);
     }
   }
 
@@ -108,21 +142,21 @@ class Run extends ClientRun {
     await this.pass(SOON_MS);
   }
 
-  /** The first in line is at a node that hears of the push late, or that dies. */
+  /** The first in line is at a node that freezes or dies. */
   async #lostNode(key: string): Promise<void> {
     const cluster = this.#cluster;
     const isCrash = this.random.chance(0.4);
-    this.begin(isCrash ? 'crash' : 'late', key);
+    this.begin(isCrash ? 'crash' : 'freeze', key);
     const [lost, here] = cluster.names;
-    const first = await this.#sleeper([key], lost);
+    await this.#sleeper([key], lost);
     const next = await this.#sleeper([key], here);
     if (isCrash) cluster.crash(lost, { powerLoss: false });
-    else for (const other of cluster.names.slice(1)) this.world.network.link(other, lost).detour(800);
-    await this.settle(this.#push(await this.#connect(here), key, 'job'));
-    if (!(await this.#until(() => next.pending === 0 || (!isCrash && first.pending === 0), isCrash ? 1000 : 5000)))
+    else this.world.pause(lost);
+    const pushed = await this.settle(this.#push(await this.#connect(here), key, 'job'));
+    if (pushed?.[0] === ':' && !(await this.#until(() => next.pending === 0, isCrash ? SOON_MS : 2000)))
       this.fail(`${key}: an element stays reserved for a lost node`);
-    this.world.heal();
     if (isCrash) cluster.start([lost]);
+    else this.world.resume(lost);
     await this.pass(3000);
     cluster.awaitReady();
   }
