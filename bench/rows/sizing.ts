@@ -38,7 +38,8 @@ interface Footprint {
   readonly stored: readonly number[];
   /** Their peaks during as many random writes as there are keys. */
   readonly overwritten: readonly number[];
-  readonly emptyMib: number;
+  /** Before the first key; a node has allocated files by then. */
+  readonly emptyMib: readonly number[];
   readonly restartSeconds: number;
 }
 
@@ -68,7 +69,8 @@ async function sizingRows(context: Context): Promise<void> {
         launch: () => memdb.launch(0),
       }),
     );
-    rows.push(rowOfFigures(`${title}, empty: resident`, 'MiB', 'Valkey', ours.emptyMib, theirs.emptyMib));
+    for (const [at, measure] of MEASURES.entries())
+      rows.push(rowOfFigures(`${title}, empty: ${measure}`, 'MiB', 'Valkey', ours.emptyMib[at], theirs.emptyMib[at]));
     for (const phase of ['stored', 'overwritten'] as const)
       for (const [at, measure] of MEASURES.entries())
         rows.push(
@@ -104,7 +106,12 @@ async function footprintOf(context: Context, side: Side, server: Server): Promis
   await side.generator.stop();
   await server.stop();
   const restarts = await inRounds(context, () => secondsUntilServing(context, server, keyText(keys - 1)));
-  return { stored, overwritten, emptyMib: empty[1] / 2 ** 20, restartSeconds: spread(restarts).median };
+  return {
+    stored,
+    overwritten,
+    emptyMib: empty.map((bytes) => bytes / 2 ** 20),
+    restartSeconds: spread(restarts).median,
+  };
 }
 
 /** From the start of the process to the first right answer. A value begins with its key. */
