@@ -49,6 +49,7 @@ export async function steadyRows(
     samples.push({ seconds, written, nodes: await Promise.all(nodes) });
   }
   notes.push('', `${title}, MiB of each node:`, ...sampleTable(samples.filter((_, at) => at % SHOWN_EVERY === 0)));
+  if (samples.at(-1)?.written === 0) throw new Error('the load has done nothing');
   const flat = flatRows(title, samples, options.minutes * 60);
   if (flat.length === 0) notes.push('it takes --minutes 3 or more to tell whether memory and disk are flat');
   rows.push(...flat);
