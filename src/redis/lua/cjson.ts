@@ -409,8 +409,7 @@ class JsonDecoder {
 
   /** The fast path for the commonest numbers. Returns false for all others. */
   #pushPlainInteger(): boolean {
-    const { lua, state } = this.#stack;
-    const { bytes } = lua;
+    const { bytes } = this.#stack.lua;
     const isNegative = bytes[this.#at] === Char.minus;
     const first = isNegative ? this.#at + 1 : this.#at;
     let at = first;
@@ -419,7 +418,7 @@ class JsonDecoder {
     const digits = at - first;
     if (digits === 0 || digits > EXACT_DIGITS_MAX || IS_NUMERAL[bytes[at]]) return false;
     if (digits > 1 && bytes[first] === Char.zero) return false;
-    lua.lua_pushnumber(state, isNegative ? -value : value);
+    this.#stack.pushNumber(isNegative ? -value : value);
     this.#at = at;
     return true;
   }

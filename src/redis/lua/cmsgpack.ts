@@ -205,17 +205,17 @@ class Unpacker {
     const { lua, state } = this.#stack;
     lua.spend(STEP_COSTS.codecValue);
     const format = lua.bytes[this.#take(1)];
-    if (format < Format.fixMap) lua.lua_pushnumber(state, format);
+    if (format < Format.fixMap) this.#stack.pushNumber(format);
     else if (format < Format.fixArray) this.#pushTable(format - Format.fixMap, true);
     else if (format < Format.fixString) this.#pushTable(format - Format.fixArray, false);
     else if (format < Format.nil) this.#pushString(format - Format.fixString);
     else if (format === Format.nil) lua.lua_pushnil(state);
     else if (format === Format.false || format === Format.true) lua.lua_pushboolean(state, format - Format.false);
-    else if (format < Format.string8) lua.lua_pushnumber(state, this.#readNumber(format));
+    else if (format < Format.string8) this.#stack.pushNumber(this.#readNumber(format));
     else if (format <= Format.string32) this.#pushString(this.#readUnsigned(1 << (format - Format.string8)));
     else if (format <= Format.array32) this.#pushTable(this.#readUnsigned(2 << (format - Format.array16)), false);
     else if (format <= Format.map32) this.#pushTable(this.#readUnsigned(2 << (format - Format.map16)), true);
-    else lua.lua_pushnumber(state, format - 256);
+    else this.#stack.pushNumber(format - 256);
   }
 
   #readNumber(format: number): number {
@@ -259,7 +259,7 @@ class Unpacker {
     lua.lua_createtable(state, 0, 0);
     for (let key = 1; key <= count; key++) {
       if (isMap) this.#pushValue();
-      else lua.lua_pushnumber(state, key);
+      else this.#stack.pushNumber(key);
       this.#pushValue();
       lua.lua_rawset(state, -3);
     }

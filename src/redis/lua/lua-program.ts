@@ -8,7 +8,7 @@ export type Pointer = number;
 export type LuaCallback = (state: Pointer) => number;
 
 /** Types of values (lua.h). */
-export const LuaType = { nil: 0, boolean: 1, lightUserdata: 2, number: 3, string: 4, table: 5 } as const;
+export const LuaType = { none: -1, nil: 0, boolean: 1, lightUserdata: 2, number: 3, string: 4, table: 5 } as const;
 /** The stack index that stands for the table of global variables (lua.h). */
 export const GLOBALS = -10002;
 /** The stack index of the first upvalue of a C function (lua.h). */
@@ -16,9 +16,10 @@ export const FIRST_UPVALUE_INDEX: number = GLOBALS - 1;
 
 /** The C interface of Lua 5.1 (lua.h, lauxlib.h), as far as it is used here. */
 export interface LuaProgram extends Meter {
-  /** Lua's memory, as bytes and as words of 32 bits. Both are replaced when it grows. */
+  /** Lua's memory, as bytes, words of 32 bits, and doubles. They are replaced when it grows. */
   readonly bytes: Buffer;
-  readonly words: Uint32Array;
+  readonly words: Int32Array;
+  readonly doubles: Float64Array;
   /** Registers a JavaScript callback as a C function, and returns its pointer for `lua_pushcclosure`. */
   addCallback(callback: LuaCallback): Pointer;
   /** The function behind a pointer from `lua_tocfunction`. */
@@ -53,13 +54,11 @@ export interface LuaProgram extends Meter {
   luaL_checklstring(state: Pointer, index: number, bytes: Pointer): Pointer;
   lua_checkstack(state: Pointer, slots: number): number;
   lua_concat(state: Pointer, values: number): void;
-  lua_gettop(state: Pointer): number;
   lua_settop(state: Pointer, index: number): void;
   lua_insert(state: Pointer, index: number): void;
   lua_remove(state: Pointer, index: number): void;
   lua_replace(state: Pointer, index: number): void;
   lua_isnumber(state: Pointer, index: number): number;
-  lua_type(state: Pointer, index: number): number;
   lua_typename(state: Pointer, type: number): Pointer;
   lua_toboolean(state: Pointer, index: number): number;
   lua_tonumber(state: Pointer, index: number): number;
@@ -72,7 +71,6 @@ export interface LuaProgram extends Meter {
   lua_pushnil(state: Pointer): void;
   lua_pushvalue(state: Pointer, index: number): void;
   lua_pushboolean(state: Pointer, value: number): void;
-  lua_pushnumber(state: Pointer, value: number): void;
   lua_pushlstring(state: Pointer, text: Pointer, bytes: number): void;
   lua_pushlightuserdata(state: Pointer, value: Pointer): void;
   lua_pushcclosure(state: Pointer, callback: Pointer, values: number): void;
@@ -212,9 +210,9 @@ export function startLua(module: object, mayGrowTo: (bytes: number) => boolean):
   const exported = new Instance(module, imports).exports as EmscriptenExports;
   exported.allow(STEPS_UNLIMITED);
   const table = exported.__indirect_function_table;
-  const views = (): Pick<LuaProgram, 'bytes' | 'words'> => {
+  const views = (): Pick<LuaProgram, 'bytes' | 'words' | 'doubles'> => {
     const { buffer } = exported.memory;
-    return { bytes: Buffer.from(buffer), words: new Uint32Array(buffer) };
+    return { bytes: Buffer.from(buffer), words: new Int32Array(buffer), doubles: new Float64Array(buffer) };
   };
   // The function table accepts only WebAssembly functions.
   const forwarding = new Module(Uint8Array.from(CALLBACK_WRAPPER_MODULE));

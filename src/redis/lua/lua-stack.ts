@@ -1,5 +1,7 @@
 import { latin1Of, writeLatin1 } from '../../model/page.js';
+import { STATE_BASE, STATE_TOP, STRING_BYTES, STRING_LENGTH, VALUE_BYTES, VALUE_TYPE } from './lua-layout.js';
 import { GLOBALS, type LuaProgram, LuaType, type Pointer } from './lua-program.js';
+import { RECENT_WORD_BYTES_MAX, recentWord } from './recent-words.js';
 import type { CallValue } from './script.js';
 import { STEP_COSTS } from './steps.js';
 
@@ -17,9 +19,6 @@ const ASCII_MAX = 0x7f;
 const DIGIT_0 = 0x30;
 /** A double holds every integer of this many digits. */
 const EXACT_DIGITS_MAX = 15;
-
-/** Names of commands and keys recur, and a string that is reused has its hash already. */
-const RECENT_WORDS: string[] = new Array(1024).fill('');
 
 /** A function for Lua. It finds the arguments on its stack, pushes the results, and returns their number. */
 export type LuaFunction = (stack: LuaStack) => number;
@@ -40,7 +39,35 @@ export class LuaStack {
 
   /** The number of values on the Lua stack. At the start of a function these are its arguments. */
   get size(): number {
-    return this.lua.lua_gettop(this.state);
+    return (this.#top - this.#slotAt(1)) / VALUE_BYTES;
+  }
+
+  get #top(): Pointer {
+    return this.lua.words[(this.state >> 2) + STATE_TOP];
+  }
+
+  /** The address of a value. `index` counts from 1 at the bottom, or from -1 at the top. */
+  #slotAt(index: number): Pointer {
+    if (index < 0) return this.#top + index * VALUE_BYTES;
+    return this.lua.words[(this.state >> 2) + STATE_BASE] + (index - 1) * VALUE_BYTES;
+  }
+
+  /** Hot path. */
+  pushNumber(value: number): void {
+    const { words, doubles } = this.lua;
+    const slot = this.#top;
+    doubles[slot >> 3] = value;
+    words[(slot >> 2) + VALUE_TYPE] = LuaType.number;
+    words[(this.state >> 2) + STATE_TOP] = slot + VALUE_BYTES;
+  }
+
+  /** Pushes a table with one text in it, such as `{ok = 'OK'}`. Hot path. */
+  pushTagged(name: string, text: string): void {
+    const { lua, state } = this;
+    lua.lua_createtable(state, 0, 1);
+    this.pushWord(name);
+    this.#pushText(text);
+    lua.lua_rawset(state, -3);
   }
 
   /**
@@ -48,11 +75,11 @@ export class LuaStack {
    */
   push(value: CallValue): void {
     const { lua, state } = this;
-    if (value instanceof Uint8Array) this.#pushBytes(value);
-    else if (typeof value === 'number' || typeof value === 'bigint') lua.lua_pushnumber(state, Number(value));
+    if (typeof value === 'number' || typeof value === 'bigint') this.pushNumber(Number(value));
     else if (typeof value === 'string') this.#pushText(value);
     else if (typeof value === 'boolean') lua.lua_pushboolean(state, Number(value));
     else if (value === null) lua.lua_pushnil(state);
+    else if (value instanceof Uint8Array) this.#pushBytes(value);
     else if (Array.isArray(value)) this.#pushList(value);
     else {
       this.reserveSlots();
@@ -136,7 +163,7 @@ export class LuaStack {
   }
 
   pop(): void {
-    this.lua.lua_settop(this.state, -2);
+    this.lua.words[(this.state >> 2) + STATE_TOP] -= VALUE_BYTES;
   }
 
   /** Grows the Lua stack if necessary, so that eight more values fit. */
@@ -153,7 +180,8 @@ export class LuaStack {
   }
 
   typeAt(index: number): number {
-    return this.lua.lua_type(this.state, index);
+    const slot = this.#slotAt(index);
+    return slot < this.#top ? this.lua.words[(slot >> 2) + VALUE_TYPE] : LuaType.none;
   }
 
   /** What Lua's `type` returns for the value. */
@@ -174,7 +202,9 @@ export class LuaStack {
 
   /** The value at a Lua stack index as a number; 0 if it cannot be converted. */
   numberAt(index: number): number {
-    return this.lua.lua_tonumber(this.state, index);
+    const type = this.typeAt(index);
+    if (type === LuaType.number) return this.lua.doubles[this.#slotAt(index) >> 3];
+    return type === LuaType.string ? this.lua.lua_tonumber(this.state, index) : 0;
   }
 
   /** An argument as a number. Raises Lua's own error if it cannot be converted. */
@@ -222,21 +252,14 @@ export class LuaStack {
 
   /** The string or number at a Lua stack index, with one character for each byte. Hot path. */
   wordAt(index: number): string {
-    const at = this.lua.lua_tolstring(this.state, index, this.#scratch);
-    const { bytes, words } = this.lua;
-    const length = words[this.#scratch / 4];
+    const { lua } = this;
+    // This converts a number in place.
+    if (!this.isStringAt(index) && lua.lua_tolstring(this.state, index, 0) === 0) return '';
+    const string = lua.words[this.#slotAt(index) >> 2];
+    const length = lua.words[(string >> 2) + STRING_LENGTH];
     this.chargeCopiedOutBytes(length);
-    // Only a bug in Lua leads here.
-    if (at < 0 || at + length > bytes.length) throw new RangeError("a string lies outside of Lua's memory");
-    if (length > SHORT_BYTES) return latin1Of(bytes, at, at + length);
-    let hash = length;
-    for (let offset = 0; offset < length; offset++) hash = (31 * hash + bytes[at + offset]) | 0;
-    const slot = (hash ^ (hash >>> 10)) & (RECENT_WORDS.length - 1);
-    const recent = RECENT_WORDS[slot];
-    let same = recent.length === length ? 0 : -1;
-    while (same >= 0 && same < length && recent.charCodeAt(same) === bytes[at + same]) same++;
-    if (same !== length) RECENT_WORDS[slot] = latin1Of(bytes, at, at + length);
-    return RECENT_WORDS[slot];
+    if (length <= RECENT_WORD_BYTES_MAX) return recentWord(lua, string);
+    return latin1Of(lua.bytes, string + 4 * STRING_BYTES, string + 4 * STRING_BYTES + length);
   }
 
   /** Pushes a string that has one character for each byte. Hot path. */
@@ -246,7 +269,7 @@ export class LuaStack {
     const isShort = this.#chargeBudgetForCopy(length) <= SCRATCH_BYTES;
     const at = isShort ? this.#scratch : lua.lua_newuserdata(state, length);
     const { bytes } = lua;
-    if (length > SHORT_BYTES / 2) writeLatin1(bytes, at, word);
+    if (length > SHORT_BYTES) writeLatin1(bytes, at, word);
     else for (let offset = 0; offset < length; offset++) bytes[at + offset] = word.charCodeAt(offset);
     lua.lua_pushlstring(state, at, length);
     if (!isShort) lua.lua_remove(state, -2);

@@ -38,11 +38,12 @@ function numberToWord(number: number, stack: LuaStack): string {
 /** Pushes the value that `redis.call` returns for a reply after `redis.setresp(version)`. */
 export function pushReply(stack: LuaStack, reply: Reply, version: number): void {
   if (typeof reply === 'string') stack.pushWord(reply);
-  else if (typeof reply === 'number' || typeof reply === 'bigint' || reply instanceof Uint8Array) stack.push(reply);
+  else if (typeof reply === 'number') stack.pushNumber(reply);
   else if (reply === null || reply === NULL_ARRAY) stack.push(version === 3 ? null : false);
   else if (Array.isArray(reply)) pushList(stack, reply, version);
-  else if (reply instanceof Status) stack.push({ ok: reply.text });
-  else if (reply instanceof RedisError) stack.push({ err: reply.message });
+  else if (reply instanceof Status) stack.pushTagged('ok', reply.text);
+  else if (typeof reply === 'bigint' || reply instanceof Uint8Array) stack.push(reply);
+  else if (reply instanceof RedisError) stack.pushTagged('err', reply.message);
   else if (reply instanceof DoubleReply) stack.push(version === 3 ? { double: doubleOfText(reply.text) } : reply.text);
   else if (reply instanceof Map) pushTyped(stack, 'map', [...reply].flat(), version);
   else if (reply instanceof Resp3Reply && Array.isArray(reply.value.plain))

@@ -1,5 +1,5 @@
 import { INTEGER_BASES, parseUnsigned, printInteger, toInt, toLong } from './c-integers.js';
-import type { LuaProgram } from './lua-program.js';
+import { type LuaProgram, LuaType } from './lua-program.js';
 import type { LuaStack } from './lua-stack.js';
 import type { Rand48 } from './rand48.js';
 import { refuseReadOnlyTable } from './read-only-tables.js';
@@ -92,10 +92,8 @@ function stringPositionsAdapter(...indexes: number[]): LuaFunctionAdapter {
 function toNumber(stack: LuaStack, original: () => number): number {
   // The C library takes a microsecond even for a small integer.
   const plain = stack.size === 1 && stack.isStringAt(1) ? stack.digitsAt(1) : undefined;
-  if (plain !== undefined) {
-    stack.push(plain);
-    return 1;
-  }
+  if (plain !== undefined) stack.pushNumber(plain);
+  if (plain !== undefined || (stack.size === 1 && stack.typeAt(1) === LuaType.number)) return 1;
   narrowArgumentTo32Bits(stack, 2, toInt);
   const base = stack.isNumberAt(2) ? toInt(stack.numberAt(2)) : 10;
   const results = original();
