@@ -1,6 +1,5 @@
 import { keyHash, partitionOfHash } from '@memdb/protocol';
 import { preferenceListOf } from '../../../../src/cluster/epochs/epoch-roles.js';
-import { databaseKeyPrefix } from '../../../../src/model/database-prefix.js';
 import type { SimCluster } from '../world/sim-cluster.js';
 
 /** A key as a store looks it up. */
@@ -26,8 +25,7 @@ export function withoutDatabase(key: string): string {
 
 export function bytesOfKey(key: string): Uint8Array {
   if (!key.startsWith(ROOT_KEY_START)) return new Uint8Array(Buffer.from(key));
-  const prefix = databaseKeyPrefix(key.charCodeAt(ROOT_KEY_START.length));
-  return Uint8Array.of(...prefix, ...Buffer.from(withoutDatabase(key)));
+  return Uint8Array.of(0xff, ...Buffer.from(key.slice(1)));
 }
 
 /** A cache, since the checks hash the same few keys very often. */

@@ -7,7 +7,9 @@ import { ConsumerGroups } from '../actors/atomic/consumer-groups.js';
 import { EvictedKeys } from '../actors/atomic/evicted-keys.js';
 import { HeardEvents } from '../actors/atomic/heard-events.js';
 import type { CollectionMix } from '../actors/collections/collection-load.js';
+import { EndlessScripts } from '../actors/collections/endless-scripts.js';
 import { ExpiringFields } from '../actors/collections/expiring-fields.js';
+import { Functions } from '../actors/collections/functions.js';
 import type { FaultKind } from '../faults/fault-plan.js';
 import type { SimRandom } from '../world/sim-random.js';
 import type { Membership, Setup } from './topologies.js';
@@ -572,6 +574,10 @@ export const PROFILES: Readonly<Record<string, ProfileMaker>> = {
     memoryBytesMax: 6_000_000,
     segmentBytes: 262_144,
   }),
+  /** Libraries of functions that change while they are called. */
+  functions: (random) => withIncidents(Functions, random),
+  /** Scripts that never end, and are killed from any node. */
+  'endless-scripts': (random) => withIncidents(EndlessScripts, random),
   /** Several nodes at once propose new epochs that change a setting. */
   epochs: (random) => ({ ...mixed(random), epochMs: random.pick([50, 200, 800]) }),
   /** Plain keys, on disks so slow that partitions move while many writes are not durable. */
@@ -626,7 +632,7 @@ const VARIANTS: Readonly<Record<string, readonly string[]>> = {
   'serial-detours': ['serial-detours', 'collections'],
   backup: ['backup', 'backup', 'backup-collections'],
   counters: ['collections', 'redis-collections', 'counters', 'counters'],
-  large: ['large', 'redis-databases'],
+  large: ['large', 'large', 'large', 'redis-databases', 'functions', 'endless-scripts'],
   default: ['default', 'default', 'default', 'default', 'default', 'redis', 'redis', 'redis-cuts'],
 };
 
@@ -693,6 +699,8 @@ export const MUST_RISE: Readonly<Record<string, readonly string[]>> = {
     'long_strings_patched',
   ],
   watch: ['watch_reads_total', 'watch_gaps_total'],
+  functions: ['functions_called'],
+  'endless-scripts': ['scripts_killed'],
   'watch-cuts': ['watch_reads_total'],
   notifications: ['expiries_heard', 'subscribers_kept'],
   tracking: ['invalidations_heard', 'cached_values_judged'],
