@@ -222,7 +222,7 @@ function publishMessages({ replies, messages }: Executed, door: Door): readonly 
   return messages.length === 0 ? replies : publishInOrder(messages, door).then(() => replies);
 }
 
-async function publishInOrder(
+export async function publishInOrder(
   messages: readonly Message[],
   { database, afterEarlierCommands }: Pick<Door, 'database' | 'afterEarlierCommands'>,
 ): Promise<void> {

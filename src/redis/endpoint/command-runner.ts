@@ -1,4 +1,4 @@
-import { MemDbError } from '@memdb/protocol';
+import { MemDbError, type Message } from '@memdb/protocol';
 import type { Broker } from '../../messages/broker.js';
 import { TopicKind } from '../../messages/interests.js';
 import { isAtomicDatabase } from '../../model/database-prefix.js';
@@ -13,6 +13,7 @@ import { type InputProgress, LibraryReads } from '../commands/functions/library-
 import { OK, RedisError, type Reply } from '../commands/reply.js';
 import { replyValueBytes } from '../commands/reply-size.js';
 import { findCommand } from '../commands/table.js';
+import { publishInOrder } from '../dispatch/key-plans.js';
 import { CommandOrder, type Route } from '../dispatch/order.js';
 import { routeOf } from '../dispatch/route.js';
 import { TransactionQueue } from '../dispatch/transaction-queue.js';
@@ -131,6 +132,14 @@ export class CommandRunner {
   /** Whether a command must wait for an earlier one on its first argument. Hot path. */
   isKeyHeldFor(command: RespRequest): boolean {
     return this.#order.holdsKeys && this.#order.holds(command.word(1));
+  }
+
+  /** Sends the messages of a script that has taken the fast path, under this request number. */
+  publishFor(number: number, messages: readonly Message[]): Promise<void> {
+    return publishInOrder(messages, {
+      database: this.#database,
+      afterEarlierCommands: () => this.#replies.whenNext(number),
+    });
   }
 
   /** Bytes of values that are buffered for incomplete replies. Hot path. */

@@ -1,7 +1,9 @@
 import {
   COMMANDS_REPLY_FIXED_BYTES,
+  type CommandsReply,
   Consistency,
   copyBytes,
+  decodeCommandsReply,
   decodeErrorBody,
   Flag,
   FRAME_HEADER_BYTES,
@@ -18,19 +20,23 @@ import type { KeyValue } from '../../model/key-value.js';
 import type { ReplyTarget } from '../../replies/replies.js';
 import { Request } from '../../replies/request.js';
 import { SerialOperation } from '../../serial/operation.js';
+import type { Words } from '../commands/arguments.js';
+import type { Command } from '../commands/command.js';
 import { fitsArity } from '../commands/command-facts.js';
 import { KEYS_IN_FLIGHT_MAX } from '../commands/key-window.js';
 import { OVERFLOW_ERROR } from '../commands/numbers.js';
-import { OK, RedisError, type Reply } from '../commands/reply.js';
+import { EncodedReply, OK, RedisError, type Reply } from '../commands/reply.js';
 import { beginBulk, beginInteger, writeError, writeNil } from '../commands/resp-writer.js';
 import { findCommand } from '../commands/table.js';
 import { goesWhole } from '../dispatch/key-plans.js';
+import { appendCommands } from '../proposer/sent-commands.js';
 import type { CommandRunner, RunnerContext } from './command-runner.js';
 import type { ConnectionState } from './connection-state.js';
 import { errorText } from './error-text.js';
+import { appendWithSource, scriptOfRequest } from './fast-scripts.js';
 import { GatheredReplies } from './gathered-replies.js';
 import { readConsistency } from './node-database.js';
-import { argumentsPerKey, NOT_PLAIN, plainTtlMs } from './plain-command.js';
+import { argumentsPerKey, NOT_PLAIN, plainTtlMs, positiveIntegerAt } from './plain-command.js';
 import { REQUEST_NUMBER_BITS, type ReplyOrder } from './reply-order.js';
 import type { RespRequest } from './resp-reader.js';
 import { ReplyForm, serialCommandOf } from './serial-command.js';
@@ -138,6 +144,7 @@ export class FastPath {
     const { operations, laneOf } = this.#context;
     const { runner, order, state } = this.#connection;
     const known = findCommand(command.word(0));
+    if (known?.script !== undefined) return this.#tryAddScriptStep(known, command);
     if (known === undefined || !goesWhole(known, true, operations.format) || !fitsArity(known.arity, command.count))
       return false;
     const { steps } = runner;
@@ -149,25 +156,72 @@ export class FastPath {
     return true;
   }
 
+  #tryAddScriptStep(known: Command, command: RespRequest): boolean {
+    const { operations, laneOf, local } = this.#context;
+    const { runner, order, state, reply } = this.#connection;
+    const script = scriptOfRequest(known, command, local.scripts, operations.format);
+    const { steps } = runner;
+    if (script === undefined || steps === undefined || runner.holdsKeys) return false;
+    runner.lastCommand = known.name;
+    const [at, number] = [steps.beginStep(), order.assignRequestNumber()];
+    appendRequest(steps.out, command, state.version, ['evalsha', script.sha]);
+    steps.endStep(at, laneOf(state.database), true, {
+      resolve: (executed) => this.#endScript(number, executed),
+      reject: (error) => reply(number, new RedisError(errorText(error, true))),
+      encodeWhole: (out) => appendWithSource(out, steps.oldestStep, script),
+    });
+    return true;
+  }
+
+  /** Sends a script on one key that is known to write. */
+  #trySendScript(known: Command, command: RespRequest, bytes: number): boolean {
+    const { operations, local } = this.#context;
+    const { runner, target, state } = this.#connection;
+    const script = scriptOfRequest(known, command, local.scripts, operations.format);
+    if (script?.hasWritten !== true || positiveIntegerAt(command, 2) !== 1 || runner.holdsKeys) return false;
+    if (operations.isThrottled(target.inflight + 1, bytes + script.source.length)) return false;
+    runner.lastCommand = known.name;
+    appendRequest(ENCODED_COMMAND, command, state.version, ['eval', script.source]);
+    this.#sendEncodedCommand(command, 3, true);
+    return true;
+  }
+
+  #endScript(number: number, { replies, messages }: CommandsReply): void {
+    const { runner, reply } = this.#connection;
+    const answer = (): void => reply(number, new EncodedReply(replies[0]));
+    if (messages.length === 0) answer();
+    else
+      runner
+        .publishFor(number, messages)
+        .then(answer, (error) => reply(number, new RedisError(errorText(error, true))));
+  }
+
   /** Sends a command as it is. The key's proposer parses it, and encodes the reply. */
   #trySendToProposer(command: RespRequest, bytes: number): boolean {
     const { operations } = this.#context;
-    const { runner, order, target, state } = this.#connection;
+    const { runner, target, state } = this.#connection;
     const known = findCommand(command.word(0));
+    if (known?.script !== undefined) return this.#trySendScript(known, command, bytes);
     if (known === undefined || !goesWhole(known, false, operations.format) || !fitsArity(known.arity, command.count))
       return false;
     const { isWrite } = known;
     if (runner.isKeyHeldFor(command) || (isWrite && operations.isThrottled(target.inflight + 1, bytes))) return false;
     runner.lastCommand = known.name;
+    appendRequest(ENCODED_COMMAND, command, state.version);
+    this.#sendEncodedCommand(command, 1, isWrite);
+    return true;
+  }
+
+  #sendEncodedCommand(command: RespRequest, keyAt: number, isWrite: boolean): void {
+    const { operations } = this.#context;
+    const { order } = this.#connection;
     const out = ENCODED_COMMAND;
-    appendRequest(out, command, state.version);
     const operation = REUSED_OPERATION.reset(isWrite ? 'execute' : 'query', Namespace.key);
     operation.change.value.point(out.bytes, out.view, 0, out.end);
-    this.#pointToKey(operation, command);
+    this.#pointToKey(operation, command, keyAt);
     const request = this.#prepareRequest(isWrite ? Opcode.execute : Opcode.query, order.assignRequestNumber(), 0);
     operations.runSerially(request, operation);
     out.clearAndShrink();
-    return true;
   }
 
   /** Starts a native GET or SET of one key. `at` is the key's index among the arguments; a SET's value follows it. */
@@ -178,8 +232,8 @@ export class FastPath {
     this.#context.operations.run(request);
   }
 
-  #pointToKey({ key }: SerialOperation, command: RespRequest): void {
-    const { bytes, view, keyStart, keyLength } = this.#keyValueOf(command, 1, false);
+  #pointToKey({ key }: SerialOperation, command: RespRequest, at = 1): void {
+    const { bytes, view, keyStart, keyLength } = this.#keyValueOf(command, at, false);
     key.point(bytes, view, keyStart, keyLength);
   }
 
@@ -224,8 +278,12 @@ export class FastPath {
       return;
     }
     const number = correlation & NUMBER_MASK;
-    const out = order.bufferFor(number);
     const body = start + FRAME_HEADER_BYTES;
+    if (opcode === Opcode.execute && (flags & Flag.error) === 0 && hasMessages(view, body, end)) {
+      this.#endScript(number, decodeCommandsReply(bytes, view, body, end));
+      return;
+    }
+    const out = order.bufferFor(number);
     if ((flags & Flag.error) !== 0)
       writeError(
         out,
@@ -262,19 +320,28 @@ export class FastPath {
   }
 }
 
-/** Encodes a request as the commands of a `query` or `execute`. */
+/** Whether something follows the only reply in the body of a reply to `execute`. */
+function hasMessages(view: DataView, body: number, end: number): boolean {
+  return body + FIRST_REPLY_OFFSET + view.getUint32(body + FIRST_REPLY_OFFSET - 4, true) < end;
+}
+
+/** Encodes a request as the commands of a `query` or `execute`. `head` replaces its first words. */
 function appendRequest(
   out: OutgoingBuffer,
   { bytes, view, count, starts, lengths }: RespRequest,
   version: number,
+  head?: Words,
 ): void {
-  let size = 5;
-  for (let word = 0; word < count; word++) size += 4 + lengths[word];
+  const start = out.end;
+  const first = head?.length ?? 0;
+  if (head === undefined) out.reserve(5);
+  else appendCommands(out, [head], version);
+  let size = 0;
+  for (let word = first; word < count; word++) size += 4 + lengths[word];
   let at = out.reserve(size);
-  out.bytes[at] = version;
-  out.view.setUint32(at + 1, count, true);
-  at += 5;
-  for (let word = 0; word < count; word++) {
+  out.bytes[start] = version;
+  out.view.setUint32(start + 1, count, true);
+  for (let word = first; word < count; word++) {
     out.view.setUint32(at, lengths[word], true);
     copyBytes(out.bytes, out.view, at + 4, bytes, view, starts[word], lengths[word]);
     at += 4 + lengths[word];

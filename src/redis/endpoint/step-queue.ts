@@ -72,6 +72,11 @@ export class StepQueue implements StepSource {
     return this.#writes !== 0;
   }
 
+  /** The commands of the step that is sent alone. */
+  get oldestStep(): Span {
+    return new Span().point(this.out.bytes, this.out.view, 4, this.#steps[0].bytes - 4);
+  }
+
   beginStep(): number {
     return this.out.reserve(4);
   }
