@@ -122,6 +122,17 @@ test.serial('a compiled script sees nothing of its earlier runs', async (t) => {
   }
 });
 
+test.serial('a script that is repeated keeps no setting and no argument', async (t) => {
+  const { local } = withIdleThread(t);
+  const cases = [
+    ['local text = cjson.encode(1.25) cjson.encode_number_precision(1) return text', '1.25'],
+    ["return collectgarbage('setpause', 100)", 200],
+    ['table.insert(ARGV, KEYS) return #ARGV', 1],
+  ] as const;
+  for (const [script, reply] of cases)
+    for (let run = 0; run < 200; run++) t.is((await evaluate(local, script)).reply, reply);
+});
+
 test.serial('the script cache ignores the case of a SHA-1, and evicts the least recently used', (t) => {
   const { scripts } = withIdleThread(t).local;
   const isKept = (sha: string): boolean => scripts.find(sha) !== undefined;

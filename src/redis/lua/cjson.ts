@@ -132,6 +132,7 @@ function settingsOf({ lua, state }: LuaStack): number {
 /** Makes a function that takes a new value or nil for each of these settings, and returns their values. */
 function configure(...settings: readonly Setting[]): LuaFunction {
   return (stack) => {
+    stack.lua.isSpoilt = true;
     const { lua, state } = stack;
     if (stack.size > settings.length) stack.failArgument(settings.length + 1, 'found too many arguments');
     lua.lua_settop(state, settings.length);

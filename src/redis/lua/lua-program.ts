@@ -20,6 +20,8 @@ export interface LuaProgram extends Meter {
   readonly bytes: Buffer;
   readonly words: Int32Array;
   readonly doubles: Float64Array;
+  /** Set by whatever changes something that a later script could see, such as a setting of `cjson`. */
+  isSpoilt: boolean;
   /** Registers a JavaScript callback as a C function, and returns its pointer for `lua_pushcclosure`. */
   addCallback(callback: LuaCallback): Pointer;
   /** The function behind a pointer from `lua_tocfunction`. */
@@ -224,6 +226,7 @@ export function startLua(module: object, mayGrowTo: (bytes: number) => boolean):
   const heapEndWord = findHeapEnd(exported);
   const own = {
     ...views(),
+    isSpoilt: false,
     addCallback,
     callbackAt: (pointer: Pointer) => table.get(pointer),
     constantsEnd: 4 * heapEndWord - INITIALIZED_BYTES_MAX,

@@ -32,6 +32,8 @@ const ERROR_HANDLER_INDEX = 1;
 /** For the body of a library, which runs again wherever the library is compiled. */
 const LIBRARY_STEPS_MAX: number = STEPS_PER_SECOND / 2;
 const LINE_FEED = 0x0a;
+/** A restore is cheaper than the collection that more garbage would begin. */
+const GARBAGE_BYTES_MAX: number = 12 * 1024;
 const LOG_LINES_MAX = 100;
 const LOG_BYTES_MAX = 1024;
 const NO_LOGS: readonly ScriptLog[] = [];
@@ -57,7 +59,7 @@ interface RunningScript {
   version: number;
 }
 
-/** Runs scripts one at a time. Each starts from a snapshot of Lua's memory, so no script can affect another. */
+/** Runs scripts one at a time. Each starts from a snapshot of Lua's memory, unless it repeats the last, so no script can affect another. */
 export class ScriptMachine {
   readonly #lua: LuaProgram;
   readonly #snapshots: LuaSnapshots;
@@ -75,6 +77,8 @@ export class ScriptMachine {
   readonly #stackBase: Pointer;
   /** The budget with which the current run began. */
   #steps = 0;
+  /** The script that can run again without a restore. */
+  #inPlace: CompiledScript | undefined;
   #running: RunningScript | undefined;
   #reply: Reply = null;
   #logs: readonly ScriptLog[] = NO_LOGS;
@@ -144,7 +148,10 @@ export class ScriptMachine {
 
   #run({ script, call, seed, wantsCompiled }: ScriptRequest, command: CallFromScript): ScriptResult {
     const isCompiled = 'snapshot' in script;
-    this.#snapshots.restore(isCompiled ? script.snapshot : this.#initialSnapshot);
+    const isInPlace = script === this.#inPlace;
+    this.#inPlace = undefined;
+    this.#lua.isSpoilt = false;
+    if (!isInPlace) this.#snapshots.restore(isCompiled ? script.snapshot : this.#initialSnapshot);
     const loaded = isCompiled ? script : script.isLibrary ? this.#loadLibrary(script) : this.#compile(script);
     if (loaded instanceof RedisError) return { reply: loaded, logs: NO_LOGS, isValid: false, compiled: undefined };
     const compiled = isCompiled || !wantsCompiled ? undefined : this.#snapshotCompiled(script.sha, loaded);
@@ -159,11 +166,22 @@ export class ScriptMachine {
         version: 2,
       };
       this.#random.setState(seed);
+      // The call takes copies of its function and argument, so that it can be repeated.
+      this.#lua.lua_pushvalue(this.#state, -2);
+      this.#lua.lua_pushvalue(this.#state, -2);
       const status = this.#lua.lua_pcall(this.#state, 1, 0, ERROR_HANDLER_INDEX);
+      if (status === 0 && isCompiled && this.#hasLeftOnlyGarbage(script)) this.#inPlace = script;
       // Other errors, such as lack of memory, bypass the handler and so lack the prefix.
       if (status !== 0) this.#reply = new RedisError(`${status === LUA_ERRRUN ? '' : 'ERR '}${this.#errorMessage()}`);
     }
     return { reply: this.#reply, logs: this.#logs, isValid: true, compiled };
+  }
+
+  /** All globals are read-only, and only a library has variables that outlive a call. */
+  #hasLeftOnlyGarbage({ functions, snapshot }: CompiledScript): boolean {
+    return (
+      functions === null && !this.#lua.isSpoilt && this.#snapshots.heapBytes <= snapshot.heap.length + GARBAGE_BYTES_MAX
+    );
   }
 
   /** Compiles a script and pushes it onto the Lua stack as a function. Returns its `#!lua` write flag, or the error. */

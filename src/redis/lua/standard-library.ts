@@ -25,6 +25,10 @@ const [FLAGS_MAX, DIGITS_MAX] = [5, 2];
 export function openLibraries(lua: LuaProgram, main: LuaStack, random: Rand48): void {
   for (const open of [lua.luaopen_base, lua.luaopen_string, lua.luaopen_table, lua.luaopen_math]) open(main.state);
   const adapters: Readonly<Record<string, LuaFunctionAdapter>> = {
+    '_G.collectgarbage': (stack, original) => {
+      stack.lua.isSpoilt = true;
+      return original();
+    },
     '_G.select': intArgumentsAdapter(1),
     '_G.setmetatable': refuseReadOnlyTable,
     '_G.tonumber': toNumber,
