@@ -36,6 +36,7 @@ export function redisInfoSections(sources: RedisInfoSources): InfoSections {
       ...(node.process && byteSizeFields('used_memory_rss', node.process.residentBytes())),
       ...byteSizeFields('maxmemory', memoryLimit(sources)),
       maxmemory_policy: evictionPolicy(sources),
+      number_of_cached_scripts: server.cachedScripts,
     }),
     Persistence: () => ({
       loading: node.notReadyReason() === undefined ? 0 : 1,

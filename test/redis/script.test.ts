@@ -59,6 +59,7 @@ const REPLIES: readonly (readonly [script: string, reply: unknown])[] = [
     "return {redis.call('echo', -0.5 * 0), redis.call('ECHO', -2 ^ 53), redis.call('echo', 1e17)}",
     ['-0', '-9007199254740992', '1e+17'],
   ],
+  ["return redis.call('wait', 1, 0)", 0],
   ['return redis.pcall().err', 'ERR Please specify at least one argument for this call'],
   ["return redis.pcall('get', {}).err", 'ERR Command arguments must be strings or integers'],
   ["return redis.call('time')", ['1700000000', '250000']],

@@ -54,6 +54,8 @@ export type CallFromScript = (words: Words, isReadOnly: boolean) => Reply;
 
 /** Caches and runs the scripts of one thread. */
 export interface Scripts {
+  /** The number of cached scripts. */
+  readonly size: number;
   /** Caches a script, so that it can be called by its SHA-1. */
   add(source: string, isLibrary?: boolean): Script;
   /** Looks up a cached script by its hexadecimal SHA-1, ignoring case. */

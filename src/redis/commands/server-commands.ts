@@ -43,7 +43,7 @@ const ping: Command['run'] = (_keys, given) => {
 const time: Command['run'] = ({ nowMs }) => [`${Math.floor(nowMs / 1000)}`, `${Math.round((nowMs % 1000) * 1000)}`];
 
 /** An acknowledged write is on a majority already; further replicas are not counted. */
-const wait: Command['serve'] = ([replicas, timeout]) => {
+const wait: Command['run'] = (_keys, [replicas, timeout]) => {
   integerOf(replicas);
   if (integerOf(timeout, 'ERR timeout is not an integer or out of range') < 0n)
     throw new RedisError('ERR timeout is negative');
@@ -97,7 +97,7 @@ export const SERVER_COMMANDS: readonly Command[] = [
   keylessCommand('time', 1, 'server', { run: time }),
   publishCommand('publish', false),
   publishCommand('spublish', true),
-  keylessCommand('wait', 3, 'connection', { serve: wait }),
+  keylessCommand('wait', 3, 'connection', { run: wait }),
   keylessCommand('module', -2, 'server', {
     flags: ['admin'],
     serve: (given) => (subcommandOf('module', given) === 'HELP' ? helpOf('module') : []),

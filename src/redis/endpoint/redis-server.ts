@@ -118,6 +118,10 @@ export class RedisServer {
     };
   }
 
+  get cachedScripts(): number {
+    return this.#context.local.scripts.size;
+  }
+
   get connections(): number {
     return this.#sessions.size;
   }

@@ -63,6 +63,10 @@ export class ScriptLibrary implements Scripts {
     this.#options = options;
   }
 
+  get size(): number {
+    return this.#cache.size;
+  }
+
   /** Hot path. */
   add(source: string, isLibrary = false): Script {
     const slot = source.length % RECENT_SLOTS;
