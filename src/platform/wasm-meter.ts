@@ -32,6 +32,10 @@ const OPERAND_COUNTS_BY_OPCODE_RANGE: readonly (readonly [first: number, last: n
   [0x3f, 0x42, 1],
   [0x45, 0xc4, 0],
 ];
+const OPERAND_COUNTS: readonly (number | undefined)[] = Array.from(
+  { length: 256 },
+  (_, op) => OPERAND_COUNTS_BY_OPCODE_RANGE.find(([first, last]) => op >= first && op <= last)?.[2],
+);
 /**
  * The highest sub-opcode after the prefix 0xfc that is a numeric conversion. Higher ones are bulk copies and fills,
  * whose cost cannot be metered.
@@ -87,7 +91,7 @@ function instrumentFunctionBody(body: Uint8Array, step: Uint8Array): Uint8Array[
 }
 
 function skipOperands(reader: WasmReader, op: number): void {
-  const integers = OPERAND_COUNTS_BY_OPCODE_RANGE.find(([first, last]) => op >= first && op <= last)?.[2];
+  const integers = OPERAND_COUNTS[op];
   if (integers !== undefined) reader.skipIntegers(integers);
   else if (op === Op.brTable) reader.skipIntegers(reader.integer() + 1);
   else if (op === Op.f32Const || op === Op.f64Const) reader.bytes(op === Op.f32Const ? 4 : 8);

@@ -24,6 +24,7 @@ import {
   severalKeysError,
 } from './command-facts.js';
 import { type CommandRights, isRefusal } from './command-rights.js';
+import { otherWayOf } from './other-ways.js';
 import { RedisError, type Reply, STRING_TOO_LONG, WRONG_TYPE_ERROR } from './reply.js';
 import type { Script, ScriptCall, Scripts } from './scripts.js';
 
@@ -34,6 +35,7 @@ export const NEEDS_EXECUTE: Error = new Error('the script writes');
 
 const MESSAGES_BYTES_MAX: number = 16 * 1024 * 1024;
 const MESSAGE_OVERHEAD_BYTES = 128;
+const NOT_FROM_SCRIPT_ERROR = 'ERR This Redis command is not allowed from script';
 const COMMAND_COST = 100;
 const PAGE_TOO_LONG_ERROR =
   'ERR an element or name is too long for a log segment, and nothing was changed; shorten it, or raise storage.segment_size';
@@ -331,12 +333,12 @@ export class KeySpace {
   readonly #callFromScript = (words: Words, isReadOnly: boolean): Reply => {
     const command = this.#runtime.find(words[0]);
     if (command === undefined || command.group === 'internal')
-      return new RedisError('ERR Unknown command called from script');
+      return new RedisError(otherWayOf(words[0]) ? NOT_FROM_SCRIPT_ERROR : 'ERR Unknown command called from script');
     if (!fitsArity(command.arity, words.length))
       return new RedisError('ERR Wrong number of args calling command from script');
     const listsKeys = command.usesKeys && command.keys[0] === 0 && command.usedKeys === undefined;
     if (command.run === undefined || command.script !== undefined || (listsKeys && this.atomic === undefined))
-      return new RedisError('ERR This Redis command is not allowed from script');
+      return new RedisError(NOT_FROM_SCRIPT_ERROR);
     if (command.isWrite && isReadOnly)
       return new RedisError('ERR Write commands are not allowed from read-only scripts.');
     if (command.isWrite && this.isReadOnly) throw NEEDS_EXECUTE;

@@ -8,7 +8,8 @@ import { EncodedReply, type Reply } from '../commands/reply.js';
 
 /** The facts for commands that a door runs itself. */
 export function factsAtDoor({ selected, format, nowMs }: Door, stamp: KeyContent['stamp']): CallFacts {
-  const limits = { valueBytesMax: VALUE_BYTES_HARD_MAX, pageBytesMax: 0 };
+  // A door stores no page.
+  const limits = { valueBytesMax: VALUE_BYTES_HARD_MAX, pageBytesMax: Number.POSITIVE_INFINITY };
   return { ...limits, isReadOnly: false, key: '', database: selected, stamp, format, nowMs, expiryMs: nowMs };
 }
 
