@@ -308,12 +308,20 @@ export class AtomicDatabase extends Keys {
 
   /** The number of keys that have not expired. */
   get size(): number {
-    return this.#keys.count - this.#keys.expiredNames(this.nowMs).size;
+    const { count } = this.#keys;
+    return count - this.#expiredNames().size;
+  }
+
+  /** Like `get`, it removes them, since a reply will say that they are gone. */
+  #expiredNames(): ReadonlySet<string> {
+    const names = this.#keys.expiredNames(this.nowMs);
+    if (this.removesExpired) for (const name of names) this.get(name);
+    return names;
   }
 
   /** Visits the keys that begin with `prefix` and have not expired. */
   eachName(prefix: string, visit: (name: string) => void): void {
-    const expired = this.#keys.expiredNames(this.nowMs);
+    const expired = this.#expiredNames();
     this.#keys.eachName(prefix, (name) => void (expired.has(name) || visit(name)));
   }
 

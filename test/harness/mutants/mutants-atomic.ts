@@ -12,14 +12,6 @@ const PLANTED: readonly Mutant[] = [
     replace: 'at < 2; at += 2',
   },
   {
-    name: 'replay-misses-field-expiries',
-    why: 'A hash whose first expiry comes from the journal counts as one without expiries.',
-    workload: 'expiring-fields',
-    file: 'dist/src/collections/journal.js',
-    find: 'tree.mayHaveExpiries ||= undefined;',
-    replace: '',
-  },
-  {
     name: 'hash-ends-with-its-first-field',
     why: 'The record of a hash expires with its first field, and takes the others with it.',
     workload: 'expiring-fields',

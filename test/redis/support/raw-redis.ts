@@ -106,6 +106,7 @@ export function partsOf(reply: string): readonly string[] {
   const parts: string[] = [];
   for (let at = reply.indexOf(LINE_END) + LINE_END.length; at < reply.length; ) {
     const end = endOfReply(reply, at);
+    if (end === -1) throw new Error('a reply is cut short');
     parts.push(reply.slice(at, end));
     at = end;
   }

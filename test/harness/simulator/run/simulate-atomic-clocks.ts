@@ -8,6 +8,10 @@ import type { RunReport, SimulateOptions } from './simulate.js';
 const DAY_MS = 86_400_000;
 /** Time for the nodes to read each other's clocks, and to notice a crash. */
 const NOTICE_MS = 3000;
+/** In some of them the proposer removes the field by itself, before the read. */
+const FIELD_INCIDENTS = 3;
+const HASH_SCRIPT = `redis.call('hset', 'hash', 'lasting', 'v')
+  return redis.call('hsetex', 'hash', 'px', ARGV[1], 'fields', 1, 'brief', 'v')`;
 /** Each read of the key `brief`, and its reply once that has expired. */
 const READS: readonly (readonly [Words, string])[] = [
   [['GET', 'brief'], '$-1\r\n'],
@@ -21,7 +25,7 @@ const READS: readonly (readonly [Words, string])[] = [
  * go back, and one wrong clock of two expires no key. Random faults hardly ever hit those moments.
  */
 export function simulateAtomicClocks(options: SimulateOptions): Promise<RunReport> {
-  return new Run(options.seed).play(options, 'atomic-clocks', READS.length + 1);
+  return new Run(options.seed).play(options, 'atomic-clocks', FIELD_INCIDENTS + READS.length + 1);
 }
 
 class Run extends ClientRun {
@@ -42,7 +46,9 @@ class Run extends ClientRun {
   }
 
   protected async incident(): Promise<void> {
-    const read = READS.at(this.#database++ - 15);
+    const number = this.#database++ - 15 - FIELD_INCIDENTS;
+    if (number < 0) return this.#turnClocksBackOnField();
+    const read = READS.at(number);
     await this.#expect(this.#cluster.names, ['SET', 'lasting', 'v'], '+OK\r\n');
     await (read === undefined ? this.#splitClocks() : this.#turnClocksBack(...read));
   }
@@ -55,12 +61,18 @@ class Run extends ClientRun {
     await this.#expect(names, read, absent);
     for (const name of names) this.world.jumpWallClock(name, -1000);
     await this.#expect(names, ['EXISTS', 'brief'], ':0\r\n');
-    await this.#expect(names, ['HSET', 'hash', 'lasting', 'v'], ':1\r\n');
-    await this.#expect(names, ['HSETEX', 'hash', 'PX', '1', 'FIELDS', '1', 'brief', 'v'], ':1\r\n');
-    for (const ms of [1000, -2000]) {
-      for (const name of names) this.world.jumpWallClock(name, ms);
-      await this.#expect(names, ['HLEN', 'hash'], ':1\r\n');
-    }
+    for (const name of names) this.world.jumpWallClock(name, 1000);
+  }
+
+  async #turnClocksBackOnField(): Promise<void> {
+    const { names } = this.#cluster;
+    this.begin('clocks-back', 'HLEN');
+    await this.#expect(names, ['EVAL', HASH_SCRIPT, '0', '50'], ':1\r\n');
+    await this.pass(60);
+    await this.#expect(names, ['HLEN', 'hash'], ':1\r\n');
+    for (const name of names) this.world.jumpWallClock(name, -1000);
+    await this.#expect(names, ['HLEN', 'hash'], ':1\r\n');
+    for (const name of names) this.world.jumpWallClock(name, 1000);
   }
 
   async #splitClocks(): Promise<void> {
@@ -68,6 +80,7 @@ class Run extends ClientRun {
     const left = this.#cluster.names.filter((name) => name !== lost);
     this.begin('clocks-split', `without ${lost}`);
     await this.#expect(left, ['SET', 'lock', 'v', 'EX', '3600'], '+OK\r\n');
+    await this.#expect(left, ['EVAL', HASH_SCRIPT, '0', '3600000'], ':1\r\n');
     this.#cluster.crash(lost, { powerLoss: false });
     for (const name of left) {
       await this.pass(NOTICE_MS);
@@ -75,6 +88,7 @@ class Run extends ClientRun {
       await this.pass(NOTICE_MS);
       await this.#expect(left, ['SET', 'lasting', name], '+OK\r\n');
       await this.#expect(left, ['EXISTS', 'lock'], ':1\r\n');
+      await this.#expect(left, ['HLEN', 'hash'], ':2\r\n');
       this.world.jumpWallClock(name, -DAY_MS);
     }
   }
