@@ -233,7 +233,7 @@ export class RedisSession implements ConnectionHandler, ReplyTarget, NumberedRep
   }
 
   push(messages: Pushes | Status): void {
-    if (this.#unsentReplyBytes > SUBSCRIBER_BEHIND_BYTES_MAX)
+    if (this.#unsentReplyBytes - this.#long.bytes > SUBSCRIBER_BEHIND_BYTES_MAX)
       this.close('warn', 'a subscriber does not read its messages fast enough');
     if (this.closed) return;
     writeReply(this.#order.out, messages, this.#state.version);
