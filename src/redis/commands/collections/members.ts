@@ -95,6 +95,7 @@ export function parseScan(
       return ['0', found.items];
     }
     const from = Number(cursor) >= 2 ** 32 ? count : tree.rankOf(prefix + hashText(Number(cursor)));
+    tree.spendOnListing(Math.min(wanted, count - from));
     let [next, lastHash] = [0, ''];
     tree.each(from, count, (key, value, rank) => {
       const hash = key.slice(prefix.length, prefix.length + HASH_BYTES);
