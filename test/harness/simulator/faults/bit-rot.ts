@@ -92,7 +92,8 @@ export class BitRot {
   /** Call before a process ends. Undoes the flips in memory for the checks, and schedules the restart. */
   onEnd(name: string): void {
     if (!this.hasFlippedMemory(name)) return;
-    for (const { segment, offset, bit } of this.#flips) segment.bytes[offset] ^= 1 << bit;
+    // The memory of a retired segment may hold another one by now.
+    for (const { segment, offset, bit } of this.#flips) if (!segment.retired) segment.bytes[offset] ^= 1 << bit;
     this.#flips = [];
     this.#world.disk(name).isDamaged = false;
     this.#world.at(this.#world.nowMs + START_AGAIN_MS, () => {

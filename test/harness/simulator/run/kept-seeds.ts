@@ -21,6 +21,8 @@ const KEPT: Readonly<Record<string, readonly number[]>> = {
     1278819288,
   ],
   collections: [6],
+  // The simulator undid a flipped bit in memory that another segment had taken over.
+  groups: [8],
   // In 128 the pages of a database were freed before its slow script began, which ended the node.
   // In 28 a script that was answered with INDOUBT took effect after the next one of its connection.
   atomic: [28, 128],
