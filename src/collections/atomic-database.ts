@@ -184,8 +184,7 @@ export class AtomicDatabase extends Keys {
     else if (this.recency !== undefined && before !== undefined) this.#forgetUse(this.recency, before);
     this.events?.onWrite(name, before, entry, this.mark);
     if (this.absences.versions.size !== 0) this.#endAbsence(name);
-    // The readers of a group also wait for the end of their stream.
-    const wakes = mayWakeWaiters(entry.type, entry.type !== before?.type) || before?.type === CollectionType.stream;
+    const wakes = mayWakeWaiters(entry.type, entry.type !== before?.type, before?.type === CollectionType.stream);
     if (wakes && !this.isDelivering) this.readyKeys.add(name);
     if (!this.isRecording) return '';
     if (!entry.exists) return Record.deletion + sized(name);
@@ -354,7 +353,9 @@ export class AtomicDatabase extends Keys {
 }
 
 /** Whether a blocked client may be waiting for a write that leaves a key with this type. `isNew`: it had another. */
-export function mayWakeWaiters(type: number | undefined, isNew: boolean): boolean {
+export function mayWakeWaiters(type: number | undefined, isNew: boolean, wasStream: boolean): boolean {
   if (type === CollectionType.stream) return true;
+  // The readers of a group also wait for the end of their stream.
+  if (wasStream) return true;
   return isNew && (type === CollectionType.list || type === CollectionType.zset || type === CollectionType.database);
 }

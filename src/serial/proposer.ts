@@ -208,7 +208,7 @@ export class Proposer {
       ballot === BALLOT_TO_BE_CHOSEN ? round.stampCounter || options.lamport.next(0) : ballot,
     );
     round.wakesWaiters =
-      (draft.wasEmpty || draft.hasNews) && (draft.wasStream || mayWakeWaiters(draft.collection?.type, draft.wasEmpty));
+      (draft.wasEmpty || draft.hasNews) && mayWakeWaiters(draft.collection?.type, draft.wasEmpty, draft.wasStream);
     round.readyKeys = draft.readyKeys.length === 0 ? undefined : new Set(draft.readyKeys);
     options.commands.announcer.finish(round, draft);
     const long = waiting.first?.long;

@@ -53,9 +53,9 @@ const PLANTED: readonly Mutant[] = [
   {
     name: 'only-a-new-stream-wakes',
     why: 'XADD wakes readers only when it creates the stream.',
-    file: 'dist/src/collections/keys.js',
-    find: 'this.hasNews ||= !this.isDelivering;',
-    replace: '',
+    file: DATABASE,
+    find: 'if (type === CollectionType.stream) return true;',
+    replace: 'if (type === CollectionType.stream) return isNew;',
   },
   {
     name: 'one-stream-reader-wakes',

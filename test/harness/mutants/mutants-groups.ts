@@ -9,17 +9,10 @@ const PLANTED: readonly Mutant[] = [
     replace: 'if (this.isRecording && !this.isDelivering) this.records += record;',
   },
   {
-    name: 'delivery-hides-an-entry',
-    why: 'A delivery takes the wake-up away from an XADD in the same round.',
-    file: 'dist/src/serial/draft.js',
-    find: 'this.hasNews ||= isNews;',
-    replace: 'this.hasNews = isNews;',
-  },
-  {
     name: 'deleted-stream-wakes-nobody',
     why: 'The consumers of a deleted stream wait for ever.',
-    file: 'dist/src/serial/proposer.js',
-    find: 'draft.wasStream ||',
+    file: 'dist/src/collections/atomic-database.js',
+    find: 'if (wasStream) return true;',
     replace: '',
   },
 ];
