@@ -1,6 +1,6 @@
 /**
  * Runs a program from V8's code cache. Compiling the half megabyte of a node's source takes longer than all else before
- * the log is read (docs/decisions/starting-fast.md). `npm run build` stores the cache beside the program, after a hash
+ * the log is read (docs/decisions/runtime.md). `npm run build` stores the cache beside the program, after a hash
  * of both.
  */
 const { createHash } = require('node:crypto');

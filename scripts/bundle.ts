@@ -1,7 +1,7 @@
 /**
  * Part of `npm run build`, after the compiler: bundles what `bin/memdb.js` runs into `dist/program/`. Node.js takes
  * at least half a millisecond to resolve, read and link each module, and a node has 300 of them
- * (docs/decisions/starting-fast.md). Source maps lead back to the sources.
+ * (docs/decisions/runtime.md). Source maps lead back to the sources.
  */
 import { spawnSync } from 'node:child_process';
 import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';

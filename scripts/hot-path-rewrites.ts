@@ -1,6 +1,6 @@
 /**
  * Two rewrites of MemDB's modules in the server's bundle, which V8 does not do itself
- * (docs/decisions/code-for-the-compiler.md). Neither changes what the code does, nor moves it to another line.
+ * (docs/decisions/runtime.md). Neither changes what the code does, nor moves it to another line.
  */
 import { parseAst } from 'rolldown/parseAst';
 

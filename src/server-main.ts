@@ -6,7 +6,7 @@ import { processIo } from './terminal/process-io.js';
 
 /**
  * `memdb server` without the other commands. It is bundled into one file, which `bin/memdb.js` starts from V8's code
- * cache (docs/decisions/starting-fast.md). When that file is out of date, `main.ts` does the same job.
+ * cache (docs/decisions/runtime.md). When that file is out of date, `main.ts` does the same job.
  */
 const io = processIo();
 void runCli({

@@ -170,7 +170,7 @@ sentinel_listen = ${JSON.stringify(plan.sentinel === undefined ? 'off' : formatA
 
 /**
  * Environment variable that makes glibc's allocator use huge pages, as `bin/memdb.js` does by default
- * (docs/decisions/huge-pages.md).
+ * (docs/decisions/runtime.md).
  */
 const hugePages = { GLIBC_TUNABLES: 'glibc.malloc.hugetlb=1' } as const;
 

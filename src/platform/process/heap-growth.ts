@@ -6,7 +6,7 @@ const CONTAINER_BYTES_MIN: number = 1024 * 1024 * 1024;
 
 /**
  * Lets the heap and new buffers grow to four times the live heap between two full garbage collections
- * (docs/decisions/fewer-full-collections.md).
+ * (docs/decisions/runtime.md).
  */
 export function collectGarbageLessOften(limitBytes: number | undefined = containerMemory()?.limitBytes): void {
   if (limitBytes === undefined || limitBytes >= CONTAINER_BYTES_MIN) setFlagsFromString('--heap-growing-percent=300');

@@ -24,7 +24,7 @@ const BUSY_MS = 200;
  * collection; a recycled one costs 0.1 ms. Recycled memory is full of old records, which is why checksums cover the
  * generation.
  *
- * Large segments share arenas, which are big enough for huge pages (docs/decisions/huge-pages.md).
+ * Large segments share arenas, which are big enough for huge pages (docs/decisions/runtime.md).
  */
 export class BufferPool {
   /**
