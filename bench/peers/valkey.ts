@@ -60,7 +60,7 @@ export async function startReplicatedValkey(children: Children): Promise<Peer> {
 
 async function bothReplicasSync(port: number): Promise<boolean> {
   const isWhole = (reply: string): boolean => /(^-.*|:\d+\r\n:\d+)\r\n/m.test(reply);
-  return (await redisCommand(port, 'SET ready 1\r\nWAITAOF 1 2 200\r\n', isWhole)).endsWith(':1\r\n:2\r\n');
+  return (await redisCommand(port, 'SET ready 1\r\nWAITAOF 1 2 5000\r\n', isWhole)).endsWith(':1\r\n:2\r\n');
 }
 
 function argumentsFor(persistence: Persistence, directory: string, port: number): string[] {
