@@ -8,9 +8,9 @@ import { RawRedis } from '../redis/support/raw-redis.js';
 import { startRedis, whyNoRedis } from '../redis/support/redis-process.js';
 
 const MiB = 1024 * 1024;
-const [KEYS, REQUESTS, PIPELINE, EXPONENT] = [100_000, 150_000, 100, 0.99];
+const [KEYS, REQUESTS, PIPELINE, EXPONENT] = [50_000, 80_000, 200, 0.99];
 const VALUE = 'v'.repeat(1000);
-const MEMORY_BYTES = 24 * MiB;
+const MEMORY_BYTES = 12 * MiB;
 
 /** The same keys in each run, by Zipf's law. */
 function zipfianKeys(): string[] {

@@ -90,7 +90,10 @@ test('commands in an atomic database send the keyspace notifications that Valkey
   const random = fc.oneof({ weight: 6, arbitrary: ATOMIC_CONVERSATIONS }, ...Object.values(encodedConversations(true)));
   // Some examples show what only MemDB refuses.
   const examples = COMMAND_EXAMPLES.filter(([, last]) => !`${last}`.startsWith('-ERR'));
+  const [[, dumped]] = await Promise.all(servers.map(({ client }) => client.send(linesOf('RPUSH a 1, DUMP a'))));
+  const payload = dumped.slice(dumped.indexOf('\n') + 1, -2);
   const conversations = [
+    ['0', '99999999999999', '1', '1'].map((atMs) => ['RESTORE', 'a', atMs, payload, 'REPLACE', 'ABSTTL']),
     ...[...CASES, ...examples.map(([lines]) => lines.replaceAll(/\bR(\d)/g, 'W$1'))].map(linesOf),
     ...fc.sample(random, Math.ceil(COMMANDS / COMMANDS_EACH)),
   ];

@@ -25,6 +25,7 @@ export class HeardEvents extends Incidents {
   readonly #subscribers: Subscriber[] = [];
   readonly #acknowledged: { readonly database: number; readonly key: string; readonly sentMs: number }[] = [];
   #count = 0;
+  #kept = 0;
 
   constructor(context: WorkloadContext) {
     super(context, 'events', 1);
@@ -33,7 +34,7 @@ export class HeardEvents extends Incidents {
   get activity(): Record<string, number> {
     return {
       expiries_heard: this.#subscribers.reduce((sum, { heard }) => sum + heard.expired.length, 0),
-      subscribers_kept: this.#subscribers.filter(({ connection }) => !connection.isClosed).length,
+      subscribers_kept: this.#kept,
     };
   }
 
@@ -41,7 +42,7 @@ export class HeardEvents extends Incidents {
     const { random, context } = this;
     const database = this.useDatabase(random.chance(0.7) ? LEDGER_DATABASE : BRIEF_DATABASE);
     const connection = await this.connect(random, database);
-    if (random.chance(0.15)) return this.#subscribe(connection, database);
+    if (random.chance(0.1)) return this.#subscribe(connection, database);
     for (let left = 1 + random.below(6); left > 0; left--) {
       const [key, ttl, sentMs] = [`k${this.#count++}`, `${random.pick([5, 50, 300])}`, context.world.nowMs];
       const words = database === LEDGER_DATABASE ? ['EVAL', WRITE_SCRIPT, '0', key, ttl] : ['SET', key, 'v', 'PX', ttl];
@@ -78,6 +79,7 @@ export class HeardEvents extends Incidents {
     for (const keys of [set, expired])
       if (new Set(keys).size !== keys.length) fail(`heard one twice: ${keys}`, 'ledger');
     if (connection.isClosed) return;
+    this.#kept++;
     for (const one of this.#acknowledged)
       if (one.database === database && one.sentMs > confirmedMs && !set.includes(one.key))
         fail('missed a write', one.key);
