@@ -55,6 +55,7 @@ export type Progress = 'done' | 'later' | 'round';
 const [EXPIRED_PER_WRITE, EXPIRED_PER_MAINTENANCE] = [64, 1024];
 /** The steps for which one operation evicts. The rest is left to the next. */
 const EVICTION_STEPS_MAX = 2_000_000;
+const FREED_BYTES_MAX = 4096;
 
 /** Runs the Redis commands of `query` and `execute` on the proposal being built (docs/design/commands.md). Hot path. */
 export class ProposalCommandRunner {
@@ -73,6 +74,8 @@ export class ProposalCommandRunner {
   #turnBeganAt = 0;
   /** By how many bytes this turn's commands have made their keys larger. The store counts them once they are logged. */
   #grownBytes = 0;
+  /** What commands have removed, and others may use at once. The store gets it back only after a checkpoint. */
+  #freedBytes = 0;
   #hash = 0;
   /** That of the operation's database. */
   #evictor: KeyEvictor | undefined;
@@ -263,12 +266,16 @@ export class ProposalCommandRunner {
     const { store } = this.#options;
     if (isNew && store.isFull && (this.canEvictFor === undefined || store.candidates.keys === 0))
       return 'too-many-keys';
-    if (bytes <= 0) return undefined;
+    if (bytes <= 0) {
+      this.#freedBytes = Math.min(this.#freedBytes - bytes, FREED_BYTES_MAX);
+      return undefined;
+    }
     if (evictor?.refuses(bytes)) return 'database-full';
     const isFull = store.wouldExceedMemoryLimit(RECORD_HEADER_BYTES + this.#grownBytes + bytes);
-    const getsRoom = evictor !== undefined && this.budgets.expectsRoom;
+    const getsRoom = bytes <= this.#freedBytes || (evictor !== undefined && this.budgets.expectsRoom);
     if (isFull && !getsRoom && this.canEvictFor?.(bytes) !== true) return 'memory-full';
     this.#grownBytes += bytes;
+    this.#freedBytes = Math.max(0, this.#freedBytes - bytes);
     return undefined;
   }
 

@@ -78,9 +78,9 @@ function setWithTtlCommand(name: string, form: ExpiryFormat): Command {
 }
 
 /** MGET may name one long value any number of times. */
-function checkedValues(values: readonly Reply[]): Reply {
+function checkedValues(values: readonly Reply[], code = 'ERR'): Reply {
   if (replyValueBytes(values) <= REPLY_BYTES_MAX) return values;
-  throw new RedisError(`ERR the reply would exceed ${REPLY_BYTES_MAX / 2 ** 20} MiB; ask for fewer keys`);
+  throw new RedisError(`${code} the reply would exceed ${REPLY_BYTES_MAX / 2 ** 20} MiB; ask for fewer keys`);
 }
 
 function getAll(keys: KeySpace, names: Arguments): Reply {
@@ -263,7 +263,12 @@ export const STRING_COMMANDS: readonly Command[] = [
   read('mget', -2, getAll, {
     ...PLAIN_READ,
     keys: ALL_ARGUMENTS,
-    split: splitByKey(1, (replies) => checkedValues(replies.map((reply) => (reply as readonly Reply[])[0]))),
+    split: splitByKey(1, (replies) =>
+      checkedValues(
+        replies.map((reply) => (reply as readonly Reply[])[0]),
+        'TRYAGAIN',
+      ),
+    ),
   }),
   read('strlen', 2, (keys, [name]) => keys.stringLength(name), PLAIN_READ),
   read('getrange', 4, getRange, PLAIN_READ),
