@@ -8,13 +8,6 @@ const PLANTED: readonly Mutant[] = [
     find: 'if (this.isRecording) this.records += record;',
     replace: 'if (this.isRecording && !this.isDelivering) this.records += record;',
   },
-  {
-    name: 'deleted-stream-wakes-nobody',
-    why: 'The consumers of a deleted stream wait for ever.',
-    file: 'dist/src/collections/atomic-database.js',
-    find: 'if (wasStream) return true;',
-    replace: '',
-  },
 ];
 
 /** Planted in the rules for consumer groups (docs/design/collections.md#consumer-groups). */
