@@ -142,6 +142,12 @@ export class Subscriptions implements Listener {
 
   /** Without names, it ends all subscriptions of that kind. */
   unsubscribe(kind: SubscriptionKind, names: Arguments): Reply {
+    // CLIENT REPLY OFF drops replies, but no confirmation.
+    this.#options.subscriber.push(this.#end(kind, names));
+    return NO_REPLY;
+  }
+
+  #end(kind: SubscriptionKind, names: Arguments): Pushes {
     const word = `${WORD_PREFIXES[kind]}unsubscribe`;
     const ended =
       names.length !== 0
