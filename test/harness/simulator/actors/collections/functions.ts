@@ -19,14 +19,19 @@ export class Functions extends Incidents {
   #calls = 0;
 
   constructor(context: WorkloadContext) {
-    super(context, 'functions', 0.04);
+    super(context, 'functions', 0.02);
   }
 
   get activity(): Record<string, number> {
     return { functions_called: this.#calls };
   }
 
+  /** Two writers begin together, so that their changes meet. */
   protected async stage(): Promise<void> {
+    await Promise.all([this.#writeLibrary(), this.#writeLibrary()]);
+  }
+
+  async #writeLibrary(): Promise<void> {
     const { random } = this;
     const library: Library = { name: `f${this.#libraries.length}`, replies: [NOT_FOUND] };
     const key = this.newKey();
