@@ -149,7 +149,7 @@ export class Stream {
   list(from: number, to: number, size: ReplyList, isReversed = false): Reply[] {
     const entries: Reply[] = [];
     // An entry has at least two arrays and three words.
-    this.#tree.spendOnListing(5 * Math.max(0, to - from));
+    this.#tree.spendOnListing(5 * Math.max(0, Math.min(to, this.count) - from));
     this.each(from, to, (id, fields) => entries.push(entryReply(id, fields, size)), isReversed);
     return entries;
   }
