@@ -55,7 +55,7 @@ test('a script that exceeds a memory or stack limit gets an error, and the next 
   t.regex(`${run(megabytes(1000))}`, memory);
   t.regex(`${run(`${megabytes(30)} return string.format('%s%s%s%s%s', text, text, text, text, text)`)}`, memory);
   t.regex(`${run(`${megabytes(1)} local all = {} while true do all[#all + 1] = text .. #all end`)}`, memory);
-  t.regex(`${run(`${megabytes(1)} local all = {} for i = 1, 100 do all[i] = text end return all`)}`, /too long/);
+  t.regex(`${run(`${megabytes(1)} local all = {} for i = 1, 300 do all[i] = text end return all`)}`, /too long/);
   t.regex(`${run('local all = {1} for i = 1, 40 do all = {all, all} end return all')}`, /too long/);
   t.regex(`${run('local function deeper() return 1 + deeper() end return deeper()')}`, /stack overflow/);
   t.is(run('return 1'), 1);

@@ -6,7 +6,7 @@ import type { CallValue } from './script.js';
 import { STEP_COSTS } from './steps.js';
 
 /** Limit for all data copied out of Lua in one call: a table may refer to the same string a million times. */
-const COPIED_OUT_BYTES_MAX: number = 64 * 1024 * 1024;
+const COPIED_OUT_BYTES_MAX: number = 256 * 1024 * 1024;
 /** Libraries walk nested tables by recursion, and JavaScript's stack ends at about three times this depth. */
 const NESTING_MAX = 1000;
 const SCRATCH_BYTES: number = 64 * 1024;
@@ -289,7 +289,7 @@ export class LuaStack {
    */
   chargeCopiedOutBytes(bytes: number): void {
     this.#chargedBytes += this.#chargeBudgetForCopy(bytes);
-    if (this.#chargedBytes > COPIED_OUT_BYTES_MAX) this.raise('ERR this value is too long');
+    if (this.#chargedBytes > COPIED_OUT_BYTES_MAX) this.raise(`ERR this value is too long: a script may pass or return ${COPIED_OUT_BYTES_MAX / 2 ** 20} MiB at once`);
   }
 
   /** Raises a Lua error in the form of a command's error: `{err = ...}`. */
