@@ -37,7 +37,8 @@ function exported(): Set<string> {
   const telemetry = new JsonTelemetry();
   registerTlsMetrics(telemetry, { expiresMs: 0 }, () => 0);
   // Registers the Redis metrics. The servers do not listen, so they need no other options.
-  new RedisServer({ telemetry, inspection: {}, peers: {} } as unknown as RedisServerOptions);
+  const broker = { watchPeerTopics: () => undefined };
+  new RedisServer({ telemetry, broker, inspection: {}, peers: {} } as unknown as RedisServerOptions);
   new SentinelServer({ telemetry } as unknown as SentinelServerOptions);
   const { counters, gauges, histograms } = telemetry.reading();
   const process = [counters, gauges, histograms].flatMap(Object.keys).map((name) => name.replace(/\{.*/, ''));

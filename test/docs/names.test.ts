@@ -40,10 +40,12 @@ test('the source files that pages name without their whole path exist', (t) => {
 });
 
 test('the classes, methods and constants that the design pages name are in the code', (t) => {
-  const sources = files.filter((path) => /(^|\/)src\/.*\.ts$/.test(path));
-  const words = new Set(sources.flatMap((path) => read(path).match(/\w+/g) ?? []));
+  const sources = files.filter((path) => /(^|\/)src\/.*\.ts$/.test(path)).map(read);
   const design = pages.filter((page) => page.startsWith('docs/design/'));
-  const exists = (name: string): boolean => name.split(/\.#?/).every((word) => words.has(word));
+  const exists = (name: string): boolean => {
+    const words = name.split(/\.#?/).map((word) => new RegExp(`\\b${word}\\b`));
+    return sources.some((text) => words.every((word) => word.test(text)));
+  };
   checkQuoted(t, /`((?=[\w.#]*(?:[A-Z][a-z]|[A-Z]_))[\w.#]+)`/g, exists, design);
 });
 
