@@ -29,6 +29,7 @@ import {
 import { ERROR_BY_STORE_ADMISSION_RESULT, MAX_ENTRIES_REACHED } from '../replies/write-errors.js';
 import { writeOperationReply } from './answer.js';
 import { FullDisks } from './full-disks.js';
+import { GatheredRounds } from './gathered-rounds.js';
 import { OperationIdRetention } from './id-retention.js';
 import { POOLED_PAXOS_OBJECTS_MAX } from './limits.js';
 import { LongRunner, type LongRunnerOptions } from './long-runner.js';
@@ -74,6 +75,7 @@ export class SerialCoordinator extends QuorumRequests<RoundDriver> implements Se
    */
   forwardToPageSource: (hash: number, take: () => readonly SerialOperation[]) => boolean = () => false;
   readonly fullDisks: FullDisks = new FullDisks();
+  readonly #gathered: GatheredRounds;
   readonly #retention: OperationIdRetention;
   readonly #idleDrivers: RoundDriver[] = [];
   /**
@@ -97,6 +99,7 @@ export class SerialCoordinator extends QuorumRequests<RoundDriver> implements Se
     super(options);
     this.options = options;
     this.#retention = new OperationIdRetention(options.operationsMax);
+    this.#gathered = new GatheredRounds(options, (driver) => this.schedule(driver));
     this.proposer = new Proposer(options, this.#retention);
     this.longRunner = new LongRunner(options, (...page) => this.proposer.logPage(...page));
     this.streamed = new StreamedProposals(options);
@@ -127,6 +130,7 @@ export class SerialCoordinator extends QuorumRequests<RoundDriver> implements Se
     this.pending++;
     const { hash } = operation;
     const isAlone = driver.set.members.length === 1 && this.options.store.durability === 'none';
+    this.#gathered.onSent(operation);
     driver.add(operation);
     // Without a disk or a peer to wait for, batching gains only if operations on one key follow each other.
     if (isAlone && this.#scheduledCount === 1 && hash !== this.#lastHash) this.#startScheduledAttempts();
@@ -207,7 +211,10 @@ export class SerialCoordinator extends QuorumRequests<RoundDriver> implements Se
     const drivers = this.#scheduledDrivers;
     let begun = 0;
     // The list may grow meanwhile.
-    while (begun < this.#scheduledCount && !commands.isTurnOver) drivers[begun++].startScheduledAttempt();
+    while (begun < this.#scheduledCount && !commands.isTurnOver) {
+      const driver = drivers[begun++];
+      if (!this.#gathered.holds(driver)) driver.startScheduledAttempt();
+    }
     if (begun < this.#scheduledCount) {
       drivers.copyWithin(0, begun, this.#scheduledCount);
       turn.wake();
@@ -316,6 +323,7 @@ export class SerialCoordinator extends QuorumRequests<RoundDriver> implements Se
   answer(operation: SerialOperation, driver: RoundDriver): void {
     if (operation.target === undefined) return;
     this.#operations.value++;
+    this.#gathered.onAnswered(operation, driver);
     writeOperationReply(this.options, operation.target, operation, driver);
   }
 

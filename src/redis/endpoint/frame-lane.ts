@@ -5,6 +5,7 @@ import { Span } from '../../model/span.js';
 import { FRAME_MARK } from '../../model/step-frames.js';
 import type { Timers } from '../../ports/timers.js';
 import type { Turn } from '../../ports/turn.js';
+import { Gathering, type Habit } from '../../serial/gathering.js';
 import { LocalClient } from '../../server/local-client.js';
 import type { Operations } from '../../server/operations.js';
 import { BackpressureQueue } from './backpressure-queue.js';
@@ -18,6 +19,7 @@ export interface FrameLaneOptions {
 
 /** The steps of one connection, as its lane sees them. It is in at most one frame, which keeps their order. */
 export interface StepSource {
+  readonly habit: Habit;
   /** Whether one of the steps that wait may write. */
   readonly mayWrite: boolean;
   /** Appends the steps that wait, and returns their number. */
@@ -45,6 +47,7 @@ export class FrameLane {
   readonly database: number;
   readonly key: Span;
   readonly #options: FrameLaneOptions;
+  readonly #gathering: Gathering;
   readonly #backpressure: BackpressureQueue;
   /** Each has one frame in flight, so that no frame waits for another. */
   readonly #idleWriters: LocalClient[];
@@ -58,6 +61,7 @@ export class FrameLane {
     this.database = database;
     this.key = new Span().pointToWholeArray(databaseKeyPrefix(database));
     this.#options = options;
+    this.#gathering = new Gathering(timers, turn, () => turn.wake());
     this.#backpressure = new BackpressureQueue(timers, turn, () => operations.deadlineOf(0));
     this.#idleWriters = Array.from({ length: FRAMES_IN_FLIGHT_MAX }, newClient);
     this.#idleReaders = Array.from({ length: FRAMES_IN_FLIGHT_MAX }, newClient);
@@ -66,12 +70,14 @@ export class FrameLane {
 
   /** The source has steps that wait, and none in flight. Hot path. */
   add(source: StepSource): void {
+    this.#gathering.onSent(source.habit);
     this.#waiting.push(source);
     this.#options.turn.wake();
   }
 
   #sendFrames(): void {
     const waiting = this.#waiting;
+    if (waiting.length === 0 || this.#gathering.holdsBatch()) return;
     while (this.#idleReaders.length !== 0 && waiting.some(onlyReads)) this.#send(false);
     while (this.#idleWriters.length !== 0 && this.#backpressure.isEmpty && !waiting.every(onlyReads)) {
       if (this.#isThrottled())
@@ -101,8 +107,10 @@ export class FrameLane {
       }
       waiting.length = kept;
     };
+    const beganMs = this.#options.turn.nowMs;
     const end = (): void => {
       idle.push(client);
+      for (const { habit } of sources) this.#gathering.onAnswered(habit, beganMs);
       for (const source of sources) source.onFrameEnded();
       if (waiting.length !== 0) this.#options.turn.wake();
     };

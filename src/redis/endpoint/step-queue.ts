@@ -3,6 +3,7 @@ import type { Inspection, OnEnded } from '../../inspection/inspection.js';
 import { Span } from '../../model/span.js';
 import { StepStatus } from '../../model/step-frames.js';
 import { DATABASE_FULL, ERROR_BY_STORE_ADMISSION_RESULT, MAX_ENTRIES_REACHED } from '../../replies/write-errors.js';
+import { Habit } from '../../serial/gathering.js';
 import type { LocalSession, ResultReceiver } from '../../server/local-client.js';
 import type { Operations } from '../../server/operations.js';
 import { errorOfRefusal } from './error-text.js';
@@ -52,6 +53,7 @@ const COMMANDS = new Span();
 export class StepQueue implements StepSource {
   /** The steps from `#start` on, as a frame has them. A caller appends one between `beginStep` and `endStep`. */
   readonly out: OutgoingBuffer = new OutgoingBuffer();
+  readonly habit: Habit = new Habit();
   readonly #options: StepQueueOptions;
   #lane: FrameLane | undefined;
   readonly #steps: Step[] = [];
