@@ -2,6 +2,7 @@ import { Namespace, Opcode, type OperationId } from '@memdb/protocol';
 import type { ReplicaSets } from '../cluster/epochs/replica-sets.js';
 import type { PeerLink } from '../cluster/links/peer-link.js';
 import { FORMAT_COLLECTIONS, FORMAT_WITH_STREAMED_PROPOSALS } from '../model/cluster-format.js';
+import { databaseAt, isAtomicDatabase } from '../model/database-prefix.js';
 import type { LamportClock } from '../model/lamport-clock.js';
 import type { Turn } from '../ports/turn.js';
 import type { Zones } from '../replicas/zones.js';
@@ -136,9 +137,11 @@ export class SerialRouter implements PaxosForwardingCallbacks<SerialOperation> {
     this.#options.coordinator.pool.release(operation);
   }
 
-  nextReplica({ hash }: SerialOperation, lost: number): number {
+  nextReplica({ hash, key }: SerialOperation, lost: number): number {
     const { self, sets, forwarder } = this.#options;
-    return sets.ofHash(hash).coordinates ? self : forwarder.chooseReplica(this.#replicasToForwardTo(hash), lost);
+    if (!sets.ofHash(hash).coordinates) return forwarder.chooseReplica(this.#replicasToForwardTo(hash), lost);
+    // Rivals for an atomic database would each replay its journal, and again after the other's round.
+    return isAtomicDatabase(databaseAt(key.view, key.start, key.length)) ? this.preferredReplica(hash, lost) : self;
   }
 
   onLost(operation: SerialOperation, next: number): void {
@@ -279,9 +282,9 @@ export class SerialRouter implements PaxosForwardingCallbacks<SerialOperation> {
    * The first live replica in the preference list of the key with this hash. This node must be one of the key's
    * replicas.
    */
-  preferredReplica(hash: number): number {
+  preferredReplica(hash: number, except = 0): number {
     const { self, sets } = this.#options;
-    return sets.preferenceListOfHash(hash).find((member) => this.#isLive(member)) ?? self;
+    return sets.preferenceListOfHash(hash).find((member) => member !== except && this.#isLive(member)) ?? self;
   }
 
   #isLive(member: number): boolean {
