@@ -35,7 +35,8 @@ import { POOLED_PAXOS_OBJECTS_MAX } from './limits.js';
 import { LongRunner, type LongRunnerOptions } from './long-runner.js';
 import { OperationPool, type SerialOperation } from './operation.js';
 import { Proposer } from './proposer.js';
-import { ALREADY_ANSWERED_SENTINEL, RoundDriver, type RoundOptions, type SerialContext } from './round-driver.js';
+import type { RoundOptions, SerialContext } from './round-context.js';
+import { ALREADY_ANSWERED_SENTINEL, RoundDriver } from './round-driver.js';
 import { StreamedProposals } from './streamed-proposals.js';
 
 /**
@@ -59,7 +60,7 @@ export interface SerialCoordinatorOptions extends RoundOptions, LongRunnerOption
  * Runs this node's Paxos rounds: keeps a `RoundDriver` for each key with waiting operations, and replies to the
  * operations (docs/design/serial-keys.md#rounds). Any replica may propose; `SerialRouter` picks one per key at a time.
  */
-export class SerialCoordinator extends QuorumRequests<RoundDriver> implements SerialContext {
+export class SerialCoordinator extends QuorumRequests<RoundDriver> implements SerialContext<RoundDriver> {
   readonly options: SerialCoordinatorOptions;
   readonly proposer: Proposer;
   readonly longRunner: LongRunner;

@@ -1,7 +1,8 @@
 import { isFrame } from '../model/step-frames.js';
 import { Gathering, Habit } from './gathering.js';
 import type { SerialOperation } from './operation.js';
-import type { RoundDriver, RoundOptions } from './round-driver.js';
+import type { RoundOptions } from './round-context.js';
+import type { RoundDriver } from './round-driver.js';
 
 interface Database {
   readonly gathering: Gathering;

@@ -9,31 +9,15 @@ import {
   type SerialAnswer,
   type SerialState,
 } from '@memdb/protocol';
-import type { Quorum } from '../cluster/epochs/quorum.js';
-import type { ReplicaSet } from '../cluster/epochs/replica-sets.js';
-import { type RestartCounts, restartSumOf } from '../cluster/links/restart-sum.js';
-import { FORMAT_WHOLE_REDIS } from '../model/cluster-format.js';
-import type { Span } from '../model/span.js';
-import type { Random } from '../ports/random.js';
-import type { Timer, Timers } from '../ports/timers.js';
-import type { Zones } from '../replicas/zones.js';
-import type { LongKeys } from '../replies/long-keys.js';
+import type { Timer } from '../ports/timers.js';
 import type { ReplyError } from '../replies/replies.js';
-import type { Trace, Traces } from '../replies/traces.js';
+import type { Trace } from '../replies/traces.js';
 import { ERROR_BY_STORE_ADMISSION_RESULT, unavailable } from '../replies/write-errors.js';
-import { isReplyError, type OnAnswer, type SerialAcceptor } from './acceptor.js';
+import { isReplyError, type OnAnswer } from './acceptor.js';
 import { applyOperation } from './apply.js';
 import { passesClaim } from './claims.js';
 import type { Progress } from './commands.js';
-import {
-  EXPIRY_CONFIRMATIONS,
-  encodeExpiryQuestion,
-  lastExpiryMsOf,
-  provenStateOf,
-  type ReplicaStates,
-  withoutValue,
-} from './full-disk-read.js';
-import type { FullDisks } from './full-disks.js';
+import { encodeExpiryQuestion } from './full-disk-read.js';
 import {
   SERIAL_BACKOFF_MS_MAX,
   SERIAL_BACKOFF_MS_MIN,
@@ -41,13 +25,13 @@ import {
   SERIAL_PHASE_TIMEOUT_MS_MAX,
   SERIAL_REMEMBERED_IDS,
 } from './limits.js';
-import type { LongRunner } from './long-runner.js';
 import type { SerialOperation } from './operation.js';
-import type { MissingPageFetcher } from './page-pulls.js';
-import type { Proposer, ProposerOptions } from './proposer.js';
+import { areAllReads, hasOperationOfSession, includesReadOnlyCommands, isRead } from './operation-kinds.js';
+import { Polls } from './polls.js';
 import { type AcceptorStateReply, chooseProposalBase, decidedStateOfQuorum } from './quorum-states.js';
 import { SerialResult } from './result.js';
 import { Round } from './round.js';
+import type { SerialContext } from './round-context.js';
 
 /** A phase has at least this many round trips to the acceptors before it times out. */
 const PHASE_TIMEOUT_ROUND_TRIPS = 4;
@@ -58,65 +42,6 @@ const PHASE_TIMEOUT_ROUND_TRIPS = 4;
 const BALLOT_LEAD_ON_LONG_LINKS = 65_536;
 /** How often writes that wait for a claim look whether it has ended. */
 const CLAIM_POLL_MS = 10;
-const NO_STATES: ReplicaStates = [];
-
-export interface RoundOptions extends ProposerOptions, RestartCounts {
-  readonly zones: Zones;
-  readonly timers: Timers;
-  readonly random: Random;
-  readonly traces: Traces;
-  readonly acceptor: SerialAcceptor;
-  readonly pulls: MissingPageFetcher;
-  readonly longKeys: LongKeys;
-  /**
-   * Called to wake the clients that wait for elements of a key, or of the key `name` in the atomic database with that
-   * root key. `key` is valid during the call only.
-   */
-  readonly onElements: (key: Span, name: string) => void;
-}
-
-/** The services that the `SerialCoordinator` provides to each `RoundDriver`, which runs the Paxos rounds of one key. */
-export interface SerialContext {
-  readonly options: RoundOptions;
-  readonly proposer: Proposer;
-  readonly longRunner: LongRunner;
-  readonly fullDisks: FullDisks;
-  majorityOf(set: ReplicaSet): Quorum;
-  /** The reachable replicas, as a bit mask. */
-  reachable(set: ReplicaSet): number;
-  /** The longest measured round-trip time to the acceptors that were sent the driver's current request. */
-  roundTripMsOf(driver: RoundDriver): number;
-  /** Starts a new request to the acceptors; replies to this driver's previous request are ignored. */
-  begin(driver: RoundDriver): void;
-  forget(driver: RoundDriver): void;
-  /** Sends the driver's current Paxos request to one acceptor. Returns false if that member is unreachable. */
-  send(driver: RoundDriver, member: number, opcode: number, body: Uint8Array): boolean;
-  /** Starts counting the replicas' acknowledgements of a proposal that the driver has just appended to the log. */
-  onStreamed(driver: RoundDriver): void;
-  /** Signals that retries are likely soon, so that for a while keys keep as many ids for deduplication as they can. */
-  expectRetries(): void;
-  /**
-   * Schedules the driver's next attempt for the end of this event-loop turn, so that operations that arrive in the same
-   * turn share one Paxos round.
-   */
-  schedule(driver: RoundDriver): void;
-  /**
-   * Replies to an operation with its result. `fail` and `expire` reply with an error or a timeout instead, whose
-   * outcome is unknown if the operation was part of a Paxos Accept.
-   */
-  answer(operation: SerialOperation, driver: RoundDriver): void;
-  fail(operation: SerialOperation, error: ReplyError): void;
-  expire(operation: SerialOperation): void;
-  /** Returns an answered operation to the pool. The driver must no longer refer to it. */
-  release(operation: SerialOperation): void;
-  /**
-   * Forwards the driver's queued operations to the replica from which this node is fetching the key's collection pages,
-   * so that they need not wait for those. Returns false, and does nothing, if they must stay here.
-   */
-  handOver(driver: RoundDriver): boolean;
-  /** Called when the driver's key has no operations left, so that the driver can be reused for another key. */
-  done(driver: RoundDriver): void;
-}
 
 /**
  * The phase of the current Paxos attempt on a key. `due` means scheduled to start, `waiting` means backing off,
@@ -136,7 +61,7 @@ export class RoundDriver extends Round {
   following: RoundDriver | undefined = undefined;
   /** How many of this driver's queued and in-flight operations are not writes. */
   reads = 0;
-  readonly #context: SerialContext;
+  readonly #context: SerialContext<RoundDriver>;
   #phase: Phase = 'idle';
   /** The ballot of the last Prepare that this driver sent. */
   #ballot: Ballot = NO_BALLOT;
@@ -158,15 +83,13 @@ export class RoundDriver extends Round {
    * time.
    */
   #timeoutMs: number = SERIAL_PHASE_TIMEOUT_MS;
-  /** While polling: the expiry time that the replicas are asked to confirm, and how often they were asked. */
-  #expiry: { readonly expiresAtMs: number; readonly confirmations: number } | undefined = undefined;
-  /** The answers to the last poll in this epoch that proved nothing. */
-  #lastPoll: ReplicaStates = NO_STATES;
+  /** The polls of this epoch, once there has been one. */
+  #polls: Polls | undefined = undefined;
   /** Traces of the sampled operations on this key. */
   #traces: Trace[] | undefined = undefined;
   #timer: Timer | undefined = undefined;
 
-  constructor(context: SerialContext) {
+  constructor(context: SerialContext<RoundDriver>) {
     super();
     this.#context = context;
   }
@@ -182,7 +105,7 @@ export class RoundDriver extends Round {
   }
 
   #findReplicas(): void {
-    this.#lastPoll = NO_STATES;
+    this.#polls = undefined;
     this.set = this.#context.options.sets.ofHash(this.hash);
     this.quorum = this.#context.majorityOf(this.set);
   }
@@ -436,46 +359,24 @@ export class RoundDriver extends Round {
 
   #failWritesAndPoll(alive: number): void {
     this.#failQueuedOperations((operation) => !isRead(operation), ERROR_BY_STORE_ADMISSION_RESULT['disk-full']);
-    this.#expiry = undefined;
+    this.#polls?.beginAnew();
     if (this.waiting.size === 0) this.#scheduleAttemptOrGoIdle();
     else this.#sendQuorumRead(alive, 'polling');
   }
 
   /** Answers the reads as soon as the replicas' answers prove a state, and tries again later if all of them do not. */
   #advancePoll(): void {
-    const { wallMs } = this.#context.options.turn;
-    const states = this.set.members.map((member) => this.#answers[this.#answeringMembers.indexOf(member)]?.state);
-    const state = provenStateOf(states, this.#lastPoll, this);
-    if (state !== undefined && (state.expiresAtMs === 0 || state.expiresAtMs > wallMs)) {
-      this.#answerReadsOrRequeue(state);
-      return;
-    }
-    if ((this.queried & ~this.answered & ~this.failed) !== 0) return;
-    // The acceptors themselves report a plain value as expired, once their clocks have come so far.
-    const isSerial = state !== undefined && state.accepted.counter !== 0;
-    const expiresAtMs = isSerial ? lastExpiryMsOf(state, states, this) : Number.POSITIVE_INFINITY;
-    if (isSerial && expiresAtMs <= wallMs) this.#confirmExpiry(state, expiresAtMs);
-    else {
-      this.#lastPoll = states;
-      this.#retryInHigherBallot();
-    }
-  }
-
-  #confirmExpiry(state: SerialState, expiresAtMs: number): void {
     const { options } = this.#context;
-    const { namespace, hash, set } = this;
-    const confirmations = this.#expiry?.expiresAtMs === expiresAtMs ? this.#expiry.confirmations : 0;
-    const restartSum = restartSumOf(set.members, options);
-    const isUnderstood = set.members.length === 1 || options.sets.format >= FORMAT_WHOLE_REDIS;
-    if (confirmations === EXPIRY_CONFIRMATIONS) this.#answerReadsOrRequeue(withoutValue(state));
-    else if (restartSum === undefined || !isUnderstood) this.#retryInHigherBallot();
-    else {
-      const question = { namespace, key: this.key.copy(), expiresAtMs, restartSum };
-      this.#expiry = { expiresAtMs, confirmations: confirmations + 1 };
-      this.#sendToAcceptors(this.answered, Opcode.serialExpiry, encodeExpiryQuestion(question), (answer) =>
-        options.acceptor.confirmExpiry(hash, question, answer),
+    const states = this.set.members.map((member) => this.#answers[this.#answeringMembers.indexOf(member)]?.state);
+    this.#polls ??= new Polls(this, options);
+    const verdict = this.#polls.judge(states);
+    if (verdict === 'wait') return;
+    if (verdict === 'retry') this.#retryInHigherBallot();
+    else if ('restartSum' in verdict)
+      this.#sendToAcceptors(this.answered, Opcode.serialExpiry, encodeExpiryQuestion(verdict), (answer) =>
+        options.acceptor.confirmExpiry(this.hash, verdict, answer),
       );
-    }
+    else this.#answerReadsOrRequeue(verdict);
   }
 
   /** Answers the batch from a decided state. Without one, or if a read needs a round, the next attempt is a round. */
@@ -746,32 +647,3 @@ export class RoundDriver extends Round {
  * Sentinel value for `deadlineMs`: the operation was already answered with an error, though its Paxos round continues.
  */
 export const ALREADY_ANSWERED_SENTINEL: number = Number.POSITIVE_INFINITY;
-
-function hasOperationOfSession(
-  first: SerialOperation | undefined,
-  session: object,
-  reads: boolean,
-  writes: boolean,
-): boolean {
-  let operation = first;
-  while (operation !== undefined && !(operation.target?.session === session && (operation.isWrite ? writes : reads))) {
-    operation = operation.next;
-  }
-  return operation !== undefined;
-}
-
-function includesReadOnlyCommands(first: SerialOperation | undefined): boolean {
-  let operation = first;
-  while (operation !== undefined && operation.task !== 'query') operation = operation.next;
-  return operation !== undefined;
-}
-
-function areAllReads(first: SerialOperation | undefined): boolean {
-  let operation = first;
-  while (operation !== undefined && isRead(operation)) operation = operation.next;
-  return operation === undefined;
-}
-
-function isRead({ task }: SerialOperation): boolean {
-  return task === 'read' || task === 'query' || task === 'sum';
-}

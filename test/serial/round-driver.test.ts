@@ -4,7 +4,8 @@ import { quorumOf } from '../../src/cluster/epochs/quorum.js';
 import type { QuorumRequest } from '../../src/replicas/quorum-requests.js';
 import type { ReplyError } from '../../src/replies/replies.js';
 import { FullDisks } from '../../src/serial/full-disks.js';
-import { RoundDriver, type SerialContext } from '../../src/serial/round-driver.js';
+import type { SerialContext } from '../../src/serial/round-context.js';
+import { RoundDriver } from '../../src/serial/round-driver.js';
 import { writeOf } from '../harness/support/serial-rounds.js';
 
 const SET = {
@@ -70,7 +71,7 @@ class DriverFixture {
         return true;
       },
     };
-    this.#driver = new RoundDriver(context as unknown as SerialContext);
+    this.#driver = new RoundDriver(context as unknown as SerialContext<RoundDriver>);
   }
 
   write(): void {

@@ -1,0 +1,74 @@
+import type { Quorum } from '../cluster/epochs/quorum.js';
+import type { ReplicaSet } from '../cluster/epochs/replica-sets.js';
+import type { RestartCounts } from '../cluster/links/restart-sum.js';
+import type { Span } from '../model/span.js';
+import type { Random } from '../ports/random.js';
+import type { Timers } from '../ports/timers.js';
+import type { Zones } from '../replicas/zones.js';
+import type { LongKeys } from '../replies/long-keys.js';
+import type { ReplyError } from '../replies/replies.js';
+import type { Traces } from '../replies/traces.js';
+import type { SerialAcceptor } from './acceptor.js';
+import type { FullDisks } from './full-disks.js';
+import type { LongRunner } from './long-runner.js';
+import type { SerialOperation } from './operation.js';
+import type { MissingPageFetcher } from './page-pulls.js';
+import type { Proposer, ProposerOptions } from './proposer.js';
+
+export interface RoundOptions extends ProposerOptions, RestartCounts {
+  readonly zones: Zones;
+  readonly timers: Timers;
+  readonly random: Random;
+  readonly traces: Traces;
+  readonly acceptor: SerialAcceptor;
+  readonly pulls: MissingPageFetcher;
+  readonly longKeys: LongKeys;
+  /**
+   * Called to wake the clients that wait for elements of a key, or of the key `name` in the atomic database with that
+   * root key. `key` is valid during the call only.
+   */
+  readonly onElements: (key: Span, name: string) => void;
+}
+
+/** The services that the `SerialCoordinator` provides to each `RoundDriver`, which runs the Paxos rounds of one key. */
+export interface SerialContext<Driver> {
+  readonly options: RoundOptions;
+  readonly proposer: Proposer;
+  readonly longRunner: LongRunner;
+  readonly fullDisks: FullDisks;
+  majorityOf(set: ReplicaSet): Quorum;
+  /** The reachable replicas, as a bit mask. */
+  reachable(set: ReplicaSet): number;
+  /** The longest measured round-trip time to the acceptors that were sent the driver's current request. */
+  roundTripMsOf(driver: Driver): number;
+  /** Starts a new request to the acceptors; replies to this driver's previous request are ignored. */
+  begin(driver: Driver): void;
+  forget(driver: Driver): void;
+  /** Sends the driver's current Paxos request to one acceptor. Returns false if that member is unreachable. */
+  send(driver: Driver, member: number, opcode: number, body: Uint8Array): boolean;
+  /** Starts counting the replicas' acknowledgements of a proposal that the driver has just appended to the log. */
+  onStreamed(driver: Driver): void;
+  /** Signals that retries are likely soon, so that for a while keys keep as many ids for deduplication as they can. */
+  expectRetries(): void;
+  /**
+   * Schedules the driver's next attempt for the end of this event-loop turn, so that operations that arrive in the same
+   * turn share one Paxos round.
+   */
+  schedule(driver: Driver): void;
+  /**
+   * Replies to an operation with its result. `fail` and `expire` reply with an error or a timeout instead, whose
+   * outcome is unknown if the operation was part of a Paxos Accept.
+   */
+  answer(operation: SerialOperation, driver: Driver): void;
+  fail(operation: SerialOperation, error: ReplyError): void;
+  expire(operation: SerialOperation): void;
+  /** Returns an answered operation to the pool. The driver must no longer refer to it. */
+  release(operation: SerialOperation): void;
+  /**
+   * Forwards the driver's queued operations to the replica from which this node is fetching the key's collection pages,
+   * so that they need not wait for those. Returns false, and does nothing, if they must stay here.
+   */
+  handOver(driver: Driver): boolean;
+  /** Called when the driver's key has no operations left, so that the driver can be reused for another key. */
+  done(driver: Driver): void;
+}
