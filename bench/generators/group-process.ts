@@ -2,7 +2,7 @@
  * The readers of one consumer group, one for each connection. A reader acknowledges its entries and adds their successors, so one
  * operation is one entry added, delivered and acknowledged. It speaks the generator's jobs.
  */
-import { Redis } from 'ioredis';
+import { type ChainableCommander, Redis } from 'ioredis';
 import { startCpuMeter } from '../usage.js';
 import type { Job, RunResult } from './jobs.js';
 import { serveJobs } from './serve-jobs.js';
@@ -10,15 +10,22 @@ import { serveJobs } from './serve-jobs.js';
 const ADD = ['jobs', 'MAXLEN', '~', 10_000, '*', 'body', 'x'.repeat(100)] as const;
 let clients: Redis[] = [];
 
+/** Only MemDB has a password. Valkey must be told to wait for a replica's disk. */
+async function durably(pipeline: ChainableCommander): Promise<[Error | null, unknown][]> {
+  return (await (process.env.MEMDB_BENCH_PASSWORD ? pipeline : pipeline.call('WAITAOF', 1, 1, 0)).exec()) ?? [];
+}
+
 async function measure({ depth, seconds, serverPids }: Job & { kind: 'closed' }): Promise<RunResult> {
   const [cpu, startMs] = [startCpuMeter(serverPids), performance.now()];
   const counts = { operations: 0, errors: 0, mismatches: 0 };
   const read = async (redis: Redis, name: number): Promise<void> => {
     while (performance.now() < startMs + 1000 * seconds) {
-      const reply = await redis.xreadgroup('GROUP', 'g', `${name}`, 'COUNT', depth, 'BLOCK', 0, 'STREAMS', 'jobs', '>');
+      const [[error, reply]] = await durably(
+        redis.pipeline().xreadgroup('GROUP', 'g', `${name}`, 'COUNT', depth, 'BLOCK', 0, 'STREAMS', 'jobs', '>'),
+      );
+      if (error !== null) throw error;
       const ids = (reply as [string, [string, unknown][]][])[0][1].map(([id]) => id);
-      const pipeline = redis.pipeline().xack('jobs', 'g', ...ids);
-      const replies = (await ids.reduce((all) => all.xadd(...ADD), pipeline).exec()) ?? [];
+      const replies = await durably(ids.reduce((all) => all.xadd(...ADD), redis.pipeline().xack('jobs', 'g', ...ids)));
       counts.operations += ids.length;
       counts.errors += replies.filter(([error]) => error !== null).length;
       counts.mismatches += Number(replies[0][1] !== ids.length);

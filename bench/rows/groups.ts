@@ -1,7 +1,7 @@
 import type { Context } from '../context.js';
 import { startGroupReaders } from '../generators/generator-handle.js';
 import type { RunResult } from '../generators/jobs.js';
-import { startValkey } from '../peers/valkey.js';
+import { startReplicatedValkey } from '../peers/valkey.js';
 import { ATOMIC_DATABASE, onThreeNodes } from './pipelines.js';
 import { alternate, fill, type Side } from './rounds.js';
 import { atLeast, rowOfRounds } from './row.js';
@@ -10,7 +10,7 @@ const READERS = 8;
 const COUNT = 10;
 const WARM_SECONDS = 20;
 
-/** A consumer group in both kinds of database. */
+/** A consumer group in both kinds of database, beside the durable Valkey. */
 export async function groupRows(context: Context): Promise<void> {
   const { children, options, rows } = context;
   const roundsOf = async (side: Side, ports: readonly number[]): Promise<RunResult[]> => {
@@ -20,7 +20,7 @@ export async function groupRows(context: Context): Promise<void> {
     await side.generator.stop();
     return rounds;
   };
-  const valkey = await startValkey(children, 'always');
+  const valkey = await startReplicatedValkey(children);
   const peer = await roundsOf({ generator: startGroupReaders(children, 0), pids: valkey.pids }, valkey.ports);
   await valkey.stop();
   for (const database of [0, ATOMIC_DATABASE]) {
