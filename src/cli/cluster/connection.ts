@@ -23,15 +23,18 @@ export interface DataOptions {
 export const URL_HELP =
   'memdb://KEYID:SECRET@host:port,... (default: MEMDB_URL, then the cluster in ./.memdb, then /etc/memdb)';
 
-/** Adds `--url` and `--timeout`, and optionally `--consistency`. */
-export function addDataOptions(command: Command, { consistency = false }: { consistency?: boolean } = {}): Command {
+/** Adds `--url` and `--timeout`, and optionally `--consistency`. The values are the defaults that the help names. */
+export function addDataOptions(
+  command: Command,
+  { consistency, timeout = '2s' }: { consistency?: ConsistencyLevel; timeout?: string } = {},
+): Command {
   command
     .option('--url <url>', URL_HELP)
-    .option('--timeout <time>', 'how long the operation may take: 500ms, 2s (default: 2s)', parseTimeout);
+    .option('--timeout <time>', `how long the operation may take: 500ms, 2s (default: ${timeout})`, parseTimeout);
   if (!consistency) return command;
   const levels: readonly ConsistencyLevel[] = ['one', 'quorum', 'all', 'serial'];
   return command.addOption(
-    new Option('--consistency <level>', 'how many replicas to wait for (default: quorum)').choices(levels),
+    new Option('--consistency <level>', `how many replicas to wait for (default: ${consistency})`).choices(levels),
   );
 }
 

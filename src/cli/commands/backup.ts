@@ -18,7 +18,7 @@ export function registerBackup(program: Command, context: CliContext): void {
     .command('backup')
     .description('copy what the cluster holds into a directory; repeating it with the same directory is incremental')
     .requiredOption('--to <dir>', 'a directory, which is made when there is none');
-  addDataOptions(command).action(async ({ to: directory, ...options }: BackupOptions) => {
+  addDataOptions(command, { timeout: '10s' }).action(async ({ to: directory, ...options }: BackupOptions) => {
     await withClient(context, options, async (client) => {
       const { io, report } = context;
       const disk = io.openDirectory(directory);

@@ -24,39 +24,42 @@ export function registerCompare(program: Command, context: CliContext): void {
       'compare keys, values and expiries with those of a running Redis or Valkey; exits with 3 if any differ',
     )
     .requiredOption('--with <url>', URL_OF_SOURCE);
-  addDataOptions(addSourceOptions(command)).action(async (options: SourceOptions & { readonly with: string }) => {
-    const { io, report } = context;
-    const redis = redisSourceOptions(options.with, options, context);
-    const showProgress = makeProgressPrinter(context);
-    await withClient(context, options, async (client) => {
-      const source = await RedisSource.open(redis);
-      let [count, changing] = [0, 0];
-      report.beginList('differences');
-      const keys = await compareKeys({
-        client,
-        source,
-        selection: redis.selection,
-        call: callOfCluster(client, context),
-        skipsOtherTypes: options.skipOtherTypes === true,
-        timeoutMs: options.timeout ?? TIMEOUT_MS,
-        nowMs: redis.nowMs,
-        pause: (milliseconds) => io.pause(milliseconds),
-        onProgress: (compared) => showProgress(`${compared} keys so far`),
-        onDifference: (subject, difference, isChanging) => {
-          count++;
-          changing += Number(isChanging);
-          if (typeof subject === 'string')
-            return report.listItem({ subject, difference }, `${subject}: ${difference}\n`);
-          const { database, name } = placeOf(subject);
-          const text = `database ${database}, key ${showValue(name, Number.POSITIVE_INFINITY)}: ${isChanging ? 'it keeps changing; ' : ''}${difference}\n`;
-          report.listItem({ database, ...bytesField('key', name), difference, changing: isChanging }, text);
-        },
+  addDataOptions(addSourceOptions(command), { timeout: '10s' }).action(
+    async (options: SourceOptions & { readonly with: string }) => {
+      const { io, report } = context;
+      const redis = redisSourceOptions(options.with, options, context);
+      const showProgress = makeProgressPrinter(context);
+      await withClient(context, options, async (client) => {
+        const source = await RedisSource.open(redis);
+        let [count, changing] = [0, 0];
+        report.beginList('differences');
+        const keys = await compareKeys({
+          client,
+          source,
+          selection: redis.selection,
+          call: callOfCluster(client, context),
+          skipsOtherTypes: options.skipOtherTypes === true,
+          timeoutMs: options.timeout ?? TIMEOUT_MS,
+          nowMs: redis.nowMs,
+          pause: (milliseconds) => io.pause(milliseconds),
+          onProgress: (compared) => showProgress(`${compared} keys so far`),
+          onDifference: (subject, difference, isChanging) => {
+            count++;
+            changing += Number(isChanging);
+            if (typeof subject === 'string')
+              return report.listItem({ subject, difference }, `${subject}: ${difference}\n`);
+            const { database, name } = placeOf(subject);
+            const text = `database ${database}, key ${showValue(name, Number.POSITIVE_INFINITY)}: ${isChanging ? 'it keeps changing; ' : ''}${difference}\n`;
+            report.listItem({ database, ...bytesField('key', name), difference, changing: isChanging }, text);
+          },
+        });
+        report.endList({ count, changing, keys, complete: true });
+        const advice =
+          changing === 0 ? '' : `; ${changing} kept changing, so compare again when the writers stand still`;
+        const found = count === 0 ? 'no difference' : countWithNoun(count, 'difference');
+        report.result({}, `${countWithNoun(keys, 'key')} of the source compared: ${found}${advice}\n`);
+        if (count > 0) context.exitCode = ExitCode.notFound;
       });
-      report.endList({ count, changing, keys, complete: true });
-      const advice = changing === 0 ? '' : `; ${changing} kept changing, so compare again when the writers stand still`;
-      const found = count === 0 ? 'no difference' : countWithNoun(count, 'difference');
-      report.result({}, `${countWithNoun(keys, 'key')} of the source compared: ${found}${advice}\n`);
-      if (count > 0) context.exitCode = ExitCode.notFound;
-    });
-  });
+    },
+  );
 }

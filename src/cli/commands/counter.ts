@@ -10,7 +10,7 @@ interface AddOrSubtractOptions extends DataOptions {
 export function registerCounterCommand(program: Command, context: CliContext): void {
   const counter = program.command('counter').description('read a counter, or count');
   const get = counter.command('get').description('print the value of a counter').argument('<name>');
-  addDataOptions(get, { consistency: true }).action(async (name: string, options: DataOptions) => {
+  addDataOptions(get, { consistency: 'quorum' }).action(async (name: string, options: DataOptions) => {
     await withClient(context, options, async (client) => {
       const value = await client.counter(name).get(callOptions(options));
       context.report.result({ counter: name, value: `${value}` }, `${value}\n`);
@@ -33,7 +33,7 @@ function registerAddOrSubtract(
     // Commander cannot print a bigint as a default, so it gets the text too.
     .addArgument(new Argument('[n]', 'a whole number').argParser(parseAmount).default(1n, '1'))
     .option('--serial', 'exactly once, and print the new value: the same as --consistency serial');
-  addDataOptions(command, { consistency: true }).action(
+  addDataOptions(command, { consistency: 'one' }).action(
     async (name: string, amount: bigint, options: AddOrSubtractOptions) => {
       context.mayWrite = true;
       await withClient(context, options, async (client) => {

@@ -26,7 +26,7 @@ export function registerDelete(program: Command, context: CliContext): void {
     .addOption(databaseOption('in this Redis database (default: 0)'))
     .option('--dry-run', 'with --prefix: only count the keys')
     .option('--yes', 'with --prefix: do not ask');
-  addDataOptions(command, { consistency: true }).action(async (key: string | undefined, options: DeleteOptions) => {
+  addDataOptions(command, { consistency: 'quorum' }).action(async (key: string | undefined, options: DeleteOptions) => {
     const { prefix, database = 0 } = options;
     if ((key === undefined) === (prefix === undefined)) command.error('error: delete takes either KEY or --prefix');
     if (prefix === '') command.error('error: the prefix is empty; to delete all keys, run memdb redis FLUSHDB');

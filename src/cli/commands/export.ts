@@ -56,7 +56,7 @@ export function registerExport(program: Command, context: CliContext): void {
       ),
     )
     .option('--merge', 'in an RDB file, join the databases N and N + 16 if no key is in both');
-  addDataOptions(command).action(async (options: ExportOptions) => {
+  addDataOptions(command, { timeout: '10s' }).action(async (options: ExportOptions) => {
     const problem = usageProblem(options, context);
     if (problem !== undefined) throw new CliError('usage', ExitCode.usage, problem);
     await withClient(context, options, async (client) => {

@@ -49,46 +49,48 @@ export function registerImport(program: Command, context: CliContext): void {
       new Option('--if-absent', 'keys and counters that have a value stay as they are').conflicts(['follow', 'mirror']),
     )
     .option('--encoding <name>', 'of a file that is not UTF-8, such as windows-1252');
-  addDataOptions(addSourceOptions(command)).action(async (file: string | undefined, options: ImportOptions) => {
-    if ((file === undefined) === (options.from === undefined))
-      throw new CliError('usage', ExitCode.usage, 'give either a file (- for standard input) or --from redis://HOST');
-    if (options.follow && file !== undefined)
-      throw new CliError('usage', ExitCode.usage, '--follow needs a running server: give --from redis://HOST');
-    const { io, report } = context;
-    const redis = options.from === undefined ? undefined : redisSourceOptions(options.from, options, context);
-    const selection = redis?.selection ?? new Selection(options);
-    const path = file ?? '-';
-    const fileOptions: FileOptions = { path, encoding: options.encoding, nowMs: () => io.nowMs(), selection };
-    if (options.dryRun) {
-      const { runDryRun } = await import('./import-dry-run.js');
-      return runDryRun(context, options, redis ?? readFile(io.readChunks(path), fileOptions));
-    }
-    if (options.mirror) await confirm(mirrorQuestion(selection), options.yes === true, context);
-    context.mayWrite = true;
-    await withClient(context, options, async (client) => {
-      const timeoutMs = options.timeout ?? TIMEOUT_MS;
-      const warn = async (): Promise<void> => {
-        if (!options.mirror && (await hasKeys(client, selection, timeoutMs)))
-          report.note(
-            'memdb: warning: the target has keys, and an import removes nothing. With --mirror it removes those that the source lacks',
-          );
-      };
-      const omissions = new Omissions((text) => (report.json ? undefined : report.note(`memdb: ${text}`)));
-      if (redis !== undefined) await warn();
-      context.partlyDone = 'some keys may be stored already, and the same import can be repeated';
-      if (redis !== undefined && options.follow) {
-        const { runFollow } = await import('./import-follow.js');
-        return runFollow(context, client, redis, omissions, options);
+  addDataOptions(addSourceOptions(command), { timeout: '10s' }).action(
+    async (file: string | undefined, options: ImportOptions) => {
+      if ((file === undefined) === (options.from === undefined))
+        throw new CliError('usage', ExitCode.usage, 'give either a file (- for standard input) or --from redis://HOST');
+      if (options.follow && file !== undefined)
+        throw new CliError('usage', ExitCode.usage, '--follow needs a running server: give --from redis://HOST');
+      const { io, report } = context;
+      const redis = options.from === undefined ? undefined : redisSourceOptions(options.from, options, context);
+      const selection = redis?.selection ?? new Selection(options);
+      const path = file ?? '-';
+      const fileOptions: FileOptions = { path, encoding: options.encoding, nowMs: () => io.nowMs(), selection };
+      if (options.dryRun) {
+        const { runDryRun } = await import('./import-dry-run.js');
+        return runDryRun(context, options, redis ?? readFile(io.readChunks(path), fileOptions));
       }
-      const beforeRdb = async (): Promise<void> => {
-        if (io.isFile(path)) await checkRdbFile(io.readChunks(path), path, selection);
-        await warn();
-      };
-      const lines =
-        redis === undefined ? readFile(io.readChunks(path), { ...fileOptions, beforeRdb }) : entriesOf(redis);
-      await copy(context, client, lines, selection, omissions, options);
-    });
-  });
+      if (options.mirror) await confirm(mirrorQuestion(selection), options.yes === true, context);
+      context.mayWrite = true;
+      await withClient(context, options, async (client) => {
+        const timeoutMs = options.timeout ?? TIMEOUT_MS;
+        const warn = async (): Promise<void> => {
+          if (!options.mirror && (await hasKeys(client, selection, timeoutMs)))
+            report.note(
+              'memdb: warning: the target has keys, and an import removes nothing. With --mirror it removes those that the source lacks',
+            );
+        };
+        const omissions = new Omissions((text) => (report.json ? undefined : report.note(`memdb: ${text}`)));
+        if (redis !== undefined) await warn();
+        context.partlyDone = 'some keys may be stored already, and the same import can be repeated';
+        if (redis !== undefined && options.follow) {
+          const { runFollow } = await import('./import-follow.js');
+          return runFollow(context, client, redis, omissions, options);
+        }
+        const beforeRdb = async (): Promise<void> => {
+          if (io.isFile(path)) await checkRdbFile(io.readChunks(path), path, selection);
+          await warn();
+        };
+        const lines =
+          redis === undefined ? readFile(io.readChunks(path), { ...fileOptions, beforeRdb }) : entriesOf(redis);
+        await copy(context, client, lines, selection, omissions, options);
+      });
+    },
+  );
 }
 
 async function* entriesOf(redis: RedisSourceOptions): AsyncGenerator<EntryOrRejection, void, undefined> {

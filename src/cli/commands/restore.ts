@@ -31,7 +31,7 @@ export function registerRestore(program: Command, context: CliContext): void {
       new Option('--overwrite', 'the values of the backup replace those of keys that exist').conflicts('merge'),
     )
     .option('--dry-run', 'only count, without a cluster');
-  addDataOptions(command).action(async (options: RestoreOptions) => {
+  addDataOptions(command, { timeout: '10s' }).action(async (options: RestoreOptions) => {
     const { io, report } = context;
     const { from: directory } = options;
     const disk = io.openDirectory(directory);

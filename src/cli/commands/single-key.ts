@@ -22,7 +22,7 @@ export function registerGet(program: Command, context: CliContext): void {
     .command('get')
     .description('print the value of a key, or the first elements of a collection')
     .argument('<key>');
-  addDataOptions(command, { consistency: true }).action(async (key: string, options: DataOptions) => {
+  addDataOptions(command, { consistency: 'quorum' }).action(async (key: string, options: DataOptions) => {
     await withClient(context, options, async (client) => {
       const { io, report } = context;
       const held = await readKey(client, key, callOptions(options));
@@ -60,7 +60,7 @@ async function readKey(client: Client, key: string, options: ReadOptions): Promi
 /** `memdb contains KEY`: prints true or false; the exit code says the same (0 or 3). */
 export function registerContains(program: Command, context: CliContext): void {
   const command = program.command('contains').description('say whether a key has a value').argument('<key>');
-  addDataOptions(command, { consistency: true }).action(async (key: string, options: DataOptions) => {
+  addDataOptions(command, { consistency: 'quorum' }).action(async (key: string, options: DataOptions) => {
     await withClient(context, options, async (client) => {
       const found = await client.contains(key, callOptions(options));
       if (!found) context.exitCode = ExitCode.notFound;
@@ -113,7 +113,7 @@ export function registerSet(program: Command, context: CliContext): void {
     .argument('[value]', 'the value; - reads standard input')
     .option('--file <path>', 'store the bytes of a file')
     .option('--ttl <time>', 'the value is absent after this time: 500ms, 10s, 5m, 2h, 7d', parseTtl);
-  addDataOptions(command, { consistency: true }).action(
+  addDataOptions(command, { consistency: 'quorum' }).action(
     async (key: string, argument: string | undefined, options: SetOptions) => {
       const value = await readValue(argument, options.file, context.io);
       const bytes = typeof value === 'string' ? Buffer.byteLength(value) : value.length;

@@ -22,7 +22,7 @@ export function registerWatch(program: Command, context: CliContext): void {
     .option('--from <token>', 'resume after the event with this token; "now" skips the existing keys')
     .option('--counters', 'counters in the place of keys')
     .option('--collections', 'with --json: a written collection is a put with its type, and not a delete');
-  addDataOptions(command).action(async (options: WatchOptions) => {
+  addDataOptions(command, { timeout: 'none' }).action(async (options: WatchOptions) => {
     const { report, io } = context;
     await withClient(context, options, async (client) => {
       const { prefix, from, counters, timeout: timeoutMs } = options;

@@ -1,8 +1,9 @@
 import { readLibrariesPayload } from '../../../rdb/payload.js';
+import { CliError, ExitCode } from '../../../terminal/cli-error.js';
 import { describeLibrary } from '../entry.js';
 import { type ImportOptions, storeLibrary } from '../import-entries.js';
 import { libraryName } from '../libraries.js';
-import { textOf } from '../replies.js';
+import { errorOf, textOf } from '../replies.js';
 
 /** Keeps the libraries that came from a source as it has them. Others stay. */
 export class LibrariesOfSource {
@@ -32,7 +33,10 @@ export class LibrariesOfSource {
   async remove(isGone: (origin: object, name: string) => boolean): Promise<void> {
     for (const [name, origin] of this.#origins) {
       if (!isGone(origin, name)) continue;
-      await this.#options.call(['function', 'delete', name]);
+      const error = errorOf(await this.#options.call(['function', 'delete', name]));
+      // An earlier attempt may have deleted it.
+      if (error !== undefined && !/not found/i.test(error))
+        throw new CliError('command-failed', ExitCode.failed, `the library ${name} could not be deleted: ${error}`);
       this.#origins.delete(name);
     }
   }
