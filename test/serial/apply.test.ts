@@ -11,7 +11,11 @@ import { ProposalDraft } from '../../src/serial/draft.js';
 import { SerialOperation } from '../../src/serial/operation.js';
 import type { FoundRecord } from '../../src/storage/index/found-record.js';
 
-const STAMPER = { self: 1, lamport: { next: () => 100 } as unknown as LamportClock } as ApplyContext;
+const STAMPER = {
+  commands: { claims: { holdsBack: () => false } },
+  self: 1,
+  lamport: { next: () => 100 } as unknown as LamportClock,
+} as unknown as ApplyContext;
 
 /** An opening on the plain value that node 2 has stamped 50. */
 function opening(): ProposalDraft {

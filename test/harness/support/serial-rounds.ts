@@ -43,7 +43,7 @@ export class LoneProposer {
       store: { found: { head: {} } },
       lamport: this.#lamport,
       turn: { wallMs: 0 },
-      commands: { writer: { pages: [] } },
+      commands: { writer: { pages: [] }, claims: { holdsBack: () => false } },
     };
     this.#lamport.extendLease();
     this.#proposer = new Proposer(
