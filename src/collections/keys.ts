@@ -14,7 +14,7 @@ import type { Sliced } from './work.js';
 export class PageTooLongError extends Error {}
 
 /** The steps in which a new proposer replays a record, an edit of a tree, and a byte of either or of a page. */
-const REPLAY_COSTS = { record: 120, edit: 300, byte: 1 / 4, changedByte: 1 } as const;
+const REPLAY_COSTS = { record: 240, edit: 300, byte: 1 / 4, changedByte: 1 } as const;
 
 const REPEATED_BYTES_MAX = 512;
 
@@ -126,10 +126,10 @@ export abstract class Keys implements CollectionSummary {
   /** Makes the changes in a journal. */
   *replay({ levels }: JournalledCollection): Sliced<void> {
     for (const records of readJournal(this.pages, levels)) {
-      while (!records.isAtEnd) {
+      for (let done = 0; !records.isAtEnd; done++) {
         this.pages.work.spent += REPLAY_COSTS.record;
         this.replayRecord(records);
-        yield;
+        if (done % 16 === 0) yield;
       }
     }
   }

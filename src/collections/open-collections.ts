@@ -12,8 +12,10 @@ import type { PageReader } from './page-reader.js';
 import type { PageWriter } from './page-writer.js';
 import { runSlice, type Sliced } from './work.js';
 
-/** The steps of a replay at which a journal gets its checkpoint: about a tenth of a second. */
+/** The steps of a replay at which a journal gets its checkpoint: some tenths of a second in code that has not run before. */
 export const REPLAY_STEPS_MAX = 24_000_000;
+/** A journal holds a second copy of what is written. So a collection gets one only while this much memory is free. */
+const JOURNAL_ROOM_BYTES: number = 32 * 1024 * 1024;
 /** All journals of a node together get their checkpoints at this many times that. */
 const JOURNALS_AT_LIMIT_MAX = 4;
 /** The most collections of the databases 0 to 15 that have a journal at one node. */
@@ -32,6 +34,8 @@ export interface OpenCollectionsOptions {
   readonly pages: PageReader;
   readonly nowMs: () => number;
   readonly mayJournal: () => boolean;
+  /** Whether the memory limit leaves so many bytes. */
+  readonly hasRoomFor: (bytes: number) => boolean;
   readonly replayStepsMax: number;
 }
 
@@ -142,11 +146,15 @@ export class OpenCollections {
   /** Returns undefined if its journal takes more than `steps` to replay; the next call goes on there. Hot path. */
   open(request: OpenRequest, collection: Collection, steps: number): OpenCollection | undefined {
     if (collection.top === undefined) return this.#openJournalled(request, collection, steps);
-    const { pages, mayJournal } = this.#options;
+    const { pages, mayJournal, hasRoomFor } = this.#options;
     const keys = open(collection, pages);
     const isWorthJournal =
       collection.type === CollectionType.database ||
-      (request.isWrite && !keys.needsNoJournal && this.#isWrittenAgain(request.hash) && this.count < JOURNALS_MAX);
+      (request.isWrite &&
+        !keys.needsNoJournal &&
+        this.#isWrittenAgain(request.hash) &&
+        this.count < JOURNALS_MAX &&
+        hasRoomFor(JOURNAL_ROOM_BYTES));
     return isWorthJournal && mayJournal()
       ? this.#keep(request, keys, 0)
       : new OpenCollection(keys, undefined, this.#options);

@@ -94,6 +94,7 @@ export class ProposalCommandRunner {
     this.collections = new OpenCollections({
       pages: this.pages,
       nowMs: () => turn.nowMs,
+      hasRoomFor: (bytes) => !store.wouldExceedMemoryLimit(bytes),
       mayJournal: () => sets.format >= FORMAT_WHOLE_REDIS,
       replayStepsMax,
     });

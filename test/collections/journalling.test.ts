@@ -127,7 +127,7 @@ for (const isDatabase of [true, false]) {
       const expected = contentOf(model);
       t.is(contentOf(keys), expected, `the proposer after round ${round}`);
       t.is(contentOf(replica.open(successor)), expected, `a successor after round ${round}`);
-      if (random.uint32() % 40 !== 0 && keys.stored.top === undefined) continue;
+      if (random.uint32() % (journalling.isInCheckpoint ? 10 : 40) !== 0 && keys.stored.top === undefined) continue;
       seen[journalling.isInCheckpoint ? 'deathsInCheckpoint' : 'deathsBetween']++;
       writer = replica.newWriter();
       journalling = new Journalling(replica.open(writer), journalling.replaySteps);

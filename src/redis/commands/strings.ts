@@ -78,13 +78,14 @@ function setWithTtlCommand(name: string, form: ExpiryFormat): Command {
 }
 
 /** MGET may name one long value any number of times. */
-function checkedValues(values: readonly Reply[], code = 'ERR'): Reply {
+function checkedValues(values: readonly Reply[], code = 'TRYAGAIN'): Reply {
   if (replyValueBytes(values) <= REPLY_BYTES_MAX) return values;
   throw new RedisError(`${code} the reply would exceed ${REPLY_BYTES_MAX / 2 ** 20} MiB; ask for fewer keys`);
 }
 
 function getAll(keys: KeySpace, names: Arguments): Reply {
-  return checkedValues(names.map((name) => (keys.typeOf(name) === STRING_TYPE ? (keys.string(name) as string) : null)));
+  const values = names.map((name) => (keys.typeOf(name) === STRING_TYPE ? (keys.string(name) as string) : null));
+  return checkedValues(values, keys.atomic && 'ERR');
 }
 
 function checkPairs(name: string, given: Arguments): void {
@@ -263,12 +264,7 @@ export const STRING_COMMANDS: readonly Command[] = [
   read('mget', -2, getAll, {
     ...PLAIN_READ,
     keys: ALL_ARGUMENTS,
-    split: splitByKey(1, (replies) =>
-      checkedValues(
-        replies.map((reply) => (reply as readonly Reply[])[0]),
-        'TRYAGAIN',
-      ),
-    ),
+    split: splitByKey(1, (replies) => checkedValues(replies.map((reply) => (reply as readonly Reply[])[0]))),
   }),
   read('strlen', 2, (keys, [name]) => keys.stringLength(name), PLAIN_READ),
   read('getrange', 4, getRange, PLAIN_READ),

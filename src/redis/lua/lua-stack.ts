@@ -289,7 +289,10 @@ export class LuaStack {
    */
   chargeCopiedOutBytes(bytes: number): void {
     this.#chargedBytes += this.#chargeBudgetForCopy(bytes);
-    if (this.#chargedBytes > COPIED_OUT_BYTES_MAX) this.raise(`ERR this value is too long: a script may pass or return ${COPIED_OUT_BYTES_MAX / 2 ** 20} MiB at once`);
+    if (this.#chargedBytes > COPIED_OUT_BYTES_MAX)
+      this.raise(
+        `ERR this value is too long: a script may pass or return ${COPIED_OUT_BYTES_MAX / 2 ** 20} MiB at once`,
+      );
   }
 
   /** Raises a Lua error in the form of a command's error: `{err = ...}`. */

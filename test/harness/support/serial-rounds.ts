@@ -43,7 +43,11 @@ export class LoneProposer {
       store: { found: { head: {} } },
       lamport: this.#lamport,
       turn: { wallMs: 0 },
-      commands: { writer: { pages: [] }, claims: { holdsBack: () => false } },
+      commands: {
+        writer: { pages: [] },
+        claims: { holdsBack: () => false },
+        announcer: { begin: () => {}, finish: () => {} },
+      },
     };
     this.#lamport.extendLease();
     this.#proposer = new Proposer(

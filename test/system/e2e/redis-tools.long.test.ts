@@ -49,7 +49,7 @@ test('redis-cli works interactively and from a pipe', async (t) => {
   t.is((await run([...cli, 'set', 'k', 'a b'])).text, 'OK\n');
   const typed = ['get k', 'multi', 'incr n', 'exec', 'select 1', 'get k', 'help incr', 'quit'].join('\n');
   const { text } = await run(['script', '-qec', cli.join(' '), '/dev/null'], `${typed}\n`);
-  t.regex(text, /"a b".*> OK.*\(TX\)> QUEUED.*1\) \(integer\) 1.*> OK.*\[1\]> \(nil\).*Increment the integer value/s);
+  t.regex(text, /"a b".*> OK.*\(TX\)> QUEUED.*1\) \(integer\) 1.*> OK.*\[1\]> \(nil\).*Counts up by one/s);
 
   const count = 5000;
   const commands = Array.from({ length: count }, (_, index) => `SET "key ${index}" ${'v'.repeat(index % 100)}x\r\n`);
