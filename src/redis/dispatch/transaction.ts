@@ -176,6 +176,7 @@ function planOnSeveralKeys(parts: readonly Call[], door: Door): Commit {
   const firstNeeds = [...indexesByKey(parts, door).values()].map(([first]) => needs[first]);
   const onlyCounts = needs.every((need) => need === 'nothing' || need === 'presence');
   if (!onlyCounts && firstNeeds.some((need) => need !== 'nothing')) throw transactionError();
+  if (parts.some(({ command }) => command.group !== 'string' && command.group !== 'keyspace')) throw transactionError();
   const runOnKey = (key: string, calls: readonly Call[]): Promise<readonly Reply[]> =>
     plainNeedOf([calls[0]], door) === 'presence'
       ? readAndRun(key, calls, 'presence', door)

@@ -138,7 +138,7 @@ export async function checkEachCommand(t: ExecutionContext, kind: Kind, database
   const others: Case[] = [
     ...LISTINGS.map((words) => ({
       words,
-      isAllowed: mayUseDatabase(kind, database) || (words[0] === 'randomkey' && database === 0),
+      isAllowed: mayUseDatabase(kind, database),
     })),
     ...FLUSHES.map((words) => ({
       words,
