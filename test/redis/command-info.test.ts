@@ -15,7 +15,7 @@ function leastWordsOf(docs: Docs): number {
   return docs.get('type') === 'oneof' ? Math.min(...parts) : parts.reduce((sum, one) => sum + one);
 }
 
-test('command-usage.ts describes each command, with as many arguments as its arity asks for', (t) => {
+test('COMMAND DOCS describes each command, with as many arguments as its arity asks for', (t) => {
   const all = docsOf(COMMANDS);
   const wrong = COMMANDS.filter(({ name, arity }) => {
     const docs = all.get(name) as Docs;

@@ -4,7 +4,7 @@ import { STRING_TYPE } from '../../collections/entry.js';
 import { databaseKeyPrefix, isAtomicDatabase } from '../../model/database-prefix.js';
 import { type Arguments, numberOf, OptionReader, optionOf, syntaxError } from './arguments.js';
 import { ReplyList } from './collections/reply-list.js';
-import { type Command, command, type RowOptions } from './command.js';
+import { type Command, command, described, type RowOptions } from './command.js';
 import { crossSlotError } from './command-facts.js';
 import { type Database, type Door, executeOne } from './door.js';
 import { checkedPattern, literalPrefix, matchesGlob } from './glob.js';
@@ -203,7 +203,16 @@ function flushCommand(name: 'FLUSHDB' | 'FLUSHALL', run: Command['run']): Comman
   return command({ ...row, name: name.toLowerCase(), run, serve });
 }
 
-export const ALL_KEYS_COMMANDS: readonly Command[] = [
+const USAGE = `
+dbsize; ; Counts the keys of this database.
+scan; cursor [MATCH pattern] [COUNT count] [TYPE type]; Lists keys, some at a time.
+keys; pattern; Lists all keys that match.
+randomkey; ; Draws a key of an atomic database.
+flushdb; [ASYNC|SYNC]; Empties this database.
+flushall; [ASYNC|SYNC]; Empties all databases.
+`;
+
+export const ALL_KEYS_COMMANDS: readonly Command[] = described(USAGE, [
   listingCommand('dbsize', 1, count, { steps: countClusterKeys }),
   listingCommand('scan', -2, scan, { steps: scanCluster }),
   listingCommand('keys', 2, list, { steps: listClusterKeys, isDangerous: true }),
@@ -219,4 +228,4 @@ export const ALL_KEYS_COMMANDS: readonly Command[] = [
     return OK;
   }),
   flushCommand('FLUSHALL', undefined),
-];
+]);

@@ -1,7 +1,7 @@
 import { FORMAT_WHOLE_REDIS } from '../../model/cluster-format.js';
 import { type Arguments, integerOf, OptionReader, syntaxError } from './arguments.js';
 import { bitOffsetOf } from './bitmaps.js';
-import { type Command, commandsOf } from './command.js';
+import { type Command, commandsOf, described } from './command.js';
 import type { KeySpace } from './key-space.js';
 import { RedisError, type Reply } from './reply.js';
 
@@ -96,7 +96,15 @@ function runActions(keys: KeySpace, given: Arguments, mayWrite: boolean): Reply 
   return actions.map((action) => runAction(keys, given[0], action));
 }
 
-export const BIT_FIELD_COMMANDS: readonly Command[] = [
-  write('bitfield', -2, (keys, given) => runActions(keys, given, true), { flags: ['write', 'denyoom'] }),
+const USAGE = `
+bitfield; key [GET type offset | SET type offset value | INCRBY type offset amount | OVERFLOW WRAP|SAT|FAIL] ...; Works on integers inside a string.
+bitfield_ro; key [GET type offset] ...; Reads integers inside a string.
+`;
+
+export const BIT_FIELD_COMMANDS: readonly Command[] = described(USAGE, [
+  write('bitfield', -2, (keys, given) => runActions(keys, given, true), {
+    event: 'setbit',
+    flags: ['write', 'denyoom'],
+  }),
   read('bitfield_ro', -2, (keys, given) => runActions(keys, given, false)),
-];
+]);

@@ -1,7 +1,7 @@
 import { FORMAT_WHOLE_REDIS } from '../../model/cluster-format.js';
 import { latin1Of, writeLatin1 } from '../../model/page.js';
 import { type Arguments, numberOf, optionOf, shortIntegerOf, syntaxError } from './arguments.js';
-import { type Command, commandsOf } from './command.js';
+import { type Command, commandsOf, described } from './command.js';
 import type { KeySpace } from './key-space.js';
 import { RedisError, type Reply } from './reply.js';
 
@@ -148,14 +148,23 @@ function combineBits(keys: KeySpace, [word, destination, ...sources]: Arguments)
   return length;
 }
 
-export const BITMAP_COMMANDS: readonly Command[] = [
+const USAGE = `
+setbit; key offset bit; Writes one bit.
+getbit; key offset; Reads one bit.
+bitcount; key [start end [BYTE|BIT]]; Counts the bits that are 1.
+bitpos; key bit [start [end [BYTE|BIT]]]; Where a bit first has this value.
+bitop; AND|OR|XOR|NOT destination key ...; Combines strings bit by bit.
+`;
+
+export const BITMAP_COMMANDS: readonly Command[] = described(USAGE, [
   read('getbit', 3, getBit),
   write('setbit', 4, setBit, { flags: ['write', 'denyoom'] }),
   read('bitcount', -2, countBits, { flags: ['readonly'] }),
   read('bitpos', -3, findBit, { flags: ['readonly'] }),
   write('bitop', -4, combineBits, {
+    event: 'set',
     flags: ['write', 'denyoom'],
     keys: [2, -1, 1],
     usedKeys: ([, destination, ...sources]) => ({ written: [destination], read: sources }),
   }),
-];
+]);

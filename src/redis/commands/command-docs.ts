@@ -1,5 +1,4 @@
 import type { Command } from './command.js';
-import { COMMAND_USAGE } from './command-usage.js';
 import { type Reply, Status } from './reply.js';
 import { findSubcommands } from './subcommands.js';
 
@@ -22,12 +21,10 @@ const GROUP_NAMES: Readonly<Record<string, string>> = {
 };
 
 export function docsOf(commands: readonly Command[]): Map<string, Reply> {
-  const lines = COMMAND_USAGE.split('\n').map((line) => line.split('; '));
-  const usages = new Map(lines.flatMap(([names, ...usage]) => names.split(' ').map((name) => [name, usage])));
-  return new Map(commands.map((command) => [command.name, docsOfCommand(command, usages.get(command.name))]));
+  return new Map(commands.map((command) => [command.name, docsOfCommand(command)]));
 }
 
-function docsOfCommand({ name, group }: Command, usage: readonly string[] = []): Reply {
+function docsOfCommand({ name, group, usage }: Command): Reply {
   const docsOfUsage = (parameters: string, summary: string): Map<string, Reply> => {
     const docs = new Map<string, Reply>().set('summary', summary).set('group', GROUP_NAMES[group] ?? group);
     const whole = parseChoice([...(parameters.match(/[[\]()]|(?:<[^>]*>|[^\s[\]()])+/g) ?? [])]);

@@ -7,7 +7,8 @@ import type { Reply } from './reply.js';
 
 /**
  * The keyspace notifications of commands in an atomic database. Each key that a command writes gets an event with the
- * command's name, unless `RULES` has another. An event that only the implementation knows comes from `KeySpace.notify`.
+ * command's name or `event`, unless `RULES` has a rule for it.
+ * An event that only the implementation knows comes from `KeySpace.notify`.
  */
 
 interface Outcome {
@@ -122,21 +123,13 @@ const RULES: ReadonlyMap<string, Rule> = new Map(
     'set setex psetex setnx getset msetex': sets,
     'mset msetnx': setsPairs,
     'expire pexpire expireat pexpireat getex': setsExpiry,
-    'incr decr decrby increx': stores('incrby'),
-    bitfield: stores('setbit'),
-    bitop: stores('set'),
     pfmerge: always('pfadd'),
     'rename renamenx': renames,
-    copy: stores('copy_to'),
     sort: stores('sortstore'),
-    'hmset hsetnx': edits('hset'),
-    hgetdel: edits('hdel'),
     'hexpire hpexpire hexpireat hpexpireat': expiresFields,
     hgetex: getsFields,
     hsetex: setsFields,
     smove: eachWrite((write, [source]) => (write.key === source ? ['srem', ...deletionOf(write)] : ['sadd'])),
-    lpushx: edits('lpush'),
-    rpushx: edits('rpush'),
     ltrim: always('ltrim'),
     blpop: edits('lpop'),
     brpop: edits('rpop'),
@@ -148,8 +141,6 @@ const RULES: ReadonlyMap<string, Rule> = new Map(
     'rpoplpush brpoplpush': (outcome) => moves(outcome, outcome.given[1], 'RIGHT', 'LEFT'),
     'memdb.pop': attemptsPop,
     zadd: addsScores,
-    zincrby: edits('zincr'),
-    geoadd: edits('zadd'),
     'georadius georadiusbymember': stores('georadiusstore'),
     'xadd xack xclaim xautoclaim xreadgroup': NONE,
     xgroup: eachWrite((_write, [subcommand]) => [`xgroup-${subcommand.toLowerCase()}`]),
@@ -159,9 +150,9 @@ const RULES: ReadonlyMap<string, Rule> = new Map(
 
 const GROUPS_OF_ELEMENTS: ReadonlySet<string> = new Set(['hash', 'set', 'sortedset', 'list']);
 
-function usualRuleOf({ name, group, isWrite }: CommandFacts): Rule {
+function usualRuleOf({ name, event = name, group, isWrite }: CommandFacts): Rule {
   if (group === 'internal' || !isWrite) return NONE;
-  return GROUPS_OF_ELEMENTS.has(group) && !name.endsWith('store') ? edits(name) : stores(name);
+  return GROUPS_OF_ELEMENTS.has(group) && !name.endsWith('store') ? edits(event) : stores(event);
 }
 
 /** Records the events of the command that has just run, if somebody listens. Hot path. */

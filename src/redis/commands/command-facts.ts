@@ -50,6 +50,8 @@ export interface DeclaredFacts {
   readonly isListing: boolean;
   /** Whether it looks at keys without using them, so that they are evicted as soon as before. */
   readonly isPeek: boolean;
+  /** Its keyspace notification, if that has another name. */
+  readonly event: string | undefined;
   /** Whether Redis counts it among the dangerous commands. */
   readonly isDangerous: boolean;
 }

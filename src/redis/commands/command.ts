@@ -45,7 +45,10 @@ interface Row extends DeclaredFacts {
   readonly script: ((given: Arguments, scripts: Scripts) => Script) | undefined;
 }
 
-export interface Command extends Row, CommandFacts {}
+export interface Command extends Row, CommandFacts {
+  /** Its arguments and a summary, from `described`. Empty for a command that has subcommands. */
+  usage: readonly string[];
+}
 
 export type RowOptions = Partial<Row>;
 type Define = (name: string, arity: number, run: Command['run'], options?: RowOptions) => Command;
@@ -67,6 +70,8 @@ export function command(row: Pick<Row, 'name' | 'arity' | 'flags' | 'group'> & R
     usedKeys,
     isListing: row.isListing ?? false,
     isPeek: row.isPeek ?? row.isListing ?? false,
+    usage: [],
+    event: row.event,
     isDangerous: row.isDangerous ?? false,
     run,
     plain: row.plain,
@@ -80,6 +85,18 @@ export function command(row: Pick<Row, 'name' | 'arity' | 'flags' | 'group'> & R
     usesKeys: run !== undefined && (isWrite || flags.includes('readonly') || script !== undefined),
     hasOneKey: usedKeys === undefined && keys[0] === 1 && keys[1] === 1,
   };
+}
+
+/**
+ * Gives rows what COMMAND DOCS says. Each line of `text` has names, their arguments, and a summary. A capital word is
+ * sent as it stands, `[]` is optional, `|` is a choice, and `...` repeats what stands before it.
+ */
+export function described(text: string, rows: readonly Command[]): readonly Command[] {
+  for (const [first, ...usage] of text.split('\n').map((line) => line.split('; '))) {
+    const names = first.split(' ');
+    for (const row of rows) if (names.includes(row.name)) row.usage = usage;
+  }
+  return rows;
 }
 
 /** Defines commands that read or write keys. By default the first argument is the only key. */

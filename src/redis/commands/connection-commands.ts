@@ -1,6 +1,6 @@
 import { FORMAT_WHOLE_REDIS } from '../../model/cluster-format.js';
 import { atomicOf } from './all-keys.js';
-import { ALL_ARGUMENTS, type Command, command, commandsOf } from './command.js';
+import { ALL_ARGUMENTS, type Command, command, commandsOf, described } from './command.js';
 import type { Group } from './command-facts.js';
 
 /** The commands about a connection itself. `CommandRunner` implements them. */
@@ -19,7 +19,27 @@ const versions: Command['run'] = (keys, names) => {
 /** `memdb.tracked token` ends a step of a tracking connection. It replies with the keys that scripts have read. */
 export const TRACKED = 'memdb.tracked';
 
-export const CONNECTION_COMMANDS: readonly Command[] = [
+const USAGE = `
+subscribe ssubscribe; channel ...; Begins to hear channels.
+unsubscribe sunsubscribe; [channel ...]; Ceases to hear these channels, or all.
+psubscribe; pattern ...; Begins to hear the channels that match.
+punsubscribe; [pattern ...]; Gives up these patterns, or all.
+multi; ; Queues the following commands for EXEC.
+exec; ; Runs what was queued.
+discard; ; Forgets what was queued.
+watch; key ...; Lets EXEC run only if these keys stay unchanged.
+unwatch; ; Ends each WATCH.
+auth; [key-id] password; Logs in with a client key.
+hello; [version [AUTH key-id password] [SETNAME name]]; Chooses the protocol, and describes the node.
+select; database; Chooses a database. Those from 16 on are atomic.
+readonly; ; Lets one replica answer plain reads.
+readwrite; ; Lets a quorum answer all reads.
+reset; ; Makes this connection as new, and logs it out.
+quit; ; Hangs up.
+monitor; ; Shows the Redis commands that reach any node.
+`;
+
+export const CONNECTION_COMMANDS: readonly Command[] = described(USAGE, [
   ...connectionCommands('connection', {
     auth: -2,
     hello: -1,
@@ -66,4 +86,4 @@ export const CONNECTION_COMMANDS: readonly Command[] = [
     run: ({ scriptReads = [] }) => [...scriptReads],
   }),
   commandsOf('internal').read('memdb.versions', -2, versions, { keys: ALL_ARGUMENTS }),
-];
+]);

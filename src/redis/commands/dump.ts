@@ -7,7 +7,7 @@ import { type ElementsType, RdbError, type RdbValue } from '../../rdb/values.js'
 import type { WritableValue } from '../../rdb/write-value.js';
 import { type Arguments, numberOf, OptionReader, syntaxError } from './arguments.js';
 import { elementsOfTree, fillTree } from './collections/plain-values.js';
-import { type Command, commandsOf } from './command.js';
+import { type Command, commandsOf, described } from './command.js';
 import { parsePositiveExpiryMs } from './expiry.js';
 import { streamStateOf } from './groups/stream-state.js';
 import type { KeySpace } from './key-space.js';
@@ -111,7 +111,12 @@ const restore: Command['run'] = (keys, given) => {
 
 const { read, write } = commandsOf('keyspace', FORMAT_WHOLE_REDIS);
 
-export const DUMP_COMMANDS: readonly Command[] = [
+const USAGE = `
+dump; key; A value as RESTORE takes it.
+restore; key milliseconds payload [REPLACE] [ABSTTL] [IDLETIME seconds] [FREQ count]; Writes what DUMP has read.
+`;
+
+export const DUMP_COMMANDS: readonly Command[] = described(USAGE, [
   read('dump', 2, dump, { flags: ['readonly'] }),
   write('restore', -4, restore, { flags: ['write', 'denyoom'], isDangerous: true }),
-];
+]);

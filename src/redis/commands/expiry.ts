@@ -11,7 +11,7 @@ import {
   shortIntegerOf,
   syntaxError,
 } from './arguments.js';
-import { type Command, commandsOf } from './command.js';
+import { type Command, commandsOf, described } from './command.js';
 import type { KeySpace } from './key-space.js';
 import { RedisError } from './reply.js';
 
@@ -164,7 +164,19 @@ function timeLeftCommand(name: string, form: ExpiryFormat): Command {
   return read(name, 2, run, { plain: () => 'value', isPeek: true });
 }
 
-export const EXPIRY_COMMANDS: readonly Command[] = [
+const USAGE = `
+expire; key seconds [NX|XX|GT|LT]; Gives a key a lifetime.
+pexpire; key milliseconds [NX|XX|GT|LT]; Gives a key a lifetime.
+expireat; key unix-seconds [NX|XX|GT|LT]; Says when a key ends.
+pexpireat; key unix-milliseconds [NX|XX|GT|LT]; Says when a key ends.
+persist; key; Lets a key live for ever.
+ttl; key; The seconds that a key has left.
+pttl; key; The milliseconds that a key has left.
+expiretime; key; When a key ends, in Unix seconds.
+pexpiretime; key; When a key ends, in Unix milliseconds.
+`;
+
+export const EXPIRY_COMMANDS: readonly Command[] = described(USAGE, [
   expireCommand('expire', SECONDS),
   expireCommand('pexpire', MILLISECONDS),
   expireCommand('expireat', UNIX_SECONDS),
@@ -174,4 +186,4 @@ export const EXPIRY_COMMANDS: readonly Command[] = [
   timeLeftCommand('pttl', MILLISECONDS),
   timeLeftCommand('expiretime', UNIX_SECONDS),
   timeLeftCommand('pexpiretime', UNIX_MILLISECONDS),
-];
+]);

@@ -2,7 +2,7 @@ import { collectionTypeName } from '@memdb/protocol';
 import { STRING_TYPE } from '../../collections/entry.js';
 import { recordBytes } from '../../model/record.js';
 import { numberOf, OptionReader, syntaxError } from './arguments.js';
-import { ALL_ARGUMENTS, type Command, commandsOf, type RowOptions, splitByKey } from './command.js';
+import { ALL_ARGUMENTS, type Command, commandsOf, described, type RowOptions, splitByKey } from './command.js';
 import { Status } from './reply.js';
 import { helpOf, subcommandOf } from './subcommands.js';
 
@@ -35,11 +35,17 @@ const memory: Command['run'] = (keys, given) => {
 const count: Command['run'] = (keys, given) => given.filter((name) => keys.has(name)).length;
 const remove: Command['run'] = (keys, given) => given.filter((name) => keys.delete(name)).length;
 
-export const KEY_COMMANDS: readonly Command[] = [
+const USAGE = `
+del unlink; key ...; Deletes keys of any type.
+exists touch; key ...; Counts how many of these keys exist.
+type; key; What a key holds.
+`;
+
+export const KEY_COMMANDS: readonly Command[] = described(USAGE, [
   read('exists', -2, count, { ...COUNTING_KEYS, isPeek: true }),
   read('touch', -2, count, COUNTING_KEYS),
   write('del', -2, remove, COUNTING_KEYS),
   write('unlink', -2, remove, COUNTING_KEYS),
   read('type', 2, (keys, [name]) => new Status(typeName(keys.typeOf(name))), { plain: () => 'value', isPeek: true }),
   read('memory', -2, memory, { flags: ['readonly'], keys: [2, 2, 1], plain: () => 'value', isPeek: true }),
-];
+]);

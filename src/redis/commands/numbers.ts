@@ -8,7 +8,7 @@ import {
   shortIntegerOf,
   syntaxError,
 } from './arguments.js';
-import { type Command, commandsOf } from './command.js';
+import { type Command, commandsOf, described } from './command.js';
 import { add, type Decimal, decimalOf, decimalText, isLess, subtract } from './decimal.js';
 import { ExpiryOption } from './expiry.js';
 import type { KeySpace } from './key-space.js';
@@ -162,11 +162,19 @@ function parseBoundedFloat(request: IncrexOptions): BoundedSum {
   };
 }
 
-export const NUMBER_COMMANDS: readonly Command[] = [
-  write('incr', 2, (keys, given) => increment(keys, given[0], '1', 1)),
-  write('decr', 2, (keys, given) => increment(keys, given[0], '1', -1)),
+const USAGE = `
+incr; key; Counts up by one.
+decr; key; Counts down by one.
+incrby incrbyfloat; key amount; Counts up.
+decrby; key amount; Counts down.
+increx; key [option ...]; Counts, with bounds and an expiry.
+`;
+
+export const NUMBER_COMMANDS: readonly Command[] = described(USAGE, [
+  write('incr', 2, (keys, given) => increment(keys, given[0], '1', 1), { event: 'incrby' }),
+  write('decr', 2, (keys, given) => increment(keys, given[0], '1', -1), { event: 'incrby' }),
   write('incrby', 3, (keys, given) => increment(keys, given[0], given[1], 1)),
-  write('decrby', 3, (keys, given) => increment(keys, given[0], given[1], -1)),
+  write('decrby', 3, (keys, given) => increment(keys, given[0], given[1], -1), { event: 'incrby' }),
   write('incrbyfloat', 3, incrementByFloat),
-  write('increx', -2, incrementWithinBounds),
-];
+  write('increx', -2, incrementWithinBounds, { event: 'incrby' }),
+]);

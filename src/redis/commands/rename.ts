@@ -2,7 +2,7 @@ import { byteText } from '@memdb/protocol';
 import { FORMAT_WHOLE_REDIS } from '../../model/cluster-format.js';
 import { isAtomicDatabase } from '../../model/database-prefix.js';
 import { type Arguments, integerOf, OptionReader, syntaxError } from './arguments.js';
-import { type Command, commandsOf } from './command.js';
+import { type Command, commandsOf, described } from './command.js';
 import { severalKeysError } from './command-facts.js';
 import { prefixOfDatabase } from './database-prefix.js';
 import type { Door } from './door.js';
@@ -97,7 +97,14 @@ const runCopy: Command['run'] = (keys, given) => {
   return Number(copyInOneStep(keys, given[0], given[1], replaces));
 };
 
-export const RENAME_COMMANDS: readonly Command[] = [
+const USAGE = `
+rename; source destination; Gives a key another name.
+renamenx; source destination; Gives a key another name, if that is free.
+move; key database; Takes a key to another of the databases 0 to 15.
+copy; source destination [DB database] [REPLACE]; Duplicates a key.
+`;
+
+export const RENAME_COMMANDS: readonly Command[] = described(USAGE, [
   renameCommand('rename', true),
   renameCommand('renamenx', false),
   write('move', 3, refuseMove, {
@@ -109,6 +116,7 @@ export const RENAME_COMMANDS: readonly Command[] = [
     },
   }),
   write('copy', -3, runCopy, {
+    event: 'copy_to',
     keys: [1, 2, 1],
     steps: copyInSteps,
     usedKeys: (given, selected) => ({
@@ -117,4 +125,4 @@ export const RENAME_COMMANDS: readonly Command[] = [
       writtenDatabase: parseCopy(given, selected).database,
     }),
   }),
-];
+]);

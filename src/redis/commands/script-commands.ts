@@ -1,6 +1,6 @@
 import { checkFlushMode } from './all-keys.js';
 import { type Arguments, numberOf } from './arguments.js';
-import { type Command, command, type RowOptions } from './command.js';
+import { type Command, command, described, type RowOptions } from './command.js';
 import { crossSlotError } from './command-facts.js';
 import type { Door } from './door.js';
 import { OK, plainReply, RedisError, type Reply } from './reply.js';
@@ -104,7 +104,12 @@ async function runScriptSubcommand(given: Arguments, door: Door): Promise<Reply>
   }
 }
 
-export const SCRIPT_COMMANDS: readonly Command[] = [
+const USAGE = `
+eval eval_ro; script numkeys [key ...] [arg ...]; Runs Lua in one atomic step.
+evalsha evalsha_ro; sha1 numkeys [key ...] [arg ...]; Runs a cached script.
+`;
+
+export const SCRIPT_COMMANDS: readonly Command[] = described(USAGE, [
   evalCommand('eval', false, cacheSource),
   evalCommand('evalsha', false, findBySha),
   evalCommand('eval_ro', true, cacheSource),
@@ -119,4 +124,4 @@ export const SCRIPT_COMMANDS: readonly Command[] = [
     script: ([source], scripts) => scripts.add(source),
     run: (keys, [source]) => keys.runScript(keys.scripts.add(source), undefined),
   }),
-];
+]);

@@ -2,7 +2,7 @@ import { type Message, textBytes } from '@memdb/protocol';
 import { FORMAT_COLLECTIONS } from '../../model/cluster-format.js';
 import { DATABASES } from '../../model/database-prefix.js';
 import { type Arguments, integerOf, optionOf, wrongArity } from './arguments.js';
-import { type Command, command, type RowOptions } from './command.js';
+import { type Command, command, described, type RowOptions } from './command.js';
 import type { Group } from './command-facts.js';
 import type { Door, Fields } from './door.js';
 import { nameMatcher } from './glob.js';
@@ -90,8 +90,18 @@ function runConfigCommand(given: Arguments, { settings, selected }: Door): Reply
   return new Map(matching.map(([name, value]) => [name, textReply(`${value}`)]));
 }
 
+const USAGE = `
+publish spublish; channel message; Sends a message to the subscribers at all nodes.
+ping; [text]; Asks for a sign of life.
+echo; text; Answers with the same text.
+time; ; The clock of this node.
+wait; replicas milliseconds; Answers at once, since a majority has each acknowledged write.
+role; ; Says master, as every node does.
+info; [section ...]; Describes this node.
+`;
+
 /** The commands that take no key. */
-export const SERVER_COMMANDS: readonly Command[] = [
+export const SERVER_COMMANDS: readonly Command[] = described(USAGE, [
   keylessCommand('ping', -1, 'connection', { run: ping }),
   keylessCommand('echo', 2, 'connection', { run: (_keys, [text]) => text }),
   keylessCommand('time', 1, 'server', { run: time }),
@@ -108,4 +118,4 @@ export const SERVER_COMMANDS: readonly Command[] = [
     serve: async (given, door) => new VerbatimReply(await infoText(given, door)),
   }),
   keylessCommand('config', -2, 'server', { flags: ['admin'], isDangerous: true, serve: runConfigCommand }),
-];
+]);

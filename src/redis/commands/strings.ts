@@ -2,7 +2,16 @@ import { byteText } from '@memdb/protocol';
 import { STRING_TYPE } from '../../collections/entry.js';
 import { FORMAT_WHOLE_REDIS } from '../../model/cluster-format.js';
 import { type Arguments, numberOf, OptionReader, optionOf, syntaxError, wrongArity } from './arguments.js';
-import { ALL_ARGUMENTS, type Command, command, commandsOf, NO_KEYS, type RowOptions, splitByKey } from './command.js';
+import {
+  ALL_ARGUMENTS,
+  type Command,
+  command,
+  commandsOf,
+  described,
+  NO_KEYS,
+  type RowOptions,
+  splitByKey,
+} from './command.js';
 import { crossSlotError } from './command-facts.js';
 import type { LocalRun } from './door.js';
 import { type ExpiryFormat, ExpiryOption, MILLISECONDS, parsePositiveExpiryMs, persist, SECONDS } from './expiry.js';
@@ -259,7 +268,29 @@ const lcsInSteps: Command['steps'] = async (given, door) => {
 
 export const GET_COMMAND: Command = read('get', 2, (keys, given) => keys.string(given[0]) ?? null, PLAIN_READ);
 
-export const STRING_COMMANDS: readonly Command[] = [
+const USAGE = `
+get; key; Reads a string.
+mget; key ...; Reads several strings.
+set; key value [NX | XX | IFEQ value | IFNE value] [GET] [EX seconds | PX milliseconds | EXAT unix-seconds | PXAT unix-milliseconds | KEEPTTL]; Writes a string over whatever the key holds.
+setex; key seconds value; Writes a string with a lifetime.
+psetex; key milliseconds value; Writes a string with a lifetime.
+setnx; key value; Writes a string if the key is absent.
+mset; (key value) ...; Writes several strings.
+msetnx; (key value) ...; Writes several strings if all their keys are absent.
+msetex; numkeys (key value) ... [NX|XX] [EX seconds | PX milliseconds | EXAT unix-seconds | PXAT unix-milliseconds | KEEPTTL]; Writes several strings with one expiry.
+getset; key value; Writes a string, and answers with the old one.
+getdel; key; Takes a string away.
+getex; key [EX seconds | PX milliseconds | EXAT unix-seconds | PXAT unix-milliseconds | PERSIST]; Reads a string, and changes its expiry.
+delex; key [IFEQ value | IFNE value]; Deletes a key, on a condition.
+delifeq; key value; Deletes a key that holds this value.
+append; key value; Lengthens a string.
+strlen; key; Counts the bytes of a string.
+getrange substr; key start end; Reads a part of a string.
+setrange; key offset value; Writes a part of a string.
+lcs; key key [LEN] [IDX] [MINMATCHLEN length] [WITHMATCHLEN]; The longest subsequence that two strings share.
+`;
+
+export const STRING_COMMANDS: readonly Command[] = described(USAGE, [
   GET_COMMAND,
   read('mget', -2, getAll, {
     ...PLAIN_READ,
@@ -302,4 +333,4 @@ export const STRING_COMMANDS: readonly Command[] = [
   write('setrange', 4, setRange),
   write('delex', -2, deleteIf, { plain: (given) => (given.length === 1 ? 'presence' : undefined) }),
   write('delifeq', 3, (keys, [name, value]) => deleteIf(keys, [name, 'IFEQ', value])),
-];
+]);

@@ -2,7 +2,7 @@ import { byteText, CollectionType, textBytes } from '@memdb/protocol';
 import { WORK_COSTS } from '../../../collections/work.js';
 import { FORMAT_COLLECTIONS, FORMAT_WHOLE_REDIS } from '../../../model/cluster-format.js';
 import { type Arguments, numberOf, syntaxError } from '../arguments.js';
-import { ALL_ARGUMENTS, type Command, command, commandsOf, NO_KEYS, type RowOptions } from '../command.js';
+import { ALL_ARGUMENTS, type Command, command, commandsOf, described, NO_KEYS, type RowOptions } from '../command.js';
 import type { Door } from '../door.js';
 import type { KeySpace } from '../key-space.js';
 import { RedisError, type Reply } from '../reply.js';
@@ -285,7 +285,21 @@ const storeRange: Command['run'] = (keys, given) => {
   return store(keys, given[0], CollectionType.zset, result);
 };
 
-export const COMBINATION_COMMANDS: readonly Command[] = [
+const USAGE = `
+smove; source destination member; Takes a member to another set.
+sunion; key ...; The members that any of the sets has.
+sinter; key ...; The members that all the sets have.
+sdiff; key ...; The members that only the first set has.
+sunionstore sinterstore sdiffstore; destination key ...; Combines sets, and writes the result.
+sintercard zintercard; numkeys key ... [LIMIT count]; Counts the members that all the sets have.
+zrangestore; destination source start stop [BYSCORE|BYLEX] [REV] [LIMIT offset count]; Writes what ZRANGE reads.
+zunion zinter; numkeys key ... [WEIGHTS weight ...] [AGGREGATE SUM|MIN|MAX] [WITHSCORES]; Combines sorted sets.
+zunionstore zinterstore; destination numkeys key ... [WEIGHTS weight ...] [AGGREGATE SUM|MIN|MAX]; Combines sorted sets, and writes the result.
+zdiff; numkeys key ... [WITHSCORES]; The members that only the first set has.
+zdiffstore; destination numkeys key ...; Writes what ZDIFF reads.
+`;
+
+export const COMBINATION_COMMANDS: readonly Command[] = described(USAGE, [
   ...(['union', 'inter', 'diff'] as const).flatMap(commandsOfOperator),
   readingCounted('sintercard', 'inter', ['LIMIT'], countMembers),
   readingCounted('zintercard', 'inter', ['LIMIT'], countMembers),
@@ -297,4 +311,4 @@ export const COMBINATION_COMMANDS: readonly Command[] = [
   MEMBERS_COMMAND,
   PACKED_COMMAND,
   COMBINE_COMMAND,
-];
+]);

@@ -2,7 +2,7 @@ import { CollectionType } from '@memdb/protocol';
 import { Hash } from '../../../collections/hash.js';
 import { FORMAT_WHOLE_REDIS } from '../../../model/cluster-format.js';
 import { numberOf, OptionReader, optionOf, syntaxError, type Words } from '../arguments.js';
-import { type Command, commandsOf } from '../command.js';
+import { type Command, commandsOf, described } from '../command.js';
 import {
   allowsExpiry,
   type ExpiryFormat,
@@ -137,7 +137,21 @@ const setWithExpiry: Command['run'] = (keys, given) => {
   });
 };
 
-export const FIELD_EXPIRY_COMMANDS: readonly Command[] = [
+const USAGE = `
+hsetex; key [FNX|FXX] [EX seconds | PX milliseconds | EXAT unix-seconds | PXAT unix-milliseconds | KEEPTTL] FIELDS numfields (field value) ...; Writes fields with an expiry.
+hgetex; key [EX seconds | PX milliseconds | EXAT unix-seconds | PXAT unix-milliseconds | PERSIST] FIELDS numfields field ...; Reads fields, and changes their expiry.
+hexpire; key seconds [NX|XX|GT|LT] FIELDS numfields field ...; Gives fields a lifetime.
+hpexpire; key milliseconds [NX|XX|GT|LT] FIELDS numfields field ...; Gives fields a lifetime.
+hexpireat; key unix-seconds [NX|XX|GT|LT] FIELDS numfields field ...; Says when fields end.
+hpexpireat; key unix-milliseconds [NX|XX|GT|LT] FIELDS numfields field ...; Says when fields end.
+hpersist; key FIELDS numfields field ...; Lets fields live as long as their key.
+httl; key FIELDS numfields field ...; The seconds that fields have left.
+hpttl; key FIELDS numfields field ...; The milliseconds that fields have left.
+hexpiretime; key FIELDS numfields field ...; When fields end, in Unix seconds.
+hpexpiretime; key FIELDS numfields field ...; When fields end, in Unix milliseconds.
+`;
+
+export const FIELD_EXPIRY_COMMANDS: readonly Command[] = described(USAGE, [
   expireCommand('hexpire', SECONDS),
   expireCommand('hpexpire', MILLISECONDS),
   expireCommand('hexpireat', UNIX_SECONDS),
@@ -149,4 +163,4 @@ export const FIELD_EXPIRY_COMMANDS: readonly Command[] = [
   write('hpersist', -5, persistFields),
   write('hgetex', -5, getWithExpiry),
   write('hsetex', -6, setWithExpiry),
-];
+]);

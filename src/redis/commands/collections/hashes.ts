@@ -3,7 +3,7 @@ import { Hash } from '../../../collections/hash.js';
 import type { Tree } from '../../../collections/tree.js';
 import { FORMAT_WHOLE_REDIS } from '../../../model/cluster-format.js';
 import { type Words, wrongArity } from '../arguments.js';
-import type { Command } from '../command.js';
+import { type Command, described } from '../command.js';
 import { add, decimalText } from '../decimal.js';
 import { checkInteger, costOfDecimal, parseDecimal, sumOf } from '../numbers.js';
 import { OK, RedisError } from '../reply.js';
@@ -97,21 +97,46 @@ function parseGetAndDelete(words: Words): RunOnTree {
   };
 }
 
-export const HASH_COMMANDS: readonly Command[] = [
+const USAGE = `
+hset hmset; key (field value) ...; Writes fields.
+hsetnx; key field value; Writes a field that is absent.
+hget; key field; Reads a field.
+hmget; key field ...; Reads several fields.
+hgetdel; key FIELDS numfields field ...; Takes fields away.
+hdel; key field ...; Deletes fields.
+hincrby hincrbyfloat; key field amount; Counts up in a field.
+hexists; key field; Whether a hash has this field.
+hstrlen; key field; Counts the bytes of a field's value.
+hlen; key; Counts the fields.
+hkeys; key; Lists the fields.
+hvals; key; Lists the values.
+hgetall; key; Reads a whole hash.
+hrandfield; key [count [WITHVALUES]]; Draws fields.
+hscan; key cursor [MATCH pattern] [COUNT count] [NOVALUES]; Lists fields, some at a time.
+`;
+
+export const HASH_COMMANDS: readonly Command[] = described(USAGE, [
   write('hset', -4, (words) => {
     const pairs = parsePairs('hset', words);
     return (tree) => setFields(tree, pairs);
   }),
-  write('hmset', -4, (words) => {
-    const pairs = parsePairs('hmset', words);
-    return (tree) => {
-      setFields(tree, pairs);
-      return OK;
-    };
+  write(
+    'hmset',
+    -4,
+    (words) => {
+      const pairs = parsePairs('hmset', words);
+      return (tree) => {
+        setFields(tree, pairs);
+        return OK;
+      };
+    },
+    { event: 'hset' },
+  ),
+  write('hsetnx', 4, (words) => (tree) => (tree.has(fieldKey(words[0])) ? 0 : setFields(tree, words)), {
+    event: 'hset',
   }),
-  write('hsetnx', 4, (words) => (tree) => (tree.has(fieldKey(words[0])) ? 0 : setFields(tree, words))),
   write('hdel', -3, (fields) => (tree) => fields.filter((field) => new Hash(tree).delete(fieldKey(field))).length),
-  write('hgetdel', -5, parseGetAndDelete, { format: FORMAT_WHOLE_REDIS }),
+  write('hgetdel', -5, parseGetAndDelete, { event: 'hdel', format: FORMAT_WHOLE_REDIS }),
   write('hincrby', 4, parseIncrement),
   write('hincrbyfloat', 4, parseFloatIncrement),
   read(
@@ -154,4 +179,4 @@ export const HASH_COMMANDS: readonly Command[] = [
       hiddenBy: 'NOVALUES',
     })),
   ),
-];
+]);

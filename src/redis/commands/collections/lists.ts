@@ -2,7 +2,7 @@ import { CollectionType } from '@memdb/protocol';
 import type { Tree } from '../../../collections/tree.js';
 import type { Words } from '../arguments.js';
 import { numberOf, syntaxError, wrongArity } from '../arguments.js';
-import type { Command } from '../command.js';
+import { type Command, described } from '../command.js';
 import { NULL_ARRAY, OK, RedisError } from '../reply.js';
 import { commandsOn, type RunOnTree } from './collection-command.js';
 import { bulk, ReplyList } from './reply-list.js';
@@ -104,11 +104,25 @@ function parsePositions([element, ...options]: Words): RunOnTree {
   };
 }
 
-export const LIST_COMMANDS: readonly Command[] = [
+const USAGE = `
+lpush rpush; key element ...; Puts elements at one end of a list.
+lpushx rpushx; key element ...; Puts elements at one end of a list that exists.
+lpop rpop; key [count]; Takes elements from one end of a list.
+lset; key index element; Replaces an element.
+linsert; key BEFORE|AFTER pivot element; Puts an element beside another.
+lrem; key count element; Deletes equal elements.
+ltrim; key start stop; Keeps only a part of a list.
+llen; key; Counts the elements.
+lindex; key index; Reads an element.
+lrange; key start stop; Reads a part of a list.
+lpos; key element [RANK rank] [COUNT count] [MAXLEN length]; Where an element stands.
+`;
+
+export const LIST_COMMANDS: readonly Command[] = described(USAGE, [
   write('lpush', -3, (elements) => (tree) => pushElements(tree, elements, true)),
   write('rpush', -3, (elements) => (tree) => pushElements(tree, elements, false)),
-  write('lpushx', -3, (elements) => (tree) => tree.count && pushElements(tree, elements, true)),
-  write('rpushx', -3, (elements) => (tree) => tree.count && pushElements(tree, elements, false)),
+  write('lpushx', -3, (elements) => (tree) => tree.count && pushElements(tree, elements, true), { event: 'lpush' }),
+  write('rpushx', -3, (elements) => (tree) => tree.count && pushElements(tree, elements, false), { event: 'rpush' }),
   write('lpop', -2, (words) => parsePop('lpop', words, true)),
   write('rpop', -2, (words) => parsePop('rpop', words, false)),
   write('lset', 4, ([index, element]) => (tree) => {
@@ -144,4 +158,4 @@ export const LIST_COMMANDS: readonly Command[] = [
     };
   }),
   read('lpos', -3, parsePositions),
-];
+]);

@@ -2,7 +2,7 @@ import { CollectionType } from '@memdb/protocol';
 import type { Tree } from '../../../collections/tree.js';
 import { FORMAT_COLLECTIONS } from '../../../model/cluster-format.js';
 import { type Arguments, optionOf, syntaxError, type Words } from '../arguments.js';
-import { type Command, commandsOf, NO_KEYS } from '../command.js';
+import { type Command, commandsOf, described, NO_KEYS } from '../command.js';
 import { executeOne, type Wait } from '../door.js';
 import type { KeySpace } from '../key-space.js';
 import { DoubleReply, NULL_ARRAY, RedisError, type Reply } from '../reply.js';
@@ -183,7 +183,20 @@ const parseLmove = (given: Arguments): Pop =>
   parseMove(given, endOf(given[2], LIST_ENDS), endOf(given[3], LIST_ENDS), given[4]);
 const parseRotation = (given: Arguments): Pop => parseMove(given, 'RIGHT', 'LEFT', given[2]);
 
-export const POP_COMMANDS: readonly Command[] = [
+const USAGE = `
+bzpopmin bzpopmax; key ... timeout; Takes a member from one end of a sorted set, or waits for one.
+zmpop; numkeys key ... MIN|MAX [COUNT count]; Takes members from the first key that has any.
+bzmpop; timeout numkeys key ... MIN|MAX [COUNT count]; Like ZMPOP, but waits.
+blpop brpop; key ... timeout; Takes an element from one end of a list, or waits for one.
+lmpop; numkeys key ... LEFT|RIGHT [COUNT count]; Takes elements from the first key that has any.
+blmpop; timeout numkeys key ... LEFT|RIGHT [COUNT count]; Like LMPOP, but waits.
+lmove; source destination LEFT|RIGHT LEFT|RIGHT; Takes an element to another list.
+blmove; source destination LEFT|RIGHT LEFT|RIGHT timeout; Like LMOVE, but waits.
+rpoplpush; source destination; LMOVE from right to left.
+brpoplpush; source destination timeout; BLMOVE from right to left.
+`;
+
+export const POP_COMMANDS: readonly Command[] = described(USAGE, [
   singlePopCommand('blpop', 'LEFT'),
   singlePopCommand('brpop', 'RIGHT'),
   ...multiplePopCommands('lmpop', LIST_ENDS),
@@ -195,4 +208,4 @@ export const POP_COMMANDS: readonly Command[] = [
   singlePopCommand('bzpopmax', 'MAX'),
   ...multiplePopCommands('zmpop', SORTED_SET_ENDS),
   commandsOf('internal', FORMAT_COLLECTIONS).write('memdb.pop', -6, runAttempt, { keys: [5, -1, 1] }),
-];
+]);

@@ -2,7 +2,7 @@ import { CollectionType } from '@memdb/protocol';
 import type { Tree } from '../../../collections/tree.js';
 import type { Words } from '../arguments.js';
 import { syntaxError } from '../arguments.js';
-import type { Command } from '../command.js';
+import { type Command, described } from '../command.js';
 import type { KeySpace } from '../key-space.js';
 import { commandsOn, type RunOnTree } from './collection-command.js';
 import { eachMember, memberKey, memberOfKey, parseRandomCount, parseScan, randomRanks } from './members.js';
@@ -43,7 +43,19 @@ function parseRandomMembers(words: Words): RunOnTree {
   return (tree, scope) => drawMembers(tree, wanted, scope, false).items;
 }
 
-export const SET_COMMANDS: readonly Command[] = [
+const USAGE = `
+sadd; key member ...; Puts members into a set.
+srem; key member ...; Deletes members.
+spop; key [count]; Draws members, and takes them away.
+srandmember; key [count]; Draws members.
+scard; key; Counts the members.
+sismember; key member; Whether a set has this member.
+smismember; key member ...; Whether a set has each of these members.
+smembers; key; Reads a whole set.
+sscan; key cursor [MATCH pattern] [COUNT count]; Lists members, some at a time.
+`;
+
+export const SET_COMMANDS: readonly Command[] = described(USAGE, [
   write('sadd', -3, (members) => (tree) => members.filter((member) => addMember(tree, member)).length),
   write('srem', -3, (members) => (tree) => members.filter((member) => tree.delete(memberKey(member))).length),
   write('spop', -2, parsePop),
@@ -70,4 +82,4 @@ export const SET_COMMANDS: readonly Command[] = [
       shown: undefined,
     })),
   ),
-];
+]);

@@ -2,7 +2,7 @@ import { CollectionType } from '@memdb/protocol';
 import { STRING_TYPE } from '../../../collections/entry.js';
 import { FORMAT_COLLECTIONS } from '../../../model/cluster-format.js';
 import { type Arguments, numberOf, syntaxError, type Words } from '../arguments.js';
-import { type Command, commandsOf } from '../command.js';
+import { type Command, commandsOf, described } from '../command.js';
 import { severalKeysError, type UsedKeys } from '../command-facts.js';
 import type { KeySpace } from '../key-space.js';
 import type { Reply } from '../reply.js';
@@ -136,8 +136,13 @@ function keysOfSort(given: Arguments, mayStore: boolean): UsedKeys {
 
 const { read, write } = commandsOf('list', FORMAT_COLLECTIONS);
 
+const USAGE = `
+sort; key [BY pattern] [LIMIT offset count] [GET pattern] ... [ASC|DESC] [ALPHA] [STORE destination]; Orders the elements of a collection.
+sort_ro; key [BY pattern] [LIMIT offset count] [GET pattern] ... [ASC|DESC] [ALPHA]; Orders the elements of a collection.
+`;
+
 /** SORT of a list, set or sorted set. */
-export const SORT_COMMANDS: readonly Command[] = [
+export const SORT_COMMANDS: readonly Command[] = described(USAGE, [
   write('sort', -2, (keys, given) => runSort(keys, given, true), { usedKeys: (given) => keysOfSort(given, true) }),
   read('sort_ro', -2, (keys, given) => runSort(keys, given, false), { usedKeys: (given) => keysOfSort(given, false) }),
-];
+]);

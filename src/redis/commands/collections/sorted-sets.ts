@@ -2,7 +2,7 @@ import { CollectionType } from '@memdb/protocol';
 import type { Tree } from '../../../collections/tree.js';
 import type { Words } from '../arguments.js';
 import { syntaxError, wrongArity } from '../arguments.js';
-import type { Command } from '../command.js';
+import { type Command, described } from '../command.js';
 import type { KeySpace } from '../key-space.js';
 import { NULL_ARRAY, RedisError, type Reply } from '../reply.js';
 import { commandsOn, type RunOnTree } from './collection-command.js';
@@ -162,9 +162,32 @@ function scannedMembers(tree: Tree): ScannedMembers {
   };
 }
 
-export const SORTED_SET_COMMANDS: readonly Command[] = [
+const USAGE = `
+zrem; key member ...; Deletes members.
+zcard; key; Counts the members.
+zscan; key cursor [MATCH pattern] [COUNT count]; Lists members, some at a time.
+zadd; key [NX|XX] [GT|LT] [CH] [INCR] (score member) ...; Writes members with their scores.
+zincrby; key amount member; Raises a score.
+zscore; key member; Reads a score.
+zmscore; key member ...; Reads several scores.
+zrank; key member [WITHSCORE]; A member's place, from the lowest.
+zrevrank; key member [WITHSCORE]; A member's place, from the highest.
+zcount zlexcount; key min max; Counts the members between two bounds.
+zrange; key start stop [BYSCORE|BYLEX] [REV] [LIMIT offset count] [WITHSCORES]; Reads members by place, score or name.
+zrevrange; key start stop [WITHSCORES]; Reads members by place, downwards.
+zrangebyscore; key min max [WITHSCORES] [LIMIT offset count]; Reads members by score.
+zrevrangebyscore; key max min [WITHSCORES] [LIMIT offset count]; Reads members by score, downwards.
+zrangebylex; key min max [LIMIT offset count]; Reads members by name.
+zrevrangebylex; key max min [LIMIT offset count]; Reads members by name, downwards.
+zremrangebyrank; key start stop; Deletes the members between two places.
+zremrangebyscore zremrangebylex; key min max; Deletes the members between two bounds.
+zrandmember; key [count [WITHSCORES]]; Draws members.
+zpopmin zpopmax; key [count]; Takes members from one end of a sorted set.
+`;
+
+export const SORTED_SET_COMMANDS: readonly Command[] = described(USAGE, [
   write('zadd', -4, parseAdd),
-  write('zincrby', 4, (words) => parseAdd(['INCR', ...words])),
+  write('zincrby', 4, (words) => parseAdd(['INCR', ...words]), { event: 'zincr' }),
   write('zrem', -3, (members) => onSet((set) => members.filter((member) => set.delete(member)).length)),
   write('zpopmin', -2, (words) => parsePop(words, true)),
   write('zpopmax', -2, (words) => parsePop(words, false)),
@@ -186,4 +209,4 @@ export const SORTED_SET_COMMANDS: readonly Command[] = [
   read('zmscore', -3, (members) => onSet((set) => members.map((member) => scoreReply(set.scoreOf(member))))),
   read('zrandmember', -2, parseRandomMembers),
   read('zscan', -3, (words) => parseScan(words, scannedMembers)),
-];
+]);

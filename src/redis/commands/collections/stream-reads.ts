@@ -2,7 +2,7 @@ import { CollectionType } from '@memdb/protocol';
 import { FORMAT_COLLECTIONS } from '../../../model/cluster-format.js';
 import { isAtomicDatabase } from '../../../model/database-prefix.js';
 import { type Arguments, numberOf } from '../arguments.js';
-import { type Command, commandsOf, NO_KEYS } from '../command.js';
+import { type Command, commandsOf, described, NO_KEYS } from '../command.js';
 import type { Door, Wait } from '../door.js';
 import type { KeySpace } from '../key-space.js';
 import { KeyConcurrencyLimiter } from '../key-window.js';
@@ -77,7 +77,11 @@ const runRead: Command['run'] = (keys, given) => {
   );
 };
 
-export const STREAM_READ_COMMANDS: readonly Command[] = [
+const USAGE = `
+xread; [COUNT count] [BLOCK milliseconds] STREAMS key ... id ...; Reads the entries after these ids, or waits for some.
+`;
+
+export const STREAM_READ_COMMANDS: readonly Command[] = described(USAGE, [
   commandsOf('stream', FORMAT_COLLECTIONS).read('xread', -4, runRead, {
     keys: NO_KEYS,
     flags: ['readonly', 'blocking', 'movablekeys'],
@@ -87,4 +91,4 @@ export const STREAM_READ_COMMANDS: readonly Command[] = [
   commandsOf('internal', FORMAT_COLLECTIONS).read('memdb.xread', 4, (keys, [key, after, count]) =>
     readStream(keys, { key, after, count: numberOf(count) }),
   ),
-];
+]);

@@ -1,7 +1,7 @@
 import { CollectionType } from '@memdb/protocol';
 import type { Words } from '../arguments.js';
 import { numberOf, syntaxError, wrongArity } from '../arguments.js';
-import type { Command } from '../command.js';
+import { type Command, described } from '../command.js';
 import { NULL_ARRAY, OK, RedisError } from '../reply.js';
 import { commandsOn, type RunOnTree } from './collection-command.js';
 import { ReplyList } from './reply-list.js';
@@ -161,7 +161,17 @@ function parseSetId([word, ...options]: Words): RunOnTree {
   };
 }
 
-export const STREAM_COMMANDS: readonly Command[] = [
+const USAGE = `
+xadd; key [NOMKSTREAM] [MAXLEN|MINID [=|~] threshold [LIMIT count]] *|id (field value) ...; Puts an entry at the end of a stream.
+xtrim; key MAXLEN|MINID [=|~] threshold [LIMIT count]; Deletes the oldest entries.
+xdel; key id ...; Deletes entries.
+xsetid; key id [ENTRIESADDED count] [MAXDELETEDID id]; Says after which id a stream goes on.
+xlen; key; Counts the entries.
+xrange; key start end [COUNT count]; Reads entries, the oldest first.
+xrevrange; key end start [COUNT count]; Reads entries, the newest first.
+`;
+
+export const STREAM_COMMANDS: readonly Command[] = described(USAGE, [
   write('xadd', -5, parseAdd),
   write('xtrim', -4, (words) => {
     const options = parseTrimOptions(words, false);
@@ -176,4 +186,4 @@ export const STREAM_COMMANDS: readonly Command[] = [
   read('xlen', 2, () => (tree) => new Stream(tree).count),
   read('xrange', -4, ([start, end, ...options]) => parseRange(start, end, options, false)),
   read('xrevrange', -4, ([end, start, ...options]) => parseRange(start, end, options, true)),
-];
+]);

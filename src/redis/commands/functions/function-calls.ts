@@ -1,6 +1,6 @@
 import { FORMAT_WHOLE_REDIS } from '../../../model/cluster-format.js';
 import type { Arguments } from '../arguments.js';
-import { type Call, type Command, command } from '../command.js';
+import { type Call, type Command, command, described } from '../command.js';
 import { RedisError } from '../reply.js';
 import { endOfKeys, evalCommand, findBySha } from '../script-commands.js';
 import { type Script, type Scripts, WRITE_SCRIPT_IN_READ_ONLY_ERROR } from '../scripts.js';
@@ -49,7 +49,11 @@ export function unboundWords(name: string, given: Arguments): string[] | undefin
   return ['fcall', ...given.slice(-1), ...given.slice(1, 2 + Number(given[1]))];
 }
 
-export const FUNCTION_COMMANDS: readonly Command[] = [
+const USAGE = `
+fcall fcall_ro; function numkeys [key ...] [arg ...]; Runs a function of a library.
+`;
+
+export const FUNCTION_COMMANDS: readonly Command[] = described(USAGE, [
   FCALL,
   FCALL_RO,
   command({
@@ -74,4 +78,4 @@ export const FUNCTION_COMMANDS: readonly Command[] = [
     script: ([code], scripts) => libraryOf(code, scripts),
     run: (keys, [code]) => keys.runScript(libraryOf(code, keys.scripts), undefined),
   }),
-];
+]);

@@ -4,7 +4,7 @@ import { type Arguments, optionOf, syntaxError } from '../arguments.js';
 import { scoreOf } from '../collections/scores.js';
 import { SortedSet } from '../collections/sorted-set.js';
 import { addScores } from '../collections/sorted-sets.js';
-import { type Command, commandsOf } from '../command.js';
+import { type Command, commandsOf, described } from '../command.js';
 import type { KeySpace } from '../key-space.js';
 import { DoubleReply, NULL_ARRAY, RedisError, type Reply } from '../reply.js';
 import { distanceBetween } from './areas.js';
@@ -80,9 +80,15 @@ function measure(keys: KeySpace, given: Arguments): Reply {
 
 const SLOW_READ = { flags: ['readonly'] };
 
-export const PLACE_COMMANDS: readonly Command[] = [
-  write('geoadd', -5, addPlaces, { flags: ['write', 'denyoom'] }),
+const USAGE = `
+geoadd; key [NX|XX] [CH] (longitude latitude member) ...; Writes places.
+geopos geohash; key [member ...]; Where places are.
+geodist; key member member [M|KM|FT|MI]; How far two places are apart.
+`;
+
+export const PLACE_COMMANDS: readonly Command[] = described(USAGE, [
+  write('geoadd', -5, addPlaces, { event: 'zadd', flags: ['write', 'denyoom'] }),
   read('geopos', -2, (keys, given) => pointsOf(keys, given).map((at) => (at ? pointReply(at) : NULL_ARRAY)), SLOW_READ),
   read('geohash', -2, (keys, given) => pointsOf(keys, given).map((at) => (at ? geohashText(at) : null)), SLOW_READ),
   read('geodist', -4, measure, SLOW_READ),
-];
+]);

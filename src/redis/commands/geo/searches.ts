@@ -3,7 +3,7 @@ import { FORMAT_WHOLE_REDIS } from '../../../model/cluster-format.js';
 import { type Arguments, printableArgument } from '../arguments.js';
 import { ReplyList } from '../collections/reply-list.js';
 import { SortedSet } from '../collections/sorted-set.js';
-import { type Command, commandsOf, type RowOptions } from '../command.js';
+import { type Command, commandsOf, described, type RowOptions } from '../command.js';
 import type { KeySpace } from '../key-space.js';
 import { RedisError, type Reply } from '../reply.js';
 import { type Area, cellsAround } from './areas.js';
@@ -110,7 +110,16 @@ function radiusCommands(name: string, arity: number, isByMember: boolean): Comma
   ];
 }
 
-export const GEO_SEARCH_COMMANDS: readonly Command[] = [
+const USAGE = `
+geosearch; key (FROMMEMBER member | FROMLONLAT longitude latitude) (BYRADIUS radius | BYBOX width height) M|KM|FT|MI [ASC|DESC] [COUNT count [ANY]] [WITHCOORD] [WITHDIST] [WITHHASH]; The places in an area.
+geosearchstore; destination source (FROMMEMBER member | FROMLONLAT longitude latitude) (BYRADIUS radius | BYBOX width height) M|KM|FT|MI [ASC|DESC] [COUNT count [ANY]] [STOREDIST]; Writes what GEOSEARCH finds.
+georadius; key longitude latitude radius M|KM|FT|MI [ASC|DESC] [COUNT count [ANY]] [WITHCOORD] [WITHDIST] [WITHHASH] [STORE key | STOREDIST key]; The places around a point.
+georadius_ro; key longitude latitude radius M|KM|FT|MI [ASC|DESC] [COUNT count [ANY]] [WITHCOORD] [WITHDIST] [WITHHASH]; The places around a point.
+georadiusbymember; key member radius M|KM|FT|MI [ASC|DESC] [COUNT count [ANY]] [WITHCOORD] [WITHDIST] [WITHHASH] [STORE key | STOREDIST key]; The places around another.
+georadiusbymember_ro; key member radius M|KM|FT|MI [ASC|DESC] [COUNT count [ANY]] [WITHCOORD] [WITHDIST] [WITHHASH]; The places around another.
+`;
+
+export const GEO_SEARCH_COMMANDS: readonly Command[] = described(USAGE, [
   searchCommand('geosearch', -7, (given) => parseSearch('geosearch', given, false)),
   searchCommand('geosearchstore', -8, (given) => parseSearch('geosearchstore', given, true), {
     flags: ['write', 'denyoom'],
@@ -118,4 +127,4 @@ export const GEO_SEARCH_COMMANDS: readonly Command[] = [
   }),
   ...radiusCommands('georadius', -6, false),
   ...radiusCommands('georadiusbymember', -5, true),
-];
+]);

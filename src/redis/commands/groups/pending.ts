@@ -13,7 +13,7 @@ import {
   ZERO_KEY,
 } from '../collections/stream-ids.js';
 import { storedCountOf } from '../collections/words.js';
-import { type Command, commandsOf } from '../command.js';
+import { type Command, commandsOf, described } from '../command.js';
 import type { KeySpace } from '../key-space.js';
 import { NULL_ARRAY, RedisError, type Reply } from '../reply.js';
 import { Group, noKeyOrGroup, type Pending } from './group.js';
@@ -182,11 +182,18 @@ const claimIdle: Command['run'] = (keys, given) => {
 const { read, write } = commandsOf('stream', FORMAT_WHOLE_REDIS);
 const flags = ['write', 'fast'];
 
-export const PENDING_COMMANDS: readonly Command[] = [
+const USAGE = `
+xack; key group id ...; Says that entries are dealt with.
+xpending; key group [[IDLE milliseconds] start end count [consumer]]; The entries that await their XACK.
+xclaim; key group consumer idle-milliseconds id ... [IDLE milliseconds] [TIME unix-milliseconds] [RETRYCOUNT count] [FORCE] [JUSTID] [LASTID id]; Takes over pending entries.
+xautoclaim; key group consumer idle-milliseconds start [COUNT count] [JUSTID]; Finds idle entries, and takes them over.
+`;
+
+export const PENDING_COMMANDS: readonly Command[] = described(USAGE, [
   write('xack', -4, acknowledge, { flags }),
   read('xpending', -3, listPending),
   write('xclaim', -6, (keys, given) => claimIds(keys, given, false), { flags }),
   write('xautoclaim', -6, claimIdle, { flags }),
   // With it an import or restore keeps the pending ids whose entries were deleted.
   write('memdb.xclaim', -6, (keys, given) => claimIds(keys, given, true), { group: 'internal' }),
-];
+]);

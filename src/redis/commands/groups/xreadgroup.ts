@@ -6,7 +6,7 @@ import { ReplyList } from '../collections/reply-list.js';
 import { entryReply, Stream } from '../collections/stream.js';
 import { type IdKey, idText, justAfter, parseIdKey } from '../collections/stream-ids.js';
 import { parseReadOptions, type ReadOptions } from '../collections/stream-read-options.js';
-import { type Command, commandsOf, NO_KEYS } from '../command.js';
+import { type Command, commandsOf, described, NO_KEYS } from '../command.js';
 import { type Door, executeOne, type Wait } from '../door.js';
 import type { KeySpace } from '../key-space.js';
 import { KeyConcurrencyLimiter } from '../key-window.js';
@@ -138,7 +138,11 @@ function waitOf(given: Arguments): Wait {
 const { read, write } = commandsOf('internal', FORMAT_WHOLE_REDIS);
 const usedKeys: Command['usedKeys'] = (given) => ({ written: parseReadOptions(given, 'xreadgroup').keys });
 
-export const GROUP_READ_COMMANDS: readonly Command[] = [
+const USAGE = `
+xreadgroup; GROUP group consumer [COUNT count] [BLOCK milliseconds] [NOACK] STREAMS key ... id ...; Delivers entries to one consumer of a group.
+`;
+
+export const GROUP_READ_COMMANDS: readonly Command[] = described(USAGE, [
   write('xreadgroup', -7, (keys, given) => readGroup(keys, given, false), {
     group: 'stream',
     flags: ['write', 'blocking', 'movablekeys'],
@@ -150,4 +154,4 @@ export const GROUP_READ_COMMANDS: readonly Command[] = [
   read('memdb.xgroup', 3, (keys, [key, name]) =>
     Number(Group.find(keys.tree(key, CollectionType.stream), name) !== undefined),
   ),
-];
+]);

@@ -1,7 +1,7 @@
 import { byteText } from '@memdb/protocol';
 import { FORMAT_WHOLE_REDIS } from '../../../model/cluster-format.js';
 import type { Arguments } from '../arguments.js';
-import { ALL_ARGUMENTS, type Command, commandsOf } from '../command.js';
+import { ALL_ARGUMENTS, type Command, commandsOf, described } from '../command.js';
 import type { KeySpace } from '../key-space.js';
 import { OK, type Reply } from '../reply.js';
 import { GET_COMMAND } from '../strings.js';
@@ -72,7 +72,13 @@ function merge(keys: KeySpace, names: Arguments): Reply {
   return OK;
 }
 
-export const HYPERLOGLOG_COMMANDS: readonly Command[] = [
+const USAGE = `
+pfadd; key [element ...]; Notes elements in a HyperLogLog.
+pfcount; key ...; Estimates how many different elements were noted.
+pfmerge; destination [source ...]; Unites HyperLogLogs.
+`;
+
+export const HYPERLOGLOG_COMMANDS: readonly Command[] = described(USAGE, [
   write('pfadd', -2, add),
   read('pfcount', -2, count, {
     flags: ['readonly'],
@@ -84,4 +90,4 @@ export const HYPERLOGLOG_COMMANDS: readonly Command[] = [
     keys: ALL_ARGUMENTS,
     usedKeys: ([destination, ...sources]) => ({ written: [destination], read: sources }),
   }),
-];
+]);
