@@ -322,7 +322,8 @@ export class KeyRouter {
     if (forwarder.hasConflictingRequest(session, hash, isWrite, isSerial, member, isWrite && !isForwarded))
       return false;
     if (!(isHere && isSerial) && coordinator.isInFlight(session, hash, isWrite, true)) return false;
-    if (isForwarded) return true;
+    // After a move, an earlier write may still get a new stamp here.
+    if (isForwarded) return isHere || !isWrite || !writes.isInFlight(session, hash);
     if (isWrite && (reads.isInFlight(session, hash) || coordinator.isInFlight(session, hash, true, false)))
       return false;
     return (isHere && !isSerial && isWrite) || !writes.isInFlight(session, hash);

@@ -9,7 +9,9 @@ const KEPT: Readonly<Record<string, readonly number[]>> = {
   // In 20603 a failed cas hid the plain write under an opening; in 20797 a proposer's own disk was full.
   // In 30371 a node kept filling a partition that it had dropped for the next epoch.
   // 50764: the check of watch tokens took the purge of an expired value for a missed deletion.
+  // In 1812320045 a former replica passed a write on, and then gave an earlier one of that connection a new stamp.
   any: [
+    1812320045,
     ...Array.from({ length: 4 }, (_, index) => index + 1),
     46,
     20603,
