@@ -1,4 +1,4 @@
-import { FRAME_HEADER_BYTES, frameOpcode, keyHash, Opcode } from '@memdb/protocol';
+import { FRAME_HEADER_BYTES, frameOpcode, keyHash, Opcode, VERSION_HEADER_BYTES } from '@memdb/protocol';
 
 /** The most requests whose keys are prefetched together: 64 × 4 cache lines fill half of the processor's L1 cache. */
 export const PREFETCHED_REQUESTS_MAX = 64;
@@ -45,17 +45,24 @@ export class Lookahead {
       const next = at + view.getUint32(at, true) + 4;
       if (next > end || next < at + FRAME_HEADER_BYTES) break;
       const opcode = frameOpcode(view, at);
-      // These operations have their key at the same offset. Batches are not prefetched.
-      if ((opcode >= Opcode.get && opcode <= Opcode.contains) || opcode === Opcode.cas || opcode === Opcode.change) {
+      const keyOffset = keyOffsetOf(opcode);
+      if (keyOffset !== 0) {
         const body = at + FRAME_HEADER_BYTES;
         const keyLength = view.getUint16(body + KEY_LENGTH_OFFSET_IN_BODY, true);
-        if (body + KEY_OFFSET_IN_BODY + keyLength > next) break;
-        if (opcode === Opcode.get) values = true;
-        hashes[count++] = keyHash(bytes, view, body + KEY_OFFSET_IN_BODY, keyLength, hashSeed);
+        if (body + keyOffset + keyLength > next) break;
+        if (opcode !== Opcode.set && opcode !== Opcode.delete && opcode !== Opcode.contains) values = true;
+        hashes[count++] = keyHash(bytes, view, body + keyOffset, keyLength, hashSeed);
       }
       at = next;
     }
     if (count >= PREFETCHED_REQUESTS_MIN) replication.warm(hashes, count, values);
     return at === start ? end : at;
   }
+}
+
+/** Where the key begins in a request's body; 0 if it is not prefetched, as in a batch. */
+function keyOffsetOf(opcode: number): number {
+  if ((opcode >= Opcode.get && opcode <= Opcode.contains) || opcode === Opcode.cas || opcode === Opcode.change)
+    return KEY_OFFSET_IN_BODY;
+  return opcode === Opcode.readVersion ? VERSION_HEADER_BYTES : 0;
 }

@@ -31,6 +31,7 @@ import type { Replies, ReplyError } from '../replies/replies.js';
 import { PerRequestReplyTarget, type Request } from '../replies/request.js';
 import type { SerialOperation } from '../serial/operation.js';
 import type { Watches } from '../watch/watches.js';
+import type { PrefetchTarget } from './lookahead.js';
 import { OperationMetrics } from './operation-metrics.js';
 import {
   BAD_CONSISTENCY,
@@ -123,6 +124,11 @@ export class Operations {
    */
   get hasCollections(): boolean {
     return this.format >= FORMAT_COLLECTIONS;
+  }
+
+  /** Undefined until the node serves. Hot path. */
+  get prefetchTarget(): PrefetchTarget | undefined {
+    return this.#options.replication();
   }
 
   /** The cluster's format; 0 until the node serves. Hot path. */

@@ -172,8 +172,7 @@ export class Server {
           adminRequests.onRequest(session, bytes, view, start, end);
         } else clientRequests.onRequest(session, bytes, view, start, end);
       },
-      onAhead: (session, bytes, view, start, end) =>
-        session.role === Role.node ? end : lookahead.prefetch(bytes, view, start, end),
+      onAhead: (bytes, view, start, end) => lookahead.prefetch(bytes, view, start, end),
       onTooLarge: (session, view, start, frameBytes) => clientRequests.onTooLarge(session, view, start, frameBytes),
       onSlowFrame: (session) => peerRequests.onSlowFrame(session),
       onOpen: (session, peer) => {

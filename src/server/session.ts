@@ -56,7 +56,7 @@ export interface SessionContext {
   /** Handles a request frame on an authenticated connection. Throws `ProtocolError` when it is malformed. */
   readonly onRequest: (session: Session, bytes: Uint8Array, view: DataView, start: number, end: number) => void;
   /** Looks ahead at buffered requests to prefetch their keys; returns the offset up to which it has looked. */
-  readonly onAhead: (session: Session, bytes: Uint8Array, view: DataView, start: number, end: number) => number;
+  readonly onAhead: (bytes: Uint8Array, view: DataView, start: number, end: number) => number;
   /** Called for a request frame that exceeds the size limit; its header is at `start`. */
   readonly onTooLarge: (session: Session, view: DataView, start: number, frameBytes: number) => void;
   /** Called while a long frame from a peer node arrives slowly, so that the peer can be sent a keep-alive. */
@@ -150,7 +150,7 @@ export class Session implements ConnectionHandler, ReplyTarget {
       maxFrameBytes: HANDSHAKE_FRAME_BYTES_MAX,
       onFrame: (bytes, view, start, end) => this.#onFrame(bytes, view, start, end),
       onAhead: (bytes, view, start, end) =>
-        this.#state.kind === 'open' ? context.onAhead(this, bytes, view, start, end) : end,
+        this.#state.kind === 'open' ? context.onAhead(bytes, view, start, end) : end,
       onFrameTooLarge: (view, start, frameBytes) => this.#onFrameTooLarge(view, start, frameBytes),
       skipFrameBytesMax: SKIPPED_FRAME_BYTES_MAX,
     });

@@ -1,5 +1,6 @@
 import { keyHash, Opcode } from '@memdb/protocol';
 import test from 'ava';
+import { prefetchPipeline } from '../../src/redis/endpoint/resp-lookahead.js';
 import {
   Lookahead,
   PREFETCHED_REQUESTS_MAX,
@@ -8,6 +9,7 @@ import {
 } from '../../src/server/lookahead.js';
 import { placed, viewOf, written } from '../harness/support/protocol-frames.js';
 import { writeFrame } from '../harness/support/wire.js';
+import { encoded } from '../redis/support/raw-redis.js';
 
 const SEED = 99;
 
@@ -93,4 +95,48 @@ test('lookahead tolerates frames that are truncated or corrupted at any byte', (
       t.true(behind > start && behind <= end);
     }
   }
+});
+
+test('the keys that a peer asks for in quorum reads are prefetched', (t) => {
+  const warmed = new Warmed();
+  const names = ['a', 'b', 'c', 'd'];
+  const frames = names.map((name) => {
+    const body = Buffer.from(`\0\0\x01\0${'\0'.repeat(12)}${name}`);
+    return written((out) => writeFrame(out, Opcode.readVersion, 0, 1, 0, 0, 0, body));
+  });
+  const { bytes, view, start, end } = placed(Buffer.concat(frames));
+  new Lookahead(() => warmed).prefetch(bytes, view, start, end);
+  t.deepEqual(warmed.calls, [{ hashes: names.map(hashOf), values: true }]);
+});
+
+const NAMES = Array.from({ length: PREFETCHED_REQUESTS_MAX + PREFETCHED_REQUESTS_MIN }, (_, at) => `key-${at}`);
+const pipelineOf = (names: string[]) =>
+  Buffer.from(names.map((name) => encoded(['SET', name, '*2\r\n$3\r\n...'])).join(''));
+
+test('the keys of a Redis pipeline are prefetched in groups, behind the prefix of their database', (t) => {
+  const { bytes, view, start, end } = placed(pipelineOf(NAMES));
+  for (const prefix of ['', 'db1']) {
+    const warmed = new Warmed();
+    const behind = prefetchPipeline(warmed, Buffer.from(prefix), bytes, view, start, end);
+    t.is(prefetchPipeline(warmed, Buffer.from(prefix), bytes, view, behind, end), end);
+    t.deepEqual(
+      warmed.calls.flatMap(({ hashes }) => hashes),
+      NAMES.map((name) => hashOf(prefix + name)),
+    );
+  }
+});
+
+test('the prefetching of a Redis pipeline reads nothing beyond input that is cut or damaged at any byte', (t) => {
+  const whole = pipelineOf(NAMES.slice(0, 6));
+  const inputs = [...whole.keys()].flatMap((at) => [
+    Uint8Array.from(whole.subarray(0, at)),
+    ...[0, 0x2d, 0x39, 0xff].map((value) => Uint8Array.from(whole).fill(value, at, at + 1)),
+  ]);
+  const ends = inputs.map((bytes) =>
+    prefetchPipeline(new Warmed(), new Uint8Array(0), bytes, viewOf(bytes), 0, bytes.length),
+  );
+  t.deepEqual(
+    ends,
+    inputs.map(({ length }) => length),
+  );
 });

@@ -1,4 +1,5 @@
 import { flushTo, frameBytes, MemDbError, OutgoingBuffer } from '@memdb/protocol';
+import { isAtomicDatabase } from '../../model/database-prefix.js';
 import { SESSION_OUTPUT_PAUSE_BYTES } from '../../model/limits.js';
 import type { Rights } from '../../model/rights.js';
 import type { LogLevel } from '../../ports/telemetry.js';
@@ -21,6 +22,7 @@ import { InspectedRedisSession } from './inspected-session.js';
 import { isLongReply, LongOutput } from './long-output.js';
 import type { ClientKey } from './password.js';
 import { ReplyOrder } from './reply-order.js';
+import { prefetchPipeline } from './resp-lookahead.js';
 import { RespError, type RespLimits, RespReader, type RespRequest } from './resp-reader.js';
 import type { NumberedReplies } from './step-queue.js';
 
@@ -120,6 +122,11 @@ export class RedisSession implements ConnectionHandler, ReplyTarget, NumberedRep
     });
     this.#reader = new RespReader({
       limits: () => (this.#state.isAuthenticated ? LIMITS : UNAUTHENTICATED_LIMITS),
+      onAhead: (bytes, view, start, end) => {
+        const { isAuthenticated, database, prefix } = this.#state;
+        if (!isAuthenticated || isAtomicDatabase(database)) return end;
+        return prefetchPipeline(context.operations.prefetchTarget, prefix, bytes, view, start, end);
+      },
       onRequest: (request) => {
         this.#isWaiting = !this.#onRequest(request);
         if (context.monitors.mayBeOn && !this.#isWaiting) context.monitors.report(this.#state, request);

@@ -77,6 +77,8 @@ export interface RespReaderOptions {
   readonly limits: () => RespLimits;
   /** Handles a parsed request. If it returns false, `resume` offers the request again, before any later one. */
   readonly onRequest: (request: RespRequest) => boolean;
+  /** Sees input before it is parsed, and returns the offset up to which it has looked. */
+  readonly onAhead?: (bytes: Uint8Array, view: DataView, start: number, end: number) => number;
 }
 
 const [ARRAY, BULK, CR, LF, MINUS, ZERO, SPACE] = Buffer.from('*$\r\n-0 ');
@@ -96,6 +98,8 @@ export class RespReader {
   receivedBytes = 0;
   /** What has arrived behind the request that was offered last. */
   #bytesBehind = 0;
+  /** How many of the received bytes `onAhead` has looked at. */
+  #previewedBytes = 0;
   readonly #options: RespReaderOptions;
   readonly #request: RespRequest = new RespRequest();
   #buffer: Uint8Array = NO_BYTES;
@@ -183,6 +187,9 @@ export class RespReader {
     let at = start;
     try {
       while (at < end && !this.#isStopped) {
+        const offset = this.receivedBytes - end;
+        if (offset + at >= this.#previewedBytes)
+          this.#previewedBytes = offset + (this.#options.onAhead?.(bytes, view, at, end) ?? end);
         request.bytes = bytes;
         request.view = view;
         if (request.count <= PARSED_AGAIN_WORDS_MAX || bytes[at] !== ARRAY) request.clear();
