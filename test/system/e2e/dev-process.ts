@@ -37,8 +37,10 @@ export async function startDev(
   );
   await program.printed(/MemDB serves/);
   const cluster = (): ClusterFile => readCluster(directory);
-  const pids = cluster().nodes.map((node) => node.pid ?? 0);
+  const { nodes } = cluster();
   t.teardown(() => {
+    // It may have started some anew.
+    const pids = (program.running ? cluster().nodes : nodes).map((node) => node.pid ?? 0);
     for (const pid of pids.filter((pid) => pid > 0)) killIfAlive(pid);
   });
   const connectWithLongTimeouts = async (): Promise<Client> => {

@@ -1,5 +1,6 @@
 import { type ChildProcess, spawn } from 'node:child_process';
-import { mkdtempSync, rmSync } from 'node:fs';
+import { mkdtempSync } from 'node:fs';
+import { rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
@@ -172,7 +173,8 @@ export async function runMemDb(t: Teardown, words: readonly string[], options: S
 /** A directory that is removed when the test ends. */
 export function temporaryDirectory(t: Teardown): string {
   const directory = mkdtempSync(join(tmpdir(), 'memdb-e2e-'));
-  t.teardown(() => rmSync(directory, { recursive: true, force: true }));
+  // A node whose supervisor was killed writes until it has noticed.
+  t.teardown(() => rm(directory, { recursive: true, force: true, maxRetries: 10 }));
   return directory;
 }
 
