@@ -89,8 +89,9 @@ export class SerialStore extends PlainStore {
 
 /** The strings and small collections of an atomic database. A batch is one operation. */
 export class AtomicStore implements BatchStore<KeyEntry> {
-  readonly batchItems: number = 2048;
-  readonly batchesInFlight: number = 4;
+  /** In a large database, four times as many would be a long command. */
+  readonly batchItems: number = 512;
+  readonly batchesInFlight: number = 16;
   readonly #commands: KeyCommands;
   readonly #options: WriteOptions;
 
