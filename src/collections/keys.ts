@@ -17,29 +17,40 @@ export class PageTooLongError extends Error {}
 const REPLAY_COSTS = { record: 240, edit: 300, byte: 1 / 4, changedByte: 1 } as const;
 
 const REPEATED_BYTES_MAX = 512;
+/** The further edits of a command are taken back together, by returning to a frozen tree. */
+const SINGLY_UNDONE_EDITS = 64;
 
 /** The edits that one command makes to one tree. */
 class Edits implements TreeLog {
   count = 0;
   /** Undefined if no journal is kept. */
   text: string | undefined;
+  readonly #tree: Tree;
   readonly #undo: (() => void)[];
 
-  constructor(undo: (() => void)[], isRecorded: boolean) {
+  constructor(tree: Tree, undo: (() => void)[], isRecorded: boolean) {
+    this.#tree = tree;
     this.#undo = undo;
     this.text = isRecorded ? '' : undefined;
   }
 
   onPut(key: string, value: string, rank: number, replaces: boolean, undo: () => void): void {
-    this.count++;
-    this.#undo.push(undo);
+    this.#add(undo);
     if (this.text !== undefined) this.text += putEdit(key, value, rank, replaces);
   }
 
   onCut(from: number, to: number, undo: () => void): void {
-    this.count++;
-    this.#undo.push(undo);
+    this.#add(undo);
     if (this.text !== undefined) this.text += cutEdit(from, to);
+  }
+
+  #add(undo: () => void): void {
+    if (++this.count <= SINGLY_UNDONE_EDITS) this.#undo.push(undo);
+    if (this.count !== SINGLY_UNDONE_EDITS) return;
+    const top = this.#tree.freeze();
+    this.#undo.push(() => {
+      this.#tree.top = top;
+    });
   }
 }
 
@@ -184,7 +195,7 @@ export abstract class Keys implements CollectionSummary {
   edit<Result>(name: string, type: number, run: (tree: Tree) => Result): Result {
     const before = this.get(name);
     const tree = this.editableTreeOf(before);
-    const edits = new Edits(this.undoList, this.isRecording);
+    const edits = new Edits(tree, this.undoList, this.isRecording);
     const { changedBytes } = tree;
     tree.log = edits;
     tree.longestPageBytes = 0;

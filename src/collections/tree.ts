@@ -24,6 +24,8 @@ const EMPTY_LEAF = new TreeNode(true, 0);
 /** Fewest entries with which an inner node may split. It keeps the tree shallow even if the keys are very long. */
 const INNER_NODE_ENTRIES_TO_SPLIT_MIN = 4;
 
+const COMPARED_IN_LOOP_MAX = 32;
+
 let lastOwner = 0;
 
 /** A number above every `Tree.owner` so far. */
@@ -115,8 +117,8 @@ export class Tree {
     this.#pages.work.spend(WORK_COSTS.lookup);
     let node = this.top;
     while (!node.isLeaf) node = this.#loadNode(node.items[childIndexForKey(node, key)]);
-    const at = indexOfFirstKeyAtLeast(node.keys, key);
-    return node.keys[at] === key ? (node.items[at] as LeafValue) : undefined;
+    const at = searchKeys(node.keys, key);
+    return at >= 0 ? (node.items[at] as LeafValue) : undefined;
   }
 
   has(key: string): boolean {
@@ -134,9 +136,9 @@ export class Tree {
       for (let at = 0; at < child; at++) rank += node.counts[at];
       node = this.#loadNode(node.items[child]);
     }
-    const at = indexOfFirstKeyAtLeast(node.keys, key);
-    this.#isFound = node.keys[at] === key;
-    return rank + at;
+    const at = searchKeys(node.keys, key);
+    this.#isFound = at >= 0;
+    return rank + (at < 0 ? ~at : at);
   }
 
   /** Returns the key and value at index `rank` in the tree's order. Throws if it is out of range. */
@@ -267,8 +269,9 @@ export class Tree {
   }
 
   #putInLeaf(leaf: TreeNode, key: string, value: LeafValue, rank: number, replaces: boolean): InsertionSide {
-    const at = rank === -1 ? indexOfFirstKeyAtLeast(leaf.keys, key) : rank;
-    const old = replaces && leaf.keys[at] === key ? (leaf.items[at] as LeafValue) : undefined;
+    const found = rank === -1 ? searchKeys(leaf.keys, key) : rank;
+    const at = found < 0 ? ~found : found;
+    const old = replaces && found >= 0 ? (leaf.items[at] as LeafValue) : undefined;
     this.#oldValue = old;
     leaf.size += key.length + value.length;
     leaf.encodedBytes += leafEntryBytes(key, value);
@@ -446,20 +449,43 @@ function isOverfull({ isLeaf, keys, encodedBytes }: TreeNode): boolean {
   return encodedBytes > PAGE_BYTES && keys.length >= (isLeaf ? 2 : INNER_NODE_ENTRIES_TO_SPLIT_MIN);
 }
 
-function indexOfFirstKeyAtLeast(keys: readonly string[], key: string): number {
+/**
+ * The index of the key or, as its complement, of the first greater one. V8's own comparison is four times slower for keys
+ * that were cut from a page. Hot path.
+ */
+function searchKeys(keys: readonly string[], key: string): number {
   let low = 0;
   let high = keys.length;
+  // How much the key shares with those before `low` and at `high`. All between them have the lesser in common.
+  let sharedBelow = 0;
+  let sharedAbove = 0;
   while (low < high) {
     const middle = (low + high) >>> 1;
-    if (keys[middle] < key) low = middle + 1;
-    else high = middle;
+    const other = keys[middle];
+    const end = Math.min(other.length, key.length, COMPARED_IN_LOOP_MAX);
+    let at = Math.min(sharedBelow, sharedAbove);
+    let order = 0;
+    for (; at < end; at++) {
+      order = other.charCodeAt(at) - key.charCodeAt(at);
+      if (order !== 0) break;
+    }
+    if (at === COMPARED_IN_LOOP_MAX) order = other < key ? -1 : Number(other !== key);
+    else if (at === end) order = other.length - key.length;
+    if (order === 0) return middle;
+    if (order < 0) {
+      low = middle + 1;
+      sharedBelow = at;
+    } else {
+      high = middle;
+      sharedAbove = at;
+    }
   }
-  return low;
+  return ~low;
 }
 
 export function childIndexForKey({ keys }: TreeNode, key: string): number {
-  const at = indexOfFirstKeyAtLeast(keys, key);
-  return keys[at] === key ? at : at - 1;
+  const at = searchKeys(keys, key);
+  return at < 0 ? ~at - 1 : at;
 }
 
 /** The shortest prefix of `key` that sorts after `before`, for use as the separator between two leaves. */

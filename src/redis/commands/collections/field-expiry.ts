@@ -17,7 +17,7 @@ import {
 } from '../expiry.js';
 import type { KeySpace } from '../key-space.js';
 import { RedisError, type Reply } from '../reply.js';
-import { fieldKey } from './members.js';
+import { fieldKey, mapMembers } from './members.js';
 import { ReplyList } from './reply-list.js';
 
 /** The commands on the expiries of a hash's fields. `KeySpace` has removed the fields that have expired. */
@@ -60,7 +60,8 @@ function expireCommand(name: string, form: ExpiryFormat): Command {
     const fields = parseFields(rest);
     const atMs = parseExpiryMsFrom(0, given[1], form, keys.nowMs, name);
     return editHash(keys, given[0], (hash) =>
-      fields.map(fieldKey).map((key) => {
+      mapMembers(fields, (field) => {
+        const key = fieldKey(field);
         if (!hash.tree.has(key)) return FieldReply.absent;
         const isAllowed = conditions.size === 0 || allowsExpiry(conditions, hash.expiryOf(key), atMs);
         return isAllowed ? expireField(hash, key, atMs, keys) : FieldReply.refused;
@@ -82,7 +83,8 @@ function timeLeftCommand(name: string, form: ExpiryFormat): Command {
 const persistFields: Command['run'] = (keys, given) => {
   const fields = parseFields(given.slice(1));
   return editHash(keys, given[0], (hash) =>
-    fields.map(fieldKey).map((key) => {
+    mapMembers(fields, (field) => {
+      const key = fieldKey(field);
       if (!hash.tree.has(key)) return FieldReply.absent;
       return hash.setExpiry(key, 0) ? FieldReply.changed : FieldReply.lasting;
     }),

@@ -10,6 +10,7 @@ import { OK, RedisError } from '../reply.js';
 import { commandsOn, type RunOnTree } from './collection-command.js';
 import { parseFields } from './field-expiry.js';
 import {
+  countMembers,
   eachMember,
   fieldKey,
   memberOfKey,
@@ -25,9 +26,7 @@ const { read, write } = commandsOn('hash', CollectionType.hash);
 /** Sets the fields and values that alternate in `words`. Returns how many fields are new. */
 function setFields(tree: Tree, words: Words): number {
   const hash = new Hash(tree);
-  let added = 0;
-  for (let at = 0; at < words.length; at += 2) if (hash.set(fieldKey(words[at]), words[at + 1])) added++;
-  return added;
+  return countMembers(words, (field, at) => hash.set(fieldKey(field), words[at + 1]), 2);
 }
 
 function parsePairs(name: string, words: Words): Words {
@@ -135,7 +134,7 @@ export const HASH_COMMANDS: readonly Command[] = described(USAGE, [
   write('hsetnx', 4, (words) => (tree) => (tree.has(fieldKey(words[0])) ? 0 : setFields(tree, words)), {
     event: 'hset',
   }),
-  write('hdel', -3, (fields) => (tree) => fields.filter((field) => new Hash(tree).delete(fieldKey(field))).length),
+  write('hdel', -3, (fields) => (tree) => countMembers(fields, (field) => new Hash(tree).delete(fieldKey(field)))),
   write('hgetdel', -5, parseGetAndDelete, { event: 'hdel', format: FORMAT_WHOLE_REDIS }),
   write('hincrby', 4, parseIncrement),
   write('hincrbyfloat', 4, parseFloatIncrement),

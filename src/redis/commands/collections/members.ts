@@ -17,6 +17,7 @@ import { negatableNumberOf } from './words.js';
 const HASH_BYTES = 4;
 /** Up to this size a collection is listed in order, and one scan returns all of it. Programs expect both of Redis. */
 const SMALL_COUNT_MAX = 128;
+const SORTED_COUNT_MIN = 4096;
 const SCAN_DEFAULT_COUNT = 10;
 /** A scan visits at most this many members, and stops after this many bytes, whatever its COUNT. */
 const [SCAN_COUNT_MAX, SCAN_BYTES] = [100_000, 4 * 1024 * 1024];
@@ -27,9 +28,36 @@ export type VisitMember = (member: string, value: string) => unknown;
 
 /** The key of a member in the tree. Its hash is FNV-1a, which is part of the log's format. Hot path. */
 export function memberKey(member: string): string {
+  return hashText(hashOf(member)) + member;
+}
+
+function hashOf(member: string): number {
   let hash = 0x811c9dc5;
   for (let at = 0; at < member.length; at++) hash = Math.imul(hash ^ member.charCodeAt(at), 0x01000193);
-  return hashText(hash) + member;
+  return hash;
+}
+
+/**
+ * Like `map`, for the members that stand at every `step`-th word. Very many are visited in the order of the
+ * tree, where each finds its path in the processor's cache. Equal members keep their order. Hot path.
+ */
+export function mapMembers<Result>(words: Words, visit: (member: string, at: number) => Result, step = 1): Result[] {
+  const count = words.length / step;
+  const results = new Array<Result>(count);
+  const order =
+    count < SORTED_COUNT_MIN
+      ? undefined
+      : new Float64Array(count).map((_, index) => (hashOf(words[index * step]) >>> 8) * count + index).sort();
+  for (let done = 0; done < count; done++) {
+    const index = order === undefined ? done : order[done] % count;
+    results[index] = visit(words[index * step], index * step);
+  }
+  return results;
+}
+
+/** Like `mapMembers`, but returns how often `visit` has returned true. Hot path. */
+export function countMembers(words: Words, visit: (member: string, at: number) => boolean, step = 1): number {
+  return mapMembers(words, visit, step).reduce((sum, isCounted) => sum + Number(isCounted), 0);
 }
 
 /** The key of a hash's field. Throws RedisError for the one name in 2^64 whose key would lie among the expiries. Hot path. */

@@ -5,7 +5,16 @@ import { syntaxError } from '../arguments.js';
 import { type Command, described } from '../command.js';
 import type { KeySpace } from '../key-space.js';
 import { commandsOn, type RunOnTree } from './collection-command.js';
-import { eachMember, memberKey, memberOfKey, parseRandomCount, parseScan, randomRanks } from './members.js';
+import {
+  countMembers,
+  eachMember,
+  mapMembers,
+  memberKey,
+  memberOfKey,
+  parseRandomCount,
+  parseScan,
+  randomRanks,
+} from './members.js';
 import { bulk, ReplyList } from './reply-list.js';
 import { NOT_POSITIVE, numberAtLeast } from './words.js';
 
@@ -56,8 +65,8 @@ sscan; key cursor [MATCH pattern] [COUNT count]; Lists members, some at a time.
 `;
 
 export const SET_COMMANDS: readonly Command[] = described(USAGE, [
-  write('sadd', -3, (members) => (tree) => members.filter((member) => addMember(tree, member)).length),
-  write('srem', -3, (members) => (tree) => members.filter((member) => tree.delete(memberKey(member))).length),
+  write('sadd', -3, (members) => (tree) => countMembers(members, (member) => addMember(tree, member))),
+  write('srem', -3, (members) => (tree) => countMembers(members, (member) => tree.delete(memberKey(member)))),
   write('spop', -2, parsePop),
   read('scard', 2, () => (tree) => tree.count),
   read(
@@ -67,7 +76,7 @@ export const SET_COMMANDS: readonly Command[] = described(USAGE, [
       (tree) =>
         hasMember(tree, member),
   ),
-  read('smismember', -3, (members) => (tree) => members.map((member) => hasMember(tree, member))),
+  read('smismember', -3, (members) => (tree) => mapMembers(members, (member) => hasMember(tree, member))),
   read('smembers', 2, () => (tree) => {
     const list = new ReplyList('use SSCAN').expectEntries(tree, 0, tree.count);
     eachMember(tree, (member) => list.addText(member));

@@ -1,5 +1,5 @@
 import type { Tree } from '../../../collections/tree.js';
-import { memberKey } from './members.js';
+import { mapMembers, memberKey } from './members.js';
 import { decodeScore, encodeScore, SCORE_BYTES } from './scores.js';
 
 /** The first characters of the two ranges of keys. The range by member comes first. */
@@ -87,6 +87,6 @@ export class SortedSet {
     const members: string[] = [];
     this.each(from, to, (member) => members.push(member));
     this.#tree.cut(count + from, count + to);
-    for (const member of members) this.#tree.delete(BY_MEMBER + memberKey(member));
+    mapMembers(members, (member) => this.#tree.delete(BY_MEMBER + memberKey(member)));
   }
 }

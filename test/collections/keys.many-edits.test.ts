@@ -1,0 +1,39 @@
+import { CollectionType } from '@memdb/protocol';
+import test from 'ava';
+import { Entry } from '../../src/collections/entry.js';
+import { OneKey } from '../../src/collections/one-key.js';
+import { NO_PAGES, PageReader } from '../../src/collections/page-reader.js';
+import { mapMembers, memberKey } from '../../src/redis/commands/collections/members.js';
+
+test('commands with any number of edits are taken back, and keep few steps for that', (t) => {
+  const keys = new OneKey(new PageReader(NO_PAGES), Entry.absent());
+  const content = () => {
+    const entries: string[] = [];
+    keys.get()?.tree?.each(0, Number.POSITIVE_INFINITY, (key, value) => entries.push(`${key}=${value}`));
+    return entries.join();
+  };
+  const states = [300, 63, 64, 65, 2000, 1].map((edits) => {
+    const before = { mark: keys.mark, content: content() };
+    keys.edit('', CollectionType.set, (tree) => {
+      for (let at = 0; at < edits; at++) {
+        if (at % 9 === 8) tree.cut(0, 1 + (at % 2));
+        else tree.put(`${(at * edits) % 701}`.padStart(28 + (at % 9), '.'), `${edits}`);
+      }
+    });
+    t.true(keys.mark - before.mark < 100);
+    return before;
+  });
+  for (const state of states.reverse()) {
+    keys.undo(state.mark);
+    t.is(content(), state.content);
+  }
+});
+
+test('very many members are visited in the order of the tree, equal ones and the results in their own', (t) => {
+  const words = Array.from({ length: 6000 }, (_, at) => [`field${at % 5000}`, `${at}`]).flat();
+  const values = new Map<string, string>();
+  const areNew = mapMembers(words, (field, at) => values.size < values.set(field, words[at + 1]).size, 2);
+  t.deepEqual([areNew.lastIndexOf(true), areNew.indexOf(false), values.get('field7')], [4999, 5000, '5007']);
+  const hashes = [...values.keys()].map((field) => memberKey(field).slice(0, 3));
+  t.is(hashes.join(), hashes.toSorted().join());
+});
