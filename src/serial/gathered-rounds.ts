@@ -4,6 +4,9 @@ import type { SerialOperation } from './operation.js';
 import type { RoundOptions } from './round-context.js';
 import type { RoundDriver } from './round-driver.js';
 
+/** A longer frame is worth a round of its own. Its node then prepares the next while the proposer serves the others. */
+const AWAITED_FRAME_BYTES_MAX = 4096;
+
 interface Database {
   readonly gathering: Gathering;
   /** By member number; this node has 0. */
@@ -37,6 +40,7 @@ export class GatheredRounds {
   }
 
   onAnswered(operation: SerialOperation, { beganMs }: RoundDriver): void {
+    if (operation.heldBytes > AWAITED_FRAME_BYTES_MAX) return;
     const database = this.#databaseOf(operation);
     database?.gathering.onAnswered(this.#senderOf(operation, database), beganMs);
   }

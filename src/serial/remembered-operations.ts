@@ -56,6 +56,9 @@ export class DeduplicationList {
    */
   replies: ReplyKeptForRetry[] | undefined = undefined;
   #hasNumbers = false;
+  /** The last report of answered ids since `load`. The operations that a sender has sent together all repeat it. */
+  #reporter = 0;
+  #reportedUpTo = 0;
   readonly #bytes: Uint8Array = new Uint8Array(CAPACITY * ENTRY_BYTES);
   readonly #view: DataView = viewOf(this.#bytes);
   readonly #span: Span = new Span();
@@ -70,6 +73,7 @@ export class DeduplicationList {
     this.count = count;
     this.#hasNumbers = hasNumbers;
     this.replies = undefined;
+    this.#reportedUpTo = 0;
     if (count !== 0) this.#span.point(bytes, view, start, count * ENTRY_BYTES).copyTo(this.#bytes, this.#view, 0);
   }
 
@@ -239,6 +243,9 @@ export class DeduplicationList {
    * arrive.
    */
   dropAnsweredIds({ answeredAbove, answeredUpTo, sessionLow, sessionHigh }: SerialOperation): void {
+    if (answeredUpTo === this.#reportedUpTo && sessionLow === this.#reporter) return;
+    this.#reportedUpTo = answeredUpTo;
+    this.#reporter = sessionLow;
     const view = this.#view;
     let kept = 0;
     for (let index = 0; index < this.count; index++) {
@@ -303,6 +310,7 @@ export class DeduplicationList {
     if (from === to) return;
     this.#bytes.copyWithin(to * ENTRY_BYTES, from * ENTRY_BYTES, (from + count) * ENTRY_BYTES);
     if (this.#hasNumbers) this.numbers.copyWithin(to, from, from + count);
-    this.replies?.copyWithin(to, from, from + count);
+    const { replies } = this;
+    if (replies !== undefined) for (let at = 0; at < count; at++) replies[to + at] = replies[from + at];
   }
 }

@@ -107,8 +107,8 @@ const OF_PAGES_AND_REPLIES: readonly Mutant[] = [
     name: 'retry-gets-another-reply',
     why: 'The remembered replies keep their places when old operations are forgotten.',
     file: 'dist/src/serial/remembered-operations.js',
-    find: 'this.replies?.copyWithin(to, from, from + count);',
-    replace: '',
+    find: 'replies[to + at] = replies[from + at];',
+    replace: ';',
   },
   {
     name: 'empty-pop-is-not-remembered',

@@ -73,7 +73,7 @@ const PLANTED: readonly Mutant[] = [
     name: 'copy-shares-open-tree',
     why: 'The copy of a paged string changes with its source, until a checkpoint.',
     file: 'dist/src/collections/keys.js',
-    find: 'tree.freeze();',
+    find: ' tree.freeze();',
     replace: ';',
   },
   {
