@@ -4,7 +4,15 @@ import type { RunReport, SimulateOptions } from './simulate.js';
 
 const WORKER = fileURLToPath(new URL('./sim-worker.js', import.meta.url));
 /** A run executes much code a few times, and most of its objects die young. */
-const V8_FLAGS = ['--always-sparkplug', '--min-semi-space-size=64', '--max-semi-space-size=64', '--single-threaded-gc'];
+const V8_FLAGS = [
+  '--always-sparkplug',
+  '--min-semi-space-size=64',
+  '--max-semi-space-size=64',
+  '--single-threaded-gc',
+  '--max-inlined-bytecode-size-cumulative=300',
+  '--no-flush-bytecode',
+  '--heap-growing-percent=300',
+];
 
 /** Processes that run seeds side by side. */
 export class WorkerPool {
