@@ -14,6 +14,7 @@ import type { Evictor } from '../keys/evictor.js';
 import type { LocalReads } from '../keys/local-reads.js';
 import type { KeyReads } from '../keys/reads.js';
 import type { KeyWrites } from '../keys/writes.js';
+import { FORMAT_HIGHEST } from '../model/cluster-format.js';
 import { IntrusiveHashTable } from '../model/hash-chains.js';
 import type { KeyValue } from '../model/key-value.js';
 import { Span } from '../model/span.js';
@@ -189,9 +190,11 @@ export class KeyRouter {
     epoch: number,
   ): boolean {
     const { self, sets, router, evictor } = this.#options;
-    const { key, hash, isWrite } = operation;
+    const { key, hash, isWrite, task } = operation;
     const member = router.chooseProposer(operation, isForwarded);
     if (member !== self && epoch > sets.epoch) return false;
+    // The sender has chosen the way of its commands by the format of its own epoch.
+    if (epoch > sets.epoch && sets.format < FORMAT_HIGHEST && (task === 'query' || task === 'execute')) return false;
     if (isOrdered(operation)) {
       if (!this.#canBeginWithoutReordering(session, hash, isWrite, true, member, isForwarded)) return false;
       const bytes = evictor === undefined || member !== self || operation.isRepeated ? 0 : operation.writtenBytes;

@@ -78,6 +78,11 @@ export interface OperationsOptions {
 /** The timeout that a client asks for is capped at this multiple of `limits.request_timeout`. */
 const CLIENT_TIMEOUT_FACTOR_MAX = 30;
 
+/** That epoch may have a higher format, and `KeyRouter` waits for it. */
+function isFromLaterEpoch({ target, epoch }: Request, { sets }: ReplicationComponents): boolean {
+  return target.identity !== undefined && epoch > sets.epoch;
+}
+
 /**
  * The entry point for operations on keys and counters, from MemDB's protocol and from the Redis endpoint alike. It
  * checks rights and limits, counts and samples the operation, hashes the key, and hands it on: operations on keys go to
@@ -238,7 +243,7 @@ export class Operations {
     const replication = this.#options.replication();
     if (replication === undefined) return NOT_BOOTSTRAPPED;
     if (namespace !== Namespace.key && task !== 'resolve' && task !== 'add') return UNSUPPORTED_OPTIONS;
-    if (hasCommands && !this.hasCollections) return COLLECTIONS_NOT_ENABLED;
+    if (hasCommands && !this.hasCollections && !isFromLaterEpoch(request, replication)) return COLLECTIONS_NOT_ENABLED;
     if (task === 'change' && change.expiry === Expiry.at && (ttlMs !== 0 || expiresAtMs !== 0)) {
       change.expiresAtMs = ttlMs === 0 ? expiresAtMs : expiryAfter(this.#options.turn.beginMs, ttlMs);
     }
