@@ -61,6 +61,10 @@ export type Write =
   | { readonly kind: 'copy'; readonly from: string }
   | { readonly kind: 'edits'; readonly edits: string };
 
+function cannotUndo(): never {
+  throw new Error('it has failed after very many writes');
+}
+
 const WHOLE: Write = { kind: 'whole' };
 const EXPIRY: Write = { kind: 'expiry' };
 
@@ -282,6 +286,14 @@ export abstract class Keys implements CollectionSummary {
     pages.work.limit = Number.POSITIVE_INFINITY;
     while (undoList.length > mark) (undoList.pop() as () => void)();
     pages.work.limit = limit;
+  }
+
+  /**
+   * Frees what it would take to return to a mark, which for a long script is most of its memory. An `undo` to there then
+   * throws. Only for a thread, whose failure discards all its changes.
+   */
+  giveUpUndo(mark: number): void {
+    for (let at = mark; at < this.undoList.length; at++) this.undoList[at] = cannotUndo;
   }
 
   /** Gives up all marks. */

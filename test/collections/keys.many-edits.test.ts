@@ -1,8 +1,12 @@
 import { CollectionType } from '@memdb/protocol';
 import test from 'ava';
 import { Entry } from '../../src/collections/entry.js';
+import { Hash } from '../../src/collections/hash.js';
+import { replayEdits } from '../../src/collections/journal.js';
 import { OneKey } from '../../src/collections/one-key.js';
 import { NO_PAGES, PageReader } from '../../src/collections/page-reader.js';
+import { Tree } from '../../src/collections/tree.js';
+import { CHILDLESS_PAGE_PREFIX, PageBodyParser } from '../../src/collections/tree-node.js';
 import { mapMembers, memberKey } from '../../src/redis/commands/collections/members.js';
 
 test('commands with any number of edits are taken back, and keep few steps for that', (t) => {
@@ -36,4 +40,28 @@ test('very many members are visited in the order of the tree, equal ones and the
   t.deepEqual([areNew.lastIndexOf(true), areNew.indexOf(false), values.get('field7')], [4999, 5000, '5007']);
   const hashes = [...values.keys()].map((field) => memberKey(field).slice(0, 3));
   t.is(hashes.join(), hashes.toSorted().join());
+});
+
+test('after an undo is given up, later writes are still taken back, and earlier ones never by half', (t) => {
+  const keys = new OneKey(new PageReader(NO_PAGES), Entry.absent());
+  keys.setString('', 'kept', 0);
+  keys.giveUpUndo(0);
+  const { mark } = keys;
+  keys.setString('', 'undone', 0);
+  keys.undo(mark);
+  t.is(keys.get()?.text, 'kept');
+  t.throws(() => keys.undo(0), { message: /very many writes/ });
+});
+
+test('a hash whose first expiry is replayed from a journal has it', (t) => {
+  const keys = new OneKey(new PageReader(NO_PAGES), Entry.absent());
+  const replayed = new Hash(new Tree(keys.pages));
+  keys.isRecording = true;
+  const times = [0, 5000].map((atMs) => {
+    keys.records = '';
+    keys.edit('', CollectionType.hash, (tree) => new Hash(tree).set(memberKey('field'), 'value', atMs));
+    replayEdits(new PageBodyParser(CHILDLESS_PAGE_PREFIX + keys.records), replayed.tree);
+    return replayed.times?.firstMs;
+  });
+  t.deepEqual(times, [undefined, 5000]);
 });

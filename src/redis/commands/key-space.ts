@@ -37,6 +37,8 @@ const MESSAGES_BYTES_MAX: number = 16 * 1024 * 1024;
 const MESSAGE_OVERHEAD_BYTES = 128;
 const NOT_FROM_SCRIPT_ERROR = 'ERR This Redis command is not allowed from script';
 const COMMAND_COST = 100;
+/** Beyond this length of the undo list, only a script that may yet lack a right stays able to take its writes back. */
+const UNDONE_STEPS_MAX = 100_000;
 const PAGE_TOO_LONG_ERROR =
   'ERR an element or name is too long for a log segment, and nothing was changed; shorten it, or raise storage.segment_size';
 
@@ -342,7 +344,11 @@ export class KeySpace {
     if (command.isWrite && isReadOnly)
       return new RedisError('ERR Write commands are not allowed from read-only scripts.');
     if (command.isWrite && this.isReadOnly) throw NEEDS_EXECUTE;
-    return this.call(command, words.slice(1));
+    const { mark, pages } = this.#keys;
+    const reply = this.call(command, words.slice(1));
+    const isInThread = pages.work.limit === Number.POSITIVE_INFINITY;
+    if (mark > UNDONE_STEPS_MAX && isInThread && this.rights === undefined) this.#keys.giveUpUndo(mark);
+    return reply;
   };
 }
 
