@@ -60,6 +60,7 @@ const PLANTED: readonly Mutant[] = [
   {
     name: 'one-stream-reader-wakes',
     why: 'XADD wakes only one of the readers at a node.',
+    workload: 'wake-ups',
     file: 'dist/src/redis/endpoint/waited-key.js',
     find: 'this.#isConsumed ? 1 : this.clients.size',
     replace: '1',

@@ -8,6 +8,22 @@ const PLANTED: readonly Mutant[] = [
     find: 'if (this.isRecording) this.records += record;',
     replace: 'if (this.isRecording && !this.isDelivering) this.records += record;',
   },
+  {
+    name: 'deleted-stream-wakes-nobody',
+    why: 'The consumers of a deleted stream wait for ever.',
+    workload: 'wake-ups',
+    file: 'dist/src/collections/atomic-database.js',
+    find: 'if (wasStream) return true;',
+    replace: '',
+  },
+  {
+    name: 'delivery-hides-an-entry',
+    why: 'A delivery takes the wake-up away from an XADD in the same round.',
+    workload: 'wake-ups',
+    file: 'dist/src/serial/draft.js',
+    find: 'this.hasNews ||= isNews;',
+    replace: 'this.hasNews = isNews;',
+  },
 ];
 
 /** Planted in the rules for consumer groups (docs/design/collections.md#consumer-groups). */

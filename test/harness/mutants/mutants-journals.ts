@@ -73,8 +73,8 @@ const PLANTED: readonly Mutant[] = [
     name: 'copy-shares-open-tree',
     why: 'The copy of a paged string changes with its source, until a checkpoint.',
     file: 'dist/src/collections/keys.js',
-    find: ' tree.freeze();',
-    replace: ';',
+    find: 'this.generation) tree.freeze();',
+    replace: 'this.generation);',
   },
   {
     name: 'absent-key-stays-watched',

@@ -4,7 +4,7 @@ import type { BrokenPromises } from './broken-promise.js';
 import { type ClockErrors, ROUNDING_MS } from './check-expiry.js';
 import { withoutDatabase } from './hashed-key.js';
 import { checkLinearizable, firstUnexplained, type Operation } from './linearizability.js';
-import { ABORTED, OK, type RedisInput, redisModel } from './redis-model.js';
+import { ABORTED, OK, PEEK, type RedisInput, redisModel } from './redis-model.js';
 
 /** A command or transaction on one key, as its client saw it. Times are virtual milliseconds. */
 export interface RedisEvent {
@@ -188,7 +188,7 @@ function isUnknown({ output, isVoid }: RedisEvent): boolean {
 }
 
 function isRead(input: RedisInput): boolean {
-  return input.kind === 'command' && /^(GET|EXISTS)$/.test(input.words[0]);
+  return input.kind === 'command' && (/^(GET|EXISTS)$/.test(input.words[0]) || input.words[1] === PEEK);
 }
 
 function isPlainWrite(input: RedisInput): boolean {

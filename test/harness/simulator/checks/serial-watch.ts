@@ -232,6 +232,8 @@ export class SerialWatch {
       if (replica === 'down' || this.#world.disk(replica.node).isDamaged) return true;
       const reported = this.#reported.get(replica.node)?.get(key)?.stamp ?? NO_STAMP;
       if (isAbsent && replica.text() === undefined) return true;
+      // A purge has reached only some replicas of an expired value. The history shows whether that was too early.
+      if (isAbsent && stamp.node === 0 && replica.expires) return true;
       const order = orderOf(replica.stamp, stamp);
       // The deletion of a plain key may be purged, and the stamp is then a watermark.
       if (replica.absent || order > 0 || (order === 0 && replica.durable) || orderOf(reported, stamp) >= 0) return true;

@@ -10,6 +10,7 @@ const KEPT: Readonly<Record<string, readonly number[]>> = {
   // In 30371 a node kept filling a partition that it had dropped for the next epoch.
   // 50764: the check of watch tokens took the purge of an expired value for a missed deletion.
   // In 1812320045 a former replica passed a write on, and then gave an earlier one of that connection a new stamp.
+  // 1812335048: a script that only reads passed a GET. 1812335052: one replica had yet to purge an expired value.
   any: [
     1812320045,
     ...Array.from({ length: 4 }, (_, index) => index + 1),
@@ -21,6 +22,8 @@ const KEPT: Readonly<Record<string, readonly number[]>> = {
     624370,
     4161076,
     1278819288,
+    1812335048,
+    1812335052,
   ],
   collections: [6],
   // The simulator undid a flipped bit in memory that another segment had taken over.

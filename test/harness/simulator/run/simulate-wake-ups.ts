@@ -8,7 +8,8 @@ import type { SimPorts } from '../world/sim-world.js';
 import { ClientRun } from './client-run.js';
 import type { RunReport, SimulateOptions } from './simulate.js';
 
-const INCIDENTS = 18;
+/** With a fault, and in all. */
+const [FAULTY_INCIDENTS, INCIDENTS] = [18, 20];
 const FAULTS = ['none', 'slow-there', 'slow-back', 'lost-link', 'no-link', 'crash'] as const;
 /** Time for a wake-up once the fault is over: less than the interval at which a node without a link polls. */
 const WAKE_MS = 1500;
@@ -43,6 +44,7 @@ class Run extends ClientRun {
   }
 
   protected incident(count: number): Promise<void> {
+    if (count >= FAULTY_INCIDENTS) return this.#appendAndDelete(count);
     return count % 6 < 4 ? this.#pushAndPublish(count) : this.#appendUnsent(count);
   }
 
@@ -97,6 +99,41 @@ class Run extends ClientRun {
     if (!(await this.#until(() => !isAsleep(), withinMs))) this.fail(`${key}: a reader sleeps beside an entry`);
     for (const connection of [reader, producer, other]) connection.close();
     cluster.awaitReady();
+  }
+
+  /** An entry wakes all readers, although its round ends with a delivery. The stream's deletion wakes a group's reader. */
+  async #appendAndDelete(count: number): Promise<void> {
+    const [here, there] = [0, 1].map(() => this.random.pick(this.#cluster.names));
+    const { key, greeting } = this.#keyAt(there, count);
+    this.begin('none', `${key}, from ${there} to ${here}`);
+    const readers = await this.#connect(here, 3, greeting);
+    const [producer] = await this.#connect(there, 1, greeting);
+    const send = (connection: RedisConnection, line: string): unknown => this.#send(connection, line.split(' '));
+    const wake = async (writes: readonly string[]): Promise<void> => {
+      await this.pass(300);
+      producer.send(
+        writes.map((line) => line.split(' ')),
+        () => {},
+      );
+      if (!(await this.#until(() => readers.every(({ pending }) => pending === 0), WAKE_MS)))
+        this.fail(`a reader sleeps after ${writes[0]}`);
+    };
+    // Nodes poll for a while after a link has come back.
+    if (count === FAULTY_INCIDENTS) await this.pass(3 * POLL_MS);
+    for (const line of [
+      `SET ${key}-other 1`,
+      `XADD ${key} 1 f v`,
+      `XGROUP CREATE ${key} g 0`,
+      `XREADGROUP GROUP g ann STREAMS ${key} >`,
+    ])
+      send(producer, line);
+    await this.#until(() => producer.pending === 0, WAKE_MS);
+    for (const reader of readers) send(reader, `XREAD BLOCK 0 STREAMS ${key} 1`);
+    await wake([`XADD ${key} 2 f v`, `XACK ${key} g 1`, `XREADGROUP GROUP g ann STREAMS ${key} >`]);
+    await this.#until(() => producer.pending === 0, WAKE_MS);
+    send(readers[0], `XREADGROUP GROUP g bob BLOCK 0 STREAMS ${key} >`);
+    await wake([`DEL ${key}`]);
+    for (const connection of [...readers, producer]) connection.close();
   }
 
   /** A new key with a replica at `name`. Every other one is the only key of an atomic database. */
