@@ -106,7 +106,7 @@ class Run extends ClientRun {
     const [here, there] = [0, 1].map(() => this.random.pick(this.#cluster.names));
     const { key, greeting } = this.#keyAt(there, count);
     this.begin('none', `${key}, from ${there} to ${here}`);
-    const readers = await this.#connect(here, 3, greeting);
+    const [patient, ...readers] = await this.#connect(here, 3, greeting);
     const [producer] = await this.#connect(there, 1, greeting);
     const send = (connection: RedisConnection, line: string): unknown => this.#send(connection, line.split(' '));
     const wake = async (writes: readonly string[]): Promise<void> => {
@@ -128,12 +128,14 @@ class Run extends ClientRun {
     ])
       send(producer, line);
     await this.#until(() => producer.pending === 0, WAKE_MS);
+    send(patient, `XREAD BLOCK 0 STREAMS ${key} 99`);
+    await this.pass(100);
     for (const reader of readers) send(reader, `XREAD BLOCK 0 STREAMS ${key} 1`);
     await wake([`XADD ${key} 2 f v`, `XACK ${key} g 1`, `XREADGROUP GROUP g ann STREAMS ${key} >`]);
     await this.#until(() => producer.pending === 0, WAKE_MS);
     send(readers[0], `XREADGROUP GROUP g bob BLOCK 0 STREAMS ${key} >`);
     await wake([`DEL ${key}`]);
-    for (const connection of [...readers, producer]) connection.close();
+    for (const connection of [patient, ...readers, producer]) connection.close();
   }
 
   /** A new key with a replica at `name`. Every other one is the only key of an atomic database. */
