@@ -11,9 +11,13 @@ import type { Store } from '../storage/store.js';
 import type { ProposalCommandRunner } from './commands.js';
 import type { SerialCoordinator } from './coordinator.js';
 import { SerialOperation } from './operation.js';
+import type { MissingPageFetcher } from './page-pulls.js';
 import type { SerialMaintenance } from './settler.js';
 
 export interface CollectionMaintenanceOptions {
+  readonly self: number;
+  readonly generation: number;
+  readonly pulls: MissingPageFetcher;
   readonly hashSeed: number;
   readonly sets: ReplicaSets;
   readonly store: Store;
@@ -30,6 +34,8 @@ interface RootKey {
 }
 
 const TIMEOUT_MS = 2000;
+/** Within this time after a start, the streams have shown who drives a busy key now. */
+const CATCH_UP_MS = 3000;
 /** How often a node looks which atomic databases it holds. */
 const CENSUS_MS = 250;
 /** At how many hashes a tick looks for expired fields, and for how many it may start a round. */
@@ -45,9 +51,11 @@ export class CollectionMaintenance {
   readonly #rootKeys: RootKey[] = [];
   #held: readonly RootKey[] = [];
   #censusMs = 0;
+  readonly #startedMs: number;
 
   constructor(options: CollectionMaintenanceOptions) {
     this.#options = options;
+    this.#startedMs = options.turn.nowMs;
     for (let database = PARTITIONED_DATABASES; database < DATABASES; database++) {
       const key = databaseKeyPrefix(database);
       this.#rootKeys.push({ key, hash: keyHash(key, viewOf(key), 0, key.length, options.hashSeed) });
@@ -96,9 +104,12 @@ export class CollectionMaintenance {
   }
 
   #isResponsible(key: Uint8Array, hash: number): boolean {
-    const { store, serial } = this.#options;
+    const { self, generation, store, serial, pulls, turn } = this.#options;
     const { found } = store;
     if (!store.lookup(hash, viewOf(key), 0, key.length) || !found.serial || !found.head.isCollection) return false;
+    // A round on an outdated record would take the key from its proposer, and both would replay its journal.
+    const isOwn = found.head.promisedNode === self && found.head.promisedGeneration === generation;
+    if (pulls.pageSourceOf(hash) !== 0 || (!isOwn && turn.nowMs - this.#startedMs < CATCH_UP_MS)) return false;
     return found.segment !== undefined && serial.isResponsibleFor(found.segment, found.offset, hash);
   }
 

@@ -145,5 +145,6 @@ test('memory freed by compaction is reused, so steady overwriting touches no fre
   overwrite(200_000);
   const after = world.store.stats();
   t.true(after.segmentBytes <= before.segmentBytes + 2 * MIB, `${before.segmentBytes} to ${after.segmentBytes}`);
-  t.true(after.accountedBytes < 2.2 * (after.liveBytes + after.indexBytes) + 4 * MIB);
+  // While small data is being written, its dead records may fill the largest segment.
+  t.true(after.accountedBytes < after.liveBytes + after.indexBytes + LARGEST_SEGMENT_BYTES + 2 * MIB);
 });
