@@ -147,6 +147,8 @@ export class OpenCollections {
   open(request: OpenRequest, collection: Collection, steps: number): OpenCollection | undefined {
     if (collection.top === undefined) return this.#openJournalled(request, collection, steps);
     const { pages, mayJournal, hasRoomFor } = this.#options;
+    // A journal that is still open here has been replaced, and would ask for its checkpoint for ever.
+    this.#slots.delete(request.hash);
     const keys = open(collection, pages);
     const isWorthJournal =
       collection.type === CollectionType.database ||

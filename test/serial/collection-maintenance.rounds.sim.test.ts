@@ -30,3 +30,12 @@ test('a proposer that has died and returns leaves a busy atomic database to its 
     t.deepEqual([cluster.node(dying).notReadyReason(), phases], [undefined, 0], dying);
   }
 });
+
+test('a key comes to rest after its journal was replaced by a small collection', async (t) => {
+  const stage = new RedisStage({ nodes: 1, replicationFactor: 1, hasUsualSteps: true });
+  const { cluster, world } = stage;
+  for (let round = 0; round < 4; round++) await stage.call('n1', ['RPUSH', 'list', ...Array(20).fill('x'.repeat(200))]);
+  await stage.call('n1', ['SET', 'list', 'text', 'XX'], ['GETDEL', 'list'], ['RPUSH', 'list', 'small']);
+  const lsnAfter = async (ms: number) => world.play(world.nowMs + ms).then(() => cluster.node('n1').store?.lastLsn);
+  t.is(await lsnAfter(5000), await lsnAfter(1000));
+});
