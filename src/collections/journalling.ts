@@ -18,6 +18,8 @@ export interface Pace {
 
 /** A checkpoint is to end when the next journal has grown to this share of its limit. */
 const CHECKPOINT_SHARE = 0.6;
+/** What a round may write of a checkpoint, beyond keeping up with its own records. */
+const SLICE_BYTES: number = 2 * 1024 * 1024;
 const NO_ENTRIES = new TreeNode(true, 0);
 
 /** Stores the changes of open keys round by round, and writes their checkpoints (docs/design/journal.md). Hot path. */
@@ -90,7 +92,7 @@ export class Journalling {
     // A checkpoint that has fallen behind catches up.
     const haste = 1 + (8 * Math.max(0, this.replaySteps - CHECKPOINT_SHARE * replayStepsMax)) / replayStepsMax;
     const steps = (haste * this.#stepsPerReplayStep * replaySteps) / CHECKPOINT_SHARE;
-    const top = this.#goOn(writer, Math.min(Math.max(steps, wantedSteps), replayStepsMax / 8));
+    const top = this.#goOn(writer, Math.min(Math.max(steps, wantedSteps), replayStepsMax / 8), records.length);
     // Until its base is in the root, nothing else refers to what the checkpoint has written.
     let held = '';
     if (top === undefined) for (let at = first; at < writer.pages.length; at++) held += writer.pages[at].name;
@@ -144,12 +146,12 @@ export class Journalling {
   }
 
   /** Returns the top of the new tree once the checkpoint has ended. */
-  #goOn(writer: PageWriter, steps: number): TreeNode | undefined {
+  #goOn(writer: PageWriter, steps: number, recordBytes: number): TreeNode | undefined {
     if (this.#checkpoint === undefined || steps === 0) return undefined;
     const { work } = this.keys.pages;
     const { spent } = work;
     // The log may have only one further segment ready, and would refuse a larger round again and again.
-    const endBytes = writer.writtenBytes + writer.pageBytesMax / 2;
+    const endBytes = writer.writtenBytes + Math.min(writer.pageBytesMax / 2, SLICE_BYTES + 2 * recordBytes);
     let step = this.#checkpoint.next();
     while (!step.done && work.spent < spent + steps && writer.writtenBytes < endBytes) step = this.#checkpoint.next();
     this.#checkpointSteps += work.spent - spent;

@@ -308,7 +308,7 @@ export class OpenKeys {
       // Most locks and jobs have come and gone.
       if (key.listedIn === generation && !key.entry.exists) this.#close(key);
       this.#work.spent += WORK_COSTS.key;
-      if (at % 16 === 0) yield;
+      if (at % 16 === 0 || entry?.tree !== undefined) yield;
     }
     const tree = yield* this.#tree.writingWith(changes, writer);
     this.#tree = tree;

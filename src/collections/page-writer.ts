@@ -63,8 +63,10 @@ export class PageWriter {
     const { items, isLeaf } = node;
     for (let at = 0; at < items.length; at++) {
       const item = items[at];
-      if (isLeaf) items[at] = this.storedValue(item as LeafValue, PAGE_INLINE_VALUE_BYTES_MAX);
-      else if (typeof item !== 'string') {
+      if (isLeaf) {
+        if (this.reader.work.spent >= end) return false;
+        items[at] = this.storedValue(item as LeafValue, PAGE_INLINE_VALUE_BYTES_MAX);
+      } else if (typeof item !== 'string') {
         const child = item as TreeNode;
         if (child.name === undefined) {
           if (this.reader.work.spent >= end || !this.writeBelow(child, end)) return false;
@@ -77,8 +79,13 @@ export class PageWriter {
     return true;
   }
 
-  /** `writeBelow` in slices. */
+  /** `writeBelow` in slices. One ends with the first long value, so that a round can take it. */
   *writingBelow(node: TreeNode): Sliced<void> {
-    while (!this.writeBelow(node, this.reader.work.spent + 4 * WORK_COSTS.writtenPage)) yield;
+    const { work } = this.reader;
+    for (let isWritten = false; !isWritten; ) {
+      const end = work.spent + 4 * WORK_COSTS.writtenPage;
+      isWritten = this.writeBelow(node, end);
+      if (work.spent >= end) yield;
+    }
   }
 }

@@ -1,4 +1,4 @@
-import { PAGE_BYTES } from './limits.js';
+import { PAGE_BYTES, PAGE_INLINE_VALUE_BYTES_MAX } from './limits.js';
 import type { PageWriter } from './page-writer.js';
 import { shortestSeparatorKey } from './tree.js';
 import { INNER_ENTRY_OVERHEAD_BYTES, type Item, type LeafValue, leafEntryBytes, TreeNode } from './tree-node.js';
@@ -58,10 +58,11 @@ class Merge {
       const { key, value } = this.#next as Change;
       for (; at < keys.length && keys[at] < key; at++) appendEntry(merged, keys[at], items[at] as LeafValue);
       if (at < keys.length && keys[at] === key) at++;
-      if (value !== undefined) appendEntry(merged, key, value);
+      const stored = value && this.#writer.storedValue(value, PAGE_INLINE_VALUE_BYTES_MAX);
+      if (stored !== undefined) appendEntry(merged, key, stored);
       this.#writer.reader.work.spent += WORK_COSTS.lookup;
       this.#next = this.#changes.next().value ?? undefined;
-      if (done % CHANGES_PER_SLICE === 0) yield;
+      if (done % CHANGES_PER_SLICE === 0 || typeof stored === 'object') yield;
     }
     for (; at < keys.length; at++) appendEntry(merged, keys[at], items[at] as LeafValue);
     return merged;

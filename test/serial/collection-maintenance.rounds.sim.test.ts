@@ -39,3 +39,19 @@ test('a key comes to rest after its journal was replaced by a small collection',
   const lsnAfter = async (ms: number) => world.play(world.nowMs + ms).then(() => cluster.node('n1').store?.lastLsn);
   t.is(await lsnAfter(5000), await lsnAfter(1000));
 });
+
+for (const command of ['SET key#', 'HSET hash field#', 'RPUSH list#']) {
+  test(`a checkpoint of long values ends, although those of one leaf exceed a segment: ${command}`, async (t) => {
+    const stage = new RedisStage({ nodes: 3, hasUsualSteps: true, segmentBytes: 2 ** 18, valueBytesMax: 2 ** 16 });
+    const { cluster, world } = stage;
+    await stage.call('n1', ['SELECT', '16']);
+    for (let at = 0; at < 40; at++)
+      await stage.call('n1', [...command.replace('#', `${at}`).split(' '), 'x'.repeat(60_000)]);
+    await world.play(world.nowMs + 8000);
+    const { journals } = cluster.node('n1').replication?.serial.coordinator.options.commands.collections ?? {};
+    t.deepEqual(
+      journals?.map(({ hasJournal }) => hasJournal),
+      [false],
+    );
+  });
+}
