@@ -7,7 +7,14 @@ import { writeOf } from '../harness/support/serial-rounds.js';
 
 /** Node 1, in epoch 1, which gets operations from a node in epoch 2. */
 function nodeBehind() {
-  const state = { epoch: 1, proposer: 2, isEarlierOneAtNode2: false, refused: [] as string[], sentTo: [] as number[] };
+  const state = {
+    epoch: 1,
+    proposer: 2,
+    isEarlierOneAtNode2: false,
+    isPlainWriteHere: false,
+    refused: [] as string[],
+    sentTo: [] as number[],
+  };
   const router = new KeyRouter({
     self: 1,
     sets: state,
@@ -18,6 +25,7 @@ function nodeBehind() {
       isInFlight: () => false,
       refuse: (_: SerialOperation, { code }: ReplyError) => state.refused.push(code),
     },
+    writes: { isInFlight: () => state.isPlainWriteHere },
     forwarder: { hasConflictingRequest: () => state.isEarlierOneAtNode2 && state.proposer !== 2 },
   } as unknown as KeyRouterOptions);
   const request = { target: { session: {} }, isForwarded: true, epoch: 2 } as Request;
@@ -51,4 +59,14 @@ test('an operation that has waited for an epoch does not overtake one that was p
   state.isEarlierOneAtNode2 = false;
   router.flush();
   t.deepEqual(state.sentTo, [1]);
+});
+
+test('a former replica passes a forwarded write on only after the one that it still coordinates', (t) => {
+  const { state, router, send } = nodeBehind();
+  Object.assign(state, { epoch: 2, isPlainWriteHere: true });
+  send(1);
+  t.deepEqual(state.sentTo, []);
+  state.isPlainWriteHere = false;
+  router.flush();
+  t.deepEqual(state.sentTo, [2]);
 });
