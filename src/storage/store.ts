@@ -2,7 +2,7 @@ import { Namespace, type SerialState } from '@memdb/protocol';
 import { allowedKeyCountOvershoot, EVICTION_CEILING_START_FRACTION } from '../model/limits.js';
 import { PAGE_KEY_BYTES, type Page } from '../model/page.js';
 import { paddedRecordBytes, RECORD_HEADER_BYTES, RecordKind } from '../model/record.js';
-import { BackgroundBudget, type BackgroundTask } from './background-budget.js';
+import type { Timer } from '../ports/timers.js';
 import { Compactor } from './compaction/compactor.js';
 import { rebuildPageReferenceCounts } from './index/count-roots.js';
 import { CounterEntries } from './index/counter-entries.js';
@@ -34,9 +34,8 @@ import { PeerRecordAppender, type RecordRun, type RefusedRecordCallback } from '
 import { Scrub } from './scrub/scrub.js';
 import { storeStats } from './store-stats.js';
 
-/** A turn frees this many unreferenced pages, plus one for each new page. The rest is background work. */
-const PAGES_FREED_PER_TURN = 64;
-const UNITS_PER_FREED_PAGE = 3;
+/** Unreferenced collection pages freed per event-loop turn (about 0.5 ms), plus one for each newly stored page. */
+const PAGES_FREED_PER_TURN = 1024;
 
 export type { Admission, Durability, StoreOptions, StoreStats } from './log/options.js';
 export type { RefusedRecordCallback } from './run-intake.js';
@@ -68,7 +67,7 @@ export class Store {
   readonly serialIntake: IncomingPaxosStates;
   /** The index of the B+tree pages in which collections (hashes, sets, sorted sets, lists) are stored. */
   readonly pages: Pages;
-  readonly #background: BackgroundBudget;
+  #freeingTimer: Timer | undefined;
   readonly #compactor: Compactor;
   readonly #drops: PartitionDrops;
   readonly #scrub: Scrub;
@@ -139,16 +138,13 @@ export class Store {
     this.serial = new SerialStates(this.#directory, this.append);
     this.serialIntake = new IncomingPaxosStates(this.#directory, this.serial);
     this.#intake = new PeerRecordAppender(this.#directory, this.#log, this.serialIntake);
-    const background = new BackgroundBudget(options.timers, options.clock);
-    this.#background = background;
-    this.#drops = new PartitionDrops(this.#directory, background);
+    this.#drops = new PartitionDrops(this.#directory, options.timers);
     this.scanWindow = new ScanWindow(this.#directory);
     this.entries = new CounterEntries(this.#directory, this);
-    this.#scrub = new Scrub({ ...options, background, segments: this.#directory.segments });
+    this.#scrub = new Scrub({ ...options, segments: this.#directory.segments });
     this.#compactor = new Compactor({
       ...options,
       ...recovered,
-      background,
       log: this.#log,
       files: this.#files?.sealed,
       pool,
@@ -432,8 +428,8 @@ export class Store {
   /** Writes and syncs the appended records, after any sync in progress. Call at the end of each event-loop turn. */
   commit(): void {
     const { lastLsn } = this.#log;
-    if (!this.#closed && this.pages.free(PAGES_FREED_PER_TURN)) this.#background.add(this.#freePages);
-    this.#compactor.onAppended(lastLsn - this.#committedLsn);
+    if (this.#freeingTimer === undefined) this.#freeUnreferencedPages();
+    this.#compactor.compactAfterAppends(lastLsn - this.#committedLsn);
     this.#committedLsn = lastLsn;
     if (this.#files !== undefined) {
       this.#files.writer.commit();
@@ -443,7 +439,10 @@ export class Store {
     }
   }
 
-  readonly #freePages: BackgroundTask = (units) => this.pages.free(units / UNITS_PER_FREED_PAGE);
+  readonly #freeUnreferencedPages = (): void => {
+    const hasMore = !this.#closed && this.pages.free(PAGES_FREED_PER_TURN);
+    this.#freeingTimer = hasMore ? this.#options.timers.start(0, this.#freeUnreferencedPages) : undefined;
+  };
 
   /** The highest Lamport counter of any stamp or ballot that was in the log. */
   highestLamportCounter(): number {
@@ -517,7 +516,7 @@ export class Store {
     this.#closed = true;
     this.#scrub.stop();
     this.#compactor.stop();
-    this.#background.stop();
+    this.#drops.stop();
   }
 
   #stopOnFatalError(error: Error): void {

@@ -1,11 +1,14 @@
 import { readCounter, viewOf, writeCounter } from '@memdb/protocol';
-import type { BackgroundBudget, BackgroundTask } from '../background-budget.js';
+import type { Timer, Timers } from '../../ports/timers.js';
 import { PARTITION_END_POSITION, unmixHash } from './hash-table.js';
 import type { KeyDirectory } from './key-directory.js';
 
 const DROPPED_PARTITION_META_PREFIX = 'dropped/';
-/** The work of scanning an index slot: each erased key costs a cache miss or two. */
-const UNITS_PER_SLOT = 1.5;
+/**
+ * Index slots scanned per event-loop turn while a dropped partition is erased. Takes about half a millisecond, since
+ * each erased key costs a cache miss or two.
+ */
+const INDEX_SLOTS_ERASED_PER_TURN = 2048;
 
 /** Name of the meta record that says up to which LSN a partition was dropped. */
 export function droppedPartitionMetaName(partition: number): string {
@@ -54,12 +57,13 @@ export function eraseDroppedPartitionKeys(
 /** Erases dropped partitions in slices, so that a million keys do not block the event loop. */
 export class PartitionDrops {
   readonly #directory: KeyDirectory;
-  readonly #background: BackgroundBudget;
+  readonly #timers: Timers;
   readonly #jobs: { readonly partition: number; readonly done: () => void; position: number }[] = [];
+  #timer: Timer | undefined;
 
-  constructor(directory: KeyDirectory, background: BackgroundBudget) {
+  constructor(directory: KeyDirectory, timers: Timers) {
     this.#directory = directory;
-    this.#background = background;
+    this.#timers = timers;
   }
 
   /**
@@ -68,22 +72,24 @@ export class PartitionDrops {
    */
   begin(partition: number, done: () => void): void {
     this.#jobs.push({ partition, done, position: 0 });
-    this.#background.add(this.#eraseNextSlice);
+    this.#timer ??= this.#timers.start(0, this.#eraseNextSlice);
   }
 
-  readonly #eraseNextSlice: BackgroundTask = (units) => {
+  stop(): void {
+    if (this.#timer !== undefined) this.#timers.stop(this.#timer);
+    this.#jobs.length = 0;
+  }
+
+  readonly #eraseNextSlice = (): void => {
+    this.#timer = undefined;
     const job = this.#jobs[0];
-    job.position = eraseDroppedPartitionKeys(
-      this.#directory,
-      job.partition,
-      job.position,
-      Math.ceil(units / UNITS_PER_SLOT),
-    );
+    if (job === undefined) return;
+    job.position = eraseDroppedPartitionKeys(this.#directory, job.partition, job.position, INDEX_SLOTS_ERASED_PER_TURN);
     if (job.position === PARTITION_END_POSITION) {
       this.#jobs.shift();
       this.#directory.index.shrink(job.partition);
       job.done();
     }
-    return this.#jobs.length > 0;
+    if (this.#jobs.length > 0) this.#timer = this.#timers.start(0, this.#eraseNextSlice);
   };
 }

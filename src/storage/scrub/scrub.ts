@@ -2,7 +2,6 @@ import { SCRUB_SLICE_BYTES_MAX, SCRUB_SLICE_BYTES_MIN } from '../../model/limits
 import type { Disk } from '../../ports/disk.js';
 import type { Counter, Telemetry } from '../../ports/telemetry.js';
 import type { Timer, Timers } from '../../ports/timers.js';
-import type { BackgroundBudget } from '../background-budget.js';
 import type { SegmentTable } from '../log/segment-table.js';
 import { FileScrub } from './file-scrub.js';
 import { MemoryScrub } from './memory-scrub.js';
@@ -23,7 +22,6 @@ export interface ScrubOptions {
   readonly segments: SegmentTable;
   /** The disk whose log files are checked; undefined with durability `none`. */
   readonly disk: Disk | undefined;
-  readonly background: BackgroundBudget;
   readonly timers: Timers;
   readonly telemetry: Telemetry;
 }
@@ -84,12 +82,10 @@ export class Scrub {
     const perMs = bytes / SCRUB_CYCLE_MS;
     const tickMs = Math.min(SCRUB_TICK_MS_MAX, Math.max(SCRUB_TICK_MS_MIN, SCRUB_SLICE_BYTES_MIN / perMs));
     const budget = Math.ceil(Math.min(SCRUB_SLICE_BYTES_MAX, Math.max(SCRUB_SLICE_BYTES_MIN, perMs * tickMs)));
-    const runSlice = (): boolean => {
+    this.#timer = this.#options.timers.start(tickMs, () => {
       this.#memoryBytes.value += this.#memory.verifyNextRecords(budget);
       this.#files?.step(budget);
       this.#scheduleNextSlice();
-      return false;
-    };
-    this.#timer = this.#options.timers.start(tickMs, () => this.#options.background.add(runSlice));
+    });
   }
 }
