@@ -89,7 +89,7 @@ export class SerialStore extends PlainStore {
 
 /** The strings and small collections of an atomic database. A batch is one operation. */
 export class AtomicStore implements BatchStore<KeyEntry> {
-  /** In a large database, four times as many would be a long command. */
+  /** Few enough that a batch is no long command, even in a large database. */
   readonly batchItems: number = 512;
   readonly batchesInFlight: number = 16;
   readonly #commands: KeyCommands;
