@@ -108,6 +108,12 @@ export function checkFormat({ name, format: needed }: Pick<CommandFacts, 'name' 
   throw new RedisError(`ERR ${subject} cluster format ${needed}; ${advice}`);
 }
 
+/** Like `checkFormat`, for a command that no later step refuses while the format is unknown. */
+export function checkKnownFormat(command: Pick<CommandFacts, 'name' | 'format'>, format: number): void {
+  if (format === 0) throw new RedisError('LOADING the node does not serve yet');
+  checkFormat(command, format);
+}
+
 export function unknownCommandError(name: string, given: Arguments): RedisError {
   const way = otherWayOf(name);
   // Libraries tell by these first words that they must do without the command.

@@ -2,7 +2,7 @@ import { FORMAT_WHOLE_REDIS } from '../../model/cluster-format.js';
 import type { Timers } from '../../ports/timers.js';
 import { type Arguments, optionOf, syntaxError } from '../commands/arguments.js';
 import type { Call } from '../commands/command.js';
-import { checkFormat } from '../commands/command-facts.js';
+import { checkKnownFormat } from '../commands/command-facts.js';
 import type { Door } from '../commands/door.js';
 import { OK, Pushes, RedisError, type Reply, Resp3Reply } from '../commands/reply.js';
 import { subcommandOf } from '../commands/subcommands.js';
@@ -109,8 +109,7 @@ export class ClientTracking {
       this.end();
       return OK;
     }
-    if (format === 0) throw new RedisError('LOADING the node does not serve yet');
-    checkFormat({ name: 'client tracking', format: FORMAT_WHOLE_REDIS }, format);
+    checkKnownFormat({ name: 'client tracking', format: FORMAT_WHOLE_REDIS }, format);
     const redirect = { endpoints, timers, asker: state.asAsker(), id: options.redirect, onLost: this.#onLost };
     this.#redirected = options.redirect === 0 ? undefined : await openRedirect(redirect);
     this.#isRedirectBroken = false;

@@ -5,7 +5,7 @@ import { FORMAT_WHOLE_REDIS } from '../../model/cluster-format.js';
 import type { Rights } from '../../model/rights.js';
 import type { Operations } from '../../server/operations.js';
 import { type Arguments, wrongArity } from '../commands/arguments.js';
-import { checkFormat } from '../commands/command-facts.js';
+import { checkKnownFormat } from '../commands/command-facts.js';
 import { missingToSubscribe, refuseIfMissing } from '../commands/command-rights.js';
 import { checkedPattern, literalPrefix, matchesGlob } from '../commands/glob.js';
 import { Pushes, RedisError, type Reply } from '../commands/reply.js';
@@ -107,7 +107,7 @@ export class Subscriptions implements Listener {
     const databases = kind === TopicKind.shard ? [] : atomicDatabasesOf(name, isPattern);
     const atomic = databases.length === 0 ? undefined : { name, isPattern, databases, subscriber, isConfirmed: false };
     if (atomic !== undefined && keyspace === undefined) {
-      checkFormat(
+      checkKnownFormat(
         { name: `${WORD_PREFIXES[kind]}subscribe`, format: FORMAT_WHOLE_REDIS },
         this.#options.operations.format,
       );
