@@ -12,7 +12,6 @@ import {
   recordKeyLength,
   recordKindLength,
 } from '../model/record.js';
-import { sameBytes } from '../model/same-bytes.js';
 import type { Counter, Telemetry } from '../ports/telemetry.js';
 import type { Turn } from '../ports/turn.js';
 import type { PendingWrites } from '../replicas/pending-writes.js';
@@ -59,8 +58,6 @@ export interface KeyWritesOptions extends WriteQueuesOptions {
 export class KeyWrites extends WriteQueues {
   readonly #options: KeyWritesOptions;
   readonly #overwrittenPendingWrites: OvertakenWrites;
-  /** The LSN of the latest write in each queue. There is one queue per replica set and consistency level. */
-  #latestLsnByQueue: Float64Array = new Float64Array(0);
   /**
    * Reusable request object, for rebuilding a queued write that gets a new timestamp or is resubmitted through Paxos.
    */
@@ -92,12 +89,6 @@ export class KeyWrites extends WriteQueues {
 
   protected override get localDurableLsn(): number {
     return this.#options.store.durableLsn;
-  }
-
-  override onEpoch(): void {
-    super.onEpoch();
-    // The lanes are new, so assume that each has just had a write.
-    this.#latestLsnByQueue = new Float64Array(this.queues.length).fill(this.#options.store.lastLsn);
   }
 
   override get pending(): number {
@@ -211,7 +202,8 @@ export class KeyWrites extends WriteQueues {
       expiresAtMs,
     );
     if (set.members.length !== 1) this.#streamToReplicas(set, lsn);
-    this.#latestLsnByQueue[lane] = lsn;
+    for (let stronger = lane + 1; stronger % QUEUED_CONSISTENCY_LEVELS !== 0; stronger++)
+      if (this.queues[stronger].size !== 0) this.queues[stronger].markFollowedByWeaker(keyValue, currentCounter);
     const quorum = this.quorums[lane];
     if (quorum.current === 1 && quorum.next === 0 && lsn <= store.durableLsn) {
       replies.stamp(target, opcode, 0, correlation, counter, self);
@@ -308,7 +300,7 @@ export class KeyWrites extends WriteQueues {
       queue.markAnswered(slot);
       return;
     }
-    if (this.#hasLaterWeakerConsistencyWrite(lane, oldLsn) && this.#hasCoordinatedWriteToKeySince(oldLsn, keyValue)) {
+    if (queue.isFollowedByWeaker(slot)) {
       // The later write needed fewer replicas and may be answered already, so this one must not get a stamp above it.
       queue.markAnswered(slot);
       replies.error(target, opcode, correlation, OVERWRITTEN_BY_LATER_WRITE_ERROR);
@@ -437,30 +429,5 @@ export class KeyWrites extends WriteQueues {
     const end = lane - (lane % QUEUED_CONSISTENCY_LEVELS) + QUEUED_CONSISTENCY_LEVELS;
     for (let at = lane; at < end; at++) later = Math.max(later, this.queues[at].newestWriteLsnAfter(lsn, key));
     return later;
-  }
-
-  /** Whether a write at a weaker consistency level was made to the same replica set after `lsn`. */
-  #hasLaterWeakerConsistencyWrite(lane: number, lsn: number): boolean {
-    for (let at = lane - (lane % QUEUED_CONSISTENCY_LEVELS); at < lane; at++)
-      if (this.#latestLsnByQueue[at] > lsn) return true;
-    return false;
-  }
-
-  /**
-   * Whether this node coordinated a write to the key after `lsn`. Usually the key's newest record shows it; if another
-   * node coordinated that one, the log is searched. This is rare: it takes pipelined writes to one key at different
-   * consistencies, while another node writes the same key.
-   */
-  #hasCoordinatedWriteToKeySince(lsn: number, { hash, view, keyStart, keyLength }: KeyValue): boolean {
-    const { store, self } = this.#options;
-    if (!store.lookup(hash, view, keyStart, keyLength) || store.found.lsn <= lsn) return false;
-    if (store.found.node === self) return true;
-    const cursor = store.logCursor(lsn);
-    while (cursor.next()) {
-      const isData = cursor.kind === RecordKind.value || cursor.kind === RecordKind.tombstone;
-      if (!isData || cursor.node !== self || cursor.keyLength !== keyLength) continue;
-      if (sameBytes(cursor.segment.view, cursor.keyStart, view, keyStart, keyLength)) return true;
-    }
-    return false;
   }
 }

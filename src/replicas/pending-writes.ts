@@ -9,6 +9,13 @@ import { WriteLoad } from './write-load.js';
 
 const INITIAL_CAPACITY = 256;
 
+/** The write has a new stamp, and an earlier attempt may be on enough replicas for the key's first round to adopt it. */
+const MAY_BE_ADOPTED = 1;
+/** Its stamp is above every version that a majority held when it answered an earlier attempt. */
+const ABOVE_MAJORITY = 2;
+/** This node has since coordinated a write to the key that needs fewer replicas. */
+const FOLLOWED_BY_WEAKER = 4;
+
 /**
  * Writes waiting for their replicas, in LSN order: a ring buffer of parallel arrays, with no object per write. All
  * entries of one queue need the same number of acknowledgements from the same replicas, so that one commit point
@@ -27,13 +34,7 @@ export class PendingWrites {
   #refusingReplicasMask: Uint32Array = new Uint32Array(INITIAL_CAPACITY);
   /** For each write, the highest Lamport counter among the newer versions for which replicas refused it. */
   #supersedingCounter: Float64Array = new Float64Array(INITIAL_CAPACITY);
-  /**
-   * For each write, 1 if it was retried with a newer Lamport timestamp while an earlier attempt may still be on enough
-   * replicas to be picked up by the key's first Paxos round.
-   */
-  #mayBeAdoptedByPaxos: Uint8Array = new Uint8Array(INITIAL_CAPACITY);
-  /** For each write, 1 if its stamp is above every version that a majority held when it answered an earlier attempt. */
-  #isAboveMajority: Uint8Array = new Uint8Array(INITIAL_CAPACITY);
+  #flags: Uint8Array = new Uint8Array(INITIAL_CAPACITY);
   /** For each write, the log segment of its record, which is read again if the write needs a newer Lamport stamp. */
   #recordSegment: (Segment | undefined)[] = new Array(INITIAL_CAPACITY).fill(undefined);
   #recordOffset: Uint32Array = new Uint32Array(INITIAL_CAPACITY);
@@ -63,8 +64,7 @@ export class PendingWrites {
     this.#opcode[slot] = request.opcode;
     this.#refusingReplicasMask[slot] = 0;
     this.#supersedingCounter[slot] = 0;
-    this.#mayBeAdoptedByPaxos[slot] = 0;
-    this.#isAboveMajority[slot] = 0;
+    this.#flags[slot] = 0;
     this.#recordSegment[slot] = record.segment;
     this.#recordOffset[slot] = record.offset;
     this.#recordBytes[slot] = record.bytes;
@@ -117,21 +117,32 @@ export class PendingWrites {
     return this.#supersedingCounter[slot];
   }
   mayBeAdopted(slot: number): boolean {
-    return this.#mayBeAdoptedByPaxos[slot] === 1;
+    return (this.#flags[slot] & MAY_BE_ADOPTED) !== 0;
   }
   /**
    * Flags the write that was queued last: it is a retry, and the key's first Paxos round may still pick up an earlier
    * attempt of it.
    */
   markNewestAsAdoptableByPaxos(): void {
-    this.#mayBeAdoptedByPaxos[this.slotAt(this.#size - 1)] = 1;
+    this.#flags[this.slotAt(this.#size - 1)] |= MAY_BE_ADOPTED;
   }
   isAboveMajority(slot: number): boolean {
-    return this.#isAboveMajority[slot] === 1;
+    return (this.#flags[slot] & ABOVE_MAJORITY) !== 0;
   }
   /** Flags the write that was queued last: it is a retry of an attempt that a majority has answered. */
   markNewestAsAboveMajority(): void {
-    this.#isAboveMajority[this.slotAt(this.#size - 1)] = 1;
+    this.#flags[this.slotAt(this.#size - 1)] |= ABOVE_MAJORITY;
+  }
+  isFollowedByWeaker(slot: number): boolean {
+    return (this.#flags[slot] & FOLLOWED_BY_WEAKER) !== 0;
+  }
+  /** Flags the writes to a key. None is above `counter`, that of the key's version or of its purge watermark. */
+  markFollowedByWeaker(key: KeyValue, counter: number): void {
+    for (let index = 0; index < this.#size; index++) {
+      const slot = this.slotAt(index);
+      if (this.#lamportCounter[slot] > counter) return;
+      if (this.isWriteTo(key, slot)) this.#flags[slot] |= FOLLOWED_BY_WEAKER;
+    }
   }
   /** Records that a replica refused the write because it holds a newer version with this Lamport counter. */
   recordRefusal(slot: number, memberIndex: number, counter: number): void {
@@ -158,7 +169,7 @@ export class PendingWrites {
     request.keyValue.hash = queue.hash(slot);
     const record = { segment, offset: queue.offset(slot), bytes: queue.#recordBytes[slot] };
     this.push(request, queue.lsn(slot), queue.counter(slot), record);
-    if (queue.mayBeAdopted(slot)) this.markNewestAsAdoptableByPaxos();
+    this.#flags[this.slotAt(this.#size - 1)] = queue.#flags[slot] & ~ABOVE_MAJORITY;
   }
 
   /** Marks the write in this slot as answered, and stops counting it for admission control. */
@@ -234,8 +245,7 @@ export class PendingWrites {
     this.#recordBytes = moved(this.#recordBytes, new Uint32Array(capacity));
     this.#supersedingCounter = moved(this.#supersedingCounter, new Float64Array(capacity));
     this.#refusingReplicasMask = moved(this.#refusingReplicasMask, new Uint32Array(capacity));
-    this.#mayBeAdoptedByPaxos = moved(this.#mayBeAdoptedByPaxos, new Uint8Array(capacity));
-    this.#isAboveMajority = moved(this.#isAboveMajority, new Uint8Array(capacity));
+    this.#flags = moved(this.#flags, new Uint8Array(capacity));
     const targets: (ReplyTarget | undefined)[] = new Array(capacity).fill(undefined);
     const segments: (Segment | undefined)[] = new Array(capacity).fill(undefined);
     for (let index = 0; index < size; index++) {

@@ -1,4 +1,6 @@
 import test from 'ava';
+import { RecordKind } from '../../src/model/record.js';
+import type { Store } from '../../src/storage/store.js';
 import { LEVEL } from '../harness/simulator/actors/bare-client.js';
 import { SimCluster } from '../harness/simulator/world/sim-cluster.js';
 import { SimSession } from '../harness/simulator/world/sim-session.js';
@@ -36,4 +38,31 @@ test('a retried write does not overwrite a later write that its connection made 
   t.true(stamps[1] > 0);
   t.true(unknown === 1 || stamps[0] < stamps[1], `stamps ${stamps}`);
   t.not(session.get('n3', 'key').value, 'earlier');
+});
+
+test('a retried write stays below a later, weaker one that the log no longer shows', (t) => {
+  const world = new SimWorld(1);
+  const cluster = new SimCluster(world, { nodes: 3 });
+  cluster.start();
+  cluster.awaitReady();
+  const session = new SimSession(cluster);
+  const [first, second] = [session.to('n1'), session.to('n2')];
+  world.run(world.nowMs + 2000);
+  for (const other of ['n1', 'n3']) world.cut('n2', other, { oneWay: true });
+  second.counter = 10_000;
+  second.set('key', 'of somebody else', LEVEL.one, () => {});
+  world.run(world.nowMs + 50);
+  let outcome: string | undefined;
+  first.set('key', 'earlier', LEVEL.all, ({ error }) => {
+    outcome = error?.message ?? 'acknowledged';
+  });
+  first.delete('key', LEVEL.quorum, () => {});
+  world.run(world.nowMs + 50);
+  // As after the purge of that deletion.
+  const store = cluster.node('n1').store as Store;
+  const lookup = store.lookup.bind(store);
+  store.lookup = (...key) => lookup(...key) && store.found.kind !== RecordKind.tombstone && store.found.node === 1;
+  world.heal();
+  world.runUntil(() => outcome !== undefined, world.nowMs + 3000);
+  t.regex(`${outcome}`, /a later write of this connection/);
 });
