@@ -18,6 +18,7 @@ import type { RedisServer } from '../redis/endpoint/redis-server.js';
 import type { ReplicationComponents } from '../server/replication-components.js';
 import type { Server } from '../server/server.js';
 import type { Store } from '../storage/store.js';
+import type { Watches } from '../watch/watches.js';
 import { reportAtomicDatabases } from './atomic-databases.js';
 import type { CatchUp } from './catch-up.js';
 import { type ClusterComponents, joinCluster, memberNumber } from './cluster-components.js';
@@ -141,6 +142,10 @@ export class Node {
 
   get replication(): ReplicationComponents | undefined {
     return this.#clusterComponents?.replication;
+  }
+
+  get watches(): Watches | undefined {
+    return this.#clusterComponents?.watches;
   }
 
   get transfers(): Transfers | undefined {

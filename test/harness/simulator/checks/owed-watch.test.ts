@@ -10,8 +10,8 @@ const REPLICA = 5;
 /**
  * A fake node with one partition. It owes `replica` the records above `lsn`, and has acknowledgements up to `cursor`.
  */
-function owing(lsn: number, replica: number = REPLICA, cursor = 0): Owing {
-  const sets = { partitions: 1, ofPartition: () => ({ members: [NODE, replica] }) };
+function owing(lsn: number, replica: number = REPLICA, cursor = 0, epoch = 1): Owing {
+  const sets = { epoch, partitions: 1, ofPartition: () => ({ members: [NODE, replica] }) };
   return { sets, owedFrom: () => lsn, cursorOf: () => cursor };
 }
 
@@ -57,4 +57,13 @@ test('the replication backlog check lets a node skip records of a partition that
   watch.note(NODE, owing(89), never);
   watch.note(NODE, owing(100), () => 100);
   t.deepEqual(broken.texts, []);
+});
+
+test('the replication backlog check knows that a replica has dropped a partition in an epoch that the node missed', (t) => {
+  const { watch } = watched();
+  watch.note(NODE, owing(10), never);
+  watch.note(REPLICA, owing(0, REPLICA + 1, 0, 2), never);
+  watch.note(NODE, owing(0, REPLICA, 50, 3), never);
+  watch.note(NODE, owing(0, REPLICA, 90, 4), never);
+  t.is(watch.of(NODE, REPLICA, 0), 50);
 });

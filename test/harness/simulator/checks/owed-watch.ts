@@ -7,6 +7,7 @@ import type { BrokenPromises } from './broken-promise.js';
 /** The part of a node's `Replication` that this check reads. */
 export interface Owing {
   readonly sets: {
+    readonly epoch: number;
     readonly partitions: number;
     ofPartition(partition: number): { readonly members: Iterable<number> };
   };
@@ -19,6 +20,8 @@ interface Debt {
   readonly lsn: number;
   /** The number of the last check of the node that found this replica. */
   readonly checkNumber: number;
+  /** The node's epoch at that check. */
+  readonly epoch: number;
 }
 
 /**
@@ -29,6 +32,8 @@ interface Debt {
  * While the replica stays one, this debt must not shrink, across epochs and restarts. Records that the log marks as
  * acknowledged are no debt: a node that forgot the LSN just before a new epoch reports it again if it restarts without
  * that epoch.
+ *
+ * A node may miss the epochs in which a replica was none. That replica has dropped what it had acknowledged by then.
  */
 export class OwedWatch {
   readonly #world: SimWorld;
@@ -37,6 +42,8 @@ export class OwedWatch {
   /** By node, replica and partition. Node numbers are not used again, nor are LSNs of a node. */
   readonly #debts: Map<string, Debt> = new Map();
   readonly #checkCounts: Map<number, number> = new Map();
+  /** By node and partition: the last epoch in which it knew that it was no replica. */
+  readonly #epochsWithout: Map<string, number> = new Map();
   /** By node, replica and LSN. */
   readonly #refused: Set<string> = new Set();
 
@@ -80,7 +87,9 @@ export class OwedWatch {
     const checkNumber = (this.#checkCounts.get(node) ?? 0) + 1;
     this.#checkCounts.set(node, checkNumber);
     for (let partition = 0; partition < sets.partitions; partition++) {
-      for (const replica of sets.ofPartition(partition).members) {
+      const members = [...sets.ofPartition(partition).members];
+      if (!members.includes(node)) this.#epochsWithout.set(`${node} ${partition}`, sets.epoch);
+      for (const replica of members) {
         if (replica === node) continue;
         const place = placeOf(node, replica, partition);
         const before = this.#debts.get(place);
@@ -91,7 +100,9 @@ export class OwedWatch {
             `member ${node} owed member ${replica} what stands above LSN ${before.lsn} of partition ${partition}, now above ${lsn}`,
           );
         }
-        this.#debts.set(place, { lsn: Math.max(lsn, before?.lsn ?? 0), checkNumber });
+        const hasDropped = (this.#epochsWithout.get(`${replica} ${partition}`) ?? 0) > (before?.epoch ?? sets.epoch);
+        const from = Math.max(lsn, before?.lsn ?? 0, hasDropped ? replication.cursorOf(replica) : 0);
+        this.#debts.set(place, { lsn: from, checkNumber, epoch: sets.epoch });
       }
     }
   }

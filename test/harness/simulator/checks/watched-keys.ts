@@ -56,11 +56,13 @@ export function differenceOf(
 /**
  * Whether a majority of the replicas holds this version of a serial key or a newer one. Replicas that are down count. Each
  * promise rewrites the version, so the newest record need not be durable; `SerialWatch` checks that an earlier one was.
+ * A replica that has purged a deletion holds nothing, or a promise without a version.
  */
 export function isOnMajority(cluster: SimCluster, key: string, stamp: SeenStamp, hasValue: boolean): boolean {
   const replicas = replicasOf(cluster.world, cluster, key);
   const holders = replicas.filter(
-    (held) => held === 'down' || orderOf(held.stamp, stamp) >= 0 || (held.absent && !hasValue),
+    (held) =>
+      held === 'down' || orderOf(held.stamp, stamp) >= 0 || (!hasValue && (held.absent || held.stamp.counter === 0)),
   );
   return 2 * holders.length > replicas.length;
 }

@@ -1,4 +1,5 @@
 import { Namespace } from '@memdb/protocol';
+import type { Node } from '../../../../src/node/node.js';
 import type { Store } from '../../../../src/storage/store.js';
 import { UNKNOWN_POSITION, WatchTokens } from '../../../../src/watch/watch-tokens.js';
 import type { SimCluster } from '../world/sim-cluster.js';
@@ -24,12 +25,28 @@ export function storeOf(cluster: SimCluster, member: number): Store | undefined 
   return name === undefined || world.disk(name).isDamaged ? undefined : cluster.node(name).store;
 }
 
+/** By the LSN up to which a log had erased records: where it ended when it made its last page in that state. */
+const pageEnds = new WeakMap<Store, Map<number, number>>();
+
+export function noteLogPages({ store, watches }: Node): void {
+  if (store === undefined || watches === undefined) return;
+  const ends = new Map<number, number>();
+  pageEnds.set(store, ends);
+  const { pages } = watches;
+  const answer = pages.answerChangedKeysQuery.bind(pages);
+  pages.answerChangedKeysQuery = (requester, request, done) => {
+    if (!request.waits) ends.set(store.partitionVersions.purgedLsn, store.lastLsn);
+    answer(requester, request, done);
+  };
+}
+
 /**
  * Checks the tokens of one watch against the logs. Each change is in several logs, so a watch that skips records of one
  * log hardly ever misses a change. These rules catch the skip itself:
  *
  * - A position is durable.
- * - A position above which the log has erased records moves only with a `gap` event.
+ * - A position above which the log has erased records moves only with a `gap` event, or within a page that was made
+ *   before they were erased: a request may join a step that has its pages already.
  */
 export class WatchedLogs {
   readonly #cluster: SimCluster;
@@ -58,11 +75,20 @@ export class WatchedLogs {
     this.#overtaken.clear();
   }
 
+  #hadWholePage(member: number, from: number, to: number): boolean {
+    const store = storeOf(this.#cluster, member);
+    return [...((store && pageEnds.get(store)) ?? [])].some(([erasedLsn, endLsn]) => erasedLsn <= from && endLsn >= to);
+  }
+
   /** Describes the rules that the token of an event breaks. */
   faultsOf(token: string): string[] {
     return [...positionsIn(this.#cluster, this.#prefix, token)].flatMap(([member, position]) => {
-      if (position > (this.#overtaken.get(member) ?? position))
-        return `has passed records that node ${member} had erased, without a gap`;
+      const overtaken = this.#overtaken.get(member) ?? position;
+      if (position > overtaken) {
+        if (!this.#hadWholePage(member, overtaken, position))
+          return `has passed records that node ${member} had erased, without a gap`;
+        this.#overtaken.delete(member);
+      }
       const isSynced = position <= (storeOf(this.#cluster, member)?.durableLsn ?? position);
       return isSynced ? [] : `has passed records that node ${member} has not synced`;
     });

@@ -26,6 +26,7 @@ import { isRedisKey, noteEvictions } from '../checks/redis-history.js';
 import { checkSerial } from '../checks/serial-history.js';
 import { SerialWatch } from '../checks/serial-watch.js';
 import { watchStore } from '../checks/store-watch.js';
+import { noteLogPages } from '../checks/watched-logs.js';
 import { WatermarkWatch } from '../checks/watermark-watch.js';
 import { BitRot } from '../faults/bit-rot.js';
 import { FaultPlan } from '../faults/fault-plan.js';
@@ -330,6 +331,7 @@ class Run {
           this.#purges.listen(name, this.#cluster.node(name));
           this.#owed.listen(this.#cluster.node(name));
           if (this.#evicts) noteEvictions(this.#cluster.node(name), () => this.load.redis);
+          noteLogPages(this.#cluster.node(name));
           watchStore(name, this.#cluster.node(name), broken);
         }
         if (!journal.on || (level === 'debug' && options.trace !== 'all')) return;
@@ -441,6 +443,8 @@ class Run {
     }
     this.#isUpgradedAmidLoad = this.#formats.upgrades && this.#format === FORMAT_HIGHEST;
     this.faults.heal();
+    // Below format 4 a proposer cannot tell the others to wait, so a slow thread is a fault, and heals with the rest.
+    this.#cluster.hasSlowThreads = this.#formats.upgrades || this.#format === FORMAT_HIGHEST;
     await world.play(world.nowMs + CALM_MS);
     const moreMax = world.network.zones === undefined ? CALM_MORE_MAX : CALM_MORE_IN_ZONES_MAX;
     for (let more = 0; more < moreMax && !this.load.hasShown(DONE_MIN, UNKNOWN_SHARE_MAX / 2); more++) {

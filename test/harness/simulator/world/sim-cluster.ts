@@ -81,6 +81,8 @@ export class SimCluster {
   readonly departed: Map<string, Departure> = new Map();
   /** Number of handshakes that nodes have computed so far, as either side. */
   keyPairs = 0;
+  /** Whether a command may take longer in its thread than a request's timeout. */
+  hasSlowThreads = true;
   readonly #options: SimClusterOptions;
   readonly #nodes: Map<string, Node> = new Map();
   readonly #ports: Map<string, SimPorts> = new Map();
@@ -167,7 +169,7 @@ export class SimCluster {
         disk: durability === 'none' ? undefined : ports.disk,
         config: this.#config(name, host ?? name, advertised ?? host ?? name),
         redis: this.#options.redis === true ? simRedis(ports, host ?? name, this.#options.sentinel) : undefined,
-        lua: simLua(ports, this.#options.hasUsualSteps),
+        lua: simLua(ports, this.#options.hasUsualSteps, () => this.hasSlowThreads),
         keys: this.#options.keysOf?.(name) ?? TEST_NODE_KEYS,
         part: this.#options.partOf?.(name),
         keyAgreement: simKeyAgreement(() => {

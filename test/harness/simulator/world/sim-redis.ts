@@ -45,7 +45,11 @@ export function simRedis(ports: SimPorts, host: string, sentinel: boolean | 'ope
 }
 
 /** The real Lua machine and the real code of threads, on virtual time. Some operations have so few steps that they may be abandoned anywhere. */
-export function simLua({ timers, random }: SimPorts, hasUsualSteps = false): Lua {
+export function simLua(
+  { timers, random }: SimPorts,
+  hasUsualSteps = false,
+  mayBeSlow: () => boolean = () => true,
+): Lua {
   return {
     read: readLua,
     get mainThreadSteps() {
@@ -61,7 +65,9 @@ export function simLua({ timers, random }: SimPorts, hasUsualSteps = false): Lua
       return {
         post: (request) => {
           const ms =
-            random.uint32() % LONG_THREAD_RARITY === 0 ? LONG_THREAD_MS : THREAD_MS[random.uint32() % THREAD_MS.length];
+            random.uint32() % LONG_THREAD_RARITY === 0 && mayBeSlow()
+              ? LONG_THREAD_MS
+              : THREAD_MS[random.uint32() % THREAD_MS.length];
           // The pages may change before they are read, and before the result arrives.
           timers.start(ms / 2, () => {
             if (hasEnded) return;
