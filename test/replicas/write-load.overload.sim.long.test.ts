@@ -82,10 +82,7 @@ test('clients that send three times the capacity get the full throughput, and ha
   const done = much.filter(({ error, atMs, tookMs }) => error === undefined && atMs + tookMs > 1000);
   t.true(done.length > 1200, `${done.length} writes in the last two seconds`);
   const failed = much.filter(({ error }) => error !== undefined);
-  // A few writes sent before the first refusal may have an unknown outcome.
-  const settled = failed.filter(({ atMs }) => atMs > 1000);
-  t.deepEqual([...new Set(settled.map(({ error }) => error?.outcome))], ['not-applied']);
-  t.true(failed.filter(({ error }) => error?.outcome === 'unknown').length < 0.01 * failed.length);
+  t.deepEqual([...new Set(failed.map(({ error }) => error?.outcome))], ['not-applied']);
   const quick = failed.filter(({ tookMs }) => tookMs <= 2 * TICK_MS);
   t.true(quick.length > 0.8 * failed.length, `${quick.length} of ${failed.length} refused at once`);
   t.true(little.length > 140 && little.every(({ error }) => error === undefined));

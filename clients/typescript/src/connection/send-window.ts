@@ -25,6 +25,8 @@ const DRAIN_RATE_SMOOTHING_FACTOR = 0.25;
  * delays its own reading of the answers. Hot path: `bench -- client` watches it.
  */
 export class SendWindow {
+  /** Whether the node has answered `overloaded` since the queue was last empty. */
+  isOverloaded = false;
   #bytes = INITIAL_WINDOW_BYTES;
   #unanswered = 0;
   #answerBytes = INITIAL_REPLY_BYTES_ESTIMATE;
@@ -67,6 +69,7 @@ export class SendWindow {
 
   /** Shrinks the send window after an `overloaded` answer. `unanswered` is the number of requests still in flight. */
   onOverloaded(unanswered: number): void {
+    this.isOverloaded = true;
     if (this.#outdated > 0 || this.#bytes <= WINDOW_BYTES_MIN) return;
     this.#outdated = unanswered;
     this.#bytes = Math.max(WINDOW_BYTES_MIN, this.#bytes * WINDOW_DECREASE_FACTOR);
@@ -74,6 +77,7 @@ export class SendWindow {
 
   /** Restarts the measurement of the queue's drain rate when an operation enters the empty queue. */
   onFirstQueued(): void {
+    this.isOverloaded = false;
     this.#sinceMs = -1;
     this.#begun = 0;
     this.#msEach = 0;

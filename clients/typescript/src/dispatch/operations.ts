@@ -4,7 +4,7 @@ import { Turn } from '../connection/turn.js';
 import type { Settings } from '../options.js';
 import type { ClientPorts } from '../ports.js';
 import type { Batch, BatchPart } from '../request/batch.js';
-import { backlogError, queueFullError } from '../request/failures.js';
+import { backlogError, queueFullError, timeoutError } from '../request/failures.js';
 import type { KeyScratch } from '../request/key-scratch.js';
 import { Form, type Operation, OperationList, State } from '../request/operation.js';
 import { OperationPool } from './operation-pool.js';
@@ -14,6 +14,8 @@ import { WriteOrder } from './write-order.js';
 
 /** Load shedding: an operation that finds the queue too long retries once after this delay, and then fails. */
 const SHED_DELAY_MS = 4;
+/** The share of its timeout that a write must have left when it is sent to an overloaded node. */
+const TIME_LEFT_SHARE_MIN = 0.125;
 
 export interface OperationsContext {
   readonly ports: ClientPorts;
@@ -109,6 +111,10 @@ export class Operations {
       if (operation === undefined) return;
       this.#queued--;
       const nowMs = this.turn.nowMs();
+      if (link.window.isOverloaded && isTooLateToWrite(operation, nowMs)) {
+        this.fail(operation, timeoutError(operation, false));
+        continue;
+      }
       link.window.onDequeued(nowMs);
       // This also covers a batch key that is sent alone, which has `key` set.
       this.#scratch.load(operation.key);
@@ -239,4 +245,9 @@ export class Operations {
     if (error.outcome === 'unknown') this.#statistics.unknown++;
     else this.#statistics.notApplied++;
   }
+}
+
+/** Its answer would hardly come in time, and its outcome would then be unknown. */
+function isTooLateToWrite({ hasEffect, deadlineAt, timeoutMs }: Operation, nowMs: number): boolean {
+  return hasEffect && deadlineAt - nowMs < timeoutMs * TIME_LEFT_SHARE_MIN;
 }
