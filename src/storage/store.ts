@@ -2,7 +2,6 @@ import { Namespace, type SerialState } from '@memdb/protocol';
 import { allowedKeyCountOvershoot, EVICTION_CEILING_START_FRACTION } from '../model/limits.js';
 import { PAGE_KEY_BYTES, type Page } from '../model/page.js';
 import { paddedRecordBytes, RECORD_HEADER_BYTES, RecordKind } from '../model/record.js';
-import type { Timer } from '../ports/timers.js';
 import { Compactor } from './compaction/compactor.js';
 import { rebuildPageReferenceCounts } from './index/count-roots.js';
 import { CounterEntries } from './index/counter-entries.js';
@@ -20,6 +19,7 @@ import { rebuildIndex } from './index/rebuild.js';
 import { IncomingPaxosStates } from './index/serial-intake.js';
 import { SerialStates } from './index/serial-states.js';
 import { ActiveLog, type LogFiles } from './log/active-log.js';
+import { BackgroundBudget, type BackgroundTask } from './log/background-budget.js';
 import { BufferPool } from './log/buffer-pool.js';
 import { LogCursor } from './log/log-cursor.js';
 import { type LogSnapshot, takeSnapshot } from './log/log-snapshot.js';
@@ -34,8 +34,9 @@ import { PeerRecordAppender, type RecordRun, type RefusedRecordCallback } from '
 import { Scrub } from './scrub/scrub.js';
 import { storeStats } from './store-stats.js';
 
-/** Unreferenced collection pages freed per event-loop turn (about 0.5 ms), plus one for each newly stored page. */
-const PAGES_FREED_PER_TURN = 1024;
+/** A turn frees this many unreferenced pages, plus one for each new page. The rest is background work. */
+const PAGES_FREED_PER_TURN = 64;
+const UNITS_PER_FREED_PAGE = 3;
 
 export type { Admission, Durability, StoreOptions, StoreStats } from './log/options.js';
 export type { RefusedRecordCallback } from './run-intake.js';
@@ -67,7 +68,7 @@ export class Store {
   readonly serialIntake: IncomingPaxosStates;
   /** The index of the B+tree pages in which collections (hashes, sets, sorted sets, lists) are stored. */
   readonly pages: Pages;
-  #freeingTimer: Timer | undefined;
+  readonly #background: BackgroundBudget;
   readonly #compactor: Compactor;
   readonly #drops: PartitionDrops;
   readonly #scrub: Scrub;
@@ -138,13 +139,16 @@ export class Store {
     this.serial = new SerialStates(this.#directory, this.append);
     this.serialIntake = new IncomingPaxosStates(this.#directory, this.serial);
     this.#intake = new PeerRecordAppender(this.#directory, this.#log, this.serialIntake);
-    this.#drops = new PartitionDrops(this.#directory, options.timers);
+    const background = new BackgroundBudget(options.timers, options.clock);
+    this.#background = background;
+    this.#drops = new PartitionDrops(this.#directory, background);
     this.scanWindow = new ScanWindow(this.#directory);
     this.entries = new CounterEntries(this.#directory, this);
-    this.#scrub = new Scrub({ ...options, segments: this.#directory.segments });
+    this.#scrub = new Scrub({ ...options, background, segments: this.#directory.segments });
     this.#compactor = new Compactor({
       ...options,
       ...recovered,
+      background,
       log: this.#log,
       files: this.#files?.sealed,
       pool,
@@ -428,8 +432,8 @@ export class Store {
   /** Writes and syncs the appended records, after any sync in progress. Call at the end of each event-loop turn. */
   commit(): void {
     const { lastLsn } = this.#log;
-    if (this.#freeingTimer === undefined) this.#freeUnreferencedPages();
-    this.#compactor.compactAfterAppends(lastLsn - this.#committedLsn);
+    if (!this.#closed && this.pages.free(PAGES_FREED_PER_TURN)) this.#background.add(this.#freePages);
+    this.#compactor.onAppended(lastLsn - this.#committedLsn);
     this.#committedLsn = lastLsn;
     if (this.#files !== undefined) {
       this.#files.writer.commit();
@@ -439,10 +443,7 @@ export class Store {
     }
   }
 
-  readonly #freeUnreferencedPages = (): void => {
-    const hasMore = !this.#closed && this.pages.free(PAGES_FREED_PER_TURN);
-    this.#freeingTimer = hasMore ? this.#options.timers.start(0, this.#freeUnreferencedPages) : undefined;
-  };
+  readonly #freePages: BackgroundTask = (units) => this.pages.free(units / UNITS_PER_FREED_PAGE);
 
   /** The highest Lamport counter of any stamp or ballot that was in the log. */
   highestLamportCounter(): number {
@@ -516,7 +517,7 @@ export class Store {
     this.#closed = true;
     this.#scrub.stop();
     this.#compactor.stop();
-    this.#drops.stop();
+    this.#background.stop();
   }
 
   #stopOnFatalError(error: Error): void {

@@ -8,11 +8,8 @@ import { SEGMENT_HEADER_BYTES } from '../log/segment-header.js';
 import { damagedMemoryError, verifyRecord } from '../log/verify-record.js';
 import { CompactionPrefetcher } from './compaction-prefetcher.js';
 
-/**
- * Work units per slice. Skipping a record costs 1; copying one costs 3, plus 1 per KiB. A unit takes about 100 ns on
- * the reference machine. On a slower one, the clock ends the slice early.
- */
-export const WORK_UNITS_PER_SLICE = 3000;
+/** In the work units of `BackgroundBudget`, skipping a record costs 1; copying one costs 3, plus 1 per KiB. */
+
 const WORK_UNITS_PER_CLOCK_CHECK = 250;
 const WORK_UNITS_PER_RECORD = 3;
 const COPIED_BYTES_PER_WORK_UNIT = 1024;

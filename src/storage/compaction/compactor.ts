@@ -3,6 +3,7 @@ import type { Counter, Histogram, Telemetry } from '../../ports/telemetry.js';
 import type { Timer, Timers } from '../../ports/timers.js';
 import type { KeyDirectory } from '../index/key-directory.js';
 import type { ActiveLog } from '../log/active-log.js';
+import type { BackgroundBudget, BackgroundTask } from '../log/background-budget.js';
 import type { BufferPool } from '../log/buffer-pool.js';
 import { sealCompactedSegment } from '../log/compacted-segment.js';
 import type { SealedFiles } from '../log/sealed-files.js';
@@ -15,37 +16,15 @@ import {
   LIVE_FRACTION_TO_COMPACT_MAX,
   mayDropPurgedTombstones,
 } from './choose-segments.js';
-import { CompactionJob, compactionOutputBytesMax, WORK_UNITS_PER_SLICE } from './compaction-job.js';
+import { CompactionJob, compactionOutputBytesMax } from './compaction-job.js';
 import { SegmentCompression } from './segment-compression.js';
 
-/** Time for which compaction holds the event loop at once (one slice), unless long values were just appended. */
-const SLICE_MS = 0.5;
-const SLICE_PAUSE_MS = 1;
-/** Work that the appends do not call for takes shorter slices and longer pauses, so that it leaves the time to requests. */
-const UNHURRIED_SLICE_MS = 0.25;
-const UNHURRIED_SLICE_PAUSE_MS = 3;
-/** A slice that follows appends may take this much longer for each of their KiB: about as long as they took. */
-const SLICE_MS_PER_APPENDED_KIB = 0.002;
 /**
  * Maximum number of compacted segments waiting to be written to disk. On a full disk, compaction stops at this limit.
  */
 const PENDING_SEGMENT_WRITES_MAX = 4;
-/** How often an idle compactor looks for work. */
-const POLL_MS = 250;
-/**
- * Compaction work units (about 100 ns each) done per appended record. Sized for segments that are 40 % live, where
- * each append requires skipping 1 record and copying 0.7.
- */
-const WORK_UNITS_PER_APPENDED_RECORD = 6;
-/**
- * The most work units that the number of records appended in one turn earns, about 0.6 ms; each KiB earns one more.
- * The appends that trigger this much work take several times as long.
- */
-const WORK_UNITS_PER_TURN_MAX: number = 2 * WORK_UNITS_PER_SLICE;
-/**
- * If the appends of one event-loop turn call for fewer compaction work units than this, the work is left to the timer.
- */
-const WORK_UNITS_PER_TURN_MIN = 256;
+/** How often an idle compactor looks for work, and how soon after a compaction. */
+const [POLL_MS, NEXT_POLL_MS] = [250, 1];
 /**
  * Bytes that compaction may copy per byte appended. That suffices: when the log is 67 % live, the emptiest segments
  * are 40 % live, so copying 0.7 bytes frees 1.
@@ -81,6 +60,7 @@ export interface CompactorOptions {
   readonly log: ActiveLog;
   /** The files of the sealed segments; undefined with durability `none`. */
   readonly files: SealedFiles | undefined;
+  readonly background: BackgroundBudget;
   readonly timers: Timers;
   readonly clock: Clock;
   readonly telemetry: Telemetry;
@@ -114,8 +94,6 @@ export class Compactor {
   #sealedMs: number = Number.NEGATIVE_INFINITY;
   /** The bytes appended since the last turn are this many plus the tail of the active segment. */
   #appendedBeforeActive: number;
-  /** Whether the running compaction was started by appends, by memory pressure or by damage. */
-  #isUrgent = false;
   /** Whether a segment was sealed since the last search for segments to compact. */
   #hasNewSealedSegment = false;
   /** Number of compacted segments that are complete in memory and still being written to disk. */
@@ -150,7 +128,7 @@ export class Compactor {
       const isBusy = (): boolean => this.isBusy;
       this.#compression = new SegmentCompression({ ...options, files, segments: directory.segments, isBusy });
     }
-    this.#scheduleNextSlice(POLL_MS);
+    this.#pollAfter(POLL_MS);
   }
 
   /** Whether a compaction is running or being written to disk, so that memory or files will soon be freed. */
@@ -163,19 +141,13 @@ export class Compactor {
     return this.#job?.output.capacity ?? 0;
   }
 
-  /**
-   * Compacts in proportion to the `records` appended in this turn, and to their bytes. A timer fires at most once a
-   * turn; turns are long under load, so with timers alone the log would outgrow its bound.
-   */
-  compactAfterAppends(records: number): void {
+  /** Call at the end of a turn, with the number of records that it has appended. */
+  onAppended(records: number): void {
     const { tail } = this.#options.log.active;
-    const kibibytes = (this.#appendedBeforeActive + tail) / 1024;
+    const bytes = this.#appendedBeforeActive + tail;
     this.#appendedBeforeActive = -tail;
-    if (this.#hasNewSealedSegment && this.#isIdle && this.#startCompaction()) this.#scheduleNextSlice(SLICE_PAUSE_MS);
-    if (this.#job === undefined) return;
-    const units = Math.min(records * WORK_UNITS_PER_APPENDED_RECORD, WORK_UNITS_PER_TURN_MAX) + kibibytes;
-    if (units >= WORK_UNITS_PER_TURN_MIN)
-      this.#runCompactionSlice(this.#job, units, SLICE_MS + kibibytes * SLICE_MS_PER_APPENDED_KIB);
+    if (this.#hasNewSealedSegment && this.#isIdle) this.#startCompaction();
+    this.#options.background.onAppended(records, bytes);
   }
 
   /** Lets the current compaction finish but starts no other. Match each call with `resume`. */
@@ -185,7 +157,7 @@ export class Compactor {
 
   resume(): void {
     this.#pauses--;
-    if (this.#pauses === 0 && this.#isIdle) this.#scheduleNextSlice(SLICE_PAUSE_MS);
+    if (this.#pauses === 0 && this.#isIdle) this.#pollAfter(NEXT_POLL_MS);
   }
 
   /** Aborts the running compaction and discards its output. The caller must rebuild the index, which points into it. */
@@ -207,12 +179,7 @@ export class Compactor {
     return this.#job === undefined && !this.#stopped;
   }
 
-  /** Whoever has paused compaction waits for the running one to end. */
-  get #isHurried(): boolean {
-    return this.#isUrgent || this.#pauses > 0;
-  }
-
-  #scheduleNextSlice(afterMs: number): void {
+  #pollAfter(afterMs: number): void {
     const { timers } = this.#options;
     if (this.#timer !== undefined) timers.stop(this.#timer);
     this.#timer = timers.start(afterMs, this.#onTimer);
@@ -220,18 +187,17 @@ export class Compactor {
 
   readonly #onTimer = (): void => {
     this.#timer = undefined;
-    const sliceMs = this.#isHurried ? SLICE_MS : UNHURRIED_SLICE_MS;
-    if (this.#job !== undefined) this.#runCompactionSlice(this.#job, WORK_UNITS_PER_SLICE, sliceMs);
-    else if (this.#isIdle) this.#scheduleNextSlice(this.#startCompaction() ? SLICE_PAUSE_MS : POLL_MS);
+    if (this.#isIdle) this.#startCompaction();
+    this.#pollAfter(POLL_MS);
   };
 
-  /** Starts a compaction. False when no segment is worth compacting now. */
-  #startCompaction(): boolean {
-    if (this.#pauses > 0) return false;
+  /** Starts a compaction, if a segment is worth it now. */
+  #startCompaction(): void {
+    if (this.#pauses > 0) return;
     const { directory, log, pool, sizes, clock } = this.#options;
     log.rollOverIfFileDamaged();
     this.#hasNewSealedSegment = false;
-    if (!directory.segments.hasFreeSlot || this.#pendingSegmentWrites === PENDING_SEGMENT_WRITES_MAX) return false;
+    if (!directory.segments.hasFreeSlot || this.#pendingSegmentWrites === PENDING_SEGMENT_WRITES_MAX) return;
     const { ordered } = directory.segments;
     const nowMs = clock.monotonicMs();
     const pressed = this.#isUnderMemoryPressure();
@@ -240,8 +206,8 @@ export class Compactor {
     const paced =
       pressed || (this.#budgetBytes > 0 && directory.segments.liveBytes / this.#usedBytes() < TARGET_LIVE_FRACTION);
     const isDamaged = ordered.some((segment) => segment.fileIsDamaged);
-    if (!paced && !isDamaged && nowMs < this.#idleUntilMs) return false;
-    if (!pressed && !isDamaged && this.#isTooEarly(nowMs)) return false;
+    if (!paced && !isDamaged && nowMs < this.#idleUntilMs) return;
+    if (!pressed && !isDamaged && this.#isTooEarly(nowMs)) return;
     const { readLsn } = log;
     const atRest = ordered.map((segment) => log.isCompactable(segment, readLsn));
     const shareMax = paced ? LIVE_FRACTION_TO_COMPACT_MAX : IDLE_LIVE_FRACTION_TO_COMPACT_MAX;
@@ -250,7 +216,7 @@ export class Compactor {
       damaged === undefined
         ? chooseSegments(ordered, atRest, shareMax, sizes.bytes, this.#smallSegmentThresholdBytes())
         : [damaged];
-    if (group.length === 0) return false;
+    if (group.length === 0) return;
     const keepsPurged = (): boolean =>
       group.some((segment) => segment.mayHoldNeededTombstones) &&
       !mayDropPurgedTombstones(directory.segments.ordered, group);
@@ -269,8 +235,7 @@ export class Compactor {
     this.#idleUntilMs = nowMs + (bytes / IDLE_COMPACTION_BYTES_PER_SECOND) * MS_PER_SECOND;
     for (const segment of group) segment.isCompacting = true;
     this.#job = job;
-    this.#isUrgent = paced || isDamaged;
-    return true;
+    this.#options.background.add(this.#runSlice);
   }
 
   /**
@@ -283,16 +248,15 @@ export class Compactor {
     return nowMs - this.#sealedMs < IDLE_AFTER_MS && deadBytes < sizes.bytesMax - sizes.bytes;
   }
 
-  #runCompactionSlice(job: CompactionJob, units: number, sliceMs: number): void {
+  readonly #runSlice: BackgroundTask = (units, isOver) => {
     const { clock } = this.#options;
+    const job = this.#job;
+    if (job === undefined) return false;
     const startedMs = clock.monotonicMs();
-    const done = job.step(units, () => clock.monotonicMs() - startedMs >= sliceMs);
-    if (done) this.#finishCompaction(job);
+    if (job.step(units, isOver)) this.#finishCompaction(job);
     this.#sliceSeconds.observe((clock.monotonicMs() - startedMs) / MS_PER_SECOND);
-    // A timer that is already running fires early enough.
-    if (!done && this.#timer === undefined)
-      this.#scheduleNextSlice(this.#isHurried ? SLICE_PAUSE_MS : UNHURRIED_SLICE_PAUSE_MS);
-  }
+    return this.#job !== undefined;
+  };
 
   #finishCompaction(job: CompactionJob): void {
     const { log, files, onFreed } = this.#options;
@@ -316,12 +280,12 @@ export class Compactor {
         files.replace(group, output, () => {
           this.#pendingSegmentWrites--;
           onFreed();
-          if (this.#isIdle) this.#scheduleNextSlice(SLICE_PAUSE_MS);
+          if (this.#isIdle) this.#pollAfter(NEXT_POLL_MS);
         });
       }
     }
     onFreed();
-    this.#scheduleNextSlice(SLICE_PAUSE_MS);
+    this.#pollAfter(NEXT_POLL_MS);
   }
 
   /**

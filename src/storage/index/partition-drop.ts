@@ -1,14 +1,11 @@
 import { readCounter, viewOf, writeCounter } from '@memdb/protocol';
-import type { Timer, Timers } from '../../ports/timers.js';
+import type { BackgroundBudget, BackgroundTask } from '../log/background-budget.js';
 import { PARTITION_END_POSITION, unmixHash } from './hash-table.js';
 import type { KeyDirectory } from './key-directory.js';
 
 const DROPPED_PARTITION_META_PREFIX = 'dropped/';
-/**
- * Index slots scanned per event-loop turn while a dropped partition is erased. Takes about half a millisecond, since
- * each erased key costs a cache miss or two.
- */
-const INDEX_SLOTS_ERASED_PER_TURN = 2048;
+/** The work of scanning an index slot: each erased key costs a cache miss or two. */
+const UNITS_PER_SLOT = 1.5;
 
 /** Name of the meta record that says up to which LSN a partition was dropped. */
 export function droppedPartitionMetaName(partition: number): string {
@@ -57,13 +54,12 @@ export function eraseDroppedPartitionKeys(
 /** Erases dropped partitions in slices, so that a million keys do not block the event loop. */
 export class PartitionDrops {
   readonly #directory: KeyDirectory;
-  readonly #timers: Timers;
+  readonly #background: BackgroundBudget;
   readonly #jobs: { readonly partition: number; readonly done: () => void; position: number }[] = [];
-  #timer: Timer | undefined;
 
-  constructor(directory: KeyDirectory, timers: Timers) {
+  constructor(directory: KeyDirectory, background: BackgroundBudget) {
     this.#directory = directory;
-    this.#timers = timers;
+    this.#background = background;
   }
 
   /**
@@ -72,24 +68,22 @@ export class PartitionDrops {
    */
   begin(partition: number, done: () => void): void {
     this.#jobs.push({ partition, done, position: 0 });
-    this.#timer ??= this.#timers.start(0, this.#eraseNextSlice);
+    this.#background.add(this.#eraseNextSlice);
   }
 
-  stop(): void {
-    if (this.#timer !== undefined) this.#timers.stop(this.#timer);
-    this.#jobs.length = 0;
-  }
-
-  readonly #eraseNextSlice = (): void => {
-    this.#timer = undefined;
+  readonly #eraseNextSlice: BackgroundTask = (units) => {
     const job = this.#jobs[0];
-    if (job === undefined) return;
-    job.position = eraseDroppedPartitionKeys(this.#directory, job.partition, job.position, INDEX_SLOTS_ERASED_PER_TURN);
+    job.position = eraseDroppedPartitionKeys(
+      this.#directory,
+      job.partition,
+      job.position,
+      Math.ceil(units / UNITS_PER_SLOT),
+    );
     if (job.position === PARTITION_END_POSITION) {
       this.#jobs.shift();
       this.#directory.index.shrink(job.partition);
       job.done();
     }
-    if (this.#jobs.length > 0) this.#timer = this.#timers.start(0, this.#eraseNextSlice);
+    return this.#jobs.length > 0;
   };
 }

@@ -2,6 +2,7 @@ import { SCRUB_SLICE_BYTES_MAX, SCRUB_SLICE_BYTES_MIN } from '../../model/limits
 import type { Disk } from '../../ports/disk.js';
 import type { Counter, Telemetry } from '../../ports/telemetry.js';
 import type { Timer, Timers } from '../../ports/timers.js';
+import type { BackgroundBudget } from '../log/background-budget.js';
 import type { SegmentTable } from '../log/segment-table.js';
 import { FileScrub } from './file-scrub.js';
 import { MemoryScrub } from './memory-scrub.js';
@@ -22,6 +23,7 @@ export interface ScrubOptions {
   readonly segments: SegmentTable;
   /** The disk whose log files are checked; undefined with durability `none`. */
   readonly disk: Disk | undefined;
+  readonly background: BackgroundBudget;
   readonly timers: Timers;
   readonly telemetry: Telemetry;
 }
@@ -82,10 +84,12 @@ export class Scrub {
     const perMs = bytes / SCRUB_CYCLE_MS;
     const tickMs = Math.min(SCRUB_TICK_MS_MAX, Math.max(SCRUB_TICK_MS_MIN, SCRUB_SLICE_BYTES_MIN / perMs));
     const budget = Math.ceil(Math.min(SCRUB_SLICE_BYTES_MAX, Math.max(SCRUB_SLICE_BYTES_MIN, perMs * tickMs)));
-    this.#timer = this.#options.timers.start(tickMs, () => {
+    const runSlice = (): boolean => {
       this.#memoryBytes.value += this.#memory.verifyNextRecords(budget);
       this.#files?.step(budget);
       this.#scheduleNextSlice();
-    });
+      return false;
+    };
+    this.#timer = this.#options.timers.start(tickMs, () => this.#options.background.add(runSlice));
   }
 }
