@@ -90,11 +90,11 @@ export class SerialHead {
   /**
    * Loads this header from the encoded Paxos state at `start`, and returns the offset of its list of operations.
    * `counter` and `node` are those of the accepted ballot, which is stored separately. Corrupt flags give a wrong
-   * result, but no read outside `view`.
+   * result, but no read beyond `limit`.
    */
-  read(view: DataView, start: number, counter: number, node: number): number {
+  read(view: DataView, start: number, counter: number, node: number, limit: number = view.byteLength): number {
     const word = view.getInt32(start, true);
-    const flags = start + headerBytesForFlags(word) > view.byteLength ? word & CONTENT_KIND_MASK : word;
+    const flags = start + headerBytesForFlags(word) > limit ? word & CONTENT_KIND_MASK : word;
     const generation = view.getUint32(start + 4, true);
     this.acceptedCounter = counter;
     this.acceptedNode = node;
@@ -137,9 +137,14 @@ export class SerialHead {
     }
     this.expiresAtMs = (flags & HAS_EXPIRY_FLAG) === 0 ? 0 : readCounter(view, at);
     if ((flags & HAS_EXPIRY_FLAG) !== 0) at += LAMPORT_COUNTER_BYTES;
-    const end = (flags & HAS_REPLIES_FLAG) === 0 ? at : Math.min(endOfReplies(view, at), view.byteLength);
+    this.replies = NO_REPLIES;
+    return (flags & HAS_REPLIES_FLAG) === 0 ? at : this.#readReplies(view, at);
+  }
+
+  #readReplies(view: DataView, at: number): number {
+    const end = Math.min(endOfReplies(view, at), view.byteLength);
     const first = at + REPLIES_LENGTH_BYTES;
-    this.replies = end > first ? new Uint8Array(view.buffer, view.byteOffset + first, end - first) : NO_REPLIES;
+    if (end > first) this.replies = new Uint8Array(view.buffer, view.byteOffset + first, end - first);
     return end;
   }
 
@@ -242,8 +247,8 @@ function endOfReplies(view: DataView, at: number): number {
   return first > view.byteLength ? first : first + view.getUint32(at, true);
 }
 
-/** Without the replies. */
-function headerBytesForFlags(flags: number): number {
+/** By the low byte of the flags. */
+const HEADER_BYTES: Uint8Array = Uint8Array.from({ length: 256 }, (_, flags) => {
   return (
     SERIAL_FIXED_BYTES +
     ((flags & HAS_PROMISE_FLAG) === 0 ? 0 : BALLOT_BYTES) +
@@ -253,6 +258,11 @@ function headerBytesForFlags(flags: number): number {
     ((flags & HAS_BASE_VERSION_FLAG) === 0 ? 0 : STAMP_BYTES) +
     ((flags & HAS_EXPIRY_FLAG) === 0 ? 0 : LAMPORT_COUNTER_BYTES)
   );
+});
+
+/** Without the replies. */
+function headerBytesForFlags(flags: number): number {
+  return HEADER_BYTES[flags & 0xff];
 }
 
 /** Flags of the optional header fields of a Paxos state, in their encoded order. Each field begins with a u64. */
@@ -339,10 +349,10 @@ export function serialOperations(view: DataView, start: number): number {
   return view.getUint16(start + 2, true);
 }
 /** Expiry (Unix ms) of the value in the encoded Paxos state at `start`; 0 if it never expires. Hot path. */
-export function serialExpiresAtMs(view: DataView, start: number): number {
+export function serialExpiresAtMs(view: DataView, start: number, limit: number = view.byteLength): number {
   const flags = view.getUint8(start);
   const end = start + headerBytesForFlags(flags);
-  return (flags & HAS_EXPIRY_FLAG) === 0 || end > view.byteLength ? 0 : readCounter(view, end - LAMPORT_COUNTER_BYTES);
+  return (flags & HAS_EXPIRY_FLAG) === 0 || end > limit ? 0 : readCounter(view, end - LAMPORT_COUNTER_BYTES);
 }
 /** Whether the proposal in the encoded Paxos state at `start` counts as this acceptor's vote. Hot path. */
 export function serialIsVote(view: DataView, start: number): boolean {

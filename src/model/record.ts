@@ -212,13 +212,18 @@ export function isSupportedRecord(view: DataView, offset: number): boolean {
 
 /**
  * The expiry of the version at `offset`, Unix milliseconds; 0 when it never expires. The expiry is replicated with the
- * version. A flipped bit in the key's length may lead anywhere, so the offset is checked against the end of
- * `view`. Hot path.
+ * version. A flipped bit in the key's length may lead anywhere, so the offset is checked against the record's
+ * end. Hot path.
  */
 export function recordExpiresAtMs(view: DataView, offset: number): number {
   if (recordFlags(view, offset) === 0) return 0;
   const at = offset + RECORD_HEADER_BYTES + recordKeyLength(view, offset);
-  return at + EXPIRY_BYTES > view.byteLength ? 0 : readExpiry(view, at);
+  return at + EXPIRY_BYTES > recordEnd(view, offset) ? 0 : readExpiry(view, at);
+}
+
+/** Without the padding. As a bound it is cheaper than `view.byteLength`, which V8 does not inline. Hot path. */
+export function recordEnd(view: DataView, offset: number): number {
+  return offset + lengthOf(recordKindLength(view, offset));
 }
 
 /** Whether the version at `offset` is a value that has expired at wall-clock time `nowMs`. */

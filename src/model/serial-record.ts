@@ -13,6 +13,7 @@ import {
   RECORD_HEADER_BYTES,
   RecordKind,
   recordCounter,
+  recordEnd,
   recordExpiresAtMs,
   recordKeyLength,
   recordKindLength,
@@ -20,10 +21,13 @@ import {
 } from './record.js';
 
 /**
- * Offset of the Paxos state within the record at `offset`. Clamped to `view`, since the key's length may be corrupted.
+ * Offset of the Paxos state within the record at `offset`. Clamped to the record, since the key's length may be corrupted.
  */
 export function serialStateOffset(view: DataView, offset: number): number {
-  return Math.min(offset + RECORD_HEADER_BYTES + recordKeyLength(view, offset), view.byteLength - SERIAL_FIXED_BYTES);
+  return Math.min(
+    offset + RECORD_HEADER_BYTES + recordKeyLength(view, offset),
+    recordEnd(view, offset) - SERIAL_FIXED_BYTES,
+  );
 }
 
 /**
@@ -31,7 +35,13 @@ export function serialStateOffset(view: DataView, offset: number): number {
  * operation ids. Hot path.
  */
 export function readSerialHead(head: SerialHead, view: DataView, offset: number): number {
-  return head.read(view, serialStateOffset(view, offset), recordCounter(view, offset), recordNode(view, offset));
+  return head.read(
+    view,
+    serialStateOffset(view, offset),
+    recordCounter(view, offset),
+    recordNode(view, offset),
+    recordEnd(view, offset),
+  );
 }
 
 const SCRATCH_PAXOS_HEADER = new SerialHead();
@@ -60,7 +70,7 @@ export function recordHasValue(view: DataView, offset: number): boolean {
 /** When the value of a plain or serial record expires, in Unix milliseconds; 0 for never. */
 export function valueExpiresAtMs(view: DataView, offset: number): number {
   if (!isPaxosRecordKind(kindOf(recordKindLength(view, offset)))) return recordExpiresAtMs(view, offset);
-  return serialExpiresAtMs(view, serialStateOffset(view, offset));
+  return serialExpiresAtMs(view, serialStateOffset(view, offset), recordEnd(view, offset));
 }
 
 /**
@@ -75,7 +85,21 @@ export function deletedOrExpiredAtMs(kind: number, view: DataView, offset: numbe
   if (kind === RecordKind.tombstone) return 0;
   if (kind !== RecordKind.serial) return NEVER_EXPIRES;
   const body = serialStateOffset(view, offset);
-  return serialContent(view, body) === SerialContent.value ? serialExpiresAtMs(view, body) || NEVER_EXPIRES : 0;
+  return serialContent(view, body) === SerialContent.value
+    ? serialExpiresAtMs(view, body, recordEnd(view, offset)) || NEVER_EXPIRES
+    : 0;
+}
+
+/** Result of `expiryOfString` for a record without one. */
+export const NO_STRING = -1;
+
+/** The expiry of the string in a record of this kind, 0 for none, or `NO_STRING`. Hot path. */
+export function expiryOfString(kind: number, view: DataView, offset: number): number {
+  if (kind === RecordKind.value) return recordExpiresAtMs(view, offset);
+  if (kind !== RecordKind.serial) return NO_STRING;
+  const body = serialStateOffset(view, offset);
+  const isString = serialContent(view, body) === SerialContent.value && !serialHasRoot(view, body);
+  return isString ? serialExpiresAtMs(view, body, recordEnd(view, offset)) : NO_STRING;
 }
 
 /** Offset of the collection's tree root within the log record at `offset`; 0 if the record holds none. Hot path. */

@@ -178,7 +178,7 @@ export class Proposer {
     const most = this.#retention.maxIdsToKeep(waiting.size, remembered.count);
     head.isCompact = isCompact;
     this.#canAcceptLocally = canAcceptLocally;
-    options.commands.announcer.begin(round, draft, since);
+    const isAnnounced = options.commands.announcer.begin(round, draft, since);
     if (draft.endMs !== 0) deleteValueIfExpired(draft, options.turn.wallMs, options);
     if (tokenOf(draft) !== 0) putPassingFirst(waiting);
     let ids = 0;
@@ -210,7 +210,7 @@ export class Proposer {
     round.wakesWaiters =
       (draft.wasEmpty || draft.hasNews) && mayWakeWaiters(draft.collection?.type, draft.wasEmpty, draft.wasStream);
     round.readyKeys = draft.readyKeys.length === 0 ? undefined : new Set(draft.readyKeys);
-    options.commands.announcer.finish(round, draft);
+    if (isAnnounced) options.commands.announcer.finish(round, draft);
     const long = waiting.first?.long;
     if (long !== undefined) long.content ??= draft.snapshot(options.commands.absencesOf(round.hash, draft));
   }

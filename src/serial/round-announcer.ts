@@ -8,21 +8,25 @@ import type { Round } from './round.js';
 /** Tells the nodes that listen to an atomic database what each of its rounds does (docs/design/messages.md#events). Hot path. */
 export class RoundAnnouncer {
   readonly #notices: Notices;
-  /** Of the proposal being built; undefined unless its key is that of an atomic database. */
-  #from: WireStamp | undefined;
+  /** Of the proposal being built. */
+  #from: WireStamp = { counter: 0, node: 0 };
 
   constructor(notices: Notices) {
     this.#notices = notices;
   }
 
-  /** Call before the round's operations are applied. `clock` is below the stamps that they get. */
-  begin(round: Round, draft: ProposalDraft, clock: number): void {
-    const { content, stampCounter: counter, stampNode: node } = draft.head;
+  /**
+   * Call before the round's operations are applied. `clock` is below the stamps that they get. Returns whether the key is
+   * that of an atomic database; only then call `finish`.
+   */
+  begin(round: Round, draft: ProposalDraft, clock: number): boolean {
     const database = databaseOf(round);
-    this.#from = undefined;
-    if (!isAtomicDatabase(database)) return;
+    round.events = undefined;
+    if (!isAtomicDatabase(database)) return false;
+    const { content, stampCounter: counter, stampNode: node } = draft.head;
     this.#from = content === SerialContent.never ? { counter: clock, node: 0 } : { counter, node };
     if (this.hasListeners(database)) draft.events = [];
+    return true;
   }
 
   hasListeners(database: number): boolean {
@@ -30,9 +34,8 @@ export class RoundAnnouncer {
   }
 
   finish(round: Round, { head, hasValue, events }: ProposalDraft): void {
-    const from = this.#from;
-    round.events = from && {
-      from,
+    round.events = {
+      from: this.#from,
       to: { counter: head.stampCounter, node: head.stampNode },
       isEmpty: !hasValue,
       events,

@@ -11,7 +11,6 @@ import {
   RECORD_HEADER_BYTES,
   RecordKind,
   recordCounter,
-  recordFlags,
   recordKeyLength,
   recordKindLength,
   recordNode,
@@ -19,7 +18,9 @@ import {
 import {
   collectionRootOffset,
   deletedOrExpiredAtMs,
+  expiryOfString,
   NEVER_EXPIRES,
+  NO_STRING,
   readPaxosHeaderIntoScratch,
   recordHasValue,
 } from '../../model/serial-record.js';
@@ -148,31 +149,16 @@ export class KeyDirectory {
    * key must be the one last looked up. Hot path.
    */
   indexAtFoundSlot(segment: Segment, offset: number, hash: number): void {
-    const { index, segments } = this;
     const { view } = segment;
     const kindLength = recordKindLength(view, offset);
     const kind = kindOf(kindLength);
     // After a restart the node's clock must be above every ballot that it promised.
     const promised = isPaxosRecordKind(kind) ? readPaxosHeaderIntoScratch(view, offset).promisedCounter : 0;
     const counter = Math.max(promised, recordCounter(view, offset));
-    if (counter > this.highestLamportCounter) this.highestLamportCounter = counter;
-    const partition = index.foundPartition;
-    const held = index.lastFoundLocation(hash);
-    if (held === 0) index.insertAtFoundSlot(segments.locationOf(segment, offset));
-    else {
-      index.replaceAtFoundSlot(segments.locationOf(segment, offset));
-      index.markRecentlyWritten(kind !== RecordKind.tombstone);
-      this.#accountRemovedRecord(segments.segmentAt(held), segments.offsetAt(held), partition, hash);
-      if (this.#isBelowPurgeWatermark(partition, view, offset)) this.versions.hasLateArrival[partition] = 1;
-    }
-    this.#accountAddedRecord(partition, hash, kind, view, offset);
-    segment.markLive(offset, paddedRecordBytes(lengthOf(kindLength)));
+    this.indexNewerVersionOfFoundKey(segment, offset, paddedRecordBytes(lengthOf(kindLength)), kind, counter, hash);
   }
 
-  /**
-   * Indexes a new value or tombstone for the key last passed to `locate`, without looking it up again. The caller
-   * guarantees that the stamp is above the key's current one. Hot path: nearly every write.
-   */
+  /** Like `indexAtFoundSlot`, for a caller that knows the record's size, kind and highest counter. Hot path. */
   indexNewerVersionOfFoundKey(
     segment: Segment,
     offset: number,
@@ -186,7 +172,6 @@ export class KeyDirectory {
     if (counter > this.highestLamportCounter) this.highestLamportCounter = counter;
     const partition = index.foundPartition;
     const held = index.lastFoundLocation(hash);
-    const isLasting = kind === RecordKind.value && recordFlags(view, offset) === 0;
     if (held === 0) {
       index.insertAtFoundSlot(segments.locationOf(segment, offset));
       this.#accountAddedRecord(partition, hash, kind, view, offset);
@@ -197,9 +182,13 @@ export class KeyDirectory {
       const heldKindLength = recordKindLength(heldView, heldOffset);
       index.replaceAtFoundSlot(segments.locationOf(segment, offset));
       index.markRecentlyWritten(kind !== RecordKind.tombstone);
-      if (isLasting && kindOf(heldKindLength) === RecordKind.value && recordFlags(heldView, heldOffset) === 0) {
-        versions.replace(partition, hash, heldView, heldOffset, view, offset);
-        heldSegment.markDead(heldOffset, paddedRecordBytes(lengthOf(heldKindLength)));
+      const expiresAtMs = kindOf(heldKindLength) === kind ? expiryOfString(kind, view, offset) : NO_STRING;
+      const heldMs = expiresAtMs === NO_STRING ? NO_STRING : expiryOfString(kind, heldView, heldOffset);
+      if (heldMs !== NO_STRING && (heldMs === 0) === (expiresAtMs === 0)) {
+        const heldBytes = paddedRecordBytes(lengthOf(heldKindLength));
+        versions.replace(partition, hash, kind, heldView, heldOffset, view, offset, expiresAtMs);
+        if (heldMs !== 0) heldSegment.expiringBytes += heldBytes;
+        heldSegment.markDead(heldOffset, heldBytes);
       } else {
         this.#accountRemovedRecord(heldSegment, heldOffset, partition, hash);
         this.#accountAddedRecord(partition, hash, kind, view, offset);

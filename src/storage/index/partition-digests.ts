@@ -61,21 +61,21 @@ export class PartitionDigests {
     this.#addOrRemoveVersion(partition, hash, kind, view, offset, -1);
   }
 
-  /**
-   * Updates the digest when one non-expiring value of a key replaces another. Faster than `remove` plus `add`, since
-   * no count changes.
-   */
+  /** Like `remove` plus `add`, for two values of one kind, of which both or neither expire. So no count changes. */
   replace(
     partition: number,
     hash: number,
+    kind: number,
     heldView: DataView,
     heldOffset: number,
     view: DataView,
     offset: number,
+    expiresAtMs: number,
   ): void {
     const base = partition * ANTI_ENTROPY_TABLE_WORDS;
-    xorVersionIntoDigest(this.words, base, hash, RecordKind.value, heldView, heldOffset);
-    xorVersionIntoDigest(this.words, base, hash, RecordKind.value, view, offset);
+    xorVersionIntoDigest(this.words, base, hash, kind, heldView, heldOffset);
+    xorVersionIntoDigest(this.words, base, hash, kind, view, offset);
+    if (expiresAtMs !== 0 && expiresAtMs < this.firstGoneMs[partition]) this.firstGoneMs[partition] = expiresAtMs;
   }
 
   #addOrRemoveVersion(
