@@ -71,13 +71,13 @@ export function writeNil(out: OutgoingBuffer, version: number): void {
  */
 export function beginBulk(out: OutgoingBuffer, length: number): number {
   let digits = 1;
-  for (let rest = length; rest >= 10; rest = Math.floor(rest / 10)) digits++;
+  for (let rest = length; rest >= 10; rest = (rest / 10) | 0) digits++;
   const start = out.reserve(digits + 3 + length + 2);
   const { bytes } = out;
   bytes[start] = BULK;
   let rest = length;
   for (let at = start + digits; at > start; at--) {
-    const tens = Math.floor(rest / 10);
+    const tens = (rest / 10) | 0;
     bytes[at] = ZERO + rest - 10 * tens;
     rest = tens;
   }

@@ -21,6 +21,7 @@ export function prefetchPipeline(
 ): number {
   if (end - start < PREFETCHED_REQUESTS_MIN * REQUEST_BYTES_MIN || target?.isPrefetchWorthwhile !== true) return end;
   let count = 0;
+  let readsValues = false;
   let at = start;
   while (
     count < PREFETCHED_REQUESTS_MAX &&
@@ -30,6 +31,8 @@ export function prefetchPipeline(
   ) {
     const words = bytes[at + 1] - ZERO;
     at += 4;
+    // Of the commands with three letters, SET has more than two words.
+    readsValues ||= bytes[at + 1] !== ZERO + 3 || words === 2;
     for (let word = 0; word < words && at < end; word++) {
       let length = 0;
       for (at++; at < end && bytes[at] >= ZERO && length < end; at++) length = 10 * length + bytes[at] - ZERO;
@@ -38,7 +41,7 @@ export function prefetchPipeline(
       at += length + 4;
     }
   }
-  if (count >= PREFETCHED_REQUESTS_MIN) target.warm(HASHES, count, true);
+  if (count >= PREFETCHED_REQUESTS_MIN) target.warm(HASHES, count, readsValues);
   return count === PREFETCHED_REQUESTS_MAX ? Math.min(at, end) : end;
 }
 

@@ -85,6 +85,8 @@ const [ARRAY, BULK, CR, LF, MINUS, ZERO, SPACE] = Buffer.from('*$\r\n-0 ');
 const INLINE_BYTES_MAX = 65_536;
 /** Maximum number of digits in a length prefix. */
 const DIGITS_MAX = 10;
+/** A length of no more digits is read in one pass. */
+const USUAL_DIGITS_MAX = 8;
 const BUFFER_BYTES_MIN = 4096;
 const INCOMPLETE = -1;
 const NO_BYTES = new Uint8Array(0);
@@ -209,9 +211,11 @@ export class RespReader {
 
   #readArray(bytes: Uint8Array, start: number, end: number): number {
     const { argumentsMax, argumentBytesMax, requestBytesMax } = this.#options.limits();
-    let at = endOfNumber(bytes, start + 1, end);
+    const digit = start + 3 < end && bytes[start + 2] === CR ? bytes[start + 1] - ZERO : -1;
+    const isShort = digit >= 0 && digit <= 9;
+    let at = isShort ? start + 4 : endOfNumber(bytes, start + 1, end);
     if (at === INCOMPLETE) return INCOMPLETE;
-    const count = parseNumberBeforeCrlf(bytes, start + 1, at);
+    const count = isShort ? digit : parseNumberBeforeCrlf(bytes, start + 1, at);
     if (Number.isNaN(count) || count > argumentsMax) throw new RespError('invalid multibulk length');
     const { count: parsed, starts, lengths } = this.#request;
     if (parsed !== 0) {
@@ -224,9 +228,15 @@ export class RespReader {
       if (at >= end) return INCOMPLETE;
       if (bytes[at] !== BULK) throw new RespError(`expected '$', got '${printableCharacter(bytes[at])}'`);
       const lengthStart = at + 1;
-      at = endOfNumber(bytes, lengthStart, end);
-      if (at === INCOMPLETE) return INCOMPLETE;
-      const length = parseNumberBeforeCrlf(bytes, lengthStart, at);
+      const last = Math.min(end - 2, lengthStart + USUAL_DIGITS_MAX);
+      let length = 0;
+      for (at++; at < last && (bytes[at] - ZERO) >>> 0 <= 9; at++) length = 10 * length + bytes[at] - ZERO;
+      if (at !== lengthStart && bytes[at] === CR) at += 2;
+      else {
+        at = endOfNumber(bytes, lengthStart, end);
+        if (at === INCOMPLETE) return INCOMPLETE;
+        length = parseNumberBeforeCrlf(bytes, lengthStart, at);
+      }
       if (!(length >= 0) || length > argumentBytesMax) throw new RespError('invalid bulk length');
       const next = at + length + 2;
       if (next - start > requestBytesMax) throw new RespError('the request is too long');
