@@ -210,6 +210,7 @@ export function joinCluster(options: ClusterOptions): ClusterComponents {
     },
   });
   const transfers = new Transfers({
+    isBetweenReconfigurations: () => epochs.isBetweenReconfigurations,
     ...common,
     lamport,
     cursorOf: (member) => replication.cursorOf(member),

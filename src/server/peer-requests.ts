@@ -119,7 +119,7 @@ export class PeerRequests {
       case 'streams':
         if (opcode !== Opcode.streamRun) throw new ProtocolError('bad-request', start, 'a streamAck is no request');
         session.stream ??= new IncomingStream(store, replies, session, this.#options.turn);
-        session.stream.onRecordBatch(this.#options.epoch(), bytes, view, start, end);
+        session.stream.onRecordBatch(this.#dataEpoch, bytes, view, start, end);
         return;
       case 'replica': {
         const replica = this.#options.replica();
@@ -319,6 +319,11 @@ export class PeerRequests {
     } else this.#refuseWithWrongEpoch(session, view, start);
   }
 
+  /** The epoch in which this node takes data; 0 for none. Hot path. */
+  get #dataEpoch(): number {
+    return this.#options.epochs()?.isBetweenReconfigurations === true ? 0 : this.#options.epoch();
+  }
+
   #refuseWithWrongEpoch(session: Session, view: DataView, start: number): void {
     const message = `this node is in epoch ${this.#options.epoch()}, the request was made in ${frameEpoch(view, start)}`;
     this.#createPeerRequestFromFrame(session, view, start).refuse('wrong-epoch', message);
@@ -330,7 +335,7 @@ export class PeerRequests {
    */
   #admitOrRefuseRequest(session: Session, view: DataView, start: number): boolean {
     session.inflight++;
-    const epoch = this.#options.epoch();
+    const epoch = this.#dataEpoch;
     if (epoch === 0 || frameEpoch(view, start) !== epoch) {
       this.#refuseWithWrongEpoch(session, view, start);
       return false;

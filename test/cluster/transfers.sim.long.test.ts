@@ -1,5 +1,7 @@
+import { encodeTopology } from '@memdb/protocol';
 import test from 'ava';
 import {
+  abortReconfiguration,
   beginReconfiguration,
   type ReconfigurationRequest,
 } from '../../src/cluster/reconfiguration/epoch-transitions.js';
@@ -173,6 +175,23 @@ test('data copied for an aborted reconfiguration is dropped, and does not count 
   reconfiguration.awaitComplete(names);
   reconfiguration.commit('n3', names);
   for (const name of names) t.is(cluster.node(name).store?.stats().keys, 0, name);
+});
+
+test('a node that is logging the next reconfiguration takes no more data of the aborted one', (t) => {
+  const { cluster, session, reconfiguration, world } = staged(5);
+  move(reconfiguration, [reconfiguration.joinOf('n4')], cluster.names);
+  fill(session, 100);
+  world.run(world.nowMs + 2000);
+  const owned = keysAt(cluster, 'n4');
+  const heavier: ReconfigurationRequest = { kind: 'weigh', node: cluster.node('n4').number, weight: 4 };
+  reconfiguration.begin('n1', [heavier], ['n4']);
+  const [epochs, store] = [reconfiguration.epochs('n4'), cluster.node('n4').store];
+  // Its sync hangs, and the others have not heard of the abort.
+  Object.assign(store ?? {}, { syncNow: () => {} });
+  epochs.learnDecidedEpoch(encodeTopology(beginReconfiguration(abortReconfiguration(epochs.current), [heavier])));
+  fill(session, 100, 'later');
+  world.run(world.nowMs + 2000);
+  t.is(keysAt(cluster, 'n4'), owned);
 });
 
 test('a node that lost its partitions while it was down hands over writes that only it has before dropping them', (t) => {

@@ -93,6 +93,8 @@ export class Epochs {
   #encodedCurrentTopology: Uint8Array;
   /** The newest epoch in the log: in force, or waiting for its sync. */
   #logged: { readonly epoch: number; readonly encoded: Uint8Array };
+  /** The epoch that began the reconfiguration which is pending in the logged one. */
+  #loggedBegun: number | undefined;
   /** The last epoch that was decided with this node as the proposer. */
   #lastEpochDecidedHere = 0;
   /** For each member, the epoch that this node last sent to it and when; used to limit the rate of resends. */
@@ -214,7 +216,17 @@ export class Epochs {
     onLogging(topology, store.lastLsn);
     store.putMeta(EPOCH_META, encoded);
     this.#logged = { epoch: topology.epoch, encoded };
+    this.#loggedBegun = topology.pending?.begun;
     store.syncNow(() => this.#activateEpoch(topology, encoded));
+  }
+
+  /**
+   * Whether this node is still in one reconfiguration, and has logged the next. It then takes no data, which after a
+   * restart would pass for that of the next. Hot path.
+   */
+  get isBetweenReconfigurations(): boolean {
+    const { pending } = this.#current;
+    return pending !== undefined && (this.#loggedBegun ?? pending.begun) !== pending.begun;
   }
 
   /**

@@ -43,6 +43,7 @@ export interface TransfersOptions {
   readonly reachable: (member: number) => boolean;
   /** LSN in this node's log up to which a member has acknowledged the write stream. */
   readonly cursorOf: (member: number) => number;
+  readonly isBetweenReconfigurations: () => boolean;
   /** Whether this node still coordinates an unanswered write to the partition. */
   readonly isPending: (partition: number) => boolean;
   /** Called when fetched records include writes that this node coordinated and then lost in a crash. */
@@ -154,6 +155,7 @@ export class Transfers {
 
   /** Handles a peer's reply; false if it is not about transfers. Throws `ProtocolError` when it is malformed. */
   onReply(link: PeerLink, bytes: Uint8Array, view: DataView, start: number, end: number): boolean {
+    if (this.#options.isBetweenReconfigurations()) this.#requests.dropAllRequests();
     if (!this.#requests.onReply(link, bytes, view, start, end)) return false;
     this.#advanceTransfers();
     return true;
