@@ -28,20 +28,22 @@ export class Crc64 {
     table ??= makeTable();
     const t = table;
     const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
-    let low = this.#low;
-    let high = this.#high;
+    let low = this.#low | 0;
+    let high = this.#high | 0;
     let at = 0;
     for (; at + 8 <= bytes.length; at += 8) {
       const first = low ^ view.getInt32(at, true);
       const second = high ^ view.getInt32(at + 4, true);
-      low = 0;
-      high = 0;
-      for (let byte = 0; byte < 4; byte++) {
-        const one = 2 * (256 * (7 - byte) + ((first >>> (8 * byte)) & 255));
-        const other = 2 * (256 * (3 - byte) + ((second >>> (8 * byte)) & 255));
-        low ^= t[one] ^ t[other];
-        high ^= t[one + 1] ^ t[other + 1];
-      }
+      const a = 3584 + ((first << 1) & 510);
+      const b = 3072 + ((first >>> 7) & 510);
+      const c = 2560 + ((first >>> 15) & 510);
+      const d = 2048 + ((first >>> 23) & 510);
+      const e = 1536 + ((second << 1) & 510);
+      const f = 1024 + ((second >>> 7) & 510);
+      const g = 512 + ((second >>> 15) & 510);
+      const h = (second >>> 23) & 510;
+      low = t[a] ^ t[b] ^ t[c] ^ t[d] ^ t[e] ^ t[f] ^ t[g] ^ t[h];
+      high = t[a + 1] ^ t[b + 1] ^ t[c + 1] ^ t[d + 1] ^ t[e + 1] ^ t[f + 1] ^ t[g + 1] ^ t[h + 1];
     }
     for (; at < bytes.length; at++) {
       const entry = 2 * ((low ^ bytes[at]) & 255);

@@ -91,7 +91,7 @@ export class SerialStore extends PlainStore {
 export class AtomicStore implements BatchStore<KeyEntry> {
   /** Few enough that a batch is no long command, even in a large database. */
   readonly batchItems: number = 512;
-  readonly batchesInFlight: number = 16;
+  readonly batchesInFlight: number = 8;
   readonly #commands: KeyCommands;
   readonly #options: WriteOptions;
 
@@ -115,9 +115,11 @@ export class AtomicStore implements BatchStore<KeyEntry> {
   }
 
   async write(items: readonly KeyEntry[]): Promise<(Error | undefined)[]> {
-    const nowMs = this.#options.nowMs();
-    const commands = items.map((item) => withKey(item.key, replaceCommands(item, nowMs)));
     try {
+      if (items.length > 1 && items.every(isLastingString) && (await this.#setAll(items)))
+        return items.map(() => undefined);
+      const nowMs = this.#options.nowMs();
+      const commands = items.map((item) => withKey(item.key, replaceCommands(item, nowMs)));
       const replies = await this.#commands.attempt(undefined, commands.flat(), true);
       let end = 0;
       return items.map((item, at) => {
@@ -136,6 +138,13 @@ export class AtomicStore implements BatchStore<KeyEntry> {
     }
   }
 
+  /** False if one of them is refused. */
+  async #setAll(items: readonly StringEntry[]): Promise<boolean> {
+    const words: Uint8Array[] = [];
+    for (const { key, value } of items) words.push(key, value);
+    return errorOf((await this.#commands.attempt(undefined, [['mset', ...words]], true))[0]) === undefined;
+  }
+
   async #writeAlone(item: KeyEntry, failure: Error): Promise<CollectionError | undefined> {
     if (item.kind === 'key' && !isTooLarge(failure)) return refusalOf(item, failure.message);
     try {
@@ -147,6 +156,10 @@ export class AtomicStore implements BatchStore<KeyEntry> {
       return refusalOf(item, error.message);
     }
   }
+}
+
+function isLastingString(item: KeyEntry): item is StringEntry {
+  return item.kind === 'key' && item.expiresAtMs === undefined;
 }
 
 async function inHalves<Item, Result>(
