@@ -232,3 +232,22 @@ test('purges that find little examine few keys, and many deletions are still pur
   for (let key = 3000; key < keys; key++) append(RecordKind.tombstone, key);
   t.true(world.runUntil(() => partitionVersions.isEmpty, world.nowMs + 4000));
 });
+
+test('under steady deletions in all partitions, replicas purge each less often than they may, and keep up', (t) => {
+  const { cluster, session, world } = running(10, 256);
+  const { partitionVersions } = storeOf(cluster, 'n1');
+  const purge = partitionVersions.purge.bind(partitionVersions);
+  let purges = 0;
+  partitionVersions.purge = (...given) => {
+    purges++;
+    return purge(...given);
+  };
+  const startMs = world.nowMs;
+  for (let key = 0; key < 2000; key++) {
+    session.delete('n1', `key-${key}`);
+    world.run(startMs + 4 * key);
+  }
+  const perSecond = (1000 * purges) / (world.nowMs - startMs);
+  t.true(perSecond > 20 && perSecond < 50, `${perSecond} purges a second`);
+  t.true(world.runUntil(() => tombstones(cluster) === 0, world.nowMs + 10_000));
+});

@@ -32,6 +32,9 @@ const PURGE_KEYS_PER_TICK_NEAR_LIMITS = 16_384;
  */
 const PURGE_SCAN_KEYS_PER_TOMBSTONE = 4;
 
+/** The messages, digests and records of a purge cost each replica as much as examining this many keys. */
+const PURGE_OVERHEAD_KEYS = 512;
+
 /** Partitions whose purge a node runs at once. */
 const CONCURRENT_PURGES_MAX = 128;
 
@@ -253,7 +256,8 @@ export class Purger {
     )
       return;
     // Multiplied, because this node also answers the surveys of the other first replicas.
-    this.#remainingKeyBudget -= store.partitionVersions.keyCountOf(partition) * sets.replicationFactor;
+    const overhead = owned.others.length === 0 ? 0 : PURGE_OVERHEAD_KEYS;
+    this.#remainingKeyBudget -= (store.partitionVersions.keyCountOf(partition) + overhead) * sets.replicationFactor;
     owned.surveyedMs = nowMs;
     this.#purgeStateByPartition.delete(partition);
     this.#purgeStateByPartition.set(partition, owned);
