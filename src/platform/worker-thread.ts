@@ -45,7 +45,7 @@ export function startWorkerThread<Request, Reply>(
   });
   worker.unref();
   return {
-    post: (request) => worker.postMessage([++posted, request] satisfies NumberedMessage<Request>),
+    post: (request, moved) => worker.postMessage([++posted, request] satisfies NumberedMessage<Request>, moved),
     keepAlive: (isKept) => (isKept ? worker.ref() : worker.unref()),
     end: async () => {
       hasEnded = true;

@@ -3,7 +3,8 @@
  * with the node.
  */
 export interface Thread<Request> {
-  post(request: Request): void;
+  /** The buffers in `moved` go to the thread without a copy, and must not be used here afterwards. */
+  post(request: Request, moved?: readonly ArrayBuffer[]): void;
   /** Terminates the thread at once. No event follows. */
   end(): void;
 }

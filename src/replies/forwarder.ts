@@ -22,6 +22,7 @@ import type { PeerLink } from '../cluster/links/peer-link.js';
 import { IntrusiveHashTable } from '../model/hash-chains.js';
 import { PENDING_PAXOS_VALUE_BYTES_MAX, REPLY_PART_BYTES_MAX, SWEEP_INTERVAL_MS } from '../model/limits.js';
 import { isRead } from '../model/operation-table.js';
+import { Span } from '../model/span.js';
 import type { Turn } from '../ports/turn.js';
 import type { LongKeys } from './long-keys.js';
 import { ArrivingReply, type LongReplies } from './long-replies.js';
@@ -54,8 +55,8 @@ export interface ForwardableSerialOperation extends Omit<ReplyContext, 'target'>
  * id.
  */
 export interface PaxosForwardingCallbacks<Operation> {
-  /** Encodes the operation as a request body, and appends it to `out`. */
-  write(operation: Operation, out: OutgoingBuffer): void;
+  /** Appends the beginning of the operation's request body to `out`, and returns the rest, which may be long. */
+  write(operation: Operation, out: OutgoingBuffer): Span;
   /** Called when the client has been answered; `isAnswered` is false if the reply was an error. */
   onEnded(operation: Operation, isAnswered: boolean): void;
   /** The member (possibly this node) at which to retry the operation if member `lost` fails; 0 if there is none. */
@@ -103,6 +104,7 @@ const ROUND_TRIPS_UNTIL_REPLICA_IS_UNRESPONSIVE = 4;
  */
 const SLOW_LINK_BACKLOG_BYTES: number = 256 * 1024;
 const NO_REPLICAS = new Uint16Array(0);
+const NO_REST = new Span();
 /** Number of buckets in the hash table of forwarded requests; must be a power of two. */
 const IN_FLIGHT_HASH_BUCKETS = 2048;
 /**
@@ -186,13 +188,13 @@ export class Forwarder<Operation extends ForwardableSerialOperation = Forwardabl
   forwardPaxosOperation(operation: Operation, member: number): void {
     const { target, opcode, correlation, hash, isWrite, isRepeated } = operation;
     const body = this.#encodingBuffer;
-    this.sender.write(operation, body);
+    const rest = this.sender.write(operation, body);
     // Reads carry no value, so the limit does not apply to them.
     const mayGo =
       target !== undefined &&
       member !== 0 &&
       !(isWrite && this.#pendingPaxosRequestBytes > PENDING_PAXOS_VALUE_BYTES_MAX);
-    const forwarded = mayGo ? this.#allocateSlot(operation, target, hash, body.end) : undefined;
+    const forwarded = mayGo ? this.#allocateSlot(operation, target, hash, body.end + rest.length) : undefined;
     if (forwarded === undefined) {
       if (target !== undefined)
         this.#replyWithError(
@@ -206,8 +208,8 @@ export class Forwarder<Operation extends ForwardableSerialOperation = Forwardabl
     } else {
       forwarded.operation = operation;
       this.serialInFlight++;
-      this.#pendingPaxosRequestBytes += body.end;
-      this.#sendToReplica(forwarded, member, body.bytes, body.view);
+      this.#pendingPaxosRequestBytes += forwarded.bytes;
+      this.#sendToReplica(forwarded, member, body.bytes, body.view, rest);
     }
     body.clearAndShrink();
   }
@@ -451,7 +453,13 @@ export class Forwarder<Operation extends ForwardableSerialOperation = Forwardabl
     );
   }
 
-  #sendToReplica(forwarded: ForwardedRequest<Operation>, member: number, bytes: Uint8Array, view: DataView): void {
+  #sendToReplica(
+    forwarded: ForwardedRequest<Operation>,
+    member: number,
+    bytes: Uint8Array,
+    view: DataView,
+    rest: Span = NO_REST,
+  ): void {
     const link = this.#options.links[member];
     if (link?.isUp !== true) {
       this.#failRequest(
@@ -470,7 +478,9 @@ export class Forwarder<Operation extends ForwardableSerialOperation = Forwardabl
       this.#options.traces.propagate(member, trace, TraceAbout.forwarded, correlation);
     }
     const at = link.begin(forwarded.opcode, Flag.forwarded, correlation, remainingMs, forwarded.bytes);
-    copyBytes(link.out.bytes, link.out.view, at, bytes, view, 0, forwarded.bytes);
+    const headBytes = forwarded.bytes - rest.length;
+    copyBytes(link.out.bytes, link.out.view, at, bytes, view, 0, headBytes);
+    rest.copyTo(link.out.bytes, link.out.view, at + headBytes);
     // A replica of an older release cannot return the expiry, so the option is cleared.
     const mayReturnExpiry = forwarded.opcode === Opcode.get || forwarded.opcode === Opcode.quorumGet;
     if (mayReturnExpiry && (link.features & Feature.deadline) === 0) link.out.bytes[at + 1] &= ~RequestOption.deadline;

@@ -30,8 +30,6 @@ export interface LongRunnerOptions {
 
 /** An operation whose key keeps changing under it gets its deadline back after this many runs. */
 const REPEATS_WITHOUT_DEADLINE_MAX = 8;
-/** Longer commands fill most of their buffer, which a thread is sent whole. */
-const OWN_BUFFER_BYTES: number = 1024 * 1024;
 const STAGING_POLL_MS = 1;
 /** Pages are given up if log or replicas have taken none for this long. */
 const STAGING_PATIENCE_MS = 5000;
@@ -99,7 +97,7 @@ export class LongRunner {
     const facts = commands.factsOf(operation, content.stamp);
     const call = {
       // The run is cancelled before the operation gives up its buffer.
-      commands: change.value.length > OWN_BUFFER_BYTES ? change.value.subarray() : change.value.copy(),
+      commands: change.value.subarray(),
       facts,
       content,
       hasListeners: commands.announcer.hasListeners(facts.database),

@@ -17,6 +17,7 @@ import {
 } from '@memdb/protocol';
 import { ANSWERED_BYTES } from '@memdb/protocol/internal';
 import { Condition, Effect, Expiry, isSafeU64, Returns } from '../model/change.js';
+import { Span } from '../model/span.js';
 import type { Request } from '../replies/request.js';
 import type { SerialOperation, SerialOperationKind } from './operation.js';
 
@@ -26,6 +27,7 @@ import type { SerialOperation, SerialOperationKind } from './operation.js';
  */
 
 const EXPIRY_OPTION_BITS: number = RequestOption.ttl | RequestOption.expiresAt;
+const NO_REST = new Span();
 
 /**
  * Decodes the request body `bytes[start, end)` into `operation`, and sets the expiry fields of `request`. The caller
@@ -137,12 +139,12 @@ function readExpectedAndNewValue(
   return at === end;
 }
 
-/** Encodes the operation into `out` as a request body, for forwarding to another node. */
-export function writeOperation(operation: SerialOperation, out: OutgoingBuffer): void {
+/** Encodes the operation into `out` as a request body, for another node. The result is the rest of that body. */
+export function writeOperation(operation: SerialOperation, out: OutgoingBuffer): Span {
   const { task, opcode, key, change, sequence } = operation;
   if (task === 'add' || task === 'sum') {
     out.append(encodeCounterRequestBody(operation));
-    return;
+    return NO_REST;
   }
   const { isWrite } = operation;
   const isCas = opcode === Opcode.cas;
@@ -159,7 +161,7 @@ export function writeOperation(operation: SerialOperation, out: OutgoingBuffer):
     (hasRange ? RequestOption.answered : 0) |
     (task === 'read' && operation.target?.returnsExpiry === true ? RequestOption.deadline : 0);
   const idBytes = (sequence === 0 ? 0 : OPERATION_ID_BYTES) + (hasRange ? ANSWERED_BYTES : 0);
-  const valueBytes = opcode === Opcode.change ? change.bytes : (isCas ? 4 : 0) + operation.heldBytes;
+  const valueBytes = opcode === Opcode.change ? change.bytes : isCas ? 4 + change.compared.length : 0;
   const start = out.reserve(KEY_REQUEST_FIXED_BYTES + key.length + (expires ? TTL_BYTES : 0) + idBytes + valueBytes);
   const { bytes, view } = out;
   view.setUint32(start, Consistency.serial | (options << 8) | (key.length << 16), true);
@@ -170,11 +172,15 @@ export function writeOperation(operation: SerialOperation, out: OutgoingBuffer):
   }
   if (sequence !== 0) writeOperationIdAndAnsweredRange(operation, view, at, hasRange);
   at += idBytes;
-  if (opcode === Opcode.change) change.write(bytes, view, at);
-  else if (isCas) {
+  if (opcode === Opcode.change) {
+    change.write(bytes, view, at);
+    return NO_REST;
+  }
+  if (isCas) {
     view.setUint32(at, change.compared.length, true);
-    change.value.copyTo(bytes, view, change.compared.copyTo(bytes, view, at + 4));
-  } else change.value.copyTo(bytes, view, at);
+    change.compared.copyTo(bytes, view, at + 4);
+  }
+  return change.value;
 }
 
 function writeOperationIdAndAnsweredRange(

@@ -32,6 +32,7 @@ import type { KeyContent } from '../model/apply-change.js';
 import { COLLECTION_VALUE, readSummary } from '../model/page.js';
 import { EXPIRY_BYTES, readExpiry } from '../model/record.js';
 import type { Rights } from '../model/rights.js';
+import type { Span } from '../model/span.js';
 import { splitReplies } from '../replies/long-replies.js';
 import type { LongReply, ReplyError, ReplyTarget } from '../replies/replies.js';
 import { Request } from '../replies/request.js';
@@ -145,24 +146,21 @@ export class LocalClient implements ReplyTarget {
     this.#operations.runSerially(request, SCRATCH_OPERATION);
   }
 
-  /** Runs the Redis commands that `encode` appends on a key. Unless `isWrite`, they may only read. */
+  /** Runs Redis commands on a key: encoded ones, or those that a function appends. Unless `isWrite`, they may only read. */
   execute<Result>(
     key: Uint8Array,
-    encode: (out: OutgoingBuffer) => void,
+    commands: Span | ((out: OutgoingBuffer) => void),
     isWrite: boolean,
     decode: ReplyDecoder<Result>,
     receiver: ResultReceiver<Result>,
   ): void {
     const call = this.#beginCall(isWrite ? Opcode.execute : Opcode.query, decode, receiver);
     const request = fillKeyRequest(call, Consistency.serial, key, NO_BYTES);
-    encode(KEY_AND_VALUE_BUFFER);
+    const { value } = SCRATCH_OPERATION.reset(isWrite ? 'execute' : 'query', Namespace.key).change;
+    if (typeof commands === 'function') commands(KEY_AND_VALUE_BUFFER);
     const { bytes, view, end } = KEY_AND_VALUE_BUFFER;
-    SCRATCH_OPERATION.reset(isWrite ? 'execute' : 'query', Namespace.key).change.value.point(
-      bytes,
-      view,
-      key.length,
-      end - key.length,
-    );
+    if (typeof commands === 'function') value.point(bytes, view, key.length, end - key.length);
+    else value.pointToSame(commands);
     SCRATCH_OPERATION.key.point(bytes, view, 0, key.length);
     this.#operations.runSerially(request, SCRATCH_OPERATION);
     KEY_AND_VALUE_BUFFER.clearAndShrink();

@@ -1,6 +1,9 @@
 import { spawnSync } from 'node:child_process';
-import { connect } from 'node:net';
+import { connect, Socket } from 'node:net';
+import { setImmediate } from 'node:timers/promises';
 import test from 'ava';
+import { SOCKET_READ_BYTES_MAX } from '../../src/platform/network/shared-receive.js';
+import { SocketConnection } from '../../src/platform/network/socket-connection.js';
 import { TcpTransport } from '../../src/platform/network/tcp-transport.js';
 import type { Address, Connection, ConnectionHandler } from '../../src/ports/transport.js';
 
@@ -201,4 +204,22 @@ test('a listener on :: takes IPv4 clients too, and names them by their IPv4 addr
     t.teardown(() => listener.close());
   });
   t.is(remote.host, '127.0.0.1');
+});
+
+test('a connection that is read a full buffer at a time gives way to the others until the next turn', async (t) => {
+  const socket = new Socket();
+  t.teardown(() => void socket.destroy());
+  const connection = new SocketConnection(LOOPBACK, 0);
+  connection.attach(socket);
+  const bytes = new Uint8Array(SOCKET_READ_BYTES_MAX);
+  const isPausedAfter = (reads: number, length = bytes.length): boolean => {
+    for (let read = 0; read < reads; read++) connection.receive(bytes, new DataView(bytes.buffer), 0, length);
+    return socket.isPaused();
+  };
+  t.deepEqual([isPausedAfter(9, 100), isPausedAfter(3), isPausedAfter(1)], [false, false, true]);
+  await setImmediate();
+  t.deepEqual([isPausedAfter(0), isPausedAfter(4)], [false, true]);
+  connection.pause();
+  await setImmediate();
+  t.true(socket.isPaused(), 'the pause of its handler lasts');
 });

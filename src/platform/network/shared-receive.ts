@@ -3,7 +3,7 @@ import { type OnReadOpts, Socket, type SocketConstructorOpts } from 'node:net';
 /** Free space before the received bytes. A partial frame is moved there, so that buffers are never concatenated. */
 const HEADROOM_BYTES = 64 * 1024;
 /** Most bytes per read from the kernel; larger reads were no faster. */
-const SOCKET_READ_BYTES_MAX = 256 * 1024;
+export const SOCKET_READ_BYTES_MAX: number = 256 * 1024;
 
 /** Constructor options that Node.js's `Socket` supports but its TypeScript types omit. */
 interface SocketOptions extends SocketConstructorOpts {

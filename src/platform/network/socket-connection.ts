@@ -1,9 +1,11 @@
 import { writeSync } from 'node:fs';
 import type { Socket } from 'node:net';
 import type { Address, Connection, ConnectionHandler } from '../../ports/transport.js';
-import type { ReceiveSink } from './shared-receive.js';
+import { type ReceiveSink, SOCKET_READ_BYTES_MAX } from './shared-receive.js';
 
 const EMPTY_BYTES: Uint8Array = new Uint8Array(0);
+/** Node.js reads a socket up to 32 times in one turn while each read fills the buffer. Other connections wait meanwhile. */
+const FULL_READS_PER_TURN_MAX = 4;
 
 /** Internals of a socket's handle that the types of Node.js omit. `Socket.setTimeout` relies on them too. */
 interface NativeSocketHandle {
@@ -31,6 +33,8 @@ export class SocketConnection implements Connection, ReceiveSink {
   #descriptor = -1;
   /** Bytes written directly, bypassing the stream. */
   #directBytes = 0;
+  #isPaused = false;
+  #fullReadsOfTurn = 0;
 
   /** `lingerMs`: how long a connection that was ended may make no progress before it is destroyed. */
   constructor(remote: Address, lingerMs: number) {
@@ -64,7 +68,18 @@ export class SocketConnection implements Connection, ReceiveSink {
 
   /** Passes received bytes to the handler. Hot path: runs once per read, and is measured by `bench -- speed`. */
   receive(bytes: Uint8Array, view: DataView, start: number, end: number): void {
-    if (!this.#ended) this.#handler?.onData(bytes, view, start, end);
+    if (this.#ended) return;
+    if (end - start === SOCKET_READ_BYTES_MAX) this.#onFullRead();
+    this.#handler?.onData(bytes, view, start, end);
+  }
+
+  #onFullRead(): void {
+    if (++this.#fullReadsOfTurn >= FULL_READS_PER_TURN_MAX) this.#socket?.pause();
+    if (this.#fullReadsOfTurn !== 1) return;
+    setImmediate(() => {
+      this.#fullReadsOfTurn = 0;
+      if (!this.#isPaused) this.resume();
+    });
   }
 
   notifyOpened(): void {
@@ -107,10 +122,12 @@ export class SocketConnection implements Connection, ReceiveSink {
   }
 
   pause(): void {
+    this.#isPaused = true;
     if (!this.#ended) this.#socket?.pause();
   }
 
   resume(): void {
+    this.#isPaused = false;
     if (!this.#ended) this.#socket?.resume();
   }
 

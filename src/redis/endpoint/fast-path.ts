@@ -20,7 +20,6 @@ import type { KeyValue } from '../../model/key-value.js';
 import type { ReplyTarget } from '../../replies/replies.js';
 import { Request } from '../../replies/request.js';
 import { SerialOperation } from '../../serial/operation.js';
-import type { Words } from '../commands/arguments.js';
 import type { Command } from '../commands/command.js';
 import { fitsArity } from '../commands/command-facts.js';
 import { KEYS_IN_FLIGHT_MAX } from '../commands/key-window.js';
@@ -29,9 +28,9 @@ import { EncodedReply, OK, RedisError, type Reply } from '../commands/reply.js';
 import { beginBulk, beginInteger, writeError, writeNil } from '../commands/resp-writer.js';
 import { findCommand } from '../commands/table.js';
 import { goesWhole } from '../dispatch/key-plans.js';
-import { appendCommands } from '../proposer/sent-commands.js';
 import type { CommandRunner, RunnerContext } from './command-runner.js';
 import type { ConnectionState } from './connection-state.js';
+import { appendRequest, encodedRequest } from './encoded-request.js';
 import { errorText } from './error-text.js';
 import { appendWithSource, scriptOfRequest } from './fast-scripts.js';
 import { GatheredReplies } from './gathered-replies.js';
@@ -182,7 +181,7 @@ export class FastPath {
     if (operations.isThrottled(target.inflight + 1, bytes + script.source.length)) return false;
     runner.lastCommand = known.name;
     appendRequest(ENCODED_COMMAND, command, state.version, ['eval', script.source]);
-    this.#sendEncodedCommand(command, 3, true);
+    this.#sendEncodedCommand(ENCODED_COMMAND, command, 3, true);
     return true;
   }
 
@@ -207,15 +206,13 @@ export class FastPath {
     const { isWrite } = known;
     if (runner.isKeyHeldFor(command) || (isWrite && operations.isThrottled(target.inflight + 1, bytes))) return false;
     runner.lastCommand = known.name;
-    appendRequest(ENCODED_COMMAND, command, state.version);
-    this.#sendEncodedCommand(command, 1, isWrite);
+    this.#sendEncodedCommand(encodedRequest(ENCODED_COMMAND, command, state.version), command, 1, isWrite);
     return true;
   }
 
-  #sendEncodedCommand(command: RespRequest, keyAt: number, isWrite: boolean): void {
+  #sendEncodedCommand(out: OutgoingBuffer, command: RespRequest, keyAt: number, isWrite: boolean): void {
     const { operations } = this.#context;
     const { order } = this.#connection;
-    const out = ENCODED_COMMAND;
     const operation = REUSED_OPERATION.reset(isWrite ? 'execute' : 'query', Namespace.key);
     operation.change.value.point(out.bytes, out.view, 0, out.end);
     this.#pointToKey(operation, command, keyAt);
@@ -323,29 +320,6 @@ export class FastPath {
 /** Whether something follows the only reply in the body of a reply to `execute`. */
 function hasMessages(view: DataView, body: number, end: number): boolean {
   return body + FIRST_REPLY_OFFSET + view.getUint32(body + FIRST_REPLY_OFFSET - 4, true) < end;
-}
-
-/** Encodes a request as the commands of a `query` or `execute`. `head` replaces its first words. */
-function appendRequest(
-  out: OutgoingBuffer,
-  { bytes, view, count, starts, lengths }: RespRequest,
-  version: number,
-  head?: Words,
-): void {
-  const start = out.end;
-  const first = head?.length ?? 0;
-  if (head === undefined) out.reserve(5);
-  else appendCommands(out, [head], version);
-  let size = 0;
-  for (let word = first; word < count; word++) size += 4 + lengths[word];
-  let at = out.reserve(size);
-  out.bytes[start] = version;
-  out.view.setUint32(start + 1, count, true);
-  for (let word = first; word < count; word++) {
-    out.view.setUint32(at, lengths[word], true);
-    copyBytes(out.bytes, out.view, at + 4, bytes, view, starts[word], lengths[word]);
-    at += 4 + lengths[word];
-  }
 }
 
 function putBehindPrefix(keyValue: KeyValue, prefix: Uint8Array): void {

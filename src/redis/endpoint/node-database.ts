@@ -29,7 +29,7 @@ import { appendCommands } from '../proposer/sent-commands.js';
 import { BackpressureQueue } from './backpressure-queue.js';
 import { errorOfRefusal } from './error-text.js';
 import type { FrameLane } from './frame-lane.js';
-import { type Encode, type NumberedReplies, StepQueue } from './step-queue.js';
+import { type Encode, type NumberedReplies, StepQueue, type StepQueueOptions } from './step-queue.js';
 
 export interface NodeDatabaseOptions {
   readonly operations: Operations;
@@ -47,6 +47,9 @@ export interface DatabaseSelection {
   /** The RESP version in which proposers encode their replies; default 2. */
   readonly version?: number;
 }
+
+/** A longer step is copied into its queue in one turn, and into its operation in the next. */
+const COPIED_PER_TURN_BYTES_MAX: number = 1024 * 1024;
 
 /** The `Database` of one Redis connection. Each call becomes a native operation that this node coordinates. */
 export class NodeDatabase extends ClusterDatabase {
@@ -156,8 +159,10 @@ export class NodeDatabase extends ClusterDatabase {
       return this.#steps;
     // A frame could overtake the operations from before the upgrade.
     if (this.#client.inflight !== 0 || this.isThrottled) return undefined;
-    const sendAlone = (encode: Encode, written: number | undefined): Promise<CommandsReply> =>
-      this.#execute(ROOT_KEY, encode, written);
+    const sendAlone: StepQueueOptions['sendAlone'] = async (encode, isWrite, bytes) => {
+      if (bytes > COPIED_PER_TURN_BYTES_MAX) await this.pause();
+      return this.#execute(ROOT_KEY, encode, isWrite ? bytes : undefined);
+    };
     this.#steps = new StepQueue({ operations, inspection, session: this.#client.session, replies, sendAlone });
     return this.#steps;
   }
@@ -198,11 +203,13 @@ export class NodeDatabase extends ClusterDatabase {
     });
   }
 
-  #execute(key: string, encode: Encode, written: number | undefined): Promise<CommandsReply> {
+  /** Without `encode` it sends the oldest step, whose buffer may change until the operation begins. */
+  #execute(key: string, encode: Encode | undefined, written: number | undefined): Promise<CommandsReply> {
     const stored = this.withDatabasePrefix(key);
-    return this.#runOperation(written, (receiver) =>
-      this.#client.execute(stored, encode, written !== undefined, decodeCommandsReply, receiver),
-    );
+    return this.#runOperation(written, (receiver) => {
+      const commands = encode ?? (this.#steps as StepQueue).oldestStep;
+      this.#client.execute(stored, commands, written !== undefined, decodeCommandsReply, receiver);
+    });
   }
 
   protected storedPage(place: ScanPlace, prefix: Uint8Array): Promise<ScanReply> {

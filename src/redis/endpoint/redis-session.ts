@@ -16,6 +16,7 @@ import { UnblockedError } from './blocked-client.js';
 import type { ClientInfo } from './client-info.js';
 import { CommandRunner, HTTP_REQUEST_DETECTED, RETRY_LATER, type RunnerContext } from './command-runner.js';
 import { type ConnectionContext, ConnectionState } from './connection-state.js';
+import { encodeSome } from './encoded-request.js';
 import { errorText } from './error-text.js';
 import { FastPath } from './fast-path.js';
 import { InspectedRedisSession } from './inspected-session.js';
@@ -365,8 +366,9 @@ export class RedisSession implements ConnectionHandler, ReplyTarget, NumberedRep
       return false;
     if (this.out.end + this.#order.outOfOrderBytes > SESSION_OUTPUT_PAUSE_BYTES) return false;
     if (this.#runner.mustWait || this.#long.bytes !== 0) return false;
-    if (this.#fast.run(request, bytes)) return true;
-    if (request.decodeSome()) return this.#runOnSlowPath(request.word(0), request.arguments());
+    const isEncoded = encodeSome(request);
+    if (isEncoded && this.#fast.run(request, bytes)) return true;
+    if (isEncoded && request.decodeSome()) return this.#runOnSlowPath(request.word(0), request.arguments());
     this.#flushSoon();
     return false;
   }

@@ -1,12 +1,14 @@
-import { spareBuffers, viewOf } from '@memdb/protocol';
+import { type OutgoingBuffer, spareBuffers, viewOf } from '@memdb/protocol';
 import { latin1Of } from '../../model/page.js';
 import { inlineWords } from '../commands/inline-command.js';
 
 /** Malformed input, after which the connection must close. The message is the one that Redis uses. */
 export class RespError extends Error {}
 
-/** A request with more words is parsed as it arrives, and decoded over several turns. */
-const [PARSED_AGAIN_WORDS_MAX, DECODED_AT_ONCE_MAX] = [64, 32_768];
+/** A request with more words is parsed as it arrives. */
+const PARSED_AGAIN_WORDS_MAX = 64;
+/** More words are decoded or encoded over several turns. */
+export const WORDS_PER_TURN_MAX = 32_768;
 
 /** One request, as ranges of `bytes`; the first is the command's name. Reused, so valid only during `onRequest`. */
 export class RespRequest {
@@ -15,23 +17,27 @@ export class RespRequest {
   count = 0;
   starts: Int32Array = new Int32Array(16);
   lengths: Int32Array = new Int32Array(16);
+  /** The first `encodedWords`, as `encodeSome` has left them. */
+  encoded: OutgoingBuffer | undefined = undefined;
+  encodedWords = 0;
 
   #decoded: string[] | undefined = undefined;
 
   /** Hot path. */
   clear(): void {
-    if (this.count > DECODED_AT_ONCE_MAX) {
+    if (this.count > WORDS_PER_TURN_MAX) {
       [this.starts, this.lengths] = [new Int32Array(16), new Int32Array(16)];
-      this.#decoded = undefined;
+      this.#decoded = this.encoded = undefined;
+      this.encodedWords = 0;
     }
     this.count = 0;
   }
 
   /** Does a turn's share of the work of `arguments`, and returns whether little is left. */
   decodeSome(): boolean {
-    if (this.count <= DECODED_AT_ONCE_MAX) return true;
+    if (this.count <= WORDS_PER_TURN_MAX) return true;
     this.#decoded ??= [];
-    const end = Math.min(this.count, this.#decoded.length + DECODED_AT_ONCE_MAX);
+    const end = Math.min(this.count, this.#decoded.length + WORDS_PER_TURN_MAX);
     for (let at = this.#decoded.length + 1; at < end; at++) this.#decoded.push(this.word(at));
     return end === this.count;
   }

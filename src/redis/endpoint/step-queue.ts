@@ -25,8 +25,8 @@ export interface StepQueueOptions {
   readonly inspection: Inspection;
   readonly session: LocalSession;
   readonly replies: NumberedReplies;
-  /** Sends commands to the database as an operation of their own. */
-  readonly sendAlone: (encode: Encode, writtenBytes: number | undefined) => Promise<CommandsReply>;
+  /** Sends commands to the database as an operation of their own: `oldestStep`, unless `encode` is given. */
+  readonly sendAlone: (encode: Encode | undefined, isWrite: boolean, bytes: number) => Promise<CommandsReply>;
 }
 
 /** How a step that is not a single command ends, and what it is with the sources of its scripts. */
@@ -186,12 +186,9 @@ export class StepQueue implements StepSource {
 
   async #sendAlone({ bytes, isWrite, receiver }: Step): Promise<void> {
     const { sendAlone, replies } = this.#options;
-    const encode: Encode =
-      typeof receiver === 'number'
-        ? (to) => to.appendRange(this.out.bytes, this.out.view, 4, bytes - 4)
-        : receiver.encodeWhole;
+    const encode = typeof receiver === 'number' ? undefined : receiver.encodeWhole;
     this.#mustGoAlone = false;
-    const outcome = await sendAlone(encode, isWrite ? bytes : undefined).catch((error: MemDbError) => error);
+    const outcome = await sendAlone(encode, isWrite, bytes).catch((error: MemDbError) => error);
     const step = this.#takeOldest();
     if (!(outcome instanceof Error)) step.onEnded?.(undefined);
     if (outcome instanceof Error) this.#fail(step, outcome);

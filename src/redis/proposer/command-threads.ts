@@ -1,3 +1,4 @@
+import { ownCopy } from '@memdb/protocol';
 import type { LongCall, LongOutcome } from '../../collections/executor.js';
 import { Span } from '../../model/span.js';
 import type { Random } from '../../ports/random.js';
@@ -105,11 +106,9 @@ export class CommandThreads {
       this.#setTimer(worker, undefined);
       worker.job = job;
       job.worker = worker;
-      worker.thread.post({
-        ...call,
-        hasStore: store !== undefined,
-        seed: random.uint32() * 2 ** 16 + (random.uint32() >>> 16),
-      });
+      const commands = ownCopy(call.commands, 0, call.commands.length);
+      const seed = random.uint32() * 2 ** 16 + (random.uint32() >>> 16);
+      worker.thread.post({ ...call, commands, hasStore: store !== undefined, seed }, [commands.buffer as ArrayBuffer]);
     } catch (error) {
       if (error instanceof StorageError) throw error;
       timers.endOfTurn(() => this.#fail(job, threadError(error as Error)));

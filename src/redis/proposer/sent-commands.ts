@@ -89,19 +89,21 @@ export function decodeCommands(encoded: Span): SentCommand[] {
   return new CommandReader(encoded).read(encoded.start, encoded.start + encoded.length);
 }
 
-/** The first commands, each with only its first arguments. It takes little time, however long they are. */
+/** The commands, each with only its first arguments. A command takes little time, however long it is. */
 export function* commandHeads({ bytes, view, start, length }: Span): Generator<SentCommand, void> {
   const end = start + length;
   for (let at = start + 1; at + 8 <= end; ) {
     const words: string[] = [];
     let left = view.getUint32(at, true);
-    for (at += 4; left > 0 && at + 4 <= end; left--) {
+    for (at += 4; left > 0 && words.length < HEAD_WORDS; left--) {
+      if (at + 4 > end) return;
       const from = at + 4;
       at = from + view.getUint32(at, true);
-      if (words.length < HEAD_WORDS) words.push(latin1Of(bytes, from, Math.min(at, end, from + KEY_BYTES_HARD_MAX)));
+      words.push(latin1Of(bytes, from, Math.min(at, end, from + KEY_BYTES_HARD_MAX)));
     }
-    if (left !== 0 || at > end || words.length === 0) return;
+    if (at > end || words.length === 0) return;
     yield { name: words[0], given: words.slice(1) };
+    for (; left > 0 && at + 4 <= end; left--) at += 4 + view.getUint32(at, true);
   }
 }
 
