@@ -68,7 +68,7 @@ test('a subscriber of keyspace events outlasts a long absence of another node, d
   const subscriber = await subscriberAt(stage, '__keyevent@0__:del');
   const keys = Array.from({ length: 50 }, (_, at) => `key${at}`);
   await stage.call('n2', ...keys.map((key) => ['SET', key, '1']));
-  for (const awayMs of [70_000, 70_300, 70_600]) {
+  for (const awayMs of [70_000, 70_300, 70_600, 71_100, 71_700]) {
     cluster.shutDown('n3');
     await stage.call('n2', ...keys.map((key) => ['SET', key, '1']), ...keys.map((key) => ['DEL', key]));
     await world.play(world.nowMs + awayMs);

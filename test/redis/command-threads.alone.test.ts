@@ -45,6 +45,15 @@ test.serial(
   },
 );
 
+test.serial('a script that crashes after more writes than it can take back has no effect', async (t) => {
+  const local = localCommands();
+  t.teardown(() => local.shutDown());
+  const crash = "string.find(string.rep('a', 3e5), string.rep('a?', 3e5) .. 'b')";
+  const { reply, next } = await evaluate(local, `for _ = 1, 6e4 do redis.call('incr', KEYS[1]) end return ${crash}`);
+  t.regex(String(reply), /ended its thread, and nothing was changed/);
+  t.is(next, undefined);
+});
+
 test.serial('a slow script begins again in a thread, and its first attempt has no effect', async (t) => {
   const telemetry = new KeptLines();
   const local = localCommands({ telemetry });

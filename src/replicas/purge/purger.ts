@@ -215,9 +215,12 @@ export class Purger {
     for (const owned of [...this.#purgeStateByPartition.values()]) {
       const hasPurgeableKeys = this.#hasPurgeableKeys(owned);
       if (!hasPurgeableKeys) owned.cleanMs = nowMs;
-      if (!hasPurgeableKeys && !owned.isWanted) continue;
-      if (!this.#canPurgeNow(owned)) this.isBlocked ||= hasPurgeableKeys;
-      else if (nowMs - owned.surveyedMs >= intervalMs) this.#startOrRequestPurge(owned, nowMs);
+      if (!this.#canPurgeNow(owned)) {
+        this.isBlocked ||= hasPurgeableKeys;
+        // A replica that returns keeps no deletions for watches until those have polled it again, within two seconds.
+        owned.surveyedMs = nowMs + intervalMs / 2;
+      } else if ((hasPurgeableKeys || owned.isWanted) && nowMs - owned.surveyedMs >= intervalMs)
+        this.#startOrRequestPurge(owned, nowMs);
     }
   };
 
