@@ -15,8 +15,8 @@ export const EPOCH_MUTANTS: readonly Mutant[] = [
     why: 'A node enters an epoch before it has synced it.',
     workload: 'contest',
     file: 'dist/src/cluster/epochs/epochs.js',
-    find: 'this.#logged = { epoch: topology.epoch, encoded }; store.syncNow(() => this.#activateEpoch(topology, encoded));',
-    replace: 'this.#logged = { epoch: topology.epoch, encoded }; this.#activateEpoch(topology, encoded);',
+    find: 'topology.pending?.begun; store.syncNow(() => this.#activateEpoch(topology, encoded));',
+    replace: 'topology.pending?.begun; this.#activateEpoch(topology, encoded);',
   },
   {
     name: 'epoch-accepted-value-forgotten',

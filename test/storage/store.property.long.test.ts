@@ -15,7 +15,7 @@ test('after any mix of operations and restarts the store holds exactly what was 
       mix.end();
     } catch (error) {
       if (SEEDS === 1) t.log(mix.trace.join('\n'));
-      const repeat = `MEMDB_MIX_SEED=${seed} MEMDB_MIX_SEEDS=1 npx ava dist/test/storage/store.property.test.js`;
+      const repeat = `MEMDB_MIX_SEED=${seed} MEMDB_MIX_SEEDS=1 npx ava dist/test/storage/store.property.long.test.js`;
       throw new Error(`seed ${seed}; to repeat: ${repeat}`, { cause: error });
     }
     for (const [what, count] of mix.done) done.set(what, (done.get(what) ?? 0) + count);
