@@ -5,7 +5,7 @@ import { type LeafValue, malformed, type TreeNode } from './tree-node.js';
 import { WORK_COSTS } from './work.js';
 
 /** A node is decoded and cached if it has at least this share of the entries. The others would only evict each other. */
-const CACHED_SHARE_MIN: number = 1 / 256;
+const CACHED_SHARE_MIN: number = 1 / 1024;
 
 /** The value of a key in a tree whose nodes below `top` are all written. Hot path. */
 export function searchWrittenTree(top: TreeNode, key: string, pages: PageReader): LeafValue | undefined {
@@ -33,6 +33,12 @@ function varintAt(body: string, at: number): number {
   return malformed();
 }
 
+function afterVarint(body: string, start: number): number {
+  let at = start;
+  while (body.charCodeAt(at++) >= 128);
+  return at;
+}
+
 /** Compares `body[at, at + length)` with the key. */
 function compareAt(body: string, at: number, length: number, key: string): number {
   for (let index = 0, most = Math.min(length, key.length); index < most; index++) {
@@ -56,13 +62,16 @@ function searchPages(name: string, key: string, pages: PageReader): LeafValue | 
   const head = varintAt(body, CHILD_COUNT_BYTES + (body.charCodeAt(0) + 256 * body.charCodeAt(1)) * PAGE_NAME_BYTES);
   const isLeaf = head % 2 === 0;
   let high = head >>> 1;
-  for (let entry = 0, names = 0; entry < high; entry++) {
-    starts[entry] = end;
-    namesBefore[entry] = names;
-    const number = varintAt(body, varintAt(body, end) + end);
-    if (!isLeaf) varintAt(body, end);
-    else if (number % 2 === 0) end += number >>> 1;
-    else names++;
+  for (let entry = 0, names = 0, at = end; entry < high; entry++) {
+    starts[entry] = at;
+    const length = body.charCodeAt(at);
+    at = length < 128 ? at + 1 + length : varintAt(body, at) + end;
+    if (isLeaf) {
+      namesBefore[entry] = names;
+      const tagged = varintAt(body, at);
+      at = tagged % 2 === 0 ? end + (tagged >>> 1) : end;
+      names += tagged % 2;
+    } else at = afterVarint(body, afterVarint(body, at));
   }
   let low = 0;
   while (low < high) {

@@ -125,7 +125,8 @@ export class Input {
     const encoding = first & 0x3f;
     if (encoding < LZF) return Buffer.from(`${this.#bytes.readIntLE(this.#advance(1 << encoding), 1 << encoding)}`);
     if (encoding !== LZF) damaged(`a string has the unknown encoding ${encoding}`);
-    const [packedLength, length] = [this.length(), plausible(this.length())];
+    const packedLength = this.length();
+    const length = plausible(this.length());
     this.onExpanding?.(length);
     return expandLzf(this.#stringOf(packedLength), length);
   }

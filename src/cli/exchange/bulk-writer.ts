@@ -41,12 +41,9 @@ export class BulkWriter<Item extends KeyEntry> {
   /** Queues a write. Waits while too many batches are in flight; rejects once any write has failed permanently. */
   async add(given: Item, place: string): Promise<void> {
     // Key and value are copied, so that they do not keep the large buffers of their source alive.
-    const entry = {
-      ...given,
-      key: Buffer.from(given.key),
-      ...(given.kind === 'key' && { value: Buffer.from(given.value) }),
-    };
-    this.#batch.push({ entry, name: entry.key.toString('latin1'), place });
+    const key = Buffer.from(given.key);
+    const entry = given.kind === 'key' ? { ...given, key, value: Buffer.from(given.value) } : { ...given, key };
+    this.#batch.push({ entry, name: key.toString('latin1'), place });
     this.#batchBytes += bytesOfEntry(entry);
     if (this.#batch.length < this.#store.batchItems && this.#batchBytes < BATCH_BYTES) return;
     this.#sendBatch();
