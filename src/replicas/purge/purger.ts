@@ -53,6 +53,8 @@ interface PartitionPurgeState {
   /** When a purge of the partition was last attempted. `cleanMs` is when it was last purged or had nothing to purge. */
   surveyedMs: number;
   cleanMs: number;
+  /** When a replica was last away, or the partition last moving. */
+  blockedMs: number;
   /** Whether another replica has requested a purge of this partition. */
   isWanted: boolean;
 }
@@ -60,6 +62,8 @@ interface PartitionPurgeState {
 const CANNOT_PURGE_NOW_ERROR = refusal('unavailable', 'this node cannot take part in a purge of the partition now');
 /** A replica asks the partition's first replica for a purge after this many purge intervals without one. */
 const REQUEST_PURGE_AFTER_INTERVALS = 3;
+/** A replica that returns keeps no deletions for watches until those have polled it again, so purges wait this long. */
+const INTERVALS_AFTER_BLOCK = 1.5;
 const MS_PER_SECOND = 1000;
 
 /**
@@ -116,6 +120,7 @@ export class Purger {
         former: [],
         surveyedMs: nowMs,
         cleanMs: nowMs,
+        blockedMs: Number.NEGATIVE_INFINITY,
         isWanted: false,
       });
     }
@@ -217,10 +222,12 @@ export class Purger {
       if (!hasPurgeableKeys) owned.cleanMs = nowMs;
       if (!this.#canPurgeNow(owned)) {
         this.isBlocked ||= hasPurgeableKeys;
-        // A replica that returns keeps no deletions for watches until those have polled it again, within two seconds.
-        owned.surveyedMs = nowMs + intervalMs / 2;
-      } else if ((hasPurgeableKeys || owned.isWanted) && nowMs - owned.surveyedMs >= intervalMs)
-        this.#startOrRequestPurge(owned, nowMs);
+        owned.blockedMs = nowMs;
+        continue;
+      }
+      const isDue =
+        nowMs - owned.surveyedMs >= intervalMs && nowMs - owned.blockedMs >= INTERVALS_AFTER_BLOCK * intervalMs;
+      if ((hasPurgeableKeys || owned.isWanted) && isDue) this.#startOrRequestPurge(owned, nowMs);
     }
   };
 
