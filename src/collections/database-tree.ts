@@ -7,7 +7,7 @@ import { NUMBER_BYTES, sortableNumber, sortableNumberAt } from './sortable-numbe
 import { Tree } from './tree.js';
 import { type Change, merging } from './tree-merge.js';
 import type { TreeNode } from './tree-node.js';
-import { searchWrittenTree } from './tree-search.js';
+import { TreeSearch } from './tree-search.js';
 import { type Sliced, sorted } from './work.js';
 
 /**
@@ -29,10 +29,12 @@ export function bytesInTree(name: string, entry: Entry | undefined): number {
 export class DatabaseTree {
   readonly #pages: PageReader;
   readonly #tree: Tree;
+  readonly #search: TreeSearch;
 
   constructor(pages: PageReader, top?: TreeNode) {
     this.#pages = pages;
     this.#tree = new Tree(pages, top);
+    this.#search = new TreeSearch(this.top, pages);
   }
 
   get top(): TreeNode {
@@ -58,7 +60,7 @@ export class DatabaseTree {
 
   /** Hot path. */
   get(name: string): Entry | undefined {
-    const stored = this.#tree.count === 0 ? undefined : searchWrittenTree(this.top, BY_NAME + name, this.#pages);
+    const stored = this.#tree.count === 0 ? undefined : this.#search.find(BY_NAME + name);
     return stored === undefined ? undefined : loadEntry(stored, this.#pages);
   }
 

@@ -7,15 +7,51 @@ import { WORK_COSTS } from './work.js';
 /** A node is decoded and cached if it has at least this share of the entries. The others would only evict each other. */
 const CACHED_SHARE_MIN: number = 1 / 1024;
 
-/** The value of a key in a tree whose nodes below `top` are all written. Hot path. */
-export function searchWrittenTree(top: TreeNode, key: string, pages: PageReader): LeafValue | undefined {
-  pages.work.spend(WORK_COSTS.lookup);
-  for (let node = top; ; ) {
-    const at = childIndexForKey(node, key);
-    if (node.isLeaf) return at !== -1 && node.keys[at] === key ? (node.items[at] as LeafValue) : undefined;
-    const name = node.items[at] as string;
-    if (node.counts[at] < top.count * CACHED_SHARE_MIN) return searchPages(name, key, pages);
-    node = pages.node(name);
+/** Finds keys in a tree whose nodes below `top` are all written. Hot path. */
+export class TreeSearch {
+  readonly #top: TreeNode;
+  readonly #pages: PageReader;
+  /** The pages below the cached nodes that the last search has passed. Keys that come in order pass them again. */
+  readonly #path: SearchedPage[] = [];
+  /** The name of the first of them, and the bounds `[from, to)` of its keys. Each is empty if there is none. */
+  #below = '';
+  #from = '';
+  #to = '';
+
+  constructor(top: TreeNode, pages: PageReader) {
+    this.#top = top;
+    this.#pages = pages;
+  }
+
+  find(key: string): LeafValue | undefined {
+    this.#pages.work.spend(WORK_COSTS.lookup);
+    if (this.#isBelowPath(key)) return this.#findBelow(this.#below, key, 0);
+    this.#below = this.#from = this.#to = '';
+    for (let node = this.#top; ; ) {
+      const at = childIndexForKey(node, key);
+      if (node.isLeaf) return at !== -1 && node.keys[at] === key ? (node.items[at] as LeafValue) : undefined;
+      const name = node.items[at] as string;
+      if (at > 0) this.#from = node.keys[at];
+      if (at + 1 < node.keys.length) this.#to = node.keys[at + 1];
+      if (node.counts[at] < this.#top.count * CACHED_SHARE_MIN) {
+        this.#below = name;
+        return this.#findBelow(name, key, 0);
+      }
+      node = this.#pages.node(name);
+    }
+  }
+
+  #isBelowPath(key: string): boolean {
+    if (this.#below === '' || compareAt(this.#from, 0, this.#from.length, key) > 0) return false;
+    return this.#to === '' || compareAt(this.#to, 0, this.#to.length, key) > 0;
+  }
+
+  #findBelow(name: string, key: string, depth: number): LeafValue | undefined {
+    if (depth === this.#path.length) this.#path.push(new SearchedPage());
+    const page = this.#path[depth];
+    if (page.name !== name) page.load(name, this.#pages.body(name, WORK_COSTS.searchedPage));
+    const found = page.find(key);
+    return page.isLeaf ? found : this.#findBelow(found as string, key, depth + 1);
   }
 }
 
@@ -53,38 +89,53 @@ function nameAt(body: string, index: number): string {
   return body.substring(at, at + PAGE_NAME_BYTES);
 }
 
-/** For each entry of the page that is being searched: where it begins, and how many names come before its own. */
-const [starts, namesBefore]: number[][] = [[], []];
-
 /** Searches the encoding that `PageBodyParser.node` decodes, without making a string of each entry. */
-function searchPages(name: string, key: string, pages: PageReader): LeafValue | undefined {
-  const body = pages.body(name, WORK_COSTS.searchedPage);
-  const head = varintAt(body, CHILD_COUNT_BYTES + (body.charCodeAt(0) + 256 * body.charCodeAt(1)) * PAGE_NAME_BYTES);
-  const isLeaf = head % 2 === 0;
-  let high = head >>> 1;
-  for (let entry = 0, names = 0, at = end; entry < high; entry++) {
-    starts[entry] = at;
-    const length = body.charCodeAt(at);
-    at = length < 128 ? at + 1 + length : varintAt(body, at) + end;
-    if (isLeaf) {
-      namesBefore[entry] = names;
-      const tagged = varintAt(body, at);
-      at = tagged % 2 === 0 ? end + (tagged >>> 1) : end;
-      names += tagged % 2;
-    } else at = afterVarint(body, afterVarint(body, at));
-  }
-  let low = 0;
-  while (low < high) {
-    const middle = (low + high) >>> 1;
-    const length = varintAt(body, starts[middle]);
-    const order = compareAt(body, end, length, key);
-    if (order === 0 && isLeaf) {
-      const tagged = varintAt(body, end + length);
-      if (tagged % 2 === 0) return body.substring(end, end + tagged / 2);
-      return { name: nameAt(body, namesBefore[middle]), length: (tagged - 1) / 2 };
+class SearchedPage {
+  name = '';
+  isLeaf = false;
+  #body = '';
+  #count = 0;
+  /** For each entry: where it begins, and how many names come before its own. */
+  readonly #starts: number[] = [];
+  readonly #namesBefore: number[] = [];
+
+  load(name: string, body: string): void {
+    const head = varintAt(body, CHILD_COUNT_BYTES + (body.charCodeAt(0) + 256 * body.charCodeAt(1)) * PAGE_NAME_BYTES);
+    // A malformed page is not kept.
+    this.name = '';
+    this.isLeaf = head % 2 === 0;
+    this.#body = body;
+    this.#count = head >>> 1;
+    for (let entry = 0, names = 0, at = end; entry < this.#count; entry++) {
+      this.#starts[entry] = at;
+      const length = body.charCodeAt(at);
+      at = length < 128 ? at + 1 + length : varintAt(body, at) + end;
+      if (this.isLeaf) {
+        this.#namesBefore[entry] = names;
+        const tagged = varintAt(body, at);
+        at = tagged % 2 === 0 ? end + (tagged >>> 1) : end;
+        names += tagged % 2;
+      } else at = afterVarint(body, afterVarint(body, at));
     }
-    if (order <= 0) low = middle + 1;
-    else high = middle;
+    this.name = name;
   }
-  return isLeaf ? undefined : searchPages(nameAt(body, low - 1), key, pages);
+
+  /** The key's value in a leaf, and otherwise the name of the child that may have it. */
+  find(key: string): LeafValue | undefined {
+    const body = this.#body;
+    let low = 0;
+    for (let high = this.#count; low < high; ) {
+      const middle = (low + high) >>> 1;
+      const length = varintAt(body, this.#starts[middle]);
+      const order = compareAt(body, end, length, key);
+      if (order === 0 && this.isLeaf) {
+        const tagged = varintAt(body, end + length);
+        if (tagged % 2 === 0) return body.substring(end, end + tagged / 2);
+        return { name: nameAt(body, this.#namesBefore[middle]), length: (tagged - 1) / 2 };
+      }
+      if (order <= 0) low = middle + 1;
+      else high = middle;
+    }
+    return this.isLeaf ? undefined : nameAt(body, low - 1);
+  }
 }

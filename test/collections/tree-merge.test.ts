@@ -3,7 +3,7 @@ import { PageReader } from '../../src/collections/page-reader.js';
 import { PageWriter } from '../../src/collections/page-writer.js';
 import { Tree } from '../../src/collections/tree.js';
 import { merging } from '../../src/collections/tree-merge.js';
-import { searchWrittenTree } from '../../src/collections/tree-search.js';
+import { TreeSearch } from '../../src/collections/tree-search.js';
 import { runToEnd } from '../../src/collections/work.js';
 import { PageNameGenerator } from '../../src/model/page.js';
 import { SimRandom } from '../harness/simulator/world/sim-random.js';
@@ -36,11 +36,13 @@ test('a tree that grows and shrinks by merges equals a map, to a walk and to a s
           .join(),
     );
     t.is(top.size, walked.join('').length);
+    const search = new TreeSearch(top, pages);
     const isFound = (key: string) => {
-      const stored = searchWrittenTree(top, key, pages);
+      const stored = search.find(key);
       return (stored && pages.value(stored)) === model.get(key);
     };
     t.true(['', '2', ...Array.from({ length: 300 }, () => keyOf(below(8000)))].every(isFound));
+    t.true(Array.from({ length: 300 }, (_, at) => keyOf(from + at)).every(isFound));
   };
   merge(0, 8000, 1, 10);
   for (let round = 0; round < 20; round++) {
