@@ -1,5 +1,5 @@
 import { MemDbError } from '@memdb/client';
-import { latin1 } from '../../terminal/value-text.js';
+import { latin1Of } from '../../model/page.js';
 import { ATTEMPTS_MAX } from './attempt.js';
 import type { BatchStore } from './batch-stores.js';
 import { bytesOfEntry, type KeyEntry } from './entry.js';
@@ -39,11 +39,16 @@ export class BulkWriter<Item extends KeyEntry> {
   }
 
   /** Queues a write. Waits while too many batches are in flight; rejects once any write has failed permanently. */
-  async add(given: Item, place: string): Promise<void> {
+  add(given: Item, place: string): Promise<void> {
     // Key and value are copied, so that they do not keep the large buffers of their source alive.
     const key = Buffer.from(given.key);
     const entry = given.kind === 'key' ? { ...given, key, value: Buffer.from(given.value) } : { ...given, key };
-    this.#batch.push({ entry, name: key.toString('latin1'), place });
+    return this.addUnchanging(entry, place);
+  }
+
+  /** Like `add`, without a copy. */
+  protected async addUnchanging(entry: Item, place: string): Promise<void> {
+    this.#batch.push({ entry, name: latin1Of(entry.key, 0, entry.key.length), place });
     this.#batchBytes += bytesOfEntry(entry);
     if (this.#batch.length < this.#store.batchItems && this.#batchBytes < BATCH_BYTES) return;
     this.#sendBatch();
@@ -53,7 +58,7 @@ export class BulkWriter<Item extends KeyEntry> {
 
   /** Waits until no write of this key is queued or in flight. */
   async settle(key: Uint8Array): Promise<void> {
-    const name = latin1(key);
+    const name = latin1Of(key, 0, key.length);
     if (this.#batch.some((item) => item.name === name)) this.#sendBatch();
     await this.#batchOfKey.get(name);
   }

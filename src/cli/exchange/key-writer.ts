@@ -5,12 +5,13 @@ import { CollectionWriter } from './collection-writer.js';
 import type { KeyEntry, StringEntry } from './entry.js';
 import { KeyCommands } from './key-commands.js';
 import { featuresOf } from './known-commands.js';
+import { SortingWriter } from './sorting-writer.js';
 import { isOneStep } from './write-commands.js';
 import type { WriteOptions } from './write-options.js';
 
 /** The writers of an atomic database, or of all others. */
 interface Writers {
-  readonly batches: BulkWriter<KeyEntry> | BulkWriter<StringEntry>;
+  readonly batches: SortingWriter | BulkWriter<StringEntry>;
   readonly collections: CollectionWriter;
 }
 
@@ -22,6 +23,8 @@ export class KeyWriter {
   readonly #writers: Map<number | undefined, Writers> = new Map();
   /** The one that got the last part. Only it may be waiting for another. */
   #current: CollectionWriter | undefined;
+  /** Only one database at a time holds entries back, which bounds their memory. */
+  #sorting: SortingWriter | undefined;
 
   /** A restore of an atomic database gives the version of its marker. */
   constructor(options: WriteOptions, markerVersion?: number) {
@@ -45,6 +48,10 @@ export class KeyWriter {
   async add(given: KeyEntry, place = ''): Promise<void> {
     const entry = given.kind === 'key' ? given : this.#storable(given);
     const { batches, collections } = this.#writersOf(entry.database);
+    if (batches !== this.#sorting && batches instanceof SortingWriter) {
+      await this.#sorting?.release();
+      this.#sorting = batches;
+    }
     const isBatched = entry.kind === 'key' || (entry.database !== undefined && isOneStep(entry));
     if (this.#current !== undefined && (isBatched || this.#current !== collections))
       await this.#current.refuseUnfinished();
@@ -82,7 +89,7 @@ export class KeyWriter {
     const batches =
       atomic === undefined
         ? new BulkWriter(options.isSerial ? new SerialStore(commands, options) : new PlainStore(options), options)
-        : new BulkWriter(new AtomicStore(commands, options), options);
+        : new SortingWriter(new AtomicStore(commands, options), options);
     writers = { batches, collections: new CollectionWriter(commands, options) };
     this.#writers.set(database, writers);
     return writers;

@@ -59,6 +59,13 @@ const PLANTED: readonly Mutant[] = [
     find: 'written.length + read.length > 1',
     replace: 'false',
   },
+  {
+    name: 'import-forgets-a-sorted-run',
+    why: 'At the end of a snapshot, the rest of the run that is being written stays behind.',
+    file: 'dist/src/cli/exchange/sorting-writer.js',
+    find: '[this.#leaving, this.#filling]',
+    replace: '[this.#filling]',
+  },
 ];
 
 export const FOLLOW_MUTANTS: readonly Mutant[] = PLANTED.map((mutant) => ({ ...mutant, workload: 'follow' }));
