@@ -229,6 +229,7 @@ export {
 export * from './topology-codec.js';
 export * from './trace-message.js';
 export * from './transfer-messages.js';
+export { ELEMENTS_TYPES, type ElementsTypeName, TYPE_DESCRIPTORS, type TypeDescriptor } from './type-descriptors.js';
 export * from './url.js';
 export { formatUuid, parseUuid, UUID_BYTES } from './uuid.js';
 export * from './watch-messages.js';

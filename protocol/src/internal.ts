@@ -11,3 +11,4 @@ export { NO_BASE, SerialHead, serialHasRoot } from './serial-head.js';
 export { ANSWERED_BYTES } from './serial-request.js';
 export { fillSerialHead, serialStateOf } from './serial-state.js';
 export { FORMAT_SETTING } from './topology.js';
+export { waitersOf } from './type-descriptors.js';

@@ -1,4 +1,5 @@
 import { CollectionType } from '@memdb/protocol';
+import { waitersOf } from '@memdb/protocol/internal';
 import { FLUSH } from '../model/key-events.js';
 import { type Collection, type DatabaseFacts, type JournalledCollection, NO_FACTS } from './collection.js';
 import { DatabaseTree } from './database-tree.js';
@@ -184,7 +185,7 @@ export class AtomicDatabase extends Keys {
     else if (this.recency !== undefined && before !== undefined) this.#forgetUse(this.recency, before);
     this.events?.onWrite(name, before, entry, this.mark);
     if (this.absences.versions.size !== 0) this.#endAbsence(name);
-    const wakes = mayWakeWaiters(entry.type, entry.type !== before?.type, before?.type === CollectionType.stream);
+    const wakes = mayWakeWaiters(entry.type, entry.type !== before?.type, waitersOf(before?.type) === 'read');
     if (wakes && !this.isDelivering) this.readyKeys.add(name);
     if (!this.isRecording) return '';
     if (!entry.exists) return Record.deletion + sized(name);
@@ -354,8 +355,8 @@ export class AtomicDatabase extends Keys {
 
 /** Whether a blocked client may be waiting for a write that leaves a key with this type. `isNew`: it had another. */
 export function mayWakeWaiters(type: number | undefined, isNew: boolean, wasStream: boolean): boolean {
-  if (type === CollectionType.stream) return true;
+  if (waitersOf(type) === 'read') return true;
   // The readers of a group also wait for the end of their stream.
   if (wasStream) return true;
-  return isNew && (type === CollectionType.list || type === CollectionType.zset || type === CollectionType.database);
+  return isNew && waitersOf(type) === 'take';
 }

@@ -1,6 +1,5 @@
 import {
   briefCopy,
-  CollectionType,
   Namespace,
   OutgoingBuffer,
   REGISTER_NUMBER_BYTES,
@@ -8,7 +7,7 @@ import {
   type SerialState,
   viewOf,
 } from '@memdb/protocol';
-import { fillSerialHead, NO_BASE, SerialHead, serialStateOf } from '@memdb/protocol/internal';
+import { fillSerialHead, NO_BASE, SerialHead, serialStateOf, waitersOf } from '@memdb/protocol/internal';
 import { type Collection, decodeRoot, encodeRoot } from '../collections/collection.js';
 import { OpenCollection } from '../collections/open-collections.js';
 import type { PageWriter } from '../collections/page-writer.js';
@@ -134,7 +133,7 @@ export class ProposalDraft {
     this.wasEmpty = !head.isCollection;
     if (head.hasRoot) this.#decodeCollectionRoot();
     else if (head.replies.length !== 0) remembered.decodeReplies(head.replies);
-    this.wasStream = this.collection?.type === CollectionType.stream;
+    this.wasStream = waitersOf(this.collection?.type) === 'read';
     this.hasNews = false;
     if (!this.#isRegister) return;
     this.number = value.length === 0 ? 0n : value.view.getBigInt64(value.start, true);

@@ -1,4 +1,5 @@
 import { z } from '@hono/zod-openapi';
+import { ELEMENTS_TYPES } from '@memdb/protocol';
 import { DATABASE_NUMBER_MAX } from '../limits.js';
 import { strictObjectSchema } from './exact-schema.js';
 import { base64Schema, hasOneValue, keyParameter, keyQuery, ONE_VALUE, valueSchema } from './schemas.js';
@@ -46,7 +47,7 @@ export const keyListSchema = z
 
 export const prefixStepSchema = z.object({ keys: z.number().int().describe('in this step'), cursor: nextCursor });
 
-const editableTypeSchema = z.enum(['hash', 'set', 'zset', 'list', 'stream']);
+const editableTypeSchema = z.enum(ELEMENTS_TYPES);
 
 export const elementPageSchema = z
   .object({

@@ -1,5 +1,5 @@
 import { z } from '@hono/zod-openapi';
-import { bytesOfBase64 } from '@memdb/protocol';
+import { bytesOfBase64, ELEMENTS_TYPES } from '@memdb/protocol';
 import { strictObjectSchema } from './exact-schema.js';
 
 // The schemas of the admin API, for validation and the OpenAPI document. Bodies and queries reject unknown fields.
@@ -244,7 +244,7 @@ const shownKeyShape = {
 };
 
 const collectionTypeSchema = z
-  .enum(['hash', 'set', 'zset', 'list', 'stream', 'database'])
+  .enum([...ELEMENTS_TYPES, 'database'])
   .optional()
   .describe('where it is a collection');
 

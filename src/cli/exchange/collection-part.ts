@@ -1,12 +1,12 @@
-import { CollectionType, type CollectionTypeName } from '@memdb/protocol';
+import { type ElementsTypeName, TYPE_DESCRIPTORS } from '@memdb/protocol';
 import { type Element, idText, type StreamState } from '../../rdb/values.js';
 import type { KeyAddress } from './key-address.js';
 
 /** The types that a key with elements can have. An atomic database travels as its keys. */
-export type PartType = Exclude<CollectionTypeName, 'database'>;
+export type PartType = ElementsTypeName;
 
 export function isPartType(type: string): type is PartType {
-  return type !== 'database' && Object.hasOwn(CollectionType, type);
+  return Object.hasOwn(TYPE_DESCRIPTORS, type);
 }
 
 export type { Element };

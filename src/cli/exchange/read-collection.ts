@@ -1,4 +1,4 @@
-import { byteText, type RespValue } from '@memdb/protocol';
+import { byteText, type RespValue, TYPE_DESCRIPTORS } from '@memdb/protocol';
 import { idNumber } from '../../rdb/values.js';
 import {
   bytesOfElement,
@@ -42,7 +42,6 @@ interface Batch {
 const FIRST_BATCH_ELEMENTS = 1000;
 const BATCH_ELEMENTS_MAX = 10_000;
 const BATCH_BYTES: number = 4 * 1024 * 1024;
-const SCAN_COMMANDS = { hash: 'hscan', set: 'sscan', zset: 'zscan' } as const;
 const REPLY_TOO_LONG = /^ERR the reply would exceed/;
 
 /** Reads the first elements now, so that many small collections can be read concurrently. Undefined if the key has gone. */
@@ -108,7 +107,8 @@ class BatchReader {
   #nextOfType(): Promise<Batch> {
     const type = this.#type;
     if (type === 'stream') return this.#nextStreamEntries();
-    return type === 'list' ? this.#nextRange() : this.#nextScan(SCAN_COMMANDS[type]);
+    const { scan } = TYPE_DESCRIPTORS[type];
+    return scan === undefined ? this.#nextRange() : this.#nextScan(scan);
   }
 
   async #nextStreamEntries(): Promise<Batch> {

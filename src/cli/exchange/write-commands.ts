@@ -1,4 +1,4 @@
-import { EXPIRES_AT_MS_MAX, lifetimeUntil } from '@memdb/protocol';
+import { EXPIRES_AT_MS_MAX, lifetimeUntil, TYPE_DESCRIPTORS } from '@memdb/protocol';
 import type { ConsumerGroup } from '../../rdb/values.js';
 import type { CollectionHead, CollectionPart, Element, PartType } from './collection-part.js';
 import type { KeyEntry } from './entry.js';
@@ -15,7 +15,7 @@ const CREATE_EMPTY_STREAM: readonly KeyCommand[] = [
 export function addCommands(type: PartType, elements: readonly Element[]): readonly KeyCommand[] {
   if (type === 'stream') return elements.length === 0 ? CREATE_EMPTY_STREAM : elements.map((one) => ['xadd', ...one]);
   if (elements.length === 0) return [];
-  const add: [string, ...string[]] = [{ hash: 'hset', set: 'sadd', zset: 'zadd', list: 'rpush' }[type]];
+  const add: [string, ...string[]] = [TYPE_DESCRIPTORS[type].add];
   const expiries: KeyCommand[] = [];
   for (const [first, second, expiresAtMs] of elements) {
     if (type === 'zset') add.push(second, first);

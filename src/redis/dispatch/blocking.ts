@@ -1,4 +1,4 @@
-import { CollectionType } from '@memdb/protocol';
+import { waitersOf } from '@memdb/protocol/internal';
 import type { Door, Found, Wait, Waiter } from '../commands/door.js';
 import { NULL_ARRAY, type Reply } from '../commands/reply.js';
 
@@ -24,7 +24,7 @@ export async function tryOrWait(wait: Wait, door: Door): Promise<Reply> {
 }
 
 async function tryOnce(wait: Wait, door: Door): Promise<Reply> {
-  for (const keys of wait.type === CollectionType.stream ? [wait.keys] : wait.keys.map((key) => [key])) {
+  for (const keys of waitersOf(wait.type) === 'read' ? [wait.keys] : wait.keys.map((key) => [key])) {
     const found = await wait.attempt(keys, door, false, []);
     if (found !== undefined && 'reply' in found) return found.reply;
   }

@@ -1,4 +1,5 @@
-import { byteText, CollectionType } from '@memdb/protocol';
+import { byteText } from '@memdb/protocol';
+import { waitersOf } from '@memdb/protocol/internal';
 import type { Broker } from '../../messages/broker.js';
 import { TopicKind } from '../../messages/interests.js';
 import { FORMAT_WHOLE_REDIS } from '../../model/cluster-format.js';
@@ -69,7 +70,7 @@ export class BlockedClients {
     const waited = new Map(keys.map((key) => [this.#waitedKey(type, group, prefix, key, isAtomic), key]));
     const expires = timeoutMs !== 0 && timeoutMs <= TIMEOUT_MS_MAX;
     const timer = expires ? timers.start(timeoutMs, () => client.stop('timeout')) : undefined;
-    const isStream = type === CollectionType.stream;
+    const isStream = waitersOf(type) === 'read';
     const client: BlockedClient = new BlockedClient({
       keys: waited,
       ticket: this.#context.peers.nextTicket(turn.wallMs),

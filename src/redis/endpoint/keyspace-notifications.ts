@@ -1,4 +1,13 @@
-import { byteText, MemDbError, Namespace, textBytes, type WatchNews, WatchState } from '@memdb/protocol';
+import {
+  byteText,
+  type ElementsTypeName,
+  MemDbError,
+  Namespace,
+  TYPE_DESCRIPTORS,
+  textBytes,
+  type WatchNews,
+  WatchState,
+} from '@memdb/protocol';
 import { isAtomicDatabase } from '../../model/database-prefix.js';
 import type { Rights } from '../../model/rights.js';
 import type { Timers } from '../../ports/timers.js';
@@ -30,7 +39,8 @@ const KEYSPACE = '__keyspace@';
 const KEYEVENT = '__keyevent@';
 const RETRY_MS = 200;
 /** The change feed says what a key holds, not which command wrote it. So one event stands for all writes of a type. */
-const WRITE_EVENTS = { string: 'set', hash: 'hset', set: 'sadd', zset: 'zadd', list: 'lpush', stream: 'xadd' } as const;
+const writeEventOf = (type: ElementsTypeName | undefined): string =>
+  type === undefined ? 'set' : TYPE_DESCRIPTORS[type].event;
 
 /** Whether a channel, or every channel that a pattern matches, is one of keyspace notifications. */
 export function isKeyspaceName(name: string): boolean {
@@ -90,7 +100,7 @@ function keyspaceMessagesFor({ name, isPattern }: KeyspaceSubscription, news: Wa
   const { database, key } = databaseOfKey(news.key);
   if (isAtomicDatabase(database) || news.collection === 'database') return [];
   const removal = news.expiresAtMs === 0 ? 'del' : 'expired';
-  const event = news.kind === 'put' ? WRITE_EVENTS[news.collection ?? 'string'] : removal;
+  const event = news.kind === 'put' ? writeEventOf(news.collection) : removal;
   const notifications = [
     [`${KEYSPACE}${database}__:${byteText(key)}`, event],
     [`${KEYEVENT}${database}__:${event}`, key],

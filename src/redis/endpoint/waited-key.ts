@@ -1,4 +1,5 @@
-import { CollectionType, MemDbError } from '@memdb/protocol';
+import { MemDbError } from '@memdb/protocol';
+import { waitersOf } from '@memdb/protocol/internal';
 import type { Listener } from '../../messages/broker.js';
 import type { Timer, Timers } from '../../ports/timers.js';
 import type { Turn } from '../../ports/turn.js';
@@ -58,7 +59,7 @@ export class WaitedKey implements Listener {
     this.context = context;
     this.topics = topics;
     this.line = line;
-    this.#isConsumed = type !== CollectionType.stream;
+    this.#isConsumed = waitersOf(type) === 'take';
   }
 
   get isEmpty(): boolean {

@@ -54,8 +54,8 @@ const PLANTED: readonly Mutant[] = [
     name: 'only-a-new-stream-wakes',
     why: 'XADD wakes readers only when it creates the stream.',
     file: DATABASE,
-    find: 'if (type === CollectionType.stream) return true;',
-    replace: 'if (type === CollectionType.stream) return isNew;',
+    find: "if (waitersOf(type) === 'read') return true;",
+    replace: "if (waitersOf(type) === 'read') return isNew;",
   },
   {
     name: 'one-stream-reader-wakes',

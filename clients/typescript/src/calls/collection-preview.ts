@@ -4,7 +4,9 @@ import {
   type CommandsReply,
   type CommandWords,
   decodeResp,
+  ELEMENTS_TYPES,
   type RespValue,
+  TYPE_DESCRIPTORS,
   textBytes,
 } from '@memdb/protocol';
 import type { Key, OperationOptions } from '../options.js';
@@ -45,16 +47,15 @@ interface CommandRelay {
 
 const ELEMENTS_MAX = 10;
 
-/** For each type, the commands that count its elements, read the first ones, and read more. */
-const READS = {
-  hash: ['HLEN KEY', `HSCAN KEY 0 COUNT ${ELEMENTS_MAX}`, 'HSCAN KEY 0 COUNT 100'],
-  set: ['SCARD KEY', `SSCAN KEY 0 COUNT ${ELEMENTS_MAX}`, 'SSCAN KEY 0 COUNT 100'],
-  zset: ['ZCARD KEY', `ZRANGE KEY 0 ${ELEMENTS_MAX - 1} WITHSCORES`, 'ZRANGE KEY 0 99 WITHSCORES'],
-  list: ['LLEN KEY', `LRANGE KEY 0 ${ELEMENTS_MAX - 1}`, 'LRANGE KEY 0 99'],
-  stream: ['XLEN KEY', `XRANGE KEY - + COUNT ${ELEMENTS_MAX}`, 'XRANGE KEY - + COUNT 100'],
-  database: ['DBSIZE', `SCAN 0 COUNT ${ELEMENTS_MAX}`, 'SCAN 0 COUNT 100'],
-} as const;
-const TYPES = Object.keys(READS) as (keyof typeof READS)[];
+const TYPES: readonly CollectionTypeName[] = [...ELEMENTS_TYPES, 'database'];
+
+/** The commands that count the elements of a type, and read the first `most`. */
+function readsOf(type: CollectionTypeName, most: number): readonly [count: string, read: string] {
+  if (type === 'database') return ['DBSIZE', `SCAN 0 COUNT ${most}`];
+  const { count, page } = TYPE_DESCRIPTORS[type];
+  const [name, ...rest] = page(most);
+  return [`${count} KEY`.toUpperCase(), `${name} KEY ${rest.join(' ')}`.toUpperCase()];
+}
 
 /** For tools: reads the type, size and first elements of a collection in one step; undefined if the key holds none. */
 export async function previewCollection(
@@ -63,8 +64,8 @@ export async function previewCollection(
   options?: OperationOptions,
 ): Promise<CollectionPreview | undefined> {
   // The commands of all types are sent, and those of the other types fail.
-  const commands = ['TYPE KEY', 'PEXPIRETIME KEY', ...TYPES.flatMap((type) => READS[type].slice(0, 2))].map((command) =>
-    command.split(' ').map((word) => (word === 'KEY' ? bytesOf(key) : textBytes(word))),
+  const commands = ['TYPE KEY', 'PEXPIRETIME KEY', ...TYPES.flatMap((type) => readsOf(type, ELEMENTS_MAX))].map(
+    (command) => command.split(' ').map((word) => (word === 'KEY' ? bytesOf(key) : textBytes(word))),
   );
   const [typeReply, expiry, ...replies] = (await client.relayCommands(key, commands, false, options)).replies.map(
     decodeResp,
@@ -79,7 +80,7 @@ export async function previewCollection(
       size,
       elements: elementsOf(type, first).slice(0, ELEMENTS_MAX),
       expiresAt,
-      readMore: READS[type][2],
+      readMore: readsOf(type, 100)[1],
     };
   }
   return undefined;

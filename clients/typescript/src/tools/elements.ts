@@ -1,12 +1,10 @@
-import { byteText, MemDbError, type RespValue } from '@memdb/protocol';
+import { byteText, type ElementsTypeName, MemDbError, type RespValue, TYPE_DESCRIPTORS } from '@memdb/protocol';
 import { elementsOf, type PreviewedElement } from '../calls/collection-preview.js';
 import type { Client } from '../client.js';
 import type { OperationOptions } from '../options.js';
 import { type Command, type KeyPlace, runOnKey } from './database-commands.js';
 import { describeKeys } from './key-facts.js';
 import { badCursorError } from './key-pages.js';
-
-type EditableType = 'hash' | 'set' | 'zset' | 'list' | 'stream';
 
 interface GroupFacts {
   readonly name: Uint8Array;
@@ -18,7 +16,7 @@ interface GroupFacts {
 }
 
 export interface ElementPage {
-  readonly type: EditableType;
+  readonly type: ElementsTypeName;
   /** The number of all elements. */
   readonly size: number;
   /** The elements of a list and of a sorted set have their `index`, and a field that expires has `expiresAt`. */
@@ -39,7 +37,7 @@ export interface EditedElement {
 
 /** Adds `after`, removes `before`, or replaces one with the other. */
 export interface ElementEdit {
-  readonly type: EditableType;
+  readonly type: ElementsTypeName;
   readonly before?: EditedElement | undefined;
   readonly after?: EditedElement | undefined;
 }
@@ -68,7 +66,7 @@ export async function readElements(
 ): Promise<ElementPage | undefined> {
   const [facts] = await describeKeys(client, place.database, [place.name], options);
   if (facts?.elements === undefined) return undefined;
-  const [type, size] = [facts.type as EditableType, facts.elements];
+  const [type, size] = [facts.type as ElementsTypeName, facts.elements];
   if (cursor !== undefined && !(type === 'stream' ? /^\d{1,20}-\d{1,20}$/ : /^\d{1,16}$/).test(cursor))
     throw badCursorError();
   const [reply = null] = await runOnKey(client, place, [pageCommand(type, place.name, cursor)], false, options);
@@ -100,12 +98,10 @@ function groupOf(reply: RespValue): GroupFacts {
   return { name, consumers, pending, lastDeliveredId: byteText(id as Uint8Array), lag } as GroupFacts;
 }
 
-function pageCommand(type: EditableType, name: Uint8Array, cursor: string | undefined): Command {
-  if (type === 'stream') return ['xrange', name, cursor ?? '-', '+', 'count', ELEMENTS_PER_PAGE + 1];
-  if (type === 'hash' || type === 'set')
-    return [type === 'hash' ? 'hscan' : 'sscan', name, cursor ?? 0, 'count', ELEMENTS_PER_PAGE];
-  const range = [name, Number(cursor ?? 0), Number(cursor ?? 0) + ELEMENTS_PER_PAGE - 1];
-  return type === 'list' ? ['lrange', ...range] : ['zrange', ...range, 'withscores'];
+function pageCommand(type: ElementsTypeName, name: Uint8Array, cursor: string | undefined): Command {
+  // A stream's next cursor is the id of one more entry.
+  const [command, ...rest] = TYPE_DESCRIPTORS[type].page(ELEMENTS_PER_PAGE + Number(type === 'stream'), cursor);
+  return [command, name, ...rest];
 }
 
 /**
@@ -128,15 +124,16 @@ function commandsOfEdit(name: Uint8Array, { type, before, after }: ElementEdit, 
     wanted: Name,
   ): NonNullable<EditedElement[Name]> => element?.[wanted] ?? refuse(`An element of a ${type} needs its ${wanted}.`);
   if (before === undefined && after === undefined) refuse('Give the element before the edit, after it, or both.');
-  if (type === 'list') {
-    if (before === undefined) return [['rpush', name, part(after, 'value')]];
+  const { add, remove } = TYPE_DESCRIPTORS[type];
+  if (remove === undefined) {
+    if (before === undefined) return [[add, name, part(after, 'value')]];
     const replacement = after === undefined ? [] : [part(after, 'value')];
     return [['eval', EDIT_LIST, 1, name, part(before, 'index'), part(before, 'value'), ...replacement]];
   }
   if (type === 'stream') {
-    if (before === undefined) return [['xadd', name, '*', part(after, 'field'), part(after, 'value')]];
+    if (before === undefined) return [[add, name, '*', part(after, 'field'), part(after, 'value')]];
     if (after !== undefined) refuse('An entry of a stream cannot be changed; add a new one, and remove this one.');
-    return [['xdel', name, part(before, 'field')]];
+    return [[remove, name, part(before, 'field')]];
   }
   if (type === 'zset' && after !== undefined && !SCORE.test(part(after, 'score')))
     refuse('A score is a number such as 1.5, inf or -inf.');
@@ -144,12 +141,12 @@ function commandsOfEdit(name: Uint8Array, { type, before, after }: ElementEdit, 
   const commands: Command[] = [];
   // Adding comes first, since a collection would vanish with its last element, and lose its expiry.
   if (newName !== undefined) {
-    const set = hasExpiries && oldName !== undefined ? ['eval', EDIT_FIELD, 1, name, oldName] : ['hset', name];
+    const set = hasExpiries && oldName !== undefined ? ['eval', EDIT_FIELD, 1, name, oldName] : [add, name];
     if (type === 'hash') commands.push([...set, newName, part(after, 'value')]);
-    else commands.push(type === 'set' ? ['sadd', name, newName] : ['zadd', name, part(after, 'score'), newName]);
+    else commands.push(type === 'set' ? [add, name, newName] : [add, name, part(after, 'score'), newName]);
   }
   if (oldName !== undefined && (newName === undefined || byteText(oldName) !== byteText(newName)))
-    commands.push([{ hash: 'hdel', set: 'srem', zset: 'zrem' }[type], name, oldName]);
+    commands.push([remove, name, oldName]);
   return commands;
 }
 

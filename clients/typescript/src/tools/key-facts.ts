@@ -1,4 +1,4 @@
-import { isAtomicDatabase, MemDbError, type RespValue } from '@memdb/protocol';
+import { ELEMENTS_TYPES, isAtomicDatabase, MemDbError, type RespValue, TYPE_DESCRIPTORS } from '@memdb/protocol';
 import type { Client } from '../client.js';
 import type { OperationOptions } from '../options.js';
 import { type Command, type KeyPlace, orThrow, statusOf, storedKeyOf, tryOnKey } from './database-commands.js';
@@ -19,8 +19,8 @@ export type KeyFacts = ShownKey & {
 const READS_IN_FLIGHT = 16;
 const ATOMIC_KEYS_PER_REQUEST = 100;
 /** The commands of all types are sent, and those of the other types fail. */
-const LENGTH_COMMANDS = { string: 'strlen', hash: 'hlen', set: 'scard', zset: 'zcard', list: 'llen', stream: 'xlen' };
-const TYPES = Object.keys(LENGTH_COMMANDS);
+const LENGTH_COMMANDS = ['strlen', ...ELEMENTS_TYPES.map((type) => TYPE_DESCRIPTORS[type].count)];
+const TYPES = ['string', ...ELEMENTS_TYPES];
 
 /** Reads the type, size and expiry of keys. Those that are absent by now are left out. */
 export async function describeKeys(
@@ -61,7 +61,7 @@ async function queryFacts(
     ['type', name],
     ['pexpiretime', name],
     ['memory', 'usage', name],
-    ...Object.values(LENGTH_COMMANDS).map((command) => [command, name]),
+    ...LENGTH_COMMANDS.map((command) => [command, name]),
   ]);
   const replies = await tryOnKey(client, { database, name: names[0] as Uint8Array }, commands, false, options);
   const each = commands.length / names.length;

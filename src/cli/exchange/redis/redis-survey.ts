@@ -1,3 +1,4 @@
+import { TYPE_DESCRIPTORS } from '@memdb/protocol';
 import { placeOf } from '../key-address.js';
 import { errorOf, listOf, textOf } from '../replies.js';
 import type { Selection } from '../selection.js';
@@ -17,7 +18,6 @@ export interface CommandUse {
 /** The keys that are examined of each database of each server. A scan finds them in a random order. */
 const SAMPLED_KEYS = 20_000;
 const SCAN_KEYS = 1000;
-const COUNT_COMMANDS = { list: 'llen', set: 'scard', hash: 'hlen', zset: 'zcard', stream: 'xlen' } as const;
 
 /** The commands of `INFO commandstats`, the most frequent first. Undefined if the source does not tell them. */
 export async function readCommandUse(source: RedisSource): Promise<CommandUse[] | undefined> {
@@ -69,7 +69,7 @@ async function sampleDatabase(
     taken += keys.length;
     for await (const line of reader.read(keys)) {
       const part = 'entry' in line && line.entry.kind === 'collection' && line.entry.hasMore ? line.entry : undefined;
-      survey.add(line, part && Number(await redis.call(COUNT_COMMANDS[part.type], placeOf(part).name)));
+      survey.add(line, part && Number(await redis.call(TYPE_DESCRIPTORS[part.type].count, placeOf(part).name)));
     }
   } while (cursor !== '0' && taken < SAMPLED_KEYS);
   const total = cursor === '0' ? scanned : await redis.attempt(['dbsize']);

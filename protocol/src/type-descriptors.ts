@@ -1,0 +1,77 @@
+import { CollectionType, type CollectionTypeName, collectionTypeName } from './commands.js';
+
+/** The types of keys with elements. */
+export type ElementsTypeName = Exclude<CollectionTypeName, 'database'>;
+
+/** What nodes and tools know of a type, beside its commands and its encodings in files. */
+export interface TypeDescriptor {
+  /** The commands that count its elements, add some, and remove some by their names. */
+  readonly count: string;
+  readonly add: string;
+  readonly remove?: string;
+  /** The command that lists them with a cursor. */
+  readonly scan?: string;
+  /** The command, without its key, that shows about `most` elements from a cursor on, or from the first. */
+  readonly page: (most: number, cursor?: string) => readonly [name: string, ...rest: string[]];
+  /** The keyspace event that stands for all its writes where the command is unknown. */
+  readonly event: string;
+  /** Blocked clients that `take` elements wait for the key to exist. Those that `read` them wait for any write. */
+  readonly waiters?: 'take' | 'read';
+}
+
+const ranks = (most: number, cursor = '0'): string[] => [`${Number(cursor)}`, `${Number(cursor) + most - 1}`];
+
+export const TYPE_DESCRIPTORS: Readonly<Record<ElementsTypeName, TypeDescriptor>> = {
+  hash: {
+    count: 'hlen',
+    add: 'hset',
+    remove: 'hdel',
+    scan: 'hscan',
+    page: (most, cursor = '0') => ['hscan', cursor, 'count', `${most}`],
+    event: 'hset',
+  },
+  set: {
+    count: 'scard',
+    add: 'sadd',
+    remove: 'srem',
+    scan: 'sscan',
+    page: (most, cursor = '0') => ['sscan', cursor, 'count', `${most}`],
+    event: 'sadd',
+  },
+  zset: {
+    count: 'zcard',
+    add: 'zadd',
+    remove: 'zrem',
+    scan: 'zscan',
+    page: (most, cursor) => ['zrange', ...ranks(most, cursor), 'withscores'],
+    event: 'zadd',
+    waiters: 'take',
+  },
+  list: {
+    count: 'llen',
+    add: 'rpush',
+    page: (most, cursor) => ['lrange', ...ranks(most, cursor)],
+    event: 'lpush',
+    waiters: 'take',
+  },
+  stream: {
+    count: 'xlen',
+    add: 'xadd',
+    remove: 'xdel',
+    page: (most, cursor = '-') => ['xrange', cursor, '+', 'count', `${most}`],
+    event: 'xadd',
+    waiters: 'read',
+  },
+};
+
+export const ELEMENTS_TYPES: readonly ElementsTypeName[] = Object.keys(TYPE_DESCRIPTORS) as ElementsTypeName[];
+
+const WAITERS = Array.from({ length: 1 + Object.keys(CollectionType).length }, (_, type) => {
+  const name = collectionTypeName(type);
+  return name === 'database' ? 'take' : name && TYPE_DESCRIPTORS[name].waiters;
+});
+
+/** `waiters` by the number of a type. All waiters of an atomic database listen to its root key. Hot path. */
+export function waitersOf(type: number | undefined): TypeDescriptor['waiters'] {
+  return type === undefined || type < 0 ? undefined : WAITERS[type];
+}
