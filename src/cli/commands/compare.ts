@@ -42,7 +42,7 @@ export function registerCompare(program: Command, context: CliContext): void {
           timeoutMs: options.timeout ?? TIMEOUT_MS,
           nowMs: redis.nowMs,
           pause: (milliseconds) => io.pause(milliseconds),
-          onProgress: (compared) => showProgress(`${compared} keys so far`),
+          onProgress: (compared) => showProgress(`${countWithNoun(compared, 'key')} so far`),
           onDifference: (subject, difference, isChanging) => {
             count++;
             changing += Number(isChanging);

@@ -158,7 +158,7 @@ export class Target {
     await this.settle();
     for (const { written, read = [] } of steps) {
       if (written.length + read.length > 1 && [...written, ...read].some(isStale))
-        for (const id of written) onStale(id, 'was made of such a key');
+        for (const id of written) onStale(id, 'shared a command with a key that is copied anew');
     }
   }
 }
