@@ -111,6 +111,27 @@ test('a read fails over from a node that has gone silent, well within its timeou
   t.is(await coordinatorOf(fake, db, 'a'), first, 'it is asked first again once it speaks');
 });
 
+for (const [readMs, timeoutMs] of [
+  [300, 1000],
+  [490, 1000],
+  [700, 30_000],
+  [4000, 8000],
+]) {
+  test(`a read that takes ${readMs} ms at every node succeeds within ${timeoutMs} ms`, async (t) => {
+    const fake = new FakeWorld();
+    const db = await fake.connect();
+    await fake.settle(db.set('a', '1'));
+    for (const server of fake.cluster.servers)
+      server.script = (request) => {
+        if (request.key !== 'a') return undefined;
+        fake.world.at(fake.world.nowMs + readMs, () => server.serve(request));
+        return 'handled';
+      };
+    t.is(await fake.settle(db.get('a', { timeoutMs })), '1');
+    t.true(db.stats.retries <= 2);
+  });
+}
+
 test('a client waits for a slow reply while the node keeps sending other data', async (t) => {
   const fake = new FakeWorld();
   const db = await fake.connect();

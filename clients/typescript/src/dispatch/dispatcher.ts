@@ -269,10 +269,13 @@ export class Dispatcher implements OperationHandler {
     if (reliesOnOthers ? !link.isSilent : state !== State.sent || link.chunks !== operation.chunksAtSend) return;
     link.isSilent = true;
     if (operation.hasEffect || operation.form === Form.own) return;
+    // The node that it has left was alive, so this read is slow, and would be abandoned at each node in turn.
+    if (!reliesOnOthers && operation.leftLink?.isSilent === false) return;
     const other = this.routes?.pickAnyLink();
     if (other === undefined || other.isSilent) return;
     if (isQueued) this.operations.leaveQueue(operation);
     else link.abandon(operation);
+    if (!reliesOnOthers) operation.leftLink ??= link;
     this.#retry(operation, silentNodeError(link.address), 0);
   }
 

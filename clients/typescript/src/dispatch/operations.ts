@@ -88,6 +88,7 @@ export class Operations {
     fork.deadlineAt = operation.deadlineAt;
     fork.attempts = operation.attempts;
     fork.lastError = operation.lastError;
+    fork.leftLink = operation.leftLink;
     fork.signal = operation.signal;
     fork.part = part;
     if (fork.signal !== undefined) this.#signals.add(fork, fork.signal);

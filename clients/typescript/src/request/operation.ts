@@ -79,6 +79,8 @@ export class Operation {
   chunksAtSend = 0;
   /** The number of failed attempts so far. It is also the index in the preference list of the replica to try next. */
   attempts = 0;
+  /** The connection that it has first left because of its silence. */
+  leftLink: OperationLink | undefined = undefined;
   /** Why the last attempt failed. */
   lastError: MemDbError | undefined = undefined;
   list: OperationList | undefined = undefined;
@@ -108,6 +110,7 @@ export class Operation {
     this.signal = undefined;
     this.sequence = 0;
     this.link = undefined;
+    this.leftLink = undefined;
     this.attempts = 0;
     this.lastError = undefined;
   }

@@ -149,6 +149,7 @@ final class BatchOperation extends Operation<List<BatchRequests.Answer>> {
     BatchOperation fork = new BatchOperation(batch, timeoutMs, some, goAlone);
     fork.deadlineMs = deadlineMs;
     fork.attempts = attempts;
+    fork.leftLink = leftLink;
     fork.lastError = lastError;
     fork.follow();
     return fork;

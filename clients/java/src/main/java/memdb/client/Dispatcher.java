@@ -101,10 +101,13 @@ final class Dispatcher {
     if (goesByOthers ? !link.isSilent : link.chunks != operation.heardAt) return;
     link.isSilent = true;
     if (!Retry.mayMove(operation.kind)) return;
+    // The node that it has left was alive, so this read is slow, and would be abandoned at each node in turn.
+    if (!goesByOthers && operation.leftLink != null && !operation.leftLink.isSilent) return;
     Link other = routes.any();
     if (other == null || other.isSilent) return;
     if (isQueued) operations.leaveQueue(operation);
     else link.abandon(operation);
+    if (!goesByOthers && operation.leftLink == null) operation.leftLink = link;
     retry(operation, Failures.silent(link.address), 0);
   }
 

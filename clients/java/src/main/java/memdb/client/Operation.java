@@ -31,6 +31,8 @@ abstract class Operation<T> {
   long heardAt;
   /** Failed attempts so far; also which replica of the preference list comes next. */
   int attempts;
+  /** The connection that it has first left because of its silence. */
+  Link leftLink;
   MemDbException lastError;
   OperationList list;
   Operation<?> previous;

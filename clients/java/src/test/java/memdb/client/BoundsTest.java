@@ -120,6 +120,24 @@ class BoundsTest extends WithFakeNodes {
   }
 
   @Test
+  void aSlowReadStaysOnceTheNodeThatItLeftHasSpoken() {
+    connect(2);
+    CompletableFuture<Optional<String>> slow = async.get("slow");
+    FakeNode.Asked left = asked(1);
+    CompletableFuture<?> write = async.set("other", "v");
+    FakeNode.Asked waiting = asked(1);
+    pass(500);
+    FakeNode.Asked second = asked(2);
+    left.value("too late");
+    waiting.refuse(ErrorCode.NOT_PERMITTED, Outcome.NOT_APPLIED);
+    failure(ErrorCode.NOT_PERMITTED, Outcome.NOT_APPLIED, write);
+    pass(600);
+    assertEquals(1, db.statistics().retries());
+    second.value("at last");
+    assertEquals(Optional.of("at last"), Checks.result(slow));
+  }
+
+  @Test
   void awaitQuorumGivesNothingWhenItsTimeIsOverAndThrowsWhatElseFails() {
     connect(1);
     CompletableFuture<Optional<QuorumResult>> late =
