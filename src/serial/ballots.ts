@@ -14,6 +14,8 @@ const KEY_HASH_SLOTS = 4096;
 const CONTENTION_WINDOW_ROUND_TRIPS = 12;
 /** A proposer's Accept arrives one round trip and two syncs after its Prepare. */
 const ROUND_TRIPS_FROM_PREPARE_TO_ACCEPT = 1.5;
+/** The time that a rival gets to finish. It doubles each time that it was too short, as for the replay of a journal. */
+const [RIVAL_TURN_MS_MIN, RIVAL_TURN_MS_MAX] = [8, 512];
 
 /**
  * Tracks which Paxos ballots may no longer be used because a purge of deleted keys was proposed, which logged promises
@@ -41,6 +43,9 @@ export class Ballots {
   readonly #preparedHashes: Uint32Array = new Uint32Array(KEY_HASH_SLOTS);
   readonly #preparingNodes: Uint16Array = new Uint16Array(KEY_HASH_SLOTS);
   readonly #preparedMs: Float64Array = new Float64Array(KEY_HASH_SLOTS).fill(Number.NEGATIVE_INFINITY);
+  /** The proposers of that key's recent Prepares, as bits of their member numbers modulo 32, and the time for a rival. */
+  readonly #bidders: Int32Array = new Int32Array(KEY_HASH_SLOTS);
+  readonly #rivalTurnsMs: Uint16Array = new Uint16Array(KEY_HASH_SLOTS);
   readonly #zones: Pick<Zones, 'longLinkMs'>;
 
   constructor(partitions: number, lastLsn: number, zones: Pick<Zones, 'longLinkMs'> = { longLinkMs: 0 }) {
@@ -116,15 +121,42 @@ export class Ballots {
     if (this.#zones.longLinkMs === 0 || this.#msSinceRivalPrepared(hash, node, nowMs) < this.#contentionWindowMs)
       this.markContended(hash, nowMs);
     const slot = hash & (KEY_HASH_SLOTS - 1);
+    if (!this.#hasRecentPrepare(hash, nowMs)) {
+      this.#bidders[slot] = 0;
+      this.#rivalTurnsMs[slot] = RIVAL_TURN_MS_MIN;
+    }
+    this.#bidders[slot] |= 1 << node;
     this.#preparedHashes[slot] = hash;
     this.#preparingNodes[slot] = node;
     this.#preparedMs[slot] = nowMs;
   }
 
-  /** How long the proposer `node` should delay a Prepare, so that a rival on a long link can finish its round. */
-  msUntilRivalHasFinished(hash: number, node: number, nowMs: number): number {
+  /** This node is about to send a Prepare. A rival that comes back after it has needed more time. */
+  onOwnPrepare(hash: number): void {
+    const slot = hash & (KEY_HASH_SLOTS - 1);
+    this.#rivalTurnsMs[slot] = Math.min(2 * this.#rivalTurnsMs[slot], RIVAL_TURN_MS_MAX);
+  }
+
+  #hasRecentPrepare(hash: number, nowMs: number): boolean {
+    return this.#msSinceRivalPrepared(hash, 0, nowMs) < this.#contentionWindowMs;
+  }
+
+  /** Whether the member has sent one of the key's recent Prepares. */
+  hasBid(hash: number, member: number, nowMs: number): boolean {
+    return this.#hasRecentPrepare(hash, nowMs) && (this.#bidders[hash & (KEY_HASH_SLOTS - 1)] & (1 << member)) !== 0;
+  }
+
+  /**
+   * How long the proposer `node` should delay a Prepare, so that a rival can finish: one on a long link, or one that comes
+   * after it in `order`, and so gets no further operations.
+   */
+  msUntilRivalHasFinished(hash: number, node: number, nowMs: number, order: Uint16Array | undefined): number {
+    const slot = hash & (KEY_HASH_SLOTS - 1);
+    const rank = order?.indexOf(node) ?? -1;
+    const isAhead = rank !== -1 && order?.subarray(0, rank).includes(this.#preparingNodes[slot]) === false;
     const roundMs = ROUND_TRIPS_FROM_PREPARE_TO_ACCEPT * this.#zones.longLinkMs;
-    return Math.max(0, roundMs - this.#msSinceRivalPrepared(hash, node, nowMs));
+    const turnMs = Math.max(roundMs, isAhead ? this.#rivalTurnsMs[slot] : 0);
+    return Math.max(0, turnMs - this.#msSinceRivalPrepared(hash, node, nowMs));
   }
 
   /** Infinity unless the key's latest Prepare came from another proposer than `node`. */

@@ -23,7 +23,7 @@ const EXTRA_DEDUPLICATION_IDS_PER_SWEEP = 24_000;
  * `unknown`, so more is safer, but every round writes and sends the whole list, 28 bytes an operation.
  *
  * - Usually 63, and 4 more for each waiting operation, because on a busy key many overtake a client that retries.
- * - For ten seconds after a lost peer or a retry, when more retries are likely: as many as fit, up to 1023.
+ * - For ten seconds after a lost peer, an opening that not all took, or a retry: as many as fit, up to 1023.
  * - All keys of a node share a budget for those extra operations. Without it, thousands of long rounds would be slow,
  *   cause more retries, and so keep the lists long for ever.
  * - Old operations, of half a minute to a minute ago, are forgotten down to the last 8.

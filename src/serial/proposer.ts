@@ -173,7 +173,8 @@ export class Proposer {
     const { draft } = this;
     const { head, remembered } = draft;
     const { waiting, batch } = round;
-    const since = options.lamport.current;
+    // 0 stands for an operation that has been in no round.
+    const since = options.lamport.current || options.lamport.next(0);
     const isCompact = this.#supportsStreamedProposals;
     const most = this.#retention.maxIdsToKeep(waiting.size, remembered.count);
     head.isCompact = isCompact;

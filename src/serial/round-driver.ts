@@ -9,6 +9,7 @@ import {
   type SerialAnswer,
   type SerialState,
 } from '@memdb/protocol';
+import { FORMAT_WHOLE_REDIS } from '../model/cluster-format.js';
 import type { Timer } from '../ports/timers.js';
 import type { ReplyError } from '../replies/replies.js';
 import type { Trace } from '../replies/traces.js';
@@ -36,10 +37,10 @@ import type { SerialContext } from './round-context.js';
 /** A phase has at least this many round trips to the acceptors before it times out. */
 const PHASE_TIMEOUT_ROUND_TRIPS = 4;
 /**
- * By how much a ballot on long links exceeds the one that outbid it. A busy rival's ballots grow with its Lamport
- * clock, and would otherwise be ahead again when the Prepare arrives.
+ * By how much a ballot exceeds the one that outbid it. A busy rival's ballots grow with its Lamport clock, and would
+ * otherwise be ahead again when the Prepare arrives.
  */
-const BALLOT_LEAD_ON_LONG_LINKS = 65_536;
+const [BALLOT_LEAD, BALLOT_LEAD_ON_LONG_LINKS] = [2048, 65_536];
 /** How often writes that wait for a claim look whether it has ended. */
 const CLAIM_POLL_MS = 10;
 
@@ -436,14 +437,16 @@ export class RoundDriver extends Round {
   }
 
   #sendPrepare(alive: number): void {
-    const { self, generation, lamport, acceptor, ballots, zones, turn } = this.#context.options;
-    const rivalMs = ballots.msUntilRivalHasFinished(this.hash, self, turn.nowMs);
+    const { self, generation, lamport, acceptor, ballots, sets, zones, turn } = this.#context.options;
+    const order = sets.format >= FORMAT_WHOLE_REDIS ? sets.preferenceListOfHash(this.hash) : undefined;
+    const rivalMs = ballots.msUntilRivalHasFinished(this.hash, self, turn.nowMs, order);
     if (rivalMs > 0) {
       this.#wait(Math.ceil(rivalMs));
       return;
     }
-    const lead = this.#preemptedBy !== 0 && zones.longLinkMs !== 0 ? BALLOT_LEAD_ON_LONG_LINKS : 0;
-    const ballot = { counter: lamport.next(this.#preemptedBy + lead), node: self, generation };
+    const lead = zones.longLinkMs === 0 ? BALLOT_LEAD : BALLOT_LEAD_ON_LONG_LINKS;
+    const outbid = this.#preemptedBy === 0 ? 0 : Math.max(this.#preemptedBy, lamport.current) + lead;
+    const ballot = { counter: lamport.next(outbid), node: self, generation };
     if (ballot.counter === 0) {
       if (this.#context.options.store.isDiskFull) this.#context.fullDisks.onRefusal(self, turn.nowMs);
       this.#retryInHigherBallot();
@@ -452,6 +455,7 @@ export class RoundDriver extends Round {
     const { namespace, hash } = this;
     const key = this.key.copy();
     this.#ballot = ballot;
+    ballots.onOwnPrepare(hash);
     this.#enterPhase('preparing');
     this.#sendToAcceptors(alive, Opcode.serialPrepare, encodeSerialPrepare({ namespace, ballot, key }), (answer) =>
       acceptor.prepare(namespace, hash, key, ballot, answer),
@@ -506,6 +510,8 @@ export class RoundDriver extends Round {
 
   override onFirstProposalReachedMajority(): void {
     const context = this.#context;
+    // The missing replica may have an opening of its own, and will ask what became of it.
+    context.expectRetries();
     if (context.proposer.rebuildFirstProposalAsOrdinary(this)) this.#sendProposal(context.reachable(this.set));
     else this.#retryInHigherBallot();
   }

@@ -1,7 +1,7 @@
 import { Namespace, Opcode, type OperationId } from '@memdb/protocol';
 import type { ReplicaSets } from '../cluster/epochs/replica-sets.js';
 import type { PeerLink } from '../cluster/links/peer-link.js';
-import { FORMAT_COLLECTIONS, FORMAT_WITH_STREAMED_PROPOSALS } from '../model/cluster-format.js';
+import { FORMAT_COLLECTIONS, FORMAT_WHOLE_REDIS, FORMAT_WITH_STREAMED_PROPOSALS } from '../model/cluster-format.js';
 import { databaseAt, isAtomicDatabase } from '../model/database-prefix.js';
 import type { LamportClock } from '../model/lamport-clock.js';
 import type { Turn } from '../ports/turn.js';
@@ -235,14 +235,17 @@ export class SerialRouter implements PaxosForwardingCallbacks<SerialOperation> {
   }
 
   /**
-   * The replica on which competing proposers agree. A collection goes to the highest bidder instead of the preferred
-   * replica, which may have returned without its pages and would only hand each operation back.
+   * The replica on which competing proposers agree. A collection goes to the most preferred of its bidders, since another
+   * replica may have returned without its pages. Release 0.3.0 takes the highest bidder.
    */
   #proposerOfContendedKey({ hash, key, namespace }: SerialOperation): number {
-    const { store } = this.#options;
+    const { store, sets, ballots, turn } = this.#options;
     const isSerial = store.lookup(hash, key.view, key.start, key.length, namespace) && store.found.serial;
-    const bidder = isSerial && store.found.head.hasRoot ? store.found.head.promisedNode : 0;
-    return bidder !== 0 && this.isLiveReplica(bidder, hash) ? bidder : this.preferredReplica(hash);
+    if (!isSerial || !store.found.head.hasRoot) return this.preferredReplica(hash);
+    const isBidder = (member: number): boolean => ballots.hasBid(hash, member, turn.nowMs) && this.#isLive(member);
+    const agreed = sets.format >= FORMAT_WHOLE_REDIS ? sets.preferenceListOfHash(hash).find(isBidder) : undefined;
+    const bidder = agreed ?? store.found.head.promisedNode;
+    return this.isLiveReplica(bidder, hash) ? bidder : this.preferredReplica(hash);
   }
 
   /** The proposer of an operation that was routed to this replica; 0 if it has yet to be chosen. Hot path. */

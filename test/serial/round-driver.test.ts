@@ -37,7 +37,7 @@ class DriverFixture {
         sets: { ofHash: () => SET },
         lamport: { next: () => 10 },
         store: { lastLsn: 0 },
-        ballots: { markContended: () => {}, doubt: () => {}, msUntilRivalHasFinished: () => 0 },
+        ballots: { markContended: () => {}, doubt: () => {}, onOwnPrepare: () => {}, msUntilRivalHasFinished: () => 0 },
         zones: { longLinkMs: 0 },
         longKeys: { isOverdue: (_: number, deadlineMs: number, nowMs: number) => deadlineMs <= nowMs },
         turn: { nowMs: 0, wallMs: 0, wake: () => {} },
