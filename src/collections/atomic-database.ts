@@ -104,6 +104,16 @@ export class AtomicDatabase extends Keys {
     return undefined;
   }
 
+  /** Brings the keys that are about to be used into the processor's cache. */
+  prefetch(names: readonly string[]): void {
+    this.#keys.prefetch(names);
+  }
+
+  /** The next command begins with the name at this index of the last `prefetch`. */
+  expect(index: number): void {
+    this.#keys.expect(index);
+  }
+
   #use(entry: Entry): Entry {
     const { recency, nowMs } = this;
     entry.usedSecond = Math.floor(nowMs / 1000);

@@ -8,7 +8,7 @@ import { Tree } from './tree.js';
 import { type Change, merging } from './tree-merge.js';
 import type { TreeNode } from './tree-node.js';
 import { TreeSearch } from './tree-search.js';
-import { type Sliced, sorted } from './work.js';
+import { type Sliced, sorted, WORK_COSTS, type Work } from './work.js';
 
 /**
  * The first characters of the tree's three ranges, in their order: keys by the order of their creation, keys by their
@@ -92,67 +92,91 @@ export class DatabaseTree {
   }
 
   /** Writes a tree that has the changes too. */
-  *writingWith({ byCreation, byExpiry, byName }: DatabaseChanges, writer: PageWriter): Sliced<DatabaseTree> {
+  *writingWith({ byCreation, keys }: DatabaseChanges, writer: PageWriter): Sliced<DatabaseTree> {
     const { work } = this.#pages;
-    const changes = inTreeOrder(
-      yield* sorted(byCreation, comparePositions, work),
-      yield* sorted(byExpiry, compareExpiries, work),
-      yield* sorted(byName, compareNames, work),
-      writer,
-    );
+    const byName = yield* sorted(keys, compareNames, work);
+    // In this order, keys with the same time need no comparison of their names.
+    const byExpiry = new IndexChanges();
+    for (const [at, { name, entry, dueMs }] of byName.entries()) {
+      byExpiry.add(name, dueMs, entry.dueMs);
+      work.spent += WORK_COSTS.visit;
+      if (at % 128 === 0) yield;
+    }
+    yield* byCreation.sort(work, true);
+    yield* byExpiry.sort(work, false);
+    const changes = inTreeOrder(byCreation, byExpiry, byName, writer);
     return new DatabaseTree(this.#pages, yield* merging(this.top, changes, writer));
   }
 }
 
-interface NamedEntry {
+interface ChangedKey {
   readonly name: string;
   readonly entry: Entry;
+  /** What the tree has for it. */
+  readonly dueMs: number;
 }
 
-/** A key enters or leaves one of the first two ranges. */
-interface IndexChange {
-  readonly name: string;
-  readonly number: number;
-  readonly adds: boolean;
+/** The keys that enter or leave one of the first two ranges. An object for each would make sorting wait for memory. */
+class IndexChanges {
+  readonly names: string[] = [];
+  /** Negative for a key that leaves. */
+  readonly numbers: number[] = [];
+  /** Indexes into both. */
+  order: number[] = [];
+
+  add(name: string, before: number, after: number): void {
+    if (before === after) return;
+    if (before !== 0) this.#push(name, -before);
+    if (after !== 0) this.#push(name, after);
+  }
+
+  #push(name: string, number: number): void {
+    this.order.push(this.names.push(name) - 1);
+    this.numbers.push(number);
+  }
+
+  /** Equal numbers keep their order, unless they are `unique`: such a number is given up before it is taken. */
+  *sort(work: Work, areUnique: boolean): Sliced<void> {
+    const { numbers } = this;
+    const compare = (one: number, other: number): number => {
+      const order = Math.abs(numbers[one]) - Math.abs(numbers[other]);
+      return Math.sign(order === 0 && areUnique ? numbers[one] - numbers[other] : order);
+    };
+    this.order = yield* sorted(this.order, compare, work);
+  }
 }
 
 /** What a checkpoint changes in the three ranges. */
 export class DatabaseChanges {
-  readonly byCreation: IndexChange[] = [];
-  readonly byExpiry: IndexChange[] = [];
-  readonly byName: NamedEntry[] = [];
+  readonly byCreation: IndexChanges = new IndexChanges();
+  readonly keys: ChangedKey[] = [];
 
   /** Call once for a key, with the numbers that the tree has for it, or 0. The nodes below its top must be written. */
   add(name: string, entry: Entry, position: number, dueMs: number): void {
-    this.byName.push({ name, entry });
-    addIndexChanges(this.byCreation, name, position, entry.position);
-    addIndexChanges(this.byExpiry, name, dueMs, entry.dueMs);
+    this.keys.push({ name, entry, dueMs });
+    this.byCreation.add(name, position, entry.position);
   }
 }
 
-function addIndexChanges(changes: IndexChange[], name: string, before: number, after: number): void {
-  if (before === after) return;
-  if (before !== 0) changes.push({ name, number: before, adds: false });
-  if (after !== 0) changes.push({ name, number: after, adds: true });
-}
-
-const compareNames = (one: NamedEntry, other: NamedEntry): number => (one.name < other.name ? -1 : 1);
-/** A position is given up before it is taken. */
-const comparePositions = (one: IndexChange, other: IndexChange): number =>
-  one.number - other.number || (one.adds ? 1 : -1);
-const compareExpiries = (one: IndexChange, other: IndexChange): number =>
-  (one.number === other.number ? one.name < other.name : one.number < other.number) ? -1 : 1;
+const compareNames = (one: ChangedKey, other: ChangedKey): number => (one.name < other.name ? -1 : 1);
 
 function* inTreeOrder(
-  byCreation: readonly IndexChange[],
-  byExpiry: readonly IndexChange[],
-  byName: readonly NamedEntry[],
+  byCreation: IndexChanges,
+  byExpiry: IndexChanges,
+  byName: readonly ChangedKey[],
   writer: PageWriter,
 ): Generator<Change, void> {
-  for (const { name, number, adds } of byCreation)
-    yield { key: BY_CREATION + sortableNumber(number), value: adds ? name : undefined };
-  for (const { name, number, adds } of byExpiry)
-    yield { key: BY_EXPIRY + sortableNumber(number) + name, value: adds ? '' : undefined };
+  for (const at of byCreation.order) {
+    const number = byCreation.numbers[at];
+    yield { key: BY_CREATION + sortableNumber(Math.abs(number)), value: number > 0 ? byCreation.names[at] : undefined };
+  }
+  for (const at of byExpiry.order) {
+    const number = byExpiry.numbers[at];
+    yield {
+      key: BY_EXPIRY + sortableNumber(Math.abs(number)) + byExpiry.names[at],
+      value: number > 0 ? '' : undefined,
+    };
+  }
   for (const { name, entry } of byName)
     yield { key: BY_NAME + name, value: entry.exists ? storeEntry(entry, writer) : undefined };
 }

@@ -84,6 +84,12 @@ export class Entry {
     return paged === undefined ? this.#text : paged.read(0, paged.length);
   }
 
+  /** Reads the memory that a command will need, and returns a meaningless number. */
+  touch(): number {
+    const text = this.#text;
+    return Number(this.expiresAtMs === 0) + this.generation + (text === '' ? 0 : text.charCodeAt(text.length - 1));
+  }
+
   withExpiry(expiresAtMs: number, tree: Tree | undefined = this.tree): Entry {
     return new Entry(this.type, this.#text, tree, this.bytes, expiresAtMs);
   }

@@ -3,6 +3,7 @@ import type { DatabaseFacts } from './collection.js';
 import { bytesInTree, DatabaseChanges, type DatabaseTree } from './database-tree.js';
 import { Deadlines } from './deadlines.js';
 import { Entry } from './entry.js';
+import { KeyPrefetcher } from './key-prefetcher.js';
 import type { PageWriter } from './page-writer.js';
 import type { TreeNode } from './tree-node.js';
 import { type Sliced, WORK_COSTS, type Work } from './work.js';
@@ -20,6 +21,7 @@ class OpenKey {
   /** What the tree has for it, with the checkpoint in progress: 0 for nothing. After a replay the position is `UNKNOWN`. */
   storedPosition: number;
   storedDueMs: number;
+  slot = 0;
 
   constructor(name: string, entry: Entry, storedPosition: number) {
     this.name = name;
@@ -43,6 +45,9 @@ class Changes {
 
 /** The memory of an open key beside its name and value. */
 const ENTRY_OVERHEAD_BYTES = 240;
+/** Fewer keys stay in the processor's cache. */
+const PREFETCH_KEYS_MIN = 1024;
+const NONE: readonly OpenKey[] = [];
 const ABSENT: Entry = Entry.absent();
 
 /**
@@ -64,6 +69,9 @@ export class OpenKeys {
   /** A command asks for its key several times. */
   #lastFound: OpenKey | undefined;
   #lastName = '';
+  #prefetcher: KeyPrefetcher<OpenKey> | undefined;
+  #prefetchedNames: readonly string[] = [];
+  #prefetched: readonly (OpenKey | undefined)[] = NONE;
   #changes: Changes;
   /** The changes that the checkpoint in progress writes. */
   #frozen: Changes | undefined;
@@ -101,6 +109,21 @@ export class OpenKeys {
     return this.#openKey(name).entry;
   }
 
+  /** Brings the keys of the next commands into the processor's cache. */
+  prefetch(names: readonly string[]): void {
+    if (this.#open.size < PREFETCH_KEYS_MIN) return;
+    this.#prefetcher ??= new KeyPrefetcher(this.#open);
+    this.#prefetchedNames = names;
+    this.#prefetched = this.#prefetcher.find(names);
+  }
+
+  /** Spares the lookup of the name with this index in the last `prefetch`. */
+  expect(index: number): void {
+    if (index >= this.#prefetched.length || this.#prefetched[index] === undefined) return;
+    this.#lastName = this.#prefetchedNames[index];
+    this.#lastFound = this.#prefetched[index];
+  }
+
   #openKey(name: string): OpenKey {
     if (this.#lastFound !== undefined && this.#lastName === name) return this.#lastFound;
     let key = this.#open.get(name);
@@ -120,8 +143,11 @@ export class OpenKeys {
     return key;
   }
 
-  #close({ name, entry }: OpenKey): void {
+  #close(key: OpenKey): void {
+    const { name, entry } = key;
     this.#open.delete(name);
+    this.#prefetcher?.forget(key);
+    this.#prefetched = NONE;
     this.closedUsedSecond = Math.max(this.closedUsedSecond, entry.usedSecond);
     this.#lastFound = undefined;
     this.heldBytes -= ENTRY_OVERHEAD_BYTES + name.length + heldBytesOf(entry);

@@ -27,6 +27,7 @@ const RESP3_NIL = '_\r\n';
 /** Writes one reply in version 2 or 3 of the protocol. */
 export function writeReply(out: OutgoingBuffer, reply: Reply, version: number): void {
   if (typeof reply === 'string') writeWord(out, reply);
+  else if (typeof reply === 'number' && reply === reply >>> 0) writeCount(out, INTEGER, reply);
   else if (typeof reply === 'number' || typeof reply === 'bigint') appendLatin1(out, `:${reply}${LINE_END}`);
   else if (reply === null) writeNil(out, version);
   else if (reply === OK) appendLatin1(out, OK_LINE);
@@ -51,8 +52,19 @@ export function writeReply(out: OutgoingBuffer, reply: Reply, version: number): 
   }
 }
 
+/** Writes a line with a type and a whole number below 2^32. Hot path. */
+function writeCount(out: OutgoingBuffer, type: number, count: number): void {
+  let digits = 1;
+  for (let bound = 10; count >= bound; bound *= 10) digits++;
+  const start = beginInteger(out, digits);
+  const { bytes } = out;
+  bytes[start - 1] = type;
+  for (let at = start + digits - 1, rest = count; at >= start; at--, rest = (rest / 10) >>> 0)
+    bytes[at] = ZERO + (rest % 10);
+}
+
 function writeList(out: OutgoingBuffer, type: string, items: readonly Reply[], version: number): void {
-  out.appendText(`${type}${items.length}${LINE_END}`);
+  writeCount(out, type.charCodeAt(0), items.length);
   for (const item of items) writeReply(out, item, version);
 }
 

@@ -1,6 +1,6 @@
 import { type OutgoingBuffer, spareBuffers, viewOf } from '@memdb/protocol';
-import { latin1Of } from '../../model/page.js';
 import { inlineWords } from '../commands/inline-command.js';
+import { wordAt } from '../commands/word-at.js';
 
 /** Malformed input, after which the connection must close. The message is the one that Redis uses. */
 export class RespError extends Error {}
@@ -54,7 +54,7 @@ export class RespRequest {
   /** One word, with a character for each byte. */
   word(index: number): string {
     const start = this.starts[index];
-    return latin1Of(this.bytes, start, start + this.lengths[index]);
+    return wordAt(this.bytes, start, start + this.lengths[index]);
   }
 
   /** The words after the command's name. */

@@ -33,12 +33,13 @@ import { findSentCommand } from '../commands/table.js';
 import { mainThreadMachine, ScriptLibrary } from '../lua/script-library.js';
 import { CommandThreads, type CommandThreadsOptions } from './command-threads.js';
 import { factsAtDoor, runInThread } from './door-thread.js';
+import { FrameSteps } from './frame-steps.js';
 import { StepRunner, type StepRuntime, versionAt, writeReplies } from './run-step.js';
 import {
   appendCommands,
   appendLength,
-  CommandReader,
   countReplies,
+  decodeCommands,
   ROOT,
   rightsCommand,
   type SentCommand,
@@ -115,13 +116,7 @@ export class RedisExecutor implements CommandExecutor, LocalCommands, StepRuntim
     if (isFrame(commands)) return this.#runFrame(call, keys, runner);
     const existed = keys.plainEntry?.exists !== false;
     const { bytes } = keys;
-    const replies = this.#runWithinLimit(
-      runner,
-      keys,
-      new CommandReader(commands),
-      commands.start,
-      commands.start + commands.length,
-    );
+    const replies = this.#runWithinLimit(runner, keys, commands);
     if (replies === 'long') return replies;
     if (replies[0] === NEXT_ROUND) return 'next-round';
     const refusal =
@@ -135,21 +130,19 @@ export class RedisExecutor implements CommandExecutor, LocalCommands, StepRuntim
 
   /** Runs the steps of a frame, as far as they belong into this round. Hot path. */
   #runFrame({ commands, facts, services }: CommandsCall, keys: Keys, runner: StepRunner): Span {
-    const { bytes, view, start, length } = commands;
+    const { bytes, start } = commands;
     const out = this.#beginFrameReply();
     // Below that format, a node of an older release may have passed the frame on unchecked. A node sends it again.
     if (!(keys instanceof AtomicDatabase) || facts.format < FORMAT_WHOLE_REDIS) return this.#replyInOut();
-    const reader = new CommandReader(commands);
     const replyBytesMax = facts.isReadOnly
       ? FRAME_REPLY_BYTES_MAX
       : Math.min(FRAME_REPLY_BYTES_MAX, facts.valueBytesMax);
     keys.hasShownNewVersion = false;
-    for (let to = start + 1; to + 4 < start + length; ) {
-      const from = to + 4;
-      to = Math.min(from + view.getUint32(to, true), start + length);
+    for (const steps = new FrameSteps(commands, keys); steps.next(); ) {
+      const from = steps.start;
       const { mark, bytes: before, plainEntry } = keys;
       const { misses } = this.scripts;
-      const replies = this.#runWithinLimit(runner, keys, reader, from, to);
+      const replies = this.#runWithinLimit(runner, keys, steps.commands);
       let status: keyof typeof StepStatus = keys.mark === mark ? 'unchanged' : 'written';
       if (replies === 'long' || this.scripts.misses !== misses) status = 'alone';
       else if (status === 'written' && keys.plainEntry === undefined)
@@ -183,18 +176,12 @@ export class RedisExecutor implements CommandExecutor, LocalCommands, StepRuntim
   }
 
   /** Takes the changes back if the commands are too long. Throws `NEEDS_PROPOSER`. */
-  #runWithinLimit(
-    runner: StepRunner,
-    keys: Keys,
-    reader: CommandReader,
-    start: number,
-    end: number,
-  ): readonly Reply[] | 'long' {
+  #runWithinLimit(runner: StepRunner, keys: Keys, commands: Span | SentCommand[]): readonly Reply[] | 'long' {
     const { mark, pages } = keys;
     const { work } = pages;
     work.limit = work.spent + this.stepsMax;
     try {
-      return runner.run(reader.read(start, end, work));
+      return runner.run(Array.isArray(commands) ? commands : decodeCommands(commands, work));
     } catch (error) {
       if (error !== TOO_LONG) throw error;
       keys.undo(mark);
@@ -249,7 +236,7 @@ export class RedisExecutor implements CommandExecutor, LocalCommands, StepRuntim
     const keys = new OneKey(this.#noPages, text === undefined ? Entry.absent() : Entry.ofString(text, expiresAtMs));
     const runner = new StepRunner(keys, facts, this, false);
     try {
-      const replies = this.#runWithinLimit(runner, keys, new CommandReader(commands), 0, commands.length);
+      const replies = this.#runWithinLimit(runner, keys, commands);
       if (replies !== 'long') {
         const next = keys.isChanged ? { value: keys.get()?.text, expiresAtMs: keys.expiresAtMs } : undefined;
         return { replies, messages: runner.space.messages, next };

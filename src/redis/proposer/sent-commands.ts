@@ -8,6 +8,7 @@ import type { Span } from '../../model/span.js';
 import type { Words } from '../commands/arguments.js';
 import { textReply } from '../commands/reply.js';
 import { appendLatin1 } from '../commands/resp-writer.js';
+import { wordAt } from '../commands/word-at.js';
 
 /**
  * The commands of a `query` or `execute` (PROTOCOL.md, "Commands"). The node that checks a sender's rights and the
@@ -27,9 +28,6 @@ const RIGHTS = 'memdb.rights';
 /** The rights that have arrived lately, by their encoding. */
 const decodedRights: Map<string, Rights> = new Map();
 const DECODED_RIGHTS_MAX = 256;
-/** A shorter word is cut from the text of all commands. A longer one would keep that text alive, and compare slowly. */
-const CUT_WORD_LENGTH_MAX = 12;
-const CUT_TEXT_BYTES_MAX: number = 1024 * 1024;
 const HEAD_WORDS = 1024;
 const WORD_COST = 25;
 
@@ -41,52 +39,33 @@ export interface SentCommand {
 
 const MALFORMED: readonly SentCommand[] = [{ name: '', given: [] }];
 
-/** Reads commands from the bytes of one operation. Hot path. */
-export class CommandReader {
-  readonly #bytes: Uint8Array;
-  readonly #view: DataView;
-  readonly #start: number;
-  readonly #text: string;
-
-  constructor({ bytes, view, start, length }: Span) {
-    this.#bytes = bytes;
-    this.#view = view;
-    this.#start = start;
-    this.#text = length > CUT_TEXT_BYTES_MAX ? '' : latin1Of(bytes, start, start + length);
-  }
-
-  /** The commands in `[start, end)`, which begins with the RESP version. Throws `TOO_LONG` if `work` says so. */
-  read(start: number, end: number, work?: Work): SentCommand[] {
-    const view = this.#view;
-    const commands: SentCommand[] = [];
-    work?.spend((end - start) / 8);
-    for (let at = start + 1; at < end; ) {
-      const count = at + 4 <= end ? view.getUint32(at, true) : 0;
-      if (count === 0 || 4 * count > end - at) return [...MALFORMED];
-      work?.spend(count * WORD_COST);
-      const given = new Array<string>(count - 1);
-      let name = '';
-      at += 4;
-      for (let word = 0; word < count; word++) {
-        const from = at + 4;
-        at = from > end ? from : from + view.getUint32(at, true);
-        if (at > end) return [...MALFORMED];
-        if (word === 0) name = this.#wordAt(from, at);
-        else given[word - 1] = this.#wordAt(from, at);
-      }
-      commands.push({ name, given });
+/** The commands in `[start, end)`, which begins with the RESP version. Throws `TOO_LONG` if `work` says so. Hot path. */
+export function readCommands({ bytes, view }: Span, start: number, end: number, work?: Work): SentCommand[] {
+  let commands: SentCommand[] | undefined;
+  work?.spend((end - start) / 8);
+  for (let at = start + 1; at < end; ) {
+    const count = at + 4 <= end ? view.getUint32(at, true) : 0;
+    if (count === 0 || 4 * count > end - at) return [...MALFORMED];
+    work?.spend(count * WORD_COST);
+    const given = new Array<string>(count - 1);
+    let name = '';
+    at += 4;
+    for (let word = 0; word < count; word++) {
+      const from = at + 4;
+      at = from > end ? from : from + view.getUint32(at, true);
+      if (at > end) return [...MALFORMED];
+      if (word === 0) name = wordAt(bytes, from, at);
+      else given[word - 1] = wordAt(bytes, from, at);
     }
-    return commands;
+    // Most steps are one command, and a list that has grown has room for seventeen.
+    if (commands === undefined) commands = [{ name, given }];
+    else commands.push({ name, given });
   }
-
-  #wordAt(from: number, to: number): string {
-    if (to - from > CUT_WORD_LENGTH_MAX || this.#text === '') return latin1Of(this.#bytes, from, to);
-    return this.#text.substring(from - this.#start, to - this.#start);
-  }
+  return commands ?? [];
 }
 
-export function decodeCommands(encoded: Span): SentCommand[] {
-  return new CommandReader(encoded).read(encoded.start, encoded.start + encoded.length);
+export function decodeCommands(encoded: Span, work?: Work): SentCommand[] {
+  return readCommands(encoded, encoded.start, encoded.start + encoded.length, work);
 }
 
 /** The commands, each with only its first arguments. A command takes little time, however long it is. */
