@@ -13,6 +13,7 @@ const KEPT: Readonly<Record<string, readonly number[]>> = {
   // 1812335048: a script that only reads passed a GET. 1812335052: one replica had yet to purge an expired value.
   // In 1812371306 a write got a stamp above a later, weaker one, after their key was purged.
   // In 956350654 the client abandoned a slow read at each node in turn.
+  // In 1404881523 the calm seconds that should have completed the run fell into the load's silences.
   any: [
     1812320045,
     ...Array.from({ length: 4 }, (_, index) => index + 1),
@@ -28,6 +29,7 @@ const KEPT: Readonly<Record<string, readonly number[]>> = {
     1812335052,
     1812371306,
     956350654,
+    1404881523,
   ],
   collections: [6],
   // The simulator undid a flipped bit in memory that another segment had taken over.

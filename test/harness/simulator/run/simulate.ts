@@ -447,9 +447,11 @@ class Run {
     this.#cluster.hasSlowThreads = this.#formats.upgrades || this.#format === FORMAT_HIGHEST;
     await world.play(world.nowMs + CALM_MS);
     const moreMax = world.network.zones === undefined ? CALM_MORE_MAX : CALM_MORE_IN_ZONES_MAX;
+    // A load begins nothing in its silences.
+    const moreMs = CALM_MS + this.load.context.options.silenceMs;
     for (let more = 0; more < moreMax && !this.load.hasShown(DONE_MIN, UNKNOWN_SHARE_MAX / 2); more++) {
-      this.load.run(world.nowMs + CALM_MS);
-      await world.play(world.nowMs + CALM_MS);
+      this.load.run(world.nowMs + moreMs);
+      await world.play(world.nowMs + moreMs);
     }
     await world.play(world.nowMs + SETTLE_MS);
     // Events that were scheduled before the end may have occurred since, such as a restart or a clock change.
