@@ -7,7 +7,8 @@ export interface PrefetchedKey {
   slot: number;
 }
 
-const SLOT_BITS = 17;
+const SLOTS_PER_KEY_MIN = 4;
+const SLOTS_MAX: number = 2 ** 17;
 
 /** Keeps the compiler from dropping the reads that only fill the processor's cache. */
 const touched = new Int32Array(1);
@@ -18,15 +19,18 @@ const touched = new Int32Array(1);
  */
 export class KeyPrefetcher<Key extends PrefetchedKey> {
   readonly #all: ReadonlyMap<string, Key>;
-  readonly #table: (Key | undefined)[] = new Array(2 ** SLOT_BITS).fill(undefined);
+  /** Its length is a power of two. */
+  #table: (Key | undefined)[] = [undefined];
 
   constructor(all: ReadonlyMap<string, Key>) {
     this.#all = all;
   }
 
   find(names: readonly string[]): (Key | undefined)[] {
+    const wanted = Math.min(SLOTS_PER_KEY_MIN * this.#all.size, SLOTS_MAX);
+    if (this.#table.length < wanted) this.#table = new Array(2 ** Math.ceil(Math.log2(wanted))).fill(undefined);
     const table = this.#table;
-    const slots = names.map(slotOf);
+    const slots = names.map((name) => hashOf(name) & (table.length - 1));
     const keys = slots.map((slot) => table[slot]);
     let sum = 0;
     for (const key of keys) if (key !== undefined) sum += key.name.length + key.entry.type;
@@ -50,9 +54,9 @@ export class KeyPrefetcher<Key extends PrefetchedKey> {
 }
 
 /** FNV-1a of the end, where names differ most. */
-function slotOf(name: string): number {
+function hashOf(name: string): number {
   let hash = 0x811c9dc5 | 0;
   for (let at = Math.max(0, name.length - 48); at < name.length; at++)
     hash = Math.imul(hash ^ name.charCodeAt(at), 0x01000193);
-  return Math.imul(hash ^ (hash >>> 15), 0x9e3779b1) >>> (32 - SLOT_BITS);
+  return hash ^ (hash >>> 15);
 }

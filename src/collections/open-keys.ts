@@ -45,8 +45,6 @@ class Changes {
 
 /** The memory of an open key beside its name and value. */
 const ENTRY_OVERHEAD_BYTES = 240;
-/** Fewer keys stay in the processor's cache. */
-const PREFETCH_KEYS_MIN = 1024;
 const NONE: readonly OpenKey[] = [];
 const ABSENT: Entry = Entry.absent();
 
@@ -69,7 +67,7 @@ export class OpenKeys {
   /** A command asks for its key several times. */
   #lastFound: OpenKey | undefined;
   #lastName = '';
-  #prefetcher: KeyPrefetcher<OpenKey> | undefined;
+  readonly #prefetcher: KeyPrefetcher<OpenKey> = new KeyPrefetcher(this.#open);
   #prefetchedNames: readonly string[] = [];
   #prefetched: readonly (OpenKey | undefined)[] = NONE;
   #changes: Changes;
@@ -111,8 +109,6 @@ export class OpenKeys {
 
   /** Brings the keys of the next commands into the processor's cache. */
   prefetch(names: readonly string[]): void {
-    if (this.#open.size < PREFETCH_KEYS_MIN) return;
-    this.#prefetcher ??= new KeyPrefetcher(this.#open);
     this.#prefetchedNames = names;
     this.#prefetched = this.#prefetcher.find(names);
   }
@@ -146,7 +142,7 @@ export class OpenKeys {
   #close(key: OpenKey): void {
     const { name, entry } = key;
     this.#open.delete(name);
-    this.#prefetcher?.forget(key);
+    this.#prefetcher.forget(key);
     this.#prefetched = NONE;
     this.closedUsedSecond = Math.max(this.closedUsedSecond, entry.usedSecond);
     this.#lastFound = undefined;

@@ -28,6 +28,13 @@ const PLANTED: readonly Mutant[] = [
     replace: '',
   },
   {
+    name: 'closed-key-stays-prefetched',
+    why: 'A frame finds a key that has been closed, and misses what was written since.',
+    file: 'dist/src/collections/open-keys.js',
+    find: 'this.#prefetcher.forget(key);',
+    replace: '',
+  },
+  {
     name: 'checkpoint-drops-its-journal',
     why: 'While a checkpoint is in progress, the root lacks the journal that it replaces.',
     file: JOURNALLING,
