@@ -16,10 +16,12 @@ import {
   runReconfiguration,
 } from '../reconfiguration/run-reconfiguration.js';
 
+type NamedNode = ReturnType<typeof findNode>;
+
 interface PreviewOptions extends DataOptions {
   readonly weight: number;
-  readonly zone: string;
-  readonly host: string;
+  readonly zone?: string;
+  readonly host?: string;
 }
 
 /** `memdb change preview|pause|resume|abort`: previews a reconfiguration, or controls the one in progress. */
@@ -29,18 +31,20 @@ export function registerChangeCommand(program: Command, context: CliContext): vo
     .description('preview a reconfiguration; pause, resume or abort the one in progress (needs the admin key)');
   const preview = change
     .command('preview')
-    .description('what would move: join | leave NODE | remove NODE | replace NODE | weigh NODE W | replicate N')
+    .description(
+      'what would move: join | leave NODE | remove NODE | replace NODE | weigh NODE W | move NODE | replicate N',
+    )
     .argument('<kind>')
     .argument('[node]', 'for replicate: the replication factor')
     .argument('[weight]', 'for weigh')
     .option('--weight <weight>', 'join: of the new node', Number, 1)
-    .option('--zone <name>', 'join: of the new node; move: of the node', '')
-    .option('--host <name>', 'join: of the new node; move: of the node', '');
+    .option('--zone <name>', 'join: of the new node; move: of the node')
+    .option('--host <name>', 'join: of the new node; move: of the node');
   addDataOptions(preview).action(
     async (kind: string, node: string | undefined, weight: string | undefined, options: PreviewOptions) => {
       await withAdmin(context, options, async (client) => {
-        const nodeNumber = (): number => findNode(node ?? '', client.topology).number;
-        const request = parsePreviewRequest(kind, nodeNumber, node, weight, options);
+        const named = (): NamedNode => findNode(node ?? '', client.topology);
+        const request = parsePreviewRequest(kind, named, node, weight, options);
         const result = await client.admin.preview(request);
         context.report.result(result as JsonValue, previewText(result as unknown as ReconfigurationPreview));
       });
@@ -97,27 +101,29 @@ function isDone(topology: ClusterTopology, { changes }: NonNullable<ClusterTopol
   );
 }
 
-function parsePreviewRequest(
+export function parsePreviewRequest(
   kind: string,
-  nodeNumber: () => number,
+  named: () => NamedNode,
   node: string | undefined,
   weight: string | undefined,
   options: PreviewOptions,
 ): ClusterChange {
   switch (kind) {
     case 'join': {
-      const { weight: share, zone, host } = options;
+      const { weight: share, zone = '', host } = options;
       const uuid = '00000000-0000-4000-8000-000000000000';
       return { kind, record: { uuid, address: 'new:1', http: '', zone, host: host || 'new', weight: share } };
     }
     case 'leave':
     case 'remove':
     case 'replace':
-      return { kind, node: nodeNumber() };
-    case 'move':
-      return { kind, node: nodeNumber(), zone: options.zone, host: options.host };
+      return { kind, node: named().number };
+    case 'move': {
+      const { number, zone, host } = named();
+      return { kind, node: number, zone: options.zone ?? zone, host: options.host ?? host };
+    }
     case 'weigh':
-      return { kind, node: nodeNumber(), weight: requireNumber(weight, 'a weight') };
+      return { kind, node: named().number, weight: requireNumber(weight, 'a weight') };
     case 'replicate':
       return { kind, replicationFactor: requireNumber(node, 'the number of replicas') };
     case 'pause':
