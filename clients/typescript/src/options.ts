@@ -105,7 +105,7 @@ export interface WatchOptions {
   /** Watches counters instead of keys. Their values arrive as decimal strings. */
   readonly counters?: boolean | undefined;
   /**
-   * Reports a written hash, set, sorted set or list as a `put` that has `collection` and no `value`. By default it is a
+   * Reports a written collection or stream as a `put` that has `collection` and no `value`. By default it is a
    * `delete`, so that every `put` has a value.
    */
   readonly collections?: boolean | undefined;

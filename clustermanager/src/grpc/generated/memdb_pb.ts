@@ -568,7 +568,7 @@ export type WatchRequest = Message<"memdb.v1.WatchRequest"> & {
   counters: boolean;
 
   /**
-   * A written hash, set, sorted set or list is a put with its type. Otherwise it is a delete.
+   * A written hash, set, sorted set, list or stream is a put with its type. Otherwise it is a delete.
    *
    * @generated from field: bool collections = 4;
    */
