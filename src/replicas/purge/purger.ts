@@ -286,8 +286,12 @@ export class Purger {
       this.#activeRoundsByPartition.delete(partition);
       return;
     }
-    const replies: (PurgeSurveyReply | undefined)[] = [own];
-    let awaited = owned.others.length;
+    const replies: (PurgeSurveyReply | undefined)[] = [];
+    let awaited = 1 + owned.others.length;
+    const onReply = (at: number, reply: PurgeSurveyReply | undefined): void => {
+      replies[at] = reply;
+      if (--awaited === 0) this.#onReplicaDigestsReceived(round, owned, replies);
+    };
     round.isAwaitingReplies = true;
     for (const [at, member] of owned.others.entries()) {
       this.#requests.request(
@@ -295,13 +299,14 @@ export class Purger {
         Opcode.purgeSurvey,
         encodePurgeSurveyRequest(request),
         this.#options.turn.nowMs,
-        (answer) => {
-          replies[at + 1] = answer && decodePurgeSurveyReply(answer);
-          if (--awaited === 0) this.#onReplicaDigestsReceived(round, owned, replies);
-        },
+        (answer) => onReply(at + 1, answer && decodePurgeSurveyReply(answer)),
       );
     }
-    if (owned.others.length === 0) this.#onReplicaDigestsReceived(round, owned, replies);
+    // A read does not wait for the deletion of a purged key to be durable.
+    this.#options.store.whenSynced(() => {
+      onReply(0, own);
+      this.#options.turn.wake();
+    });
   }
 
   #onReplicaDigestsReceived(

@@ -14,7 +14,9 @@ const KEPT: Readonly<Record<string, readonly number[]>> = {
   // In 1812371306 a write got a stamp above a later, weaker one, after their key was purged.
   // In 956350654 the client abandoned a slow read at each node in turn.
   // In 1404881523 the calm seconds that should have completed the run fell into the load's silences.
+  // In 1404882553 the only replica purged a deletion that was not durable yet.
   any: [
+    1404882553,
     1812320045,
     ...Array.from({ length: 4 }, (_, index) => index + 1),
     46,
