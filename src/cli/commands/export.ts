@@ -125,7 +125,8 @@ async function printRdb(
       io.writeOutput(bytes);
       return io.outputDrained();
     },
-    onIncomplete: (address, reason) => onIncomplete(describeAddress(address), reason),
+    onIncomplete: (subject, reason) =>
+      onIncomplete(typeof subject === 'string' ? subject : describeAddress(subject), reason),
   });
   if (database !== undefined) return;
   const names: string[] = [];

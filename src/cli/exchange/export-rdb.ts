@@ -5,10 +5,11 @@ import { hasExpiringFields, type WritableValue } from '../../rdb/write-value.js'
 import { RdbWriter } from '../../rdb/writer.js';
 import { CliError, ExitCode } from '../../terminal/cli-error.js';
 import { showValue } from '../../terminal/value-text.js';
-import type { KeyEntry } from './entry.js';
+import { describeLibrary, type KeyEntry } from './entry.js';
 import { addressIn, addressOfId, idOf, type KeyAddress, placeOf } from './key-address.js';
 import { CollectionError } from './key-commands.js';
 import { KeyMap } from './key-map.js';
+import { needsValkey } from './libraries.js';
 import type { ReadOptions } from './read-key.js';
 import { readWholeKeys } from './whole-keys.js';
 
@@ -28,8 +29,8 @@ export interface RdbExportOptions extends ReadOptions {
   readonly merges: boolean;
   readonly version: number;
   readonly write: (bytes: Uint8Array) => Promise<void>;
-  /** Called for a key that is left out, or not written for every server as it is. */
-  readonly onIncomplete: (address: KeyAddress, reason: string) => void;
+  /** Called for a key that is left out, or not written for every server as it is; or with the description of a library. */
+  readonly onIncomplete: (subject: KeyAddress | string, reason: string) => void;
 }
 
 const WRITE_BYTES: number = 256 * 1024;
@@ -40,7 +41,14 @@ export async function exportRdb(options: RdbExportOptions): Promise<void> {
   const numberOf = (database: number): number => (options.isOneDatabase ? 0 : database % PARTITIONED_DATABASES);
   const ids = await listKeys(options);
   const writer = new RdbWriter(version, options.nowMs());
-  for (const code of options.libraries) writer.addLibrary(code);
+  for (const code of options.libraries) {
+    if (version >= VERSION_VALKEY_9 || !needsValkey(code)) writer.addLibrary(code);
+    else
+      onIncomplete(
+        describeLibrary(code),
+        'left out, since Redis lacks `server`; write `redis` in its code, or use --for valkey-9',
+      );
+  }
   function* addresses(): Generator<KeyAddress> {
     for (const [id] of ids) yield addressOfId(id);
   }

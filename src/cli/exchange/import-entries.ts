@@ -66,13 +66,14 @@ export async function storeLibrary(
   { client, features, call, keepsExisting, omissions }: Omit<ImportOptions, 'source' | 'onProgress'>,
   code: string,
   place: string,
+  mayDelete: (library: string) => boolean = () => false,
 ): Promise<'written' | 'kept' | 'omitted'> {
   if (!(features ?? featuresOf(client)).libraries) {
     omissions.onLibraryOmitted(code);
     return 'omitted';
   }
   try {
-    return (await loadLibrary(call, code, keepsExisting)) ? 'written' : 'kept';
+    return (await loadLibrary(call, code, keepsExisting, mayDelete)) ? 'written' : 'kept';
   } catch (error) {
     if (!(error instanceof CollectionError)) throw error;
     omissions.onRefused(place, error.message);

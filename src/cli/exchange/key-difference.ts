@@ -1,4 +1,4 @@
-import { textBytes } from '@memdb/protocol';
+import { EXPIRES_AT_MS_MAX, textBytes } from '@memdb/protocol';
 import type { ConsumerGroup } from '../../rdb/values.js';
 import { scoreOf } from '../../redis/commands/collections/scores.js';
 import { withoutCachedCount } from '../../redis/commands/hyperloglog/sketch.js';
@@ -20,6 +20,18 @@ export function differenceOf(source: KeyEntry | undefined, stored: KeyEntry | un
   return contentDifference(source, stored) ?? expiryDifference('its expiry', source.expiresAtMs, stored.expiresAtMs);
 }
 
+/** Whether two keys without a difference also have the same consumers and counts of deliveries. */
+export function hasSameDeliveries(source: KeyEntry, stored: KeyEntry | undefined): boolean {
+  const [one, other] = [source, stored].map((entry) =>
+    ((entry?.kind === 'collection' && entry.groups) || [])
+      .map(({ name, consumers, pending }) =>
+        JSON.stringify([name, [...consumers].sort(), pending.map(({ id, deliveries }) => [id, deliveries])]),
+      )
+      .sort(),
+  );
+  return one.join() === other.join();
+}
+
 function contentDifference(source: KeyEntry, stored: KeyEntry): string | undefined {
   if (source.kind === 'key' && stored.kind === 'key') {
     const isSame = Buffer.compare(withoutCachedCount(source.value), withoutCachedCount(stored.value)) === 0;
@@ -32,7 +44,8 @@ function contentDifference(source: KeyEntry, stored: KeyEntry): string | undefin
 }
 
 function expiryDifference(subject: string, source: number | undefined, stored: number | undefined): string | undefined {
-  if (source === stored || Math.abs(Number(source) - Number(stored)) <= EXPIRY_TOLERANCE_MS) return undefined;
+  const distanceMs = Math.abs(Math.min(Number(source), EXPIRES_AT_MS_MAX) - Number(stored));
+  if (source === stored || distanceMs <= EXPIRY_TOLERANCE_MS) return undefined;
   const [one, other] = [source, stored].map((ms) => (ms === undefined ? 'none' : (new Date(ms).toJSON() ?? ms)));
   return `${subject} is ${sides(one, other)}`;
 }

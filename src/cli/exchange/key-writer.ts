@@ -67,10 +67,9 @@ export class KeyWriter {
   /** Takes out the fields that have expired, and what the cluster cannot store. */
   #storable(part: CollectionPart): CollectionPart {
     const { client, nowMs, onOmitted, features } = this.#options;
-    const groups = part.groups?.length ?? 0;
-    if (groups > 0 && !(features ?? featuresOf(client)).consumerGroups) {
-      onOmitted?.('consumerGroups', groups, part);
-      return { ...part, groups: undefined };
+    if (part.type === 'stream' && !(features ?? featuresOf(client)).consumerGroups) {
+      if (part.groups?.length) onOmitted?.('consumerGroups', part.groups.length, part);
+      return { ...part, groups: undefined, entriesAdded: undefined, maxDeletedId: undefined };
     }
     if (part.type !== 'hash' || part.elements.every((field) => field.length === 2)) return part;
     const elements = part.elements.filter((field) => field.length === 2 || Number(field[2]) > nowMs());

@@ -1,3 +1,4 @@
+import type { RespValue } from '@memdb/protocol';
 import { CollectionError } from './key-commands.js';
 import { errorOf, fieldsOf, listOf, type ServerCall, textOf } from './replies.js';
 
@@ -18,10 +19,36 @@ export async function listLibraries(call: ServerCall): Promise<ReadonlyMap<strin
   );
 }
 
-/** Returns false if `keepsExisting` is set, and a library of that name exists. Throws CollectionError if it is refused. */
-export async function loadLibrary(call: ServerCall, code: string, keepsExisting: boolean): Promise<boolean> {
-  const error = errorOf(await call(['function', 'load', ...(keepsExisting ? [] : ['replace']), code]));
-  if (error === undefined) return true;
-  if (keepsExisting && /^ERR Library .* already exists/.test(error)) return false;
-  throw new CollectionError(error);
+/** Whether the code calls Valkey's `server`, which Redis does not define. */
+export function needsValkey(code: string): boolean {
+  return /(?<![\w.])server\.\w+\s*[({]/.test(code) && !/\blocal\s+server\b/.test(code);
+}
+
+/**
+ * Returns false if `keepsExisting` is set, and a library of that name exists. Throws CollectionError if it is refused.
+ * Another library that has one of its functions is deleted if `mayDelete` says so.
+ */
+export async function loadLibrary(
+  call: ServerCall,
+  code: string,
+  keepsExisting: boolean,
+  mayDelete: (name: string) => boolean,
+): Promise<boolean> {
+  for (;;) {
+    const error = errorOf(await call(['function', 'load', ...(keepsExisting ? [] : ['replace']), code]));
+    if (error === undefined) return true;
+    if (keepsExisting && /^ERR Library .* already exists/.test(error)) return false;
+    const taken = /^ERR Function (\w+) already exists/.exec(error)?.[1];
+    const other = taken === undefined ? undefined : await libraryOfFunction(call, taken);
+    if (other === undefined) throw new CollectionError(error);
+    if (!mayDelete(other) || errorOf(await call(['function', 'delete', other])) !== undefined)
+      throw new CollectionError(`the library "${other}" has a function ${taken} too; remove it with FUNCTION DELETE`);
+  }
+}
+
+async function libraryOfFunction(call: ServerCall, name: string): Promise<string | undefined> {
+  const isIt = (one: RespValue): boolean => textOf(fieldsOf(one).get('name')).toLowerCase() === name.toLowerCase();
+  const libraries = listOf(await call(['function', 'list'])).map(fieldsOf);
+  const found = libraries.find((library) => listOf(library.get('functions')).some(isIt));
+  return found && textOf(found.get('library_name'));
 }

@@ -4,7 +4,7 @@ import { partsOf } from './collection-part.js';
 import type { EntryOrRejection } from './entry.js';
 import { idOf, type KeyAddress, placeOf } from './key-address.js';
 import { CollectionError } from './key-commands.js';
-import { differenceOf } from './key-difference.js';
+import { differenceOf, hasSameDeliveries } from './key-difference.js';
 import { KeyMap } from './key-map.js';
 import type { ReadOptions } from './read-key.js';
 import { scanSelection } from './scan-database.js';
@@ -41,8 +41,8 @@ export class Mirror {
       // The write of an earlier line may be under way.
       const isFirst = this.#seen.get(id) === undefined;
       if (entry.expiresAtMs === undefined || entry.expiresAtMs > this.#options.nowMs()) this.#seen.set(id, true);
-      if (isFirst && !(stored instanceof CollectionError) && differenceOf(entry, stored) === undefined)
-        this.unchanged++;
+      const isKnown = isFirst && !(stored instanceof CollectionError);
+      if (isKnown && differenceOf(entry, stored) === undefined && hasSameDeliveries(entry, stored)) this.unchanged++;
       else if (entry.kind === 'key') yield line;
       else for (const part of partsOf(entry, entry.elements)) yield { place: line.place, entry: part };
     }

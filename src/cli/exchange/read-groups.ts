@@ -16,7 +16,6 @@ export async function readStreamState(read: Read, nowMs: () => number): Promise<
   const info = fieldsOf((await read([['xinfo stream']]))[0]);
   if (info.size === 0) return undefined;
   const lastId = textOf(info.get('last-generated-id'));
-  if (groups.length === 0) return { lastId };
   const maxDeletedId = textOf(info.get('max-deleted-entry-id')) || undefined;
   return { lastId, entriesAdded: countOf(info.get('entries-added')), maxDeletedId, groups };
 }

@@ -6,6 +6,7 @@ import { createServer } from 'node:tls';
 import test from 'ava';
 import { lacksPrograms } from '../../harness/support/optional-programs.js';
 import { TlsAuthority } from '../../harness/support/tls-authority.js';
+import { LIBRARY } from './every-type.js';
 import { freePorts } from './free-ports.js';
 import { lacksRedis, SOURCE_WORDS, startFollower, startLink, stopFollower, untilInStep } from './moving.js';
 import { startNode } from './node-with-cli.js';
@@ -59,6 +60,28 @@ for (const database of [0, 16]) {
     );
   });
 }
+
+test('a function that has moved to another library while the link was down is there after the new copy', async (t) => {
+  if (lacksRedis(t)) return;
+  const port = await freePorts(1);
+  const [redis, { node, run }, link] = await Promise.all([
+    startRedis(t, port, [...SOURCE_WORDS, '--repl-backlog-size', '16kb']),
+    startNode(t),
+    startLink(t, port),
+  ]);
+  await redis.call('function', 'load', LIBRARY);
+  const follower = startFollower(t, node.url, link.url);
+  await untilInStep(follower);
+  link.cut();
+  await redis.call('function', 'delete', 'sums');
+  await redis.call('function', 'load', LIBRARY.replace('sums', 'renamed').replace('return 1', 'return 2'));
+  for (let at = 0; at < 10; at++) await redis.set('large', 'x'.repeat(100_000));
+  link.mend();
+  await follower.printed(/all keys are copied anew[\s\S]*memdb: in step/);
+  const { code, stderr } = await stopFollower(follower);
+  t.is(code, 0, stderr);
+  t.is((await run(['redis', 'fcall', 'one', '1', 'k'])).stdout, '2\n');
+});
 
 test('following works with an ACL user and TLS, names missing rights, and fails if it ends without a link', async (t) => {
   if (lacksRedis(t) || lacksPrograms(t, 'openssl')) return;

@@ -146,6 +146,48 @@ test('compare lists each difference, and a second import with --mirror mends the
   });
 });
 
+test('--mirror copies counts of deliveries, takes the farthest expiry as equal, and names a library that is in the way', async (t) => {
+  if (lacksRedis(t)) return;
+  const { redis, url, run } = await startBoth(t);
+  await redis.set('far', '1', 'PX', Number.MAX_SAFE_INTEGER);
+  for (const key of ['claimed', 'joined', 'same']) {
+    await redis.xadd(key, '1-1', 'f', 'v');
+    await redis.xgroup('CREATE', key, 'g', 0);
+    await redis.xreadgroup('GROUP', 'g', 'c', 'STREAMS', key, '>');
+  }
+  await redis.call('function', 'load', LIBRARY);
+  t.like(await run(['import', '--from', url]), { code: 0, stderr: '' });
+  t.is((await run(['compare', '--with', url])).code, 0);
+
+  await redis.xclaim('claimed', 'g', 'c', 0, '1-1');
+  await redis.xgroup('CREATECONSUMER', 'joined', 'g', 'idle');
+  await redis.call('function', 'delete', 'sums');
+  await redis.call('function', 'load', LIBRARY.replace('sums', 'renamed'));
+  const { code, stdout, stderr } = await run(['import', '--from', url, '--mirror', '--yes']);
+  t.is(code, 1);
+  t.regex(stdout, /^2 keys stored; 2 unchanged/);
+  t.regex(stderr, /library "renamed": the library "sums" has a function one too/);
+  t.regex((await run(['redis', 'xpending', 'claimed', 'g', '-', '+', '1'])).stdout, /\b2\n$/);
+});
+
+test('an RDB export keeps the counts of a stream, and names a library from which Redis would not start', async (t) => {
+  if (lacksRedis(t)) return;
+  const { run, node } = await startNode(t);
+  await run(['redis', 'function', 'load', LIBRARY.replace('redis.', 'server.')]);
+  for (const id of ['1-1', '2-1', '3-1']) await run(['redis', 'xadd', 'trimmed', 'maxlen', '1', id, 'f', 'v']);
+  const exportRdb = (...words: string[]) =>
+    runMemDb(t, ['export', '--format', 'rdb', ...words], { directory: '/', environment: { MEMDB_URL: node.url } });
+  t.like(await exportRdb('--for', 'valkey-9'), { code: 0, stderr: '' });
+  const { code, stdout, stderr } = await exportRdb();
+  t.is(code, 1);
+  t.regex(stderr, /library "sums": left out/);
+  const directory = temporaryDirectory(t);
+  writeFileSync(join(directory, 'dump.rdb'), stdout);
+  const back = await startRedis(t, await freePorts(1), ['--dir', directory]);
+  const info = (await back.xinfo('STREAM', 'trimmed')) as unknown[];
+  t.is(info[info.indexOf('entries-added') + 1], 3);
+});
+
 test('an RDB file is imported and exported with its databases, and a bad one stores nothing', async (t) => {
   if (lacksRedis(t)) return;
   const { redis, url, port, run, node, keysOf } = await startBoth(t);

@@ -124,7 +124,7 @@ withTwo(
           version: RDB_READERS[server],
         },
         write: async (bytes) => void pieces.push(bytes),
-        onIncomplete: ({ key }) => incomplete.push(textOf(key)),
+        onIncomplete: (subject) => incomplete.push(typeof subject === 'string' ? subject : textOf(subject.key)),
       });
       return { file: Buffer.concat(pieces), incomplete };
     };

@@ -16,7 +16,9 @@ export class LibrariesOfSource {
   }
 
   async load(code: string, origin: object): Promise<void> {
-    if ((await storeLibrary(this.#options, code, describeLibrary(code))) === 'written')
+    // The source has moved a function out of a library that is in the way. If it still has that one, it sends it too.
+    const isOfSource = (name: string): boolean => this.#origins.delete(name);
+    if ((await storeLibrary(this.#options, code, describeLibrary(code), isOfSource)) === 'written')
       this.#origins.set(libraryName(code), origin);
   }
 

@@ -1,4 +1,4 @@
-import { type RespValue, TTL_MS_MAX } from '@memdb/protocol';
+import { EXPIRES_AT_MS_MAX, type RespValue, TTL_MS_MAX } from '@memdb/protocol';
 import { readPayload } from '../../../rdb/payload.js';
 import { RdbError } from '../../../rdb/values.js';
 import { type CollectionHead, type CollectionPart, isPartType, partsOf } from '../collection-part.js';
@@ -158,8 +158,10 @@ export class RedisKeyReader {
     );
     return times.map((leftMs, index) => {
       if (leftMs < 0) return leftMs === -2 ? undefined : { expiresAtMs: undefined };
-      const expiresAtMs = expiries.get(keys[index]) ?? 0;
-      return expiresAtMs > 0 ? { expiresAtMs } : { expiresAtMs: readAtMs + leftMs, isRelative: true };
+      const expiresAtMs = Math.min(expiries.get(keys[index]) ?? 0, EXPIRES_AT_MS_MAX);
+      return expiresAtMs > 0
+        ? { expiresAtMs }
+        : { expiresAtMs: Math.min(readAtMs + leftMs, EXPIRES_AT_MS_MAX), isRelative: true };
     });
   }
 
