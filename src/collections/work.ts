@@ -15,6 +15,14 @@ export const WORK_COSTS = {
   writtenPage: 1200,
 } as const;
 
+/**
+ * The steps of an edit that stores `bytes`. A byte takes at least one, so that the pages of a round fit into the space
+ * that the log keeps ready. Otherwise the round fails halfway, and each further attempt uses up that space again.
+ */
+export function stepsToStore(bytes: number): number {
+  return Math.max(bytes, WORK_COSTS.edit + bytes * WORK_COSTS.copiedByte);
+}
+
 /** Thrown when a command has used up the steps that it may take in the main thread. */
 export const TOO_LONG: Error = new Error('this is too long for the main thread');
 

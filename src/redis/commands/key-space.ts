@@ -10,7 +10,7 @@ import {
   UNPAGED_SET_BYTES_MAX,
 } from '../../collections/paged-string.js';
 import { Tree } from '../../collections/tree.js';
-import { WORK_COSTS } from '../../collections/work.js';
+import { stepsToStore, WORK_COSTS } from '../../collections/work.js';
 import { FORMAT_WHOLE_REDIS } from '../../model/cluster-format.js';
 import type { Arguments, Words } from './arguments.js';
 import { nameEvents } from './command-events.js';
@@ -229,7 +229,7 @@ export class KeySpace {
     else if (text.length > UNPAGED_SET_BYTES_MAX && this.#storesPagedStrings)
       this.#keys.replace(name, STRING_TYPE, expiresAtMs, (tree) => new PagedString(tree).write(0, text));
     else {
-      this.spend(WORK_COSTS.edit + text.length * WORK_COSTS.copiedByte);
+      this.spend(stepsToStore(text.length));
       this.#keys.setString(name, text, expiresAtMs);
     }
   }
