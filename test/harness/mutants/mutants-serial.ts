@@ -38,7 +38,7 @@ export const SERIAL_MUTANTS: readonly Mutant[] = [
     why: 'Ballots count up from the competing ballot instead of the Lamport clock, so two rounds can share one.',
     workload: 'serial',
     file: KEY,
-    find: 'counter: lamport.next(this.#preemptedBy + lead),',
+    find: 'counter: lamport.next(outbid),',
     replace: 'counter: this.#preemptedBy + 1,',
   },
   {
@@ -151,7 +151,7 @@ export const SERIAL_MUTANTS: readonly Mutant[] = [
     why: 'Ballot counters begin again after each restart, and ballots omit the restart count.',
     workload: 'serial',
     file: KEY,
-    find: '{ counter: lamport.next(this.#preemptedBy + lead), node: self, generation }',
+    find: '{ counter: lamport.next(outbid), node: self, generation }',
     replace:
       '{ counter: this.#context.counted = Math.max(this.#context.counted ?? 0, this.#preemptedBy) + 1, node: self, generation: 0 }',
     also: [
