@@ -14,12 +14,12 @@ import { processDirectory } from '../platform/disk/process-directories.js';
 import { clientConnectionsMax, descriptorsMax } from '../platform/network/descriptor-limit.js';
 import type { HttpHealth } from '../platform/network/http-health.js';
 import type { ListenTcp } from '../platform/network/tcp-listener.js';
+import { collectGarbageLessOften } from '../platform/process/heap-growth.js';
 import { isPidOne, OwnProcess, onSignals } from '../platform/process/own-process.js';
 import type { ParentChannel } from '../platform/process/parent-channel.js';
 import { sourceMappedStackTrace } from '../platform/process/source-stack.js';
 import { SystemKeyAgreement, SystemRandom } from '../platform/process/system-random.js';
 import { SystemClock, SystemTimers } from '../platform/process/system-time.js';
-import { collectGarbageLessOften, fitInliningTo } from '../platform/process/v8-flags.js';
 import { createSystemLuaPort } from '../platform/script-thread.js';
 import { notifyReady } from '../platform/service-manager.js';
 import { JsonTelemetry } from '../platform/telemetry/json-telemetry.js';
@@ -137,8 +137,7 @@ export class ServerProcess {
       lua: createSystemLuaPort(),
       onFatal: (error) => this.#exitOnFatalError(error),
       onDeparted: (departure) => this.#exitAfterLeavingCluster(departure),
-      onClusterSettings: ({ logLevel }, members) => {
-        fitInliningTo(members);
+      onClusterSettings: ({ logLevel }) => {
         this.#clusterLogLevel = logLevel;
         telemetry.setLevel(logLevel ?? this.#config.log.level);
       },

@@ -30,7 +30,7 @@ export class EffectiveSettings {
     const agreed = clusterSettings(topology.settings);
     this.#clusterSettings = agreed;
     this.limits = this.#computeEffectiveLimits();
-    this.#options.onClusterSettings?.(agreed, topology.nodes.length);
+    this.#options.onClusterSettings?.(agreed);
     operationLog.sampleEvery = agreed.tracedEvery ?? DEFAULT_TRACE_ONE_IN_N;
     operationLog.slowMs = agreed.slowOperationMs ?? SLOW_OPERATION_MS;
   }

@@ -106,8 +106,8 @@ export interface NodeOptions extends NodePorts {
   readonly onFatal: (error: Error) => void;
   /** Called when the cluster no longer lists this node; the callee drains it. By default the node drains itself. */
   readonly onDeparted?: (departure: Departure) => void;
-  /** Called with each new epoch's settings and number of members. The node applies the limits among the settings itself. */
-  readonly onClusterSettings?: (settings: ClusterSettings, members: number) => void;
+  /** Called with the cluster-wide settings of each new epoch. The node applies the limits among them itself. */
+  readonly onClusterSettings?: (settings: ClusterSettings) => void;
   /** The key agreement for handshakes; default: the JavaScript implementation. */
   readonly keyAgreement?: KeyAgreement;
   /** The protocol versions that the node speaks; default: only that of this program. */
