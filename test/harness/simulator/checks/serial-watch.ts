@@ -160,10 +160,18 @@ export class SerialWatch {
         this.#broken.add(`${name} accepts ${stampText(accepted)} below what it promised`, text);
       }
       this.#votes.onVote(text, proposal, { member, epoch, set, store, lsn });
+      // A repeated vote logs nothing. It ends with its record, which the drop after an aborted move may be erasing.
+      const recordLsn = (wasAccepted && lsnOf(store, namespace, hash, key)) || lsn;
       const onSynced = (): void => {
         // A transfer may replace an opening by a newer plain version.
         const kept = base === undefined ? accepted : NO_BALLOT;
-        this.#note(name, store, text, hash, { promised, acceptedBefore: accepted, accepted: kept, stamp, lsn });
+        this.#note(name, store, text, hash, {
+          promised,
+          acceptedBefore: accepted,
+          accepted: kept,
+          stamp,
+          lsn: recordLsn,
+        });
         this.#votes.onSynced(text, proposal);
         if (base === undefined && isAlone) onProposed();
       };

@@ -15,6 +15,7 @@ const KEPT: Readonly<Record<string, readonly number[]>> = {
   // In 956350654 the client abandoned a slow read at each node in turn.
   // In 1404881523 the calm seconds that should have completed the run fell into the load's silences.
   // In 1404882553 the only replica purged a deletion that was not durable yet.
+  // In 1273123887 and 1273124000 the target of an aborted move repeated a vote while it was erasing the partition.
   any: [
     1404882553,
     1812320045,
@@ -32,6 +33,8 @@ const KEPT: Readonly<Record<string, readonly number[]>> = {
     1812371306,
     956350654,
     1404881523,
+    1273123887,
+    1273124000,
   ],
   collections: [6],
   // The simulator undid a flipped bit in memory that another segment had taken over.
