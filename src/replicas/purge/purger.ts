@@ -304,6 +304,8 @@ export class Purger {
     }
     // A read does not wait for the deletion of a purged key to be durable.
     this.#options.store.whenSynced(() => {
+      // A new epoch has abandoned the round.
+      if (this.#activeRoundsByPartition.get(partition) !== round) return;
       onReply(0, own);
       this.#options.turn.wake();
     });
