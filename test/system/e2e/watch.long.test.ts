@@ -255,6 +255,8 @@ test.serial('a watch misses nothing while each node in turn is killed and starte
     received.push(...(await until(watch, ({ key }) => key === `kill:${index}`)));
     const again = startMemDb(all, ['dev', 'start', `${index + 1}`], dev);
     await again.printed(/serves again/);
+    // A node serves once it reaches one peer, which may be the next to die.
+    while ((await runMemDb(t, ['status', '--check'], { directory: dev.directory })).code !== 0);
   }
   t.false(received.some(({ kind }) => kind === 'gap'));
 });
