@@ -363,7 +363,10 @@ export class SerialActor implements Actor {
 
   /** The connection to a random node, if it is ready. */
   #anyConnection(random: SimRandom = this.#random): BareClient | undefined {
-    return this.#connections.to(random.pick(this.#context.cluster.names));
+    const { cluster } = this.#context;
+    const name = random.pick(cluster.names);
+    // A half-open connection to a machine that stays off never closes, and would hold up this client for good.
+    return cluster.isOffForGood(name) ? undefined : this.#connections.to(name);
   }
 }
 

@@ -17,6 +17,7 @@ const KEPT: Readonly<Record<string, readonly number[]>> = {
   // In 1404882553 the only replica purged a deletion that was not durable yet.
   // In 1273123887 and 1273124000 the target of an aborted move repeated a vote while it was erasing the partition.
   // In 1273124399 a purge that waited for a slow disk went on in the next epoch.
+  // In 1722621662 the serial clients kept asking a machine that had left the cluster and was switched off.
   any: [
     1404882553,
     1812320045,
@@ -37,6 +38,7 @@ const KEPT: Readonly<Record<string, readonly number[]>> = {
     1273123887,
     1273124000,
     1273124399,
+    1722621662,
   ],
   collections: [6],
   // The simulator undid a flipped bit in memory that another segment had taken over.

@@ -134,6 +134,11 @@ export class SimCluster {
     return node;
   }
 
+  /** Whether the node has left the cluster, has ended, and is never started again. */
+  isOffForGood(name: string): boolean {
+    return !this.world.isRunning(name) && this.#options.isRetired?.(name) === true;
+  }
+
   /** Whether the node's current process lacks features. */
   isOlder(name: string): boolean {
     return this.#older.has(name);
