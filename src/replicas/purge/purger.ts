@@ -304,8 +304,6 @@ export class Purger {
     }
     // A read does not wait for the deletion of a purged key to be durable.
     this.#options.store.whenSynced(() => {
-      // A new epoch has abandoned the round.
-      if (this.#activeRoundsByPartition.get(partition) !== round) return;
       onReply(0, own);
       this.#options.turn.wake();
     });
@@ -318,6 +316,8 @@ export class Purger {
   ): void {
     const { store, links, turn } = this.#options;
     const { partition } = round;
+    // A new epoch has abandoned the round.
+    if (this.#activeRoundsByPartition.get(partition) !== round) return;
     round.isAwaitingReplies = false;
     const outcome = replies.every((reply) => reply !== undefined) ? round.onReplies(replies) : 'over';
     if (outcome === 'again') return;

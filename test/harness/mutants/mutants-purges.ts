@@ -2,6 +2,7 @@ import type { Mutant } from './mutants.js';
 
 const RULES = 'dist/src/model/acceptor-rules.js';
 const REPLICA = 'dist/src/replicas/purge/purge-replica.js';
+const PURGER = 'dist/src/replicas/purge/purger.js';
 const SURVEY = 'dist/src/storage/index/purge.js';
 const STATES = 'dist/src/serial/quorum-states.js';
 
@@ -62,6 +63,22 @@ export const PURGE_MUTANTS: readonly Mutant[] = [
     workload: 'counterexamples',
     file: 'dist/src/replicas/purge/purge-round.js',
     find: 'restartSum !== own.restartSum',
+    replace: 'false',
+  },
+  {
+    name: 'purge-before-the-own-sync',
+    why: 'The first replica purges a deletion that is not on its disk yet.',
+    workload: 'counterexamples',
+    file: PURGER,
+    find: 'this.#options.store.whenSynced(() => { onReply(0, own);',
+    replace: '((run) => run())(() => { onReply(0, own);',
+  },
+  {
+    name: 'purge-outlives-its-epoch',
+    why: 'A purge that has waited for the disk goes on in an epoch with other replicas.',
+    workload: 'counterexamples',
+    file: PURGER,
+    find: 'this.#activeRoundsByPartition.get(partition) !== round',
     replace: 'false',
   },
   {

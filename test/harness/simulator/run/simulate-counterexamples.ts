@@ -1,5 +1,5 @@
 import { deepStrictEqual, ok } from 'node:assert/strict';
-import { Namespace } from '@memdb/protocol';
+import { Namespace, type WireTopology } from '@memdb/protocol';
 import { LEVEL } from '../actors/bare-client.js';
 import { errorText } from '../checks/broken-promise.js';
 import { type Pending, SerialStage } from '../world/serial-stage.js';
@@ -12,6 +12,7 @@ import type { RunReport, SimulateOptions } from './simulate.js';
 /** Longer than a message and a sync take, and shorter than a node waits for a silent peer. */
 const MOMENT_MS = 40;
 const FAR_AHEAD = 1000;
+const SLOW_SYNC_MS = 400;
 
 /**
  * Each needs an order of messages that random faults hardly ever give, and ends in a wrong answer if one rule of
@@ -148,6 +149,24 @@ const COUNTEREXAMPLES: Readonly<Record<string, (seed: number) => void>> = {
     ok(stage.purgeFor(2000), 'the deletion is purged in the end');
   },
 
+  'the first replica purges a deletion only once it has that on disk': (seed) => {
+    const stage = new SerialStage(seed);
+    deleteBesideSlowFirstReplica(stage);
+    ok(!stage.purgeFor(SLOW_SYNC_MS / 2), 'nothing is purged before the sync');
+    ok(stage.purgeFor(4 * SLOW_SYNC_MS), 'the deletion is purged in the end');
+  },
+
+  'a purge that waits for the disk of the first replica ends with its epoch': (seed) => {
+    const stage = new SerialStage(seed);
+    const [a] = stage.replicas;
+    deleteBesideSlowFirstReplica(stage);
+    stage.purgeFor(MOMENT_MS);
+    // As when the record of the next epoch was logged before the survey.
+    stage.replication(a).purger.onEpoch(stage.cluster.topology as WireTopology);
+    stage.wait(4 * SLOW_SYNC_MS);
+    deepStrictEqual(stage.store(a).partitionVersions.watermarkOf(0).counter, 0);
+  },
+
   'the purge watermark does not pass a plain value that stands under promises': (seed) => {
     const stage = new SerialStage(seed);
     const [a, b, c] = stage.replicas;
@@ -207,6 +226,16 @@ function setAndDelete(stage: SerialStage, name: string): number {
   const { counter } = stage.swap(name, 'lock', undefined);
   stage.wait(MOMENT_MS);
   return counter;
+}
+
+/** Leaves the first replica with a deletion that it is still syncing, and the others with that on disk. */
+function deleteBesideSlowFirstReplica(stage: SerialStage): void {
+  const [a, b] = stage.replicas;
+  stage.swap(b, undefined, 'lock');
+  stage.wait(MOMENT_MS);
+  Object.assign(stage.world.disk(a).behaviour, { syncMsMin: SLOW_SYNC_MS, syncMsMax: SLOW_SYNC_MS });
+  stage.swap(b, 'lock', undefined);
+  stage.wait(MOMENT_MS);
 }
 
 /** Leaves the first replica with an opening that no other replica accepts and no round completes. */
