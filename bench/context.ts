@@ -17,6 +17,8 @@ export interface Options {
   readonly minutes: number;
   /** How many keys `atomic`, `import` and `sizing` store, if not their own number. */
   readonly keys: number | undefined;
+  /** Whether all connections of `workloads` go to one node. */
+  readonly hasOneEntry: boolean;
   /** Another MemDB to compare this one with: a built checkout or an installed package. */
   readonly otherCheckout: string | undefined;
   /** Where the results go as JSON. */

@@ -43,6 +43,7 @@ ${NAMES.map(usageOf).join('\n')}
   --warm S         load before the rounds (workloads 40; cas 30; queues and atomic 20; one node 3)
   --minutes N      length of the steady load of queues (10)
   --keys N         keys of the large load of atomic (10000000), and of import and sizing (1000000)
+  --one-entry      the connections of workloads all go to one node, as they go to Valkey's primary
   --other DIR      also beside another MemDB, built or installed: ${WITH_OTHER.join(', ')}
   --json FILE      the results, for programs
   --chart FILE     the rates beside those of the peers, as an SVG image
@@ -64,6 +65,7 @@ export function parseOptions(args: readonly string[]): Options {
       keys: { type: 'string' },
       minutes: { type: 'string', default: '10' },
       warm: { type: 'string' },
+      'one-entry': { type: 'boolean', default: false },
       other: { type: 'string' },
       json: { type: 'string' },
       chart: { type: 'string' },
@@ -72,6 +74,7 @@ export function parseOptions(args: readonly string[]): Options {
     },
   });
   const parts = partsNamed(positionals);
+  if (values['one-entry'] && !parts.includes('workloads')) throw new Error('only workloads takes --one-entry');
   return {
     parts,
     rounds: positive('--rounds', values.rounds, Number.isInteger),
@@ -83,6 +86,7 @@ export function parseOptions(args: readonly string[]): Options {
     warmSeconds: values.warm === undefined ? undefined : positive('--warm', values.warm, Number.isFinite),
     minutes: positive('--minutes', values.minutes, Number.isFinite),
     keys: values.keys === undefined ? undefined : positive('--keys', values.keys, Number.isInteger),
+    hasOneEntry: values['one-entry'],
     otherCheckout: otherCheckout(values.other, parts),
     jsonFile: values.json,
     chartFile: values.chart,

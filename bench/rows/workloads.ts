@@ -45,6 +45,7 @@ async function workloadRows(context: Context): Promise<void> {
   context.notes.push(
     `workloads: rates count commands, latency is that of a pipeline; the clusters run one after the other, "later" is after ${warmSeconds} s`,
   );
+  if (context.options.hasOneEntry) context.notes.push('workloads: all connections go to one node');
   for (const name of chosen(choices, WORKLOAD_CHOICES, 'loads')) {
     for (const depth of chosen(choices, WORKLOAD_CHOICES, 'depths').map(Number)) {
       const trial = { context, name, workload: WORKLOADS[name], database: 0, depth, firstSeconds, warmSeconds };
@@ -89,9 +90,10 @@ async function trialRows(common: Trial): Promise<void> {
 
 async function onMemdb(trial: Trial, checkout: string | undefined): Promise<Phases> {
   const { context, name, database, depth } = trial;
-  return await onThreeNodes(context, `${name}-${database}-${depth}`, checkout, async (memdb) =>
-    phasesOf(trial, await pipelinesTo(context, memdb, database), false),
-  );
+  return await onThreeNodes(context, `${name}-${database}-${depth}`, checkout, async (memdb) => {
+    const redisPorts = context.options.hasOneEntry ? memdb.redisPorts.slice(0, 1) : memdb.redisPorts;
+    return await phasesOf(trial, await pipelinesTo(context, { ...memdb, redisPorts }, database), false);
+  });
 }
 
 async function onValkey(trial: Trial): Promise<Phases> {
