@@ -38,8 +38,7 @@ export class PurgeWatch {
       const before = this.#world.disk(name).isDamaged ? [] : versionsOf(store, partition);
       const purged = purge(partition, watermark, lsn);
       const left = new Set(before.length === 0 ? [] : versionsOf(store, partition).map(({ hash }) => hash));
-      // Version 0 stands for a promise on a key that was never written.
-      const erased = before.filter(({ hash, counter }) => counter !== 0 && !left.has(hash));
+      const erased = before.filter((version) => isWritten(version) && !left.has(version.hash));
       this.serialKeys += erased.filter(({ kind }) => kind === RecordKind.serial).length;
       this.#check(name, partition, erased);
       return purged;
@@ -54,7 +53,11 @@ export class PurgeWatch {
     for (const other of new Set([...replicas, ...former])) {
       const store = other === number ? undefined : this.#storeOf(other, topology.epoch);
       if (store === undefined) continue;
-      const versions = new Map(versionsOf(store, partition).map((version) => [version.hash, version]));
+      const versions = new Map(
+        versionsOf(store, partition)
+          .filter(isWritten)
+          .map((version) => [version.hash, version]),
+      );
       for (const deletion of erased) {
         const problem = problemOf(
           versions.get(deletion.hash),
@@ -84,6 +87,11 @@ function versionsOf({ partitionVersions }: Store, partition: number): AuditVersi
   return buckets
     .flatMap((bucket) => partitionVersions.listBucketVersions(partition, bucket, Number.POSITIVE_INFINITY))
     .filter(({ kind }) => kind <= RecordKind.serial);
+}
+
+/** Version 0 stands for a promise on an absent key, which may have been purged. */
+function isWritten({ counter }: AuditVersion): boolean {
+  return counter !== 0;
 }
 
 /** Describes what is wrong with a node's version of a key whose deletion another node erases, if anything. */

@@ -205,6 +205,8 @@ export class SerialWatch {
     if (store === undefined || this.#world.disk(name).isDamaged) return;
     for (const [key, reported] of this.#reported.get(name) ?? []) {
       if (!isDropped(store, reported)) this.#checkHeld(name, key, store, reported, 'after a restart');
+      // The LSNs of a lost tail are used again, perhaps for the drop of this partition.
+      reported.lsn = Math.min(reported.lsn, store.lastLsn);
     }
   }
 
