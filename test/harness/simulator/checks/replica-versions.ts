@@ -1,12 +1,21 @@
-import type { WireTopology } from '@memdb/protocol';
+import { viewOf, type WireTopology } from '@memdb/protocol';
 import { preferenceListOf } from '../../../../src/cluster/epochs/epoch-roles.js';
-import { lengthOf, RecordKind, recordKindLength } from '../../../../src/model/record.js';
+import {
+  kindOf,
+  lengthOf,
+  RECORD_HEADER_BYTES,
+  RecordKind,
+  recordCounter,
+  recordKeyLength,
+  recordKindLength,
+  recordNode,
+} from '../../../../src/model/record.js';
 import type { FoundRecord } from '../../../../src/storage/index/found-record.js';
 import { COMPACTED_ID_FIRST, compressedPath, segmentPath } from '../../../../src/storage/log/segment-header.js';
 import { unlessEnded } from '../faults/flip-bits.js';
 import type { SimCluster } from '../world/sim-cluster.js';
 import type { SimWorld } from '../world/sim-world.js';
-import { type HashedKey, hashedKey } from './hashed-key.js';
+import { bytesOfKey, type HashedKey, hashedKey } from './hashed-key.js';
 import type { SeenStamp } from './history.js';
 
 /** The version of a key at one replica. `text` reads the log lazily, so call it before anything else runs. */
@@ -90,6 +99,35 @@ export function textOf({ kind, bytes, valueStart, valueLength }: FoundRecord): (
     if (kind !== RecordKind.value || valueLength < 0 || start + valueLength > bytes.buffer.byteLength) return undefined;
     return Buffer.from(bytes.buffer, start, valueLength).toString();
   };
+}
+
+/**
+ * Whether a file on the simulated disk has this plain version. Compaction drops a superseded record from memory at once,
+ * and keeps its file until the successor is synced.
+ */
+export function isPlainVersionOnDisk(
+  world: SimWorld,
+  cluster: SimCluster,
+  name: string,
+  key: string,
+  stamp: SeenStamp,
+): boolean {
+  const [image, keyBytes] = [world.disk(name), bytesOfKey(key)];
+  return [...image.backup()].some(([path, content]) => {
+    if (content === 'directory') return false;
+    const [file, view] = [Buffer.from(content.buffer, content.byteOffset, content.length), viewOf(content)];
+    const next = (from: number): number => file.indexOf(keyBytes, from);
+    for (let at = next(RECORD_HEADER_BYTES); at !== -1; at = next(at + 1)) {
+      const offset = at - RECORD_HEADER_BYTES;
+      const kindLength = recordKindLength(view, offset);
+      const isPlain = kindOf(kindLength) === RecordKind.value || kindOf(kindLength) === RecordKind.tombstone;
+      const hasStamp = recordCounter(view, offset) === stamp.counter && recordNode(view, offset) === stamp.node;
+      if (!isPlain || !hasStamp || recordKeyLength(view, offset) !== keyBytes.length) continue;
+      const end = offset + lengthOf(kindLength);
+      if (image.holds(path, content, offset, end, offset, cluster.durability === 'sync')) return true;
+    }
+    return false;
+  });
 }
 
 /**

@@ -24,7 +24,7 @@ import { bytesOfKey } from './hashed-key.js';
 import { orderOf, type SeenStamp, stampText } from './history.js';
 import type { Journal } from './journal.js';
 import { ProposalWatch, promiseOf } from './proposal-watch.js';
-import { replicasOf } from './replica-versions.js';
+import { isPlainVersionOnDisk, replicasOf } from './replica-versions.js';
 import { observeStreamedProposals, type Streamed } from './streamed-votes.js';
 import { COUNTER, nameOf, VoteWatch } from './vote-watch.js';
 
@@ -265,7 +265,7 @@ export class SerialWatch {
       const isDurable = store !== undefined && cursor.lsn <= store.durableLsn;
       if (isDurable && orderOf(stateAt(cursor.segment, cursor.offset).stamp, stamp) === 0) return true;
     }
-    return false;
+    return isPlainVersionOnDisk(this.#world, this.#cluster, name, key, stamp);
   }
 
   /** Passes a request on to the acceptor, and checks that the state behind its answer is synced. */
