@@ -8,7 +8,10 @@
  */
 const layers = [
   'src/cli',
+  'src/backup',
+  'src/migrate',
   'src/daemon',
+  'src/remote-redis',
   'src/terminal',
   'src/node',
   'src/redis',
@@ -44,7 +47,7 @@ const innerLayers = [
   {
     name: 'cli',
     folder: 'src/cli',
-    layers: ['commands', 'shell', 'reconfiguration', 'backup', 'exchange', 'dev', 'cluster', 'context'],
+    layers: ['commands', 'shell', 'reconfiguration', 'dev', 'cluster', 'context'],
     shared: [],
   },
   {
@@ -69,11 +72,11 @@ const innerLayers = [
 
 /** Layers and packages that only these may import, beside those that stand in them. */
 const reserved = {
-  'src/platform': ['src/cli', 'src/daemon', 'src/terminal'],
-  'src/config': ['src/cli', 'src/daemon', 'src/terminal', 'src/node'],
+  'src/platform': ['src/cli', 'src/remote-redis', 'src/daemon', 'src/terminal'],
+  'src/config': ['src/cli', 'src/backup', 'src/daemon', 'src/terminal', 'src/node'],
   ring: ['src/cluster/epochs', 'src/cluster/reconfiguration'],
-  clients: ['src/cli', 'src/daemon', 'clustermanager'],
-  clustermanager: ['src/daemon'],
+  clients: ['src/cli', 'src/backup', 'src/migrate', 'src/remote-redis', 'src/daemon', 'clustermanager'],
+  clustermanager: ['src/daemon', 'src/remote-redis'],
 };
 
 /** Packages of ours; each may import those that are named for it. */

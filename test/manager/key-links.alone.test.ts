@@ -8,11 +8,11 @@ import { KeyValue, WatchResponse_Kind } from '@memdb/clustermanager/parts/grpc/g
 import test, { type ExecutionContext } from 'ava';
 import { WebSocket } from 'ws';
 import { formatSecret, type KeyRing } from '../../src/config/key-ring.js';
-import { HttpCommands } from '../../src/daemon/http-commands.js';
 import { keysOfManager } from '../../src/daemon/manager-access.js';
 import type { Access } from '../../src/model/rights.js';
 import { OwnProcess } from '../../src/platform/process/own-process.js';
 import { JsonTelemetry } from '../../src/platform/telemetry/json-telemetry.js';
+import { HttpCommands } from '../../src/remote-redis/http-commands.js';
 import { DATA_TOKEN, managerApp, TOKEN } from '../harness/support/manager-app.js';
 import { RealNode } from '../harness/support/real-node.js';
 import {

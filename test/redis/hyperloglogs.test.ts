@@ -1,5 +1,5 @@
 import test from 'ava';
-import { differenceOf } from '../../src/cli/exchange/key-difference.js';
+import { differenceOf } from '../../src/migrate/compare/key-difference.js';
 import { plainReply } from '../../src/redis/commands/reply.js';
 import { localCommands, runOnValue } from './support/local-commands.js';
 

@@ -1,7 +1,7 @@
 import type { Command } from 'commander';
+import { type BackupResult, takeBackup } from '../../backup/take-backup.js';
 import type { JsonValue } from '../../terminal/json-value.js';
 import { showBytes } from '../../terminal/text-table.js';
-import { type BackupResult, takeBackup } from '../backup/take-backup.js';
 import { addDataOptions, type DataOptions, withClient } from '../cluster/connection.js';
 import { type CliContext, makeProgressPrinter } from '../context/cli-context.js';
 

@@ -1,13 +1,13 @@
 import type { Command } from 'commander';
+import { compareKeys } from '../../migrate/compare/compare-keys.js';
+import { placeOf } from '../../migrate/key-address.js';
+import { countWithNoun } from '../../migrate/omissions.js';
+import { RedisSource } from '../../migrate/source/redis-source.js';
 import { ExitCode } from '../../terminal/cli-error.js';
 import { bytesField, showValue } from '../../terminal/value-text.js';
 import { addDataOptions, withClient } from '../cluster/connection.js';
+import { callOfCluster } from '../cluster/server-call.js';
 import { type CliContext, makeProgressPrinter } from '../context/cli-context.js';
-import { compareKeys } from '../exchange/compare-keys.js';
-import { placeOf } from '../exchange/key-address.js';
-import { countWithNoun } from '../exchange/omissions.js';
-import { RedisSource } from '../exchange/redis/redis-source.js';
-import { callOfCluster } from '../exchange/server-call.js';
 import {
   addSourceOptions,
   redisSourceOptions,

@@ -1,5 +1,5 @@
 import { InvalidArgumentError, Option } from 'commander';
-import { DATABASE_ADVICE, parseDatabaseNumber } from '../exchange/key-address.js';
+import { DATABASE_ADVICE, parseDatabaseNumber } from '../../migrate/key-address.js';
 
 /** The option `--database`, which names a Redis database. */
 export function databaseOption(description: string): Option {

@@ -1,10 +1,10 @@
 import type { Client } from '@memdb/client';
 import { deleteKeys } from '@memdb/client/tools';
 import type { Command } from 'commander';
+import { withRetries } from '../../migrate/target/attempt.js';
+import { pagesOfDatabase } from '../../migrate/target/scan-database.js';
 import { addDataOptions, callOptions, type DataOptions, withClient } from '../cluster/connection.js';
 import { type CliContext, confirm, makeProgressPrinter } from '../context/cli-context.js';
-import { withRetries } from '../exchange/attempt.js';
-import { pagesOfDatabase } from '../exchange/scan-database.js';
 import { databaseOption } from './database-option.js';
 
 interface DeleteOptions extends DataOptions {

@@ -1,23 +1,23 @@
 import { type Client, MemDbError } from '@memdb/client';
 import { type Command, Option } from 'commander';
+import type { Entry } from '../../migrate/entry.js';
+import { exportRdb, RDB_READERS } from '../../migrate/files/export-rdb.js';
+import { entryToJson } from '../../migrate/files/json-lines.js';
+import { addressIn, atomicDatabaseOfRoot, type KeyAddress, placeOf } from '../../migrate/key-address.js';
+import { featuresOf } from '../../migrate/known-commands.js';
+import { listLibraries } from '../../migrate/libraries.js';
+import { countWithNoun } from '../../migrate/omissions.js';
+import { CollectionError } from '../../migrate/target/key-commands.js';
+import { readInOrder } from '../../migrate/target/read-in-order.js';
+import { type ReadOptions, readString } from '../../migrate/target/read-key.js';
+import { scanDatabase } from '../../migrate/target/scan-database.js';
+import { counterValue } from '../../migrate/target/set-counter.js';
+import { openKeys } from '../../migrate/target/whole-keys.js';
 import { CliError, ExitCode } from '../../terminal/cli-error.js';
 import { showValue } from '../../terminal/value-text.js';
 import { addDataOptions, type DataOptions, withClient } from '../cluster/connection.js';
+import { callOfCluster } from '../cluster/server-call.js';
 import type { CliContext } from '../context/cli-context.js';
-import type { Entry } from '../exchange/entry.js';
-import { exportRdb, RDB_READERS } from '../exchange/export-rdb.js';
-import { entryToJson } from '../exchange/json-lines.js';
-import { addressIn, atomicDatabaseOfRoot, type KeyAddress, placeOf } from '../exchange/key-address.js';
-import { CollectionError } from '../exchange/key-commands.js';
-import { featuresOf } from '../exchange/known-commands.js';
-import { listLibraries } from '../exchange/libraries.js';
-import { countWithNoun } from '../exchange/omissions.js';
-import { readInOrder } from '../exchange/read-in-order.js';
-import { type ReadOptions, readString } from '../exchange/read-key.js';
-import { scanDatabase } from '../exchange/scan-database.js';
-import { callOfCluster } from '../exchange/server-call.js';
-import { counterValue } from '../exchange/set-counter.js';
-import { openKeys } from '../exchange/whole-keys.js';
 import { databaseOption } from './database-option.js';
 
 interface ExportOptions extends DataOptions {

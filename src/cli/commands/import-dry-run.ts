@@ -1,16 +1,16 @@
 import type { Client } from '@memdb/client';
+import type { EntryOrRejection } from '../../migrate/entry.js';
+import { featuresOfFormat } from '../../migrate/known-commands.js';
+import { RedisSource, type RedisSourceOptions } from '../../migrate/source/redis-source.js';
+import { readCommandUse, sampleKeys } from '../../migrate/survey/redis-survey.js';
+import { Survey } from '../../migrate/survey/survey.js';
+import { surveyReport } from '../../migrate/survey/survey-report.js';
+import { readSizeLimits } from '../../migrate/target/size-limits.js';
 import { FORMAT_HIGHEST } from '../../model/cluster-format.js';
 import type { SizeLimits } from '../../model/long-commands.js';
 import { CliError } from '../../terminal/cli-error.js';
 import { withClient } from '../cluster/connection.js';
 import type { CliContext } from '../context/cli-context.js';
-import type { EntryOrRejection } from '../exchange/entry.js';
-import { featuresOfFormat } from '../exchange/known-commands.js';
-import { RedisSource, type RedisSourceOptions } from '../exchange/redis/redis-source.js';
-import { readCommandUse, sampleKeys } from '../exchange/redis/redis-survey.js';
-import { readSizeLimits } from '../exchange/size-limits.js';
-import { Survey } from '../exchange/survey.js';
-import { surveyReport } from '../exchange/survey-report.js';
 import { type SourceOptions, TIMEOUT_MS } from './source-options.js';
 
 /** Those of a node with the default settings. */

@@ -1,13 +1,13 @@
 import type { Client } from '@memdb/client';
+import { Follower, type FollowerStatus } from '../../migrate/follow/follower.js';
+import { countWithNoun, type Omissions } from '../../migrate/omissions.js';
+import { RedisSource, type RedisSourceOptions } from '../../migrate/source/redis-source.js';
 import { showBytes } from '../../model/byte-text.js';
 import { openScratchFile } from '../../platform/disk/scratch-file.js';
 import { CliError, ExitCode } from '../../terminal/cli-error.js';
 import { StopRequest } from '../../terminal/stop-request.js';
+import { callOfCluster } from '../cluster/server-call.js';
 import { type CliContext, makeProgressPrinter } from '../context/cli-context.js';
-import { Follower, type FollowerStatus } from '../exchange/follow/follower.js';
-import { countWithNoun, type Omissions } from '../exchange/omissions.js';
-import { RedisSource, type RedisSourceOptions } from '../exchange/redis/redis-source.js';
-import { callOfCluster } from '../exchange/server-call.js';
 import { type SourceOptions, TIMEOUT_MS } from './source-options.js';
 
 /** `memdb import --from URL --follow`, until Ctrl-C. */

@@ -1,18 +1,18 @@
 import { type Client, MemDbError } from '@memdb/client';
 import { type Command, Option } from 'commander';
+import { Mirror } from '../../migrate/compare/mirror.js';
+import type { EntryOrRejection } from '../../migrate/entry.js';
+import { type FileOptions, readFile } from '../../migrate/files/read-file.js';
+import { checkRdbFile } from '../../migrate/files/read-rdb-file.js';
+import { countWithNoun, Omissions } from '../../migrate/omissions.js';
+import { Selection } from '../../migrate/selection.js';
+import { RedisSource, type RedisSourceOptions } from '../../migrate/source/redis-source.js';
+import { type ImportResult, importEntries } from '../../migrate/target/import-entries.js';
+import { scanSelection } from '../../migrate/target/scan-database.js';
 import { CliError, ExitCode } from '../../terminal/cli-error.js';
 import { addDataOptions, withClient } from '../cluster/connection.js';
+import { callOfCluster } from '../cluster/server-call.js';
 import { type CliContext, confirm, makeProgressPrinter } from '../context/cli-context.js';
-import type { EntryOrRejection } from '../exchange/entry.js';
-import { type ImportResult, importEntries } from '../exchange/import-entries.js';
-import { Mirror } from '../exchange/mirror.js';
-import { countWithNoun, Omissions } from '../exchange/omissions.js';
-import { type FileOptions, readFile } from '../exchange/read-file.js';
-import { checkRdbFile } from '../exchange/read-rdb-file.js';
-import { RedisSource, type RedisSourceOptions } from '../exchange/redis/redis-source.js';
-import { scanSelection } from '../exchange/scan-database.js';
-import { Selection } from '../exchange/selection.js';
-import { callOfCluster } from '../exchange/server-call.js';
 import {
   addSourceOptions,
   redisSourceOptions,

@@ -1,12 +1,12 @@
 import type { Client } from '@memdb/client';
 import { describeKeys } from '@memdb/client/tools';
 import type { Command } from 'commander';
+import { atomicDatabaseOfRoot } from '../../migrate/key-address.js';
+import { pagesOfDatabase, scanDatabase } from '../../migrate/target/scan-database.js';
 import { formatBytesCompact } from '../../terminal/text-table.js';
 import { asText } from '../../terminal/value-text.js';
 import { addDataOptions, callOptions, type DataOptions, withClient } from '../cluster/connection.js';
 import type { CliContext } from '../context/cli-context.js';
-import { atomicDatabaseOfRoot } from '../exchange/key-address.js';
-import { pagesOfDatabase, scanDatabase } from '../exchange/scan-database.js';
 import { databaseOption } from './database-option.js';
 import { keyText, limitOption } from './report-text.js';
 

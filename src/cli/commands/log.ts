@@ -1,5 +1,7 @@
 import { collectionTypeName, viewOf } from '@memdb/protocol';
 import type { Command } from 'commander';
+import { INCOMPLETE_FILE, requireManifest } from '../../backup/backup-manifest.js';
+import { verifyBackup } from '../../backup/verify-backup.js';
 import { CHILD_COUNT_BYTES, contentsOffset, PAGE_NAME_BYTES, readSummary } from '../../model/page.js';
 import { isCompressedImage } from '../../platform/disk/compressed-image.js';
 import { expandFile } from '../../platform/disk/expand-file.js';
@@ -13,8 +15,6 @@ import {
 import { CliError, ExitCode } from '../../terminal/cli-error.js';
 import type { JsonObject, JsonValue } from '../../terminal/json-value.js';
 import { bytesField, showValue } from '../../terminal/value-text.js';
-import { INCOMPLETE_FILE, requireManifest } from '../backup/backup-manifest.js';
-import { verifyBackup } from '../backup/verify-backup.js';
 import type { CliContext } from '../context/cli-context.js';
 
 /** `memdb log verify FILE|DIR`, `memdb log dump FILE`: reads a segment file, whether or not its node runs. */

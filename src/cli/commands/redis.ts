@@ -3,8 +3,8 @@ import { CliError, ExitCode } from '../../terminal/cli-error.js';
 import type { JsonValue } from '../../terminal/json-value.js';
 import { asText } from '../../terminal/value-text.js';
 import { addDataOptions, type DataOptions, withClient } from '../cluster/connection.js';
+import { type CommandReply as Reply, runRedisCommand } from '../cluster/server-call.js';
 import type { CliContext } from '../context/cli-context.js';
-import { type CommandReply as Reply, runRedisCommand } from '../exchange/server-call.js';
 import { databaseOption } from './database-option.js';
 
 interface RedisOptions extends DataOptions {

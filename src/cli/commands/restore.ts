@@ -1,14 +1,14 @@
 import type { Client } from '@memdb/client';
 import { type Command, Option } from 'commander';
+import { requireManifest } from '../../backup/backup-manifest.js';
+import { INDEX_BYTES_MAX, type RestoreResult, restoreBackup } from '../../backup/restore-backup.js';
+import type { ExistingKeysPolicy } from '../../backup/restore-counters.js';
+import { describeSalvageLosses, describeTorn } from '../../backup/salvaged-text.js';
+import { Omissions } from '../../migrate/omissions.js';
+import { readSizeLimits } from '../../migrate/target/size-limits.js';
 import { ExitCode } from '../../terminal/cli-error.js';
-import { requireManifest } from '../backup/backup-manifest.js';
-import { INDEX_BYTES_MAX, type RestoreResult, restoreBackup } from '../backup/restore-backup.js';
-import type { ExistingKeysPolicy } from '../backup/restore-counters.js';
-import { describeSalvageLosses, describeTorn } from '../backup/salvaged-text.js';
 import { addDataOptions, type DataOptions, withClient } from '../cluster/connection.js';
 import { type CliContext, makeProgressPrinter } from '../context/cli-context.js';
-import { Omissions } from '../exchange/omissions.js';
-import { readSizeLimits } from '../exchange/size-limits.js';
 
 interface RestoreOptions extends DataOptions {
   readonly from: string;

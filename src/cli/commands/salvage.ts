@@ -1,4 +1,8 @@
 import type { Command } from 'commander';
+import { findTornCollections } from '../../backup/restore-backup.js';
+import { type SalvageResult, type SalvageSource, salvageLogs } from '../../backup/salvage-logs.js';
+import { describeSalvageLosses } from '../../backup/salvaged-text.js';
+import { atomicDatabaseOfRoot } from '../../migrate/key-address.js';
 import { systemErrorCode } from '../../platform/disk/disk-error.js';
 import { extraProcessNumbers, processDirectory } from '../../platform/disk/process-directories.js';
 import { DiskError } from '../../ports/disk.js';
@@ -6,11 +10,7 @@ import { CliError, ExitCode } from '../../terminal/cli-error.js';
 import type { JsonObject } from '../../terminal/json-value.js';
 import { shellWord, showBytes } from '../../terminal/text-table.js';
 import { bytesField, showValue } from '../../terminal/value-text.js';
-import { findTornCollections } from '../backup/restore-backup.js';
-import { type SalvageResult, type SalvageSource, salvageLogs } from '../backup/salvage-logs.js';
-import { describeSalvageLosses } from '../backup/salvaged-text.js';
 import { type CliContext, makeProgressPrinter } from '../context/cli-context.js';
-import { atomicDatabaseOfRoot } from '../exchange/key-address.js';
 
 interface SalvageCommandOptions {
   readonly from: readonly string[];

@@ -1,12 +1,12 @@
 import { type Command, Option } from 'commander';
+import { Selection } from '../../migrate/selection.js';
+import { parseRedisUrl } from '../../migrate/source/redis-address.js';
+import type { RedisSourceOptions } from '../../migrate/source/redis-source.js';
 import { dialSocket } from '../../platform/network/dial-socket.js';
 import { SystemTimers } from '../../platform/process/system-time.js';
 import { CliError, ExitCode } from '../../terminal/cli-error.js';
 import type { DataOptions } from '../cluster/connection.js';
 import type { CliContext } from '../context/cli-context.js';
-import { parseRedisUrl } from '../exchange/redis/redis-address.js';
-import type { RedisSourceOptions } from '../exchange/redis/redis-source.js';
-import { Selection } from '../exchange/selection.js';
 import { databaseOption } from './database-option.js';
 
 /** The options by which `import` and `compare` choose keys of a source, and their place in MemDB. */

@@ -1,10 +1,10 @@
 import { type CollectionEvent, jsonOfEvent, type MemDbError, type WatchEvent } from '@memdb/client';
 import type { Command } from 'commander';
+import { atomicDatabaseOfRoot } from '../../migrate/key-address.js';
 import { StopRequest } from '../../terminal/stop-request.js';
 import { showValue } from '../../terminal/value-text.js';
 import { addDataOptions, type DataOptions, withClient } from '../cluster/connection.js';
 import type { CliContext } from '../context/cli-context.js';
-import { atomicDatabaseOfRoot } from '../exchange/key-address.js';
 
 interface WatchOptions extends DataOptions {
   readonly prefix?: string;

@@ -1,6 +1,6 @@
 import type { Mutant } from './mutants.js';
 
-const FOLDER = 'dist/src/cli/exchange/follow';
+const FOLDER = 'dist/src/migrate/follow';
 
 const PLANTED: readonly Mutant[] = [
   {
@@ -62,7 +62,7 @@ const PLANTED: readonly Mutant[] = [
   {
     name: 'import-forgets-a-sorted-run',
     why: 'At the end of a snapshot, the rest of the run that is being written stays behind.',
-    file: 'dist/src/cli/exchange/sorting-writer.js',
+    file: 'dist/src/migrate/target/sorting-writer.js',
     find: '[this.#leaving, this.#filling]',
     replace: '[this.#filling]',
   },

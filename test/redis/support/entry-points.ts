@@ -1,5 +1,5 @@
-import { HttpCommands } from '../../../src/daemon/http-commands.js';
 import type { RedisExecutor } from '../../../src/redis/proposer/executor.js';
+import { HttpCommands } from '../../../src/remote-redis/http-commands.js';
 import type { RealNode } from '../../harness/support/real-node.js';
 import type { Teardown } from '../../system/e2e/teardown.js';
 import { localCommands } from './local-commands.js';

@@ -1,9 +1,9 @@
 import { byteText, textBytes } from '@memdb/protocol';
 import type { ExecutionContext } from 'ava';
 import type { KeyRing } from '../../../src/config/key-ring.js';
-import { HttpCommands } from '../../../src/daemon/http-commands.js';
 import { FORMAT_WHOLE_REDIS } from '../../../src/model/cluster-format.js';
 import { databaseKeyPrefix } from '../../../src/model/database-prefix.js';
+import { HttpCommands } from '../../../src/remote-redis/http-commands.js';
 import { RealNode, until } from '../../harness/support/real-node.js';
 import {
   AREAS,

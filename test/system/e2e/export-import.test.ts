@@ -4,8 +4,8 @@ import { EXPIRES_AT_MS_MAX } from '@memdb/protocol';
 import test from 'ava';
 import fc from 'fast-check';
 import { Redis } from 'ioredis';
-import { entryToJson } from '../../../src/cli/exchange/json-lines.js';
-import { readFile } from '../../../src/cli/exchange/read-file.js';
+import { entryToJson } from '../../../src/migrate/files/json-lines.js';
+import { readFile } from '../../../src/migrate/files/read-file.js';
 import { runMemDb } from './memdb-process.js';
 import { prepare, type SingleNode, start } from './single-node.js';
 

@@ -1,7 +1,7 @@
 import { spawnSync } from 'node:child_process';
 import test from 'ava';
 import { Cluster, type Redis } from 'ioredis';
-import type { EntryOrRejection } from '../../../src/cli/exchange/entry.js';
+import type { EntryOrRejection } from '../../../src/migrate/entry.js';
 import { freePorts } from './free-ports.js';
 import { runMemDb } from './memdb-process.js';
 import { hasRedis, startRedis } from './redis-process.js';

@@ -2,7 +2,7 @@ import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { connect } from '@memdb/client';
 import test from 'ava';
-import { KeyCommands } from '../../../src/cli/exchange/key-commands.js';
+import { KeyCommands } from '../../../src/migrate/target/key-commands.js';
 import { linesOf, startNode } from './node-with-cli.js';
 
 test('import stores no collection that lacks a part, and the last line of a key wins whatever its type', async (t) => {

@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { connect } from '@memdb/client';
 import test, { type ExecutionContext } from 'ava';
 import { DEFAULT_LIMITS } from '../../../src/cli/commands/import-dry-run.js';
-import { readSizeLimits } from '../../../src/cli/exchange/size-limits.js';
+import { readSizeLimits } from '../../../src/migrate/target/size-limits.js';
 import { fileOfValue } from '../../rdb/samples.js';
 import { LIBRARY } from './every-type.js';
 import { freePorts } from './free-ports.js';

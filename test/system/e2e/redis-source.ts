@@ -1,8 +1,8 @@
 import { readFileSync } from 'node:fs';
-import type { EntryOrRejection } from '../../../src/cli/exchange/entry.js';
-import { parseRedisUrl } from '../../../src/cli/exchange/redis/redis-address.js';
-import { RedisSource, type RedisSourceOptions } from '../../../src/cli/exchange/redis/redis-source.js';
-import { Selection } from '../../../src/cli/exchange/selection.js';
+import type { EntryOrRejection } from '../../../src/migrate/entry.js';
+import { Selection } from '../../../src/migrate/selection.js';
+import { parseRedisUrl } from '../../../src/migrate/source/redis-address.js';
+import { RedisSource, type RedisSourceOptions } from '../../../src/migrate/source/redis-source.js';
 import { dialSocket } from '../../../src/platform/network/dial-socket.js';
 import { SystemTimers } from '../../../src/platform/process/system-time.js';
 

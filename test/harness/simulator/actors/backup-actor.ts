@@ -1,8 +1,8 @@
 import { type Client, MemDbError } from '@memdb/client';
-import { readManifest } from '../../../../src/cli/backup/backup-manifest.js';
-import { restoreBackup } from '../../../../src/cli/backup/restore-backup.js';
-import { takeBackup } from '../../../../src/cli/backup/take-backup.js';
-import { verifyBackup } from '../../../../src/cli/backup/verify-backup.js';
+import { readManifest } from '../../../../src/backup/backup-manifest.js';
+import { restoreBackup } from '../../../../src/backup/restore-backup.js';
+import { takeBackup } from '../../../../src/backup/take-backup.js';
+import { verifyBackup } from '../../../../src/backup/verify-backup.js';
 import { CliError } from '../../../../src/terminal/cli-error.js';
 import { errorText } from '../checks/broken-promise.js';
 import { contentOf } from '../checks/history.js';

@@ -1,7 +1,7 @@
 import { type Client, createClient } from '@memdb/client';
-import { Follower, type FollowerStatus } from '../../../../src/cli/exchange/follow/follower.js';
-import { Omissions } from '../../../../src/cli/exchange/omissions.js';
-import type { Selection } from '../../../../src/cli/exchange/selection.js';
+import { Follower, type FollowerStatus } from '../../../../src/migrate/follow/follower.js';
+import { Omissions } from '../../../../src/migrate/omissions.js';
+import type { Selection } from '../../../../src/migrate/selection.js';
 import type { Dial } from '../../../../src/ports/dial.js';
 import type { ScratchFile } from '../../../../src/ports/scratch-file.js';
 import type { Transport } from '../../../../src/ports/transport.js';

@@ -1,10 +1,10 @@
 import type { Client } from '@memdb/client';
-import { addressIn, placeOf } from '../../../../src/cli/exchange/key-address.js';
-import { CollectionError, KeyCommands } from '../../../../src/cli/exchange/key-commands.js';
-import { listOf, textOf } from '../../../../src/cli/exchange/replies.js';
-import { scanSelection } from '../../../../src/cli/exchange/scan-database.js';
-import { Selection } from '../../../../src/cli/exchange/selection.js';
-import { readWholeKeys } from '../../../../src/cli/exchange/whole-keys.js';
+import { addressIn, placeOf } from '../../../../src/migrate/key-address.js';
+import { listOf, textOf } from '../../../../src/migrate/replies.js';
+import { Selection } from '../../../../src/migrate/selection.js';
+import { CollectionError, KeyCommands } from '../../../../src/migrate/target/key-commands.js';
+import { scanSelection } from '../../../../src/migrate/target/scan-database.js';
+import { readWholeKeys } from '../../../../src/migrate/target/whole-keys.js';
 import { FORMAT_COLLECTIONS, FORMAT_HIGHEST } from '../../../../src/model/cluster-format.js';
 import { clientOf, FOLLOWER_HOST, FollowerProcess } from '../actors/follower-process.js';
 import { Mover } from '../actors/mover.js';

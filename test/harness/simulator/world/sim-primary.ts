@@ -1,6 +1,6 @@
 import { byteText, textBytes } from '@memdb/protocol';
-import { RespParser } from '../../../../src/cli/exchange/redis/resp-parser.js';
-import { listOf, textOf } from '../../../../src/cli/exchange/replies.js';
+import { listOf, textOf } from '../../../../src/migrate/replies.js';
+import { RespParser } from '../../../../src/migrate/source/resp-parser.js';
 import type { Connection, ConnectionHandler } from '../../../../src/ports/transport.js';
 import { VERSION_REDIS_7 } from '../../../../src/rdb/format.js';
 import { writePayload } from '../../../../src/rdb/payload.js';

@@ -1,0 +1,25 @@
+import type { KeyEntry } from '../migrate/entry.js';
+import type { WriteOptions } from '../migrate/target/write-options.js';
+import { NO_LIBRARIES } from '../redis/commands/functions/libraries.js';
+import { decodeLibraries, StoredLibraries } from '../redis/commands/functions/stored-libraries.js';
+import { RedisError } from '../redis/commands/reply.js';
+import { ClientDatabase } from '../remote-redis/client-database.js';
+import { CliError, ExitCode } from '../terminal/cli-error.js';
+
+/** Adds the libraries in the parts of their stored hash to those of the cluster, in one step. */
+export async function restoreLibraries(
+  parts: Iterable<KeyEntry>,
+  { client, nowMs, keepsExisting }: WriteOptions,
+): Promise<void> {
+  const stored = new StoredLibraries(new ClientDatabase(client, { nowMs, prefix: undefined }), {
+    libraries: NO_LIBRARIES,
+  });
+  try {
+    const { all } = decodeLibraries([...parts].flatMap((part) => (part.kind === 'key' ? [] : part.elements)));
+    await stored.change((before) => before.with(all.filter(({ name }) => !keepsExisting || !before.get(name))));
+  } catch (error) {
+    if (!(error instanceof RedisError)) throw error;
+    const message = `the libraries of functions cannot be restored: ${error.message}. Mend that, and go on with --merge`;
+    throw new CliError('libraries-refused', ExitCode.failed, message);
+  }
+}

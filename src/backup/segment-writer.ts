@@ -1,0 +1,114 @@
+import type { NodeSnapshot, SnapshotSegment } from '@memdb/client';
+import type { Disk, DiskFile } from '../ports/disk.js';
+import { verifySegment } from '../storage/recovery/log-inspect.js';
+import { CliError, ExitCode } from '../terminal/cli-error.js';
+import { shellWord } from '../terminal/text-table.js';
+import { type BackupSegment, segmentChecksum, segmentFile } from './backup-manifest.js';
+
+/** Concurrent 256 KiB reads per node during a backup. 1 MiB in flight is enough to keep a fast link busy. */
+const CHUNKS_IN_FLIGHT = 4;
+
+export interface DownloadedSegment {
+  readonly segment: BackupSegment;
+  /** Number of bytes downloaded from the node, as opposed to reused from an earlier backup. */
+  readonly fresh: number;
+}
+
+/**
+ * Completes the file of one segment. Bytes from an earlier or interrupted backup are verified and kept; the rest is
+ * read from the node, synced and verified.
+ */
+export async function downloadSegment(
+  disk: Disk,
+  directory: string,
+  snapshot: NodeSnapshot,
+  wanted: SnapshotSegment,
+  held: BackupSegment | undefined,
+): Promise<DownloadedSegment> {
+  const { id, generation, bytes, capacity } = wanted;
+  const path = segmentFile(snapshot.node, id, generation);
+  if (held?.bytes === bytes) return { segment: held, fresh: 0 };
+  const have = held === undefined ? reusableBytes(disk, path, wanted) : verifyExistingFile(disk, directory, held);
+  if (!disk.exists(path)) disk.replace(path, new Uint8Array(0));
+  const file = disk.open(path);
+  try {
+    await downloadIntoFile(snapshot, wanted, file, have);
+    if (file.size() < capacity) file.write(ZERO_BYTE, 0, 1, capacity - 1);
+    await syncFile(file);
+    const content = readFile(file, capacity);
+    const report = verifySegment(content);
+    if (report.problem !== undefined || report.bytes < bytes) {
+      const at = report.problem?.offset ?? report.bytes;
+      const message = `${directory}/${path} does not verify at offset ${at} as node ${snapshot.number} sent it: ${report.problem?.reason ?? 'the records end there'}. Remove the file and run the command again; if it happens again, the node's log is damaged`;
+      throw new CliError('segment-damaged', ExitCode.failed, message);
+    }
+    const checksum = segmentChecksum(content.subarray(0, bytes));
+    const { hasCollections } = report;
+    const segment = {
+      file: path,
+      id,
+      generation,
+      bytes,
+      capacity,
+      checksum,
+      ...(hasCollections && { hasCollections }),
+    };
+    return { segment, fresh: bytes - have };
+  } finally {
+    file.close();
+  }
+}
+
+/** How many bytes to keep of a file from an interrupted backup: up to its last valid record. */
+function reusableBytes(disk: Disk, path: string, { id, generation, bytes }: SnapshotSegment): number {
+  if (!disk.exists(path)) return 0;
+  const content = disk.read(path);
+  if (content.length === 0) return 0;
+  const report = verifySegment(content);
+  if (report.header?.id !== id || report.header.generation !== generation) return 0;
+  return Math.min(report.bytes, bytes);
+}
+
+/** Verifies the file of an earlier backup, so that nothing is appended to a damaged one. Returns its length. */
+function verifyExistingFile(disk: Disk, directory: string, held: BackupSegment): number {
+  const content = disk.exists(held.file) ? disk.read(held.file).subarray(0, held.bytes) : undefined;
+  if (content !== undefined && segmentChecksum(content) === held.checksum) return held.bytes;
+  const message = `${directory}/${held.file} of the backup before is damaged (\`memdb log verify ${shellWord(directory)}\` shows where); take another backup into an empty directory`;
+  throw new CliError('backup-damaged', ExitCode.failed, message);
+}
+
+async function downloadIntoFile(
+  snapshot: NodeSnapshot,
+  wanted: SnapshotSegment,
+  file: DiskFile,
+  from: number,
+): Promise<void> {
+  let next = from;
+  const work = async (): Promise<void> => {
+    while (next < wanted.bytes) {
+      const offset = next;
+      next = Math.min(offset + CHUNK_BYTES, wanted.bytes);
+      const end = next;
+      for (let at = offset; at < end; ) {
+        const chunk = await snapshot.read(wanted, at);
+        const length = Math.min(chunk.length, end - at);
+        file.write(chunk, 0, length, at);
+        at += length;
+      }
+    }
+  };
+  await Promise.all(Array.from({ length: CHUNKS_IN_FLIGHT }, work));
+}
+
+const CHUNK_BYTES: number = 256 * 1024;
+const ZERO_BYTE = new Uint8Array(1);
+
+function readFile(file: DiskFile, bytes: number): Uint8Array {
+  const content = new Uint8Array(bytes);
+  file.read(content, 0, bytes, 0);
+  return content;
+}
+
+function syncFile(file: DiskFile): Promise<void> {
+  return new Promise((resolve, reject) => file.sync((error) => (error === undefined ? resolve() : reject(error))));
+}

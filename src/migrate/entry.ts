@@ -1,0 +1,151 @@
+import { bytesOfBase64, byteText, isWellFormed, parseDurationMs, parseExpiresAtMs } from '@memdb/protocol';
+import { bytesOfElement, type CollectionPart } from './collection-part.js';
+import { PART_FIELD_NAMES, partFromFields } from './files/collection-json.js';
+import { addressIn, DATABASE_ADVICE, type KeyAddress, parseDatabaseNumber } from './key-address.js';
+import { libraryName } from './libraries.js';
+
+export interface StringEntry extends KeyAddress {
+  readonly kind: 'key';
+  readonly value: Uint8Array;
+  /** Expiry time in Unix milliseconds; undefined for a value that does not expire. */
+  readonly expiresAtMs: number | undefined;
+  /** The source gave a time to live, so `expiresAtMs` was counted from the clock of this process. */
+  readonly isRelative?: true;
+}
+
+/** A key with a string, or a part of a key with a collection. */
+export type KeyEntry = StringEntry | CollectionPart;
+
+/** One item to import or export. The code of a library of functions has one character for each byte. */
+export type Entry =
+  | KeyEntry
+  | { readonly kind: 'counter'; readonly name: Uint8Array; readonly value: bigint }
+  | { readonly kind: 'library'; readonly code: string };
+
+/**
+ * One item read from an import source, with its location for messages: an entry, the reason why it is invalid or cannot
+ * be read, or a key of a type that MemDB lacks.
+ */
+export type EntryOrRejection = { readonly place: string } & (
+  | { readonly entry: Entry }
+  | { readonly reason: string; readonly address?: KeyAddress }
+  | { readonly otherType: string; readonly address: KeyAddress }
+);
+
+export function describeKey(name: Uint8Array): string {
+  return `key ${JSON.stringify(Buffer.from(name.buffer, name.byteOffset, name.length).toString())}`;
+}
+
+export function describeLibrary(code: string): string {
+  return `library ${JSON.stringify(libraryName(code))}`;
+}
+
+/** The bytes of its key, and of its value or elements. */
+export function bytesOfEntry(entry: KeyEntry): number {
+  if (entry.kind === 'key') return entry.key.length + entry.value.length;
+  return entry.elements.reduce((sum, element) => sum + bytesOfElement(element), entry.key.length);
+}
+
+/** The field names of strings and counters, in JSON Lines and in a CSV header, as `normalizeFieldName` normalizes them. */
+const FIELD_NAMES: readonly string[] = [
+  'key',
+  'keybase64',
+  'database',
+  'counter',
+  'counterbase64',
+  'value',
+  'valuebase64',
+  'expiresat',
+  'ttl',
+  'ttlms',
+];
+
+/** Normalizes a field name, so that "Expires at" and "expires_at" both mean `expiresAt`. */
+export function normalizeFieldName(text: string): string {
+  return text.toLowerCase().replaceAll(/[\s_-]/g, '');
+}
+
+export function isFieldName(name: string): boolean {
+  return FIELD_NAMES.includes(name);
+}
+
+/** Advice for an unknown or missing field name. */
+export const FIELDS_ADVICE =
+  'import takes key (or keyBase64, counter) and value (or valueBase64), and ttl (such as 10m) or expiresAt (such as 2027-01-31T12:00:00Z)';
+
+/** Makes an entry from fields with normalized names. Returns an error message if they are invalid. */
+export function entryFromFields(fields: ReadonlyMap<string, string>, nowMs: number): Entry | string {
+  const broken = [...fields].find(([, text]) => !isWellFormed(text))?.[0];
+  if (broken !== undefined) return `its ${broken} has half a character, which is no text: write the bytes as base64`;
+  if (fields.has('library') || fields.has('librarybase64')) {
+    const code = fields.size === 1 ? bytesOfField(fields, 'library') : undefined;
+    return code === undefined
+      ? 'a library is a line of its own, with only its code'
+      : { kind: 'library', code: byteText(code) };
+  }
+  const unknown = [...fields.keys()].find((name) => !isFieldName(name) && !PART_FIELD_NAMES.includes(name));
+  if (unknown !== undefined) return `there is no field "${unknown}": ${FIELDS_ADVICE}`;
+  const named = ['key', 'keybase64', 'counter', 'counterbase64'].filter((name) => fields.has(name));
+  if (named.length !== 1) return `it needs one of key, keyBase64 and counter: ${FIELDS_ADVICE}`;
+  const [field] = named;
+  const name = bytesOfField(fields, field.replace('base64', ''));
+  if (name === undefined) return `${field} is not base64`;
+  const database = parseDatabaseNumber(fields.get('database')?.trim() || '0');
+  if (database === undefined) return `its database is not ${DATABASE_ADVICE}`;
+  if (database !== 0 && field.startsWith('counter')) return 'a counter belongs to no database';
+  if (name.length === 0 && database === 0) return `its ${field} is empty`;
+  const address = addressIn(database, name);
+  if (PART_FIELD_NAMES.some((one) => fields.has(one))) {
+    if (field.startsWith('counter') || fields.has('value') || fields.has('valuebase64'))
+      return 'type, elements, part and more belong to a collection, which has a key and no value';
+    const [part, expiry] = [partFromFields(fields), expiryFromFields(fields, nowMs)];
+    if (typeof part === 'string') return part;
+    return typeof expiry === 'string' ? expiry : { kind: 'collection', ...address, ...part, ...expiry };
+  }
+  if (fields.has('value') === fields.has('valuebase64')) return 'it needs either value or valueBase64';
+  if (field.startsWith('counter')) {
+    if (['expiresat', 'ttl', 'ttlms'].some((field) => fields.has(field))) return 'a counter does not expire';
+    // Spreadsheets write 42.0 or 42.00, but 42.000 may mean thousands.
+    const [, digits] = /^([+-]?\d{1,64})(?:\.00?)?$/.exec(fields.get('value')?.trim() ?? '') ?? [];
+    const value = digits === undefined ? undefined : BigInt(digits);
+    const fits = value !== undefined && BigInt.asIntN(64, value) === value;
+    return fits ? { kind: 'counter', name, value } : 'the value of a counter is a whole number of 64 bits, such as 42';
+  }
+  const value = bytesOfField(fields, 'value');
+  if (value === undefined) return 'valueBase64 is not base64';
+  const expiry = expiryFromFields(fields, nowMs);
+  return typeof expiry === 'string' ? expiry : { kind: 'key', ...address, value, ...expiry };
+}
+
+function expiryFromFields(
+  fields: ReadonlyMap<string, string>,
+  nowMs: number,
+): Pick<KeyEntry, 'expiresAtMs' | 'isRelative'> | string {
+  const expiresAtMs = expiryOf(fields, nowMs);
+  if (typeof expiresAtMs === 'string') return expiresAtMs;
+  const isRelative = expiresAtMs !== undefined && !fields.get('expiresat')?.trim();
+  return { expiresAtMs, ...(isRelative && { isRelative }) };
+}
+
+function bytesOfField(fields: ReadonlyMap<string, string>, name: string): Uint8Array | undefined {
+  const text = fields.get(name);
+  return text === undefined ? bytesOfBase64(fields.get(`${name}base64`) ?? '') : Buffer.from(text);
+}
+
+/** Parses the expiry fields of an entry. Returns Unix milliseconds, undefined for no expiry, or an error message. */
+function expiryOf(fields: ReadonlyMap<string, string>, nowMs: number): number | string | undefined {
+  const given = ['expiresat', 'ttl', 'ttlms'].filter((name) => (fields.get(name)?.trim() ?? '') !== '');
+  if (given.length > 1) return `it has both ${given.join(' and ')}: keep one`;
+  const text = fields.get(given[0] ?? '')?.trim() ?? '';
+  if (text === '') return undefined;
+  if (given[0] === 'expiresat') {
+    const expiresAtMs = parseExpiresAtMs(text);
+    return typeof expiresAtMs === 'string' ? `expiresAt "${text}" ${expiresAtMs}` : expiresAtMs;
+  }
+  const isInMs = given[0] === 'ttlms';
+  const ms = parseDurationMs(isInMs ? `${text}ms` : text);
+  if (ms !== undefined && ms >= 1 && (!isInMs || /^[\d.]+$/.test(text))) return nowMs + ms;
+  return isInMs
+    ? `ttlMs "${text}" is no whole number from 1 up`
+    : `ttl "${text}" is no time from 1ms up with its unit, such as 90s or 10m`;
+}

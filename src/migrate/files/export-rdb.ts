@@ -1,0 +1,114 @@
+import { PARTITIONED_DATABASES } from '../../model/database-prefix.js';
+import { VERSION_REDIS_7, VERSION_REDIS_7_4, VERSION_VALKEY_9 } from '../../rdb/format.js';
+import { disputedLengthIn } from '../../rdb/write-stream.js';
+import { hasExpiringFields, type WritableValue } from '../../rdb/write-value.js';
+import { RdbWriter } from '../../rdb/writer.js';
+import { CliError, ExitCode } from '../../terminal/cli-error.js';
+import { showValue } from '../../terminal/value-text.js';
+import { describeLibrary, type KeyEntry } from '../entry.js';
+import { addressIn, addressOfId, idOf, type KeyAddress, placeOf } from '../key-address.js';
+import { KeyMap } from '../key-map.js';
+import { needsValkey } from '../libraries.js';
+import { CollectionError } from '../target/key-commands.js';
+import type { ReadOptions } from '../target/read-key.js';
+import { readWholeKeys } from '../target/whole-keys.js';
+
+/** The oldest server that starts from a file, with the RDB version for it. */
+export const RDB_READERS: Readonly<Record<'redis-7.0' | 'redis-7.4' | 'valkey-9', number>> = {
+  'redis-7.0': VERSION_REDIS_7,
+  'redis-7.4': VERSION_REDIS_7_4,
+  'valkey-9': VERSION_VALKEY_9,
+};
+
+export interface RdbExportOptions extends ReadOptions {
+  readonly addresses: AsyncIterable<KeyAddress>;
+  readonly libraries: readonly string[];
+  /** All keys are of one database, which is written as 0. */
+  readonly isOneDatabase: boolean;
+  /** Two databases may become one, if no name is in both. */
+  readonly merges: boolean;
+  readonly version: number;
+  readonly write: (bytes: Uint8Array) => Promise<void>;
+  /** Called for a key that is left out, or not written for every server as it is; or with the description of a library. */
+  readonly onIncomplete: (subject: KeyAddress | string, reason: string) => void;
+}
+
+const WRITE_BYTES: number = 256 * 1024;
+
+/** Writes an RDB file. It lists all keys first, and writes nothing if they do not fit into Redis's 16 databases. */
+export async function exportRdb(options: RdbExportOptions): Promise<void> {
+  const { version, write, onIncomplete } = options;
+  const numberOf = (database: number): number => (options.isOneDatabase ? 0 : database % PARTITIONED_DATABASES);
+  const ids = await listKeys(options);
+  const writer = new RdbWriter(version, options.nowMs());
+  for (const code of options.libraries) {
+    if (version >= VERSION_VALKEY_9 || !needsValkey(code)) writer.addLibrary(code);
+    else
+      onIncomplete(
+        describeLibrary(code),
+        'left out, since Redis lacks `server`; write `redis` in its code, or use --for valkey-9',
+      );
+  }
+  function* addresses(): Generator<KeyAddress> {
+    for (const [id] of ids) yield addressOfId(id);
+  }
+  for await (const [address, entry] of readWholeKeys(options, addresses())) {
+    if (entry instanceof CollectionError) onIncomplete(address, entry.message);
+    else if (entry !== undefined) {
+      const { database, name } = placeOf(address);
+      const value = writableOf(entry);
+      if (version < VERSION_REDIS_7_4 && hasExpiringFields(value))
+        onIncomplete(
+          address,
+          'its fields are written without their expiries, which need --for redis-7.4 or --for valkey-9',
+        );
+      const disputed =
+        version < VERSION_VALKEY_9 && value.type === 'stream' ? disputedLengthIn(value.elements) : undefined;
+      if (disputed !== undefined)
+        onIncomplete(
+          address,
+          `Redis 8.8 and Valkey 9.1 misread a stream of Redis 7 with a value of ${disputed} bytes; for Valkey use --for valkey-9`,
+        );
+      writer.addKey({ database: numberOf(database), key: name, expiresAtMs: entry.expiresAtMs }, value);
+    }
+    if (writer.size >= WRITE_BYTES) await write(writer.take());
+  }
+  await write(writer.finish());
+}
+
+/** Lists each key once, since Redis does not start from a file that has one twice. */
+async function listKeys({ addresses, isOneDatabase, merges }: RdbExportOptions): Promise<KeyMap<true>> {
+  const ids = new KeyMap<true>();
+  const databases = new Set<number>();
+  const refuse = (problem: string): never => {
+    const advice = 'Export one database at a time, with --database N';
+    throw new CliError('databases-collide', ExitCode.failed, `nothing is exported: ${problem}. ${advice}`);
+  };
+  for await (const address of addresses) {
+    ids.set(idOf(address), true);
+    if (isOneDatabase) continue;
+    const { database, name } = placeOf(address);
+    if (database >= 2 * PARTITIONED_DATABASES)
+      refuse(`database ${database} has keys, and only those up to 31 have a place among the 16 of Redis`);
+    databases.add(database);
+    const other = database ^ PARTITIONED_DATABASES;
+    if (!databases.has(other)) continue;
+    const both = `the databases ${Math.min(database, other)} and ${Math.max(database, other)} collide, since both are written as ${database % PARTITIONED_DATABASES}`;
+    if (!merges) refuse(`${both}. --merge joins them if no key is in both`);
+    if (ids.get(idOf(addressIn(other, name)))) refuse(`${both}, and both have the key ${showValue(name)}`);
+  }
+  return ids;
+}
+
+function writableOf(entry: KeyEntry): WritableValue {
+  if (entry.kind === 'key') return { type: 'string', value: entry.value };
+  const { type, elements, lastId, entriesAdded, maxDeletedId, groups } = entry;
+  if (type === 'stream')
+    return {
+      type,
+      elements,
+      stream: lastId === undefined ? undefined : { lastId, entriesAdded, maxDeletedId, groups },
+    };
+  // A member whose score changes during a scan may come twice.
+  return { type, elements: type === 'list' ? elements : [...new Map(elements.map((one) => [one[0], one])).values()] };
+}

@@ -1,0 +1,119 @@
+import { jsonParts, storedText, textBytes } from '@memdb/protocol';
+import { CliError, ExitCode, messageOf } from '../../terminal/cli-error.js';
+import type { JsonObject } from '../../terminal/json-value.js';
+import { bytesField } from '../../terminal/value-text.js';
+import { type Entry, type EntryOrRejection, entryFromFields, normalizeFieldName } from '../entry.js';
+import { partToJson } from './collection-json.js';
+
+/** Maximum line length: enough for the longest value (64 MiB) with every byte written as a six-character escape. */
+const LINE_LENGTH_MAX: number = 400 * 1024 * 1024;
+
+/** One line of an export, in the format that `readJsonLines` reads. */
+export function entryToJson(entry: Entry): JsonObject {
+  if (entry.kind === 'counter') return { ...bytesField('counter', entry.name), value: `${entry.value}` };
+  if (entry.kind === 'library') return bytesField('library', textBytes(entry.code));
+  const { key, database, expiresAtMs } = entry;
+  const expiresAt = expiresAtMs === undefined ? undefined : new Date(expiresAtMs).toISOString();
+  const content = entry.kind === 'key' ? bytesField('value', entry.value) : partToJson(entry);
+  return {
+    ...(database !== undefined && { database }),
+    ...bytesField('key', key),
+    ...content,
+    ...(expiresAt && { expiresAt }),
+  };
+}
+
+/** Reads the entries of a JSON Lines text. A line that begins with `#` or `//` is a comment. */
+export async function* readJsonLines(
+  text: AsyncIterable<string>,
+  nowMs: () => number,
+): AsyncGenerator<EntryOrRejection, void, undefined> {
+  let number = 0;
+  for await (const line of linesOf(text)) {
+    number++;
+    // Trimming also drops the byte order mark of a file that was appended to another.
+    const json = line.trim();
+    if (json === '' || json.startsWith('#') || json.startsWith('//')) continue;
+    const place = `line ${number}`;
+    const problem = syntaxProblem(json);
+    yield problem === undefined
+      ? parseJsonEntry(json, place, nowMs())
+      : { place, reason: `it is not JSON: ${problem}` };
+  }
+}
+
+/** The entries of one JSON document, which is held in memory: a list of objects, or what `export --json` prints. */
+export async function* readJsonList(
+  text: AsyncIterable<string>,
+  nowMs: () => number,
+  file: string,
+): AsyncGenerator<EntryOrRejection, void, undefined> {
+  const failure = (problem: string): CliError => new CliError('not-json-lines', ExitCode.failed, `${file} ${problem}`);
+  let json = '';
+  for await (const piece of text) {
+    json += piece;
+    if (json.length > LINE_LENGTH_MAX) throw failure('is too long for one JSON document: write an object a line');
+  }
+  const problem = syntaxProblem(json);
+  if (problem !== undefined) throw failure(`is neither a JSON list nor an object a line: ${problem}`);
+  const parts = jsonParts(json);
+  const isExport = parts[0]?.name === 'entries';
+  if (isExport && !parts[0].source.startsWith('[')) throw failure('has "entries" that are no list');
+  for (const [index, { source }] of (isExport ? jsonParts(parts[0].source) : parts).entries()) {
+    yield parseJsonEntry(source, `entry ${index + 1}`, nowMs());
+  }
+  if (parts.some(({ name, source }) => name === 'complete' && source === 'false')) {
+    yield { place: file, reason: 'the export that wrote it failed, so entries are missing' };
+  }
+}
+
+async function* linesOf(text: AsyncIterable<string>): AsyncGenerator<string, void, undefined> {
+  let open: string[] = [];
+  let length = 0;
+  for await (const piece of text) {
+    let start = 0;
+    for (let end = piece.indexOf('\n'); end !== -1; end = piece.indexOf('\n', start)) {
+      yield open.join('') + piece.slice(start, end);
+      open = [];
+      length = 0;
+      start = end + 1;
+    }
+    open.push(piece.slice(start));
+    length += piece.length - start;
+    if (length > LINE_LENGTH_MAX)
+      throw new Error('a line is longer than any value can be: is it one JSON object a line?');
+  }
+  yield open.join('');
+}
+
+function syntaxProblem(json: string): string | undefined {
+  try {
+    JSON.parse(json);
+    return undefined;
+  } catch (error) {
+    return messageOf(error);
+  }
+}
+
+function parseJsonEntry(json: string, place: string, nowMs: number): EntryOrRejection {
+  const fields = parseJsonMembers(json);
+  const entry = typeof fields === 'string' ? fields : entryFromFields(fields, nowMs);
+  return typeof entry === 'string' ? { place, reason: entry } : { place, entry };
+}
+
+/**
+ * Parses a JSON object into its members as strings, or returns an error message. A member that is not a string keeps
+ * its source text.
+ */
+function parseJsonMembers(json: string): ReadonlyMap<string, string> | string {
+  if (!json.startsWith('{')) return 'it is not a JSON object such as {"key":"a","value":"1"}';
+  const fields = new Map<string, string>();
+  for (const { name = '', source } of jsonParts(json)) {
+    const field = normalizeFieldName(name);
+    if (source === 'null') {
+      if (field === 'value') return 'its value is null: leave the line out, or write "" for an empty value';
+    } else if (fields.has(field)) return `it has ${JSON.stringify(name)} twice: keep one`;
+    else fields.set(field, storedText(source));
+  }
+  return fields;
+}

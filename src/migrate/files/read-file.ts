@@ -1,0 +1,54 @@
+import type { EntryOrRejection } from '../entry.js';
+import { Selection } from '../selection.js';
+import { findHeader, readCsv } from './csv.js';
+import { readJsonLines, readJsonList } from './json-lines.js';
+import { nameOfFile, recognizeFormat } from './other-formats.js';
+import { readRdbFile } from './read-rdb-file.js';
+import { peekText, readText } from './read-text.js';
+
+export interface FileOptions {
+  /** Path of the file to import, as the user typed it; `-` is standard input. */
+  readonly path: string;
+  readonly encoding: string | undefined;
+  readonly nowMs: () => number;
+  /** Default: all entries. */
+  readonly selection?: Selection;
+  /** Awaited before the first entry of an RDB file. */
+  readonly beforeRdb?: () => Promise<void>;
+}
+
+/** Characters that are read ahead to detect the format. */
+const FORMAT_DETECTION_CHARACTERS: number = 16 * 1024;
+const LEADING_COMMENTS = /^(?:\s*(?:#|\/\/).*)*\s*/;
+const JSON_FILE = /\.(?:jsonl?|ndjson|jsonlines)$/i;
+/** A line that begins a JSON object or list, unlike a title such as `[Customers]`. */
+const JSON_START = /^[^\S\r\n]*(?:\{\s*["'}]|\[\s*[{\]])/m;
+
+/** The entries of a file in JSON, CSV or RDB. */
+export async function* readFile(
+  chunks: AsyncIterable<Uint8Array>,
+  options: FileOptions,
+): AsyncGenerator<EntryOrRejection, void, undefined> {
+  const { path, selection = new Selection({}) } = options;
+  const { isRdb, bytes } = await recognizeFormat(chunks, path);
+  if (isRdb) await options.beforeRdb?.();
+  yield* isRdb ? readRdbFile(bytes, path, selection) : selection.select(readTextFile(bytes, options));
+}
+
+/** The text shows whether it is JSON or CSV, and failing that the name of the file. */
+async function* readTextFile(
+  chunks: AsyncIterable<Uint8Array>,
+  { path, encoding, nowMs }: FileOptions,
+): AsyncGenerator<EntryOrRejection, void, undefined> {
+  const name = nameOfFile(path);
+  const { start, textFrom } = await peekText(readText(chunks, encoding, name), FORMAT_DETECTION_CHARACTERS);
+  const comments = LEADING_COMMENTS.exec(start)?.[0] ?? '';
+  const first = start.slice(comments.length);
+  const headerAt = findHeader(start)?.start ?? Number.POSITIVE_INFINITY;
+  const jsonAt = JSON_START.exec(start)?.index ?? Number.POSITIVE_INFINITY;
+  if (headerAt < jsonAt && !first.startsWith('{')) yield* readCsv(textFrom(0), nowMs, name);
+  else if (/^(\[|\{\s*"entries"\s*:)/.test(first)) yield* readJsonList(textFrom(comments.length), nowMs, name);
+  else if (first === '' || first.startsWith('{') || Number.isFinite(jsonAt) || JSON_FILE.test(path))
+    yield* readJsonLines(textFrom(0), nowMs);
+  else yield* readCsv(textFrom(0), nowMs, name);
+}

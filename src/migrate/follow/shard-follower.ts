@@ -1,0 +1,262 @@
+import { RdbError } from '../../rdb/values.js';
+import { CliError, ExitCode } from '../../terminal/cli-error.js';
+import type { EntryOrRejection } from '../entry.js';
+import { RdbEntries } from '../files/rdb-entries.js';
+import { type CommandKeys, keysOfCommand } from '../known-commands.js';
+import { textOf } from '../replies.js';
+import { SourceError } from '../source/redis-connection.js';
+import { keyEntryOf } from '../target/whole-keys.js';
+import type { Feed, SourceCommand, Unit } from './feed.js';
+import { FETCH_RIGHTS, type FetchedKeys, fetchKeys } from './fetch-keys.js';
+import type { FollowedKeys } from './followed-keys.js';
+import { type ReplicaLink, SlotsMoved } from './replica-link.js';
+import { isPassing } from './settled-relay.js';
+import { SourceKeys, unfollowable } from './source-keys.js';
+import type { Step } from './step-writer.js';
+import { keysInTwoDatabases, markStale, splitByKey, type Translation, translate } from './translate.js';
+
+/** A batch of writes ends with the transaction that reaches one of these limits. */
+const BATCH_STEPS = 2000;
+const BATCH_BYTES: number = 1024 * 1024;
+const KEYS_PER_FETCH = 256;
+/** A time to live is counted from now if the follower lags less than this. */
+const RECENT_MS = 500;
+/** They change no key. `PFCOUNT` only caches its result. */
+const IGNORED: ReadonlySet<string> = new Set(['ping', 'replconf', 'publish', 'spublish', 'script', 'pfcount']);
+/** They concern more than some keys. The steps before them are applied first. */
+const WHOLESALE: ReadonlySet<string> = new Set([
+  'flushdb',
+  'flushall',
+  'swapdb',
+  'function',
+  'restore-asking',
+  'cluster',
+]);
+
+/**
+ * Applies one feed: its snapshot, and then each write once. A key for which that is impossible, or in doubt, is
+ * **stale**. It is read from the source together with an offset, and replaced when the feed has been applied up to there.
+ */
+export class ShardFollower {
+  readonly link: ReplicaLink;
+  readonly feed: Feed;
+  readonly #keys: FollowedKeys;
+  readonly #snapshot: RdbEntries;
+  readonly #sourceKeys: SourceKeys = new SourceKeys();
+  /** Each with the time up to which the key had all writes of the source. */
+  readonly stale: Map<string, number> = new Map();
+  /** In the order of their offsets. */
+  #fetched: FetchedKeys[] = [];
+  #steps: Step[] = [];
+  /** The last command that MemDB cannot repeat. */
+  #unrepeated: SourceCommand | undefined;
+
+  constructor(link: ReplicaLink, feed: Feed, keys: FollowedKeys) {
+    this.link = link;
+    this.feed = feed;
+    this.#keys = keys;
+    this.#snapshot = new RdbEntries(keys.options.selection);
+  }
+
+  /** MemDB has all writes that the source had by this time. */
+  get syncedAtMs(): number {
+    const [oldestMs = Number.POSITIVE_INFINITY] = this.stale.values();
+    return this.link.feed === this.feed ? Math.min(oldestMs, this.link.syncedAtMs) : 0;
+  }
+
+  markStale(id: string, sinceMs: number = this.link.syncedAtMs): void {
+    if (!this.stale.has(id)) this.stale.set(id, sinceMs);
+  }
+
+  /** Stores a piece of the snapshot. Returns false if none has arrived. */
+  async copy(): Promise<boolean> {
+    const { feed } = this;
+    const { target } = this.#keys;
+    if (this.link.feed !== feed) return false;
+    const bytes = feed.snapshot.take();
+    try {
+      for (const line of bytes === undefined ? [] : this.#snapshot.push(bytes)) {
+        await this.#keys.store(line, this);
+        const entry = keyEntryOf(line);
+        if (entry?.kind === 'key' || entry?.number === 1) this.#keys.counts.keys++;
+      }
+      if (bytes === undefined && feed.hasSnapshot) {
+        this.#snapshot.end();
+        await target.settle();
+        feed.onSnapshotStored(this.#snapshot.streamDatabase);
+      }
+      await target.holdNear();
+      return bytes !== undefined || feed.applied !== undefined;
+    } catch (error) {
+      if (error instanceof RdbError)
+        throw new CliError('bad-rdb', ExitCode.failed, `the snapshot of ${this.link.name} ${error.message}`, error);
+      throw error;
+    }
+  }
+
+  /** Applies a batch of writes, or replaces stale keys. Returns false if there was nothing to do. */
+  async advance(): Promise<boolean> {
+    const { feed } = this;
+    this.#fetched = this.#fetched.filter(
+      ({ history, offset }) => history === feed.history && offset >= Number(feed.applied),
+    );
+    if (this.#fetched.length === 0 && this.stale.size > 0) await this.#fetch();
+    const [next] = this.#fetched;
+    if (next === undefined || next.offset !== feed.applied)
+      return this.#applyWrites(next?.offset ?? Number.POSITIVE_INFINITY);
+    const due = this.#fetched.filter(({ offset }) => offset === next.offset).flatMap(({ keys }) => [...keys]);
+    this.#fetched = this.#fetched.filter(({ offset }) => offset !== next.offset);
+    await this.#replace(due);
+    return true;
+  }
+
+  async #fetch(): Promise<void> {
+    const { control, isCluster } = this.link;
+    const { selection, nowMs } = this.#keys.options;
+    if (control === undefined) return;
+    const ids: string[] = [];
+    for (const id of this.stale.keys()) if (ids.push(id) === KEYS_PER_FETCH) break;
+    const fetched = await fetchKeys(control, ids, {
+      isCluster,
+      nowMs,
+      databaseOf: (target) => selection.sourceOf(target),
+    }).catch((error: unknown) => (error instanceof SourceError ? [] : Promise.reject(error)));
+    if (typeof fetched !== 'string') this.#fetched = fetched.filter(({ history }) => history === this.feed.history);
+    else if (/^(NOPERM|ERR)/.test(fetched)) {
+      const reason = `the source does not let single keys be copied (${fetched}); allow it with ACL SETUSER ${control.address.username ?? 'default'} ${FETCH_RIGHTS}`;
+      if (this.#unrepeated !== undefined)
+        throw unfollowable(this.#unrepeated, `MemDB cannot repeat it here, and ${reason}`);
+      this.#keys.options.onNote(`all keys are copied anew, since ${reason}`);
+      this.#keys.doubtful.clear();
+      this.link.restart();
+    }
+  }
+
+  async #replace(keys: readonly (readonly [id: string, Iterable<EntryOrRejection>])[]): Promise<void> {
+    const { target } = this.#keys;
+    const since = new Map(keys.map(([id]) => [id, this.stale.get(id) ?? 0]));
+    const absent: string[] = [];
+    try {
+      for (const [id, lines] of keys) {
+        this.stale.delete(id);
+        let exists = false;
+        for (const line of lines) {
+          exists = 'entry' in line;
+          await this.#keys.store(line, this);
+        }
+        if (!exists) absent.push(id);
+      }
+      await this.#keys.remove(absent);
+      await target.settle();
+      this.#keys.counts.recopied += keys.length;
+    } catch (error) {
+      if (!isPassing(error)) throw error;
+      await target.abandonKeys();
+      for (const [id, sinceMs] of since) this.markStale(id, sinceMs);
+    }
+  }
+
+  async #applyWrites(limit: number): Promise<boolean> {
+    const { feed, link } = this;
+    const start = Number(feed.applied);
+    let [end, isAsked] = [start, false];
+    for (let unit = feed.peek(); unit !== undefined && unit.end <= limit; unit = feed.peek()) {
+      if (this.#steps.length >= BATCH_STEPS || end - start >= BATCH_BYTES || !(await this.#take(unit))) break;
+      isAsked ||= unit.commands[0]?.name === 'replconf';
+      end = unit.end;
+      feed.skip();
+    }
+    await this.#flush();
+    feed.applied = end;
+    if (isAsked) link.acknowledge();
+    return end > start;
+  }
+
+  async #flush(): Promise<void> {
+    const steps = this.#steps;
+    this.#steps = [];
+    await this.#keys.target.apply(steps);
+  }
+
+  /** Returns false, and does nothing, if it needs the source and cannot reach it, or if the feed is given up. */
+  async #take({ commands: all }: Unit): Promise<boolean> {
+    const commands = all.filter(({ name }) => !IGNORED.has(name)).flatMap(splitByKey);
+    const keys: (CommandKeys | undefined)[] = [];
+    for (const command of commands) {
+      const isListed = WHOLESALE.has(command.name) || keysInTwoDatabases(command) !== undefined;
+      const known = isListed || !this.#isRead(command.database) ? NO_KEYS : keysOfCommand(command.name, command.given);
+      keys.push(known ?? (await this.#askKeys(command)));
+    }
+    if (keys.includes(undefined)) return false;
+    const first = this.#steps.length;
+    for (const [at, command] of commands.entries()) {
+      const context = this.#translationOf(command, first);
+      if (WHOLESALE.has(command.name)) await this.#runWholesale(command);
+      else markStale(context, keysInTwoDatabases(command) ?? []);
+      translate(command, keys[at] ?? NO_KEYS, context);
+    }
+    this.#keys.counts.writes += commands.length;
+    return this.link.feed === this.feed;
+  }
+
+  #isRead(database: number): boolean {
+    return this.#keys.options.selection.targetOf(database) !== undefined;
+  }
+
+  async #askKeys(command: SourceCommand): Promise<CommandKeys | undefined> {
+    if (command.name.startsWith('eval'))
+      throw unfollowable(
+        command,
+        'it sends scripts in the place of their effects. Change that with CONFIG SET lua-replicate-commands yes',
+      );
+    const { control } = this.link;
+    const written = await (control && this.#sourceKeys.of(command, control))?.catch((error: unknown) =>
+      error instanceof SourceError ? undefined : Promise.reject(error),
+    );
+    // The commands of modules have a dot in their names.
+    if (written?.length === 0 && !(command.name.includes('.') && this.#keys.options.skipsOtherTypes))
+      throw unfollowable(command, 'MemDB lacks it, and it names no key. If it is of a module, pass --skip-other-types');
+    return written && { written, read: [] };
+  }
+
+  #translationOf(command: SourceCommand, first: number): Translation {
+    const keys = this.#keys;
+    const { selection, nowMs } = keys.options;
+    return {
+      selection,
+      nowMs,
+      deadlines: keys.target.deadlines,
+      hasCommand: keys.hasCommand,
+      isKnown: (id) => keys.isKnown(id),
+      setKnown: (id, isKnown) => keys.setOwner(id, isKnown ? this : undefined),
+      ranAtMs: () => (nowMs() - this.link.syncedAtMs < RECENT_MS ? nowMs() : undefined),
+      onStep: (step) => {
+        if (step.written.some((id) => keys.isUnstored(id))) for (const id of step.written) this.markStale(id);
+        else this.#steps.push({ ...step, isJoined: this.#steps.length > first });
+      },
+      onStale: (id) => {
+        this.#unrepeated = command;
+        keys.noteOnce(`MemDB cannot repeat ${command.name.toUpperCase()} exactly here, so its keys are copied anew`);
+        keys.setOwner(id, this);
+        this.markStale(id);
+      },
+    };
+  }
+
+  async #runWholesale({ database, name, given }: SourceCommand): Promise<void> {
+    const keys = this.#keys;
+    const { selection, onNote } = keys.options;
+    if (name === 'restore-asking' || name === 'cluster') throw new SlotsMoved();
+    await this.#flush();
+    if (name === 'function') await keys.libraries.follow(given, this);
+    else if (name !== 'swapdb') {
+      const target = selection.targetOf(database);
+      await keys.removeWhere((id, owner) => owner === this && (name === 'flushall' || id.charCodeAt(0) === target));
+    } else if (given.some((word) => this.#isRead(Number(textOf(word))))) {
+      onNote('the source has swapped two databases, so all keys are copied anew');
+      this.link.restart();
+    }
+  }
+}
+
+const NO_KEYS: CommandKeys = { written: [], read: [] };

@@ -1,0 +1,181 @@
+import type { Client } from '@memdb/client';
+import type { RespValue } from '@memdb/protocol';
+import { CliError, ExitCode } from '../../terminal/cli-error.js';
+import type { Element } from '../collection-part.js';
+import type { KeyEntry } from '../entry.js';
+import { idOf } from '../key-address.js';
+import { featuresOf } from '../known-commands.js';
+import { errorOf, listOf, type Words } from '../replies.js';
+import { KeyWriter } from '../target/key-writer.js';
+import type { WriteOptions } from '../target/write-options.js';
+import { type Deadline, Deadlines } from './deadlines.js';
+import { type Step, StepWriter } from './step-writer.js';
+
+export interface TargetOptions extends Omit<WriteOptions, 'keepsExisting' | 'relay'> {
+  readonly relay: Pick<Client, 'relayCommands'>;
+  readonly onNote: (text: string) => void;
+  /** The key may differ from the source's. */
+  readonly onStale: (id: string, reason: string) => void;
+  readonly isStale: (id: string) => boolean;
+}
+
+/** Deletions and holds go in batches of this many. */
+const STEPS_PER_BATCH = 2000;
+
+/** The cluster, as a follower writes to it: whole keys and steps, in their order, with the expiries held. */
+export class Target {
+  readonly deadlines: Deadlines;
+  readonly #options: TargetOptions;
+  readonly #steps: StepWriter;
+  #isSerial = false;
+  #keys: KeyWriter;
+  /** The expiries of a collection whose last part has not come. They could pass while it is being built. */
+  #later: [field: string | undefined, atMs: number][] = [];
+
+  constructor(options: TargetOptions) {
+    this.#options = options;
+    this.deadlines = new Deadlines(options.nowMs);
+    this.#keys = this.#newWriter();
+    this.#steps = new StepWriter(options.relay, options.timeoutMs, () =>
+      options.onNote('a transaction is larger than a segment, so it is applied in several steps'),
+    );
+  }
+
+  #newWriter(): KeyWriter {
+    return new KeyWriter({ ...this.#options, keepsExisting: false, isSerial: this.#isSerial });
+  }
+
+  /** Chooses how further strings are stored. Only a snapshot is worth the risk of plain writes. No key may be under way. */
+  setSerial(isSerial: boolean): void {
+    if (isSerial === this.#isSerial) return;
+    this.#isSerial = isSerial;
+    this.#keys = this.#newWriter();
+  }
+
+  /** Begins to replace a key. `settle` waits for it. */
+  async store(entry: KeyEntry, place: string): Promise<void> {
+    const id = idOf(entry);
+    const isAlone = entry.kind === 'key' || (entry.number === 1 && !entry.hasMore);
+    if (entry.kind === 'key' || entry.number === 1) {
+      this.deadlines.delete(id);
+      this.#later = [];
+    }
+    const hold = (field: string | undefined, atMs: number): number | undefined => {
+      if (isAlone) return this.deadlines.set(id, field, atMs);
+      this.#later.push([field, atMs]);
+      return undefined;
+    };
+    const isLast = entry.kind === 'key' || !entry.hasMore;
+    const expiresAtMs = entry.expiresAtMs === undefined || !isLast ? undefined : hold(undefined, entry.expiresAtMs);
+    if (entry.kind === 'key' || entry.type !== 'hash') await this.#keys.add({ ...entry, expiresAtMs }, place);
+    else await this.#keys.add({ ...entry, expiresAtMs, elements: this.#withHeldFields(entry.elements, hold) }, place);
+    if (!isLast || this.#later.length === 0) return;
+    await this.#keys.flush();
+    const later = this.#later.splice(0);
+    await this.#inBatches(later, ([field, atMs]) => expiryStep(id, field, this.deadlines.set(id, field, atMs), []));
+  }
+
+  #withHeldFields(fields: readonly Element[], hold: (field: string, atMs: number) => number | undefined): Element[] {
+    const { client, features = featuresOf(client) } = this.#options;
+    return fields.map((field) => {
+      if (field.length === 2) return field;
+      // The writer names an expiry that the cluster cannot store, and drops a field whose time has passed.
+      const atMs = features.fieldExpiries ? hold(field[0], Number(field[2])) : Number.MAX_SAFE_INTEGER;
+      return [field[0], field[1], ...(atMs === undefined ? [] : [`${atMs}`])];
+    });
+  }
+
+  /** Waits for all keys, and forgets a failure of theirs and a collection that lacks parts. */
+  async abandonKeys(): Promise<void> {
+    await this.#keys.abandon();
+    this.#keys = this.#newWriter();
+  }
+
+  /** Waits for the keys that `store` has begun, and holds the expiries that have come near. */
+  async settle(): Promise<void> {
+    await this.#keys.flush();
+    await this.holdNear(true);
+  }
+
+  /** Holds the expiries that have come near. Unless `isSettled`, it first waits for the keys if there are any. */
+  async holdNear(isSettled = false): Promise<void> {
+    const { deadlines } = this;
+    const near = deadlines.takeNear();
+    if (near.length === 0 && !isSettled) return;
+    await this.#keys.flush();
+    await this.#setExpiries(near, ({ id, field, realMs }) => deadlines.set(id, field, realMs));
+    for (const id of deadlines.takeMissed())
+      this.#options.onStale(id, 'may have expired in MemDB while the import stalled');
+  }
+
+  /** Gives each key and field its real expiry. */
+  async release(): Promise<void> {
+    await this.#setExpiries(this.deadlines.held(), ({ realMs }) => realMs);
+  }
+
+  #setExpiries(all: readonly Deadline[], timeOf: (deadline: Deadline) => number): Promise<void> {
+    return this.#inBatches(
+      all,
+      (deadline) => expiryStep(deadline.id, deadline.field, timeOf(deadline), ['xx']),
+      (deadline, reply) => (Number(listOf(reply)[0] ?? reply) <= 0 ? this.deadlines.forget(deadline) : undefined),
+    );
+  }
+
+  remove(ids: readonly string[]): Promise<void> {
+    for (const id of ids) this.deadlines.delete(id);
+    return this.#inBatches(ids, (id) => ({ words: ['del', id.slice(1)], written: [id] }));
+  }
+
+  /** Runs a step for each item. The steps may be repeated, and so are until each has a reply. */
+  async #inBatches<Item>(
+    items: readonly Item[],
+    stepOf: (item: Item) => Step,
+    onReply?: (item: Item, reply: RespValue) => void,
+  ): Promise<void> {
+    for (let at = 0; at < items.length; at += STEPS_PER_BATCH) {
+      const left = new Map(items.slice(at, at + STEPS_PER_BATCH).map((item) => [stepOf(item), item]));
+      while (left.size > 0) {
+        await this.#steps.run([...left.keys()], (step, reply) => {
+          if (reply === undefined) return;
+          // A key that the cluster refuses does not exist.
+          const error = reply instanceof Error ? undefined : errorOf(reply);
+          if (error?.startsWith('WRONGTYPE') === false)
+            throw new CliError('command-failed', ExitCode.failed, `MemDB answers ${error}`);
+          onReply?.(left.get(step) as Item, reply instanceof Error || error !== undefined ? 0 : reply);
+          left.delete(step);
+        });
+      }
+    }
+  }
+
+  /** Runs the steps of a source's writes once. A key whose step has failed is stale, and so is all that was made of it. */
+  async apply(steps: readonly Step[]): Promise<void> {
+    const { onStale, isStale } = this.#options;
+    await this.#steps.run(steps, ({ words: [name], written }, reply) => {
+      const reason = failureOf(`${name}`, reply);
+      if (reason !== undefined) for (const id of written) onStale(id, reason);
+    });
+    await this.settle();
+    for (const { written, read = [] } of steps) {
+      if (written.length + read.length > 1 && [...written, ...read].some(isStale))
+        for (const id of written) onStale(id, 'shared a command with a key that is copied anew');
+    }
+  }
+}
+
+/** A source sends only commands that had an effect there. */
+function failureOf(name: string, reply: RespValue | Error | undefined): string | undefined {
+  if (reply === undefined) return 'got a write whose outcome is unknown';
+  if (name === 'pexpireat' && reply === 0) return 'was missing in MemDB';
+  const error = reply instanceof Error ? reply.message : errorOf(reply);
+  return error && `got the reply "${error}" to ${name.toUpperCase()}`;
+}
+
+function expiryStep(id: string, field: string | undefined, atMs: number, condition: Words): Step {
+  const key = id.slice(1);
+  const words =
+    field === undefined
+      ? ['pexpireat', key, atMs, ...condition]
+      : ['hpexpireat', key, atMs, ...condition, 'fields', 1, field];
+  return { words, written: [id] };
+}

@@ -1,0 +1,101 @@
+import { DATABASES, PARTITIONED_DATABASES } from '../model/database-prefix.js';
+import { CliError, ExitCode } from '../terminal/cli-error.js';
+import type { EntryOrRejection } from './entry.js';
+import { addressIn, type KeyAddress, placeOf } from './key-address.js';
+
+export interface SelectionOptions {
+  /** The one database that is read; undefined for all. */
+  readonly source?: number | undefined;
+  /** The database of MemDB that gets the keys. Default: the one with the number of the source's. */
+  readonly database?: number | undefined;
+  /** Adds 16 to that number. */
+  readonly atomic?: boolean | undefined;
+  readonly prefix?: string | undefined;
+  readonly mirror?: boolean | undefined;
+}
+
+/** Which keys of a source are taken, and into which databases of MemDB. */
+export class Selection {
+  readonly source: number | undefined;
+  readonly prefix: Buffer;
+  readonly #database: number | undefined;
+  readonly #offset: number;
+  /** Whether each entry of a file stays where it is, and `targets` is not needed. */
+  readonly #isAll: boolean;
+  /** With `--database`, the source's database whose keys came first. */
+  #first: number | undefined;
+  readonly #targets: Set<number>;
+
+  /** Throws CliError if the one database has no place. */
+  constructor({ source, database, atomic, prefix = '', mirror }: SelectionOptions) {
+    this.#isAll = [database, atomic, mirror].every((option) => option === undefined) && prefix === '';
+    this.source = source;
+    this.prefix = Buffer.from(prefix);
+    this.#database = database;
+    this.#offset = atomic === true ? PARTITIONED_DATABASES : 0;
+    const usual = Array.from({ length: PARTITIONED_DATABASES }, (_, number) => number + this.#offset);
+    this.#targets = new Set(source === undefined && database === undefined ? usual : []);
+    if (source !== undefined || database !== undefined) this.requireTarget(source ?? 0);
+  }
+
+  /** The chosen databases of MemDB. If all are read, they are those for Redis's usual 16, and any other that got a key. */
+  get targets(): readonly number[] {
+    return [...this.#targets].sort((one, other) => one - other);
+  }
+
+  /** Undefined for a database that is not read. */
+  targetOf(database: number): number | undefined {
+    return this.source === undefined || this.source === database
+      ? (this.#database ?? database + this.#offset)
+      : undefined;
+  }
+
+  /** Like `targetOf`, for a database that is read. Throws CliError if MemDB has no such number. */
+  requireTarget(database: number): number {
+    const target = this.#database ?? database + this.#offset;
+    if (target < DATABASES) this.#targets.add(target);
+    else {
+      const message = `MemDB has the databases 0 to ${DATABASES - 1}, so the keys of database ${database} have no place: name one with --database`;
+      throw new CliError('usage', ExitCode.usage, message);
+    }
+    return target;
+  }
+
+  /** The source's database for one of MemDB. Not for `--database` with a file. */
+  sourceOf(target: number): number {
+    return this.source ?? target - this.#offset;
+  }
+
+  hasName(name: Uint8Array): boolean {
+    const { prefix } = this;
+    return prefix.length === 0 || prefix.compare(name, 0, Math.min(name.length, prefix.length)) === 0;
+  }
+
+  /** Where a key of the source goes. Undefined if it is not taken, and a message if it cannot be. */
+  addressOf(database: number, name: Uint8Array): KeyAddress | string | undefined {
+    if (this.targetOf(database) === undefined || !this.hasName(name)) return undefined;
+    this.#first ??= database;
+    // Equal names would collide.
+    if (this.#database !== undefined && database !== this.#first)
+      return `its key is of database ${database}, and earlier ones of database ${this.#first}: --database takes the keys of one, as export --database writes them`;
+    return addressIn(this.requireTarget(database), name);
+  }
+
+  /** Takes the selected entries of a JSON or CSV file. */
+  select(lines: AsyncIterable<EntryOrRejection>): AsyncIterable<EntryOrRejection> {
+    return this.#isAll ? lines : this.#select(lines);
+  }
+
+  async *#select(lines: AsyncIterable<EntryOrRejection>): AsyncGenerator<EntryOrRejection, void, undefined> {
+    for await (const line of lines) {
+      const entry = 'entry' in line ? line.entry : undefined;
+      if (entry?.kind === 'key' || entry?.kind === 'collection') {
+        const { database, name } = placeOf(entry);
+        const address = this.addressOf(database, name);
+        if (typeof address === 'string') yield { place: line.place, reason: address };
+        else if (address !== undefined)
+          yield { place: line.place, entry: { ...entry, database: undefined, ...address } };
+      } else if (entry?.kind !== 'counter' || this.hasName(entry.name)) yield line;
+    }
+  }
+}

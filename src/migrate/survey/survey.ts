@@ -1,0 +1,101 @@
+import { isAtomicDatabase } from '../../model/database-prefix.js';
+import type { SizeLimits } from '../../model/long-commands.js';
+import { bytesOfEntry, describeKey, type EntryOrRejection, type KeyEntry } from '../entry.js';
+import { placeOf } from '../key-address.js';
+import type { Feature } from '../known-commands.js';
+import { exceededLimit } from '../target/size-limits.js';
+
+/** What MemDB needs beside the bytes of keys and values, as the metrics of live records and the index show it. */
+const KEY_OVERHEAD_BYTES = 60;
+const COLLECTION_OVERHEAD_BYTES = 120;
+const ELEMENT_OVERHEAD_BYTES = { list: 4, set: 10, hash: 12, zset: 30, stream: 10 } as const;
+const OVERSIZED_LISTED_MAX = 10;
+
+/** Counts what the keys of a source are, and what they would need in MemDB. */
+export class Survey {
+  readonly #limits: SizeLimits;
+  /** The number of keys that were examined. */
+  examined = 0;
+  /** Estimates for the whole source. */
+  keys = 0;
+  memoryBytes = 0;
+  /** The other counts concern the examined keys. */
+  readonly types: Map<string, number> = new Map();
+  readonly otherTypes: Map<string, number> = new Map();
+  readonly features: Record<Feature, number> = { consumerGroups: 0, fieldExpiries: 0, libraries: 0 };
+  refused = 0;
+  readonly refusals: { place: string; reason: string }[] = [];
+  /** Whether the last key is among the refused ones. */
+  #isRefused = false;
+
+  constructor(limits: SizeLimits) {
+    this.#limits = limits;
+  }
+
+  /** A first part that stands for a whole collection comes with the number of all its elements. */
+  add(line: EntryOrRejection, elementCount?: number): void {
+    if ('entry' in line) {
+      const { entry } = line;
+      if (entry.kind === 'library') this.features.libraries++;
+      else if (entry.kind !== 'counter') this.#addKey(entry, elementCount);
+      return;
+    }
+    this.#count();
+    if ('reason' in line) this.#refuse(line.place, line.reason);
+    else increment(this.otherTypes, line.otherType);
+  }
+
+  /** Lets what `add` gets during `examine` stand for `factor` times as much. */
+  async scaled(examine: () => Promise<number>): Promise<void> {
+    const { keys, memoryBytes } = this;
+    const factor = await examine();
+    this.keys = keys + Math.round(factor * (this.keys - keys));
+    this.memoryBytes = memoryBytes + Math.round(factor * (this.memoryBytes - memoryBytes));
+  }
+
+  #count(): void {
+    this.examined++;
+    this.keys++;
+    this.#isRefused = false;
+  }
+
+  #addKey(entry: KeyEntry, elementCount: number | undefined): void {
+    const { database, name } = placeOf(entry);
+    const isFirst = entry.kind === 'key' || entry.number === 1;
+    if (isFirst) {
+      this.#count();
+      increment(this.types, entry.kind === 'key' ? 'string' : entry.type);
+      // An atomic database has each name in two ranges of its tree.
+      this.memoryBytes += KEY_OVERHEAD_BYTES + name.length * (isAtomicDatabase(database) ? 2 : 1);
+    }
+    const problem = exceededLimit(entry, this.#limits) ?? this.#longElement(entry);
+    if (problem !== undefined && !this.#isRefused) this.#refuse(describeKey(name), problem);
+    const bytes = bytesOfEntry(entry) - entry.key.length;
+    if (entry.kind === 'key') {
+      this.memoryBytes += bytes;
+      return;
+    }
+    const { type, elements, groups = [] } = entry;
+    const stored = (type === 'zset' ? 2 : 1) * bytes + ELEMENT_OVERHEAD_BYTES[type] * elements.length;
+    const share = elementCount === undefined ? 1 : elementCount / Math.max(1, elements.length);
+    this.memoryBytes += Math.round(stored * share) + (isFirst ? COLLECTION_OVERHEAD_BYTES : 0);
+    this.features.consumerGroups += groups.length;
+    if (type === 'hash') this.features.fieldExpiries += elements.filter((field) => field.length > 2).length;
+  }
+
+  /** An import stores such an element, but the programs could not write another. */
+  #longElement(entry: KeyEntry): string | undefined {
+    const { valueBytes } = this.#limits;
+    const long = entry.kind === 'key' ? undefined : entry.elements.flat().find((word) => word.length > valueBytes);
+    return long && `one of its elements has ${long.length} bytes, and limits.max_value is ${valueBytes}`;
+  }
+
+  #refuse(place: string, reason: string): void {
+    this.#isRefused = true;
+    if (++this.refused <= OVERSIZED_LISTED_MAX) this.refusals.push({ place, reason });
+  }
+}
+
+function increment(counts: Map<string, number>, name: string): void {
+  counts.set(name, (counts.get(name) ?? 0) + 1);
+}

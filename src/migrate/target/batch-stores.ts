@@ -1,0 +1,171 @@
+import type { Client, MemDbError } from '@memdb/client';
+import { lifetimeUntil } from '@memdb/protocol';
+import type { KeyEntry, StringEntry } from '../entry.js';
+import { errorOf } from '../replies.js';
+import { type CollectionError, isTooLarge, type KeyCommand, type KeyCommands, withKey } from './key-commands.js';
+import { StagedCollection } from './staged-collection.js';
+import { replaceCommands } from './write-commands.js';
+import { isItemError, refusalOf, type WriteOptions } from './write-options.js';
+
+/** Where batches of keys go. The keys of one batch all differ. */
+export interface BatchStore<Item extends KeyEntry> {
+  /** The most keys in a batch, and the most batches in flight. */
+  readonly batchItems: number;
+  readonly batchesInFlight: number;
+  /** An invalid key counts as missing, so that its write reports it. */
+  exist(items: readonly Item[]): Promise<readonly boolean[]>;
+  /** Returns the failure of each item, if any. A MemDbError that is retryable asks for the write to be repeated. */
+  write(items: readonly Item[]): Promise<readonly (Error | undefined)[]>;
+}
+
+/** The strings of the databases 0 to 15, as plain writes. */
+export class PlainStore implements BatchStore<StringEntry> {
+  readonly batchItems: number = 256;
+  readonly batchesInFlight: number = 8;
+  readonly #options: WriteOptions;
+
+  constructor(options: WriteOptions) {
+    this.#options = options;
+  }
+
+  exist(items: readonly StringEntry[]): Promise<boolean[]> {
+    const { client, timeoutMs } = this.#options;
+    const orMissing = (error: unknown): boolean | Promise<never> =>
+      isItemError(error) ? false : Promise.reject(error);
+    return Promise.all(
+      items.map(({ key }) => client.contains(key, { timeoutMs, consistency: 'quorum' }).catch(orMissing)),
+    );
+  }
+
+  async write(items: readonly StringEntry[]): Promise<(Error | undefined)[]> {
+    const { client, timeoutMs, onRepeated } = this.#options;
+    const lasting = items.filter(({ expiresAtMs }) => expiresAtMs === undefined);
+    const expiring = items.filter(({ expiresAtMs }) => expiresAtMs !== undefined);
+    const [results, single] = await Promise.all([
+      client.setMany(
+        lasting.map(({ key, value }) => [key, value] as const),
+        { timeoutMs },
+      ),
+      Promise.all(expiring.map((item) => this.#setWithExpiry(client, item))),
+    ]);
+    let [many, one] = [0, 0];
+    return items.map((item) => {
+      const error = item.expiresAtMs === undefined ? results[many++]?.error : single[one++];
+      if (error?.outcome === 'unknown') onRepeated?.(item);
+      return error;
+    });
+  }
+
+  #setWithExpiry(
+    client: Client,
+    { key, value, expiresAtMs = 0, isRelative }: StringEntry,
+  ): Promise<MemDbError | undefined> {
+    const { timeoutMs, nowMs } = this.#options;
+    return client.set(key, value, { timeoutMs, ...lifetimeUntil(expiresAtMs, !isRelative, nowMs()) }).then(
+      () => undefined,
+      (error: MemDbError) => error,
+    );
+  }
+}
+
+/** The same strings as serial writes. That is slower, but a write of unknown outcome cannot take effect much later. */
+export class SerialStore extends PlainStore {
+  readonly #commands: KeyCommands;
+  readonly #nowMs: () => number;
+
+  constructor(commands: KeyCommands, options: WriteOptions) {
+    super(options);
+    this.#commands = commands;
+    this.#nowMs = options.nowMs;
+  }
+
+  override async write(items: readonly StringEntry[]): Promise<(Error | undefined)[]> {
+    const results = await Promise.allSettled(
+      items.map((item) => this.#commands.write(item.key, replaceCommands(item, this.#nowMs()), true)),
+    );
+    return results.map((result) => (result.status === 'rejected' ? result.reason : undefined));
+  }
+}
+
+/** The strings and small collections of an atomic database. A batch is one operation. */
+export class AtomicStore implements BatchStore<KeyEntry> {
+  /** Few enough that a batch is no long command, even in a large database. */
+  readonly batchItems: number = 512;
+  readonly batchesInFlight: number = 8;
+  readonly #commands: KeyCommands;
+  readonly #options: WriteOptions;
+
+  constructor(commands: KeyCommands, options: WriteOptions) {
+    this.#commands = commands;
+    this.#options = options;
+  }
+
+  async exist(items: readonly KeyEntry[]): Promise<boolean[]> {
+    try {
+      const replies = await this.#commands.attempt(
+        undefined,
+        items.map(({ key }): KeyCommand => ['exists', key]),
+        false,
+      );
+      return replies.map((reply) => reply === 1);
+    } catch (error) {
+      if (!isTooLarge(error)) throw error;
+      return items.length === 1 ? [false] : inHalves(items, (half) => this.exist(half));
+    }
+  }
+
+  async write(items: readonly KeyEntry[]): Promise<(Error | undefined)[]> {
+    try {
+      if (items.length > 1 && items.every(isLastingString) && (await this.#setAll(items)))
+        return items.map(() => undefined);
+      const nowMs = this.#options.nowMs();
+      const commands = items.map((item) => withKey(item.key, replaceCommands(item, nowMs)));
+      const replies = await this.#commands.attempt(undefined, commands.flat(), true);
+      let end = 0;
+      return items.map((item, at) => {
+        let error: string | undefined;
+        for (let left = commands[at].length; left > 0; left--) {
+          const failure = errorOf(replies[end++]);
+          error ??= failure;
+        }
+        return error === undefined ? undefined : refusalOf(item, error);
+      });
+    } catch (error) {
+      if (!isItemError(error)) throw error;
+      return items.length === 1
+        ? [await this.#writeAlone(items[0], error)]
+        : inHalves(items, (half) => this.write(half));
+    }
+  }
+
+  /** False if one of them is refused. */
+  async #setAll(items: readonly StringEntry[]): Promise<boolean> {
+    const words: Uint8Array[] = [];
+    for (const { key, value } of items) words.push(key, value);
+    return errorOf((await this.#commands.attempt(undefined, [['mset', ...words]], true))[0]) === undefined;
+  }
+
+  async #writeAlone(item: KeyEntry, failure: Error): Promise<CollectionError | undefined> {
+    if (item.kind === 'key' && !isTooLarge(failure)) return refusalOf(item, failure.message);
+    try {
+      if (item.kind === 'key') await this.#commands.write(item.key, replaceCommands(item, this.#options.nowMs()), true);
+      else await new StagedCollection(this.#commands, item, this.#options).add(item, true);
+      return undefined;
+    } catch (error) {
+      if (!isItemError(error)) throw error;
+      return refusalOf(item, error.message);
+    }
+  }
+}
+
+function isLastingString(item: KeyEntry): item is StringEntry {
+  return item.kind === 'key' && item.expiresAtMs === undefined;
+}
+
+async function inHalves<Item, Result>(
+  items: readonly Item[],
+  work: (half: readonly Item[]) => Promise<readonly Result[]>,
+): Promise<Result[]> {
+  const middle = Math.ceil(items.length / 2);
+  return [...(await work(items.slice(0, middle))), ...(await work(items.slice(middle)))];
+}

@@ -1,0 +1,142 @@
+import { latin1 } from '../../terminal/value-text.js';
+import { type CollectionPart, follows } from '../collection-part.js';
+import { withRetries } from './attempt.js';
+import { isTooLarge, type KeyCommands } from './key-commands.js';
+import { StagedCollection } from './staged-collection.js';
+import { isOneStep, replaceCommands } from './write-commands.js';
+import { isItemError, refusalOf, reportRefusal, type WriteOptions } from './write-options.js';
+
+/** How many keys are written concurrently, if each has one part. */
+const KEYS_IN_FLIGHT = 64;
+
+/** A collection whose last part has not come yet. */
+interface OpenCollection {
+  last: CollectionPart;
+  readonly place: string;
+  /** Undefined if its parts are skipped, because the key is kept or the collection was refused. */
+  staged: StagedCollection | undefined;
+}
+
+/** Writes collections so that each appears at its key whole, with its expiry, or not at all. */
+export class CollectionWriter {
+  readonly #options: WriteOptions;
+  readonly #commands: KeyCommands;
+  readonly #inFlight: Map<string, Promise<void>> = new Map();
+  #open: OpenCollection | undefined;
+  #failure: unknown;
+  written = 0;
+  kept = 0;
+
+  constructor(commands: KeyCommands, options: WriteOptions) {
+    this.#options = options;
+    this.#commands = commands;
+  }
+
+  /** Takes the next part. Waits while too much is in flight; rejects once any write has failed permanently. */
+  async add(part: CollectionPart, place: string): Promise<void> {
+    const open = this.#open;
+    if (open !== undefined && follows(part, open.last)) {
+      open.last = part;
+      if (!part.hasMore) this.#open = undefined;
+      return this.#stage(open);
+    }
+    await this.refuseUnfinished();
+    if (part.number !== 1) {
+      this.#refuse(part, place, `its part ${part.number} does not follow part ${part.number - 1}`);
+      this.#open = part.hasMore ? { last: part, place, staged: undefined } : undefined;
+      return;
+    }
+    await this.settle(part.key);
+    while (this.#inFlight.size >= KEYS_IN_FLIGHT) await Promise.race(this.#inFlight.values());
+    if (this.#failure !== undefined) throw this.#failure;
+    if (part.hasMore) return this.#begin(part, place);
+    const name = latin1(part.key);
+    const work = this.#begin(part, place)
+      .catch((error: unknown) => {
+        this.#failure ??= error;
+      })
+      .finally(() => this.#inFlight.delete(name));
+    this.#inFlight.set(name, work);
+  }
+
+  /** Whether no write is in flight. */
+  get isIdle(): boolean {
+    return this.#inFlight.size === 0;
+  }
+
+  /** Waits until no write of this key is in flight. */
+  async settle(key: Uint8Array): Promise<void> {
+    await this.#inFlight.get(latin1(key));
+  }
+
+  /** Gives up the collection that waits for its next part, if there is one. */
+  async refuseUnfinished(): Promise<void> {
+    const open = this.#open;
+    await this.abandon();
+    if (open?.staged !== undefined) this.#refuse(open.last, open.place, `its part ${open.last.number + 1} is missing`);
+  }
+
+  /** Like `refuseUnfinished`, without a word. */
+  async abandon(): Promise<void> {
+    const open = this.#open;
+    this.#open = undefined;
+    await open?.staged?.discard();
+  }
+
+  /** Waits for all writes in flight. */
+  async flush(): Promise<void> {
+    await Promise.all(this.#inFlight.values());
+    if (this.#failure !== undefined) throw this.#failure;
+  }
+
+  async #begin(part: CollectionPart, place: string): Promise<void> {
+    const open: OpenCollection = { last: part, place, staged: undefined };
+    try {
+      if (await this.#isKept(part.key)) this.kept++;
+      else if (isOneStep(part) && (await this.#writeInOneStep(part))) this.written++;
+      else open.staged = new StagedCollection(this.#commands, part, this.#options);
+    } catch (error) {
+      this.#refuseOrThrow(open, error);
+    }
+    if (part.hasMore) this.#open = open;
+    await this.#stage(open);
+  }
+
+  async #stage(open: OpenCollection): Promise<void> {
+    try {
+      const isStored = await open.staged?.add(open.last, !this.#options.keepsExisting);
+      if (isStored === true) this.written++;
+      if (isStored === false) this.kept++;
+    } catch (error) {
+      open.staged = undefined;
+      this.#refuseOrThrow(open, error);
+    }
+  }
+
+  async #isKept(key: Uint8Array): Promise<boolean> {
+    const { client, keepsExisting, timeoutMs } = this.#options;
+    if (keepsExisting && this.#commands.atomic !== undefined)
+      return (await this.#commands.read(key, [['exists']]))[0] === 1;
+    return keepsExisting && withRetries(() => client.contains(key, { timeoutMs, consistency: 'quorum' }));
+  }
+
+  /** Returns false, and changes nothing, if the elements are too many for one request. */
+  async #writeInOneStep(part: CollectionPart): Promise<boolean> {
+    try {
+      await this.#commands.write(part.key, replaceCommands(part, this.#options.nowMs()));
+      return true;
+    } catch (error) {
+      if (isTooLarge(error)) return false;
+      throw error;
+    }
+  }
+
+  #refuseOrThrow({ last, place }: OpenCollection, error: unknown): void {
+    if (!isItemError(error)) throw error;
+    this.#refuse(last, place, error.message);
+  }
+
+  #refuse(part: CollectionPart, place: string, reason: string): void {
+    reportRefusal(this.#options, place, refusalOf(part, reason));
+  }
+}

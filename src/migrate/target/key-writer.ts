@@ -1,0 +1,117 @@
+import type { CollectionPart } from '../collection-part.js';
+import type { KeyEntry, StringEntry } from '../entry.js';
+import { featuresOf } from '../known-commands.js';
+import { AtomicStore, PlainStore, SerialStore } from './batch-stores.js';
+import { BulkWriter } from './bulk-writer.js';
+import { CollectionWriter } from './collection-writer.js';
+import { KeyCommands } from './key-commands.js';
+import { SortingWriter } from './sorting-writer.js';
+import { isOneStep } from './write-commands.js';
+import type { WriteOptions } from './write-options.js';
+
+/** The writers of an atomic database, or of all others. */
+interface Writers {
+  readonly batches: SortingWriter | BulkWriter<StringEntry>;
+  readonly collections: CollectionWriter;
+}
+
+/** Writes strings and collections. The entries of one key take effect in their order, whatever their types are. */
+export class KeyWriter {
+  readonly #options: WriteOptions;
+  readonly #markerVersion: number | undefined;
+  /** By the number of an atomic database. */
+  readonly #writers: Map<number | undefined, Writers> = new Map();
+  /** The one that got the last part. Only it may be waiting for another. */
+  #current: CollectionWriter | undefined;
+  /** Only one database at a time holds entries back, which bounds their memory. */
+  #sorting: SortingWriter | undefined;
+
+  /** A restore of an atomic database gives the version of its marker. */
+  constructor(options: WriteOptions, markerVersion?: number) {
+    this.#options = options;
+    this.#markerVersion = markerVersion;
+  }
+
+  get written(): number {
+    let sum = 0;
+    for (const { batches, collections } of this.#writers.values()) sum += batches.written + collections.written;
+    return sum;
+  }
+
+  get kept(): number {
+    let sum = 0;
+    for (const { batches, collections } of this.#writers.values()) sum += batches.kept + collections.kept;
+    return sum;
+  }
+
+  /** Waits while too much is in flight; rejects once any write has failed permanently. */
+  async add(given: KeyEntry, place = ''): Promise<void> {
+    const entry = given.kind === 'key' ? given : this.#storable(given);
+    const { batches, collections } = this.#writersOf(entry.database);
+    if (batches !== this.#sorting && batches instanceof SortingWriter) {
+      await this.#sorting?.release();
+      this.#sorting = batches;
+    }
+    const isBatched = entry.kind === 'key' || (entry.database !== undefined && isOneStep(entry));
+    if (this.#current !== undefined && (isBatched || this.#current !== collections))
+      await this.#current.refuseUnfinished();
+    this.#current = isBatched ? undefined : collections;
+    if (entry.kind === 'collection' && !isBatched) {
+      await batches.settle(entry.key);
+      return collections.add(entry, place);
+    }
+    if (!collections.isIdle) await collections.settle(entry.key);
+    return (batches as BulkWriter<KeyEntry>).add(entry, place);
+  }
+
+  /** Takes out the fields that have expired, and what the cluster cannot store. */
+  #storable(part: CollectionPart): CollectionPart {
+    const { client, nowMs, onOmitted, features } = this.#options;
+    if (part.type === 'stream' && !(features ?? featuresOf(client)).consumerGroups) {
+      if (part.groups?.length) onOmitted?.('consumerGroups', part.groups.length, part);
+      return { ...part, groups: undefined, entriesAdded: undefined, maxDeletedId: undefined };
+    }
+    if (part.type !== 'hash' || part.elements.every((field) => field.length === 2)) return part;
+    const elements = part.elements.filter((field) => field.length === 2 || Number(field[2]) > nowMs());
+    const expiring = elements.filter((field) => field.length > 2).length;
+    if (expiring === 0 || (features ?? featuresOf(client)).fieldExpiries) return { ...part, elements };
+    onOmitted?.('fieldExpiries', expiring, part);
+    return { ...part, elements: elements.map((field) => field.slice(0, 2)) };
+  }
+
+  #writersOf(database: number | undefined): Writers {
+    let writers = this.#writers.get(database);
+    if (writers !== undefined) return writers;
+    const options = this.#options;
+    const atomic = database === undefined ? undefined : { database, markerVersion: this.#markerVersion };
+    const commands = new KeyCommands(options.relay ?? options.client, options.timeoutMs, atomic);
+    const batches =
+      atomic === undefined
+        ? new BulkWriter(options.isSerial ? new SerialStore(commands, options) : new PlainStore(options), options)
+        : new SortingWriter(new AtomicStore(commands, options), options);
+    writers = { batches, collections: new CollectionWriter(commands, options) };
+    this.#writers.set(database, writers);
+    return writers;
+  }
+
+  /** Waits for all writes, also after one has failed. A collection may still get further parts. */
+  async flush(): Promise<void> {
+    const all = [...this.#writers.values()].flatMap(({ batches, collections }) => [
+      batches.flush(),
+      collections.flush(),
+    ]);
+    await Promise.allSettled(all);
+    await Promise.all(all);
+  }
+
+  /** Waits for all writes, and gives up a collection that lacks parts. It never rejects. */
+  async abandon(): Promise<void> {
+    await Promise.allSettled([this.flush(), this.#current?.abandon()]);
+  }
+
+  /** Waits for all writes. */
+  async finish(): Promise<void> {
+    await this.#current?.refuseUnfinished();
+    await this.flush();
+  }
+}

@@ -1,0 +1,54 @@
+import type { Client } from '@memdb/client';
+import { CommandError, readKeyPage } from '@memdb/client/tools';
+import { isAtomicDatabase } from '../../model/database-prefix.js';
+import { CliError, ExitCode } from '../../terminal/cli-error.js';
+import { addressIn, type KeyAddress, placeOf } from '../key-address.js';
+import type { Selection } from '../selection.js';
+import { withRetries } from './attempt.js';
+
+/** The names of the keys of one Redis database that begin with `prefix`. Throws CliError if it refuses to list them. */
+export async function* scanDatabase(
+  client: Client,
+  database: number,
+  prefix: string,
+  timeoutMs: number,
+): AsyncGenerator<Uint8Array, void, undefined> {
+  for await (const names of pagesOfDatabase(client, database, prefix, timeoutMs)) yield* names;
+}
+
+/** The keys that the cluster has in the chosen databases, with the chosen prefix. */
+export async function* scanSelection(
+  client: Client,
+  selection: Selection,
+  timeoutMs: number,
+): AsyncGenerator<KeyAddress, void, undefined> {
+  const { targets, prefix } = selection;
+  // A scan of any of these databases visits the keys of all, so one scan serves them together.
+  const together = targets.length === 1 ? [] : targets.filter((database) => !isAtomicDatabase(database));
+  for await (const key of together.length === 0 ? [] : client.keysBytes({ timeoutMs })) {
+    const { database, name } = placeOf({ key });
+    if (together.includes(database) && selection.hasName(name)) yield { key };
+  }
+  for (const database of targets.filter((one) => !together.includes(one)))
+    for await (const names of pagesOfDatabase(client, database, `${prefix}`, timeoutMs))
+      for (const name of names) yield addressIn(database, name);
+}
+
+/** Like `scanDatabase`, a page at a time. */
+export async function* pagesOfDatabase(
+  client: Client,
+  database: number,
+  prefix: string,
+  timeoutMs: number,
+): AsyncGenerator<readonly Uint8Array[], void, undefined> {
+  const range = { database, prefix: Buffer.from(prefix) };
+  let cursor: string | undefined;
+  do {
+    const page = await withRetries(() => readKeyPage(client, range, cursor, { timeoutMs })).catch((error: unknown) => {
+      if (!(error instanceof CommandError)) throw error;
+      throw new CliError('database-unreadable', ExitCode.failed, `database ${database}: ${error.message}`, error);
+    });
+    yield page.names;
+    cursor = page.cursor;
+  } while (cursor !== undefined);
+}

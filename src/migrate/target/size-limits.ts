@@ -1,0 +1,30 @@
+import type { Client } from '@memdb/client';
+import type { SizeLimits } from '../../model/long-commands.js';
+import { bytesOfElement, type CollectionPart, type Element } from '../collection-part.js';
+import type { KeyEntry } from '../entry.js';
+import { withRetries } from './attempt.js';
+
+/** The limits of some node of the cluster. Undefined if it runs a release that does not tell them. */
+export async function readSizeLimits(client: Client, timeoutMs: number): Promise<SizeLimits | undefined> {
+  const { sizeLimits } = await withRetries(() => client.admin.status(undefined, { timeoutMs }));
+  return sizeLimits as SizeLimits | undefined;
+}
+
+/** Says which setting keeps a cluster from storing the entry; undefined if none does. */
+export function exceededLimit(entry: KeyEntry, { keyBytes, valueBytes, elementBytes }: SizeLimits): string | undefined {
+  const { key, database } = entry;
+  // To the cluster, the name of a key in an atomic database is an element.
+  if (database === undefined && key.length > keyBytes)
+    return `its name has ${key.length} bytes, and limits.max_key is ${keyBytes}`;
+  if (entry.kind === 'key' && entry.value.length > valueBytes)
+    return `its value has ${entry.value.length} bytes, and limits.max_value is ${valueBytes}`;
+  const longest = Math.max(key.length, entry.kind === 'key' ? 0 : longestStoredElement(entry));
+  if (longest <= elementBytes) return undefined;
+  return `one of its elements takes ${longest} bytes, and storage.segment_size leaves room for ${elementBytes}`;
+}
+
+/** A sorted set stores each member twice. */
+function longestStoredElement({ type, elements }: CollectionPart): number {
+  const longer = (most: number, element: Element): number => Math.max(most, bytesOfElement(element));
+  return (type === 'zset' ? 2 : 1) * elements.reduce(longer, 0);
+}

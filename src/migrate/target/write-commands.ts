@@ -1,0 +1,69 @@
+import { EXPIRES_AT_MS_MAX, lifetimeUntil, TYPE_DESCRIPTORS } from '@memdb/protocol';
+import type { ConsumerGroup } from '../../rdb/values.js';
+import type { CollectionHead, CollectionPart, Element, PartType } from '../collection-part.js';
+import type { KeyEntry } from '../entry.js';
+import type { KeyCommand } from './key-commands.js';
+
+/** The Redis commands that rebuild a key. */
+
+const CREATE_EMPTY_STREAM: readonly KeyCommand[] = [
+  ['xadd', 'maxlen', 0, '0-1', '', ''],
+  ['xsetid', '0-0', 'entriesadded', 0],
+];
+
+/** Without elements, a stream must not exist yet. */
+export function addCommands(type: PartType, elements: readonly Element[]): readonly KeyCommand[] {
+  if (type === 'stream') return elements.length === 0 ? CREATE_EMPTY_STREAM : elements.map((one) => ['xadd', ...one]);
+  if (elements.length === 0) return [];
+  const add: [string, ...string[]] = [TYPE_DESCRIPTORS[type].add];
+  const expiries: KeyCommand[] = [];
+  for (const [first, second, expiresAtMs] of elements) {
+    if (type === 'zset') add.push(second, first);
+    else if (type === 'hash') add.push(first, second);
+    else add.push(first);
+    if (expiresAtMs !== undefined) expiries.push(['hpexpireat', expiresAtMs, 'fields', 1, first]);
+  }
+  return [add, ...expiries];
+}
+
+/** What follows the last elements of a stream. */
+export function lastIdCommands({ lastId, entriesAdded, maxDeletedId }: CollectionPart): readonly KeyCommand[] {
+  const added = entriesAdded === undefined ? [] : ['entriesadded', entriesAdded];
+  const deleted = maxDeletedId === undefined ? [] : ['maxdeletedid', maxDeletedId];
+  return lastId === undefined ? [] : [['xsetid', lastId, ...added, ...deleted]];
+}
+
+export function* groupCommands({
+  name,
+  lastId,
+  entriesRead,
+  consumers,
+  pending,
+}: ConsumerGroup): Generator<KeyCommand> {
+  yield ['xgroup create', name, lastId, ...(entriesRead === undefined ? [] : ['entriesread', entriesRead])];
+  for (const consumer of consumers) yield ['xgroup createconsumer', name, consumer];
+  for (const { id, consumer = '', deliveredAtMs, deliveries } of pending)
+    yield ['memdb.xclaim', name, consumer, 0, id, 'time', deliveredAtMs, 'retrycount', deliveries, 'force', 'justid'];
+}
+
+export function expiryCommands(
+  { expiresAtMs, isRelative }: Pick<CollectionHead, 'expiresAtMs' | 'isRelative'>,
+  nowMs: number,
+): readonly KeyCommand[] {
+  if (expiresAtMs === undefined) return [];
+  const lifetime = lifetimeUntil(Math.min(expiresAtMs, EXPIRES_AT_MS_MAX), !isRelative, nowMs);
+  return ['ttlMs' in lifetime ? ['pexpire', Math.ceil(lifetime.ttlMs)] : ['pexpireat', lifetime.expiresAt.getTime()]];
+}
+
+/** Whether `replaceCommands` can write the entry. */
+export function isOneStep(entry: KeyEntry): boolean {
+  return entry.kind === 'key' || (entry.number === 1 && !entry.hasMore && (entry.groups?.length ?? 0) === 0);
+}
+
+/** The commands that replace a key with a string, or with a collection of one part. */
+export function replaceCommands(entry: KeyEntry, nowMs: number): readonly KeyCommand[] {
+  const expiry = expiryCommands(entry, nowMs);
+  if (entry.kind === 'key')
+    return [['set', entry.value, ...expiry.flatMap(([name, ms]) => [name === 'pexpire' ? 'px' : 'pxat', ms])]];
+  return [['del'], ...addCommands(entry.type, entry.elements), ...lastIdCommands(entry), ...expiry];
+}

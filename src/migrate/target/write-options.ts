@@ -1,0 +1,45 @@
+import { type Client, MemDbError } from '@memdb/client';
+import { CliError, ExitCode } from '../../terminal/cli-error.js';
+import { showValue } from '../../terminal/value-text.js';
+import type { KeyEntry } from '../entry.js';
+import { type KeyAddress, placeOf } from '../key-address.js';
+import type { Feature } from '../known-commands.js';
+import { CollectionError, isTooLarge } from './key-commands.js';
+import type { ReadOptions } from './read-key.js';
+
+export interface WriteOptions extends ReadOptions {
+  /** Sends commands. Default: `client`. */
+  readonly relay?: Pick<Client, 'relayCommands'>;
+  /** No string is written with a plain write. */
+  readonly isSerial?: boolean;
+  /** If true, keys that already exist in the cluster are not overwritten. */
+  readonly keepsExisting: boolean;
+  /** Called for an item that the cluster refuses, such as an oversized one. If unset, a refusal fails the writer. */
+  readonly onRefused?: (place: string, reason: string) => void;
+  readonly onOmitted?: ((omission: Feature, count: number, address: KeyAddress) => void) | undefined;
+  /** Called for a plain write that is repeated although its first attempt may still take effect. */
+  readonly onRepeated?: (address: KeyAddress) => void;
+}
+
+const ITEM_ERRORS: readonly string[] = ['bad-request', 'key-empty', 'key-too-large'];
+
+/** Whether an error concerns one item, and not the cluster. */
+export function isItemError(error: unknown): error is Error {
+  return (
+    error instanceof CollectionError ||
+    isTooLarge(error) ||
+    (error instanceof MemDbError && ITEM_ERRORS.includes(error.code))
+  );
+}
+
+export function refusalOf(entry: KeyEntry, reason: string): CollectionError {
+  const type = entry.kind === 'key' ? 'string' : entry.type;
+  return new CollectionError(`the ${type} ${showValue(placeOf(entry).name)} is not stored: ${reason}`);
+}
+
+/** Throws unless there is `onRefused`. */
+export function reportRefusal({ onRefused }: WriteOptions, place: string, error: Error): void {
+  if (onRefused !== undefined) onRefused(place, error.message);
+  else
+    throw error instanceof CollectionError ? new CliError('collection-refused', ExitCode.failed, error.message) : error;
+}

@@ -1,0 +1,50 @@
+import { encodeTopology } from '@memdb/protocol';
+import test from 'ava';
+import { restoreBackup } from '../../src/backup/restore-backup.js';
+import { salvageLogs } from '../../src/backup/salvage-logs.js';
+import { EPOCH_META } from '../../src/cluster/epochs/epoch-roles.js';
+import { composeFirstEpoch } from '../../src/cluster/epochs/first-epoch.js';
+import { IDENTITY_FILE } from '../../src/storage/recovery/identity-file.js';
+import { StorageWorld } from '../harness/support/storage-world.js';
+
+const UUIDS = [1, 2, 3].map((number) => `00000000-0000-4000-8000-00000000000${number}`);
+const KEYS = 2000;
+
+test('salvage saves a compacted and compressed log completely, and reports no damage', async (t) => {
+  const world = new StorageWorld(1, { compression: true });
+  const initialMembers = UUIDS.map((uuid) => ({
+    uuid,
+    address: `${uuid}:1`,
+    http: '',
+    zone: '',
+    host: uuid,
+    weight: 1,
+  }));
+  const placing = { partitions: 16, replicationFactor: 3 };
+  world.store.putMeta(EPOCH_META, encodeTopology(composeFirstEpoch(new Uint8Array(16), initialMembers, placing, 7)));
+  for (let round = 1; round <= 2; round++) {
+    for (let key = 0; key < KEYS; key++) {
+      world.set(`key ${key}`, `round ${round} of the key with the number ${key}. `.repeat(4), round);
+      if (key % 50 === 0) world.settle();
+    }
+  }
+  world.delete('key 0', 3);
+  world.settle();
+  world.run(60_000);
+  world.close();
+  t.true(world.image.paths().some((path) => path.endsWith('.lz4')));
+  const { disk } = world.world.createPorts('n1');
+  disk.replace(IDENTITY_FILE, Buffer.from(JSON.stringify({ uuid: UUIDS[0], generation: 1 })));
+  const target = world.world.createPorts('backup').disk;
+  const options = { sources: [{ directory: 'data', disk }], disk: target, directory: 'left', nowMs: 0 };
+  const { manifest, damage } = salvageLogs({ ...options, onProgress: () => {} });
+  t.deepEqual(damage, []);
+  t.like(manifest.salvaged, { partitions: 16, behind: 16, lost: 0 });
+  t.deepEqual(
+    manifest.salvaged?.missing.map(({ number }) => number),
+    [2, 3],
+  );
+  const restore = { client: undefined, disk: target, directory: 'left', manifest, existing: 'refuse' as const };
+  const bounds = { indexBytesMax: 2 ** 24, nowMs: () => 0, timeoutMs: 1000, onProgress: () => {} };
+  t.like(await restoreBackup({ ...restore, ...bounds }), { keys: KEYS - 1, deleted: 1 });
+});
