@@ -24,7 +24,7 @@ const layers = [
   'src/counters',
   'src/keys',
   'src/replicas',
-  'src/replies',
+  'src/requests',
   'src/cluster/rebalance',
   'src/cluster/reconfiguration',
   'src/cluster/epochs',
@@ -53,7 +53,17 @@ const innerLayers = [
   {
     name: 'redis',
     folder: 'src/redis',
-    layers: ['sentinel', 'endpoint', 'events', 'dispatch', 'old-format', 'proposer', 'lua', 'commands'],
+    layers: [
+      'sentinel',
+      '(endpoint|fast-path|admin)',
+      'blocking',
+      'events',
+      'dispatch',
+      'old-format',
+      'proposer',
+      'lua',
+      'commands',
+    ],
     shared: [],
   },
   {
@@ -73,7 +83,7 @@ const innerLayers = [
 /** Layers and packages that only these may import, beside those that stand in them. */
 const reserved = {
   'src/platform': ['src/cli', 'src/remote-redis', 'src/daemon', 'src/terminal'],
-  'src/config': ['src/cli', 'src/backup', 'src/daemon', 'src/terminal', 'src/node'],
+  'src/config': ['src/cli', 'src/migrate', 'src/daemon', 'src/terminal', 'src/node'],
   ring: ['src/cluster/epochs', 'src/cluster/reconfiguration'],
   clients: ['src/cli', 'src/backup', 'src/migrate', 'src/remote-redis', 'src/daemon', 'clustermanager'],
   clustermanager: ['src/daemon', 'src/remote-redis'],
@@ -174,7 +184,7 @@ module.exports = {
     packages('ring', []),
     packages('clients/typescript', ['tweetnacl', '@types']),
     packages(
-      'src/(ports|model|rdb|storage|cluster|replies|replicas|keys|counters|serial|collections|messages|inspection|watch|server|redis)',
+      'src/(ports|model|rdb|storage|cluster|requests|replicas|keys|counters|serial|collections|messages|inspection|watch|server|redis)',
       ['@types'],
     ),
     {

@@ -1,8 +1,8 @@
 import type { KeyEntry } from '../migrate/entry.js';
 import type { WriteOptions } from '../migrate/target/write-options.js';
+import { RedisError } from '../redis/commands/core/reply.js';
 import { NO_LIBRARIES } from '../redis/commands/functions/libraries.js';
 import { decodeLibraries, StoredLibraries } from '../redis/commands/functions/stored-libraries.js';
-import { RedisError } from '../redis/commands/reply.js';
 import { ClientDatabase } from '../remote-redis/client-database.js';
 import { CliError, ExitCode } from '../terminal/cli-error.js';
 

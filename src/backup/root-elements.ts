@@ -7,7 +7,7 @@ import { PageReader, type PageSource } from '../collections/page-reader.js';
 import { type CollectionHead, type CollectionPart, isPartType, partsOf } from '../migrate/collection-part.js';
 import { CHILD_COUNT_BYTES, PAGE_NAME_BYTES } from '../model/page.js';
 import { elementsOfTree } from '../redis/commands/collections/plain-values.js';
-import { streamStateOf } from '../redis/commands/groups/stream-state.js';
+import { streamStateOf } from '../redis/commands/streams/groups/stream-state.js';
 
 /** Whether `source` has every page that a root reaches. */
 export function hasAllPages(root: Uint8Array, source: PageSource): boolean {

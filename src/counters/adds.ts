@@ -4,9 +4,9 @@ import type { LamportClock } from '../model/lamport-clock.js';
 import { RecordKind } from '../model/record.js';
 import type { Counter, Telemetry } from '../ports/telemetry.js';
 import { WriteQueues, type WriteQueuesOptions } from '../replicas/write-queues.js';
-import type { ReplyError } from '../replies/replies.js';
-import type { Request } from '../replies/request.js';
-import { CLOCK_LEASE_EXHAUSTED, ERROR_BY_STORE_ADMISSION_RESULT } from '../replies/write-errors.js';
+import type { ReplyError } from '../requests/replies.js';
+import type { Request } from '../requests/request.js';
+import { CLOCK_LEASE_EXHAUSTED, ERROR_BY_STORE_ADMISSION_RESULT } from '../requests/write-errors.js';
 import type { Store } from '../storage/store.js';
 import {
   COUNTER_ADD_TIMEOUT_ERROR,

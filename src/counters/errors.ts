@@ -1,4 +1,4 @@
-import { type ReplyError, refusal } from '../replies/replies.js';
+import { type ReplyError, refusal } from '../requests/replies.js';
 
 /** The error for an add that would take a counter's value out of the signed 64-bit range. */
 

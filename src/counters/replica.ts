@@ -6,7 +6,7 @@ import {
   Opcode,
   readCounterMerge,
 } from '@memdb/protocol';
-import { type Replies, type ReplyTarget, refusal } from '../replies/replies.js';
+import { type Replies, type ReplyTarget, refusal } from '../requests/replies.js';
 import type { Store } from '../storage/store.js';
 import { TOO_MANY_UNSYNCED_REPLIES_ERROR } from './errors.js';
 import { mergeEntriesIntoStore } from './reads.js';

@@ -11,9 +11,9 @@ import { isRead, operationName, operationOf } from '../model/operation-table.js'
 import { Span } from '../model/span.js';
 import type { Clock } from '../ports/clock.js';
 import type { Turn } from '../ports/turn.js';
-import type { OperationLog } from '../replies/operation-log.js';
-import { PerRequestReplyTarget, type Request } from '../replies/request.js';
-import { Trace } from '../replies/traces.js';
+import type { OperationLog } from '../requests/operation-log.js';
+import { PerRequestReplyTarget, type Request } from '../requests/request.js';
+import { Trace } from '../requests/traces.js';
 import type { SerialOperation } from '../serial/operation.js';
 import { Activity } from './activity.js';
 import type { ClientConnection } from './client-connection.js';

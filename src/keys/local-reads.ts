@@ -3,10 +3,10 @@ import { timesOfRoot } from '../model/field-times.js';
 import { collectionSummaryOfRoot } from '../model/page.js';
 import { expiryBytes, RecordKind, writeExpiry } from '../model/record.js';
 import type { Turn } from '../ports/turn.js';
-import type { HeldReplies } from '../replies/held-replies.js';
-import { TOO_MANY_REPLIES_AWAIT_DISK } from '../replies/read-errors.js';
-import { expiryToIncludeInReply, type Replies } from '../replies/replies.js';
-import type { Request } from '../replies/request.js';
+import type { HeldReplies } from '../requests/held-replies.js';
+import { TOO_MANY_REPLIES_AWAIT_DISK } from '../requests/read-errors.js';
+import { expiryToIncludeInReply, type Replies } from '../requests/replies.js';
+import type { Request } from '../requests/request.js';
 import type { Store } from '../storage/store.js';
 
 export interface LocalReadsOptions {

@@ -1,5 +1,5 @@
-import type { Replies, ReplyError, ReplyTarget } from '../replies/replies.js';
-import { OVERWRITTEN_BY_LATER_WRITE_ERROR, WRITE_TIMEOUT } from '../replies/write-errors.js';
+import type { Replies, ReplyError, ReplyTarget } from '../requests/replies.js';
+import { OVERWRITTEN_BY_LATER_WRITE_ERROR, WRITE_TIMEOUT } from '../requests/write-errors.js';
 
 /**
  * A pending write that replicas refused as stale, and that a later write of this node to the same key has overwritten.

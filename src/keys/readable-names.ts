@@ -1,6 +1,6 @@
 import { Namespace } from '@memdb/protocol';
 import { isLibrariesKey } from '../model/libraries-key.js';
-import type { ReplyTarget } from '../replies/replies.js';
+import type { ReplyTarget } from '../requests/replies.js';
 
 /** Whether a scan or a watch may show this key or counter to the connection that it answers. */
 export function mayShow(target: ReplyTarget | undefined, namespace: number, name: Uint8Array): boolean {

@@ -36,9 +36,9 @@ import {
 } from '../model/record.js';
 import { isFirm } from '../model/serial-record.js';
 import { compareVersions } from '../model/version-order.js';
-import type { HeldReplies } from '../replies/held-replies.js';
-import { type Replies, type ReplyError, type ReplyTarget, refusal } from '../replies/replies.js';
-import { KEY_IS_SERIAL_ERROR } from '../replies/serial-errors.js';
+import type { HeldReplies } from '../requests/held-replies.js';
+import { type Replies, type ReplyError, type ReplyTarget, refusal } from '../requests/replies.js';
+import { KEY_IS_SERIAL_ERROR } from '../requests/serial-errors.js';
 import type { Store } from '../storage/store.js';
 
 /**

@@ -18,8 +18,8 @@ import type { PendingWrites } from '../replicas/pending-writes.js';
 import { WriteLoad } from '../replicas/write-load.js';
 import { QUEUED_CONSISTENCY_LEVELS, WriteQueues, type WriteQueuesOptions } from '../replicas/write-queues.js';
 import type { Zones } from '../replicas/zones.js';
-import type { ReplyError } from '../replies/replies.js';
-import { Request } from '../replies/request.js';
+import type { ReplyError } from '../requests/replies.js';
+import { Request } from '../requests/request.js';
 import {
   CLOCK_LEASE_EXHAUSTED,
   ERROR_BY_STORE_ADMISSION_RESULT,
@@ -28,7 +28,7 @@ import {
   OVERWRITTEN_BY_LATER_WRITE_ERROR,
   RETRY_WITH_NEW_TIMESTAMP_FAILED_ERROR,
   WRITE_TIMEOUT,
-} from '../replies/write-errors.js';
+} from '../requests/write-errors.js';
 import type { Admission } from '../storage/log/options.js';
 import { verifyRecord } from '../storage/log/verify-record.js';
 import type { Store } from '../storage/store.js';

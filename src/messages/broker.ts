@@ -18,7 +18,7 @@ import type { Span } from '../model/span.js';
 import type { Counter, Telemetry } from '../ports/telemetry.js';
 import type { Timers } from '../ports/timers.js';
 import type { Turn } from '../ports/turn.js';
-import { type Replies, type ReplyError, type ReplyTarget, refusal } from '../replies/replies.js';
+import { type Replies, type ReplyError, type ReplyTarget, refusal } from '../requests/replies.js';
 import { type ChannelPatternMatcher, Interests, TopicKind } from './interests.js';
 import { StartGate } from './start-gate.js';
 

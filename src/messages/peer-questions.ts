@@ -2,7 +2,7 @@ import { Flag, FRAME_HEADER_BYTES, frameCorrelation, frameFlags, frameOpcode, Op
 import type { PeerLink } from '../cluster/links/peer-link.js';
 import type { Counter, Telemetry } from '../ports/telemetry.js';
 import type { Timers } from '../ports/timers.js';
-import type { Replies, ReplyTarget } from '../replies/replies.js';
+import type { Replies, ReplyTarget } from '../requests/replies.js';
 
 export interface PeerQuestionsOptions {
   readonly replies: Replies;

@@ -1,6 +1,6 @@
 import { byteText, textBytes } from '@memdb/protocol';
 import { DATABASES, databaseKeyPrefix, isAtomicDatabase } from '../model/database-prefix.js';
-import { databaseOfKey } from '../redis/commands/database-prefix.js';
+import { databaseOfKey } from '../redis/commands/core/database-prefix.js';
 
 /** Where a key is. */
 export interface KeyAddress {

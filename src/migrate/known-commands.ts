@@ -1,8 +1,8 @@
 import type { Client } from '@memdb/client';
 import { byteText, textBytes } from '@memdb/protocol';
 import { FORMAT_HIGHEST, FORMAT_WHOLE_REDIS } from '../model/cluster-format.js';
-import { fitsArity, usedKeysOf } from '../redis/commands/command-facts.js';
-import { RedisError } from '../redis/commands/reply.js';
+import { fitsArity, usedKeysOf } from '../redis/commands/core/command-facts.js';
+import { RedisError } from '../redis/commands/core/reply.js';
 import { findCommand } from '../redis/commands/table.js';
 
 /** What import, export and compare learn from the table of Redis commands. */

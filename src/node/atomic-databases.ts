@@ -6,7 +6,7 @@ import { PageReader } from '../collections/page-reader.js';
 import { storedDatabaseRoot } from '../collections/stored-database.js';
 import { DATABASES, databaseKeyPrefix, PARTITIONED_DATABASES } from '../model/database-prefix.js';
 import { liveBytesOf } from '../model/eviction-policy.js';
-import type { AtomicFacts } from '../redis/endpoint/all-endpoints.js';
+import type { AtomicFacts } from '../redis/admin/all-endpoints.js';
 import type { Store } from '../storage/store.js';
 import type { NodeState } from './status.js';
 

@@ -22,8 +22,8 @@ import { ReplicationComponents } from '../server/replication-components.js';
 import { Watches } from '../watch/watches.js';
 import { CatchUp } from './catch-up.js';
 import { highestAllowedFormatVersion, type NodeOptions } from './options.js';
+import { ProcessStorageQuota } from './process-storage-quota.js';
 import type { NodeComponents } from './recovery.js';
-import { ProcessStorageQuota } from './share.js';
 
 /** The components that exist once the node belongs to a cluster. */
 export interface ClusterComponents {

@@ -1,6 +1,6 @@
 import { GOODBYE_WAIT_MS } from '../model/limits.js';
 import type { Timer } from '../ports/timers.js';
-import { type ReplyError, refusal } from '../replies/replies.js';
+import { type ReplyError, refusal } from '../requests/replies.js';
 import type { ClusterComponents } from './cluster-components.js';
 import type { NodeOptions } from './options.js';
 import type { NodeComponents } from './recovery.js';

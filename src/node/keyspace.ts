@@ -1,5 +1,5 @@
 import type { WireTopology } from '@memdb/protocol';
-import type { KeyEstimate } from '../redis/commands/door.js';
+import type { KeyEstimate } from '../redis/commands/core/door.js';
 import type { DatabaseCount } from '../storage/index/key-census.js';
 import type { Store } from '../storage/store.js';
 

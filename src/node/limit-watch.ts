@@ -1,7 +1,7 @@
 import type { LimitReport } from '@memdb/protocol';
 import { showBytes } from '../model/byte-text.js';
 import type { Telemetry } from '../ports/telemetry.js';
-import type { FailureCounts } from '../replies/failure-counts.js';
+import type { FailureCounts } from '../requests/failure-counts.js';
 import { type ComponentsWithLimits, type ResourceLimitUsage, readResourceLimitUsage } from './limit-readings.js';
 
 type LimitState = LimitReport['state'];

@@ -1,10 +1,10 @@
 import { readCounter, viewOf, writeCounter } from '@memdb/protocol';
 import { LamportClock } from '../model/lamport-clock.js';
 import type { Turn } from '../ports/turn.js';
-import { FailureCounts } from '../replies/failure-counts.js';
-import { HeldReplies } from '../replies/held-replies.js';
-import { OperationLog } from '../replies/operation-log.js';
-import { Replies } from '../replies/replies.js';
+import { FailureCounts } from '../requests/failure-counts.js';
+import { HeldReplies } from '../requests/held-replies.js';
+import { OperationLog } from '../requests/operation-log.js';
+import { Replies } from '../requests/replies.js';
 import { Store } from '../storage/store.js';
 import { type Identity, loadIdentityForRun } from './identity.js';
 import { freeBytesOf } from './limit-readings.js';

@@ -1,6 +1,6 @@
 import { SLOW_REQUESTS_KEPT } from '../inspection/slow-log.js';
 import type { Turn } from '../ports/turn.js';
-import { ConnectionNumbers } from '../redis/endpoint/client-ids.js';
+import { ConnectionNumbers } from '../redis/admin/client-ids.js';
 import { RedisServer } from '../redis/endpoint/redis-server.js';
 import { atomicFactsOf } from './atomic-databases.js';
 import { keyEstimateOfDatabase } from './keyspace.js';

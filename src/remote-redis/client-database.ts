@@ -14,8 +14,8 @@ import {
 import type { KeyContent } from '../model/apply-change.js';
 import { COLLECTION_VALUE, contentsOffset, readSummary } from '../model/page.js';
 import { SystemTimers } from '../platform/process/system-time.js';
-import type { Words } from '../redis/commands/arguments.js';
-import { readRoot } from '../redis/commands/roots.js';
+import type { Words } from '../redis/commands/core/arguments.js';
+import { readRoot } from '../redis/commands/keys/roots.js';
 import { ClusterDatabase } from '../redis/dispatch/cluster-database.js';
 
 export interface ClientDatabaseOptions {

@@ -4,12 +4,11 @@ import { byteText, MemDbError, textBytes } from '@memdb/protocol';
 import { databaseKeyPrefix } from '../model/database-prefix.js';
 import type { Rights } from '../model/rights.js';
 import { type Keyspace, keyEstimateOfDatabase } from '../node/keyspace.js';
-import { type Call, type Command, isAboutConnection } from '../redis/commands/command.js';
-import { checkArity, unknownCommandError } from '../redis/commands/command-facts.js';
-import { CommandRights } from '../redis/commands/command-rights.js';
-import type { Door, KeyEstimate, LocalCommands } from '../redis/commands/door.js';
-import { LibraryReads } from '../redis/commands/functions/library-reads.js';
-import { KeyConcurrencyLimiter } from '../redis/commands/key-window.js';
+import { type Call, type Command, isAboutConnection } from '../redis/commands/core/command.js';
+import { checkArity, unknownCommandError } from '../redis/commands/core/command-facts.js';
+import { CommandRights } from '../redis/commands/core/command-rights.js';
+import type { Door, KeyEstimate, LocalCommands } from '../redis/commands/core/door.js';
+import { KeyConcurrencyLimiter } from '../redis/commands/core/key-window.js';
 import {
   DoubleReply,
   EncodedReply,
@@ -20,8 +19,9 @@ import {
   Resp3Reply,
   Status,
   VerbatimReply,
-} from '../redis/commands/reply.js';
-import { replyValueBytes } from '../redis/commands/reply-size.js';
+} from '../redis/commands/core/reply.js';
+import { replyValueBytes } from '../redis/commands/core/reply-size.js';
+import { LibraryReads } from '../redis/commands/functions/library-reads.js';
 import { findCommand } from '../redis/commands/table.js';
 import type { Route } from '../redis/dispatch/order.js';
 import { routeOf } from '../redis/dispatch/route.js';

@@ -18,8 +18,8 @@ import {
 } from '@memdb/protocol';
 import { REFUSALS_AWAITING_SYNC_MAX } from '../model/limits.js';
 import type { Turn } from '../ports/turn.js';
-import type { Replies, ReplyTarget } from '../replies/replies.js';
-import type { Traces } from '../replies/traces.js';
+import type { Replies, ReplyTarget } from '../requests/replies.js';
+import type { Traces } from '../requests/traces.js';
 import { StorageError } from '../storage/log/storage-error.js';
 import type { Store } from '../storage/store.js';
 

@@ -1,8 +1,8 @@
 import type { KeyValue } from '../model/key-value.js';
 import { RECORD_HEADER_BYTES, recordKeyLength } from '../model/record.js';
 import { sameBytes } from '../model/same-bytes.js';
-import type { ReplyTarget } from '../replies/replies.js';
-import { Request } from '../replies/request.js';
+import type { ReplyTarget } from '../requests/replies.js';
+import { Request } from '../requests/request.js';
 import type { Appended } from '../storage/log/options.js';
 import type { Segment } from '../storage/log/segment.js';
 import { WriteLoad } from './write-load.js';

@@ -3,10 +3,10 @@ import { type Quorum, quorumOf } from '../cluster/epochs/quorum.js';
 import type { ReplicaSet } from '../cluster/epochs/replica-sets.js';
 import type { PeerLink } from '../cluster/links/peer-link.js';
 import type { Turn } from '../ports/turn.js';
-import { READ_TIMEOUT, READ_UNAVAILABLE } from '../replies/read-errors.js';
-import type { Replies, ReplyError, ReplyTarget } from '../replies/replies.js';
-import type { Traces } from '../replies/traces.js';
-import { unavailable } from '../replies/write-errors.js';
+import { READ_TIMEOUT, READ_UNAVAILABLE } from '../requests/read-errors.js';
+import type { Replies, ReplyError, ReplyTarget } from '../requests/replies.js';
+import type { Traces } from '../requests/traces.js';
+import { unavailable } from '../requests/write-errors.js';
 import { QuorumRequest, QuorumRequests, type QuorumRequestsOptions } from './quorum-requests.js';
 import type { Zones } from './zones.js';
 

@@ -1,5 +1,5 @@
 import { SWEEP_INTERVAL_MS } from '../model/limits.js';
-import { type ReplyError, refusal } from '../replies/replies.js';
+import { type ReplyError, refusal } from '../requests/replies.js';
 
 /**
  * A write counts as late if it is still unanswered after this many periodic checks: 60 ms, ten times a usual quorum

@@ -35,12 +35,12 @@ import type { LamportClock } from '../model/lamport-clock.js';
 import { CHILD_COUNT_BYTES, collectionSummaryOfRoot } from '../model/page.js';
 import { nameHash, RecordKind } from '../model/record.js';
 import type { Turn } from '../ports/turn.js';
-import { type Replies, type ReplyError, type ReplyTarget, refusal } from '../replies/replies.js';
-import { ERROR_BY_STORE_ADMISSION_RESULT } from '../replies/write-errors.js';
+import { type Replies, type ReplyError, type ReplyTarget, refusal } from '../requests/replies.js';
+import { ERROR_BY_STORE_ADMISSION_RESULT } from '../requests/write-errors.js';
 import type { Store } from '../storage/store.js';
 import type { Ballots } from './ballots.js';
+import type { MissingPageFetcher } from './collections/page-pulls.js';
 import { decodeExpiryQuestion, type ExpiryQuestion } from './full-disk-read.js';
-import type { MissingPageFetcher } from './page-pulls.js';
 
 /** Receives the Paxos acceptor's answer, once the state that it reports is on disk, or else an error. */
 export type OnAnswer = (answer: SerialAnswer | ReplyError) => void;

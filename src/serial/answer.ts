@@ -12,8 +12,8 @@ import {
 } from '@memdb/protocol';
 import { COUNTER_OUT_OF_RANGE_ERROR, COUNTER_OVERFLOW_ERROR } from '../counters/errors.js';
 import { NUMBER_MAX, NUMBER_MIN } from '../model/change.js';
-import { type LongReplies, partBytesFor } from '../replies/long-replies.js';
-import { type Replies, type ReplyTarget, WRONG_TYPE } from '../replies/replies.js';
+import { type LongReplies, partBytesFor } from '../requests/long-replies.js';
+import { type Replies, type ReplyTarget, WRONG_TYPE } from '../requests/replies.js';
 import {
   APPLIED_BUT_RESULT_LOST_ERROR,
   OPERATION_CANCELLED_ERROR,
@@ -22,8 +22,8 @@ import {
   STALE_OPERATION_ERROR,
   VALUE_NOT_INTEGER_ERROR,
   VALUE_TOO_LONG,
-} from '../replies/serial-errors.js';
-import { DATABASE_FULL, ERROR_BY_STORE_ADMISSION_RESULT, MAX_ENTRIES_REACHED } from '../replies/write-errors.js';
+} from '../requests/serial-errors.js';
+import { DATABASE_FULL, ERROR_BY_STORE_ADMISSION_RESULT, MAX_ENTRIES_REACHED } from '../requests/write-errors.js';
 import type { SerialOperation } from './operation.js';
 
 /** Maps each kind of failed result of a serial (Paxos) operation to the error that the client receives. */

@@ -6,7 +6,7 @@ import { FLUSH } from '../model/key-events.js';
 import type { LamportClock } from '../model/lamport-clock.js';
 import { latin1Of } from '../model/page.js';
 import { Span } from '../model/span.js';
-import type { ProposalCommandRunner } from './commands.js';
+import type { ProposalCommandRunner } from './collections/commands.js';
 import type { ProposalDraft } from './draft.js';
 import type { SerialOperation } from './operation.js';
 import type { ResultKind } from './result.js';

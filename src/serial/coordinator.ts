@@ -18,21 +18,21 @@ import { PENDING_PAXOS_VALUE_BYTES_MAX } from '../model/limits.js';
 import { RecordKind, recordBytes } from '../model/record.js';
 import type { Counter, Telemetry } from '../ports/telemetry.js';
 import { QuorumRequests, type QuorumRequestsOptions } from '../replicas/quorum-requests.js';
-import type { LongReplies } from '../replies/long-replies.js';
-import type { Replies, ReplyError } from '../replies/replies.js';
+import type { LongReplies } from '../requests/long-replies.js';
+import type { Replies, ReplyError } from '../requests/replies.js';
 import {
   KEY_QUEUE_FULL_ERROR,
   SERIAL_TIMEOUT_NOT_APPLIED,
   SERIAL_TIMEOUT_OUTCOME_UNKNOWN,
   TOO_MANY_QUEUED_BYTES_ERROR,
-} from '../replies/serial-errors.js';
-import { ERROR_BY_STORE_ADMISSION_RESULT, MAX_ENTRIES_REACHED } from '../replies/write-errors.js';
+} from '../requests/serial-errors.js';
+import { ERROR_BY_STORE_ADMISSION_RESULT, MAX_ENTRIES_REACHED } from '../requests/write-errors.js';
 import { writeOperationReply } from './answer.js';
+import { GatheredRounds } from './collections/gathered-rounds.js';
+import { LongRunner, type LongRunnerOptions } from './collections/long-runner.js';
 import { FullDisks } from './full-disks.js';
-import { GatheredRounds } from './gathered-rounds.js';
 import { OperationIdRetention } from './id-retention.js';
 import { POOLED_PAXOS_OBJECTS_MAX } from './limits.js';
-import { LongRunner, type LongRunnerOptions } from './long-runner.js';
 import { OperationPool, type SerialOperation } from './operation.js';
 import { Proposer } from './proposer.js';
 import type { RoundOptions, SerialContext } from './round-context.js';

@@ -18,7 +18,7 @@ import { RecordKind } from '../model/record.js';
 import { readSerialHead } from '../model/serial-record.js';
 import { Span } from '../model/span.js';
 import type { FoundRecord } from '../storage/index/found-record.js';
-import type { Snapshot } from './long-run.js';
+import type { Snapshot } from './collections/long-run.js';
 import { DeduplicationList } from './remembered-operations.js';
 import { PER_RESULT_VALUE_COPY_BYTES_MAX, type SerialResult } from './result.js';
 

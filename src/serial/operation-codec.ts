@@ -18,7 +18,7 @@ import {
 import { ANSWERED_BYTES } from '@memdb/protocol/internal';
 import { Condition, Effect, Expiry, isSafeU64, Returns } from '../model/change.js';
 import { Span } from '../model/span.js';
-import type { Request } from '../replies/request.js';
+import type { Request } from '../requests/request.js';
 import type { SerialOperation, SerialOperationKind } from './operation.js';
 
 /**

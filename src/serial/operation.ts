@@ -1,10 +1,10 @@
 import { briefBytes, Namespace, Opcode, REGISTER_NUMBER_BYTES, spareBuffers, viewOf } from '@memdb/protocol';
 import { Change, Condition, Effect, Expiry, Returns } from '../model/change.js';
 import { Span } from '../model/span.js';
-import type { ReplyTarget } from '../replies/replies.js';
-import type { ReplyContext } from '../replies/request.js';
+import type { ReplyTarget } from '../requests/replies.js';
+import type { ReplyContext } from '../requests/request.js';
+import type { LongRun } from './collections/long-run.js';
 import { POOLED_OPERATION_BUFFER_BYTES_MAX, POOLED_PAXOS_OBJECTS_MAX } from './limits.js';
-import type { LongRun } from './long-run.js';
 import { type ResultInEarlierProposal, SerialResult } from './result.js';
 
 /**

@@ -5,14 +5,14 @@ import type { Span } from '../model/span.js';
 import type { Random } from '../ports/random.js';
 import type { Timers } from '../ports/timers.js';
 import type { Zones } from '../replicas/zones.js';
-import type { LongKeys } from '../replies/long-keys.js';
-import type { ReplyError } from '../replies/replies.js';
-import type { Traces } from '../replies/traces.js';
+import type { LongKeys } from '../requests/long-keys.js';
+import type { ReplyError } from '../requests/replies.js';
+import type { Traces } from '../requests/traces.js';
 import type { SerialAcceptor } from './acceptor.js';
+import type { LongRunner } from './collections/long-runner.js';
+import type { MissingPageFetcher } from './collections/page-pulls.js';
 import type { FullDisks } from './full-disks.js';
-import type { LongRunner } from './long-runner.js';
 import type { SerialOperation } from './operation.js';
-import type { MissingPageFetcher } from './page-pulls.js';
 import type { Proposer, ProposerOptions } from './proposer.js';
 
 export interface RoundOptions extends ProposerOptions, RestartCounts {

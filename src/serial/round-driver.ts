@@ -11,13 +11,13 @@ import {
 } from '@memdb/protocol';
 import { FORMAT_WHOLE_REDIS } from '../model/cluster-format.js';
 import type { Timer } from '../ports/timers.js';
-import type { ReplyError } from '../replies/replies.js';
-import type { Trace } from '../replies/traces.js';
-import { ERROR_BY_STORE_ADMISSION_RESULT, unavailable } from '../replies/write-errors.js';
+import type { ReplyError } from '../requests/replies.js';
+import type { Trace } from '../requests/traces.js';
+import { ERROR_BY_STORE_ADMISSION_RESULT, unavailable } from '../requests/write-errors.js';
 import { isReplyError, type OnAnswer } from './acceptor.js';
 import { applyOperation } from './apply.js';
-import { passesClaim } from './claims.js';
-import type { Progress } from './commands.js';
+import { passesClaim } from './collections/claims.js';
+import type { Progress } from './collections/commands.js';
 import { encodeExpiryQuestion } from './full-disk-read.js';
 import {
   SERIAL_BACKOFF_MS_MAX,

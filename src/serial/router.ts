@@ -6,18 +6,18 @@ import { databaseAt, isAtomicDatabase } from '../model/database-prefix.js';
 import type { LamportClock } from '../model/lamport-clock.js';
 import type { Turn } from '../ports/turn.js';
 import type { Zones } from '../replicas/zones.js';
-import type { Forwarder, PaxosForwardingCallbacks } from '../replies/forwarder.js';
-import type { LongKeys } from '../replies/long-keys.js';
-import type { ReplyContext, Request } from '../replies/request.js';
-import { CLOCK_LEASE_EXHAUSTED } from '../replies/write-errors.js';
+import type { Forwarder, PaxosForwardingCallbacks } from '../requests/forwarder.js';
+import type { LongKeys } from '../requests/long-keys.js';
+import type { ReplyContext, Request } from '../requests/request.js';
+import { CLOCK_LEASE_EXHAUSTED } from '../requests/write-errors.js';
 import type { Store } from '../storage/store.js';
 import { AnsweredIds } from './answered-ids.js';
 import type { Ballots } from './ballots.js';
+import type { MissingPageFetcher } from './collections/page-pulls.js';
 import type { SerialCoordinator } from './coordinator.js';
 import { KeyUse } from './key-use.js';
 import { CONNECTION_NUMBER_MAX, SerialOperation } from './operation.js';
 import { setOperationId, writeOperation } from './operation-codec.js';
-import type { MissingPageFetcher } from './page-pulls.js';
 
 export interface SerialRouterOptions {
   readonly self: number;

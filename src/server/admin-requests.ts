@@ -19,7 +19,7 @@ import type { HostProcess } from '../ports/host-process.js';
 import type { Telemetry } from '../ports/telemetry.js';
 import type { Timers } from '../ports/timers.js';
 import type { Turn } from '../ports/turn.js';
-import { type Replies, type ReplyError, refusal } from '../replies/replies.js';
+import { type Replies, type ReplyError, refusal } from '../requests/replies.js';
 import type { Store } from '../storage/store.js';
 import { NO_OWN_PROCESS_ERROR, NOT_BOOTSTRAPPED, NOT_REPLICA, unknownOpcode, wrongNodeError } from './refusals.js';
 import type { Session } from './session.js';

@@ -9,7 +9,7 @@ import {
   ProtocolError,
   type WireSnapshot,
 } from '@memdb/protocol';
-import { type Replies, type ReplyError, type ReplyTarget, refusal } from '../replies/replies.js';
+import { type Replies, type ReplyError, type ReplyTarget, refusal } from '../requests/replies.js';
 import { segmentCapacity } from '../storage/log/segment-header.js';
 import type { SnapshotSession, SnapshotSessions } from '../storage/snapshot-sessions.js';
 

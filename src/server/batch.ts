@@ -10,8 +10,8 @@ import {
   STAMP_BYTES,
 } from '@memdb/protocol';
 import type { Rights } from '../model/rights.js';
-import type { Replies, ReplyError, ReplyTarget } from '../replies/replies.js';
-import type { Request } from '../replies/request.js';
+import type { Replies, ReplyError, ReplyTarget } from '../requests/replies.js';
+import type { Request } from '../requests/request.js';
 import type { Operations } from './operations.js';
 import { BATCH_REPLY_FULL_ERROR } from './refusals.js';
 

@@ -33,8 +33,8 @@ import {
 import type { LamportClock } from '../model/lamport-clock.js';
 import { operationOf } from '../model/operation-table.js';
 import { isValidExpiry } from '../model/record.js';
-import type { Replies, ReplyError, ReplyTarget } from '../replies/replies.js';
-import { Request } from '../replies/request.js';
+import type { Replies, ReplyError, ReplyTarget } from '../requests/replies.js';
+import { Request } from '../requests/request.js';
 import { SerialOperation } from '../serial/operation.js';
 import { readOperation, setOperationId } from '../serial/operation-codec.js';
 import type { BackupRequests } from './backup-requests.js';

@@ -33,9 +33,9 @@ import { COLLECTION_VALUE, readSummary } from '../model/page.js';
 import { EXPIRY_BYTES, readExpiry } from '../model/record.js';
 import type { Rights } from '../model/rights.js';
 import type { Span } from '../model/span.js';
-import { splitReplies } from '../replies/long-replies.js';
-import type { LongReply, ReplyError, ReplyTarget } from '../replies/replies.js';
-import { Request } from '../replies/request.js';
+import { splitReplies } from '../requests/long-replies.js';
+import type { LongReply, ReplyError, ReplyTarget } from '../requests/replies.js';
+import { Request } from '../requests/request.js';
 import { SerialOperation } from '../serial/operation.js';
 import type { Operations } from './operations.js';
 

@@ -1,9 +1,9 @@
 import { consistencyName, consistencyOfRequest, operationName } from '../model/operation-table.js';
 import type { Clock } from '../ports/clock.js';
 import type { Counter, Histogram, Telemetry } from '../ports/telemetry.js';
-import type { OperationLog } from '../replies/operation-log.js';
-import { PerRequestReplyTarget, type Request } from '../replies/request.js';
-import { type RequestId, Trace, traceLogFields } from '../replies/traces.js';
+import type { OperationLog } from '../requests/operation-log.js';
+import { PerRequestReplyTarget, type Request } from '../requests/request.js';
+import { type RequestId, Trace, traceLogFields } from '../requests/traces.js';
 
 /** Slots per opcode in the arrays of metrics, one for each consistency level; a power of two. */
 const METRIC_SLOTS_PER_OPCODE = 8;

@@ -15,7 +15,7 @@ import {
 import { WATCH_STEP_BYTES_MAX } from '../model/limits.js';
 import { nameHash } from '../model/record.js';
 import type { Timers } from '../ports/timers.js';
-import { TARGET_SATURATED } from '../replies/replies.js';
+import { TARGET_SATURATED } from '../requests/replies.js';
 import type { KeyNamePage, WatchedKeyRead, WatchReads } from '../watch/watch-reads.js';
 import { LISTING_DONE } from '../watch/watch-tokens.js';
 import { LocalClient, type LocalSession } from './local-client.js';

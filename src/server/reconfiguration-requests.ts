@@ -9,7 +9,7 @@ import {
   type WireRequest,
 } from '@memdb/protocol';
 import type { Reconfigurer } from '../cluster/reconfiguration/reconfigurer.js';
-import { type Replies, type ReplyError, type ReplyTarget, refusal } from '../replies/replies.js';
+import { type Replies, type ReplyError, type ReplyTarget, refusal } from '../requests/replies.js';
 import { NOT_BOOTSTRAPPED } from './refusals.js';
 import { Session } from './session.js';
 

@@ -1,5 +1,5 @@
 import { BATCH_ITEMS_MAX, EXPIRES_AT_MS_MAX, TTL_MS_MAX } from '@memdb/protocol';
-import { type ReplyError, refusal } from '../replies/replies.js';
+import { type ReplyError, refusal } from '../requests/replies.js';
 
 /** Limits on the requests of clients; each can change while the node runs. */
 export interface RequestLimits {

@@ -2,7 +2,7 @@ import { Role, roleName, type ServerHandshakeOptions } from '@memdb/protocol';
 import { GOODBYE_WAIT_MS } from '../model/limits.js';
 import { isSameSecret } from '../model/same-secret.js';
 import type { Telemetry } from '../ports/telemetry.js';
-import { type Replies, type ReplyError, refusal } from '../replies/replies.js';
+import { type Replies, type ReplyError, refusal } from '../requests/replies.js';
 import type { Session } from './session.js';
 
 /**

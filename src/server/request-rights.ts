@@ -3,7 +3,7 @@ import { databaseAt, isAtomicDatabase } from '../model/database-prefix.js';
 import type { KeyValue } from '../model/key-value.js';
 import type { Access, Rights } from '../model/rights.js';
 import type { Span } from '../model/span.js';
-import { type ReplyError, refusal } from '../replies/replies.js';
+import { type ReplyError, refusal } from '../requests/replies.js';
 import type { SerialOperation } from '../serial/operation.js';
 
 /** Which right each request of a restricted key needs (docs/design/rights.md). Each function returns the refusal. */

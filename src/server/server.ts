@@ -19,7 +19,7 @@ import type { Counter, Telemetry } from '../ports/telemetry.js';
 import type { Timer, Timers } from '../ports/timers.js';
 import type { Address, Connection, Listener, Transport } from '../ports/transport.js';
 import type { Turn } from '../ports/turn.js';
-import type { Replies } from '../replies/replies.js';
+import type { Replies } from '../requests/replies.js';
 import type { AdminRequests } from './admin-requests.js';
 import type { ClientRequests } from './client-requests.js';
 import { HandshakeQueue } from './handshake-queue.js';

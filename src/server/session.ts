@@ -21,7 +21,7 @@ import type { LogLevel, Telemetry } from '../ports/telemetry.js';
 import type { Connection, ConnectionHandler } from '../ports/transport.js';
 import type { Turn } from '../ports/turn.js';
 import type { IncomingStream } from '../replicas/incoming-stream.js';
-import { type ReplyError, type ReplyTarget, TARGET_SATURATED } from '../replies/replies.js';
+import { type ReplyError, type ReplyTarget, TARGET_SATURATED } from '../requests/replies.js';
 import type { HandshakeQueue } from './handshake-queue.js';
 import {
   HANDSHAKE_TIMEOUT_MS,

@@ -26,11 +26,11 @@ import { type LogSnapshot, takeSnapshot } from './log/log-snapshot.js';
 import type { Admission, Appended, Durability, StorageBounds, StoreOptions, StoreStats } from './log/options.js';
 import { SegmentSizes } from './log/segment-sizes.js';
 import { PartitionVersions } from './partition-versions.js';
+import { PeerRecordAppender, type RecordRun, type RefusedRecordCallback } from './peer-record-appender.js';
 import { RecordAppender } from './record-appender.js';
 import { closeLogFiles, makeLogFiles } from './recovery/make-log-files.js';
 import { openLog } from './recovery/open-log.js';
 import type { RecoveredLog } from './recovery/recovery.js';
-import { PeerRecordAppender, type RecordRun, type RefusedRecordCallback } from './run-intake.js';
 import { Scrub } from './scrub/scrub.js';
 import { storeStats } from './store-stats.js';
 
@@ -39,7 +39,7 @@ const PAGES_FREED_PER_TURN = 64;
 const UNITS_PER_FREED_PAGE = 3;
 
 export type { Admission, Durability, StoreOptions, StoreStats } from './log/options.js';
-export type { RefusedRecordCallback } from './run-intake.js';
+export type { RefusedRecordCallback } from './peer-record-appender.js';
 
 const UTF_8 = new TextEncoder();
 

@@ -3,7 +3,7 @@ import type { WatchLimits } from '../model/limits.js';
 import type { Counter } from '../ports/telemetry.js';
 import type { Timer, Timers } from '../ports/timers.js';
 import type { Turn } from '../ports/turn.js';
-import { type ReplyError, refusal } from '../replies/replies.js';
+import { type ReplyError, refusal } from '../requests/replies.js';
 import {
   WATCH_CONCURRENT_READS_INITIAL,
   WATCH_CONCURRENT_READS_INITIAL_SHORT,

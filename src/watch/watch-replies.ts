@@ -12,7 +12,7 @@ import { mayShow } from '../keys/readable-names.js';
 import { LIBRARIES_KEY } from '../model/libraries-key.js';
 import type { Counter } from '../ports/telemetry.js';
 import type { Turn } from '../ports/turn.js';
-import type { Replies, ReplyError } from '../replies/replies.js';
+import type { Replies, ReplyError } from '../requests/replies.js';
 import type { WatchedKeyRead } from './watch-reads.js';
 import type { WatchTokens } from './watch-tokens.js';
 import type { Watcher } from './watcher.js';

@@ -1,5 +1,5 @@
 import { byteText, type WatchRequest } from '@memdb/protocol';
-import type { ReplyTarget } from '../replies/replies.js';
+import type { ReplyTarget } from '../requests/replies.js';
 import { LISTING_DONE, type Positions } from './watch-tokens.js';
 
 /** One pending watch request (a long poll). A node keeps no other state for a watch. */

@@ -1,8 +1,8 @@
 import { KEY_BYTES_HARD_MAX, Namespace, type WatchRequest, type WireTopology } from '@memdb/protocol';
 import type { Telemetry } from '../ports/telemetry.js';
 import type { Timer } from '../ports/timers.js';
-import { type Replies, type ReplyError, refusal } from '../replies/replies.js';
-import type { ReplyContext } from '../replies/request.js';
+import { type Replies, type ReplyError, refusal } from '../requests/replies.js';
+import type { ReplyContext } from '../requests/request.js';
 import { WATCH_SWEEP_MS } from './limits.js';
 import { LogPages, type LogPagesOptions } from './log-pages.js';
 import { MemberLogs, type MemberLogsOptions } from './member-logs.js';

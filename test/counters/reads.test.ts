@@ -11,7 +11,7 @@ import test from 'ava';
 import { ReplicaSets } from '../../src/cluster/epochs/replica-sets.js';
 import type { PeerLink } from '../../src/cluster/links/peer-link.js';
 import { CounterReads, type CounterReadsOptions } from '../../src/counters/reads.js';
-import { Request } from '../../src/replies/request.js';
+import { Request } from '../../src/requests/request.js';
 import { NullTelemetry } from '../harness/support/null-telemetry.js';
 import { ReplySink, testReplies } from '../harness/support/reply-sink.js';
 import { StorageWorld } from '../harness/support/storage-world.js';

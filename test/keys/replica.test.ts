@@ -2,7 +2,7 @@ import { FRAME_HEADER_BYTES, Opcode, ProtocolError, VERSION_HEADER_BYTES, writeS
 import test from 'ava';
 import { Replica } from '../../src/keys/replica.js';
 import { RecordKind } from '../../src/model/record.js';
-import { HeldReplies } from '../../src/replies/held-replies.js';
+import { HeldReplies } from '../../src/requests/held-replies.js';
 import { viewOf, written } from '../harness/support/protocol-frames.js';
 import { ReplySink, testReplies } from '../harness/support/reply-sink.js';
 import { StorageWorld } from '../harness/support/storage-world.js';

@@ -1,7 +1,7 @@
 import { CollectionType, ELEMENTS_TYPES, TYPE_DESCRIPTORS } from '@memdb/protocol';
 import { waitersOf } from '@memdb/protocol/internal';
 import test from 'ava';
-import { fitsArity } from '../../src/redis/commands/command-facts.js';
+import { fitsArity } from '../../src/redis/commands/core/command-facts.js';
 import { findCommand } from '../../src/redis/commands/table.js';
 
 test('the descriptor of a type names commands of that type, which read or write as it says', (t) => {

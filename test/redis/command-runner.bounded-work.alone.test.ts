@@ -1,8 +1,8 @@
 import { MemDbError } from '@memdb/client';
 import test from 'ava';
 import { TcpTransport } from '../../src/platform/network/tcp-transport.js';
-import type { Door } from '../../src/redis/commands/door.js';
-import { KEYS_IN_FLIGHT_MAX } from '../../src/redis/commands/key-window.js';
+import type { Door } from '../../src/redis/commands/core/door.js';
+import { KEYS_IN_FLIGHT_MAX } from '../../src/redis/commands/core/key-window.js';
 import { findCommand } from '../../src/redis/commands/table.js';
 import { managerApp } from '../harness/support/manager-app.js';
 import { RealNode } from '../harness/support/real-node.js';

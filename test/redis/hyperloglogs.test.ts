@@ -1,6 +1,6 @@
 import test from 'ava';
 import { differenceOf } from '../../src/migrate/compare/key-difference.js';
-import { plainReply } from '../../src/redis/commands/reply.js';
+import { plainReply } from '../../src/redis/commands/core/reply.js';
 import { localCommands, runOnValue } from './support/local-commands.js';
 
 /** What Valkey 9.1 holds after `PFADD key a b c`, and after a `PFCOUNT` has cached its result. */

@@ -1,7 +1,7 @@
 import test from 'ava';
 import fc from 'fast-check';
 import { PendingWrites } from '../../src/replicas/pending-writes.js';
-import { Request } from '../../src/replies/request.js';
+import { Request } from '../../src/requests/request.js';
 import { Segment } from '../../src/storage/log/segment.js';
 import { ReplySink } from '../harness/support/reply-sink.js';
 

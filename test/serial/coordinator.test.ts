@@ -1,6 +1,6 @@
 import { SERIAL_OPERATIONS_MAX } from '@memdb/protocol';
 import test from 'ava';
-import { NODE_REMOVED } from '../../src/replies/write-errors.js';
+import { NODE_REMOVED } from '../../src/requests/write-errors.js';
 import { SerialCoordinator, type SerialCoordinatorOptions } from '../../src/serial/coordinator.js';
 import { OperationIdRetention, SERIAL_RETRY_WINDOW_MS } from '../../src/serial/id-retention.js';
 import { DEDUPLICATION_IDS_PER_QUEUED_OPERATION, SERIAL_REMEMBERED_IDS } from '../../src/serial/limits.js';

@@ -2,7 +2,7 @@ import { Consistency, FRESH_SERIAL_STATE, Opcode, type SerialAnswer } from '@mem
 import test from 'ava';
 import { quorumOf } from '../../src/cluster/epochs/quorum.js';
 import type { QuorumRequest } from '../../src/replicas/quorum-requests.js';
-import type { ReplyError } from '../../src/replies/replies.js';
+import type { ReplyError } from '../../src/requests/replies.js';
 import { FullDisks } from '../../src/serial/full-disks.js';
 import type { SerialContext } from '../../src/serial/round-context.js';
 import { RoundDriver } from '../../src/serial/round-driver.js';

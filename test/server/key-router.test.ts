@@ -1,6 +1,6 @@
 import test from 'ava';
-import type { ReplyError } from '../../src/replies/replies.js';
-import type { Request } from '../../src/replies/request.js';
+import type { ReplyError } from '../../src/requests/replies.js';
+import type { Request } from '../../src/requests/request.js';
 import { OperationPool, type SerialOperation } from '../../src/serial/operation.js';
 import { KeyRouter, type KeyRouterOptions } from '../../src/server/key-router.js';
 import { writeOf } from '../harness/support/serial-rounds.js';

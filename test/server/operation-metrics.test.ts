@@ -1,8 +1,8 @@
 import { Consistency, Opcode } from '@memdb/protocol';
 import test from 'ava';
-import { OperationLog } from '../../src/replies/operation-log.js';
-import type { ReplyTarget } from '../../src/replies/replies.js';
-import { Request } from '../../src/replies/request.js';
+import { OperationLog } from '../../src/requests/operation-log.js';
+import type { ReplyTarget } from '../../src/requests/replies.js';
+import { Request } from '../../src/requests/request.js';
 import { OperationMetrics } from '../../src/server/operation-metrics.js';
 import { NullTelemetry } from '../harness/support/null-telemetry.js';
 

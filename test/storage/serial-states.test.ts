@@ -11,7 +11,7 @@ import {
 } from '@memdb/protocol';
 import test from 'ava';
 import { acceptProposal, hasAccepted, promiseBallot } from '../../src/model/acceptor-rules.js';
-import type { RecordRun } from '../../src/storage/run-intake.js';
+import type { RecordRun } from '../../src/storage/peer-record-appender.js';
 import { keepState, proposalOf, readState } from '../harness/support/serial-states.js';
 import { bytesOf, StorageWorld, viewOf } from '../harness/support/storage-world.js';
 

@@ -1,7 +1,7 @@
 import { EXPIRES_AT_MS_MAX, textBytes } from '@memdb/protocol';
 import type { ConsumerGroup } from '../../rdb/values.js';
-import { scoreOf } from '../../redis/commands/collections/scores.js';
 import { withoutCachedCount } from '../../redis/commands/hyperloglog/sketch.js';
+import { scoreOf } from '../../redis/commands/sorted-sets/scores.js';
 import { showValue } from '../../terminal/value-text.js';
 import type { CollectionPart, Element } from '../collection-part.js';
 import type { KeyEntry } from '../entry.js';

@@ -1,8 +1,8 @@
 import { bytesOfBase64, byteText, isWellFormed, parseExpiresAtMs, textBytes, textOfUtf8 } from '@memdb/protocol';
 import type { StreamState } from '../../rdb/values.js';
-import { scoreOf } from '../../redis/commands/collections/scores.js';
-import { idText, keyOfId, parseStreamId } from '../../redis/commands/collections/stream-ids.js';
-import { RedisError } from '../../redis/commands/reply.js';
+import { RedisError } from '../../redis/commands/core/reply.js';
+import { scoreOf } from '../../redis/commands/sorted-sets/scores.js';
+import { idText, keyOfId, parseStreamId } from '../../redis/commands/streams/stream-ids.js';
 import type { JsonObject } from '../../terminal/json-value.js';
 import { type CollectionPart, type Element, isPartType, type PartType } from '../collection-part.js';
 import { GROUPS_ADVICE, groupsFromJson, groupsToJson, namesInGroups } from './groups-json.js';

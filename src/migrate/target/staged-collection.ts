@@ -1,6 +1,6 @@
 import { createHash } from 'node:crypto';
 import { EXPIRES_AT_MS_MAX } from '@memdb/protocol';
-import { Adoption, type RootReply } from '../../redis/commands/roots.js';
+import { Adoption, type RootReply } from '../../redis/commands/keys/roots.js';
 import type { CollectionHead, CollectionPart } from '../collection-part.js';
 import { CollectionError, isTooLarge, type KeyCommand, type KeyCommands } from './key-commands.js';
 import { addCommands, expiryCommands, groupCommands, lastIdCommands } from './write-commands.js';

@@ -1,6 +1,6 @@
 import { waitersOf } from '@memdb/protocol/internal';
-import type { Door, Found, Wait, Waiter } from '../commands/door.js';
-import { NULL_ARRAY, type Reply } from '../commands/reply.js';
+import type { Door, Found, Wait, Waiter } from '../commands/core/door.js';
+import { NULL_ARRAY, type Reply } from '../commands/core/reply.js';
 
 /** The loop of all blocking commands: try, wait, try again (docs/design/collections.md#blocking-commands). */
 export async function tryOrWait(wait: Wait, door: Door): Promise<Reply> {

@@ -13,10 +13,10 @@ import {
 } from '@memdb/protocol';
 import type { KeyContent } from '../../model/apply-change.js';
 import { DATABASE_PREFIX_BYTES, isAtomicDatabase } from '../../model/database-prefix.js';
-import type { Words } from '../commands/arguments.js';
-import { databaseOfKey, ROOT_KEY } from '../commands/database-prefix.js';
-import type { Database, Executed, KeyPage } from '../commands/door.js';
-import { EncodedReply, ErrorAfterWrite, plainReply, RedisError } from '../commands/reply.js';
+import type { Words } from '../commands/core/arguments.js';
+import { databaseOfKey, ROOT_KEY } from '../commands/core/database-prefix.js';
+import type { Database, Executed, KeyPage } from '../commands/core/door.js';
+import { EncodedReply, ErrorAfterWrite, plainReply, RedisError } from '../commands/core/reply.js';
 
 const NO_BYTES = new Uint8Array(0);
 const [ERROR_MARK] = Buffer.from('-');

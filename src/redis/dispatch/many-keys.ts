@@ -1,6 +1,6 @@
-import type { Call, Split } from '../commands/command.js';
-import type { Door } from '../commands/door.js';
-import { decodedReply, type Reply } from '../commands/reply.js';
+import type { Call, Split } from '../commands/core/command.js';
+import type { Door } from '../commands/core/door.js';
+import { decodedReply, type Reply } from '../commands/core/reply.js';
 import { runOnEachKey } from './key-plans.js';
 import type { Route } from './order.js';
 

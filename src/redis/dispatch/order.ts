@@ -1,5 +1,5 @@
-import type { Arguments } from '../commands/arguments.js';
-import type { Reply } from '../commands/reply.js';
+import type { Arguments } from '../commands/core/arguments.js';
+import type { Reply } from '../commands/core/reply.js';
 
 /** A command that is ready to begin. */
 export interface Route {

@@ -1,9 +1,9 @@
 import { isAtomicDatabase } from '../../model/database-prefix.js';
-import { type Arguments, integerOf } from '../commands/arguments.js';
-import type { Call, Command } from '../commands/command.js';
-import { checkFormat } from '../commands/command-facts.js';
-import type { Door } from '../commands/door.js';
-import { OK, QUEUED, RedisError, type Reply } from '../commands/reply.js';
+import { type Arguments, integerOf } from '../commands/core/arguments.js';
+import type { Call, Command } from '../commands/core/command.js';
+import { checkFormat } from '../commands/core/command-facts.js';
+import type { Door } from '../commands/core/door.js';
+import { OK, QUEUED, RedisError, type Reply } from '../commands/core/reply.js';
 import type { Route } from './order.js';
 import { routeOfTransaction, transactionError } from './transaction.js';
 import { WatchedKeys } from './watched-keys.js';

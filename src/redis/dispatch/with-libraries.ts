@@ -1,4 +1,4 @@
-import type { Door } from '../commands/door.js';
+import type { Door } from '../commands/core/door.js';
 import { Libraries } from '../commands/functions/libraries.js';
 import { StoredLibraries } from '../commands/functions/stored-libraries.js';
 import type { Route } from './order.js';

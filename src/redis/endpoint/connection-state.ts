@@ -1,6 +1,7 @@
 import { RELEASE } from '../../model/release.js';
 import { formatAddress } from '../../ports/address.js';
 import type { Address } from '../../ports/transport.js';
+import type { Asker } from '../admin/all-endpoints.js';
 import {
   type Arguments,
   integerOf,
@@ -8,12 +9,11 @@ import {
   optionOf,
   printableArgument,
   syntaxError,
-} from '../commands/arguments.js';
-import { prefixOfDatabase } from '../commands/database-prefix.js';
-import { REDIS_VERSION } from '../commands/redis-version.js';
-import { OK, RedisError, type Reply, Status } from '../commands/reply.js';
-import { helpOf, subcommandOf } from '../commands/subcommands.js';
-import type { Asker } from './all-endpoints.js';
+} from '../commands/core/arguments.js';
+import { prefixOfDatabase } from '../commands/core/database-prefix.js';
+import { REDIS_VERSION } from '../commands/core/redis-version.js';
+import { OK, RedisError, type Reply, Status } from '../commands/core/reply.js';
+import { helpOf, subcommandOf } from '../commands/core/subcommands.js';
 import { type ClientKey, currentKey, keyOfPassword } from './password.js';
 
 export interface ConnectionContext {

@@ -1,7 +1,7 @@
 import { type ErrorCodeName, MemDbError } from '@memdb/protocol';
-import type { ReplyError } from '../../replies/replies.js';
-import { NOT_AN_INTEGER } from '../commands/arguments.js';
-import { STRING_TOO_LONG, WRONG_TYPE_ERROR } from '../commands/reply.js';
+import type { ReplyError } from '../../requests/replies.js';
+import { NOT_AN_INTEGER } from '../commands/core/arguments.js';
+import { STRING_TOO_LONG, WRONG_TYPE_ERROR } from '../commands/core/reply.js';
 
 /**
  * The Redis error prefix for each MemDB error code. Clients retry automatically after some prefixes, so only errors

@@ -5,7 +5,7 @@ import { Span } from '../../model/span.js';
 import { FRAME_MARK } from '../../model/step-frames.js';
 import type { Timers } from '../../ports/timers.js';
 import type { Turn } from '../../ports/turn.js';
-import { Gathering, type Habit } from '../../serial/gathering.js';
+import { Gathering, type Habit } from '../../serial/collections/gathering.js';
 import { LocalClient } from '../../server/local-client.js';
 import type { Operations } from '../../server/operations.js';
 import { BackpressureQueue } from './backpressure-queue.js';

@@ -11,9 +11,9 @@ import {
 import { isAtomicDatabase } from '../../model/database-prefix.js';
 import type { Rights } from '../../model/rights.js';
 import type { Timers } from '../../ports/timers.js';
-import { databaseOfKey, prefixOfDatabase } from '../commands/database-prefix.js';
-import { literalPrefix, matchesGlob } from '../commands/glob.js';
-import { Pushes, type Reply, type Status } from '../commands/reply.js';
+import { databaseOfKey, prefixOfDatabase } from '../commands/core/database-prefix.js';
+import { literalPrefix, matchesGlob } from '../commands/core/glob.js';
+import { Pushes, type Reply, type Status } from '../commands/core/reply.js';
 import type { NodeDatabase } from './node-database.js';
 
 /** The parts of a connection that its subscriptions use. */

@@ -1,9 +1,9 @@
 import { flushTo, OutgoingBuffer } from '@memdb/protocol';
 import { REPLY_PART_BYTES_MAX } from '../../model/limits.js';
 import type { Connection } from '../../ports/transport.js';
-import { EncodedReply, type Reply } from '../commands/reply.js';
-import { replyValueBytes } from '../commands/reply-size.js';
-import { writeReply } from '../commands/resp-writer.js';
+import { EncodedReply, type Reply } from '../commands/core/reply.js';
+import { replyValueBytes } from '../commands/core/reply-size.js';
+import { writeReply } from '../commands/core/resp-writer.js';
 import type { ReplyOrder } from './reply-order.js';
 
 interface Output {

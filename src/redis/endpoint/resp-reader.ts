@@ -1,6 +1,6 @@
 import { type OutgoingBuffer, spareBuffers, viewOf } from '@memdb/protocol';
-import { inlineWords } from '../commands/inline-command.js';
-import { wordAt } from '../commands/word-at.js';
+import { inlineWords } from '../commands/core/inline-command.js';
+import { wordAt } from '../commands/core/word-at.js';
 
 /** Malformed input, after which the connection must close. The message is the one that Redis uses. */
 export class RespError extends Error {}

@@ -2,8 +2,8 @@ import { type CommandsReply, decodeRepliesAndMessages, MemDbError, Opcode, Outgo
 import type { Inspection, OnEnded } from '../../inspection/inspection.js';
 import { Span } from '../../model/span.js';
 import { StepStatus } from '../../model/step-frames.js';
-import { DATABASE_FULL, ERROR_BY_STORE_ADMISSION_RESULT, MAX_ENTRIES_REACHED } from '../../replies/write-errors.js';
-import { Habit } from '../../serial/gathering.js';
+import { DATABASE_FULL, ERROR_BY_STORE_ADMISSION_RESULT, MAX_ENTRIES_REACHED } from '../../requests/write-errors.js';
+import { Habit } from '../../serial/collections/gathering.js';
 import type { LocalSession, ResultReceiver } from '../../server/local-client.js';
 import type { Operations } from '../../server/operations.js';
 import { errorOfRefusal } from './error-text.js';

@@ -4,12 +4,12 @@ import { TopicKind } from '../../messages/interests.js';
 import { FORMAT_WHOLE_REDIS } from '../../model/cluster-format.js';
 import type { Rights } from '../../model/rights.js';
 import type { Operations } from '../../server/operations.js';
-import { type Arguments, wrongArity } from '../commands/arguments.js';
-import { checkKnownFormat } from '../commands/command-facts.js';
-import { missingToSubscribe, refuseIfMissing } from '../commands/command-rights.js';
-import { checkedPattern, literalPrefix, matchesGlob } from '../commands/glob.js';
-import { Pushes, RedisError, type Reply } from '../commands/reply.js';
-import { helpOf, subcommandOf } from '../commands/subcommands.js';
+import { type Arguments, wrongArity } from '../commands/core/arguments.js';
+import { checkKnownFormat } from '../commands/core/command-facts.js';
+import { missingToSubscribe, refuseIfMissing } from '../commands/core/command-rights.js';
+import { checkedPattern, literalPrefix, matchesGlob } from '../commands/core/glob.js';
+import { Pushes, RedisError, type Reply } from '../commands/core/reply.js';
+import { helpOf, subcommandOf } from '../commands/core/subcommands.js';
 import {
   type AtomicNotifications,
   type AtomicSubscription,

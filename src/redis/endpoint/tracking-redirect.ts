@@ -1,9 +1,9 @@
 import type { Timers } from '../../ports/timers.js';
-import { RedisError } from '../commands/reply.js';
+import type { AllEndpoints, Asker, Endpoint, Question } from '../admin/all-endpoints.js';
+import type { ClientInfo } from '../admin/client-info.js';
+import { RedisError } from '../commands/core/reply.js';
 import type { Invalidation } from '../events/held-invalidations.js';
 import { NO_SUCH_REDIRECT } from '../events/tracking-options.js';
-import type { AllEndpoints, Asker, Endpoint, Question } from './all-endpoints.js';
-import type { ClientInfo } from './client-info.js';
 
 /** Beyond this, the keys that wait for another node become one message about all keys. */
 const WAITING_BYTES_MAX: number = 512 * 1024;

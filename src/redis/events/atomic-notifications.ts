@@ -3,8 +3,8 @@ import { FORMAT_WHOLE_REDIS } from '../../model/cluster-format.js';
 import { DATABASES, PARTITIONED_DATABASES, RESTORE_MARKER } from '../../model/database-prefix.js';
 import { FLUSH, type KeyEvent, UNNAMED } from '../../model/key-events.js';
 import type { Rights } from '../../model/rights.js';
-import { literalPrefix, matchesGlob } from '../commands/glob.js';
-import { Pushes } from '../commands/reply.js';
+import { literalPrefix, matchesGlob } from '../commands/core/glob.js';
+import { Pushes } from '../commands/core/reply.js';
 import type { FeedListener, FeedOptions, Gap } from './feed.js';
 import type { Feeds } from './feeds.js';
 

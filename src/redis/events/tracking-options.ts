@@ -5,8 +5,8 @@ import {
   optionOf,
   printableArgument,
   syntaxError,
-} from '../commands/arguments.js';
-import { RedisError } from '../commands/reply.js';
+} from '../commands/core/arguments.js';
+import { RedisError } from '../commands/core/reply.js';
 
 /** What CLIENT TRACKING ON has asked for. */
 export interface TrackingOptions {

@@ -6,7 +6,7 @@ import { UNNAMED } from '../../model/key-events.js';
 import { LIBRARIES_KEY } from '../../model/libraries-key.js';
 import { eventsTopic } from '../../model/notices.js';
 import { LocalClient, type ResultReceiver } from '../../server/local-client.js';
-import { databaseOfKey } from '../commands/database-prefix.js';
+import { databaseOfKey } from '../commands/core/database-prefix.js';
 import type { Feed, FeedListener, FeedOptions, Gap } from './feed.js';
 
 const RETRY_MS = 200;

@@ -2,7 +2,7 @@
  * The integers of C on x86-64, where Redis mostly runs. C does not define the conversion of a number that does not fit,
  * so these functions do what that processor does.
  */
-import { INTEGER_MIN } from '../commands/arguments.js';
+import { INTEGER_MIN } from '../commands/core/arguments.js';
 
 const UNSIGNED_MAX: bigint = 2n ** 64n - 1n;
 

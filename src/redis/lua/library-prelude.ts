@@ -1,4 +1,4 @@
-import { FUNCTION_FLAGS } from '../commands/scripts.js';
+import { FUNCTION_FLAGS } from '../commands/core/scripts.js';
 
 /**
  * Lua code that runs the body of a library, which sees nothing but a part of `redis`. Its functions later see all

@@ -1,4 +1,4 @@
-import { REDIS_VERSION } from '../commands/redis-version.js';
+import { REDIS_VERSION } from '../commands/core/redis-version.js';
 
 const [MAJOR, MINOR, PATCH] = REDIS_VERSION.split('.').map(Number);
 

@@ -1,4 +1,4 @@
-import { DoubleReply, NULL_ARRAY, RedisError, type Reply, Resp3Reply, Status } from '../commands/reply.js';
+import { DoubleReply, NULL_ARRAY, RedisError, type Reply, Resp3Reply, Status } from '../commands/core/reply.js';
 import { FIRST_UPVALUE_INDEX, LuaType } from './lua-program.js';
 import type { LuaStack } from './lua-stack.js';
 import { STEP_COSTS } from './steps.js';

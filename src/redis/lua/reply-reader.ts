@@ -1,4 +1,4 @@
-import { DoubleReply, oneLine, RedisError, type Reply, Resp3Reply, Status } from '../commands/reply.js';
+import { DoubleReply, oneLine, RedisError, type Reply, Resp3Reply, Status } from '../commands/core/reply.js';
 import { toLong } from './c-integers.js';
 import { LuaType } from './lua-program.js';
 import type { LuaStack } from './lua-stack.js';

@@ -1,7 +1,7 @@
 import { createHash } from 'node:crypto';
 import { TOO_LONG } from '../../collections/work.js';
-import { RedisError, type Reply } from '../commands/reply.js';
-import { type CallFromScript, type ScriptCall, WRITE_SCRIPT_IN_READ_ONLY_ERROR } from '../commands/scripts.js';
+import { RedisError, type Reply } from '../commands/core/reply.js';
+import { type CallFromScript, type ScriptCall, WRITE_SCRIPT_IN_READ_ONLY_ERROR } from '../commands/core/scripts.js';
 import { openBit } from './bit.js';
 import { openCjson } from './cjson.js';
 import { openCmsgpack } from './cmsgpack.js';

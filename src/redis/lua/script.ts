@@ -1,5 +1,5 @@
-import type { Reply } from '../commands/reply.js';
-import type { ScriptCall } from '../commands/scripts.js';
+import type { Reply } from '../commands/core/reply.js';
+import type { ScriptCall } from '../commands/core/scripts.js';
 
 /** A value for Lua. Null is nil, strings are UTF-8, and arrays, maps and objects are tables. */
 export type CallValue =

@@ -1,5 +1,5 @@
 import { byteText } from '@memdb/protocol';
-import { RedisError } from '../commands/reply.js';
+import { RedisError } from '../commands/core/reply.js';
 
 const [HASH, BANG, LF] = Buffer.from('#!\n');
 /** Maximum length of a script's `#!lua` line; far more than a line with all of Redis's flags needs. */

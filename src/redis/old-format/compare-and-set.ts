@@ -2,9 +2,9 @@ import { type ChangeExpiry, type KeyChange, MemDbError, textBytes } from '@memdb
 import type { KeyContent } from '../../model/apply-change.js';
 import { FORMAT_COLLECTIONS } from '../../model/cluster-format.js';
 import { isAtomicDatabase } from '../../model/database-prefix.js';
-import type { Words } from '../commands/arguments.js';
-import type { Call } from '../commands/command.js';
-import type { Door, Executed, LocalRun } from '../commands/door.js';
+import type { Words } from '../commands/core/arguments.js';
+import type { Call } from '../commands/core/command.js';
+import type { Door, Executed, LocalRun } from '../commands/core/door.js';
 
 /**
  * How clusters of the formats 1 to 3 run commands on a string. Below format 3 proposers run no commands, and in format 3

@@ -6,10 +6,10 @@ import type { Rights } from '../../model/rights.js';
 import type { Span } from '../../model/span.js';
 import { isFrame } from '../../model/step-frames.js';
 import type { CommandsScreen } from '../../server/request-rights.js';
-import type { Words } from '../commands/arguments.js';
-import { fitsArity } from '../commands/command-facts.js';
-import { CommandRights } from '../commands/command-rights.js';
-import type { RootSeals } from '../commands/root-seals.js';
+import type { Words } from '../commands/core/arguments.js';
+import { fitsArity } from '../commands/core/command-facts.js';
+import { CommandRights } from '../commands/core/command-rights.js';
+import type { RootSeals } from '../commands/keys/root-seals.js';
 import { findSentCommand } from '../commands/table.js';
 import {
   ADOPT,

@@ -1,7 +1,7 @@
 import { textBytes } from '@memdb/protocol';
 import type { CommandSubject } from '../../inspection/inspection.js';
 import type { Span } from '../../model/span.js';
-import { firstKeyOf } from '../commands/command-facts.js';
+import { firstKeyOf } from '../commands/core/command-facts.js';
 import { findSentCommand } from '../commands/table.js';
 import { commandHeads } from './sent-commands.js';
 

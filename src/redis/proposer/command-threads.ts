@@ -6,8 +6,8 @@ import type { Counter, Telemetry } from '../../ports/telemetry.js';
 import type { Thread } from '../../ports/thread.js';
 import type { Timer, Timers } from '../../ports/timers.js';
 import { StorageError } from '../../storage/log/storage-error.js';
-import { RedisError } from '../commands/reply.js';
-import type { Scripts } from '../commands/scripts.js';
+import { RedisError } from '../commands/core/reply.js';
+import type { Scripts } from '../commands/core/scripts.js';
 import {
   type LongAnswer,
   type LongQuery,

@@ -2,9 +2,9 @@ import { VALUE_BYTES_HARD_MAX, viewOf } from '@memdb/protocol';
 import type { CallFacts, CommandExecutor, LongOutcome } from '../../collections/executor.js';
 import type { KeyContent } from '../../model/apply-change.js';
 import { REPLY_PART_BYTES_MAX } from '../../model/limits.js';
-import { splitReplies } from '../../replies/long-replies.js';
-import type { Door } from '../commands/door.js';
-import { EncodedReply, type Reply } from '../commands/reply.js';
+import { splitReplies } from '../../requests/long-replies.js';
+import type { Door } from '../commands/core/door.js';
+import { EncodedReply, type Reply } from '../commands/core/reply.js';
 
 /** The facts for commands that a door runs itself. */
 export function factsAtDoor({ selected, format, nowMs }: Door, stamp: KeyContent['stamp']): CallFacts {

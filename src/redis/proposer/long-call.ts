@@ -17,9 +17,9 @@ import { latin1Of, PAGE_NAME_BYTES, type Page, pageName } from '../../model/page
 import { Span } from '../../model/span.js';
 import type { LuaPort } from '../../ports/lua.js';
 import type { LogLevel } from '../../ports/telemetry.js';
-import { NEEDS_PROPOSER } from '../commands/key-space.js';
-import { RedisError } from '../commands/reply.js';
-import { appendLatin1 } from '../commands/resp-writer.js';
+import { NEEDS_PROPOSER } from '../commands/core/key-space.js';
+import { RedisError } from '../commands/core/reply.js';
+import { appendLatin1 } from '../commands/core/resp-writer.js';
 import { findSentCommand } from '../commands/table.js';
 import { Rand48 } from '../lua/rand48.js';
 import { ScriptLibrary } from '../lua/script-library.js';

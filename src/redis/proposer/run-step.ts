@@ -7,12 +7,12 @@ import { TOO_LONG } from '../../collections/work.js';
 import { RESTORE_MARKER } from '../../model/database-prefix.js';
 import { COLLECTION_REPLY_BYTES_MAX } from '../../model/limits.js';
 import { StorageError } from '../../storage/log/storage-error.js';
-import { unknownCommandError } from '../commands/command-facts.js';
-import { CommandRights } from '../commands/command-rights.js';
-import { TRACKED } from '../commands/connection-commands.js';
-import { KeySpace, NEEDS_EXECUTE, NEEDS_PROPOSER, type Runtime } from '../commands/key-space.js';
-import { RedisError, type Reply } from '../commands/reply.js';
-import { writeReply } from '../commands/resp-writer.js';
+import { unknownCommandError } from '../commands/core/command-facts.js';
+import { CommandRights } from '../commands/core/command-rights.js';
+import { KeySpace, NEEDS_EXECUTE, NEEDS_PROPOSER, type Runtime } from '../commands/core/key-space.js';
+import { RedisError, type Reply } from '../commands/core/reply.js';
+import { writeReply } from '../commands/core/resp-writer.js';
+import { TRACKED } from '../commands/server/connection-commands.js';
 import { ADOPT, appendLength, LONG, ROOT, type SentCommand, takeRights, UNCHANGED } from './sent-commands.js';
 
 /** The reply to a script that writes in a `query`. Its sender then uses `execute`. */

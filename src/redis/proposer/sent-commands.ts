@@ -5,10 +5,10 @@ import { LONG_COMMANDS } from '../../model/long-commands.js';
 import { latin1Of } from '../../model/page.js';
 import { Rights } from '../../model/rights.js';
 import type { Span } from '../../model/span.js';
-import type { Words } from '../commands/arguments.js';
-import { textReply } from '../commands/reply.js';
-import { appendLatin1 } from '../commands/resp-writer.js';
-import { wordAt } from '../commands/word-at.js';
+import type { Words } from '../commands/core/arguments.js';
+import { textReply } from '../commands/core/reply.js';
+import { appendLatin1 } from '../commands/core/resp-writer.js';
+import { wordAt } from '../commands/core/word-at.js';
 
 /**
  * The commands of a `query` or `execute` (PROTOCOL.md, "Commands"). The node that checks a sender's rights and the

@@ -3,9 +3,9 @@ import type { LongCall } from '../../collections/executor.js';
 import type { PeerQuestions } from '../../messages/peer-questions.js';
 import { Rights } from '../../model/rights.js';
 import { Span } from '../../model/span.js';
+import { RedisError } from '../commands/core/reply.js';
+import type { SlowScript, SlowScriptsRequest } from '../commands/core/scripts.js';
 import { unboundWords } from '../commands/functions/function-calls.js';
-import { RedisError } from '../commands/reply.js';
-import type { SlowScript, SlowScriptsRequest } from '../commands/scripts.js';
 import type { CommandThreads } from './command-threads.js';
 import { decodeCommands, takeRights } from './sent-commands.js';
 

@@ -1,7 +1,7 @@
 import { parseAddress } from '../../ports/address.js';
-import type { Arguments } from '../commands/arguments.js';
-import { NULL_ARRAY, RedisError, type Reply, VerbatimReply } from '../commands/reply.js';
-import { helpOf, subcommandOf } from '../commands/subcommands.js';
+import type { Arguments } from '../commands/core/arguments.js';
+import { NULL_ARRAY, RedisError, type Reply, VerbatimReply } from '../commands/core/reply.js';
+import { helpOf, subcommandOf } from '../commands/core/subcommands.js';
 import { SERVER_INFO } from '../endpoint/connection-state.js';
 import {
   isMasterName,

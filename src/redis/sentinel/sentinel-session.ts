@@ -1,10 +1,10 @@
 import { flushTo, OutgoingBuffer } from '@memdb/protocol';
 import type { Connection, ConnectionHandler } from '../../ports/transport.js';
-import { type Arguments, optionOf, printableArgument } from '../commands/arguments.js';
-import { checkArity } from '../commands/command-facts.js';
-import { checkedPattern, matchesGlob } from '../commands/glob.js';
-import { Pushes, RedisError, type Reply, Status } from '../commands/reply.js';
-import { writeReply } from '../commands/resp-writer.js';
+import { type Arguments, optionOf, printableArgument } from '../commands/core/arguments.js';
+import { checkArity } from '../commands/core/command-facts.js';
+import { checkedPattern, matchesGlob } from '../commands/core/glob.js';
+import { Pushes, RedisError, type Reply, Status } from '../commands/core/reply.js';
+import { writeReply } from '../commands/core/resp-writer.js';
 import { type ConnectionContext, ConnectionState } from '../endpoint/connection-state.js';
 import { RespError, type RespLimits, RespReader } from '../endpoint/resp-reader.js';
 import { masterNames, type SentinelView } from './live-nodes.js';

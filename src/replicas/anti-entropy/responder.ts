@@ -12,7 +12,7 @@ import {
   ProtocolError,
 } from '@memdb/protocol';
 import { REPLICATION_BATCH_BYTES_MAX } from '../../model/limits.js';
-import type { Replies, ReplyTarget } from '../../replies/replies.js';
+import type { Replies, ReplyTarget } from '../../requests/replies.js';
 import { ANTI_ENTROPY_BUCKETS } from '../../storage/index/partition-digests.js';
 import { appendRecordForPeer } from '../../storage/log/moved-record.js';
 import type { Store } from '../../storage/store.js';

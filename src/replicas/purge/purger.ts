@@ -3,7 +3,7 @@ import type { PeerLink } from '../../cluster/links/peer-link.js';
 import { OutgoingRequests } from '../../cluster/rebalance/outgoing-requests.js';
 import { FORMAT_WITH_STREAMED_PROPOSALS } from '../../model/cluster-format.js';
 import type { Timer, Timers } from '../../ports/timers.js';
-import { type Replies, type ReplyTarget, refusal } from '../../replies/replies.js';
+import { type Replies, type ReplyTarget, refusal } from '../../requests/replies.js';
 import {
   decodePurgeCommit,
   decodePurgeRequest,

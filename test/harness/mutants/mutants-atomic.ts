@@ -1,7 +1,7 @@
 import type { Mutant } from './mutants.js';
 
 const DATABASE = 'dist/src/collections/atomic-database.js';
-const COMMANDS = 'dist/src/serial/commands.js';
+const COMMANDS = 'dist/src/serial/collections/commands.js';
 
 const PLANTED: readonly Mutant[] = [
   {
@@ -61,7 +61,7 @@ const PLANTED: readonly Mutant[] = [
     name: 'one-stream-reader-wakes',
     why: 'XADD wakes only one of the readers at a node.',
     workload: 'wake-ups',
-    file: 'dist/src/redis/endpoint/waited-key.js',
+    file: 'dist/src/redis/blocking/waited-key.js',
     find: 'this.#isConsumed ? 1 : this.clients.size',
     replace: '1',
   },
@@ -69,7 +69,7 @@ const PLANTED: readonly Mutant[] = [
     name: 'new-proposer-wakes-no-database',
     why: 'The readers of an atomic database sleep on when a new proposer decides the entry of a lost one.',
     workload: 'wake-ups',
-    file: 'dist/src/redis/endpoint/blocked-clients.js',
+    file: 'dist/src/redis/blocking/blocked-clients.js',
     find: '[stored, prefix]',
     replace: '[stored]',
   },
@@ -77,7 +77,7 @@ const PLANTED: readonly Mutant[] = [
     name: 'polls-end-when-the-link-is-up',
     why: 'A reader sleeps on when the stream of a restarted node decides its last proposal.',
     workload: 'wake-ups',
-    file: 'dist/src/redis/endpoint/blocked-clients.js',
+    file: 'dist/src/redis/blocking/blocked-clients.js',
     find: 'broker.hadGapWithin(2 * SWEEP_MS)',
     replace: 'false',
   },

@@ -2,10 +2,10 @@ import type { Mutant } from './mutants.js';
 
 const INTAKE = 'dist/src/storage/index/serial-intake.js';
 const PAGES = 'dist/src/storage/index/pages.js';
-const PULLS = 'dist/src/serial/page-pulls.js';
+const PULLS = 'dist/src/serial/collections/page-pulls.js';
 const APPLY = 'dist/src/serial/apply.js';
-const WAITED = 'dist/src/redis/endpoint/waited-key.js';
-const BLOCKED = 'dist/src/redis/endpoint/blocked-clients.js';
+const WAITED = 'dist/src/redis/blocking/waited-key.js';
+const BLOCKED = 'dist/src/redis/blocking/blocked-clients.js';
 const BROKER = 'dist/src/messages/broker.js';
 
 const OF_PAGES_AND_REPLIES: readonly Mutant[] = [
@@ -13,7 +13,7 @@ const OF_PAGES_AND_REPLIES: readonly Mutant[] = [
     name: 'first-part-counts-as-the-reply',
     why: 'A node passes a long reply on before all of its parts have arrived.',
     workload: 'redis-collections',
-    file: 'dist/src/replies/long-replies.js',
+    file: 'dist/src/requests/long-replies.js',
     find: 'return this.arrivedBytes === this.rest.length;',
     replace: 'return true;',
   },
@@ -120,7 +120,7 @@ const OF_PAGES_AND_REPLIES: readonly Mutant[] = [
   {
     name: 'slow-script-overwrites',
     why: 'The result of a slow script is stored although its key has changed meanwhile.',
-    file: 'dist/src/serial/commands.js',
+    file: 'dist/src/serial/collections/commands.js',
     find: '&& (isStopped || draft.hasContent(long.content))',
     replace: '',
   },
@@ -154,7 +154,7 @@ const OF_WAITS_AND_MESSAGES: readonly Mutant[] = [
   {
     name: 'timeout-drops-a-pop',
     why: 'A waiter whose timeout has passed gets nil, although its pop in flight took an element.',
-    file: 'dist/src/redis/endpoint/blocked-client.js',
+    file: 'dist/src/redis/blocking/blocked-client.js',
     find: 'this.#ending = ending;',
     replace: "this.#ending = ending; this.isLate = ending === 'timeout';",
     also: [
@@ -169,14 +169,14 @@ const OF_WAITS_AND_MESSAGES: readonly Mutant[] = [
     name: 'rename-deletes-a-changed-source',
     why: 'RENAME deletes its source although that was written after the copy.',
     workload: 'redis-collections-format3',
-    file: 'dist/src/redis/commands/key-moves.js',
+    file: 'dist/src/redis/commands/keys/key-moves.js',
     find: "condition: { kind: 'stamp', stamp },",
     replace: "condition: { kind: 'present' },",
   },
   {
     name: 'claim-is-not-checked',
     why: 'Two renames take one key at once, and both delete it.',
-    file: 'dist/src/serial/claims.js',
+    file: 'dist/src/serial/collections/claims.js',
     find: "verb !== 'take' && held !== token",
     replace: 'false',
     also: [{ file: APPLY, find: 'stamper.commands.claims.holdsBack(draft, operation)', replace: 'false' }],

@@ -16,7 +16,7 @@ export const EVENT_MUTANTS: readonly Mutant[] = [
     name: 'events-before-the-decision',
     why: 'The events of a proposal that was given up count as decided.',
     workload: 'notifications',
-    file: 'dist/src/serial/round-announcer.js',
+    file: 'dist/src/serial/collections/round-announcer.js',
     find: 'encodeRoundEvents(events, isDecided)',
     replace: 'encodeRoundEvents(events, true)',
   },

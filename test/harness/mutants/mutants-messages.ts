@@ -24,7 +24,7 @@ export const MESSAGE_MUTANTS: readonly Mutant[] = [
     name: 'client-ids-begin-anew',
     why: 'A restarted node gives the client ids of its last run again.',
     workload: 'questions',
-    file: 'dist/src/redis/endpoint/client-ids.js',
+    file: 'dist/src/redis/admin/client-ids.js',
     find: '(generation - 1 + this.#extraBlocks) * BLOCK',
     replace: '0',
   },

@@ -109,7 +109,7 @@ export const PURGE_MUTANTS: readonly Mutant[] = [
     name: 'eviction-of-a-newer-serial-value',
     why: 'The round that evicts a serial key removes whatever value it finds.',
     workload: 'allkeys-lru',
-    file: 'dist/src/serial/settler.js',
+    file: 'dist/src/serial/serial-maintenance.js',
     find: 'change.reset(Condition.stamp,',
     replace: 'change.reset(Condition.none,',
   },

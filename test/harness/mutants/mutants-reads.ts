@@ -69,7 +69,7 @@ export const READ_MUTANTS: readonly Mutant[] = [
     name: 'held-replies-leave-early',
     why: 'Replies that wait for a sync are released by the next one, even if it does not cover their records.',
     workload: 'slow',
-    file: 'dist/src/replies/held-replies.js',
+    file: 'dist/src/requests/held-replies.js',
     find: 'index < this.#lsns.length && this.#lsns[index] <= lsn',
     replace: 'index < this.#lsns.length',
   },

@@ -18,7 +18,7 @@ const PLANTED: readonly Mutant[] = [
   {
     name: 'refused-script-keeps-its-writes',
     why: 'What a script has written before a refusal is committed.',
-    file: 'dist/src/redis/commands/key-space.js',
+    file: 'dist/src/redis/commands/core/key-space.js',
     find: 'this.rights !== undefined && isRefusal(reply)',
     replace: 'false',
   },

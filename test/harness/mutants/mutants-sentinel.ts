@@ -36,7 +36,7 @@ export const SENTINEL_MUTANTS: readonly Mutant[] = [
     file: 'dist/src/server/client-requests.js',
     find: '&& target.isPeerThatHeedsGoodbye !== true',
     replace: '',
-    also: [{ file: 'dist/src/replies/forwarder.js', find: '&& !this.#isStopping(member)', replace: '' }],
+    also: [{ file: 'dist/src/requests/forwarder.js', find: '&& !this.#isStopping(member)', replace: '' }],
   },
   {
     name: 'leaving-node-keeps-clients',

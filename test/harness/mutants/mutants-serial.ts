@@ -191,7 +191,7 @@ export const SERIAL_MUTANTS: readonly Mutant[] = [
     name: 'lagging-owner-not-settled',
     why: 'A replica whose promise blocks the state that the others accepted stays stale until the next write.',
     workload: 'serial-detours',
-    file: 'dist/src/serial/settler.js',
+    file: 'dist/src/serial/serial-maintenance.js',
     find: 'of store.lagging.all()',
     replace: 'of []',
   },

@@ -1,7 +1,7 @@
 import type { Mutant } from './mutants.js';
 
-const CLIENT = 'dist/src/redis/endpoint/blocked-client.js';
-const CLIENTS = 'dist/src/redis/endpoint/blocked-clients.js';
+const CLIENT = 'dist/src/redis/blocking/blocked-client.js';
+const CLIENTS = 'dist/src/redis/blocking/blocked-clients.js';
 
 const OF_WAITERS: readonly Mutant[] = [
   {
@@ -21,14 +21,14 @@ const OF_WAITERS: readonly Mutant[] = [
   {
     name: 'frozen-waiter-keeps-its-turn',
     why: 'An element stays reserved for a waiter whose node does nothing.',
-    file: 'dist/src/redis/endpoint/waited-key.js',
+    file: 'dist/src/redis/blocking/waited-key.js',
     find: 'peers.passOver(first);',
     replace: ';',
   },
   {
     name: 'consumers-race',
     why: 'The consumers nearest to the proposer get every entry of their group.',
-    file: 'dist/src/redis/endpoint/waited-group.js',
+    file: 'dist/src/redis/blocking/waited-group.js',
     find: 'continue;',
     replace: ';',
   },
@@ -62,7 +62,7 @@ export const TURN_MUTANTS: readonly Mutant[] = [
     name: 'monitor-sees-only-its-node',
     why: 'A node without a monitor of its own reports no commands.',
     workload: 'questions',
-    file: 'dist/src/redis/endpoint/monitors.js',
+    file: 'dist/src/redis/admin/monitors.js',
     find: 'this.mayBeOn ||= topic === TopicKind.monitor;',
     replace: '',
   },

@@ -4,9 +4,9 @@
  */
 const GROUPS: readonly (readonly string[])[] = [
   ['cluster', 'node', 'server', 'watch', 'config'],
-  ['serial', 'keys', 'counters', 'replicas', 'replies', 'inspection', 'harness'],
+  ['serial', 'keys', 'counters', 'replicas', 'requests', 'inspection', 'harness'],
   ['storage', 'model', 'ports', 'platform', 'protocol', 'ring', 'rdb'],
-  ['client', 'manager', 'cli', 'daemon', 'terminal', 'docs', 'scripts', 'bench'],
+  ['client', 'manager', 'cli', 'backup', 'migrate', 'daemon', 'terminal', 'docs', 'scripts', 'bench'],
 ];
 
 /** These measure their own process, wait for real timeouts, start other processes, or take long outside the simulator. */

@@ -1,8 +1,8 @@
 import { FRAME_HEADER_BYTES, frameBytes, frameCorrelation, OutgoingBuffer } from '@memdb/protocol';
 import { LamportClock } from '../../../src/model/lamport-clock.js';
 import { Turn } from '../../../src/ports/turn.js';
-import { FailureCounts } from '../../../src/replies/failure-counts.js';
-import { Replies, type ReplyTarget } from '../../../src/replies/replies.js';
+import { FailureCounts } from '../../../src/requests/failure-counts.js';
+import { Replies, type ReplyTarget } from '../../../src/requests/replies.js';
 import { NullTelemetry } from './null-telemetry.js';
 
 /** A fake connection that records its replies. */

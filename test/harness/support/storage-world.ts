@@ -14,7 +14,7 @@ import type { Disk } from '../../../src/ports/disk.js';
 import type { LogFields } from '../../../src/ports/telemetry.js';
 import { PurgeRound } from '../../../src/replicas/purge/purge-round.js';
 import type { LocalPurgeLimits } from '../../../src/storage/index/purge.js';
-import type { RecordRun } from '../../../src/storage/run-intake.js';
+import type { RecordRun } from '../../../src/storage/peer-record-appender.js';
 import { Store, type StoreOptions } from '../../../src/storage/store.js';
 import type { SimDiskImage } from '../simulator/world/sim-disk-image.js';
 import type { RecordingTelemetry } from '../simulator/world/sim-telemetry.js';

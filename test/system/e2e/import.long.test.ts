@@ -2,7 +2,7 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { connect } from '@memdb/client';
 import test from 'ava';
-import { prefixOfDatabase } from '../../../src/redis/commands/database-prefix.js';
+import { prefixOfDatabase } from '../../../src/redis/commands/core/database-prefix.js';
 import { freePorts } from './free-ports.js';
 import { runMemDb } from './memdb-process.js';
 import { hasRedis, startRedis } from './redis-process.js';

@@ -1,10 +1,10 @@
 import type { Tree } from '../../../collections/tree.js';
 import { FORMAT_COLLECTIONS } from '../../../model/cluster-format.js';
-import type { Words } from '../arguments.js';
-import { type Command, commandsOf, type RowOptions } from '../command.js';
-import type { Group } from '../command-facts.js';
-import type { KeySpace } from '../key-space.js';
-import type { Reply } from '../reply.js';
+import type { Words } from '../core/arguments.js';
+import { type Command, commandsOf, type RowOptions } from '../core/command.js';
+import type { Group } from '../core/command-facts.js';
+import type { KeySpace } from '../core/key-space.js';
+import type { Reply } from '../core/reply.js';
 
 /** What a command does to its collection. An absent key is an empty tree. */
 export type RunOnTree = (tree: Tree, keys: KeySpace, name: string) => Reply;

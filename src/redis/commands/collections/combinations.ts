@@ -1,17 +1,25 @@
 import { byteText, CollectionType, textBytes } from '@memdb/protocol';
 import { WORK_COSTS } from '../../../collections/work.js';
 import { FORMAT_COLLECTIONS, FORMAT_WHOLE_REDIS } from '../../../model/cluster-format.js';
-import { type Arguments, numberOf, syntaxError } from '../arguments.js';
-import { ALL_ARGUMENTS, type Command, command, commandsOf, described, NO_KEYS, type RowOptions } from '../command.js';
-import type { Door } from '../door.js';
-import type { KeySpace } from '../key-space.js';
-import { RedisError, type Reply } from '../reply.js';
+import { type Arguments, numberOf, syntaxError } from '../core/arguments.js';
+import {
+  ALL_ARGUMENTS,
+  type Command,
+  command,
+  commandsOf,
+  described,
+  NO_KEYS,
+  type RowOptions,
+} from '../core/command.js';
+import type { Door } from '../core/door.js';
+import type { KeySpace } from '../core/key-space.js';
+import { RedisError, type Reply } from '../core/reply.js';
+import { addMember, hasMember } from '../sets/sets.js';
+import { parseRangeQuery } from '../sorted-sets/score-ranges.js';
+import { scoreOf, scoreReply } from '../sorted-sets/scores.js';
+import { SortedSet } from '../sorted-sets/sorted-set.js';
 import { memberKey } from './members.js';
 import { ReplyList } from './reply-list.js';
-import { parseRangeQuery } from './score-ranges.js';
-import { scoreOf, scoreReply } from './scores.js';
-import { addMember, hasMember } from './sets.js';
-import { SortedSet } from './sorted-set.js';
 import {
   MEMBERS_COMMAND,
   type Operator,

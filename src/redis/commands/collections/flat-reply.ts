@@ -1,6 +1,6 @@
 import { latin1Of } from '../../../model/page.js';
-import type { Database } from '../door.js';
-import { decodedReply, EncodedReply, type Reply } from '../reply.js';
+import type { Database } from '../core/door.js';
+import { decodedReply, EncodedReply, type Reply } from '../core/reply.js';
 
 /** A door reads these replies of a proposer without `decodedReply`, since they may be long. */
 

@@ -1,11 +1,11 @@
 import { EXPIRIES_PREFIX } from '../../../collections/hash.js';
 import type { Tree } from '../../../collections/tree.js';
 import { WORK_COSTS } from '../../../collections/work.js';
-import type { Words } from '../arguments.js';
-import { numberOf, OptionReader, syntaxError } from '../arguments.js';
-import { checkedPattern, matchesGlob } from '../glob.js';
-import type { KeySpace } from '../key-space.js';
-import { RedisError, type Reply } from '../reply.js';
+import type { Words } from '../core/arguments.js';
+import { numberOf, OptionReader, syntaxError } from '../core/arguments.js';
+import { checkedPattern, matchesGlob } from '../core/glob.js';
+import type { KeySpace } from '../core/key-space.js';
+import { RedisError, type Reply } from '../core/reply.js';
 import { ReplyList } from './reply-list.js';
 import { negatableNumberOf } from './words.js';
 

@@ -2,13 +2,13 @@ import { EXPIRES_AT_MS_MAX } from '@memdb/protocol';
 import { Hash } from '../../../collections/hash.js';
 import type { Tree } from '../../../collections/tree.js';
 import type { Element, ElementsType, ElementsValue } from '../../../rdb/values.js';
-import { storeStreamState } from '../groups/stream-state.js';
-import { RedisError } from '../reply.js';
+import { RedisError } from '../core/reply.js';
+import { scoreOf, scoreText } from '../sorted-sets/scores.js';
+import { SortedSet } from '../sorted-sets/sorted-set.js';
+import { storeStreamState } from '../streams/groups/stream-state.js';
+import { Stream } from '../streams/stream.js';
+import { idText, parseIdKey } from '../streams/stream-ids.js';
 import { fieldKey, memberKey, memberOfKey } from './members.js';
-import { scoreOf, scoreText } from './scores.js';
-import { SortedSet } from './sorted-set.js';
-import { Stream } from './stream.js';
-import { idText, parseIdKey } from './stream-ids.js';
 
 /** Turns trees into plain elements and back, for DUMP, RESTORE and backups. */
 

@@ -1,16 +1,16 @@
 import { CollectionType } from '@memdb/protocol';
 import type { Tree } from '../../../collections/tree.js';
 import { FORMAT_COLLECTIONS } from '../../../model/cluster-format.js';
-import { type Arguments, optionOf, syntaxError, type Words } from '../arguments.js';
-import { type Command, commandsOf, described, NO_KEYS } from '../command.js';
-import { executeOne, type Wait } from '../door.js';
-import type { KeySpace } from '../key-space.js';
-import { DoubleReply, NULL_ARRAY, RedisError, type Reply } from '../reply.js';
+import { type Arguments, optionOf, syntaxError, type Words } from '../core/arguments.js';
+import { type Command, commandsOf, described, NO_KEYS } from '../core/command.js';
+import { executeOne, type Wait } from '../core/door.js';
+import type { KeySpace } from '../core/key-space.js';
+import { DoubleReply, NULL_ARRAY, RedisError, type Reply } from '../core/reply.js';
+import { popElements, pushElements } from '../lists/lists.js';
+import { doubleOf } from '../sorted-sets/scores.js';
+import { SortedSet } from '../sorted-sets/sorted-set.js';
+import { popMembers } from '../sorted-sets/sorted-sets.js';
 import { wordsOfReply } from './flat-reply.js';
-import { popElements, pushElements } from './lists.js';
-import { doubleOf } from './scores.js';
-import { SortedSet } from './sorted-set.js';
-import { popMembers } from './sorted-sets.js';
 import { numberAtLeast } from './words.js';
 
 /** Pops that try several keys, or wait. Each attempt of a waiting one is a `memdb.pop`. */

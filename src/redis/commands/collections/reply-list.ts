@@ -1,6 +1,6 @@
 import type { Tree } from '../../../collections/tree.js';
 import { COLLECTION_REPLY_BYTES_MAX } from '../../../model/limits.js';
-import { RedisError, type Reply, Resp3Reply } from '../reply.js';
+import { RedisError, type Reply, Resp3Reply } from '../core/reply.js';
 
 /** What an item counts beside its bytes. It bounds the time for a reply of many short items. */
 const ITEM_OVERHEAD_BYTES = 16;

@@ -1,16 +1,16 @@
 import { CollectionType } from '@memdb/protocol';
 import { STRING_TYPE } from '../../../collections/entry.js';
 import { FORMAT_COLLECTIONS } from '../../../model/cluster-format.js';
-import { type Arguments, numberOf, syntaxError, type Words } from '../arguments.js';
-import { type Command, commandsOf, described } from '../command.js';
-import { severalKeysError, type UsedKeys } from '../command-facts.js';
-import type { KeySpace } from '../key-space.js';
-import type { Reply } from '../reply.js';
-import { pushElements } from './lists.js';
+import { type Arguments, numberOf, syntaxError, type Words } from '../core/arguments.js';
+import { type Command, commandsOf, described } from '../core/command.js';
+import { severalKeysError, type UsedKeys } from '../core/command-facts.js';
+import type { KeySpace } from '../core/key-space.js';
+import type { Reply } from '../core/reply.js';
+import { pushElements } from '../lists/lists.js';
+import { scoreOf } from '../sorted-sets/scores.js';
+import { SortedSet } from '../sorted-sets/sorted-set.js';
 import { eachMember, fieldKey } from './members.js';
 import { ReplyList } from './reply-list.js';
-import { scoreOf } from './scores.js';
-import { SortedSet } from './sorted-set.js';
 
 interface SortOptions {
   order: 'numbers' | 'text' | 'none';

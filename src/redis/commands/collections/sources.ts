@@ -2,17 +2,17 @@ import { byteText, CollectionType } from '@memdb/protocol';
 import { CHILDLESS_PAGE_PREFIX, PageBodyParser, sized } from '../../../collections/tree-node.js';
 import { WORK_COSTS } from '../../../collections/work.js';
 import { FORMAT_COLLECTIONS, FORMAT_WHOLE_REDIS } from '../../../model/cluster-format.js';
-import { type Arguments, numberOf } from '../arguments.js';
-import { type Command, commandsOf } from '../command.js';
-import { type Door, executeOne } from '../door.js';
-import type { KeySpace } from '../key-space.js';
-import { KeyConcurrencyLimiter } from '../key-window.js';
-import { decodedReply, RedisError, type Reply } from '../reply.js';
+import { type Arguments, numberOf } from '../core/arguments.js';
+import { type Command, commandsOf } from '../core/command.js';
+import { type Door, executeOne } from '../core/door.js';
+import type { KeySpace } from '../core/key-space.js';
+import { KeyConcurrencyLimiter } from '../core/key-window.js';
+import { decodedReply, RedisError, type Reply } from '../core/reply.js';
+import { hasMember } from '../sets/sets.js';
+import { decodeScore, encodeScore, SCORE_BYTES } from '../sorted-sets/scores.js';
+import { SortedSet } from '../sorted-sets/sorted-set.js';
 import { eachMember } from './members.js';
 import { ReplyList } from './reply-list.js';
-import { decodeScore, encodeScore, SCORE_BYTES } from './scores.js';
-import { hasMember } from './sets.js';
-import { SortedSet } from './sorted-set.js';
 
 /** The keys of a union, intersection or difference, and how a door reads them in the databases 0 to 15. */
 

@@ -1,5 +1,5 @@
-import { numberOf } from '../arguments.js';
-import { RedisError } from '../reply.js';
+import { numberOf } from '../core/arguments.js';
+import { RedisError } from '../core/reply.js';
 
 /** Parsers for the arguments of commands on collections. Each throws RedisError. */
 

@@ -1,9 +1,9 @@
 import { FORMAT_WHOLE_REDIS } from '../../../model/cluster-format.js';
-import type { Arguments } from '../arguments.js';
-import { type Call, type Command, command, described } from '../command.js';
-import { RedisError } from '../reply.js';
-import { endOfKeys, evalCommand, findBySha } from '../script-commands.js';
-import { type Script, type Scripts, WRITE_SCRIPT_IN_READ_ONLY_ERROR } from '../scripts.js';
+import type { Arguments } from '../core/arguments.js';
+import { type Call, type Command, command, described } from '../core/command.js';
+import { RedisError } from '../core/reply.js';
+import { type Script, type Scripts, WRITE_SCRIPT_IN_READ_ONLY_ERROR } from '../core/scripts.js';
+import { endOfKeys, evalCommand, findBySha } from '../server/script-commands.js';
 import { runFunctionCommand } from './function-command.js';
 import type { Libraries } from './libraries.js';
 import { CHANGE_LIBRARIES } from './stored-libraries.js';

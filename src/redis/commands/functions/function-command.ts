@@ -1,12 +1,12 @@
 import { byteText, textBytes } from '@memdb/protocol';
 import { readLibrariesPayload, writeLibrariesPayload } from '../../../rdb/payload.js';
 import { RdbError } from '../../../rdb/values.js';
-import { type Arguments, optionOf, printableArgument } from '../arguments.js';
-import type { Door } from '../door.js';
-import { nameMatcher } from '../glob.js';
-import { decodedReply, OK, RedisError, type Reply, Resp3Reply, Status } from '../reply.js';
-import { killScripts } from '../script-commands.js';
-import { helpOf, subcommandOf } from '../subcommands.js';
+import { type Arguments, optionOf, printableArgument } from '../core/arguments.js';
+import type { Door } from '../core/door.js';
+import { nameMatcher } from '../core/glob.js';
+import { decodedReply, OK, RedisError, type Reply, Resp3Reply, Status } from '../core/reply.js';
+import { helpOf, subcommandOf } from '../core/subcommands.js';
+import { killScripts } from '../server/script-commands.js';
 import { checkedName, Libraries, type Library, NO_LIBRARIES, nameOfLibrary } from './libraries.js';
 import { StoredLibraries } from './stored-libraries.js';
 

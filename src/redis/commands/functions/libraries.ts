@@ -1,7 +1,7 @@
 import { createHash } from 'node:crypto';
-import { type Arguments, optionOf } from '../arguments.js';
-import { inlineWords } from '../inline-command.js';
-import { RedisError } from '../reply.js';
+import { type Arguments, optionOf } from '../core/arguments.js';
+import { inlineWords } from '../core/inline-command.js';
+import { RedisError } from '../core/reply.js';
 
 export interface LibraryFunction {
   readonly name: string;

@@ -1,11 +1,11 @@
 import { byteText } from '@memdb/protocol';
 import { FORMAT_WHOLE_REDIS } from '../../../model/cluster-format.js';
 import { LIBRARIES_KEY } from '../../../model/libraries-key.js';
-import type { Words } from '../arguments.js';
-import { HASH_COMMANDS } from '../collections/hashes.js';
-import { type Command, commandsOf } from '../command.js';
-import { type Database, executeOne, type LocalCommands } from '../door.js';
-import { decodedReply, RedisError, type Reply } from '../reply.js';
+import type { Words } from '../core/arguments.js';
+import { type Command, commandsOf } from '../core/command.js';
+import { type Database, executeOne, type LocalCommands } from '../core/door.js';
+import { decodedReply, RedisError, type Reply } from '../core/reply.js';
+import { HASH_COMMANDS } from '../hashes/hashes.js';
 import { Libraries, type Library, NO_LIBRARIES } from './libraries.js';
 
 /** No library can have this name. */

@@ -1,12 +1,12 @@
 import { CollectionType } from '@memdb/protocol';
 import { FORMAT_WHOLE_REDIS } from '../../../model/cluster-format.js';
-import { type Arguments, optionOf, syntaxError } from '../arguments.js';
-import { scoreOf } from '../collections/scores.js';
-import { SortedSet } from '../collections/sorted-set.js';
-import { addScores } from '../collections/sorted-sets.js';
-import { type Command, commandsOf, described } from '../command.js';
-import type { KeySpace } from '../key-space.js';
-import { DoubleReply, NULL_ARRAY, RedisError, type Reply } from '../reply.js';
+import { type Arguments, optionOf, syntaxError } from '../core/arguments.js';
+import { type Command, commandsOf, described } from '../core/command.js';
+import type { KeySpace } from '../core/key-space.js';
+import { DoubleReply, NULL_ARRAY, RedisError, type Reply } from '../core/reply.js';
+import { scoreOf } from '../sorted-sets/scores.js';
+import { SortedSet } from '../sorted-sets/sorted-set.js';
+import { addScores } from '../sorted-sets/sorted-sets.js';
 import { distanceBetween } from './areas.js';
 import { geohashText, LATITUDE_MAX, LONGITUDE_MAX, type Point, pointOfScore, scoreOfPoint } from './geohash.js';
 

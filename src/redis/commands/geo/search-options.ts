@@ -1,6 +1,6 @@
-import { type Arguments, numberOf, OptionReader, syntaxError } from '../arguments.js';
-import { scoreOf } from '../collections/scores.js';
-import { RedisError } from '../reply.js';
+import { type Arguments, numberOf, OptionReader, syntaxError } from '../core/arguments.js';
+import { RedisError } from '../core/reply.js';
+import { scoreOf } from '../sorted-sets/scores.js';
 import { type Area, box, circle, polygon } from './areas.js';
 import type { Point } from './geohash.js';
 import { parsePoint, parseUnit } from './places.js';

@@ -1,11 +1,11 @@
 import { CollectionType } from '@memdb/protocol';
 import { FORMAT_WHOLE_REDIS } from '../../../model/cluster-format.js';
-import { type Arguments, printableArgument } from '../arguments.js';
 import { ReplyList } from '../collections/reply-list.js';
-import { SortedSet } from '../collections/sorted-set.js';
-import { type Command, commandsOf, described, type RowOptions } from '../command.js';
-import type { KeySpace } from '../key-space.js';
-import { RedisError, type Reply } from '../reply.js';
+import { type Arguments, printableArgument } from '../core/arguments.js';
+import { type Command, commandsOf, described, type RowOptions } from '../core/command.js';
+import type { KeySpace } from '../core/key-space.js';
+import { RedisError, type Reply } from '../core/reply.js';
+import { SortedSet } from '../sorted-sets/sorted-set.js';
 import { type Area, cellsAround } from './areas.js';
 import { type Point, pointOfScore, scoresOfCell } from './geohash.js';
 import { distanceReply, POINT_COST, placesOf, pointReply } from './places.js';

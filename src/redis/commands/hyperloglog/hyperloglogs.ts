@@ -1,10 +1,10 @@
 import { byteText } from '@memdb/protocol';
 import { FORMAT_WHOLE_REDIS } from '../../../model/cluster-format.js';
-import type { Arguments } from '../arguments.js';
-import { ALL_ARGUMENTS, type Command, commandsOf, described } from '../command.js';
-import type { KeySpace } from '../key-space.js';
-import { OK, type Reply } from '../reply.js';
-import { GET_COMMAND } from '../strings.js';
+import type { Arguments } from '../core/arguments.js';
+import { ALL_ARGUMENTS, type Command, commandsOf, described } from '../core/command.js';
+import type { KeySpace } from '../core/key-space.js';
+import { OK, type Reply } from '../core/reply.js';
+import { GET_COMMAND } from '../strings/strings.js';
 import { estimate, placeOf, REGISTERS } from './registers.js';
 import { Sketch } from './sketch.js';
 

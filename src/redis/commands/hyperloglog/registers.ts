@@ -1,4 +1,4 @@
-import { INTEGER_MAX } from '../arguments.js';
+import { INTEGER_MAX } from '../core/arguments.js';
 import { murmurHash } from './murmur.js';
 
 /** The arithmetic of a HyperLogLog: which register an element raises, and what all registers say. */

@@ -1,5 +1,5 @@
 import { latin1Of } from '../../../model/page.js';
-import { RedisError } from '../reply.js';
+import { RedisError } from '../core/reply.js';
 import { estimate, REGISTERS } from './registers.js';
 import { mergeRuns, NO_REGISTERS_SET, raiseInRuns } from './sparse.js';
 

@@ -1,4 +1,4 @@
-import { RedisError } from '../reply.js';
+import { RedisError } from '../core/reply.js';
 import { REGISTERS } from './registers.js';
 
 /**

@@ -12,7 +12,7 @@ import {
 import { hasAccepted } from '../../../../src/model/acceptor-rules.js';
 import { RecordKind } from '../../../../src/model/record.js';
 import type { Node } from '../../../../src/node/node.js';
-import type { ReplyError } from '../../../../src/replies/replies.js';
+import type { ReplyError } from '../../../../src/requests/replies.js';
 import { isReplyError, type OnAnswer } from '../../../../src/serial/acceptor.js';
 import { stateAt } from '../../../../src/storage/index/serial-states.js';
 import type { Store } from '../../../../src/storage/store.js';

@@ -17,7 +17,7 @@ import {
 import type { SerialCoordinator } from '../../../../src/serial/coordinator.js';
 import type { RoundDriver } from '../../../../src/serial/round-driver.js';
 import { stateAt } from '../../../../src/storage/index/serial-states.js';
-import type { RecordRun } from '../../../../src/storage/run-intake.js';
+import type { RecordRun } from '../../../../src/storage/peer-record-appender.js';
 import type { Store } from '../../../../src/storage/store.js';
 
 /** A Paxos proposal that is sent as a log record on a replication stream. */

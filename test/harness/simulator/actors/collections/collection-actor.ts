@@ -1,5 +1,5 @@
 import type { MemDbError } from '@memdb/client';
-import { APPLIED_BUT_RESULT_LOST_ERROR } from '../../../../../src/replies/serial-errors.js';
+import { APPLIED_BUT_RESULT_LOST_ERROR } from '../../../../../src/requests/serial-errors.js';
 import type { Words } from '../../../../redis/support/raw-redis.js';
 import { type CollectionEvent, type CollectionHistory, lineOf, type Outcome } from '../../checks/collection-history.js';
 import { WRONG_TYPE } from '../../checks/collection-model.js';

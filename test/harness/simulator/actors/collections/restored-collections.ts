@@ -1,5 +1,5 @@
 import { byteText, type CommandsReply, type CommandWords, textBytes } from '@memdb/protocol';
-import { Adoption } from '../../../../../src/redis/commands/roots.js';
+import { Adoption } from '../../../../../src/redis/commands/keys/roots.js';
 import { shortened } from './words.js';
 
 /** Stands in for the cluster that a restore writes collections to. The root of a staging key is that key's name. */

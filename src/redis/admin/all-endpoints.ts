@@ -1,0 +1,122 @@
+import { ProtocolError } from '@memdb/protocol';
+import type { SlowLog } from '../../inspection/slow-log.js';
+import type { PeerQuestions } from '../../messages/peer-questions.js';
+import type { Arguments } from '../commands/core/arguments.js';
+import { RedisError } from '../commands/core/reply.js';
+import type { ClientKey } from '../endpoint/password.js';
+import type { ClientInfo } from './client-info.js';
+
+/** An atomic database as one node has it. */
+export interface AtomicFacts {
+  readonly database: number;
+  /** Higher at a replica with a later state. */
+  readonly version: number;
+  readonly keys: number;
+  readonly expiring: number;
+  readonly liveBytes: number;
+  /** Undefined unless it evicts above that. */
+  readonly budgetBytes: number | undefined;
+  readonly evictions: number;
+}
+
+/** What a question may look at, or change, in the endpoint that answers it. */
+export interface Endpoint {
+  /** The connection with this id, or all connections. */
+  readonly clients: (id?: number) => readonly ClientInfo[];
+  readonly slowLog: SlowLog;
+  readonly atomicDatabases: () => readonly AtomicFacts[];
+  /** Makes an id that is unique in the cluster of a number that is unique in this node. */
+  readonly clusterWideId: (number: number) => number;
+}
+
+/** The connection whose command has led to a question. */
+export interface Asker {
+  readonly id: number;
+  /** With the rights that it has at the answering node. */
+  readonly key: ClientKey;
+}
+
+/** The part of a command that every endpoint of the cluster runs. `Answer` must survive JSON. */
+export interface Question<Answer> {
+  /** Names the question between nodes. */
+  readonly name: string;
+  /** Throws RedisError, before it has any effect. */
+  answer(endpoint: Endpoint, asker: Asker, given: Arguments): Answer;
+}
+
+export interface AllEndpointsOptions {
+  readonly own: Endpoint;
+  readonly peers: Pick<PeerQuestions, 'answerer' | 'ask'>;
+  readonly clientKeys: () => readonly ClientKey[];
+  /** The questions that this endpoint answers for its peers. */
+  readonly questions: readonly Question<unknown>[];
+}
+
+type Outcome<Answer> = { readonly answer: Answer } | { readonly error: string };
+
+const MiB: number = 1024 * 1024;
+const QUESTION_BYTES_MAX: number = MiB;
+const ANSWER_BYTES_MAX: number = 32 * MiB;
+const NO_ANSWER = new Uint8Array(0);
+
+/** Runs a question at the Redis endpoints of the whole cluster (docs/design/messages.md#questions). */
+export class AllEndpoints {
+  readonly own: Endpoint;
+  readonly #options: AllEndpointsOptions;
+
+  constructor(options: AllEndpointsOptions) {
+    this.own = options.own;
+    this.#options = options;
+    options.peers.answerer = (body) => this.#answerPeer(body);
+  }
+
+  /**
+   * The answer of this endpoint, and then those of the peers that answer in time. This endpoint answers during the
+   * call. If it throws RedisError, no peer is asked.
+   */
+  ask<Answer>(question: Question<Answer>, asker: Asker, given: Arguments): Promise<Answer[]> {
+    if (given.reduce((sum, { length }) => sum + length + 1, 0) > QUESTION_BYTES_MAX)
+      throw new RedisError(`ERR the arguments of this command exceed ${QUESTION_BYTES_MAX / MiB} MiB`);
+    const own = question.answer(this.own, asker, given);
+    const body = encodeJson([question.name, asker.key.id, `${asker.id}`, ...given]);
+    return new Promise<Uint8Array[]>((resolve) => this.#options.peers.ask(body, resolve)).then((bodies) => [
+      own,
+      ...bodies.map((one) => {
+        const outcome = decodeJson(one) as Outcome<Answer>;
+        if ('error' in outcome) throw new RedisError(outcome.error);
+        return outcome.answer;
+      }),
+    ]);
+  }
+
+  /** A node says nothing to a question or a client key that it does not know. */
+  #answerPeer(body: Uint8Array): Uint8Array {
+    const words = decodeJson(body);
+    if (!Array.isArray(words) || words.length < 3 || !words.every((word) => typeof word === 'string'))
+      throw new ProtocolError('bad-request', 0, 'a question is a list of at least three strings');
+    const [name, keyId, id, ...given] = words;
+    const question = this.#options.questions.find((one) => one.name === name);
+    const key = this.#options.clientKeys().find((one) => one.id === keyId);
+    if (question === undefined || key === undefined) return NO_ANSWER;
+    try {
+      const answer = encodeJson({ answer: question.answer(this.own, { id: Number(id), key }, given) });
+      if (answer.length <= ANSWER_BYTES_MAX) return answer;
+      throw new RedisError(`ERR the answer of another node exceeds ${ANSWER_BYTES_MAX / MiB} MiB; use a filter`);
+    } catch (error) {
+      if (!(error instanceof RedisError)) throw error;
+      return encodeJson({ error: error.message });
+    }
+  }
+}
+
+function encodeJson(value: unknown): Uint8Array {
+  return Buffer.from(JSON.stringify(value));
+}
+
+function decodeJson(body: Uint8Array): unknown {
+  try {
+    return JSON.parse(new TextDecoder().decode(body));
+  } catch {
+    throw new ProtocolError('bad-request', 0, 'a question or its answer is no JSON');
+  }
+}

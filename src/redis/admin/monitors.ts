@@ -1,0 +1,109 @@
+import { textBytes } from '@memdb/protocol';
+import type { Broker, Listener } from '../../messages/broker.js';
+import { TopicKind } from '../../messages/interests.js';
+import type { Turn } from '../../ports/turn.js';
+import { type Arguments, optionOf } from '../commands/core/arguments.js';
+import { fitsArity, usedKeysOf } from '../commands/core/command-facts.js';
+import { RedisError, Status } from '../commands/core/reply.js';
+import { findCommand } from '../commands/table.js';
+import type { ConnectionState } from '../endpoint/connection-state.js';
+import type { ClientKey } from '../endpoint/password.js';
+import type { RespRequest } from '../endpoint/resp-reader.js';
+
+/** A command as it travels to the monitors. `isWhole`: nothing is cut off, so all its keys are known. */
+type Seen = readonly [
+  atMs: number,
+  database: number,
+  remote: string,
+  keyId: string,
+  isWhole: boolean,
+  words: Arguments,
+];
+
+const SHOWN_BYTES_MAX: number = 64 * 1024;
+const REDACTED = '(redacted)';
+const ESCAPES: Readonly<Record<string, string>> = {
+  '"': '"',
+  '\\': '\\',
+  '\n': 'n',
+  '\r': 'r',
+  '\t': 't',
+  '\x07': 'a',
+  '\b': 'b',
+};
+
+/** MONITOR. Each endpoint sends its commands to the nodes that have a monitor, which apply their readers' rights. */
+export class Monitors {
+  /** False while no node has a monitor. Hot path. */
+  mayBeOn = false;
+  readonly #broker: Broker;
+  readonly #turn: Turn;
+
+  constructor(broker: Broker, turn: Turn) {
+    this.#broker = broker;
+    this.#turn = turn;
+    broker.watchPeerTopics((_peer, topic) => {
+      this.mayBeOn ||= topic === TopicKind.monitor;
+    });
+  }
+
+  /** Returns the function that ends it. */
+  add(reader: ConnectionState, show: (line: Status) => void): () => void {
+    const listener: Listener = {
+      onMessage: (_topic, { payload }) => {
+        const seen = JSON.parse(Buffer.from(payload).toString('latin1')) as Seen;
+        if (reader.key !== undefined && maySee(reader.key, seen)) show(lineOf(seen));
+      },
+      onGap: () => {},
+    };
+    this.mayBeOn = true;
+    this.#broker.listen(TopicKind.monitor, listener);
+    return () => this.#broker.unlisten(TopicKind.monitor, listener);
+  }
+
+  /** Call when a command has begun. An unknown or administrative one is left out, since it may hold a password. */
+  report({ database, remote, key }: ConnectionState, request: RespRequest): void {
+    this.mayBeOn = this.#broker.hasListeners(TopicKind.monitor);
+    const command = this.mayBeOn ? findCommand(request.word(0)) : undefined;
+    if (key === undefined || command === undefined || command.flags.includes('admin')) return;
+    if (!fitsArity(command.arity, request.count)) return;
+    const words: string[] = [];
+    let isWhole = true;
+    for (let at = 0, left = SHOWN_BYTES_MAX; at < request.count && isWhole; at++) {
+      left -= request.lengths[at] + 3;
+      isWhole = left >= 0;
+      words.push(isWhole ? withoutSecret(command.name, at, request.word(at)) : `(${request.count - at} more)`);
+    }
+    const seen: Seen = [this.#turn.wallMs, database, remote, key.id, isWhole, words];
+    this.#broker.notify(TopicKind.monitor, textBytes(JSON.stringify(seen)));
+  }
+}
+
+/** In a malformed HELLO the password may stand anywhere. */
+function withoutSecret(command: string, at: number, word: string): string {
+  if (at === 0 || (command !== 'auth' && command !== 'hello')) return word;
+  return command === 'hello' && ['2', '3', 'AUTH', 'SETNAME'].includes(optionOf(word)) ? word : REDACTED;
+}
+
+/** A restricted key sees its own commands, and those of others that name only what it may read. A script may use more. */
+function maySee({ id, rights }: ClientKey, [, database, , keyId, isWhole, [name, ...given]]: Seen): boolean {
+  if (rights === undefined || rights.allowsAll('read') || keyId === id) return true;
+  const command = findCommand(name);
+  if (command === undefined || command.group === 'scripting' || !isWhole) return false;
+  if (command.flags.includes('pubsub')) return rights.missingChannel('read', textBytes(given[0])) === undefined;
+  try {
+    const { read = [], written = [], writtenDatabase = database } = usedKeysOf(command, given, database);
+    const allows = (keys: Arguments, where: number): boolean =>
+      keys.every((key) => rights.allowsKeyIn('read', where, textBytes(key)));
+    return read.length + written.length !== 0 && allows(read, database) && allows(written, writtenDatabase);
+  } catch (error) {
+    if (error instanceof RedisError) return false;
+    throw error;
+  }
+}
+
+function lineOf([atMs, database, remote, , , words]: Seen): Status {
+  const escaped = (one: string): string => `\\${ESCAPES[one] ?? `x${one.charCodeAt(0).toString(16).padStart(2, '0')}`}`;
+  const quoted = words.map((word) => `"${word.replace(/[^ -~]|["\\]/g, escaped)}"`);
+  return new Status(`${(atMs / 1000).toFixed(6)} [${database} ${remote}] ${quoted.join(' ')}`);
+}

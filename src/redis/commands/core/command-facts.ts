@@ -1,0 +1,139 @@
+import { FORMAT_COLLECTIONS } from '../../../model/cluster-format.js';
+import { type Arguments, printableArgument, wrongArity } from './arguments.js';
+import { otherWayOf } from './other-ways.js';
+import { RedisError } from './reply.js';
+
+/** The subject of a command: its ACL category in Redis, and its place in the manual. */
+export type Group =
+  | 'string'
+  | 'bitmap'
+  | 'hyperloglog'
+  | 'geo'
+  | 'keyspace'
+  | 'hash'
+  | 'set'
+  | 'sortedset'
+  | 'list'
+  | 'stream'
+  | 'pubsub'
+  | 'scripting'
+  | 'transaction'
+  | 'connection'
+  | 'server'
+  | 'internal';
+
+/** The keys that a command needs rights to. */
+export interface UsedKeys {
+  /** The start of a pattern stands for all keys that begin with it. */
+  readonly read?: Arguments;
+  readonly written?: Arguments;
+  /** The database of `written`; default: the selected one. */
+  readonly writtenDatabase?: number;
+}
+
+/** The part of a command's row that routing, rights, `COMMAND` and inspection read. */
+export interface DeclaredFacts {
+  /** In lower case. */
+  readonly name: string;
+  /** The number of arguments, the name included. A negative number is a minimum: -2 means two or more. */
+  readonly arity: number;
+  /** The flags that `COMMAND` reports, such as `readonly` or `write`. */
+  readonly flags: readonly string[];
+  readonly group: Group;
+  /** The cluster format that it needs. */
+  readonly format: number;
+  /** Positions of the keys, as `COMMAND` reports them. -1 is the last argument; all 0 means none, or `usedKeys`. */
+  readonly keys: readonly [first: number, last: number, step: number];
+  /** For a command whose `keys` and `flags` do not tell which keys it reads and writes. */
+  readonly usedKeys: ((given: Arguments, selected: number) => UsedKeys) | undefined;
+  /** Whether it lists keys, and leaves out those that the sender may not read. */
+  readonly isListing: boolean;
+  /** Whether it looks at keys without using them, so that they are evicted as soon as before. */
+  readonly isPeek: boolean;
+  /** Its keyspace notification, if that has another name. */
+  readonly event: string | undefined;
+  /** Whether Redis counts it among the dangerous commands. */
+  readonly isDangerous: boolean;
+}
+
+export interface CommandFacts extends DeclaredFacts {
+  readonly isWrite: boolean;
+  /** Whether `run` reads or writes keys. */
+  readonly usesKeys: boolean;
+  /** Whether its first argument is its only key. */
+  readonly hasOneKey: boolean;
+}
+
+/** The keys that a command reads and writes. Its arity must fit. */
+export function usedKeysOf({ usedKeys, keys, isWrite }: CommandFacts, given: Arguments, selected: number): UsedKeys {
+  if (usedKeys !== undefined) return usedKeys(given, selected);
+  const [first, last, step] = keys;
+  const end = first === 0 ? -1 : Math.min(given.length, last < 0 ? given.length + 1 + last : last);
+  const names: string[] = [];
+  for (let at = first; at <= end; at += step) names.push(given[at - 1]);
+  return isWrite ? { written: names } : { read: names };
+}
+
+/** The names of those keys, some perhaps twice. Hot path. */
+export function keysOf(command: CommandFacts, given: Arguments, selected: number): Arguments {
+  if (command.hasOneKey) return [given[0]];
+  const { read = [], written = [] } = usedKeysOf(command, given, selected);
+  return written.length === 0 ? read : [...written, ...read];
+}
+
+/** The key by which operators see a command; undefined if it has none, or its arguments are wrong. */
+export function firstKeyOf(command: CommandFacts, given: Arguments): string | undefined {
+  try {
+    return fitsArity(command.arity, given.length + 1) ? keysOf(command, given, 0)[0] : undefined;
+  } catch (error) {
+    if (error instanceof RedisError) return undefined;
+    throw error;
+  }
+}
+
+/** Throws RedisError if a command has too few arguments, or too many. */
+export function checkArity({ name, arity }: Pick<CommandFacts, 'name' | 'arity'>, given: Arguments): void {
+  if (!fitsArity(arity, given.length + 1)) throw wrongArity(name);
+}
+
+export function fitsArity(arity: number, words: number): boolean {
+  return arity >= 0 ? words === arity : words >= -arity;
+}
+
+/** Throws RedisError if the cluster's format is too low for a command. The format 0 is not known yet. */
+export function checkFormat({ name, format: needed }: Pick<CommandFacts, 'name' | 'format'>, format: number): void {
+  if (needed <= format || format === 0) return;
+  const advice = 'upgrade all nodes (memdb nodes), and leave cluster.format at "auto"';
+  const subject = needed === FORMAT_COLLECTIONS ? 'collections and messages need' : `${name.toUpperCase()} needs`;
+  throw new RedisError(`ERR ${subject} cluster format ${needed}; ${advice}`);
+}
+
+/** Like `checkFormat`, for a command that no later step refuses while the format is unknown. */
+export function checkKnownFormat(command: Pick<CommandFacts, 'name' | 'format'>, format: number): void {
+  if (format === 0) throw new RedisError('LOADING the node does not serve yet');
+  checkFormat(command, format);
+}
+
+export function unknownCommandError(name: string, given: Arguments): RedisError {
+  const way = otherWayOf(name);
+  // Libraries tell by these first words that they must do without the command.
+  if (way !== undefined) return new RedisError(`ERR unknown command '${name}': ${way}`);
+  const shown = given
+    .slice(0, 64)
+    .map((argument) => `'${printableArgument(argument)}' `)
+    .join('');
+  return new RedisError(
+    `ERR unknown command '${printableArgument(name)}', with args beginning with: ${shown.slice(0, 128)}`,
+  );
+}
+
+/** The error for something that only an atomic database can do. */
+export function crossSlotError(problem: string): RedisError {
+  return new RedisError(
+    `CROSSSLOT ${problem}. In databases 16 to 255 a step may use any keys: end the Redis URL with /16`,
+  );
+}
+
+export function severalKeysError(): RedisError {
+  return crossSlotError('this would change or compare several keys in one step, and a step works on one key');
+}

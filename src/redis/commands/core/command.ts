@@ -1,0 +1,129 @@
+import { FORMAT_FIRST } from '../../../model/cluster-format.js';
+import { type Arguments, wrongArity } from './arguments.js';
+import type { CommandFacts, DeclaredFacts, Group } from './command-facts.js';
+import type { Door, Wait } from './door.js';
+import type { KeySpace } from './key-space.js';
+import type { Reply } from './reply.js';
+import type { Script, Scripts } from './scripts.js';
+
+/** What a plain read or write must know of its key. */
+export type PlainNeed = 'nothing' | 'presence' | 'value';
+
+export interface Call {
+  readonly command: Command;
+  readonly given: Arguments;
+}
+
+/** A command on several keys as calls on one key each, whose replies `join` combines. */
+export interface Split {
+  readonly parts: readonly Call[];
+  readonly join: (replies: readonly Reply[]) => Reply;
+  /** From cluster format 4 on: reads less than `parts` would, and replies. */
+  readonly gather?: (door: Door) => Promise<Reply>;
+}
+
+/** Each function of a row may throw RedisError. docs/design/commands.md says how rows are routed. */
+interface Row extends DeclaredFacts {
+  /** The implementation, wherever the command runs. If it throws, its changes are taken back. */
+  readonly run: ((keys: KeySpace, given: Arguments) => Reply) | undefined;
+  /**
+   * In the databases 0 to 15: what `run` needs of the key, if these arguments make it a quorum read or write. It must
+   * throw for all arguments that `run` refuses.
+   */
+  readonly plain: ((given: Arguments, nowMs: number) => PlainNeed | undefined) | undefined;
+  /** In the databases 0 to 15: how it works on several keys, each by itself. */
+  readonly split: ((given: Arguments, command: Command) => Split) | undefined;
+  /** In the databases 0 to 15, outside transactions and scripts: it takes several operations in turn. */
+  readonly steps: ((given: Arguments, door: Door) => Promise<Reply>) | undefined;
+  /** Outside transactions and scripts: it tries its keys, and may wait for them. */
+  readonly wait: ((given: Arguments) => Wait) | undefined;
+  /** Outside scripts: the door answers it. A command with neither this nor `run` concerns the connection. */
+  readonly serve: ((given: Arguments, door: Door) => Reply | Promise<Reply>) | undefined;
+  /** For `serve`: it waits for the connection's earlier commands, and with `alone` the later ones wait for it. */
+  readonly order: 'after' | 'alone' | undefined;
+  /** The script that it runs. Its first argument names that. */
+  readonly script: ((given: Arguments, scripts: Scripts) => Script) | undefined;
+}
+
+export interface Command extends Row, CommandFacts {
+  /** Its arguments and a summary, from `described`. Empty for a command that has subcommands. */
+  usage: readonly string[];
+}
+
+export type RowOptions = Partial<Row>;
+type Define = (name: string, arity: number, run: Command['run'], options?: RowOptions) => Command;
+
+export const NO_KEYS: Row['keys'] = [0, 0, 0];
+export const ALL_ARGUMENTS: Row['keys'] = [1, -1, 1];
+
+/** Completes a row. */
+export function command(row: Pick<Row, 'name' | 'arity' | 'flags' | 'group'> & RowOptions): Command {
+  const { name, arity, flags, group, keys = NO_KEYS, usedKeys, run, script } = row;
+  const isWrite = flags.includes('write');
+  return {
+    name,
+    arity,
+    flags,
+    group,
+    format: row.format ?? FORMAT_FIRST,
+    keys,
+    usedKeys,
+    isListing: row.isListing ?? false,
+    isPeek: row.isPeek ?? row.isListing ?? false,
+    usage: [],
+    event: row.event,
+    isDangerous: row.isDangerous ?? false,
+    run,
+    plain: row.plain,
+    split: row.split,
+    steps: row.steps,
+    wait: row.wait,
+    serve: row.serve,
+    order: row.order,
+    script,
+    isWrite,
+    usesKeys: run !== undefined && (isWrite || flags.includes('readonly') || script !== undefined),
+    hasOneKey: usedKeys === undefined && keys[0] === 1 && keys[1] === 1,
+  };
+}
+
+/**
+ * Gives rows what COMMAND DOCS says. Each line of `text` has names, their arguments, and a summary. A capital word is
+ * sent as it stands, `[]` is optional, `|` is a choice, and `...` repeats what stands before it.
+ */
+export function described(text: string, rows: readonly Command[]): readonly Command[] {
+  for (const [first, ...usage] of text.split('\n').map((line) => line.split('; '))) {
+    const names = first.split(' ');
+    for (const row of rows) if (names.includes(row.name)) row.usage = usage;
+  }
+  return rows;
+}
+
+/** Defines commands that read or write keys. By default the first argument is the only key. */
+export function commandsOf(
+  group: Group,
+  format: number = FORMAT_FIRST,
+): { readonly read: Define; readonly write: Define } {
+  const definer =
+    (usual: readonly string[]): Define =>
+    (name, arity, run, options = {}) => {
+      const { keys = [1, 1, 1], usedKeys } = options;
+      const flags = keys[0] === 0 && usedKeys !== undefined ? [...usual, 'movablekeys'] : usual;
+      return command({ name, arity, flags, group, format, keys, run, ...options });
+    };
+  return { read: definer(['readonly', 'fast']), write: definer(['write', 'denyoom', 'fast']) };
+}
+
+/** Whether a command concerns the connection, so that only a node's endpoint has it. */
+export function isAboutConnection({ run, serve, steps }: Command): boolean {
+  return run === undefined && serve === undefined && steps === undefined;
+}
+
+/** A command on several keys whose part for each key is the same command with `step` of the arguments. */
+export function splitByKey(step: number, join: Split['join']): Command['split'] {
+  return (given, command) => {
+    if (given.length % step !== 0) throw wrongArity(command.name);
+    const partAt = (at: number): Call => ({ command, given: given.slice(at * step, (at + 1) * step) });
+    return { parts: Array.from({ length: given.length / step }, (_, at) => partAt(at)), join };
+  };
+}

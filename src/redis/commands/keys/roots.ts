@@ -1,0 +1,68 @@
+import { CollectionType, collectionTypeName, textBytes, type WireStamp } from '@memdb/protocol';
+import { decodeRoot, encodeRoot } from '../../../collections/collection.js';
+import type { CommandsCall } from '../../../collections/executor.js';
+import type { Keys } from '../../../collections/keys.js';
+import { FORMAT_WHOLE_REDIS } from '../../../model/cluster-format.js';
+import { isValidExpiry } from '../../../model/record.js';
+import { type Arguments, numberOf } from '../core/arguments.js';
+import { type Database, executeOne } from '../core/door.js';
+import { decodedReply, RedisError, type Reply } from '../core/reply.js';
+import type { RootSeals } from './root-seals.js';
+
+/** The commands by which a collection's root is read at one key and stored at another, so that both share its pages. */
+
+export const Adoption = { refused: 0, done: 1, pulling: 2 } as const;
+
+export interface ReadRoot {
+  readonly root: Uint8Array;
+  /** The hash of its key, which says where the pages are. */
+  readonly hash: number;
+  readonly stamp: WireStamp;
+  readonly expiresAtMs: number;
+  /** What a restricted key must show to adopt the root; undefined for other keys. */
+  readonly seal: Uint8Array | undefined;
+}
+
+/** The reply to `memdb.root`. It is empty if the key holds no collection. */
+export type RootReply = [
+  root: Uint8Array | undefined,
+  hash: number,
+  counter: number,
+  node: number,
+  expiresAtMs: number,
+  seal?: Uint8Array,
+];
+
+/** Returns undefined if the key holds no collection. */
+export async function readRoot(database: Pick<Database, 'execute'>, key: string): Promise<ReadRoot | undefined> {
+  const reply = await executeOne(database, key, ['memdb.root', key], false);
+  const [root, hash, counter, node, expiresAtMs, seal] = decodedReply(reply) as RootReply;
+  return root && { root, hash, stamp: { counter, node }, expiresAtMs, seal };
+}
+
+/** `memdb.root key`. The keys must be as they are stored. `seals` is set for a restricted key. */
+export function runRoot(keys: Keys, { hash, facts: { stamp } }: CommandsCall, seals: RootSeals | undefined): Reply {
+  if (keys.stored === undefined) return [];
+  const root = encodeRoot({ collection: keys.stored, replies: [] });
+  const seal = seals === undefined ? [] : [seals.sealOf(textBytes(root))];
+  return [root, hash, stamp.counter, stamp.node, Math.floor(keys.expiresAtMs), ...seal];
+}
+
+/** `memdb.adopt key root hash expiresAtMs replaces [seal]`. Replies with an `Adoption`. */
+export function runAdopt(keys: Keys, { services, facts }: CommandsCall, [name, root = '', ...rest]: Arguments): Reply {
+  const [sourceHash, expiresAtMs, replaces] = [0, 1, 2].map((at) => numberOf(rest[at] ?? ''));
+  const { collection } = decodeRoot(root);
+  if (
+    collection === undefined ||
+    collection.type === CollectionType.database ||
+    collectionTypeName(collection.type) === undefined ||
+    ((collection.top === undefined || collection.fieldTimes !== undefined) && facts.format < FORMAT_WHOLE_REDIS) ||
+    !isValidExpiryOrNone(collection.fieldTimes?.lastMs ?? 0) ||
+    !isValidExpiryOrNone(expiresAtMs)
+  )
+    throw new RedisError('ERR this is not what memdb.root has returned');
+  if (replaces === 0 && keys.get(name) !== undefined) return Adoption.refused;
+  return services.adopt(collection, expiresAtMs, sourceHash >>> 0) ? Adoption.done : Adoption.pulling;
+}
+
+const isValidExpiryOrNone = (ms: number): boolean => ms === 0 || isValidExpiry(ms);

@@ -1,0 +1,127 @@
+import { type Arguments, numberOf } from '../core/arguments.js';
+import { type Command, command, described, type RowOptions } from '../core/command.js';
+import { crossSlotError } from '../core/command-facts.js';
+import type { Door } from '../core/door.js';
+import { OK, plainReply, RedisError, type Reply } from '../core/reply.js';
+import type { Script, Scripts } from '../core/scripts.js';
+import { helpOf, subcommandOf } from '../core/subcommands.js';
+import { checkFlushMode } from '../keys/all-keys.js';
+
+/** The end of EVAL's keys among its arguments. */
+export function endOfKeys(given: Arguments, problem?: string): number {
+  const count = numberOf(given[1], problem);
+  if (count > given.length - 2) throw new RedisError("ERR Number of keys can't be greater than number of args");
+  if (count < 0) throw new RedisError("ERR Number of keys can't be negative");
+  return 2 + count;
+}
+
+/** EVAL, or a command like it. For a library, the last argument names the function. */
+export function evalCommand(
+  name: string,
+  isReadOnly: boolean,
+  scriptOf: (first: string, scripts: Scripts) => Script,
+  options: RowOptions = {},
+): Command {
+  return command({
+    name,
+    arity: -3,
+    flags: ['noscript', 'movablekeys', ...(isReadOnly ? ['readonly'] : [])],
+    group: 'scripting',
+    // Each `redis.call` is checked when the script makes it.
+    usedKeys: (given) => ({ read: given.slice(2, endOfKeys(given)) }),
+    script: (given, scripts) => scriptOf(given[0], scripts),
+    run: (keys, given) => {
+      const end = endOfKeys(given);
+      const script = scriptOf(given[0], keys.scripts);
+      const rest = given.slice(end);
+      const functionName = script.isLibrary ? rest.pop() : undefined;
+      return keys.runScript(script, { keys: given.slice(2, end), arguments: rest, isReadOnly, functionName });
+    },
+    split: () => {
+      throw crossSlotError('a script works on one key; this one names several');
+    },
+    ...options,
+  });
+}
+
+const cacheSource = (source: string, scripts: Scripts): Script => scripts.add(source);
+
+export function findBySha(sha: string, scripts: Scripts, isLibrary = false): Script {
+  const script = scripts.find(sha);
+  if (script?.isLibrary !== isLibrary) throw new RedisError('NOSCRIPT No matching script. Please use EVAL.');
+  return script;
+}
+
+/** Returns the compiler's error, if there is one. Such a script leaves the cache. */
+async function compile(script: Script, door: Door): Promise<RedisError | undefined> {
+  if (script.isValid) return undefined;
+  const compiled = await door.local.runHere([['memdb.compile', script.source]], undefined, { ...door, version: 2 });
+  const reply = plainReply(compiled?.replies[0] ?? null);
+  script.isValid = !(reply instanceof RedisError);
+  if (!script.isValid) door.local.scripts.forget(script);
+  return reply instanceof RedisError ? reply : undefined;
+}
+
+/** SCRIPT KILL and FUNCTION KILL. */
+export async function killScripts(ofFunctions: boolean, { local, rights }: Door): Promise<Reply> {
+  const killed = await local.slowScripts({ ofFunctions, kills: true, rights: rights?.granted });
+  if (killed.length === 0) throw new RedisError('NOTBUSY No scripts in execution right now.');
+  return OK;
+}
+
+async function runScriptSubcommand(given: Arguments, door: Door): Promise<Reply> {
+  const { scripts } = door.local;
+  const subcommand = subcommandOf('script', given);
+  const [, first, ...more] = given;
+  switch (subcommand) {
+    case 'HELP':
+      return helpOf('script');
+    case 'LOAD': {
+      // Added before it is compiled, since the next command of the connection may already call it.
+      const script = scripts.add(first);
+      const error = await compile(script, door);
+      if (error !== undefined) throw error;
+      await scripts.share(script);
+      return script.sha;
+    }
+    case 'EXISTS': {
+      const replies: number[] = [];
+      for (const script of [first, ...more].map((sha) => scripts.find(sha)))
+        replies.push(Number(script !== undefined && (await compile(script, door)) === undefined));
+      return replies;
+    }
+    case 'SHOW': {
+      const script = scripts.find(first);
+      if (script === undefined) throw new RedisError('NOSCRIPT No matching script.');
+      return script.source;
+    }
+    case 'KILL':
+      return killScripts(false, door);
+    default:
+      checkFlushMode(given.slice(1));
+      scripts.forgetAll();
+      return OK;
+  }
+}
+
+const USAGE = `
+eval eval_ro; script numkeys [key ...] [arg ...]; Runs Lua in one atomic step.
+evalsha evalsha_ro; sha1 numkeys [key ...] [arg ...]; Runs a cached script.
+`;
+
+export const SCRIPT_COMMANDS: readonly Command[] = described(USAGE, [
+  evalCommand('eval', false, cacheSource),
+  evalCommand('evalsha', false, findBySha),
+  evalCommand('eval_ro', true, cacheSource),
+  evalCommand('evalsha_ro', true, findBySha),
+  command({ name: 'script', arity: -2, flags: ['noscript'], group: 'scripting', serve: runScriptSubcommand }),
+  /** `memdb.compile source`: nil, or the compiler's error. */
+  command({
+    name: 'memdb.compile',
+    arity: 2,
+    flags: [],
+    group: 'internal',
+    script: ([source], scripts) => scripts.add(source),
+    run: (keys, [source]) => keys.runScript(keys.scripts.add(source), undefined),
+  }),
+]);

@@ -1,0 +1,121 @@
+import { type Message, textBytes } from '@memdb/protocol';
+import { FORMAT_COLLECTIONS } from '../../../model/cluster-format.js';
+import { DATABASES } from '../../../model/database-prefix.js';
+import { type Arguments, integerOf, optionOf, wrongArity } from '../core/arguments.js';
+import { type Command, command, described, type RowOptions } from '../core/command.js';
+import type { Group } from '../core/command-facts.js';
+import type { Door, Fields } from '../core/door.js';
+import { nameMatcher } from '../core/glob.js';
+import { OK, RedisError, type Reply, Status, textReply, VerbatimReply } from '../core/reply.js';
+import { helpOf, subcommandOf } from '../core/subcommands.js';
+
+function keylessCommand(name: string, arity: number, group: Group, options: RowOptions): Command {
+  return command({ name, arity, flags: ['fast'], group, ...options });
+}
+
+function publishCommand(name: string, isSharded: boolean): Command {
+  const messageOf = ([channel, payload]: Arguments): Message => ({
+    channel: textBytes(channel),
+    payload: textBytes(payload),
+    isSharded,
+  });
+  return keylessCommand(name, 3, 'pubsub', {
+    flags: ['pubsub', 'fast'],
+    format: FORMAT_COLLECTIONS,
+    // A message must not announce a write that its subscribers cannot read yet.
+    order: 'after',
+    serve: (given, { database }) => database.publish(messageOf(given)),
+    // A script's message goes out after the commit, so its number of receivers is not known.
+    run: (keys, given) => {
+      keys.publish(messageOf(given));
+      return 0;
+    },
+  });
+}
+
+const PONG = new Status('PONG');
+
+const ping: Command['run'] = (_keys, given) => {
+  if (given.length > 1) throw wrongArity('ping');
+  return given[0] ?? PONG;
+};
+
+const time: Command['run'] = ({ nowMs }) => [`${Math.floor(nowMs / 1000)}`, `${Math.round((nowMs % 1000) * 1000)}`];
+
+/** An acknowledged write is on a majority already; further replicas are not counted. */
+const wait: Command['run'] = (_keys, [replicas, timeout]) => {
+  integerOf(replicas);
+  if (integerOf(timeout, 'ERR timeout is not an integer or out of range') < 0n)
+    throw new RedisError('ERR timeout is negative');
+  return 0;
+};
+
+async function infoText(given: Arguments, { facts, withAtomicFacts, selected }: Door): Promise<string> {
+  const wanted = given.map(optionOf);
+  const isAll = wanted.length === 0 || wanted.some((name) => ['ALL', 'DEFAULT', 'EVERYTHING'].includes(name));
+  const isOfDatabases = isAll || wanted.some((name) => ['MEMORY', 'STATS', 'KEYSPACE'].includes(name));
+  const all = isOfDatabases && withAtomicFacts ? await withAtomicFacts(facts(selected)) : facts(selected);
+  const sections = Object.entries(all).filter(([name]) => isAll || wanted.includes(name.toUpperCase()));
+  const lines = sections.map(([name, fields]) => {
+    const texts = Object.entries(fields()).map(([field, value]) => `${field}:${value}\r\n`);
+    return `# ${name}\r\n${texts.join('')}`;
+  });
+  return lines.join('\r\n');
+}
+
+/** Settings that tools read with CONFIG GET when they start, and that are the same everywhere. */
+const FIXED_SETTINGS: Fields = {
+  save: '',
+  databases: DATABASES,
+  timeout: 0,
+  'replica-read-only': 'yes',
+  'notify-keyspace-events': 'AKE',
+};
+
+function runConfigCommand(given: Arguments, { settings, selected }: Door): Reply {
+  const subcommand = subcommandOf('config', given);
+  if (subcommand === 'HELP') return helpOf('config');
+  const [, ...patterns] = given;
+  if (subcommand === 'SET') {
+    // Programs enable notifications before they subscribe. Here notifications are always on.
+    const [name, value] = patterns;
+    const isOn = name.toLowerCase() === 'notify-keyspace-events' && /^[AKEg$xelshztd]+$/.test(value);
+    if (isOn && patterns.length === 2) return OK;
+    throw new RedisError('ERR MemDB is configured in /etc/memdb, and settings of the cluster by memdb setting');
+  }
+  const matchers = patterns.map(nameMatcher);
+  const matching = Object.entries({ ...FIXED_SETTINGS, ...settings(selected) }).filter(([name]) =>
+    matchers.some((one) => one(name)),
+  );
+  return new Map(matching.map(([name, value]) => [name, textReply(`${value}`)]));
+}
+
+const USAGE = `
+publish spublish; channel message; Sends a message to the subscribers at all nodes.
+ping; [text]; Asks for a sign of life.
+echo; text; Answers with the same text.
+time; ; The clock of this node.
+wait; replicas milliseconds; Answers at once, since a majority has each acknowledged write.
+role; ; Says master, as every node does.
+info; [section ...]; Describes this node.
+`;
+
+/** The commands that take no key. */
+export const SERVER_COMMANDS: readonly Command[] = described(USAGE, [
+  keylessCommand('ping', -1, 'connection', { run: ping }),
+  keylessCommand('echo', 2, 'connection', { run: (_keys, [text]) => text }),
+  keylessCommand('time', 1, 'server', { run: time }),
+  publishCommand('publish', false),
+  publishCommand('spublish', true),
+  keylessCommand('wait', 3, 'connection', { run: wait }),
+  keylessCommand('module', -2, 'server', {
+    flags: ['admin'],
+    serve: (given) => (subcommandOf('module', given) === 'HELP' ? helpOf('module') : []),
+  }),
+  keylessCommand('role', 1, 'server', { serve: () => ['master', 0, []] }),
+  keylessCommand('info', -1, 'server', {
+    isDangerous: true,
+    serve: async (given, door) => new VerbatimReply(await infoText(given, door)),
+  }),
+  keylessCommand('config', -2, 'server', { flags: ['admin'], isDangerous: true, serve: runConfigCommand }),
+]);

@@ -1,0 +1,25 @@
+import type { OutgoingBuffer } from '@memdb/protocol';
+import { FORMAT_WHOLE_REDIS } from '../../model/cluster-format.js';
+import type { Span } from '../../model/span.js';
+import type { Command } from '../commands/core/command.js';
+import type { Script, Scripts } from '../commands/core/scripts.js';
+import type { RespRequest } from '../endpoint/resp-reader.js';
+import { appendCommands, decodeCommands, type SentCommand } from '../proposer/sent-commands.js';
+
+/** The script of an EVAL or EVALSHA that may take the fast path. Hot path. */
+export function scriptOfRequest(
+  { name }: Command,
+  request: RespRequest,
+  scripts: Scripts,
+  format: number,
+): Script | undefined {
+  if ((name !== 'evalsha' && name !== 'eval') || request.count < 4 || format < FORMAT_WHOLE_REDIS) return undefined;
+  const script = name === 'eval' ? scripts.add(request.word(1)) : scripts.find(request.word(1));
+  return script?.isLibrary === false ? script : undefined;
+}
+
+/** Encodes a step that is one EVALSHA as an EVAL, without the rights that were put before it. */
+export function appendWithSource(out: OutgoingBuffer, step: Span, { source }: Script): void {
+  const { given } = decodeCommands(step).pop() as SentCommand;
+  appendCommands(out, [['eval', source, ...given.slice(1)]], step.bytes[step.start]);
+}

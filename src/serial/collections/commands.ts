@@ -1,0 +1,394 @@
+import { briefCopy, CollectionType, SerialContent, textBytes, type WireStamp } from '@memdb/protocol';
+import type { ReplicaSets } from '../../cluster/epochs/replica-sets.js';
+import { AtomicDatabase } from '../../collections/atomic-database.js';
+import { type Collection, decodeRoot, encodeRoot } from '../../collections/collection.js';
+import { Entry } from '../../collections/entry.js';
+import { EventRecorder } from '../../collections/event-recorder.js';
+import type {
+  CallFacts,
+  CommandExecutor,
+  LongOutcome,
+  ProposerServices,
+  StoredContent,
+  WriteRefusal,
+} from '../../collections/executor.js';
+import type { KeyEvictor } from '../../collections/key-evictor.js';
+import { OneKey } from '../../collections/one-key.js';
+import { OpenCollection, OpenCollections } from '../../collections/open-collections.js';
+import { PageReader } from '../../collections/page-reader.js';
+import { PageWriter } from '../../collections/page-writer.js';
+import { WORK_COSTS } from '../../collections/work.js';
+import { FORMAT_WHOLE_REDIS } from '../../model/cluster-format.js';
+import { databaseAt, isAtomicDatabase } from '../../model/database-prefix.js';
+import type { Notices } from '../../model/notices.js';
+import { latin1Of, PAGE_KEY_BYTES, PageNameGenerator } from '../../model/page.js';
+import { RECORD_HEADER_BYTES } from '../../model/record.js';
+import { Span } from '../../model/span.js';
+import type { Turn } from '../../ports/turn.js';
+import { StorageError } from '../../storage/log/storage-error.js';
+import type { Store } from '../../storage/store.js';
+import type { ProposalDraft } from '../draft.js';
+import type { SerialOperation } from '../operation.js';
+import { PER_RESULT_VALUE_COPY_BYTES_MAX } from '../result.js';
+import { Claims, isClaimCommand } from './claims.js';
+import { EvictionBudgets } from './eviction-budgets.js';
+import { LongRun } from './long-run.js';
+import type { MissingPageFetcher } from './page-pulls.js';
+import { RoundAnnouncer } from './round-announcer.js';
+
+export interface CommandRunnerOptions {
+  readonly self: number;
+  readonly generation: number;
+  readonly sets: ReplicaSets;
+  readonly store: Store;
+  readonly turn: Turn;
+  readonly executor: CommandExecutor;
+  readonly pulls: MissingPageFetcher;
+  readonly replayStepsMax: number;
+  readonly notices: Notices;
+}
+
+/** `later`: the operation waits for the next attempt, or for its `long` run. `round`: a read has to write. */
+export type Progress = 'done' | 'later' | 'round';
+
+/** How many expired keys of an atomic database a write removes beside those that it uses, and how many a `maintain`. */
+const [EXPIRED_PER_WRITE, EXPIRED_PER_MAINTENANCE] = [64, 1024];
+/** The steps for which one operation evicts. The rest is left to the next. */
+const EVICTION_STEPS_MAX = 2_000_000;
+const FREED_BYTES_MAX = 4096;
+
+/** Runs the Redis commands of `query` and `execute` on the proposal being built (docs/design/commands.md). Hot path. */
+export class ProposalCommandRunner {
+  readonly pages: PageReader;
+  readonly names: PageNameGenerator;
+  readonly writer: PageWriter;
+  readonly claims: Claims;
+  readonly collections: OpenCollections;
+  readonly announcer: RoundAnnouncer;
+  readonly budgets: EvictionBudgets;
+  /** Whether eviction will make room for a write of `bytes`. Undefined on a node that evicts nothing. */
+  canEvictFor: ((bytes: number) => boolean) | undefined;
+  readonly #options: CommandRunnerOptions;
+  readonly #services: ProposerServices;
+  /** The steps that had been spent when this turn began. */
+  #turnBeganAt = 0;
+  /** By how many bytes this turn's commands have made their keys larger. The store counts them once they are logged. */
+  #grownBytes = 0;
+  /** What commands have removed, and others may use at once. The store gets it back only after a checkpoint. */
+  #freedBytes = 0;
+  #hash = 0;
+  /** That of the operation's database. */
+  #evictor: KeyEvictor | undefined;
+  #adopted: { readonly collection: Collection; readonly expiresAtMs: number } | undefined;
+
+  constructor(options: CommandRunnerOptions) {
+    const { store, sets, turn, replayStepsMax } = options;
+    this.#options = options;
+    this.claims = new Claims(store, turn);
+    this.announcer = new RoundAnnouncer(options.notices);
+    this.pages = new PageReader(store.pages);
+    this.budgets = new EvictionBudgets(options, this.pages);
+    this.names = new PageNameGenerator(options.self, options.generation);
+    const pageBytesMax = store.recordBytesMax - RECORD_HEADER_BYTES - PAGE_KEY_BYTES - 64;
+    this.writer = new PageWriter(this.pages, () => this.names.next(), pageBytesMax);
+    this.collections = new OpenCollections({
+      pages: this.pages,
+      nowMs: () => turn.nowMs,
+      hasRoomFor: (bytes) => !store.wouldExceedMemoryLimit(bytes),
+      mayJournal: () => sets.format >= FORMAT_WHOLE_REDIS,
+      replayStepsMax,
+    });
+    this.#services = {
+      isTurnOver: () => this.isTurnOver,
+      refusalOfGrowth: (bytes, isNew) => this.#refusalOfGrowth(bytes, isNew, this.#evictor),
+      adopt: (collection, expiresAtMs, sourceHash) => {
+        const root = textBytes(encodeRoot({ collection, replies: [] }));
+        if (!options.pulls.ensurePagesForKeyCopy(this.#hash, root, sourceHash)) return false;
+        this.#adopted = { collection, expiresAtMs };
+        return true;
+      },
+    };
+  }
+
+  /** Whether commands have had their share of this turn. Further ones wait for the next. */
+  get isTurnOver(): boolean {
+    return this.pages.work.spent - this.#turnBeganAt > this.#options.executor.stepsMax / 3;
+  }
+
+  onTurnEnded(): void {
+    this.#turnBeganAt = this.pages.work.spent;
+    this.#grownBytes = 0;
+  }
+
+  factsOf({ isWrite, key, valueBytesMax }: SerialOperation, stamp: WireStamp): CallFacts {
+    const { sets, turn } = this.#options;
+    return {
+      isReadOnly: !isWrite,
+      key: latin1Of(key.bytes, key.start, key.start + key.length),
+      database: databaseAt(key.view, key.start, key.length),
+      stamp,
+      format: sets.format,
+      nowMs: turn.beginMs,
+      expiryMs: turn.wallMs,
+      valueBytesMax,
+      pageBytesMax: this.writer.pageBytesMax,
+    };
+  }
+
+  /**
+   * Runs an operation's commands, sets its result, and puts what they have written into the draft. Unless that is `done`
+   * nothing has changed. A `query` writes too if it meets an expired field, or key of an atomic database, except in a
+   * `poll` of replicas whose disks are full.
+   */
+  apply(draft: ProposalDraft, operation: SerialOperation, attempt: 'round' | 'read' | 'poll'): Progress {
+    if (isClaimCommand(operation)) return this.claims.run(draft, operation, attempt);
+    const { result, long, hash } = operation;
+    const { executor } = this.#options;
+    const isInRound = attempt === 'round';
+    const isStopped = long?.outcome?.kind === 'done' && long.outcome.isStopped;
+    if (long?.hasEnded === true && (isStopped || draft.hasContent(long.content))) {
+      if (long.failure !== undefined) return this.#fail(operation, long.failure);
+      const progress = long.outcome && this.#applyLongOutcome(draft, operation, long.outcome, isInRound);
+      if (progress !== undefined) return progress;
+    }
+    if (this.isTurnOver) return 'later';
+    const { spent } = this.pages.work;
+    const facts = this.factsOf(operation, { counter: draft.head.stampCounter, node: draft.head.stampNode });
+    let open: OpenCollection | LongRun['kind'] | undefined;
+    try {
+      open = this.#open(draft, operation, isAtomicDatabase(facts.database));
+    } catch (error) {
+      if (error instanceof StorageError) throw error;
+      return this.#fail(operation, error);
+    }
+    if (typeof open === 'string') return postpone(operation, open);
+    const keys = open?.keys;
+    const typeBefore = draft.collection?.type;
+    this.#evictor = undefined;
+    if (keys !== undefined) {
+      keys.nowMs = facts.expiryMs;
+      keys.removesExpired = attempt !== 'poll';
+    }
+    if (keys instanceof AtomicDatabase) {
+      // Each write gives the root a higher stamp, also after it was deleted.
+      keys.version = facts.stamp.counter + 1;
+      this.#observe(keys, facts.database, draft);
+      // The stamp of a key without a record is a watermark of purges, which a listener would take for a round.
+      if (draft.head.content === SerialContent.never) result.counter = 0;
+    }
+    this.#hash = hash;
+    this.#adopted = undefined;
+    const commands = operation.change.value;
+    const reply = executor.runNow({ commands, facts, hash, keys, services: this.#services });
+    const hasWritten = keys !== undefined && keys.mark !== 0;
+    if (hasWritten && !isInRound) {
+      keys.undo(0);
+      return 'round';
+    }
+    if (reply === 'next-round') return 'later';
+    if (reply === 'long') return postpone(operation, 'commands');
+    if (typeof reply === 'string') result.kind = reply;
+    else setReply(operation, reply, hasWritten || this.#adopted !== undefined);
+    this.#takeAdopted(draft);
+    if (open === undefined) return 'done';
+    if (hasWritten) this.#keepChanges(draft, open, typeBefore, EXPIRED_PER_WRITE);
+    this.collections.onUsed(open, this.pages.work.spent - spent);
+    return 'done';
+  }
+
+  /** Has an operation record its events and its uses of keys, as far as those are wanted. */
+  #observe(keys: AtomicDatabase, database: number, draft: ProposalDraft): void {
+    keys.events = draft.events && new EventRecorder();
+    keys.openedMs ||= keys.nowMs;
+    this.#evictor = this.budgets.evictorOf(database);
+    if (this.#evictor === undefined) keys.recency = undefined;
+    else this.#evictor.attach(keys);
+  }
+
+  #takeAdopted(draft: ProposalDraft): void {
+    if (this.#adopted !== undefined) draft.setCollection(this.#adopted.collection, this.#adopted.expiresAtMs, true);
+  }
+
+  #fail(operation: SerialOperation, error: unknown): Progress {
+    setReply(operation, this.#options.executor.failAll(operation.change.value, error), false);
+    return 'done';
+  }
+
+  /** Returns what must be done first if that is long, and undefined if the key of an atomic database holds no database. */
+  #open(
+    draft: ProposalDraft,
+    operation: SerialOperation,
+    isAtomic: boolean,
+  ): OpenCollection | LongRun['kind'] | undefined {
+    const { collection, head, value } = draft;
+    const { stepsMax } = this.#options.executor;
+    if (isAtomic && draft.hasValue && collection?.type !== CollectionType.database) return undefined;
+    if (collection === undefined) {
+      if (isAtomic) return this.collections.openEmptyDatabase(operation);
+      if (!draft.hasValue) return this.collections.openString(Entry.absent());
+      if (value.length * WORK_COSTS.copiedByte > stepsMax) return 'commands';
+      this.pages.work.spent += value.length * WORK_COSTS.copiedByte;
+      const text = latin1Of(value.bytes, value.start, value.start + value.length);
+      return this.collections.openString(Entry.ofString(text, head.expiresAtMs));
+    }
+    // To the databases 0 to 15 a database under another key is only a value of a wrong type.
+    if (!isAtomic && collection.type === CollectionType.database)
+      return this.collections.openString(new Entry(collection.type, '', undefined, collection.bytes, head.expiresAtMs));
+    const open =
+      collection instanceof OpenCollection ? collection : this.collections.open(operation, collection, stepsMax / 3);
+    if (open === undefined) return 'replay';
+    if (open.keys instanceof OneKey) open.keys.expiresAtMs = head.expiresAtMs;
+    draft.onOpened(open);
+    return open;
+  }
+
+  #keepChanges(draft: ProposalDraft, open: OpenCollection, typeBefore: number | undefined, expiredMax: number): void {
+    const { keys } = open;
+    if (keys instanceof AtomicDatabase) {
+      keys.removeExpired(expiredMax);
+      this.#evictor?.evict(keys, EVICTION_STEPS_MAX);
+      draft.addEvents(keys.events?.finish());
+      keys.events = undefined;
+      for (const name of keys.readyKeys) draft.readyKeys.push(name);
+      if (keys.readyKeys.size !== 0) keys.readyKeys.clear();
+    }
+    keys.keepChanges();
+    const { plainEntry } = keys;
+    if (plainEntry === undefined) draft.setCollection(open, keys.expiresAtMs, keys.type !== typeBefore, keys.hasNews);
+    else draft.setString(plainEntry.exists ? plainEntry.text : undefined, plainEntry.expiresAtMs);
+    keys.hasNews = false;
+  }
+
+  /**
+   * A write that does not grow its key is exempt from the memory limit, so that a queue can still be drained when memory
+   * is full. So is a write for which eviction will make room: it was admitted while there was some, and later ones wait.
+   */
+  #refusalOfGrowth(bytes: number, isNew: boolean, evictor: KeyEvictor | undefined): WriteRefusal | undefined {
+    const { store } = this.#options;
+    if (isNew && store.isFull && (this.canEvictFor === undefined || store.candidates.keys === 0))
+      return 'too-many-keys';
+    if (bytes <= 0) {
+      this.#freedBytes = Math.min(this.#freedBytes - bytes, FREED_BYTES_MAX);
+      return undefined;
+    }
+    if (evictor?.refuses(bytes)) return 'database-full';
+    const isFull = store.wouldExceedMemoryLimit(RECORD_HEADER_BYTES + this.#grownBytes + bytes);
+    const getsRoom = bytes <= this.#freedBytes || (evictor !== undefined && this.budgets.expectsRoom);
+    if (isFull && !getsRoom && this.canEvictFor?.(bytes) !== true) return 'memory-full';
+    this.#grownBytes += bytes;
+    this.#freedBytes = Math.max(0, this.#freedBytes - bytes);
+    return undefined;
+  }
+
+  refusalOfLongWrite(
+    before: StoredContent,
+    next: StoredContent | undefined,
+    database: number,
+  ): WriteRefusal | undefined {
+    if (next?.value === undefined) return undefined;
+    return this.#refusalOfGrowth(
+      bytesOf(next) - bytesOf(before),
+      before.value === undefined,
+      this.budgets.evictorOf(database),
+    );
+  }
+
+  /** Returns undefined if the commands must run again. */
+  #applyLongOutcome(
+    draft: ProposalDraft,
+    operation: SerialOperation,
+    outcome: LongOutcome,
+    isInRound: boolean,
+  ): Progress | undefined {
+    if (outcome.kind === 'stale') return undefined;
+    if (outcome.kind === 'refused') {
+      operation.result.kind = outcome.refusal;
+      return 'done';
+    }
+    const { next, reply, readyKeys } = outcome;
+    if (next !== undefined && !isInRound) return 'round';
+    if (next?.isRoot === true) {
+      // Another proposer's checkpoint keeps the stamp, and may have freed pages that this root shares.
+      if (!this.#options.store.pages.hasAllPagesOfRoot(textBytes(next.value as string))) return undefined;
+      const collection = decodeRoot(next.value as string).collection as Collection;
+      const keys = next.absences && this.collections.open(operation, collection, Number.POSITIVE_INFINITY)?.keys;
+      if (keys instanceof AtomicDatabase && next.absences !== undefined) keys.absences = next.absences;
+      draft.setCollection(collection, next.expiresAtMs, collection.type !== draft.collection?.type);
+    } else if (next !== undefined) draft.setString(next.value, next.expiresAtMs);
+    for (const name of readyKeys) draft.readyKeys.push(name);
+    if (next !== undefined) draft.addEvents(outcome.events);
+    operation.result.kind = next === undefined ? 'unmet' : 'applied';
+    operation.result.setValue(new Span().pointToWholeArray(reply), 0);
+    // If this round is lost, its pages may go with it, and the commands run again.
+    if (!outcome.isStopped) operation.long = undefined;
+    return 'done';
+  }
+
+  /**
+   * Lets the round go on with the key's checkpoint, and removes expired fields, and keys of an atomic database. The
+   * result is `applied` if that has written.
+   */
+  maintain(draft: ProposalDraft, operation: SerialOperation): Progress {
+    const { key, result, long } = operation;
+    const { turn } = this.#options;
+    const database = databaseAt(key.view, key.start, key.length);
+    const isAtomic = isAtomicDatabase(database);
+    result.kind = 'unmet';
+    if (draft.collection === undefined || (long?.hasEnded === true && long.failure !== undefined)) return 'done';
+    let open: OpenCollection | LongRun['kind'] | undefined;
+    try {
+      open = this.#open(draft, operation, isAtomic);
+    } catch (error) {
+      if (error instanceof StorageError) throw error;
+      this.#fail(operation, error);
+    }
+    if (typeof open === 'string') return postpone(operation, open);
+    if (open === undefined) return 'done';
+    const { keys } = open;
+    keys.nowMs = turn.wallMs;
+    keys.removesExpired = true;
+    if (!(keys instanceof AtomicDatabase)) {
+      if (this.isTurnOver || keys.removeExpiredFields('', EXPIRED_PER_MAINTENANCE) === 0) return 'done';
+      this.#keepChanges(draft, open, keys.type, 0);
+      result.kind = 'applied';
+      return 'done';
+    }
+    keys.version = draft.head.stampCounter + 1;
+    const { bytes } = keys;
+    const { dueMs } = keys.facts;
+    this.#observe(keys, database, draft);
+    if (keys.plainEntry === undefined && !this.#evictor?.isOverBudget(keys) && (dueMs === 0 || dueMs > keys.nowMs)) {
+      // The root may have said that a key is due which has got another expiry since.
+      if (keys.stored?.top === undefined && keys.stored?.facts.dueMs !== dueMs) keys.touch();
+      keys.keepChanges();
+      return 'done';
+    }
+    keys.touch();
+    this.#keepChanges(draft, open, keys.type, EXPIRED_PER_MAINTENANCE);
+    if (keys.plainEntry !== undefined || keys.bytes !== bytes) result.kind = 'applied';
+    return 'done';
+  }
+
+  /** What a long run of the key with this hash must know beside the draft's value. */
+  absencesOf(hash: number, draft: ProposalDraft): StoredContent['absences'] {
+    const { collection } = draft;
+    const open = collection instanceof OpenCollection ? collection : this.collections.peek(hash, collection);
+    return open?.keys instanceof AtomicDatabase ? open.keys.absences : undefined;
+  }
+}
+
+function postpone(operation: SerialOperation, kind: LongRun['kind']): Progress {
+  operation.long = new LongRun(kind, operation.long);
+  return 'later';
+}
+
+function setReply({ result }: SerialOperation, reply: Span, hasWritten: boolean): void {
+  const { bytes, start, length } = reply;
+  const isShared = length > PER_RESULT_VALUE_COPY_BYTES_MAX;
+  result.kind = hasWritten ? 'applied' : 'unmet';
+  result.setValue(isShared ? new Span().pointToWholeArray(briefCopy(bytes, start, start + length)) : reply, 0);
+}
+
+function bytesOf({ value, isRoot }: StoredContent): number {
+  return (isRoot ? decodeRoot(value as string).collection?.bytes : value?.length) ?? 0;
+}

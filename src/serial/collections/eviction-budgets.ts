@@ -1,0 +1,140 @@
+import { BodyReader, BodyWriter, keyHash, type Message, viewOf, type WireTopology } from '@memdb/protocol';
+import type { ReplicaSets } from '../../cluster/epochs/replica-sets.js';
+import { KeyEvictor } from '../../collections/key-evictor.js';
+import { factsOf } from '../../collections/open.js';
+import type { PageReader } from '../../collections/page-reader.js';
+import { storedDatabaseRoot } from '../../collections/stored-database.js';
+import { databaseAt, databaseKeyPrefix } from '../../model/database-prefix.js';
+import { evictionPoliciesOf, liveBytesOf } from '../../model/eviction-policy.js';
+import { BUDGETS_TOPIC, type Notices } from '../../model/notices.js';
+import type { Span } from '../../model/span.js';
+import type { Turn } from '../../ports/turn.js';
+import type { Store } from '../../storage/store.js';
+
+export interface EvictionBudgetsOptions {
+  readonly self: number;
+  readonly sets: ReplicaSets;
+  readonly store: Store;
+  readonly turn: Turn;
+  readonly notices: Notices;
+}
+
+interface EvictingDatabase {
+  readonly key: Uint8Array;
+  readonly hash: number;
+  readonly evictor: KeyEvictor;
+  /** By member: the live bytes for which it has room. */
+  readonly budgets: Map<number, number>;
+}
+
+/** The share of the memory that other data leaves. The rest is for checkpoints, and for what compaction has yet to free. */
+const BUDGET_SHARE = 0.5;
+/** About the memory for each byte of the elements of a collection. */
+const PAGED_BYTES_PER_BYTE = 1.25;
+const REPORT_MS = 250;
+/** For so long after memory was last free, checkpoints and compaction are expected to free some again. */
+const PATIENCE_MS = 1000;
+const NO_LIMIT: number = Number.MAX_SAFE_INTEGER;
+
+/** Gives each atomic database that evicts the budget of its fullest replica (docs/design/atomic-databases.md#eviction). */
+export class EvictionBudgets {
+  /** Whether the writes of a database that evicts wait for memory, instead of being refused. */
+  expectsRoom = true;
+  #hadRoomMs = 0;
+  readonly #options: EvictionBudgetsOptions;
+  readonly #pages: PageReader;
+  readonly #databases: Map<number, EvictingDatabase> = new Map();
+  #reportedMs: number = Number.NEGATIVE_INFINITY;
+
+  constructor(options: EvictionBudgetsOptions, pages: PageReader) {
+    this.#options = options;
+    this.#pages = pages;
+  }
+
+  /** Undefined if the database evicts nothing. Hot path. */
+  evictorOf(database: number): KeyEvictor | undefined {
+    return this.#databases.size === 0 ? undefined : this.#databases.get(database)?.evictor;
+  }
+
+  /** Whether a write of this key must wait for the memory of evicted keys. The caller asks again later. Hot path. */
+  mustWait({ view, start, length }: Span): boolean {
+    if (this.#databases.size === 0 || !this.#databases.has(databaseAt(view, start, length))) return false;
+    const isFull = this.#options.store.wouldExceedMemoryLimit(0);
+    if (!isFull) this.#hadRoomMs = this.#options.turn.nowMs;
+    return isFull && this.expectsRoom;
+  }
+
+  get heldBytes(): number {
+    let bytes = 0;
+    for (const { evictor } of this.#databases.values()) bytes += evictor.recency.bytes;
+    return bytes;
+  }
+
+  onEpoch({ settings, hashSeed }: WireTopology): void {
+    const { notices } = this.#options;
+    const policies = evictionPoliciesOf(settings);
+    for (const [database, { evictor }] of this.#databases)
+      if (policies.get(database) !== evictor.policy) this.#databases.delete(database);
+    for (const [database, policy] of policies) {
+      if (this.#databases.has(database)) continue;
+      const key = databaseKeyPrefix(database);
+      const hash = keyHash(key, viewOf(key), 0, key.length, hashSeed);
+      this.#databases.set(database, { key, hash, evictor: new KeyEvictor(policy), budgets: new Map() });
+      this.#reportedMs = Number.NEGATIVE_INFINITY;
+    }
+    if (policies.size === 0) notices.unlisten(BUDGETS_TOPIC, this);
+    else notices.listen(BUDGETS_TOPIC, this);
+  }
+
+  tick(nowMs: number, isProposer: (key: Uint8Array, hash: number) => boolean): void {
+    if (this.#databases.size === 0) return;
+    const { self, sets, store, notices } = this.#options;
+    if (!store.wouldExceedMemoryLimit(0)) this.#hadRoomMs = nowMs;
+    this.expectsRoom = nowMs - this.#hadRoomMs < PATIENCE_MS;
+    if (nowMs - this.#reportedMs < REPORT_MS) return;
+    this.#reportedMs = nowMs;
+    for (const { key, hash, evictor } of this.#databases.values()) if (!isProposer(key, hash)) evictor.forget();
+    const held = [...this.#databases].filter(([, { hash }]) => sets.ofHash(hash).selfIndex !== -1);
+    const sizes = held.map(([, one]) => this.#sizeOf(one));
+    if (held.length === 0 || !sizes.every((size) => size !== undefined)) return;
+    const { memoryBytesMax } = store.bounds;
+    const otherElements = sizes.reduce((left, { bytes }) => left - bytes, store.census.collectionBytes);
+    const pageBytes = store.pages.recordBytes + store.pages.indexBytes;
+    const otherBytes =
+      store.candidates.heldBytes - pageBytes + Math.min(pageBytes, PAGED_BYTES_PER_BYTE * otherElements);
+    const shared = Math.max(0, BUDGET_SHARE * (memoryBytesMax - otherBytes));
+    const unused = sizes.reduce((left, { liveBytes }) => left - liveBytes, shared);
+    const report = new BodyWriter().u16(self);
+    for (const [at, [database]] of held.entries()) {
+      // A database may use what the others leave, and takes its equal share back from them.
+      const budget = Math.floor(Math.max(shared / held.length, sizes[at].liveBytes + unused));
+      report.u8(database).u64(memoryBytesMax === 0 ? NO_LIMIT : budget);
+    }
+    notices.notify(BUDGETS_TOPIC, report.finish());
+  }
+
+  /** Undefined while this replica lacks pages. */
+  #sizeOf({ key, hash }: EvictingDatabase): { readonly bytes: number; readonly liveBytes: number } | undefined {
+    const root = storedDatabaseRoot(this.#options.store, key, hash);
+    if (root === 'incomplete') return undefined;
+    if (root === undefined) return { bytes: 0, liveBytes: 0 };
+    const { bytes } = root.collection;
+    return { bytes, liveBytes: liveBytesOf(bytes, factsOf(root.collection, this.#pages).keys) };
+  }
+
+  /** Takes the report of a replica, which may be this node. */
+  onMessage(_topic: string, { payload }: Message): void {
+    const body = new BodyReader('budgets', payload, viewOf(payload), 0, payload.length);
+    for (const member = body.u16('member'); body.at < payload.length; ) {
+      const [database, bytes] = [this.#databases.get(body.u8('database')), body.u64('bytes')];
+      if (database === undefined) continue;
+      const { hash, budgets, evictor } = database;
+      budgets.set(member, bytes);
+      const lowest = Math.min(...this.#options.sets.ofHash(hash).members.map((one) => budgets.get(one) ?? NO_LIMIT));
+      evictor.budgetBytes = lowest === NO_LIMIT ? Number.POSITIVE_INFINITY : lowest;
+    }
+  }
+
+  /** The next report follows soon. */
+  onGap(): void {}
+}

@@ -1,0 +1,293 @@
+import {
+  Flag,
+  FRAME_HEADER_BYTES,
+  frameCorrelation,
+  frameFlags,
+  frameOpcode,
+  Namespace,
+  Opcode,
+  ownCopy,
+  ownSerialState,
+  type SerialState,
+  viewOf,
+} from '@memdb/protocol';
+import type { ReplicaSets } from '../../cluster/epochs/replica-sets.js';
+import type { PeerLink } from '../../cluster/links/peer-link.js';
+import type { Page } from '../../model/page.js';
+import { RecordKind, recordBytes } from '../../model/record.js';
+import type { Counter, Telemetry } from '../../ports/telemetry.js';
+import type { Turn } from '../../ports/turn.js';
+import type { Replies, ReplyTarget } from '../../requests/replies.js';
+import type { Store } from '../../storage/store.js';
+import { decodePageList, encodePageList } from './page-messages.js';
+
+/**
+ * The most collection pages in one `pageFetch` request. `PAGE_FRAME_BYTES` is the approximate size limit of a frame of
+ * pages.
+ */
+const PAGES_PER_FETCH_MAX = 1024;
+const PAGE_FRAME_BYTES: number = 1024 * 1024;
+
+/** Timeout of a request for missing collection pages, after which another replica is tried. */
+const PAGE_FETCH_TIMEOUT_MS = 2000;
+
+/**
+ * The most keys whose missing collection pages a node fetches at once; others are fetched when they are next needed.
+ * `PAGE_FETCHES_IN_FLIGHT_MAX` limits the requests in flight.
+ */
+const KEYS_FETCHING_PAGES_MAX = 4096;
+const PAGE_FETCHES_IN_FLIGHT_MAX = 16;
+
+export interface MissingPageFetcherOptions {
+  readonly self: number;
+  readonly sets: ReplicaSets;
+  readonly store: Store;
+  readonly replies: Replies;
+  readonly turn: Turn;
+  readonly telemetry: Telemetry;
+  /** The connection to each peer, indexed by member number. */
+  readonly links: readonly (PeerLink | undefined)[];
+}
+
+/** The root of a collection's B+tree, some of whose pages this node lacks and must fetch. */
+interface IncompleteTree {
+  readonly root: Uint8Array;
+  /**
+   * The members that may have the missing pages, the likeliest first. A member is removed once it turns out to lack
+   * one.
+   */
+  readonly sources: number[];
+  /** Whether the collection belongs to the key that it is fetched for; false if it is copied from another key. */
+  readonly isOwn: boolean;
+  /** A peer's Paxos state to store, like a late Accept, once all its pages have arrived. */
+  readonly relayed?: { readonly key: Uint8Array; readonly state: SerialState } | undefined;
+}
+
+interface KeyPagePull {
+  readonly hash: number;
+  wanted: IncompleteTree;
+  isFetching: boolean;
+}
+
+interface PageFetchRequest {
+  readonly pull: KeyPagePull;
+  readonly wanted: IncompleteTree;
+  readonly member: number;
+  readonly dueMs: number;
+}
+
+/**
+ * Fetches missing B+tree pages of collections from other replicas, and answers their requests for pages
+ * (docs/design/collections.md#pulls). A key's fetch (a "pull") always targets the newest version seen. Pages of later
+ * writes keep arriving by replication meanwhile, so it catches up even with a busy key.
+ */
+export class MissingPageFetcher {
+  readonly #options: MissingPageFetcherOptions;
+  /** The keys whose missing pages are being fetched, by key hash. */
+  readonly #pulls: Map<number, KeyPagePull> = new Map();
+  /** The `pageFetch` requests in flight, by correlation id. */
+  readonly #fetches: Map<number, PageFetchRequest> = new Map();
+  readonly #pulled: Counter;
+  #correlation = 0;
+  #hasPullsToAdvance = false;
+
+  constructor(options: MissingPageFetcherOptions) {
+    this.#options = options;
+    const { store, telemetry } = options;
+    this.#pulled = telemetry.counter('collection_pages_pulled_total', 'Pages of collections fetched from other nodes.');
+    telemetry.gauge('collection_pages', 'Pages of collections that this node holds.', () => store.pages.count);
+    store.serialIntake.onPagesAbsent = (hash, key, offered, isRelayed) => {
+      const state = ownSerialState(offered);
+      const relayed = isRelayed ? { key: ownCopy(key, 0, key.length), state } : undefined;
+      this.#startOrRetargetPull(hash, {
+        root: state.value,
+        sources: this.#connectedReplicasOf(hash, state.accepted.node),
+        isOwn: true,
+        relayed,
+      });
+    };
+  }
+
+  /**
+   * Whether this node has all collection pages of the Paxos state that `member` reported. If not, starts fetching them.
+   */
+  ensurePagesOfState(hash: number, { hasRoot, value }: SerialState, member: number): boolean {
+    if (hasRoot !== true || this.#options.store.pages.hasAllPagesOfRoot(value)) return true;
+    this.#startOrRetargetPull(hash, { root: value, sources: this.#connectedReplicasOf(hash, member), isOwn: true });
+    return false;
+  }
+
+  /**
+   * Whether this node has all pages of a collection that is to be copied from the key with `sourceHash` to the key with
+   * `hash`. If not, starts fetching them.
+   */
+  readonly ensurePagesForKeyCopy = (hash: number, root: Uint8Array, sourceHash: number): boolean => {
+    if (this.#options.store.pages.hasAllPagesOfRoot(root)) return true;
+    const sources = this.#connectedReplicasOf(sourceHash, 0);
+    // The root lies in the buffer of an operation, which is reused.
+    this.#startOrRetargetPull(hash, { root: ownCopy(root, 0, root.length), sources, isOwn: false });
+    return false;
+  };
+
+  /**
+   * The member from which this node is fetching the collection pages of the key with this hash; 0 if none. Hot path.
+   */
+  pageSourceOf(hash: number): number {
+    const wanted = this.#pulls.size === 0 ? undefined : this.#pulls.get(hash)?.wanted;
+    return wanted?.isOwn === true ? (wanted.sources[0] ?? 0) : 0;
+  }
+
+  #connectedReplicasOf(hash: number, likeliest: number): number[] {
+    const { self, sets } = this.#options;
+    return [...new Set([likeliest, ...sets.ofHash(hash).members])].filter(
+      (one) => one !== self && this.#isConnectedTo(one),
+    );
+  }
+
+  #isConnectedTo(member: number): boolean {
+    return this.#options.links[member]?.isUp === true;
+  }
+
+  #startOrRetargetPull(hash: number, wanted: IncompleteTree): void {
+    const pull = this.#pulls.get(hash);
+    if (pull !== undefined) pull.wanted = wanted;
+    else if (this.#pulls.size < KEYS_FETCHING_PAGES_MAX) this.#pulls.set(hash, { hash, wanted, isFetching: false });
+    this.#hasPullsToAdvance = true;
+    this.#options.turn.wake();
+  }
+
+  /**
+   * Requests the next missing pages for each key that has no request in flight. Called at the end of each event-loop
+   * turn.
+   */
+  flush(): void {
+    if (!this.#hasPullsToAdvance) return;
+    this.#hasPullsToAdvance = false;
+    for (const pull of this.#pulls.values()) {
+      if (this.#fetches.size === PAGE_FETCHES_IN_FLIGHT_MAX) return;
+      if (!pull.isFetching) this.#requestMissingPagesOrFinish(pull);
+    }
+  }
+
+  #requestMissingPagesOrFinish(pull: KeyPagePull): void {
+    const { store, links, turn } = this.#options;
+    const { hash, wanted } = pull;
+    const absent: string[] = [];
+    const isWhole = store.pages.hasAllDescendantPages(viewOf(wanted.root), 0, absent, PAGES_PER_FETCH_MAX);
+    while (wanted.sources.length !== 0 && !this.#isConnectedTo(wanted.sources[0])) wanted.sources.shift();
+    if (isWhole || wanted.sources.length === 0) {
+      this.#pulls.delete(hash);
+      if (isWhole) this.#storeDeferredPaxosState(hash, wanted);
+      return;
+    }
+    const [member] = wanted.sources;
+    this.#correlation = (this.#correlation + 1) >>> 0;
+    this.#fetches.set(this.#correlation, { pull, wanted, member, dueMs: turn.nowMs + PAGE_FETCH_TIMEOUT_MS });
+    pull.isFetching = true;
+    const pages = absent.map((name) => ({ name, body: '' }));
+    links[member]?.send(Opcode.pageFetch, encodePageList({ hash, pages }), this.#correlation);
+  }
+
+  #storeDeferredPaxosState(hash: number, { relayed }: IncompleteTree): void {
+    const { store, sets } = this.#options;
+    if (relayed === undefined || sets.ofHash(hash).selfIndex === -1) return;
+    const { key, state } = relayed;
+    if (store.admission(store.serial.stateRecordBytes(key.length, state), RecordKind.tombstone) === 'ok')
+      store.serialIntake.storeRelayedState(Namespace.key, hash, key, state);
+  }
+
+  /** Lets a key's pull go on, but does not store the state that waits for it. */
+  dropDeferredPaxosState(hash: number): void {
+    const pull = this.#pulls.get(hash);
+    if (pull !== undefined) pull.wanted = { ...pull.wanted, relayed: undefined };
+  }
+
+  /** Handles the reply to a `pageFetch`. Throws `ProtocolError` when it is malformed. */
+  onReply(bytes: Uint8Array, view: DataView, start: number, end: number): void {
+    const correlation = frameCorrelation(view, start);
+    const inFlight = this.#fetches.get(correlation);
+    if (inFlight === undefined) return;
+    const isError = (frameFlags(view, start) & Flag.error) !== 0;
+    const pages = isError ? [] : decodePageList(bytes, view, start + FRAME_HEADER_BYTES, end).pages;
+    const sent = pages.filter(({ body }) => body !== '');
+    this.#pulled.value += sent.length;
+    this.#endPageRequest(correlation, inFlight, !isError && sent.length === pages.length);
+    // Without space in the log, the next sweep tries again.
+    this.#hasPullsToAdvance = this.#storePages(inFlight.pull.hash, sent);
+    if (this.#hasPullsToAdvance) return;
+    // On a full disk the pull would never end, and would send the key's reads to its source all the while.
+    const largest = sent.reduce((most, { name, body }) => Math.max(most, recordBytes(name.length, body.length)), 0);
+    if (this.#options.store.admission(largest, RecordKind.tombstone) === 'disk-full')
+      this.#pulls.delete(inFlight.pull.hash);
+  }
+
+  #endPageRequest(correlation: number, { pull, wanted, member }: PageFetchRequest, isSourceGood: boolean): void {
+    this.#fetches.delete(correlation);
+    pull.isFetching = false;
+    if (!isSourceGood && wanted.sources[0] === member) wanted.sources.shift();
+  }
+
+  #storePages(hash: number, pages: readonly Page[]): boolean {
+    const { store, turn } = this.#options;
+    turn.wake();
+    return pages.every((page) => store.pages.has(page.name) || store.appendPage(hash, page) !== 0);
+  }
+
+  /** Handles a peer's `pageFetch` or `pagePush`. Throws `ProtocolError` when it is malformed. */
+  onRequest(target: ReplyTarget, bytes: Uint8Array, view: DataView, start: number, end: number): void {
+    const { store, replies } = this.#options;
+    const { hash, pages } = decodePageList(bytes, view, start + FRAME_HEADER_BYTES, end);
+    if (frameOpcode(view, start) === Opcode.pagePush) {
+      const sent = pages.filter(({ body }) => body !== '');
+      this.#storePages(hash, sent);
+      return;
+    }
+    const found: Page[] = [];
+    for (let [at, total] = [0, 0]; at < pages.length && total < PAGE_FRAME_BYTES; at++) {
+      const { name } = pages[at];
+      const body = store.pages.read(name) ?? '';
+      // A long value gets a frame of its own.
+      if (at !== 0 && body.length > PAGE_FRAME_BYTES) break;
+      found.push({ name, body });
+      total += body.length;
+    }
+    target.inflight++;
+    replies.body(target, Opcode.pageFetch, 0, frameCorrelation(view, start), encodePageList({ hash, pages: found }));
+  }
+
+  /**
+   * Sends an acceptor the new collection pages of a Paxos proposal, ahead of its Accept request. Only for proposals
+   * that are not sent on the replication streams.
+   */
+  push(member: number, hash: number, pages: readonly Page[]): void {
+    const { self, links } = this.#options;
+    if (member === self) this.#storePages(hash, pages);
+    else {
+      for (let [from, to] = [0, 0]; from < pages.length; from = to) {
+        let total = pages[to++].body.length;
+        while (to < pages.length && total + pages[to].body.length < PAGE_FRAME_BYTES) total += pages[to++].body.length;
+        links[member]?.send(Opcode.pagePush, encodePageList({ hash, pages: pages.slice(from, to) }));
+      }
+    }
+  }
+
+  /**
+   * Cancels all page fetches when the epoch (cluster configuration) changes. Their Paxos states must not be stored,
+   * since this node may have dropped the partition.
+   */
+  onEpoch(): void {
+    this.#pulls.clear();
+    this.#fetches.clear();
+  }
+
+  sweep(nowMs: number): void {
+    const { store, turn } = this.#options;
+    for (const [correlation, inFlight] of this.#fetches) {
+      if (inFlight.dueMs <= nowMs || !this.#isConnectedTo(inFlight.member))
+        this.#endPageRequest(correlation, inFlight, false);
+    }
+    for (const hash of this.#pulls.keys()) store.pages.renewPagePins(hash);
+    if (store.pages.sweep() || this.#pulls.size !== 0) turn.wake();
+    this.#hasPullsToAdvance = this.#pulls.size !== 0;
+  }
+}
