@@ -21,6 +21,7 @@ import { CounterTotals } from './counter-totals.js';
 import { DroppedPartitions } from './dropped-partitions.js';
 import { LogPurges } from './log-purges.js';
 import { HASH_RANGE_END, NewestIndex } from './newest-index.js';
+import { highestCounterOf, raiseStamps } from './raise-stamps.js';
 import { type ExistingKeysPolicy, requireNoCounters, restoreCounters } from './restore-counters.js';
 import { DatabaseSnapshot, restoreDatabase } from './restore-database.js';
 import { restoreLibraries } from './restore-libraries.js';
@@ -93,8 +94,10 @@ interface LogFile {
 export async function restoreBackup(options: RestoreOptions): Promise<RestoreResult> {
   const { client, existing, indexBytesMax, timeoutMs, nowMs, onOmitted } = options;
   const pages = new BackupPages(options.disk);
-  const { files, mayExceedLimits } = await checkBeforeRestore(options, pages);
+  const { files, highestCounter, mayExceedLimits } = await checkBeforeRestore(options, pages);
   if (mayExceedLimits && client !== undefined) await restoreBackup({ ...options, ...SILENT_DRY_RUN });
+  if (client !== undefined && client.topology?.clusterId !== options.manifest.cluster)
+    await raiseStamps(client, highestCounter, timeoutMs);
   const limits = mayExceedLimits && client === undefined ? options.limits : undefined;
   const counts = { counters: 0, countersWritten: 0, countersKept: 0 };
   const result = { keys: 0, written: 0, kept: 0, deleted: 0, expired: 0, torn: 0, passes: 0 };
@@ -234,9 +237,9 @@ function throwTorn(key: Uint8Array): never {
 async function checkBeforeRestore(
   options: RestoreOptions,
   pages: BackupPages,
-): Promise<{ files: LogFile[]; mayExceedLimits: boolean }> {
+): Promise<{ files: LogFile[]; highestCounter: number; mayExceedLimits: boolean }> {
   const { client, existing, manifest, indexBytesMax, timeoutMs, limits } = options;
-  let [keyBytes, valueBytes] = [0, 0];
+  let [keyBytes, valueBytes, highestCounter] = [0, 0, 0];
   const refusing = existing === 'refuse' ? client : undefined;
   if (refusing !== undefined) await requireEmptyCluster(refusing, timeoutMs);
   const serialWatermarks = new Map<number, number>();
@@ -248,6 +251,7 @@ async function checkBeforeRestore(
     const totals = new CounterTotals(low, indexBytesMax);
     for (const { segment, log, dropped, purges } of files) {
       for (const record of dumpSegment(readSegmentOrThrow(options, segment))) {
+        highestCounter = Math.max(highestCounter, highestCounterOf(record));
         keyBytes = Math.max(keyBytes, record.key.length);
         valueBytes = Math.max(valueBytes, record.value.length);
         if (record.kind === 'page') pages.add(log, segment, record);
@@ -262,10 +266,10 @@ async function checkBeforeRestore(
     await requireNoCounters(refusing, totals, timeoutMs);
     low = totals.high;
   }
-  if (limits === undefined) return { files, mayExceedLimits: false };
+  if (limits === undefined) return { files, highestCounter, mayExceedLimits: false };
   // An element may lie in two records.
   const isLong = valueBytes > Math.min(limits.valueBytes, limits.elementBytes / 2);
-  return { files, mayExceedLimits: isLong || keyBytes > limits.keyBytes };
+  return { files, highestCounter, mayExceedLimits: isLong || keyBytes > limits.keyBytes };
 }
 
 function readSegmentOrThrow({ disk, directory }: RestoreOptions, segment: BackupSegment): Uint8Array {

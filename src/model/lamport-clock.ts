@@ -23,6 +23,8 @@ export interface LamportClockOptions {
  * half a billion restarts before counters reach 2^53.
  */
 export const TIMESTAMPS_PER_LEASE = 16_777_216;
+/** The meta record that holds the end of the lease, as a counter. */
+export const CLOCK_LEASE_META_NAME = 'clock-lease';
 /** Upper limit for a Lamport counter sent by a client, so that a broken client cannot exhaust the clock's range. */
 export const CLIENT_COUNTER_MAX: number = 2 ** 52;
 /** How far one client frame may move the clock. */
@@ -74,6 +76,11 @@ export class LamportClock {
     this.current = counter;
     if (this.#leaseEnd - counter < TIMESTAMPS_PER_LEASE / 2) this.extendLease();
     return counter;
+  }
+
+  /** Extends the lease if the counters of others have passed it, so that a restart does not take the clock back. */
+  coverObserved(): void {
+    if (this.current > this.#leaseEnd) this.extendLease();
   }
 
   /**

@@ -1,5 +1,5 @@
 import { readCounter, viewOf, writeCounter } from '@memdb/protocol';
-import { LamportClock } from '../model/lamport-clock.js';
+import { CLOCK_LEASE_META_NAME, LamportClock } from '../model/lamport-clock.js';
 import type { Turn } from '../ports/turn.js';
 import { FailureCounts } from '../requests/failure-counts.js';
 import { HeldReplies } from '../requests/held-replies.js';
@@ -89,8 +89,6 @@ function registerCapacityGauges({ disk, telemetry }: NodeOptions, { bounds }: St
   if (bounds.memoryBytesMax > 0)
     telemetry.gauge('memory_max_bytes', 'storage.max_memory.', () => bounds.memoryBytesMax);
 }
-
-const CLOCK_LEASE_META_NAME = 'clock-lease';
 
 /**
  * Reads the persisted upper bound of the Lamport counters that were used before this start; 0 in a new data directory.

@@ -432,6 +432,7 @@ export class ReplicationComponents {
   readonly #runPeriodicChecks = (): void => {
     const { turn, timers } = this.#options;
     const { nowMs } = turn;
+    this.#options.lamport.coverObserved();
     this.zones.sweep(nowMs);
     this.longKeys.sweep(nowMs);
     this.writes.expire(nowMs);

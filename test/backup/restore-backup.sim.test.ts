@@ -1,6 +1,7 @@
 import { type Client, createClient, type NodeSnapshot } from '@memdb/client';
 import { clientOperationId, Namespace, Opcode } from '@memdb/protocol';
 import test from 'ava';
+import { RESTORE_STAMP_MARGIN } from '../../src/backup/raise-stamps.js';
 import { restoreBackup } from '../../src/backup/restore-backup.js';
 import { takeBackup } from '../../src/backup/take-backup.js';
 import { LEVEL } from '../harness/simulator/actors/bare-client.js';
@@ -149,4 +150,32 @@ test('explain reports that no replica holds a purged key', async (t) => {
   const { why, owners, isSerial } = await settle(db.explain('lock'));
   t.regex(why, /^No replica that answered holds this key: it was never written, or it was purged/);
   t.deepEqual([isSerial, ...owners.map(({ holds }) => holds)], [false, 'nothing', 'nothing', 'nothing']);
+});
+
+test('the stamps of a restored cluster pass those of its backup, also with no key left and after a power cut', async (t) => {
+  const [old, fresh] = [await running(), await running()];
+  old.db.session.observe(2 ** 31);
+  await old.purge();
+  const shared = {
+    disk: old.world.createPorts('operator').disk,
+    directory: 'B',
+    timeoutMs: 5000,
+    onProgress: () => {},
+  };
+  const { manifest } = await old.settle(takeBackup({ ...shared, client: old.db, nowMs: 0 }));
+  await fresh.settle(
+    restoreBackup({
+      ...shared,
+      client: fresh.db,
+      manifest: { ...manifest, cluster: 'another' },
+      existing: 'refuse',
+      indexBytesMax: 1000,
+      nowMs: () => 0,
+    }),
+  );
+  await fresh.wait(200);
+  for (const name of fresh.cluster.names) fresh.cluster.crash(name, { powerLoss: true });
+  fresh.cluster.start();
+  fresh.cluster.awaitReady();
+  t.true(Number(fresh.cluster.node('n1').lamport?.current) > old.db.session.token + RESTORE_STAMP_MARGIN);
 });

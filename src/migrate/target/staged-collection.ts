@@ -3,11 +3,12 @@ import { EXPIRES_AT_MS_MAX } from '@memdb/protocol';
 import { Adoption, type RootReply } from '../../redis/commands/keys/roots.js';
 import type { CollectionHead, CollectionPart } from '../collection-part.js';
 import { CollectionError, isTooLarge, type KeyCommand, type KeyCommands } from './key-commands.js';
+import { ReplyLost } from './settled-relay.js';
 import { addCommands, expiryCommands, groupCommands, lastIdCommands } from './write-commands.js';
 import type { WriteOptions } from './write-options.js';
 
 /** The names of staging keys begin so. */
-const STAGING_PREFIX = 'memdb-staging:';
+export const STAGING_PREFIX = 'memdb-staging:';
 /** A staging key expires this long after its last write, so that an interrupted run leaves nothing behind. */
 const STAGING_TTL_MS: number = 10 * 60_000;
 const ITEMS_PER_REQUEST = 10_000;
@@ -119,6 +120,11 @@ export class StagedCollection {
 
   /** Deletes the staging key. */
   async discard(): Promise<void> {
-    await this.#commands.write(this.#stagingKey, [['del']]);
+    try {
+      await this.#commands.write(this.#stagingKey, [['del']]);
+    } catch (error) {
+      // If it has stayed, it expires.
+      if (!(error instanceof ReplyLost)) throw error;
+    }
   }
 }
