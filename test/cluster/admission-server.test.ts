@@ -128,3 +128,26 @@ test('a restarted node is refused if its old process still answers a ping, but n
     else t.is(said[0], undefined);
   }
 });
+
+test('a node may take the address that a live node had before its restart', (t) => {
+  for (const [generation, wanted] of [
+    [2, /^undefined$/],
+    [3, /has the address/],
+  ] as const) {
+    const [link, known] = [new LinkToEarlier(), startOf('n1', generation, 0)];
+    const admissions = new AdmissionServer({
+      self: () => startOf('n2', 1, 0),
+      isAdmitted: () => true,
+      memberOf: () => undefined,
+      members: () => [known],
+      linkTo: (uuid) => (uuid === 'n1' ? (link as unknown as PeerLink) : undefined),
+    });
+    let said = '';
+    admissions.onAdmissionRequest({ ...startOf('n3', 4, 0), profile: known.profile }, 0, (refusal) => {
+      said = `${refusal}`;
+    });
+    link.lastAnsweredPing = 1;
+    admissions.tick(100);
+    t.regex(said, wanted);
+  }
+});

@@ -37,6 +37,8 @@ interface ConflictingProcess {
   readonly uuid: string;
   readonly link: PeerLink;
   readonly refusal: string;
+  /** Of the process that is known to have the address. A later process of that node may have another. */
+  readonly bootNonce: Member['bootNonce'] | undefined;
   /** Sequence number of the first ping sent to the possibly conflicting process; 0 while none could be sent. */
   pingNumber: number;
 }
@@ -102,7 +104,7 @@ export class AdmissionServer {
         decide(taken);
         return false;
       }
-      const possible = rivals.filter(({ uuid, link }) => mayLinkLeadToConflictingProcess(uuid, link, self));
+      const possible = rivals.filter((rival) => mayLinkLeadToConflictingProcess(rival, self));
       const alive = possible.find(
         ({ link, pingNumber }) => link.isUp && pingNumber !== 0 && link.lastAnsweredPing >= pingNumber,
       );
@@ -127,10 +129,10 @@ export class AdmissionServer {
   /** Finds other processes that may be running with the UUID or address of `self`, the node that asks for admission. */
   #findConflictingProcesses(self: Member): ConflictingProcess[] {
     const rivals: ConflictingProcess[] = [];
-    const add = (uuid: string, refusal: string): void => {
+    const add = (uuid: string, refusal: string, bootNonce?: Member['bootNonce']): void => {
       const link = this.#options.linkTo(uuid);
-      if (link !== undefined && mayLinkLeadToConflictingProcess(uuid, link, self))
-        rivals.push({ uuid, link, refusal, pingNumber: 0 });
+      const rival = link && { uuid, link, refusal, bootNonce, pingNumber: 0 };
+      if (rival !== undefined && mayLinkLeadToConflictingProcess(rival, self)) rivals.push(rival);
     };
     const { uuid, profile } = self;
     const held = this.#options.memberOf(uuid);
@@ -139,7 +141,7 @@ export class AdmissionServer {
     }
     for (const other of this.#options.members()) {
       if (other.uuid === uuid || other.profile.address !== profile.address || !isAliveOrSuspect(other)) continue;
-      add(other.uuid, addressTakenMessage(other));
+      add(other.uuid, addressTakenMessage(other), other.bootNonce);
     }
     return rivals;
   }
@@ -165,10 +167,17 @@ const DUPLICATE_NODE_ADVICE =
   'Stop the other process if it is the wrong one and start this one again; or empty the data directory of this node: it joins as a new one.';
 
 /** Whether the link may lead to a process of node `uuid` other than `self`, the process that asks for admission. */
-function mayLinkLeadToConflictingProcess(uuid: string, { state }: PeerLink, self: Member): boolean {
+function mayLinkLeadToConflictingProcess(
+  { uuid, bootNonce, link: { state } }: ConflictingProcess,
+  self: Member,
+): boolean {
   switch (state.kind) {
     case 'up':
-      return state.peer.identity === uuid && state.peer.bootNonce !== self.bootNonce;
+      return (
+        state.peer.identity === uuid &&
+        state.peer.bootNonce !== self.bootNonce &&
+        (bootNonce ?? state.peer.bootNonce) === state.peer.bootNonce
+      );
     case 'dialing':
     case 'handshaking':
       return true;
