@@ -66,3 +66,13 @@ export class ProtocolError extends Error {
     this.offset = offset;
   }
 }
+
+/** A clause that says what has become of an operation, or advises a retry, and all that follows it. */
+const OUTCOME_CLAUSE = /(^|[;:,.] )[^;:,.]*(applied|no effect|nothing was|try again|read the key).*/is;
+
+/** The cause that a message names, for an error that gets another outcome: a refusal of a retry says nothing about its earlier
+ * attempts, and a read has no effect whatever became of the writes beside it.
+ */
+export function withoutOutcome(message: string): string {
+  return message.replace(OUTCOME_CLAUSE, '').replace(/\.$/, '') || 'it failed';
+}

@@ -54,6 +54,8 @@ export class AtomicDatabase extends Keys {
   isPeeking = false;
   /** The Unix milliseconds of the first operation on these open keys. */
   openedMs = 0;
+  /** When a long command has last read some of them, in a thread. */
+  readInThreadMs = 0;
   #keys: OpenKeys;
   /** The keys that the last checkpoint was begun for. */
   #checkpointed: OpenKeys | undefined;
@@ -134,7 +136,7 @@ export class AtomicDatabase extends Keys {
       1000 * usedSecond ||
       this.recency?.usedMs(position) ||
       Math.max(this.openedMs || this.nowMs, 1000 * this.#keys.closedUsedSecond);
-    return Math.max(0, Math.floor(this.nowMs / 1000) - Math.floor(usedMs / 1000));
+    return Math.max(0, Math.floor(this.nowMs / 1000) - Math.floor(Math.max(usedMs, this.readInThreadMs) / 1000));
   }
 
   /** Visits the keys that were created before `position`, the newest first, until `visit` returns false. */
@@ -177,7 +179,7 @@ export class AtomicDatabase extends Keys {
   notify(event: string, name: string): void {
     if (this.events === undefined) return;
     this.touch();
-    this.events.add(event, name, this.mark);
+    this.events.announce(event, name, this.mark);
   }
 
   override undo(mark: number): void {

@@ -2,7 +2,7 @@ import { bytesOfEvent, EVENT_BYTES_MAX, type KeyEvent, UNNAMED } from '../model/
 import type { Entry } from './entry.js';
 
 /** What one command has done to a key, in however many writes. */
-export interface KeyWrite {
+interface KeyWrite {
   readonly key: string;
   /** Undefined if the key was absent. */
   readonly before: Entry | undefined;
@@ -23,17 +23,34 @@ export class EventRecorder {
   /** The writes that have no event yet, in the order of the keys' first ones. */
   readonly #writes: Map<string, KeyWrite> = new Map();
 
+  /** For each key, the last event that the running command has announced. */
+  readonly #announced: Map<string, string> = new Map();
+
   onWrite(key: string, before: Entry | undefined, after: Entry, mark: number): void {
     const write = this.#writes.get(key);
     if (write === undefined) this.#writes.set(key, { key, before, after, mark });
     else write.after = after;
   }
 
-  /** The caller must add an event for each. */
-  takeWrites(): KeyWrite[] {
-    const writes = [...this.#writes.values()];
-    if (writes.length !== 0) this.#writes.clear();
-    return writes;
+  /** Like `add`, for an event of the running command. */
+  announce(event: string, key: string, mark: number): void {
+    this.#announced.set(key, event);
+    this.add(event, key, mark);
+  }
+
+  /**
+   * Gives `event` to each written key for which the command has announced nothing, or `del` if the key is gone. If the command
+   * has edited elements, a key that has lost its last one gets both.
+   */
+  endCommand(event: string, hasEdited: boolean, mark: number): void {
+    for (const { key, before, after } of this.#writes.values()) {
+      const last = this.#announced.get(key);
+      if (last === undefined && (after.exists || hasEdited)) this.add(event, key, mark);
+      if (!after.exists && before !== undefined && (last === undefined || (hasEdited && last !== 'del')))
+        this.add('del', key, mark);
+    }
+    this.#writes.clear();
+    this.#announced.clear();
   }
 
   add(event: string, key: string, mark: number, origin: string = this.origin): void {
@@ -45,6 +62,7 @@ export class EventRecorder {
   }
 
   undo(mark: number): void {
+    this.#announced.clear();
     for (const write of this.#writes.values()) if (write.mark > mark) this.#writes.delete(write.key);
     while ((this.#marks.at(-1) ?? mark) > mark) {
       this.#marks.pop();
@@ -54,7 +72,8 @@ export class EventRecorder {
 
   /** All events; undefined if they were too many. */
   finish(): readonly KeyEvent[] | undefined {
-    for (const { key, mark } of this.takeWrites()) this.add(UNNAMED, key, mark, '');
+    for (const { key, mark } of this.#writes.values()) this.add(UNNAMED, key, mark, '');
+    this.#writes.clear();
     return this.#bytes > EVENT_BYTES_MAX ? undefined : this.#events;
   }
 }

@@ -1,4 +1,5 @@
 import type { WireStamp } from '@memdb/protocol';
+import type { EvictionPolicy } from '../model/eviction-policy.js';
 import type { KeyEvent } from '../model/key-events.js';
 import type { Page, PageNameGenerator } from '../model/page.js';
 import type { Span } from '../model/span.js';
@@ -70,8 +71,17 @@ export interface LongCall {
   readonly content: StoredContent;
   /** Whether somebody listens to the events of the atomic database. */
   readonly hasListeners?: boolean;
+  /** Set if the atomic database evicts, so that uses of keys count. */
+  readonly eviction?: EvictionPolicy | undefined;
   /** Undefined where there are no collections: at a node that is not the proposer, and at the manager. */
   readonly store: { readonly pages: PageSource; readonly names: PageNameGenerator } | undefined;
+}
+
+/** What commands in a thread have left in an atomic database that only its proposer keeps, and no page. */
+export interface Traces {
+  /** The positions of the keys that they have used, if the database evicts. */
+  readonly used: Float64Array | undefined;
+  readonly absences: WatchedAbsences;
 }
 
 export type LongOutcome =
@@ -84,6 +94,7 @@ export type LongOutcome =
       /** Undefined if nothing was written. */
       readonly next: StoredContent | undefined;
       readonly readyKeys: readonly string[];
+      readonly traces?: Traces | undefined;
       /** Undefined if nobody listened, or they were too many. */
       readonly events?: readonly KeyEvent[] | undefined;
       /** The new pages of `next`, children before their parents, in runs for one turn each. */

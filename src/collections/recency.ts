@@ -25,6 +25,10 @@ export class Recency {
     return this.#slots.byteLength;
   }
 
+  get positions(): Float64Array {
+    return this.#slots.filter((value, at) => at % 2 === 0 && value !== 0);
+  }
+
   /** Undefined if the key is not here. */
   usedMs(position: number): number | undefined {
     const at = this.#find(position);

@@ -1,6 +1,6 @@
 import type { Client } from '@memdb/client';
 import type { CallerLog, CommandReply, CommandRunner, CommandWords, ReplyBound } from '@memdb/clustermanager';
-import { byteText, MemDbError, textBytes } from '@memdb/protocol';
+import { byteText, MemDbError, textBytes, withoutOutcome } from '@memdb/protocol';
 import { databaseKeyPrefix } from '../model/database-prefix.js';
 import type { Rights } from '../model/rights.js';
 import { type Keyspace, keyEstimateOfDatabase } from '../node/keyspace.js';
@@ -197,7 +197,7 @@ async function withUnknownOutcomeOnPartialWrite({ start, writesSeveral }: Route)
     return await start();
   } catch (error) {
     if (writesSeveral !== true || !(error instanceof MemDbError)) throw error;
-    const message = `Some of the keys may have been written. One failed: ${error.message}`;
+    const message = `Some of the keys may have been written. One failed: ${withoutOutcome(error.message)}`;
     throw new MemDbError(error.code, message, { outcome: 'unknown', retryable: error.retryable, cause: error });
   }
 }

@@ -26,7 +26,7 @@ import { Span } from '../model/span.js';
 import type { Turn } from '../ports/turn.js';
 import type { LongKeys } from './long-keys.js';
 import { ArrivingReply, type LongReplies } from './long-replies.js';
-import { type Replies, type ReplyError, type ReplyTarget, refusal, WRONG_TYPE } from './replies.js';
+import { type Replies, type ReplyError, type ReplyTarget, refusal, WRONG_TYPE, withOutcome } from './replies.js';
 import type { ReplyContext } from './request.js';
 import { SERIAL_TIMEOUT_OUTCOME_UNKNOWN } from './serial-errors.js';
 import type { Traces } from './traces.js';
@@ -370,7 +370,7 @@ export class Forwarder<Operation extends ForwardableSerialOperation = Forwardabl
     error: ReplyError,
   ): void {
     const outcome = isRepeated ? 'unknown' : error.outcome;
-    this.#options.replies.error(target, opcode, correlation, { ...error, outcome });
+    this.#options.replies.error(target, opcode, correlation, withOutcome(error, outcome));
   }
 
   #addRequestSlot(): number {

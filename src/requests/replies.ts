@@ -6,6 +6,7 @@ import {
   FRAME_HEADER_BYTES,
   Opcode,
   STAMP_BYTES,
+  withoutOutcome,
   writeFrameHeader,
   writeGoodbye,
   writeQuorumGetReply,
@@ -286,3 +287,9 @@ export const WRONG_TYPE: ReplyError = refusal(
   'wrong-type',
   'the key holds a hash, set, sorted set or list, which has no single value; use the operations of its type',
 );
+
+export function withOutcome(error: ReplyError, outcome: ReplyError['outcome']): ReplyError {
+  if (outcome === error.outcome) return error;
+  const consequence = outcome === 'unknown' ? 'an earlier attempt may have been applied' : 'try again';
+  return { ...error, outcome, message: `${withoutOutcome(error.message)}; ${consequence}` };
+}

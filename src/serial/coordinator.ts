@@ -20,6 +20,7 @@ import type { Counter, Telemetry } from '../ports/telemetry.js';
 import { QuorumRequests, type QuorumRequestsOptions } from '../replicas/quorum-requests.js';
 import type { LongReplies } from '../requests/long-replies.js';
 import type { Replies, ReplyError } from '../requests/replies.js';
+import { withOutcome } from '../requests/replies.js';
 import {
   KEY_QUEUE_FULL_ERROR,
   SERIAL_TIMEOUT_NOT_APPLIED,
@@ -335,7 +336,7 @@ export class SerialCoordinator extends QuorumRequests<RoundDriver> implements Se
     if (target === undefined) return;
     // This attempt had no effect, but an earlier one may have had.
     const outcome = isWrite && (isSent || isRepeated) ? 'unknown' : 'not-applied';
-    this.options.replies.error(target, opcode, correlation, { ...error, outcome });
+    this.options.replies.error(target, opcode, correlation, withOutcome(error, outcome));
   }
 
   expire(operation: SerialOperation): void {

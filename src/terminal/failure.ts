@@ -1,4 +1,4 @@
-import { MemDbError } from '@memdb/protocol';
+import { MemDbError, withoutOutcome } from '@memdb/protocol';
 import { CommanderError } from 'commander';
 import { ConfigError, type ConfigProblem } from '../config/config-error.js';
 import { DiskError } from '../ports/disk.js';
@@ -116,12 +116,13 @@ function describeMemDbError(error: MemDbError, state: CommandState): Failure {
   // If a node answered that it waits for the initial members, that is a better hint than "unreachable".
   const waits = cause instanceof MemDbError && cause.code === 'not-founded';
   const hint = waits ? hintsByErrorCode['not-founded'] : hintFor(code, state);
+  const ofCommand = partlyDone !== undefined ? 'unknown' : mayWrite ? outcome : 'not-applied';
   return {
     code,
-    message,
+    message: ofCommand === outcome ? message : withoutOutcome(message),
     exitCode: state.isCheck === true ? ExitCode.failed : exitCodeOf(error, mayWrite),
     hint: [partlyDone, hint].filter((text) => text !== undefined).join('; ') || undefined,
-    outcome: partlyDone !== undefined ? 'unknown' : mayWrite ? outcome : 'not-applied',
+    outcome: ofCommand,
     retryable,
     operationId,
     node: node || undefined,

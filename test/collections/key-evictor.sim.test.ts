@@ -80,3 +80,19 @@ test('every node lists an atomic database in INFO, and looking at a key does not
   );
   t.regex(`${a}${b}`, /^:[34]\r\n:0\r\n$/);
 });
+
+test('a key that only long commands use is not evicted', async (t) => {
+  const stage = await evicting('allkeys-lru');
+  const long = (command: string, key: string) => [
+    'EVAL',
+    `for n = 1, 1e7 do end return redis.call('${command}', KEYS[1])`,
+    '1',
+    key,
+  ];
+  await stage.call('n1', ['SET', 'read', 'x'], ['SET', 'written', '0'], ['SET', 'unused', 'x']);
+  for (let round = 1; round <= 6; round++) {
+    await fill(stage, `${round}:`, 60);
+    t.deepEqual(await stage.call('n1', long('strlen', 'read'), long('incr', 'written')), [':1\r\n', `:${round}\r\n`]);
+  }
+  t.deepEqual(await stage.call('n1', ['EXISTS', 'unused']), [':0\r\n']);
+});

@@ -3,7 +3,9 @@ import type { Broker, Listener } from '../../messages/broker.js';
 import { TopicKind } from '../../messages/interests.js';
 import type { Turn } from '../../ports/turn.js';
 import { type Arguments, optionOf } from '../commands/core/arguments.js';
+import type { Command } from '../commands/core/command.js';
 import { fitsArity, usedKeysOf } from '../commands/core/command-facts.js';
+import { CommandRights } from '../commands/core/command-rights.js';
 import { RedisError, Status } from '../commands/core/reply.js';
 import { findCommand } from '../commands/table.js';
 import type { ConnectionState } from '../endpoint/connection-state.js';
@@ -11,7 +13,7 @@ import type { ClientKey } from '../endpoint/password.js';
 import type { RespRequest } from '../endpoint/resp-reader.js';
 
 /** A command as it travels to the monitors. `isWhole`: nothing is cut off, so all its keys are known. */
-type Seen = readonly [
+export type Seen = readonly [
   atMs: number,
   database: number,
   remote: string,
@@ -61,28 +63,32 @@ export class Monitors {
     return () => this.#broker.unlisten(TopicKind.monitor, listener);
   }
 
-  /** Call when a command has begun. An unknown or administrative one is left out, since it may hold a password. */
-  report({ database, remote, key }: ConnectionState, request: RespRequest): void {
+  /** Undefined for a command that is left out: an unknown or administrative one may hold a password. */
+  describe({ database, remote, key }: ConnectionState, request: RespRequest): Seen | undefined {
     this.mayBeOn = this.#broker.hasListeners(TopicKind.monitor);
     const command = this.mayBeOn ? findCommand(request.word(0)) : undefined;
-    if (key === undefined || command === undefined || command.flags.includes('admin')) return;
-    if (!fitsArity(command.arity, request.count)) return;
+    if (key === undefined || command === undefined || command.flags.includes('admin')) return undefined;
+    if (!fitsArity(command.arity, request.count)) return undefined;
+    // On the fast path, rights are checked only after the command has begun.
+    if (key.rights && new CommandRights(key.rights, database).missing(command, request.arguments())) return undefined;
     const words: string[] = [];
     let isWhole = true;
     for (let at = 0, left = SHOWN_BYTES_MAX; at < request.count && isWhole; at++) {
       left -= request.lengths[at] + 3;
       isWhole = left >= 0;
-      words.push(isWhole ? withoutSecret(command.name, at, request.word(at)) : `(${request.count - at} more)`);
+      words.push(isWhole ? withoutSecret(command, at, request.word(at)) : `(${request.count - at} more)`);
     }
-    const seen: Seen = [this.#turn.wallMs, database, remote, key.id, isWhole, words];
+    return [this.#turn.wallMs, database, remote, key.id, isWhole, words];
+  }
+
+  report(seen: Seen): void {
     this.#broker.notify(TopicKind.monitor, textBytes(JSON.stringify(seen)));
   }
 }
 
 /** In a malformed HELLO the password may stand anywhere. */
-function withoutSecret(command: string, at: number, word: string): string {
-  if (at === 0 || (command !== 'auth' && command !== 'hello')) return word;
-  return command === 'hello' && ['2', '3', 'AUTH', 'SETNAME'].includes(optionOf(word)) ? word : REDACTED;
+function withoutSecret({ publicWords }: Command, at: number, word: string): string {
+  return at === 0 || publicWords === undefined || publicWords.includes(optionOf(word)) ? word : REDACTED;
 }
 
 /** A restricted key sees its own commands, and those of others that name only what it may read. A script may use more. */

@@ -1,4 +1,4 @@
-import { MemDbError, type Message, textBytes, VALUE_BYTES_HARD_MAX } from '@memdb/protocol';
+import { MemDbError, type Message, textBytes, VALUE_BYTES_HARD_MAX, withoutOutcome } from '@memdb/protocol';
 import { Entry } from '../../collections/entry.js';
 import { OneKey } from '../../collections/one-key.js';
 import { NO_PAGES, PageReader } from '../../collections/page-reader.js';
@@ -232,7 +232,7 @@ export async function publishInOrder(
     for (const message of messages) await database.publish(message);
   } catch (error) {
     if (!(error instanceof MemDbError)) throw error;
-    const text = `the script has run, but not all of its messages were sent: ${error.message}`;
+    const text = `the script has run, but not all of its messages were sent: ${withoutOutcome(error.message)}`;
     throw new MemDbError(error.code, text, { outcome: 'unknown', retryable: false, cause: error });
   }
 }

@@ -61,11 +61,7 @@ export const RETRY_LATER: unique symbol = Symbol('later');
 export const HTTP_REQUEST_DETECTED: unique symbol = Symbol('http');
 export type RunResult = typeof RETRY_LATER | typeof HTTP_REQUEST_DETECTED | Reply | Promise<Reply>;
 
-const ALLOWED_BEFORE_AUTH: ReadonlySet<string> = new Set(['auth', 'hello', 'quit']);
 const HTTP_REQUEST_MARKERS: ReadonlySet<string> = new Set(['post', 'host:']);
-const NOT_QUEUED_BY_MULTI: ReadonlySet<string> = new Set(['exec', 'discard', 'multi', 'watch', 'quit', 'reset']);
-/** The only commands allowed while subscribed in RESP2, where a client cannot tell other replies from messages. */
-const ALLOWED_WHILE_SUBSCRIBED = /^(?:[ps]?(?:un)?subscribe|ping|quit|reset)$/;
 
 /** The door of one connection: it checks a command, and begins it when `CommandOrder` allows. */
 export class CommandRunner {
@@ -85,6 +81,8 @@ export class CommandRunner {
   #isClientGone = false;
   readonly #subscriber: Subscriber;
   #endMonitor: (() => void) | undefined;
+  /** Whether the last command was refused before it could run, such as for its rights. */
+  wasRefused = false;
   /** The name of the last recognized command. */
   lastCommand = 'NULL';
   onAsleep: () => void = () => {};
@@ -122,6 +120,10 @@ export class CommandRunner {
   /** Hot path. */
   get steps(): StepQueue | undefined {
     return this.#database.steps;
+  }
+
+  get isQueueing(): boolean {
+    return this.#queue.isOpen;
   }
 
   /** Whether later commands on some keys must wait. Hot path. */
@@ -189,9 +191,10 @@ export class CommandRunner {
   /** Runs or queues one command, or returns `RETRY_LATER`. Not while it `mustWait`. */
   run(name: string, given: Arguments): RunResult {
     const command = findCommand(name);
+    this.wasRefused = true;
     if (command === undefined && HTTP_REQUEST_MARKERS.has(name.toLowerCase())) return HTTP_REQUEST_DETECTED;
     try {
-      if (!this.#state.isAuthenticated && !ALLOWED_BEFORE_AUTH.has(command?.name ?? ''))
+      if (!this.#state.isAuthenticated && !command?.runsWhile.includes('unauthenticated'))
         throw new RedisError('NOAUTH Authentication required.');
       if (command === undefined) throw unknownCommandError(name, given);
       const result = this.#run(command, given);
@@ -217,14 +220,14 @@ export class CommandRunner {
     const { name } = command;
     this.lastCommand = name;
     checkArity(command, given);
-    if (this.#isSubscriberOnly()) {
-      if (!ALLOWED_WHILE_SUBSCRIBED.test(name)) throw notAllowedWhileSubscribedError(name);
-      if (name === 'ping' && given.length < 2) return ['pong', given[0] ?? ''];
-    }
+    if (this.#isSubscriberOnly() && !command.runsWhile.includes('subscribed'))
+      throw notAllowedWhileSubscribedError(name);
     const gathered = { bytes: 0 };
     const door = this.#door(gathered);
     door.rights?.check(command, given);
-    if (this.#queue.isOpen && !NOT_QUEUED_BY_MULTI.has(name)) return this.#queue.add(command, given, door);
+    this.wasRefused = false;
+    if (name === 'ping' && given.length < 2 && this.#isSubscriberOnly()) return ['pong', given[0] ?? ''];
+    if (this.#queue.isOpen && !command.runsWhile.includes('queueing')) return this.#queue.add(command, given, door);
     checkFormat(command, door.format);
     const untracked = isAboutConnection(command) ? this.#routeOfOwn(name, given, door) : routeOf(command, given, door);
     const route = this.tracking.routeOf(untracked, { command, given }, this.#queue.calls, door);

@@ -9,8 +9,8 @@ import { type LongReply, type ReplyError, type ReplyTarget, TARGET_SATURATED } f
 import { StorageError } from '../../storage/log/storage-error.js';
 import type { ClientInfo } from '../admin/client-info.js';
 import { InspectedRedisSession } from '../admin/inspected-session.js';
+import { MonitoredCommands } from '../admin/monitored-commands.js';
 import { UnblockedError } from '../blocking/blocked-client.js';
-import type { Arguments } from '../commands/core/arguments.js';
 import { EncodedReply, type Pushes, RedisError, type Reply, type Status } from '../commands/core/reply.js';
 import { REPLY_BYTES_MAX } from '../commands/core/reply-size.js';
 import { writeReply } from '../commands/core/resp-writer.js';
@@ -79,6 +79,7 @@ export class RedisSession implements ConnectionHandler, ReplyTarget, NumberedRep
   readonly #long: LongOutput;
   readonly #fast: FastPath;
   readonly #inspected: InspectedRedisSession;
+  readonly #monitored: MonitoredCommands;
   readonly #acceptedMs: number;
   /** When the client last sent anything. */
   #lastInputMs: number;
@@ -103,6 +104,7 @@ export class RedisSession implements ConnectionHandler, ReplyTarget, NumberedRep
     this.#acceptedMs = context.turn.nowMs;
     this.#lastInputMs = this.#acceptedMs;
     this.#state = new ConnectionState(context, id, connection.remote);
+    this.#monitored = new MonitoredCommands(context.monitors, this.#state);
     this.#runner = new CommandRunner(context, this, this.#state, this.#order);
     this.#runner.onAsleep = () => this.#pauseOrResumeReading();
     this.#inspected = new InspectedRedisSession(context.inspection, {
@@ -130,7 +132,7 @@ export class RedisSession implements ConnectionHandler, ReplyTarget, NumberedRep
       },
       onRequest: (request) => {
         this.#isWaiting = !this.#onRequest(request);
-        if (context.monitors.mayBeOn && !this.#isWaiting) context.monitors.report(this.#state, request);
+
         return !this.#isWaiting;
       },
     });
@@ -367,13 +369,19 @@ export class RedisSession implements ConnectionHandler, ReplyTarget, NumberedRep
     if (this.out.end + this.#order.outOfOrderBytes > SESSION_OUTPUT_PAUSE_BYTES) return false;
     if (this.#runner.mustWait || this.#long.bytes !== 0) return false;
     const isEncoded = encodeSome(request);
-    if (isEncoded && this.#fast.run(request, bytes)) return true;
-    if (isEncoded && request.decodeSome()) return this.#runOnSlowPath(request.word(0), request.arguments());
+    if (isEncoded && this.#fast.run(request, bytes)) {
+      if (this.#context.monitors.mayBeOn) this.#monitored.onBegun(request);
+      return true;
+    }
+    if (isEncoded && request.decodeSome()) return this.#runOnSlowPath(request);
     this.#flushSoon();
     return false;
   }
 
-  #runOnSlowPath(name: string, given: Arguments): boolean {
+  #runOnSlowPath(request: RespRequest): boolean {
+    const name = request.word(0);
+    const given = request.arguments();
+    const { isQueueing } = this.#runner;
     const startedMs = this.#context.turn.nowMs;
     const running = this.#runner.run(name, given);
     if (running === RETRY_LATER) return false;
@@ -381,6 +389,8 @@ export class RedisSession implements ConnectionHandler, ReplyTarget, NumberedRep
       this.close('warn', 'a web page, or another client that speaks HTTP, has sent a request');
       return true;
     }
+    if (this.#context.monitors.mayBeOn && !this.#runner.wasRefused)
+      this.#monitored.onBegun(request, isQueueing ? running : undefined);
     const number = this.#order.assignRequestNumber();
     if (this.#state.isEnding) {
       this.#reader.stop();

@@ -1,4 +1,11 @@
-import { type CommandsReply, decodeRepliesAndMessages, MemDbError, Opcode, OutgoingBuffer } from '@memdb/protocol';
+import {
+  type CommandsReply,
+  decodeRepliesAndMessages,
+  MemDbError,
+  Opcode,
+  OutgoingBuffer,
+  withoutOutcome,
+} from '@memdb/protocol';
 import type { Inspection, OnEnded } from '../../inspection/inspection.js';
 import { Span } from '../../model/span.js';
 import { StepStatus } from '../../model/step-frames.js';
@@ -138,7 +145,8 @@ export class StepQueue implements StepSource {
     // By themselves, reads need no disk.
     this.#mustGoAlone = error.code === 'storage-full' && error.outcome !== 'unknown';
     if (this.#mustGoAlone) return;
-    const harmless = new MemDbError(error.code, error.message, { outcome: 'not-applied', retryable: error.retryable });
+    const message = error.outcome === 'unknown' ? `${withoutOutcome(error.message)}; try again` : error.message;
+    const harmless = new MemDbError(error.code, message, { outcome: 'not-applied', retryable: error.retryable });
     while (this.#first < this.#sent) this.#failOldest(this.#steps[this.#first].isWrite ? error : harmless);
   }
 

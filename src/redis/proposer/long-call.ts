@@ -3,12 +3,13 @@ import { AtomicDatabase } from '../../collections/atomic-database.js';
 import { type Collection, decodeRoot, encodeRoot } from '../../collections/collection.js';
 import { Entry } from '../../collections/entry.js';
 import { EventRecorder } from '../../collections/event-recorder.js';
-import type { LongCall, StoredContent } from '../../collections/executor.js';
+import type { LongCall, StoredContent, Traces } from '../../collections/executor.js';
 import type { Keys } from '../../collections/keys.js';
 import { OneKey } from '../../collections/one-key.js';
 import { open, writeWhole } from '../../collections/open.js';
 import { AbsentPageError, PageReader, type PageSource } from '../../collections/page-reader.js';
 import { PageWriter } from '../../collections/page-writer.js';
+import { Recency } from '../../collections/recency.js';
 import { PageBodyParser } from '../../collections/tree-node.js';
 import { FORMAT_WHOLE_REDIS } from '../../model/cluster-format.js';
 import { isAtomicDatabase } from '../../model/database-prefix.js';
@@ -42,6 +43,7 @@ export type LongResult =
       readonly reply: Uint8Array;
       readonly next: StoredContent | undefined;
       readonly readyKeys: readonly string[];
+      readonly traces?: Traces | undefined;
       readonly events?: readonly KeyEvent[] | undefined;
       /** For each page: its name, the u32 length of its body, and that. */
       readonly pageRuns: readonly Uint8Array[];
@@ -160,7 +162,7 @@ export function longCallServer(machine: () => ScriptMachine, ask: Ask): (request
 }
 
 function runLongCall(
-  { commands, facts, content, hasStore }: LongRequest,
+  { commands, facts, content, hasStore, eviction }: LongRequest,
   runtime: StepRuntime,
   ask: Ask,
   events: EventRecorder | undefined,
@@ -175,6 +177,7 @@ function runLongCall(
     keys.version = facts.stamp.counter + 1;
     keys.absences = content.absences ?? keys.absences;
     keys.events = events;
+    keys.recency = eviction && new Recency(eviction === 'volatile-lru');
   }
   const runner = new StepRunner(keys, facts, runtime, hasStore);
   runner.mayBeStale = true;
@@ -182,19 +185,20 @@ function runLongCall(
   const out = new OutgoingBuffer();
   writeReplies(out, replies, runner.space, versionAt(commands, 0));
   const reply = out.bytes.subarray(0, out.end);
-  if (!keys.isChanged) return { kind: 'done', reply, next: undefined, readyKeys: [], pageRuns: [] };
+  const database = keys instanceof AtomicDatabase ? keys : undefined;
+  const traces = database && { used: database.recency?.positions, absences: database.absences };
+  const done = { kind: 'done', reply, traces, readyKeys: [...(database?.readyKeys ?? [])], pageRuns: [] } as const;
+  if (!keys.isChanged) return { ...done, next: undefined };
   keys.keepChanges();
   const { plainEntry, expiresAtMs } = keys;
   if (plainEntry !== undefined) {
     const next = { value: plainEntry.exists ? plainEntry.text : undefined, isRoot: false, expiresAtMs };
-    return { kind: 'done', reply, next, readyKeys: [], pageRuns: [] };
+    return { ...done, next };
   }
   const writer = new PageWriter(pages, pageNames(ask), facts.pageBytesMax);
   const root = encodeRoot({ collection: writeWhole(keys, writer, facts.format >= FORMAT_WHOLE_REDIS), replies: [] });
   writer.keepOnlyPagesOf(root);
-  const database = keys instanceof AtomicDatabase ? keys : undefined;
-  const next = { value: root, isRoot: true, expiresAtMs, absences: database?.absences };
-  return { kind: 'done', reply, next, readyKeys: [...(database?.readyKeys ?? [])], pageRuns: packPages(writer.pages) };
+  return { ...done, next: { value: root, isRoot: true, expiresAtMs }, pageRuns: packPages(writer.pages) };
 }
 
 function openContent({ value, isRoot, expiresAtMs }: StoredContent, isAtomic: boolean, pages: PageReader): Keys {

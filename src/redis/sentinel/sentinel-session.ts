@@ -5,6 +5,7 @@ import { checkArity } from '../commands/core/command-facts.js';
 import { checkedPattern, matchesGlob } from '../commands/core/glob.js';
 import { Pushes, RedisError, type Reply, Status } from '../commands/core/reply.js';
 import { writeReply } from '../commands/core/resp-writer.js';
+import { findCommand } from '../commands/table.js';
 import { type ConnectionContext, ConnectionState } from '../endpoint/connection-state.js';
 import { RespError, type RespLimits, RespReader } from '../endpoint/resp-reader.js';
 import { masterNames, type SentinelView } from './live-nodes.js';
@@ -28,7 +29,6 @@ const ARITIES: ReadonlyMap<string, number> = new Map(
     ...{ subscribe: -2, psubscribe: -2, unsubscribe: -1, punsubscribe: -1 },
   }),
 );
-const ALLOWED_BEFORE_AUTH: ReadonlySet<string> = new Set(['auth', 'hello', 'quit']);
 
 /** The settings of a connection to a port that asks for no password. */
 class OpenConnectionState extends ConnectionState {
@@ -122,7 +122,7 @@ export class SentinelSession implements ConnectionHandler {
 
   #run(word: string, given: Arguments): Reply {
     const name = word.toLowerCase();
-    if (!this.state.isAuthenticated && !ALLOWED_BEFORE_AUTH.has(name))
+    if (!this.state.isAuthenticated && !findCommand(name)?.runsWhile.includes('unauthenticated'))
       throw new RedisError('NOAUTH Authentication required. Give the Redis password as the sentinel password too.');
     const arity = ARITIES.get(name);
     if (arity === undefined || (name === 'client' && ['LIST', 'INFO', 'KILL'].includes(optionOf(given[0] ?? word)))) {

@@ -94,7 +94,7 @@ export class CollectionMaintenance {
   #removeExpiredFields(): void {
     const { store, turn, hashSeed } = this.#options;
     let left = HASH_ROUNDS_PER_TICK;
-    for (const name of store.census.expiringHashes.due(turn.wallMs, HASHES_PER_TICK)) {
+    for (const name of store.census.expiringCollections.due(turn.wallMs, HASHES_PER_TICK)) {
       const key = textBytes(name);
       const hash = keyHash(key, viewOf(key), 0, key.length, hashSeed);
       if (!this.#isResponsible(key, hash)) continue;

@@ -10,6 +10,7 @@ import type {
   LongOutcome,
   ProposerServices,
   StoredContent,
+  Traces,
   WriteRefusal,
 } from '../../collections/executor.js';
 import type { KeyEvictor } from '../../collections/key-evictor.js';
@@ -293,6 +294,28 @@ export class ProposalCommandRunner {
     );
   }
 
+  #keepTraces(
+    { collection }: ProposalDraft,
+    operation: SerialOperation,
+    { used, absences }: Traces,
+    hasWritten: boolean,
+  ): void {
+    const { key, hash } = operation;
+    const { wallMs } = this.#options.turn;
+    const recency = this.budgets.evictorOf(databaseAt(key.view, key.start, key.length))?.recency;
+    for (const position of used ?? []) recency?.use(position, wallMs);
+    if (collection === undefined) return;
+    const open =
+      collection instanceof OpenCollection
+        ? collection
+        : hasWritten
+          ? this.collections.open(operation, collection, Number.POSITIVE_INFINITY)
+          : this.collections.peek(hash, collection);
+    if (!(open?.keys instanceof AtomicDatabase)) return;
+    open.keys.absences = absences;
+    if (!hasWritten) open.keys.readInThreadMs = wallMs;
+  }
+
   /** Returns undefined if the commands must run again. */
   #applyLongOutcome(
     draft: ProposalDraft,
@@ -311,10 +334,10 @@ export class ProposalCommandRunner {
       // Another proposer's checkpoint keeps the stamp, and may have freed pages that this root shares.
       if (!this.#options.store.pages.hasAllPagesOfRoot(textBytes(next.value as string))) return undefined;
       const collection = decodeRoot(next.value as string).collection as Collection;
-      const keys = next.absences && this.collections.open(operation, collection, Number.POSITIVE_INFINITY)?.keys;
-      if (keys instanceof AtomicDatabase && next.absences !== undefined) keys.absences = next.absences;
+
       draft.setCollection(collection, next.expiresAtMs, collection.type !== draft.collection?.type);
     } else if (next !== undefined) draft.setString(next.value, next.expiresAtMs);
+    if (outcome.traces !== undefined) this.#keepTraces(draft, operation, outcome.traces, next !== undefined);
     for (const name of readyKeys) draft.readyKeys.push(name);
     if (next !== undefined) draft.addEvents(outcome.events);
     operation.result.kind = next === undefined ? 'unmet' : 'applied';

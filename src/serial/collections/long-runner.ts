@@ -101,6 +101,7 @@ export class LongRunner {
       facts,
       content,
       hasListeners: commands.announcer.hasListeners(facts.database),
+      eviction: commands.budgets.evictorOf(facts.database)?.policy,
       store: { pages: store.pages, names: commands.names },
     };
     return executor.runLong(call, (outcome) => {

@@ -10,7 +10,7 @@ import {
 } from '../../model/record.js';
 import { collectionBytes, recordHasValue, valueExpiresAtMs } from '../../model/serial-record.js';
 import type { SegmentTable } from '../log/segment-table.js';
-import { ExpiringHashes } from './expiring-hashes.js';
+import { ExpiringCollections } from './expiring-collections.js';
 import type { KeyIndex } from './hash-table.js';
 import type { PartitionDigests } from './partition-digests.js';
 
@@ -58,7 +58,7 @@ export class DatabaseKeyCounts {
   atomicDatabases = 0;
   /** The bytes of the elements of all collections, and of the keys of atomic databases. */
   collectionBytes = 0;
-  readonly expiringHashes: ExpiringHashes = new ExpiringHashes();
+  readonly expiringCollections: ExpiringCollections = new ExpiringCollections();
   /** 1 if the key of the libraries is here. It counts in no database. */
   libraryKeys = 0;
   readonly #directory: KeyDirectoryToSample;
@@ -74,7 +74,7 @@ export class DatabaseKeyCounts {
     this.#cached = undefined;
     this.atomicDatabases = 0;
     this.collectionBytes = 0;
-    this.expiringHashes.clear();
+    this.expiringCollections.clear();
     this.libraryKeys = 0;
     this.#withoutExpiry.fill(0);
     this.#withExpiry.fill(0);
@@ -88,7 +88,7 @@ export class DatabaseKeyCounts {
     else if (isSerial && holdsLibraries(view, offset)) this.libraryKeys += delta;
     else (hasExpiry ? this.#withExpiry : this.#withoutExpiry)[database] += delta;
     if (isSerial) this.collectionBytes += delta * collectionBytes(view, offset);
-    if (isSerial) this.expiringHashes.count(view, offset, delta);
+    if (isSerial) this.expiringCollections.count(view, offset, delta);
   }
 
   /** Returns the counts of each database; `nowMs` is the wall clock. */

@@ -42,3 +42,21 @@ test('MONITOR shows commands without passwords, and to a restricted key only wha
   t.deepEqual(await all.pipeline('RESET', `AUTH ${PASSWORD}`, 'PING'), ['+RESET', '+OK', '+PONG']);
   t.is(`${await client.ask('CLIENT LIST')}`.match(/flags=O/g)?.length, 1);
 });
+
+test('MONITOR shows the commands of a transaction only if they run', async (t) => {
+  const node = await RealNode.start({});
+  t.teardown(() => node.stop());
+  const [monitor, client] = await Promise.all([0, 1].map(() => connectionAt(t, node)));
+  await monitor.ask('MONITOR');
+  const sent =
+    'MULTI,DEL a,DISCARD,WATCH a,INCR a,MULTI,DEL a,EXEC,MULTI,DEL a,NONE,EXEC,MULTI,DECR a,EXEC,GET a'.split(',');
+  const ran = sent.filter((line) => line !== 'DEL a' && line !== 'NONE');
+  for (const database of [0, 16]) {
+    const shown = linesOf(monitor, 1 + ran.length);
+    await client.ask(`SELECT ${database}`, ...sent);
+    t.deepEqual(
+      (await shown).slice(1).map((line) => line.replaceAll(/^\d+ |"/g, '')),
+      ran,
+    );
+  }
+});

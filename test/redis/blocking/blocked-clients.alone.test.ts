@@ -48,6 +48,35 @@ test.serial('each blocking command wakes for each kind of write that gives its k
   }
 });
 
+for (const database of [5, 25])
+  test.serial(`every end of a stream in database ${database} wakes the readers of its group`, async (t) => {
+    const [writer, reader] = await connectionsAt(t, nodes);
+    const longDeletion = ['EVAL', 'for n = 1, 1e7 do end redis.call("del", KEYS[1])', '1', 's'];
+    const lines = [
+      'DEL s',
+      'UNLINK s',
+      'SET s text',
+      'PEXPIRE s 100',
+      'PEXPIRE s -1',
+      'FLUSHDB',
+      'FLUSHALL',
+      'RENAME s t',
+      'RPUSH t a;RENAME t s',
+      'SET t a;COPY t s REPLACE',
+      'XADD t * f v;RENAME t s',
+      'XGROUP DESTROY s g',
+    ];
+    const more = database === 5 ? ['MOVE s 6'] : ['SUNIONSTORE s none', 'SADD t a;SUNIONSTORE s t'];
+    await reader.ask(`SELECT ${database}`);
+    for (const ending of [...[...lines, ...more].map((line) => line.split(';')), [longDeletion]]) {
+      await writer.ask(`SELECT ${database}`, 'DEL s t', 'XGROUP CREATE s g $ MKSTREAM');
+      const reply = reader.ask('XREADGROUP GROUP g c BLOCK 0 STREAMS s >');
+      await untilBlocked(t, nodes[1], 1);
+      await writer.ask(...ending);
+      t.regex(`${await reply}`, /^-(NOGROUP|WRONGTYPE|UNBLOCKED)/, `${ending}`);
+    }
+  });
+
 test.serial('a pop waits only for its own database, and takes the first of its keys that has elements', async (t) => {
   const [writer, waiter] = await connectionsAt(t, nodes);
   const reply = waiter.ask('SELECT 3', 'BLPOP numbered 0');

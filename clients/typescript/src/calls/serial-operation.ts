@@ -15,6 +15,7 @@ import {
   readOperationId,
   type SerialName,
   type SerialRequest,
+  withoutOutcome,
   writeOperationId,
 } from '@memdb/protocol';
 import type { Session } from '../connection/session.js';
@@ -177,7 +178,7 @@ export function errorWithOperationId(
   const message =
     outcome === error.outcome
       ? error.message
-      : `An earlier attempt may have been applied, or may yet be: ask \`db.resolve(error.operationId)\`. The last attempt: ${error.message}`;
+      : `An earlier attempt may have been applied, or may yet be: ask \`db.resolve(error.operationId)\`. The last attempt: ${withoutOutcome(error.message)}`;
   return new MemDbError(error.code, message, {
     outcome,
     retryable: error.retryable,

@@ -237,7 +237,7 @@ function storeCommand(
     store(keys, given[0], type, combineKeys(keys, operator, isSorted, parse(given.slice(1))));
   const usedKeys: Command['usedKeys'] = (given) => ({ written: [given[0]], read: parse(given.slice(1)).keys });
   return isSorted
-    ? sortedSets.write(name, -4, run, { usedKeys })
+    ? sortedSets.write(name, -4, run, { usedKeys, replay: operator === 'diff' ? undefined : 'summed' })
     : sets.write(name, -3, run, { keys: ALL_ARGUMENTS, usedKeys });
 }
 
@@ -281,6 +281,8 @@ const moveMember: Command['run'] = (keys, [from, to, member]) => {
   const [source] = [from, to].map((name) => keys.tree(name, CollectionType.set));
   if (from === to) return hasMember(source, member);
   if (!keys.edit(from, CollectionType.set, (tree) => tree.delete(memberKey(member)))) return 0;
+  keys.notify('srem', from);
+  if (!keys.has(from)) keys.notify('del', from);
   keys.edit(to, CollectionType.set, (tree) => addMember(tree, member));
   return 1;
 };
@@ -311,7 +313,7 @@ export const COMBINATION_COMMANDS: readonly Command[] = described(USAGE, [
   ...(['union', 'inter', 'diff'] as const).flatMap(commandsOfOperator),
   readingCounted('sintercard', 'inter', ['LIMIT'], countMembers),
   readingCounted('zintercard', 'inter', ['LIMIT'], countMembers),
-  sets.write('smove', 4, moveMember, { keys: [1, 2, 1] }),
+  sets.write('smove', 4, moveMember, { event: 'sadd', keys: [1, 2, 1] }),
   sortedSets.write('zrangestore', -5, storeRange, {
     keys: [1, 2, 1],
     usedKeys: ([destination, source]) => ({ written: [destination], read: [source] }),

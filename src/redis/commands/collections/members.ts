@@ -17,6 +17,8 @@ import { negatableNumberOf } from './words.js';
 const HASH_BYTES = 4;
 /** Up to this size a collection is listed in order, and one scan returns all of it. Programs expect both of Redis. */
 const SMALL_COUNT_MAX = 128;
+/** One scan returns a small collection whole only if no member or value is longer, as in Redis. */
+const SMALL_ENTRY_BYTES_MAX = 64;
 const SORTED_COUNT_MIN = 4096;
 const SCAN_DEFAULT_COUNT = 10;
 /** A scan visits at most this many members, and stops after this many bytes, whatever its COUNT. */
@@ -118,7 +120,12 @@ export function parseScan(
       found.addText(member);
       if (shown !== undefined && !isHidden) found.addText(shown(value));
     };
-    if (count <= SMALL_COUNT_MAX && tree.bytes <= SCAN_BYTES && cursor === '0') {
+    if (
+      count <= SMALL_COUNT_MAX &&
+      tree.bytes <= SCAN_BYTES &&
+      cursor === '0' &&
+      (count <= wanted || areAllShort(eachInOrder))
+    ) {
       eachInOrder(visit);
       return ['0', found.items];
     }
@@ -136,6 +143,14 @@ export function parseScan(
     });
     return [`${next}`, found.items];
   };
+}
+
+function areAllShort(each: ScannedMembers['eachInOrder']): boolean {
+  let longest = 0;
+  each((member, value) => {
+    longest = Math.max(longest, member.length, value.length);
+  });
+  return longest <= SMALL_ENTRY_BYTES_MAX;
 }
 
 function parseScanOptions(words: Words, hiddenBy: string | undefined) {

@@ -2,7 +2,9 @@ import { CollectionType } from '@memdb/protocol';
 import type { Tree } from '../../../collections/tree.js';
 import { FORMAT_COLLECTIONS } from '../../../model/cluster-format.js';
 import { type Arguments, optionOf, syntaxError, type Words } from '../core/arguments.js';
+import type { RowOptions } from '../core/command.js';
 import { type Command, commandsOf, described, NO_KEYS } from '../core/command.js';
+import type { Group } from '../core/command-facts.js';
 import { executeOne, type Wait } from '../core/door.js';
 import type { KeySpace } from '../core/key-space.js';
 import { DoubleReply, NULL_ARRAY, RedisError, type Reply } from '../core/reply.js';
@@ -38,6 +40,7 @@ type Popped = readonly [] | readonly [at: number, left: number, items: Words];
 const LIST_ENDS: readonly End[] = ['LEFT', 'RIGHT'];
 const SORTED_SET_ENDS: readonly End[] = ['MIN', 'MAX'];
 
+const POP_EVENTS: Readonly<Record<End, string>> = { LEFT: 'lpop', RIGHT: 'rpop', MIN: 'zpopmin', MAX: 'zpopmax' };
 const typeOf = (end: End): number => (LIST_ENDS.includes(end) ? CollectionType.list : CollectionType.zset);
 
 function endOf(word: string | undefined, ends: readonly End[]): End {
@@ -65,12 +68,15 @@ function popFirst(keys: KeySpace, attempt: Attempt, isWoken: boolean, ahead: rea
       const size = type === CollectionType.list ? tree.count : new SortedSet(tree).count;
       if (size < ahead[at] + attempt.count) return [at, size, []];
     }
-    return keys.edit(name, type, (tree): Popped => {
+    const popped = keys.edit(name, type, (tree): Popped => {
       const [left, items] = popFromTree(tree, attempt);
       if (to?.key === name) return [at, pushElements(tree, items, to.end === 'LEFT'), items];
       if (to !== undefined) keys.edit(to.key, type, (receiver) => pushElements(receiver, items, to.end === 'LEFT'));
       return [at, left, items];
     });
+    if (to !== undefined) keys.notify(to.end === 'LEFT' ? 'lpush' : 'rpush', to.key);
+    keys.notify(POP_EVENTS[attempt.from], name);
+    return popped;
   }
   return [];
 }
@@ -111,20 +117,32 @@ function waitOf(pop: Pop): Wait {
   return { keys: pop.keys, type: typeOf(from), timeoutMs, attempt };
 }
 
-function popCommand(name: string, arity: number, keys: Command['keys'], parse: (given: Arguments) => Pop): Command {
-  const { write } = commandsOf(/^b?z/.test(name) ? 'sortedset' : 'list', FORMAT_COLLECTIONS);
+const BLOCKING: RowOptions = { flags: ['write', 'blocking'] };
+const MOVE: RowOptions = { keys: [1, 2, 1], needsDatabase: 'atomic' };
+const groupOf = (end: End): Group => (typeOf(end) === CollectionType.list ? 'list' : 'sortedset');
+
+/** A pop that tries its keys in turn. */
+function popCommand(name: string, arity: number, parse: (given: Arguments) => Pop, options: RowOptions): Command {
+  return immediatePopCommand(name, arity, parse, {
+    flags: ['write'],
+    usedKeys: (given) => ({ written: keysOfAttempt(parse(given)) }),
+    wait: (given) => waitOf(parse(given)),
+    ...options,
+  });
+}
+
+function immediatePopCommand(
+  name: string,
+  arity: number,
+  parse: (given: Arguments) => Pop,
+  options: RowOptions,
+): Command {
   const run: Command['run'] = (space, given) => {
     const pop = parse(given);
     const popped = popFirst(space, pop, false);
     return popped.length !== 0 ? pop.replyOf(pop.keys[popped[0]], popped[2]) : pop.to === undefined ? NULL_ARRAY : null;
   };
-  if (name === 'lmove' || name === 'rpoplpush') return write(name, arity, run, { keys });
-  return write(name, arity, run, {
-    keys,
-    flags: name.startsWith('b') ? ['write', 'blocking'] : ['write'],
-    usedKeys: (given) => ({ written: keysOfAttempt(parse(given)) }),
-    wait: (given) => waitOf(parse(given)),
-  });
+  return commandsOf('list', FORMAT_COLLECTIONS).write(name, arity, run, options);
 }
 
 function parseTimeoutMs(word: string): number {
@@ -141,13 +159,14 @@ function parseCount(word: string): number {
 
 /** BLPOP, BRPOP, BZPOPMIN or BZPOPMAX. */
 function singlePopCommand(name: string, from: End): Command {
-  return popCommand(name, -3, [1, -2, 1], (given) => ({
+  const parse = (given: Arguments): Pop => ({
     keys: given.slice(0, -1),
     from,
     count: 1,
     timeoutMs: parseTimeoutMs(given[given.length - 1]),
     replyOf: (key, [element, score]) => (score === undefined ? [key, element] : [key, element, new DoubleReply(score)]),
-  }));
+  });
+  return popCommand(name, -3, parse, { ...BLOCKING, keys: [1, -2, 1], group: groupOf(from) });
 }
 
 /** Parses `numkeys key… end [COUNT count]`. */
@@ -165,12 +184,14 @@ function parseMultiplePop(given: Arguments, ends: readonly End[]): Pop {
 }
 
 function multiplePopCommands(name: string, ends: readonly End[]): Command[] {
+  const options = { keys: NO_KEYS, group: groupOf(ends[0]) };
+  const parseBlocking = ([timeout, ...given]: Arguments): Pop => ({
+    ...parseMultiplePop(given, ends),
+    timeoutMs: parseTimeoutMs(timeout),
+  });
   return [
-    popCommand(name, -4, NO_KEYS, (given) => parseMultiplePop(given, ends)),
-    popCommand(`b${name}`, -5, NO_KEYS, ([timeout, ...given]) => ({
-      ...parseMultiplePop(given, ends),
-      timeoutMs: parseTimeoutMs(timeout),
-    })),
+    popCommand(name, -4, (given) => parseMultiplePop(given, ends), options),
+    popCommand(`b${name}`, -5, parseBlocking, { ...options, ...BLOCKING }),
   ];
 }
 
@@ -200,10 +221,10 @@ export const POP_COMMANDS: readonly Command[] = described(USAGE, [
   singlePopCommand('blpop', 'LEFT'),
   singlePopCommand('brpop', 'RIGHT'),
   ...multiplePopCommands('lmpop', LIST_ENDS),
-  popCommand('lmove', 5, [1, 2, 1], parseLmove),
-  popCommand('blmove', 6, [1, 2, 1], parseLmove),
-  popCommand('rpoplpush', 3, [1, 2, 1], parseRotation),
-  popCommand('brpoplpush', 4, [1, 2, 1], parseRotation),
+  immediatePopCommand('lmove', 5, parseLmove, MOVE),
+  popCommand('blmove', 6, parseLmove, { ...MOVE, ...BLOCKING }),
+  immediatePopCommand('rpoplpush', 3, parseRotation, MOVE),
+  popCommand('brpoplpush', 4, parseRotation, { ...MOVE, ...BLOCKING }),
   singlePopCommand('bzpopmin', 'MIN'),
   singlePopCommand('bzpopmax', 'MAX'),
   ...multiplePopCommands('zmpop', SORTED_SET_ENDS),

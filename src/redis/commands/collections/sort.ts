@@ -143,6 +143,10 @@ sort_ro; key [BY pattern] [LIMIT offset count] [GET pattern] ... [ASC|DESC] [ALP
 
 /** SORT of a list, set or sorted set. */
 export const SORT_COMMANDS: readonly Command[] = described(USAGE, [
-  write('sort', -2, (keys, given) => runSort(keys, given, true), { usedKeys: (given) => keysOfSort(given, true) }),
+  write('sort', -2, (keys, given) => runSort(keys, given, true), {
+    event: 'sortstore',
+    replay: 'never',
+    usedKeys: (given) => keysOfSort(given, true),
+  }),
   read('sort_ro', -2, (keys, given) => runSort(keys, given, false), { usedKeys: (given) => keysOfSort(given, false) }),
 ]);

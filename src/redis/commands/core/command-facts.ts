@@ -1,4 +1,5 @@
 import { FORMAT_COLLECTIONS } from '../../../model/cluster-format.js';
+import type { Rights } from '../../../model/rights.js';
 import { type Arguments, printableArgument, wrongArity } from './arguments.js';
 import { otherWayOf } from './other-ways.js';
 import { RedisError } from './reply.js';
@@ -21,6 +22,9 @@ export type Group =
   | 'connection'
   | 'server'
   | 'internal';
+
+/** `subscribed` is that in RESP2, where a client cannot tell other replies from messages. */
+export type ConnectionPhase = 'unauthenticated' | 'subscribed' | 'queueing';
 
 /** The keys that a command needs rights to. */
 export interface UsedKeys {
@@ -50,8 +54,22 @@ export interface DeclaredFacts {
   readonly isListing: boolean;
   /** Whether it looks at keys without using them, so that they are evicted as soon as before. */
   readonly isPeek: boolean;
-  /** Its keyspace notification, if that has another name. */
-  readonly event: string | undefined;
+  /** The notification for each key that it writes, unless `run` calls `notify` for that key. Default: its name. */
+  readonly event: string;
+  /** The kind of database that some of its forms need. */
+  readonly needsDatabase: 'atomic' | 'ordinary' | undefined;
+  /**
+   * What an import must know to repeat it after a Redis. `never`: its effect depends on more than its keys, or it sets an expiry in
+   * a way of its own. `rounded`: last digits depend on the platform. `summed`: so they do with three sources or more.
+   * `with-expiry`: its last key gets the expiry of its first.
+   */
+  readonly replay: 'never' | 'rounded' | 'summed' | 'with-expiry' | undefined;
+  /** The states of a connection in which it runs, while others are refused or, after MULTI, queued. */
+  readonly runsWhile: readonly ConnectionPhase[];
+  /** For a command with a password: the arguments that MONITOR may show. */
+  readonly publicWords: readonly string[] | undefined;
+  /** For a command without keys: the message about the right that it needs and `granted` lacks. */
+  readonly missingRight: ((given: Arguments, granted: Rights) => string | undefined) | undefined;
   /** Whether Redis counts it among the dangerous commands. */
   readonly isDangerous: boolean;
 }

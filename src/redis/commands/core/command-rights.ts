@@ -1,9 +1,7 @@
 import { byteText, MemDbError, textBytes } from '@memdb/protocol';
 import type { Access, Rights } from '../../../model/rights.js';
-import { changesLibraries } from '../functions/libraries.js';
-import { type Arguments, integerOf, optionOf } from './arguments.js';
+import type { Arguments } from './arguments.js';
 import { type CommandFacts, usedKeysOf } from './command-facts.js';
-import { prefixOfDatabase } from './database-prefix.js';
 import { literalPrefix } from './glob.js';
 import { RedisError } from './reply.js';
 
@@ -72,22 +70,14 @@ export class CommandRights {
     return missing ?? (onlyKey && this.granted.missingKey(access, onlyKey));
   }
 
-  #missingWithoutKeys({ name, flags, isListing, isWrite }: CommandFacts, given: Arguments): string | undefined {
+  #missingWithoutKeys(
+    { name, flags, isListing, isWrite, missingRight }: CommandFacts,
+    given: Arguments,
+  ): string | undefined {
     const { granted } = this;
     if (isListing) return granted.missingDatabase(this.#database);
     if (flags.includes('pubsub')) return granted.missingChannel('write', textBytes(given[0]));
-    if (name === 'flushall') return granted.missingAll('write', undefined, 'FLUSHALL');
-    // All keys share the cache of scripts.
-    if (name === 'script' && optionOf(given[0]) === 'FLUSH')
-      return granted.missingAll('write', undefined, 'SCRIPT FLUSH');
-    if (name === 'script' && optionOf(given[0]) === 'SHOW') return granted.missingAll('read', undefined, 'SCRIPT SHOW');
-    // A library's code runs with the rights of its callers.
-    if (changesLibraries(name, given)) return granted.missingAll('write', undefined, `FUNCTION ${optionOf(given[0])}`);
-    if (name === 'select') {
-      const database = integerOf(given[0]);
-      prefixOfDatabase(database);
-      return granted.missingDatabase(Number(database));
-    }
+    if (missingRight !== undefined) return missingRight(given, granted);
     // A command that reads or writes keys without saying which needs the right to all of them.
     const access = isWrite ? 'write' : flags.includes('readonly') ? 'read' : undefined;
     return access && granted.missingAll(access, this.#database, name.toUpperCase());

@@ -1,4 +1,5 @@
 import { FORMAT_FIRST } from '../../../model/cluster-format.js';
+import { UNNAMED } from '../../../model/key-events.js';
 import { type Arguments, wrongArity } from './arguments.js';
 import type { CommandFacts, DeclaredFacts, Group } from './command-facts.js';
 import type { Door, Wait } from './door.js';
@@ -56,6 +57,13 @@ type Define = (name: string, arity: number, run: Command['run'], options?: RowOp
 export const NO_KEYS: Row['keys'] = [0, 0, 0];
 export const ALL_ARGUMENTS: Row['keys'] = [1, -1, 1];
 
+/** Whether a row may use several keys, and has no way to take them one by one. */
+function isOneOperationOnSeveralKeys({ keys = NO_KEYS, usedKeys, isListing, split, steps, wait }: RowOptions): boolean {
+  return (
+    (keys[0] !== keys[1] || usedKeys !== undefined || isListing === true) && (split ?? steps ?? wait) === undefined
+  );
+}
+
 /** Completes a row. */
 export function command(row: Pick<Row, 'name' | 'arity' | 'flags' | 'group'> & RowOptions): Command {
   const { name, arity, flags, group, keys = NO_KEYS, usedKeys, run, script } = row;
@@ -71,7 +79,14 @@ export function command(row: Pick<Row, 'name' | 'arity' | 'flags' | 'group'> & R
     isListing: row.isListing ?? false,
     isPeek: row.isPeek ?? row.isListing ?? false,
     usage: [],
-    event: row.event,
+    event: row.event ?? (isWrite && group !== 'internal' ? name : UNNAMED),
+    needsDatabase:
+      row.needsDatabase ??
+      (run !== undefined && (script !== undefined || isOneOperationOnSeveralKeys(row)) ? 'atomic' : undefined),
+    replay: row.replay,
+    runsWhile: row.runsWhile ?? [],
+    publicWords: row.publicWords,
+    missingRight: row.missingRight,
     isDangerous: row.isDangerous ?? false,
     run,
     plain: row.plain,

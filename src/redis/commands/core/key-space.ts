@@ -13,7 +13,6 @@ import { Tree } from '../../../collections/tree.js';
 import { stepsToStore, WORK_COSTS } from '../../../collections/work.js';
 import { FORMAT_WHOLE_REDIS } from '../../../model/cluster-format.js';
 import type { Arguments, Words } from './arguments.js';
-import { nameEvents } from './command-events.js';
 import {
   type CommandFacts,
   checkArity,
@@ -89,6 +88,8 @@ export class KeySpace {
   #onlyKey: string | null | undefined = undefined;
   #isInScript = false;
   #hasPatched = false;
+  /** Whether the running command has called `edit`. */
+  #hasEdited = false;
   #messageBytes = 0;
 
   constructor(keys: Keys, facts: SpaceFacts, runtime: Runtime, hasCollections: boolean) {
@@ -120,8 +121,9 @@ export class KeySpace {
       this.spend(COMMAND_COST);
       this.#check(command, given);
       if (keys instanceof AtomicDatabase) keys.isPeeking = command.isPeek;
+      this.#hasEdited = false;
       const reply = (command.run as NonNullable<RunnableCommand['run']>)(this, given);
-      if (keys instanceof AtomicDatabase) nameEvents(keys, command, given, reply, this.nowMs);
+      if (keys instanceof AtomicDatabase) keys.events?.endCommand(command.event, this.#hasEdited, keys.mark);
       return reply;
     } catch (error) {
       const reply = error instanceof PageTooLongError ? new RedisError(PAGE_TOO_LONG_ERROR) : error;
@@ -270,6 +272,7 @@ export class KeySpace {
   edit<Result>(name: string, type: number, run: (tree: Tree) => Result): Result {
     this.#entryOfType(name, type);
     if (!this.#hasCollections) throw NEEDS_PROPOSER;
+    this.#hasEdited = true;
     return this.#keys.edit(name, type, run);
   }
 
@@ -293,9 +296,17 @@ export class KeySpace {
     this.#keys.replace(name, type, 0, fill);
   }
 
-  /** Sends a keyspace notification that `command-events.ts` cannot derive, before those that it does. */
+  /** Sends a keyspace notification in the place of the row's `event`. If an edit empties the key, `del` follows. */
   notify(event: string, name: string): void {
     this.atomic?.notify(event, name);
+  }
+
+  /** Runs `write`, and notifies if it has changed anything. */
+  notifyIfChanged<Result>(event: string, name: string, write: () => Result): Result {
+    const { mark } = this.#keys;
+    const result = write();
+    if (this.#keys.mark !== mark) this.notify(event, name);
+    return result;
   }
 
   /** Keeps a script's message until after the commit. */

@@ -3,8 +3,8 @@ import { checkArity } from './command-facts.js';
 import { otherWayOf } from './other-ways.js';
 import { RedisError, type Reply, Status } from './reply.js';
 
-/** An arity counts the names of command and subcommand. A negative one is a minimum. */
-type Subcommand = readonly [arity: number, parameters: string, summary: string];
+/** An arity counts the names of command and subcommand. A negative one is a minimum. A `token` one refuses most uses. */
+type Subcommand = readonly [arity: number, parameters: string, summary: string, extent?: 'token'];
 
 /** The commands that have subcommands. */
 type Container =
@@ -58,7 +58,12 @@ const SUBCOMMANDS: Readonly<Record<Container, Readonly<Record<string, Subcommand
   },
   config: {
     GET: [-3, '<pattern> ...', 'The settings whose names match, with their values.'],
-    SET: [-4, 'notify-keyspace-events <flags>', 'Changes nothing. MemDB is configured by its file and memdb setting.'],
+    SET: [
+      -4,
+      'notify-keyspace-events <flags>',
+      'Changes nothing. MemDB is configured by its file and memdb setting.',
+      'token',
+    ],
   },
   function: {
     LOAD: [-3, '[REPLACE] <code>', 'Stores a library in the cluster, and returns its name.'],
@@ -80,7 +85,7 @@ const SUBCOMMANDS: Readonly<Record<Container, Readonly<Record<string, Subcommand
     ENCODING: [3, '<key>', 'raw for a string, and btree for a collection.'],
     IDLETIME: [3, '<key>', 'In an atomic database: the seconds for which a key has not been used, at least.'],
     REFCOUNT: [3, '<key>', '1 for a key that exists.'],
-    FREQ: [3, '<key>', 'An error, since no eviction policy counts uses.'],
+    FREQ: [3, '<key>', 'An error, since no eviction policy counts uses.', 'token'],
   },
   pubsub: {
     CHANNELS: [-2, '[<pattern>]', 'The channels that have a subscriber at any node.'],
@@ -129,6 +134,12 @@ function subcommandsOf(command: Container): Readonly<Record<string, Subcommand>>
 
 export function findSubcommands(command: string): Readonly<Record<string, Subcommand>> | undefined {
   return Object.hasOwn(SUBCOMMANDS, command) ? subcommandsOf(command as Container) : undefined;
+}
+
+/** Whether a subcommand does here what programs expect of it. */
+export function servesSubcommand(command: string, subcommand: string): boolean {
+  const found = findSubcommands(command)?.[subcommand.toUpperCase()];
+  return found !== undefined && found[3] !== 'token';
 }
 
 /** Returns the subcommand (the first argument) in upper case. Throws RedisError if it or its arity is wrong. */

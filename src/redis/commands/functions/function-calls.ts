@@ -1,11 +1,13 @@
 import { FORMAT_WHOLE_REDIS } from '../../../model/cluster-format.js';
 import type { Arguments } from '../core/arguments.js';
+import { optionOf } from '../core/arguments.js';
 import { type Call, type Command, command, described } from '../core/command.js';
 import { RedisError } from '../core/reply.js';
 import { type Script, type Scripts, WRITE_SCRIPT_IN_READ_ONLY_ERROR } from '../core/scripts.js';
 import { endOfKeys, evalCommand, findBySha } from '../server/script-commands.js';
 import { runFunctionCommand } from './function-command.js';
 import type { Libraries } from './libraries.js';
+import { changesLibraries } from './libraries.js';
 import { CHANGE_LIBRARIES } from './stored-libraries.js';
 
 const format = FORMAT_WHOLE_REDIS;
@@ -58,6 +60,11 @@ export const FUNCTION_COMMANDS: readonly Command[] = described(USAGE, [
   FCALL_RO,
   command({
     name: 'function',
+    // A library's code runs with the rights of its callers.
+    missingRight: (given, granted) =>
+      changesLibraries('function', given)
+        ? granted.missingAll('write', undefined, `FUNCTION ${optionOf(given[0])}`)
+        : undefined,
     arity: -2,
     flags: ['noscript'],
     group: 'scripting',

@@ -98,13 +98,14 @@ function searchCommand(
     const { source, destination } = parse(given);
     return { read: [source], written: destination === undefined ? [] : [destination] };
   };
-  return write(name, arity, run, { usedKeys, ...storing });
+  return write(name, arity, run, { usedKeys, replay: 'rounded', ...storing });
 }
 
 function radiusCommands(name: string, arity: number, isByMember: boolean): Command[] {
   return [
     searchCommand(name, arity, (given) => parseRadiusSearch(name, given, isByMember, true), {
       flags: ['write', 'denyoom', 'movablekeys'],
+      event: 'georadiusstore',
     }),
     searchCommand(`${name}_ro`, arity, (given) => parseRadiusSearch(name, given, isByMember, false)),
   ];

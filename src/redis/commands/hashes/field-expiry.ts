@@ -6,7 +6,7 @@ import { ReplyList } from '../collections/reply-list.js';
 import { numberOf, OptionReader, optionOf, syntaxError, type Words } from '../core/arguments.js';
 import { type Command, commandsOf, described } from '../core/command.js';
 import type { KeySpace } from '../core/key-space.js';
-import { RedisError, type Reply } from '../core/reply.js';
+import { RedisError } from '../core/reply.js';
 import {
   allowsExpiry,
   type ExpiryFormat,
@@ -41,7 +41,9 @@ function splitAtFields(given: Words, from: number): readonly [options: Words, fi
   throw new RedisError(FIELD_COUNT_ERROR);
 }
 
-function editHash(keys: KeySpace, name: string, run: (hash: Hash) => Reply): Reply {
+const eventOfExpiry = (atMs: number, { nowMs }: KeySpace): string => (atMs > nowMs ? 'hexpire' : 'hexpired');
+
+function editHash<Result>(keys: KeySpace, name: string, run: (hash: Hash) => Result): Result {
   return keys.edit(name, CollectionType.hash, (tree) => run(new Hash(tree)));
 }
 
@@ -59,7 +61,7 @@ function expireCommand(name: string, form: ExpiryFormat): Command {
     const conditions = parseExpireConditions(options);
     const fields = parseFields(rest);
     const atMs = parseExpiryMsFrom(0, given[1], form, keys.nowMs, name);
-    return editHash(keys, given[0], (hash) =>
+    const replies = editHash(keys, given[0], (hash) =>
       mapMembers(fields, (field) => {
         const key = fieldKey(field);
         if (!hash.tree.has(key)) return FieldReply.absent;
@@ -67,6 +69,8 @@ function expireCommand(name: string, form: ExpiryFormat): Command {
         return isAllowed ? expireField(hash, key, atMs, keys) : FieldReply.refused;
       }),
     );
+    if (replies.some((reply) => reply > FieldReply.refused)) keys.notify(eventOfExpiry(atMs, keys), given[0]);
+    return replies;
   });
 }
 
@@ -115,6 +119,8 @@ const getWithExpiry: Command['run'] = (keys, given) => {
       list.addText(value);
       if (value !== undefined && typeof expiry === 'number') expireField(hash, key, expiry, keys);
     }
+    if (typeof expiry === 'number' && expiry !== 0 && list.items.some((value) => value !== null))
+      keys.notify(eventOfExpiry(expiry, keys), given[0]);
     return list.items;
   });
 };
@@ -135,6 +141,10 @@ const setWithExpiry: Command['run'] = (keys, given) => {
       tree.put(key, pairs[2 * at + 1]);
       if (expiry !== 'keep') expireField(hash, key, expiry, keys);
     }
+    keys.notify('hset', given[0]);
+    if (expiry !== 'keep' && expiry !== 0)
+      for (const event of new Set(['hexpire', eventOfExpiry(expiry, keys)])) keys.notify(event, given[0]);
+    if (tree.count === 0) keys.notify('del', given[0]);
     return 1;
   });
 };
@@ -163,6 +173,6 @@ export const FIELD_EXPIRY_COMMANDS: readonly Command[] = described(USAGE, [
   timeLeftCommand('hexpiretime', UNIX_SECONDS),
   timeLeftCommand('hpexpiretime', UNIX_MILLISECONDS),
   write('hpersist', -5, persistFields),
-  write('hgetex', -5, getWithExpiry),
+  write('hgetex', -5, getWithExpiry, { event: 'hpersist', replay: 'never' }),
   write('hsetex', -6, setWithExpiry),
 ]);

@@ -69,6 +69,7 @@ function merge(keys: KeySpace, names: Arguments): Reply {
     sketch.raise(index, registers[index]);
   }
   store(keys, names[0], sketch);
+  keys.notify('pfadd', names[0]);
   return OK;
 }
 

@@ -2,6 +2,7 @@ import { byteText, textBytes } from '@memdb/protocol';
 import type { AtomicDatabase } from '../../../collections/atomic-database.js';
 import { STRING_TYPE } from '../../../collections/entry.js';
 import { databaseKeyPrefix, isAtomicDatabase } from '../../../model/database-prefix.js';
+import { FLUSH } from '../../../model/key-events.js';
 import { ReplyList } from '../collections/reply-list.js';
 import { type Arguments, numberOf, OptionReader, optionOf, syntaxError } from '../core/arguments.js';
 import { type Command, command, described, type RowOptions } from '../core/command.js';
@@ -197,10 +198,10 @@ function listingCommand(name: string, arity: number, run: Command['run'], option
   return command({ name, arity, flags: ['readonly'], group: 'keyspace', isListing: true, run, ...options });
 }
 
-function flushCommand(name: 'FLUSHDB' | 'FLUSHALL', run: Command['run']): Command {
+function flushCommand(name: 'FLUSHDB' | 'FLUSHALL', options: RowOptions): Command {
   const serve: Command['serve'] = (given, door) => flush(name, given, door);
   const row = { arity: -1, flags: ['write'], group: 'keyspace', isDangerous: true, order: 'alone' } as const;
-  return command({ ...row, name: name.toLowerCase(), run, serve });
+  return command({ ...row, name: name.toLowerCase(), event: FLUSH, serve, ...options });
 }
 
 const USAGE = `
@@ -222,10 +223,12 @@ export const ALL_KEYS_COMMANDS: readonly Command[] = described(USAGE, [
     (keys) => atomicOf(keys).randomName(keys.randomBelow, readableOf(keys) ?? (() => true)) ?? null,
     {},
   ),
-  flushCommand('FLUSHDB', (keys, given) => {
-    checkFlushMode(given);
-    atomicOf(keys).clear();
-    return OK;
+  flushCommand('FLUSHDB', {
+    run: (keys, given) => {
+      checkFlushMode(given);
+      atomicOf(keys).clear();
+      return OK;
+    },
   }),
-  flushCommand('FLUSHALL', undefined),
+  flushCommand('FLUSHALL', { missingRight: (_, granted) => granted.missingAll('write', undefined, 'FLUSHALL') }),
 ]);

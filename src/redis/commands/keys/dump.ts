@@ -118,5 +118,5 @@ restore; key milliseconds payload [REPLACE] [ABSTTL] [IDLETIME seconds] [FREQ co
 
 export const DUMP_COMMANDS: readonly Command[] = described(USAGE, [
   read('dump', 2, dump, { flags: ['readonly'] }),
-  write('restore', -4, restore, { flags: ['write', 'denyoom'], isDangerous: true }),
+  write('restore', -4, restore, { flags: ['write', 'denyoom'], isDangerous: true, replay: 'never' }),
 ]);

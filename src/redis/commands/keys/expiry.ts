@@ -114,10 +114,17 @@ function expireCommand(name: string, form: ExpiryFormat): Command {
     if (entry === undefined || (conditions !== undefined && !allowsExpiry(conditions, entry.expiresAtMs, atMs)))
       return 0;
     keys.isExpiryAbsolute = form.isAbsolute;
-    if (atMs <= keys.nowMs) keys.delete(given[0]);
-    else keys.setExpiry(given[0], atMs);
+    expireAt(keys, given[0], atMs);
     return 1;
   });
+}
+
+/** Sets the expiry of a key that exists. One in the past deletes the key. */
+export function expireAt(keys: KeySpace, name: string, atMs: number): void {
+  if (atMs > keys.nowMs) {
+    keys.setExpiry(name, atMs);
+    keys.notify('expire', name);
+  } else if (keys.delete(name)) keys.notify('expired', name);
 }
 
 export function allowsExpiry(conditions: ReadonlySet<string>, expiresAtMs: number, atMs: number): boolean {
@@ -146,9 +153,10 @@ export function parseExpireConditions(options: Arguments): ReadonlySet<string> {
 
 /** Returns whether the key had an expiry. Otherwise it is not rewritten, since that would abort a WATCH on it. */
 export function persist(keys: KeySpace, name: string): boolean {
-  const hasExpiry = (keys.get(name)?.expiresAtMs ?? 0) !== 0;
-  if (hasExpiry) keys.setExpiry(name, 0);
-  return hasExpiry;
+  if ((keys.get(name)?.expiresAtMs ?? 0) === 0) return false;
+  keys.setExpiry(name, 0);
+  keys.notify('persist', name);
+  return true;
 }
 
 /** The reply of TTL or a relative: -2 for what is absent, -1 for what never expires. */

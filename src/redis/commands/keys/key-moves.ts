@@ -1,4 +1,4 @@
-import { type KeyChange, MemDbError } from '@memdb/protocol';
+import { type KeyChange, MemDbError, withoutOutcome } from '@memdb/protocol';
 import { CLAIM, CLAIM_MS, CLAIM_TOKEN_MAX, type ClaimVerb } from '../../../model/claim-words.js';
 import { FORMAT_WHOLE_REDIS } from '../../../model/cluster-format.js';
 import { type Door, executeOne } from '../core/door.js';
@@ -56,7 +56,7 @@ class Move {
       return await this.#repeat();
     } catch (error) {
       if (this.#copied === undefined || !(error instanceof MemDbError || error instanceof RedisError)) throw error;
-      const text = `the destination is written, but this command may not have deleted the source: ${error.message}`;
+      const text = `the destination is written, but this command may not have deleted the source: ${withoutOutcome(error.message)}`;
       throw new MemDbError('timeout', text, { outcome: 'unknown', retryable: false, cause: error });
     }
   }

@@ -29,7 +29,11 @@ function renameCommand(name: string, replaces: boolean): Command {
   const replyOf = (isRenamed: boolean): Reply => (replaces ? OK : Number(isRenamed));
   const run: Command['run'] = (keys, [from, to]) => {
     if (!keys.has(from)) throw new RedisError(NO_SUCH_KEY);
-    return replyOf(from !== to && copyInOneStep(keys, from, to, replaces) && keys.delete(from));
+    if (from === to || !copyInOneStep(keys, from, to, replaces)) return replyOf(false);
+    keys.delete(from);
+    keys.notify('rename_from', from);
+    keys.notify('rename_to', to);
+    return replyOf(true);
   };
   const steps: Command['steps'] = async ([from, to], door) => {
     const { database } = door;
@@ -38,7 +42,7 @@ function renameCommand(name: string, replaces: boolean): Command {
     if (from === to ? !(await database.has(from)) : outcome === 'no-source') throw new RedisError(NO_SUCH_KEY);
     return replyOf(outcome === 'moved');
   };
-  return write(name, 3, run, { keys: [1, 2, 1], steps });
+  return write(name, 3, run, { keys: [1, 2, 1], steps, event: 'rename_to', replay: 'with-expiry' });
 }
 
 /** Parses COPY's options. Returns the destination's database, and its prefix unless it is the selected one. */
@@ -110,6 +114,8 @@ export const RENAME_COMMANDS: readonly Command[] = described(USAGE, [
   write('move', 3, refuseMove, {
     format: FORMAT_WHOLE_REDIS,
     steps: moveInSteps,
+    event: 'move_to',
+    needsDatabase: 'ordinary',
     usedKeys: ([key, other], selected) => {
       prefixOfOther('MOVE', selected, integerOf(other));
       return { read: [key], written: [key], writtenDatabase: Number(other) };
@@ -117,6 +123,8 @@ export const RENAME_COMMANDS: readonly Command[] = described(USAGE, [
   }),
   write('copy', -3, runCopy, {
     event: 'copy_to',
+    needsDatabase: 'ordinary',
+    replay: 'with-expiry',
     keys: [1, 2, 1],
     steps: copyInSteps,
     usedKeys: (given, selected) => ({

@@ -134,7 +134,8 @@ export const LIST_COMMANDS: readonly Command[] = described(USAGE, [
   }),
   write('ltrim', 4, (words) => {
     const [first, last] = words.map((word) => numberOf(word));
-    return (tree) => {
+    return (tree, keys, name) => {
+      if (tree.count !== 0) keys.notify('ltrim', name);
       const [from, to] = ranksOf(first, last, tree.count);
       tree.cut(to, tree.count);
       tree.cut(0, from);

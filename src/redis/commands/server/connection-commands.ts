@@ -1,13 +1,25 @@
 import { FORMAT_WHOLE_REDIS } from '../../../model/cluster-format.js';
+import { integerOf } from '../core/arguments.js';
+import type { RowOptions } from '../core/command.js';
 import { ALL_ARGUMENTS, type Command, command, commandsOf, described } from '../core/command.js';
 import type { Group } from '../core/command-facts.js';
+import { prefixOfDatabase } from '../core/database-prefix.js';
 import { atomicOf } from '../keys/all-keys.js';
 
 /** The commands about a connection itself. `CommandRunner` implements them. */
 
-function connectionCommands(group: Group, arities: Readonly<Record<string, number>>): Command[] {
-  return Object.entries(arities).map(([name, arity]) => command({ name, arity, flags: ['noscript', 'fast'], group }));
+function row(name: string, arity: number, group: Group, options: RowOptions = {}): Command {
+  return command({ name, arity, flags: ['noscript', 'fast'], group, ...options });
 }
+
+const NOT_QUEUED: RowOptions = { runsWhile: ['queueing'] };
+const FOR_SUBSCRIBERS: RowOptions = { runsWhile: ['subscribed'] };
+
+const missingToSelect: Command['missingRight'] = ([word], granted) => {
+  const database = integerOf(word);
+  prefixOfDatabase(database);
+  return granted.missingDatabase(Number(database));
+};
 
 /** `memdb.versions key…`: the version of each key of an atomic database. WATCH reads them, and EXEC compares. */
 const versions: Command['run'] = (keys, names) => {
@@ -40,43 +52,28 @@ monitor; ; Shows the Redis commands that reach any node.
 `;
 
 export const CONNECTION_COMMANDS: readonly Command[] = described(USAGE, [
-  ...connectionCommands('connection', {
-    auth: -2,
-    hello: -1,
-    quit: -1,
-    reset: 1,
-    select: 2,
-    client: -2,
-    readonly: 1,
-    readwrite: 1,
-  }),
-  ...connectionCommands('server', { slowlog: -2 }),
-  command({
-    name: 'monitor',
-    arity: 1,
-    flags: ['admin', 'noscript'],
-    group: 'server',
-    format: FORMAT_WHOLE_REDIS,
-    isDangerous: true,
-  }),
-  ...connectionCommands('transaction', { multi: 1, exec: 1, discard: 1 }),
-  command({
-    name: 'watch',
-    arity: -2,
-    flags: ['noscript', 'fast'],
-    group: 'transaction',
-    usedKeys: (read) => ({ read }),
-  }),
-  ...connectionCommands('transaction', { unwatch: 1 }),
-  ...connectionCommands('pubsub', {
-    subscribe: -2,
-    psubscribe: -2,
-    ssubscribe: -2,
-    unsubscribe: -1,
-    punsubscribe: -1,
-    sunsubscribe: -1,
-    pubsub: -2,
-  }),
+  row('auth', -2, 'connection', { runsWhile: ['unauthenticated'], publicWords: [] }),
+  row('hello', -1, 'connection', { runsWhile: ['unauthenticated'], publicWords: ['2', '3', 'AUTH', 'SETNAME'] }),
+  row('quit', -1, 'connection', { runsWhile: ['unauthenticated', 'subscribed', 'queueing'] }),
+  row('reset', 1, 'connection', { runsWhile: ['subscribed', 'queueing'] }),
+  row('select', 2, 'connection', { missingRight: missingToSelect }),
+  row('client', -2, 'connection'),
+  row('readonly', 1, 'connection'),
+  row('readwrite', 1, 'connection'),
+  row('slowlog', -2, 'server'),
+  row('monitor', 1, 'server', { flags: ['admin', 'noscript'], format: FORMAT_WHOLE_REDIS, isDangerous: true }),
+  row('multi', 1, 'transaction', { ...NOT_QUEUED, needsDatabase: 'atomic' }),
+  row('exec', 1, 'transaction', NOT_QUEUED),
+  row('discard', 1, 'transaction', NOT_QUEUED),
+  row('watch', -2, 'transaction', { ...NOT_QUEUED, needsDatabase: 'atomic', usedKeys: (read) => ({ read }) }),
+  row('unwatch', 1, 'transaction'),
+  row('subscribe', -2, 'pubsub', FOR_SUBSCRIBERS),
+  row('psubscribe', -2, 'pubsub', FOR_SUBSCRIBERS),
+  row('ssubscribe', -2, 'pubsub', FOR_SUBSCRIBERS),
+  row('unsubscribe', -1, 'pubsub', FOR_SUBSCRIBERS),
+  row('punsubscribe', -1, 'pubsub', FOR_SUBSCRIBERS),
+  row('sunsubscribe', -1, 'pubsub', FOR_SUBSCRIBERS),
+  row('pubsub', -2, 'pubsub'),
   command({
     name: TRACKED,
     arity: 2,

@@ -1,4 +1,4 @@
-import { type Arguments, numberOf } from '../core/arguments.js';
+import { type Arguments, numberOf, optionOf } from '../core/arguments.js';
 import { type Command, command, described, type RowOptions } from '../core/command.js';
 import { crossSlotError } from '../core/command-facts.js';
 import type { Door } from '../core/door.js';
@@ -114,7 +114,18 @@ export const SCRIPT_COMMANDS: readonly Command[] = described(USAGE, [
   evalCommand('evalsha', false, findBySha),
   evalCommand('eval_ro', true, cacheSource),
   evalCommand('evalsha_ro', true, findBySha),
-  command({ name: 'script', arity: -2, flags: ['noscript'], group: 'scripting', serve: runScriptSubcommand }),
+  command({
+    name: 'script',
+    // All access keys share the cache of scripts.
+    missingRight: ([word], granted) => {
+      const access = optionOf(word) === 'FLUSH' ? 'write' : optionOf(word) === 'SHOW' ? 'read' : undefined;
+      return access && granted.missingAll(access, undefined, `SCRIPT ${optionOf(word)}`);
+    },
+    arity: -2,
+    flags: ['noscript'],
+    group: 'scripting',
+    serve: runScriptSubcommand,
+  }),
   /** `memdb.compile source`: nil, or the compiler's error. */
   command({
     name: 'memdb.compile',

@@ -102,7 +102,7 @@ info; [section ...]; Describes this node.
 
 /** The commands that take no key. */
 export const SERVER_COMMANDS: readonly Command[] = described(USAGE, [
-  keylessCommand('ping', -1, 'connection', { run: ping }),
+  keylessCommand('ping', -1, 'connection', { run: ping, runsWhile: ['subscribed'] }),
   keylessCommand('echo', 2, 'connection', { run: (_keys, [text]) => text }),
   keylessCommand('time', 1, 'server', { run: time }),
   publishCommand('publish', false),

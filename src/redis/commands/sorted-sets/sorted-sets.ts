@@ -72,7 +72,14 @@ function parseAdd(words: Words): RunOnTree {
     scores.push(scoreOf(pairs[at]));
     members.push(pairs[at + 1]);
   }
-  return onSet((set) => addScores(set, options, members, scores));
+  return (tree, keys, name) => {
+    const set = new SortedSet(tree);
+    const notifies = keys.atomic?.events !== undefined && options.includes('INCR');
+    const before = notifies ? set.scoreOf(members[0]) : undefined;
+    const reply = addScores(set, options, members, scores);
+    if (notifies && set.scoreOf(members[0]) !== before) keys.notify('zincr', name);
+    return reply;
+  };
 }
 
 function listRange(set: SortedSet, from: number, to: number, isReversed: boolean, withScores: boolean): ReplyList {

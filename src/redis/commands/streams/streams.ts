@@ -149,7 +149,7 @@ function parseSetId([word, ...options]: Words): RunOnTree {
     if (added !== undefined && added < 0) throw new RedisError('ERR entries_added must be positive');
     if (id < maxDeleted) refuseSetId('ID', 'the provided max_deleted_entry_id');
   }
-  return (tree) => {
+  return (tree, keys, name) => {
     const stream = new Stream(tree);
     if (!stream.exists) throw new RedisError('ERR no such key');
     if (id < stream.header.maxDeleted) refuseSetId('ID', 'current max_deleted_entry_id');
@@ -157,6 +157,7 @@ function parseSetId([word, ...options]: Words): RunOnTree {
     const removed = (added ?? stream.added) - stream.count;
     if (removed < 0) refuseSetId('entries_added', 'the target stream length');
     stream.setHeader({ floor: id, removed, ...(maxDeleted !== ZERO_KEY && { maxDeleted }) });
+    keys.notify('xsetid', name);
     return OK;
   };
 }

@@ -176,5 +176,5 @@ export const NUMBER_COMMANDS: readonly Command[] = described(USAGE, [
   write('incrby', 3, (keys, given) => increment(keys, given[0], given[1], 1)),
   write('decrby', 3, (keys, given) => increment(keys, given[0], given[1], -1), { event: 'incrby' }),
   write('incrbyfloat', 3, incrementByFloat),
-  write('increx', -2, incrementWithinBounds, { event: 'incrby' }),
+  write('increx', -2, incrementWithinBounds, { replay: 'never', event: 'incrby' }),
 ]);

@@ -20,6 +20,7 @@ import { REPLY_BYTES_MAX, replyValueBytes } from '../core/reply-size.js';
 import {
   type ExpiryFormat,
   ExpiryOption,
+  expireAt,
   MILLISECONDS,
   parsePositiveExpiryMs,
   persist,
@@ -66,13 +67,25 @@ function meets(keys: KeySpace, name: string, condition: string, compared: string
   return condition === '' || (keys.string(name) === compared) === (condition === 'IFEQ');
 }
 
+function store(keys: KeySpace, name: string, value: string, expiry: number | 'keep'): void {
+  const expires = expiry !== 'keep' && expiry !== 0;
+  if (expires && expiry <= keys.nowMs) {
+    keys.checkLength(value.length, 'the value');
+    expireAt(keys, name, expiry);
+    return;
+  }
+  keys.setString(name, value, expiry);
+  keys.notify('set', name);
+  if (expires) keys.notify('expire', name);
+}
+
 function set(keys: KeySpace, given: Arguments): Reply {
   const name = given[0];
   const { condition, compared, expiry, isAbsolute, returnsOld } = parseSetOptions(given, keys.nowMs);
   const old = returnsOld ? (keys.string(name) ?? null) : null;
   if (!meets(keys, name, condition, compared)) return old;
   keys.isExpiryAbsolute = isAbsolute;
-  keys.setString(name, given[1], expiry);
+  store(keys, name, given[1], expiry);
   return returnsOld ? old : OK;
 }
 
@@ -83,7 +96,7 @@ const plainSet: Command['plain'] = (given, nowMs) => {
 
 function setWithTtlCommand(name: string, form: ExpiryFormat): Command {
   const run: Command['run'] = (keys, [key, lifetime, value]) => {
-    keys.setString(key, value, parsePositiveExpiryMs(lifetime, form, keys.nowMs, name));
+    store(keys, key, value, parsePositiveExpiryMs(lifetime, form, keys.nowMs, name));
     return OK;
   };
   const plain: Command['plain'] = ([, lifetime], nowMs) => {
@@ -110,7 +123,7 @@ function checkPairs(name: string, given: Arguments): void {
 
 function setAll(keys: KeySpace, given: Arguments): Reply {
   checkPairs('mset', given);
-  for (let at = 0; at < given.length; at += 2) keys.setString(given[at], given[at + 1], 0);
+  for (let at = 0; at < given.length; at += 2) store(keys, given[at], given[at + 1], 0);
   return OK;
 }
 
@@ -150,13 +163,14 @@ function setAllWithExpiry(keys: KeySpace, given: Arguments): Reply {
   const expiry = lifetime.expiry(keys.nowMs) ?? 0;
   if (!namesOf(pairs).every((name) => meets(keys, name, condition, ''))) return 0;
   keys.isExpiryAbsolute = lifetime.isAbsolute;
-  for (let at = 0; at < pairs.length; at += 2) keys.setString(pairs[at], pairs[at + 1], expiry);
+  for (let at = 0; at < pairs.length; at += 2) store(keys, pairs[at], pairs[at + 1], expiry);
   return 1;
 }
 
 const SET_ALL_WITH_EXPIRY: Command = write('msetex', -4, setAllWithExpiry, {
   flags: ['write', 'denyoom', 'movablekeys'],
   keys: NO_KEYS,
+  needsDatabase: 'atomic',
   usedKeys: (given) => ({ written: namesOf(pairsAndOptions(given)[0]) }),
   format: FORMAT_WHOLE_REDIS,
   plain: (given, nowMs) => {
@@ -182,8 +196,7 @@ function getAndExpire(keys: KeySpace, given: Arguments): Reply {
   if (value === undefined || typeof expiry !== 'number') return value ?? null;
   keys.isExpiryAbsolute = lifetime.isAbsolute;
   if (expiry === 0) persist(keys, name);
-  else if (expiry <= keys.nowMs) keys.delete(name);
-  else keys.setExpiry(name, expiry);
+  else expireAt(keys, name, expiry);
   return value;
 }
 
@@ -322,6 +335,7 @@ export const STRING_COMMANDS: readonly Command[] = described(USAGE, [
   }),
   write('msetnx', -3, setAllIfAbsent, {
     ...PAIRS,
+    needsDatabase: 'atomic',
     split: (given) => {
       checkPairs('msetnx', given);
       throw crossSlotError('MSETNX compares all its keys in one step, and a step works on one key');
@@ -335,7 +349,11 @@ export const STRING_COMMANDS: readonly Command[] = described(USAGE, [
     keys.delete(name);
     return value;
   }),
-  write('getex', -2, getAndExpire, { plain: (given) => (given.length === 1 ? 'value' : undefined) }),
+  write('getex', -2, getAndExpire, {
+    event: 'expire',
+    replay: 'never',
+    plain: (given) => (given.length === 1 ? 'value' : undefined),
+  }),
   write('append', 3, (keys, [name, tail]) => keys.patchString(name, keys.stringLength(name), tail)),
   write('setrange', 4, setRange),
   write('delex', -2, deleteIf, { plain: (given) => (given.length === 1 ? 'presence' : undefined) }),

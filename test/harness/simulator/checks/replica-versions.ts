@@ -1,17 +1,10 @@
 import { viewOf, type WireTopology } from '@memdb/protocol';
 import { preferenceListOf } from '../../../../src/cluster/epochs/epoch-roles.js';
-import {
-  kindOf,
-  lengthOf,
-  RECORD_HEADER_BYTES,
-  RecordKind,
-  recordCounter,
-  recordKeyLength,
-  recordKindLength,
-  recordNode,
-} from '../../../../src/model/record.js';
+import { lengthOf, RecordKind, recordKindLength } from '../../../../src/model/record.js';
 import type { FoundRecord } from '../../../../src/storage/index/found-record.js';
+import { decodeManifest, EMPTY_MANIFEST, MANIFEST_PATH } from '../../../../src/storage/log/manifest.js';
 import { COMPACTED_ID_FIRST, compressedPath, segmentPath } from '../../../../src/storage/log/segment-header.js';
+import { dumpSegment } from '../../../../src/storage/recovery/log-inspect.js';
 import { unlessEnded } from '../faults/flip-bits.js';
 import type { SimCluster } from '../world/sim-cluster.js';
 import type { SimWorld } from '../world/sim-world.js';
@@ -102,7 +95,7 @@ export function textOf({ kind, bytes, valueStart, valueLength }: FoundRecord): (
 }
 
 /**
- * Whether a file on the simulated disk has this plain version. Compaction drops a superseded record from memory at once,
+ * Whether a file that a restart would read has this plain version, with a valid checksum. Compaction drops a superseded record from memory at once,
  * and keeps its file until the successor is synced.
  */
 export function isPlainVersionOnDisk(
@@ -113,20 +106,22 @@ export function isPlainVersionOnDisk(
   stamp: SeenStamp,
 ): boolean {
   const [image, keyBytes] = [world.disk(name), bytesOfKey(key)];
-  return [...image.backup()].some(([path, content]) => {
-    if (content === 'directory') return false;
-    const [file, view] = [Buffer.from(content.buffer, content.byteOffset, content.length), viewOf(content)];
-    const next = (from: number): number => file.indexOf(keyBytes, from);
-    for (let at = next(RECORD_HEADER_BYTES); at !== -1; at = next(at + 1)) {
-      const offset = at - RECORD_HEADER_BYTES;
-      const kindLength = recordKindLength(view, offset);
-      const isPlain = kindOf(kindLength) === RecordKind.value || kindOf(kindLength) === RecordKind.tombstone;
-      const hasStamp = recordCounter(view, offset) === stamp.counter && recordNode(view, offset) === stamp.node;
-      if (!isPlain || !hasStamp || recordKeyLength(view, offset) !== keyBytes.length) continue;
-      const end = offset + lengthOf(kindLength);
-      if (image.holds(path, content, offset, end, offset, cluster.durability === 'sync')) return true;
-    }
-    return false;
+  const files = image.backup();
+  const stored = files.get(MANIFEST_PATH);
+  const manifest = stored instanceof Uint8Array ? decodeManifest(stored) : EMPTY_MANIFEST;
+  if (manifest === undefined) return false;
+  const ids = manifest.segments.map(({ id }) => id);
+  for (let id = manifest.nextSegmentId; files.has(segmentPath(id)); id++) ids.push(id);
+  return ids.map(segmentPath).some((path) => {
+    const content = files.get(path);
+    if (!(content instanceof Uint8Array)) return false;
+    return [...dumpSegment(content)].some(({ kind, key: found, counter, node, offset }) => {
+      const isPlain = kind === 'value' || kind === 'tombstone';
+      if (!isPlain || counter !== stamp.counter || node !== stamp.node || Buffer.compare(found, keyBytes) !== 0)
+        return false;
+      const end = offset + lengthOf(recordKindLength(viewOf(content), offset));
+      return image.holds(path, content, offset, end, offset, cluster.durability === 'sync');
+    });
   });
 }
 

@@ -1,5 +1,6 @@
 import { CollectionType } from '@memdb/protocol';
 import { FORMAT_WHOLE_REDIS } from '../../../../model/cluster-format.js';
+import { UNNAMED } from '../../../../model/key-events.js';
 import { ReplyList } from '../../collections/reply-list.js';
 import { storedCountOf } from '../../collections/words.js';
 import {
@@ -189,10 +190,10 @@ xautoclaim; key group consumer idle-milliseconds start [COUNT count] [JUSTID]; F
 `;
 
 export const PENDING_COMMANDS: readonly Command[] = described(USAGE, [
-  write('xack', -4, acknowledge, { flags }),
+  write('xack', -4, acknowledge, { flags, event: UNNAMED }),
   read('xpending', -3, listPending),
-  write('xclaim', -6, (keys, given) => claimIds(keys, given, false), { flags }),
-  write('xautoclaim', -6, claimIdle, { flags }),
+  write('xclaim', -6, (keys, given) => claimIds(keys, given, false), { flags, event: UNNAMED }),
+  write('xautoclaim', -6, claimIdle, { flags, event: UNNAMED }),
   // With it an import or restore keeps the pending ids whose entries were deleted.
   write('memdb.xclaim', -6, (keys, given) => claimIds(keys, given, true), { group: 'internal' }),
 ]);

@@ -56,7 +56,12 @@ function change(subcommand: string, given: Arguments, tree: Tree, keys: KeySpace
 const run: Command['run'] = (keys, given) => {
   const subcommand = subcommandOf('xgroup', given);
   if (subcommand === 'HELP') return helpOf('xgroup');
-  return keys.edit(given[1], CollectionType.stream, (tree) => change(subcommand, given, tree, keys));
+  return keys.notifyIfChanged(`xgroup-${subcommand.toLowerCase()}`, given[1], () =>
+    keys.edit(given[1], CollectionType.stream, (tree) => change(subcommand, given, tree, keys)),
+  );
 };
 
-export const XGROUP: Command = commandsOf('stream', FORMAT_WHOLE_REDIS).write('xgroup', -2, run, { keys: [2, 2, 1] });
+export const XGROUP: Command = commandsOf('stream', FORMAT_WHOLE_REDIS).write('xgroup', -2, run, {
+  keys: [2, 2, 1],
+  event: 'xgroup-create',
+});

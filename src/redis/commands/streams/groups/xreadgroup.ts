@@ -1,6 +1,7 @@
 import { CollectionType, MemDbError, textBytes } from '@memdb/protocol';
 import { FORMAT_WHOLE_REDIS } from '../../../../model/cluster-format.js';
 import { isAtomicDatabase } from '../../../../model/database-prefix.js';
+import { UNNAMED } from '../../../../model/key-events.js';
 import { ReplyList } from '../../collections/reply-list.js';
 import type { Arguments } from '../../core/arguments.js';
 import { type Command, commandsOf, described, NO_KEYS } from '../../core/command.js';
@@ -145,6 +146,7 @@ xreadgroup; GROUP group consumer [COUNT count] [BLOCK milliseconds] [NOACK] STRE
 export const GROUP_READ_COMMANDS: readonly Command[] = described(USAGE, [
   write('xreadgroup', -7, (keys, given) => readGroup(keys, given, false), {
     group: 'stream',
+    event: UNNAMED,
     flags: ['write', 'blocking', 'movablekeys'],
     keys: NO_KEYS,
     usedKeys,

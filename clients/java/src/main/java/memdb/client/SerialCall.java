@@ -189,10 +189,12 @@ final class SerialCall<T> extends Call<T> {
     finish(false);
     // Every attempt of an add that overflows is refused, so none can have been applied.
     Outcome outcome = isRepeated && error.code() != ErrorCode.COUNTER_OVERFLOW ? Outcome.UNKNOWN : error.outcome();
-    String earlier = outcome == error.outcome()
-        ? ""
-        : "An earlier copy of the operation may have been applied, or may yet be: resolve tells. The last one: ";
-    fail(error.ofOperation(request.operationId(id), outcome, earlier + error.getMessage()));
+    // What the last copy says of its own outcome would contradict that.
+    String message = outcome == error.outcome()
+        ? error.getMessage()
+        : "An earlier copy of the operation may have been applied, or may yet be: resolve tells. The last one failed with "
+            + error.code() + ".";
+    fail(error.ofOperation(request.operationId(id), outcome, message));
   }
 
   /** {@code isAnswered}: the only attempt was answered. */
