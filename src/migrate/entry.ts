@@ -28,7 +28,7 @@ export type Entry =
  */
 export type EntryOrRejection = { readonly place: string } & (
   | { readonly entry: Entry }
-  | { readonly reason: string; readonly address?: KeyAddress }
+  | { readonly reason: string; readonly address?: KeyAddress; readonly hasChanged?: true }
   | { readonly otherType: string; readonly address: KeyAddress }
 );
 

@@ -34,3 +34,9 @@ export class KeyMap<Value> {
     for (const map of this.#maps) yield* map;
   }
 }
+
+export function firstOf(ids: Iterable<string>, most: number): string[] {
+  const first: string[] = [];
+  for (const id of ids) if (first.push(id) === most) break;
+  return first;
+}

@@ -11,7 +11,7 @@ import {
 } from './collection-part.js';
 import { readStreamState } from './read-groups.js';
 import { listOf, textOf } from './replies.js';
-import { CollectionError, type KeyCommand } from './target/key-commands.js';
+import { CollectionError, KeyChangedError, type KeyCommand } from './target/key-commands.js';
 
 /** Reads a collection of any size from MemDB or Redis, with one command after the other. */
 
@@ -149,7 +149,7 @@ class BatchReader {
     const range: KeyCommand = ['lrange', Math.max(0, from - 1), from + this.#count - 1];
     const found = ((await this.#run(range)) as Uint8Array[]).map(byteText);
     if (from !== 0 && found.shift() !== this.#last)
-      throw new CollectionError('its elements moved while it was read; try again when no program pops or inserts');
+      throw new KeyChangedError('its elements moved while it was read; try again when no program pops or inserts');
     this.#cursor = `${from + found.length}`;
     this.#last = found.at(-1);
     return { elements: found.map((element) => [element]), isLast: found.length < this.#count };
@@ -159,7 +159,7 @@ class BatchReader {
     const [reply, type] = await this.#server.read([command, ['type']]);
     // A stream that has gone must not pass for an empty one.
     const mayHaveGone = this.#cursor === '0' && this.#type !== 'stream';
-    if (!mayHaveGone && textOf(type) !== this.#type) throw new CollectionError('it was deleted while it was read');
+    if (!mayHaveGone && textOf(type) !== this.#type) throw new KeyChangedError('it was deleted while it was read');
     return reply;
   }
 }

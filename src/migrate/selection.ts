@@ -25,10 +25,12 @@ export class Selection {
   /** With `--database`, the source's database whose keys came first. */
   #first: number | undefined;
   readonly #targets: Set<number>;
+  /** The databases of which the source has shown a key. */
+  readonly #seen: Set<number> = new Set();
 
   /** Throws CliError if the one database has no place. */
   constructor({ source, database, atomic, prefix = '', mirror }: SelectionOptions) {
-    this.#isAll = [database, atomic, mirror].every((option) => option === undefined) && prefix === '';
+    this.#isAll = [source, database, atomic, mirror].every((option) => option === undefined) && prefix === '';
     this.source = source;
     this.prefix = Buffer.from(prefix);
     this.#database = database;
@@ -73,12 +75,20 @@ export class Selection {
 
   /** Where a key of the source goes. Undefined if it is not taken, and a message if it cannot be. */
   addressOf(database: number, name: Uint8Array): KeyAddress | string | undefined {
+    this.#seen.add(database);
     if (this.targetOf(database) === undefined || !this.hasName(name)) return undefined;
     this.#first ??= database;
     // Equal names would collide.
     if (this.#database !== undefined && database !== this.#first)
-      return `its key is of database ${database}, and earlier ones of database ${this.#first}: --database takes the keys of one, as export --database writes them`;
+      return `its key is of database ${database}, and earlier ones of database ${this.#first}: --database takes the keys of one, so choose one with --from-database`;
     return addressIn(this.requireTarget(database), name);
+  }
+
+  /** Throws CliError if a file that was read to its end lacks the chosen database. */
+  requireSource(file: string): void {
+    if (this.source === undefined || this.#seen.has(this.source)) return;
+    const others = this.#seen.size === 0 ? '' : `; --from-database may be ${[...this.#seen].join(', ')}`;
+    throw new CliError('no-input', ExitCode.failed, `${file} has no key of database ${this.source}${others}`);
   }
 
   /** Takes the selected entries of a JSON or CSV file. */
@@ -95,7 +105,7 @@ export class Selection {
         if (typeof address === 'string') yield { place: line.place, reason: address };
         else if (address !== undefined)
           yield { place: line.place, entry: { ...entry, database: undefined, ...address } };
-      } else if (entry?.kind !== 'counter' || this.hasName(entry.name)) yield line;
+      } else if (entry?.kind !== 'counter' || (this.source === undefined && this.hasName(entry.name))) yield line;
     }
   }
 }

@@ -3,8 +3,21 @@ import type { Address } from './transport.js';
 /** Connections of the command line to other programs' servers. A node uses `Transport`. */
 
 export interface DialedAddress extends Address {
-  /** Undefined for a connection in the clear. The authority, and a client's certificate and key, are in PEM. */
-  readonly tls?: { readonly ca?: Buffer; readonly cert?: Buffer; readonly key?: Buffer } | undefined;
+  /** A Unix socket, in the place of host and port. */
+  readonly path?: string | undefined;
+  /** Undefined for a connection in the clear. */
+  readonly tls?: DialedTls | undefined;
+}
+
+/** The authority, and a client's certificate and key, are in PEM. */
+export interface DialedTls {
+  readonly ca?: Buffer;
+  readonly cert?: Buffer;
+  readonly key?: Buffer;
+  /** A name that the server's certificate may have in the place of `host`. */
+  readonly name?: string;
+  /** What of the server's certificate is not checked. */
+  readonly unchecked?: 'name' | 'all';
 }
 
 export interface DialHandler {

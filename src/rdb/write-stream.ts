@@ -1,4 +1,3 @@
-import { VERSION_VALKEY_9 } from './format.js';
 import { Output } from './output.js';
 import { backLengthBytes, isDisputedLength } from './packed.js';
 import { SAME_FIELDS, UNKNOWN_COUNT } from './read-stream.js';
@@ -15,6 +14,8 @@ const STRING_HEAD_BYTES = 5;
 
 export interface Writing {
   readonly version: number;
+  /** Items of a disputed length get the newer form. No version of the file tells which form a server reads. */
+  readonly hasShortBackLengths?: boolean;
   /** When the consumers of a stream count as last seen. */
   readonly nowMs: number;
 }
@@ -29,7 +30,7 @@ export function writeStream(
   out: Output,
   entries: readonly Element[],
   state: StreamState | undefined,
-  { version, nowMs }: Writing,
+  { hasShortBackLengths = false, nowMs }: Writing,
 ): void {
   const nodes: Element[][] = [];
   let bytes = NODE_BYTES;
@@ -45,7 +46,7 @@ export function writeStream(
   for (const node of nodes) {
     out.length(16);
     out.rawId(node[0][0]);
-    out.string(listpackOf(itemsOfNode(node), version));
+    out.string(listpackOf(itemsOfNode(node), hasShortBackLengths));
   }
   out.length(entries.length);
   out.id(state?.lastId ?? entries.at(-1)?.[0] ?? '0-0');
@@ -73,7 +74,7 @@ function itemsOfNode(entries: readonly Element[]): Item[] {
   return [entries.length, 0, firstNames.length, ...firstNames, 0, ...rows.flat()];
 }
 
-function listpackOf(items: readonly Item[], version: number): Uint8Array {
+function listpackOf(items: readonly Item[], hasShortBackLengths: boolean): Uint8Array {
   const out = new Output();
   out.integer(0, 4);
   out.integer(Math.min(items.length, 0xffff), 2);
@@ -82,7 +83,7 @@ function listpackOf(items: readonly Item[], version: number): Uint8Array {
     writeItem(out, item);
     const length = out.size - start;
     // Seven bits in each byte, to be read backwards: all bytes but the first have their high bit set.
-    const count = backLengthBytes(length) + Number(version < VERSION_VALKEY_9 && isDisputedLength(length));
+    const count = backLengthBytes(length) + Number(!hasShortBackLengths && isDisputedLength(length));
     for (let at = count - 1; at >= 0; at--) out.byte(((length >>> (7 * at)) & 127) | (at === count - 1 ? 0 : 128));
   }
   out.byte(0xff);

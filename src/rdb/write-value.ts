@@ -3,6 +3,9 @@ import type { Output } from './output.js';
 import type { Element, ElementsValue, StringValue } from './values.js';
 import { type Writing, writeStream } from './write-stream.js';
 
+/** Redis does not start from a file in which a field expires later than this, in the year 10889. */
+const REDIS_FIELD_EXPIRY_MAX: number = 2 ** 48 - 1;
+
 /** A whole value, in which no field or member occurs twice. */
 export type WritableValue = StringValue | ElementsValue;
 
@@ -26,11 +29,13 @@ export function writeValue(out: Output, value: WritableValue, type: number, writ
 
 function writeElements(out: Output, elements: readonly Element[], type: number): void {
   const hasLeast = type === RdbType.hashWithLeastExpiry;
-  const leastMs = hasLeast ? elements.reduce((least, [, , ms = least]) => Math.min(least, Number(ms)), 2 ** 53) : 0;
+  const leastMs = hasLeast
+    ? elements.reduce((least, [, , ms = least]) => Math.min(least, Number(ms)), REDIS_FIELD_EXPIRY_MAX)
+    : 0;
   if (hasLeast) out.integer(leastMs, 8);
   out.length(elements.length);
   for (const [first, second, ms] of elements) {
-    if (hasLeast) out.length(ms === undefined ? 0 : Number(ms) - leastMs + 1);
+    if (hasLeast) out.length(ms === undefined ? 0 : Math.min(Number(ms), REDIS_FIELD_EXPIRY_MAX) - leastMs + 1);
     out.string(first);
     if (type === RdbType.zset) out.double(Number(second.replace(/inf$/, 'Infinity')));
     else if (second !== undefined) out.string(second);

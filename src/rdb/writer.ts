@@ -2,19 +2,18 @@ import { Crc64 } from './crc64.js';
 import { headerOf, RdbOpcode } from './format.js';
 import { Output } from './output.js';
 import type { RdbKey } from './values.js';
+import type { Writing } from './write-stream.js';
 import { typeOf, type WritableValue, writeValue } from './write-value.js';
 
 /** Writes an RDB file piece by piece. No key may be added twice. */
 export class RdbWriter {
-  readonly #version: number;
-  readonly #nowMs: number;
+  readonly #writing: Writing;
   readonly #out: Output = new Output();
   readonly #checksum: Crc64 = new Crc64();
   #database: number | undefined;
 
-  constructor(version: number, nowMs: number) {
-    this.#version = version;
-    this.#nowMs = nowMs;
+  constructor(version: number, nowMs: number, hasShortBackLengths = false) {
+    this.#writing = { version, nowMs, hasShortBackLengths };
     this.#out.raw(headerOf(version));
   }
 
@@ -34,10 +33,10 @@ export class RdbWriter {
       out.byte(RdbOpcode.expiryMs);
       out.integer(Math.ceil(expiresAtMs), 8);
     }
-    const type = typeOf(value, this.#version);
+    const type = typeOf(value, this.#writing.version);
     out.byte(type);
     out.string(key);
-    writeValue(out, value, type, { version: this.#version, nowMs: this.#nowMs });
+    writeValue(out, value, type, this.#writing);
   }
 
   addLibrary(code: string): void {

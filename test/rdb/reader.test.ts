@@ -45,7 +45,7 @@ test('an RDB file is read as it was written, in pieces of any size', (t) => {
   t.is(elementsAt(readAll(written(VERSION_REDIS_7))[5]), 'a,1 b,2 c,3', 'Redis 7.0 has no expiry of fields');
 });
 
-test('both forms of the disputed length in a listpack are read, and each version gets its own', (t) => {
+test('both forms of the disputed length in a listpack are read, and either can be written', (t) => {
   const elements = [
     ['1-1', 'f', 'x'.repeat(16_378)],
     ['1-2', 'f', ''],
@@ -55,7 +55,7 @@ test('both forms of the disputed length in a listpack are read, and each version
     [VERSION_REDIS_7, '78 00ffff'],
     [VERSION_VALKEY_9, '78 7fff'],
   ] as const) {
-    const writer = new RdbWriter(version, 0);
+    const writer = new RdbWriter(version, 0, version === VERSION_VALKEY_9);
     writer.addKey({ database: 0, key: Buffer.from('k'), expiresAtMs: undefined }, { type: 'stream', elements });
     const file = Buffer.from(writer.finish());
     t.true(file.includes(hexBytes(hex)));

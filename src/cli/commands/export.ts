@@ -120,7 +120,7 @@ async function printRdb(
     libraries: await librariesOf(context, reading, onIncomplete),
     isOneDatabase: database !== undefined,
     merges: options.merge === true,
-    version: RDB_READERS[options.for ?? 'redis-7.0'],
+    ...RDB_READERS[options.for ?? 'redis-7.0'],
     write: (bytes) => {
       io.writeOutput(bytes);
       return io.outputDrained();

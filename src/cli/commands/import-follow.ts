@@ -10,13 +10,16 @@ import { callOfCluster } from '../cluster/server-call.js';
 import { type CliContext, makeProgressPrinter } from '../context/cli-context.js';
 import { type SourceOptions, TIMEOUT_MS } from './source-options.js';
 
+/** With `--json` no progress is shown, but this often why the import is behind. */
+const EXPLAIN_MS = 10_000;
+
 /** `memdb import --from URL --follow`, until Ctrl-C. */
 export async function runFollow(
   context: CliContext,
   client: Client,
   redis: RedisSourceOptions,
   omissions: Omissions,
-  options: SourceOptions & { readonly mirror?: true },
+  options: SourceOptions & { readonly mirror?: true; readonly psync: boolean },
 ): Promise<void> {
   const { report } = context;
   const { onNote } = redis;
@@ -25,6 +28,7 @@ export async function runFollow(
     onNote('without INFO, the lag is an estimate, and no fail-over of the source can be followed to another address');
   const showProgress = makeProgressPrinter(context);
   let wasInStep = false;
+  let explainedAtMs = context.io.nowMs();
   const skipsOtherTypes = options.skipOtherTypes === true;
   const follower = new Follower({
     ...redis,
@@ -32,11 +36,16 @@ export async function runFollow(
     call: callOfCluster(client, context),
     timeoutMs: options.timeout ?? TIMEOUT_MS,
     mirrors: options.mirror === true,
+    triesPsync: options.psync,
     onStatus: (status) => {
       if (status.isInStep && !wasInStep)
         onNote('in step with the source. To move: stop its writers, press Ctrl-C, and start them on MemDB');
-      else if (wasInStep && !status.isInStep) onNote('fallen behind the source');
-      else showProgress(progressText(status));
+      else if (wasInStep && !status.isInStep) onNote(withReason('fallen behind the source', status));
+      else if (!report.json) showProgress(withReason(progressText(status), status));
+      else if (status.hindrance !== undefined && context.io.nowMs() > explainedAtMs + EXPLAIN_MS) {
+        explainedAtMs = context.io.nowMs();
+        onNote(withReason('not in step', status));
+      }
       wasInStep = status.isInStep;
     },
   });
@@ -64,10 +73,14 @@ export async function runFollow(
   if (!isInStep || !omissions.hasAllKeys(skipsOtherTypes)) context.exitCode = ExitCode.failed;
 }
 
+function withReason(text: string, { hindrance }: FollowerStatus): string {
+  return hindrance === undefined ? text : `${text}; ${hindrance}`;
+}
+
 function progressText({ keys, writes, lagMs, waitingBytes, isInStep }: FollowerStatus): string {
   const waiting = waitingBytes === 0 ? '' : `; ${showBytes(waitingBytes)} wait`;
   if (lagMs === undefined && writes === 0)
-    return keys === 0 ? 'waiting for a snapshot' : `copying: ${keys} keys so far${waiting}`;
+    return keys === 0 ? 'waiting for the first keys' : `copying: ${keys} keys so far${waiting}`;
   const lag = lagMs === undefined ? '' : `, lag ${(lagMs / 1000).toFixed(1)} s`;
   return `${isInStep ? 'in step' : 'behind'}${lag}: ${keys} keys copied, ${writes} writes applied${waiting}`;
 }

@@ -27,6 +27,7 @@ interface ImportOptions extends SourceOptions {
   readonly encoding?: string;
   readonly dryRun?: true;
   readonly follow?: true;
+  readonly psync: boolean;
   readonly mirror?: true;
   readonly yes?: true;
 }
@@ -43,6 +44,7 @@ export function registerImport(program: Command, context: CliContext): void {
     .option('--from <url>', `read a running server instead: ${URL_OF_SOURCE}`)
     .option('--dry-run', 'store nothing; say what MemDB lacks, how much memory it needs, and which database to take')
     .option('--follow', 'with --from: after the copy, apply every write of the server, until Ctrl-C')
+    .option('--no-psync', 'with --follow: follow keyspace notifications, even if the server takes replicas')
     .option('--mirror', 'remove the chosen keys that the source lacks, and copy only those that differ')
     .option('--yes', 'do not ask before --mirror')
     .addOption(
@@ -57,9 +59,15 @@ export function registerImport(program: Command, context: CliContext): void {
         throw new CliError('usage', ExitCode.usage, '--follow needs a running server: give --from redis://HOST');
       const { io, report } = context;
       const redis = options.from === undefined ? undefined : redisSourceOptions(options.from, options, context);
-      const selection = redis?.selection ?? new Selection(options);
+      const selection = redis?.selection ?? new Selection({ ...options, source: options.fromDatabase });
       const path = file ?? '-';
-      const fileOptions: FileOptions = { path, encoding: options.encoding, nowMs: () => io.nowMs(), selection };
+      const fileOptions: FileOptions = {
+        path,
+        encoding: options.encoding,
+        nowMs: () => io.nowMs(),
+        selection,
+        needsEntries: options.mirror === true,
+      };
       if (options.dryRun) {
         const { runDryRun } = await import('./import-dry-run.js');
         return runDryRun(context, options, redis ?? readFile(io.readChunks(path), fileOptions));

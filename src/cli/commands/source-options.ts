@@ -13,6 +13,7 @@ import { databaseOption } from './database-option.js';
 export interface SourceOptions extends DataOptions {
   readonly database?: number;
   readonly allDatabases?: true;
+  readonly fromDatabase?: number;
   readonly atomic?: true;
   readonly prefix?: string;
   readonly skipOtherTypes?: true;
@@ -26,6 +27,9 @@ export function addSourceOptions(command: Command): Command {
   return command
     .addOption(databaseOption("MemDB's database; 16 to 255 are atomic (default: that of the source)"))
     .option('--all-databases', 'read all databases of the server, and not only that of its URL')
+    .addOption(
+      databaseOption('read only this database of the server or file', '--from-database').conflicts('allDatabases'),
+    )
     .addOption(new Option('--atomic', 'take atomic databases: add 16 to each number').conflicts('database'))
     .option('--prefix <text>', 'only keys that begin so')
     .option('--skip-other-types', 'do not fail because of the types of Redis modules');
@@ -36,7 +40,9 @@ export function redisSourceOptions(
   options: SourceOptions,
   { io, report }: CliContext,
 ): RedisSourceOptions {
+  const onNote = (text: string): void => report.note(`memdb: ${text}`);
   const address = parseRedisUrl(url, {
+    onNote,
     password: io.environment.REDISCLI_AUTH,
     timeoutMs: options.timeout ?? TIMEOUT_MS,
     readFile: (path) => io.readFile(path),
@@ -47,12 +53,17 @@ export function redisSourceOptions(
       ExitCode.usage,
       '--database takes the keys of one database, so it excludes --all-databases',
     );
+  const source = options.allDatabases ? undefined : (options.fromDatabase ?? address.db);
+  if (address.db !== 0 && source !== address.db)
+    onNote(
+      `database ${address.db} in the URL has no effect beside ${options.allDatabases ? '--all-databases' : '--from-database'}`,
+    );
   return {
     address,
-    selection: new Selection({ ...options, source: options.allDatabases ? undefined : address.db }),
+    selection: new Selection({ ...options, source }),
     dial: dialSocket,
     timers: new SystemTimers(),
     nowMs: () => io.nowMs(),
-    onNote: (text) => report.note(`memdb: ${text}`),
+    onNote,
   };
 }

@@ -13,21 +13,31 @@ import { CollectionError } from '../target/key-commands.js';
 import type { ReadOptions } from '../target/read-key.js';
 import { readWholeKeys } from '../target/whole-keys.js';
 
-/** The oldest server that starts from a file, with the RDB version for it. */
-export const RDB_READERS: Readonly<Record<'redis-7.0' | 'redis-7.4' | 'valkey-9', number>> = {
-  'redis-7.0': VERSION_REDIS_7,
-  'redis-7.4': VERSION_REDIS_7_4,
-  'valkey-9': VERSION_VALKEY_9,
+interface RdbTarget {
+  readonly version: number;
+  /** How the server packs an item of a disputed length (`isDisputedLength`); undefined if its versions differ. */
+  readonly backLength: 'padded' | 'short' | undefined;
+}
+
+/** The oldest server that starts from a file. */
+export const RDB_READERS: Readonly<
+  Record<'redis-7.0' | 'redis-7.4' | 'redis-8.8' | 'valkey-9' | 'valkey-9.0' | 'valkey-9.1', RdbTarget>
+> = {
+  'redis-7.0': { version: VERSION_REDIS_7, backLength: 'padded' },
+  'redis-7.4': { version: VERSION_REDIS_7_4, backLength: 'padded' },
+  'redis-8.8': { version: VERSION_REDIS_7_4, backLength: 'short' },
+  'valkey-9': { version: VERSION_VALKEY_9, backLength: undefined },
+  'valkey-9.0': { version: VERSION_VALKEY_9, backLength: 'padded' },
+  'valkey-9.1': { version: VERSION_VALKEY_9, backLength: 'short' },
 };
 
-export interface RdbExportOptions extends ReadOptions {
+export interface RdbExportOptions extends ReadOptions, RdbTarget {
   readonly addresses: AsyncIterable<KeyAddress>;
   readonly libraries: readonly string[];
   /** All keys are of one database, which is written as 0. */
   readonly isOneDatabase: boolean;
   /** Two databases may become one, if no name is in both. */
   readonly merges: boolean;
-  readonly version: number;
   readonly write: (bytes: Uint8Array) => Promise<void>;
   /** Called for a key that is left out, or not written for every server as it is; or with the description of a library. */
   readonly onIncomplete: (subject: KeyAddress | string, reason: string) => void;
@@ -37,10 +47,10 @@ const WRITE_BYTES: number = 256 * 1024;
 
 /** Writes an RDB file. It lists all keys first, and writes nothing if they do not fit into Redis's 16 databases. */
 export async function exportRdb(options: RdbExportOptions): Promise<void> {
-  const { version, write, onIncomplete } = options;
+  const { version, backLength, write, onIncomplete } = options;
   const numberOf = (database: number): number => (options.isOneDatabase ? 0 : database % PARTITIONED_DATABASES);
   const ids = await listKeys(options);
-  const writer = new RdbWriter(version, options.nowMs());
+  const writer = new RdbWriter(version, options.nowMs(), backLength === 'short');
   for (const code of options.libraries) {
     if (version >= VERSION_VALKEY_9 || !needsValkey(code)) writer.addLibrary(code);
     else
@@ -62,12 +72,18 @@ export async function exportRdb(options: RdbExportOptions): Promise<void> {
           address,
           'its fields are written without their expiries, which need --for redis-7.4 or --for valkey-9',
         );
-      const disputed =
-        version < VERSION_VALKEY_9 && value.type === 'stream' ? disputedLengthIn(value.elements) : undefined;
-      if (disputed !== undefined)
+      const disputed = backLength !== 'short' && value.type === 'stream' ? disputedLengthIn(value.elements) : undefined;
+      if (disputed !== undefined && backLength === undefined) {
         onIncomplete(
           address,
-          `Redis 8.8 and Valkey 9.1 misread a stream of Redis 7 with a value of ${disputed} bytes; for Valkey use --for valkey-9`,
+          `left out, since Valkey 9.0 and 9.1 crash on each other's form of a value of ${disputed} bytes in a stream; use --for valkey-9.0 or --for valkey-9.1`,
+        );
+        continue;
+      }
+      if (disputed !== undefined && version < VERSION_VALKEY_9)
+        onIncomplete(
+          address,
+          `Redis 8.8 and Valkey 9.1 misread a stream of Redis 7 with a value of ${disputed} bytes; for those use --for redis-8.8 or --for valkey-9.1`,
         );
       writer.addKey({ database: numberOf(database), key: name, expiresAtMs: entry.expiresAtMs }, value);
     }

@@ -4,7 +4,18 @@ import { CliError, ExitCode } from '../../terminal/cli-error.js';
 import { latin1 } from '../../terminal/value-text.js';
 
 /** Number of bytes at the start of a file that are examined to recognize its format. */
-const DETECTION_PREFIX_BYTES = 32;
+const DETECTION_PREFIX_BYTES = 262;
+/** The first bytes of compressed files, and the programs that unpack them. */
+const COMPRESSORS: Readonly<Record<string, string>> = {
+  '\x1f\x8b': 'gzip',
+  '\x1f\x9d': 'gzip',
+  '\xfd7zXZ\0': 'xz',
+  '\x5d\0\0': 'xz',
+  BZh: 'bzip2',
+  '\x28\xb5\x2f\xfd': 'zstd',
+  '\x04\x22\x4d\x18': 'lz4',
+};
+const TAR_MARK_OFFSET = 257;
 /** The port suggested for a temporary Redis. Not the default one, where the original may be running. */
 const TEMPORARY_REDIS_PORT = 6390;
 /** Matches the names of the files that make up a Redis 7 append-only file (AOF), which is stored as a folder. */
@@ -58,8 +69,14 @@ function unsupportedFormatAdvice(start: string, path: string): string | undefine
   // An append-only file may begin with a snapshot. Loaded as a snapshot, it would lack its later writes.
   if (isLog || (isSnapshot && /\.aof\b/.test(basename(path))))
     return redisImportAdvice(path, 'appendonly.aof', '--appendonly yes');
-  if (start.startsWith('\x1f\x8b'))
-    return `is compressed. Import it with\n  gzip -dc ${shellQuote(path)} | memdb import -`;
+  const [, compressor] = Object.entries(COMPRESSORS).find(([mark]) => start.startsWith(mark)) ?? [];
+  const isTar = !isSnapshot && start.includes('\0') && start.startsWith('ustar', TAR_MARK_OFFSET);
+  if (isTar || (compressor !== undefined && /\.(tar\.\w+|t[gx]z|tbz2?|tzst)$/i.test(path)))
+    return `is a tar archive. List its files with tar -tf ${shellQuote(path)}, and import one with\n  tar -xOf ${shellQuote(path)} dump.rdb | memdb import -`;
+  if (compressor !== undefined)
+    return `is compressed. Import it with\n  ${compressor} -dc ${shellQuote(path)} | memdb import -`;
+  if (start.startsWith('7z\xbc\xaf') || start.startsWith('Rar!\x1a'))
+    return 'is an archive. Unpack it, and import the file in it';
   if (start.startsWith('PK\x03\x04') || start.startsWith('\xd0\xcf\x11\xe0')) {
     return 'is a workbook or a ZIP archive. Save the sheet as CSV ("CSV UTF-8" in Excel), or unpack the archive';
   }

@@ -1,3 +1,4 @@
+import { CliError, ExitCode } from '../../terminal/cli-error.js';
 import type { EntryOrRejection } from '../entry.js';
 import { Selection } from '../selection.js';
 import { findHeader, readCsv } from './csv.js';
@@ -13,6 +14,8 @@ export interface FileOptions {
   readonly nowMs: () => number;
   /** Default: all entries. */
   readonly selection?: Selection;
+  /** Text without any entry is an error, since that is what a failed program before a pipe leaves. */
+  readonly needsEntries?: boolean;
   /** Awaited before the first entry of an RDB file. */
   readonly beforeRdb?: () => Promise<void>;
 }
@@ -33,12 +36,13 @@ export async function* readFile(
   const { isRdb, bytes } = await recognizeFormat(chunks, path);
   if (isRdb) await options.beforeRdb?.();
   yield* isRdb ? readRdbFile(bytes, path, selection) : selection.select(readTextFile(bytes, options));
+  selection.requireSource(nameOfFile(path));
 }
 
 /** The text shows whether it is JSON or CSV, and failing that the name of the file. */
 async function* readTextFile(
   chunks: AsyncIterable<Uint8Array>,
-  { path, encoding, nowMs }: FileOptions,
+  { path, encoding, nowMs, needsEntries }: FileOptions,
 ): AsyncGenerator<EntryOrRejection, void, undefined> {
   const name = nameOfFile(path);
   const { start, textFrom } = await peekText(readText(chunks, encoding, name), FORMAT_DETECTION_CHARACTERS);
@@ -46,9 +50,19 @@ async function* readTextFile(
   const first = start.slice(comments.length);
   const headerAt = findHeader(start)?.start ?? Number.POSITIVE_INFINITY;
   const jsonAt = JSON_START.exec(start)?.index ?? Number.POSITIVE_INFINITY;
-  if (headerAt < jsonAt && !first.startsWith('{')) yield* readCsv(textFrom(0), nowMs, name);
-  else if (/^(\[|\{\s*"entries"\s*:)/.test(first)) yield* readJsonList(textFrom(comments.length), nowMs, name);
-  else if (first === '' || first.startsWith('{') || Number.isFinite(jsonAt) || JSON_FILE.test(path))
-    yield* readJsonLines(textFrom(0), nowMs);
-  else yield* readCsv(textFrom(0), nowMs, name);
+  const hasHeader = headerAt < jsonAt && !first.startsWith('{');
+  // A list shows where it ends, so an empty one is meant.
+  if (!hasHeader && /^(\[|\{\s*"entries"\s*:)/.test(first))
+    return yield* readJsonList(textFrom(comments.length), nowMs, name);
+  const isJson =
+    !hasHeader && (first === '' || first.startsWith('{') || Number.isFinite(jsonAt) || JSON_FILE.test(path));
+  let isEmpty = true;
+  for await (const line of isJson ? readJsonLines(textFrom(0), nowMs) : readCsv(textFrom(0), nowMs, name)) {
+    isEmpty = false;
+    yield line;
+  }
+  if (isEmpty && needsEntries) {
+    const message = `${name} has no entry, so nothing is removed. Has the program that wrote it failed? To empty a database, use memdb redis FLUSHDB`;
+    throw new CliError('no-input', ExitCode.failed, message);
+  }
 }

@@ -73,9 +73,20 @@ export class Deadlines {
     this.#remove(this.#all.get(nameOf(id, field)));
   }
 
-  /** Whether the key, or a field of it, may expire. */
-  concerns(id: string): boolean {
-    return (this.#all.get(id) ?? this.#hashes.get(id)) !== undefined;
+  /** Whether the key has expired at the source. */
+  hasPassed(id: string): boolean {
+    return (this.#all.get(id)?.realMs ?? Number.POSITIVE_INFINITY) <= this.#nowMs() + SKEW_MS;
+  }
+
+  hasExpiringFields(id: string): boolean {
+    return this.#hashes.get(id) !== undefined;
+  }
+
+  /** Notes that a key has got the expiry of another one, and returns the one to store. */
+  copy(from: string, to: string): number | undefined {
+    const deadline = this.#all.get(from);
+    this.delete(to);
+    return deadline && this.set(to, undefined, deadline.realMs);
   }
 
   #remove(deadline: Deadline | undefined): void {

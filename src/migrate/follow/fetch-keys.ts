@@ -14,6 +14,8 @@ export interface FetchedKeys {
   readonly offset: number;
   /** By id, the entries of each key: none if it is absent. */
   readonly keys: ReadonlyMap<string, Iterable<EntryOrRejection>>;
+  /** The expiries of the keys whose values were not needed; undefined for one that is absent, or lasts. */
+  readonly expiries: ReadonlyMap<string, number | undefined>;
 }
 
 /** What a user needs for `fetchKeys`. */
@@ -28,6 +30,7 @@ export async function fetchKeys(
   ids: readonly string[],
   options: {
     readonly isCluster: boolean;
+    readonly needsValue: (id: string) => boolean;
     readonly databaseOf: (target: number) => number;
     readonly nowMs: () => number;
   },
@@ -35,14 +38,14 @@ export async function fetchKeys(
   const groups = new Map<string | number, string[]>();
   for (const id of ids) {
     const name = options.isCluster ? id : id.charCodeAt(0);
-    groups.set(name, [...(groups.get(name) ?? []), id]);
+    if (groups.get(name)?.push(id) === undefined) groups.set(name, [id]);
   }
   // Redis 7 is the first to know PEXPIRETIME.
   const hasTime = typeof (await redis.attempt(['pexpiretime', placeOf(addressOfId(ids[0])).name])) === 'number';
   const fetched = await Promise.all(
     [...groups.values()].map(async (group): Promise<FetchedKeys | string> => {
       const reads = group.flatMap((id): Words[] => [
-        ['dump', id.slice(1)],
+        [options.needsValue(id) ? 'dump' : 'exists', id.slice(1)],
         [hasTime ? 'pexpiretime' : 'pttl', id.slice(1)],
       ]);
       const database = options.databaseOf(group[0].charCodeAt(0));
@@ -60,16 +63,19 @@ export async function fetchKeys(
         .find((text) => text !== undefined);
       if (error !== undefined) return error;
       const fields = parseInfo(textOf(info));
-      const keys = group.map((id, at) => {
+      const [keys, expiries] = [new Map<string, Iterable<EntryOrRejection>>(), new Map<string, number | undefined>()];
+      for (const [at, id] of group.entries()) {
         const time = Number(values[2 * at + 1]);
         const expiresAtMs = time < 0 ? undefined : time + (hasTime ? 0 : Math.ceil(options.nowMs()));
         // A key may expire between the two commands.
-        return [id, entriesOf(id, time === -2 ? null : values[2 * at], expiresAtMs)] as const;
-      });
+        if (options.needsValue(id)) keys.set(id, entriesOf(id, time === -2 ? null : values[2 * at], expiresAtMs));
+        else expiries.set(id, expiresAtMs);
+      }
       return {
         history: fields.get('master_replid') ?? '',
         offset: Number(fields.get('master_repl_offset')),
-        keys: new Map(keys),
+        keys,
+        expiries,
       };
     }),
   );

@@ -1,8 +1,10 @@
+import type { MemDbError } from '@memdb/client';
 import { describeKey, type EntryOrRejection } from '../entry.js';
 import { addressOfId, idOf, placeOf } from '../key-address.js';
 import { KeyMap } from '../key-map.js';
 import { isKnownCommand } from '../known-commands.js';
 import type { Omissions } from '../omissions.js';
+import { countWithNoun } from '../omissions.js';
 import type { ServerCall } from '../replies.js';
 import type { Selection } from '../selection.js';
 import type { ReadOptions } from '../target/read-key.js';
@@ -11,6 +13,7 @@ import { Target, type TargetOptions } from './target.js';
 
 export interface FollowedKeysOptions extends ReadOptions {
   readonly relay: TargetOptions['relay'];
+  readonly beforeRetry: (error: MemDbError) => Promise<void>;
   readonly selection: Selection;
   readonly call: ServerCall;
   readonly omissions: Omissions;
@@ -41,6 +44,10 @@ export class FollowedKeys {
   readonly #owners: KeyMap<Owner> = new KeyMap();
   /** The keys that MemDB cannot store. Each write of one makes it stale, since it may have become smaller. */
   readonly #unstored: Set<string> = new Set();
+  /** Those among them whose type MemDB lacks. */
+  readonly #ofOtherType: Set<string> = new Set();
+  /** The collections that had several parts when they were last copied. */
+  readonly #large: Set<string> = new Set();
   /** What was named already. */
   readonly #named: Set<string> = new Set();
   readonly #notes: Set<string> = new Set();
@@ -84,6 +91,28 @@ export class FollowedKeys {
     return this.#unstored.has(id);
   }
 
+  isOfOtherType(id: string): boolean {
+    return this.#ofOtherType.has(id);
+  }
+
+  isLarge(id: string): boolean {
+    return this.#large.has(id);
+  }
+
+  ownerOf(id: string): Owner | undefined {
+    return this.#owners.get(id);
+  }
+
+  /** Says why stale keys keep the follower behind; undefined if there is none. */
+  describeStale(stale: ReadonlyMap<string, number>): string | undefined {
+    const [oldest] = stale.keys();
+    const large = [...this.#large].find((id) => stale.has(id));
+    return (
+      oldest &&
+      `${countWithNoun(stale.size, 'key')} must be copied anew, such as the ${large === undefined ? '' : 'large '}${describeId(large ?? oldest)}`
+    );
+  }
+
   setOwner(id: string, owner: Owner | undefined): void {
     if (owner === undefined) this.#owners.delete(id);
     else this.#owners.set(id, owner);
@@ -95,6 +124,7 @@ export class FollowedKeys {
     if (!('entry' in line)) {
       const id = line.address === undefined ? line.place : idOf(line.address);
       if (line.address !== undefined) this.#owners.set(id, owner);
+      if ('otherType' in line) this.#ofOtherType.add(id);
       this.#onUnstored(id, () =>
         'reason' in line ? omissions.onRefused(line.place, line.reason) : omissions.onOtherType(line.otherType),
       );
@@ -104,6 +134,9 @@ export class FollowedKeys {
       if (line.entry.kind === 'key' || line.entry.number === 1) {
         this.#owners.set(id, owner);
         this.#unstored.delete(id);
+        this.#ofOtherType.delete(id);
+        if (line.entry.kind === 'collection' && line.entry.hasMore) this.#large.add(id);
+        else this.#large.delete(id);
       }
       await this.target.store(line.entry, id);
     }
@@ -123,10 +156,15 @@ export class FollowedKeys {
     }
   }
 
+  idsWhere(isWanted: (id: string, owner: Owner) => boolean): string[] {
+    const ids: string[] = [];
+    for (const [id, owner] of this.#owners) if (isWanted(id, owner)) ids.push(id);
+    return ids;
+  }
+
   /** Returns the number of keys that it has removed. */
   async removeWhere(isGone: (id: string, owner: Owner) => boolean): Promise<number> {
-    const ids: string[] = [];
-    for (const [id, owner] of this.#owners) if (isGone(id, owner)) ids.push(id);
+    const ids = this.idsWhere(isGone);
     await this.remove(ids);
     return ids.length;
   }

@@ -3,19 +3,26 @@ import { textBytes } from '@memdb/protocol';
 import { CliError, messageOf } from '../../terminal/cli-error.js';
 import { idOf } from '../key-address.js';
 import type { RedisAddress } from '../source/redis-address.js';
-import { pause, RedisConnection, type RedisPorts } from '../source/redis-connection.js';
+import { pause, RedisConnection, type RedisPorts, SourceError } from '../source/redis-connection.js';
 import { infoOf, ownsKeys, type Shard, shardsOf } from '../source/redis-servers.js';
 import { scanSelection } from '../target/scan-database.js';
+import { isPassing, settledRelay, untilAnswered } from '../target/settled-relay.js';
 import { FollowedKeys, type FollowedKeysOptions } from './followed-keys.js';
-import { ReplicaLink, SlotsMoved } from './replica-link.js';
-import { isPassing, settledRelay } from './settled-relay.js';
+import { requireKeptKeys } from './lost-source.js';
+import { NotificationLink } from './notification-link.js';
+import { EFFECTS_ON_SOURCE, PsyncRefused, ReplicaLink } from './replica-link.js';
+import { LIMITS_OF_NOTIFICATIONS, ScanFollower } from './scan-follower.js';
+import type { ShardCopy } from './shard-copy.js';
 import { ShardFollower } from './shard-follower.js';
+import { SlotsMoved, type SourceLink } from './source-link.js';
 import type { SpoolOptions } from './spool.js';
 
-export interface FollowerOptions extends Omit<FollowedKeysOptions, 'relay'>, RedisPorts, SpoolOptions {
+export interface FollowerOptions extends Omit<FollowedKeysOptions, 'relay' | 'beforeRetry'>, RedisPorts, SpoolOptions {
   readonly address: RedisAddress;
   /** After the first copy, the selected keys that the source lacks are removed. */
   readonly mirrors: boolean;
+  /** False to follow notifications even if the source takes replicas. */
+  readonly triesPsync: boolean;
   /** Called often. */
   readonly onStatus: (status: FollowerStatus) => void;
 }
@@ -31,6 +38,8 @@ export interface FollowerStatus {
   /** What has arrived and is not applied yet. */
   readonly waitingBytes: number;
   readonly isInStep: boolean;
+  /** Why it is not in step; undefined if it is, or copies without a problem. */
+  readonly hindrance: string | undefined;
 }
 
 /** The follower gets in step below the first lag, and stays so up to the second. */
@@ -47,11 +56,16 @@ const LAST_WAIT_MS = 2000;
 export class Follower {
   readonly #options: FollowerOptions;
   readonly #keys: FollowedKeys;
-  #links: ReplicaLink[] = [];
-  /** For each link, what applies its feed. */
-  readonly #shards: Map<ReplicaLink, ShardFollower> = new Map();
+  #links: (ReplicaLink | NotificationLink)[] = [];
+  /** The latest copy of each link. */
+  readonly #shards: Map<SourceLink, ShardCopy> = new Map();
+  /** The histories that the keys came from. A copy of another one begins only if its server still has them. */
+  readonly #histories: Set<string> = new Set();
+  #usesPsync: boolean;
+  /** Why MemDB takes no writes. */
+  #outage: string | undefined;
   /** The one whose snapshot is being stored. Their collections must not mix. */
-  #copying: ShardFollower | undefined;
+  #copying: ShardCopy | undefined;
   #needsSweep = true;
   #hasMirrored = false;
   #removed = 0;
@@ -64,9 +78,13 @@ export class Follower {
 
   constructor(options: FollowerOptions) {
     this.#options = options;
+    this.#usesPsync = options.triesPsync;
+    const beforeRetry = (error: MemDbError): Promise<void> => this.#beforeRetry(error);
     this.#keys = new FollowedKeys({
       ...options,
-      relay: settledRelay(options.client, (error) => this.#beforeRetry(error)),
+      beforeRetry,
+      relay: settledRelay(options.client, beforeRetry),
+      call: (words) => untilAnswered(() => options.call(words), beforeRetry),
     });
   }
 
@@ -100,7 +118,8 @@ export class Follower {
   async #beforeRetry(error: MemDbError): Promise<void> {
     const { nowMs, timeoutMs } = this.#options;
     if (nowMs() > Number(this.#stopMs) + timeoutMs) throw error;
-    this.#keys.noteOnce(`MemDB does not answer, and the import waits for it: ${error.message}`, error.code);
+    this.#outage = `MemDB does not answer, and the import waits for it: ${error.message}`;
+    this.#keys.noteOnce(this.#outage, error.code);
     this.#report();
     await pause(this.#options, RETRY_MS);
   }
@@ -117,17 +136,23 @@ export class Follower {
   #connect(shards: readonly Shard[]): void {
     for (const link of this.#links) link.close();
     this.#shards.clear();
-    this.#links = shards.map((shard) => new ReplicaLink(shard, { ...this.#options, wake: this.#wake }));
+    const options = { ...this.#options, wake: this.#wake };
+    this.#links = shards.map((shard) =>
+      this.#usesPsync ? new ReplicaLink(shard, options) : new NotificationLink(shard, options, options.selection),
+    );
+    for (const link of this.#links) void link.run();
   }
 
   /** Does one piece of work, or waits for some. Returns true at the end. */
   async #turn(): Promise<boolean> {
     this.#hasNews = false;
-    const shards = this.#currentShards();
-    const isCopying = shards.length < this.#links.length || shards.some(({ feed }) => feed.applied === undefined);
+    this.#outage = undefined;
+
+    const shards = await this.#currentShards();
+    const isCopying = shards.length < this.#links.length || shards.some(({ isCopied }) => !isCopied);
     if (this.#copying !== undefined && !shards.includes(this.#copying)) await this.#keys.target.abandonKeys();
-    if (!shards.some((shard) => shard === this.#copying && shard.feed.applied === undefined))
-      this.#copying = shards.find(({ feed }) => feed.applied === undefined);
+    if (!shards.some((shard) => shard === this.#copying && !shard.isCopied))
+      this.#copying = shards.find(({ isCopied }) => !isCopied);
     if (isCopying && this.#stopMs !== undefined) return true;
     let hasWorked = false;
     this.#keys.target.setSerial(!isCopying);
@@ -137,11 +162,11 @@ export class Follower {
       hasWorked = (await this.#copying?.copy()) ?? false;
       await this.#keys.target.holdNear();
     } else {
-      if (this.#needsSweep) await this.#sweep(shards);
+      if (this.#needsSweep) await untilAnswered(() => this.#sweep(shards), this.#keys.options.beforeRetry);
       this.#checkDoubtful(shards);
       for (const shard of shards) {
         this.#keys.lastOwner = shard;
-        hasWorked = (await shard.advance()) || hasWorked;
+        hasWorked = (await shard.advance(this.#stopMs)) || hasWorked;
       }
       if (this.#stopMs !== undefined && this.#isDone(this.#stopMs, hasWorked)) return true;
     }
@@ -152,17 +177,29 @@ export class Follower {
   }
 
   /** Throws the failure of a link. */
-  #currentShards(): ShardFollower[] {
-    return this.#links.flatMap((link) => {
-      const { feed, failure } = link;
-      if (failure !== undefined) throw failure;
-      if (feed === undefined) return [];
-      const shard = this.#shards.get(link);
-      if (shard?.feed === feed) return [shard];
-      const next = new ShardFollower(link, feed, this.#keys);
-      this.#shards.set(link, next);
-      return [next];
-    });
+  async #currentShards(): Promise<ShardCopy[]> {
+    for (const link of this.#links) {
+      if (link.failure !== undefined) throw link.failure;
+      const before = this.#shards.get(link);
+      if (before?.history) this.#histories.add(before.history);
+      const next = before?.isCurrent ? undefined : this.#newCopy(link);
+      if (next === undefined) continue;
+      try {
+        if (!this.#histories.has(next.history)) await requireKeptKeys(link, this.#keys, this.#options);
+        this.#keys.noteOnce(this.#usesPsync ? EFFECTS_ON_SOURCE : LIMITS_OF_NOTIFICATIONS);
+        this.#shards.set(link, next);
+      } catch (error) {
+        if (!(error instanceof SourceError)) throw error;
+        link.problem = error.message;
+      }
+    }
+    return [...this.#shards.values()].filter(({ isCurrent }) => isCurrent);
+  }
+
+  /** Undefined while the link is down. */
+  #newCopy(link: ReplicaLink | NotificationLink): ShardCopy | undefined {
+    if (link instanceof ReplicaLink) return link.feed && new ShardFollower(link, link.feed, this.#keys);
+    return link.subscription && link.control && new ScanFollower(link, link.subscription, link.control, this.#keys);
   }
 
   #idle(milliseconds: number): Promise<void> {
@@ -177,7 +214,7 @@ export class Follower {
   }
 
   /** Once all snapshots are stored, removes the keys of earlier ones that they lack. */
-  async #sweep(shards: readonly ShardFollower[]): Promise<void> {
+  async #sweep(shards: readonly ShardCopy[]): Promise<void> {
     const { client, selection, timeoutMs, mirrors } = this.#options;
     const keys = this.#keys;
     const isOutdated = (owner: object): boolean => !shards.some((shard) => shard === owner);
@@ -198,13 +235,13 @@ export class Follower {
   }
 
   /** Copies the doubtful keys anew now and then, and once more at the end. */
-  #checkDoubtful(shards: readonly ShardFollower[]): void {
+  #checkDoubtful(shards: readonly ShardCopy[]): void {
     const nowMs = this.#options.nowMs();
     if (this.#stopMs === undefined ? nowMs < this.#doubtedAtMs + DOUBT_MS : this.#doubtedAtMs >= this.#stopMs) return;
     this.#doubtedAtMs = nowMs;
     for (const shard of shards) {
       const owns = ownsKeys(shard.link.shard);
-      const sinceMs = Math.min(shard.link.syncedAtMs, (this.#stopMs ?? nowMs) - 1);
+      const sinceMs = Math.min(shard.syncedAtMs, (this.#stopMs ?? nowMs) - 1);
       for (const id of this.#keys.doubtful) if (owns(textBytes(id.slice(1)))) shard.markStale(id, sinceMs);
     }
   }
@@ -217,7 +254,9 @@ export class Follower {
   }
 
   #syncedAtMs(): number {
-    const times = this.#links.map((link) => this.#shards.get(link)?.syncedAtMs ?? 0);
+    const times = this.#links
+      .map((link) => this.#shards.get(link))
+      .map((shard) => (shard?.isCurrent ? shard.syncedAtMs : 0));
     return this.#needsSweep || times.length === 0 ? 0 : Math.min(...times);
   }
 
@@ -226,8 +265,22 @@ export class Follower {
     const lagMs = syncedAtMs === 0 ? undefined : this.#options.nowMs() - syncedAtMs;
     const isLinked = this.#links.every(({ control }) => control !== undefined);
     this.#isInStep = isLinked && lagMs !== undefined && lagMs < (this.#isInStep ? BEHIND_MS : IN_STEP_MS);
-    const waitingBytes = this.#links.reduce((sum, { feed }) => sum + (feed?.waitingBytes ?? 0), 0);
-    return { ...this.#keys.counts, removed: this.#removed, lagMs, waitingBytes, isInStep: this.#isInStep };
+    const shards = [...this.#shards.values()].filter(({ isCurrent }) => isCurrent);
+    const waitingBytes = shards.reduce((sum, shard) => sum + shard.waitingBytes, 0);
+    const hindrance = this.#isInStep ? undefined : this.#hindrance(shards);
+    return { ...this.#keys.counts, removed: this.#removed, lagMs, waitingBytes, isInStep: this.#isInStep, hindrance };
+  }
+
+  #hindrance(shards: readonly ShardCopy[]): string | undefined {
+    const outage = this.#outage ?? this.#links.find(({ problem }) => problem !== undefined)?.problem;
+    if (outage !== undefined || this.#needsSweep) return outage;
+    const hindrance = shards.map((shard) => shard.hindrance).find(Boolean);
+    return (
+      hindrance ??
+      (shards.some(({ waitingBytes }) => waitingBytes > 0)
+        ? 'the source has written faster than MemDB stores'
+        : 'the source is slow to answer')
+    );
   }
 
   #report(): void {
@@ -237,6 +290,15 @@ export class Follower {
   /** Begins anew after an error that passes, and throws any other. Returns true at the end. */
   async #recover(error: unknown): Promise<boolean> {
     const { onNote } = this.#options;
+    if (error instanceof PsyncRefused) {
+      const rule = `ACL SETUSER ${this.#options.address.username ?? 'default'} +psync +replconf`;
+      onNote(
+        `the source refuses PSYNC: ${error.message}${error.message.startsWith('NOPERM') ? `. If you may, allow it with ${rule}` : ''}`,
+      );
+      this.#usesPsync = false;
+      this.#connect(this.#links.map(({ shard, finder }) => ({ ...shard, address: finder.current })));
+      return false;
+    }
     const cause = error instanceof CliError ? error.cause : error;
     if (!(error instanceof SlotsMoved) && (!isPassing(cause) || this.#stopMs !== undefined)) throw error;
     await this.#keys.target.abandonKeys();

@@ -1,5 +1,6 @@
 import { formatAddress } from '../../ports/address.js';
 import type { RedisAddress } from '../source/redis-address.js';
+import { nameOfServer, otherServer } from '../source/redis-address.js';
 import { RedisConnection, type RedisPorts, SourceError } from '../source/redis-connection.js';
 import { type Info, infoOf, isReplica } from '../source/redis-servers.js';
 
@@ -13,6 +14,8 @@ export class PrimaryFinder {
   readonly #first: RedisAddress;
   /** The user has named a replica. */
   #wantsReplica: boolean | undefined;
+  /** Why each server has not answered the last search. */
+  readonly #failures: Set<string> = new Set();
   current: RedisAddress;
 
   constructor(address: RedisAddress, ports: RedisPorts) {
@@ -31,7 +34,7 @@ export class PrimaryFinder {
     this.#wantsReplica ??= isReplica(info);
     const replicas = [...info.values()].map((value) => /^ip=([^,]+),port=(\d+)/.exec(value)?.slice(1) ?? []);
     for (const [host, port] of [...replicas, [info.get('master_host'), info.get('master_port')]]) {
-      const address = { ...this.#first, host: host ?? '', port: Number(port) };
+      const address = otherServer(this.#first, host ?? '', Number(port));
       if (address.port > 0) this.#known.set(formatAddress(address), address);
     }
   }
@@ -43,6 +46,7 @@ export class PrimaryFinder {
   async find(history: string): Promise<void> {
     const hasHistory = (info: Info): boolean =>
       [info.get('master_replid'), info.get('master_replid2')].includes(history);
+    this.#failures.clear();
     const own = await this.#probe(this.current);
     if (own !== undefined && (!own.has('master_replid') || (hasHistory(own) && this.#hasRole(own)))) return;
     const { addresses } = this;
@@ -55,7 +59,10 @@ export class PrimaryFinder {
     const chosen =
       addresses[successor] ?? (isServing(own) ? this.current : isServing(infos[0]) ? this.#first : undefined);
     if (chosen === undefined)
-      throw new SourceError(this.current, 'neither it nor one of its replicas is a primary that answers');
+      throw new SourceError(
+        this.current,
+        ['neither it nor one of its replicas is a primary that answers', ...this.#failures].join('; '),
+      );
     this.current = chosen;
   }
 
@@ -71,8 +78,9 @@ export class PrimaryFinder {
       this.learn(info);
       return info;
     } catch (error) {
-      if (error instanceof SourceError) return undefined;
-      throw error;
+      if (!(error instanceof SourceError)) throw error;
+      this.#failures.add(`${nameOfServer(address)}: ${error.reason}`);
+      return undefined;
     }
   }
 }

@@ -1,43 +1,40 @@
+import { isAtomicDatabase } from '@memdb/protocol';
 import { RdbError } from '../../rdb/values.js';
+import { findCommand } from '../../redis/commands/table.js';
 import { CliError, ExitCode } from '../../terminal/cli-error.js';
 import type { EntryOrRejection } from '../entry.js';
 import { RdbEntries } from '../files/rdb-entries.js';
+import { firstOf } from '../key-map.js';
 import { type CommandKeys, keysOfCommand } from '../known-commands.js';
 import { textOf } from '../replies.js';
 import { SourceError } from '../source/redis-connection.js';
+import { isPassing } from '../target/settled-relay.js';
 import { keyEntryOf } from '../target/whole-keys.js';
 import type { Feed, SourceCommand, Unit } from './feed.js';
 import { FETCH_RIGHTS, type FetchedKeys, fetchKeys } from './fetch-keys.js';
 import type { FollowedKeys } from './followed-keys.js';
-import { type ReplicaLink, SlotsMoved } from './replica-link.js';
-import { isPassing } from './settled-relay.js';
+import type { ReplicaLink } from './replica-link.js';
+import { simplified } from './rewrites.js';
+import type { ShardCopy } from './shard-copy.js';
 import { SourceKeys, unfollowable } from './source-keys.js';
+import { SlotsMoved } from './source-link.js';
 import type { Step } from './step-writer.js';
-import { keysInTwoDatabases, markStale, splitByKey, type Translation, translate } from './translate.js';
+import { idIn, keysInTwoDatabases, markStale, type Translation, translate } from './translate.js';
 
 /** A batch of writes ends with the transaction that reaches one of these limits. */
 const BATCH_STEPS = 2000;
 const BATCH_BYTES: number = 1024 * 1024;
+const BATCH_WORDS = 8000;
 const KEYS_PER_FETCH = 256;
+const EXPIRIES_PER_FETCH = 4096;
 /** A time to live is counted from now if the follower lags less than this. */
 const RECENT_MS = 500;
-/** They change no key. `PFCOUNT` only caches its result. */
-const IGNORED: ReadonlySet<string> = new Set(['ping', 'replconf', 'publish', 'spublish', 'script', 'pfcount']);
-/** They concern more than some keys. The steps before them are applied first. */
-const WHOLESALE: ReadonlySet<string> = new Set([
-  'flushdb',
-  'flushall',
-  'swapdb',
-  'function',
-  'restore-asking',
-  'cluster',
-]);
 
 /**
  * Applies one feed: its snapshot, and then each write once. A key for which that is impossible, or in doubt, is
  * **stale**. It is read from the source together with an offset, and replaced when the feed has been applied up to there.
  */
-export class ShardFollower {
+export class ShardFollower implements ShardCopy {
   readonly link: ReplicaLink;
   readonly feed: Feed;
   readonly #keys: FollowedKeys;
@@ -45,6 +42,10 @@ export class ShardFollower {
   readonly #sourceKeys: SourceKeys = new SourceKeys();
   /** Each with the time up to which the key had all writes of the source. */
   readonly stale: Map<string, number> = new Map();
+  /** Likewise, the keys of which only the expiry may differ. */
+  readonly #staleExpiries: Map<string, number> = new Map();
+  /** The reply with which the source has refused the last fetch. */
+  #fetchRefusal: string | undefined;
   /** In the order of their offsets. */
   #fetched: FetchedKeys[] = [];
   #steps: Step[] = [];
@@ -58,10 +59,34 @@ export class ShardFollower {
     this.#snapshot = new RdbEntries(keys.options.selection);
   }
 
-  /** MemDB has all writes that the source had by this time. */
+  get history(): string {
+    return this.feed.history;
+  }
+
+  get isCurrent(): boolean {
+    return this.link.feed === this.feed;
+  }
+
+  get isCopied(): boolean {
+    return this.feed.applied !== undefined;
+  }
+
+  get waitingBytes(): number {
+    return this.feed.waitingBytes;
+  }
+
   get syncedAtMs(): number {
     const [oldestMs = Number.POSITIVE_INFINITY] = this.stale.values();
-    return this.link.feed === this.feed ? Math.min(oldestMs, this.link.syncedAtMs) : 0;
+    const [oldestExpiryMs = oldestMs] = this.#staleExpiries.values();
+    return Math.min(oldestMs, oldestExpiryMs, this.link.syncedAtMs);
+  }
+
+  get hindrance(): string | undefined {
+    if (this.#fetchRefusal !== undefined) return `the source does not let keys be read: ${this.#fetchRefusal}`;
+    const stale = this.#keys.describeStale(this.stale);
+    return stale && this.#unrepeated
+      ? `${stale}; MemDB cannot repeat ${this.#unrepeated.name.toUpperCase()} here`
+      : stale;
   }
 
   markStale(id: string, sinceMs: number = this.link.syncedAtMs): void {
@@ -100,13 +125,22 @@ export class ShardFollower {
     this.#fetched = this.#fetched.filter(
       ({ history, offset }) => history === feed.history && offset >= Number(feed.applied),
     );
-    if (this.#fetched.length === 0 && this.stale.size > 0) await this.#fetch();
+    if (this.#fetched.length === 0 && this.stale.size + this.#staleExpiries.size > 0) await this.#fetch();
     const [next] = this.#fetched;
     if (next === undefined || next.offset !== feed.applied)
       return this.#applyWrites(next?.offset ?? Number.POSITIVE_INFINITY);
-    const due = this.#fetched.filter(({ offset }) => offset === next.offset).flatMap(({ keys }) => [...keys]);
+    const due = this.#fetched.filter(({ offset }) => offset === next.offset);
     this.#fetched = this.#fetched.filter(({ offset }) => offset !== next.offset);
-    await this.#replace(due);
+    for (const [id, atMs] of due.flatMap(({ expiries }) => [...expiries])) {
+      this.#staleExpiries.delete(id);
+      if (atMs !== undefined)
+        this.#steps.push({
+          words: ['pexpireat', id.slice(1), this.#keys.target.deadlines.set(id, undefined, atMs)],
+          written: [id],
+        });
+    }
+    await this.#flush();
+    await this.#replace(due.flatMap(({ keys }) => [...keys]));
     return true;
   }
 
@@ -114,13 +148,15 @@ export class ShardFollower {
     const { control, isCluster } = this.link;
     const { selection, nowMs } = this.#keys.options;
     if (control === undefined) return;
-    const ids: string[] = [];
-    for (const id of this.stale.keys()) if (ids.push(id) === KEYS_PER_FETCH) break;
+    const whole = new Set(firstOf(this.stale.keys(), KEYS_PER_FETCH));
+    const ids = [...new Set([...whole, ...firstOf(this.#staleExpiries.keys(), EXPIRIES_PER_FETCH)])];
     const fetched = await fetchKeys(control, ids, {
+      needsValue: (id) => whole.has(id),
       isCluster,
       nowMs,
       databaseOf: (target) => selection.sourceOf(target),
     }).catch((error: unknown) => (error instanceof SourceError ? [] : Promise.reject(error)));
+    this.#fetchRefusal = typeof fetched === 'string' ? fetched : undefined;
     if (typeof fetched !== 'string') this.#fetched = fetched.filter(({ history }) => history === this.feed.history);
     else if (/^(NOPERM|ERR)/.test(fetched)) {
       const reason = `the source does not let single keys be copied (${fetched}); allow it with ACL SETUSER ${control.address.username ?? 'default'} ${FETCH_RIGHTS}`;
@@ -139,6 +175,7 @@ export class ShardFollower {
     try {
       for (const [id, lines] of keys) {
         this.stale.delete(id);
+        this.#staleExpiries.delete(id);
         let exists = false;
         for (const line of lines) {
           exists = 'entry' in line;
@@ -159,9 +196,11 @@ export class ShardFollower {
   async #applyWrites(limit: number): Promise<boolean> {
     const { feed, link } = this;
     const start = Number(feed.applied);
-    let [end, isAsked] = [start, false];
+    let [end, words, isAsked] = [start, 0, false];
     for (let unit = feed.peek(); unit !== undefined && unit.end <= limit; unit = feed.peek()) {
-      if (this.#steps.length >= BATCH_STEPS || end - start >= BATCH_BYTES || !(await this.#take(unit))) break;
+      const isFull = this.#steps.length >= BATCH_STEPS || end - start >= BATCH_BYTES || words >= BATCH_WORDS;
+      if (isFull || !(await this.#take(unit))) break;
+      for (const { given } of unit.commands) words += given.length;
       isAsked ||= unit.commands[0]?.name === 'replconf';
       end = unit.end;
       feed.skip();
@@ -180,10 +219,10 @@ export class ShardFollower {
 
   /** Returns false, and does nothing, if it needs the source and cannot reach it, or if the feed is given up. */
   async #take({ commands: all }: Unit): Promise<boolean> {
-    const commands = all.filter(({ name }) => !IGNORED.has(name)).flatMap(splitByKey);
+    const commands = all.filter(({ name }) => this.#wholesale.has(name) || mayWrite(name)).flatMap(simplified);
     const keys: (CommandKeys | undefined)[] = [];
     for (const command of commands) {
-      const isListed = WHOLESALE.has(command.name) || keysInTwoDatabases(command) !== undefined;
+      const isListed = this.#wholesale.has(command.name) || keysInTwoDatabases(command) !== undefined;
       const known = isListed || !this.#isRead(command.database) ? NO_KEYS : keysOfCommand(command.name, command.given);
       keys.push(known ?? (await this.#askKeys(command)));
     }
@@ -191,12 +230,36 @@ export class ShardFollower {
     const first = this.#steps.length;
     for (const [at, command] of commands.entries()) {
       const context = this.#translationOf(command, first);
-      if (WHOLESALE.has(command.name)) await this.#runWholesale(command);
+      const runWholesale = this.#wholesale.get(command.name);
+      if (runWholesale !== undefined) await this.#flush().then(() => runWholesale(command));
       else markStale(context, keysInTwoDatabases(command) ?? []);
-      translate(command, keys[at] ?? NO_KEYS, context);
+      const halves = await this.#halvesOfMove(command, context);
+      if (halves === undefined) translate(command, keys[at] ?? NO_KEYS, context);
+      else for (const half of halves) translate(half, { written: [half.given[0]], read: [] }, context);
     }
     this.#keys.counts.writes += commands.length;
     return this.link.feed === this.feed;
+  }
+
+  /**
+   * A move between two lists that no single operation reaches, as a pop and a push. Finding the element costs a round trip, so
+   * short lists are rather copied anew.
+   */
+  async #halvesOfMove(command: SourceCommand, context: Translation): Promise<SourceCommand[] | undefined> {
+    if (command.name !== 'lmove') return undefined;
+    const keys = this.#keys;
+    const { database, given } = command;
+    const [from, to] = given.slice(0, 2).map((key) => idIn(context, database, key));
+    if (from === undefined || from === to) return undefined;
+    const [popped, pushed] = given.slice(2).map((end) => textOf(end)[0].toLowerCase());
+    const pop = { database, name: `${popped}pop`, given: [given[0]] };
+    if (to === undefined) return [pop];
+    if (isAtomicDatabase(from.charCodeAt(0)) || !(keys.isLarge(from) || keys.isLarge(to))) return undefined;
+    await this.#flush();
+    const element = this.stale.has(from) ? undefined : await keys.target.elementAt(from, popped === 'l' ? 0 : -1);
+    if (element !== undefined) return [pop, { database, name: `${pushed}push`, given: [given[1], element] }];
+    context.onStale(to);
+    return [pop];
   }
 
   #isRead(database: number): boolean {
@@ -230,11 +293,18 @@ export class ShardFollower {
       isKnown: (id) => keys.isKnown(id),
       setKnown: (id, isKnown) => keys.setOwner(id, isKnown ? this : undefined),
       ranAtMs: () => (nowMs() - this.link.syncedAtMs < RECENT_MS ? nowMs() : undefined),
+      onStaleExpiry: (id) => {
+        if (!this.#staleExpiries.has(id) && !keys.isUnstored(id)) this.#staleExpiries.set(id, this.link.syncedAtMs);
+      },
+      hasStaleExpiry: (id) => this.#staleExpiries.has(id),
       onStep: (step) => {
+        // No expiry makes a key storable.
+        if (step.words[0] === 'pexpireat' && keys.isUnstored(step.written[0])) return;
         if (step.written.some((id) => keys.isUnstored(id))) for (const id of step.written) this.markStale(id);
         else this.#steps.push({ ...step, isJoined: this.#steps.length > first });
       },
       onStale: (id) => {
+        if (keys.isOfOtherType(id) && !keys.hasCommand(command.name)) return;
         this.#unrepeated = command;
         keys.noteOnce(`MemDB cannot repeat ${command.name.toUpperCase()} exactly here, so its keys are copied anew`);
         keys.setOwner(id, this);
@@ -243,20 +313,29 @@ export class ShardFollower {
     };
   }
 
-  async #runWholesale({ database, name, given }: SourceCommand): Promise<void> {
-    const keys = this.#keys;
-    const { selection, onNote } = keys.options;
-    if (name === 'restore-asking' || name === 'cluster') throw new SlotsMoved();
-    await this.#flush();
-    if (name === 'function') await keys.libraries.follow(given, this);
-    else if (name !== 'swapdb') {
-      const target = selection.targetOf(database);
-      await keys.removeWhere((id, owner) => owner === this && (name === 'flushall' || id.charCodeAt(0) === target));
-    } else if (given.some((word) => this.#isRead(Number(textOf(word))))) {
-      onNote('the source has swapped two databases, so all keys are copied anew');
-      this.link.restart();
-    }
-  }
+  /** What to do for the commands that concern more than some keys. The writes before them are applied first. */
+  readonly #wholesale: ReadonlyMap<string, (command: SourceCommand) => unknown> = new Map(
+    Object.entries({
+      flushall: () => this.#keys.removeWhere((_, owner) => owner === this),
+      flushdb: ({ database }: SourceCommand) => {
+        const target = this.#keys.options.selection.targetOf(database);
+        return this.#keys.removeWhere((id, owner) => owner === this && id.charCodeAt(0) === target);
+      },
+      swapdb: ({ given }: SourceCommand) => {
+        if (!given.some((word) => this.#isRead(Number(textOf(word))))) return;
+        this.#keys.options.onNote('the source has swapped two databases, so all keys are copied anew');
+        this.link.restart();
+      },
+      function: ({ given }: SourceCommand) => this.#keys.libraries.follow(given, this),
+      'restore-asking': () => Promise.reject(new SlotsMoved()),
+      cluster: () => Promise.reject(new SlotsMoved()),
+    }),
+  );
+}
+
+function mayWrite(name: string): boolean {
+  const command = findCommand(name);
+  return command === undefined ? name !== 'replconf' : command.isWrite || command.script !== undefined;
 }
 
 const NO_KEYS: CommandKeys = { written: [], read: [] };

@@ -4,8 +4,8 @@ import { isAtomicDatabase } from '../../model/database-prefix.js';
 import { addressOfId } from '../key-address.js';
 import type { Words } from '../replies.js';
 import { isTooLarge, KeyCommands } from '../target/key-commands.js';
+import { ReplyLost } from '../target/settled-relay.js';
 import { isItemError } from '../target/write-options.js';
-import { ReplyLost } from './settled-relay.js';
 
 /** A command for MemDB. */
 export interface Step {

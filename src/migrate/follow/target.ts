@@ -3,6 +3,7 @@ import type { RespValue } from '@memdb/protocol';
 import { CliError, ExitCode } from '../../terminal/cli-error.js';
 import type { Element } from '../collection-part.js';
 import type { KeyEntry } from '../entry.js';
+import type { KeyAddress } from '../key-address.js';
 import { idOf } from '../key-address.js';
 import { featuresOf } from '../known-commands.js';
 import { errorOf, listOf, type Words } from '../replies.js';
@@ -21,6 +22,7 @@ export interface TargetOptions extends Omit<WriteOptions, 'keepsExisting' | 'rel
 
 /** Deletions and holds go in batches of this many. */
 const STEPS_PER_BATCH = 2000;
+const UNKNOWN_OUTCOME = 'got a write whose outcome is unknown';
 
 /** The cluster, as a follower writes to it: whole keys and steps, in their order, with the expiries held. */
 export class Target {
@@ -42,7 +44,8 @@ export class Target {
   }
 
   #newWriter(): KeyWriter {
-    return new KeyWriter({ ...this.#options, keepsExisting: false, isSerial: this.#isSerial });
+    const onInDoubt = (address: KeyAddress): void => this.#options.onStale(idOf(address), UNKNOWN_OUTCOME);
+    return new KeyWriter({ ...this.#options, onInDoubt, keepsExisting: false, isSerial: this.#isSerial });
   }
 
   /** Chooses how further strings are stored. Only a snapshot is worth the risk of plain writes. No key may be under way. */
@@ -89,6 +92,35 @@ export class Target {
   async abandonKeys(): Promise<void> {
     await this.#keys.abandon();
     this.#keys = this.#newWriter();
+  }
+
+  /** Gives up the collection that lacks parts. */
+  abandonCollection(): Promise<void> {
+    return this.#keys.abandonCollection();
+  }
+
+  /** Those of the keys that MemDB has. */
+  async existing(ids: readonly string[]): Promise<string[]> {
+    const found: string[] = [];
+    await this.#inBatches(
+      ids,
+      (id) => ({ words: ['exists', id.slice(1)], written: [id] }),
+      (id, reply) => reply === 1 && found.push(id),
+    );
+    return found;
+  }
+
+  /** An element of a list; undefined if there is none. */
+  async elementAt(id: string, index: number): Promise<Uint8Array | undefined> {
+    let element: Uint8Array | undefined;
+    await this.#inBatches(
+      [id],
+      () => ({ words: ['lindex', id.slice(1), index], written: [id] }),
+      (_, reply) => {
+        if (reply instanceof Uint8Array) element = reply;
+      },
+    );
+    return element;
   }
 
   /** Waits for the keys that `store` has begun, and holds the expiries that have come near. */
@@ -165,7 +197,7 @@ export class Target {
 
 /** A source sends only commands that had an effect there. */
 function failureOf(name: string, reply: RespValue | Error | undefined): string | undefined {
-  if (reply === undefined) return 'got a write whose outcome is unknown';
+  if (reply === undefined) return UNKNOWN_OUTCOME;
   if (name === 'pexpireat' && reply === 0) return 'was missing in MemDB';
   const error = reply instanceof Error ? reply.message : errorOf(reply);
   return error && `got the reply "${error}" to ${name.toUpperCase()}`;

@@ -1,11 +1,13 @@
 import { isAtomicDatabase } from '../../model/database-prefix.js';
+import { findCommand } from '../../redis/commands/table.js';
 import { idOf } from '../key-address.js';
 import type { CommandKeys } from '../known-commands.js';
-import { textOf, type Words } from '../replies.js';
+import { textOf } from '../replies.js';
 import type { Selection } from '../selection.js';
 import type { Deadlines } from './deadlines.js';
 import { withHeldExpiries } from './expiry-commands.js';
 import type { SourceCommand } from './feed.js';
+import { asScript } from './rewrites.js';
 import type { Step } from './step-writer.js';
 
 /** Turns the writes of a source into steps for MemDB. What cannot be repeated there makes its keys stale. */
@@ -19,6 +21,9 @@ export interface Translation {
   readonly onStep: (step: Omit<Step, 'isJoined'>) => void;
   /** The key must be copied anew. */
   readonly onStale: (id: string) => void;
+  /** Only its expiry must be. */
+  readonly onStaleExpiry: (id: string) => void;
+  readonly hasStaleExpiry: (id: string) => boolean;
   /** When the source ran the command; undefined if that was too long ago to tell. */
   readonly ranAtMs: () => number | undefined;
   readonly nowMs: () => number;
@@ -26,20 +31,8 @@ export interface Translation {
   readonly hasCommand: (name: string) => boolean;
 }
 
-/** Their effect depends on more than their keys, or they set an expiry in a way of their own. */
-const NEVER_REPEATED: ReadonlySet<string> = new Set(['sort', 'restore', 'getex', 'hgetex', 'msetex', 'increx']);
-const MOVES_EXPIRY: ReadonlySet<string> = new Set(['rename', 'renamenx', 'copy']);
-
-/** The commands on several keys that are the same as one command for each. */
-export function splitByKey(command: SourceCommand): readonly SourceCommand[] {
-  const { database, name, given } = command;
-  if (name === 'del' || name === 'unlink') return given.map((key) => ({ database, name: 'del', given: [key] }));
-  if (name !== 'mset' && name !== 'msetnx') return [command];
-  return given.flatMap((key, at) => (at % 2 === 0 ? [{ database, name: 'set', given: [key, given[at + 1]] }] : []));
-}
-
 /** The id of a key of the source in MemDB; undefined if it is not selected. */
-function idIn({ selection }: Translation, database: number, key: Uint8Array): string | undefined {
+export function idIn({ selection }: Translation, database: number, key: Uint8Array): string | undefined {
   const address = selection.addressOf(database, key);
   return typeof address === 'object' ? idOf(address) : undefined;
 }
@@ -76,25 +69,26 @@ export function translate(command: SourceCommand, keys: CommandKeys, context: Tr
   const isSelected = all.length === keys.written.length + keys.read.length;
   const isOneStep = isAtomicDatabase(all[0].charCodeAt(0)) || all.every((id) => id === all[0]);
   // A key that the source lacks may be in MemDB from before.
-  let isExact =
-    read.every(context.isKnown) && !(MOVES_EXPIRY.has(name) && all.some((id) => context.deadlines.concerns(id)));
-  // Redis adds up the scores of its smallest set first, and so rounds in another way.
-  if (/^z(union|inter)store$/.test(name) && read.length > 2) isExact = false;
-  // The last digit of a distance depends on the platform, and so does which of two equally far places a COUNT takes.
-  if (/^geo(searchstore|radius)/.test(name)) isExact = false;
+  let isExact = read.every(context.isKnown);
+  const [id] = written;
+  const row = findCommand(name);
   const startMs = (): number => {
     const ranAtMs = context.ranAtMs();
-    isExact &&= ranAtMs !== undefined;
+    // Only the expiry of a whole key can be fetched without its value.
+    if (ranAtMs === undefined && row?.group === 'hash') isExact = false;
+    else if (ranAtMs === undefined) context.onStaleExpiry(id);
     return ranAtMs ?? context.nowMs();
   };
-  const [id] = written;
   const expiry = {
     hold: (field: string | undefined, atMs: number): number => context.deadlines.set(id, field, atMs),
     onReplaced: (): void => context.deadlines.delete(id),
     startMs,
   };
-  const mayRun = isSelected && isOneStep && !NEVER_REPEATED.has(name) && context.hasCommand(name);
-  const commands = mayRun ? (withHeldExpiries(name, given, expiry) ?? [withoutLimit(name, given)]) : [];
+  const script = asScript(command);
+  const mayRun =
+    isSelected && isOneStep && row?.replay !== 'never' && (script !== undefined || context.hasCommand(name));
+  const commands = mayRun ? (withHeldExpiries(name, given, expiry) ?? [script ?? [name, ...given]]) : [];
+  if (row?.replay === 'rounded' || (row?.replay === 'summed' && read.length > 2)) isExact = false;
   if (name === 'del') context.deadlines.delete(id);
   for (const one of commands.length === 0 ? [] : written) {
     const replaces = name === 'del' || (commands[0][0] === 'set' && commands[0][3] !== 'keepttl');
@@ -102,18 +96,19 @@ export function translate(command: SourceCommand, keys: CommandKeys, context: Tr
     context.setKnown(one, name !== 'del');
   }
   for (const words of commands) context.onStep({ words, written, read });
+  if (mayRun && row?.replay === 'with-expiry')
+    isExact = carryExpiry(read[0] ?? id, written[written.length - 1], context) && isExact;
   if (commands.length === 0 || !isExact) for (const one of written) context.onStale(one);
 }
 
-/** Redis makes the trimming of a stream exact for its replicas, and leaves a `LIMIT` that only they accept. */
-function withoutLimit(name: string, given: readonly Uint8Array[]): Words {
-  if (name !== 'xadd' && name !== 'xtrim') return [name, ...given];
-  // The options end at the id of the new entry.
-  const options = given.slice(0, 7).map((word) => textOf(word).toLowerCase());
-  for (let at = 1; at < options.length; at++) {
-    if (options[at] === 'limit') return [name, ...given.toSpliced(at, 2)];
-    if (options[at] === 'maxlen' || options[at] === 'minid') at += options[at + 1] === '=' ? 2 : 1;
-    else if (/^\d/.test(options[at])) break;
-  }
-  return [name, ...given];
+/** Holds the expiry that a key has got from another one. Returns false if fields have expiries too. */
+function carryExpiry(from: string, to: string, context: Translation): boolean {
+  const { deadlines } = context;
+  if (deadlines.hasExpiringFields(from)) return false;
+  const atMs = deadlines.copy(from, to);
+  // The first key may have lost its expiry meanwhile. The second is stale if the first has expired in MemDB.
+  if (atMs !== undefined)
+    context.onStep({ words: ['pexpireat', to.slice(1), atMs, 'xx'], written: [to], read: [from] });
+  if (context.hasStaleExpiry(from)) context.onStaleExpiry(to);
+  return true;
 }

@@ -1,10 +1,10 @@
 import { byteText, formatDurationMs, type RespValue } from '@memdb/protocol';
-import { formatAddress } from '../../ports/address.js';
 import type { Dial, DialedConnection, DialHandler } from '../../ports/dial.js';
 import type { Timer, Timers } from '../../ports/timers.js';
 import { CliError, ExitCode, messageOf } from '../../terminal/cli-error.js';
-import { errorOf, type Words } from '../replies.js';
+import { errorOf, listOf, textOf, type Words } from '../replies.js';
 import type { RedisAddress } from './redis-address.js';
+import { nameOfServer } from './redis-address.js';
 import { RespParser } from './resp-parser.js';
 
 export interface RedisPorts {
@@ -18,13 +18,15 @@ export function pause({ timers }: Pick<RedisPorts, 'timers'>, milliseconds: numb
   return new Promise((resolve) => timers.start(milliseconds, resolve));
 }
 
+export const CLOSED_BY_SERVER = 'it closed the connection';
+
 /** A failure of a Redis server, or of the connection to it. */
 export class SourceError extends CliError {
   /** The server's error reply, or what happened to the connection. */
   readonly reason: string;
 
   constructor(address: RedisAddress, reason: string, cause?: unknown) {
-    const message = `the Redis at ${formatAddress(address)} failed: ${reason}${adviceFor(reason, address)}`;
+    const message = `the Redis at ${nameOfServer(address)} failed: ${reason}${adviceFor(reason, address)}`;
     super('source-failed', ExitCode.failed, message, cause);
     this.reason = reason;
   }
@@ -41,6 +43,7 @@ function adviceFor(reason: string, { tls, username = 'default' }: RedisAddress):
   if (reason.startsWith('it was silent')) return `. If it is only slow, give a longer --timeout. ${otherScheme}`;
   if (/self.signed certificate|unable to (verify|get local issuer)/.test(reason))
     return '. Name the file with the certificate of its authority with ?ca=FILE after the URL, or in the variable NODE_EXTRA_CA_CERTS';
+  if (/altnames/.test(reason)) return '. Give the name that its certificate has with ?servername=NAME after the URL';
   if (/certificate required/.test(reason))
     return '. Name a certificate of this client with ?cert=FILE&key=FILE after the URL';
   return '';
@@ -66,7 +69,10 @@ export class RedisConnection {
   #receiver: DialHandler | undefined;
   #timer: Timer | undefined;
   #silenceMs: number;
+  #database = 0;
   #failure: SourceError | undefined;
+  /** Gets the messages of the patterns that the connection has subscribed to. */
+  onMessage: ((channel: Uint8Array, payload: Uint8Array) => void) | undefined;
 
   private constructor(address: RedisAddress, { dial, timers }: RedisPorts) {
     this.address = address;
@@ -76,8 +82,7 @@ export class RedisConnection {
       onData: (bytes) => this.#onData(bytes),
       onClose: (error) => {
         // An error for several addresses of one name has no message of its own.
-        const causes: unknown[] =
-          error instanceof AggregateError ? error.errors : [error ?? 'it closed the connection'];
+        const causes: unknown[] = error instanceof AggregateError ? error.errors : [error ?? CLOSED_BY_SERVER];
         this.#fail(causes.map(messageOf).join(', '), error);
       },
     });
@@ -92,6 +97,9 @@ export class RedisConnection {
     const error = errorOf(await connection.attempt(['auth', ...secrets]));
     // A password that the server does not ask for does no harm.
     if (error === undefined || /no password is set|without any password configured/.test(error)) return connection;
+    // To redis-cli, a single word before the @ is the password.
+    if (password === undefined && errorOf(await connection.attempt(['auth', secrets[0]])) === undefined)
+      return connection;
     connection.close();
     throw new SourceError(address, error);
   }
@@ -116,6 +124,13 @@ export class RedisConnection {
   /** Like `attempt`, but an error reply is thrown as SourceError. */
   async call(...words: Words): Promise<RespValue> {
     return this.orThrow(await this.attempt(words));
+  }
+
+  /** Returns the reply. It sends nothing for the present database, since a Redis Cluster or proxy may lack `SELECT`. */
+  async select(database: number): Promise<RespValue> {
+    const reply = database === this.#database ? null : await this.attempt(['select', database]);
+    if (errorOf(reply) === undefined) this.#database = database;
+    return reply;
   }
 
   orThrow(reply: RespValue): RespValue {
@@ -163,6 +178,11 @@ export class RedisConnection {
   #readReplies(bytes: Buffer): void {
     this.#parser.push(bytes);
     for (let reply = this.#parser.next(); reply !== undefined; reply = this.#parser.next()) {
+      const [kind, , channel, payload] = this.onMessage === undefined ? [] : listOf(reply);
+      if (payload !== undefined && textOf(kind) === 'pmessage') {
+        this.onMessage?.(channel as Uint8Array, payload as Uint8Array);
+        continue;
+      }
       const [call] = this.#calls;
       if (call === undefined) throw new Error(errorOf(reply) ?? 'it sent a reply to no command');
       if (call.replies.push(reply) === call.count) this.#calls.shift()?.resolve(call.replies);

@@ -1,12 +1,14 @@
 import { EXPIRES_AT_MS_MAX, type RespValue, TTL_MS_MAX } from '@memdb/protocol';
 import { readPayload } from '../../rdb/payload.js';
+import type { ConsumerGroup } from '../../rdb/values.js';
 import { RdbError } from '../../rdb/values.js';
 import { type CollectionHead, type CollectionPart, isPartType, partsOf } from '../collection-part.js';
 import { describeKey, type EntryOrRejection, type KeyEntry } from '../entry.js';
 import type { KeyAddress } from '../key-address.js';
 import { type CollectionReader, openCollection } from '../read-collection.js';
+import { readStreamState } from '../read-groups.js';
 import { errorOf, isUnavailable, textOf, type Words } from '../replies.js';
-import { CollectionError, withKey } from '../target/key-commands.js';
+import { CollectionError, KeyChangedError, withKey } from '../target/key-commands.js';
 import type { RedisConnection } from './redis-connection.js';
 
 /** Bytes of values fetched at once, unless a single value is larger. */
@@ -27,6 +29,8 @@ export interface KeyReaderOptions {
   readonly addressOf: (key: Uint8Array) => KeyAddress;
   /** Only the first part of each collection is read. */
   readonly isSample?: boolean;
+  /** The clocks agree, so each expiry is read as it is, if the server can tell it. */
+  readonly isAbsolute?: boolean;
 }
 
 /** Reads keys of the database that a connection has selected, with their expiry. */
@@ -79,13 +83,23 @@ export class RedisKeyReader {
       yield* this.#readCollections(others.slice(at, at + COLLECTIONS_IN_FLIGHT));
   }
 
+  /** The consumer groups of a stream; none if the key holds no stream. */
+  async groupsOf(key: Uint8Array): Promise<readonly ConsumerGroup[]> {
+    try {
+      return (await readStreamState(this.#readerOf(key).read, this.#options.nowMs))?.groups ?? [];
+    } catch (error) {
+      if (error instanceof KeyChangedError) return [];
+      throw error;
+    }
+  }
+
   async *#readCollections(keys: readonly Uint8Array[]): AsyncGenerator<EntryOrRejection, void, undefined> {
     const { addressOf, nowMs, isSample = false } = this.#options;
     const [types, lifetimes] = await Promise.all([this.#forEach('type', keys), this.#lifetimesOf(keys)]);
     const opening = keys.map(async (key, index) => {
       const [type, lifetime] = [textOf(types[index]), lifetimes[index]];
       if (type === 'none' || lifetime === undefined) return undefined;
-      if (type === 'string') throw new CollectionError(TYPE_CHANGED);
+      if (type === 'string') throw new KeyChangedError(TYPE_CHANGED);
       if (!isPartType(type)) return type;
       const head = { ...addressOf(key), type, ...lifetime };
       const opened = await openCollection(head, this.#readerOf(key), nowMs);
@@ -106,7 +120,7 @@ export class RedisKeyReader {
         }
       } catch (error) {
         if (!(error instanceof CollectionError)) throw error;
-        yield { place, address, reason: error.message };
+        yield { place, address, reason: error.message, ...(error instanceof KeyChangedError && { hasChanged: true }) };
       }
     }
   }
@@ -133,7 +147,7 @@ export class RedisKeyReader {
         const replies = await this.#redis.pipeline(withKey(key, commands));
         return replies.map((reply, at) => {
           const error = errorOf(reply) ?? '';
-          if (error.startsWith('WRONGTYPE')) throw new CollectionError(TYPE_CHANGED);
+          if (error.startsWith('WRONGTYPE')) throw new KeyChangedError(TYPE_CHANGED);
           if (/^(NOGROUP|ERR no such key)/.test(error)) return null;
           if (!error.startsWith('ERR unknown command')) return this.#redis.orThrow(reply);
           this.#unknown.add(commands[at][0].split(' ')[0]);
@@ -151,7 +165,7 @@ export class RedisKeyReader {
     const times = (await this.#forEach('pttl', keys)).map(Number);
     // The clock is read once, because the reader of the entries may pause between them.
     const readAtMs = this.#options.nowMs();
-    const far = keys.filter((_, index) => times[index] > TTL_MS_MAX);
+    const far = keys.filter((_, index) => times[index] > (this.#options.isAbsolute ? -1 : TTL_MS_MAX));
     const replies = await this.#redis.pipeline(far.map((key) => ['pexpiretime', key]));
     const expiries = new Map(
       far.map((key, at) => [key, isUnavailable(errorOf(replies[at])) ? 0 : Number(this.#redis.orThrow(replies[at]))]),

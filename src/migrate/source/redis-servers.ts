@@ -2,6 +2,7 @@ import { formatAddress } from '../../ports/address.js';
 import { CliError, ExitCode } from '../../terminal/cli-error.js';
 import { errorOf, fieldsOf, isUnavailable, listOf, textOf } from '../replies.js';
 import type { RedisAddress } from './redis-address.js';
+import { nameOfServer, otherServer } from './redis-address.js';
 import { pause, RedisConnection, type RedisPorts } from './redis-connection.js';
 
 /** Finds the servers that hold the keys of a source, and checks that they have them all. */
@@ -36,6 +37,25 @@ export function keyCountsOf(info: Info): [database: number, keys: number][] {
   return [...info].flatMap(([name, value]): [number, number][] =>
     /^db\d+$/.test(name) ? [[Number(name.slice(2)), Number(/keys=(\d+)/.exec(value)?.[1])]] : [],
   );
+}
+
+/** How often the server has run each command of `INFO commandstats`. A subcommand follows a `|`. */
+export function callsOf(info: Info): ReadonlyMap<string, number> {
+  const counted = [...info].filter(([field]) => field.startsWith('cmdstat_'));
+  return new Map(
+    counted.map(([field, value]) => [field.slice('cmdstat_'.length), Number(/calls=(\d+)/.exec(value)?.[1])]),
+  );
+}
+
+/** Throws if the server is a Sentinel, and names the servers that it watches. */
+export function refuseSentinel(info: Info, address: RedisAddress): void {
+  if (!info.has('sentinel_masters')) return;
+  const primaries = [...info.values()].flatMap((value) => {
+    const [, name, primary] = /^name=([^,]*),.*address=([^,]*)/.exec(value) ?? [];
+    return name === undefined ? [] : [`${address.tls ? 'rediss' : 'redis'}://${primary} for ${name}`];
+  });
+  const message = `${nameOfServer(address)} is a Sentinel, which holds no keys. Give the URL of a primary: ${primaries.join(', ') || 'it knows none'}. --follow finds the successor after a fail-over by itself`;
+  throw new CliError('source-is-sentinel', ExitCode.failed, message);
 }
 
 /** Waits while a server that has just started loads its files. */
@@ -83,7 +103,7 @@ export async function shardsOf(redis: RedisConnection, info: Info, ports: RedisP
   for (const range of listOf(await redis.call('cluster', 'slots'))) {
     const [host, port] = listOf(listOf(range)[2]);
     // A node that does not know its own address leaves it out: it is the node that was queried.
-    const address = { ...queried, host: textOf(host) || queried.host, port: Number(port) };
+    const address = otherServer(queried, textOf(host) || queried.host, Number(port));
     if (shards.has(formatAddress(address))) continue;
     const master = await RedisConnection.open(address, ports);
     shards.set(formatAddress(address), { address, slots: await ownSlots(master).finally(() => master.close()) });

@@ -14,6 +14,7 @@ import {
   infoOf,
   keyCountsOf,
   ownsKeys,
+  refuseSentinel,
   requireInSync,
   reshardingError,
   type Shard,
@@ -49,6 +50,7 @@ export class RedisSource {
     const inspect = async (redis: RedisConnection): Promise<Info> => {
       await waitUntilLoaded(redis, options, onNote);
       const info = await infoOf(redis);
+      refuseSentinel(info, redis.address);
       requireInSync(info, redis.address);
       return info;
     };
@@ -90,9 +92,9 @@ export class RedisSource {
     for (const shard of this.shards) {
       const redis = await RedisConnection.open(shard.address, this.#options);
       try {
-        for await (const database of this.selectEach(redis)) {
+        for await (const database of selectEach(redis, this.#options.selection)) {
           const reader = this.readerOf(redis, database);
-          for await (const keys of this.scan(redis)) yield* reader.read(keys);
+          for await (const keys of scanKeys(redis, this.#options.selection)) yield* reader.read(keys);
         }
         requireInSync(await infoOf(redis), shard.address);
       } finally {
@@ -111,7 +113,7 @@ export class RedisSource {
       const owns = ownsKeys(shard);
       const redis = await RedisConnection.open(shard.address, this.#options);
       try {
-        for await (const database of this.selectEach(redis)) {
+        for await (const database of selectEach(redis, this.#options.selection)) {
           const target = this.#options.selection.targetOf(database);
           const keys = places.filter((place) => place.database === target && owns(place.name)).map(({ name }) => name);
           const reader = this.readerOf(redis, database);
@@ -129,38 +131,11 @@ export class RedisSource {
       const found = await this.with(shard, (redis) => listLibraries(redis.attempt));
       if (typeof found !== 'string') for (const code of found.values()) codes.add(code);
       else if (found.startsWith('NOPERM') && this.infos[at].get('number_of_libraries') !== '0') {
-        const advice = `allow it with ACL SETUSER ${shard.address.username ?? 'default'} +function|list`;
-        this.#options.onNote(`function libraries are not read, since the user may not list them: ${advice}`);
+        this.#options.onNote(unlistedLibrariesNote(shard.address));
         break;
       }
     }
     return [...codes].map((code) => ({ place: describeLibrary(code), entry: { kind: 'library', code } }));
-  }
-
-  /** Selects each chosen database of a server in turn, and yields its number. */
-  async *selectEach(redis: RedisConnection): AsyncGenerator<number, void, undefined> {
-    const { source } = this.#options.selection;
-    const counted = source === undefined && this.hasInfo ? keyCountsOf(await infoOf(redis, 'keyspace')) : undefined;
-    const all = counted?.map(([database]) => database) ?? Array.from({ length: DATABASES }, (_, number) => number);
-    for (const database of source === undefined ? all : [source]) {
-      // A new connection is in database 0, and a Redis Cluster has no other.
-      const reply = database === 0 ? null : await redis.attempt(['select', database]);
-      if (source === undefined && /out of range|cluster mode/.test(errorOf(reply) ?? '')) return;
-      redis.orThrow(reply);
-      yield database;
-    }
-  }
-
-  /** The selected keys of the connection's database, a page at a time. A key may come twice. */
-  async *scan(redis: RedisConnection): AsyncGenerator<readonly Uint8Array[], void, undefined> {
-    const { prefix } = this.#options.selection;
-    const match = prefix.length === 0 ? [] : ['match', `${byteText(prefix).replace(/[\\*?[\]]/g, '\\$&')}*`];
-    let cursor = '0';
-    do {
-      const [next, keys] = listOf(await redis.call('scan', cursor, ...match, 'count', SCAN_KEYS));
-      cursor = textOf(next);
-      yield keys as readonly Uint8Array[];
-    } while (cursor !== '0');
   }
 
   readerOf(redis: RedisConnection, database: number, isSample = false): RedisKeyReader {
@@ -168,6 +143,42 @@ export class RedisSource {
     const target = selection.requireTarget(database);
     return new RedisKeyReader(redis, { nowMs, addressOf: (key) => addressIn(target, key), isSample });
   }
+}
+
+export function unlistedLibrariesNote({ username = 'default' }: RedisAddress): string {
+  return `function libraries are not read, since the user may not list them: allow it with ACL SETUSER ${username} +function|list`;
+}
+
+/** Selects each chosen database of a server in turn, and yields its number.  */
+export async function* selectEach(
+  redis: RedisConnection,
+  { source }: Selection,
+): AsyncGenerator<number, void, undefined> {
+  // A proxy's INFO may leave out databases that have keys, so it only adds to those that are tried.
+  const listed = source === undefined ? keyCountsOf(await infoOf(redis, 'keyspace')).map(([database]) => database) : [];
+  const all = new Set([...Array.from({ length: DATABASES }, (_, number) => number), ...listed]);
+  for (const database of source === undefined ? all : [source]) {
+    const reply = await redis.select(database);
+    const error = errorOf(reply) ?? '';
+    const isPastLast = listed.length > 0 ? error !== '' && database > Math.max(...listed) : error.startsWith('ERR');
+    if (source === undefined && isPastLast) break;
+    redis.orThrow(reply);
+    if (source !== undefined || (await redis.attempt(['dbsize'])) !== 0) yield database;
+  }
+}
+
+/** The selected keys of the connection's database, a page at a time. A key may come twice. */
+export async function* scanKeys(
+  redis: RedisConnection,
+  { prefix }: Selection,
+): AsyncGenerator<readonly Uint8Array[], void, undefined> {
+  const match = prefix.length === 0 ? [] : ['match', `${byteText(prefix).replace(/[\\*?[\]]/g, '\\$&')}*`];
+  let cursor = '0';
+  do {
+    const [next, keys] = listOf(await redis.call('scan', cursor, ...match, 'count', SCAN_KEYS));
+    cursor = textOf(next);
+    yield keys as readonly Uint8Array[];
+  } while (cursor !== '0');
 }
 
 async function using<Result>(

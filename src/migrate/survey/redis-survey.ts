@@ -3,8 +3,9 @@ import { placeOf } from '../key-address.js';
 import { errorOf, listOf, textOf } from '../replies.js';
 import type { Selection } from '../selection.js';
 import type { RedisConnection } from '../source/redis-connection.js';
-import { parseInfo } from '../source/redis-servers.js';
+import { callsOf, parseInfo } from '../source/redis-servers.js';
 import type { RedisSource } from '../source/redis-source.js';
+import { selectEach } from '../source/redis-source.js';
 import type { Survey } from './survey.js';
 
 /** How often a source has run a command since its start. */
@@ -25,8 +26,7 @@ export async function readCommandUse(source: RedisSource): Promise<CommandUse[] 
   for (const shard of source.shards) {
     const reply = await source.with(shard, (redis) => redis.attempt(['info', 'commandstats']));
     if (!/^# Commandstats/.test(textOf(reply))) return undefined;
-    for (const [field, value] of parseInfo(textOf(reply))) {
-      const [name, count] = [field.replace('cmdstat_', ''), Number(/calls=(\d+)/.exec(value)?.[1])];
+    for (const [name, count] of callsOf(parseInfo(textOf(reply)))) {
       if (count > 0) calls.set(name, count + (calls.get(name) ?? 0));
     }
   }
@@ -44,7 +44,7 @@ export async function sampleKeys(source: RedisSource, selection: Selection, surv
   for (const line of await source.libraries()) survey.add(line);
   for (const shard of source.shards) {
     await source.with(shard, async (redis) => {
-      for await (const database of source.selectEach(redis))
+      for await (const database of selectEach(redis, selection))
         await survey.scaled(() => sampleDatabase(source, redis, database, selection, survey));
     });
   }

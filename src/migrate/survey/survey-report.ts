@@ -1,5 +1,8 @@
 import { MEMORY_BYTES_MAX } from '../../config/processes.js';
 import { showBytes } from '../../model/byte-text.js';
+import type { Command } from '../../redis/commands/core/command.js';
+import { findSubcommands, servesSubcommand } from '../../redis/commands/core/subcommands.js';
+import { findCommand } from '../../redis/commands/table.js';
 import type { JsonObject } from '../../terminal/json-value.js';
 import { type Feature, type Features, isKnownCommand, whyLacking } from '../known-commands.js';
 import { countWithNoun, NOUNS } from '../omissions.js';
@@ -17,9 +20,27 @@ export interface Findings {
   readonly eviction: string | undefined;
 }
 
-/** The commands that may use several keys in one step. */
-const ATOMIC_COMMANDS =
-  /^(multi|eval(sha)?(_ro)?|fcall(_ro)?|b?lmove|b?rpoplpush|smove|msetnx|bitop|pfmerge|[sz]\w+store|geosearchstore)$/;
+const rowOf = ({ name }: CommandUse): Command | undefined => findCommand(name.split('|')[0]);
+
+function isLacking({ name }: CommandUse, format: number): boolean {
+  const [command, subcommand] = name.split('|');
+  return !isKnownCommand(command, format) || (subcommand !== undefined && !servesSubcommand(command, subcommand));
+}
+
+/** What the dry run has not seen. */
+function blindSpots(commands: readonly CommandUse[] | undefined, { keys, examined }: Survey): string[] {
+  const containers = commands?.filter(({ name }) => findSubcommands(name) !== undefined) ?? [];
+  return [
+    ...(commands === undefined
+      ? ['which commands the programs use']
+      : [
+          'the options and keys of commands, and the code of scripts',
+          "commands from before the source's last start or CONFIG RESETSTAT, and those at its replicas",
+        ]),
+    ...(containers.length === 0 ? [] : [`the subcommands of ${named(containers)}`]),
+    ...(examined < keys ? [`about ${keys - examined} keys`] : []),
+  ];
+}
 
 const named = (commands: readonly CommandUse[]): string =>
   commands.map(({ name, calls }) => `${name.toUpperCase().replace('|', ' ')} (${calls})`).join(', ');
@@ -28,9 +49,13 @@ const counted = (counts: ReadonlyMap<string, number>): string[] =>
 
 /** What `import --dry-run` prints. */
 export function surveyReport({ survey, commands, features, format, eviction }: Findings): [JsonObject, string] {
-  const lacking = commands?.filter(({ name }) => !isKnownCommand(name.split('|')[0], format)) ?? [];
+  const lacking = commands?.filter((use) => isLacking(use, format)) ?? [];
   const [ofAdmins, ofPrograms] = [true, false].map((wanted) => lacking.filter(({ isAdmin }) => isAdmin === wanted));
-  const atomic = commands?.filter(({ name }) => ATOMIC_COMMANDS.test(name)) ?? [];
+  const [atomic, ordinary] = ['atomic', 'ordinary'].map(
+    (needed) => commands?.filter((use) => rowOf(use)?.needsDatabase === needed) ?? [],
+  );
+  const conflicting = atomic.length > 0 ? ordinary : [];
+  const unseen = blindSpots(commands, survey);
   const lackingFeatures = (Object.keys(features) as Feature[]).filter(
     (one) => !features[one] && survey.features[one] > 0,
   );
@@ -40,7 +65,7 @@ export function surveyReport({ survey, commands, features, format, eviction }: F
   ];
   const { keys, examined, memoryBytes, refused, refusals } = survey;
   const kind = commands === undefined ? null : atomic.length > 0 ? 'atomic' : 'ordinary';
-  const fits = ofPrograms.length + lackingTypes.length + refused === 0;
+  const fits = ofPrograms.length + conflicting.length + lackingTypes.length + refused === 0;
   const document = {
     ...{ dryRun: true, fits, keys, examined, memoryBytes, database: kind },
     types: Object.fromEntries(survey.types),
@@ -49,7 +74,8 @@ export function surveyReport({ survey, commands, features, format, eviction }: F
     lackingAdminCommands: ofAdmins.map(({ name }) => name),
     otherTypes: Object.fromEntries(survey.otherTypes),
     lackingFeatures: Object.fromEntries(lackingFeatures.map((one) => [one, survey.features[one]])),
-    ...{ refused, refusals },
+    conflictingCommands: conflicting.map(({ name }) => name),
+    ...{ refused, refusals, unseen },
   };
   const amount = examined < keys ? `about ${keys}, of which ${examined} were examined` : `${keys}`;
   const more = refused > refusals.length ? [`and ${refused - refusals.length} more`] : [];
@@ -57,6 +83,7 @@ export function surveyReport({ survey, commands, features, format, eviction }: F
     ['keys', [[amount, counted(survey.types).join(', ')].filter((text) => text !== '').join(': ')]],
     ['memory', [`about ${showBytes(memoryBytes)} on each replica; leave half as much again for overwritten values`]],
     ['database', databaseAdvice(kind, atomic, memoryBytes, eviction)],
+    ['failing there', conflicting.length === 0 ? [] : [`${named(conflicting)}, if given another database`]],
     ['lacking commands', [commands === undefined ? 'unknown without INFO commandstats' : named(ofPrograms) || 'none']],
     ['lacking for operators', ofAdmins.length === 0 ? [] : [named(ofAdmins)]],
     ['lacking types', lackingTypes.length === 0 ? ['none'] : lackingTypes],
@@ -64,14 +91,16 @@ export function surveyReport({ survey, commands, features, format, eviction }: F
       'above a limit',
       refused === 0 ? ['none'] : [...refusals.map(({ place, reason }) => `${place}: ${reason}`), ...more],
     ],
+    ['not seen', unseen],
   ];
   const lines = rows.flatMap(([name, texts]) =>
     texts.map((text, at) => `${(at === 0 ? name : '').padEnd(23)}${text}\n`),
   );
-  return [
-    document,
-    `${lines.join('')}${fits ? 'Nothing was found that' : 'Not all of this'} ${fits ? 'MemDB lacks' : 'works on MemDB'}. Nothing was stored.\n`,
-  ];
+  const allClear =
+    ofAdmins.length === 0
+      ? 'Nothing was found that MemDB lacks'
+      : 'MemDB lacks only commands for operators; check that no program sends them';
+  return [document, `${lines.join('')}${fits ? allClear : 'Not all of this works on MemDB'}. Nothing was stored.\n`];
 }
 
 function databaseAdvice(

@@ -1,9 +1,11 @@
 import { MemDbError } from '@memdb/client';
 import { latin1Of } from '../../model/page.js';
-import { bytesOfEntry, type KeyEntry } from '../entry.js';
+import type { KeyEntry } from '../entry.js';
 import { ATTEMPTS_MAX } from './attempt.js';
 import type { BatchStore } from './batch-stores.js';
+import { isPassing } from './settled-relay.js';
 import { isItemError, reportRefusal, type WriteOptions } from './write-options.js';
+import { WriteWindow, weightOf } from './write-window.js';
 
 interface PendingWrite<Item> {
   readonly entry: Item;
@@ -13,11 +15,11 @@ interface PendingWrite<Item> {
   readonly place: string;
 }
 
-/** A batch ends at this size, so some MiB are in flight, unless a single value is larger. */
+/** A batch ends at this weight, so some MiB are in flight, unless a single value is larger. */
 const BATCH_BYTES: number = 1024 * 1024;
 
 /**
- * Writes many keys, a few batches at a time. A plain write with an unknown outcome is repeated, which is safe as long as
+ * Writes many keys, a few batches at a time. A write with an unknown outcome is repeated, which is safe as long as
  * no other program writes these keys meanwhile. If a key is given several times, the last value wins; with
  * `keepsExisting`, the first.
  */
@@ -29,12 +31,14 @@ export class BulkWriter<Item extends KeyEntry> {
   readonly #inFlight: Set<Promise<void>> = new Set();
   /** The latest batch in flight for each key. A later batch with the same key waits for it. */
   readonly #batchOfKey: Map<string, Promise<void>> = new Map();
+  readonly #window: WriteWindow;
   #failure: unknown;
   written = 0;
   kept = 0;
 
   constructor(store: BatchStore<Item>, options: WriteOptions) {
     this.#store = store;
+    this.#window = new WriteWindow(store.batchesInFlight, options);
     this.#options = options;
   }
 
@@ -49,10 +53,10 @@ export class BulkWriter<Item extends KeyEntry> {
   /** Like `add`, without a copy. */
   protected async addUnchanging(entry: Item, place: string): Promise<void> {
     this.#batch.push({ entry, name: latin1Of(entry.key, 0, entry.key.length), place });
-    this.#batchBytes += bytesOfEntry(entry);
+    this.#batchBytes += weightOf(entry);
     if (this.#batch.length < this.#store.batchItems && this.#batchBytes < BATCH_BYTES) return;
     this.#sendBatch();
-    while (this.#inFlight.size >= this.#store.batchesInFlight) await Promise.race(this.#inFlight);
+    while (this.#inFlight.size >= this.#window.size) await Promise.race(this.#inFlight);
     if (this.#failure !== undefined) throw this.#failure;
   }
 
@@ -77,7 +81,7 @@ export class BulkWriter<Item extends KeyEntry> {
     if (batch.length === 0) return;
     const earlier = new Set(batch.map(({ name }) => this.#batchOfKey.get(name)));
     const work = Promise.all(earlier)
-      .then(() => (this.#failure === undefined ? this.#writeBatch(batch) : undefined))
+      .then(() => (this.#failure === undefined ? this.#window.measure(() => this.#writeBatch(batch)) : undefined))
       .catch((error: unknown) => {
         this.#failure ??= error;
       })
@@ -113,11 +117,16 @@ export class BulkWriter<Item extends KeyEntry> {
     let left = batch.filter((_, index) => exists[index] !== true);
     this.kept += batch.length - left.length;
     for (let attempt = 1; left.length > 0; attempt++) {
-      const errors = await this.#store.write(left.map(({ entry }) => entry));
+      const { beforeRetry } = this.#options;
+      const errors = await this.#store
+        .write(left.map(({ entry }) => entry))
+        .catch((error: Error) => left.map(() => error));
+      const passing = errors.find(isPassing);
+      if (passing instanceof MemDbError) await beforeRetry?.(passing);
       left = left.filter((item, at) => {
         const error = errors[at];
         if (error === undefined) this.written++;
-        else if (error instanceof MemDbError && error.retryable && attempt < ATTEMPTS_MAX) return true;
+        else if (isPassing(error) && (beforeRetry !== undefined || attempt < ATTEMPTS_MAX)) return true;
         else if (!isItemError(error)) throw error;
         else {
           reportRefusal(this.#options, item.place, error);

@@ -1,10 +1,12 @@
 import { latin1 } from '../../terminal/value-text.js';
 import { type CollectionPart, follows } from '../collection-part.js';
-import { withRetries } from './attempt.js';
+import { ATTEMPTS_MAX, withRetries } from './attempt.js';
 import { isTooLarge, type KeyCommands } from './key-commands.js';
+import { isPassing, ReplyLost } from './settled-relay.js';
 import { StagedCollection } from './staged-collection.js';
 import { isOneStep, replaceCommands } from './write-commands.js';
 import { isItemError, refusalOf, reportRefusal, type WriteOptions } from './write-options.js';
+import { WriteWindow } from './write-window.js';
 
 /** How many keys are written concurrently, if each has one part. */
 const KEYS_IN_FLIGHT = 64;
@@ -23,6 +25,7 @@ export class CollectionWriter {
   readonly #commands: KeyCommands;
   readonly #inFlight: Map<string, Promise<void>> = new Map();
   #open: OpenCollection | undefined;
+  readonly #window: WriteWindow;
   #failure: unknown;
   written = 0;
   kept = 0;
@@ -30,6 +33,7 @@ export class CollectionWriter {
   constructor(commands: KeyCommands, options: WriteOptions) {
     this.#options = options;
     this.#commands = commands;
+    this.#window = new WriteWindow(KEYS_IN_FLIGHT, options);
   }
 
   /** Takes the next part. Waits while too much is in flight; rejects once any write has failed permanently. */
@@ -47,11 +51,12 @@ export class CollectionWriter {
       return;
     }
     await this.settle(part.key);
-    while (this.#inFlight.size >= KEYS_IN_FLIGHT) await Promise.race(this.#inFlight.values());
+    while (this.#inFlight.size >= this.#window.size) await Promise.race(this.#inFlight.values());
     if (this.#failure !== undefined) throw this.#failure;
     if (part.hasMore) return this.#begin(part, place);
     const name = latin1(part.key);
-    const work = this.#begin(part, place)
+    const work = this.#window
+      .measure(() => this.#begin(part, place))
       .catch((error: unknown) => {
         this.#failure ??= error;
       })
@@ -121,19 +126,22 @@ export class CollectionWriter {
   }
 
   /** Returns false, and changes nothing, if the elements are too many for one request. */
-  async #writeInOneStep(part: CollectionPart): Promise<boolean> {
+  async #writeInOneStep(part: CollectionPart, attempt = 1): Promise<boolean> {
     try {
       await this.#commands.write(part.key, replaceCommands(part, this.#options.nowMs()));
       return true;
     } catch (error) {
       if (isTooLarge(error)) return false;
+      if (isPassing(error) && attempt < ATTEMPTS_MAX) return this.#writeInOneStep(part, attempt + 1);
       throw error;
     }
   }
 
   #refuseOrThrow({ last, place }: OpenCollection, error: unknown): void {
-    if (!isItemError(error)) throw error;
-    this.#refuse(last, place, error.message);
+    const { onInDoubt } = this.#options;
+    if (error instanceof ReplyLost && onInDoubt !== undefined) onInDoubt(last);
+    else if (isItemError(error)) this.#refuse(last, place, error.message);
+    else throw error;
   }
 
   #refuse(part: CollectionPart, place: string, reason: string): void {

@@ -12,6 +12,9 @@ export type KeyCommand = readonly [name: string, ...rest: Word[]];
 /** Says why one collection cannot be read or written. Other keys are not concerned. */
 export class CollectionError extends Error {}
 
+/** A write has got in the way of reading a collection. */
+export class KeyChangedError extends CollectionError {}
+
 const TOO_LARGE_ERRORS: readonly string[] = ['batch-too-large', 'value-too-large', 'frame-too-large'];
 const NO_KEY = new Uint8Array(0);
 const ARGUMENT_TOO_LONG = /limits\.max_value/;

@@ -104,6 +104,11 @@ export class KeyWriter {
     await Promise.all(all);
   }
 
+  /** Gives up the collection that waits for its next part, if there is one. */
+  async abandonCollection(): Promise<void> {
+    await this.#current?.abandon();
+  }
+
   /** Waits for all writes, and gives up a collection that lacks parts. It never rejects. */
   async abandon(): Promise<void> {
     await Promise.allSettled([this.flush(), this.#current?.abandon()]);

@@ -13,6 +13,8 @@ export async function readSizeLimits(client: Client, timeoutMs: number): Promise
 /** Says which setting keeps a cluster from storing the entry; undefined if none does. */
 export function exceededLimit(entry: KeyEntry, { keyBytes, valueBytes, elementBytes }: SizeLimits): string | undefined {
   const { key, database } = entry;
+  if (database === undefined && key.length === 0)
+    return 'its name is empty, which database 0 does not take; an atomic database does';
   // To the cluster, the name of a key in an atomic database is an element.
   if (database === undefined && key.length > keyBytes)
     return `its name has ${key.length} bytes, and limits.max_key is ${keyBytes}`;

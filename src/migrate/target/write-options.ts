@@ -10,6 +10,10 @@ import type { ReadOptions } from './read-key.js';
 export interface WriteOptions extends ReadOptions {
   /** Sends commands. Default: `client`. */
   readonly relay?: Pick<Client, 'relayCommands'>;
+  /** Pauses before a failed write is repeated, or throws to give up. Without it, a write is tried a few times. */
+  readonly beforeRetry?: (error: MemDbError) => Promise<void>;
+  /** Called for a collection that may not be stored, since a reply was lost. If unset, that fails the writer. */
+  readonly onInDoubt?: (address: KeyAddress) => void;
   /** No string is written with a plain write. */
   readonly isSerial?: boolean;
   /** If true, keys that already exist in the cluster are not overwritten. */

@@ -1,12 +1,11 @@
 import { connect, isIP } from 'node:net';
-import { connect as connectTls } from 'node:tls';
-import type { Dial } from '../../ports/dial.js';
+import { type ConnectionOptions, checkServerIdentity, connect as connectTls } from 'node:tls';
+import type { Dial, DialedTls } from '../../ports/dial.js';
 
 /** `Dial` over TCP or TLS. */
-export const dialSocket: Dial = ({ host, port, tls }, handler) => {
-  // A host name is also sent (SNI). An IP address is only checked.
-  const named = isIP(host) === 0 ? { servername: host } : {};
-  const socket = tls === undefined ? connect({ host, port }) : connectTls({ host, port, ...named, ...tls });
+export const dialSocket: Dial = ({ host, port, path, tls }, handler) => {
+  const place = path === undefined ? { host, port } : { path };
+  const socket = tls === undefined ? connect(place) : connectTls({ ...place, ...tlsOptions(host, tls) });
   let failure: Error | undefined;
   socket.setNoDelay(true);
   socket.on('data', (bytes: Buffer) => handler.onData(bytes));
@@ -16,3 +15,17 @@ export const dialSocket: Dial = ({ host, port, tls }, handler) => {
   socket.on('close', () => handler.onClose(failure));
   return { write: (bytes) => void socket.write(bytes), destroy: () => void socket.destroy() };
 };
+
+function tlsOptions(host: string, { name = host, unchecked, ...files }: DialedTls): ConnectionOptions {
+  // A host name is also sent (SNI). An IP address is only checked.
+  const servername = [host, name].find((one) => isIP(one) === 0);
+  return {
+    ...files,
+    ...(servername !== undefined && { servername }),
+    ...(unchecked === 'all' && { rejectUnauthorized: false }),
+    checkServerIdentity: (_, certificate) =>
+      unchecked === undefined
+        ? checkServerIdentity(host, certificate) && checkServerIdentity(name, certificate)
+        : undefined,
+  };
+}

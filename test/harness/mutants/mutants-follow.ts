@@ -6,7 +6,7 @@ const PLANTED: readonly Mutant[] = [
   {
     name: 'follower-repeats-unknown-write',
     why: 'A follower sends a write of unknown outcome again, under a new id.',
-    file: `${FOLDER}/settled-relay.js`,
+    file: 'dist/src/migrate/target/settled-relay.js',
     find: 'if (id === undefined)',
     replace: 'if (true)',
   },
@@ -58,6 +58,27 @@ const PLANTED: readonly Mutant[] = [
     file: `${FOLDER}/target.js`,
     find: 'written.length + read.length > 1',
     replace: 'false',
+  },
+  {
+    name: 'follower-trusts-a-restarted-source',
+    why: 'A source that has restarted empty is copied anew, which removes the last copy of its keys.',
+    file: `${FOLDER}/lost-source.js`,
+    find: '2 * missing <= sample.length',
+    replace: 'true',
+  },
+  {
+    name: 'follower-forgets-a-write-during-its-read',
+    why: 'A notification that comes while its key is being read is dropped.',
+    file: `${FOLDER}/scan-follower.js`,
+    find: 'return size - absent.size;',
+    replace: 'for (const id of batch) this.#subscription.changed.delete(id); return size - absent.size;',
+  },
+  {
+    name: 'follower-overlooks-a-flush',
+    why: 'Without PSYNC, the keys of a flush stay, since no notification names them.',
+    file: `${FOLDER}/notification-audit.js`,
+    find: 'if (wholesale !== undefined)',
+    replace: 'if (false)',
   },
   {
     name: 'import-forgets-a-sorted-run',

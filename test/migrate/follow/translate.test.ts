@@ -1,6 +1,7 @@
 import test from 'ava';
 import { Deadlines } from '../../../src/migrate/follow/deadlines.js';
-import { splitByKey, translate } from '../../../src/migrate/follow/translate.js';
+import { simplified } from '../../../src/migrate/follow/rewrites.js';
+import { translate } from '../../../src/migrate/follow/translate.js';
 import { keysOfCommand } from '../../../src/migrate/known-commands.js';
 import { Selection } from '../../../src/migrate/selection.js';
 
@@ -10,7 +11,7 @@ const NOW_MS = 1_000_000;
 function followed(line: string, { database = 16, lags = false, unknown = '' } = {}): string {
   const [name, ...given] = line.split(' ');
   const done: string[] = [];
-  for (const command of splitByKey({ database: 0, name, given: given.map((word) => Buffer.from(word)) })) {
+  for (const command of simplified({ database: 0, name, given: given.map((word) => Buffer.from(word)) })) {
     translate(command, keysOfCommand(command.name, command.given) ?? { written: [command.given[0]], read: [] }, {
       selection: new Selection({ source: 0, database, prefix: 'k' }),
       deadlines: new Deadlines(() => NOW_MS),
@@ -18,6 +19,8 @@ function followed(line: string, { database = 16, lags = false, unknown = '' } = 
       setKnown: () => {},
       onStep: ({ words }) => done.push(words.join(' ')),
       onStale: (id) => done.push(`(anew ${id.slice(1)})`),
+      onStaleExpiry: (id) => done.push(`(expiry of ${id.slice(1)})`),
+      hasStaleExpiry: () => false,
       ranAtMs: () => (lags ? undefined : NOW_MS),
       nowMs: () => NOW_MS,
       hasCommand: (one) => one !== 'json.set',
@@ -43,7 +46,8 @@ test('a follower makes each expiry absolute, and holds one that is near', (t) =>
     'restore k 100 payload': '(anew k)',
   };
   for (const [line, expected] of Object.entries(cases)) t.is(followed(line), expected, line);
-  t.is(followed('expire k 100', { lags: true }), 'pexpireat k 1100000; (anew k)');
+  t.is(followed('expire k 100', { lags: true }), '(expiry of k); pexpireat k 1100000');
+  t.is(followed('msetex 2 k1 a k2 b NX PXAT 9000000'), 'set k1 a pxat 9000000; set k2 b pxat 9000000');
 });
 
 test('a follower copies a key anew if a command on it crosses the prefix, or cannot run in its database', (t) => {
@@ -58,6 +62,9 @@ test('a follower copies a key anew if a command on it crosses the prefix, or can
   t.is(followed('georadius k1 0 0 1 m storedist k2'), 'georadius k1 0 0 1 m storedist k2; (anew k2)');
   t.is(followed('json.set k $ 1'), '(anew k)');
   t.is(followed('mset k1 1 x 2 k2 3', { database: 0 }), 'set k1 1; set k2 3');
+  t.is(followed('smove k1 k2 m', { database: 0 }), 'srem k1 m; sadd k2 m');
+  t.regex(followed('xackdel k g ACKED IDS 2 1-1 1-2'), /^eval .*end 1 k acked 1 g 1-1 1-2$/s);
+  t.is(followed('xadd k KEEPREF IDMP p i 1-1 f v'), 'xadd k 1-1 f v');
   t.is(followed('unlink x k1'), 'del k1');
 });
 

@@ -1,8 +1,11 @@
 import { setImmediate } from 'node:timers/promises';
 import { type Client, MemDbError } from '@memdb/client';
 import test from 'ava';
+import type { CollectionPart } from '../../../src/migrate/collection-part.js';
+import { partsOf } from '../../../src/migrate/collection-part.js';
 import { PlainStore } from '../../../src/migrate/target/batch-stores.js';
 import { BulkWriter } from '../../../src/migrate/target/bulk-writer.js';
+import { ReplyLost } from '../../../src/migrate/target/settled-relay.js';
 import type { WriteOptions } from '../../../src/migrate/target/write-options.js';
 
 type Line = readonly [key: string, value: string];
@@ -63,4 +66,27 @@ test('if the cluster refuses one of several values for a key, the bulk writer st
   const lines = ['1', '2', 'large'].map((value): Line => ['k', value]);
   const { stored, refused, written } = await write(lines);
   t.deepEqual({ value: stored.k, refused, written }, { value: '2', refused: ['line 3'], written: 2 });
+});
+
+test('the bulk writer repeats a batch whose reply was lost, and keeps few elements in flight while they take long', async (t) => {
+  let [nowMs, inFlight, most, batches] = [0, 0, 0, 0];
+  const write = async (items: readonly CollectionPart[]) => {
+    inFlight += 500 * items.length;
+    most = Math.max(most, inFlight);
+    await setImmediate();
+    inFlight -= 500 * items.length;
+    nowMs += 2000;
+    if (++batches === 3) throw new ReplyLost();
+    return [];
+  };
+  const options = { client: {} as Client, keepsExisting: false, timeoutMs: 10_000, nowMs: () => nowMs };
+  const writer = new BulkWriter({ batchItems: 512, batchesInFlight: 8, exist: async () => [], write }, options);
+  for (let at = 0; at < 200; at++)
+    for (const part of partsOf(
+      { key: Buffer.from(`${at}`), type: 'set', expiresAtMs: undefined },
+      Array(500).fill(['m']),
+    ))
+      await writer.add(part, '');
+  await writer.flush();
+  t.deepEqual([writer.written, most], [200, 5000]);
 });

@@ -12,7 +12,11 @@ function writerToList() {
     items.map((item) => (`${item.key}` === 'bad' ? new CollectionError('no') : void stored.push(item)));
   const options = { keepsExisting: false, onRefused: (place: string) => void refused.push(place) };
   const store = { batchItems: 16, batchesInFlight: 2, exist: async () => [], write };
-  return { writer: new SortingWriter(store, options as unknown as WriteOptions), stored, refused };
+  return {
+    writer: new SortingWriter(store, { ...options, nowMs: () => 0 } as unknown as WriteOptions),
+    stored,
+    refused,
+  };
 }
 
 const stringOf = (key: string, value = ''): StringEntry => ({

@@ -8,8 +8,17 @@ import { Cluster, Redis } from 'ioredis';
 import { startDev } from './dev-process.js';
 import { fillWithEveryType, LIBRARY, newestReaderOf } from './every-type.js';
 import { freePorts } from './free-ports.js';
-import { runMemDb, temporaryDirectory } from './memdb-process.js';
-import { lacksRedis, SOURCE_WORDS, startFollower, startLink, stopFollower, untilInStep } from './moving.js';
+import { runMemDb, startMemDb, temporaryDirectory } from './memdb-process.js';
+import {
+  eventually,
+  lacksRedis,
+  managedUrl,
+  SOURCE_WORDS,
+  startFollower,
+  startLink,
+  stopFollower,
+  untilInStep,
+} from './moving.js';
 import { type NodeWithCli, startNode } from './node-with-cli.js';
 import { startRedis } from './redis-process.js';
 
@@ -56,10 +65,6 @@ function startLoad(current: () => Redis | Cluster): { rounds(more: number): Prom
       return running;
     },
   };
-}
-
-async function until(holds: () => Promise<boolean>): Promise<void> {
-  while (!(await holds().catch(() => false))) await pause(50);
 }
 
 async function assertEqual(
@@ -137,7 +142,7 @@ test.serial(
     url.port = `${dev.port + 201}`;
     url.pathname = '/16';
     const second = workerAt(new Redis(url.href, { maxRetriesPerRequest: null }), 0);
-    await until(async () => done.size === added.size);
+    await eventually(async () => done.size === added.size);
     await second.close();
     t.deepEqual(
       [...done].filter(([, times]) => times !== 1),
@@ -170,7 +175,7 @@ test.serial(
     await untilInStep(killed);
     await primary.set('lock', 'held', 'PX', 3000);
     await primary.set('deleted later', '1');
-    await primary.wait(2, 0);
+    await eventually(async () => (await memdb.run(['get', 'deleted later'])).code === 0);
     killed.signal('SIGKILL');
     await killed.ended;
     const leftMs = Number((await memdb.run(['redis', 'pttl', 'lock', '--timeout', '60s'])).stdout);
@@ -180,7 +185,7 @@ test.serial(
     const follower = startFollower(t, memdb.node.url, link.url, ['--mirror', '--yes']);
     await untilInStep(follower);
     await primary.set('deleted unseen', '1');
-    await primary.wait(2, 0);
+    await eventually(async () => (await memdb.run(['get', 'deleted unseen'])).code === 0);
     await primary.config('SET', 'repl-backlog-size', '16kb');
     link.cut();
     await primary.del('deleted unseen');
@@ -191,7 +196,7 @@ test.serial(
     await untilInStep(follower);
 
     await load.stop();
-    await primary.wait(2, 0);
+    await primary.wait(1, 0);
     primary.shutdown('NOSAVE').catch(() => {});
     await follower.printed(/cannot go on[\s\S]*no link to the source/);
     await replica.replicaof('NO', 'ONE');
@@ -226,10 +231,10 @@ test.serial(
     const [seed, ...others] = ports.map((own) => `127.0.0.1:${own}`);
     administer('create', seed, others[0], others[1]);
     administer('add-node', others[2], seed, '--cluster-slave', '--cluster-master-id', `${firstId}`);
-    await until(async () => /master_link_status:up/.test(await servers[3].info()));
+    await eventually(async () => /master_link_status:up/.test(await servers[3].info()));
     const cluster = new Cluster([{ host: '127.0.0.1', port }]).on('error', () => {});
     t.teardown(() => cluster.disconnect());
-    await until(
+    await eventually(
       async () => (await Promise.all(Array.from({ length: 500 }, (_, at) => cluster.set(`key:${at}`, at)))).length > 0,
     );
     const load = startLoad(() => cluster);
@@ -239,7 +244,7 @@ test.serial(
     await servers[3].cluster('FAILOVER');
     await follower.printed(new RegExp(`:${ports[3]} (goes|cannot go) on where the link broke`));
     await load.rounds(50);
-    await until(async () => spawnSync('redis-cli', ['--cluster', 'check', others[0]]).status === 0);
+    await eventually(async () => spawnSync('redis-cli', ['--cluster', 'check', others[0]]).status === 0);
     const from = `${await servers[3].cluster('MYID')}`;
     administer('reshard', others[0], '--cluster-from', from, '--cluster-to', `${secondId}`, '--cluster-slots', '40');
     await follower.printed(/moves slots/);
@@ -252,3 +257,52 @@ test.serial(
     await assertEqual(t, memdb, `redis://${others[0]}`);
   },
 );
+
+const MOVED_KEYS = Number(process.env.MOVED_KEYS ?? 50_000);
+const FILL = `for n = ARGV[1], ARGV[1] + 9999 do
+  local key, text, kind = 'key:' .. n, string.rep('x', 90) .. n, n % 10
+  if kind == 0 then redis.call('hset', key, 'name', text, 'visits', n)
+  elseif kind == 1 then redis.call('rpush', key, text, n)
+  elseif kind == 2 then redis.call('sadd', key, text, n)
+  elseif kind == 3 then redis.call('zadd', key, n, text, 0.5, 'half')
+  elseif kind == 4 then redis.call('xadd', key, '*', 'text', text)
+  else redis.call('set', key, text) end
+  if n % 3 == 0 then redis.call('expire', key, 86400) end
+end`;
+
+for (const way of ['with', 'without'])
+  test.serial(`many keys of all types move under load ${way} PSYNC, while a node is killed`, async (t) => {
+    if (lacksRedis(t)) return;
+    t.timeout(3_000_000);
+    const [port, directory] = [await freePorts(1), temporaryDirectory(t)];
+    const [redis, dev] = await Promise.all([
+      startRedis(t, port, [...SOURCE_WORDS, '--notify-keyspace-events', 'EA']),
+      startDev(t, directory),
+    ]);
+    const { clientUrl, nodes } = dev.cluster();
+    for (let at = 0; at < MOVED_KEYS; at += 10_000) await redis.eval(FILL, 0, at);
+    await fillWithEveryType(redis);
+    const url = way === 'with' ? `redis://127.0.0.1:${port}` : await managedUrl(redis, `redis://127.0.0.1:${port}`);
+    const load = startLoad(() => redis);
+    const startMs = performance.now();
+    const follower = startFollower(t, clientUrl, url, ['--atomic']);
+    await follower.printed(/keys so far|in step/);
+    process.kill(nodes[0].pid ?? Number.NaN, 'SIGKILL');
+    await eventually(async () => follower.stderr.includes('in step'));
+    const copiedMs = performance.now();
+    await load.rounds(500);
+    await untilInStep(follower);
+    await load.stop();
+    const stoppedMs = performance.now();
+    const ended = await stopFollower(follower);
+    t.log(
+      `in step after ${Math.round((copiedMs - startMs) / 1000)} s; the writers stood still for ${Math.round(performance.now() - stoppedMs)} ms; ${ended.stdout.trim()}`,
+    );
+    t.is(ended.code, 0, ended.stderr);
+    t.notRegex(ended.stderr, /so all keys are|all keys once more/);
+    const compared = await startMemDb(t, ['compare', '--with', url, '--atomic', '--timeout', '60s'], {
+      directory,
+      environment: { MEMDB_URL: clientUrl },
+    }).ended;
+    t.regex(`${compared.stdout}`, /^\d+ keys of the source compared: no difference\n$/, compared.stderr);
+  });

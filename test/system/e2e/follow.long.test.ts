@@ -8,7 +8,7 @@ import { lacksPrograms } from '../../harness/support/optional-programs.js';
 import { TlsAuthority } from '../../harness/support/tls-authority.js';
 import { LIBRARY } from './every-type.js';
 import { freePorts } from './free-ports.js';
-import { lacksRedis, SOURCE_WORDS, startFollower, startLink, stopFollower, untilInStep } from './moving.js';
+import { eventually, lacksRedis, SOURCE_WORDS, startFollower, startLink, stopFollower, untilInStep } from './moving.js';
 import { startNode } from './node-with-cli.js';
 import { startRedis } from './redis-process.js';
 
@@ -43,7 +43,7 @@ for (const database of [0, 16]) {
       ]);
     await write();
     await redis.pexpire('a:session', 1);
-    t.is(await redis.wait(1, 0), 1);
+    await eventually(async () => Number(await inMemDb('ttl', 'a:session')) < 100);
     link.cut();
     await write();
     t.is(await inMemDb('get', 'a:session'), '1');
@@ -118,8 +118,8 @@ test('following works with an ACL user and TLS, names missing rights, and fails 
 
   const refused = await startFollower(t, node.url, source).ended;
   t.is(refused.code, 1);
-  t.regex(refused.stderr, /refuses PSYNC.*NOPERM.*with --mirror/);
-  await allowAsAdvised(refused.stderr);
+  t.regex(refused.stderr, /refuses PSYNC.*NOPERM/);
+  await allowAsAdvised(/.*refuses PSYNC.*/.exec(refused.stderr)?.[0] ?? '');
   const unable = startFollower(t, node.url, source);
   await untilInStep(unable);
   await redis.lmove('jobs', 'active', 'LEFT', 'RIGHT');
@@ -132,7 +132,7 @@ test('following works with an ACL user and TLS, names missing rights, and fails 
   const follower = startFollower(t, node.url, source, ['--mirror', '--yes']);
   await untilInStep(follower);
   await redis.lmove('jobs', 'active', 'LEFT', 'RIGHT');
-  await redis.wait(1, 0);
+
   await follower.printed(/copied anew/);
   t.is((await run(['compare', '--with', source, '--timeout', '60s'])).code, 0);
   link.cut();

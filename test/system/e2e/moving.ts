@@ -1,6 +1,8 @@
 import { once } from 'node:events';
 import { type AddressInfo, connect, createServer, type Socket } from 'node:net';
+import { setTimeout as pause } from 'node:timers/promises';
 import type { ExecutionContext } from 'ava';
+import type { Redis } from 'ioredis';
 import { type Program, startMemDb } from './memdb-process.js';
 import { hasRedis } from './redis-process.js';
 
@@ -76,4 +78,14 @@ export async function startLink(t: ExecutionContext, port: number): Promise<Link
     isCut = false;
   };
   return { url: `redis://127.0.0.1:${(server.address() as AddressInfo).port}`, cut, mend };
+}
+
+export async function eventually(holds: () => Promise<boolean>): Promise<void> {
+  while (!(await holds().catch(() => false))) await pause(50);
+}
+
+/** Makes a user that may do all but `PSYNC` and `CONFIG`, as at a managed service, and returns `url` with that user. */
+export async function managedUrl(redis: Redis, url: string): Promise<string> {
+  await redis.call('acl', 'setuser', 'managed', ...'on >secret ~* &* +@all -psync -sync -replconf -config'.split(' '));
+  return url.replace('//', '//managed:secret@');
 }

@@ -121,7 +121,7 @@ withTwo(
           libraries: [LIBRARY],
           isOneDatabase: false,
           merges: false,
-          version: RDB_READERS[server],
+          ...RDB_READERS[server],
         },
         write: async (bytes) => void pieces.push(bytes),
         onIncomplete: (subject) => incomplete.push(typeof subject === 'string' ? subject : textOf(subject.key)),
@@ -157,7 +157,7 @@ withTwo('a follower repeats what a server sends for groups, expiries and librari
   const follower = new Follower({
     ...sourceOptions(`redis://127.0.0.1:${port}`, { selection: new Selection({ source: 0, atomic: true }) }),
     ...(await targetAt(t, port + 1, hasExpiries)),
-    ...{ openScratchFile, spoolMemoryBytes: 1000, mirrors: false, skipsOtherTypes: false },
+    ...{ openScratchFile, spoolMemoryBytes: 1000, mirrors: false, triesPsync: true, skipsOtherTypes: false },
     onStatus: ({ isInStep }) => (isInStep ? resolve() : undefined),
   });
   const ended = follower.run();

@@ -10,7 +10,12 @@ export type SourceChanges = Partial<RedisSourceOptions> & { readonly timeoutMs?:
 
 /** What `import --from` gives to its source. */
 export function sourceOptions(url: string, { timeoutMs = 60_000, ...changes }: SourceChanges = {}): RedisSourceOptions {
-  const address = parseRedisUrl(url, { password: undefined, timeoutMs, readFile: (path) => readFileSync(path) });
+  const address = parseRedisUrl(url, {
+    password: undefined,
+    onNote: () => {},
+    timeoutMs,
+    readFile: (path) => readFileSync(path),
+  });
   const selection = new Selection({ source: address.db });
   return {
     address,

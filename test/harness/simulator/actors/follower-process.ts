@@ -47,6 +47,7 @@ export class FollowerProcess {
       call: () => Promise.reject(new Error('the source has no libraries')),
       omissions: new Omissions((text) => onNote(`OMITTED ${text}`)),
       mirrors: true,
+      triesPsync: true,
       skipsOtherTypes: false,
       onStatus: (status) => {
         this.status = status;

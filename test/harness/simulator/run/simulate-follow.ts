@@ -3,6 +3,7 @@ import { addressIn, placeOf } from '../../../../src/migrate/key-address.js';
 import { listOf, textOf } from '../../../../src/migrate/replies.js';
 import { Selection } from '../../../../src/migrate/selection.js';
 import { CollectionError, KeyCommands } from '../../../../src/migrate/target/key-commands.js';
+import { readKey } from '../../../../src/migrate/target/read-key.js';
 import { scanSelection } from '../../../../src/migrate/target/scan-database.js';
 import { readWholeKeys } from '../../../../src/migrate/target/whole-keys.js';
 import { FORMAT_COLLECTIONS, FORMAT_HIGHEST } from '../../../../src/model/cluster-format.js';
@@ -28,6 +29,7 @@ const INCIDENTS = [
   'lossy-fail-over',
   'kill',
   'flush',
+  'empty-restart',
 ] as const;
 const ROUNDS = 4;
 const LOAD_MS = 2500;
@@ -60,6 +62,8 @@ class Run extends ClientRun {
   readonly #checker: Client;
   #process: FollowerProcess;
   #written = 0;
+  /** The source has lost its keys, so the follower must end. */
+  #isSourceLost = false;
   /** The session may be absent, since it was flushed or its writer has paused. */
   #sessionGaps = 0;
 
@@ -109,7 +113,9 @@ class Run extends ClientRun {
       else this.begin(/all keys|unknown|expired|goes on/.exec(text)?.[0] ?? 'other notes', text);
     };
     const process = new FollowerProcess(this.world, this.#cluster, this.#source.host, this.#selection, onNote);
-    process.ended.catch((error: unknown) => this.fail(`the follower has ended: ${errorText(error)}`));
+    process.ended.catch(
+      (error: unknown) => this.#isSourceLost || this.fail(`the follower has ended: ${errorText(error)}`),
+    );
     return process;
   }
 
@@ -122,6 +128,7 @@ class Run extends ClientRun {
   protected async incident(count: number): Promise<void> {
     const { world, random } = this;
     const kind = random.pick(INCIDENTS);
+    if (kind === 'empty-restart' && count > 0) await this.#loseSource();
     const lengthMs = random.pick([300, 2000, 7000]);
     const endMs = world.nowMs + LOAD_MS + lengthMs;
     this.begin(kind, `for ${lengthMs} ms`);
@@ -154,6 +161,31 @@ class Run extends ClientRun {
     await this.#compare(undefined);
     if (count === ROUNDS - 1) await this.#cutOver();
     for (const text of this.#cluster.fatalTexts()) this.fail(text);
+  }
+
+  /** The follower stops, and MemDB keeps every lasting key. The operator then begins anew. */
+  async #loseSource(): Promise<void> {
+    const lasting = [...this.#source.data.keys].filter(
+      ([name, key]) => name.startsWith(PREFIX) && key.expiresAtMs === undefined,
+    );
+    this.#isSourceLost = true;
+    this.#sessionGaps++;
+    this.#source.restartEmpty();
+    let ending: unknown;
+    this.#process.ended.catch((error: unknown) => {
+      ending = error;
+    });
+    for (let step = 0; step < 100 && ending === undefined; step++) await this.pass(200);
+    if (!/last copy/.test(`${ending}`)) return this.fail(`the follower has not stopped at an empty source: ${ending}`);
+    for (const [name] of lasting.slice(0, 10)) {
+      const options = { client: this.#checker, timeoutMs: 5000, nowMs: () => 0 };
+      if (!(await this.settle(readKey(options, addressIn(this.#database, Buffer.from(name))))))
+        this.fail(`the last copy of ${name} is gone`);
+    }
+    this.#isSourceLost = false;
+    this.world.crash(FOLLOWER_HOST);
+    this.#process = this.#startFollower();
+    await this.pass(300);
   }
 
   async #inject(kind: (typeof INCIDENTS)[number], lengthMs: number): Promise<void> {
@@ -196,6 +228,7 @@ class Run extends ClientRun {
       [['rpush', list, value]],
       [['rpush', list, value, `${value}b`]],
       [['lpop', list]],
+      [['lmove', 'app:long', list, 'left', 'right']],
       [['lmove', list, key('list', 4), 'left', 'right']],
       [[random.chance(0.2) ? 'reverse' : 'lpop', list]],
       [['hincrby', hash, `${random.below(3)}`, '1']],
@@ -232,7 +265,10 @@ class Run extends ClientRun {
     const { world } = this;
     const { key, database } = addressIn(this.#database, Buffer.from(SESSION));
     const commands = new KeyCommands(this.#checker, 500, database === undefined ? undefined : { database });
-    const reads = [['exists', SESSION], ...(database === undefined ? [] : [['mget', ...ACCOUNTS]])];
+    const reads = [
+      ['exists', SESSION],
+      ...(database === undefined || !this.#source.takesReplicas ? [] : [['mget', ...ACCOUNTS]]),
+    ];
     let [gaps, gapMs] = [-1, 0];
     while (world.nowMs < untilMs) {
       await new Promise<void>((resolve) => world.at(world.nowMs + 100, resolve));

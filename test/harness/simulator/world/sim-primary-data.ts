@@ -7,6 +7,8 @@ export interface SourceKey {
   expiresAtMs?: number | undefined;
 }
 
+export type SourceReply = string | number | null | Error | readonly SourceReply[];
+
 /** The keys of a simulated Redis, with the few commands that its writers use. `REVERSE` stands for one that MemDB lacks. */
 export class SourceData {
   readonly keys: Map<string, SourceKey> = new Map();
@@ -15,6 +17,46 @@ export class SourceData {
     const copy = new SourceData();
     for (const [name, key] of this.keys) copy.keys.set(name, structuredClone(key));
     return copy;
+  }
+
+  /** The commands of a copy by `SCAN`; undefined for others. */
+  read([name, key, ...given]: readonly string[], nowMs: number): SourceReply | undefined {
+    const found = this.keys.get(key);
+    const value = found?.value;
+    const type = found === undefined ? 'none' : writableOf(found).type;
+    const ofType = (wanted: string, reply: () => SourceReply): SourceReply =>
+      type === wanted || type === 'none' ? reply() : new Error('WRONGTYPE');
+    switch (name) {
+      case 'scan': {
+        const prefix = given[0] === 'match' ? given[1].slice(0, -1) : '';
+        const page = [...this.keys.keys()]
+          .filter((one) => one > key && one.startsWith(prefix))
+          .sort()
+          .slice(0, 25);
+        return [page.at(-1) ?? '0', page];
+      }
+      case 'exists':
+        return Number(found !== undefined);
+      case 'type':
+        return type;
+      case 'pttl':
+        return found === undefined ? -2 : found.expiresAtMs === undefined ? -1 : Math.max(0, found.expiresAtMs - nowMs);
+      case 'strlen':
+        return ofType('string', () => `${value ?? ''}`.length);
+      case 'get':
+        return ofType('string', () => (value as string) ?? null);
+      case 'lrange':
+        return ofType('list', () => ((value as string[]) ?? []).slice(Number(given[0]), Number(given[1]) + 1));
+      case 'hscan':
+        return ofType('hash', () => ['0', [...((value as Map<string, string>) ?? [])].flat()]);
+      case 'config':
+      case 'hpexpiretime':
+      case 'memory':
+      case 'function':
+        return new Error('ERR unknown command');
+      default:
+        return undefined;
+    }
   }
 
   /** Returns false if the command had no effect. Redis does not send such a one to its replicas. */

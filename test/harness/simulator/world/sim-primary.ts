@@ -5,6 +5,7 @@ import type { Connection, ConnectionHandler } from '../../../../src/ports/transp
 import { VERSION_REDIS_7 } from '../../../../src/rdb/format.js';
 import { writePayload } from '../../../../src/rdb/payload.js';
 import { RdbWriter } from '../../../../src/rdb/writer.js';
+import type { SourceReply } from './sim-primary-data.js';
 import { SourceData, writableOf } from './sim-primary-data.js';
 import type { SimRandom } from './sim-random.js';
 import type { SimPorts, SimWorld } from './sim-world.js';
@@ -16,6 +17,12 @@ const MARK = '5e0c7a1d9b3f48266af1c0d3e7b59a8412f6c0de';
 const bulk = (text: string): string => `$${text.length}\r\n${text}\r\n`;
 const array = (items: readonly string[]): string => `*${items.length}\r\n${items.join('')}`;
 const encoded = (words: readonly string[]): string => array(words.map(bulk));
+
+function respOf(reply: SourceReply): string {
+  if (reply instanceof Error) return `-${reply.message}\r\n`;
+  if (typeof reply === 'object') return reply === null ? '$-1\r\n' : array(reply.map(respOf));
+  return typeof reply === 'number' ? `:${reply}\r\n` : bulk(reply);
+}
 
 interface Replica {
   readonly connection: Connection;
@@ -32,7 +39,11 @@ interface Replica {
 export class SimPrimary {
   data: SourceData = new SourceData();
   host: (typeof HOSTS)[number] = HOSTS[0];
+  /** Otherwise it is like a managed service: it refuses `PSYNC` and `CONFIG`, and sends notifications. */
+  readonly takesReplicas: boolean;
   readonly #world: SimWorld;
+  readonly #subscribers: Set<Connection> = new Set();
+  #flushes = 0;
   readonly #random: SimRandom;
   readonly #backlogBytes: number;
   #ports: SimPorts;
@@ -46,6 +57,7 @@ export class SimPrimary {
   constructor(world: SimWorld) {
     this.#world = world;
     this.#random = world.random.fork('primary');
+    this.takesReplicas = this.#random.chance(0.6);
     this.#backlogBytes = this.#random.pick([2000, 50_000, 10_000_000]);
     this.#ports = this.#listen();
   }
@@ -69,6 +81,12 @@ export class SimPrimary {
 
   #propagate(commands: readonly (readonly string[])[]): void {
     const done = commands.filter((words) => this.data.run(words));
+    for (const [name, ...given] of done) {
+      this.#flushes += Number(name === 'flushdb');
+      for (const key of given.slice(0, name === 'lmove' || name === 'rename' ? 2 : 1))
+        for (const subscriber of this.#subscribers)
+          write(subscriber, encoded(['pmessage', '', `__keyevent@0__:${name}`, key]));
+    }
     this.#stream += (done.length > 1 ? [['multi'], ...done, ['exec']] : done).map(encoded).join('');
     for (const replica of this.#replicas) this.#send(replica);
   }
@@ -90,7 +108,18 @@ export class SimPrimary {
     this.#ports = this.#listen();
   }
 
+  /** The process begins anew, without its keys. */
+  restartEmpty(): void {
+    this.#world.crash(this.host);
+    this.data = new SourceData();
+    this.#history = `history-${this.#world.nowMs}`;
+    this.#earlier = { history: '', offset: 0 };
+    this.#replicas = new Set();
+    this.#ports = this.#listen();
+  }
+
   #listen(): SimPorts {
+    this.#subscribers.clear();
     const ports = this.#world.createPorts(this.host);
     ports.transport.listen(
       { host: this.host, port: SOURCE_PORT },
@@ -105,6 +134,8 @@ export class SimPrimary {
     const replica: Replica = { connection, sent: 0, isOnline: false };
     let queued: string[][] | undefined;
     const answer = (words: string[]): string => {
+      if (words[0] === 'psubscribe') this.#subscribers.add(connection);
+      if (words[0] === 'psync' && !this.takesReplicas) return '-ERR unknown command\r\n';
       if (words[0] === 'psync') return this.#sync(replica, words[1], Number(words[2]) - 1);
       if (words[0] === 'replconf' && words[1] === 'ack') {
         replica.isOnline = true;
@@ -125,11 +156,18 @@ export class SimPrimary {
           write(connection, answer(listOf(words).map(textOf)));
         if (this.#replicas.has(replica)) this.#send(replica);
       },
-      onClose: () => void this.#replicas.delete(replica),
+      onClose: () => {
+        this.#replicas.delete(replica);
+        this.#subscribers.delete(connection);
+      },
     };
   }
 
-  #read([name, key, command]: readonly string[]): string {
+  #read(words: readonly string[]): string {
+    const [name, key, command] = words;
+    const reply = this.data.read(words, this.nowMs);
+    if (reply !== undefined) return respOf(reply);
+    if (name === 'info' && key === 'commandstats') return bulk(`cmdstat_flushdb:calls=${this.#flushes}\r\n`);
     const found = this.data.keys.get(key);
     if (name === 'dump') return found === undefined ? '$-1\r\n' : bulk(byteText(writePayload(writableOf(found), 0)));
     if (name === 'pexpiretime') return `:${found === undefined ? -2 : (found.expiresAtMs ?? -1)}\r\n`;
