@@ -22,7 +22,7 @@ const WAIT_MS_MAX = 30_000;
 
 interface Journal {
   readonly proposer: number;
-  readonly replaySteps: number;
+  readonly replayFuel: number;
   readonly isInCheckpoint: boolean;
 }
 
@@ -36,7 +36,7 @@ interface Window {
 /** Writes until `isLast` holds for a window, and returns all. */
 type WriteUntil = (isLast: (window: Window) => boolean) => Promise<Window[]>;
 
-const endsCheckpoint = ({ before, after }: Window): boolean => after.replaySteps < before.replaySteps;
+const endsCheckpoint = ({ before, after }: Window): boolean => after.replayFuel < before.replayFuel;
 
 /** The p99 of SET at depth 1, over as many checkpoints as there are rounds. */
 export function checkpointRow(context: Context): Promise<void> {
@@ -70,18 +70,18 @@ export function failoverRow(context: Context): Promise<void> {
   return underWrites(context, 'failover', 16, async (writeUntil, memdb) => {
     const options = { host: '127.0.0.1', password: redisPassword(memdb.credentials), db: ATOMIC_DATABASE };
     const clients = memdb.redisPorts.map((port) => new Redis({ ...options, port, retryStrategy: () => null }));
-    const longest = Math.max(...(await writeUntil(endsCheckpoint)).map(({ before }) => before.replaySteps));
+    const longest = Math.max(...(await writeUntil(endsCheckpoint)).map(({ before }) => before.replayFuel));
     const errors: string[] = [];
     const usualMs = await longestWaitMs(clients, errors);
-    const windows = await writeUntil(({ after }) => after.replaySteps >= FULL_SHARE * longest);
-    const { proposer, replaySteps } = windows[windows.length - 1].after;
+    const windows = await writeUntil(({ after }) => after.replayFuel >= FULL_SHARE * longest);
+    const { proposer, replayFuel } = windows[windows.length - 1].after;
     clients.splice(proposer, 1)[0].disconnect();
     const waiting = longestWaitMs(clients, errors);
     process.kill(memdb.pids[proposer], 'SIGKILL');
     const title = 'longest wait after kill -9 of the proposer';
     context.rows.push(rowOfFigures(title, 'milliseconds', 'before', await waiting, usualMs, atMost(500, 'figure')));
     context.notes.push(
-      `${title}: a journal of ${Math.round(replaySteps)} steps; ${errors.length} error replies`,
+      `${title}: a journal of ${Math.round(replayFuel)} steps; ${errors.length} error replies`,
       ...new Set(errors),
     );
     for (const client of clients) client.disconnect();
@@ -142,5 +142,5 @@ async function journalOf({ httpPorts }: MemdbPeer): Promise<Journal> {
   const steps = await Promise.all(httpPorts.map((port) => memdbMetric(port, 'memdb_journal_replay_steps')));
   const proposer = steps.indexOf(Math.max(...steps));
   const running = await memdbMetric(httpPorts[proposer], 'memdb_checkpoints_running');
-  return { proposer, replaySteps: steps[proposer], isInCheckpoint: running > 0 };
+  return { proposer, replayFuel: steps[proposer], isInCheckpoint: running > 0 };
 }

@@ -1,9 +1,9 @@
 import { byteText, collectionTypeName } from '@memdb/protocol';
 import { decodeRoot } from '../collections/collection.js';
 import type { Entry } from '../collections/entry.js';
-import type { Keys } from '../collections/keys.js';
 import { open } from '../collections/open.js';
 import { PageReader, type PageSource } from '../collections/page-reader.js';
+import type { WorkingSet } from '../collections/working-set.js';
 import { type CollectionHead, type CollectionPart, isPartType, partsOf } from '../migrate/collection-part.js';
 import { CHILD_COUNT_BYTES, PAGE_NAME_BYTES } from '../model/page.js';
 import { elementsOfTree } from '../redis/commands/collections/plain-values.js';
@@ -23,7 +23,7 @@ export function hasAllPages(root: Uint8Array, source: PageSource): boolean {
 }
 
 /** The keys of a root. Their pages are read as they are needed, which throws if one is absent. */
-export function openRoot(root: Uint8Array, source: PageSource): Keys {
+export function openRoot(root: Uint8Array, source: PageSource): WorkingSet {
   const { collection } = decodeRoot(byteText(root));
   if (collection === undefined) throw new Error('a root has no collection');
   return open(collection, new PageReader(source));

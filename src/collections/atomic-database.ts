@@ -6,7 +6,6 @@ import { DatabaseTree } from './database-tree.js';
 import { decodeFields, Entry, encodeFields, STRING_TYPE } from './entry.js';
 import type { EventRecorder } from './event-recorder.js';
 import { replayEdits } from './journal.js';
-import { Keys, PageTooLongError, type Write } from './keys.js';
 import { OpenKeys } from './open-keys.js';
 import type { PageReader } from './page-reader.js';
 import type { PageWriter } from './page-writer.js';
@@ -14,6 +13,7 @@ import type { Recency } from './recency.js';
 import { nextOwner } from './tree.js';
 import { malformed, type PageBodyParser, sized, type TreeNode } from './tree-node.js';
 import { type Sliced, WORK_COSTS } from './work.js';
+import { PageTooLongError, WorkingSet, type Write } from './working-set.js';
 
 /** The first byte of a record in the journal (docs/log-format.md#journals). */
 const Record = { string: 'S', deletion: 'D', expiry: 'E', copy: 'C', edits: 'T', creation: 'N', flush: 'F' } as const;
@@ -35,7 +35,7 @@ export interface WatchedAbsences {
 }
 
 /** The keys of an atomic database, opened at its proposer (docs/design/atomic-databases.md). */
-export class AtomicDatabase extends Keys {
+export class AtomicDatabase extends WorkingSet {
   readonly type: number = CollectionType.database;
   readonly expiresAtMs: number = 0;
   readonly needsNoJournal: boolean = false;

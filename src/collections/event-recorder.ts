@@ -15,7 +15,7 @@ interface KeyWrite {
  * so that it is taken back with that.
  */
 export class EventRecorder {
-  /** The `KeyEvent.origin` of the step that runs. */
+  /** The `KeyEvent.origin` of the transaction that runs. */
   origin = '';
   readonly #events: KeyEvent[] = [];
   readonly #marks: number[] = [];

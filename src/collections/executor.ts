@@ -5,8 +5,8 @@ import type { Page, PageNameGenerator } from '../model/page.js';
 import type { Span } from '../model/span.js';
 import type { WatchedAbsences } from './atomic-database.js';
 import type { Collection } from './collection.js';
-import type { Keys } from './keys.js';
 import type { PageSource } from './page-reader.js';
+import type { WorkingSet } from './working-set.js';
 
 /** How a proposer runs the Redis commands of a `query` or `execute` (docs/design/commands.md). */
 
@@ -49,7 +49,7 @@ export interface CommandsCall {
   readonly facts: CallFacts;
   readonly hash: number;
   /** Undefined if the key of an atomic database holds something else. */
-  readonly keys: Keys | undefined;
+  readonly keys: WorkingSet | undefined;
   readonly services: ProposerServices;
 }
 
@@ -105,8 +105,8 @@ export type LongOutcome =
   | { readonly kind: 'stale' };
 
 export interface CommandExecutor {
-  /** The steps that one operation may take in the main thread. */
-  readonly stepsMax: number;
+  /** The fuel that one operation may take in the main thread. */
+  readonly fuelMax: number;
   /**
    * Runs commands on the keys, which keep their undo list. Returns the replies and the messages to publish, in a buffer
    * that the next call overwrites. Hot path.

@@ -1,19 +1,19 @@
 import { CollectionType } from '@memdb/protocol';
 import { type Collection, encodeRoot, type JournalledCollection } from './collection.js';
 import { JournalPages, sealJournal } from './journal.js';
-import type { Keys } from './keys.js';
 import type { PageWriter } from './page-writer.js';
 import { PageBodyBuilder, TreeNode } from './tree-node.js';
 import type { Sliced } from './work.js';
+import type { WorkingSet } from './working-set.js';
 
 /** When a journal gets its checkpoint, and how fast. */
 export interface Pace {
-  /** A checkpoint begins when a replay of the journal would take this many steps. It ends before that has doubled. */
-  readonly replayStepsMax: number;
+  /** A checkpoint begins when a replay of the journal would take this much fuel. It ends before that has doubled. */
+  readonly replayFuelMax: number;
   /** A checkpoint begins too when it would free this many bytes, and as many as the collection has. */
   readonly garbageBytesMin: number;
-  /** If above 0, a checkpoint is wanted now, and gets this many steps. */
-  readonly wantedSteps: number;
+  /** If above 0, a checkpoint is wanted now, and gets this much fuel. */
+  readonly wantedFuel: number;
 }
 
 /** A checkpoint is to end when the next journal has grown to this share of its limit. */
@@ -24,31 +24,31 @@ const NO_ENTRIES = new TreeNode(true, 0);
 
 /** Stores the changes of open keys round by round, and writes their checkpoints (docs/design/journal.md). Hot path. */
 export class Journalling {
-  readonly keys: Keys;
-  /** The steps of a replay of the pages in `#pages`, and their bytes. */
-  replaySteps: number;
+  readonly keys: WorkingSet;
+  /** The fuel of a replay of the pages in `#pages`, and their bytes. */
+  replayFuel: number;
   #journalBytes: number;
   #base: string;
   #baseBytes: number;
   #pages: JournalPages;
   #checkpoint: Sliced<TreeNode> | undefined;
-  /** While a checkpoint is in progress: the page that stands for the journal before it, and the steps of that. */
+  /** While a checkpoint is in progress: the page that stands for the journal before it, and the fuel of that. */
   #sealed = '';
-  #sealedSteps = 0;
-  #checkpointSteps = 0;
-  /** The steps that the last checkpoint has taken for each step of its journal. */
-  #stepsPerReplayStep = 4;
+  #sealedFuel = 0;
+  #checkpointFuel = 0;
+  /** The fuel that the last checkpoint has taken for each unit of its journal. */
+  #fuelPerReplayFuel = 4;
 
-  /** `keys` have replayed their journal, if they have one, in `replaySteps`. */
-  constructor(keys: Keys, replaySteps: number) {
+  /** `keys` have replayed their journal, if they have one, in `replayFuel`. */
+  constructor(keys: WorkingSet, replayFuel: number) {
     const { stored } = keys;
     const journalled = stored?.top === undefined ? stored : undefined;
     this.keys = keys;
     this.#base = journalled?.base ?? '';
     this.#baseBytes = stored?.bytes ?? 0;
     this.#pages = new JournalPages(journalled?.levels);
-    this.replaySteps = this.hasJournal ? replaySteps : 0;
-    this.#journalBytes = this.replaySteps / 4;
+    this.replayFuel = this.hasJournal ? replayFuel : 0;
+    this.#journalBytes = this.replayFuel / 4;
     keys.isRecording = true;
   }
 
@@ -60,9 +60,9 @@ export class Journalling {
     return this.#checkpoint !== undefined;
   }
 
-  /** The steps of a successor's replay, which includes the journal of a checkpoint in progress. */
-  get successorSteps(): number {
-    return this.replaySteps + (this.isInCheckpoint ? this.#sealedSteps : 0);
+  /** The fuel of a successor's replay, which includes the journal of a checkpoint in progress. */
+  get successorFuel(): number {
+    return this.replayFuel + (this.isInCheckpoint ? this.#sealedFuel : 0);
   }
 
   /** About the bytes of pages that a checkpoint would free. */
@@ -71,18 +71,16 @@ export class Journalling {
   }
 
   /** Writes the records of one round and a slice of the checkpoint, and returns the collection for the round's root. */
-  commit(writer: PageWriter, { replayStepsMax, garbageBytesMin, wantedSteps }: Pace): Collection {
+  commit(writer: PageWriter, { replayFuelMax, garbageBytesMin, wantedFuel }: Pace): Collection {
     const { keys } = this;
-    const { records, replaySteps } = keys;
+    const { records, replayFuel } = keys;
     keys.records = '';
-    keys.replaySteps = 0;
-    this.replaySteps += replaySteps;
+    keys.replayFuel = 0;
+    this.replayFuel += replayFuel;
     this.#journalBytes += records.length;
     if (keys.takeCancellation()) this.#cancelCheckpoint();
     const isDue =
-      wantedSteps > 0 ||
-      this.replaySteps >= replayStepsMax ||
-      this.garbageBytes >= Math.max(garbageBytesMin, keys.bytes);
+      wantedFuel > 0 || this.replayFuel >= replayFuelMax || this.garbageBytes >= Math.max(garbageBytesMin, keys.bytes);
     const begins = this.#checkpoint === undefined && isDue && (records !== '' || this.hasJournal);
     if (begins) {
       if (records !== '') this.#pages.append(writer, records, '');
@@ -90,9 +88,9 @@ export class Journalling {
     }
     const first = writer.pages.length;
     // A checkpoint that has fallen behind catches up.
-    const haste = 1 + (8 * Math.max(0, this.replaySteps - CHECKPOINT_SHARE * replayStepsMax)) / replayStepsMax;
-    const steps = (haste * this.#stepsPerReplayStep * replaySteps) / CHECKPOINT_SHARE;
-    const top = this.#goOn(writer, Math.min(Math.max(steps, wantedSteps), replayStepsMax / 8), records.length);
+    const haste = 1 + (8 * Math.max(0, this.replayFuel - CHECKPOINT_SHARE * replayFuelMax)) / replayFuelMax;
+    const fuel = (haste * this.#fuelPerReplayFuel * replayFuel) / CHECKPOINT_SHARE;
+    const top = this.#goOn(writer, Math.min(Math.max(fuel, wantedFuel), replayFuelMax / 8), records.length);
     // Until its base is in the root, nothing else refers to what the checkpoint has written.
     let held = '';
     if (top === undefined) for (let at = first; at < writer.pages.length; at++) held += writer.pages[at].name;
@@ -129,34 +127,34 @@ export class Journalling {
 
   #beginCheckpoint(writer: PageWriter): void {
     this.#sealed = sealJournal(writer, this.#pages.levels);
-    this.#sealedSteps = this.replaySteps;
+    this.#sealedFuel = this.replayFuel;
     this.#pages = new JournalPages();
-    this.replaySteps = 0;
+    this.replayFuel = 0;
     this.#journalBytes = 0;
-    this.#checkpointSteps = 0;
+    this.#checkpointFuel = 0;
     this.#checkpoint = this.keys.beginCheckpoint(writer);
   }
 
   #cancelCheckpoint(): void {
     if (this.#checkpoint === undefined) return;
     this.#pages = new JournalPages([...this.#pages.levels, this.#sealed]);
-    this.replaySteps += this.#sealedSteps;
+    this.replayFuel += this.#sealedFuel;
     this.#sealed = '';
     this.#checkpoint = undefined;
   }
 
   /** Returns the top of the new tree once the checkpoint has ended. */
-  #goOn(writer: PageWriter, steps: number, recordBytes: number): TreeNode | undefined {
-    if (this.#checkpoint === undefined || steps === 0) return undefined;
+  #goOn(writer: PageWriter, fuel: number, recordBytes: number): TreeNode | undefined {
+    if (this.#checkpoint === undefined || fuel === 0) return undefined;
     const { work } = this.keys.pages;
     const { spent } = work;
     // The log may have only one further segment ready, and would refuse a larger round again and again.
     const endBytes = writer.writtenBytes + Math.min(writer.pageBytesMax / 2, SLICE_BYTES + 2 * recordBytes);
     let step = this.#checkpoint.next();
-    while (!step.done && work.spent < spent + steps && writer.writtenBytes < endBytes) step = this.#checkpoint.next();
-    this.#checkpointSteps += work.spent - spent;
+    while (!step.done && work.spent < spent + fuel && writer.writtenBytes < endBytes) step = this.#checkpoint.next();
+    this.#checkpointFuel += work.spent - spent;
     if (!step.done) return undefined;
-    this.#stepsPerReplayStep = Math.max(1, this.#checkpointSteps / Math.max(1, this.#sealedSteps));
+    this.#fuelPerReplayFuel = Math.max(1, this.#checkpointFuel / Math.max(1, this.#sealedFuel));
     this.#checkpoint = undefined;
     this.#sealed = '';
     return step.value;

@@ -57,12 +57,12 @@ export class KeyEvictor {
     return liveBytesOf(bytes, count) > this.budgetBytes && !isRestoring;
   }
 
-  /** Evicts for about `steps` at most. No `undo` may take that back. */
-  evict(keys: AtomicDatabase, steps: number): void {
+  /** Evicts for about `fuel` at most. No `undo` may take that back. */
+  evict(keys: AtomicDatabase, fuel: number): void {
     if (!this.isOverBudget(keys)) return;
     const { work } = keys.pages;
-    const end = work.spent + steps;
-    if (this.#unlisted !== 0) this.#list(keys, end - steps / 2);
+    const end = work.spent + fuel;
+    if (this.#unlisted !== 0) this.#list(keys, end - fuel / 2);
     keys.isPeeking = true;
     while (this.#hasListedAll && this.recency.size !== 0 && work.spent < end && this.isOverBudget(keys)) {
       work.spent += WORK_COSTS.edit;
@@ -80,14 +80,14 @@ export class KeyEvictor {
   }
 
   /** Adds the keys that this proposer has not seen in use. The new ones among them were written in a thread. */
-  #list(keys: AtomicDatabase, endSteps: number): void {
+  #list(keys: AtomicDatabase, endFuel: number): void {
     const { recency } = this;
     const from = this.#unlisted;
     this.#unlisted = 0;
     keys.eachCreatedBefore(from, (position) => {
       if (recency.usedMs(position) === undefined)
         recency.set(position, position < (this.#firstNewPosition ?? 0) ? 0 : keys.nowMs);
-      if (keys.pages.work.spent > endSteps) this.#unlisted = position;
+      if (keys.pages.work.spent > endFuel) this.#unlisted = position;
       return this.#unlisted === 0;
     });
     this.#hasListedAll ||= this.#unlisted === 0;

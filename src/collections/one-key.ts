@@ -2,18 +2,18 @@ import type { FieldTimes } from '../model/field-times.js';
 import { type Collection, type DatabaseFacts, NO_FACTS } from './collection.js';
 import { Entry } from './entry.js';
 import { replayEdits } from './journal.js';
-import { Keys, type Write } from './keys.js';
 import type { PageReader } from './page-reader.js';
 import type { PageWriter } from './page-writer.js';
 import { nextOwner, type Tree } from './tree.js';
 import type { PageBodyParser, TreeNode } from './tree-node.js';
 import type { Sliced } from './work.js';
+import { WorkingSet, type Write } from './working-set.js';
 
 /** The bytes of memory that a decoded node takes for each byte of its page. */
 const DECODED_BYTES_PER_BYTE = 3;
 
 /** One key of the databases 0 to 15, under whatever name. Its journal has only edits of its tree. */
-export class OneKey extends Keys {
+export class OneKey extends WorkingSet {
   readonly facts: DatabaseFacts = NO_FACTS;
   #entry: Entry;
   /** Whether the value has been replaced as a whole since it was stored. */

@@ -5,15 +5,15 @@ import { AtomicDatabase } from './atomic-database.js';
 import { type Collection, isSameJournal, type JournalledCollection, withFieldTimes } from './collection.js';
 import type { Entry } from './entry.js';
 import { Journalling } from './journalling.js';
-import type { Keys } from './keys.js';
 import { OneKey } from './one-key.js';
 import { open, opening, writeWhole } from './open.js';
 import type { PageReader } from './page-reader.js';
 import type { PageWriter } from './page-writer.js';
 import { runSlice, type Sliced } from './work.js';
+import type { WorkingSet } from './working-set.js';
 
-/** The steps of a replay at which a journal gets its checkpoint: some tenths of a second in code that has not run before. */
-export const REPLAY_STEPS_MAX = 24_000_000;
+/** The fuel of a replay at which a journal gets its checkpoint: some tenths of a second in code that has not run before. */
+export const REPLAY_FUEL_MAX = 24_000_000;
 /** A journal holds a second copy of what is written. So a collection gets one only while this much memory is free. */
 const JOURNAL_ROOM_BYTES: number = 32 * 1024 * 1024;
 /** All journals of a node together get their checkpoints at this many times that. */
@@ -26,8 +26,8 @@ const JOURNAL_AGE_MS_MAX = 30_000;
 /** After this time without a command, nobody waits for a long slice of a checkpoint. */
 const UNUSED_MS = 100;
 const WRITE_TIME_SLOTS = 4096;
-/** The memory for open keys that the trees have too, for each of those steps, unless `storage.max_memory` is low. */
-const CACHED_BYTES_PER_REPLAY_STEP = 4;
+/** The memory for open keys that the trees have too, for each unit of that, unless `storage.max_memory` is low. */
+const CACHED_BYTES_PER_REPLAY_FUEL = 4;
 const SHORT_MEMORY_GARBAGE_BYTES: number = 64 * 1024;
 
 export interface OpenCollectionsOptions {
@@ -36,25 +36,25 @@ export interface OpenCollectionsOptions {
   readonly mayJournal: () => boolean;
   /** Whether the memory limit leaves so many bytes. */
   readonly hasRoomFor: (bytes: number) => boolean;
-  readonly replayStepsMax: number;
+  readonly replayFuelMax: number;
 }
 
 /** A serial key's content while rounds run commands on it. Hot path. */
 export class OpenCollection implements CollectionSummary {
-  readonly keys: Keys;
+  readonly keys: WorkingSet;
   /** Undefined if each round writes the tree. */
   readonly journalling: Journalling | undefined;
   usedMs = 0;
   writtenMs = 0;
   /** When the journal got its first record. */
   journalSinceMs = 0;
-  /** If above 0, the next round begins or continues a checkpoint, with this many steps. */
-  wantedSteps = 0;
+  /** If above 0, the next round begins or continues a checkpoint, with this much fuel. */
+  wantedFuel = 0;
   /** Whether later rounds must open the key anew. */
   isClosed = false;
   readonly #options: OpenCollectionsOptions;
 
-  constructor(keys: Keys, journalling: Journalling | undefined, options: OpenCollectionsOptions) {
+  constructor(keys: WorkingSet, journalling: Journalling | undefined, options: OpenCollectionsOptions) {
     this.keys = keys;
     this.journalling = journalling;
     this.#options = options;
@@ -70,21 +70,21 @@ export class OpenCollection implements CollectionSummary {
 
   /** Writes the pages of a round, and returns the collection for its root. */
   commit(writer: PageWriter): Collection {
-    const { keys, journalling, wantedSteps } = this;
-    const { nowMs, mayJournal, replayStepsMax } = this.#options;
-    if (!keys.isChanged && wantedSteps === 0) return keys.stored as Collection;
+    const { keys, journalling, wantedFuel } = this;
+    const { nowMs, mayJournal, replayFuelMax } = this.#options;
+    if (!keys.isChanged && wantedFuel === 0) return keys.stored as Collection;
     if (keys.isChanged) this.writtenMs = nowMs();
     if (journalling === undefined || keys.needsNoJournal) keys.stored = writeWhole(keys, writer, mayJournal());
     else {
       if (!journalling.hasJournal || journalling.isInCheckpoint) this.journalSinceMs = nowMs();
-      const garbageBytesMin = replayStepsMax / (keys.type === CollectionType.database ? 4 : 64);
+      const garbageBytesMin = replayFuelMax / (keys.type === CollectionType.database ? 4 : 64);
       keys.stored = withFieldTimes(
-        journalling.commit(writer, { replayStepsMax, garbageBytesMin, wantedSteps }),
+        journalling.commit(writer, { replayFuelMax, garbageBytesMin, wantedFuel }),
         keys.fieldTimes,
       );
     }
     keys.isChanged = false;
-    this.wantedSteps = 0;
+    this.wantedFuel = 0;
     this.isClosed = keys.stored.top !== undefined;
     return keys.stored;
   }
@@ -95,7 +95,7 @@ interface Slot {
   readonly key: Uint8Array;
   /** Undefined until `replay` has ended. */
   open: OpenCollection | undefined;
-  replay: { readonly of: JournalledCollection; readonly sliced: Sliced<Keys>; steps: number } | undefined;
+  replay: { readonly of: JournalledCollection; readonly sliced: Sliced<WorkingSet>; fuel: number } | undefined;
 }
 
 export interface OpenRequest {
@@ -120,7 +120,7 @@ export class OpenCollections {
 
   constructor(options: OpenCollectionsOptions) {
     this.#options = options;
-    this.#cachedBytesMaxOfEach = CACHED_BYTES_PER_REPLAY_STEP * options.replayStepsMax;
+    this.#cachedBytesMaxOfEach = CACHED_BYTES_PER_REPLAY_FUEL * options.replayFuelMax;
   }
 
   get count(): number {
@@ -143,9 +143,9 @@ export class OpenCollections {
       : new OpenCollection(keys, undefined, this.#options);
   }
 
-  /** Returns undefined if its journal takes more than `steps` to replay; the next call goes on there. Hot path. */
-  open(request: OpenRequest, collection: Collection, steps: number): OpenCollection | undefined {
-    if (collection.top === undefined) return this.#openJournalled(request, collection, steps);
+  /** Returns undefined if its journal takes more than `fuel` to replay; the next call goes on there. Hot path. */
+  open(request: OpenRequest, collection: Collection, fuel: number): OpenCollection | undefined {
+    if (collection.top === undefined) return this.#openJournalled(request, collection, fuel);
     const { pages, mayJournal, hasRoomFor } = this.#options;
     // A journal that is still open here has been replaced, and would ask for its checkpoint for ever.
     this.#slots.delete(request.hash);
@@ -171,24 +171,24 @@ export class OpenCollections {
     return isAgain;
   }
 
-  #openJournalled(request: OpenRequest, collection: JournalledCollection, steps: number): OpenCollection | undefined {
+  #openJournalled(request: OpenRequest, collection: JournalledCollection, fuel: number): OpenCollection | undefined {
     const { pages } = this.#options;
     const slot = this.#slots.get(request.hash);
     if (slot?.open !== undefined && isCurrent(slot.open, collection)) return slot.open;
     const goesOn = slot?.replay !== undefined && isSameJournal(slot.replay.of, collection);
-    const replay = (goesOn && slot.replay) || { of: collection, sliced: opening(collection, pages), steps: 0 };
+    const replay = (goesOn && slot.replay) || { of: collection, sliced: opening(collection, pages), fuel: 0 };
     const { spent } = pages.work;
     // If the replay throws, it is not continued.
     this.#slots.delete(request.hash);
-    const step = runSlice(replay.sliced, pages.work, steps);
-    replay.steps += pages.work.spent - spent;
-    if (step.done) return this.#keep(request, step.value, replay.steps);
+    const step = runSlice(replay.sliced, pages.work, fuel);
+    replay.fuel += pages.work.spent - spent;
+    if (step.done) return this.#keep(request, step.value, replay.fuel);
     this.#slots.set(request.hash, { key: request.key.copy(), open: undefined, replay });
     return undefined;
   }
 
-  #keep({ key, hash }: OpenRequest, keys: Keys, replaySteps: number): OpenCollection {
-    const open = new OpenCollection(keys, new Journalling(keys, replaySteps), this.#options);
+  #keep({ key, hash }: OpenRequest, keys: WorkingSet, replayFuel: number): OpenCollection {
+    const open = new OpenCollection(keys, new Journalling(keys, replayFuel), this.#options);
     open.writtenMs = open.journalSinceMs = this.#options.nowMs();
     this.#slots.set(hash, { key: key.copy(), open, replay: undefined });
     return open;
@@ -203,10 +203,10 @@ export class OpenCollections {
   }
 
   /** Call after each operation, when nothing can be undone any more. Hot path. */
-  onUsed(open: OpenCollection, steps: number): void {
+  onUsed(open: OpenCollection, fuel: number): void {
     open.usedMs = this.#options.nowMs();
-    // A key is opened in no fewer steps.
-    if (open.keys instanceof AtomicDatabase) open.keys.trim(this.#cachedBytesMaxOfEach, 16 + steps / 50);
+    // A key is opened in no less fuel.
+    if (open.keys instanceof AtomicDatabase) open.keys.trim(this.#cachedBytesMaxOfEach, 16 + fuel / 50);
   }
 
   /**
@@ -218,23 +218,23 @@ export class OpenCollections {
     isProposer: (key: Uint8Array, hash: number) => boolean,
     startRound: (key: Uint8Array, hash: number) => void,
   ): void {
-    const { replayStepsMax } = this.#options;
-    let [heldBytes, replaySteps, databases] = [0, 0, 0];
+    const { replayFuelMax } = this.#options;
+    let [heldBytes, replayFuel, databases] = [0, 0, 0];
     for (const [hash, { key, open }] of this.#slots) {
       if (open?.isClosed || open?.keys.isChanged || !isProposer(key, hash)) this.#slots.delete(hash);
       else if (open !== undefined) {
         heldBytes += open.keys.heldBytes;
-        replaySteps += open.journalling?.replaySteps ?? 0;
+        replayFuel += open.journalling?.replayFuel ?? 0;
         if (open.keys instanceof AtomicDatabase) databases++;
       }
     }
     this.heldBytes = heldBytes;
     const cachedBytesMax = Math.min(
-      CACHED_BYTES_PER_REPLAY_STEP * replayStepsMax,
+      CACHED_BYTES_PER_REPLAY_FUEL * replayFuelMax,
       memory.memoryBytesMax / 16 || Infinity,
     );
     this.#cachedBytesMaxOfEach = cachedBytesMax / Math.max(1, databases);
-    const fairSteps = replaySteps > JOURNALS_AT_LIMIT_MAX * replayStepsMax ? replaySteps / this.count : Infinity;
+    const fairFuel = replayFuel > JOURNALS_AT_LIMIT_MAX * replayFuelMax ? replayFuel / this.count : Infinity;
     const nowMs = this.#options.nowMs();
     for (const [hash, { key, open }] of this.#slots) {
       if (open?.journalling === undefined) continue;
@@ -248,10 +248,10 @@ export class OpenCollections {
         journalling.isInCheckpoint ||
         nowMs - open.writtenMs > BUSY_MS ||
         nowMs - open.journalSinceMs > JOURNAL_AGE_MS_MAX ||
-        journalling.replaySteps >= fairSteps ||
+        journalling.replayFuel >= fairFuel ||
         (memory.isShort && journalling.garbageBytes > SHORT_MEMORY_GARBAGE_BYTES);
       if (!isWanted || !journalling.hasJournal) continue;
-      open.wantedSteps = replayStepsMax / (isUnused || memory.isShort ? 8 : 256);
+      open.wantedFuel = replayFuelMax / (isUnused || memory.isShort ? 8 : 256);
       startRound(key, hash);
     }
   }

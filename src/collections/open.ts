@@ -3,16 +3,16 @@ import { AtomicDatabase } from './atomic-database.js';
 import { type Collection, type DatabaseFacts, withFieldTimes } from './collection.js';
 import { DatabaseTree } from './database-tree.js';
 import { Entry } from './entry.js';
-import type { Keys } from './keys.js';
 import { OneKey } from './one-key.js';
 import type { PageReader } from './page-reader.js';
 import type { PageWriter } from './page-writer.js';
 import { Tree } from './tree.js';
 import { PageBodyBuilder, PageBodyParser } from './tree-node.js';
 import { runToEnd, type Sliced } from './work.js';
+import type { WorkingSet } from './working-set.js';
 
 /** Opens a stored collection, and replays its journal. Everything that reads elements goes through this. */
-export function* opening(collection: Collection, pages: PageReader): Sliced<Keys> {
+export function* opening(collection: Collection, pages: PageReader): Sliced<WorkingSet> {
   const { type } = collection;
   const top = collection.top ?? new PageBodyParser(pages.body(collection.base)).node();
   const keys =
@@ -23,7 +23,7 @@ export function* opening(collection: Collection, pages: PageReader): Sliced<Keys
   return keys;
 }
 
-export function open(collection: Collection, pages: PageReader): Keys {
+export function open(collection: Collection, pages: PageReader): WorkingSet {
   return runToEnd(opening(collection, pages));
 }
 
@@ -36,7 +36,7 @@ export function factsOf(collection: Collection, pages: PageReader): DatabaseFact
  * Writes all changes at once. The keys must hold a collection. With `mayJournal`, the root of an atomic database gets
  * the layout that has its facts. Hot path.
  */
-export function writeWhole(keys: Keys, writer: PageWriter, mayJournal: boolean): Collection {
+export function writeWhole(keys: WorkingSet, writer: PageWriter, mayJournal: boolean): Collection {
   const { type } = keys;
   const top = runToEnd(keys.beginCheckpoint(writer));
   if (!mayJournal || type !== CollectionType.database)

@@ -87,10 +87,10 @@ export class PageReader {
     return typeof value === 'string' ? value : this.body(value.name).slice(CHILDLESS_PAGE_PREFIX.length);
   }
 
-  body(name: string, steps: number = WORK_COSTS.decodedPage): string {
+  body(name: string, fuel: number = WORK_COSTS.decodedPage): string {
     const body = this.#source.read(name) ?? this.unlogged.findLast((page) => page.name === name)?.body;
     if (body === undefined) throw new AbsentPageError();
-    this.work.spent += steps + body.length * WORK_COSTS.copiedByte;
+    this.work.spent += fuel + body.length * WORK_COSTS.copiedByte;
     return body;
   }
 }

@@ -57,7 +57,7 @@ export class PageWriter {
 
   /**
    * Writes the new nodes and long values below a frozen node, and puts their names in their places. Returns false if it
-   * has stopped when the steps spent reached `end`; the next call goes on there.
+   * has stopped when the fuel spent reached `end`; the next call goes on there.
    */
   writeBelow(node: TreeNode, end: number = Number.POSITIVE_INFINITY): boolean {
     const { items, isLeaf } = node;

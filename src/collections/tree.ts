@@ -1,7 +1,7 @@
 import { PAGE_BYTES } from './limits.js';
 import type { PageReader } from './page-reader.js';
 import { INNER_ENTRY_OVERHEAD_BYTES, type Item, type LeafValue, leafEntryBytes, TreeNode } from './tree-node.js';
-import { stepsToStore, WORK_COSTS } from './work.js';
+import { fuelToStore, WORK_COSTS } from './work.js';
 
 /**
  * Where in a node an entry was inserted. A node that grows at one end, as in a queue, is split at that end, so that the
@@ -206,7 +206,7 @@ export class Tree {
   }
 
   #putAndLog(key: string, value: string, rank: number, replaces: boolean): LeafValue | undefined {
-    this.#pages.work.spend(stepsToStore(key.length + value.length));
+    this.#pages.work.spend(fuelToStore(key.length + value.length));
     this.#putAndSplitRoot(key, value, rank, replaces);
     const old = this.#oldValue;
     this.log?.onPut(key, value, rank, replaces, () => {

@@ -1,5 +1,5 @@
 /**
- * Work is counted in steps of about 5 ns, so that the same command is stopped at the same point on every machine
+ * Work is counted in units of **fuel**, each about 5 ns, so that the same command is stopped at the same point on every machine
  * (docs/design/commands.md#long-commands).
  */
 export const WORK_COSTS = {
@@ -16,24 +16,24 @@ export const WORK_COSTS = {
 } as const;
 
 /**
- * The steps of an edit that stores `bytes`. A byte takes at least one, so that the pages of a round fit into the space
+ * The fuel of an edit that stores `bytes`. A byte takes at least one, so that the pages of a round fit into the space
  * that the log keeps ready. Otherwise the round fails halfway, and each further attempt uses up that space again.
  */
-export function stepsToStore(bytes: number): number {
+export function fuelToStore(bytes: number): number {
   return Math.max(bytes, WORK_COSTS.edit + bytes * WORK_COSTS.copiedByte);
 }
 
-/** Thrown when a command has used up the steps that it may take in the main thread. */
+/** Thrown when a command has used up the fuel that it may take in the main thread. */
 export const TOO_LONG: Error = new Error('this is too long for the main thread');
 
-/** The steps that a thread has taken on collections. Hot path. */
+/** The fuel that a thread has taken on collections. Hot path. */
 export class Work {
   spent = 0;
   limit: number = Number.POSITIVE_INFINITY;
 
   /** Throws `TOO_LONG` beyond the limit. Call it only where nothing is half changed. */
-  spend(steps: number): void {
-    this.spent += steps;
+  spend(fuel: number): void {
+    this.spent += fuel;
     if (this.spent > this.limit) throw TOO_LONG;
   }
 }
@@ -48,9 +48,9 @@ export function runToEnd<Result>(sliced: Sliced<Result>): Result {
   }
 }
 
-/** Goes on for about `steps`. Returns the last step, which says whether the work has ended. */
-export function runSlice<Result>(sliced: Sliced<Result>, work: Work, steps: number): IteratorResult<void, Result> {
-  const end = work.spent + steps;
+/** Goes on for about `fuel`. Returns the last result, which says whether the work has ended. */
+export function runSlice<Result>(sliced: Sliced<Result>, work: Work, fuel: number): IteratorResult<void, Result> {
+  const end = work.spent + fuel;
   let step = sliced.next();
   while (!step.done && work.spent < end) step = sliced.next();
   return step;

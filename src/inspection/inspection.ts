@@ -82,7 +82,7 @@ export class Inspection {
    * Like `onOperation`, for commands that travel in a frame. If they are sampled, it returns the function to call at
    * their end. Hot path.
    */
-  onStep(session: object, opcode: number, database: number, commands: Span): OnEnded | undefined {
+  onTransaction(session: object, opcode: number, database: number, commands: Span): OnEnded | undefined {
     const weight = this.#weightOfNext(opcode);
     const connection = weight === 0 ? undefined : this.#connections.get(session);
     if (connection === undefined) return undefined;

@@ -10,11 +10,11 @@ import {
 } from '@memdb/protocol';
 import type { AtomicDatabase } from '../collections/atomic-database.js';
 import type { Entry } from '../collections/entry.js';
-import type { Keys } from '../collections/keys.js';
 import { opening } from '../collections/open.js';
 import { AbsentPageError, PageReader } from '../collections/page-reader.js';
 import { storedDatabaseRoot } from '../collections/stored-database.js';
 import { runSlice, type Sliced } from '../collections/work.js';
+import type { WorkingSet } from '../collections/working-set.js';
 import { DATABASE_PREFIX_BYTES, databaseAt, databaseKeyPrefix, isAtomicDatabase } from '../model/database-prefix.js';
 import { isLibrariesKey } from '../model/libraries-key.js';
 import { contentsOffset, latin1Of, readSummary } from '../model/page.js';
@@ -28,7 +28,7 @@ import { UsageTally } from './usage-tally.js';
 /** The work of one page, about a millisecond: ranges of 256 index slots, or keys of an atomic database. */
 const INDEX_RANGES_PER_PAGE = 12;
 const ATOMIC_KEYS_PER_PAGE = 256;
-const REPLAY_STEPS_PER_PAGE = 400_000;
+const REPLAY_FUEL_PER_PAGE = 400_000;
 const NO_BYTES = new Uint8Array(0);
 /** The `after` of all pages of an atomic database but the first. */
 const GOES_ON: string = btoa('+');
@@ -37,7 +37,7 @@ const GOES_ON: string = btoa('+');
 interface Reading {
   readonly database: number;
   readonly pages: PageReader;
-  readonly opening: Sliced<Keys>;
+  readonly opening: Sliced<WorkingSet>;
   /** Undefined until its journal is replayed. */
   content: AtomicDatabase | undefined;
 }
@@ -124,7 +124,7 @@ function readAtomicDatabase(
   }
   let next: number | undefined = place.position;
   try {
-    reading.content ??= runSlice(reading.opening, reading.pages.work, REPLAY_STEPS_PER_PAGE).value as
+    reading.content ??= runSlice(reading.opening, reading.pages.work, REPLAY_FUEL_PER_PAGE).value as
       | AtomicDatabase
       | undefined;
     if (reading.content !== undefined)

@@ -46,11 +46,11 @@ export interface CommandKeys {
 }
 
 /** The keys of a command with these arguments. Undefined if the table does not tell them. */
-export function keysOfCommand(name: string, given: readonly Uint8Array[]): CommandKeys | undefined {
+export function keysOfCommand(name: string, args: readonly Uint8Array[]): CommandKeys | undefined {
   const command = findCommand(name);
-  if (command?.isWrite !== true || !fitsArity(command.arity, given.length + 1)) return undefined;
+  if (command?.isWrite !== true || !fitsArity(command.arity, args.length + 1)) return undefined;
   try {
-    const { written = [], read = [] } = usedKeysOf(command, given.map(byteText), 0);
+    const { written = [], read = [] } = usedKeysOf(command, args.map(byteText), 0);
     return written.length === 0 ? undefined : { written: written.map(textBytes), read: read.map(textBytes) };
   } catch (error) {
     if (error instanceof RedisError) return undefined;

@@ -9,7 +9,7 @@ import type { PeerLinkContext } from '../cluster/links/peer-link.js';
 import { Transfers } from '../cluster/rebalance/transfers.js';
 import { Reconfigurer } from '../cluster/reconfiguration/reconfigurer.js';
 import type { CommandExecutor } from '../collections/executor.js';
-import { REPLAY_STEPS_MAX } from '../collections/open-collections.js';
+import { REPLAY_FUEL_MAX } from '../collections/open-collections.js';
 import { settingErrorIn } from '../config/cluster-settings.js';
 import { Replica } from '../keys/replica.js';
 import type { Broker } from '../messages/broker.js';
@@ -167,7 +167,7 @@ export function joinCluster(options: ClusterOptions): ClusterComponents {
     generation: identity.generation,
     operationsMax: config.limits.serialOperationsMax ?? SERIAL_OPERATIONS_MAX,
     executor: options.executor,
-    replayStepsMax: config.limits.replayStepsMax ?? REPLAY_STEPS_MAX,
+    replayFuelMax: config.limits.replayFuelMax ?? REPLAY_FUEL_MAX,
     requestTimeoutMs: () => options.operations.deadlineOf(0) - turn.nowMs,
     onElements: (key, name) => broker.onElements(key, name),
     notices: broker,

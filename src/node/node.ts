@@ -31,7 +31,7 @@ import {
   reasonToRefusePeer,
   redialWithCurrentKey,
 } from './handshakes.js';
-import { estimateClusterKeyspace, type Keyspace } from './keyspace.js';
+import { estimateClusterKeyspace, type KeyCounts } from './key-counts.js';
 import { ListenFailure } from './listen-failure.js';
 import { highestAllowedFormatVersion, type NodeConfig, type NodeOptions } from './options.js';
 import { type NodeComponents, recoverComponents } from './recovery.js';
@@ -164,7 +164,7 @@ export class Node {
     return this.#redis;
   }
 
-  get keyspace(): Keyspace | undefined {
+  get keyspace(): KeyCounts | undefined {
     return estimateClusterKeyspace(this, this.#turn.wallMs);
   }
 

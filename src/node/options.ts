@@ -31,7 +31,7 @@ export interface NodeConfig {
      */
     readonly serialOperationsMax?: number;
     /** Overrides the length at which a journal gets its checkpoint, for tests and the simulator. */
-    readonly replayStepsMax?: number;
+    readonly replayFuelMax?: number;
     /** Overrides the internal limits of watches, for tests and the simulator. Users cannot configure it. */
     readonly watch?: WatchLimits;
     readonly purge?: PurgeTiming;

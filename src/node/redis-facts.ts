@@ -1,5 +1,5 @@
 import { isAtomicDatabase } from '../model/database-prefix.js';
-import type { Fields, InfoSections } from '../redis/commands/core/door.js';
+import type { Fields, InfoSections } from '../redis/commands/core/command-context.js';
 import { SERVER_INFO } from '../redis/endpoint/connection-state.js';
 import type { RedisServer } from '../redis/endpoint/redis-server.js';
 import type { NodeConfig, NodeOptions } from './options.js';

@@ -3,7 +3,7 @@ import type { Turn } from '../ports/turn.js';
 import { ConnectionNumbers } from '../redis/admin/client-ids.js';
 import { RedisServer } from '../redis/endpoint/redis-server.js';
 import { atomicFactsOf } from './atomic-databases.js';
-import { keyEstimateOfDatabase } from './keyspace.js';
+import { keyEstimateOfDatabase } from './key-counts.js';
 import type { NodeConfig, NodeOptions, RedisOptions } from './options.js';
 import type { NodeComponents } from './recovery.js';
 import { type RedisInfoSources, redisConfigSettings, redisInfoSections } from './redis-facts.js';

@@ -14,7 +14,7 @@ import { elementBytesMax } from '../server/long-frames.js';
 import type { ReplicationComponents } from '../server/replication-components.js';
 import type { Server } from '../server/server.js';
 import type { Store } from '../storage/store.js';
-import type { Keyspace } from './keyspace.js';
+import type { KeyCounts } from './key-counts.js';
 import { highestAllowedFormatVersion, type NodeConfig } from './options.js';
 import { type ReadinessFacts, readinessProblem } from './readiness.js';
 
@@ -33,7 +33,7 @@ export interface NodeState extends ReadinessFacts {
   readonly transfers: Transfers | undefined;
   readonly reconfigurer: Reconfigurer | undefined;
   readonly server: Server | undefined;
-  readonly keyspace: Keyspace | undefined;
+  readonly keyspace: KeyCounts | undefined;
   readonly atomicDatabases: readonly AtomicDatabaseReport[];
   readonly checks:
     | { readonly limits: { report(): LimitReport[] }; readonly purges: { readonly block: PurgeBlock | undefined } }

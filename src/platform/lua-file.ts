@@ -2,7 +2,7 @@ import { existsSync, readFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { fileURLToPath } from 'node:url';
 import { patchLua } from './lua-patches.js';
-import { instrumentWithStepMeter } from './wasm-meter.js';
+import { instrumentWithFuelMeter } from './wasm-meter.js';
 
 const require = createRequire(import.meta.url);
 let cachedMeteredBinary: Uint8Array | undefined;
@@ -14,7 +14,7 @@ let cachedMeteredBinary: Uint8Array | undefined;
 export function readLua(): Uint8Array {
   const beside = fileURLToPath(new URL('./lua.wasm', import.meta.url));
   if (existsSync(beside)) return readFileSync(beside);
-  cachedMeteredBinary ??= instrumentWithStepMeter(
+  cachedMeteredBinary ??= instrumentWithFuelMeter(
     patchLua(readFileSync(require.resolve('wasmoon-lua5.1/dist/liblua5.1.wasm'))),
   );
   return cachedMeteredBinary;

@@ -1,5 +1,5 @@
 /**
- * Makes a WebAssembly module count its steps. A step is a call of one of its functions or a pass through one of its
+ * Makes a WebAssembly module count its fuel. A unit is a call of one of its functions or a pass through one of its
  * loops, so no work of any length escapes the count.
  */
 
@@ -42,8 +42,8 @@ const OPERAND_COUNTS: readonly (number | undefined)[] = Array.from(
  */
 const LAST_CONVERSION_OPCODE = 7;
 
-/** Instruments a WebAssembly module to count its steps and export a `Meter`. Throws on an unsupported instruction. */
-export function instrumentWithStepMeter(module: Uint8Array): Uint8Array {
+/** Instruments a WebAssembly module to count its fuel and export a `Meter`. Throws on an unsupported instruction. */
+export function instrumentWithFuelMeter(module: Uint8Array): Uint8Array {
   const sections = parseSections(module);
   const listOf = (id: number): WasmSection => sections.get(id) as WasmSection;
   const counter = encodeLeb128(listOf(Section.global).count);
@@ -65,7 +65,7 @@ export function instrumentWithStepMeter(module: Uint8Array): Uint8Array {
   const functions: Record<keyof Meter, readonly [type: number, body: number[]]> = {
     allow: [takes, [...given, ...set]],
     spend: [takes, [...get, ...given, Op.i64Subtract, ...set, ...check]],
-    stepsLeft: [gives, [...get, Op.f64OfI64]],
+    fuelLeft: [gives, [...get, Op.f64OfI64]],
   };
   for (const [name, [type, body]] of Object.entries(functions)) {
     // Imported functions come first in the numbering, and Lua imports nothing else.

@@ -2,7 +2,7 @@ import type { Thread, ThreadEvents } from './thread.js';
 
 /** The Lua interpreter, and a thread to run it in. Both are loaded on demand. */
 export interface LuaPort<Request, Reply, Query, Answer> {
-  /** Returns the Lua 5.1 interpreter as a WebAssembly binary that counts its execution steps (see `Meter`). */
+  /** Returns the Lua 5.1 interpreter as a WebAssembly binary that counts its fuel (see `Meter`). */
   read(): Uint8Array;
   startThread(events: LuaThreadEvents<Reply, Query, Answer>): Thread<Request>;
 }
@@ -17,12 +17,12 @@ export interface LuaThreadEvents<Reply, Query, Answer> extends ThreadEvents<Repl
  * when the budget is exceeded.
  */
 export interface Meter {
-  /** Sets the remaining budget of execution steps. Initially it is 0. */
-  allow(steps: number): void;
-  /** Deducts steps from the execution budget, for work done outside the WebAssembly module. Fractions are dropped. */
-  spend(steps: number): void;
-  /** The remaining budget of execution steps; negative once the module has exceeded it and trapped. */
-  stepsLeft(): number;
+  /** Sets the remaining budget of fuel. Initially it is 0. */
+  allow(fuel: number): void;
+  /** Deducts fuel from the execution budget, for work done outside the WebAssembly module. Fractions are dropped. */
+  spend(fuel: number): void;
+  /** The remaining budget of fuel; negative once the module has exceeded it and trapped. */
+  fuelLeft(): number;
 }
 
 /** Lua refuses to assign to a table that has this bit at this offset, among the marks of the garbage collector. */

@@ -3,11 +3,11 @@ import type { CallerLog, CommandReply, CommandRunner, CommandWords, ReplyBound }
 import { byteText, MemDbError, textBytes, withoutOutcome } from '@memdb/protocol';
 import { databaseKeyPrefix } from '../model/database-prefix.js';
 import type { Rights } from '../model/rights.js';
-import { type Keyspace, keyEstimateOfDatabase } from '../node/keyspace.js';
+import { type KeyCounts, keyEstimateOfDatabase } from '../node/key-counts.js';
 import { type Call, type Command, isAboutConnection } from '../redis/commands/core/command.js';
+import type { CommandContext, KeyEstimate, LocalCommands } from '../redis/commands/core/command-context.js';
 import { checkArity, unknownCommandError } from '../redis/commands/core/command-facts.js';
 import { CommandRights } from '../redis/commands/core/command-rights.js';
-import type { Door, KeyEstimate, LocalCommands } from '../redis/commands/core/door.js';
 import { KeyConcurrencyLimiter } from '../redis/commands/core/key-window.js';
 import {
   DoubleReply,
@@ -47,7 +47,7 @@ export interface HttpCommandsOptions {
   readonly rights?: () => Rights | undefined;
 }
 
-interface RequestParts extends Pick<Door, 'afterEarlierCommands' | 'keyLimiter' | 'libraryReads'> {
+interface RequestParts extends Pick<CommandContext, 'afterEarlierCommands' | 'keyLimiter' | 'libraryReads'> {
   readonly log: CallerLog;
 }
 
@@ -88,14 +88,14 @@ export class HttpCommands implements CommandRunner {
 
   /** Throws RedisError. */
   #routeOf(words: CommandWords, bound: ReplyBound, request: RequestParts): Route {
-    const { command, given } = lookUpCommand(words);
+    const { command, args } = lookUpCommand(words);
     const admit = (reply: Reply): Reply => countAgainstReplyLimit(reply, command, bound);
     // Each value counts against the size limit of the reply as soon as it arrives.
-    const door = this.#door(request, admit);
-    door.rights?.check(command, given);
+    const context = this.#context(request, admit);
+    context.rights?.check(command, args);
     if (isAboutConnection(command))
       throw new RedisError(`ERR '${command.name}' is about a connection, and ${this.#senders} have none`);
-    const route = routeOf(command, given, door);
+    const route = routeOf(command, args, context);
     const answer = async (): Promise<Reply> => {
       const reply = await withUnknownOutcomeOnPartialWrite(route);
       if (route.keys.length > 1) return reply;
@@ -112,13 +112,13 @@ export class HttpCommands implements CommandRunner {
     const queue = new TransactionQueue();
     queue.open();
     const reply = await convertErrorsToReply(async () => {
-      const door = this.#door(
+      const context = this.#context(
         { log, afterEarlierCommands: async () => {}, libraryReads: new LibraryReads() },
         () => {},
       );
       const queued = commands.map(lookUpCommand);
-      for (const { command, given } of queued) queue.add(command, given, door);
-      const replies = await withUnknownOutcomeOnPartialWrite(queue.routeOfExec(door));
+      for (const { command, args } of queued) queue.add(command, args, context);
+      const replies = await withUnknownOutcomeOnPartialWrite(queue.routeOfExec(context));
       if (replies instanceof RedisError) throw replies;
       const admitted = (at: number): Reply =>
         countAgainstReplyLimit((replies as readonly Reply[])[at], queued[at].command, bound);
@@ -127,7 +127,7 @@ export class HttpCommands implements CommandRunner {
     return reply instanceof Error ? reply : (reply as readonly Reply[]).map(toResp2Reply);
   }
 
-  #door({ log, ...request }: RequestParts, onPartReply: Door['onPartReply']): Door {
+  #context({ log, ...request }: RequestParts, onPartReply: CommandContext['onPartReply']): CommandContext {
     const granted = this.#options.rights?.();
     return {
       database: this.#database,
@@ -154,7 +154,7 @@ export class HttpCommands implements CommandRunner {
   }
 
   async #estimateKeyCount(): Promise<KeyEstimate> {
-    const { keyspace } = (await this.#client.admin.status()) as { readonly keyspace?: Keyspace };
+    const { keyspace } = (await this.#client.admin.status()) as { readonly keyspace?: KeyCounts };
     if (keyspace !== undefined) return keyEstimateOfDatabase(keyspace, this.#selected);
     const keys = this.#options.keyCount();
     return { keys, versions: keys };
@@ -184,11 +184,11 @@ class PerKeyCommandQueue {
 
 /** Looks up a Redis command by name and checks its argument count. Throws `RedisError` if either is wrong. */
 function lookUpCommand(words: CommandWords): Call {
-  const [name, ...given] = words.map(byteText);
+  const [name, ...args] = words.map(byteText);
   const command = findCommand(name);
-  if (command === undefined) throw unknownCommandError(name, given);
-  checkArity(command, given);
-  return { command, given };
+  if (command === undefined) throw unknownCommandError(name, args);
+  checkArity(command, args);
+  return { command, args };
 }
 
 /** If a command writes several keys and fails, some may have been written, so its error has the outcome "unknown". */

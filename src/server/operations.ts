@@ -22,7 +22,7 @@ import { consistencyOfRequest } from '../model/operation-table.js';
 import { expiryAfter, isValidExpiry } from '../model/record.js';
 import type { Rights } from '../model/rights.js';
 import type { Span } from '../model/span.js';
-import { isFrame } from '../model/step-frames.js';
+import { isFrame } from '../model/transaction-frames.js';
 import type { Clock } from '../ports/clock.js';
 import type { Counter, Telemetry } from '../ports/telemetry.js';
 import type { Turn } from '../ports/turn.js';
@@ -225,9 +225,9 @@ export class Operations {
     const { task, namespace, key, change } = operation;
     const limits = this.#options.limits();
     const hasCommands = task === 'query' || task === 'execute';
-    // The steps of a frame have been counted and sampled each by itself.
-    const hasSteps = hasCommands && isFrame(change.value);
-    if (!hasSteps) this.metrics.count(opcode, Consistency.serial);
+    // The transactions of a frame have been counted and sampled each by itself.
+    const hasPhases = hasCommands && isFrame(change.value);
+    if (!hasPhases) this.metrics.count(opcode, Consistency.serial);
     if (key.length === 0) return KEY_EMPTY;
     const { rights } = request.target;
     const denial = rights === undefined ? undefined : refusalOfSerialOperation(rights, operation, this.#options.screen);
@@ -258,22 +258,22 @@ export class Operations {
     request.consistency = Consistency.serial;
     if (request.returnsExpiry) request.target = new PerRequestReplyTarget(request.target, true);
     if (this.metrics.isSampleDue()) this.metrics.sample(request, 'serial', () => replication.traces.nextId());
-    if (!hasSteps) this.#options.inspection.onOperation(request, operation);
+    if (!hasPhases) this.#options.inspection.onOperation(request, operation);
     replication.keys.runSerially(operation.setReplyContext(request), request);
     return undefined;
   }
 
   /** Counts and checks commands that will travel in a frame, as `runSerially` would. It may replace `commands`. Hot path. */
-  admitStep(opcode: number, rights: Rights | undefined, key: Span, commands: Span): ReplyError | undefined {
+  admitTransaction(opcode: number, rights: Rights | undefined, key: Span, commands: Span): ReplyError | undefined {
     this.metrics.count(opcode, Consistency.serial);
     const denial = rights && notPermitted(this.#options.screen.admit(rights, key, commands));
     if (denial === undefined) return undefined;
     this.#refusedRequestsMetric.value++;
-    this.onStepFailed(opcode, denial);
+    this.onTransactionFailed(opcode, denial);
     return denial;
   }
 
-  onStepFailed(opcode: number, error: Pick<ReplyError, 'code' | 'outcome'>): void {
+  onTransactionFailed(opcode: number, error: Pick<ReplyError, 'code' | 'outcome'>): void {
     this.#options.replies.countFailure(opcode, error);
   }
 

@@ -75,7 +75,7 @@ export interface ReplicationComponentsOptions {
   readonly operationsMax: number;
   readonly purgePace: PurgeTiming;
   readonly executor: CommandExecutor;
-  readonly replayStepsMax: number;
+  readonly replayFuelMax: number;
   readonly requestTimeoutMs: () => number;
   /** Wakes the clients that wait for elements of a key, or of the key `name` in the atomic database with that root key. */
   readonly onElements: (key: Span, name: string) => void;

@@ -7,7 +7,7 @@ test('wrong clocks neither bring back an expired key of an atomic database, nor 
 });
 
 test('when the proposer of an atomic database dies, the operations that it had go to one successor', async (t) => {
-  const stage = new RedisStage({ nodes: 3, hasUsualSteps: true });
+  const stage = new RedisStage({ nodes: 3, hasUsualFuel: true });
   for (const node of ['n1', 'n2', 'n3']) await stage.call(node, ['SELECT', '16'], ['INCR', 'count']);
   stage.world.pause('n1');
   const replies = ['n2', 'n3'].map((node) => stage.send(node, [['INCR', 'count']]));

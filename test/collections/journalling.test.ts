@@ -4,16 +4,16 @@ import { AtomicDatabase } from '../../src/collections/atomic-database.js';
 import { type Collection, decodeRoot, encodeRoot } from '../../src/collections/collection.js';
 import { Entry } from '../../src/collections/entry.js';
 import { Journalling } from '../../src/collections/journalling.js';
-import type { Keys } from '../../src/collections/keys.js';
 import { OneKey } from '../../src/collections/one-key.js';
 import { open, writeWhole } from '../../src/collections/open.js';
 import { PageReader } from '../../src/collections/page-reader.js';
 import { PageWriter } from '../../src/collections/page-writer.js';
 import { PageBodyParser } from '../../src/collections/tree-node.js';
+import type { WorkingSet } from '../../src/collections/working-set.js';
 import { COLLECTION_SUMMARY_BYTES, PageNameGenerator } from '../../src/model/page.js';
 import { SimRandom } from '../harness/simulator/world/sim-random.js';
 
-const PACE = { replayStepsMax: 20_000, garbageBytesMin: 10_000, wantedSteps: 0 };
+const PACE = { replayFuelMax: 20_000, garbageBytesMin: 10_000, wantedFuel: 0 };
 
 /** A replica: it keeps only the pages that its last root reaches. */
 class Replica {
@@ -39,12 +39,12 @@ class Replica {
     this.#bodies = kept;
   }
 
-  open(writer: PageWriter): Keys {
+  open(writer: PageWriter): WorkingSet {
     return open(decodeRoot(this.root).collection as Collection, writer.reader);
   }
 }
 
-function contentOf(keys: Keys): string {
+function contentOf(keys: WorkingSet): string {
   const show = (entry: Entry | undefined): unknown => {
     const elements: string[] = [];
     entry?.tree?.each(0, entry.tree.count, (key, value) => elements.push(key, value));
@@ -62,7 +62,7 @@ function contentOf(keys: Keys): string {
   ]);
 }
 
-type Change = (keys: Keys) => unknown;
+type Change = (keys: WorkingSet) => unknown;
 
 function randomChange(random: SimRandom, isDatabase: boolean): Change {
   const below = (bound: number): number => random.uint32() % bound;
@@ -73,7 +73,7 @@ function randomChange(random: SimRandom, isDatabase: boolean): Change {
     'v'.repeat(below(10) === 0 ? 600 : below(60)),
   ];
   const edit =
-    (type: number, run: Parameters<Keys['edit']>[2]): Change =>
+    (type: number, run: Parameters<WorkingSet['edit']>[2]): Change =>
     (keys) =>
       (keys.get(name)?.type ?? type) === type && keys.edit(name, type, run);
   const ofList = [
@@ -100,7 +100,7 @@ for (const isDatabase of [true, false]) {
     const random = new SimRandom(7);
     const replica = new Replica();
     let writer = replica.newWriter();
-    const newKeys = (): Keys =>
+    const newKeys = (): WorkingSet =>
       isDatabase ? new AtomicDatabase(writer.reader) : new OneKey(writer.reader, Entry.absent());
     // The model is never written, undone or trimmed.
     const [model, first] = [newKeys(), newKeys()];
@@ -130,7 +130,7 @@ for (const isDatabase of [true, false]) {
       if (random.uint32() % (journalling.isInCheckpoint ? 10 : 40) !== 0 && keys.stored.top === undefined) continue;
       seen[journalling.isInCheckpoint ? 'deathsInCheckpoint' : 'deathsBetween']++;
       writer = replica.newWriter();
-      journalling = new Journalling(replica.open(writer), journalling.replaySteps);
+      journalling = new Journalling(replica.open(writer), journalling.replayFuel);
     }
     t.true(
       Object.values(seen).every((count) => count >= 3),

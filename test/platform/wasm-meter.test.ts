@@ -1,6 +1,6 @@
 import test from 'ava';
 import { readLua } from '../../src/platform/lua-file.js';
-import { instrumentWithStepMeter } from '../../src/platform/wasm-meter.js';
+import { instrumentWithFuelMeter } from '../../src/platform/wasm-meter.js';
 import { compileLua, startLua } from '../../src/redis/lua/lua-program.js';
 import { LuaStack } from '../../src/redis/lua/lua-stack.js';
 import { Rand48 } from '../../src/redis/lua/rand48.js';
@@ -10,7 +10,7 @@ test('step metering rejects a WebAssembly module that uses memory.fill, whose co
   const header = [0, 0x61, 0x73, 0x6d, 1, 0, 0, 0];
   const noGlobals = [6, 1, 0];
   const memoryFill = [10, 7, 1, 5, 0, 0xfc, 11, 0, 0x0b];
-  t.throws(() => instrumentWithStepMeter(Uint8Array.from([...header, ...noGlobals, ...memoryFill])), {
+  t.throws(() => instrumentWithFuelMeter(Uint8Array.from([...header, ...noGlobals, ...memoryFill])), {
     message: /cannot be counted/,
   });
 });

@@ -1,8 +1,8 @@
 import test from 'ava';
 import { readLua } from '../../src/platform/lua-file.js';
+import { FUEL_UNLIMITED } from '../../src/redis/lua/fuel.js';
 import { compileLua } from '../../src/redis/lua/lua-program.js';
 import { ScriptMachine } from '../../src/redis/lua/script-machine.js';
-import { STEPS_UNLIMITED } from '../../src/redis/lua/steps.js';
 import { runScript } from './support/run-script.js';
 
 const run = (script: string): unknown => runScript(script).reply;
@@ -83,7 +83,7 @@ test("cjson decodes a text during which Lua's memory grows", (t) => {
   const call = { keys: [], arguments: ['\0'.repeat(1e6)], isReadOnly: false };
   const sizes: number[] = [];
   const request = { script: { source, sha: '' }, call, seed: 1, wantsCompiled: false };
-  const { reply } = machine.run(request, () => sizes.push(machine.memoryBytes), STEPS_UNLIMITED);
+  const { reply } = machine.run(request, () => sizes.push(machine.memoryBytes), FUEL_UNLIMITED);
   t.is(reply, '\n0.5');
   t.true(sizes[1] > sizes[0]);
 });

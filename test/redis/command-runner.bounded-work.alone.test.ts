@@ -1,7 +1,7 @@
 import { MemDbError } from '@memdb/client';
 import test from 'ava';
 import { TcpTransport } from '../../src/platform/network/tcp-transport.js';
-import type { Door } from '../../src/redis/commands/core/door.js';
+import type { CommandContext } from '../../src/redis/commands/core/command-context.js';
 import { KEYS_IN_FLIGHT_MAX } from '../../src/redis/commands/core/key-window.js';
 import { findCommand } from '../../src/redis/commands/table.js';
 import { managerApp } from '../harness/support/manager-app.js';
@@ -33,7 +33,7 @@ async function filled(t: Parameters<typeof portEntryPoint>[0], keys: readonly st
 function runOn(database: object, line: string) {
   const [name, ...given] = line.split(' ');
   const command = findCommand(name);
-  return (command?.steps ?? command?.serve)?.(given, { database, selected: 0 } as Door);
+  return (command?.phases ?? command?.serve)?.(given, { database, selected: 0 } as CommandContext);
 }
 
 test.serial('a SCAN that finds no match reads only as many pages as COUNT allows, then returns a cursor', async (t) => {

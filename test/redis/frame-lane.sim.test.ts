@@ -9,7 +9,7 @@ const bulk = (text: string): string => `$${text.length}\r\n${text}\r\n`;
 
 /** The proposer of database 16 is n1. */
 async function stageInDatabase16(options: Partial<SimClusterOptions> = {}): Promise<RedisStage> {
-  const stage = new RedisStage({ nodes: 3, hasUsualSteps: true, ...options });
+  const stage = new RedisStage({ nodes: 3, hasUsualFuel: true, ...options });
   for (const node of NODES) await stage.call(node, ['SELECT', '16']);
   await stage.call('n1', ['SET', 'first', '1']);
   return stage;
@@ -103,7 +103,7 @@ test('in a full database only the steps that would grow it are refused', async (
 
 test('the steps of a frame count once, and keep their replies, when the proposer dies at any moment', async (t) => {
   for (let delayMs = 0; delayMs < 6; delayMs += 0.5) {
-    const stage = await stageInDatabase16({ replayStepsMax: 3000 });
+    const stage = await stageInDatabase16({ replayFuelMax: 3000 });
     const replies = stage.send('n2', Array(40).fill(['INCR', 'count']));
     await stage.world.play(stage.world.nowMs + delayMs);
     stage.cluster.crash('n1');

@@ -1,8 +1,8 @@
 import test from 'ava';
 import { readLua } from '../../src/platform/lua-file.js';
+import { FUEL_UNLIMITED } from '../../src/redis/lua/fuel.js';
 import { compileLua } from '../../src/redis/lua/lua-program.js';
 import { ScriptMachine } from '../../src/redis/lua/script-machine.js';
-import { STEPS_UNLIMITED } from '../../src/redis/lua/steps.js';
 
 test('scripts that run out of steps leave nothing on the C stack, where it would damage later scripts', (t) => {
   const machine = new ScriptMachine(compileLua(readLua()));
@@ -17,6 +17,6 @@ test('scripts that run out of steps leave nothing on the C stack, where it would
 
   for (let count = 0; count < 400; count++) {
     t.throws(() => run(deep, [], 20_000), { message: 'unreachable' });
-    t.true(argument === run('return ARGV[1]', [argument], STEPS_UNLIMITED), `after ${count}`);
+    t.true(argument === run('return ARGV[1]', [argument], FUEL_UNLIMITED), `after ${count}`);
   }
 });

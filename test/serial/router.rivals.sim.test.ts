@@ -5,7 +5,7 @@ import { RedisStage } from '../harness/simulator/world/redis-stage.js';
 const NODES = ['n1', 'n2', 'n3'];
 
 test('when clients at all nodes begin to write a new collection at once, one proposer soon has it to itself', async (t) => {
-  const stage = new RedisStage({ nodes: 3, hasUsualSteps: true });
+  const stage = new RedisStage({ nodes: 3, hasUsualFuel: true });
   const { world, cluster } = stage;
   const connections: string[] = [];
   for (let at = 0; at < 12; at++) {
@@ -38,7 +38,7 @@ test('when clients at all nodes begin to write a new collection at once, one pro
 });
 
 test('a node learns that its opening was lost, although the key has got busy meanwhile', async (t) => {
-  const stage = new RedisStage({ nodes: 3, hasUsualSteps: true });
+  const stage = new RedisStage({ nodes: 3, hasUsualFuel: true });
   const { world } = stage;
   const increments = (count: number) => Array.from({ length: count }, () => ['INCR', 'count']);
   for (const node of NODES) await stage.call(node, ['INCR', node]);

@@ -38,36 +38,36 @@ function timeOf(form: string, word: Uint8Array, { startMs }: ExpiryContext): num
  */
 export function withHeldExpiries(
   name: string,
-  given: readonly Uint8Array[],
+  args: readonly Uint8Array[],
   context: ExpiryContext,
 ): Words[] | undefined {
-  const [key] = given;
+  const [key] = args;
   const { hold } = context;
   if (name === 'set' || name === 'setex' || name === 'psetex') {
     const [value, form, time] =
-      name === 'set' ? optionsOfSet(given) : [given[2], name === 'setex' ? 'ex' : 'px', given[1]];
+      name === 'set' ? optionsOfSet(args) : [args[2], name === 'setex' ? 'ex' : 'px', args[1]];
     if (form === 'keepttl') return [['set', key, value, form]];
     if (form !== undefined) return [['set', key, value, 'pxat', hold(undefined, timeOf(form, time, context))]];
     context.onReplaced();
     return [['set', key, value]];
   }
   if (Object.hasOwn(FORM_OF_COMMAND, name))
-    return [['pexpireat', key, hold(undefined, timeOf(FORM_OF_COMMAND[name], given[1], context))]];
-  if (name === 'hsetex') return setFields(given, context);
+    return [['pexpireat', key, hold(undefined, timeOf(FORM_OF_COMMAND[name], args[1], context))]];
+  if (name === 'hsetex') return setFields(args, context);
   if (!name.startsWith('h') || !Object.hasOwn(FORM_OF_COMMAND, name.slice(1))) return undefined;
   // A condition may have held for only some of the fields.
-  if (lower(given[2]) !== 'fields') return [];
-  return expireFields(key, given.slice(4), timeOf(FORM_OF_COMMAND[name.slice(1)], given[1], context), context);
+  if (lower(args[2]) !== 'fields') return [];
+  return expireFields(key, args.slice(4), timeOf(FORM_OF_COMMAND[name.slice(1)], args[1], context), context);
 }
 
-function optionsOfSet(given: readonly Uint8Array[]): [value: Uint8Array, form: string | undefined, time: Uint8Array] {
-  for (let at = 2; at < given.length; at++) {
-    const option = lower(given[at]);
-    if (option === 'keepttl' || Object.hasOwn(FORMS, option)) return [given[1], option, given[at + 1]];
+function optionsOfSet(args: readonly Uint8Array[]): [value: Uint8Array, form: string | undefined, time: Uint8Array] {
+  for (let at = 2; at < args.length; at++) {
+    const option = lower(args[at]);
+    if (option === 'keepttl' || Object.hasOwn(FORMS, option)) return [args[1], option, args[at + 1]];
     // IFEQ and its like have a value.
     if (option.startsWith('if')) at++;
   }
-  return [given[1], undefined, given[1]];
+  return [args[1], undefined, args[1]];
 }
 
 function setFields([key, ...rest]: readonly Uint8Array[], context: ExpiryContext): Words[] {

@@ -8,7 +8,7 @@ export interface SourceCommand {
   readonly database: number;
   /** In lower case. */
   readonly name: string;
-  readonly given: readonly Uint8Array[];
+  readonly args: readonly Uint8Array[];
 }
 
 /** A command, or those of a transaction or script, and the offset after them. */
@@ -78,12 +78,12 @@ export class Feed {
   }
 
   #onCommand(words: RespValue): void {
-    const [first, ...given] = listOf(words) as Uint8Array[];
+    const [first, ...args] = listOf(words) as Uint8Array[];
     const name = textOf(first).toLowerCase();
     if (name === 'multi') this.#transaction = [];
-    else if (name === 'select') this.database = Number(textOf(given[0]));
+    else if (name === 'select') this.database = Number(textOf(args[0]));
     const commands = this.#transaction ?? [];
-    if (!['multi', 'select', 'exec'].includes(name)) commands.push({ database: this.database, name, given });
+    if (!['multi', 'select', 'exec'].includes(name)) commands.push({ database: this.database, name, args });
     if (name === 'exec') this.#transaction = undefined;
     if (this.#transaction === undefined) this.#next = { commands, end: this.#start + this.#parser.offset };
   }

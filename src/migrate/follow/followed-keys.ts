@@ -29,7 +29,7 @@ export interface Owner {
 
 /** Further kinds of reasons for copying a key anew are only counted. */
 const NOTES_MAX = 50;
-const REMOVALS_PER_STEP = 2000;
+const REMOVALS_PER_BATCH = 2000;
 
 /** The keys that came from the source. Only these are removed when it no longer has them. */
 export class FollowedKeys {
@@ -148,8 +148,8 @@ export class FollowedKeys {
   }
 
   async remove(ids: readonly string[]): Promise<void> {
-    for (let at = 0; at < ids.length; at += REMOVALS_PER_STEP) {
-      const some = ids.slice(at, at + REMOVALS_PER_STEP);
+    for (let at = 0; at < ids.length; at += REMOVALS_PER_BATCH) {
+      const some = ids.slice(at, at + REMOVALS_PER_BATCH);
       await this.target.remove(some);
       for (const id of some) if (!this.#owners.get(id)?.stale.has(id)) this.#owners.delete(id);
       await this.target.settle();

@@ -23,13 +23,13 @@ export class LibrariesOfSource {
   }
 
   /** Does what a `FUNCTION` command with these arguments has done at the source. It may be repeated. */
-  async follow(given: readonly Uint8Array[], origin: object): Promise<void> {
-    const words = given.map(textOf);
+  async follow(args: readonly Uint8Array[], origin: object): Promise<void> {
+    const words = args.map(textOf);
     const [subcommand, , policy] = words.map((word) => word.toLowerCase());
     if (subcommand === 'flush' || (subcommand === 'restore' && policy === 'flush')) await this.remove(() => true);
     if (subcommand === 'delete') await this.remove((_, name) => name === words[1]);
     if (subcommand === 'load') await this.load(words[words.length - 1], origin);
-    if (subcommand === 'restore') for (const code of readLibrariesPayload(given[1])) await this.load(code, origin);
+    if (subcommand === 'restore') for (const code of readLibrariesPayload(args[1])) await this.load(code, origin);
   }
 
   async remove(isGone: (origin: object, name: string) => boolean): Promise<void> {

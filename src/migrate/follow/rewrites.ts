@@ -5,7 +5,7 @@ import { textOf, type Words } from '../replies.js';
 import type { SourceCommand } from './feed.js';
 
 type Given = readonly Uint8Array[];
-type Rewrite = (given: Given) => readonly (readonly [name: string, ...given: Given])[];
+type Rewrite = (args: Given) => readonly (readonly [name: string, ...args: Given])[];
 
 const lower = (word: Uint8Array | undefined): string => textOf(word).toLowerCase();
 const deleteEach: Rewrite = (keys) => keys.map((key) => ['del', key]);
@@ -17,8 +17,8 @@ const SPENT_OPTIONS: ReadonlyMap<string, number> = new Map(
   Object.entries({ limit: 2, keepref: 1, idmpauto: 2, idmp: 3 }),
 );
 
-function withoutSpentOptions(given: Given): Given {
-  const words = [...given];
+function withoutSpentOptions(args: Given): Given {
+  const words = [...args];
   // The options end at the id of the new entry.
   for (let at = 1; at < words.length && !/^\d/.test(lower(words[at])); ) {
     const option = lower(words[at]);
@@ -42,16 +42,14 @@ const REWRITES: ReadonlyMap<string, Rewrite> = new Map(
       ['sadd', to, member],
     ],
     rpoplpush: (keys) => [['lmove', ...keys, textBytes('right'), textBytes('left')]],
-    xadd: (given) => [['xadd', ...withoutSpentOptions(given)]],
-    xtrim: (given) => [['xtrim', ...withoutSpentOptions(given)]],
+    xadd: (args) => [['xadd', ...withoutSpentOptions(args)]],
+    xtrim: (args) => [['xtrim', ...withoutSpentOptions(args)]],
   }),
 );
 
 export function simplified(command: SourceCommand): readonly SourceCommand[] {
   const { database } = command;
-  return (
-    REWRITES.get(command.name)?.(command.given).map(([name, ...given]) => ({ database, name, given })) ?? [command]
-  );
+  return REWRITES.get(command.name)?.(command.args).map(([name, ...args]) => ({ database, name, args })) ?? [command];
 }
 
 /** Its arguments: `keepref`, `delref` or `acked`; 1 if only entries count that the group acknowledges now; the group; ids. */
@@ -70,7 +68,7 @@ for at = 4, #ARGV do
 end`;
 
 /** A script that does what `XACKDEL` or `XDELEX` of Redis 8 does; undefined for other commands. */
-export function asScript({ name, given: [key, ...rest] }: SourceCommand): Words | undefined {
+export function asScript({ name, args: [key, ...rest] }: SourceCommand): Words | undefined {
   if (name !== 'xackdel' && name !== 'xdelex') return undefined;
   const group = name === 'xackdel' ? rest.shift() : undefined;
   const at = rest.findIndex((word) => lower(word) === 'ids');

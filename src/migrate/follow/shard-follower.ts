@@ -10,6 +10,7 @@ import { textOf } from '../replies.js';
 import { SourceError } from '../source/redis-connection.js';
 import { isPassing } from '../target/settled-relay.js';
 import { keyEntryOf } from '../target/whole-keys.js';
+import type { TargetWrite } from './command-writer.js';
 import type { Feed, SourceCommand, Unit } from './feed.js';
 import { FETCH_RIGHTS, type FetchedKeys, fetchKeys } from './fetch-keys.js';
 import type { FollowedKeys } from './followed-keys.js';
@@ -18,11 +19,10 @@ import { simplified } from './rewrites.js';
 import type { ShardCopy } from './shard-copy.js';
 import { SourceKeys, unfollowable } from './source-keys.js';
 import { SlotsMoved } from './source-link.js';
-import type { Step } from './step-writer.js';
 import { idIn, keysInTwoDatabases, markStale, type Translation, translate } from './translate.js';
 
 /** A batch of writes ends with the transaction that reaches one of these limits. */
-const BATCH_STEPS = 2000;
+const BATCH_WRITES = 2000;
 const BATCH_BYTES: number = 1024 * 1024;
 const BATCH_WORDS = 8000;
 const KEYS_PER_FETCH = 256;
@@ -48,7 +48,7 @@ export class ShardFollower implements ShardCopy {
   #fetchRefusal: string | undefined;
   /** In the order of their offsets. */
   #fetched: FetchedKeys[] = [];
-  #steps: Step[] = [];
+  #writes: TargetWrite[] = [];
   /** The last command that MemDB cannot repeat. */
   #unrepeated: SourceCommand | undefined;
 
@@ -134,7 +134,7 @@ export class ShardFollower implements ShardCopy {
     for (const [id, atMs] of due.flatMap(({ expiries }) => [...expiries])) {
       this.#staleExpiries.delete(id);
       if (atMs !== undefined)
-        this.#steps.push({
+        this.#writes.push({
           words: ['pexpireat', id.slice(1), this.#keys.target.deadlines.set(id, undefined, atMs)],
           written: [id],
         });
@@ -198,9 +198,9 @@ export class ShardFollower implements ShardCopy {
     const start = Number(feed.applied);
     let [end, words, isAsked] = [start, 0, false];
     for (let unit = feed.peek(); unit !== undefined && unit.end <= limit; unit = feed.peek()) {
-      const isFull = this.#steps.length >= BATCH_STEPS || end - start >= BATCH_BYTES || words >= BATCH_WORDS;
+      const isFull = this.#writes.length >= BATCH_WRITES || end - start >= BATCH_BYTES || words >= BATCH_WORDS;
       if (isFull || !(await this.#take(unit))) break;
-      for (const { given } of unit.commands) words += given.length;
+      for (const { args } of unit.commands) words += args.length;
       isAsked ||= unit.commands[0]?.name === 'replconf';
       end = unit.end;
       feed.skip();
@@ -212,9 +212,9 @@ export class ShardFollower implements ShardCopy {
   }
 
   async #flush(): Promise<void> {
-    const steps = this.#steps;
-    this.#steps = [];
-    await this.#keys.target.apply(steps);
+    const writes = this.#writes;
+    this.#writes = [];
+    await this.#keys.target.apply(writes);
   }
 
   /** Returns false, and does nothing, if it needs the source and cannot reach it, or if the feed is given up. */
@@ -223,11 +223,11 @@ export class ShardFollower implements ShardCopy {
     const keys: (CommandKeys | undefined)[] = [];
     for (const command of commands) {
       const isListed = this.#wholesale.has(command.name) || keysInTwoDatabases(command) !== undefined;
-      const known = isListed || !this.#isRead(command.database) ? NO_KEYS : keysOfCommand(command.name, command.given);
+      const known = isListed || !this.#isRead(command.database) ? NO_KEYS : keysOfCommand(command.name, command.args);
       keys.push(known ?? (await this.#askKeys(command)));
     }
     if (keys.includes(undefined)) return false;
-    const first = this.#steps.length;
+    const first = this.#writes.length;
     for (const [at, command] of commands.entries()) {
       const context = this.#translationOf(command, first);
       const runWholesale = this.#wholesale.get(command.name);
@@ -235,7 +235,7 @@ export class ShardFollower implements ShardCopy {
       else markStale(context, keysInTwoDatabases(command) ?? []);
       const halves = await this.#halvesOfMove(command, context);
       if (halves === undefined) translate(command, keys[at] ?? NO_KEYS, context);
-      else for (const half of halves) translate(half, { written: [half.given[0]], read: [] }, context);
+      else for (const half of halves) translate(half, { written: [half.args[0]], read: [] }, context);
     }
     this.#keys.counts.writes += commands.length;
     return this.link.feed === this.feed;
@@ -248,16 +248,16 @@ export class ShardFollower implements ShardCopy {
   async #halvesOfMove(command: SourceCommand, context: Translation): Promise<SourceCommand[] | undefined> {
     if (command.name !== 'lmove') return undefined;
     const keys = this.#keys;
-    const { database, given } = command;
-    const [from, to] = given.slice(0, 2).map((key) => idIn(context, database, key));
+    const { database, args } = command;
+    const [from, to] = args.slice(0, 2).map((key) => idIn(context, database, key));
     if (from === undefined || from === to) return undefined;
-    const [popped, pushed] = given.slice(2).map((end) => textOf(end)[0].toLowerCase());
-    const pop = { database, name: `${popped}pop`, given: [given[0]] };
+    const [popped, pushed] = args.slice(2).map((end) => textOf(end)[0].toLowerCase());
+    const pop = { database, name: `${popped}pop`, args: [args[0]] };
     if (to === undefined) return [pop];
     if (isAtomicDatabase(from.charCodeAt(0)) || !(keys.isLarge(from) || keys.isLarge(to))) return undefined;
     await this.#flush();
     const element = this.stale.has(from) ? undefined : await keys.target.elementAt(from, popped === 'l' ? 0 : -1);
-    if (element !== undefined) return [pop, { database, name: `${pushed}push`, given: [given[1], element] }];
+    if (element !== undefined) return [pop, { database, name: `${pushed}push`, args: [args[1], element] }];
     context.onStale(to);
     return [pop];
   }
@@ -297,11 +297,11 @@ export class ShardFollower implements ShardCopy {
         if (!this.#staleExpiries.has(id) && !keys.isUnstored(id)) this.#staleExpiries.set(id, this.link.syncedAtMs);
       },
       hasStaleExpiry: (id) => this.#staleExpiries.has(id),
-      onStep: (step) => {
+      onWrite: (write) => {
         // No expiry makes a key storable.
-        if (step.words[0] === 'pexpireat' && keys.isUnstored(step.written[0])) return;
-        if (step.written.some((id) => keys.isUnstored(id))) for (const id of step.written) this.markStale(id);
-        else this.#steps.push({ ...step, isJoined: this.#steps.length > first });
+        if (write.words[0] === 'pexpireat' && keys.isUnstored(write.written[0])) return;
+        if (write.written.some((id) => keys.isUnstored(id))) for (const id of write.written) this.markStale(id);
+        else this.#writes.push({ ...write, isJoined: this.#writes.length > first });
       },
       onStale: (id) => {
         if (keys.isOfOtherType(id) && !keys.hasCommand(command.name)) return;
@@ -321,12 +321,12 @@ export class ShardFollower implements ShardCopy {
         const target = this.#keys.options.selection.targetOf(database);
         return this.#keys.removeWhere((id, owner) => owner === this && id.charCodeAt(0) === target);
       },
-      swapdb: ({ given }: SourceCommand) => {
-        if (!given.some((word) => this.#isRead(Number(textOf(word))))) return;
+      swapdb: ({ args }: SourceCommand) => {
+        if (!args.some((word) => this.#isRead(Number(textOf(word))))) return;
         this.#keys.options.onNote('the source has swapped two databases, so all keys are copied anew');
         this.link.restart();
       },
-      function: ({ given }: SourceCommand) => this.#keys.libraries.follow(given, this),
+      function: ({ args }: SourceCommand) => this.#keys.libraries.follow(args, this),
       'restore-asking': () => Promise.reject(new SlotsMoved()),
       cluster: () => Promise.reject(new SlotsMoved()),
     }),

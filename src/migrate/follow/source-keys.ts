@@ -11,7 +11,7 @@ export class SourceKeys {
 
   /** Rejects with SourceError if the connection fails, and with CliError if the source does not tell. */
   async of(command: SourceCommand, redis: RedisConnection): Promise<readonly Uint8Array[]> {
-    const { name, given } = command;
+    const { name, args } = command;
     if (!this.#positions.has(name)) {
       const [row] = listOf(await redis.attempt(['command', 'info', name]));
       const [, , flags, first, last] = listOf(row);
@@ -19,8 +19,8 @@ export class SourceKeys {
       this.#positions.set(name, isFixed ? Number(first) : null);
     }
     const position = this.#positions.get(name);
-    if (typeof position === 'number') return [given[position - 1]];
-    const keys = await redis.attempt(['command', 'getkeys', name, ...given]);
+    if (typeof position === 'number') return [args[position - 1]];
+    const keys = await redis.attempt(['command', 'getkeys', name, ...args]);
     const error = errorOf(keys);
     if (error === undefined || /no key arg/i.test(error)) return listOf(keys).map((key) => textBytes(textOf(key)));
     const rule = `ACL SETUSER ${redis.address.username ?? 'default'} +command`;
@@ -31,8 +31,8 @@ export class SourceKeys {
   }
 }
 
-export function unfollowable({ name, given }: SourceCommand, reason: string): CliError {
-  const first = given.length === 0 ? '' : ` ${JSON.stringify(byteText(given[0].subarray(0, 60)))}`;
+export function unfollowable({ name, args }: SourceCommand, reason: string): CliError {
+  const first = args.length === 0 ? '' : ` ${JSON.stringify(byteText(args[0].subarray(0, 60)))}`;
   return new CliError(
     'cannot-follow',
     ExitCode.failed,

@@ -9,8 +9,8 @@ import { featuresOf } from '../known-commands.js';
 import { errorOf, listOf, type Words } from '../replies.js';
 import { KeyWriter } from '../target/key-writer.js';
 import type { WriteOptions } from '../target/write-options.js';
+import { CommandWriter, type TargetWrite } from './command-writer.js';
 import { type Deadline, Deadlines } from './deadlines.js';
-import { type Step, StepWriter } from './step-writer.js';
 
 export interface TargetOptions extends Omit<WriteOptions, 'keepsExisting' | 'relay'> {
   readonly relay: Pick<Client, 'relayCommands'>;
@@ -21,14 +21,14 @@ export interface TargetOptions extends Omit<WriteOptions, 'keepsExisting' | 'rel
 }
 
 /** Deletions and holds go in batches of this many. */
-const STEPS_PER_BATCH = 2000;
+const WRITES_PER_BATCH = 2000;
 const UNKNOWN_OUTCOME = 'got a write whose outcome is unknown';
 
-/** The cluster, as a follower writes to it: whole keys and steps, in their order, with the expiries held. */
+/** The cluster, as a follower writes to it: whole keys and writes, in their order, with the expiries held. */
 export class Target {
   readonly deadlines: Deadlines;
   readonly #options: TargetOptions;
-  readonly #steps: StepWriter;
+  readonly #writes: CommandWriter;
   #isSerial = false;
   #keys: KeyWriter;
   /** The expiries of a collection whose last part has not come. They could pass while it is being built. */
@@ -38,7 +38,7 @@ export class Target {
     this.#options = options;
     this.deadlines = new Deadlines(options.nowMs);
     this.#keys = this.#newWriter();
-    this.#steps = new StepWriter(options.relay, options.timeoutMs, () =>
+    this.#writes = new CommandWriter(options.relay, options.timeoutMs, () =>
       options.onNote('a transaction is larger than a segment, so it is applied in several steps'),
     );
   }
@@ -75,7 +75,7 @@ export class Target {
     if (!isLast || this.#later.length === 0) return;
     await this.#keys.flush();
     const later = this.#later.splice(0);
-    await this.#inBatches(later, ([field, atMs]) => expiryStep(id, field, this.deadlines.set(id, field, atMs), []));
+    await this.#inBatches(later, ([field, atMs]) => expiryWrite(id, field, this.deadlines.set(id, field, atMs), []));
   }
 
   #withHeldFields(fields: readonly Element[], hold: (field: string, atMs: number) => number | undefined): Element[] {
@@ -148,7 +148,7 @@ export class Target {
   #setExpiries(all: readonly Deadline[], timeOf: (deadline: Deadline) => number): Promise<void> {
     return this.#inBatches(
       all,
-      (deadline) => expiryStep(deadline.id, deadline.field, timeOf(deadline), ['xx']),
+      (deadline) => expiryWrite(deadline.id, deadline.field, timeOf(deadline), ['xx']),
       (deadline, reply) => (Number(listOf(reply)[0] ?? reply) <= 0 ? this.deadlines.forget(deadline) : undefined),
     );
   }
@@ -158,37 +158,37 @@ export class Target {
     return this.#inBatches(ids, (id) => ({ words: ['del', id.slice(1)], written: [id] }));
   }
 
-  /** Runs a step for each item. The steps may be repeated, and so are until each has a reply. */
+  /** Runs a write for each item. The writes may be repeated, and so are until each has a reply. */
   async #inBatches<Item>(
     items: readonly Item[],
-    stepOf: (item: Item) => Step,
+    writeOf: (item: Item) => TargetWrite,
     onReply?: (item: Item, reply: RespValue) => void,
   ): Promise<void> {
-    for (let at = 0; at < items.length; at += STEPS_PER_BATCH) {
-      const left = new Map(items.slice(at, at + STEPS_PER_BATCH).map((item) => [stepOf(item), item]));
+    for (let at = 0; at < items.length; at += WRITES_PER_BATCH) {
+      const left = new Map(items.slice(at, at + WRITES_PER_BATCH).map((item) => [writeOf(item), item]));
       while (left.size > 0) {
-        await this.#steps.run([...left.keys()], (step, reply) => {
+        await this.#writes.run([...left.keys()], (write, reply) => {
           if (reply === undefined) return;
           // A key that the cluster refuses does not exist.
           const error = reply instanceof Error ? undefined : errorOf(reply);
           if (error?.startsWith('WRONGTYPE') === false)
             throw new CliError('command-failed', ExitCode.failed, `MemDB answers ${error}`);
-          onReply?.(left.get(step) as Item, reply instanceof Error || error !== undefined ? 0 : reply);
-          left.delete(step);
+          onReply?.(left.get(write) as Item, reply instanceof Error || error !== undefined ? 0 : reply);
+          left.delete(write);
         });
       }
     }
   }
 
-  /** Runs the steps of a source's writes once. A key whose step has failed is stale, and so is all that was made of it. */
-  async apply(steps: readonly Step[]): Promise<void> {
+  /** Runs a source's writes once. A key whose write has failed is stale, and so is all that was made of it. */
+  async apply(writes: readonly TargetWrite[]): Promise<void> {
     const { onStale, isStale } = this.#options;
-    await this.#steps.run(steps, ({ words: [name], written }, reply) => {
+    await this.#writes.run(writes, ({ words: [name], written }, reply) => {
       const reason = failureOf(`${name}`, reply);
       if (reason !== undefined) for (const id of written) onStale(id, reason);
     });
     await this.settle();
-    for (const { written, read = [] } of steps) {
+    for (const { written, read = [] } of writes) {
       if (written.length + read.length > 1 && [...written, ...read].some(isStale))
         for (const id of written) onStale(id, 'shared a command with a key that is copied anew');
     }
@@ -203,7 +203,7 @@ function failureOf(name: string, reply: RespValue | Error | undefined): string |
   return error && `got the reply "${error}" to ${name.toUpperCase()}`;
 }
 
-function expiryStep(id: string, field: string | undefined, atMs: number, condition: Words): Step {
+function expiryWrite(id: string, field: string | undefined, atMs: number, condition: Words): TargetWrite {
   const key = id.slice(1);
   const words =
     field === undefined

@@ -4,13 +4,13 @@ import { idOf } from '../key-address.js';
 import type { CommandKeys } from '../known-commands.js';
 import { textOf } from '../replies.js';
 import type { Selection } from '../selection.js';
+import type { TargetWrite } from './command-writer.js';
 import type { Deadlines } from './deadlines.js';
 import { withHeldExpiries } from './expiry-commands.js';
 import type { SourceCommand } from './feed.js';
 import { asScript } from './rewrites.js';
-import type { Step } from './step-writer.js';
 
-/** Turns the writes of a source into steps for MemDB. What cannot be repeated there makes its keys stale. */
+/** Turns the commands of a source into writes for MemDB. What cannot be repeated there makes its keys stale. */
 
 export interface Translation {
   readonly selection: Selection;
@@ -18,7 +18,7 @@ export interface Translation {
   /** Whether the source has the key, as far as the follower knows. It may have ended with its last element. */
   readonly isKnown: (id: string) => boolean;
   readonly setKnown: (id: string, isKnown: boolean) => void;
-  readonly onStep: (step: Omit<Step, 'isJoined'>) => void;
+  readonly onWrite: (write: Omit<TargetWrite, 'isJoined'>) => void;
   /** The key must be copied anew. */
   readonly onStale: (id: string) => void;
   /** Only its expiry must be. */
@@ -41,15 +41,15 @@ export function idIn({ selection }: Translation, database: number, key: Uint8Arr
 export function keysInTwoDatabases({
   database,
   name,
-  given,
+  args,
 }: SourceCommand): [database: number, key: Uint8Array][] | undefined {
   if (name === 'move')
     return [
-      [database, given[0]],
-      [Number(textOf(given[1])), given[0]],
+      [database, args[0]],
+      [Number(textOf(args[1])), args[0]],
     ];
-  const at = name === 'copy' ? given.findIndex((word, index) => index > 1 && textOf(word).toLowerCase() === 'db') : -1;
-  return at === -1 ? undefined : [[Number(textOf(given[at + 1])), given[1]]];
+  const at = name === 'copy' ? args.findIndex((word, index) => index > 1 && textOf(word).toLowerCase() === 'db') : -1;
+  return at === -1 ? undefined : [[Number(textOf(args[at + 1])), args[1]]];
 }
 
 export function markStale(context: Translation, keys: readonly (readonly [database: number, key: Uint8Array])[]): void {
@@ -60,14 +60,14 @@ export function markStale(context: Translation, keys: readonly (readonly [databa
 }
 
 export function translate(command: SourceCommand, keys: CommandKeys, context: Translation): void {
-  const { database, name, given } = command;
+  const { database, name, args } = command;
   const [written, read] = [keys.written, keys.read].map((some) =>
     some.flatMap((key) => idIn(context, database, key) ?? []),
   );
   if (written.length === 0) return;
   const all = [...written, ...read];
   const isSelected = all.length === keys.written.length + keys.read.length;
-  const isOneStep = isAtomicDatabase(all[0].charCodeAt(0)) || all.every((id) => id === all[0]);
+  const isOneTransaction = isAtomicDatabase(all[0].charCodeAt(0)) || all.every((id) => id === all[0]);
   // A key that the source lacks may be in MemDB from before.
   let isExact = read.every(context.isKnown);
   const [id] = written;
@@ -86,16 +86,16 @@ export function translate(command: SourceCommand, keys: CommandKeys, context: Tr
   };
   const script = asScript(command);
   const mayRun =
-    isSelected && isOneStep && row?.replay !== 'never' && (script !== undefined || context.hasCommand(name));
-  const commands = mayRun ? (withHeldExpiries(name, given, expiry) ?? [script ?? [name, ...given]]) : [];
+    isSelected && isOneTransaction && row?.replay !== 'never' && (script !== undefined || context.hasCommand(name));
+  const commands = mayRun ? (withHeldExpiries(name, args, expiry) ?? [script ?? [name, ...args]]) : [];
   if (row?.replay === 'rounded' || (row?.replay === 'summed' && read.length > 2)) isExact = false;
   if (name === 'del') context.deadlines.delete(id);
   for (const one of commands.length === 0 ? [] : written) {
     const replaces = name === 'del' || (commands[0][0] === 'set' && commands[0][3] !== 'keepttl');
-    if (!replaces && !context.isKnown(one)) context.onStep({ words: ['del', one.slice(1)], written: [one] });
+    if (!replaces && !context.isKnown(one)) context.onWrite({ words: ['del', one.slice(1)], written: [one] });
     context.setKnown(one, name !== 'del');
   }
-  for (const words of commands) context.onStep({ words, written, read });
+  for (const words of commands) context.onWrite({ words, written, read });
   if (mayRun && row?.replay === 'with-expiry')
     isExact = carryExpiry(read[0] ?? id, written[written.length - 1], context) && isExact;
   if (commands.length === 0 || !isExact) for (const one of written) context.onStale(one);
@@ -108,7 +108,7 @@ function carryExpiry(from: string, to: string, context: Translation): boolean {
   const atMs = deadlines.copy(from, to);
   // The first key may have lost its expiry meanwhile. The second is stale if the first has expired in MemDB.
   if (atMs !== undefined)
-    context.onStep({ words: ['pexpireat', to.slice(1), atMs, 'xx'], written: [to], read: [from] });
+    context.onWrite({ words: ['pexpireat', to.slice(1), atMs, 'xx'], written: [to], read: [from] });
   if (context.hasStaleExpiry(from)) context.onStaleExpiry(to);
   return true;
 }

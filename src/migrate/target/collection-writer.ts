@@ -4,7 +4,7 @@ import { ATTEMPTS_MAX, withRetries } from './attempt.js';
 import { isTooLarge, type KeyCommands } from './key-commands.js';
 import { isPassing, ReplyLost } from './settled-relay.js';
 import { StagedCollection } from './staged-collection.js';
-import { isOneStep, replaceCommands } from './write-commands.js';
+import { isOneTransaction, replaceCommands } from './write-commands.js';
 import { isItemError, refusalOf, reportRefusal, type WriteOptions } from './write-options.js';
 import { WriteWindow } from './write-window.js';
 
@@ -98,7 +98,7 @@ export class CollectionWriter {
     const open: OpenCollection = { last: part, place, staged: undefined };
     try {
       if (await this.#isKept(part.key)) this.kept++;
-      else if (isOneStep(part) && (await this.#writeInOneStep(part))) this.written++;
+      else if (isOneTransaction(part) && (await this.#writeInOneTransaction(part))) this.written++;
       else open.staged = new StagedCollection(this.#commands, part, this.#options);
     } catch (error) {
       this.#refuseOrThrow(open, error);
@@ -126,13 +126,13 @@ export class CollectionWriter {
   }
 
   /** Returns false, and changes nothing, if the elements are too many for one request. */
-  async #writeInOneStep(part: CollectionPart, attempt = 1): Promise<boolean> {
+  async #writeInOneTransaction(part: CollectionPart, attempt = 1): Promise<boolean> {
     try {
       await this.#commands.write(part.key, replaceCommands(part, this.#options.nowMs()));
       return true;
     } catch (error) {
       if (isTooLarge(error)) return false;
-      if (isPassing(error) && attempt < ATTEMPTS_MAX) return this.#writeInOneStep(part, attempt + 1);
+      if (isPassing(error) && attempt < ATTEMPTS_MAX) return this.#writeInOneTransaction(part, attempt + 1);
       throw error;
     }
   }

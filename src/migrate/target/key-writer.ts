@@ -6,7 +6,7 @@ import { BulkWriter } from './bulk-writer.js';
 import { CollectionWriter } from './collection-writer.js';
 import { KeyCommands } from './key-commands.js';
 import { SortingWriter } from './sorting-writer.js';
-import { isOneStep } from './write-commands.js';
+import { isOneTransaction } from './write-commands.js';
 import type { WriteOptions } from './write-options.js';
 
 /** The writers of an atomic database, or of all others. */
@@ -52,7 +52,7 @@ export class KeyWriter {
       await this.#sorting?.release();
       this.#sorting = batches;
     }
-    const isBatched = entry.kind === 'key' || (entry.database !== undefined && isOneStep(entry));
+    const isBatched = entry.kind === 'key' || (entry.database !== undefined && isOneTransaction(entry));
     if (this.#current !== undefined && (isBatched || this.#current !== collections))
       await this.#current.refuseUnfinished();
     this.#current = isBatched ? undefined : collections;

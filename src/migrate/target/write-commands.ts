@@ -56,7 +56,7 @@ export function expiryCommands(
 }
 
 /** Whether `replaceCommands` can write the entry. */
-export function isOneStep(entry: KeyEntry): boolean {
+export function isOneTransaction(entry: KeyEntry): boolean {
   return entry.kind === 'key' || (entry.number === 1 && !entry.hasMore && (entry.groups?.length ?? 0) === 0);
 }
 

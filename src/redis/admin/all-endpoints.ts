@@ -30,18 +30,18 @@ export interface Endpoint {
 }
 
 /** The connection whose command has led to a question. */
-export interface Asker {
+export interface Caller {
   readonly id: number;
   /** With the rights that it has at the answering node. */
   readonly key: ClientKey;
 }
 
 /** The part of a command that every endpoint of the cluster runs. `Answer` must survive JSON. */
-export interface Question<Answer> {
+export interface ClusterQuery<Answer> {
   /** Names the question between nodes. */
   readonly name: string;
   /** Throws RedisError, before it has any effect. */
-  answer(endpoint: Endpoint, asker: Asker, given: Arguments): Answer;
+  answer(endpoint: Endpoint, caller: Caller, args: Arguments): Answer;
 }
 
 export interface AllEndpointsOptions {
@@ -49,7 +49,7 @@ export interface AllEndpointsOptions {
   readonly peers: Pick<PeerQuestions, 'answerer' | 'ask'>;
   readonly clientKeys: () => readonly ClientKey[];
   /** The questions that this endpoint answers for its peers. */
-  readonly questions: readonly Question<unknown>[];
+  readonly questions: readonly ClusterQuery<unknown>[];
 }
 
 type Outcome<Answer> = { readonly answer: Answer } | { readonly error: string };
@@ -59,7 +59,7 @@ const QUESTION_BYTES_MAX: number = MiB;
 const ANSWER_BYTES_MAX: number = 32 * MiB;
 const NO_ANSWER = new Uint8Array(0);
 
-/** Runs a question at the Redis endpoints of the whole cluster (docs/design/messages.md#questions). */
+/** Runs a question at the Redis endpoints of the whole cluster (docs/design/messages.md#cluster-queries). */
 export class AllEndpoints {
   readonly own: Endpoint;
   readonly #options: AllEndpointsOptions;
@@ -74,11 +74,11 @@ export class AllEndpoints {
    * The answer of this endpoint, and then those of the peers that answer in time. This endpoint answers during the
    * call. If it throws RedisError, no peer is asked.
    */
-  ask<Answer>(question: Question<Answer>, asker: Asker, given: Arguments): Promise<Answer[]> {
-    if (given.reduce((sum, { length }) => sum + length + 1, 0) > QUESTION_BYTES_MAX)
+  ask<Answer>(question: ClusterQuery<Answer>, caller: Caller, args: Arguments): Promise<Answer[]> {
+    if (args.reduce((sum, { length }) => sum + length + 1, 0) > QUESTION_BYTES_MAX)
       throw new RedisError(`ERR the arguments of this command exceed ${QUESTION_BYTES_MAX / MiB} MiB`);
-    const own = question.answer(this.own, asker, given);
-    const body = encodeJson([question.name, asker.key.id, `${asker.id}`, ...given]);
+    const own = question.answer(this.own, caller, args);
+    const body = encodeJson([question.name, caller.key.id, `${caller.id}`, ...args]);
     return new Promise<Uint8Array[]>((resolve) => this.#options.peers.ask(body, resolve)).then((bodies) => [
       own,
       ...bodies.map((one) => {
@@ -94,12 +94,12 @@ export class AllEndpoints {
     const words = decodeJson(body);
     if (!Array.isArray(words) || words.length < 3 || !words.every((word) => typeof word === 'string'))
       throw new ProtocolError('bad-request', 0, 'a question is a list of at least three strings');
-    const [name, keyId, id, ...given] = words;
+    const [name, keyId, id, ...args] = words;
     const question = this.#options.questions.find((one) => one.name === name);
     const key = this.#options.clientKeys().find((one) => one.id === keyId);
     if (question === undefined || key === undefined) return NO_ANSWER;
     try {
-      const answer = encodeJson({ answer: question.answer(this.own, { id: Number(id), key }, given) });
+      const answer = encodeJson({ answer: question.answer(this.own, { id: Number(id), key }, args) });
       if (answer.length <= ANSWER_BYTES_MAX) return answer;
       throw new RedisError(`ERR the answer of another node exceeds ${ANSWER_BYTES_MAX / MiB} MiB; use a filter`);
     } catch (error) {

@@ -1,9 +1,9 @@
 import { isAtomicDatabase } from '../../model/database-prefix.js';
-import type { Fields, InfoSections } from '../commands/core/door.js';
-import type { AtomicFacts, Question } from './all-endpoints.js';
+import type { Fields, InfoSections } from '../commands/core/command-context.js';
+import type { AtomicFacts, ClusterQuery } from './all-endpoints.js';
 
 /** What a node knows about the atomic databases of which the client may read everything. */
-export const DESCRIBE_DATABASES: Question<readonly AtomicFacts[]> = {
+export const DESCRIBE_DATABASES: ClusterQuery<readonly AtomicFacts[]> = {
   name: 'databases',
   answer: ({ atomicDatabases }, { key }) =>
     atomicDatabases().filter(({ database }) => key.rights?.allowsAll('read', database) !== false),

@@ -13,22 +13,22 @@ export function runClientCommand(
   endpoints: AllEndpoints,
   state: ConnectionState,
   replies: ReplyOrder,
-  given: Arguments,
+  args: Arguments,
 ): Reply | Promise<Reply> {
-  const asker = state.asAsker();
-  switch (subcommandOf('client', given)) {
+  const caller = state.asCaller();
+  switch (subcommandOf('client', args)) {
     case 'INFO':
-      return endpoints.own.clients(asker.id).map(clientLine).join('');
+      return endpoints.own.clients(caller.id).map(clientLine).join('');
     case 'LIST':
-      return endpoints.ask(LIST_CLIENTS, asker, given.slice(1)).then((lists) => lists.join(''));
+      return endpoints.ask(LIST_CLIENTS, caller, args.slice(1)).then((lists) => lists.join(''));
     case 'KILL':
-      return killClients(endpoints, asker, given.slice(1));
+      return killClients(endpoints, caller, args.slice(1));
     case 'REPLY':
-      replies.setMode((['ON', 'OFF', 'SKIP'] as const).find((mode) => mode === optionOf(given[1])) ?? syntaxError());
+      replies.setMode((['ON', 'OFF', 'SKIP'] as const).find((mode) => mode === optionOf(args[1])) ?? syntaxError());
       return OK;
     case 'UNBLOCK':
-      return endpoints.ask(UNBLOCK_CLIENT, asker, given.slice(1)).then((ended) => Number(ended.includes(true)));
+      return endpoints.ask(UNBLOCK_CLIENT, caller, args.slice(1)).then((ended) => Number(ended.includes(true)));
     default:
-      return state.run('client', given);
+      return state.run('client', args);
   }
 }

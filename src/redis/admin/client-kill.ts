@@ -1,16 +1,16 @@
 import { type Arguments, integerOf, OptionReader, optionOf, syntaxError } from '../commands/core/arguments.js';
 import { OK, RedisError, type Reply } from '../commands/core/reply.js';
-import type { AllEndpoints, Asker, Question } from './all-endpoints.js';
+import type { AllEndpoints, Caller, ClusterQuery } from './all-endpoints.js';
 import type { ClientInfo } from './client-info.js';
 import { typeFilter } from './client-list.js';
 
 type Filter = (client: ClientInfo) => boolean;
 
 /** Closes the matching connections of the asker's key, and counts them. */
-export const KILL_CLIENTS: Question<number> = {
+export const KILL_CLIENTS: ClusterQuery<number> = {
   name: 'client kill',
-  answer({ clients }, killer, given) {
-    const filters = given.length === 1 ? [addressFilter(given[0])] : parseFilters(killer, given);
+  answer({ clients }, killer, args) {
+    const filters = args.length === 1 ? [addressFilter(args[0])] : parseFilters(killer, args);
     const victims = clients().filter(
       (one) => one.state.key?.id === killer.key.id && filters.every((fits) => fits(one)),
     );
@@ -23,19 +23,19 @@ export const KILL_CLIENTS: Question<number> = {
 };
 
 /** Runs CLIENT KILL with an address or with filters, at all nodes. Throws RedisError. */
-export function killClients(endpoints: AllEndpoints, killer: Asker, given: Arguments): Promise<Reply> {
-  return endpoints.ask(KILL_CLIENTS, killer, given).then((counts) => {
+export function killClients(endpoints: AllEndpoints, killer: Caller, args: Arguments): Promise<Reply> {
+  return endpoints.ask(KILL_CLIENTS, killer, args).then((counts) => {
     const killed = counts.reduce((sum, count) => sum + count);
-    if (given.length !== 1) return killed;
+    if (args.length !== 1) return killed;
     if (killed === 0) throw new RedisError('ERR No such client');
     return OK;
   });
 }
 
-function parseFilters(killer: Asker, given: Arguments): Filter[] {
+function parseFilters(killer: Caller, args: Arguments): Filter[] {
   const filters: Filter[] = [];
   let skipsKiller = true;
-  for (const options = new OptionReader(given, 0); !options.isExhausted; ) {
+  for (const options = new OptionReader(args, 0); !options.isExhausted; ) {
     const [option, value] = [options.option(), options.value()];
     if (option !== 'SKIPME') filters.push(parseFilter(option, value));
     else skipsKiller = optionOf(value) === 'YES' || (optionOf(value) !== 'NO' && syntaxError());

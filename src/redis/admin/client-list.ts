@@ -1,13 +1,13 @@
 import { type Arguments, integerOf, optionOf, printableArgument, syntaxError } from '../commands/core/arguments.js';
 import { RedisError } from '../commands/core/reply.js';
-import type { Question } from './all-endpoints.js';
+import type { ClusterQuery } from './all-endpoints.js';
 import type { ClientInfo } from './client-info.js';
 
 /**
  * The lines of CLIENT LIST, whose arguments are none, `TYPE type` or `ID id...`. A key that may not read everything sees
  * only the connections that use it.
  */
-export const LIST_CLIENTS: Question<string> = {
+export const LIST_CLIENTS: ClusterQuery<string> = {
   name: 'client list',
   answer({ clients }, { key }, filter) {
     const seesAll = key.rights?.allowsAll('read') !== false;

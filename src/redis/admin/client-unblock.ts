@@ -1,9 +1,9 @@
 import { integerOf, optionOf, syntaxError } from '../commands/core/arguments.js';
 import { RedisError } from '../commands/core/reply.js';
-import type { Question } from './all-endpoints.js';
+import type { ClusterQuery } from './all-endpoints.js';
 
 /** `CLIENT UNBLOCK id [TIMEOUT|ERROR]`, for a connection of the asker's key. Answers whether it has ended a wait. */
-export const UNBLOCK_CLIENT: Question<boolean> = {
+export const UNBLOCK_CLIENT: ClusterQuery<boolean> = {
   name: 'client unblock',
   answer({ clients }, { key }, [id = '', word = 'TIMEOUT', ...more]) {
     if (more.length !== 0) syntaxError();

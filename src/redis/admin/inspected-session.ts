@@ -79,7 +79,7 @@ export class InspectedRedisSession implements ClientConnection {
   }
 
   /** Notes the end of a command that did not take the fast path, with its reply or failure. Hot path. */
-  onCommandEnded(name: string, given: Arguments, startedMs: number, outcome: unknown): void {
+  onCommandEnded(name: string, args: Arguments, startedMs: number, outcome: unknown): void {
     if (Array.isArray(outcome) && findCommand(name)?.name === 'exec' && outcome.some(isCrossSlotReply))
       this.#parts.onCrossSlot(this.#parts.session.facts);
     if (!this.#inspection.isSlowSince(startedMs)) return;
@@ -87,7 +87,7 @@ export class InspectedRedisSession implements ClientConnection {
     // A blocking pop waits on purpose.
     if (command === undefined || command.flags.includes('blocking')) return;
     this.#inspection.onSlowCommand(this, startedMs, () => ({
-      key: keyInDatabase(this.#parts.state.database, textBytes(firstKeyOf(command, given) ?? '')),
+      key: keyInDatabase(this.#parts.state.database, textBytes(firstKeyOf(command, args) ?? '')),
       operation: command.name,
       stages: '',
       error: outcome instanceof RedisError ? errorCodeOf(outcome.message) : undefined,

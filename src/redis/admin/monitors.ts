@@ -92,13 +92,13 @@ function withoutSecret({ publicWords }: Command, at: number, word: string): stri
 }
 
 /** A restricted key sees its own commands, and those of others that name only what it may read. A script may use more. */
-function maySee({ id, rights }: ClientKey, [, database, , keyId, isWhole, [name, ...given]]: Seen): boolean {
+function maySee({ id, rights }: ClientKey, [, database, , keyId, isWhole, [name, ...args]]: Seen): boolean {
   if (rights === undefined || rights.allowsAll('read') || keyId === id) return true;
   const command = findCommand(name);
   if (command === undefined || command.group === 'scripting' || !isWhole) return false;
-  if (command.flags.includes('pubsub')) return rights.missingChannel('read', textBytes(given[0])) === undefined;
+  if (command.flags.includes('pubsub')) return rights.missingChannel('read', textBytes(args[0])) === undefined;
   try {
-    const { read = [], written = [], writtenDatabase = database } = usedKeysOf(command, given, database);
+    const { read = [], written = [], writtenDatabase = database } = usedKeysOf(command, args, database);
     const allows = (keys: Arguments, where: number): boolean =>
       keys.every((key) => rights.allowsKeyIn('read', where, textBytes(key)));
     return read.length + written.length !== 0 && allows(read, database) && allows(written, writtenDatabase);

@@ -1,5 +1,5 @@
 import type { Rights } from '../../model/rights.js';
-import type { Fields, InfoSections } from '../commands/core/door.js';
+import type { Fields, InfoSections } from '../commands/core/command-context.js';
 
 /** The sections of INFO, where `Keyspace` counts only the databases of which the key may read everything. */
 export function withReadableKeyspace(sections: InfoSections, rights: Rights): InfoSections {

@@ -4,13 +4,13 @@ import { type Arguments, integerOf, wrongArity } from '../commands/core/argument
 import { OK, RedisError, type Reply } from '../commands/core/reply.js';
 import { helpOf, subcommandOf } from '../commands/core/subcommands.js';
 import type { ClientKey } from '../endpoint/password.js';
-import type { AllEndpoints, Asker, Question } from './all-endpoints.js';
+import type { AllEndpoints, Caller, ClusterQuery } from './all-endpoints.js';
 
 const DEFAULT_COUNT = 10n;
 const BAD_COUNT = 'ERR count should be greater than or equal to -1';
 
 /** The slow requests that the asker may see, newest first. */
-export const LIST_SLOW_REQUESTS: Question<SlowRequest[]> = {
+export const LIST_SLOW_REQUESTS: ClusterQuery<SlowRequest[]> = {
   name: 'slowlog get',
   answer: ({ slowLog, clusterWideId }, { key }) =>
     slowLog
@@ -19,7 +19,7 @@ export const LIST_SLOW_REQUESTS: Question<SlowRequest[]> = {
       .map((request) => ({ ...request, id: clusterWideId(request.id) })),
 };
 
-export const RESET_SLOW_LOG: Question<null> = {
+export const RESET_SLOW_LOG: ClusterQuery<null> = {
   name: 'slowlog reset',
   answer({ slowLog }, { key }) {
     slowLog.resetFor(key.id);
@@ -28,14 +28,14 @@ export const RESET_SLOW_LOG: Question<null> = {
 };
 
 /** Runs SLOWLOG over the logs of all nodes. Throws RedisError. */
-export function runSlowLogCommand(endpoints: AllEndpoints, asker: Asker, given: Arguments): Reply | Promise<Reply> {
-  const subcommand = subcommandOf('slowlog', given);
+export function runSlowLogCommand(endpoints: AllEndpoints, caller: Caller, args: Arguments): Reply | Promise<Reply> {
+  const subcommand = subcommandOf('slowlog', args);
   if (subcommand === 'HELP') return helpOf('slowlog');
-  if (subcommand === 'RESET') return endpoints.ask(RESET_SLOW_LOG, asker, []).then(() => OK);
-  if (given.length > 2) throw wrongArity('slowlog|get');
-  const count = given.length === 1 ? DEFAULT_COUNT : integerOf(given[1], BAD_COUNT);
+  if (subcommand === 'RESET') return endpoints.ask(RESET_SLOW_LOG, caller, []).then(() => OK);
+  if (args.length > 2) throw wrongArity('slowlog|get');
+  const count = args.length === 1 ? DEFAULT_COUNT : integerOf(args[1], BAD_COUNT);
   if (count < -1n) throw new RedisError(BAD_COUNT);
-  return endpoints.ask(LIST_SLOW_REQUESTS, asker, []).then((logs) => {
+  return endpoints.ask(LIST_SLOW_REQUESTS, caller, []).then((logs) => {
     const requests = newestFirst(logs);
     if (subcommand === 'LEN') return requests.length;
     return requests.slice(0, count === -1n ? undefined : Number(count)).map(entryOf);

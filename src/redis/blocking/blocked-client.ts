@@ -1,5 +1,5 @@
 import type { Broker, Listener } from '../../messages/broker.js';
-import type { Database, KeysToTry, Waiter } from '../commands/core/door.js';
+import type { Database, KeysToTry, Waiter } from '../commands/core/command-context.js';
 import { KeyConcurrencyLimiter } from '../commands/core/key-window.js';
 import { RedisError } from '../commands/core/reply.js';
 import { waiterTopicOf } from './peer-waiters.js';

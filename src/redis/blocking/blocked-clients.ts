@@ -7,7 +7,7 @@ import { databaseKeyPrefix, isAtomicDatabase } from '../../model/database-prefix
 import type { Timer, Timers } from '../../ports/timers.js';
 import type { Turn } from '../../ports/turn.js';
 import type { Operations } from '../../server/operations.js';
-import type { Wait } from '../commands/core/door.js';
+import type { Wait } from '../commands/core/command-context.js';
 import { BlockedClient, type BlockedClientOptions, FEW_KEYS } from './blocked-client.js';
 import { lineOf, PeerWaiters } from './peer-waiters.js';
 import { WaitedGroup } from './waited-group.js';

@@ -69,7 +69,7 @@ const ROWS: readonly Command[] = [
     arity: -1,
     flags: ['fast'],
     group: 'connection',
-    serve: (given) => describeCommands(given, COMMANDS),
+    serve: (args) => describeCommands(args, COMMANDS),
   }),
 ];
 

@@ -14,8 +14,8 @@ import {
 import type { KeyContent } from '../../model/apply-change.js';
 import { DATABASE_PREFIX_BYTES, isAtomicDatabase } from '../../model/database-prefix.js';
 import type { Words } from '../commands/core/arguments.js';
+import type { Database, Executed, KeyPage } from '../commands/core/command-context.js';
 import { databaseOfKey, ROOT_KEY } from '../commands/core/database-prefix.js';
-import type { Database, Executed, KeyPage } from '../commands/core/door.js';
 import { EncodedReply, ErrorAfterWrite, plainReply, RedisError } from '../commands/core/reply.js';
 
 const NO_BYTES = new Uint8Array(0);

@@ -9,20 +9,20 @@ import { isAtomicDatabase } from '../../model/database-prefix.js';
 import { latin1Of } from '../../model/page.js';
 import type { Words } from '../commands/core/arguments.js';
 import type { Call, Command, PlainNeed } from '../commands/core/command.js';
+import type { CommandContext, Executed } from '../commands/core/command-context.js';
 import { keysOf } from '../commands/core/command-facts.js';
-import type { Door, Executed } from '../commands/core/door.js';
 import { KeySpace, NEEDS_PROPOSER } from '../commands/core/key-space.js';
 import { KeyConcurrencyLimiter } from '../commands/core/key-window.js';
 import { isError, type Reply } from '../commands/core/reply.js';
 import type { Script } from '../commands/core/scripts.js';
 import { runByCompareAndSet, takesCompareAndSet } from '../old-format/compare-and-set.js';
-import { SCRIPT_WRITES_ERROR } from '../proposer/run-step.js';
+import { SCRIPT_WRITES_ERROR } from '../proposer/transaction-runner.js';
 
 /** **Commands on one key are a plain read or write, or go whole to the key's proposer** (docs/design/commands.md). */
 
 export interface KeyPlan {
   /** Whether it takes several operations in turn. */
-  readonly hasSteps: boolean;
+  readonly hasPhases: boolean;
   /** Resolves with a reply for each command; with none if the guard does not hold. */
   readonly run: () => Promise<readonly Reply[]>;
 }
@@ -32,34 +32,39 @@ const PLAIN_STEPS_MAX = 1_000_000;
 const NO_COLLECTIONS = new PageReader(NO_PAGES);
 
 /** Plans commands that run in one step. `guard` is a `memdb.unchanged` that must hold. Throws RedisError. */
-export function planOnKey(key: string, calls: readonly Call[], door: Door, guard: Words | undefined): KeyPlan {
-  const need = guard === undefined ? plainNeedOf(calls, door) : undefined;
-  if (need === undefined) return planAtProposer(key, calls, door, guard);
+export function planOnKey(
+  key: string,
+  calls: readonly Call[],
+  context: CommandContext,
+  guard: Words | undefined,
+): KeyPlan {
+  const need = guard === undefined ? plainNeedOf(calls, context) : undefined;
+  if (need === undefined) return planAtProposer(key, calls, context, guard);
   if (need !== 'nothing') {
-    const hasSteps = calls.some(({ command }) => command.isWrite);
-    return { hasSteps, run: () => readAndRun(key, calls, need, door) };
+    const hasPhases = calls.some(({ command }) => command.isWrite);
+    return { hasPhases, run: () => readAndRun(key, calls, need, context) };
   }
   // The first command replaces whatever the key holds.
-  const ran = tryToRun(calls, Entry.ofString('', 0), door);
+  const ran = tryToRun(calls, Entry.ofString('', 0), context);
   return ran === undefined
-    ? planAtProposer(key, calls, door, guard)
-    : { hasSteps: false, run: () => write(key, ran, door) };
+    ? planAtProposer(key, calls, context, guard)
+    : { hasPhases: false, run: () => write(key, ran, context) };
 }
 
 /** Whether the plan of a command is, for all arguments, to send it as it is to the proposer of its first. Hot path. */
 export function goesWhole(command: Command, isAtomic: boolean, format: number): boolean {
   if (!command.usesKeys || command.wait !== undefined || format < FORMAT_WHOLE_REDIS) return false;
   if (isAtomic) return command.serve === undefined && command.script === undefined && !command.isListing;
-  return command.hasOneKey && command.plain === undefined && command.steps === undefined;
+  return command.hasOneKey && command.plain === undefined && command.phases === undefined;
 }
 
 /** What commands need of their key if they make a quorum read or write; undefined if they do not. */
-export function plainNeedOf(calls: readonly Call[], { selected, nowMs }: Door): PlainNeed | undefined {
+export function plainNeedOf(calls: readonly Call[], { selected, nowMs }: CommandContext): PlainNeed | undefined {
   if (isAtomicDatabase(selected)) return undefined;
-  const first = calls[0].command.plain?.(calls[0].given, nowMs);
+  const first = calls[0].command.plain?.(calls[0].args, nowMs);
   if (calls.length === 1 || first === undefined) return first;
   if (first === 'nothing') return calls.some(({ command }) => command.script !== undefined) ? undefined : first;
-  const onlyRead = calls.every(({ command, given }) => !command.isWrite && command.plain?.(given, nowMs) !== undefined);
+  const onlyRead = calls.every(({ command, args }) => !command.isWrite && command.plain?.(args, nowMs) !== undefined);
   return onlyRead ? 'value' : undefined;
 }
 
@@ -69,25 +74,25 @@ interface PlainRun {
   readonly isExpiryAbsolute: boolean;
 }
 
-function runPlainly(calls: readonly Call[], entry: Entry, door: Door): PlainRun {
+function runPlainly(calls: readonly Call[], entry: Entry, context: CommandContext): PlainRun {
   const keys = new OneKey(NO_COLLECTIONS, entry);
-  const { selected: database, format, nowMs, local } = door;
+  const { selected: database, format, nowMs, local } = context;
   const space = new KeySpace(
     keys,
     { database, format, nowMs, valueBytesMax: VALUE_BYTES_HARD_MAX, isReadOnly: false },
     local,
     false,
   );
-  const replies = calls.map(({ command, given }) => space.call(command, given));
+  const replies = calls.map(({ command, args }) => space.call(command, args));
   return { replies, keys, isExpiryAbsolute: space.isExpiryAbsolute };
 }
 
 /** Undefined if the commands need a collection, or are long. */
-function tryToRun(calls: readonly Call[], entry: Entry, door: Door): PlainRun | undefined {
+function tryToRun(calls: readonly Call[], entry: Entry, context: CommandContext): PlainRun | undefined {
   const { work } = NO_COLLECTIONS;
   if (calls.length > 1) work.limit = work.spent + PLAIN_STEPS_MAX;
   try {
-    return runPlainly(calls, entry, door);
+    return runPlainly(calls, entry, context);
   } catch (error) {
     if (error === NEEDS_PROPOSER || error === TOO_LONG) return undefined;
     throw error;
@@ -99,7 +104,7 @@ function tryToRun(calls: readonly Call[], entry: Entry, door: Door): PlainRun | 
 async function write(
   key: string,
   { replies, keys, isExpiryAbsolute }: PlainRun,
-  { database }: Door,
+  { database }: CommandContext,
 ): Promise<readonly Reply[]> {
   const entry = keys.get();
   if (!keys.isChanged) return replies;
@@ -119,34 +124,40 @@ export async function readAndRun(
   key: string,
   calls: readonly Call[],
   need: PlainNeed,
-  door: Door,
+  context: CommandContext,
 ): Promise<readonly Reply[]> {
   const isLookup = calls.every(({ command }) => !command.isWrite);
-  const mayBeStale = isLookup && door.mayBeStale;
+  const mayBeStale = isLookup && context.mayBeStale;
   let entry: Entry;
-  if (need === 'value') entry = entryOf(await door.database.get(key, mayBeStale));
-  else entry = (await door.database.has(key, mayBeStale)) ? Entry.ofString('', 0) : Entry.absent();
-  if (isLookup) door.onLookup(entry.exists);
-  return write(key, runPlainly(calls, entry, door), door);
+  if (need === 'value') entry = entryOf(await context.database.get(key, mayBeStale));
+  else entry = (await context.database.has(key, mayBeStale)) ? Entry.ofString('', 0) : Entry.absent();
+  if (isLookup) context.onLookup(entry.exists);
+  return write(key, runPlainly(calls, entry, context), context);
 }
 
-function planAtProposer(key: string, calls: readonly Call[], door: Door, guard: Words | undefined): KeyPlan {
-  const { database, format, selected } = door;
-  const scripts = calls.map(({ command, given }) => command.script?.(given, door.local.scripts));
+function planAtProposer(
+  key: string,
+  calls: readonly Call[],
+  context: CommandContext,
+  guard: Words | undefined,
+): KeyPlan {
+  const { database, format, selected } = context;
+  const scripts = calls.map(({ command, args }) => command.script?.(args, context.local.scripts));
   // No replies mean that the guard does not hold, so there must be a command.
   const head = guard === undefined ? [] : calls.length === 0 ? [guard, ['ping']] : [guard];
   const commands = [...head, ...withSources(calls, scripts, new Set())];
   const isWrite = calls.some(({ command }) => mayWrite(command, format));
-  const finish = (executed: Executed): Promise<readonly Reply[]> | readonly Reply[] => publishMessages(executed, door);
-  if (format < FORMAT_WHOLE_REDIS && takesCompareAndSet(calls, door))
-    return { hasSteps: true, run: () => runByCompareAndSet(key, commands, isWrite, door).then(finish) };
+  const finish = (executed: Executed): Promise<readonly Reply[]> | readonly Reply[] =>
+    publishMessages(executed, context);
+  if (format < FORMAT_WHOLE_REDIS && takesCompareAndSet(calls, context))
+    return { hasPhases: true, run: () => runByCompareAndSet(key, commands, isWrite, context).then(finish) };
   if (isAtomicDatabase(selected)) {
     const bySha = scripts.some(Boolean) ? [...head, ...withSources(calls, scripts, new Set(scripts))] : commands;
-    return { hasSteps: false, run: () => database.execute(key, commands, isWrite, bySha).then(finish) };
+    return { hasPhases: false, run: () => database.execute(key, commands, isWrite, bySha).then(finish) };
   }
   const [script] = scripts;
   if (format < FORMAT_WHOLE_REDIS || commands.length > 1 || !isWrite || script?.hasWritten !== false)
-    return { hasSteps: false, run: () => database.execute(key, commands, isWrite).then(finish) };
+    return { hasPhases: false, run: () => database.execute(key, commands, isWrite).then(finish) };
   // A script that only reads must not make its key serial.
   const run = async (): Promise<readonly Reply[]> => {
     const read = await database.execute(key, commands, false);
@@ -154,7 +165,7 @@ function planAtProposer(key: string, calls: readonly Call[], door: Door, guard: 
     script.hasWritten = true;
     return finish(await database.execute(key, commands, true));
   };
-  return { hasSteps: true, run };
+  return { hasPhases: true, run };
 }
 
 /** An older proposer runs scripts only in an `execute`. */
@@ -168,63 +179,69 @@ function withSources(
   scripts: readonly (Script | undefined)[],
   sent: Set<Script | undefined>,
 ): Words[] {
-  return calls.map(({ command, given }, at) => {
+  return calls.map(({ command, args }, at) => {
     const script = scripts[at];
-    if (script === undefined) return [command.name, ...given];
+    if (script === undefined) return [command.name, ...args];
     const isKnown = sent.has(script);
     sent.add(script);
     const name = `${isKnown ? 'evalsha' : 'eval'}${command.flags.includes('readonly') ? '_ro' : ''}`;
-    return [script.isLibrary ? command.name : name, isKnown ? script.sha : script.source, ...given.slice(1)];
+    return [script.isLibrary ? command.name : name, isKnown ? script.sha : script.source, ...args.slice(1)];
   });
 }
 
 /** Runs a command that has no key, such as PING, or a script without one. */
-export function runWithoutKey({ command, given }: Call, door: Door): Reply | Promise<Reply> {
-  const script = command.script?.(given, door.local.scripts);
-  if (script === undefined) return runPlainly([{ command, given }], Entry.absent(), door).replies[0];
-  const running = door.local.runHere(withSources([{ command, given }], [script], new Set()), undefined, door);
-  return running.then(async (executed) => (await publishMessages(executed as Executed, door))[0]);
+export function runWithoutKey({ command, args }: Call, context: CommandContext): Reply | Promise<Reply> {
+  const script = command.script?.(args, context.local.scripts);
+  if (script === undefined) return runPlainly([{ command, args }], Entry.absent(), context).replies[0];
+  const running = context.local.runHere(withSources([{ command, args }], [script], new Set()), undefined, context);
+  return running.then(async (executed) => (await publishMessages(executed as Executed, context))[0]);
 }
 
 /** Runs the parts of a command or transaction, those of each key in one step. Resolves with their replies in order. */
 export async function runOnEachKey(
   parts: readonly Call[],
-  door: Door,
+  context: CommandContext,
   runOnKey = (key: string, calls: readonly Call[]): Promise<readonly Reply[]> =>
-    planOnKey(key, calls, door, undefined).run(),
+    planOnKey(key, calls, context, undefined).run(),
 ): Promise<Reply[]> {
   const replies = new Array<Reply>(parts.length);
-  await (door.keyLimiter ?? new KeyConcurrencyLimiter()).map([...indexesByKey(parts, door)], async ([key, indexes]) => {
-    const ofKey = await runOnKey(
-      key,
-      indexes.map((at) => parts[at]),
-    );
-    for (const [index, at] of indexes.entries()) {
-      replies[at] = ofKey[index];
-      door.onPartReply(ofKey[index]);
-    }
-  });
+  await (context.keyLimiter ?? new KeyConcurrencyLimiter()).map(
+    [...indexesByKey(parts, context)],
+    async ([key, indexes]) => {
+      const ofKey = await runOnKey(
+        key,
+        indexes.map((at) => parts[at]),
+      );
+      for (const [index, at] of indexes.entries()) {
+        replies[at] = ofKey[index];
+        context.onPartReply(ofKey[index]);
+      }
+    },
+  );
   return replies;
 }
 
 /** For each key the indexes of the parts that use it. Each part has one key. */
-export function indexesByKey(parts: readonly Call[], { selected }: Door): Map<string, number[]> {
+export function indexesByKey(parts: readonly Call[], { selected }: CommandContext): Map<string, number[]> {
   const groups = new Map<string, number[]>();
-  for (const [at, { command, given }] of parts.entries()) {
-    const [key] = keysOf(command, given, selected);
+  for (const [at, { command, args }] of parts.entries()) {
+    const [key] = keysOf(command, args, selected);
     if (groups.get(key)?.push(at) === undefined) groups.set(key, [at]);
   }
   return groups;
 }
 
 /** Sends the messages of scripts whose writes are committed. If one is refused, the error says so. */
-function publishMessages({ replies, messages }: Executed, door: Door): readonly Reply[] | Promise<readonly Reply[]> {
-  return messages.length === 0 ? replies : publishInOrder(messages, door).then(() => replies);
+function publishMessages(
+  { replies, messages }: Executed,
+  context: CommandContext,
+): readonly Reply[] | Promise<readonly Reply[]> {
+  return messages.length === 0 ? replies : publishInOrder(messages, context).then(() => replies);
 }
 
 export async function publishInOrder(
   messages: readonly Message[],
-  { database, afterEarlierCommands }: Pick<Door, 'database' | 'afterEarlierCommands'>,
+  { database, afterEarlierCommands }: Pick<CommandContext, 'database' | 'afterEarlierCommands'>,
 ): Promise<void> {
   // A message must not announce a write that its subscribers cannot read yet.
   await afterEarlierCommands();

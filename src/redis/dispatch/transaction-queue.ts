@@ -1,8 +1,8 @@
 import { isAtomicDatabase } from '../../model/database-prefix.js';
 import { type Arguments, integerOf } from '../commands/core/arguments.js';
 import type { Call, Command } from '../commands/core/command.js';
+import type { CommandContext } from '../commands/core/command-context.js';
 import { checkFormat } from '../commands/core/command-facts.js';
-import type { Door } from '../commands/core/door.js';
 import { OK, QUEUED, RedisError, type Reply } from '../commands/core/reply.js';
 import type { Route } from './order.js';
 import { routeOfTransaction, transactionError } from './transaction.js';
@@ -43,15 +43,15 @@ export class TransactionQueue {
   }
 
   /** Queues a command for EXEC. Throws RedisError if it is not allowed in MULTI, or the transaction gets too large. */
-  add(command: Command, given: Arguments, door: Pick<Door, 'selected' | 'format'>): Reply {
-    checkFormat(command, door.format);
-    checkAllowedInTransaction(command, given, door.selected);
-    this.#queuedBytes += given.reduce(
+  add(command: Command, args: Arguments, context: Pick<CommandContext, 'selected' | 'format'>): Reply {
+    checkFormat(command, context.format);
+    checkAllowedInTransaction(command, args, context.selected);
+    this.#queuedBytes += args.reduce(
       (sum, { length }) => sum + length + ARGUMENT_OVERHEAD_BYTES,
       COMMAND_OVERHEAD_BYTES,
     );
     if (this.#queuedBytes > QUEUED_BYTES_MAX) throw new RedisError('ERR this transaction is too long');
-    this.#queued?.push({ command, given });
+    this.#queued?.push({ command, args });
     return QUEUED;
   }
 
@@ -75,7 +75,7 @@ export class TransactionQueue {
   }
 
   /** Later reads of the keys wait for WATCH, or one could see an older version than it does. */
-  routeOfWatch(keys: Arguments, { database, selected }: Door): Route {
+  routeOfWatch(keys: Arguments, { database, selected }: CommandContext): Route {
     if (this.isOpen)
       return { keys: [], order: undefined, start: () => new RedisError('ERR WATCH inside MULTI is not allowed') };
     // The client got the error of the earlier WATCH and is retrying. Clients send no UNWATCH after an error.
@@ -95,16 +95,16 @@ export class TransactionQueue {
   }
 
   /** The transaction ends when the route starts. Throws RedisError, and ends it, if EXEC must not run its commands. */
-  routeOfExec(door: Door): Route {
+  routeOfExec(context: CommandContext): Route {
     const [queued, watch] = [this.#queued, this.#watch];
     if (queued === undefined) throw new RedisError('ERR EXEC without MULTI');
     try {
       if (this.#hasFailed) throw new RedisError('EXECABORT Transaction discarded because of previous errors.');
       // SELECT has switched away from the watched key's database, so that its name now means another key.
-      if (watch !== undefined && watch.database !== door.selected) throw transactionError();
+      if (watch !== undefined && watch.database !== context.selected) throw transactionError();
       // The rights may have changed since a command was queued.
-      for (const { command, given } of queued) door.rights?.check(command, given);
-      const route = routeOfTransaction(queued, watch, door);
+      for (const { command, args } of queued) context.rights?.check(command, args);
+      const route = routeOfTransaction(queued, watch, context);
       const start = (): ReturnType<Route['start']> => {
         this.close();
         return route.start();
@@ -121,14 +121,14 @@ export class TransactionQueue {
  * Only commands on keys, scripts and commands without side effects are allowed, since others would take effect out of
  * order. Throws RedisError for the rest.
  */
-function checkAllowedInTransaction(command: Command, given: Arguments, selected: number): void {
+function checkAllowedInTransaction(command: Command, args: Arguments, selected: number): void {
   const { name, run, serve, order, isListing, group } = command;
   if (name === 'function') return;
   if (isListing || order === 'alone') {
     if (run !== undefined && isAtomicDatabase(selected)) return;
   } else if (run !== undefined || (serve !== undefined && group !== 'scripting')) return;
   // EXEC has checked the watched key before it reaches an UNWATCH.
-  if (name === 'unwatch' || (name === 'select' && integerOf(given[0]) === BigInt(selected))) return;
+  if (name === 'unwatch' || (name === 'select' && integerOf(args[0]) === BigInt(selected))) return;
   const advice = name === 'select' ? ' for another database; select it before MULTI' : '';
   throw new RedisError(`ERR '${name}' inside MULTI is not allowed${advice}`);
 }

@@ -2,8 +2,8 @@ import { MemDbError } from '@memdb/protocol';
 import { isAtomicDatabase } from '../../model/database-prefix.js';
 import type { Words } from '../commands/core/arguments.js';
 import { type Call, isAboutConnection } from '../commands/core/command.js';
+import type { CommandContext } from '../commands/core/command-context.js';
 import { crossSlotError } from '../commands/core/command-facts.js';
-import type { Door } from '../commands/core/door.js';
 import { KEYS_IN_FLIGHT_MAX } from '../commands/core/key-window.js';
 import { decodedReply, NULL_ARRAY, OK, RedisError, type Reply } from '../commands/core/reply.js';
 import { REPLY_BYTES_MAX, replyValueBytes } from '../commands/core/reply-size.js';
@@ -48,47 +48,52 @@ const CALLS_PER_TURN = 8192;
  * written before the rest, and DEL and EXISTS count what was there just before. Commands without a key, such as PUBLISH,
  * run after the commit. Throws RedisError.
  */
-export function routeOfTransaction(calls: readonly Call[], watch: Watch | undefined, door: Door): Route {
+export function routeOfTransaction(calls: readonly Call[], watch: Watch | undefined, context: CommandContext): Route {
   const lastCall = calls.findLastIndex(({ command }) => callsFunction(command));
-  if (lastCall === -1) return routeOfCalls(calls, watch, door, NO_LIBRARIES);
-  if (calls.slice(0, lastCall).some(({ command, given }) => changesLibraries(command.name, given)))
+  if (lastCall === -1) return routeOfCalls(calls, watch, context, NO_LIBRARIES);
+  if (calls.slice(0, lastCall).some(({ command, args }) => changesLibraries(command.name, args)))
     throw new RedisError('ERR libraries change after the commit, too late for this FCALL; send FUNCTION before MULTI');
-  const meanwhile = { keys: [], order: 'alone', writesSeveral: !isAtomicDatabase(door.selected) } as const;
-  return routeWithLibraries(door, meanwhile, (libraries) => routeOfCalls(calls, watch, door, libraries));
+  const meanwhile = { keys: [], order: 'alone', writesSeveral: !isAtomicDatabase(context.selected) } as const;
+  return routeWithLibraries(context, meanwhile, (libraries) => routeOfCalls(calls, watch, context, libraries));
 }
 
-function routeOfCalls(calls: readonly Call[], watch: Watch | undefined, shared: Door, libraries: Libraries): Route {
+function routeOfCalls(
+  calls: readonly Call[],
+  watch: Watch | undefined,
+  shared: CommandContext,
+  libraries: Libraries,
+): Route {
   if (watch?.hasFailed) return { keys: [], order: undefined, start: () => NULL_ARRAY };
-  const door = { ...shared, mayBeStale: false, onLookup: () => {} };
+  const context = { ...shared, mayBeStale: false, onLookup: () => {} };
   const keys = new Set(watch === undefined ? [] : [watch.key]);
   const plan: Plan = { keys, queued: [], parts: [] };
   const add = (call: Call): void => {
-    const one = queuedOf(call, keys, door, libraries);
+    const one = queuedOf(call, keys, context, libraries);
     plan.queued.push(one);
     for (const part of one.parts) plan.parts.push(part);
   };
   if (calls.length <= CALLS_PER_TURN) {
     calls.forEach(add);
-    return routeOfPlan(calls, plan, watch, door);
+    return routeOfPlan(calls, plan, watch, context);
   }
   const start = async (): Promise<Reply> => {
     for (let at = 0; at < calls.length; at += CALLS_PER_TURN) {
       calls.slice(at, at + CALLS_PER_TURN).forEach(add);
-      await door.database.pause();
+      await context.database.pause();
     }
-    return routeOfPlan(calls, plan, watch, door).start();
+    return routeOfPlan(calls, plan, watch, context).start();
   };
-  return { keys: [], order: 'alone', start, writesSeveral: !isAtomicDatabase(door.selected) };
+  return { keys: [], order: 'alone', start, writesSeveral: !isAtomicDatabase(context.selected) };
 }
 
 function routeOfPlan(
   calls: readonly Call[],
   { keys, queued, parts }: Plan,
   watch: Watch | undefined,
-  door: Door,
+  context: CommandContext,
 ): Route {
   if (keys.size > 1 && watch !== undefined) throw transactionError();
-  const commit = keys.size > 1 ? planOnSeveralKeys(parts, door) : planOnOneKey([...keys], parts, watch, door);
+  const commit = keys.size > 1 ? planOnSeveralKeys(parts, context) : planOnOneKey([...keys], parts, watch, context);
   const start = async (): Promise<Reply> => {
     const committed = await commit.run();
     if (committed === undefined) return NULL_ARRAY;
@@ -98,7 +103,7 @@ function routeOfPlan(
       const reply = afterCommit(() => replyOf(committed.slice(at, at + parts.length)));
       replies.push(reply instanceof Promise ? await reply : reply);
       at += parts.length;
-      if (replies.length % CALLS_PER_TURN === 0) await door.database.pause();
+      if (replies.length % CALLS_PER_TURN === 0) await context.database.pause();
     }
     if (replyValueBytes(replies) <= REPLY_BYTES_MAX) return replies;
     return new RedisError(
@@ -109,21 +114,21 @@ function routeOfPlan(
   const writesSeveral = keys.size > 1 && parts.some(({ command }) => command.isWrite);
   if (calls.some(({ command }) => command.name === 'function'))
     return { keys: [...keys], order: 'alone', start, writesSeveral };
-  return { keys: [...keys], order: waits ? 'after' : commit.hasSteps ? 'hold' : undefined, start, writesSeveral };
+  return { keys: [...keys], order: waits ? 'after' : commit.hasPhases ? 'hold' : undefined, start, writesSeveral };
 }
 
 /** Invalid arguments become that command's reply, and the others still run. Adds the command's keys to `keys`. */
-function queuedOf(call: Call, keys: Set<string>, door: Door, libraries: Libraries): Queued {
-  const { command, given } = call;
+function queuedOf(call: Call, keys: Set<string>, context: CommandContext, libraries: Libraries): Queued {
+  const { command, args } = call;
   // UNWATCH, and SELECT of the same database.
   if (isAboutConnection(command)) return { parts: [], replyOf: () => OK };
   try {
-    if (callsFunction(command)) return queuedOf(bindFunction(call, libraries), keys, door, libraries);
-    const own = keysOfCall(call, door);
+    if (callsFunction(command)) return queuedOf(bindFunction(call, libraries), keys, context, libraries);
+    const own = keysOfCall(call, context);
     if (own.length === 0)
-      return { parts: [], replyOf: () => command.serve?.(given, door) ?? runWithoutKey(call, door) };
-    command.script?.(given, door.local.scripts);
-    if (!isAtomicDatabase(door.selected)) command.plain?.(given, door.nowMs);
+      return { parts: [], replyOf: () => command.serve?.(args, context) ?? runWithoutKey(call, context) };
+    command.script?.(args, context.local.scripts);
+    if (!isAtomicDatabase(context.selected)) command.plain?.(args, context.nowMs);
     const split = own.length === 1 ? undefined : splitOf(call);
     for (const key of own) keys.add(key);
     if (split === undefined) return { parts: [call], replyOf: ([reply]) => reply };
@@ -151,39 +156,44 @@ function afterCommit(replyOf: () => Reply | Promise<Reply>): Reply | Promise<Rep
 }
 
 interface Commit {
-  readonly hasSteps: boolean;
+  readonly hasPhases: boolean;
   /** Resolves with the reply of each part; with undefined if a watched key has changed. */
   readonly run: () => Promise<readonly Reply[] | undefined>;
 }
 
-function planOnOneKey([key]: readonly string[], parts: readonly Call[], watch: Watch | undefined, door: Door): Commit {
-  if (key === undefined) return { hasSteps: false, run: async () => [] };
-  if (watch === undefined && parts.length <= KEYS_IN_FLIGHT_MAX) return planOnKey(key, parts, door, undefined);
+function planOnOneKey(
+  [key]: readonly string[],
+  parts: readonly Call[],
+  watch: Watch | undefined,
+  context: CommandContext,
+): Commit {
+  if (key === undefined) return { hasPhases: false, run: async () => [] };
+  if (watch === undefined && parts.length <= KEYS_IN_FLIGHT_MAX) return planOnKey(key, parts, context, undefined);
   const run = async (): Promise<readonly Reply[] | undefined> => {
     // Request deadlines count from the start of the event loop turn, and parsing a long transaction may take long.
-    if (parts.length > KEYS_IN_FLIGHT_MAX) await door.database.pause();
+    if (parts.length > KEYS_IN_FLIGHT_MAX) await context.database.pause();
     const guard = await watch?.guard;
     // If WATCH has failed, the client already has its error. The key may have changed.
     if (watch !== undefined && guard === undefined) return undefined;
-    const replies = await planOnKey(key, parts, door, guard).run();
+    const replies = await planOnKey(key, parts, context, guard).run();
     return replies.length === 0 ? undefined : replies;
   };
-  return { hasSteps: true, run };
+  return { hasPhases: true, run };
 }
 
-function planOnSeveralKeys(parts: readonly Call[], door: Door): Commit {
-  const needs = parts.map((part) => plainNeedOf([part], door));
-  const firstNeeds = [...indexesByKey(parts, door).values()].map(([first]) => needs[first]);
+function planOnSeveralKeys(parts: readonly Call[], context: CommandContext): Commit {
+  const needs = parts.map((part) => plainNeedOf([part], context));
+  const firstNeeds = [...indexesByKey(parts, context).values()].map(([first]) => needs[first]);
   const onlyCounts = needs.every((need) => need === 'nothing' || need === 'presence');
   if (!onlyCounts && firstNeeds.some((need) => need !== 'nothing')) throw transactionError();
   if (parts.some(({ command }) => command.group !== 'string' && command.group !== 'keyspace')) throw transactionError();
   const runOnKey = (key: string, calls: readonly Call[]): Promise<readonly Reply[]> =>
-    plainNeedOf([calls[0]], door) === 'presence'
-      ? readAndRun(key, calls, 'presence', door)
-      : planOnKey(key, calls, door, undefined).run();
+    plainNeedOf([calls[0]], context) === 'presence'
+      ? readAndRun(key, calls, 'presence', context)
+      : planOnKey(key, calls, context, undefined).run();
   const run = async (): Promise<readonly Reply[]> => {
-    if (parts.length > KEYS_IN_FLIGHT_MAX) await door.database.pause();
-    return runOnEachKey(parts, door, runOnKey);
+    if (parts.length > KEYS_IN_FLIGHT_MAX) await context.database.pause();
+    return runOnEachKey(parts, context, runOnKey);
   };
-  return { hasSteps: true, run };
+  return { hasPhases: true, run };
 }

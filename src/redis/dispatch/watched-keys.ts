@@ -1,8 +1,8 @@
 import { type KeyChange, MemDbError } from '@memdb/protocol';
 import { isAtomicDatabase } from '../../model/database-prefix.js';
 import type { Arguments, Words } from '../commands/core/arguments.js';
+import { type Database, executeOne } from '../commands/core/command-context.js';
 import { ROOT_KEY } from '../commands/core/database-prefix.js';
-import { type Database, executeOne } from '../commands/core/door.js';
 import { decodedReply } from '../commands/core/reply.js';
 import { UNCHANGED } from '../proposer/sent-commands.js';
 import { transactionError, type Watch } from './transaction.js';

@@ -3,8 +3,8 @@ import type { Timers } from '../../ports/timers.js';
 import type { AllEndpoints } from '../admin/all-endpoints.js';
 import { type Arguments, optionOf, syntaxError } from '../commands/core/arguments.js';
 import type { Call } from '../commands/core/command.js';
+import type { CommandContext } from '../commands/core/command-context.js';
 import { checkKnownFormat } from '../commands/core/command-facts.js';
-import type { Door } from '../commands/core/door.js';
 import { OK, Pushes, RedisError, type Reply, Resp3Reply } from '../commands/core/reply.js';
 import { subcommandOf } from '../commands/core/subcommands.js';
 import type { Route } from '../dispatch/order.js';
@@ -72,10 +72,10 @@ export class ClientTracking {
   }
 
   /** The route that a command has with tracking. `queued` are the calls since MULTI. Throws RedisError. Hot path. */
-  routeOf(route: Route, call: Call, queued: readonly Call[], door: Door): Route {
+  routeOf(route: Route, call: Call, queued: readonly Call[], door: CommandContext): Route {
     const { name } = call.command;
     const { tracker } = this;
-    if (name === 'client') return this.#routeOfSubcommand(call.given, door) ?? route;
+    if (name === 'client') return this.#routeOfSubcommand(call.args, door) ?? route;
     if (tracker === undefined) return route;
     if (name !== 'select') return tracker.routeOf(route, name === 'exec' ? queued : [call], name === 'exec', door);
     const start = (): Promise<Reply> => {
@@ -85,12 +85,12 @@ export class ClientTracking {
     return { keys: [], order: 'alone', start };
   }
 
-  #routeOfSubcommand(given: Arguments, door: Door): Route | undefined {
-    switch (subcommandOf('client', given)) {
+  #routeOfSubcommand(args: Arguments, door: CommandContext): Route | undefined {
+    switch (subcommandOf('client', args)) {
       case 'TRACKING':
-        return { keys: [], order: 'alone', start: () => this.#switch(given.slice(1), door) };
+        return { keys: [], order: 'alone', start: () => this.#switch(args.slice(1), door) };
       case 'CACHING':
-        return { keys: [], order: undefined, start: () => this.#makeException(optionOf(given[1])) };
+        return { keys: [], order: undefined, start: () => this.#makeException(optionOf(args[1])) };
       case 'GETREDIR':
         return { keys: [], order: undefined, start: () => this.redirect };
       case 'TRACKINGINFO':
@@ -100,17 +100,17 @@ export class ClientTracking {
     }
   }
 
-  async #switch(given: Arguments, { format, selected, local }: Door): Promise<Reply> {
+  async #switch(args: Arguments, { format, selected, local }: CommandContext): Promise<Reply> {
     const { tracking: table, endpoints, timers } = this.#context;
     const { session, state, replies, isBlocked } = this.#connection;
-    const options = parseTrackingOptions(given, this.tracker?.options);
+    const options = parseTrackingOptions(args, this.tracker?.options);
     this.tracker?.held.release();
     if (options === undefined) {
       this.end();
       return OK;
     }
     checkKnownFormat({ name: 'client tracking', format: FORMAT_WHOLE_REDIS }, format);
-    const redirect = { endpoints, timers, asker: state.asAsker(), id: options.redirect, onLost: this.#onLost };
+    const redirect = { endpoints, timers, caller: state.asCaller(), id: options.redirect, onLost: this.#onLost };
     this.#redirected = options.redirect === 0 ? undefined : await openRedirect(redirect);
     this.#isRedirectBroken = false;
     if (session.closed) return OK;

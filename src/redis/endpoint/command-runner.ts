@@ -15,9 +15,9 @@ import type { BlockedClient, Ending } from '../blocking/blocked-client.js';
 import type { BlockedClients } from '../blocking/blocked-clients.js';
 import type { Arguments } from '../commands/core/arguments.js';
 import { type Command, isAboutConnection } from '../commands/core/command.js';
+import type { CommandContext, KeyEstimate, Wait } from '../commands/core/command-context.js';
 import { checkArity, checkFormat, unknownCommandError } from '../commands/core/command-facts.js';
 import { CommandRights } from '../commands/core/command-rights.js';
-import type { Door, KeyEstimate, Wait } from '../commands/core/door.js';
 import { OK, RedisError, type Reply } from '../commands/core/reply.js';
 import { replyValueBytes } from '../commands/core/reply-size.js';
 import { type InputProgress, LibraryReads } from '../commands/functions/library-reads.js';
@@ -34,13 +34,13 @@ import type { Subscriber } from './keyspace-notifications.js';
 import { NodeDatabase, type NodeDatabaseOptions } from './node-database.js';
 import type { ReplyOrder } from './reply-order.js';
 import type { RespRequest } from './resp-reader.js';
-import type { NumberedReplies, StepQueue } from './step-queue.js';
 import { describeSubscriptions, type SubscriptionKind, Subscriptions } from './subscriptions.js';
+import type { NumberedReplies, TransactionSender } from './transaction-sender.js';
 
 export interface RunnerContext
   extends NodeDatabaseOptions,
     TrackingContext,
-    Pick<Door, 'local' | 'facts' | 'settings' | 'onLookup'> {
+    Pick<CommandContext, 'local' | 'facts' | 'settings' | 'onLookup'> {
   readonly estimateKeys: (database: number) => KeyEstimate;
   /** Whether INFO in this database needs no other node. */
   readonly knowsAtomicFacts: (database: number) => boolean;
@@ -118,8 +118,8 @@ export class CommandRunner {
   }
 
   /** Hot path. */
-  get steps(): StepQueue | undefined {
-    return this.#database.steps;
+  get transactions(): TransactionSender | undefined {
+    return this.#database.transactions;
   }
 
   get isQueueing(): boolean {
@@ -189,15 +189,15 @@ export class CommandRunner {
   }
 
   /** Runs or queues one command, or returns `RETRY_LATER`. Not while it `mustWait`. */
-  run(name: string, given: Arguments): RunResult {
+  run(name: string, args: Arguments): RunResult {
     const command = findCommand(name);
     this.wasRefused = true;
     if (command === undefined && HTTP_REQUEST_MARKERS.has(name.toLowerCase())) return HTTP_REQUEST_DETECTED;
     try {
       if (!this.#state.isAuthenticated && !command?.runsWhile.includes('unauthenticated'))
         throw new RedisError('NOAUTH Authentication required.');
-      if (command === undefined) throw unknownCommandError(name, given);
-      const result = this.#run(command, given);
+      if (command === undefined) throw unknownCommandError(name, args);
+      const result = this.#run(command, args);
       if (result !== RETRY_LATER) this.#endCaching(command);
       return result;
     } catch (error) {
@@ -216,21 +216,21 @@ export class CommandRunner {
     if (command?.name === 'exec' || !this.#queue.isOpen) tracker.isExcepted = false;
   }
 
-  #run(command: Command, given: Arguments): RunResult {
+  #run(command: Command, args: Arguments): RunResult {
     const { name } = command;
     this.lastCommand = name;
-    checkArity(command, given);
+    checkArity(command, args);
     if (this.#isSubscriberOnly() && !command.runsWhile.includes('subscribed'))
       throw notAllowedWhileSubscribedError(name);
     const gathered = { bytes: 0 };
     const door = this.#door(gathered);
-    door.rights?.check(command, given);
+    door.rights?.check(command, args);
     this.wasRefused = false;
-    if (name === 'ping' && given.length < 2 && this.#isSubscriberOnly()) return ['pong', given[0] ?? ''];
-    if (this.#queue.isOpen && !command.runsWhile.includes('queueing')) return this.#queue.add(command, given, door);
+    if (name === 'ping' && args.length < 2 && this.#isSubscriberOnly()) return ['pong', args[0] ?? ''];
+    if (this.#queue.isOpen && !command.runsWhile.includes('queueing')) return this.#queue.add(command, args, door);
     checkFormat(command, door.format);
-    const untracked = isAboutConnection(command) ? this.#routeOfOwn(name, given, door) : routeOf(command, given, door);
-    const route = this.tracking.routeOf(untracked, { command, given }, this.#queue.calls, door);
+    const untracked = isAboutConnection(command) ? this.#routeOfOwn(name, args, door) : routeOf(command, args, door);
+    const route = this.tracking.routeOf(untracked, { command, args }, this.#queue.calls, door);
     if (this.#order.blocks(route, this.#replies.pending)) return RETRY_LATER;
     const running = this.#order.begin(route);
     if ((route.keys.length < 2 && !route.writesSeveral) || !(running instanceof Promise)) return running;
@@ -245,7 +245,7 @@ export class CommandRunner {
   }
 
   /** The commands about the connection itself. */
-  #routeOfOwn(name: string, given: Arguments, door: Door): Route {
+  #routeOfOwn(name: string, args: Arguments, door: CommandContext): Route {
     const { endpoints, broker } = this.#context;
     const route = (order: Route['order'], start: Route['start']): Route => ({ keys: [], order, start });
     switch (name) {
@@ -254,7 +254,7 @@ export class CommandRunner {
       case 'discard':
         return route(undefined, () => this.#queue.discard());
       case 'watch':
-        return this.#queue.routeOfWatch(given, door);
+        return this.#queue.routeOfWatch(args, door);
       case 'unwatch':
         return route(undefined, () => this.#queue.unwatch());
       case 'exec':
@@ -262,19 +262,19 @@ export class CommandRunner {
       case 'subscribe':
       case 'psubscribe':
       case 'ssubscribe':
-        return route('alone', () => this.#subscriptions.subscribe(subscriptionKindOf(name), given));
+        return route('alone', () => this.#subscriptions.subscribe(subscriptionKindOf(name), args));
       case 'unsubscribe':
       case 'punsubscribe':
       case 'sunsubscribe':
-        return route('after', () => this.#subscriptions.unsubscribe(subscriptionKindOf(name), given));
+        return route('after', () => this.#subscriptions.unsubscribe(subscriptionKindOf(name), args));
       case 'client':
-        return route('after', () => runClientCommand(endpoints, this.#state, this.#replies, given));
+        return route('after', () => runClientCommand(endpoints, this.#state, this.#replies, args));
       case 'monitor':
         return route('alone', () => this.#monitor());
       case 'slowlog':
-        return route('after', () => runSlowLogCommand(endpoints, this.#state.asAsker(), given));
+        return route('after', () => runSlowLogCommand(endpoints, this.#state.asCaller(), args));
       case 'pubsub':
-        return route(undefined, () => describeSubscriptions(broker, given, door.rights?.granted));
+        return route(undefined, () => describeSubscriptions(broker, args, door.rights?.granted));
       default:
         // Earlier commands must end with the database and protocol version that they began with.
         return route('after', () => {
@@ -285,7 +285,7 @@ export class CommandRunner {
             this.tracking.end();
             this.#subscriptions.clear();
           }
-          return this.#state.run(name, given);
+          return this.#state.run(name, args);
         });
     }
   }
@@ -306,7 +306,7 @@ export class CommandRunner {
     this.#endMonitor = undefined;
   }
 
-  #door(gathered: { bytes: number }): Door {
+  #door(gathered: { bytes: number }): CommandContext {
     const { turn, local, facts, settings, operations, onLookup } = this.#context;
     const { key, database: selected, version, isReadOnly } = this.#state;
     const granted = key?.rights;
@@ -349,12 +349,12 @@ export class CommandRunner {
     return blocked;
   };
 
-  readonly #withAtomicFacts: NonNullable<Door['withAtomicFacts']> = async (sections) => {
+  readonly #withAtomicFacts: NonNullable<CommandContext['withAtomicFacts']> = async (sections) => {
     const { endpoints, knowsAtomicFacts } = this.#context;
-    const [asker, selected] = [this.#state.asAsker(), this.#state.database];
+    const [caller, selected] = [this.#state.asCaller(), this.#state.database];
     const answers = knowsAtomicFacts(selected)
-      ? [DESCRIBE_DATABASES.answer(endpoints.own, asker, [])]
-      : await endpoints.ask(DESCRIBE_DATABASES, asker, []);
+      ? [DESCRIBE_DATABASES.answer(endpoints.own, caller, [])]
+      : await endpoints.ask(DESCRIBE_DATABASES, caller, []);
     return withAtomicDatabases(sections, answers.flat(), selected);
   };
 

@@ -1,7 +1,7 @@
 import { RELEASE } from '../../model/release.js';
 import { formatAddress } from '../../ports/address.js';
 import type { Address } from '../../ports/transport.js';
-import type { Asker } from '../admin/all-endpoints.js';
+import type { Caller } from '../admin/all-endpoints.js';
 import {
   type Arguments,
   integerOf,
@@ -57,7 +57,7 @@ export class ConnectionState {
   }
 
   /** Only for an authenticated connection. */
-  asAsker(): Asker {
+  asCaller(): Caller {
     return { id: this.id, key: this.#key as ClientKey };
   }
 
@@ -83,12 +83,12 @@ export class ConnectionState {
   }
 
   /** Runs a command that affects only the connection. */
-  run(name: string, given: Arguments): Reply {
+  run(name: string, args: Arguments): Reply {
     switch (name) {
       case 'auth':
-        return this.#authenticate(given);
+        return this.#authenticate(args);
       case 'hello':
-        return this.#runHelloCommand(given);
+        return this.#runHelloCommand(args);
       case 'quit':
         this.isEnding = true;
         return OK;
@@ -100,7 +100,7 @@ export class ConnectionState {
         this.isReadOnly = false;
         return new Status('RESET');
       case 'select':
-        this.#selectDatabase(integerOf(given[0]));
+        this.#selectDatabase(integerOf(args[0]));
         return OK;
       case 'readonly':
         this.isReadOnly = true;
@@ -109,7 +109,7 @@ export class ConnectionState {
         this.isReadOnly = false;
         return OK;
       case 'client':
-        return this.#runClientCommand(given);
+        return this.#runClientCommand(args);
       default:
         throw new Error(`command ${name} has no place here`);
     }
@@ -120,9 +120,9 @@ export class ConnectionState {
     this.#database = Number(number);
   }
 
-  #authenticate(given: Arguments): Reply {
-    if (given.length > 2) syntaxError();
-    const [user, password] = given.length === 2 ? given : [undefined, given[0]];
+  #authenticate(args: Arguments): Reply {
+    if (args.length > 2) syntaxError();
+    const [user, password] = args.length === 2 ? args : [undefined, args[0]];
     this.#logIn(user, password);
     return OK;
   }
@@ -139,20 +139,20 @@ export class ConnectionState {
     this.#key = key;
   }
 
-  #runHelloCommand(given: Arguments): Reply {
+  #runHelloCommand(args: Arguments): Reply {
     let { version } = this;
-    const options = new OptionReader(given, 0);
+    const options = new OptionReader(args, 0);
     if (!options.isExhausted) {
       version = Number(integerOf(options.value(), 'ERR Protocol version is not an integer or out of range'));
       if (version !== 2 && version !== 3) throw new RedisError('NOPROTO unsupported protocol version');
     }
     let name = this.name;
     while (!options.isExhausted) {
-      const given = options.value();
-      const option = optionOf(given);
+      const args = options.value();
+      const option = optionOf(args);
       if (option === 'AUTH' && options.remaining >= 2) this.#logIn(options.value(), options.value());
       else if (option === 'SETNAME' && options.remaining >= 1) name = parseClientName(options.value(), 'Client names');
-      else throw new RedisError(`ERR Syntax error in HELLO option '${printableArgument(given)}'`);
+      else throw new RedisError(`ERR Syntax error in HELLO option '${printableArgument(args)}'`);
     }
     if (!this.isAuthenticated) throw new RedisError(HELLO_WITHOUT_AUTH_ERROR);
     this.name = name;
@@ -168,9 +168,9 @@ export class ConnectionState {
     ]);
   }
 
-  #runClientCommand(given: Arguments): Reply {
-    const [, option, value] = given;
-    switch (subcommandOf('client', given)) {
+  #runClientCommand(args: Arguments): Reply {
+    const [, option, value] = args;
+    switch (subcommandOf('client', args)) {
       case 'HELP':
         return helpOf('client');
       case 'ID':
@@ -188,7 +188,7 @@ export class ConnectionState {
         return OK;
       }
       default:
-        throw new Error(`CLIENT ${optionOf(given[0])} has no place here`);
+        throw new Error(`CLIENT ${optionOf(args[0])} has no place here`);
     }
   }
 }

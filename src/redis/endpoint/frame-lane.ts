@@ -2,10 +2,10 @@ import { COMMANDS_REPLY_FIXED_BYTES, type MemDbError, type OutgoingBuffer } from
 import { databaseKeyPrefix } from '../../model/database-prefix.js';
 import type { LamportClock } from '../../model/lamport-clock.js';
 import { Span } from '../../model/span.js';
-import { FRAME_MARK } from '../../model/step-frames.js';
+import { FRAME_MARK } from '../../model/transaction-frames.js';
 import type { Timers } from '../../ports/timers.js';
 import type { Turn } from '../../ports/turn.js';
-import { Gathering, type Habit } from '../../serial/collections/gathering.js';
+import { Gathering, type SenderHistory } from '../../serial/collections/gathering.js';
 import { LocalClient } from '../../server/local-client.js';
 import type { Operations } from '../../server/operations.js';
 import { BackpressureQueue } from './backpressure-queue.js';
@@ -17,18 +17,18 @@ export interface FrameLaneOptions {
   readonly timers: Timers;
 }
 
-/** The steps of one connection, as its lane sees them. It is in at most one frame, which keeps their order. */
-export interface StepSource {
-  readonly habit: Habit;
-  /** Whether one of the steps that wait may write. */
+/** The transactions of one connection, as its lane sees them. It is in at most one frame, which keeps their order. */
+export interface TransactionSource {
+  readonly history: SenderHistory;
+  /** Whether one of the transactions that wait may write. */
   readonly mayWrite: boolean;
-  /** Appends the steps that wait, and returns their number. */
-  appendSteps(out: OutgoingBuffer): number;
-  /** Takes the reply to its oldest step. */
-  onStepReply(bytes: Uint8Array, view: DataView, start: number, end: number): void;
-  /** Fails all its steps in the frame. */
+  /** Appends the transactions that wait, and returns their number. */
+  appendTransactions(out: OutgoingBuffer): number;
+  /** Takes the reply to its oldest transaction. */
+  onTransactionReply(bytes: Uint8Array, view: DataView, start: number, end: number): void;
+  /** Fails all its transactions in the frame. */
   onFrameFailed(error: MemDbError): void;
-  /** Steps without a reply have not run. */
+  /** Transactions without a reply have not run. */
   onFrameEnded(): void;
 }
 
@@ -37,10 +37,10 @@ const FRAME_BYTES_MAX: number = 512 * 1024;
 /** For writes, and for reads. With more, frames are smaller, and each costs as much. */
 const FRAMES_IN_FLIGHT_MAX = 2;
 
-const onlyReads = ({ mayWrite }: StepSource): boolean => !mayWrite;
+const onlyReads = ({ mayWrite }: TransactionSource): boolean => !mayWrite;
 
 /**
- * Sends the steps of all connections of this node to one atomic database, in a few operations for each turn
+ * Sends the transactions of all connections of this node to one atomic database, in a few operations for each turn
  * (docs/design/atomic-databases.md#frames). Reads have frames of their own, since the replies of an `execute` are stored.
  */
 export class FrameLane {
@@ -52,7 +52,7 @@ export class FrameLane {
   /** Each has one frame in flight, so that no frame waits for another. */
   readonly #idleWriters: LocalClient[];
   readonly #idleReaders: LocalClient[];
-  readonly #waiting: StepSource[] = [];
+  readonly #waiting: TransactionSource[] = [];
 
   constructor(database: number, options: FrameLaneOptions) {
     const { operations, lamport, timers, turn } = options;
@@ -68,9 +68,9 @@ export class FrameLane {
     turn.addFirstStage(() => this.#sendFrames());
   }
 
-  /** The source has steps that wait, and none in flight. Hot path. */
-  add(source: StepSource): void {
-    this.#gathering.onSent(source.habit);
+  /** The source has transactions that wait, and none in flight. Hot path. */
+  add(source: TransactionSource): void {
+    this.#gathering.onSent(source.history);
     this.#waiting.push(source);
     this.#options.turn.wake();
   }
@@ -92,7 +92,7 @@ export class FrameLane {
     const waiting = this.#waiting;
     const idle = isWrite ? this.#idleWriters : this.#idleReaders;
     const client = idle.pop() as LocalClient;
-    const sources: StepSource[] = [];
+    const sources: TransactionSource[] = [];
     const counts: number[] = [];
     const encode = (out: OutgoingBuffer): void => {
       const start = out.reserve(1);
@@ -102,7 +102,7 @@ export class FrameLane {
         if (source.mayWrite !== isWrite || out.end - start > FRAME_BYTES_MAX) waiting[kept++] = source;
         else {
           sources.push(source);
-          counts.push(source.appendSteps(out));
+          counts.push(source.appendTransactions(out));
         }
       }
       waiting.length = kept;
@@ -110,7 +110,7 @@ export class FrameLane {
     const beganMs = this.#options.turn.nowMs;
     const end = (): void => {
       idle.push(client);
-      for (const { habit } of sources) this.#gathering.onAnswered(habit, beganMs);
+      for (const { history } of sources) this.#gathering.onAnswered(history, beganMs);
       for (const source of sources) source.onFrameEnded();
       if (waiting.length !== 0) this.#options.turn.wake();
     };
@@ -121,7 +121,7 @@ export class FrameLane {
         for (let count = Math.min(left, counts[index]); count > 0; count--, left--) {
           const start = at + 4;
           at = start + view.getUint32(at, true);
-          sources[index].onStepReply(bytes, view, start, at);
+          sources[index].onTransactionReply(bytes, view, start, at);
         }
       }
     };

@@ -29,7 +29,12 @@ import { appendCommands } from '../proposer/sent-commands.js';
 import { BackpressureQueue } from './backpressure-queue.js';
 import { errorOfRefusal } from './error-text.js';
 import type { FrameLane } from './frame-lane.js';
-import { type Encode, type NumberedReplies, StepQueue, type StepQueueOptions } from './step-queue.js';
+import {
+  type Encode,
+  type NumberedReplies,
+  TransactionSender,
+  type TransactionSenderOptions,
+} from './transaction-sender.js';
 
 export interface NodeDatabaseOptions {
   readonly operations: Operations;
@@ -48,7 +53,7 @@ export interface DatabaseSelection {
   readonly version?: number;
 }
 
-/** A longer step is copied into its queue in one turn, and into its operation in the next. */
+/** A longer transaction is copied into its queue in one turn, and into its operation in the next. */
 const COPIED_PER_TURN_BYTES_MAX: number = 1024 * 1024;
 
 /** The `Database` of one Redis connection. Each call becomes a native operation that this node coordinates. */
@@ -61,8 +66,8 @@ export class NodeDatabase extends ClusterDatabase {
   readonly #options: NodeDatabaseOptions;
   readonly #backpressure: BackpressureQueue;
 
-  /** Made on first use. From then on it has all steps in atomic databases. */
-  #steps: StepQueue | undefined;
+  /** Made on first use. From then on it has all transactions in atomic databases. */
+  #transactions: TransactionSender | undefined;
   readonly #replies: NumberedReplies | undefined;
 
   /** Without `replies` it sends no frames. */
@@ -151,20 +156,26 @@ export class NodeDatabase extends ClusterDatabase {
     return this.#selection.prefix;
   }
 
-  /** The queue for the steps in an atomic database; undefined while each must be an operation of its own. Hot path. */
-  get steps(): StepQueue | undefined {
+  /** The queue for the transactions in an atomic database; undefined while each must be an operation of its own. Hot path. */
+  get transactions(): TransactionSender | undefined {
     const { operations, inspection } = this.#options;
     const replies = this.#replies;
-    if (this.#steps !== undefined || replies === undefined || operations.format < FORMAT_WHOLE_REDIS)
-      return this.#steps;
+    if (this.#transactions !== undefined || replies === undefined || operations.format < FORMAT_WHOLE_REDIS)
+      return this.#transactions;
     // A frame could overtake the operations from before the upgrade.
     if (this.#client.inflight !== 0 || this.isThrottled) return undefined;
-    const sendAlone: StepQueueOptions['sendAlone'] = async (encode, isWrite, bytes) => {
+    const sendAlone: TransactionSenderOptions['sendAlone'] = async (encode, isWrite, bytes) => {
       if (bytes > COPIED_PER_TURN_BYTES_MAX) await this.pause();
       return this.#execute(ROOT_KEY, encode, isWrite ? bytes : undefined);
     };
-    this.#steps = new StepQueue({ operations, inspection, session: this.#client.session, replies, sendAlone });
-    return this.#steps;
+    this.#transactions = new TransactionSender({
+      operations,
+      inspection,
+      session: this.#client.session,
+      replies,
+      sendAlone,
+    });
+    return this.#transactions;
   }
 
   protected sendCommands(
@@ -177,7 +188,7 @@ export class NodeDatabase extends ClusterDatabase {
     const database = prefix?.length === DATABASE_PREFIX_BYTES ? prefix[DATABASE_PREFIX_BYTES - 1] : 0;
     const tracker = isAtomicDatabase(database) ? this.tracking?.tracker : undefined;
     if (tracker === undefined) return this.#send(database, key, commands, isWrite, bySha);
-    return tracker.sendStep(database, isWrite, (last) =>
+    return tracker.sendTransaction(database, isWrite, (last) =>
       this.#send(database, key, [...commands, ...last], isWrite, [...bySha, ...last]),
     );
   }
@@ -191,23 +202,23 @@ export class NodeDatabase extends ClusterDatabase {
   ): Promise<CommandsReply> {
     const { version = 2 } = this.#selection;
     const encodeWhole: Encode = (out) => appendCommands(out, commands, version);
-    const steps = isAtomicDatabase(database) ? this.steps : undefined;
-    if (steps === undefined) {
+    const transactions = isAtomicDatabase(database) ? this.transactions : undefined;
+    if (transactions === undefined) {
       const bytes = commands.reduce((sum, words) => words.reduce((all, { length }) => all + length + 4, sum), 0);
       return this.#execute(key, encodeWhole, isWrite ? bytes : undefined);
     }
     return new Promise((resolve, reject) => {
-      const at = steps.beginStep();
-      appendCommands(steps.out, bySha, version);
-      steps.endStep(at, this.#options.laneOf(database), isWrite, { resolve, reject, encodeWhole });
+      const at = transactions.beginTransaction();
+      appendCommands(transactions.out, bySha, version);
+      transactions.endTransaction(at, this.#options.laneOf(database), isWrite, { resolve, reject, encodeWhole });
     });
   }
 
-  /** Without `encode` it sends the oldest step, whose buffer may change until the operation begins. */
+  /** Without `encode` it sends the oldest transaction, whose buffer may change until the operation begins. */
   #execute(key: string, encode: Encode | undefined, written: number | undefined): Promise<CommandsReply> {
     const stored = this.withDatabasePrefix(key);
     return this.#runOperation(written, (receiver) => {
-      const commands = encode ?? (this.#steps as StepQueue).oldestStep;
+      const commands = encode ?? (this.#transactions as TransactionSender).oldestTransaction;
       this.#client.execute(stored, commands, written !== undefined, decodeCommandsReply, receiver);
     });
   }

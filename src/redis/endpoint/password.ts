@@ -36,10 +36,10 @@ export function keyOfPassword(
   id: string | undefined,
   password: string,
 ): ClientKey | undefined {
-  const given = Buffer.from(password);
+  const args = Buffer.from(password);
   return keys.find((key) => {
     const expected = Buffer.from(redisPassword(key.secret));
-    const isEqual = given.length === expected.length && timingSafeEqual(given, expected);
+    const isEqual = args.length === expected.length && timingSafeEqual(args, expected);
     return isEqual && (id === undefined || id === key.id);
   });
 }

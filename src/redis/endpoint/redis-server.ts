@@ -3,7 +3,7 @@ import type { PeerQuestions } from '../../messages/peer-questions.js';
 import { PARTITIONED_DATABASES } from '../../model/database-prefix.js';
 import type { Counter } from '../../ports/telemetry.js';
 import type { Address, Connection, Listener, Transport } from '../../ports/transport.js';
-import { AllEndpoints, type Endpoint, type Question } from '../admin/all-endpoints.js';
+import { AllEndpoints, type ClusterQuery, type Endpoint } from '../admin/all-endpoints.js';
 import { DESCRIBE_DATABASES } from '../admin/atomic-info.js';
 import { type ConnectionNumbers, clusterWideId } from '../admin/client-ids.js';
 import type { ClientInfo } from '../admin/client-info.js';
@@ -39,7 +39,7 @@ export interface RedisServerOptions
 }
 
 /** All that a command may ask the endpoints of the other nodes. */
-const QUESTIONS: readonly Question<unknown>[] = [
+const QUESTIONS: readonly ClusterQuery<unknown>[] = [
   INVALIDATE,
   DESCRIBE_DATABASES,
   LIST_CLIENTS,

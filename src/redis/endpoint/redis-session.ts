@@ -25,7 +25,7 @@ import type { ClientKey } from './password.js';
 import { ReplyOrder } from './reply-order.js';
 import { prefetchPipeline } from './resp-lookahead.js';
 import { RespError, type RespLimits, RespReader, type RespRequest } from './resp-reader.js';
-import type { NumberedReplies } from './step-queue.js';
+import type { NumberedReplies } from './transaction-sender.js';
 
 export interface RedisSessionContext extends RunnerContext, ConnectionContext {
   /** Maximum number of unanswered requests per connection. */
@@ -380,10 +380,10 @@ export class RedisSession implements ConnectionHandler, ReplyTarget, NumberedRep
 
   #runOnSlowPath(request: RespRequest): boolean {
     const name = request.word(0);
-    const given = request.arguments();
+    const args = request.arguments();
     const { isQueueing } = this.#runner;
     const startedMs = this.#context.turn.nowMs;
-    const running = this.#runner.run(name, given);
+    const running = this.#runner.run(name, args);
     if (running === RETRY_LATER) return false;
     if (running === HTTP_REQUEST_DETECTED) {
       this.close('warn', 'a web page, or another client that speaks HTTP, has sent a request');
@@ -399,11 +399,11 @@ export class RedisSession implements ConnectionHandler, ReplyTarget, NumberedRep
     if (running instanceof Promise) {
       running.then(
         (reply) => {
-          this.#inspected.onCommandEnded(name, given, startedMs, reply);
+          this.#inspected.onCommandEnded(name, args, startedMs, reply);
           this.#queueReply(number, reply);
         },
         (error) => {
-          this.#inspected.onCommandEnded(name, given, startedMs, error);
+          this.#inspected.onCommandEnded(name, args, startedMs, error);
           this.#fail(number, name, error);
         },
       );

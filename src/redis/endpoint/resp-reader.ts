@@ -60,9 +60,9 @@ export class RespRequest {
   /** The words after the command's name. */
   arguments(): string[] {
     if (this.#decoded?.length === this.count - 1) return this.#decoded;
-    const given = new Array<string>(this.count - 1);
-    for (let at = 1; at < this.count; at++) given[at - 1] = this.word(at);
-    return given;
+    const args = new Array<string>(this.count - 1);
+    for (let at = 1; at < this.count; at++) args[at - 1] = this.word(at);
+    return args;
   }
 }
 

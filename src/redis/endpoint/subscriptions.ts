@@ -96,11 +96,11 @@ export class Subscriptions implements Listener {
   }
 
   /** Throws RedisError. */
-  #subscriptionOf(kind: SubscriptionKind, given: string): Subscription {
-    if (given.length > KEY_BYTES_HARD_MAX)
+  #subscriptionOf(kind: SubscriptionKind, args: string): Subscription {
+    if (args.length > KEY_BYTES_HARD_MAX)
       throw new RedisError(`ERR a channel's name has at most ${KEY_BYTES_HARD_MAX} bytes`);
     const isPattern = kind === TopicKind.pattern;
-    const name = isPattern ? checkedPattern(given) : given;
+    const name = isPattern ? checkedPattern(args) : args;
     const keyspace = kind === TopicKind.shard ? undefined : keyspaceSubscriptionOf(name, isPattern);
     const { subscriber } = this.#options;
     const { rights } = subscriber;
@@ -208,12 +208,12 @@ function missingToHear(
  * PUBSUB, over the whole cluster. Subscriptions to keyspace notifications are not counted, nor those to channels that
  * `rights` do not cover.
  */
-export function describeSubscriptions(broker: Broker, given: Arguments, rights: Rights | undefined): Reply {
+export function describeSubscriptions(broker: Broker, args: Arguments, rights: Rights | undefined): Reply {
   const isReadable = (name: string): boolean => rights?.allowsName('read', textBytes(name)) !== false;
-  const subcommand = subcommandOf('pubsub', given);
+  const subcommand = subcommandOf('pubsub', args);
   if (subcommand === 'HELP') return helpOf('pubsub');
   const kind = subcommand.startsWith('SHARD') ? TopicKind.shard : TopicKind.channel;
-  const [, ...names] = given;
+  const [, ...names] = args;
   if (subcommand === 'NUMPAT')
     return broker.namesOf(TopicKind.pattern).filter((name) => isReadable(literalPrefix(name))).length;
   if (subcommand.endsWith('NUMSUB'))

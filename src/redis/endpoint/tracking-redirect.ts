@@ -1,5 +1,5 @@
 import type { Timers } from '../../ports/timers.js';
-import type { AllEndpoints, Asker, Endpoint, Question } from '../admin/all-endpoints.js';
+import type { AllEndpoints, Caller, ClusterQuery, Endpoint } from '../admin/all-endpoints.js';
 import type { ClientInfo } from '../admin/client-info.js';
 import { RedisError } from '../commands/core/reply.js';
 import type { Invalidation } from '../events/held-invalidations.js';
@@ -9,15 +9,15 @@ import { NO_SUCH_REDIRECT } from '../events/tracking-options.js';
 const WAITING_BYTES_MAX: number = 512 * 1024;
 
 /** Only a connection that uses the same client key may hear of its keys. */
-function targetOf({ clients }: Endpoint, { key }: Asker, id: number): ClientInfo | undefined {
+function targetOf({ clients }: Endpoint, { key }: Caller, id: number): ClientInfo | undefined {
   return clients(id).find(({ state }) => state.key?.id === key.id);
 }
 
 /** Its arguments are the id of a connection, and its messages in JSON. The answer says whether that connection is here. */
-export const INVALIDATE: Question<boolean> = {
+export const INVALIDATE: ClusterQuery<boolean> = {
   name: 'invalidate',
-  answer(endpoint, asker, [id, ...messages]) {
-    const target = targetOf(endpoint, asker, Number(id));
+  answer(endpoint, caller, [id, ...messages]) {
+    const target = targetOf(endpoint, caller, Number(id));
     for (const message of messages) target?.tracking.receive(JSON.parse(message));
     return target !== undefined;
   },
@@ -26,7 +26,7 @@ export const INVALIDATE: Question<boolean> = {
 export interface RedirectOptions {
   readonly endpoints: AllEndpoints;
   readonly timers: Timers;
-  readonly asker: Asker;
+  readonly caller: Caller;
   readonly id: number;
   /** A message has not arrived. `isClosed`: the target is known to be closed, so that its program has noticed. */
   readonly onLost: (isClosed: boolean) => void;
@@ -34,15 +34,15 @@ export interface RedirectOptions {
 
 /** Finds the target of a REDIRECT at any node, and returns the function that sends to it. Rejects with a RedisError. */
 export async function openRedirect(options: RedirectOptions): Promise<(keys: Invalidation) => void> {
-  const { endpoints, timers, asker, id, onLost } = options;
-  const local = targetOf(endpoints.own, asker, id);
+  const { endpoints, timers, caller, id, onLost } = options;
+  const local = targetOf(endpoints.own, caller, id);
   if (local !== undefined)
     return (keys) => {
-      if (local.state.key?.id !== asker.key.id) onLost(false);
+      if (local.state.key?.id !== caller.key.id) onLost(false);
       else if (!local.tracking.receive(keys)) onLost(true);
     };
   const ask = async (messages: readonly string[]): Promise<boolean> =>
-    (await endpoints.ask(INVALIDATE, asker, [`${id}`, ...messages])).includes(true);
+    (await endpoints.ask(INVALIDATE, caller, [`${id}`, ...messages])).includes(true);
   if (!(await ask([]))) throw new RedisError(NO_SUCH_REDIRECT);
   let [waiting, bytes] = [[] as string[], 0];
   const flush = async (): Promise<void> => {

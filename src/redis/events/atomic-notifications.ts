@@ -42,7 +42,7 @@ export function atomicDatabasesOf(name: string, isPattern: boolean): readonly nu
 }
 
 /** The subscriptions of a node to one database, by their names. */
-class Audience implements FeedListener {
+class Subscribers implements FeedListener {
   readonly channels: Map<string, Set<AtomicSubscription>> = new Map();
   readonly patterns: Map<string, Set<AtomicSubscription>> = new Map();
 
@@ -83,7 +83,7 @@ class Audience implements FeedListener {
 export class AtomicNotifications {
   readonly #feeds: Feeds;
   readonly #options: FeedOptions;
-  readonly #audiences: Map<number, Audience> = new Map();
+  readonly #subscribers: Map<number, Subscribers> = new Map();
   #awaitsUpgrade = false;
 
   constructor(feeds: Feeds, options: FeedOptions) {
@@ -96,11 +96,11 @@ export class AtomicNotifications {
     const { name, isPattern, databases } = subscription;
     const hasEvents = this.#options.operations.format >= FORMAT_WHOLE_REDIS;
     const ready = databases.map((database) => {
-      const audience = this.#audiences.get(database) ?? new Audience();
-      const byName = isPattern ? audience.patterns : audience.channels;
-      this.#audiences.set(database, audience);
+      const subscribers = this.#subscribers.get(database) ?? new Subscribers();
+      const byName = isPattern ? subscribers.patterns : subscribers.channels;
+      this.#subscribers.set(database, subscribers);
       byName.set(name, (byName.get(name) ?? new Set<AtomicSubscription>()).add(subscription));
-      return hasEvents ? this.#feeds.join(database, audience).whenReady() : undefined;
+      return hasEvents ? this.#feeds.join(database, subscribers).whenReady() : undefined;
     });
     if (!hasEvents && !this.#awaitsUpgrade) this.#joinAfterUpgrade();
     await (ready.length === 1 ? ready[0] : Promise.allSettled(ready));
@@ -109,21 +109,21 @@ export class AtomicNotifications {
   remove(subscription: AtomicSubscription): void {
     const { name, isPattern, databases } = subscription;
     for (const database of databases) {
-      const audience = this.#audiences.get(database);
-      if (audience === undefined) continue;
-      const byName = isPattern ? audience.patterns : audience.channels;
+      const subscribers = this.#subscribers.get(database);
+      if (subscribers === undefined) continue;
+      const byName = isPattern ? subscribers.patterns : subscribers.channels;
       byName.get(name)?.delete(subscription);
       if (byName.get(name)?.size === 0) byName.delete(name);
-      if (audience.channels.size + audience.patterns.size !== 0) continue;
-      this.#audiences.delete(database);
-      this.#feeds.leave(database, audience);
+      if (subscribers.channels.size + subscribers.patterns.size !== 0) continue;
+      this.#subscribers.delete(database);
+      this.#feeds.leave(database, subscribers);
     }
   }
 
   readonly #joinAfterUpgrade = (): void => {
     const { operations, timers } = this.#options;
-    this.#awaitsUpgrade = operations.format < FORMAT_WHOLE_REDIS && this.#audiences.size !== 0;
+    this.#awaitsUpgrade = operations.format < FORMAT_WHOLE_REDIS && this.#subscribers.size !== 0;
     if (this.#awaitsUpgrade) timers.start(UPGRADE_CHECK_MS, this.#joinAfterUpgrade);
-    else for (const [database, audience] of this.#audiences) this.#feeds.join(database, audience);
+    else for (const [database, subscribers] of this.#subscribers) this.#feeds.join(database, subscribers);
   };
 }

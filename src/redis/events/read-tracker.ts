@@ -4,8 +4,8 @@ import { UNNAMED } from '../../model/key-events.js';
 import type { Rights } from '../../model/rights.js';
 import type { Words } from '../commands/core/arguments.js';
 import type { Call } from '../commands/core/command.js';
+import type { CommandContext } from '../commands/core/command-context.js';
 import { keysOf } from '../commands/core/command-facts.js';
-import type { Door } from '../commands/core/door.js';
 import { KeyConcurrencyLimiter } from '../commands/core/key-window.js';
 import { EncodedReply, plainReply, RedisError, type Reply } from '../commands/core/reply.js';
 import { TRACKED } from '../commands/server/connection-commands.js';
@@ -102,7 +102,7 @@ export class ReadTracker implements Tracker {
   };
 
   /** The route of a command, or of the EXEC of these calls, with what tracking adds to it. */
-  routeOf(route: Route, calls: readonly Call[], isExec: boolean, door: Door): Route {
+  routeOf(route: Route, calls: readonly Call[], isExec: boolean, door: CommandContext): Route {
     const { selected } = door;
     const { mode } = this.options;
     const isAtomic = isAtomicDatabase(selected);
@@ -133,7 +133,7 @@ export class ReadTracker implements Tracker {
   }
 
   /** The expiries are read first. Afterwards a key could be gone, whose value the client has got. */
-  async #prepare(tracked: TrackedDatabase, keys: readonly string[], { database }: Door): Promise<void> {
+  async #prepare(tracked: TrackedDatabase, keys: readonly string[], { database }: CommandContext): Promise<void> {
     const { feed } = tracked;
     await this.#whenReady(tracked);
     if (!(feed instanceof WatchedFeed)) return;
@@ -164,8 +164,8 @@ export class ReadTracker implements Tracker {
     });
   }
 
-  /** Sends a step to an atomic database. `send` appends the commands that it is given. */
-  async sendStep(
+  /** Sends a transaction to an atomic database. `send` appends the commands that it is given. */
+  async sendTransaction(
     number: number,
     isWrite: boolean,
     send: (last: readonly Words[]) => Promise<CommandsReply>,
@@ -183,9 +183,9 @@ export class ReadTracker implements Tracker {
 }
 
 function keysOfAll(calls: readonly Call[], selected: number): string[] {
-  return calls.flatMap(({ command, given }) => {
+  return calls.flatMap(({ command, args }) => {
     try {
-      return keysOf(command, given, selected);
+      return keysOf(command, args, selected);
     } catch (error) {
       // The command fails with the same error.
       if (error instanceof RedisError) return [];

@@ -24,13 +24,13 @@ const SWITCH_ADVICE = 'before disabling tracking for this client, and then re-en
 
 /** The options after the arguments of CLIENT TRACKING; undefined for OFF. Throws RedisError. */
 export function parseTrackingOptions(
-  given: Arguments,
+  args: Arguments,
   current: TrackingOptions | undefined,
 ): TrackingOptions | undefined {
   const flags = new Set<string>();
   const added: string[] = [];
   let redirect = 0;
-  for (const options = new OptionReader(given, 1); !options.isExhausted; ) {
+  for (const options = new OptionReader(args, 1); !options.isExhausted; ) {
     const option = options.option();
     if (option === 'PREFIX') added.push(options.value());
     else if (option === 'REDIRECT') {
@@ -39,7 +39,7 @@ export function parseTrackingOptions(
       if (redirect <= 0) throw new RedisError(NO_SUCH_REDIRECT);
     } else flags.add(['BCAST', 'OPTIN', 'OPTOUT', 'NOLOOP'].includes(option) ? option : syntaxError());
   }
-  if (optionOf(given[0]) !== 'ON') return optionOf(given[0]) === 'OFF' ? undefined : syntaxError();
+  if (optionOf(args[0]) !== 'ON') return optionOf(args[0]) === 'OFF' ? undefined : syntaxError();
   if (added.length !== 0 && !flags.has('BCAST'))
     throw new RedisError('ERR PREFIX option requires BCAST mode to be enabled');
   const mode = modeOf(flags, current?.mode);

@@ -1,6 +1,6 @@
 import { RESTORE_MARKER } from '../../model/database-prefix.js';
 import { FLUSH, type KeyEvent } from '../../model/key-events.js';
-import type { Fields } from '../commands/core/door.js';
+import type { Fields } from '../commands/core/command-context.js';
 import type { Feed, FeedListener } from './feed.js';
 import type { Feeds } from './feeds.js';
 import type { TrackingOptions } from './tracking-options.js';

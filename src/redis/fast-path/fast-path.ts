@@ -87,7 +87,7 @@ export class FastPath {
     const { operations } = this.#context;
     const { runner, order, target } = this.#connection;
     if (command.count < 2 || !runner.allowsFastPath) return false;
-    if (isAtomicDatabase(this.#connection.state.database)) return this.#tryAddStep(command);
+    if (isAtomicDatabase(this.#connection.state.database)) return this.#tryAddTransaction(command);
     const ttlMs = plainTtlMs(command);
     if (ttlMs === NOT_PLAIN)
       return (
@@ -138,36 +138,36 @@ export class FastPath {
     return true;
   }
 
-  /** Adds a command as it is to the connection's steps in an atomic database. */
-  #tryAddStep(command: RespRequest): boolean {
+  /** Adds a command as it is to the connection's transactions in an atomic database. */
+  #tryAddTransaction(command: RespRequest): boolean {
     const { operations, laneOf } = this.#context;
     const { runner, order, state } = this.#connection;
     const known = findCommand(command.word(0));
-    if (known?.script !== undefined) return this.#tryAddScriptStep(known, command);
+    if (known?.script !== undefined) return this.#tryAddScriptTransaction(known, command);
     if (known === undefined || !goesWhole(known, true, operations.format) || !fitsArity(known.arity, command.count))
       return false;
-    const { steps } = runner;
-    if (steps === undefined || runner.holdsKeys) return false;
+    const { transactions } = runner;
+    if (transactions === undefined || runner.holdsKeys) return false;
     runner.lastCommand = known.name;
-    const at = steps.beginStep();
-    appendRequest(steps.out, command, state.version);
-    steps.endStep(at, laneOf(state.database), known.isWrite, order.assignRequestNumber());
+    const at = transactions.beginTransaction();
+    appendRequest(transactions.out, command, state.version);
+    transactions.endTransaction(at, laneOf(state.database), known.isWrite, order.assignRequestNumber());
     return true;
   }
 
-  #tryAddScriptStep(known: Command, command: RespRequest): boolean {
+  #tryAddScriptTransaction(known: Command, command: RespRequest): boolean {
     const { operations, laneOf, local } = this.#context;
     const { runner, order, state, reply } = this.#connection;
     const script = scriptOfRequest(known, command, local.scripts, operations.format);
-    const { steps } = runner;
-    if (script === undefined || steps === undefined || runner.holdsKeys) return false;
+    const { transactions } = runner;
+    if (script === undefined || transactions === undefined || runner.holdsKeys) return false;
     runner.lastCommand = known.name;
-    const [at, number] = [steps.beginStep(), order.assignRequestNumber()];
-    appendRequest(steps.out, command, state.version, ['evalsha', script.sha]);
-    steps.endStep(at, laneOf(state.database), true, {
+    const [at, number] = [transactions.beginTransaction(), order.assignRequestNumber()];
+    appendRequest(transactions.out, command, state.version, ['evalsha', script.sha]);
+    transactions.endTransaction(at, laneOf(state.database), true, {
       resolve: (executed) => this.#endScript(number, executed),
       reject: (error) => reply(number, new RedisError(errorText(error, true))),
-      encodeWhole: (out) => appendWithSource(out, steps.oldestStep, script),
+      encodeWhole: (out) => appendWithSource(out, transactions.oldestTransaction, script),
     });
     return true;
   }

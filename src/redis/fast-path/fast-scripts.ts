@@ -18,8 +18,8 @@ export function scriptOfRequest(
   return script?.isLibrary === false ? script : undefined;
 }
 
-/** Encodes a step that is one EVALSHA as an EVAL, without the rights that were put before it. */
-export function appendWithSource(out: OutgoingBuffer, step: Span, { source }: Script): void {
-  const { given } = decodeCommands(step).pop() as SentCommand;
-  appendCommands(out, [['eval', source, ...given.slice(1)]], step.bytes[step.start]);
+/** Encodes a transaction that is one EVALSHA as an EVAL, without the rights that were put before it. */
+export function appendWithSource(out: OutgoingBuffer, transaction: Span, { source }: Script): void {
+  const { args } = decodeCommands(transaction).pop() as SentCommand;
+  appendCommands(out, [['eval', source, ...args.slice(1)]], transaction.bytes[transaction.start]);
 }

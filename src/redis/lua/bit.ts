@@ -1,5 +1,5 @@
+import { FUEL_COSTS } from './fuel.js';
 import type { LuaFunction, LuaStack } from './lua-stack.js';
-import { STEP_COSTS } from './steps.js';
 
 /** Adding this rounds a number to an integer, and leaves that in the lowest bits of the double. */
 const ROUNDING_OFFSET: number = 2 ** 52 + 2 ** 51;
@@ -27,7 +27,7 @@ export function openBit(main: LuaStack): void {
 
 /** An argument, rounded to the nearest integer and reduced to 32 bits. */
 function bitsAt(stack: LuaStack, index: number): number {
-  stack.lua.spend(STEP_COSTS.bitOperand);
+  stack.lua.spend(FUEL_COSTS.bitOperand);
   double.setFloat64(0, stack.numberArgument(index) + ROUNDING_OFFSET);
   return double.getInt32(4);
 }
@@ -58,7 +58,7 @@ function variadic(operation: (one: number, other: number) => number): LuaFunctio
 
 /** `bit.tohex(bits, count)` gives the lowest `count` digits, in upper case if `count` is negative. */
 function toHex(stack: LuaStack): number {
-  stack.lua.spend(STEP_COSTS.decimal);
+  stack.lua.spend(FUEL_COSTS.decimal);
   const all = (bitsAt(stack, 1) >>> 0).toString(16).padStart(HEX_DIGITS_MAX, '0');
   const count = stack.size < 2 ? HEX_DIGITS_MAX : bitsAt(stack, 2);
   const digits = all.slice(Math.max(0, HEX_DIGITS_MAX - Math.abs(count)));

@@ -1,6 +1,6 @@
+import { FUEL_COSTS } from './fuel.js';
 import type { Pointer } from './lua-program.js';
 import type { LuaStack } from './lua-stack.js';
-import { STEP_COSTS } from './steps.js';
 
 /** Limit for one string. Lua's memory does not bound it: a table may refer to the same value a million times. */
 const MEBIBYTES_MAX = 64;
@@ -65,7 +65,7 @@ export class ByteWriter {
     const buffer = this.#buffer;
     const { bytes } = lua;
     if (length > SHORT_BYTES) {
-      lua.spend(STEP_COSTS.crossing + length * STEP_COSTS.copiedByte);
+      lua.spend(FUEL_COSTS.crossing + length * FUEL_COSTS.copiedByte);
       bytes.copy(buffer, at, from, to);
     } else for (let offset = 0; offset < length; offset++) buffer[at + offset] = bytes[from + offset];
   }
@@ -85,7 +85,7 @@ export class ByteWriter {
 
   #grow(usedBytes: number): void {
     if (this.#length > BYTES_MAX) this.#stack.fail(`the result is longer than ${MEBIBYTES_MAX} MiB`);
-    this.#stack.lua.spend(this.#length * STEP_COSTS.copiedByte);
+    this.#stack.lua.spend(this.#length * FUEL_COSTS.copiedByte);
     const larger = Buffer.allocUnsafe(Math.min(2 * this.#length, BYTES_MAX));
     this.#buffer.copy(larger, 0, 0, usedBytes);
     this.#buffer = larger;

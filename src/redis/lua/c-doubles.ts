@@ -1,6 +1,7 @@
 /** Converts between doubles and text as the C library of Redis does. */
+
+import { FUEL_COSTS } from './fuel.js';
 import type { LuaStack } from './lua-stack.js';
-import { STEP_COSTS } from './steps.js';
 
 /** `%g` writes smaller numbers with an exponent. */
 const PLAIN_MIN = 1e-4;
@@ -12,12 +13,12 @@ const NOT_DECIMAL = /^[+-]?(?:0x(?:[\da-f]+\.?[\da-f]*|\.[\da-f]+)(?:p[+-]?\d+)?
 
 /** Formats a finite number as `printf` does with `%.14g`, for a `precision` of 1 to 14 significant digits. */
 export function printDouble(stack: LuaStack, value: number, precision: number): string {
-  stack.lua.spend(STEP_COSTS.decimal);
+  stack.lua.spend(FUEL_COSTS.decimal);
   if (value === 0) return Object.is(value, -0) ? '-0' : '0';
   const magnitude = Math.abs(value);
   const shortest = `${magnitude}`;
   const isExact = shortest.length <= precision && magnitude >= PLAIN_MIN && magnitude < 1e21;
-  if (!isExact) stack.lua.spend(STEP_COSTS.roundedDecimal);
+  if (!isExact) stack.lua.spend(FUEL_COSTS.roundedDecimal);
   const text = isExact ? shortest : printRounded(stack, magnitude, precision);
   return value < 0 ? `-${text}` : text;
 }
@@ -27,7 +28,7 @@ function printRounded(stack: LuaStack, magnitude: number, precision: number): st
   // JavaScript rounds a tie up, and C to the even digit.
   const longer = magnitude.toExponential(precision);
   if (longer.includes('5e') && Number(longer) === magnitude) {
-    stack.lua.spend(4 * STEP_COSTS.roundedDecimal);
+    stack.lua.spend(4 * FUEL_COSTS.roundedDecimal);
     const tie = TIE_ABOVE_EVEN.exec(magnitude.toExponential(60));
     if (tie !== null && longer.startsWith(tie[1])) rounded = tie[1] + tie[2];
   }
@@ -42,7 +43,7 @@ function printRounded(stack: LuaStack, magnitude: number, precision: number): st
  * number of characters read. If that is 0, nothing is pushed.
  */
 export function pushLeadingDouble(stack: LuaStack, text: string): number {
-  stack.lua.spend(2 * STEP_COSTS.decimal + text.length * STEP_COSTS.textByte);
+  stack.lua.spend(2 * FUEL_COSTS.decimal + text.length * FUEL_COSTS.textByte);
   const unusual = NOT_DECIMAL.exec(text)?.[0];
   if (unusual !== undefined) {
     // Lua can convert these, and JavaScript cannot.

@@ -1,9 +1,9 @@
 import { ByteWriter } from './byte-writer.js';
 import { printDouble, pushLeadingDouble } from './c-doubles.js';
 import { toInt } from './c-integers.js';
+import { FUEL_COSTS } from './fuel.js';
 import { FIRST_UPVALUE_INDEX, GLOBALS, LuaType, type Pointer } from './lua-program.js';
 import type { LuaFunction, LuaStack } from './lua-stack.js';
-import { STEP_COSTS } from './steps.js';
 
 const INT_MAX: number = 2 ** 31 - 1;
 const Choice = { off: 0, on: 1, null: 2 } as const;
@@ -106,7 +106,7 @@ export function openCjson(main: LuaStack): void {
 /** Pushes a `cjson` table with settings of its own. */
 function pushLibrary(stack: LuaStack, functions: readonly (readonly [string, Pointer])[]): number {
   const { lua, state } = stack;
-  lua.spend(STEP_COSTS.newLibrary);
+  lua.spend(FUEL_COSTS.newLibrary);
   const settings = Object.values(SETTINGS);
   const first = lua.lua_newuserdata(state, 4 * settings.length) / 4;
   for (const { word, initial } of settings) lua.words[first + word] = initial;
@@ -137,11 +137,11 @@ function configure(...settings: readonly Setting[]): LuaFunction {
     if (stack.size > settings.length) stack.failArgument(settings.length + 1, 'found too many arguments');
     lua.lua_settop(state, settings.length);
     for (const [at, setting] of settings.entries()) {
-      lua.spend(STEP_COSTS.codecCall);
+      lua.spend(FUEL_COSTS.codecCall);
       const word = settingsOf(stack) + setting.word;
       if (!stack.isAbsentAt(at + 1)) {
-        const given = settingArgument(stack, at + 1, setting);
-        lua.words[word] = given;
+        const args = settingArgument(stack, at + 1, setting);
+        lua.words[word] = args;
       }
       const value = lua.words[word];
       if (!('choices' in setting)) stack.push(value);
@@ -168,7 +168,7 @@ function settingArgument(stack: LuaStack, index: number, setting: Setting): numb
 
 function encode(stack: LuaStack): number {
   if (stack.size !== 1) stack.failArgument(1, 'expected 1 argument');
-  stack.lua.spend(STEP_COSTS.codecCall);
+  stack.lua.spend(FUEL_COSTS.codecCall);
   const output = new ByteWriter(stack);
   new JsonEncoder(stack, output).write(1, 0);
   output.push();
@@ -183,7 +183,7 @@ function decode(stack: LuaStack): number {
   if (length >= 2 && (lua.bytes[start] === 0 || lua.bytes[start + 1] === 0)) {
     stack.fail('JSON parser does not support UTF-16 or UTF-32');
   }
-  lua.spend(STEP_COSTS.codecCall + length * STEP_COSTS.jsonByte);
+  lua.spend(FUEL_COSTS.codecCall + length * FUEL_COSTS.jsonByte);
   new JsonDecoder(stack, start).pushDocument();
   return 1;
 }
@@ -204,7 +204,7 @@ class JsonEncoder {
   write(index: number, depth: number): void {
     const stack = this.#stack;
     const { lua, state } = stack;
-    lua.spend(STEP_COSTS.codecValue);
+    lua.spend(FUEL_COSTS.codecValue);
     const type = stack.typeAt(index);
     if (type === LuaType.string) this.#writeString(index);
     else if (type === LuaType.number) this.#writeNumber(index);
@@ -220,12 +220,12 @@ class JsonEncoder {
     const output = this.#output;
     let from = this.#stack.addressAt(index);
     const end = from + this.#stack.lengthAt(index);
-    lua.spend((end - from) * STEP_COSTS.jsonByte);
+    lua.spend((end - from) * FUEL_COSTS.jsonByte);
     const { bytes } = lua;
     output.byte(Char.quote);
     for (let at = from; at < end; at++) {
       if (NEEDS_ESCAPE[bytes[at]] === 0) continue;
-      lua.spend(STEP_COSTS.jsonEscape);
+      lua.spend(FUEL_COSTS.jsonEscape);
       output.copy(from, at);
       output.ascii(ESCAPES[bytes[at]]);
       from = at + 1;
@@ -275,7 +275,7 @@ class JsonEncoder {
   }
 
   #writeKey(index: number): void {
-    this.#stack.lua.spend(STEP_COSTS.codecValue);
+    this.#stack.lua.spend(FUEL_COSTS.codecValue);
     const type = this.#stack.typeAt(index);
     if (type === LuaType.string) this.#writeString(index);
     else if (type === LuaType.number) {
@@ -291,7 +291,7 @@ class JsonEncoder {
     const { lua, state } = stack;
     let [count, highest] = [0, 0];
     for (lua.lua_pushnil(state); lua.lua_next(state, index) !== 0; stack.pop()) {
-      lua.spend(STEP_COSTS.codecValue);
+      lua.spend(FUEL_COSTS.codecValue);
       const key = stack.typeAt(index + 1) === LuaType.number ? stack.numberAt(index + 1) : 0;
       if (key < 1 || Math.floor(key) !== key) {
         lua.lua_settop(state, index);
@@ -375,7 +375,7 @@ class JsonDecoder {
   /** Consumes a bracket or brace, and pushes an empty table. */
   #openTable(depth: number): void {
     const { lua, state } = this.#stack;
-    lua.spend(STEP_COSTS.codecValue);
+    lua.spend(FUEL_COSTS.codecValue);
     this.#at++;
     if (depth > lua.words[this.#settings + SETTINGS.decodeDepth.word]) {
       this.#stack.fail(`Found too many nested data structures (${depth}) at character ${this.#at - this.#start}`);
@@ -387,7 +387,7 @@ class JsonDecoder {
   /** Pushes a string, number, boolean or null, and returns what error messages call it. */
   #pushScalar(expected: string): string {
     const { lua, state } = this.#stack;
-    lua.spend(STEP_COSTS.codecValue);
+    lua.spend(FUEL_COSTS.codecValue);
     const first = lua.bytes[this.#at];
     if (first === Char.quote) {
       this.#pushString(expected);
@@ -454,7 +454,7 @@ class JsonDecoder {
         lua.lua_pushlstring(state, from, at - from);
         break;
       }
-      lua.spend(output === undefined ? STEP_COSTS.codecCall : STEP_COSTS.jsonEscape);
+      lua.spend(output === undefined ? FUEL_COSTS.codecCall : FUEL_COSTS.jsonEscape);
       output ??= new ByteWriter(this.#stack);
       output.copy(from, at);
       if (byte === Char.quote) {

@@ -1,8 +1,8 @@
 import { ByteWriter } from './byte-writer.js';
 import { toInt } from './c-integers.js';
+import { FUEL_COSTS } from './fuel.js';
 import { LuaType, type Pointer } from './lua-program.js';
 import type { LuaStack } from './lua-stack.js';
-import { STEP_COSTS } from './steps.js';
 
 /** The first byte of a MessagePack value. The `fix` formats hold a small number or length in its lower bits. */
 const Format = {
@@ -54,7 +54,7 @@ function pack(stack: LuaStack): number {
   const { lua, state, size } = stack;
   if (size === 0) stack.failArgument(0, 'MessagePack pack needs input.');
   if (lua.lua_checkstack(state, size) === 0) stack.failArgument(0, 'Too many arguments for MessagePack pack.');
-  lua.spend(STEP_COSTS.codecCall);
+  lua.spend(FUEL_COSTS.codecCall);
   const output = new ByteWriter(stack);
   const packer = new Packer(stack, output);
   for (let index = 1; index <= size; index++) packer.write(index, 0);
@@ -72,7 +72,7 @@ function unpack(stack: LuaStack, limit: number, offset: number): number {
   // Redis too prints the length where it says limit.
   if (offset < 0 || limit < 0) stack.fail(`Invalid request to unpack with offset of ${offset} and limit of ${length}.`);
   if (offset > length) stack.fail(`Start offset ${offset} greater than input length ${length}.`);
-  stack.lua.spend(STEP_COSTS.codecCall);
+  stack.lua.spend(FUEL_COSTS.codecCall);
   const wantsAll = limit === 0 && offset === 0;
   const unpacker = new Unpacker(stack, start + offset, start + length);
   let count = 0;
@@ -97,7 +97,7 @@ class Packer {
   write(index: number, depth: number): void {
     const stack = this.#stack;
     const { lua, state } = stack;
-    lua.spend(STEP_COSTS.codecValue);
+    lua.spend(FUEL_COSTS.codecValue);
     const type = stack.typeAt(index);
     if (type === LuaType.string) this.#writeString(index);
     else if (type === LuaType.number) this.#writeNumber(stack.numberAt(index));
@@ -141,7 +141,7 @@ class Packer {
     const next = stack.size + 1;
     let [count, highest, isArray] = [0, 0, true];
     for (lua.lua_pushnil(state); lua.lua_next(state, index) !== 0; stack.pop()) {
-      lua.spend(STEP_COSTS.codecValue);
+      lua.spend(FUEL_COSTS.codecValue);
       count++;
       if (!isArray) continue;
       const key = stack.typeAt(next) === LuaType.number ? stack.numberAt(next) : 0;
@@ -203,7 +203,7 @@ class Unpacker {
 
   #pushValue(): void {
     const { lua, state } = this.#stack;
-    lua.spend(STEP_COSTS.codecValue);
+    lua.spend(FUEL_COSTS.codecValue);
     const format = lua.bytes[this.#take(1)];
     if (format < Format.fixMap) this.#stack.pushNumber(format);
     else if (format < Format.fixArray) this.#pushTable(format - Format.fixMap, true);

@@ -17,11 +17,11 @@ local callbacks, described, isLoading = {}, {}, true
 local function check(holds, problem) if not holds then error(problem, 0) end end
 local function textOf(value) return type(value) == 'number' and tostring(value) or value end
 
-local function namedArguments(given)
-  check(type(given) == 'table',
+local function namedArguments(args)
+  check(type(args) == 'table',
     'calling ' .. NAME .. ' with a single argument is only applicable to Lua table (representing named arguments).')
   local named = {}
-  for key, value in pairs(given) do
+  for key, value in pairs(args) do
     key, value = tostring(key):lower(), textOf(value)
     check(TYPES[key], 'unknown argument given to ' .. NAME)
     check(key ~= 'flags' or type(value) == 'table',
@@ -34,9 +34,9 @@ local function namedArguments(given)
   return named.function_name, named.callback, named.description, named.flags
 end
 
-local function sortedFlags(given)
+local function sortedFlags(args)
   local left, sorted = {}, {}
-  for _, flag in ipairs(given) do left[tostring(flag):lower()] = true end
+  for _, flag in ipairs(args) do left[tostring(flag):lower()] = true end
   for _, flag in ipairs(FLAGS) do
     if left[flag] then sorted[#sorted + 1], left[flag] = flag, nil end
   end

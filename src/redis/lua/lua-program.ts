@@ -1,5 +1,5 @@
 import type { Meter } from '../../ports/lua.js';
-import { STEP_COSTS, STEPS_UNLIMITED } from './steps.js';
+import { FUEL_COSTS, FUEL_UNLIMITED } from './fuel.js';
 
 /** An address in Lua's WebAssembly memory. */
 export type Pointer = number;
@@ -45,8 +45,8 @@ export interface LuaProgram extends Meter {
   luaopen_table(state: Pointer): number;
   luaopen_math(state: Pointer): number;
   luaL_loadbuffer(state: Pointer, source: Pointer, bytes: number, name: Pointer): number;
-  lua_pcall(state: Pointer, given: number, results: number, handler: number): number;
-  lua_call(state: Pointer, given: number, results: number): void;
+  lua_pcall(state: Pointer, args: number, results: number, handler: number): number;
+  lua_call(state: Pointer, args: number, results: number): void;
   lua_gc(state: Pointer, action: number, data: number): number;
   lua_error(state: Pointer): never;
   luaL_checkstack(state: Pointer, slots: number, message: Pointer): void;
@@ -91,7 +91,7 @@ interface EmscriptenExports extends LuaProgram {
   readonly memory: { readonly buffer: ArrayBuffer; grow(pages: number): number };
   readonly __indirect_function_table: {
     readonly length: number;
-    get(index: number): (...given: number[]) => number;
+    get(index: number): (...args: number[]) => number;
     set(index: number, value: unknown): void;
     grow(by: number): number;
   };
@@ -100,7 +100,7 @@ interface EmscriptenExports extends LuaProgram {
   setThrew(threw: number, value: number): void;
 }
 
-type Imports = Record<string, Record<string, (...given: number[]) => unknown>>;
+type Imports = Record<string, Record<string, (...args: number[]) => unknown>>;
 
 /** The types of Node.js do not declare `WebAssembly`. */
 interface WebAssemblyApi {
@@ -154,10 +154,10 @@ export function startLua(module: object, mayGrowTo: (bytes: number) => boolean):
     };
   }
   /** Caches the function table, since reading it takes longer than most calls. */
-  const functions: ((...given: number[]) => number)[] = [];
+  const functions: ((...args: number[]) => number)[] = [];
   let nesting = 0;
   /**
-   * Execution steps already charged for failed `pcall`s, so that an error in an enclosing one does not charge them
+   * Fuel already charged for failed `pcall`s, so that an error in an enclosing one does not charge them
    * again.
    */
   let unwound = 0;
@@ -167,10 +167,10 @@ export function startLua(module: object, mayGrowTo: (bytes: number) => boolean):
       throw LONG_JUMP;
     },
     invoke_vii: (index: number, first: number, second: number) => {
-      lua.spend(STEP_COSTS.crossing);
+      lua.spend(FUEL_COSTS.crossing);
       const stack = lua.stackSave();
       // An error in the outermost call ends the script, so it need not be charged.
-      const before = nesting++ === 0 ? undefined : lua.stepsLeft() + unwound;
+      const before = nesting++ === 0 ? undefined : lua.fuelLeft() + unwound;
       if (before === undefined) unwound = 0;
       try {
         functions[index] ??= table.get(index);
@@ -181,16 +181,16 @@ export function startLua(module: object, mayGrowTo: (bytes: number) => boolean):
         lua.stackRestore(stack);
         lua.setThrew(1, 0);
         if (before === undefined) return;
-        const steps = before - (lua.stepsLeft() + unwound);
-        const cost = STEP_COSTS.error + steps * STEP_COSTS.unwoundStep;
-        unwound += steps + cost;
+        const fuel = before - (lua.fuelLeft() + unwound);
+        const cost = FUEL_COSTS.error + fuel * FUEL_COSTS.unwoundFuel;
+        unwound += fuel + cost;
         lua.spend(cost);
       } finally {
         nesting--;
       }
     },
     emscripten_memcpy_js: (to: Pointer, from: Pointer, bytes: number) => {
-      lua.spend(STEP_COSTS.crossing + (bytes >>> 0) * STEP_COSTS.copiedByte);
+      lua.spend(FUEL_COSTS.crossing + (bytes >>> 0) * FUEL_COSTS.copiedByte);
       lua.bytes.copyWithin(to, from, from + bytes);
     },
     emscripten_resize_heap: (bytes: number) => {
@@ -210,7 +210,7 @@ export function startLua(module: object, mayGrowTo: (bytes: number) => boolean):
   imports.wasi_snapshot_preview1.environ_get = () => 0;
 
   const exported = new Instance(module, imports).exports as EmscriptenExports;
-  exported.allow(STEPS_UNLIMITED);
+  exported.allow(FUEL_UNLIMITED);
   const table = exported.__indirect_function_table;
   const views = (): Pick<LuaProgram, 'bytes' | 'words' | 'doubles'> => {
     const { buffer } = exported.memory;

@@ -1,6 +1,6 @@
+import { FUEL_COSTS, FUEL_UNLIMITED } from './fuel.js';
 import type { LuaProgram, Pointer } from './lua-program.js';
 import type { Snapshot } from './script.js';
-import { STEP_COSTS, STEPS_UNLIMITED } from './steps.js';
 
 /**
  * Saves and restores Lua's state. Its memory has four parts: constants, variables, the C stack, and the heap. The stack
@@ -27,7 +27,7 @@ export class LuaSnapshots {
 
   takeSnapshot(): Snapshot {
     const { bytes, constantsEnd, spend } = this.#lua;
-    spend((this.#variablesEnd - constantsEnd + this.heapBytes) * STEP_COSTS.copiedByte);
+    spend((this.#variablesEnd - constantsEnd + this.heapBytes) * FUEL_COSTS.copiedByte);
     return {
       variables: new Uint8Array(bytes.subarray(constantsEnd, this.#variablesEnd)),
       heap: new Uint8Array(bytes.subarray(this.#heapStart, this.#heapStart + this.heapBytes)),
@@ -37,7 +37,7 @@ export class LuaSnapshots {
   /** Restores Lua's memory from a snapshot, which may come from another instance that was set up identically. */
   restore({ variables, heap }: Snapshot): void {
     const lua = this.#lua;
-    lua.spend((variables.length + heap.length) * STEP_COSTS.restoredByte);
+    lua.spend((variables.length + heap.length) * FUEL_COSTS.restoredByte);
     lua.bytes.set(variables, lua.constantsEnd);
     lua.bytes.set(heap, this.#heapStart);
   }
@@ -46,8 +46,8 @@ export class LuaSnapshots {
    * Makes Lua usable after a WebAssembly trap: resets the C stack, and restores constants that its overflow overwrote.
    */
   repairAfterTrap(): void {
-    // Resetting the stack is a step too, and would trap again if the script has used up its steps.
-    this.#lua.allow(STEPS_UNLIMITED);
+    // Resetting the stack takes fuel too, and would trap again if the script has used up its fuel.
+    this.#lua.allow(FUEL_UNLIMITED);
     this.#lua.bytes.set(this.#constants);
     this.#lua.stackRestore(this.#stack);
   }

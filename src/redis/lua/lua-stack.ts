@@ -1,9 +1,9 @@
 import { latin1Of, writeLatin1 } from '../../model/page.js';
+import { FUEL_COSTS } from './fuel.js';
 import { STATE_BASE, STATE_TOP, STRING_BYTES, STRING_LENGTH, VALUE_BYTES, VALUE_TYPE } from './lua-layout.js';
 import { GLOBALS, type LuaProgram, LuaType, type Pointer } from './lua-program.js';
 import { RECENT_WORD_BYTES_MAX, recentWord } from './recent-words.js';
 import type { CallValue } from './script.js';
-import { STEP_COSTS } from './steps.js';
 
 /** Limit for all data copied out of Lua in one call: a table may refer to the same string a million times. */
 const COPIED_OUT_BYTES_MAX: number = 256 * 1024 * 1024;
@@ -99,7 +99,7 @@ export class LuaStack {
   register(run: LuaFunction): Pointer {
     const { lua } = this;
     return lua.addCallback((state) => {
-      lua.spend(STEP_COSTS.crossing);
+      lua.spend(FUEL_COSTS.crossing);
       return run(new LuaStack(lua, state, this.#scratch));
     });
   }
@@ -280,7 +280,7 @@ export class LuaStack {
     const at = this.lua.lua_tolstring(this.state, index, this.#scratch);
     const length = this.lua.words[this.#scratch / 4];
     this.chargeCopiedOutBytes(length);
-    this.lua.spend(length * STEP_COSTS.textByte);
+    this.lua.spend(length * FUEL_COSTS.textByte);
     return this.lua.bytes.toString(encoding, at, at + length);
   }
 
@@ -348,7 +348,7 @@ export class LuaStack {
   }
 
   #chargeBudgetForCopy(bytes: number): number {
-    if (bytes > SHORT_BYTES) this.lua.spend(STEP_COSTS.crossing + bytes * STEP_COSTS.copiedByte);
+    if (bytes > SHORT_BYTES) this.lua.spend(FUEL_COSTS.crossing + bytes * FUEL_COSTS.copiedByte);
     return bytes;
   }
 }

@@ -1,7 +1,7 @@
 import { DoubleReply, NULL_ARRAY, RedisError, type Reply, Resp3Reply, Status } from '../commands/core/reply.js';
+import { FUEL_COSTS } from './fuel.js';
 import { FIRST_UPVALUE_INDEX, LuaType } from './lua-program.js';
 import type { LuaStack } from './lua-stack.js';
-import { STEP_COSTS } from './steps.js';
 
 /** What passes between Lua and a command in `redis.call`. Hot path. */
 
@@ -12,7 +12,7 @@ const ARGUMENT_TYPE_ERROR = 'ERR Command arguments must be strings or integers';
 export function readWords(stack: LuaStack): string[] | RedisError {
   const { size } = stack;
   if (size === 0) return new RedisError(NO_ARGUMENTS_ERROR);
-  stack.lua.spend(STEP_COSTS.command + size * STEP_COSTS.commandWord);
+  stack.lua.spend(FUEL_COSTS.command + size * FUEL_COSTS.commandWord);
   const words = new Array<string>(size);
   for (let index = 1; index <= size; index++) {
     const type = stack.typeAt(index);

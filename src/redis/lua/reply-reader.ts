@@ -1,8 +1,8 @@
 import { DoubleReply, oneLine, RedisError, type Reply, Resp3Reply, Status } from '../commands/core/reply.js';
 import { toLong } from './c-integers.js';
+import { FUEL_COSTS } from './fuel.js';
 import { LuaType } from './lua-program.js';
 import type { LuaStack } from './lua-stack.js';
-import { STEP_COSTS } from './steps.js';
 
 /**
  * Maximum nesting depth of tables in a script's reply. Replies are later processed recursively (RESP
@@ -28,7 +28,7 @@ export class ReplyReader {
   /** Pops and converts the top value. `depth` is the number of tables that enclose it. */
   pop(depth = 0): Reply {
     this.#stack.chargeCopiedOutBytes(VALUE_OVERHEAD_BYTES);
-    if (depth > 0) this.#stack.lua.spend(STEP_COSTS.replyItem);
+    if (depth > 0) this.#stack.lua.spend(FUEL_COSTS.replyItem);
     const value = this.#convertTopValue(depth);
     this.#stack.pop();
     return value;
@@ -81,7 +81,7 @@ export class ReplyReader {
    */
   #convertTypedTable(depth: number): Reply | undefined {
     const stack = this.#stack;
-    stack.lua.spend(STEP_COSTS.typedReply);
+    stack.lua.spend(FUEL_COSTS.typedReply);
     const text = (): string => stack.textAt(-1, 'utf8');
     return (
       this.#readFieldOfType('err', LuaType.string, () => new RedisError(text())) ??

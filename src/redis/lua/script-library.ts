@@ -5,10 +5,10 @@ import type { Random } from '../../ports/random.js';
 import type { LogLevel } from '../../ports/telemetry.js';
 import { RedisError, type Reply } from '../commands/core/reply.js';
 import type { CallFromScript, Script, ScriptCall, Scripts } from '../commands/core/scripts.js';
+import { FUEL_UNLIMITED } from './fuel.js';
 import { compileLua } from './lua-program.js';
 import type { CompiledScript, ScriptResult } from './script.js';
 import { ScriptMachine } from './script-machine.js';
-import { STEPS_UNLIMITED } from './steps.js';
 
 /** Limit for all cached scripts together: their source, and `ENTRY_OVERHEAD_BYTES` for each. */
 const CACHE_BYTES_MAX: number = 16 * 1024 * 1024;
@@ -20,8 +20,8 @@ const LOG_LEVELS: readonly LogLevel[] = ['debug', 'debug', 'info', 'warn'];
 /** Before the SHA-1 of a library, since the same source means something else as a script. */
 const LIBRARY_MARK = 'library-';
 const RECENT_SLOTS = 256;
-/** A script gets these further steps until it is cached compiled, or a long source would always need a thread. */
-const [COMPILE_STEPS_PER_BYTE, COMPILE_STEPS_MAX] = [40, 10_000_000];
+/** A script gets this further fuel until it is cached compiled, or a long source would always need a thread. */
+const [COMPILE_FUEL_PER_BYTE, COMPILE_FUEL_MAX] = [40, 10_000_000];
 
 export interface LibraryOptions {
   readonly machine: () => ScriptMachine;
@@ -125,22 +125,21 @@ export class ScriptLibrary implements Scripts {
       seed,
       wantsCompiled,
     };
-    if (compiled === undefined)
-      work.limit += Math.min(script.source.length * COMPILE_STEPS_PER_BYTE, COMPILE_STEPS_MAX);
-    const steps = Math.max(0, Math.min(Math.floor(work.limit - work.spent), STEPS_UNLIMITED));
+    if (compiled === undefined) work.limit += Math.min(script.source.length * COMPILE_FUEL_PER_BYTE, COMPILE_FUEL_MAX);
+    const fuel = Math.max(0, Math.min(Math.floor(work.limit - work.spent), FUEL_UNLIMITED));
     let result: ScriptResult;
     try {
-      result = machine.run(request, onCall, steps);
+      result = machine.run(request, onCall, fuel);
     } catch (error) {
       // If the cause is not the limit, the thread meets the same trap or overflow, and reports it.
       const isOfLua = error instanceof RangeError || (error as Error).name === 'RuntimeError';
       if (!isOfLua) throw error;
-      if (steps === STEPS_UNLIMITED)
+      if (fuel === FUEL_UNLIMITED)
         throw new RedisError(`ERR the script has crashed, and nothing was changed: ${(error as Error).message}`);
-      work.spent += steps;
+      work.spent += fuel;
       throw TOO_LONG;
     }
-    work.spent += steps - machine.stepsLeft;
+    work.spent += fuel - machine.fuelLeft;
     script.isValid = result.isValid;
     if (!result.isValid) this.forget(script);
     if (result.compiled !== undefined) this.#cacheCompiled(result.compiled);

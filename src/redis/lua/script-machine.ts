@@ -5,6 +5,7 @@ import { type CallFromScript, type ScriptCall, WRITE_SCRIPT_IN_READ_ONLY_ERROR }
 import { openBit } from './bit.js';
 import { openCjson } from './cjson.js';
 import { openCmsgpack } from './cmsgpack.js';
+import { FUEL_COSTS, FUEL_PER_SECOND, FUEL_UNLIMITED } from './fuel.js';
 import { LIBRARY_PRELUDE } from './library-prelude.js';
 import { GLOBALS, type LuaProgram, type Pointer, startLua } from './lua-program.js';
 import { LuaSnapshots } from './lua-snapshots.js';
@@ -17,7 +18,6 @@ import { ReplyReader } from './reply-reader.js';
 import type { CompiledScript, ScriptLog, ScriptRequest, ScriptResult, ScriptSource, Snapshot } from './script.js';
 import { splitShebang } from './shebang.js';
 import { openLibraries } from './standard-library.js';
-import { STEP_COSTS, STEPS_PER_SECOND, STEPS_UNLIMITED } from './steps.js';
 import { openStruct } from './struct.js';
 
 /** LUA_ERRRUN (lua.h): a runtime error, which has passed through the error handler. */
@@ -30,7 +30,7 @@ const BYTECODE_FIRST_BYTE = 0x1b;
 const ERROR_HANDLER_INDEX = 1;
 
 /** For the body of a library, which runs again wherever the library is compiled. */
-const LIBRARY_STEPS_MAX: number = STEPS_PER_SECOND / 2;
+const LIBRARY_FUEL_MAX: number = FUEL_PER_SECOND / 2;
 const LINE_FEED = 0x0a;
 /** A restore is cheaper than the collection that more garbage would begin. */
 const GARBAGE_BYTES_MAX: number = 12 * 1024;
@@ -76,7 +76,7 @@ export class ScriptMachine {
   readonly #random: Rand48 = new Rand48();
   readonly #stackBase: Pointer;
   /** The budget with which the current run began. */
-  #steps = 0;
+  #fuel = 0;
   /** The script that can run again without a restore. */
   #inPlace: CompiledScript | undefined;
   #running: RunningScript | undefined;
@@ -122,18 +122,18 @@ export class ScriptMachine {
     return this.#lua.bytes.length;
   }
 
-  /** How many execution steps of its budget the last script left unused. */
-  get stepsLeft(): number {
-    return this.#lua.stepsLeft();
+  /** How much fuel of its budget the last script left unused. */
+  get fuelLeft(): number {
+    return this.#lua.fuelLeft();
   }
 
   /**
-   * Runs a script with a budget of execution `steps`. Throws if it exceeds the budget or overflows the stack; the
+   * Runs a script with a budget of `fuel`. Throws if it exceeds the budget or overflows the stack; the
    * interpreter remains usable afterwards.
    */
-  run(request: ScriptRequest, command: CallFromScript, steps: number): ScriptResult {
-    this.#lua.allow(steps);
-    this.#steps = steps;
+  run(request: ScriptRequest, command: CallFromScript, fuel: number): ScriptResult {
+    this.#lua.allow(fuel);
+    this.#fuel = fuel;
     try {
       return this.#run(request, command);
     } catch (error) {
@@ -202,14 +202,14 @@ export class ScriptMachine {
     const problem = this.#mainStack().load(source.subarray(source.indexOf(LINE_FEED)), this.#names.library);
     if (problem !== undefined) return new RedisError(`ERR Error compiling function: ${problem}`);
     const failure = (why: string): RedisError => new RedisError(`ERR Error registering functions: ERR ${why}`);
-    const withheld = Math.max(0, lua.stepsLeft() - LIBRARY_STEPS_MAX);
+    const withheld = Math.max(0, lua.fuelLeft() - LIBRARY_FUEL_MAX);
     lua.spend(withheld);
     try {
       const status = lua.lua_pcall(this.#state, 1, 1, 0);
       lua.spend(-withheld);
       return status === 0 ? { writes: undefined, functions: this.#reply } : failure(this.#errorMessage());
     } catch (error) {
-      if (withheld === 0 || lua.stepsLeft() >= 0) throw error;
+      if (withheld === 0 || lua.fuelLeft() >= 0) throw error;
       this.#snapshots.repairAfterTrap();
       lua.allow(withheld);
       return failure('FUNCTION LOAD timeout');
@@ -274,7 +274,7 @@ export class ScriptMachine {
 
   /**
    * Called by Lua with the compiled script, or the functions of a library: passes keys and arguments, runs it and reads its reply. It
-   * runs inside `lua_pcall`, since each of these steps can raise a Lua error.
+   * runs inside `lua_pcall`, since each of these can raise a Lua error.
    */
   readonly #callCompiledScript = (stack: LuaStack): number => {
     const { lua, state } = stack;
@@ -298,19 +298,19 @@ export class ScriptMachine {
    */
   #redisCall(stack: LuaStack, raises: boolean): number {
     const { isReadOnly, command, version } = this.#runningScript;
-    if (this.#steps !== STEPS_UNLIMITED && this.#stackBase - stack.lua.stackSave() > C_STACK_BYTES_AT_CALL_MAX)
+    if (this.#fuel !== FUEL_UNLIMITED && this.#stackBase - stack.lua.stackSave() > C_STACK_BYTES_AT_CALL_MAX)
       throw TOO_LONG;
     const words = readWords(stack);
     const reply = words instanceof RedisError ? words : command(words, isReadOnly);
     pushReply(stack, reply, version);
     if (!(reply instanceof RedisError)) return 1;
-    stack.lua.spend(STEP_COSTS.failedCommand);
+    stack.lua.spend(FUEL_COSTS.failedCommand);
     return raises ? stack.lua.lua_error(stack.state) : 1;
   }
 
   readonly #log = (stack: LuaStack): number => {
     if (this.#logs.length === LOG_LINES_MAX) return 0;
-    stack.lua.spend(STEP_COSTS.logLine);
+    stack.lua.spend(FUEL_COSTS.logLine);
     const message = Buffer.from(stack.bytesAt(2).subarray(0, LOG_BYTES_MAX)).toString();
     this.#logs = [...this.#logs, { level: stack.numberAt(1), message }];
     return 0;
@@ -321,9 +321,9 @@ export class ScriptMachine {
     return 0;
   };
 
-  /** `os.clock`: the seconds of work so far, from the counted steps. */
+  /** `os.clock`: the seconds of work so far, from the counted fuel. */
   readonly #clock = (stack: LuaStack): number => {
-    stack.push((this.#steps - stack.lua.stepsLeft()) / STEPS_PER_SECOND);
+    stack.push((this.#fuel - stack.lua.fuelLeft()) / FUEL_PER_SECOND);
     return 1;
   };
 
@@ -337,7 +337,7 @@ export class ScriptMachine {
 function luaSha1Hex(stack: LuaStack): number {
   if (stack.size !== 1) stack.raise('ERR wrong number of arguments');
   const bytes = stack.bytesAt(1);
-  stack.lua.spend(STEP_COSTS.hash + bytes.length * STEP_COSTS.hashedByte);
+  stack.lua.spend(FUEL_COSTS.hash + bytes.length * FUEL_COSTS.hashedByte);
   stack.push(createHash('sha1').update(bytes).digest('hex'));
   return 1;
 }

@@ -1,9 +1,9 @@
 import { INTEGER_BASES, parseUnsigned, printInteger, toInt, toLong } from './c-integers.js';
+import { FUEL_COSTS } from './fuel.js';
 import { type LuaProgram, LuaType } from './lua-program.js';
 import type { LuaStack } from './lua-stack.js';
 import type { Rand48 } from './rand48.js';
 import { refuseReadOnlyTable } from './read-only-tables.js';
-import { STEP_COSTS } from './steps.js';
 
 /**
  * Runs in place of a function of Lua's library. It may change the arguments before it calls `original`, and the results
@@ -104,7 +104,7 @@ function toNumber(stack: LuaStack, original: () => number): number {
   if (!stack.isNumberAt(-1) || (base === 10 && stack.numberAt(-1) !== 0)) return results;
   // Lua reads up to the first zero byte.
   const [text] = stack.textAt(1).split('\0', 1);
-  stack.lua.spend(base === 10 ? STEP_COSTS.wideInteger : STEP_COSTS.otherBase);
+  stack.lua.spend(base === 10 ? FUEL_COSTS.wideInteger : FUEL_COSTS.otherBase);
   if (base <= 16 && BARE_HEX_PREFIX.test(text)) stack.push(null);
   else if (base !== 10) stack.push(parseUnsigned(text, base));
   return results;
@@ -121,7 +121,7 @@ function format(stack: LuaStack, original: () => number): number {
   const { size } = stack;
   let index = 1;
   const rewritten = stack.textAt(1).replace(DIRECTIVE, (directive, flags, width, precision, conversion) => {
-    stack.lua.spend(STEP_COSTS.wideInteger);
+    stack.lua.spend(FUEL_COSTS.wideInteger);
     if (directive === '%%' || ++index > size) return directive;
     const isValid = flags.length <= FLAGS_MAX && width.length <= DIGITS_MAX && (precision ?? '').length <= DIGITS_MAX;
     if (!isValid || !INTEGER_BASES.has(conversion) || !stack.isNumberAt(index)) return directive;
@@ -139,7 +139,7 @@ function format(stack: LuaStack, original: () => number): number {
 }
 
 function nextRandom(stack: LuaStack, original: () => number, random: Rand48): number {
-  stack.lua.spend(STEP_COSTS.wideInteger);
+  stack.lua.spend(FUEL_COSTS.wideInteger);
   const fraction = random.nextFraction();
   const { size } = stack;
   for (const index of [1, 2]) narrowArgumentTo32Bits(stack, index, toInt);

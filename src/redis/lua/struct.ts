@@ -1,8 +1,8 @@
 import { ByteWriter } from './byte-writer.js';
 import { toLong, toUnsigned } from './c-integers.js';
+import { FUEL_COSTS } from './fuel.js';
 import type { Pointer } from './lua-program.js';
 import type { LuaStack } from './lua-stack.js';
-import { STEP_COSTS } from './steps.js';
 
 /** The bytes of each option, as on x86-64. `i`, `I` and `c` may be followed by another number. */
 const SIZES: Readonly<Record<string, number>> = {
@@ -41,7 +41,7 @@ export function openStruct(main: LuaStack): void {
 function* fieldsOf(stack: LuaStack, format: string, skipsLetters = false): Generator<Field, void> {
   let [alignment, isLittleEndian] = [1, true];
   for (const [whole, option = whole, digits] of format.matchAll(OPTION)) {
-    stack.lua.spend(STEP_COSTS.wideInteger);
+    stack.lua.spend(FUEL_COSTS.wideInteger);
     const size = digits === undefined ? SIZES[option] : Number(digits);
     if (size >= 2 ** 31) stack.fail('integral size overflow');
     if (option === '<' || option === '>') isLittleEndian = option === '<';
@@ -108,7 +108,7 @@ function readNumber(bytes: Uint8Array, start: Pointer, { option, size, isLittleE
 
 /** Returns the values, and then the position after them. */
 function unpack(stack: LuaStack): number {
-  const { lua, state, size: given } = stack;
+  const { lua, state, size: args } = stack;
   const [format, start, length] = [formatOf(stack), stack.addressAt(2), stack.lengthAt(2)];
   let offset = stack.isAbsentAt(3) ? 0 : Number(toLong(stack.numberArgument(3))) - 1;
   if (offset === -1) stack.failArgument(3, 'offset must be 1 or greater');
@@ -125,11 +125,11 @@ function unpack(stack: LuaStack): number {
     stack.reserveSlots();
     if (option === 's') {
       const bytes = lua.bytes.indexOf(0, at) - at;
-      lua.spend(bytes * STEP_COSTS.copiedByte);
+      lua.spend(bytes * FUEL_COSTS.copiedByte);
       if (offset + bytes === length) stack.fail('unfinished string in data');
       lua.lua_pushlstring(state, take(bytes + 1), bytes);
     } else if (option === 'c' && size === 0) {
-      if (stack.size === given || !stack.isNumberAt(-1)) stack.fail("format 'c0' needs a previous size");
+      if (stack.size === args || !stack.isNumberAt(-1)) stack.fail("format 'c0' needs a previous size");
       const bytes = Math.trunc(stack.numberAt(-1));
       stack.pop();
       lua.lua_pushlstring(state, take(bytes), bytes);
@@ -137,7 +137,7 @@ function unpack(stack: LuaStack): number {
     else if (option !== 'x') stack.push(readNumber(lua.bytes, at, field));
   }
   stack.push(offset + 1);
-  return stack.size - given;
+  return stack.size - args;
 }
 
 function sizeOfFormat(stack: LuaStack): number {

@@ -4,7 +4,7 @@ import { FORMAT_COLLECTIONS } from '../../model/cluster-format.js';
 import { isAtomicDatabase } from '../../model/database-prefix.js';
 import type { Words } from '../commands/core/arguments.js';
 import type { Call } from '../commands/core/command.js';
-import type { Door, Executed, LocalRun } from '../commands/core/door.js';
+import type { CommandContext, Executed, LocalRun } from '../commands/core/command-context.js';
 
 /**
  * How clusters of the formats 1 to 3 run commands on a string. Below format 3 proposers run no commands, and in format 3
@@ -20,7 +20,7 @@ const CONTENDED_KEY_MESSAGE = 'others change this key all the time; nothing was 
 /** For each process, the last run on each key. Its clients take turns, so that they do not fail each other. */
 const lastRuns: WeakMap<object, Map<string, Promise<unknown>>> = new WeakMap();
 
-export function takesCompareAndSet(calls: readonly Call[], { selected }: Door): boolean {
+export function takesCompareAndSet(calls: readonly Call[], { selected }: CommandContext): boolean {
   return !isAtomicDatabase(selected) && calls.every(({ command }) => command.format < FORMAT_COLLECTIONS);
 }
 
@@ -29,12 +29,12 @@ export function runByCompareAndSet(
   key: string,
   commands: readonly Words[],
   isWrite: boolean,
-  door: Door,
+  context: CommandContext,
 ): Promise<Executed> {
-  const runs = lastRuns.get(door.local) ?? new Map<string, Promise<unknown>>();
-  lastRuns.set(door.local, runs);
-  const name = `${door.selected} ${key}`;
-  const attempt = (): Promise<Executed> => runUntilStored(key, commands, isWrite, door);
+  const runs = lastRuns.get(context.local) ?? new Map<string, Promise<unknown>>();
+  lastRuns.set(context.local, runs);
+  const name = `${context.selected} ${key}`;
+  const attempt = (): Promise<Executed> => runUntilStored(key, commands, isWrite, context);
   const running = runs.get(name)?.then(attempt, attempt) ?? attempt();
   const forget = (): unknown => runs.get(name) === running && runs.delete(name);
   runs.set(name, running);
@@ -46,9 +46,9 @@ async function runUntilStored(
   key: string,
   commands: readonly Words[],
   isWrite: boolean,
-  door: Door,
+  context: CommandContext,
 ): Promise<Executed> {
-  const { database, local, format } = door;
+  const { database, local, format } = context;
   const isWatched = commands[0][0] === 'memdb.unchanged';
   for (
     let attempts = 0;
@@ -56,7 +56,7 @@ async function runUntilStored(
     attempts++
   ) {
     const content = await database.get(key);
-    const ran = content.collection === undefined ? await local.runHere(commands, content, door) : undefined;
+    const ran = content.collection === undefined ? await local.runHere(commands, content, context) : undefined;
     if (ran === undefined) return database.execute(key, commands, isWrite);
     if (ran.next === undefined || (await database.change(key, compareAndSetOf(content, ran.next, isWatched))).applied)
       return ran;

@@ -4,7 +4,7 @@ import { databaseAt, isAtomicDatabase } from '../../model/database-prefix.js';
 import { latin1Of } from '../../model/page.js';
 import type { Rights } from '../../model/rights.js';
 import type { Span } from '../../model/span.js';
-import { isFrame } from '../../model/step-frames.js';
+import { isFrame } from '../../model/transaction-frames.js';
 import type { CommandsScreen } from '../../server/request-rights.js';
 import type { Words } from '../commands/core/arguments.js';
 import { fitsArity } from '../commands/core/command-facts.js';
@@ -50,11 +50,11 @@ export class CommandScreen implements CommandsScreen {
     for (const sent of decodeCommands(encoded)) {
       const command = findSentCommand(sent.name);
       // The proposer answers a command that it does not know, or whose arity is wrong, with an error.
-      if (command !== undefined && !fitsArity(command.arity, sent.given.length + 1)) continue;
+      if (command !== undefined && !fitsArity(command.arity, sent.args.length + 1)) continue;
       const lacking =
         command === undefined
           ? this.#missingForOtherCommand(rights, sent, isAtomic)
-          : rights.missing(command, sent.given);
+          : rights.missing(command, sent.args);
       if (lacking !== undefined) return lacking;
       isCheckedAtProposer ||=
         command === undefined ? sent.name === ROOT : command.script !== undefined || command.isListing;
@@ -63,16 +63,16 @@ export class CommandScreen implements CommandsScreen {
     return undefined;
   }
 
-  #missingForOtherCommand(rights: CommandRights, { name, given }: SentCommand, isAtomic: boolean): string | undefined {
+  #missingForOtherCommand(rights: CommandRights, { name, args }: SentCommand, isAtomic: boolean): string | undefined {
     if (name === UNCHANGED && isAtomic)
       return rights.missingKeys(
         'read',
-        given.filter((_word, at) => at % 2 === 0),
+        args.filter((_word, at) => at % 2 === 0),
       );
     if (name === LONG) return rights.granted.missingAll('write', undefined, 'an element above limits.max_value');
-    if (name === CLAIM) return rights.missingKeys('write', [given[0] ?? '']);
+    if (name === CLAIM) return rights.missingKeys('write', [args[0] ?? '']);
     if (name !== ADOPT) return undefined;
-    const [key = '', root = '', , , , seal = ''] = given;
+    const [key = '', root = '', , , , seal = ''] = args;
     if (this.#seals.isSealed(textBytes(root), textBytes(seal))) return rights.missingKeys('write', [key]);
     return rights.granted.missingAll('write', undefined, 'memdb.adopt without the seal of memdb.root');
   }

@@ -9,21 +9,26 @@ import type {
   Postponed,
   WriteRefusal,
 } from '../../collections/executor.js';
-import type { Keys } from '../../collections/keys.js';
 import { OneKey } from '../../collections/one-key.js';
 import { NO_PAGES, PageReader } from '../../collections/page-reader.js';
 import { TOO_LONG } from '../../collections/work.js';
+import type { WorkingSet } from '../../collections/working-set.js';
 import type { KeyContent } from '../../model/apply-change.js';
 import { FORMAT_WHOLE_REDIS } from '../../model/cluster-format.js';
 import { latin1Of } from '../../model/page.js';
 import { Span } from '../../model/span.js';
-import { beginStepReply, endStepReply, isFrame, StepStatus } from '../../model/step-frames.js';
+import {
+  beginTransactionReply,
+  endTransactionReply,
+  isFrame,
+  TransactionStatus,
+} from '../../model/transaction-frames.js';
 import type { Random } from '../../ports/random.js';
 import type { Telemetry } from '../../ports/telemetry.js';
 import type { Timers } from '../../ports/timers.js';
 import type { Words } from '../commands/core/arguments.js';
 import type { Command } from '../commands/core/command.js';
-import type { Door, LocalCommands, LocalRun } from '../commands/core/door.js';
+import type { CommandContext, LocalCommands, LocalRun } from '../commands/core/command-context.js';
 import { NEEDS_PROPOSER } from '../commands/core/key-space.js';
 import { EncodedReply, RedisError, type Reply } from '../commands/core/reply.js';
 import { type Libraries, NO_LIBRARIES } from '../commands/functions/libraries.js';
@@ -33,8 +38,7 @@ import { findSentCommand } from '../commands/table.js';
 import { mainThreadMachine, ScriptLibrary } from '../lua/script-library.js';
 import { CommandThreads, type CommandThreadsOptions } from './command-threads.js';
 import { factsAtDoor, runInThread } from './door-thread.js';
-import { FrameSteps } from './frame-steps.js';
-import { StepRunner, type StepRuntime, versionAt, writeReplies } from './run-step.js';
+import { FrameTransactions } from './frame-transactions.js';
 import {
   appendCommands,
   appendLength,
@@ -45,9 +49,10 @@ import {
   type SentCommand,
 } from './sent-commands.js';
 import { type Peers, SlowScripts } from './slow-scripts.js';
+import { TransactionRunner, type TransactionRuntime, versionAt, writeReplies } from './transaction-runner.js';
 
-/** The steps that one operation may take in the main thread: about 20 ms, and as many again in Lua. */
-export const MAIN_THREAD_STEPS_MAX = 4_000_000;
+/** The fuel that one operation may take in the main thread: about 20 ms, and as much again in Lua. */
+export const MAIN_THREAD_FUEL_MAX = 4_000_000;
 const FRAME_REPLY_BYTES_MAX: number = 512 * 1024;
 const OCCUPIED_KEY_ERROR =
   'ERR a client of another database has written the key that stores this one; select another database';
@@ -65,7 +70,7 @@ export interface ExecutorOptions extends Pick<CommandThreadsOptions, 'lua' | 'sc
 }
 
 /** Runs Redis commands in this process: those that reach a key's proposer, and those that a door runs itself. */
-export class RedisExecutor implements CommandExecutor, LocalCommands, StepRuntime {
+export class RedisExecutor implements CommandExecutor, LocalCommands, TransactionRuntime {
   readonly scripts: ScriptLibrary;
   readonly slowScripts: LocalCommands['slowScripts'];
   libraries: Libraries = NO_LIBRARIES;
@@ -74,7 +79,7 @@ export class RedisExecutor implements CommandExecutor, LocalCommands, StepRuntim
   readonly #threads: CommandThreads;
   readonly #out: OutgoingBuffer = new OutgoingBuffer();
   readonly #reply: Span = new Span();
-  /** Counts the steps of the commands that doors run. */
+  /** Counts the fuel of the commands that doors run. */
   readonly #noPages: PageReader = new PageReader(NO_PAGES);
   #pausedUntil: Promise<void> | undefined;
 
@@ -96,8 +101,8 @@ export class RedisExecutor implements CommandExecutor, LocalCommands, StepRuntim
     this.slowScripts = (request) => slowScripts.ask(request);
   }
 
-  get stepsMax(): number {
-    return this.#options.lua.mainThreadSteps ?? MAIN_THREAD_STEPS_MAX;
+  get fuelMax(): number {
+    return this.#options.lua.mainThreadFuel ?? MAIN_THREAD_FUEL_MAX;
   }
 
   readonly randomBelow = (bound: number): number => Math.floor((this.#options.random.uint32() / 2 ** 32) * bound);
@@ -111,7 +116,7 @@ export class RedisExecutor implements CommandExecutor, LocalCommands, StepRuntim
   runNow(call: CommandsCall): Span | WriteRefusal | Postponed {
     const { commands, keys, facts, services } = call;
     if (keys === undefined) return this.failAll(commands, new RedisError(OCCUPIED_KEY_ERROR));
-    const runner = new StepRunner(keys, facts, this, true);
+    const runner = new TransactionRunner(keys, facts, this, true);
     runner.runRootCommand = (sent) => this.#runRootCommand(sent, keys, call, runner);
     if (isFrame(commands)) return this.#runFrame(call, keys, runner);
     const existed = keys.plainEntry?.exists !== false;
@@ -128,8 +133,8 @@ export class RedisExecutor implements CommandExecutor, LocalCommands, StepRuntim
     return refusal;
   }
 
-  /** Runs the steps of a frame, as far as they belong into this round. Hot path. */
-  #runFrame({ commands, facts, services }: CommandsCall, keys: Keys, runner: StepRunner): Span {
+  /** Runs the transactions of a frame, as far as they belong into this round. Hot path. */
+  #runFrame({ commands, facts, services }: CommandsCall, keys: WorkingSet, runner: TransactionRunner): Span {
     const { bytes, start } = commands;
     const out = this.#beginFrameReply();
     // Below that format, a node of an older release may have passed the frame on unchecked. A node sends it again.
@@ -138,27 +143,27 @@ export class RedisExecutor implements CommandExecutor, LocalCommands, StepRuntim
       ? FRAME_REPLY_BYTES_MAX
       : Math.min(FRAME_REPLY_BYTES_MAX, facts.valueBytesMax);
     keys.hasShownNewVersion = false;
-    for (const steps = new FrameSteps(commands, keys); steps.next(); ) {
-      const from = steps.start;
+    for (const transactions = new FrameTransactions(commands, keys); transactions.next(); ) {
+      const from = transactions.start;
       const { mark, bytes: before, plainEntry } = keys;
       const { misses } = this.scripts;
-      const replies = this.#runWithinLimit(runner, keys, steps.commands);
-      let status: keyof typeof StepStatus = keys.mark === mark ? 'unchanged' : 'written';
+      const replies = this.#runWithinLimit(runner, keys, transactions.commands);
+      let status: keyof typeof TransactionStatus = keys.mark === mark ? 'unchanged' : 'written';
       if (replies === 'long' || this.scripts.misses !== misses) status = 'alone';
       else if (status === 'written' && keys.plainEntry === undefined)
         status =
           services.refusalOfGrowth(keys.bytes - before - runner.space.deliveryBytes, plainEntry !== undefined) ??
           status;
-      const at = beginStepReply(out, StepStatus[status]);
+      const at = beginTransactionReply(out, TransactionStatus[status]);
       if (status !== 'written' && status !== 'unchanged') keys.undo(mark);
       else writeReplies(out, replies as readonly Reply[], runner.space, versionAt(bytes, from));
-      // The replies of the earlier steps must be kept for a retry.
+      // The replies of the earlier transactions must be kept for a retry.
       if (out.end > replyBytesMax && from !== start + 5) {
         keys.undo(mark);
         out.end = at;
         break;
       }
-      endStepReply(out, at);
+      endTransactionReply(out, at);
       if (status === 'alone' || out.end > replyBytesMax || keys.hasShownNewVersion || services.isTurnOver()) break;
     }
     return this.#replyInOut();
@@ -176,10 +181,14 @@ export class RedisExecutor implements CommandExecutor, LocalCommands, StepRuntim
   }
 
   /** Takes the changes back if the commands are too long. Throws `NEEDS_PROPOSER`. */
-  #runWithinLimit(runner: StepRunner, keys: Keys, commands: Span | SentCommand[]): readonly Reply[] | 'long' {
+  #runWithinLimit(
+    runner: TransactionRunner,
+    keys: WorkingSet,
+    commands: Span | SentCommand[],
+  ): readonly Reply[] | 'long' {
     const { mark, pages } = keys;
     const { work } = pages;
-    work.limit = work.spent + this.stepsMax;
+    work.limit = work.spent + this.fuelMax;
     try {
       return runner.run(Array.isArray(commands) ? commands : decodeCommands(commands, work));
     } catch (error) {
@@ -191,12 +200,17 @@ export class RedisExecutor implements CommandExecutor, LocalCommands, StepRuntim
     }
   }
 
-  #runRootCommand({ name, given }: SentCommand, keys: Keys, call: CommandsCall, { space }: StepRunner): Reply {
-    if (name !== ROOT) return runAdopt(keys, call, given);
+  #runRootCommand(
+    { name, args }: SentCommand,
+    keys: WorkingSet,
+    call: CommandsCall,
+    { space }: TransactionRunner,
+  ): Reply {
+    if (name !== ROOT) return runAdopt(keys, call, args);
     return keys.isChanged ? NEXT_ROUND : runRoot(keys, call, space.rights && this.#options.seals);
   }
 
-  #encode(replies: readonly Reply[], runner: StepRunner | undefined, { bytes, start }: Span): Span {
+  #encode(replies: readonly Reply[], runner: TransactionRunner | undefined, { bytes, start }: Span): Span {
     const out = this.#out;
     out.clearAndShrink();
     writeReplies(out, replies, runner?.space, versionAt(bytes, start));
@@ -206,7 +220,7 @@ export class RedisExecutor implements CommandExecutor, LocalCommands, StepRuntim
   failAll(commands: Span, error: unknown): Span {
     if (isFrame(commands)) {
       const out = this.#beginFrameReply();
-      endStepReply(out, beginStepReply(out, StepStatus.alone));
+      endTransactionReply(out, beginTransactionReply(out, TransactionStatus.alone));
       return this.#replyInOut();
     }
     const reply = error instanceof RedisError ? error : this.onFailure(error);
@@ -217,24 +231,28 @@ export class RedisExecutor implements CommandExecutor, LocalCommands, StepRuntim
     return this.#threads.run(call, done);
   }
 
-  runInThread(words: readonly Uint8Array[], door: Door): Promise<Reply> {
-    return runInThread(this, words, door);
+  runInThread(words: readonly Uint8Array[], context: CommandContext): Promise<Reply> {
+    return runInThread(this, words, context);
   }
 
-  async runHere(words: readonly Words[], content: KeyContent | undefined, door: Door): Promise<LocalRun | undefined> {
+  async runHere(
+    words: readonly Words[],
+    content: KeyContent | undefined,
+    context: CommandContext,
+  ): Promise<LocalRun | undefined> {
     while (this.#pausedUntil !== undefined) await this.#pausedUntil;
     const encoded = new OutgoingBuffer();
     appendCommands(
       encoded,
-      door.rights === undefined ? words : [rightsCommand(door.rights.granted), ...words],
-      door.version,
+      context.rights === undefined ? words : [rightsCommand(context.rights.granted), ...words],
+      context.version,
     );
     const commands = new Span().point(encoded.bytes, encoded.view, 0, encoded.end);
     const { value, expiresAtMs = 0, stamp = { counter: 0, node: 0 } } = content ?? {};
     const text = value && latin1Of(value, 0, value.length);
-    const facts = factsAtDoor(door, stamp);
+    const facts = factsAtDoor(context, stamp);
     const keys = new OneKey(this.#noPages, text === undefined ? Entry.absent() : Entry.ofString(text, expiresAtMs));
-    const runner = new StepRunner(keys, facts, this, false);
+    const runner = new TransactionRunner(keys, facts, this, false);
     try {
       const replies = this.#runWithinLimit(runner, keys, commands);
       if (replies !== 'long') {
@@ -263,7 +281,7 @@ export class RedisExecutor implements CommandExecutor, LocalCommands, StepRuntim
   /** Many short scripts must not block the process, so from time to time they wait for its next turn. */
   #pauseIfBusy(): void {
     const { work } = this.#noPages;
-    if (work.spent < MAIN_THREAD_STEPS_MAX / 4) return;
+    if (work.spent < MAIN_THREAD_FUEL_MAX / 4) return;
     work.spent = 0;
     this.#pausedUntil = new Promise((resolve) =>
       this.#options.timers.endOfTurn(() => {

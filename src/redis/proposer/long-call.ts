@@ -4,13 +4,13 @@ import { type Collection, decodeRoot, encodeRoot } from '../../collections/colle
 import { Entry } from '../../collections/entry.js';
 import { EventRecorder } from '../../collections/event-recorder.js';
 import type { LongCall, StoredContent, Traces } from '../../collections/executor.js';
-import type { Keys } from '../../collections/keys.js';
 import { OneKey } from '../../collections/one-key.js';
 import { open, writeWhole } from '../../collections/open.js';
 import { AbsentPageError, PageReader, type PageSource } from '../../collections/page-reader.js';
 import { PageWriter } from '../../collections/page-writer.js';
 import { Recency } from '../../collections/recency.js';
 import { PageBodyParser } from '../../collections/tree-node.js';
+import type { WorkingSet } from '../../collections/working-set.js';
 import { FORMAT_WHOLE_REDIS } from '../../model/cluster-format.js';
 import { isAtomicDatabase } from '../../model/database-prefix.js';
 import type { KeyEvent } from '../../model/key-events.js';
@@ -25,8 +25,8 @@ import { findSentCommand } from '../commands/table.js';
 import { Rand48 } from '../lua/rand48.js';
 import { ScriptLibrary } from '../lua/script-library.js';
 import type { ScriptMachine } from '../lua/script-machine.js';
-import { StepRunner, type StepRuntime, versionAt, writeReplies } from './run-step.js';
 import { appendLength, decodeCommands } from './sent-commands.js';
+import { TransactionRunner, type TransactionRuntime, versionAt, writeReplies } from './transaction-runner.js';
 
 /** What a thread does with a long command: it opens the key, runs the commands, and writes the whole tree. */
 
@@ -72,8 +72,8 @@ export type LongAnswer =
 
 /** What the platform provides for scripts and long commands. */
 export interface Lua extends LuaPort<LongRequest, LongResult, LongQuery, LongAnswer> {
-  /** The steps that an operation may take in the main thread. Default `MAIN_THREAD_STEPS_MAX`. */
-  readonly mainThreadSteps?: number;
+  /** The fuel that an operation may take in the main thread. Default `MAIN_THREAD_FUEL_MAX`. */
+  readonly mainThreadFuel?: number;
 }
 
 type Ask = (query: LongQuery) => LongAnswer;
@@ -138,7 +138,7 @@ export function longCallServer(machine: () => ScriptMachine, ask: Ask): (request
     log: (level, fields) => void ask({ kind: 'log', level, event: 'script', fields }),
     findElsewhere: (sha) => ask({ kind: 'source', sha }) as string | undefined,
   });
-  const runtime: StepRuntime = {
+  const runtime: TransactionRuntime = {
     find: findSentCommand,
     scripts,
     randomBelow: (bound) => Math.floor(generator.nextFraction() * bound),
@@ -163,7 +163,7 @@ export function longCallServer(machine: () => ScriptMachine, ask: Ask): (request
 
 function runLongCall(
   { commands, facts, content, hasStore, eviction }: LongRequest,
-  runtime: StepRuntime,
+  runtime: TransactionRuntime,
   ask: Ask,
   events: EventRecorder | undefined,
 ): LongResult & { kind: 'done' } {
@@ -179,7 +179,7 @@ function runLongCall(
     keys.events = events;
     keys.recency = eviction && new Recency(eviction === 'volatile-lru');
   }
-  const runner = new StepRunner(keys, facts, runtime, hasStore);
+  const runner = new TransactionRunner(keys, facts, runtime, hasStore);
   runner.mayBeStale = true;
   const replies = runner.run(decodeCommands(new Span().pointToWholeArray(commands)));
   const out = new OutgoingBuffer();
@@ -201,7 +201,7 @@ function runLongCall(
   return { ...done, next: { value: root, isRoot: true, expiresAtMs }, pageRuns: packPages(writer.pages) };
 }
 
-function openContent({ value, isRoot, expiresAtMs }: StoredContent, isAtomic: boolean, pages: PageReader): Keys {
+function openContent({ value, isRoot, expiresAtMs }: StoredContent, isAtomic: boolean, pages: PageReader): WorkingSet {
   if (value === undefined) return isAtomic ? new AtomicDatabase(pages) : new OneKey(pages, Entry.absent());
   if (!isRoot) return new OneKey(pages, Entry.ofString(value, expiresAtMs));
   const keys = open(decodeRoot(value).collection as Collection, pages);

@@ -34,10 +34,10 @@ const WORD_COST = 25;
 /** A command as it was sent. Malformed commands come as one without a name. */
 export interface SentCommand {
   readonly name: string;
-  readonly given: string[];
+  readonly args: string[];
 }
 
-const MALFORMED: readonly SentCommand[] = [{ name: '', given: [] }];
+const MALFORMED: readonly SentCommand[] = [{ name: '', args: [] }];
 
 /** The commands in `[start, end)`, which begins with the RESP version. Throws `TOO_LONG` if `work` says so. Hot path. */
 export function readCommands({ bytes, view }: Span, start: number, end: number, work?: Work): SentCommand[] {
@@ -47,7 +47,7 @@ export function readCommands({ bytes, view }: Span, start: number, end: number, 
     const count = at + 4 <= end ? view.getUint32(at, true) : 0;
     if (count === 0 || 4 * count > end - at) return [...MALFORMED];
     work?.spend(count * WORD_COST);
-    const given = new Array<string>(count - 1);
+    const args = new Array<string>(count - 1);
     let name = '';
     at += 4;
     for (let word = 0; word < count; word++) {
@@ -55,11 +55,11 @@ export function readCommands({ bytes, view }: Span, start: number, end: number, 
       at = from > end ? from : from + view.getUint32(at, true);
       if (at > end) return [...MALFORMED];
       if (word === 0) name = wordAt(bytes, from, at);
-      else given[word - 1] = wordAt(bytes, from, at);
+      else args[word - 1] = wordAt(bytes, from, at);
     }
-    // Most steps are one command, and a list that has grown has room for seventeen.
-    if (commands === undefined) commands = [{ name, given }];
-    else commands.push({ name, given });
+    // Most transactions are one command, and a list that has grown has room for seventeen.
+    if (commands === undefined) commands = [{ name, args }];
+    else commands.push({ name, args });
   }
   return commands ?? [];
 }
@@ -81,7 +81,7 @@ export function* commandHeads({ bytes, view, start, length }: Span): Generator<S
       words.push(latin1Of(bytes, from, Math.min(at, end, from + KEY_BYTES_HARD_MAX)));
     }
     if (at > end || words.length === 0) return;
-    yield { name: words[0], given: words.slice(1) };
+    yield { name: words[0], args: words.slice(1) };
     for (; left > 0 && at + 4 <= end; left--) at += 4 + view.getUint32(at, true);
   }
 }
@@ -131,8 +131,8 @@ export function rightsCommand({ keyId, grants }: Rights): Words {
 /** Removes a leading `memdb.rights` from the commands, and returns its rights. Hot path. */
 export function takeRights(commands: SentCommand[]): Rights | undefined {
   const first = commands[0];
-  if (first?.name !== RIGHTS || first.given.length !== 1) return undefined;
-  const [encoded] = first.given;
+  if (first?.name !== RIGHTS || first.args.length !== 1) return undefined;
+  const [encoded] = first.args;
   commands.shift();
   let rights = decodedRights.get(encoded);
   if (rights !== undefined) return rights;

@@ -69,7 +69,7 @@ function describe({ commands, facts }: LongCall, { ofFunctions, rights }: SlowSc
   const sender = takeRights(sent)?.keyId;
   if (rights !== undefined && rights.keyId !== sender && !rights.allowsAll('write', facts.database)) return undefined;
   const words = sent
-    .map(({ name, given }) => (ofFunctions ? unboundWords(name, given) : /^eval/i.test(name) ? [name] : undefined))
+    .map(({ name, args }) => (ofFunctions ? unboundWords(name, args) : /^eval/i.test(name) ? [name] : undefined))
     .find(Boolean);
   return (
     words && { beganAtMs: facts.nowMs, words: words.slice(0, WORDS_MAX).map((word) => word.slice(0, WORD_BYTES_MAX)) }

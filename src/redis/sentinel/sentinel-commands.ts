@@ -15,12 +15,12 @@ import {
 const NO_MAJORITY = 'this sentinel reaches no majority of its cluster; ask another one';
 
 /** Runs SENTINEL for the client at `clientHost`. Throws `RedisError`. */
-export function runSentinelCommand(given: Arguments, view: SentinelView, clientHost: string): Reply {
-  const subcommand = subcommandOf('sentinel', given);
+export function runSentinelCommand(args: Arguments, view: SentinelView, clientHost: string): Reply {
+  const subcommand = subcommandOf('sentinel', args);
   if (subcommand === 'HELP') return helpOf('sentinel');
   if (subcommand === 'MASTERS')
     return namedMasters(view, clientHost).map(({ name, node }) => describeMaster(name, node, view));
-  const name = given[1];
+  const name = args[1];
   const node = isMasterName(view, name) ? masterFor(view, name, clientHost) : undefined;
   if (subcommand === 'GET-MASTER-ADDR-BY-NAME') {
     if (node !== undefined) return hostAndPort(node.data);

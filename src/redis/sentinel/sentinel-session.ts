@@ -109,9 +109,9 @@ export class SentinelSession implements ConnectionHandler {
     return this.#channels.size + this.#patterns.size;
   }
 
-  #onCommand(name: string, given: Arguments): void {
+  #onCommand(name: string, args: Arguments): void {
     try {
-      this.#write(this.#run(name, given));
+      this.#write(this.#run(name, args));
     } catch (error) {
       if (!(error instanceof RedisError)) throw error;
       this.#write(error);
@@ -120,39 +120,39 @@ export class SentinelSession implements ConnectionHandler {
     else this.onView(this.#context.view());
   }
 
-  #run(word: string, given: Arguments): Reply {
+  #run(word: string, args: Arguments): Reply {
     const name = word.toLowerCase();
     if (!this.state.isAuthenticated && !findCommand(name)?.runsWhile.includes('unauthenticated'))
       throw new RedisError('NOAUTH Authentication required. Give the Redis password as the sentinel password too.');
     const arity = ARITIES.get(name);
-    if (arity === undefined || (name === 'client' && ['LIST', 'INFO', 'KILL'].includes(optionOf(given[0] ?? word)))) {
+    if (arity === undefined || (name === 'client' && ['LIST', 'INFO', 'KILL'].includes(optionOf(args[0] ?? word)))) {
       const advice =
         'this is the Sentinel port, which only names the node to use; connect in Sentinel mode, or to that node';
       throw new RedisError(`ERR unknown command '${printableArgument(word)}': ${advice}`);
     }
-    checkArity({ name, arity }, given);
+    checkArity({ name, arity }, args);
     const view = this.#context.view();
     switch (name) {
       case 'ping':
-        if (this.#subscriptions !== 0 && this.state.version === 2) return ['pong', given[0] ?? ''];
-        return given[0] ?? new Status('PONG');
+        if (this.#subscriptions !== 0 && this.state.version === 2) return ['pong', args[0] ?? ''];
+        return args[0] ?? new Status('PONG');
       case 'hello':
-        return helloOfSentinel(this.state.run(name, given));
+        return helloOfSentinel(this.state.run(name, args));
       case 'info':
         return sentinelInfo(view, this.#connection.remote.host);
       case 'role':
         return ['sentinel', masterNames(view)];
       case 'sentinel':
         if (this.#subscriptions === 0 && view.nodes.length !== 0) this.#clientView = view;
-        return runSentinelCommand(given, view, this.#connection.remote.host);
+        return runSentinelCommand(args, view, this.#connection.remote.host);
       case 'subscribe':
       case 'psubscribe':
-        return this.#subscribe(name, given);
+        return this.#subscribe(name, args);
       case 'unsubscribe':
       case 'punsubscribe':
-        return this.#unsubscribe(name, given);
+        return this.#unsubscribe(name, args);
       default:
-        return this.state.run(name, given);
+        return this.state.run(name, args);
     }
   }
 

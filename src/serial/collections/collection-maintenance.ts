@@ -62,7 +62,7 @@ export class CollectionMaintenance {
     }
     const { collections } = options.commands;
     options.telemetry.gauge('journal_replay_steps', 'The work of replaying the journals that this node writes.', () =>
-      collections.journals.reduce((sum, journal) => sum + journal.successorSteps, 0),
+      collections.journals.reduce((sum, journal) => sum + journal.successorFuel, 0),
     );
     options.telemetry.gauge(
       'checkpoints_running',

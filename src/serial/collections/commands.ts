@@ -45,7 +45,7 @@ export interface CommandRunnerOptions {
   readonly turn: Turn;
   readonly executor: CommandExecutor;
   readonly pulls: MissingPageFetcher;
-  readonly replayStepsMax: number;
+  readonly replayFuelMax: number;
   readonly notices: Notices;
 }
 
@@ -54,8 +54,8 @@ export type Progress = 'done' | 'later' | 'round';
 
 /** How many expired keys of an atomic database a write removes beside those that it uses, and how many a `maintain`. */
 const [EXPIRED_PER_WRITE, EXPIRED_PER_MAINTENANCE] = [64, 1024];
-/** The steps for which one operation evicts. The rest is left to the next. */
-const EVICTION_STEPS_MAX = 2_000_000;
+/** The fuel for which one operation evicts. The rest is left to the next. */
+const EVICTION_FUEL_MAX = 2_000_000;
 const FREED_BYTES_MAX = 4096;
 
 /** Runs the Redis commands of `query` and `execute` on the proposal being built (docs/design/commands.md). Hot path. */
@@ -71,7 +71,7 @@ export class ProposalCommandRunner {
   canEvictFor: ((bytes: number) => boolean) | undefined;
   readonly #options: CommandRunnerOptions;
   readonly #services: ProposerServices;
-  /** The steps that had been spent when this turn began. */
+  /** The fuel that had been spent when this turn began. */
   #turnBeganAt = 0;
   /** By how many bytes this turn's commands have made their keys larger. The store counts them once they are logged. */
   #grownBytes = 0;
@@ -83,7 +83,7 @@ export class ProposalCommandRunner {
   #adopted: { readonly collection: Collection; readonly expiresAtMs: number } | undefined;
 
   constructor(options: CommandRunnerOptions) {
-    const { store, sets, turn, replayStepsMax } = options;
+    const { store, sets, turn, replayFuelMax } = options;
     this.#options = options;
     this.claims = new Claims(store, turn);
     this.announcer = new RoundAnnouncer(options.notices);
@@ -97,7 +97,7 @@ export class ProposalCommandRunner {
       nowMs: () => turn.nowMs,
       hasRoomFor: (bytes) => !store.wouldExceedMemoryLimit(bytes),
       mayJournal: () => sets.format >= FORMAT_WHOLE_REDIS,
-      replayStepsMax,
+      replayFuelMax,
     });
     this.#services = {
       isTurnOver: () => this.isTurnOver,
@@ -113,7 +113,7 @@ export class ProposalCommandRunner {
 
   /** Whether commands have had their share of this turn. Further ones wait for the next. */
   get isTurnOver(): boolean {
-    return this.pages.work.spent - this.#turnBeganAt > this.#options.executor.stepsMax / 3;
+    return this.pages.work.spent - this.#turnBeganAt > this.#options.executor.fuelMax / 3;
   }
 
   onTurnEnded(): void {
@@ -222,12 +222,12 @@ export class ProposalCommandRunner {
     isAtomic: boolean,
   ): OpenCollection | LongRun['kind'] | undefined {
     const { collection, head, value } = draft;
-    const { stepsMax } = this.#options.executor;
+    const { fuelMax } = this.#options.executor;
     if (isAtomic && draft.hasValue && collection?.type !== CollectionType.database) return undefined;
     if (collection === undefined) {
       if (isAtomic) return this.collections.openEmptyDatabase(operation);
       if (!draft.hasValue) return this.collections.openString(Entry.absent());
-      if (value.length * WORK_COSTS.copiedByte > stepsMax) return 'commands';
+      if (value.length * WORK_COSTS.copiedByte > fuelMax) return 'commands';
       this.pages.work.spent += value.length * WORK_COSTS.copiedByte;
       const text = latin1Of(value.bytes, value.start, value.start + value.length);
       return this.collections.openString(Entry.ofString(text, head.expiresAtMs));
@@ -236,7 +236,7 @@ export class ProposalCommandRunner {
     if (!isAtomic && collection.type === CollectionType.database)
       return this.collections.openString(new Entry(collection.type, '', undefined, collection.bytes, head.expiresAtMs));
     const open =
-      collection instanceof OpenCollection ? collection : this.collections.open(operation, collection, stepsMax / 3);
+      collection instanceof OpenCollection ? collection : this.collections.open(operation, collection, fuelMax / 3);
     if (open === undefined) return 'replay';
     if (open.keys instanceof OneKey) open.keys.expiresAtMs = head.expiresAtMs;
     draft.onOpened(open);
@@ -247,7 +247,7 @@ export class ProposalCommandRunner {
     const { keys } = open;
     if (keys instanceof AtomicDatabase) {
       keys.removeExpired(expiredMax);
-      this.#evictor?.evict(keys, EVICTION_STEPS_MAX);
+      this.#evictor?.evict(keys, EVICTION_FUEL_MAX);
       draft.addEvents(keys.events?.finish());
       keys.events = undefined;
       for (const name of keys.readyKeys) draft.readyKeys.push(name);

@@ -1,8 +1,8 @@
-import { isFrame } from '../../model/step-frames.js';
+import { isFrame } from '../../model/transaction-frames.js';
 import type { SerialOperation } from '../operation.js';
 import type { RoundOptions } from '../round-context.js';
 import type { RoundDriver } from '../round-driver.js';
-import { Gathering, Habit } from './gathering.js';
+import { Gathering, SenderHistory } from './gathering.js';
 
 /** A longer frame is worth a round of its own. Its node then prepares the next while the proposer serves the others. */
 const AWAITED_FRAME_BYTES_MAX = 4096;
@@ -10,7 +10,7 @@ const AWAITED_FRAME_BYTES_MAX = 4096;
 interface Database {
   readonly gathering: Gathering;
   /** By member number; this node has 0. */
-  readonly senders: Habit[];
+  readonly senders: SenderHistory[];
   held: RoundDriver | undefined;
 }
 
@@ -45,9 +45,9 @@ export class GatheredRounds {
     database?.gathering.onAnswered(this.#senderOf(operation, database), beganMs);
   }
 
-  #senderOf({ target }: SerialOperation, { senders }: Database): Habit {
+  #senderOf({ target }: SerialOperation, { senders }: Database): SenderHistory {
     const member = this.#options.zones.memberOf(target?.identity);
-    senders[member] ??= new Habit();
+    senders[member] ??= new SenderHistory();
     return senders[member];
   }
 

@@ -8,7 +8,7 @@ const WAIT_MS_MAX = 5;
 const [SCORE_TO_BE_AWAITED, SCORE_MAX, LATENESS_COST] = [8, 32, 4];
 
 /** How a connection or a node has behaved after its replies. */
-export class Habit {
+export class SenderHistory {
   score = 0;
   /** Until when its return counts as prompt; 0 unless it has been answered since it last sent. */
   dueMs = 0;
@@ -44,7 +44,7 @@ export class Gathering {
     return leftMs > 0;
   }
 
-  onAnswered(sender: Habit, batchBeganMs: number): void {
+  onAnswered(sender: SenderHistory, batchBeganMs: number): void {
     const { nowMs } = this.#turn;
     sender.dueMs = nowMs + Math.min(WAIT_PER_BATCH_TIME * (nowMs - batchBeganMs), WAIT_MS_MAX);
     if (sender.score < SCORE_TO_BE_AWAITED || sender.wait === this.#wait) return;
@@ -52,7 +52,7 @@ export class Gathering {
     if (this.#awaited++ === 0) this.#untilMs = sender.dueMs;
   }
 
-  onSent(sender: Habit): void {
+  onSent(sender: SenderHistory): void {
     if (sender.dueMs === 0) return;
     const isPrompt = this.#turn.nowMs <= sender.dueMs;
     sender.score = isPrompt ? Math.min(sender.score + 1, SCORE_MAX) : Math.max(sender.score - LATENESS_COST, 0);

@@ -78,7 +78,7 @@ export class LongRunner {
     const goOn = (): void => {
       if (run.hasEnded) return;
       try {
-        if (collection !== undefined && !commands.collections.open(request, collection, executor.stepsMax / 3)) {
+        if (collection !== undefined && !commands.collections.open(request, collection, executor.fuelMax / 3)) {
           timers.endOfTurn(goOn);
           return;
         }

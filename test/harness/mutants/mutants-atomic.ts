@@ -7,7 +7,7 @@ const PLANTED: readonly Mutant[] = [
   {
     name: 'exec-compares-one-key',
     why: 'EXEC compares only the first of the watched keys.',
-    file: 'dist/src/redis/proposer/run-step.js',
+    file: 'dist/src/redis/proposer/transaction-runner.js',
     find: 'at + 1 < guard.length; at += 2',
     replace: 'at < 2; at += 2',
   },
@@ -23,7 +23,7 @@ const PLANTED: readonly Mutant[] = [
     name: 'read-leaves-expired-fields',
     why: 'A read hides an expired field, and does not have its removal decided.',
     workload: 'atomic-clocks',
-    file: 'dist/src/collections/keys.js',
+    file: 'dist/src/collections/working-set.js',
     find: 'if (this.removesExpired) {',
     replace: 'if (false) {',
   },

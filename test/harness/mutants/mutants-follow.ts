@@ -48,7 +48,7 @@ const PLANTED: readonly Mutant[] = [
   {
     name: 'follower-splits-transactions',
     why: 'A follower applies the commands of a transaction one by one.',
-    file: `${FOLDER}/step-writer.js`,
+    file: `${FOLDER}/command-writer.js`,
     find: 'await this.#runTogether(group, onReply);',
     replace: 'for (const step of group) await this.#runTogether([step], onReply);',
   },

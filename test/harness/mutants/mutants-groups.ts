@@ -4,7 +4,7 @@ const PLANTED: readonly Mutant[] = [
   {
     name: 'delivery-is-not-journalled',
     why: 'Only the proposer knows of a delivery, so its successor delivers the entry again.',
-    file: 'dist/src/collections/keys.js',
+    file: 'dist/src/collections/working-set.js',
     find: 'if (this.isRecording) this.records += record;',
     replace: 'if (this.isRecording && !this.isDelivering) this.records += record;',
   },

@@ -16,7 +16,7 @@ const PLANTED: readonly Mutant[] = [
   {
     name: 'journal-keeps-undone-writes',
     why: 'The records of an abandoned attempt stay in the journal.',
-    file: 'dist/src/collections/keys.js',
+    file: 'dist/src/collections/working-set.js',
     find: 'this.records = records;',
     replace: '',
   },
@@ -79,7 +79,7 @@ const PLANTED: readonly Mutant[] = [
   {
     name: 'copy-shares-open-tree',
     why: 'The copy of a paged string changes with its source, until a checkpoint.',
-    file: 'dist/src/collections/keys.js',
+    file: 'dist/src/collections/working-set.js',
     find: 'this.generation) tree.freeze();',
     replace: 'this.generation);',
   },

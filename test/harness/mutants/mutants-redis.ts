@@ -66,7 +66,7 @@ export const REDIS_MUTANTS: readonly Mutant[] = [
     name: 'watch-takes-absences-as-equal',
     why: 'EXEC runs although its watched key was set and deleted.',
     workload: 'redis',
-    file: 'dist/src/redis/proposer/run-step.js',
+    file: 'dist/src/redis/proposer/transaction-runner.js',
     find: 'const { stamp } = this.#facts;',
     replace: "const { stamp } = this.#facts; if (isPresent === 0) return keys.get('') === undefined;",
   },

@@ -11,7 +11,7 @@ const PLANTED: readonly Mutant[] = [
   {
     name: 'script-names-its-key',
     why: "A proposer checks the name that a script gives its key, and not the operation's key.",
-    file: 'dist/src/redis/proposer/run-step.js',
+    file: 'dist/src/redis/proposer/transaction-runner.js',
     find: 'textBytes(this.#facts.key)',
     replace: 'undefined',
   },

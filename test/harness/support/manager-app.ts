@@ -11,7 +11,7 @@ import { EventLog } from '@memdb/clustermanager/parts/events/event-log.js';
 import type { LogFields, ManagerOptions } from '@memdb/clustermanager/parts/options.js';
 import { StaticFiles } from '@memdb/clustermanager/parts/platform/static-files.js';
 import { IdempotentAnswers } from '@memdb/clustermanager/parts/requests/idempotency.js';
-import type { LocalCommands } from '../../../src/redis/commands/core/door.js';
+import type { LocalCommands } from '../../../src/redis/commands/core/command-context.js';
 import { HttpCommands } from '../../../src/remote-redis/http-commands.js';
 import { localCommands } from '../../redis/support/local-commands.js';
 

@@ -68,7 +68,7 @@ export function names(prefix: string, count: number): string[] {
 /** Fills the memory with one list, and pops all of it. */
 export async function checkFillAndDrain(t: ExecutionContext, eviction: 'reject' | 'lru'): Promise<void> {
   // Otherwise pops would count as long commands, whose pages stay pinned for five seconds.
-  const { run, send, push, pass, seen, pageBytes } = smallCluster(1, { eviction, hasUsualSteps: true });
+  const { run, send, push, pass, seen, pageBytes } = smallCluster(1, { eviction, hasUsualFuel: true });
   t.regex(await push('queue', 2 * MEMORY_BYTES), /^-OOM /);
   const length = Number((await run('LLEN', 'queue')).slice(1));
   t.true(length * ELEMENT.length > 0.7 * MEMORY_BYTES, `${length} elements`);

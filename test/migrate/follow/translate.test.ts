@@ -9,15 +9,15 @@ const NOW_MS = 1_000_000;
 
 /** What a follower does for a command of its source: the commands that it runs, and the keys that it copies anew. */
 function followed(line: string, { database = 16, lags = false, unknown = '' } = {}): string {
-  const [name, ...given] = line.split(' ');
+  const [name, ...args] = line.split(' ');
   const done: string[] = [];
-  for (const command of simplified({ database: 0, name, given: given.map((word) => Buffer.from(word)) })) {
-    translate(command, keysOfCommand(command.name, command.given) ?? { written: [command.given[0]], read: [] }, {
+  for (const command of simplified({ database: 0, name, args: args.map((word) => Buffer.from(word)) })) {
+    translate(command, keysOfCommand(command.name, command.args) ?? { written: [command.args[0]], read: [] }, {
       selection: new Selection({ source: 0, database, prefix: 'k' }),
       deadlines: new Deadlines(() => NOW_MS),
       isKnown: (id) => id.slice(1) !== unknown,
       setKnown: () => {},
-      onStep: ({ words }) => done.push(words.join(' ')),
+      onWrite: ({ words }) => done.push(words.join(' ')),
       onStale: (id) => done.push(`(anew ${id.slice(1)})`),
       onStaleExpiry: (id) => done.push(`(expiry of ${id.slice(1)})`),
       hasStaleExpiry: () => false,

@@ -7,7 +7,7 @@ import { decodeCommands } from '../../../src/redis/proposer/sent-commands.js';
 import { encoded } from '../support/raw-redis.js';
 
 const textOf = ({ bytes, view, end }: OutgoingBuffer): string =>
-  `${bytes[0]} ${decodeCommands(new Span().point(bytes, view, 0, end)).map(({ name, given }) => [name, given])}`;
+  `${bytes[0]} ${decodeCommands(new Span().point(bytes, view, 0, end)).map(({ name, args }) => [name, args])}`;
 
 test('a request of many words is encoded over several turns, and the next one begins anew', (t) => {
   const words = Array.from({ length: 70_000 }, (_, at) => `${at}`);

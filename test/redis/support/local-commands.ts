@@ -3,13 +3,13 @@ import { FORMAT_HIGHEST } from '../../../src/model/cluster-format.js';
 import { SCRIPT_TIMEOUT_MS } from '../../../src/model/limits.js';
 import { SystemTimers } from '../../../src/platform/process/system-time.js';
 import { createSystemLuaPort } from '../../../src/platform/script-thread.js';
-import type { Door, LocalRun } from '../../../src/redis/commands/core/door.js';
+import type { CommandContext, LocalRun } from '../../../src/redis/commands/core/command-context.js';
 import { plainReply, type Reply } from '../../../src/redis/commands/core/reply.js';
 import { type ExecutorOptions, RedisExecutor } from '../../../src/redis/proposer/executor.js';
 import { SimRandom } from '../../harness/simulator/world/sim-random.js';
 import { NullTelemetry } from '../../harness/support/null-telemetry.js';
 
-const DOOR = { selected: 0, format: FORMAT_HIGHEST, nowMs: 1_700_000_000_000, version: 2 } as Door;
+const DOOR = { selected: 0, format: FORMAT_HIGHEST, nowMs: 1_700_000_000_000, version: 2 } as CommandContext;
 
 /** Runs commands as a node does, with real threads. */
 export function localCommands(options: Partial<ExecutorOptions> = {}): RedisExecutor {

@@ -7,7 +7,7 @@ test('a proposer that has died and returns leaves a busy atomic database to its 
     ['n2', 'n3'],
     ['n3', 'n1'],
   ]) {
-    const stage = new RedisStage({ nodes: 3, hasUsualSteps: true });
+    const stage = new RedisStage({ nodes: 3, hasUsualFuel: true });
     const { cluster, world } = stage;
     let count = 0;
     const countFor = async (node: string, ms: number): Promise<void> => {
@@ -32,7 +32,7 @@ test('a proposer that has died and returns leaves a busy atomic database to its 
 });
 
 test('a key comes to rest after its journal was replaced by a small collection', async (t) => {
-  const stage = new RedisStage({ nodes: 1, replicationFactor: 1, hasUsualSteps: true });
+  const stage = new RedisStage({ nodes: 1, replicationFactor: 1, hasUsualFuel: true });
   const { cluster, world } = stage;
   for (let round = 0; round < 4; round++) await stage.call('n1', ['RPUSH', 'list', ...Array(20).fill('x'.repeat(200))]);
   await stage.call('n1', ['SET', 'list', 'text', 'XX'], ['GETDEL', 'list'], ['RPUSH', 'list', 'small']);
@@ -42,7 +42,7 @@ test('a key comes to rest after its journal was replaced by a small collection',
 
 for (const command of ['SET key#', 'HSET hash field#', 'RPUSH list#']) {
   test(`a checkpoint of long values ends, although those of one leaf exceed a segment: ${command}`, async (t) => {
-    const stage = new RedisStage({ nodes: 3, hasUsualSteps: true, segmentBytes: 2 ** 18, valueBytesMax: 2 ** 16 });
+    const stage = new RedisStage({ nodes: 3, hasUsualFuel: true, segmentBytes: 2 ** 18, valueBytesMax: 2 ** 16 });
     const { cluster, world } = stage;
     await stage.call('n1', ['SELECT', '16']);
     for (let at = 0; at < 40; at++)

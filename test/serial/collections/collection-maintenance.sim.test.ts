@@ -7,7 +7,7 @@ const numbers = (count: number): number[] => Array.from({ length: count }, (_, a
 const storeOf = (stage: RedisStage, node: string): Store => stage.cluster.node(node).store as Store;
 
 test('the expired keys of an idle atomic database are removed, also after its proposer has died', async (t) => {
-  const stage = new RedisStage({ nodes: 3, hasUsualSteps: true });
+  const stage = new RedisStage({ nodes: 3, hasUsualFuel: true });
   const sets = numbers(200).map((at): Words => ['SET', `key:${at}`, 'v'.repeat(1000), 'PX', '2000']);
   await stage.call('n1', ['SELECT', '16'], ['SET', 'kept', '1'], ...sets);
   stage.cluster.crash('n1');
@@ -19,7 +19,7 @@ test('the expired keys of an idle atomic database are removed, also after its pr
 });
 
 test('a busy hash logs a page and a root for each write, and gets its checkpoint when it rests', async (t) => {
-  const stage = new RedisStage({ nodes: 3, hasUsualSteps: true });
+  const stage = new RedisStage({ nodes: 3, hasUsualFuel: true });
   const set = (at: number): Words => ['HSET', 'hash', `field:${at * 37}`, 'new'];
   await stage.call('n1', ['HSET', 'hash', ...numbers(4000).flatMap((at) => [`field:${at}`, 'v'.repeat(30)])]);
   for (const at of numbers(3)) await stage.call('n1', set(at));

@@ -1,7 +1,7 @@
 import test from 'ava';
 import type { Timers } from '../../../src/ports/timers.js';
 import type { Turn } from '../../../src/ports/turn.js';
-import { Gathering, Habit } from '../../../src/serial/collections/gathering.js';
+import { Gathering, SenderHistory } from '../../../src/serial/collections/gathering.js';
 
 function twoSenders() {
   const state = { nowMs: 1, gathered: 0, timerMs: 0, onTimer: () => {} };
@@ -10,7 +10,7 @@ function twoSenders() {
     stop: () => {},
   };
   const gathering = new Gathering(timers as unknown as Timers, state as unknown as Turn, () => state.gathered++);
-  const [quick, other] = [new Habit(), new Habit()];
+  const [quick, other] = [new SenderHistory(), new SenderHistory()];
   /** Answers both after a batch of 1 ms. Returns whether the next is held once the quick one is back. */
   const answer = (): boolean => {
     for (const sender of [quick, other]) gathering.onAnswered(sender, state.nowMs - 1);

@@ -17,11 +17,11 @@ export function commandsOn(group: Group, type: number): { readonly read: Define;
   const { read, write } = commandsOf(group, FORMAT_COLLECTIONS);
   return {
     read: (name, arity, parse, options) =>
-      read(name, arity, (keys, given) => parse(given.slice(1))(keys.tree(given[0], type), keys, given[0]), options),
+      read(name, arity, (keys, args) => parse(args.slice(1))(keys.tree(args[0], type), keys, args[0]), options),
     write: (name, arity, parse, options) => {
-      const run: Command['run'] = (keys, given) => {
-        const edit = parse(given.slice(1));
-        return keys.edit(given[0], type, (tree) => edit(tree, keys, given[0]));
+      const run: Command['run'] = (keys, args) => {
+        const edit = parse(args.slice(1));
+        return keys.edit(args[0], type, (tree) => edit(tree, keys, args[0]));
       };
       return write(name, arity, run, options);
     },

@@ -11,7 +11,7 @@ import {
   NO_KEYS,
   type RowOptions,
 } from '../core/command.js';
-import type { Door } from '../core/door.js';
+import type { CommandContext } from '../core/command-context.js';
 import type { KeySpace } from '../core/key-space.js';
 import { RedisError, type Reply } from '../core/reply.js';
 import { addMember, hasMember } from '../sets/sets.js';
@@ -63,7 +63,7 @@ const sortedSets = commandsOf('sortedset', FORMAT_COLLECTIONS);
 const [DOOR_MEMBERS_MAX, DOOR_BYTES_MAX] = [10_000, 1024 * 1024];
 
 /** How each command that replies with a combination makes that reply from its keys. */
-const REPLY_BY_NAME: Map<string, (given: Arguments, sources: readonly Source[]) => Reply> = new Map();
+const REPLY_BY_NAME: Map<string, (args: Arguments, sources: readonly Source[]) => Reply> = new Map();
 
 /** `memdb.combine name words word… (count members)…`, which a door runs on what it has read. */
 const COMBINE_COMMAND: Command = command({
@@ -72,15 +72,15 @@ const COMBINE_COMMAND: Command = command({
   flags: [],
   group: 'internal',
   format: FORMAT_WHOLE_REDIS,
-  run: (keys, given) => {
-    const end = 2 + numberAtLeast(1, given[1], NOT_POSITIVE);
+  run: (keys, args) => {
+    const end = 2 + numberAtLeast(1, args[1], NOT_POSITIVE);
     const sources: Source[] = [];
-    for (let at = end; at + 1 < given.length; at += 2) {
-      keys.spend(given[at + 1].length * WORK_COSTS.visit);
-      sources.push(sourceOfPacked(numberOf(given[at]), given[at + 1]));
+    for (let at = end; at + 1 < args.length; at += 2) {
+      keys.spend(args[at + 1].length * WORK_COSTS.visit);
+      sources.push(sourceOfPacked(numberOf(args[at]), args[at + 1]));
     }
     if (sources.length === 0) syntaxError();
-    return (REPLY_BY_NAME.get(given[0]) ?? syntaxError())(given.slice(2, end), sources);
+    return (REPLY_BY_NAME.get(args[0]) ?? syntaxError())(args.slice(2, end), sources);
   },
 });
 
@@ -124,11 +124,11 @@ function combineKeys(keys: KeySpace, operator: Operator, takesSorted: boolean, c
 }
 
 /** Parses `numkeys key… option…`. `options` names those that the command takes. */
-function parseCombination(name: string, given: Arguments, options: readonly string[]): Combination {
-  const count = name === 'sintercard' ? parseSetCount(given) : numberOf(given[0]);
+function parseCombination(name: string, args: Arguments, options: readonly string[]): Combination {
+  const count = name === 'sintercard' ? parseSetCount(args) : numberOf(args[0]);
   if (count < 1) throw new RedisError(`ERR at least 1 input key is needed for '${name}' command`);
-  if (count >= given.length) syntaxError();
-  const words = given.slice(1 + count);
+  if (count >= args.length) syntaxError();
+  const words = args.slice(1 + count);
   let { weights, withScores, limit } = PLAIN;
   let aggregate = 'SUM';
   for (let at = 0; at < words.length; at++) {
@@ -142,13 +142,13 @@ function parseCombination(name: string, given: Arguments, options: readonly stri
     else if (option === 'LIMIT') limit = numberAtLeast(0, taken[0], "ERR LIMIT can't be negative");
     else withScores = true;
   }
-  const keys = given.slice(1, 1 + count);
+  const keys = args.slice(1, 1 + count);
   return { keys, weights, aggregate: AGGREGATES.get(aggregate) ?? syntaxError(), withScores, limit };
 }
 
-function parseSetCount(given: Arguments): number {
-  const count = numberAtLeast(1, given[0], 'ERR numkeys should be greater than 0');
-  if (count >= given.length) throw new RedisError("ERR Number of keys can't be greater than number of args");
+function parseSetCount(args: Arguments): number {
+  const count = numberAtLeast(1, args[0], 'ERR numkeys should be greater than 0');
+  if (count >= args.length) throw new RedisError("ERR Number of keys can't be greater than number of args");
   return count;
 }
 
@@ -157,42 +157,42 @@ function reading(
   name: string,
   operator: Operator,
   takesSorted: boolean,
-  parse: (given: Arguments) => Combination,
+  parse: (args: Arguments) => Combination,
   replyOf: (result: Scores, combination: Combination) => Reply,
 ): RowOptions {
-  const replyFrom = (given: Arguments, sources: readonly Source[]): Reply => {
-    const combination = parse(given);
+  const replyFrom = (args: Arguments, sources: readonly Source[]): Reply => {
+    const combination = parse(args);
     return replyOf(combine(operator, sources, combination), combination);
   };
   REPLY_BY_NAME.set(name, replyFrom);
-  const gather = async (given: Arguments, names: Arguments, door: Door): Promise<Reply> => {
-    const all = await readSources(names, operator, takesSorted, door);
+  const gather = async (args: Arguments, names: Arguments, context: CommandContext): Promise<Reply> => {
+    const all = await readSources(names, operator, takesSorted, context);
     const load = all.reduce((sum, [count, { length }]) => sum + count / DOOR_MEMBERS_MAX + length / DOOR_BYTES_MAX, 0);
     if (load <= 1)
       return replyFrom(
-        given,
+        args,
         all.map(([count, members]) => sourceOfPacked(count, byteText(members))),
       );
-    const head = [COMBINE_COMMAND.name, name, `${given.length}`, ...given].map(textBytes);
-    return door.local.runInThread(
+    const head = [COMBINE_COMMAND.name, name, `${args.length}`, ...args].map(textBytes);
+    return context.local.runInThread(
       head.concat(all.flatMap(([count, members]) => [textBytes(`${count}`), members])),
-      door,
+      context,
     );
   };
   return {
-    run: (keys, given) => {
-      const combination = parse(given);
+    run: (keys, args) => {
+      const combination = parse(args);
       return replyOf(combineKeys(keys, operator, takesSorted, combination), combination);
     },
-    split: (given) => {
-      const combination = parse(given);
+    split: (args) => {
+      const combination = parse(args);
       return {
         parts: combination.keys.map((key) => ({
           command: MEMBERS_COMMAND,
-          given: [key, takesSorted ? 'zset' : 'set'],
+          args: [key, takesSorted ? 'zset' : 'set'],
         })),
-        join: (replies) => replyFrom(given, replies.map(sourceOfReply)),
-        gather: (door) => gather(given, combination.keys, door),
+        join: (replies) => replyFrom(args, replies.map(sourceOfReply)),
+        gather: (context) => gather(args, combination.keys, context),
       };
     },
   };
@@ -205,9 +205,9 @@ function readingCounted(
   options: readonly string[],
   replyOf: (result: Scores, combination: Combination) => Reply,
 ): Command {
-  const parse = (given: Arguments): Combination => parseCombination(name, given, options);
+  const parse = (args: Arguments): Combination => parseCombination(name, args, options);
   const isSorted = name.startsWith('z');
-  const usedKeys: Command['usedKeys'] = (given) => ({ read: parse(given).keys });
+  const usedKeys: Command['usedKeys'] = (args) => ({ read: parse(args).keys });
   return (isSorted ? sortedSets : sets).read(name, -3, undefined, {
     ...reading(name, operator, isSorted, parse, replyOf),
     keys: NO_KEYS,
@@ -230,12 +230,12 @@ function storeCommand(
   name: string,
   operator: Operator,
   type: number,
-  parse: (given: Arguments) => Combination,
+  parse: (args: Arguments) => Combination,
 ): Command {
   const isSorted = type === CollectionType.zset;
-  const run: Command['run'] = (keys, given) =>
-    store(keys, given[0], type, combineKeys(keys, operator, isSorted, parse(given.slice(1))));
-  const usedKeys: Command['usedKeys'] = (given) => ({ written: [given[0]], read: parse(given.slice(1)).keys });
+  const run: Command['run'] = (keys, args) =>
+    store(keys, args[0], type, combineKeys(keys, operator, isSorted, parse(args.slice(1))));
+  const usedKeys: Command['usedKeys'] = (args) => ({ written: [args[0]], read: parse(args.slice(1)).keys });
   return isSorted
     ? sortedSets.write(name, -4, run, { usedKeys, replay: operator === 'diff' ? undefined : 'summed' })
     : sets.write(name, -3, run, { keys: ALL_ARGUMENTS, usedKeys });
@@ -270,7 +270,7 @@ function commandsOfOperator(operator: Operator): Command[] {
     }),
     storeCommand(`s${operator}store`, operator, CollectionType.set, parseSets),
     readingCounted(`z${operator}`, operator, [...options, 'WITHSCORES'], listSortedMembers),
-    storeCommand(sortedStore, operator, CollectionType.zset, (given) => parseCombination(sortedStore, given, options)),
+    storeCommand(sortedStore, operator, CollectionType.zset, (args) => parseCombination(sortedStore, args, options)),
   ];
 }
 
@@ -287,12 +287,12 @@ const moveMember: Command['run'] = (keys, [from, to, member]) => {
   return 1;
 };
 
-const storeRange: Command['run'] = (keys, given) => {
-  const { range } = parseRangeQuery(given.slice(2), undefined, true);
-  const set = new SortedSet(keys.tree(given[1], CollectionType.zset));
+const storeRange: Command['run'] = (keys, args) => {
+  const { range } = parseRangeQuery(args.slice(2), undefined, true);
+  const set = new SortedSet(keys.tree(args[1], CollectionType.zset));
   const result: Scores = new Map();
   set.each(...range(set), (member, score) => result.set(member, score));
-  return store(keys, given[0], CollectionType.zset, result);
+  return store(keys, args[0], CollectionType.zset, result);
 };
 
 const USAGE = `

@@ -1,5 +1,5 @@
 import { latin1Of } from '../../../model/page.js';
-import type { Database } from '../core/door.js';
+import type { Database } from '../core/command-context.js';
 import { decodedReply, EncodedReply, type Reply } from '../core/reply.js';
 
 /** A door reads these replies of a proposer without `decodedReply`, since they may be long. */

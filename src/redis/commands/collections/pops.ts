@@ -4,8 +4,8 @@ import { FORMAT_COLLECTIONS } from '../../../model/cluster-format.js';
 import { type Arguments, optionOf, syntaxError, type Words } from '../core/arguments.js';
 import type { RowOptions } from '../core/command.js';
 import { type Command, commandsOf, described, NO_KEYS } from '../core/command.js';
+import { executeOne, type Wait } from '../core/command-context.js';
 import type { Group } from '../core/command-facts.js';
-import { executeOne, type Wait } from '../core/door.js';
 import type { KeySpace } from '../core/key-space.js';
 import { DoubleReply, NULL_ARRAY, RedisError, type Reply } from '../core/reply.js';
 import { popElements, pushElements } from '../lists/lists.js';
@@ -122,11 +122,11 @@ const MOVE: RowOptions = { keys: [1, 2, 1], needsDatabase: 'atomic' };
 const groupOf = (end: End): Group => (typeOf(end) === CollectionType.list ? 'list' : 'sortedset');
 
 /** A pop that tries its keys in turn. */
-function popCommand(name: string, arity: number, parse: (given: Arguments) => Pop, options: RowOptions): Command {
+function popCommand(name: string, arity: number, parse: (args: Arguments) => Pop, options: RowOptions): Command {
   return immediatePopCommand(name, arity, parse, {
     flags: ['write'],
-    usedKeys: (given) => ({ written: keysOfAttempt(parse(given)) }),
-    wait: (given) => waitOf(parse(given)),
+    usedKeys: (args) => ({ written: keysOfAttempt(parse(args)) }),
+    wait: (args) => waitOf(parse(args)),
     ...options,
   });
 }
@@ -134,11 +134,11 @@ function popCommand(name: string, arity: number, parse: (given: Arguments) => Po
 function immediatePopCommand(
   name: string,
   arity: number,
-  parse: (given: Arguments) => Pop,
+  parse: (args: Arguments) => Pop,
   options: RowOptions,
 ): Command {
-  const run: Command['run'] = (space, given) => {
-    const pop = parse(given);
+  const run: Command['run'] = (space, args) => {
+    const pop = parse(args);
     const popped = popFirst(space, pop, false);
     return popped.length !== 0 ? pop.replyOf(pop.keys[popped[0]], popped[2]) : pop.to === undefined ? NULL_ARRAY : null;
   };
@@ -159,20 +159,20 @@ function parseCount(word: string): number {
 
 /** BLPOP, BRPOP, BZPOPMIN or BZPOPMAX. */
 function singlePopCommand(name: string, from: End): Command {
-  const parse = (given: Arguments): Pop => ({
-    keys: given.slice(0, -1),
+  const parse = (args: Arguments): Pop => ({
+    keys: args.slice(0, -1),
     from,
     count: 1,
-    timeoutMs: parseTimeoutMs(given[given.length - 1]),
+    timeoutMs: parseTimeoutMs(args[args.length - 1]),
     replyOf: (key, [element, score]) => (score === undefined ? [key, element] : [key, element, new DoubleReply(score)]),
   });
   return popCommand(name, -3, parse, { ...BLOCKING, keys: [1, -2, 1], group: groupOf(from) });
 }
 
 /** Parses `numkeys key… end [COUNT count]`. */
-function parseMultiplePop(given: Arguments, ends: readonly End[]): Pop {
-  const keyCount = numberAtLeast(1, given[0], 'ERR numkeys should be greater than 0');
-  const [end, option, count, ...more] = given.slice(1 + keyCount);
+function parseMultiplePop(args: Arguments, ends: readonly End[]): Pop {
+  const keyCount = numberAtLeast(1, args[0], 'ERR numkeys should be greater than 0');
+  const [end, option, count, ...more] = args.slice(1 + keyCount);
   const from = endOf(end, ends);
   if (option !== undefined && (optionOf(option) !== 'COUNT' || count === undefined)) syntaxError();
   const wanted = count === undefined ? 1 : parseCount(count);
@@ -180,17 +180,17 @@ function parseMultiplePop(given: Arguments, ends: readonly End[]): Pop {
   const pairsOf = (items: Words): Reply =>
     Array.from({ length: items.length / 2 }, (_, at) => [items[2 * at], new DoubleReply(items[2 * at + 1])]);
   const replyOf: Pop['replyOf'] = (key, items) => [key, ends === LIST_ENDS ? items : pairsOf(items)];
-  return { keys: given.slice(1, 1 + keyCount), from, count: wanted, replyOf };
+  return { keys: args.slice(1, 1 + keyCount), from, count: wanted, replyOf };
 }
 
 function multiplePopCommands(name: string, ends: readonly End[]): Command[] {
   const options = { keys: NO_KEYS, group: groupOf(ends[0]) };
-  const parseBlocking = ([timeout, ...given]: Arguments): Pop => ({
-    ...parseMultiplePop(given, ends),
+  const parseBlocking = ([timeout, ...args]: Arguments): Pop => ({
+    ...parseMultiplePop(args, ends),
     timeoutMs: parseTimeoutMs(timeout),
   });
   return [
-    popCommand(name, -4, (given) => parseMultiplePop(given, ends), options),
+    popCommand(name, -4, (args) => parseMultiplePop(args, ends), options),
     popCommand(`b${name}`, -5, parseBlocking, { ...options, ...BLOCKING }),
   ];
 }
@@ -200,9 +200,9 @@ function parseMove([source, key]: Arguments, from: End, end: End, timeout: strin
   return { keys: [source], from, count: 1, to: { key, end }, timeoutMs, replyOf: (_key, [element]) => element };
 }
 
-const parseLmove = (given: Arguments): Pop =>
-  parseMove(given, endOf(given[2], LIST_ENDS), endOf(given[3], LIST_ENDS), given[4]);
-const parseRotation = (given: Arguments): Pop => parseMove(given, 'RIGHT', 'LEFT', given[2]);
+const parseLmove = (args: Arguments): Pop =>
+  parseMove(args, endOf(args[2], LIST_ENDS), endOf(args[3], LIST_ENDS), args[4]);
+const parseRotation = (args: Arguments): Pop => parseMove(args, 'RIGHT', 'LEFT', args[2]);
 
 const USAGE = `
 bzpopmin bzpopmax; key ... timeout; Takes a member from one end of a sorted set, or waits for one.

@@ -109,15 +109,15 @@ function sort(elements: readonly string[], options: SortOptions, lookUp: LookUp)
   return list;
 }
 
-function runSort(keys: KeySpace, given: Arguments, mayStore: boolean): Reply {
-  const options = parseSortOptions(given.slice(1), mayStore);
+function runSort(keys: KeySpace, args: Arguments, mayStore: boolean): Reply {
+  const options = parseSortOptions(args.slice(1), mayStore);
   const { by, gets, destination } = options;
   if (keys.atomic === undefined && (by !== undefined || gets.length !== 0 || destination !== undefined))
     throw severalKeysError();
   // As in Redis, what is stored must not depend on the order in which a set happens to lie.
-  if (options.order === 'none' && destination !== undefined && keys.typeOf(given[0]) === CollectionType.set)
+  if (options.order === 'none' && destination !== undefined && keys.typeOf(args[0]) === CollectionType.set)
     Object.assign(options, { order: 'text', by: undefined });
-  const { items } = sort(elementsOf(keys, given[0]), options, lookUpIn(keys));
+  const { items } = sort(elementsOf(keys, args[0]), options, lookUpIn(keys));
   if (destination === undefined) return items;
   const elements = items.map((item) => (item as string | null) ?? '');
   keys.replace(destination, CollectionType.list, (tree) => pushElements(tree, elements, false));
@@ -125,11 +125,11 @@ function runSort(keys: KeySpace, given: Arguments, mayStore: boolean): Reply {
 }
 
 /** A pattern names keys that begin with its part before the `*`. Without a `*` it names none. */
-function keysOfSort(given: Arguments, mayStore: boolean): UsedKeys {
-  const { by, gets, destination } = parseSortOptions(given.slice(1), mayStore);
+function keysOfSort(args: Arguments, mayStore: boolean): UsedKeys {
+  const { by, gets, destination } = parseSortOptions(args.slice(1), mayStore);
   const patterns = [by ?? '', ...gets].filter((pattern) => pattern.includes('*'));
   return {
-    read: [given[0], ...patterns.map((pattern) => pattern.slice(0, pattern.indexOf('*')))],
+    read: [args[0], ...patterns.map((pattern) => pattern.slice(0, pattern.indexOf('*')))],
     written: destination === undefined ? [] : [destination],
   };
 }
@@ -143,10 +143,10 @@ sort_ro; key [BY pattern] [LIMIT offset count] [GET pattern] ... [ASC|DESC] [ALP
 
 /** SORT of a list, set or sorted set. */
 export const SORT_COMMANDS: readonly Command[] = described(USAGE, [
-  write('sort', -2, (keys, given) => runSort(keys, given, true), {
+  write('sort', -2, (keys, args) => runSort(keys, args, true), {
     event: 'sortstore',
     replay: 'never',
-    usedKeys: (given) => keysOfSort(given, true),
+    usedKeys: (args) => keysOfSort(args, true),
   }),
-  read('sort_ro', -2, (keys, given) => runSort(keys, given, false), { usedKeys: (given) => keysOfSort(given, false) }),
+  read('sort_ro', -2, (keys, args) => runSort(keys, args, false), { usedKeys: (args) => keysOfSort(args, false) }),
 ]);

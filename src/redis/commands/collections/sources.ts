@@ -4,7 +4,7 @@ import { WORK_COSTS } from '../../../collections/work.js';
 import { FORMAT_COLLECTIONS, FORMAT_WHOLE_REDIS } from '../../../model/cluster-format.js';
 import { type Arguments, numberOf } from '../core/arguments.js';
 import { type Command, commandsOf } from '../core/command.js';
-import { type Door, executeOne } from '../core/door.js';
+import { type CommandContext, executeOne } from '../core/command-context.js';
 import type { KeySpace } from '../core/key-space.js';
 import { KeyConcurrencyLimiter } from '../core/key-window.js';
 import { decodedReply, RedisError, type Reply } from '../core/reply.js';
@@ -115,13 +115,13 @@ export async function readSources(
   names: Arguments,
   operator: Operator,
   takesSorted: boolean,
-  door: Door,
+  context: CommandContext,
 ): Promise<Packed[]> {
-  const limiter = door.keyLimiter ?? new KeyConcurrencyLimiter();
+  const limiter = context.keyLimiter ?? new KeyConcurrencyLimiter();
   const read = async (name: string, most: number, ...among: string[]): Promise<Packed> => {
     const words = [PACKED_COMMAND.name, name, takesSorted ? 'zset' : 'set', `${most}`, ...among];
-    const reply = await executeOne(door.database, name, words, false);
-    door.onPartReply(reply);
+    const reply = await executeOne(context.database, name, words, false);
+    context.onPartReply(reply);
     return decodedReply(reply) as Packed;
   };
   const isRead = ([count, members]: Packed): boolean => count === 0 || members.length !== 0;
@@ -131,7 +131,7 @@ export async function readSources(
     operator === 'diff' ? 0 : found.reduce((least, [count], at) => (count < found[least][0] ? at : least), 0);
   if (!isRead(found[lead])) found[lead] = await read(names[lead], 0);
   const [count, members] = found[lead];
-  const probe = members.length <= door.database.commandBytesMax ? [byteText(members)] : [];
+  const probe = members.length <= context.database.commandBytesMax ? [byteText(members)] : [];
   return limiter.map([...found.entries()], async ([at, packed]) => {
     if (isRead(packed)) return packed;
     return count === 0 ? NO_MEMBERS : read(names[at], 0, ...(packed[0] > 2 * count ? probe : []));

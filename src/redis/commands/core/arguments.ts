@@ -65,8 +65,8 @@ export class OptionReader {
   readonly #arguments: Arguments;
   #at: number;
 
-  constructor(given: Arguments, at: number) {
-    this.#arguments = given;
+  constructor(args: Arguments, at: number) {
+    this.#arguments = args;
     this.#at = at;
   }
 

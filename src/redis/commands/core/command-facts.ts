@@ -49,7 +49,7 @@ export interface DeclaredFacts {
   /** Positions of the keys, as `COMMAND` reports them. -1 is the last argument; all 0 means none, or `usedKeys`. */
   readonly keys: readonly [first: number, last: number, step: number];
   /** For a command whose `keys` and `flags` do not tell which keys it reads and writes. */
-  readonly usedKeys: ((given: Arguments, selected: number) => UsedKeys) | undefined;
+  readonly usedKeys: ((args: Arguments, selected: number) => UsedKeys) | undefined;
   /** Whether it lists keys, and leaves out those that the sender may not read. */
   readonly isListing: boolean;
   /** Whether it looks at keys without using them, so that they are evicted as soon as before. */
@@ -69,7 +69,7 @@ export interface DeclaredFacts {
   /** For a command with a password: the arguments that MONITOR may show. */
   readonly publicWords: readonly string[] | undefined;
   /** For a command without keys: the message about the right that it needs and `granted` lacks. */
-  readonly missingRight: ((given: Arguments, granted: Rights) => string | undefined) | undefined;
+  readonly missingRight: ((args: Arguments, granted: Rights) => string | undefined) | undefined;
   /** Whether Redis counts it among the dangerous commands. */
   readonly isDangerous: boolean;
 }
@@ -83,26 +83,26 @@ export interface CommandFacts extends DeclaredFacts {
 }
 
 /** The keys that a command reads and writes. Its arity must fit. */
-export function usedKeysOf({ usedKeys, keys, isWrite }: CommandFacts, given: Arguments, selected: number): UsedKeys {
-  if (usedKeys !== undefined) return usedKeys(given, selected);
+export function usedKeysOf({ usedKeys, keys, isWrite }: CommandFacts, args: Arguments, selected: number): UsedKeys {
+  if (usedKeys !== undefined) return usedKeys(args, selected);
   const [first, last, step] = keys;
-  const end = first === 0 ? -1 : Math.min(given.length, last < 0 ? given.length + 1 + last : last);
+  const end = first === 0 ? -1 : Math.min(args.length, last < 0 ? args.length + 1 + last : last);
   const names: string[] = [];
-  for (let at = first; at <= end; at += step) names.push(given[at - 1]);
+  for (let at = first; at <= end; at += step) names.push(args[at - 1]);
   return isWrite ? { written: names } : { read: names };
 }
 
 /** The names of those keys, some perhaps twice. Hot path. */
-export function keysOf(command: CommandFacts, given: Arguments, selected: number): Arguments {
-  if (command.hasOneKey) return [given[0]];
-  const { read = [], written = [] } = usedKeysOf(command, given, selected);
+export function keysOf(command: CommandFacts, args: Arguments, selected: number): Arguments {
+  if (command.hasOneKey) return [args[0]];
+  const { read = [], written = [] } = usedKeysOf(command, args, selected);
   return written.length === 0 ? read : [...written, ...read];
 }
 
 /** The key by which operators see a command; undefined if it has none, or its arguments are wrong. */
-export function firstKeyOf(command: CommandFacts, given: Arguments): string | undefined {
+export function firstKeyOf(command: CommandFacts, args: Arguments): string | undefined {
   try {
-    return fitsArity(command.arity, given.length + 1) ? keysOf(command, given, 0)[0] : undefined;
+    return fitsArity(command.arity, args.length + 1) ? keysOf(command, args, 0)[0] : undefined;
   } catch (error) {
     if (error instanceof RedisError) return undefined;
     throw error;
@@ -110,8 +110,8 @@ export function firstKeyOf(command: CommandFacts, given: Arguments): string | un
 }
 
 /** Throws RedisError if a command has too few arguments, or too many. */
-export function checkArity({ name, arity }: Pick<CommandFacts, 'name' | 'arity'>, given: Arguments): void {
-  if (!fitsArity(arity, given.length + 1)) throw wrongArity(name);
+export function checkArity({ name, arity }: Pick<CommandFacts, 'name' | 'arity'>, args: Arguments): void {
+  if (!fitsArity(arity, args.length + 1)) throw wrongArity(name);
 }
 
 export function fitsArity(arity: number, words: number): boolean {
@@ -132,11 +132,11 @@ export function checkKnownFormat(command: Pick<CommandFacts, 'name' | 'format'>,
   checkFormat(command, format);
 }
 
-export function unknownCommandError(name: string, given: Arguments): RedisError {
+export function unknownCommandError(name: string, args: Arguments): RedisError {
   const way = otherWayOf(name);
   // Libraries tell by these first words that they must do without the command.
   if (way !== undefined) return new RedisError(`ERR unknown command '${name}': ${way}`);
-  const shown = given
+  const shown = args
     .slice(0, 64)
     .map((argument) => `'${printableArgument(argument)}' `)
     .join('');

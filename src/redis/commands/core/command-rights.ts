@@ -35,8 +35,8 @@ export class CommandRights {
   }
 
   /** Hot path. */
-  check(command: CommandFacts, given: Arguments): void {
-    refuseIfMissing(this.missing(command, given));
+  check(command: CommandFacts, args: Arguments): void {
+    refuseIfMissing(this.missing(command, args));
   }
 
   /** What the names that the key may read begin with. */
@@ -45,10 +45,10 @@ export class CommandRights {
   }
 
   /** The message about the first right that the command needs and the key lacks. Its arity must fit. Hot path. */
-  missing(command: CommandFacts, given: Arguments): string | undefined {
+  missing(command: CommandFacts, args: Arguments): string | undefined {
     try {
-      if (command.keys[0] === 0 && command.usedKeys === undefined) return this.#missingWithoutKeys(command, given);
-      const { read = [], written = [], writtenDatabase } = usedKeysOf(command, given, this.#database);
+      if (command.keys[0] === 0 && command.usedKeys === undefined) return this.#missingWithoutKeys(command, args);
+      const { read = [], written = [], writtenDatabase } = usedKeysOf(command, args, this.#database);
       return this.missingKeys('write', written, writtenDatabase) ?? this.missingKeys('read', read);
     } catch (error) {
       // The command fails with the same error when it parses its arguments, before it uses a key.
@@ -72,12 +72,12 @@ export class CommandRights {
 
   #missingWithoutKeys(
     { name, flags, isListing, isWrite, missingRight }: CommandFacts,
-    given: Arguments,
+    args: Arguments,
   ): string | undefined {
     const { granted } = this;
     if (isListing) return granted.missingDatabase(this.#database);
-    if (flags.includes('pubsub')) return granted.missingChannel('write', textBytes(given[0]));
-    if (missingRight !== undefined) return missingRight(given, granted);
+    if (flags.includes('pubsub')) return granted.missingChannel('write', textBytes(args[0]));
+    if (missingRight !== undefined) return missingRight(args, granted);
     // A command that reads or writes keys without saying which needs the right to all of them.
     const access = isWrite ? 'write' : flags.includes('readonly') ? 'read' : undefined;
     return access && granted.missingAll(access, this.#database, name.toUpperCase());

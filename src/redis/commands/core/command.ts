@@ -1,8 +1,8 @@
 import { FORMAT_FIRST } from '../../../model/cluster-format.js';
 import { UNNAMED } from '../../../model/key-events.js';
 import { type Arguments, wrongArity } from './arguments.js';
+import type { CommandContext, Wait } from './command-context.js';
 import type { CommandFacts, DeclaredFacts, Group } from './command-facts.js';
-import type { Door, Wait } from './door.js';
 import type { KeySpace } from './key-space.js';
 import type { Reply } from './reply.js';
 import type { Script, Scripts } from './scripts.js';
@@ -12,7 +12,7 @@ export type PlainNeed = 'nothing' | 'presence' | 'value';
 
 export interface Call {
   readonly command: Command;
-  readonly given: Arguments;
+  readonly args: Arguments;
 }
 
 /** A command on several keys as calls on one key each, whose replies `join` combines. */
@@ -20,30 +20,30 @@ export interface Split {
   readonly parts: readonly Call[];
   readonly join: (replies: readonly Reply[]) => Reply;
   /** From cluster format 4 on: reads less than `parts` would, and replies. */
-  readonly gather?: (door: Door) => Promise<Reply>;
+  readonly gather?: (context: CommandContext) => Promise<Reply>;
 }
 
 /** Each function of a row may throw RedisError. docs/design/commands.md says how rows are routed. */
 interface Row extends DeclaredFacts {
   /** The implementation, wherever the command runs. If it throws, its changes are taken back. */
-  readonly run: ((keys: KeySpace, given: Arguments) => Reply) | undefined;
+  readonly run: ((keys: KeySpace, args: Arguments) => Reply) | undefined;
   /**
    * In the databases 0 to 15: what `run` needs of the key, if these arguments make it a quorum read or write. It must
    * throw for all arguments that `run` refuses.
    */
-  readonly plain: ((given: Arguments, nowMs: number) => PlainNeed | undefined) | undefined;
+  readonly plain: ((args: Arguments, nowMs: number) => PlainNeed | undefined) | undefined;
   /** In the databases 0 to 15: how it works on several keys, each by itself. */
-  readonly split: ((given: Arguments, command: Command) => Split) | undefined;
+  readonly split: ((args: Arguments, command: Command) => Split) | undefined;
   /** In the databases 0 to 15, outside transactions and scripts: it takes several operations in turn. */
-  readonly steps: ((given: Arguments, door: Door) => Promise<Reply>) | undefined;
+  readonly phases: ((args: Arguments, context: CommandContext) => Promise<Reply>) | undefined;
   /** Outside transactions and scripts: it tries its keys, and may wait for them. */
-  readonly wait: ((given: Arguments) => Wait) | undefined;
+  readonly wait: ((args: Arguments) => Wait) | undefined;
   /** Outside scripts: the door answers it. A command with neither this nor `run` concerns the connection. */
-  readonly serve: ((given: Arguments, door: Door) => Reply | Promise<Reply>) | undefined;
+  readonly serve: ((args: Arguments, context: CommandContext) => Reply | Promise<Reply>) | undefined;
   /** For `serve`: it waits for the connection's earlier commands, and with `alone` the later ones wait for it. */
   readonly order: 'after' | 'alone' | undefined;
   /** The script that it runs. Its first argument names that. */
-  readonly script: ((given: Arguments, scripts: Scripts) => Script) | undefined;
+  readonly script: ((args: Arguments, scripts: Scripts) => Script) | undefined;
 }
 
 export interface Command extends Row, CommandFacts {
@@ -58,9 +58,16 @@ export const NO_KEYS: Row['keys'] = [0, 0, 0];
 export const ALL_ARGUMENTS: Row['keys'] = [1, -1, 1];
 
 /** Whether a row may use several keys, and has no way to take them one by one. */
-function isOneOperationOnSeveralKeys({ keys = NO_KEYS, usedKeys, isListing, split, steps, wait }: RowOptions): boolean {
+function isOneOperationOnSeveralKeys({
+  keys = NO_KEYS,
+  usedKeys,
+  isListing,
+  split,
+  phases,
+  wait,
+}: RowOptions): boolean {
   return (
-    (keys[0] !== keys[1] || usedKeys !== undefined || isListing === true) && (split ?? steps ?? wait) === undefined
+    (keys[0] !== keys[1] || usedKeys !== undefined || isListing === true) && (split ?? phases ?? wait) === undefined
   );
 }
 
@@ -91,7 +98,7 @@ export function command(row: Pick<Row, 'name' | 'arity' | 'flags' | 'group'> & R
     run,
     plain: row.plain,
     split: row.split,
-    steps: row.steps,
+    phases: row.phases,
     wait: row.wait,
     serve: row.serve,
     order: row.order,
@@ -130,15 +137,15 @@ export function commandsOf(
 }
 
 /** Whether a command concerns the connection, so that only a node's endpoint has it. */
-export function isAboutConnection({ run, serve, steps }: Command): boolean {
-  return run === undefined && serve === undefined && steps === undefined;
+export function isAboutConnection({ run, serve, phases }: Command): boolean {
+  return run === undefined && serve === undefined && phases === undefined;
 }
 
 /** A command on several keys whose part for each key is the same command with `step` of the arguments. */
 export function splitByKey(step: number, join: Split['join']): Command['split'] {
-  return (given, command) => {
-    if (given.length % step !== 0) throw wrongArity(command.name);
-    const partAt = (at: number): Call => ({ command, given: given.slice(at * step, (at + 1) * step) });
-    return { parts: Array.from({ length: given.length / step }, (_, at) => partAt(at)), join };
+  return (args, command) => {
+    if (args.length % step !== 0) throw wrongArity(command.name);
+    const partAt = (at: number): Call => ({ command, args: args.slice(at * step, (at + 1) * step) });
+    return { parts: Array.from({ length: args.length / step }, (_, at) => partAt(at)), join };
   };
 }

@@ -2,7 +2,6 @@ import { CollectionType, type Message } from '@memdb/protocol';
 import { AtomicDatabase } from '../../../collections/atomic-database.js';
 import { type Entry, STRING_TYPE } from '../../../collections/entry.js';
 import type { CallFacts } from '../../../collections/executor.js';
-import { type Keys, PageTooLongError } from '../../../collections/keys.js';
 import {
   PagedString,
   patched,
@@ -10,7 +9,8 @@ import {
   UNPAGED_SET_BYTES_MAX,
 } from '../../../collections/paged-string.js';
 import { Tree } from '../../../collections/tree.js';
-import { stepsToStore, WORK_COSTS } from '../../../collections/work.js';
+import { fuelToStore, WORK_COSTS } from '../../../collections/work.js';
+import { PageTooLongError, type WorkingSet } from '../../../collections/working-set.js';
 import { FORMAT_WHOLE_REDIS } from '../../../model/cluster-format.js';
 import type { Arguments, Words } from './arguments.js';
 import {
@@ -37,13 +37,13 @@ const MESSAGE_OVERHEAD_BYTES = 128;
 const NOT_FROM_SCRIPT_ERROR = 'ERR This Redis command is not allowed from script';
 const COMMAND_COST = 100;
 /** Beyond this length of the undo list, only a script that may yet lack a right stays able to take its writes back. */
-const UNDONE_STEPS_MAX = 100_000;
+const UNDO_ENTRIES_MAX = 100_000;
 const PAGE_TOO_LONG_ERROR =
   'ERR an element or name is too long for a log segment, and nothing was changed; shorten it, or raise storage.segment_size';
 
 /** What a key space needs of a command's row. */
 export interface RunnableCommand extends CommandFacts {
-  readonly run: ((keys: KeySpace, given: Arguments) => Reply) | undefined;
+  readonly run: ((keys: KeySpace, args: Arguments) => Reply) | undefined;
   readonly script: unknown;
 }
 
@@ -74,13 +74,13 @@ export class KeySpace {
   takesLongArguments = false;
   /** Whether the last expiry was given as a point in time. The manager sends others on as a time to live. */
   isExpiryAbsolute = false;
-  /** By how much `editDeliveries` has grown the keys in this step. The memory limit spares that, so a full queue drains. */
+  /** By how much `editDeliveries` has grown the keys in this transaction. The memory limit spares that, so a full queue drains. */
   deliveryBytes = 0;
   /** What scripts have published. It goes out after the commit. */
   readonly messages: Message[] = [];
-  /** The keys that the scripts of this step have read; undefined unless its sender tracks them. */
+  /** The keys that the scripts of this transaction have read; undefined unless its sender tracks them. */
   scriptReads: Set<string> | undefined = undefined;
-  readonly #keys: Keys;
+  readonly #keys: WorkingSet;
   readonly #facts: SpaceFacts;
   readonly #runtime: Runtime;
   readonly #hasCollections: boolean;
@@ -92,7 +92,7 @@ export class KeySpace {
   #hasEdited = false;
   #messageBytes = 0;
 
-  constructor(keys: Keys, facts: SpaceFacts, runtime: Runtime, hasCollections: boolean) {
+  constructor(keys: WorkingSet, facts: SpaceFacts, runtime: Runtime, hasCollections: boolean) {
     this.#keys = keys;
     this.#facts = facts;
     this.#runtime = runtime;
@@ -114,15 +114,15 @@ export class KeySpace {
   }
 
   /** Checks a command and runs it. An error is returned as the reply, and the command has then changed nothing. */
-  call(command: RunnableCommand, given: Arguments): Reply {
+  call(command: RunnableCommand, args: Arguments): Reply {
     const keys = this.#keys;
     const { mark } = keys;
     try {
       this.spend(COMMAND_COST);
-      this.#check(command, given);
+      this.#check(command, args);
       if (keys instanceof AtomicDatabase) keys.isPeeking = command.isPeek;
       this.#hasEdited = false;
-      const reply = (command.run as NonNullable<RunnableCommand['run']>)(this, given);
+      const reply = (command.run as NonNullable<RunnableCommand['run']>)(this, args);
       if (keys instanceof AtomicDatabase) keys.events?.endCommand(command.event, this.#hasEdited, keys.mark);
       return reply;
     } catch (error) {
@@ -133,18 +133,18 @@ export class KeySpace {
     }
   }
 
-  #check(command: RunnableCommand, given: Arguments): void {
-    checkArity(command, given);
+  #check(command: RunnableCommand, args: Arguments): void {
+    checkArity(command, args);
     checkFormat(command, this.format);
     // Neither a script's source is a value, nor what a door has read and passes on.
     const isExempt = this.takesLongArguments || (command.group === 'internal' && !command.isWrite);
-    const first = isExempt ? given.length : Number(command.script !== undefined);
-    for (let at = first; at < given.length; at++) this.checkLength(given[at].length, 'an argument');
-    if (this.#isInScript) this.rights?.check(command, given);
+    const first = isExempt ? args.length : Number(command.script !== undefined);
+    for (let at = first; at < args.length; at++) this.checkLength(args[at].length, 'an argument');
+    if (this.#isInScript) this.rights?.check(command, args);
     if (this.scriptReads !== undefined && this.#isInScript && !command.isWrite)
-      for (const name of keysOf(command, given, this.selected)) this.scriptReads.add(name);
+      for (const name of keysOf(command, args, this.selected)) this.scriptReads.add(name);
     if (!command.usesKeys || this.#keys instanceof AtomicDatabase) return;
-    for (const name of keysOf(command, given, this.selected)) {
+    for (const name of keysOf(command, args, this.selected)) {
       if (this.#onlyKey === undefined) this.#onlyKey = name;
       if (name === this.#onlyKey) continue;
       if (!this.#isInScript) throw severalKeysError();
@@ -162,9 +162,9 @@ export class KeySpace {
       );
   }
 
-  /** Counts steps of about 5 ns, for work that trees and strings do not count themselves. A long command ends here. */
-  spend(steps: number): void {
-    this.#keys.pages.work.spend(steps);
+  /** Counts fuel, whose unit is about 5 ns, for work that trees and strings do not count themselves. A long command ends here. */
+  spend(fuel: number): void {
+    this.#keys.pages.work.spend(fuel);
   }
 
   /** The type, size and expiry of a key; undefined if it is absent. */
@@ -231,7 +231,7 @@ export class KeySpace {
     else if (text.length > UNPAGED_SET_BYTES_MAX && this.#storesPagedStrings)
       this.#keys.replace(name, STRING_TYPE, expiresAtMs, (tree) => new PagedString(tree).write(0, text));
     else {
-      this.spend(stepsToStore(text.length));
+      this.spend(fuelToStore(text.length));
       this.#keys.setString(name, text, expiresAtMs);
     }
   }
@@ -358,7 +358,7 @@ export class KeySpace {
     const { mark, pages } = this.#keys;
     const reply = this.call(command, words.slice(1));
     const isInThread = pages.work.limit === Number.POSITIVE_INFINITY;
-    if (mark > UNDONE_STEPS_MAX && isInThread && this.rights === undefined) this.#keys.giveUpUndo(mark);
+    if (mark > UNDO_ENTRIES_MAX && isInThread && this.rights === undefined) this.#keys.giveUpUndo(mark);
     return reply;
   };
 }

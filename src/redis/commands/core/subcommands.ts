@@ -143,15 +143,15 @@ export function servesSubcommand(command: string, subcommand: string): boolean {
 }
 
 /** Returns the subcommand (the first argument) in upper case. Throws RedisError if it or its arity is wrong. */
-export function subcommandOf(command: Container, given: Arguments): string {
-  const name = optionOf(given[0]);
+export function subcommandOf(command: Container, args: Arguments): string {
+  const name = optionOf(args[0]);
   const known = subcommandsOf(command);
   if (!Object.hasOwn(known, name)) {
     const way = otherWayOf(`${command}|${name}`);
-    if (way !== undefined) throw new RedisError(`ERR unknown subcommand '${given[0]}': ${way}`);
-    throw new RedisError(`ERR unknown subcommand '${printableArgument(given[0])}'. Try ${command.toUpperCase()} HELP.`);
+    if (way !== undefined) throw new RedisError(`ERR unknown subcommand '${args[0]}': ${way}`);
+    throw new RedisError(`ERR unknown subcommand '${printableArgument(args[0])}'. Try ${command.toUpperCase()} HELP.`);
   }
-  checkArity({ name: `${command}|${name.toLowerCase()}`, arity: known[name][0] }, given);
+  checkArity({ name: `${command}|${name.toLowerCase()}`, arity: known[name][0] }, args);
   return name;
 }
 

@@ -26,7 +26,7 @@ function unbound(): never {
   throw new RedisError('ERR send FCALL to the Redis port, or over HTTP');
 }
 
-const usedKeys: Command['usedKeys'] = (given) => ({ read: given.slice(2, endOfKeys(given, BAD_COUNT_ERROR)) });
+const usedKeys: Command['usedKeys'] = (args) => ({ read: args.slice(2, endOfKeys(args, BAD_COUNT_ERROR)) });
 const FCALL = evalCommand('fcall', false, unbound, { format, usedKeys });
 const FCALL_RO = evalCommand('fcall_ro', true, unbound, { format, usedKeys });
 
@@ -36,19 +36,19 @@ export function callsFunction(command: Command): boolean {
 }
 
 /** Turns FCALL into a command that carries its library, so that a proposer needs no other key. Throws RedisError. */
-export function bindFunction({ command, given }: Call, libraries: Libraries): Call {
-  const found = libraries.functions.get(given[0].toLowerCase());
+export function bindFunction({ command, args }: Call, libraries: Libraries): Call {
+  const found = libraries.functions.get(args[0].toLowerCase());
   if (found === undefined) throw new RedisError('ERR Function not found');
-  endOfKeys(given, BAD_COUNT_ERROR);
+  endOfKeys(args, BAD_COUNT_ERROR);
   const isReadOnly = found.flags.includes('no-writes');
   if (command === FCALL_RO && !isReadOnly) throw new RedisError(WRITE_SCRIPT_IN_READ_ONLY_ERROR);
-  return { command: isReadOnly ? BOUND_READ_ONLY : BOUND, given: [found.library.code, ...given.slice(1), found.name] };
+  return { command: isReadOnly ? BOUND_READ_ONLY : BOUND, args: [found.library.code, ...args.slice(1), found.name] };
 }
 
 /** The FCALL that a bound command stands for, up to its keys; undefined for any other command. */
-export function unboundWords(name: string, given: Arguments): string[] | undefined {
+export function unboundWords(name: string, args: Arguments): string[] | undefined {
   if (name !== BOUND.name && name !== BOUND_READ_ONLY.name) return undefined;
-  return ['fcall', ...given.slice(-1), ...given.slice(1, 2 + Number(given[1]))];
+  return ['fcall', ...args.slice(-1), ...args.slice(1, 2 + Number(args[1]))];
 }
 
 const USAGE = `
@@ -61,9 +61,9 @@ export const FUNCTION_COMMANDS: readonly Command[] = described(USAGE, [
   command({
     name: 'function',
     // A library's code runs with the rights of its callers.
-    missingRight: (given, granted) =>
-      changesLibraries('function', given)
-        ? granted.missingAll('write', undefined, `FUNCTION ${optionOf(given[0])}`)
+    missingRight: (args, granted) =>
+      changesLibraries('function', args)
+        ? granted.missingAll('write', undefined, `FUNCTION ${optionOf(args[0])}`)
         : undefined,
     arity: -2,
     flags: ['noscript'],

@@ -2,7 +2,7 @@ import { byteText, textBytes } from '@memdb/protocol';
 import { readLibrariesPayload, writeLibrariesPayload } from '../../../rdb/payload.js';
 import { RdbError } from '../../../rdb/values.js';
 import { type Arguments, optionOf, printableArgument } from '../core/arguments.js';
-import type { Door } from '../core/door.js';
+import type { CommandContext } from '../core/command-context.js';
 import { nameMatcher } from '../core/glob.js';
 import { decodedReply, OK, RedisError, type Reply, Resp3Reply, Status } from '../core/reply.js';
 import { helpOf, subcommandOf } from '../core/subcommands.js';
@@ -17,14 +17,14 @@ const textOf = (text: Text): string => (typeof text === 'string' ? text : byteTe
 const mapOf = (fields: Readonly<Record<string, Reply>>): Reply => new Map(Object.entries(fields));
 
 /** Runs FUNCTION. */
-export async function runFunctionCommand(given: Arguments, door: Door): Promise<Reply> {
-  const stored = new StoredLibraries(door.allDatabases(), door.local);
-  const rest = given.slice(1);
+export async function runFunctionCommand(args: Arguments, context: CommandContext): Promise<Reply> {
+  const stored = new StoredLibraries(context.allDatabases(), context.local);
+  const rest = args.slice(1);
   // It runs alone, so the connection's next FCALL reads what it has changed.
-  door.libraryReads.forget();
-  switch (subcommandOf('function', given)) {
+  context.libraryReads.forget();
+  switch (subcommandOf('function', args)) {
     case 'LOAD':
-      return load(rest, stored, door);
+      return load(rest, stored, context);
     case 'DELETE':
       await stored.change((before) => {
         if (before.get(rest[0]) === undefined) throw new RedisError('ERR Library not found');
@@ -32,7 +32,7 @@ export async function runFunctionCommand(given: Arguments, door: Door): Promise<
       });
       return OK;
     case 'FLUSH':
-      checkAtMost(2, given);
+      checkAtMost(2, args);
       if (!['SYNC', 'ASYNC'].includes(optionOf(rest[0] ?? 'SYNC')))
         throw new RedisError('ERR FUNCTION FLUSH only supports SYNC|ASYNC option');
       await stored.flush();
@@ -42,26 +42,26 @@ export async function runFunctionCommand(given: Arguments, door: Door): Promise<
     case 'DUMP':
       return writeLibrariesPayload((await stored.read()).all.map(({ code }) => code));
     case 'RESTORE':
-      checkAtMost(3, given);
-      return restore(rest, stored, door);
+      checkAtMost(3, args);
+      return restore(rest, stored, context);
     case 'STATS':
-      return stats(stored, door);
+      return stats(stored, context);
     case 'KILL':
-      return killScripts(true, door);
+      return killScripts(true, context);
     default:
       return helpOf('function');
   }
 }
 
-function checkAtMost(count: number, given: Arguments): void {
-  if (given.length > count)
-    throw new RedisError(`ERR unknown subcommand or wrong number of arguments for '${given[0]}'. Try FUNCTION HELP.`);
+function checkAtMost(count: number, args: Arguments): void {
+  if (args.length > count)
+    throw new RedisError(`ERR unknown subcommand or wrong number of arguments for '${args[0]}'. Try FUNCTION HELP.`);
 }
 
 /** Runs the body of a library, to learn its functions. */
-async function compile(code: string, door: Door): Promise<Library> {
+async function compile(code: string, context: CommandContext): Promise<Library> {
   const name = nameOfLibrary(code);
-  const ran = await door.local.runHere([['memdb.functions', code]], undefined, { ...door, version: 2 });
+  const ran = await context.local.runHere([['memdb.functions', code]], undefined, { ...context, version: 2 });
   const described = decodedReply(ran?.replies[0] ?? []) as readonly (readonly [Text, Text | null, Text[]])[];
   if (described.length === 0) throw new RedisError('ERR No functions registered');
   const functions = described.map(([name, description, flags]) => ({
@@ -72,25 +72,29 @@ async function compile(code: string, door: Door): Promise<Library> {
   return new Libraries([{ name, code, functions }]).all[0];
 }
 
-async function load(given: Arguments, stored: StoredLibraries, door: Door): Promise<Reply> {
-  const unknown = given.slice(0, -1).find((option) => optionOf(option) !== 'REPLACE');
+async function load(args: Arguments, stored: StoredLibraries, context: CommandContext): Promise<Reply> {
+  const unknown = args.slice(0, -1).find((option) => optionOf(option) !== 'REPLACE');
   if (unknown !== undefined) throw new RedisError(`ERR Unknown option given: ${printableArgument(unknown)}`);
-  const library = await compile(given[given.length - 1], door);
+  const library = await compile(args[args.length - 1], context);
   await stored.change((before) => {
-    if (given.length === 1 && before.get(library.name) !== undefined)
+    if (args.length === 1 && before.get(library.name) !== undefined)
       throw new RedisError(`ERR Library '${library.name}' already exists`);
     return before.with([library]);
   });
   return library.name;
 }
 
-async function restore([payload, option = 'APPEND']: Arguments, stored: StoredLibraries, door: Door): Promise<Reply> {
+async function restore(
+  [payload, option = 'APPEND']: Arguments,
+  stored: StoredLibraries,
+  context: CommandContext,
+): Promise<Reply> {
   const policy = optionOf(option);
   if (!['FLUSH', 'APPEND', 'REPLACE'].includes(policy))
     throw new RedisError('ERR Wrong restore policy given, value should be either FLUSH, APPEND or REPLACE.');
   const added: Library[] = [];
   try {
-    for (const code of readLibrariesPayload(textBytes(payload))) added.push(await compile(code, door));
+    for (const code of readLibrariesPayload(textBytes(payload))) added.push(await compile(code, context));
   } catch (error) {
     throw error instanceof RdbError ? new RedisError('ERR DUMP payload version or checksum are wrong') : error;
   }
@@ -102,16 +106,16 @@ async function restore([payload, option = 'APPEND']: Arguments, stored: StoredLi
   return OK;
 }
 
-async function list(given: Arguments, stored: StoredLibraries): Promise<Reply> {
+async function list(args: Arguments, stored: StoredLibraries): Promise<Reply> {
   let withCode = false;
   let pattern: string | undefined;
-  for (let at = 0; at < given.length; at++) {
-    const option = optionOf(given[at]);
+  for (let at = 0; at < args.length; at++) {
+    const option = optionOf(args[at]);
     if (option === 'WITHCODE' && !withCode) withCode = true;
     else if (option !== 'LIBRARYNAME' || pattern !== undefined)
-      throw new RedisError(`ERR Unknown argument ${printableArgument(given[at])}`);
-    else if (++at === given.length) throw new RedisError('ERR library name argument was not given');
-    else pattern = given[at];
+      throw new RedisError(`ERR Unknown argument ${printableArgument(args[at])}`);
+    else if (++at === args.length) throw new RedisError('ERR library name argument was not given');
+    else pattern = args[at];
   }
   const matches = nameMatcher(pattern ?? '*');
   const found = (await stored.read()).all.filter(({ name }) => matches(name.toLowerCase()));
@@ -132,7 +136,7 @@ async function list(given: Arguments, stored: StoredLibraries): Promise<Reply> {
   });
 }
 
-async function stats(stored: StoredLibraries, { local, rights, nowMs }: Door): Promise<Reply> {
+async function stats(stored: StoredLibraries, { local, rights, nowMs }: CommandContext): Promise<Reply> {
   const { all, functions } = await stored.read();
   const running = await local.slowScripts({ ofFunctions: true, kills: false, rights: rights?.granted });
   const [oldest = null] = running

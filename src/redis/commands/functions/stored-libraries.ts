@@ -3,7 +3,7 @@ import { FORMAT_WHOLE_REDIS } from '../../../model/cluster-format.js';
 import { LIBRARIES_KEY } from '../../../model/libraries-key.js';
 import type { Words } from '../core/arguments.js';
 import { type Command, commandsOf } from '../core/command.js';
-import { type Database, executeOne, type LocalCommands } from '../core/door.js';
+import { type Database, executeOne, type LocalCommands } from '../core/command-context.js';
 import { decodedReply, RedisError, type Reply } from '../core/reply.js';
 import { HASH_COMMANDS } from '../hashes/hashes.js';
 import { Libraries, type Library, NO_LIBRARIES } from './libraries.js';
@@ -81,8 +81,8 @@ export class StoredLibraries {
     await this.#run('del', [], true);
   }
 
-  async #run(name: string, given: Words, isWrite: boolean): Promise<Reply> {
-    return decodedReply(await executeOne(this.#database, LIBRARIES_KEY, [name, LIBRARIES_KEY, ...given], isWrite));
+  async #run(name: string, args: Words, isWrite: boolean): Promise<Reply> {
+    return decodedReply(await executeOne(this.#database, LIBRARIES_KEY, [name, LIBRARIES_KEY, ...args], isWrite));
   }
 }
 
@@ -91,8 +91,8 @@ export const CHANGE_LIBRARIES: Command = commandsOf('internal', FORMAT_WHOLE_RED
   'memdb.libraries',
   -5,
   (keys, [key, version, ...fields]) => {
-    const call = (name: string, ...given: Words): Reply =>
-      decodedReply(keys.call(HASH_COMMANDS.find((row) => row.name === name) as Command, [key, ...given]));
+    const call = (name: string, ...args: Words): Reply =>
+      decodedReply(keys.call(HASH_COMMANDS.find((row) => row.name === name) as Command, [key, ...args]));
     if ((call('hget', VERSION_FIELD) ?? '') !== version) return 0;
     for (let at = 0; at + 1 < fields.length; at += 2) {
       if (fields[at + 1] === '') call('hdel', fields[at]);

@@ -5,7 +5,7 @@ import { type Bounds, boundsOfCell, type Cell, cellOf, clamped, DEPTH_MAX, type 
 /** Redis's radius of the Earth, and half the width of the Web Mercator map. */
 const [EARTH_RADIUS, HALF_EQUATOR] = [6372797.560856, 20037726.37];
 const DEGREE: number = Math.PI / 180;
-/** The steps for finding a distance, and for an edge of a polygon. */
+/** The fuel for finding a distance, and for an edge of a polygon. */
 const [DISTANCE_COST, EDGE_COST] = [40, 2];
 
 export interface Area {
@@ -14,7 +14,7 @@ export interface Area {
   readonly bounds: Bounds;
   /** The distance of its farthest point. */
   readonly reach: number;
-  /** The steps that `distanceTo` takes. */
+  /** The fuel that `distanceTo` takes. */
   readonly cost: number;
   /** Undefined for a point outside. */
   readonly distanceTo: (point: Point) => number | undefined;
@@ -96,7 +96,7 @@ function isInside(vertices: readonly Point[], { longitude, latitude }: Point): b
   return isOdd;
 }
 
-/** A cell and its neighbours, as steps to the east and north. An unsorted reply has this order, as in Redis. */
+/** A cell and its neighbours, as offsets to the east and north. An unsorted reply has this order, as in Redis. */
 const NEIGHBOURHOOD = [
   [0, 0],
   [0, 1],

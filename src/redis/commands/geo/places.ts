@@ -14,7 +14,7 @@ import { geohashText, LATITUDE_MAX, LONGITUDE_MAX, type Point, pointOfScore, sco
 
 const { read, write } = commandsOf('geo', FORMAT_WHOLE_REDIS);
 
-/** The steps for parsing or printing a point. */
+/** The fuel for parsing or printing a point. */
 export const POINT_COST = 300;
 const METRES_BY_UNIT: ReadonlyMap<string, number> = new Map(
   Object.entries({ M: 1, KM: 1000, FT: 0.3048, MI: 1609.34 }),
@@ -71,10 +71,10 @@ function pointsOf(keys: KeySpace, [name, ...members]: Arguments): (Point | undef
   });
 }
 
-function measure(keys: KeySpace, given: Arguments): Reply {
-  if (given.length > 4) syntaxError();
-  const unit = parseUnit(given[3] ?? 'M');
-  const [one, other] = pointsOf(keys, given.slice(0, 3));
+function measure(keys: KeySpace, args: Arguments): Reply {
+  if (args.length > 4) syntaxError();
+  const unit = parseUnit(args[3] ?? 'M');
+  const [one, other] = pointsOf(keys, args.slice(0, 3));
   return one === undefined || other === undefined ? null : distanceReply(distanceBetween(one, other) / unit);
 }
 
@@ -88,7 +88,7 @@ geodist; key member member [M|KM|FT|MI]; How far two places are apart.
 
 export const PLACE_COMMANDS: readonly Command[] = described(USAGE, [
   write('geoadd', -5, addPlaces, { event: 'zadd', flags: ['write', 'denyoom'] }),
-  read('geopos', -2, (keys, given) => pointsOf(keys, given).map((at) => (at ? pointReply(at) : NULL_ARRAY)), SLOW_READ),
-  read('geohash', -2, (keys, given) => pointsOf(keys, given).map((at) => (at ? geohashText(at) : null)), SLOW_READ),
+  read('geopos', -2, (keys, args) => pointsOf(keys, args).map((at) => (at ? pointReply(at) : NULL_ARRAY)), SLOW_READ),
+  read('geohash', -2, (keys, args) => pointsOf(keys, args).map((at) => (at ? geohashText(at) : null)), SLOW_READ),
   read('geodist', -4, measure, SLOW_READ),
 ]);

@@ -110,8 +110,8 @@ function completed(name: string, source: string, options: Options, storer: strin
 }
 
 /** GEOSEARCH and GEOSEARCHSTORE. */
-export function parseSearch(name: string, given: Arguments, isStored: boolean): Search {
-  const words = new OptionReader(given, 0);
+export function parseSearch(name: string, args: Arguments, isStored: boolean): Search {
+  const words = new OptionReader(args, 0);
   const options = noOptions();
   if (isStored) options.destination = words.value();
   const source = words.value();
@@ -124,8 +124,8 @@ export function parseSearch(name: string, given: Arguments, isStored: boolean): 
 }
 
 /** GEORADIUS and GEORADIUSBYMEMBER. */
-export function parseRadiusSearch(name: string, given: Arguments, isByMember: boolean, mayStore: boolean): Search {
-  const words = new OptionReader(given, 1);
+export function parseRadiusSearch(name: string, args: Arguments, isByMember: boolean, mayStore: boolean): Search {
+  const words = new OptionReader(args, 1);
   const options = noOptions();
   options.origin = isByMember ? words.value() : parsePoint(words.value(), words.value());
   options.shape = parseCircle(take(words, 2));
@@ -137,5 +137,5 @@ export function parseRadiusSearch(name: string, given: Arguments, isByMember: bo
     if (option === 'STORE') options.flags.delete('STOREDIST');
     else options.flags.add(option);
   }
-  return completed(name, given[0], options, 'STORE option in GEORADIUS');
+  return completed(name, args[0], options, 'STORE option in GEORADIUS');
 }

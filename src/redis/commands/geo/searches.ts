@@ -15,7 +15,7 @@ import { DETAILS, parseRadiusSearch, parseSearch, type Search } from './search-o
 
 const { read, write } = commandsOf('geo', FORMAT_WHOLE_REDIS);
 
-/** The steps for sorting one place. */
+/** The fuel for sorting one place. */
 const SORTING_COST = 100;
 
 interface Found {
@@ -83,19 +83,14 @@ function runSearch(keys: KeySpace, search: Search): Reply {
 }
 
 /** `storing` completes the row of a command that may store its result. */
-function searchCommand(
-  name: string,
-  arity: number,
-  parse: (given: Arguments) => Search,
-  storing?: RowOptions,
-): Command {
-  const run: Command['run'] = (keys, given) => {
-    keys.spend((given.length / 2) * POINT_COST);
-    return runSearch(keys, parse(given));
+function searchCommand(name: string, arity: number, parse: (args: Arguments) => Search, storing?: RowOptions): Command {
+  const run: Command['run'] = (keys, args) => {
+    keys.spend((args.length / 2) * POINT_COST);
+    return runSearch(keys, parse(args));
   };
   if (storing === undefined) return read(name, arity, run, { flags: ['readonly'] });
-  const usedKeys: Command['usedKeys'] = (given) => {
-    const { source, destination } = parse(given);
+  const usedKeys: Command['usedKeys'] = (args) => {
+    const { source, destination } = parse(args);
     return { read: [source], written: destination === undefined ? [] : [destination] };
   };
   return write(name, arity, run, { usedKeys, replay: 'rounded', ...storing });
@@ -103,11 +98,11 @@ function searchCommand(
 
 function radiusCommands(name: string, arity: number, isByMember: boolean): Command[] {
   return [
-    searchCommand(name, arity, (given) => parseRadiusSearch(name, given, isByMember, true), {
+    searchCommand(name, arity, (args) => parseRadiusSearch(name, args, isByMember, true), {
       flags: ['write', 'denyoom', 'movablekeys'],
       event: 'georadiusstore',
     }),
-    searchCommand(`${name}_ro`, arity, (given) => parseRadiusSearch(name, given, isByMember, false)),
+    searchCommand(`${name}_ro`, arity, (args) => parseRadiusSearch(name, args, isByMember, false)),
   ];
 }
 
@@ -121,8 +116,8 @@ georadiusbymember_ro; key member radius M|KM|FT|MI [ASC|DESC] [COUNT count [ANY]
 `;
 
 export const GEO_SEARCH_COMMANDS: readonly Command[] = described(USAGE, [
-  searchCommand('geosearch', -7, (given) => parseSearch('geosearch', given, false)),
-  searchCommand('geosearchstore', -8, (given) => parseSearch('geosearchstore', given, true), {
+  searchCommand('geosearch', -7, (args) => parseSearch('geosearch', args, false)),
+  searchCommand('geosearchstore', -8, (args) => parseSearch('geosearchstore', args, true), {
     flags: ['write', 'denyoom'],
     keys: [1, 2, 1],
   }),

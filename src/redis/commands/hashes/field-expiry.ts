@@ -35,9 +35,9 @@ export function parseFields(words: Words, each = 1, problem: string = FIELD_COUN
 }
 
 /** The options that begin at `from`, and the words from `FIELDS` on. */
-function splitAtFields(given: Words, from: number): readonly [options: Words, fields: Words] {
-  for (let at = from; at < given.length - 1; at++)
-    if (optionOf(given[at]) === 'FIELDS') return [given.slice(from, at), given.slice(at)];
+function splitAtFields(args: Words, from: number): readonly [options: Words, fields: Words] {
+  for (let at = from; at < args.length - 1; at++)
+    if (optionOf(args[at]) === 'FIELDS') return [args.slice(from, at), args.slice(at)];
   throw new RedisError(FIELD_COUNT_ERROR);
 }
 
@@ -56,12 +56,12 @@ function expireField(hash: Hash, key: string, atMs: number, { nowMs }: KeySpace)
 }
 
 function expireCommand(name: string, form: ExpiryFormat): Command {
-  return write(name, -6, (keys, given) => {
-    const [options, rest] = splitAtFields(given, 2);
+  return write(name, -6, (keys, args) => {
+    const [options, rest] = splitAtFields(args, 2);
     const conditions = parseExpireConditions(options);
     const fields = parseFields(rest);
-    const atMs = parseExpiryMsFrom(0, given[1], form, keys.nowMs, name);
-    const replies = editHash(keys, given[0], (hash) =>
+    const atMs = parseExpiryMsFrom(0, args[1], form, keys.nowMs, name);
+    const replies = editHash(keys, args[0], (hash) =>
       mapMembers(fields, (field) => {
         const key = fieldKey(field);
         if (!hash.tree.has(key)) return FieldReply.absent;
@@ -69,24 +69,24 @@ function expireCommand(name: string, form: ExpiryFormat): Command {
         return isAllowed ? expireField(hash, key, atMs, keys) : FieldReply.refused;
       }),
     );
-    if (replies.some((reply) => reply > FieldReply.refused)) keys.notify(eventOfExpiry(atMs, keys), given[0]);
+    if (replies.some((reply) => reply > FieldReply.refused)) keys.notify(eventOfExpiry(atMs, keys), args[0]);
     return replies;
   });
 }
 
 function timeLeftCommand(name: string, form: ExpiryFormat): Command {
-  return read(name, -5, (keys, given) => {
-    const fields = parseFields(given.slice(1), 1, 'ERR syntax error');
-    const hash = new Hash(keys.tree(given[0], CollectionType.hash));
+  return read(name, -5, (keys, args) => {
+    const fields = parseFields(args.slice(1), 1, 'ERR syntax error');
+    const hash = new Hash(keys.tree(args[0], CollectionType.hash));
     return fields
       .map(fieldKey)
       .map((key) => timeLeft(hash.tree.has(key) ? hash.expiryOf(key) : undefined, form, keys.nowMs));
   });
 }
 
-const persistFields: Command['run'] = (keys, given) => {
-  const fields = parseFields(given.slice(1));
-  return editHash(keys, given[0], (hash) =>
+const persistFields: Command['run'] = (keys, args) => {
+  const fields = parseFields(args.slice(1));
+  return editHash(keys, args[0], (hash) =>
     mapMembers(fields, (field) => {
       const key = fieldKey(field);
       if (!hash.tree.has(key)) return FieldReply.absent;
@@ -106,12 +106,12 @@ function parseOptions(words: Words, expiry: ExpiryOption, known: Words): Readonl
   return found;
 }
 
-const getWithExpiry: Command['run'] = (keys, given) => {
-  const [options, rest] = splitAtFields(given, 1);
+const getWithExpiry: Command['run'] = (keys, args) => {
+  const [options, rest] = splitAtFields(args, 1);
   const option = new ExpiryOption('hgetex', 'PERSIST');
   parseOptions(options, option, []);
   const fields = parseFields(rest);
-  return editHash(keys, given[0], (hash) => {
+  return editHash(keys, args[0], (hash) => {
     const expiry = option.expiry(keys.nowMs, 0);
     const list = new ReplyList('ask for fewer fields');
     for (const key of fields.map(fieldKey)) {
@@ -120,18 +120,18 @@ const getWithExpiry: Command['run'] = (keys, given) => {
       if (value !== undefined && typeof expiry === 'number') expireField(hash, key, expiry, keys);
     }
     if (typeof expiry === 'number' && expiry !== 0 && list.items.some((value) => value !== null))
-      keys.notify(eventOfExpiry(expiry, keys), given[0]);
+      keys.notify(eventOfExpiry(expiry, keys), args[0]);
     return list.items;
   });
 };
 
-const setWithExpiry: Command['run'] = (keys, given) => {
-  const [options, rest] = splitAtFields(given, 1);
+const setWithExpiry: Command['run'] = (keys, args) => {
+  const [options, rest] = splitAtFields(args, 1);
   const option = new ExpiryOption('hsetex', 'KEEPTTL');
   const conditions = parseOptions(options, option, ['NX', 'XX', 'FNX', 'FXX']);
   if ((conditions.has('NX') && conditions.has('XX')) || (conditions.has('FNX') && conditions.has('FXX'))) syntaxError();
   const pairs = parseFields(rest, 2);
-  return editHash(keys, given[0], (hash) => {
+  return editHash(keys, args[0], (hash) => {
     const { tree } = hash;
     if (conditions.has(tree.count === 0 ? 'XX' : 'NX')) return 0;
     const expiry = option.expiry(keys.nowMs, 0) ?? 0;
@@ -141,10 +141,10 @@ const setWithExpiry: Command['run'] = (keys, given) => {
       tree.put(key, pairs[2 * at + 1]);
       if (expiry !== 'keep') expireField(hash, key, expiry, keys);
     }
-    keys.notify('hset', given[0]);
+    keys.notify('hset', args[0]);
     if (expiry !== 'keep' && expiry !== 0)
-      for (const event of new Set(['hexpire', eventOfExpiry(expiry, keys)])) keys.notify(event, given[0]);
-    if (tree.count === 0) keys.notify('del', given[0]);
+      for (const event of new Set(['hexpire', eventOfExpiry(expiry, keys)])) keys.notify(event, args[0]);
+    if (tree.count === 0) keys.notify('del', args[0]);
     return 1;
   });
 };

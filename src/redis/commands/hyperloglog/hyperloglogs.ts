@@ -10,7 +10,7 @@ import { Sketch } from './sketch.js';
 
 const { read, write } = commandsOf('hyperloglog', FORMAT_WHOLE_REDIS);
 
-/** The steps for hashing an element, beside one for each byte, and for a pass over all registers. */
+/** The fuel for hashing an element, beside one for each byte, and for a pass over all registers. */
 const [ELEMENT_COST, PASS_COST] = [30, REGISTERS];
 /** With more changed bytes than this, the whole value is written. */
 const PATCHED_BYTES_MAX = 32;
@@ -84,7 +84,7 @@ export const HYPERLOGLOG_COMMANDS: readonly Command[] = described(USAGE, [
   read('pfcount', -2, count, {
     flags: ['readonly'],
     keys: ALL_ARGUMENTS,
-    split: (names) => ({ parts: names.map((name) => ({ command: GET_COMMAND, given: [name] })), join: countReplies }),
+    split: (names) => ({ parts: names.map((name) => ({ command: GET_COMMAND, args: [name] })), join: countReplies }),
   }),
   write('pfmerge', -2, merge, {
     flags: ['write', 'denyoom'],

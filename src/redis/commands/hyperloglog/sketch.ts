@@ -57,7 +57,7 @@ export class Sketch {
     return this.#runs === undefined;
   }
 
-  /** About the steps that `raise` takes. */
+  /** About the fuel that `raise` takes. */
   get raiseCost(): number {
     return 5 + (this.#runs?.length ?? 0) / 2;
   }

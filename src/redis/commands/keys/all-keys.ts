@@ -6,8 +6,8 @@ import { FLUSH } from '../../../model/key-events.js';
 import { ReplyList } from '../collections/reply-list.js';
 import { type Arguments, numberOf, OptionReader, optionOf, syntaxError } from '../core/arguments.js';
 import { type Command, command, described, type RowOptions } from '../core/command.js';
+import { type CommandContext, type Database, executeOne } from '../core/command-context.js';
 import { crossSlotError } from '../core/command-facts.js';
-import { type Database, type Door, executeOne } from '../core/door.js';
 import { checkedPattern, literalPrefix, matchesGlob } from '../core/glob.js';
 import type { KeySpace } from '../core/key-space.js';
 import { KeyConcurrencyLimiter } from '../core/key-window.js';
@@ -45,10 +45,10 @@ interface ScanRequest {
 }
 
 /** Parses the arguments of SCAN. Throws RedisError. */
-function parseScanRequest(given: Arguments): ScanRequest {
-  const cursor = given[0];
+function parseScanRequest(args: Arguments): ScanRequest {
+  const cursor = args[0];
   if (!CURSOR_PATTERN.test(cursor)) throw new RedisError('ERR invalid cursor');
-  const options = new OptionReader(given, 1);
+  const options = new OptionReader(args, 1);
   let pattern: string | undefined;
   let count = SCAN_DEFAULT_COUNT;
   let type: string | undefined;
@@ -64,8 +64,8 @@ function parseScanRequest(given: Arguments): ScanRequest {
   return { cursor: Number(cursor), pattern, count, type };
 }
 
-async function scanCluster(given: Arguments, { database }: Door): Promise<Reply> {
-  const { cursor, pattern, count, type } = parseScanRequest(given);
+async function scanCluster(args: Arguments, { database }: CommandContext): Promise<Reply> {
+  const { cursor, pattern, count, type } = parseScanRequest(args);
   const found = new KeyList();
   let next = cursor;
   let pagesLeft = Math.max(SCAN_PAGES_MIN, count / COUNT_PER_PAGE);
@@ -86,7 +86,7 @@ async function keysOfType(database: Database, keys: readonly string[], pattern: 
   return matching.filter((_key, at) => types[at] === type);
 }
 
-async function listClusterKeys([pattern]: Arguments, { database }: Door): Promise<Reply> {
+async function listClusterKeys([pattern]: Arguments, { database }: CommandContext): Promise<Reply> {
   const found = new KeyList();
   for await (const keys of database.pages(literalPrefix(checkedPattern(pattern)))) {
     found.add(keys, pattern);
@@ -116,7 +116,7 @@ class KeyList {
 
 async function countClusterKeys(
   _given: Arguments,
-  { database, selected, rights, estimateKeys }: Door,
+  { database, selected, rights, estimateKeys }: CommandContext,
 ): Promise<number> {
   // The estimate counts all keys, so it does not serve a client that may read only some.
   if (rights === undefined || rights.granted.allowsAll('read', selected)) {
@@ -130,21 +130,22 @@ async function countClusterKeys(
 }
 
 /** FLUSHDB, FLUSHALL and SCRIPT FLUSH accept SYNC or ASYNC, and ignore it. Throws RedisError otherwise. */
-export function checkFlushMode(given: Arguments): void {
-  if (given.length > 1 || (given.length === 1 && !['SYNC', 'ASYNC'].includes(optionOf(given[0])))) syntaxError();
+export function checkFlushMode(args: Arguments): void {
+  if (args.length > 1 || (args.length === 1 && !['SYNC', 'ASYNC'].includes(optionOf(args[0])))) syntaxError();
 }
 
 /** Deletes every key that exists when the command begins. */
-async function flush(name: 'FLUSHDB' | 'FLUSHALL', given: Arguments, door: Door): Promise<Reply> {
-  checkFlushMode(given);
-  door.onFlush(name);
-  if (name === 'FLUSHDB' && isAtomicDatabase(door.selected)) return executeOne(door.database, '', ['flushdb'], true);
-  const database = name === 'FLUSHALL' ? door.allDatabases() : door.database;
+async function flush(name: 'FLUSHDB' | 'FLUSHALL', args: Arguments, context: CommandContext): Promise<Reply> {
+  checkFlushMode(args);
+  context.onFlush(name);
+  if (name === 'FLUSHDB' && isAtomicDatabase(context.selected))
+    return executeOne(context.database, '', ['flushdb'], true);
+  const database = name === 'FLUSHALL' ? context.allDatabases() : context.database;
   const window = new KeyConcurrencyLimiter();
   const remove = async (key: string): Promise<void> => {
     // Deleting its root would abort each WATCH of an absent key in the selected atomic database.
-    const isOwnRoot = isAtomicDatabase(door.selected) && key === byteText(databaseKeyPrefix(door.selected));
-    const reply = isOwnRoot ? plainReply(await executeOne(door.database, '', ['flushdb'], true)) : undefined;
+    const isOwnRoot = isAtomicDatabase(context.selected) && key === byteText(databaseKeyPrefix(context.selected));
+    const reply = isOwnRoot ? plainReply(await executeOne(context.database, '', ['flushdb'], true)) : undefined;
     if (reply === undefined || reply instanceof RedisError) await database.delete(key);
   };
   for await (const keys of database.pages('')) await window.map(keys, remove);
@@ -171,8 +172,8 @@ function count(keys: KeySpace): number {
   return found;
 }
 
-function scan(keys: KeySpace, given: Arguments): Reply {
-  const { cursor, pattern, count, type } = parseScanRequest(given);
+function scan(keys: KeySpace, args: Arguments): Reply {
+  const { cursor, pattern, count, type } = parseScanRequest(args);
   const { names, next } = atomicOf(keys).scan(Math.min(cursor, 2 ** 52), Math.min(count, SCAN_COUNT_MAX));
   const isReadable = readableOf(keys);
   const found = new ReplyList('give SCAN a lower COUNT');
@@ -199,7 +200,7 @@ function listingCommand(name: string, arity: number, run: Command['run'], option
 }
 
 function flushCommand(name: 'FLUSHDB' | 'FLUSHALL', options: RowOptions): Command {
-  const serve: Command['serve'] = (given, door) => flush(name, given, door);
+  const serve: Command['serve'] = (args, context) => flush(name, args, context);
   const row = { arity: -1, flags: ['write'], group: 'keyspace', isDangerous: true, order: 'alone' } as const;
   return command({ ...row, name: name.toLowerCase(), event: FLUSH, serve, ...options });
 }
@@ -214,9 +215,9 @@ flushall; [ASYNC|SYNC]; Empties all databases.
 `;
 
 export const ALL_KEYS_COMMANDS: readonly Command[] = described(USAGE, [
-  listingCommand('dbsize', 1, count, { steps: countClusterKeys }),
-  listingCommand('scan', -2, scan, { steps: scanCluster }),
-  listingCommand('keys', 2, list, { steps: listClusterKeys, isDangerous: true }),
+  listingCommand('dbsize', 1, count, { phases: countClusterKeys }),
+  listingCommand('scan', -2, scan, { phases: scanCluster }),
+  listingCommand('keys', 2, list, { phases: listClusterKeys, isDangerous: true }),
   listingCommand(
     'randomkey',
     1,
@@ -224,8 +225,8 @@ export const ALL_KEYS_COMMANDS: readonly Command[] = described(USAGE, [
     {},
   ),
   flushCommand('FLUSHDB', {
-    run: (keys, given) => {
-      checkFlushMode(given);
+    run: (keys, args) => {
+      checkFlushMode(args);
       atomicOf(keys).clear();
       return OK;
     },

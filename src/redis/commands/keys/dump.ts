@@ -13,7 +13,7 @@ import { OK, RedisError } from '../core/reply.js';
 import { streamStateOf } from '../streams/groups/stream-state.js';
 import { parsePositiveExpiryMs } from './expiry.js';
 
-/** The steps of the codec for a byte. A packed one may hold half an element. */
+/** The fuel of the codec for a byte. A packed one may hold half an element. */
 const [WRITTEN_BYTE_COST, READ_BYTE_COST] = [4, 16];
 /** The whole value lies in memory, in plain form. */
 const VALUE_BYTES_MAX: number = 128 * 1024 * 1024;
@@ -46,10 +46,10 @@ const dump: Command['run'] = (keys, [name]) => {
 };
 
 /** IDLETIME and FREQ are hints for Redis's eviction, and are only checked. */
-function parseRestoreOptions(given: Arguments): { replaces: boolean; isAbsolute: boolean } {
+function parseRestoreOptions(args: Arguments): { replaces: boolean; isAbsolute: boolean } {
   let [replaces, isAbsolute] = [false, false];
   let hint: string | undefined;
-  for (const options = new OptionReader(given, 3); !options.isExhausted; ) {
+  for (const options = new OptionReader(args, 3); !options.isExhausted; ) {
     const option = options.option();
     if (option === 'REPLACE') replaces = true;
     else if (option === 'ABSTTL') isAbsolute = true;
@@ -92,9 +92,9 @@ function parsePayload(keys: KeySpace, payload: string): RdbValue {
   }
 }
 
-const restore: Command['run'] = (keys, given) => {
-  const [name, ttl, payload] = given;
-  const { replaces, isAbsolute } = parseRestoreOptions(given);
+const restore: Command['run'] = (keys, args) => {
+  const [name, ttl, payload] = args;
+  const { replaces, isAbsolute } = parseRestoreOptions(args);
   if (!replaces && keys.has(name)) throw new RedisError('BUSYKEY Target key name already exists.');
   if (numberOf(ttl) < 0) throw new RedisError('ERR Invalid TTL value, must be >= 0');
   const expiresAtMs = ttl === '0' ? 0 : parsePositiveExpiryMs(ttl, { unitMs: 1, isAbsolute }, keys.nowMs, 'restore');

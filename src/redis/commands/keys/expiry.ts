@@ -107,14 +107,14 @@ function invalidExpiryError(command: string): RedisError {
 
 /** EXPIRE or a relative, with the options NX, XX, GT and LT. */
 function expireCommand(name: string, form: ExpiryFormat): Command {
-  return write(name, -3, (keys, given) => {
-    const conditions = given.length > 2 ? parseExpireConditions(given.slice(2)) : undefined;
-    const atMs = parseExpiryMs(given[1], form, keys.nowMs, name);
-    const entry = keys.get(given[0]);
+  return write(name, -3, (keys, args) => {
+    const conditions = args.length > 2 ? parseExpireConditions(args.slice(2)) : undefined;
+    const atMs = parseExpiryMs(args[1], form, keys.nowMs, name);
+    const entry = keys.get(args[0]);
     if (entry === undefined || (conditions !== undefined && !allowsExpiry(conditions, entry.expiresAtMs, atMs)))
       return 0;
     keys.isExpiryAbsolute = form.isAbsolute;
-    expireAt(keys, given[0], atMs);
+    expireAt(keys, args[0], atMs);
     return 1;
   });
 }

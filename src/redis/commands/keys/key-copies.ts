@@ -1,5 +1,5 @@
 import { byteText, type KeyChange, type WireStamp } from '@memdb/protocol';
-import { type Database, executeOne } from '../core/door.js';
+import { type Database, executeOne } from '../core/command-context.js';
 import { decodedReply, RedisError } from '../core/reply.js';
 import { Adoption, type ReadRoot, readRoot } from './roots.js';
 

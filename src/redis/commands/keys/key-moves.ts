@@ -1,7 +1,7 @@
 import { type KeyChange, MemDbError, withoutOutcome } from '@memdb/protocol';
 import { CLAIM, CLAIM_MS, CLAIM_TOKEN_MAX, type ClaimVerb } from '../../../model/claim-words.js';
 import { FORMAT_WHOLE_REDIS } from '../../../model/cluster-format.js';
-import { type Door, executeOne } from '../core/door.js';
+import { type CommandContext, executeOne } from '../core/command-context.js';
 import { decodedReply, RedisError, type Reply } from '../core/reply.js';
 import {
   copy,
@@ -27,9 +27,9 @@ type Moved = 'moved' | NotCopied;
 /** What a claim has found: a string, or without a value a collection. For an absent key, the proposer's time. */
 type Taken = readonly [expiresAtMs: number, value?: Uint8Array] | number;
 
-export function move(source: Place, destination: Place, replaces: boolean, door: Door): Promise<Moved> {
-  if (door.format < FORMAT_WHOLE_REDIS) return moveUnclaimed(source, destination, replaces);
-  return new Move(source, destination, replaces, door.local.randomBelow).run();
+export function move(source: Place, destination: Place, replaces: boolean, context: CommandContext): Promise<Moved> {
+  if (context.format < FORMAT_WHOLE_REDIS) return moveUnclaimed(source, destination, replaces);
+  return new Move(source, destination, replaces, context.local.randomBelow).run();
 }
 
 class Move {

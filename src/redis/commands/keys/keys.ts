@@ -22,18 +22,18 @@ export function typeName(type: number | undefined): string {
 }
 
 /** MEMORY USAGE: the bytes that the key's record, or its elements, take on each replica. */
-const memory: Command['run'] = (keys, given) => {
-  if (subcommandOf('memory', given) === 'HELP') return helpOf('memory');
-  const options = new OptionReader(given, 2);
+const memory: Command['run'] = (keys, args) => {
+  if (subcommandOf('memory', args) === 'HELP') return helpOf('memory');
+  const options = new OptionReader(args, 2);
   while (!options.isExhausted) if (options.option() !== 'SAMPLES' || numberOf(options.value()) < 0) syntaxError();
-  const entry = keys.get(given[1]);
+  const entry = keys.get(args[1]);
   if (entry === undefined) return null;
-  const { length } = given[1];
+  const { length } = args[1];
   return entry.type === STRING_TYPE ? recordBytes(length, entry.bytes) : recordBytes(length, 0) + entry.bytes;
 };
 
-const count: Command['run'] = (keys, given) => given.filter((name) => keys.has(name)).length;
-const remove: Command['run'] = (keys, given) => given.filter((name) => keys.delete(name)).length;
+const count: Command['run'] = (keys, args) => args.filter((name) => keys.has(name)).length;
+const remove: Command['run'] = (keys, args) => args.filter((name) => keys.delete(name)).length;
 
 const USAGE = `
 del unlink; key ...; Deletes keys of any type.

@@ -3,9 +3,9 @@ import { FORMAT_WHOLE_REDIS } from '../../../model/cluster-format.js';
 import { isAtomicDatabase } from '../../../model/database-prefix.js';
 import { type Arguments, integerOf, OptionReader, syntaxError } from '../core/arguments.js';
 import { type Command, commandsOf, described } from '../core/command.js';
+import type { CommandContext } from '../core/command-context.js';
 import { severalKeysError } from '../core/command-facts.js';
 import { prefixOfDatabase } from '../core/database-prefix.js';
-import type { Door } from '../core/door.js';
 import type { KeySpace } from '../core/key-space.js';
 import { OK, RedisError, type Reply } from '../core/reply.js';
 import { copy } from './key-copies.js';
@@ -19,7 +19,7 @@ const NO_SUCH_KEY = 'ERR no such key';
 const SAME_KEY_ERROR = 'ERR source and destination objects are the same';
 
 /** Returns whether it has copied: the source exists, and the destination may be replaced. */
-function copyInOneStep(keys: KeySpace, from: string, to: string, replaces: boolean): boolean {
+function copyAtOnce(keys: KeySpace, from: string, to: string, replaces: boolean): boolean {
   if (!keys.has(from) || (!replaces && keys.has(to))) return false;
   keys.copy(from, to);
   return true;
@@ -29,28 +29,28 @@ function renameCommand(name: string, replaces: boolean): Command {
   const replyOf = (isRenamed: boolean): Reply => (replaces ? OK : Number(isRenamed));
   const run: Command['run'] = (keys, [from, to]) => {
     if (!keys.has(from)) throw new RedisError(NO_SUCH_KEY);
-    if (from === to || !copyInOneStep(keys, from, to, replaces)) return replyOf(false);
+    if (from === to || !copyAtOnce(keys, from, to, replaces)) return replyOf(false);
     keys.delete(from);
     keys.notify('rename_from', from);
     keys.notify('rename_to', to);
     return replyOf(true);
   };
-  const steps: Command['steps'] = async ([from, to], door) => {
-    const { database } = door;
+  const phases: Command['phases'] = async ([from, to], context) => {
+    const { database } = context;
     const outcome =
-      from === to ? undefined : await move({ database, key: from }, { database, key: to }, replaces, door);
+      from === to ? undefined : await move({ database, key: from }, { database, key: to }, replaces, context);
     if (from === to ? !(await database.has(from)) : outcome === 'no-source') throw new RedisError(NO_SUCH_KEY);
     return replyOf(outcome === 'moved');
   };
-  return write(name, 3, run, { keys: [1, 2, 1], steps, event: 'rename_to', replay: 'with-expiry' });
+  return write(name, 3, run, { keys: [1, 2, 1], phases, event: 'rename_to', replay: 'with-expiry' });
 }
 
 /** Parses COPY's options. Returns the destination's database, and its prefix unless it is the selected one. */
 function parseCopy(
-  given: Arguments,
+  args: Arguments,
   selected: number,
 ): { replaces: boolean; database: number; prefix: Uint8Array | undefined } {
-  const options = new OptionReader(given, 2);
+  const options = new OptionReader(args, 2);
   let [replaces, number] = [false, BigInt(selected)];
   while (!options.isExhausted) {
     const option = options.option();
@@ -59,7 +59,7 @@ function parseCopy(
     else syntaxError();
   }
   if (number === BigInt(selected)) {
-    if (given[0] === given[1]) throw new RedisError(SAME_KEY_ERROR);
+    if (args[0] === args[1]) throw new RedisError(SAME_KEY_ERROR);
     return { replaces, database: selected, prefix: undefined };
   }
   return { replaces, database: Number(number), prefix: prefixOfOther('COPY', selected, number) };
@@ -73,13 +73,13 @@ function prefixOfOther(name: string, selected: number, other: bigint): Uint8Arra
   throw new RedisError(`ERR ${name} cannot enter or leave an atomic database (16 to 255); ${advice}`);
 }
 
-const moveInSteps: Command['steps'] = async ([key, other], door) => {
-  const { database, allDatabases, selected } = door;
+const moveInPhases: Command['phases'] = async ([key, other], context) => {
+  const { database, allDatabases, selected } = context;
   const destination = {
     database: allDatabases(),
     key: byteText(prefixOfOther('MOVE', selected, integerOf(other))) + key,
   };
-  return Number((await move({ database, key }, destination, false, door)) === 'moved');
+  return Number((await move({ database, key }, destination, false, context)) === 'moved');
 };
 
 const refuseMove: Command['run'] = (keys, [, other]) => {
@@ -87,18 +87,18 @@ const refuseMove: Command['run'] = (keys, [, other]) => {
   throw severalKeysError();
 };
 
-async function copyInSteps(given: Arguments, { database, allDatabases, selected }: Door): Promise<Reply> {
-  const [from, to] = given;
-  const { replaces, prefix } = parseCopy(given, selected);
+async function copyInPhases(args: Arguments, { database, allDatabases, selected }: CommandContext): Promise<Reply> {
+  const [from, to] = args;
+  const { replaces, prefix } = parseCopy(args, selected);
   const destination =
     prefix === undefined ? { database, key: to } : { database: allDatabases(), key: byteText(prefix) + to };
   return Number(typeof (await copy({ database, key: from }, destination, replaces)) !== 'string');
 }
 
-const runCopy: Command['run'] = (keys, given) => {
-  const { replaces, prefix } = parseCopy(given, keys.selected);
+const runCopy: Command['run'] = (keys, args) => {
+  const { replaces, prefix } = parseCopy(args, keys.selected);
   if (prefix !== undefined) throw severalKeysError();
-  return Number(copyInOneStep(keys, given[0], given[1], replaces));
+  return Number(copyAtOnce(keys, args[0], args[1], replaces));
 };
 
 const USAGE = `
@@ -113,7 +113,7 @@ export const RENAME_COMMANDS: readonly Command[] = described(USAGE, [
   renameCommand('renamenx', false),
   write('move', 3, refuseMove, {
     format: FORMAT_WHOLE_REDIS,
-    steps: moveInSteps,
+    phases: moveInPhases,
     event: 'move_to',
     needsDatabase: 'ordinary',
     usedKeys: ([key, other], selected) => {
@@ -126,11 +126,11 @@ export const RENAME_COMMANDS: readonly Command[] = described(USAGE, [
     needsDatabase: 'ordinary',
     replay: 'with-expiry',
     keys: [1, 2, 1],
-    steps: copyInSteps,
-    usedKeys: (given, selected) => ({
-      read: [given[0]],
-      written: [given[1]],
-      writtenDatabase: parseCopy(given, selected).database,
+    phases: copyInPhases,
+    usedKeys: (args, selected) => ({
+      read: [args[0]],
+      written: [args[1]],
+      writtenDatabase: parseCopy(args, selected).database,
     }),
   }),
 ]);

@@ -27,11 +27,11 @@ export class RootSeals {
     return seal(key.id, key.secret, root);
   }
 
-  isSealed(root: Uint8Array, given: Uint8Array): boolean {
-    const [id] = byteText(given).split(' ', 1);
+  isSealed(root: Uint8Array, args: Uint8Array): boolean {
+    const [id] = byteText(args).split(' ', 1);
     const secret = this.#keys.secret('node', id);
     const expected = secret && seal(id, secret, root);
-    return expected?.length === given.length && timingSafeEqual(expected, given);
+    return expected?.length === args.length && timingSafeEqual(expected, args);
   }
 }
 

@@ -1,11 +1,11 @@
 import { CollectionType, collectionTypeName, textBytes, type WireStamp } from '@memdb/protocol';
 import { decodeRoot, encodeRoot } from '../../../collections/collection.js';
 import type { CommandsCall } from '../../../collections/executor.js';
-import type { Keys } from '../../../collections/keys.js';
+import type { WorkingSet } from '../../../collections/working-set.js';
 import { FORMAT_WHOLE_REDIS } from '../../../model/cluster-format.js';
 import { isValidExpiry } from '../../../model/record.js';
 import { type Arguments, numberOf } from '../core/arguments.js';
-import { type Database, executeOne } from '../core/door.js';
+import { type Database, executeOne } from '../core/command-context.js';
 import { decodedReply, RedisError, type Reply } from '../core/reply.js';
 import type { RootSeals } from './root-seals.js';
 
@@ -41,7 +41,11 @@ export async function readRoot(database: Pick<Database, 'execute'>, key: string)
 }
 
 /** `memdb.root key`. The keys must be as they are stored. `seals` is set for a restricted key. */
-export function runRoot(keys: Keys, { hash, facts: { stamp } }: CommandsCall, seals: RootSeals | undefined): Reply {
+export function runRoot(
+  keys: WorkingSet,
+  { hash, facts: { stamp } }: CommandsCall,
+  seals: RootSeals | undefined,
+): Reply {
   if (keys.stored === undefined) return [];
   const root = encodeRoot({ collection: keys.stored, replies: [] });
   const seal = seals === undefined ? [] : [seals.sealOf(textBytes(root))];
@@ -49,7 +53,11 @@ export function runRoot(keys: Keys, { hash, facts: { stamp } }: CommandsCall, se
 }
 
 /** `memdb.adopt key root hash expiresAtMs replaces [seal]`. Replies with an `Adoption`. */
-export function runAdopt(keys: Keys, { services, facts }: CommandsCall, [name, root = '', ...rest]: Arguments): Reply {
+export function runAdopt(
+  keys: WorkingSet,
+  { services, facts }: CommandsCall,
+  [name, root = '', ...rest]: Arguments,
+): Reply {
   const [sourceHash, expiresAtMs, replaces] = [0, 1, 2].map((at) => numberOf(rest[at] ?? ''));
   const { collection } = decodeRoot(root);
   if (

@@ -7,10 +7,10 @@ import { helpOf, subcommandOf } from '../core/subcommands.js';
 import { docsOf } from './command-docs.js';
 
 /** Implements Redis's COMMAND. */
-export function describeCommands(given: Arguments, all: readonly Command[]): Reply {
-  if (given.length === 0) return all.map(describeCommand);
-  const [, ...rest] = given;
-  switch (subcommandOf('command', given)) {
+export function describeCommands(args: Arguments, all: readonly Command[]): Reply {
+  if (args.length === 0) return all.map(describeCommand);
+  const [, ...rest] = args;
+  switch (subcommandOf('command', args)) {
     case 'HELP':
       return helpOf('command');
     case 'COUNT':
@@ -30,8 +30,8 @@ export function describeCommands(given: Arguments, all: readonly Command[]): Rep
 }
 
 /** A name may be that of a subcommand, as in `client|id`. */
-function docsOfNames(given: Arguments, all: readonly Command[]): Reply {
-  const names = [...new Set(given.map((name) => name.toLowerCase()))];
+function docsOfNames(args: Arguments, all: readonly Command[]): Reply {
+  const names = [...new Set(args.map((name) => name.toLowerCase()))];
   const wanted = new Set(names.map((name) => name.split('|', 1)[0]));
   const docs = docsOf(all.filter(({ name }) => wanted.has(name)));
   for (const one of [...docs.values()] as Map<string, Map<string, Reply>>[])
@@ -39,22 +39,22 @@ function docsOfNames(given: Arguments, all: readonly Command[]): Reply {
   return new Map(names.filter((name) => docs.has(name)).map((name) => [name, docs.get(name) as Reply]));
 }
 
-function keysOfWords([word, ...given]: Arguments, all: readonly Command[]): Reply {
+function keysOfWords([word, ...args]: Arguments, all: readonly Command[]): Reply {
   const wanted = word.toLowerCase();
   const command = all.find(({ name }) => name === wanted);
   if (command === undefined) throw new RedisError('ERR Invalid command specified');
-  if (!fitsArity(command.arity, given.length + 1))
+  if (!fitsArity(command.arity, args.length + 1))
     throw new RedisError('ERR Invalid number of arguments specified for command');
-  const keys = new Set(keysOf(command, given, 0));
+  const keys = new Set(keysOf(command, args, 0));
   if (keys.size === 0 && command.group !== 'scripting') throw new RedisError('ERR The command has no key arguments');
-  return given.filter((one) => keys.delete(one));
+  return args.filter((one) => keys.delete(one));
 }
 
 /** Parses the FILTERBY clause of COMMAND LIST into a predicate. Throws RedisError on a syntax error. */
-function parseCommandFilter(given: Arguments): (command: Command) => boolean {
-  if (given.length === 0) return () => true;
-  const [word, kind, value] = given;
-  if (given.length !== 3 || optionOf(word) !== 'FILTERBY') syntaxError();
+function parseCommandFilter(args: Arguments): (command: Command) => boolean {
+  if (args.length === 0) return () => true;
+  const [word, kind, value] = args;
+  if (args.length !== 3 || optionOf(word) !== 'FILTERBY') syntaxError();
   switch (optionOf(kind)) {
     case 'MODULE':
       return () => false;

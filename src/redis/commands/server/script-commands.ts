@@ -1,16 +1,16 @@
 import { type Arguments, numberOf, optionOf } from '../core/arguments.js';
 import { type Command, command, described, type RowOptions } from '../core/command.js';
+import type { CommandContext } from '../core/command-context.js';
 import { crossSlotError } from '../core/command-facts.js';
-import type { Door } from '../core/door.js';
 import { OK, plainReply, RedisError, type Reply } from '../core/reply.js';
 import type { Script, Scripts } from '../core/scripts.js';
 import { helpOf, subcommandOf } from '../core/subcommands.js';
 import { checkFlushMode } from '../keys/all-keys.js';
 
 /** The end of EVAL's keys among its arguments. */
-export function endOfKeys(given: Arguments, problem?: string): number {
-  const count = numberOf(given[1], problem);
-  if (count > given.length - 2) throw new RedisError("ERR Number of keys can't be greater than number of args");
+export function endOfKeys(args: Arguments, problem?: string): number {
+  const count = numberOf(args[1], problem);
+  if (count > args.length - 2) throw new RedisError("ERR Number of keys can't be greater than number of args");
   if (count < 0) throw new RedisError("ERR Number of keys can't be negative");
   return 2 + count;
 }
@@ -28,14 +28,14 @@ export function evalCommand(
     flags: ['noscript', 'movablekeys', ...(isReadOnly ? ['readonly'] : [])],
     group: 'scripting',
     // Each `redis.call` is checked when the script makes it.
-    usedKeys: (given) => ({ read: given.slice(2, endOfKeys(given)) }),
-    script: (given, scripts) => scriptOf(given[0], scripts),
-    run: (keys, given) => {
-      const end = endOfKeys(given);
-      const script = scriptOf(given[0], keys.scripts);
-      const rest = given.slice(end);
+    usedKeys: (args) => ({ read: args.slice(2, endOfKeys(args)) }),
+    script: (args, scripts) => scriptOf(args[0], scripts),
+    run: (keys, args) => {
+      const end = endOfKeys(args);
+      const script = scriptOf(args[0], keys.scripts);
+      const rest = args.slice(end);
       const functionName = script.isLibrary ? rest.pop() : undefined;
-      return keys.runScript(script, { keys: given.slice(2, end), arguments: rest, isReadOnly, functionName });
+      return keys.runScript(script, { keys: args.slice(2, end), arguments: rest, isReadOnly, functionName });
     },
     split: () => {
       throw crossSlotError('a script works on one key; this one names several');
@@ -53,33 +53,36 @@ export function findBySha(sha: string, scripts: Scripts, isLibrary = false): Scr
 }
 
 /** Returns the compiler's error, if there is one. Such a script leaves the cache. */
-async function compile(script: Script, door: Door): Promise<RedisError | undefined> {
+async function compile(script: Script, context: CommandContext): Promise<RedisError | undefined> {
   if (script.isValid) return undefined;
-  const compiled = await door.local.runHere([['memdb.compile', script.source]], undefined, { ...door, version: 2 });
+  const compiled = await context.local.runHere([['memdb.compile', script.source]], undefined, {
+    ...context,
+    version: 2,
+  });
   const reply = plainReply(compiled?.replies[0] ?? null);
   script.isValid = !(reply instanceof RedisError);
-  if (!script.isValid) door.local.scripts.forget(script);
+  if (!script.isValid) context.local.scripts.forget(script);
   return reply instanceof RedisError ? reply : undefined;
 }
 
 /** SCRIPT KILL and FUNCTION KILL. */
-export async function killScripts(ofFunctions: boolean, { local, rights }: Door): Promise<Reply> {
+export async function killScripts(ofFunctions: boolean, { local, rights }: CommandContext): Promise<Reply> {
   const killed = await local.slowScripts({ ofFunctions, kills: true, rights: rights?.granted });
   if (killed.length === 0) throw new RedisError('NOTBUSY No scripts in execution right now.');
   return OK;
 }
 
-async function runScriptSubcommand(given: Arguments, door: Door): Promise<Reply> {
-  const { scripts } = door.local;
-  const subcommand = subcommandOf('script', given);
-  const [, first, ...more] = given;
+async function runScriptSubcommand(args: Arguments, context: CommandContext): Promise<Reply> {
+  const { scripts } = context.local;
+  const subcommand = subcommandOf('script', args);
+  const [, first, ...more] = args;
   switch (subcommand) {
     case 'HELP':
       return helpOf('script');
     case 'LOAD': {
       // Added before it is compiled, since the next command of the connection may already call it.
       const script = scripts.add(first);
-      const error = await compile(script, door);
+      const error = await compile(script, context);
       if (error !== undefined) throw error;
       await scripts.share(script);
       return script.sha;
@@ -87,7 +90,7 @@ async function runScriptSubcommand(given: Arguments, door: Door): Promise<Reply>
     case 'EXISTS': {
       const replies: number[] = [];
       for (const script of [first, ...more].map((sha) => scripts.find(sha)))
-        replies.push(Number(script !== undefined && (await compile(script, door)) === undefined));
+        replies.push(Number(script !== undefined && (await compile(script, context)) === undefined));
       return replies;
     }
     case 'SHOW': {
@@ -96,9 +99,9 @@ async function runScriptSubcommand(given: Arguments, door: Door): Promise<Reply>
       return script.source;
     }
     case 'KILL':
-      return killScripts(false, door);
+      return killScripts(false, context);
     default:
-      checkFlushMode(given.slice(1));
+      checkFlushMode(args.slice(1));
       scripts.forgetAll();
       return OK;
   }

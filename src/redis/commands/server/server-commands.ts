@@ -3,8 +3,8 @@ import { FORMAT_COLLECTIONS } from '../../../model/cluster-format.js';
 import { DATABASES } from '../../../model/database-prefix.js';
 import { type Arguments, integerOf, optionOf, wrongArity } from '../core/arguments.js';
 import { type Command, command, described, type RowOptions } from '../core/command.js';
+import type { CommandContext, Fields } from '../core/command-context.js';
 import type { Group } from '../core/command-facts.js';
-import type { Door, Fields } from '../core/door.js';
 import { nameMatcher } from '../core/glob.js';
 import { OK, RedisError, type Reply, Status, textReply, VerbatimReply } from '../core/reply.js';
 import { helpOf, subcommandOf } from '../core/subcommands.js';
@@ -24,10 +24,10 @@ function publishCommand(name: string, isSharded: boolean): Command {
     format: FORMAT_COLLECTIONS,
     // A message must not announce a write that its subscribers cannot read yet.
     order: 'after',
-    serve: (given, { database }) => database.publish(messageOf(given)),
+    serve: (args, { database }) => database.publish(messageOf(args)),
     // A script's message goes out after the commit, so its number of receivers is not known.
-    run: (keys, given) => {
-      keys.publish(messageOf(given));
+    run: (keys, args) => {
+      keys.publish(messageOf(args));
       return 0;
     },
   });
@@ -35,9 +35,9 @@ function publishCommand(name: string, isSharded: boolean): Command {
 
 const PONG = new Status('PONG');
 
-const ping: Command['run'] = (_keys, given) => {
-  if (given.length > 1) throw wrongArity('ping');
-  return given[0] ?? PONG;
+const ping: Command['run'] = (_keys, args) => {
+  if (args.length > 1) throw wrongArity('ping');
+  return args[0] ?? PONG;
 };
 
 const time: Command['run'] = ({ nowMs }) => [`${Math.floor(nowMs / 1000)}`, `${Math.round((nowMs % 1000) * 1000)}`];
@@ -50,8 +50,8 @@ const wait: Command['run'] = (_keys, [replicas, timeout]) => {
   return 0;
 };
 
-async function infoText(given: Arguments, { facts, withAtomicFacts, selected }: Door): Promise<string> {
-  const wanted = given.map(optionOf);
+async function infoText(args: Arguments, { facts, withAtomicFacts, selected }: CommandContext): Promise<string> {
+  const wanted = args.map(optionOf);
   const isAll = wanted.length === 0 || wanted.some((name) => ['ALL', 'DEFAULT', 'EVERYTHING'].includes(name));
   const isOfDatabases = isAll || wanted.some((name) => ['MEMORY', 'STATS', 'KEYSPACE'].includes(name));
   const all = isOfDatabases && withAtomicFacts ? await withAtomicFacts(facts(selected)) : facts(selected);
@@ -72,10 +72,10 @@ const FIXED_SETTINGS: Fields = {
   'notify-keyspace-events': 'AKE',
 };
 
-function runConfigCommand(given: Arguments, { settings, selected }: Door): Reply {
-  const subcommand = subcommandOf('config', given);
+function runConfigCommand(args: Arguments, { settings, selected }: CommandContext): Reply {
+  const subcommand = subcommandOf('config', args);
   if (subcommand === 'HELP') return helpOf('config');
-  const [, ...patterns] = given;
+  const [, ...patterns] = args;
   if (subcommand === 'SET') {
     // Programs enable notifications before they subscribe. Here notifications are always on.
     const [name, value] = patterns;
@@ -110,12 +110,12 @@ export const SERVER_COMMANDS: readonly Command[] = described(USAGE, [
   keylessCommand('wait', 3, 'connection', { run: wait }),
   keylessCommand('module', -2, 'server', {
     flags: ['admin'],
-    serve: (given) => (subcommandOf('module', given) === 'HELP' ? helpOf('module') : []),
+    serve: (args) => (subcommandOf('module', args) === 'HELP' ? helpOf('module') : []),
   }),
   keylessCommand('role', 1, 'server', { serve: () => ['master', 0, []] }),
   keylessCommand('info', -1, 'server', {
     isDangerous: true,
-    serve: async (given, door) => new VerbatimReply(await infoText(given, door)),
+    serve: async (args, context) => new VerbatimReply(await infoText(args, context)),
   }),
   keylessCommand('config', -2, 'server', { flags: ['admin'], isDangerous: true, serve: runConfigCommand }),
 ]);

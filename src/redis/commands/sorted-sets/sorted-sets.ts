@@ -37,10 +37,10 @@ function parseAddOptions(words: Words): { readonly options: readonly string[]; r
 }
 
 /** The score that ZADD gives a member; undefined if its options leave the member alone. */
-function scoreAfterAdd(options: readonly string[], given: number, before: number | undefined): number | undefined {
-  if (before === undefined) return options.includes('XX') ? undefined : given;
+function scoreAfterAdd(options: readonly string[], args: number, before: number | undefined): number | undefined {
+  if (before === undefined) return options.includes('XX') ? undefined : args;
   if (options.includes('NX')) return undefined;
-  const score = options.includes('INCR') ? before + given : given;
+  const score = options.includes('INCR') ? before + args : args;
   if (Number.isNaN(score)) throw new RedisError('ERR resulting score is not a number (NaN)');
   return (options.includes('GT') && score <= before) || (options.includes('LT') && score >= before) ? undefined : score;
 }

@@ -23,8 +23,8 @@ function parseTimeoutMs(word: string): number {
 }
 
 /** Throws RedisError. */
-export function parseReadOptions(given: Arguments, name: 'xread' | 'xreadgroup'): ReadOptions {
-  const options = new OptionReader(given, 0);
+export function parseReadOptions(args: Arguments, name: 'xread' | 'xreadgroup'): ReadOptions {
+  const options = new OptionReader(args, 0);
   let count = ANY_COUNT;
   let consumer = '';
   let needsAck = true;
@@ -43,6 +43,6 @@ export function parseReadOptions(given: Arguments, name: 'xread' | 'xreadgroup')
       `ERR Unbalanced '${name}' list of streams: for each stream key an ID or '${name === 'xread' ? '$' : '>'}' must be specified.`,
     );
   if (name === 'xreadgroup' && group === undefined) throw new RedisError('ERR Missing GROUP option for XREADGROUP');
-  const keys = given.slice(-2 * streams, -streams);
-  return { keys, ids: given.slice(-streams), count, timeoutMs, group: group ?? '', consumer, needsAck };
+  const keys = args.slice(-2 * streams, -streams);
+  return { keys, ids: args.slice(-streams), count, timeoutMs, group: group ?? '', consumer, needsAck };
 }

@@ -5,7 +5,7 @@ import { wordAndListOf } from '../collections/flat-reply.js';
 import { ReplyList } from '../collections/reply-list.js';
 import { type Arguments, numberOf } from '../core/arguments.js';
 import { type Command, commandsOf, described, NO_KEYS } from '../core/command.js';
-import type { Door, Wait } from '../core/door.js';
+import type { CommandContext, Wait } from '../core/command-context.js';
 import type { KeySpace } from '../core/key-space.js';
 import { KeyConcurrencyLimiter } from '../core/key-window.js';
 import { type EncodedReply, isError, NULL_ARRAY, type Reply, Resp3Reply, WRONG_TYPE_ERROR } from '../core/reply.js';
@@ -33,8 +33,8 @@ function readStream(keys: KeySpace, read: StreamRead): Read {
   return [idText(after), stream.list(from, from + (read.count || ANY_COUNT), new ReplyList('give a COUNT'))];
 }
 
-function parseRead(given: Arguments): Pick<Wait, 'timeoutMs'> & { readonly reads: readonly StreamRead[] } {
-  const { keys, ids, count, timeoutMs } = parseReadOptions(given, 'xread');
+function parseRead(args: Arguments): Pick<Wait, 'timeoutMs'> & { readonly reads: readonly StreamRead[] } {
+  const { keys, ids, count, timeoutMs } = parseReadOptions(args, 'xread');
   for (const id of ids) if (id !== '$' && id !== '+') parseIdKey(id);
   return { reads: keys.map((key, at) => ({ key, after: ids[at], count })), timeoutMs };
 }
@@ -47,7 +47,11 @@ function replyOf(reads: readonly StreamRead[], found: readonly Read[]): Reply {
 }
 
 /** A client that has waited goes on waiting while a key has another type. */
-async function readAll(reads: readonly StreamRead[], { database, selected }: Door, isWoken: boolean): Promise<Read[]> {
+async function readAll(
+  reads: readonly StreamRead[],
+  { database, selected }: CommandContext,
+  isWoken: boolean,
+): Promise<Read[]> {
   const groups = isAtomicDatabase(selected) ? [reads] : reads.map((read) => [read]);
   const wordsOf = ({ key, after, count }: StreamRead) => ['memdb.xread', key, after, `${count}`];
   const executed = await new KeyConcurrencyLimiter().map(groups, (group) =>
@@ -58,10 +62,10 @@ async function readAll(reads: readonly StreamRead[], { database, selected }: Doo
     .map((reply, at) => (isWoken && isError(reply, WRONG_TYPE_ERROR) ? [reads[at].after, []] : wordAndListOf(reply)));
 }
 
-function waitOf(given: Arguments): Wait {
-  let { reads, timeoutMs } = parseRead(given);
-  const attempt: Wait['attempt'] = async (_keys, door, isWoken) => {
-    const found = await readAll(reads, door, isWoken);
+function waitOf(args: Arguments): Wait {
+  let { reads, timeoutMs } = parseRead(args);
+  const attempt: Wait['attempt'] = async (_keys, context, isWoken) => {
+    const found = await readAll(reads, context, isWoken);
     const reply = replyOf(reads, found);
     reads = reads.map((read, at) => ({ ...read, after: found[at][0] }));
     return reply === NULL_ARRAY ? undefined : { reply };
@@ -69,8 +73,8 @@ function waitOf(given: Arguments): Wait {
   return { keys: reads.map(({ key }) => key), type: CollectionType.stream, timeoutMs, attempt };
 }
 
-const runRead: Command['run'] = (keys, given) => {
-  const { reads } = parseRead(given);
+const runRead: Command['run'] = (keys, args) => {
+  const { reads } = parseRead(args);
   return replyOf(
     reads,
     reads.map((read) => readStream(keys, read)),
@@ -85,7 +89,7 @@ export const STREAM_READ_COMMANDS: readonly Command[] = described(USAGE, [
   commandsOf('stream', FORMAT_COLLECTIONS).read('xread', -4, runRead, {
     keys: NO_KEYS,
     flags: ['readonly', 'blocking', 'movablekeys'],
-    usedKeys: (given) => ({ read: parseRead(given).reads.map(({ key }) => key) }),
+    usedKeys: (args) => ({ read: parseRead(args).reads.map(({ key }) => key) }),
     wait: waitOf,
   }),
   commandsOf('internal', FORMAT_COLLECTIONS).read('memdb.xread', 4, (keys, [key, after, count]) =>

@@ -38,10 +38,10 @@ function parseField(type: string, place: string): Field {
   return { isSigned, bits, from: offset >>> 3, to, shift: BigInt(8 * to - offset - bits) };
 }
 
-function parseActions(given: Arguments): FieldAction[] {
+function parseActions(args: Arguments): FieldAction[] {
   const actions: FieldAction[] = [];
   let overflow = 'WRAP';
-  for (const options = new OptionReader(given, 1); !options.isExhausted; ) {
+  for (const options = new OptionReader(args, 1); !options.isExhausted; ) {
     const verb = options.option();
     if (verb === 'OVERFLOW') {
       overflow = options.option();
@@ -86,14 +86,14 @@ function runAction(keys: KeySpace, name: string, action: FieldAction): Reply {
   return after === undefined ? null : verb === 'SET' ? before : after;
 }
 
-function runActions(keys: KeySpace, given: Arguments, mayWrite: boolean): Reply {
-  keys.spend((given.length / 3) * FIELD_COST);
-  const actions = parseActions(given);
+function runActions(keys: KeySpace, args: Arguments, mayWrite: boolean): Reply {
+  keys.spend((args.length / 3) * FIELD_COST);
+  const actions = parseActions(args);
   if (!mayWrite && actions.some(({ verb }) => verb !== 'GET'))
     throw new RedisError('ERR BITFIELD_RO only supports the GET subcommand');
   // The type is checked also if there is no action.
-  keys.stringLength(given[0]);
-  return actions.map((action) => runAction(keys, given[0], action));
+  keys.stringLength(args[0]);
+  return actions.map((action) => runAction(keys, args[0], action));
 }
 
 const USAGE = `
@@ -102,9 +102,9 @@ bitfield_ro; key [GET type offset] ...; Reads integers inside a string.
 `;
 
 export const BIT_FIELD_COMMANDS: readonly Command[] = described(USAGE, [
-  write('bitfield', -2, (keys, given) => runActions(keys, given, true), {
+  write('bitfield', -2, (keys, args) => runActions(keys, args, true), {
     event: 'setbit',
     flags: ['write', 'denyoom'],
   }),
-  read('bitfield_ro', -2, (keys, given) => runActions(keys, given, false)),
+  read('bitfield_ro', -2, (keys, args) => runActions(keys, args, false)),
 ]);

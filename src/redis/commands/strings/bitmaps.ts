@@ -12,7 +12,7 @@ const { read, write } = commandsOf('bitmap', FORMAT_WHOLE_REDIS);
 const BIT_OFFSETS_END: number = 2 ** 32;
 /** A long string is read in parts of this size. */
 const WINDOW_BYTES: number = 64 * 1024;
-/** The steps for counting, searching or combining a byte. */
+/** The fuel for counting, searching or combining a byte. */
 const BYTE_COST: number = 1 / 4;
 
 /** Parses the offset of a bit, which is given in multiples of `unit`. Throws RedisError. */

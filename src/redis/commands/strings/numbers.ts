@@ -16,7 +16,7 @@ import { ExpiryOption } from '../keys/expiry.js';
 
 const { write } = commandsOf('string');
 
-/** The steps for each digit of a decimal number. */
+/** The fuel for each digit of a decimal number. */
 const DIGIT_COST = 20;
 const INTEGER_MIN_TEXT = `${INTEGER_MIN}`;
 /** Maximum length of a float's text, as in Redis. Longer values are refused unparsed, which bounds parsing time. */
@@ -53,7 +53,7 @@ export function parseDecimal(text: string, problem: string = NOT_A_FLOAT): Decim
   return number;
 }
 
-/** The steps that the arithmetic for this result has taken. */
+/** The fuel that the arithmetic for this result has taken. */
 export function costOfDecimal(text: string): number {
   return DIGIT_COST * (200 + text.length);
 }
@@ -81,9 +81,9 @@ interface IncrexOptions {
 const INVERTED_BOUNDS_ERROR = "ERR LBOUND can't be greater than UBOUND";
 
 /** INCREX: adds within bounds and sets the expiry atomically, as rate limiters need. */
-function incrementWithinBounds(keys: KeySpace, given: Arguments): Reply {
-  const [name] = given;
-  const request = parseIncrexOptions(given);
+function incrementWithinBounds(keys: KeySpace, args: Arguments): Reply {
+  const [name] = args;
+  const request = parseIncrexOptions(args);
   const sumWithin = request.isFloat ? parseBoundedFloat(request) : parseBoundedInteger(request);
   const expiry = request.lifetime.expiry(keys.nowMs) ?? 'keep';
   if (request.unlessSet && (expiry === 'keep' || expiry === 0))
@@ -99,8 +99,8 @@ function incrementWithinBounds(keys: KeySpace, given: Arguments): Reply {
 /** `sum` is undefined if it would lie outside the bounds. */
 type BoundedSum = (stored: string) => { readonly reply: Reply; readonly sum: string | undefined };
 
-function parseIncrexOptions(given: Arguments): IncrexOptions {
-  const options = new OptionReader(given, 1);
+function parseIncrexOptions(args: Arguments): IncrexOptions {
+  const options = new OptionReader(args, 1);
   const lifetime = new ExpiryOption('increx', 'PERSIST');
   const values = new Map<string, string>();
   const flags = new Set<string>();
@@ -171,10 +171,10 @@ increx; key [option ...]; Counts, with bounds and an expiry.
 `;
 
 export const NUMBER_COMMANDS: readonly Command[] = described(USAGE, [
-  write('incr', 2, (keys, given) => increment(keys, given[0], '1', 1), { event: 'incrby' }),
-  write('decr', 2, (keys, given) => increment(keys, given[0], '1', -1), { event: 'incrby' }),
-  write('incrby', 3, (keys, given) => increment(keys, given[0], given[1], 1)),
-  write('decrby', 3, (keys, given) => increment(keys, given[0], given[1], -1), { event: 'incrby' }),
+  write('incr', 2, (keys, args) => increment(keys, args[0], '1', 1), { event: 'incrby' }),
+  write('decr', 2, (keys, args) => increment(keys, args[0], '1', -1), { event: 'incrby' }),
+  write('incrby', 3, (keys, args) => increment(keys, args[0], args[1], 1)),
+  write('decrby', 3, (keys, args) => increment(keys, args[0], args[1], -1), { event: 'incrby' }),
   write('incrbyfloat', 3, incrementByFloat),
   write('increx', -2, incrementWithinBounds, { replay: 'never', event: 'incrby' }),
 ]);

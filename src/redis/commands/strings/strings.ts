@@ -12,8 +12,8 @@ import {
   type RowOptions,
   splitByKey,
 } from '../core/command.js';
+import type { LocalRun } from '../core/command-context.js';
 import { crossSlotError } from '../core/command-facts.js';
-import type { LocalRun } from '../core/door.js';
 import type { KeySpace } from '../core/key-space.js';
 import { OK, RedisError, type Reply } from '../core/reply.js';
 import { REPLY_BYTES_MAX, replyValueBytes } from '../core/reply-size.js';
@@ -42,9 +42,9 @@ interface SetOptions {
 
 const NO_SET_OPTIONS: SetOptions = { condition: '', compared: '', expiry: 0, isAbsolute: false, returnsOld: false };
 
-function parseSetOptions(given: Arguments, nowMs: number): SetOptions {
-  if (given.length === 2) return NO_SET_OPTIONS;
-  const options = new OptionReader(given, 2);
+function parseSetOptions(args: Arguments, nowMs: number): SetOptions {
+  if (args.length === 2) return NO_SET_OPTIONS;
+  const options = new OptionReader(args, 2);
   const lifetime = new ExpiryOption('set', 'KEEPTTL');
   let condition = '';
   let compared = '';
@@ -79,18 +79,18 @@ function store(keys: KeySpace, name: string, value: string, expiry: number | 'ke
   if (expires) keys.notify('expire', name);
 }
 
-function set(keys: KeySpace, given: Arguments): Reply {
-  const name = given[0];
-  const { condition, compared, expiry, isAbsolute, returnsOld } = parseSetOptions(given, keys.nowMs);
+function set(keys: KeySpace, args: Arguments): Reply {
+  const name = args[0];
+  const { condition, compared, expiry, isAbsolute, returnsOld } = parseSetOptions(args, keys.nowMs);
   const old = returnsOld ? (keys.string(name) ?? null) : null;
   if (!meets(keys, name, condition, compared)) return old;
   keys.isExpiryAbsolute = isAbsolute;
-  store(keys, name, given[1], expiry);
+  store(keys, name, args[1], expiry);
   return returnsOld ? old : OK;
 }
 
-const plainSet: Command['plain'] = (given, nowMs) => {
-  const { condition, expiry, returnsOld } = parseSetOptions(given, nowMs);
+const plainSet: Command['plain'] = (args, nowMs) => {
+  const { condition, expiry, returnsOld } = parseSetOptions(args, nowMs);
   return condition === '' && !returnsOld && expiry !== 'keep' ? 'nothing' : undefined;
 };
 
@@ -117,30 +117,30 @@ function getAll(keys: KeySpace, names: Arguments): Reply {
   return checkedValues(values, keys.atomic && 'ERR');
 }
 
-function checkPairs(name: string, given: Arguments): void {
-  if (given.length % 2 !== 0) throw wrongArity(name);
+function checkPairs(name: string, args: Arguments): void {
+  if (args.length % 2 !== 0) throw wrongArity(name);
 }
 
-function setAll(keys: KeySpace, given: Arguments): Reply {
-  checkPairs('mset', given);
-  for (let at = 0; at < given.length; at += 2) store(keys, given[at], given[at + 1], 0);
+function setAll(keys: KeySpace, args: Arguments): Reply {
+  checkPairs('mset', args);
+  for (let at = 0; at < args.length; at += 2) store(keys, args[at], args[at + 1], 0);
   return OK;
 }
 
-function setAllIfAbsent(keys: KeySpace, given: Arguments): Reply {
-  checkPairs('msetnx', given);
-  if (given.some((name, at) => at % 2 === 0 && keys.has(name))) return 0;
-  setAll(keys, given);
+function setAllIfAbsent(keys: KeySpace, args: Arguments): Reply {
+  checkPairs('msetnx', args);
+  if (args.some((name, at) => at % 2 === 0 && keys.has(name))) return 0;
+  setAll(keys, args);
   return 1;
 }
 
 /** The keys and values of MSETEX, and the options after them. */
-function pairsAndOptions(given: Arguments): readonly [pairs: Arguments, options: Arguments] {
+function pairsAndOptions(args: Arguments): readonly [pairs: Arguments, options: Arguments] {
   const problem = 'ERR invalid numkeys value or out of range';
-  const count = numberOf(given[0], problem);
+  const count = numberOf(args[0], problem);
   if (count < 1 || count >= 2 ** 31) throw new RedisError(problem);
-  if (2 * count >= given.length) syntaxError();
-  return [given.slice(1, 1 + 2 * count), given.slice(1 + 2 * count)];
+  if (2 * count >= args.length) syntaxError();
+  return [args.slice(1, 1 + 2 * count), args.slice(1 + 2 * count)];
 }
 
 function parseOptionsOfAll(words: Arguments): { readonly condition: string; readonly lifetime: ExpiryOption } {
@@ -157,8 +157,8 @@ function parseOptionsOfAll(words: Arguments): { readonly condition: string; read
 
 const namesOf = (pairs: Arguments): string[] => pairs.filter((_, at) => at % 2 === 0);
 
-function setAllWithExpiry(keys: KeySpace, given: Arguments): Reply {
-  const [pairs, words] = pairsAndOptions(given);
+function setAllWithExpiry(keys: KeySpace, args: Arguments): Reply {
+  const [pairs, words] = pairsAndOptions(args);
   const { condition, lifetime } = parseOptionsOfAll(words);
   const expiry = lifetime.expiry(keys.nowMs) ?? 0;
   if (!namesOf(pairs).every((name) => meets(keys, name, condition, ''))) return 0;
@@ -171,24 +171,24 @@ const SET_ALL_WITH_EXPIRY: Command = write('msetex', -4, setAllWithExpiry, {
   flags: ['write', 'denyoom', 'movablekeys'],
   keys: NO_KEYS,
   needsDatabase: 'atomic',
-  usedKeys: (given) => ({ written: namesOf(pairsAndOptions(given)[0]) }),
+  usedKeys: (args) => ({ written: namesOf(pairsAndOptions(args)[0]) }),
   format: FORMAT_WHOLE_REDIS,
-  plain: (given, nowMs) => {
-    const { condition, lifetime } = parseOptionsOfAll(pairsAndOptions(given)[1]);
+  plain: (args, nowMs) => {
+    const { condition, lifetime } = parseOptionsOfAll(pairsAndOptions(args)[1]);
     return lifetime.expiry(nowMs) !== 'keep' && condition === '' ? 'nothing' : undefined;
   },
-  split: (given, command) => {
-    const [pairs, words] = pairsAndOptions(given);
+  split: (args, command) => {
+    const [pairs, words] = pairsAndOptions(args);
     if (parseOptionsOfAll(words).condition !== '')
       throw crossSlotError('MSETEX with NX or XX compares all its keys in one step, and a step works on one key');
-    const parts = namesOf(pairs).map((name, at) => ({ command, given: ['1', name, pairs[2 * at + 1], ...words] }));
+    const parts = namesOf(pairs).map((name, at) => ({ command, args: ['1', name, pairs[2 * at + 1], ...words] }));
     return { parts, join: () => 1 };
   },
 });
 
-function getAndExpire(keys: KeySpace, given: Arguments): Reply {
-  const name = given[0];
-  const options = new OptionReader(given, 1);
+function getAndExpire(keys: KeySpace, args: Arguments): Reply {
+  const name = args[0];
+  const options = new OptionReader(args, 1);
   const lifetime = new ExpiryOption('getex', 'PERSIST');
   while (!options.isExhausted) if (!lifetime.consume(options.option(), options)) syntaxError();
   const expiry = lifetime.expiry(keys.nowMs);
@@ -216,10 +216,10 @@ function setRange(keys: KeySpace, [name, offset, part]: Arguments): Reply {
 }
 
 /** DELEX: deletes the key, optionally only if its value equals (IFEQ) or differs from (IFNE) the given one. */
-function deleteIf(keys: KeySpace, given: Arguments): Reply {
-  const [name, word, compared] = given;
-  if (given.length === 1) return Number(keys.delete(name));
-  if (given.length !== 3) throw wrongArity('delex');
+function deleteIf(keys: KeySpace, args: Arguments): Reply {
+  const [name, word, compared] = args;
+  if (args.length === 1) return Number(keys.delete(name));
+  if (args.length !== 3) throw wrongArity('delex');
   const condition = optionOf(word);
   if (condition !== 'IFEQ' && condition !== 'IFNE') syntaxError();
   return Number(meets(keys, name, condition, compared) && keys.delete(name));
@@ -271,22 +271,22 @@ function commonSubsequence(keys: KeySpace, [one, other, ...words]: Arguments): R
   return flags.has('IDX') ? new Map<string, Reply>(Object.entries({ matches, len: text.length })) : text;
 }
 
-const runLcs: Command['run'] = (keys, given) => {
-  const names = given.slice(0, 2);
+const runLcs: Command['run'] = (keys, args) => {
+  const names = args.slice(0, 2);
   if (names.some((name) => (keys.typeOf(name) ?? STRING_TYPE) !== STRING_TYPE)) throw new RedisError(NOT_STRINGS);
-  return commonSubsequence(keys, [...names.map((name) => keys.string(name) ?? ''), ...given.slice(2)]);
+  return commonSubsequence(keys, [...names.map((name) => keys.string(name) ?? ''), ...args.slice(2)]);
 };
 
 /** Reads each key by itself, and computes at the door. */
-const lcsInSteps: Command['steps'] = async (given, door) => {
-  const contents = await Promise.all(given.slice(0, 2).map((name) => door.database.get(name, door.mayBeStale)));
+const lcsInPhases: Command['phases'] = async (args, context) => {
+  const contents = await Promise.all(args.slice(0, 2).map((name) => context.database.get(name, context.mayBeStale)));
   if (contents.some(({ collection }) => collection !== undefined)) throw new RedisError(NOT_STRINGS);
   const values = contents.map(({ value }) => (value === undefined ? '' : byteText(value)));
-  const ran = await door.local.runHere([['memdb.lcs', ...values, ...given.slice(2)]], undefined, door);
+  const ran = await context.local.runHere([['memdb.lcs', ...values, ...args.slice(2)]], undefined, context);
   return (ran as LocalRun).replies[0];
 };
 
-export const GET_COMMAND: Command = read('get', 2, (keys, given) => keys.string(given[0]) ?? null, PLAIN_READ);
+export const GET_COMMAND: Command = read('get', 2, (keys, args) => keys.string(args[0]) ?? null, PLAIN_READ);
 
 const USAGE = `
 get; key; Reads a string.
@@ -320,15 +320,15 @@ export const STRING_COMMANDS: readonly Command[] = described(USAGE, [
   read('strlen', 2, (keys, [name]) => keys.stringLength(name), PLAIN_READ),
   read('getrange', 4, getRange, PLAIN_READ),
   read('substr', 4, getRange, PLAIN_READ),
-  read('lcs', -3, runLcs, { format: FORMAT_WHOLE_REDIS, flags: ['readonly'], keys: [1, 2, 1], steps: lcsInSteps }),
+  read('lcs', -3, runLcs, { format: FORMAT_WHOLE_REDIS, flags: ['readonly'], keys: [1, 2, 1], phases: lcsInPhases }),
   command({ name: 'memdb.lcs', arity: -3, flags: [], group: 'internal', run: commonSubsequence }),
   write('set', -3, set, { plain: plainSet }),
   setWithTtlCommand('setex', SECONDS),
   setWithTtlCommand('psetex', MILLISECONDS),
   write('mset', -3, setAll, {
     ...PAIRS,
-    plain: (given) => {
-      checkPairs('mset', given);
+    plain: (args) => {
+      checkPairs('mset', args);
       return 'nothing';
     },
     split: splitByKey(2, () => OK),
@@ -336,14 +336,14 @@ export const STRING_COMMANDS: readonly Command[] = described(USAGE, [
   write('msetnx', -3, setAllIfAbsent, {
     ...PAIRS,
     needsDatabase: 'atomic',
-    split: (given) => {
-      checkPairs('msetnx', given);
+    split: (args) => {
+      checkPairs('msetnx', args);
       throw crossSlotError('MSETNX compares all its keys in one step, and a step works on one key');
     },
   }),
   SET_ALL_WITH_EXPIRY,
   write('setnx', 3, setAllIfAbsent),
-  write('getset', 3, (keys, given) => set(keys, [...given, 'GET'])),
+  write('getset', 3, (keys, args) => set(keys, [...args, 'GET'])),
   write('getdel', 2, (keys, [name]) => {
     const value = keys.string(name) ?? null;
     keys.delete(name);
@@ -352,10 +352,10 @@ export const STRING_COMMANDS: readonly Command[] = described(USAGE, [
   write('getex', -2, getAndExpire, {
     event: 'expire',
     replay: 'never',
-    plain: (given) => (given.length === 1 ? 'value' : undefined),
+    plain: (args) => (args.length === 1 ? 'value' : undefined),
   }),
   write('append', 3, (keys, [name, tail]) => keys.patchString(name, keys.stringLength(name), tail)),
   write('setrange', 4, setRange),
-  write('delex', -2, deleteIf, { plain: (given) => (given.length === 1 ? 'presence' : undefined) }),
+  write('delex', -2, deleteIf, { plain: (args) => (args.length === 1 ? 'presence' : undefined) }),
   write('delifeq', 3, (keys, [name, value]) => deleteIf(keys, [name, 'IFEQ', value])),
 ]);

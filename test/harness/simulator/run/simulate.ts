@@ -1,5 +1,5 @@
 import { formatOf, type ServerPart } from '@memdb/protocol';
-import { REPLAY_STEPS_MAX } from '../../../../src/collections/open-collections.js';
+import { REPLAY_FUEL_MAX } from '../../../../src/collections/open-collections.js';
 import { FORMAT_FIRST, FORMAT_HIGHEST } from '../../../../src/model/cluster-format.js';
 import { testUuid } from '../../support/test-keys.js';
 import { CounterLoad } from '../actors/counter-load.js';
@@ -291,7 +291,7 @@ class Run {
       eviction,
       serialOperationsMax,
       // Checkpoints all the time, in a few rounds or in many, or only when a key rests.
-      replayStepsMax: random.fork('journals').pick([2000, 10_000, 60_000, REPLAY_STEPS_MAX]),
+      replayFuelMax: random.fork('journals').pick([2000, 10_000, 60_000, REPLAY_FUEL_MAX]),
       redis: profile.redisClients > 0 || collections?.hasRedis === true,
       sentinel: profile.sentinel,
       awaits: collections !== undefined,

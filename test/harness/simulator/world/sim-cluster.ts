@@ -31,9 +31,9 @@ export interface SimClusterOptions {
   readonly eviction?: 'reject' | 'lru' | 'allkeys-lru';
   readonly compression?: boolean;
   readonly serialOperationsMax?: number;
-  readonly replayStepsMax?: number;
+  readonly replayFuelMax?: number;
   /** Only commands that are long move to a thread. */
-  readonly hasUsualSteps?: boolean;
+  readonly hasUsualFuel?: boolean;
   readonly watchLimits?: WatchLimits | undefined;
   readonly purgePace?: PurgeTiming | undefined;
   /** Every node has a Redis endpoint. It uses promises, so the world must be driven by `play` or `settle`. */
@@ -174,7 +174,7 @@ export class SimCluster {
         disk: durability === 'none' ? undefined : ports.disk,
         config: this.#config(name, host ?? name, advertised ?? host ?? name),
         redis: this.#options.redis === true ? simRedis(ports, host ?? name, this.#options.sentinel) : undefined,
-        lua: simLua(ports, this.#options.hasUsualSteps, () => this.hasSlowThreads),
+        lua: simLua(ports, this.#options.hasUsualFuel, () => this.hasSlowThreads),
         keys: this.#options.keysOf?.(name) ?? TEST_NODE_KEYS,
         part: this.#options.partOf?.(name),
         keyAgreement: simKeyAgreement(() => {
@@ -351,7 +351,7 @@ export class SimCluster {
         inflightMax: 8192,
         requestTimeoutMs: 2000,
         ...(options.serialOperationsMax === undefined ? {} : { serialOperationsMax: options.serialOperationsMax }),
-        ...(options.replayStepsMax === undefined ? {} : { replayStepsMax: options.replayStepsMax }),
+        ...(options.replayFuelMax === undefined ? {} : { replayFuelMax: options.replayFuelMax }),
         ...(options.watchLimits === undefined ? {} : { watch: options.watchLimits }),
         ...(options.purgePace === undefined ? {} : { purge: options.purgePace }),
       },

@@ -3,7 +3,7 @@ import type { RedisOptions } from '../../../../src/node/options.js';
 import { readLua } from '../../../../src/platform/lua-file.js';
 import { compileLua } from '../../../../src/redis/lua/lua-program.js';
 import { ScriptMachine } from '../../../../src/redis/lua/script-machine.js';
-import { MAIN_THREAD_STEPS_MAX } from '../../../../src/redis/proposer/executor.js';
+import { MAIN_THREAD_FUEL_MAX } from '../../../../src/redis/proposer/executor.js';
 import { type Lua, longCallServer } from '../../../../src/redis/proposer/long-call.js';
 import { TEST_KEYS } from '../../support/test-keys.js';
 import type { SimPorts } from './sim-world.js';
@@ -45,15 +45,11 @@ export function simRedis(ports: SimPorts, host: string, sentinel: boolean | 'ope
 }
 
 /** The real Lua machine and the real code of threads, on virtual time. Some operations have so few steps that they may be abandoned anywhere. */
-export function simLua(
-  { timers, random }: SimPorts,
-  hasUsualSteps = false,
-  mayBeSlow: () => boolean = () => true,
-): Lua {
+export function simLua({ timers, random }: SimPorts, hasUsualFuel = false, mayBeSlow: () => boolean = () => true): Lua {
   return {
     read: readLua,
-    get mainThreadSteps() {
-      return !hasUsualSteps && random.uint32() % 8 === 0 ? random.uint32() % FEW_STEPS : MAIN_THREAD_STEPS_MAX;
+    get mainThreadFuel() {
+      return !hasUsualFuel && random.uint32() % 8 === 0 ? random.uint32() % FEW_STEPS : MAIN_THREAD_FUEL_MAX;
     },
     startThread: (events) => {
       let hasEnded = false;

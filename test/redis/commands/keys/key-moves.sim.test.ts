@@ -20,7 +20,7 @@ async function atOnce(stage: RedisStage, ...lines: string[]): Promise<unknown[]>
 }
 
 test('renames of one key, or in a circle, end as if they had run one after the other', async (t) => {
-  const stage = new RedisStage({ nodes: 4, hasUsualSteps: true });
+  const stage = new RedisStage({ nodes: 4, hasUsualFuel: true });
   for (const [write, take] of [
     ['SET', 'GETDEL'],
     ['RPUSH', 'LPOP'],
@@ -47,7 +47,7 @@ test('renames of one key, or in a circle, end as if they had run one after the o
 });
 
 test('a RENAME takes a key that is written without a pause, and the writes keep their order', async (t) => {
-  const stage = new RedisStage({ nodes: 3, hasUsualSteps: true });
+  const stage = new RedisStage({ nodes: 3, hasUsualFuel: true });
   const pushed = ['first'];
   await ask(stage, 'n2', 'RPUSH busy first');
   const renamed = stage.send('n1', [['RENAME', 'busy', 'taken']]);
@@ -60,7 +60,7 @@ test('a RENAME takes a key that is written without a pause, and the writes keep 
 });
 
 test('a node that dies at any moment of a RENAME leaves the value, and no claim for good', async (t) => {
-  const stage = new RedisStage({ nodes: 3, hasUsualSteps: true });
+  const stage = new RedisStage({ nodes: 3, hasUsualFuel: true });
   await ask(stage, 'n1', 'PING');
   const keys = Array.from({ length: 12 }, (_, at) => `k${at}`);
   await ask(stage, 'n2', ...keys.map((key) => `RPUSH ${key} job`));

@@ -27,12 +27,12 @@ const LOOKS_PER_CLAIM = 10;
 /** An earlier proposer's clock may have been ahead. */
 const idleMsOf = ({ deliveredAtMs }: Pending, nowMs: number): number => Math.max(0, nowMs - deliveredAtMs);
 
-const acknowledge: Command['run'] = (keys, given) =>
-  keys.editDeliveries(given[0], (tree) => {
-    const group = Group.find(tree, given[1]);
+const acknowledge: Command['run'] = (keys, args) =>
+  keys.editDeliveries(args[0], (tree) => {
+    const group = Group.find(tree, args[1]);
     let count = 0;
-    for (let at = 2; group !== undefined && at < given.length; at++) {
-      const pending = group.pending(parseIdKey(given[at]));
+    for (let at = 2; group !== undefined && at < args.length; at++) {
+      const pending = group.pending(parseIdKey(args[at]));
       if (pending === undefined) continue;
       group.release(pending);
       count++;
@@ -134,15 +134,15 @@ function parseClaimOptions(options: OptionReader, nowMs: number): Terms & { isFo
   return terms;
 }
 
-function claimIds(keys: KeySpace, given: Arguments, takesDeleted: boolean): Reply {
-  return claiming(keys, given, (claim, nowMs) => {
+function claimIds(keys: KeySpace, args: Arguments, takesDeleted: boolean): Reply {
+  return claiming(keys, args, (claim, nowMs) => {
     const { stream, group } = claim;
-    const idleMsMin = numberOf(given[3], 'ERR Invalid min-idle-time argument for XCLAIM');
+    const idleMsMin = numberOf(args[3], 'ERR Invalid min-idle-time argument for XCLAIM');
     let end = 4;
-    while (end < given.length && streamIdOf(given[end], 0n) !== undefined) end++;
-    const terms = parseClaimOptions(new OptionReader(given, end), nowMs);
+    while (end < args.length && streamIdOf(args[end], 0n) !== undefined) end++;
+    const terms = parseClaimOptions(new OptionReader(args, end), nowMs);
     if (terms.lastId > group.position.lastId) group.moveTo({ ...group.position, lastId: terms.lastId });
-    for (const word of given.slice(4, end)) {
+    for (const word of args.slice(4, end)) {
       const id = parseIdKey(word);
       const pending = group.pending(id);
       if (!takesDeleted && !stream.has(id)) {
@@ -154,17 +154,17 @@ function claimIds(keys: KeySpace, given: Arguments, takesDeleted: boolean): Repl
   });
 }
 
-const claimIdle: Command['run'] = (keys, given) => {
-  const idleMsMin = numberOf(given[3], 'ERR Invalid min-idle-time argument for XAUTOCLAIM');
-  const from = parseRangeEnd(given[4], 1n);
+const claimIdle: Command['run'] = (keys, args) => {
+  const idleMsMin = numberOf(args[3], 'ERR Invalid min-idle-time argument for XAUTOCLAIM');
+  const from = parseRangeEnd(args[4], 1n);
   let [count, wantsOnlyIds] = [100, false];
-  for (const options = new OptionReader(given, 5); !options.isExhausted; ) {
+  for (const options = new OptionReader(args, 5); !options.isExhausted; ) {
     const option = options.option();
     if (option === 'JUSTID') wantsOnlyIds = true;
     else count = option === 'COUNT' ? numberOf(options.value(), AUTOCLAIM_COUNT_ERROR) : syntaxError();
     if (count < 1 || count >= 2 ** 59) throw new RedisError(AUTOCLAIM_COUNT_ERROR);
   }
-  return claiming(keys, given, (claim, nowMs) => {
+  return claiming(keys, args, (claim, nowMs) => {
     const [idle, deleted]: Pending[][] = [[], []];
     let [looks, next] = [LOOKS_PER_CLAIM * count, ZERO_KEY];
     claim.group.eachPending({ from }, (pending) => {
@@ -192,8 +192,8 @@ xautoclaim; key group consumer idle-milliseconds start [COUNT count] [JUSTID]; F
 export const PENDING_COMMANDS: readonly Command[] = described(USAGE, [
   write('xack', -4, acknowledge, { flags, event: UNNAMED }),
   read('xpending', -3, listPending),
-  write('xclaim', -6, (keys, given) => claimIds(keys, given, false), { flags, event: UNNAMED }),
+  write('xclaim', -6, (keys, args) => claimIds(keys, args, false), { flags, event: UNNAMED }),
   write('xautoclaim', -6, claimIdle, { flags, event: UNNAMED }),
   // With it an import or restore keeps the pending ids whose entries were deleted.
-  write('memdb.xclaim', -6, (keys, given) => claimIds(keys, given, true), { group: 'internal' }),
+  write('memdb.xclaim', -6, (keys, args) => claimIds(keys, args, true), { group: 'internal' }),
 ]);

@@ -15,21 +15,21 @@ const NO_KEY_ERROR =
   'ERR The XGROUP subcommand requires the key to exist. Note that for CREATE you may want to use the MKSTREAM option to create an empty stream automatically.';
 
 /** Parses the options of CREATE and SETID. */
-function parseOptions(given: Arguments, isCreate: boolean): { mayCreateKey: boolean; read: number | undefined } {
+function parseOptions(args: Arguments, isCreate: boolean): { mayCreateKey: boolean; read: number | undefined } {
   let [mayCreateKey, read] = [false, -1];
-  for (let at = 4; at < given.length; at++) {
-    const option = optionOf(given[at]);
+  for (let at = 4; at < args.length; at++) {
+    const option = optionOf(args[at]);
     if (option === 'MKSTREAM' && isCreate) mayCreateKey = true;
-    else if (option === 'ENTRIESREAD' && at + 1 < given.length) read = storedCountOf(given[++at]);
-    else subcommandSyntaxError('xgroup', given);
+    else if (option === 'ENTRIESREAD' && at + 1 < args.length) read = storedCountOf(args[++at]);
+    else subcommandSyntaxError('xgroup', args);
     if (read < -1) throw new RedisError('ERR value for ENTRIESREAD must be positive or -1');
   }
   return { mayCreateKey, read: read === -1 ? undefined : read };
 }
 
-function change(subcommand: string, given: Arguments, tree: Tree, keys: KeySpace): Reply {
-  const [, key, name, word] = given;
-  const { mayCreateKey, read } = parseOptions(given, subcommand === 'CREATE');
+function change(subcommand: string, args: Arguments, tree: Tree, keys: KeySpace): Reply {
+  const [, key, name, word] = args;
+  const { mayCreateKey, read } = parseOptions(args, subcommand === 'CREATE');
   const stream = new Stream(tree);
   if (!stream.exists && !mayCreateKey) throw new RedisError(NO_KEY_ERROR);
   const found = Group.find(tree, name);
@@ -53,11 +53,11 @@ function change(subcommand: string, given: Arguments, tree: Tree, keys: KeySpace
   return OK;
 }
 
-const run: Command['run'] = (keys, given) => {
-  const subcommand = subcommandOf('xgroup', given);
+const run: Command['run'] = (keys, args) => {
+  const subcommand = subcommandOf('xgroup', args);
   if (subcommand === 'HELP') return helpOf('xgroup');
-  return keys.notifyIfChanged(`xgroup-${subcommand.toLowerCase()}`, given[1], () =>
-    keys.edit(given[1], CollectionType.stream, (tree) => change(subcommand, given, tree, keys)),
+  return keys.notifyIfChanged(`xgroup-${subcommand.toLowerCase()}`, args[1], () =>
+    keys.edit(args[1], CollectionType.stream, (tree) => change(subcommand, args, tree, keys)),
   );
 };
 

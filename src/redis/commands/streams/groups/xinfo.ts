@@ -42,14 +42,14 @@ function describeFully(stream: Stream, group: Group, count: number, size: ReplyL
 }
 
 /** Parses `FULL [COUNT count]`. */
-function parseFullCount(given: Arguments): number {
-  const hasCount = given.length === 5 && optionOf(given[3]) === 'COUNT';
-  if (optionOf(given[2]) !== 'FULL' || (given.length > 3 && !hasCount)) subcommandSyntaxError('xinfo', given);
-  const count = hasCount ? numberOf(given[4]) : DEFAULT_COUNT;
+function parseFullCount(args: Arguments): number {
+  const hasCount = args.length === 5 && optionOf(args[3]) === 'COUNT';
+  if (optionOf(args[2]) !== 'FULL' || (args.length > 3 && !hasCount)) subcommandSyntaxError('xinfo', args);
+  const count = hasCount ? numberOf(args[4]) : DEFAULT_COUNT;
   return count < 0 ? DEFAULT_COUNT : count || Number.POSITIVE_INFINITY;
 }
 
-function describeStream(tree: Tree, stream: Stream, given: Arguments): Reply {
+function describeStream(tree: Tree, stream: Stream, args: Arguments): Reply {
   const size = new ReplyList('give a COUNT');
   const head = {
     length: stream.count,
@@ -61,11 +61,11 @@ function describeStream(tree: Tree, stream: Stream, given: Arguments): Reply {
     'entries-added': stream.added,
     'recorded-first-entry-id': idText(stream.firstId),
   };
-  if (given.length === 2) {
+  if (args.length === 2) {
     const [first, last] = [0, Math.max(0, stream.count - 1)].map((at) => stream.list(at, at + 1, size)[0] ?? null);
     return mapOf({ ...head, groups: Group.countIn(tree), 'first-entry': first, 'last-entry': last });
   }
-  const count = parseFullCount(given);
+  const count = parseFullCount(args);
   const groups = Group.allIn(tree).map((group) => describeFully(stream, group, count, size));
   return mapOf({ ...head, entries: stream.list(0, count, size), groups });
 }
@@ -79,14 +79,14 @@ function describeConsumers(group: Group, nowMs: number): Reply {
     );
 }
 
-const run: Command['run'] = (keys, given) => {
-  const subcommand = subcommandOf('xinfo', given);
+const run: Command['run'] = (keys, args) => {
+  const subcommand = subcommandOf('xinfo', args);
   if (subcommand === 'HELP') return helpOf('xinfo');
-  const [, key, name] = given;
+  const [, key, name] = args;
   const tree = keys.tree(key, CollectionType.stream);
   const stream = new Stream(tree);
   if (!stream.exists) throw new RedisError('ERR no such key');
-  if (subcommand === 'STREAM') return describeStream(tree, stream, given);
+  if (subcommand === 'STREAM') return describeStream(tree, stream, args);
   if (subcommand === 'CONSUMERS')
     return describeConsumers(Group.find(tree, name) ?? noGroup(key, name), Math.floor(keys.nowMs));
   return Group.allIn(tree).map((group) =>

@@ -5,7 +5,7 @@ import { UNNAMED } from '../../../../model/key-events.js';
 import { ReplyList } from '../../collections/reply-list.js';
 import type { Arguments } from '../../core/arguments.js';
 import { type Command, commandsOf, described, NO_KEYS } from '../../core/command.js';
-import { type Door, executeOne, type Wait } from '../../core/door.js';
+import { type CommandContext, executeOne, type Wait } from '../../core/command-context.js';
 import type { KeySpace } from '../../core/key-space.js';
 import { KeyConcurrencyLimiter } from '../../core/key-window.js';
 import { decodedReply, EncodedReply, NULL_ARRAY, RedisError, type Reply, Resp3Reply } from '../../core/reply.js';
@@ -66,8 +66,8 @@ function deliverAgain(
   });
 }
 
-function readGroup(keys: KeySpace, given: Arguments, hasWaited: boolean): Reply {
-  const options = parseReadOptions(given, 'xreadgroup');
+function readGroup(keys: KeySpace, args: Arguments, hasWaited: boolean): Reply {
+  const options = parseReadOptions(args, 'xreadgroup');
   const size = new ReplyList('give a COUNT');
   const nowMs = Math.floor(keys.nowMs);
   const plain: Reply[] = [];
@@ -86,7 +86,7 @@ function readGroup(keys: KeySpace, given: Arguments, hasWaited: boolean): Reply 
 }
 
 /** Resolves with the encoded reply, unless that is nil. Rejects with an error reply. */
-async function send({ database }: Door, key: string, words: Arguments): Promise<Uint8Array | undefined> {
+async function send({ database }: CommandContext, key: string, words: Arguments): Promise<Uint8Array | undefined> {
   const reply = await executeOne(database, key, words, true);
   const { bytes } = reply as EncodedReply;
   if (bytes[0] === MINUS) decodedReply(reply);
@@ -94,7 +94,11 @@ async function send({ database }: Door, key: string, words: Arguments): Promise<
 }
 
 /** Reads each key by itself. An error without an effect gives way to entries from other keys, which would be lost. */
-async function sendToEach(door: Door, head: Arguments, { keys, ids }: ReadOptions): Promise<Uint8Array | undefined> {
+async function sendToEach(
+  door: CommandContext,
+  head: Arguments,
+  { keys, ids }: ReadOptions,
+): Promise<Uint8Array | undefined> {
   const errors: unknown[] = [];
   const replies = await new KeyConcurrencyLimiter().map([...keys.entries()], ([at, key]) =>
     send(door, key, [...head, key, ids[at]]).catch((error: unknown) => {
@@ -111,7 +115,7 @@ async function sendToEach(door: Door, head: Arguments, { keys, ids }: ReadOption
 }
 
 /** Rejects if a group is missing or an id is wrong, before any key has delivered. */
-async function checkEach({ database }: Door, { keys, ids, group }: ReadOptions): Promise<void> {
+async function checkEach({ database }: CommandContext, { keys, ids, group }: ReadOptions): Promise<void> {
   const replies = await new KeyConcurrencyLimiter().map(keys, (key) =>
     executeOne(database, key, ['memdb.xgroup', key, group], false),
   );
@@ -121,14 +125,14 @@ async function checkEach({ database }: Door, { keys, ids, group }: ReadOptions):
   }
 }
 
-function waitOf(given: Arguments): Wait {
-  const options = parseReadOptions(given, 'xreadgroup');
+function waitOf(args: Arguments): Wait {
+  const options = parseReadOptions(args, 'xreadgroup');
   const { keys, timeoutMs } = options;
   const attempt: Wait['attempt'] = async (_keys, door, isWoken) => {
-    const words = [isWoken ? 'memdb.xreadgroup' : 'xreadgroup', ...given];
-    const isOneStep = isAtomicDatabase(door.selected) || keys.every((key) => key === keys[0]);
-    if (!isOneStep && !isWoken) await checkEach(door, options);
-    const bytes = await (isOneStep
+    const words = [isWoken ? 'memdb.xreadgroup' : 'xreadgroup', ...args];
+    const isOneTransaction = isAtomicDatabase(door.selected) || keys.every((key) => key === keys[0]);
+    if (!isOneTransaction && !isWoken) await checkEach(door, options);
+    const bytes = await (isOneTransaction
       ? send(door, keys[0], words)
       : sendToEach(door, words.slice(0, -2 * keys.length), options));
     return bytes && { reply: new EncodedReply(bytes) };
@@ -137,14 +141,14 @@ function waitOf(given: Arguments): Wait {
 }
 
 const { read, write } = commandsOf('internal', FORMAT_WHOLE_REDIS);
-const usedKeys: Command['usedKeys'] = (given) => ({ written: parseReadOptions(given, 'xreadgroup').keys });
+const usedKeys: Command['usedKeys'] = (args) => ({ written: parseReadOptions(args, 'xreadgroup').keys });
 
 const USAGE = `
 xreadgroup; GROUP group consumer [COUNT count] [BLOCK milliseconds] [NOACK] STREAMS key ... id ...; Delivers entries to one consumer of a group.
 `;
 
 export const GROUP_READ_COMMANDS: readonly Command[] = described(USAGE, [
-  write('xreadgroup', -7, (keys, given) => readGroup(keys, given, false), {
+  write('xreadgroup', -7, (keys, args) => readGroup(keys, args, false), {
     group: 'stream',
     event: UNNAMED,
     flags: ['write', 'blocking', 'movablekeys'],
@@ -152,7 +156,7 @@ export const GROUP_READ_COMMANDS: readonly Command[] = described(USAGE, [
     usedKeys,
     wait: waitOf,
   }),
-  write('memdb.xreadgroup', -7, (keys, given) => readGroup(keys, given, true), { keys: NO_KEYS, usedKeys }),
+  write('memdb.xreadgroup', -7, (keys, args) => readGroup(keys, args, true), { keys: NO_KEYS, usedKeys }),
   read('memdb.xgroup', 3, (keys, [key, name]) =>
     Number(Group.find(keys.tree(key, CollectionType.stream), name) !== undefined),
   ),

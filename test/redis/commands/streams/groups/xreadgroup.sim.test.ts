@@ -4,7 +4,7 @@ import { fromResp } from '../../../support/entry-points.js';
 
 async function stageIn(database: number) {
   const sizes = { memoryBytesMax: 2 * 2 ** 20, segmentBytes: 2 ** 18, valueBytesMax: 32_768 };
-  const stage = new RedisStage({ nodes: 1, replicationFactor: 1, hasUsualSteps: true, ...sizes });
+  const stage = new RedisStage({ nodes: 1, replicationFactor: 1, hasUsualFuel: true, ...sizes });
   const askAt = async (at: string, line: string) => fromResp((await stage.call(at, line.split(' ')))[0] ?? '');
   const ask = (line: string) => askAt('n1', line);
   await ask(`SELECT ${database}`);

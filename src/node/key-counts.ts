@@ -1,10 +1,10 @@
 import type { WireTopology } from '@memdb/protocol';
-import type { KeyEstimate } from '../redis/commands/core/door.js';
+import type { KeyEstimate } from '../redis/commands/core/command-context.js';
 import type { DatabaseCount } from '../storage/index/key-census.js';
 import type { Store } from '../storage/store.js';
 
 /** Estimated key counts of the whole cluster. */
-export interface Keyspace {
+export interface KeyCounts {
   /** Estimated key counts of each Redis database, indexed by database number. */
   readonly databases: readonly DatabaseCount[];
   /**
@@ -14,7 +14,7 @@ export interface Keyspace {
 }
 
 /** The estimated key count of one Redis database, and the cost of scanning it, as the DBSIZE command needs them. */
-export function keyEstimateOfDatabase({ databases, versions }: Keyspace, database: number): KeyEstimate {
+export function keyEstimateOfDatabase({ databases, versions }: KeyCounts, database: number): KeyEstimate {
   return { keys: databases[database].keys, versions };
 }
 
@@ -25,7 +25,7 @@ export function keyEstimateOfDatabase({ databases, versions }: Keyspace, databas
 export function estimateClusterKeyspace(
   { topology, number, store }: { topology: WireTopology | undefined; number: number; store: Store | undefined },
   nowMs: number,
-): Keyspace | undefined {
+): KeyCounts | undefined {
   const owned = topology?.owners.filter((replica) => replica === number).length ?? 0;
   if (topology === undefined || store === undefined || owned === 0) return undefined;
   const scaled = (count: number): number => Math.round((count * topology.partitions) / owned);

@@ -89,7 +89,7 @@ export interface Wait {
   /** Tries some of the keys. `isWoken`: it has waited already. Resolves with undefined if they have nothing. */
   attempt(
     keys: Arguments,
-    door: Door,
+    context: CommandContext,
     isWoken: boolean,
     ahead: KeysToTry['ahead'],
   ): Promise<Found | Reserved | undefined>;
@@ -126,9 +126,13 @@ export interface LocalCommands extends Runtime {
   /** Lists or kills the scripts that run in threads, here and at the other nodes. Rejects with a RedisError. */
   slowScripts(request: SlowScriptsRequest): Promise<SlowScript[]>;
   /** Takes a thread if they are long. Resolves with undefined if they need a collection. */
-  runHere(commands: readonly Words[], content: KeyContent | undefined, door: Door): Promise<LocalRun | undefined>;
+  runHere(
+    commands: readonly Words[],
+    content: KeyContent | undefined,
+    context: CommandContext,
+  ): Promise<LocalRun | undefined>;
   /** For a command without a key that is known to be long. */
-  runInThread(words: readonly Uint8Array[], door: Door): Promise<Reply>;
+  runInThread(words: readonly Uint8Array[], context: CommandContext): Promise<Reply>;
 }
 
 export interface KeyEstimate {
@@ -144,7 +148,7 @@ export type Fields = Readonly<Record<string, string | number>>;
 export type InfoSections = Readonly<Record<string, () => Fields>>;
 
 /** A door as one command sees it. */
-export interface Door {
+export interface CommandContext {
   readonly database: Database;
   /** The number of that database. */
   readonly selected: number;

@@ -1,9 +1,9 @@
 import { encodeMessage, type OutgoingBuffer, textBytes } from '@memdb/protocol';
 import { AtomicDatabase } from '../../collections/atomic-database.js';
 import type { CallFacts } from '../../collections/executor.js';
-import type { Keys } from '../../collections/keys.js';
 import { AbsentPageError } from '../../collections/page-reader.js';
 import { TOO_LONG } from '../../collections/work.js';
+import type { WorkingSet } from '../../collections/working-set.js';
 import { RESTORE_MARKER } from '../../model/database-prefix.js';
 import { COLLECTION_REPLY_BYTES_MAX } from '../../model/limits.js';
 import { StorageError } from '../../storage/log/storage-error.js';
@@ -25,26 +25,26 @@ const REPLIES_TOO_LONG = new RedisError(
 const TOKEN_BYTES_MAX = 16;
 const NO_REPLIES: readonly Reply[] = [];
 
-export interface StepRuntime extends Runtime {
+export interface TransactionRuntime extends Runtime {
   /** Logs a fault of MemDB, and returns the reply for the command that met it. */
   readonly onFailure: (error: unknown) => RedisError;
 }
 
 /**
- * Runs steps on the keys of one operation, in whatever thread. A step is one command or one transaction, with its guard
+ * Runs transactions on the keys of one operation, in whatever thread. A transaction is one command, or those of an EXEC, with its guard
  * and its rights. Hot path.
  */
-export class StepRunner {
+export class TransactionRunner {
   readonly space: KeySpace;
   /** Runs `memdb.root` or `memdb.adopt`. Set only in the main thread of a proposer. */
   runRootCommand: ((command: SentCommand) => Reply) | undefined = undefined;
   /** Whether an absent page means that the keys are outdated, and not that something is broken. */
   mayBeStale = false;
-  readonly #keys: Keys;
+  readonly #keys: WorkingSet;
   readonly #facts: CallFacts;
-  readonly #runtime: StepRuntime;
+  readonly #runtime: TransactionRuntime;
 
-  constructor(keys: Keys, facts: CallFacts, runtime: StepRuntime, hasCollections: boolean) {
+  constructor(keys: WorkingSet, facts: CallFacts, runtime: TransactionRuntime, hasCollections: boolean) {
     this.space = new KeySpace(keys, facts, runtime, hasCollections);
     this.#keys = keys;
     this.#facts = facts;
@@ -65,12 +65,12 @@ export class StepRunner {
       granted && new CommandRights(granted, space.selected, isAtomic ? undefined : textBytes(this.#facts.key));
     space.dropMessages(0);
     space.deliveryBytes = 0;
-    space.takesLongArguments = commands[0]?.name === LONG && commands[0].given.length === 0;
+    space.takesLongArguments = commands[0]?.name === LONG && commands[0].args.length === 0;
     if (space.takesLongArguments) commands.shift();
-    const guard = commands[0]?.name === UNCHANGED ? (commands.shift() as SentCommand).given : undefined;
+    const guard = commands[0]?.name === UNCHANGED ? (commands.shift() as SentCommand).args : undefined;
     if (guard !== undefined && !this.#holds(guard)) return NO_REPLIES;
     const last = commands[commands.length - 1];
-    const token = last?.name === TRACKED ? last.given[0]?.slice(0, TOKEN_BYTES_MAX) : undefined;
+    const token = last?.name === TRACKED ? last.args[0]?.slice(0, TOKEN_BYTES_MAX) : undefined;
     space.scriptReads = token === undefined ? undefined : new Set();
     if (isAtomic && keys.events !== undefined) keys.events.origin = token ?? '';
     // A restore watches its marker.
@@ -98,7 +98,7 @@ export class StepRunner {
   }
 
   #runCommand(sent: SentCommand, isAlone: boolean, isLockedOut: boolean): Reply {
-    const { name, given } = sent;
+    const { name, args } = sent;
     const keys = this.#keys;
     const { mark } = keys;
     const messages = this.space.messages.length;
@@ -110,7 +110,7 @@ export class StepRunner {
       if (command.run === undefined || command.group === 'pubsub')
         return new RedisError(`ERR '${command.name}' is no command on a key`);
       if (command.isWrite && this.#facts.isReadOnly) return mayWriteError(command.name);
-      return this.space.call(command, given);
+      return this.space.call(command, args);
     } catch (error) {
       const isStale = error instanceof AbsentPageError && this.mayBeStale;
       if (error === TOO_LONG || error === NEEDS_PROPOSER || error instanceof StorageError || isStale) throw error;
@@ -122,10 +122,10 @@ export class StepRunner {
   }
 
   #runOtherCommand(sent: SentCommand, isAlone: boolean): Reply {
-    const { name, given } = sent;
-    if (name === '' && given.length === 0) return new RedisError('ERR the commands are malformed');
+    const { name, args } = sent;
+    if (name === '' && args.length === 0) return new RedisError('ERR the commands are malformed');
     const isRootCommand = name === ROOT || (name === ADOPT && !this.#facts.isReadOnly);
-    if (!isRootCommand || !isAlone || this.#keys instanceof AtomicDatabase) return unknownCommandError(name, given);
+    if (!isRootCommand || !isAlone || this.#keys instanceof AtomicDatabase) return unknownCommandError(name, args);
     return this.runRootCommand?.(sent) ?? new RedisError('TRYAGAIN the key has changed meanwhile');
   }
 }

@@ -8,23 +8,23 @@ import { ReplyLost } from '../target/settled-relay.js';
 import { isItemError } from '../target/write-options.js';
 
 /** A command for MemDB. */
-export interface Step {
+export interface TargetWrite {
   readonly words: Words;
   /** The ids of the keys that it writes, and of those that it only reads. Only in an atomic database are they several. */
   readonly written: readonly string[];
   readonly read?: readonly string[];
-  /** It belongs to the same transaction as the step before. */
+  /** It belongs to the same transaction as the write before. */
   readonly isJoined?: boolean;
 }
 
 /** `reply` is an Error if the cluster has refused the key or a size, and undefined if it is lost. */
-type OnReply = (step: Step, reply: RespValue | Error | undefined) => void;
+type OnReply = (write: TargetWrite, reply: RespValue | Error | undefined) => void;
 
 /** How many keys of the databases 0 to 15 are written at a time. */
 const KEYS_IN_FLIGHT = 256;
 
-/** Runs steps at most once, and in their order for each key or atomic database. */
-export class StepWriter {
+/** Runs writes at most once, and in their order for each key or atomic database. */
+export class CommandWriter {
   readonly #relay: Pick<Client, 'relayCommands'>;
   readonly #timeoutMs: number;
   readonly #onSplit: () => void;
@@ -38,12 +38,12 @@ export class StepWriter {
     this.#onSplit = onSplit;
   }
 
-  async run(steps: readonly Step[], onReply: OnReply): Promise<void> {
-    const groups = new Map<string | number, Step[]>();
-    for (const step of steps) {
-      const [id] = step.written;
+  async run(writes: readonly TargetWrite[], onReply: OnReply): Promise<void> {
+    const groups = new Map<string | number, TargetWrite[]>();
+    for (const write of writes) {
+      const [id] = write.written;
       const name = isAtomicDatabase(id.charCodeAt(0)) ? id.charCodeAt(0) : id;
-      if (groups.get(name)?.push(step) === undefined) groups.set(name, [step]);
+      if (groups.get(name)?.push(write) === undefined) groups.set(name, [write]);
     }
     const waiting = groups.values();
     const work = async (): Promise<void> => {
@@ -54,37 +54,37 @@ export class StepWriter {
     await Promise.all(workers);
   }
 
-  async #runTogether(steps: readonly Step[], onReply: OnReply): Promise<void> {
-    const { key, database } = addressOfId(steps[0].written[0]);
+  async #runTogether(writes: readonly TargetWrite[], onReply: OnReply): Promise<void> {
+    const { key, database } = addressOfId(writes[0].written[0]);
     const commands =
       this.#commands.get(database) ??
       new KeyCommands(this.#relay, this.#timeoutMs, database === undefined ? undefined : { database });
     this.#commands.set(database, commands);
     let replies: readonly (RespValue | Error)[] = [];
     try {
-      const isOneUnit = steps.every((step, at) => at === 0 || step.isJoined);
+      const isOneUnit = writes.every((write, at) => at === 0 || write.isJoined);
       replies = await commands.attempt(
         database === undefined ? key : undefined,
-        steps.map(({ words }) => words),
+        writes.map(({ words }) => words),
         true,
         isOneUnit,
       );
     } catch (error) {
-      if (isTooLarge(error) && steps.length > 1) {
-        const middle = this.#middleOf(steps);
-        await this.#runTogether(steps.slice(0, middle), onReply);
-        return this.#runTogether(steps.slice(middle), onReply);
+      if (isTooLarge(error) && writes.length > 1) {
+        const middle = this.#middleOf(writes);
+        await this.#runTogether(writes.slice(0, middle), onReply);
+        return this.#runTogether(writes.slice(middle), onReply);
       }
-      if (isItemError(error)) replies = steps.map(() => error);
+      if (isItemError(error)) replies = writes.map(() => error);
       else if (!(error instanceof ReplyLost)) throw error;
     }
-    for (const [at, step] of steps.entries()) onReply(step, replies[at]);
+    for (const [at, write] of writes.entries()) onReply(write, replies[at]);
   }
 
-  /** Where to divide steps: between two transactions, if there are several. */
-  #middleOf(steps: readonly Step[]): number {
-    const starts = steps.flatMap((step, at) => (at === 0 || step.isJoined ? [] : [at]));
+  /** Where to divide writes: between two transactions, if there are several. */
+  #middleOf(writes: readonly TargetWrite[]): number {
+    const starts = writes.flatMap((write, at) => (at === 0 || write.isJoined ? [] : [at]));
     if (starts.length === 0) this.#onSplit();
-    return starts[starts.length >> 1] ?? steps.length >> 1;
+    return starts[starts.length >> 1] ?? writes.length >> 1;
   }
 }

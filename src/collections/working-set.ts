@@ -13,7 +13,7 @@ import type { Sliced } from './work.js';
 /** A write would need a page that does not fit into a segment of the log. */
 export class PageTooLongError extends Error {}
 
-/** The steps in which a new proposer replays a record, an edit of a tree, and a byte of either or of a page. */
+/** The fuel in which a new proposer replays a record, an edit of a tree, and a byte of either or of a page. */
 const REPLAY_COSTS = { record: 240, edit: 300, byte: 1 / 4, changedByte: 1 } as const;
 
 const REPEATED_BYTES_MAX = 512;
@@ -73,7 +73,7 @@ const EXPIRY: Write = { kind: 'expiry' };
  * (docs/design/journal.md). Commands change them in place, and `undo` takes changes back. Names and values are text
  * with one character for each byte. Hot path.
  */
-export abstract class Keys implements CollectionSummary {
+export abstract class WorkingSet implements CollectionSummary {
   readonly pages: PageReader;
   /** The collection that these keys equal, unless `isChanged`; undefined if there is none. */
   stored: Collection | undefined;
@@ -88,9 +88,9 @@ export abstract class Keys implements CollectionSummary {
   hasNews = false;
   /** Whether writes add to `records`. */
   isRecording = false;
-  /** The journal's records since the last round, and the steps that their replay takes. */
+  /** The journal's records since the last round, and the fuel that their replay takes. */
   records = '';
-  replaySteps = 0;
+  replayFuel = 0;
   /** A write that would need a longer page throws `PageTooLongError`. */
   pageBytesMax: number = Number.POSITIVE_INFINITY;
   /** Trees with a lower owner may be part of a root or a checkpoint, and are forked before they are changed. */
@@ -167,11 +167,11 @@ export abstract class Keys implements CollectionSummary {
   /** The key must exist. */
   setExpiry(name: string, expiresAtMs: number): void {
     const before = this.get(name) as Entry;
-    const steps = this.#stepsToLoad(before);
+    const fuel = this.#fuelToLoad(before);
     // A replay takes a short string from the journal faster than from the tree.
     const isRepeated =
-      steps !== 0 && before.type === STRING_TYPE && before.tree === undefined && before.bytes <= REPEATED_BYTES_MAX;
-    this.#write(name, before.withExpiry(expiresAtMs), before, isRepeated ? WHOLE : EXPIRY, isRepeated ? 0 : steps);
+      fuel !== 0 && before.type === STRING_TYPE && before.tree === undefined && before.bytes <= REPEATED_BYTES_MAX;
+    this.#write(name, before.withExpiry(expiresAtMs), before, isRepeated ? WHOLE : EXPIRY, isRepeated ? 0 : fuel);
   }
 
   /** `from` must exist. The two keys share the nodes of a tree. */
@@ -182,7 +182,7 @@ export abstract class Keys implements CollectionSummary {
       this.copyOf(source, source.expiresAtMs),
       this.get(to),
       { kind: 'copy', from },
-      this.#stepsToLoad(source),
+      this.#fuelToLoad(source),
     );
   }
 
@@ -211,10 +211,10 @@ export abstract class Keys implements CollectionSummary {
     }
     if (edits.count === 0 || (before === undefined && tree.count === 0)) return result;
     if (tree.longestPageBytes > this.pageBytesMax) throw new PageTooLongError();
-    const steps = edits.count * REPLAY_COSTS.edit + (tree.changedBytes - changedBytes) * REPLAY_COSTS.changedByte;
+    const fuel = edits.count * REPLAY_COSTS.edit + (tree.changedBytes - changedBytes) * REPLAY_COSTS.changedByte;
     const write: Write = { kind: 'edits', edits: `${edits.text}${END_OF_EDITS}` };
     const entry = Entry.ofTree(type, tree, before?.expiresAtMs ?? 0);
-    this.#write(name, entry, before, entry.exists ? write : WHOLE, steps + this.#stepsToLoad(before));
+    this.#write(name, entry, before, entry.exists ? write : WHOLE, fuel + this.#fuelToLoad(before));
     return result;
   }
 
@@ -253,25 +253,25 @@ export abstract class Keys implements CollectionSummary {
   }
 
   /** A replay reads a key from the tree unless the journal has written it. */
-  #stepsToLoad(entry: Entry | undefined): number {
+  #fuelToLoad(entry: Entry | undefined): number {
     return entry === undefined || entry.generation === this.generation ? 0 : 4 * REPLAY_COSTS.edit;
   }
 
-  #write(name: string, entry: Entry, before: Entry | undefined, write: Write, steps: number): void {
+  #write(name: string, entry: Entry, before: Entry | undefined, write: Write, fuel: number): void {
     entry.generation = this.generation;
     this.hasNews ||= !this.isDelivering;
-    this.record(this.put(name, entry, before, write), steps);
+    this.record(this.put(name, entry, before, write), fuel);
   }
 
-  protected record(record: string, steps: number): void {
-    const { isChanged, records, replaySteps } = this;
+  protected record(record: string, fuel: number): void {
+    const { isChanged, records, replayFuel } = this;
     this.undoList.push(() => {
       this.isChanged = isChanged;
       this.records = records;
-      this.replaySteps = replaySteps;
+      this.replayFuel = replayFuel;
     });
     this.isChanged = true;
-    this.replaySteps += steps + REPLAY_COSTS.record + record.length * REPLAY_COSTS.byte;
+    this.replayFuel += fuel + REPLAY_COSTS.record + record.length * REPLAY_COSTS.byte;
     if (this.isRecording) this.records += record;
   }
 
