@@ -11,7 +11,7 @@ import { type Durability, Store } from '../../src/storage/store.js';
 
 /**
  * Overwrites the same keys over and over: what disk and memory grow to, and what compaction costs.
- * `node dist/bench/micro/compaction.js [writes]`
+ * `npm run build:all && node dist/bench/micro/compaction.js [writes]`
  */
 const KEYS = 100_000;
 const WRITES = Number(process.argv[2] ?? 20_000_000);

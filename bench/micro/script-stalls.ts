@@ -6,7 +6,7 @@ import { evaluate, localCommands } from '../../test/redis/support/local-commands
 /**
  * For how many milliseconds the greediest scripts hold up the main thread: the shortest of some attempts, since other
  * programs only add to it. A script that stands out needs more steps in `src/redis/lua/fuel.ts`.
- * `node dist/bench/micro/script-stalls.js`
+ * `npm run build:all && node dist/bench/micro/script-stalls.js`
  */
 const ATTEMPTS = 20;
 

@@ -3,7 +3,7 @@ import { localCommands, runOnValue } from '../../test/redis/support/local-comman
 
 /**
  * Microseconds of the processor, of all threads, from the arguments of EVALSHA to its reply and the key's new content.
- * `node dist/bench/micro/scripts.js`
+ * `npm run build:all && node dist/bench/micro/scripts.js`
  */
 const ROUNDS = 15;
 const ROUND_MS = 60;

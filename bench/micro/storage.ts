@@ -14,7 +14,7 @@ import { Store, type StoreOptions } from '../../src/storage/store.js';
 
 /**
  * Nanoseconds of the storage engine's hot paths, without network: append, lookup, a run from a peer, and recovery.
- * `node dist/bench/micro/storage.js [keys] [--eviction lru]`
+ * `npm run build:all && node dist/bench/micro/storage.js [keys] [--eviction lru]`
  */
 const { values: flags, positionals } = parseArgs({
   allowPositionals: true,

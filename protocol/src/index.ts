@@ -31,6 +31,7 @@ export * from './batch-request.js';
 export { BodyReader } from './body-reader.js';
 export { BodyWriter } from './body-writer.js';
 export { briefBytes, briefCopy, byteText, copyBytes, ownCopy, textBytes, viewOf } from './bytes.js';
+export * from './capabilities.js';
 export * from './change-request.js';
 export * from './cluster-id.js';
 export {
@@ -163,7 +164,7 @@ export {
 export * from './released.js';
 export * from './reply.js';
 export * from './request-expiry.js';
-export { decodeResp, type RespValue } from './resp.js';
+export { decodeResp, RespParser, type RespValue } from './resp.js';
 export * from './scan.js';
 export * from './serial-add.js';
 export {
@@ -229,7 +230,13 @@ export {
 export * from './topology-codec.js';
 export * from './trace-message.js';
 export * from './transfer-messages.js';
-export { ELEMENTS_TYPES, type ElementsTypeName, TYPE_DESCRIPTORS, type TypeDescriptor } from './type-descriptors.js';
+export {
+  ELEMENTS_TYPES,
+  type ElementsTypeName,
+  elementsOfItems,
+  TYPE_DESCRIPTORS,
+  type TypeDescriptor,
+} from './type-descriptors.js';
 export * from './url.js';
 export { formatUuid, parseUuid, UUID_BYTES } from './uuid.js';
 export * from './watch-messages.js';

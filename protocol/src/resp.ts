@@ -10,32 +10,103 @@ export type RespValue =
   | { readonly error: string }
   | readonly RespValue[];
 
-const CR = 13;
+const [CR, LF] = [13, 10];
+const LINE_BYTES_MAX: number = 64 * 1024;
+
+/** Reads RESP2 as it arrives: the replies of a server, or the commands that a primary sends to a replica. */
+export class RespParser {
+  #bytes: Buffer = Buffer.alloc(0);
+  #at = 0;
+  /** The number of bytes before `#bytes`. */
+  #dropped = 0;
+  #later: Buffer[] = [];
+  /** How many more bytes the next string needs. */
+  #missing = 0;
+  /** The arrays that lack items, the outermost first. */
+  readonly #open: { readonly items: RespValue[]; readonly length: number }[] = [];
+
+  /** `bytes` must not change afterwards, since strings share their memory. */
+  push(bytes: Buffer): void {
+    this.#later.push(bytes);
+    this.#missing -= bytes.length;
+    if (this.#missing > 0) return;
+    const pieces = this.#at === this.#bytes.length ? this.#later : [this.#bytes.subarray(this.#at), ...this.#later];
+    this.#bytes = pieces.length === 1 ? bytes : Buffer.concat(pieces);
+    this.#dropped += this.#at;
+    this.#at = 0;
+    this.#later = [];
+  }
+
+  /** The number of bytes up to the end of the value that `next` has just returned. */
+  get offset(): number {
+    return this.#dropped + this.#at;
+  }
+
+  /** The next value; undefined if it has not arrived whole. Throws ProtocolError if the bytes are no RESP. */
+  next(): RespValue | undefined {
+    while (this.#missing <= 0) {
+      const bytes = this.#bytes;
+      const start = this.#at;
+      const type = bytes[start];
+      if (type === undefined) return undefined;
+      if (!'+-:$*'.includes(String.fromCharCode(type))) throw notResp(start);
+      let end = start;
+      while (end < bytes.length && bytes[end] !== LF) end++;
+      if (end === bytes.length && end - start > LINE_BYTES_MAX) throw notResp(start);
+      if (end === bytes.length) return undefined;
+      let value = this.#readLine(type, start + 1, bytes[end - 1] === CR ? end - 1 : end, end + 1);
+      for (let top = this.#open.at(-1); value !== undefined; top = this.#open.at(-1)) {
+        if (top === undefined) return value;
+        value = top.items.push(value) === top.length ? this.#open.pop()?.items : undefined;
+      }
+    }
+    return undefined;
+  }
+
+  /** Undefined if it opens an array, or its string has not arrived. */
+  #readLine(type: number, start: number, end: number, next: number): RespValue | undefined {
+    const bytes = this.#bytes;
+    if (type === 0x2b || type === 0x2d) {
+      this.#at = next;
+      const text = bytes.toString('utf8', start, end);
+      return type === 0x2b ? { status: text } : { error: text };
+    }
+    const number = integerAt(bytes, start, end);
+    const after = type === 0x24 && number >= 0 ? next + number + 2 : next;
+    this.#missing = after - bytes.length;
+    if (this.#missing > 0) return undefined;
+    this.#at = after;
+    if (type === 0x3a) return Number.isSafeInteger(number) ? number : BigInt(bytes.toString('latin1', start, end));
+    if (number < 0) return null;
+    if (type === 0x24) return bytes.subarray(next, next + number);
+    if (number === 0) return [];
+    this.#open.push({ items: [], length: number });
+    return undefined;
+  }
+}
+
+function integerAt(bytes: Buffer, start: number, end: number): number {
+  const isNegative = bytes[start] === 0x2d;
+  if (end === start + Number(isNegative)) throw notResp(start);
+  let number = 0;
+  for (let at = isNegative ? start + 1 : start; at < end; at++) {
+    const digit = (bytes[at] as number) - 0x30;
+    if (digit < 0 || digit > 9) throw notResp(start);
+    number = 10 * number + digit;
+  }
+  return isNegative ? -number : number;
+}
+
+function notResp(offset: number): ProtocolError {
+  return new ProtocolError('bad-request', offset, 'it does not speak the protocol of Redis');
+}
 
 /** Reads one whole RESP2 reply. Its strings share memory with `bytes`. Throws ProtocolError. */
 export function decodeResp(bytes: Uint8Array): RespValue {
-  const buffer = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
-  let at = 0;
-  const fail = (): never => {
-    throw new ProtocolError('bad-request', at, 'a RESP reply is malformed');
-  };
-  const read = (): RespValue => {
-    const lineEnd = buffer.indexOf(CR, at);
-    if (lineEnd === -1) fail();
-    const type = String.fromCharCode(buffer[at] ?? 0);
-    const line = buffer.toString('utf8', at + 1, lineEnd);
-    at = lineEnd + 2;
-    if (type === '+') return { status: line };
-    if (type === '-') return { error: line };
-    if (!/^-?\d+$/.test(line)) fail();
-    const number = Number(line);
-    if (type === ':') return Number.isSafeInteger(number) ? number : BigInt(line);
-    if ((type !== '$' && type !== '*') || number > buffer.length - at) fail();
-    if (number < 0) return null;
-    if (type === '*') return Array.from({ length: number }, read);
-    at += number + 2;
-    return buffer.subarray(at - number - 2, at - 2);
-  };
-  const value = read();
-  return at === buffer.length ? value : fail();
+  const parser = new RespParser();
+  parser.push(Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length));
+  const value = parser.next();
+  if (value === undefined || parser.offset !== bytes.length)
+    throw new ProtocolError('bad-request', parser.offset, 'a RESP reply is malformed');
+  return value;
 }

@@ -1,4 +1,5 @@
 import { CollectionType, type CollectionTypeName, collectionTypeName } from './commands.js';
+import type { RespValue } from './resp.js';
 
 /** The types of keys with elements. */
 export type ElementsTypeName = Exclude<CollectionTypeName, 'database'>;
@@ -13,6 +14,12 @@ export interface TypeDescriptor {
   readonly scan?: string;
   /** The command, without its key, that shows about `most` elements from a cursor on, or from the first. */
   readonly page: (most: number, cursor?: string) => readonly [name: string, ...rest: string[]];
+  /** What the cursor of `page` is. An element that has an `id` has any number of words after it. */
+  readonly paging: 'scan' | 'rank' | 'id';
+  /** The words of an element, as replies list them. The first one names it. */
+  readonly parts: readonly ['field' | 'value', ...('value' | 'score')[]];
+  /** Whether a key of this type stays when it has no element. */
+  readonly mayBeEmpty?: true;
   /** The keyspace event that stands for all its writes where the command is unknown. */
   readonly event: string;
   /** Blocked clients that `take` elements wait for the key to exist. Those that `read` them wait for any write. */
@@ -28,6 +35,8 @@ export const TYPE_DESCRIPTORS: Readonly<Record<ElementsTypeName, TypeDescriptor>
     remove: 'hdel',
     scan: 'hscan',
     page: (most, cursor = '0') => ['hscan', cursor, 'count', `${most}`],
+    paging: 'scan',
+    parts: ['field', 'value'],
     event: 'hset',
   },
   set: {
@@ -36,6 +45,8 @@ export const TYPE_DESCRIPTORS: Readonly<Record<ElementsTypeName, TypeDescriptor>
     remove: 'srem',
     scan: 'sscan',
     page: (most, cursor = '0') => ['sscan', cursor, 'count', `${most}`],
+    paging: 'scan',
+    parts: ['value'],
     event: 'sadd',
   },
   zset: {
@@ -44,6 +55,8 @@ export const TYPE_DESCRIPTORS: Readonly<Record<ElementsTypeName, TypeDescriptor>
     remove: 'zrem',
     scan: 'zscan',
     page: (most, cursor) => ['zrange', ...ranks(most, cursor), 'withscores'],
+    paging: 'rank',
+    parts: ['value', 'score'],
     event: 'zadd',
     waiters: 'take',
   },
@@ -51,6 +64,8 @@ export const TYPE_DESCRIPTORS: Readonly<Record<ElementsTypeName, TypeDescriptor>
     count: 'llen',
     add: 'rpush',
     page: (most, cursor) => ['lrange', ...ranks(most, cursor)],
+    paging: 'rank',
+    parts: ['value'],
     event: 'lpush',
     waiters: 'take',
   },
@@ -59,12 +74,28 @@ export const TYPE_DESCRIPTORS: Readonly<Record<ElementsTypeName, TypeDescriptor>
     add: 'xadd',
     remove: 'xdel',
     page: (most, cursor = '-') => ['xrange', cursor, '+', 'count', `${most}`],
+    paging: 'id',
+    parts: ['field', 'value'],
+    mayBeEmpty: true,
     event: 'xadd',
     waiters: 'read',
   },
 };
 
 export const ELEMENTS_TYPES: readonly ElementsTypeName[] = Object.keys(TYPE_DESCRIPTORS) as ElementsTypeName[];
+
+/** The words of each element in a list that `page` or `scan` has returned. */
+export function elementsOfItems(type: ElementsTypeName, items: readonly RespValue[]): Uint8Array[][] {
+  const {
+    paging,
+    parts: { length },
+  } = TYPE_DESCRIPTORS[type];
+  if (paging === 'id') return (items as [Uint8Array, Uint8Array[]][]).map(([id, words]) => [id, ...words]);
+  return Array.from(
+    { length: items.length / length },
+    (_, at) => items.slice(at * length, (at + 1) * length) as Uint8Array[],
+  );
+}
 
 const WAITERS = Array.from({ length: 1 + Object.keys(CollectionType).length }, (_, type) => {
   const name = collectionTypeName(type);

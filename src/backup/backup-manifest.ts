@@ -1,5 +1,5 @@
 import { createHash } from 'node:crypto';
-import { FORMAT_WHOLE_REDIS } from '../model/cluster-format.js';
+import { capabilitiesOf } from '@memdb/protocol';
 import type { Disk } from '../ports/disk.js';
 import { IDENTITY_FILE } from '../storage/recovery/identity-file.js';
 import { CliError, ExitCode } from '../terminal/cli-error.js';
@@ -65,7 +65,7 @@ export function markIncomplete(disk: Disk, nowMs: number): void {
 
 /** The lowest format that describes these logs. */
 export function manifestFormatOf(nodes: readonly BackupNode[], clusterFormat: number): BackupManifest['format'] {
-  if (clusterFormat >= FORMAT_WHOLE_REDIS) return 3;
+  if (capabilitiesOf(clusterFormat).journals) return 3;
   return nodes.some(({ segments }) => segments.some(({ hasCollections }) => hasCollections)) ? 2 : 1;
 }
 

@@ -1,4 +1,4 @@
-import { formatOf, nearest, SETTINGS_MAX, type WireTopology } from '@memdb/protocol';
+import { capabilitiesOf, formatOf, nearest, SETTINGS_MAX, type WireTopology } from '@memdb/protocol';
 import { FORMAT_WHOLE_REDIS } from '../model/cluster-format.js';
 import { databaseOfEvictionSetting, EVICTION_POLICIES } from '../model/eviction-policy.js';
 import type { ConfiguredLogLevel } from './config.js';
@@ -78,7 +78,7 @@ export function clusterSettingNames(
 /** Like `clusterSettingError`, for a cluster as it is now. */
 export function settingErrorIn(topology: WireTopology, name: string, value: string | undefined): string | undefined {
   if (value === undefined || !isEviction(name)) return clusterSettingError(name, value);
-  if (formatOf(topology) < FORMAT_WHOLE_REDIS)
+  if (!capabilitiesOf(formatOf(topology)).databaseEviction)
     return `${name} needs cluster format ${FORMAT_WHOLE_REDIS}; upgrade all nodes (memdb nodes), and leave cluster.format at "auto"`;
   const others = topology.settings.filter((one) => one.name !== name && isEviction(one.name));
   if (others.length >= SETTINGS_MAX / 2)

@@ -1,5 +1,6 @@
 import {
   Consistency,
+  capabilitiesOf,
   copyBytes,
   ErrorCode,
   Flag,
@@ -15,7 +16,6 @@ import {
 } from '@memdb/protocol';
 import { HELD_SERIAL } from '@memdb/protocol/internal';
 import type { PeerLink } from '../cluster/links/peer-link.js';
-import { FORMAT_WITH_STREAMED_PROPOSALS } from '../model/cluster-format.js';
 import { IntrusiveHashTable } from '../model/hash-chains.js';
 import { KeyValue } from '../model/key-value.js';
 import { expiryBytes, RecordKind, writeExpiry } from '../model/record.js';
@@ -135,7 +135,7 @@ export class KeyReads extends QuorumReads<KeyRead> {
   #startFastPathPaxosRead(read: KeyRead): void {
     const { sets, store, turn } = this.#options;
     const { head, lsn, expiresAtMs } = store.found;
-    const isSupported = sets.format >= FORMAT_WITH_STREAMED_PROPOSALS && read.opcode !== Opcode.quorumGet;
+    const isSupported = capabilitiesOf(sets.format).streamedProposals && read.opcode !== Opcode.quorumGet;
     const isAlive = expiresAtMs === 0 || expiresAtMs > turn.wallMs;
     const isVoted = head.isVote && isFirm(head) && lsn <= store.syncedLsn;
     if (!isSupported || read.consistency !== Consistency.quorum || !isVoted || !isAlive || head.isCollection) {

@@ -78,7 +78,8 @@ export class PartBuilder {
 
   /** Yields the last part, unless there was no element at all. Only a stream exists without one. */
   *finish(stream?: StreamState): Generator<CollectionPart, void> {
-    if (this.#elements.length !== 0 || this.#head.type === 'stream') yield { ...this.#takePart(false), ...stream };
+    if (this.#elements.length !== 0 || TYPE_DESCRIPTORS[this.#head.type].mayBeEmpty)
+      yield { ...this.#takePart(false), ...stream };
   }
 
   #takePart(hasMore: boolean): CollectionPart {

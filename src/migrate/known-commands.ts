@@ -1,5 +1,5 @@
 import type { Client } from '@memdb/client';
-import { byteText, textBytes } from '@memdb/protocol';
+import { byteText, capabilitiesOf, textBytes } from '@memdb/protocol';
 import { FORMAT_HIGHEST, FORMAT_WHOLE_REDIS } from '../model/cluster-format.js';
 import { fitsArity, usedKeysOf } from '../redis/commands/core/command-facts.js';
 import { RedisError } from '../redis/commands/core/reply.js';
@@ -25,7 +25,8 @@ export function isKnownCommand(name: string, format: number): boolean {
 
 export function featuresOfFormat(format: number): Features {
   const has = (feature: Feature): boolean =>
-    format >= FORMAT_WHOLE_REDIS && FEATURE_COMMANDS[feature].every((name) => isKnownCommand(name, format));
+    capabilitiesOf(format).groupsAndFunctions &&
+    FEATURE_COMMANDS[feature].every((name) => isKnownCommand(name, format));
   return { consumerGroups: has('consumerGroups'), fieldExpiries: has('fieldExpiries'), libraries: has('libraries') };
 }
 

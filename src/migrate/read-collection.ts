@@ -1,4 +1,4 @@
-import { byteText, type RespValue, TYPE_DESCRIPTORS } from '@memdb/protocol';
+import { byteText, elementsOfItems, type RespValue, TYPE_DESCRIPTORS } from '@memdb/protocol';
 import { idNumber } from '../rdb/values.js';
 import {
   bytesOfElement,
@@ -105,27 +105,23 @@ class BatchReader {
   }
 
   #nextOfType(): Promise<Batch> {
-    const type = this.#type;
-    if (type === 'stream') return this.#nextStreamEntries();
-    const { scan } = TYPE_DESCRIPTORS[type];
+    const { scan, paging } = TYPE_DESCRIPTORS[this.#type];
+    if (paging === 'id') return this.#nextStreamEntries();
     return scan === undefined ? this.#nextRange() : this.#nextScan(scan);
   }
 
   async #nextStreamEntries(): Promise<Batch> {
     const range: KeyCommand = ['xrange', this.#cursor, this.#lastId, 'count', this.#count];
-    const found = (await this.#run(range)) as [id: Uint8Array, fields: Uint8Array[]][];
-    const elements = found.map(([id, fields]) => [id, ...fields].map(byteText));
+    const elements = this.#elementsOf(await this.#run(range));
     const id = elements.at(-1)?.[0];
     if (id !== undefined) this.#cursor = streamIdOfNumber(idNumber(id) + 1n);
-    return { elements, isLast: found.length < this.#count || id === this.#lastId };
+    return { elements, isLast: elements.length < this.#count || id === this.#lastId };
   }
 
   async #nextScan(name: string): Promise<Batch> {
     const [cursor, found] = (await this.#run([name, this.#cursor, 'count', this.#count])) as [Uint8Array, Uint8Array[]];
     const isLast = byteText(cursor) === '0';
-    const width = this.#type === 'set' ? 1 : 2;
-    const elements: Element[] = [];
-    for (let at = 0; at < found.length; at += width) elements.push(found.slice(at, at + width).map(byteText));
+    const elements = this.#elementsOf(found);
     const whole = this.#type === 'hash' ? await this.#withExpiries(elements) : elements;
     this.#cursor = byteText(cursor);
     return { elements: whole, isLast };
@@ -146,19 +142,25 @@ class BatchReader {
   /** Each range begins with the last element of the one before, to notice that the indexes have shifted. */
   async #nextRange(): Promise<Batch> {
     const from = Number(this.#cursor);
-    const range: KeyCommand = ['lrange', Math.max(0, from - 1), from + this.#count - 1];
-    const found = ((await this.#run(range)) as Uint8Array[]).map(byteText);
-    if (from !== 0 && found.shift() !== this.#last)
+    const start = Math.max(0, from - 1);
+    const found = this.#elementsOf(
+      await this.#run(TYPE_DESCRIPTORS[this.#type].page(from + this.#count - start, `${start}`)),
+    );
+    if (from !== 0 && found.shift()?.[0] !== this.#last)
       throw new KeyChangedError('its elements moved while it was read; try again when no program pops or inserts');
     this.#cursor = `${from + found.length}`;
-    this.#last = found.at(-1);
-    return { elements: found.map((element) => [element]), isLast: found.length < this.#count };
+    this.#last = found.at(-1)?.[0];
+    return { elements: found, isLast: found.length < this.#count };
+  }
+
+  #elementsOf(items: unknown): Element[] {
+    return elementsOfItems(this.#type, items as RespValue[]).map((words) => words.map(byteText));
   }
 
   async #run(command: KeyCommand): Promise<unknown> {
     const [reply, type] = await this.#server.read([command, ['type']]);
     // A stream that has gone must not pass for an empty one.
-    const mayHaveGone = this.#cursor === '0' && this.#type !== 'stream';
+    const mayHaveGone = this.#cursor === '0' && !TYPE_DESCRIPTORS[this.#type].mayBeEmpty;
     if (!mayHaveGone && textOf(type) !== this.#type) throw new KeyChangedError('it was deleted while it was read');
     return reply;
   }

@@ -1,7 +1,7 @@
-import { briefBytes, type KeyChange, SerialContent, viewOf, type WireStamp } from '@memdb/protocol';
-import { SerialHead } from '@memdb/protocol/internal';
-import { type BigIntAdd, Change, Condition, Effect, Expiry, NUMBER_MAX, NUMBER_MIN, Returns } from './change.js';
-import { COLLECTION_VALUE, type CollectionSummary } from './page.js';
+import { briefBytes, SerialContent, viewOf, type WireStamp } from '@memdb/protocol';
+import type { SerialHead } from '@memdb/protocol/internal';
+import { type BigIntAdd, type Change, Condition, Effect, Expiry, NUMBER_MAX, NUMBER_MIN, Returns } from './change.js';
+import type { CollectionSummary } from './page.js';
 import { Span } from './span.js';
 
 /** The content of a key. `value` is undefined if it has none, and `expiresAtMs` is 0 if it never expires. */
@@ -12,13 +12,6 @@ export interface KeyContent {
   /** The type and size of the key's collection, if it holds one. `value` is then the placeholder `COLLECTION_VALUE`. */
   readonly collection?: CollectionSummary | undefined;
 }
-
-/** The result of applying a conditional write (a `KeyChange`) to a key. */
-export type ChangeOutcome =
-  | { readonly kind: 'applied'; readonly value: Uint8Array | undefined; readonly expiresAtMs: number }
-  /** The condition did not hold, or the sum of an add is outside the requested bounds. */
-  | { readonly kind: 'unmet' }
-  | { readonly kind: 'no-number' | 'too-long' | 'wrong-type' };
 
 const CANONICAL_INTEGER_PATTERN = /^(?:0|-?[1-9][0-9]{0,18})$/;
 const INT64_DECIMAL_LENGTH_MAX = 20;
@@ -39,7 +32,7 @@ export function applyChangeInPlace(
   value: Span,
   change: Change,
   valueBytesMax: number,
-): ChangeOutcome['kind'] {
+): 'applied' | 'unmet' | 'no-number' | 'too-long' | 'wrong-type' {
   const hasValue = head.content === SerialContent.value;
   if (head.isCollection && requiresStringValue(change)) return 'wrong-type';
   if (!isConditionMet(change, head, hasValue, value)) return 'unmet';
@@ -155,31 +148,4 @@ export function parseInt64(value: Uint8Array): bigint | undefined {
   if (!CANONICAL_INTEGER_PATTERN.test(text)) return undefined;
   const number = BigInt(text);
   return number >= NUMBER_MIN && number <= NUMBER_MAX ? number : undefined;
-}
-
-const SCRATCH_PAXOS_HEADER = new SerialHead();
-const SCRATCH_VALUE = new Span();
-const SCRATCH_CHANGE = new Change();
-
-/** Computes the outcome of a conditional write on a private copy of a key, as held by a transaction or a script. */
-export function applyChange(content: KeyContent, change: KeyChange, valueBytesMax: number): ChangeOutcome {
-  SCRATCH_PAXOS_HEADER.content = content.value === undefined ? SerialContent.tombstone : SerialContent.value;
-  SCRATCH_PAXOS_HEADER.hasRoot = content.collection !== undefined;
-  SCRATCH_PAXOS_HEADER.expiresAtMs = content.expiresAtMs;
-  SCRATCH_PAXOS_HEADER.stampCounter = content.stamp.counter;
-  SCRATCH_PAXOS_HEADER.stampNode = content.stamp.node;
-  if (content.value === undefined) SCRATCH_VALUE.clear();
-  else SCRATCH_VALUE.pointToWholeArray(content.value);
-  const kind = applyChangeInPlace(SCRATCH_PAXOS_HEADER, SCRATCH_VALUE, SCRATCH_CHANGE.load(change), valueBytesMax);
-  if (kind !== 'applied') return { kind };
-  if (SCRATCH_PAXOS_HEADER.isCollection)
-    return { kind, value: COLLECTION_VALUE, expiresAtMs: SCRATCH_PAXOS_HEADER.expiresAtMs };
-  const isWhole = SCRATCH_VALUE.bytes !== SUM_DIGITS_BUFFER;
-  const value =
-    SCRATCH_PAXOS_HEADER.content !== SerialContent.value
-      ? undefined
-      : isWhole
-        ? SCRATCH_VALUE.subarray()
-        : SCRATCH_VALUE.copy();
-  return { kind, value, expiresAtMs: SCRATCH_PAXOS_HEADER.expiresAtMs };
 }

@@ -1,11 +1,11 @@
-import { formatOf, type ServerHandshakeOptions } from '@memdb/protocol';
+import type { Capabilities } from '@memdb/protocol';
+import { capabilitiesOf, formatOf, type ServerHandshakeOptions } from '@memdb/protocol';
 import type { Bootstrap } from '../cluster/epochs/bootstrap.js';
 import { votersOf } from '../cluster/epochs/epoch-roles.js';
 import { PeerRedisPorts } from '../cluster/gossip/peer-redis-ports.js';
 import { Inspection } from '../inspection/inspection.js';
 import { Broker } from '../messages/broker.js';
 import { PeerQuestions } from '../messages/peer-questions.js';
-import { FORMAT_WHOLE_REDIS } from '../model/cluster-format.js';
 import { SCRIPT_TIMEOUT_MS } from '../model/limits.js';
 import { holdsForMajority } from '../model/majority.js';
 import type { Turn } from '../ports/turn.js';
@@ -71,7 +71,7 @@ export function makeServer(node: NodeState, options: ServingOptions): ServingCom
   };
   const numberOf = (uuid: string): number => memberNumber(node.topology, uuid);
   const snapshots = new SnapshotSessions(store, timers, random.uint32());
-  const isWholeRedis = (): boolean => node.topology !== undefined && formatOf(node.topology) >= FORMAT_WHOLE_REDIS;
+  const capabilities = (): Capabilities => capabilitiesOf(node.topology === undefined ? 0 : formatOf(node.topology));
   const broker = new Broker({
     replies,
     turn,
@@ -79,7 +79,7 @@ export function makeServer(node: NodeState, options: ServingOptions): ServingCom
     telemetry,
     matches: matchesGlob,
     isRestarted: identity.generation > 1,
-    hasEnds: isWholeRedis,
+    hasEnds: () => capabilities().orderlyEnds,
     syncedLsn: () => store.syncedLsn,
   });
   const questions = new PeerQuestions({
@@ -88,7 +88,7 @@ export function makeServer(node: NodeState, options: ServingOptions): ServingCom
     telemetry,
     peers: () => {
       const joined = admitted();
-      if (joined === undefined || !isWholeRedis()) return [];
+      if (joined === undefined || !capabilities().clusterQueries) return [];
       const { membership } = joined;
       return membership.links.filter((link) => link !== undefined).filter(({ number }) => membership.reachable(number));
     },

@@ -1,3 +1,4 @@
+import { ELEMENTS_TYPES } from '@memdb/protocol';
 import { RdbType, VERSION_VALKEY_9 } from './format.js';
 import type { Input, Reading } from './input.js';
 import { readIntset, readListpack, readZiplist, readZipmap } from './packed.js';
@@ -11,62 +12,77 @@ const PLAIN_NODE = 1;
 const PACKED_NODE = 2;
 const MODULE_NAME_LETTERS = 'ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_';
 
-/** The types that lie in one string, each with the reader of that string. */
-const PACKED_TYPES: ReadonlyMap<number, readonly [ElementsType, (bytes: Buffer) => string[]]> = new Map([
-  [RdbType.hashZipmap, ['hash', readZipmap]],
-  [RdbType.listZiplist, ['list', readZiplist]],
-  [RdbType.setIntset, ['set', readIntset]],
-  [RdbType.zsetZiplist, ['zset', readZiplist]],
-  [RdbType.hashZiplist, ['hash', readZiplist]],
-  [RdbType.hashListpack, ['hash', readListpack]],
-  [RdbType.zsetListpack, ['zset', readListpack]],
-  [RdbType.setListpack, ['set', readListpack]],
-]);
+type ReadElements = (input: Input, name: ElementsType, type: number, isValkey: boolean) => Reading<RdbValue>;
+
+/** An encoding that lies in one string, whose items are `width` words for each element. */
+const packed = (
+  read: (bytes: Buffer) => string[],
+  width: number,
+  elementOf = (words: Element): Element => words,
+): ReadElements =>
+  function* (input, type) {
+    yield { type, elements: grouped(read(yield* input.step(() => input.string())), width).map(elementOf) };
+  };
+const listed =
+  (readItem: (input: Input) => Element[]): ReadElements =>
+  (input, type) =>
+    counted(input, type, () => readItem(input));
+const withScore = ([member, score]: Element): Element => scored(member, score);
+const packedWithExpiries = packed(readListpack, 3, ([name, value, ms]) => field(name, value, Number(ms)));
+
+/** The reader of each encoding of each type. */
+const ENCODINGS: Readonly<Record<ElementsType, Readonly<Record<number, ReadElements>>>> = {
+  hash: {
+    [RdbType.hash]: listed((input) => [[input.text(), input.text()]]),
+    [RdbType.hashZipmap]: packed(readZipmap, 2),
+    [RdbType.hashZiplist]: packed(readZiplist, 2),
+    [RdbType.hashListpack]: packed(readListpack, 2),
+    [RdbType.hashListpackWithExpiries]: packedWithExpiries,
+    [RdbType.hashWithExpiries]: (input, name, _type, isValkey) =>
+      isValkey
+        ? counted(input, name, () => [field(input.text(), input.text(), input.time())])
+        : fieldsAfterExpiries(input, 1),
+    *[RdbType.hashWithLeastExpiry](input) {
+      yield* fieldsAfterExpiries(input, yield* input.step(() => input.time()));
+    },
+    *[RdbType.hashListpackWithLeastExpiry](input, ...rest) {
+      yield* input.step(() => input.time());
+      yield* packedWithExpiries(input, ...rest);
+    },
+  },
+  set: {
+    [RdbType.set]: listed((input) => [[input.text()]]),
+    [RdbType.setIntset]: packed(readIntset, 1),
+    [RdbType.setListpack]: packed(readListpack, 1),
+  },
+  zset: {
+    [RdbType.zset]: listed((input) => [scored(input.text(), `${input.double()}`)]),
+    [RdbType.zsetWithText]: listed((input) => [scored(input.text(), textScore(input))]),
+    [RdbType.zsetZiplist]: packed(readZiplist, 2, withScore),
+    [RdbType.zsetListpack]: packed(readListpack, 2, withScore),
+  },
+  list: {
+    [RdbType.list]: listed((input) => [[input.text()]]),
+    [RdbType.listZiplist]: packed(readZiplist, 1),
+    [RdbType.listOfZiplists]: listed((input) => grouped(readZiplist(input.string()), 1)),
+    [RdbType.listOfListpacks]: listed(listNode),
+  },
+  stream: Object.fromEntries(
+    Object.values(RdbType)
+      .filter(isStreamType)
+      .map((type) => [type, (input: Input) => readStream(input, type)]),
+  ),
+};
 
 /** Reads the value that follows a key. Throws RdbError. */
 export function* readValue(input: Input, type: number, version: number): Reading<RdbValue> {
   const isValkey = version >= VERSION_VALKEY_9;
   if (isValkey && type > RdbType.hashWithExpiries) throw unknownType(type);
-  const packed = PACKED_TYPES.get(type);
-  if (packed !== undefined) {
-    const [name, read] = packed;
-    const elements = grouped(read(yield* input.step(() => input.string())), name === 'hash' || name === 'zset' ? 2 : 1);
-    yield {
-      type: name,
-      elements: name === 'zset' ? elements.map(([member, score]) => scored(member, score)) : elements,
-    };
-    return;
-  }
-  if (isStreamType(type)) return yield* readStream(input, type);
+  const name = ELEMENTS_TYPES.find((one) => type in ENCODINGS[one]);
+  if (name !== undefined) return yield* ENCODINGS[name][type](input, name, type, isValkey);
   switch (type) {
     case RdbType.string:
       return yield { type: 'string', value: yield* input.step(() => input.string()) };
-    case RdbType.list:
-      return yield* counted(input, 'list', () => [[input.text()]]);
-    case RdbType.set:
-      return yield* counted(input, 'set', () => [[input.text()]]);
-    case RdbType.hash:
-      return yield* counted(input, 'hash', () => [[input.text(), input.text()]]);
-    case RdbType.zset:
-      return yield* counted(input, 'zset', () => [scored(input.text(), `${input.double()}`)]);
-    case RdbType.zsetWithText:
-      return yield* counted(input, 'zset', () => [scored(input.text(), textScore(input))]);
-    case RdbType.listOfZiplists:
-      return yield* counted(input, 'list', () => grouped(readZiplist(input.string()), 1));
-    case RdbType.listOfListpacks:
-      return yield* counted(input, 'list', () => listNode(input));
-    case RdbType.hashWithExpiries:
-      if (isValkey) return yield* counted(input, 'hash', () => [field(input.text(), input.text(), input.time())]);
-      return yield* fieldsAfterExpiries(input, 1);
-    case RdbType.hashWithLeastExpiry:
-      return yield* fieldsAfterExpiries(input, yield* input.step(() => input.time()));
-    case RdbType.hashListpackWithLeastExpiry:
-      yield* input.step(() => input.time());
-      return yield* readValue(input, RdbType.hashListpackWithExpiries, version);
-    case RdbType.hashListpackWithExpiries: {
-      const triples = grouped(readListpack(yield* input.step(() => input.string())), 3);
-      return yield { type: 'hash', elements: triples.map(([name, value, ms]) => field(name, value, Number(ms))) };
-    }
     case RdbType.module: {
       const id = yield* input.step(() => input.bigLength());
       yield* skipModuleData(input);

@@ -1,6 +1,8 @@
 /** What an RDB file holds, as plain values. Each `string` has one character for each byte. */
 
-export type ElementsType = 'hash' | 'set' | 'zset' | 'list' | 'stream';
+import type { ElementsTypeName } from '@memdb/protocol';
+
+export type ElementsType = ElementsTypeName;
 
 /**
  * An element of a set or list; a member of a sorted set and its score; the id of a stream's entry, and its fields and

@@ -1,6 +1,7 @@
 import {
   carriesExpiry,
   copyBytes,
+  decodeErrorBody,
   ErrorCode,
   errorCodeName,
   Feature,
@@ -9,7 +10,6 @@ import {
   frameCorrelation,
   frameFlags,
   frameOpcode,
-  markUnknown,
   Opcode,
   OutgoingBuffer,
   RequestOption,
@@ -263,13 +263,18 @@ export class Forwarder<Operation extends ForwardableSerialOperation = Forwardabl
       this.#replyWithError(target, forwarded.opcode, forwarded.correlation, isRepeated, saturation);
       return;
     }
-    if ((flags & Flag.error) !== 0 && bodyBytes >= 2)
-      this.#options.replies.noteError(target, errorCodeName(view.getUint16(start + FRAME_HEADER_BYTES, true)));
+    if ((flags & Flag.error) !== 0 && bodyBytes >= 2) {
+      const number = view.getUint16(start + FRAME_HEADER_BYTES, true);
+      if (isRepeated && !DEFINITE_PAXOS_ERROR_CODES.has(number)) {
+        const { code, outcome, message } = decodeErrorBody(bytes, view, start + FRAME_HEADER_BYTES, end);
+        this.#replyWithError(target, forwarded.opcode, forwarded.correlation, true, { code, outcome, message });
+        return;
+      }
+      this.#options.replies.noteError(target, errorCodeName(number));
+    }
     const at = this.#options.replies.begin(target, forwarded.opcode, flags, forwarded.correlation, bodyBytes);
     const { out } = target;
     copyBytes(out.bytes, out.view, at, bytes, view, start + FRAME_HEADER_BYTES, bodyBytes);
-    if (!isRepeated || (flags & Flag.error) === 0) return;
-    if (!DEFINITE_PAXOS_ERROR_CODES.has(out.view.getUint16(at, true))) markUnknown(out.view, at);
   }
 
   #onPart(forwarded: ForwardedRequest<Operation>, target: ReplyTarget, body: Uint8Array): void {

@@ -1,5 +1,6 @@
 import {
   COMMANDS_REPLY_FIXED_BYTES,
+  capabilitiesOf,
   Flag,
   OutgoingBuffer,
   ProtocolError,
@@ -8,7 +9,6 @@ import {
   VALUE_BYTES_HARD_MAX,
   viewOf,
 } from '@memdb/protocol';
-import { FORMAT_WHOLE_REDIS } from '../model/cluster-format.js';
 import { PEER_REPLY_BYTES_MAX, REPLY_PART_BYTES_MAX } from '../model/limits.js';
 import type { Timers } from '../ports/timers.js';
 import type { LongReply, Replies, ReplyTarget } from './replies.js';
@@ -43,7 +43,7 @@ export class LongReplies {
     const { opcode, correlation, head } = reply;
     if (target.closed || (reply.rest.length > REPLY_PART_BYTES_MAX && target.takeLongReply?.(reply) === true))
       target.inflight--;
-    else if (target.identity !== undefined && format() >= FORMAT_WHOLE_REDIS)
+    else if (target.identity !== undefined && capabilitiesOf(format()).longCommands)
       this.#sendParts(target, reply, partBytes, 0);
     else {
       const rest = withinOneFrame(reply);

@@ -1,6 +1,6 @@
 import type { SerialState } from '@memdb/protocol';
+import { capabilitiesOf } from '@memdb/protocol';
 import { restartSumOf } from '../cluster/links/restart-sum.js';
-import { FORMAT_WHOLE_REDIS } from '../model/cluster-format.js';
 import {
   EXPIRY_CONFIRMATIONS,
   type ExpiryQuestion,
@@ -52,7 +52,7 @@ export class Polls {
     const confirmations = this.#expiry?.expiresAtMs === expiresAtMs ? this.#expiry.confirmations : 0;
     if (confirmations === EXPIRY_CONFIRMATIONS) return withoutValue(state);
     const restartSum = restartSumOf(set.members, this.#options);
-    const isUnderstood = set.members.length === 1 || this.#options.sets.format >= FORMAT_WHOLE_REDIS;
+    const isUnderstood = set.members.length === 1 || capabilitiesOf(this.#options.sets.format).fullDiskPolls;
     if (restartSum === undefined || !isUnderstood) return 'retry';
     this.#expiry = { expiresAtMs, confirmations: confirmations + 1 };
     return { namespace, key: key.copy(), expiresAtMs, restartSum };

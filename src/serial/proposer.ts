@@ -1,8 +1,7 @@
-import { type Ballot, Namespace, SerialContent, type SerialState } from '@memdb/protocol';
+import { type Ballot, capabilitiesOf, Namespace, SerialContent, type SerialState } from '@memdb/protocol';
 import { NO_BASE } from '@memdb/protocol/internal';
 import type { ReplicaSet, ReplicaSets } from '../cluster/epochs/replica-sets.js';
 import { mayWakeWaiters } from '../collections/atomic-database.js';
-import { FORMAT_WHOLE_REDIS, FORMAT_WITH_STREAMED_PROPOSALS } from '../model/cluster-format.js';
 import type { LamportClock } from '../model/lamport-clock.js';
 import type { Page } from '../model/page.js';
 import { RECORD_HEADER_BYTES, RecordKind } from '../model/record.js';
@@ -219,7 +218,7 @@ export class Proposer {
   #finishProposal(round: Round, ballot: number): void {
     const { self, generation, lamport } = this.#options;
     const { head } = this.draft;
-    this.draft.keepsRepliesOfStrings = this.#options.sets.format >= FORMAT_WHOLE_REDIS;
+    this.draft.keepsRepliesOfStrings = capabilitiesOf(this.#options.sets.format).stringsKeepReplies;
     this.draft.finish();
     head.acceptedCounter = ballot;
     head.acceptedNode = head.promisedNode = self;
@@ -265,7 +264,7 @@ export class Proposer {
   }
 
   get #supportsStreamedProposals(): boolean {
-    return this.#options.sets.format >= FORMAT_WITH_STREAMED_PROPOSALS;
+    return capabilitiesOf(this.#options.sets.format).streamedProposals;
   }
 
   #lookupKey({ namespace, hash, key }: Round): boolean {

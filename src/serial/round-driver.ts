@@ -1,5 +1,6 @@
 import {
   type Ballot,
+  capabilitiesOf,
   countOperations,
   encodeSerialAccept,
   encodeSerialPrepare,
@@ -9,7 +10,6 @@ import {
   type SerialAnswer,
   type SerialState,
 } from '@memdb/protocol';
-import { FORMAT_WHOLE_REDIS } from '../model/cluster-format.js';
 import type { Timer } from '../ports/timers.js';
 import type { ReplyError } from '../requests/replies.js';
 import type { Trace } from '../requests/traces.js';
@@ -438,7 +438,7 @@ export class RoundDriver extends Round {
 
   #sendPrepare(alive: number): void {
     const { self, generation, lamport, acceptor, ballots, sets, zones, turn } = this.#context.options;
-    const order = sets.format >= FORMAT_WHOLE_REDIS ? sets.preferenceListOfHash(this.hash) : undefined;
+    const order = capabilitiesOf(sets.format).agreedBidder ? sets.preferenceListOfHash(this.hash) : undefined;
     const rivalMs = ballots.msUntilRivalHasFinished(this.hash, self, turn.nowMs, order);
     if (rivalMs > 0) {
       this.#wait(Math.ceil(rivalMs));

@@ -1,7 +1,6 @@
-import { Namespace, Opcode, type OperationId } from '@memdb/protocol';
+import { capabilitiesOf, Namespace, Opcode, type OperationId } from '@memdb/protocol';
 import type { ReplicaSets } from '../cluster/epochs/replica-sets.js';
 import type { PeerLink } from '../cluster/links/peer-link.js';
-import { FORMAT_COLLECTIONS, FORMAT_WHOLE_REDIS, FORMAT_WITH_STREAMED_PROPOSALS } from '../model/cluster-format.js';
 import { databaseAt, isAtomicDatabase } from '../model/database-prefix.js';
 import type { LamportClock } from '../model/lamport-clock.js';
 import type { Turn } from '../ports/turn.js';
@@ -90,7 +89,7 @@ export class SerialRouter implements PaxosForwardingCallbacks<SerialOperation> {
    * sent, so all nodes must send a key's operations to the same one.
    */
   get #followsZones(): boolean {
-    return this.#options.zones.areSeveral && this.#options.sets.format >= FORMAT_COLLECTIONS;
+    return this.#options.zones.areSeveral && capabilitiesOf(this.#options.sets.format).zoneMoves;
   }
 
   /** The member that forwarded the operation here; 0 if it came from a client. */
@@ -125,7 +124,7 @@ export class SerialRouter implements PaxosForwardingCallbacks<SerialOperation> {
       operation.sessionHigh = this.#connectionNumberOf(operation.target?.session ?? this);
       this.#answered.trackOperation(operation);
     }
-    if (sets.format < FORMAT_WITH_STREAMED_PROPOSALS) operation.answeredUpTo = 0;
+    if (!capabilitiesOf(sets.format).streamedProposals) operation.answeredUpTo = 0;
     forwarder.forwardPaxosOperation(operation, member);
   }
 
@@ -223,7 +222,7 @@ export class SerialRouter implements PaxosForwardingCallbacks<SerialOperation> {
     const worker = operation.namespace === Namespace.key ? this.#options.longKeys.workerOf(hash) : 0;
     if (worker !== 0 && this.isLiveReplica(worker, hash) && coordinator.roundDriverOf(operation) === undefined)
       return worker;
-    const supportsOpenings = sets.format >= FORMAT_WITH_STREAMED_PROPOSALS;
+    const supportsOpenings = capabilitiesOf(sets.format).streamedProposals;
     if (supportsOpenings && ballots.isContended(hash, turn.nowMs)) return this.#proposerOfContendedKey(operation);
     if (coordinator.roundDriverOf(operation) !== undefined) return self;
     if (!supportsOpenings) return this.preferredReplica(hash);
@@ -243,7 +242,9 @@ export class SerialRouter implements PaxosForwardingCallbacks<SerialOperation> {
     const isSerial = store.lookup(hash, key.view, key.start, key.length, namespace) && store.found.serial;
     if (!isSerial || !store.found.head.hasRoot) return this.preferredReplica(hash);
     const isBidder = (member: number): boolean => ballots.hasBid(hash, member, turn.nowMs) && this.#isLive(member);
-    const agreed = sets.format >= FORMAT_WHOLE_REDIS ? sets.preferenceListOfHash(hash).find(isBidder) : undefined;
+    const agreed = capabilitiesOf(sets.format).agreedBidder
+      ? sets.preferenceListOfHash(hash).find(isBidder)
+      : undefined;
     const bidder = agreed ?? store.found.head.promisedNode;
     return this.isLiveReplica(bidder, hash) ? bidder : this.preferredReplica(hash);
   }

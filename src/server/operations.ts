@@ -1,6 +1,7 @@
 import {
   Consistency,
   type CounterAdd,
+  capabilitiesOf,
   counterHash,
   encodeCounterAdd,
   encodeCounterGet,
@@ -17,7 +18,6 @@ import type { Inspection } from '../inspection/inspection.js';
 import type { Broker } from '../messages/broker.js';
 import type { StartGate } from '../messages/start-gate.js';
 import { Expiry } from '../model/change.js';
-import { FORMAT_COLLECTIONS } from '../model/cluster-format.js';
 import { consistencyOfRequest } from '../model/operation-table.js';
 import { expiryAfter, isValidExpiry } from '../model/record.js';
 import type { Rights } from '../model/rights.js';
@@ -128,7 +128,7 @@ export class Operations {
    * Hot path.
    */
   get hasCollections(): boolean {
-    return this.format >= FORMAT_COLLECTIONS;
+    return capabilitiesOf(this.format).collections;
   }
 
   /** Undefined until the node serves. Hot path. */
@@ -226,8 +226,8 @@ export class Operations {
     const limits = this.#options.limits();
     const hasCommands = task === 'query' || task === 'execute';
     // The transactions of a frame have been counted and sampled each by itself.
-    const hasPhases = hasCommands && isFrame(change.value);
-    if (!hasPhases) this.metrics.count(opcode, Consistency.serial);
+    const isOfFrame = hasCommands && isFrame(change.value);
+    if (!isOfFrame) this.metrics.count(opcode, Consistency.serial);
     if (key.length === 0) return KEY_EMPTY;
     const { rights } = request.target;
     const denial = rights === undefined ? undefined : refusalOfSerialOperation(rights, operation, this.#options.screen);
@@ -258,7 +258,7 @@ export class Operations {
     request.consistency = Consistency.serial;
     if (request.returnsExpiry) request.target = new PerRequestReplyTarget(request.target, true);
     if (this.metrics.isSampleDue()) this.metrics.sample(request, 'serial', () => replication.traces.nextId());
-    if (!hasPhases) this.#options.inspection.onOperation(request, operation);
+    if (!isOfFrame) this.#options.inspection.onOperation(request, operation);
     replication.keys.runSerially(operation.setReplyContext(request), request);
     return undefined;
   }

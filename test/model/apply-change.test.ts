@@ -7,7 +7,8 @@ import {
   type KeyChange,
 } from '@memdb/protocol';
 import test from 'ava';
-import { applyChange, parseInt64 } from '../../src/model/apply-change.js';
+import { parseInt64 } from '../../src/model/apply-change.js';
+import { applyChange } from '../harness/support/apply-change.js';
 
 const text = (value: string): Uint8Array => new TextEncoder().encode(value);
 const add = { kind: 'add', amount: -3n, least: -(2n ** 63n), most: 2n ** 63n - 1n, saturates: true } as const;

@@ -34,7 +34,7 @@ class DriverFixture {
       options: {
         self: 1,
         generation: 1,
-        sets: { ofHash: () => SET },
+        sets: { format: 1, ofHash: () => SET },
         lamport: { next: () => 10 },
         store: { lastLsn: 0 },
         ballots: { markContended: () => {}, doubt: () => {}, onOwnPrepare: () => {}, msUntilRivalHasFinished: () => 0 },

@@ -67,16 +67,6 @@ export function showNumberOf(count: number, noun: string): string {
   return `${count.toLocaleString('en')} ${noun}${count === 1 ? '' : 's'}`;
 }
 
-/** By the names that Redis's TYPE gives them. */
-export const TYPE_NAMES: Readonly<Record<string, string>> = {
-  string: 'String',
-  hash: 'Hash',
-  set: 'Set',
-  zset: 'Sorted set',
-  list: 'List',
-  stream: 'Stream',
-};
-
 /** Shows stored text as it is, but escapes control characters, including those that reverse the writing direction. */
 export function showText(text: string): string {
   return text.replace(/(?!\n|\t)[\p{Cc}\p{Bidi_Control}]/gu, (character) => {

@@ -1,5 +1,5 @@
 import type { Client } from '@memdb/client';
-import { formatOf } from '@memdb/protocol';
+import { capabilitiesOf, formatOf } from '@memdb/protocol';
 import type { Principal } from '../auth/tokens.js';
 import type { ClusterLink } from '../cluster/cluster-link.js';
 import { dataLink, type ManagerContext } from '../context.js';
@@ -7,9 +7,6 @@ import { CACHED_ADD_RESPONSES_MAX } from '../limits.js';
 import { IdempotentAnswers } from '../requests/idempotency.js';
 import { ApiError } from '../requests/problem.js';
 import { MemoryBudget } from './memory-budget.js';
-
-/** Every release that supports this cluster format enforces rights. */
-const FORMAT_WITH_RIGHTS = 3;
 
 /** While the cluster serves, a key's first request waits this long for the key's connection, which may take retries. */
 const FIRST_CONNECTION_MS = 15_000;
@@ -77,5 +74,5 @@ function linkOfKey({ keyLinks, watcher }: DataContext, keyId: string): ClusterLi
 /** A node of an earlier release keeps the full rights that a key had before it was restricted. */
 function allNodesEnforceRights({ topology, nodes }: DataContext['watcher']): boolean {
   if (topology === undefined) return false;
-  return formatOf(topology) >= FORMAT_WITH_RIGHTS || nodes.every(({ status }) => status?.keysFile !== undefined);
+  return capabilitiesOf(formatOf(topology)).rights || nodes.every(({ status }) => status?.keysFile !== undefined);
 }

@@ -1,5 +1,4 @@
-import { formatOf, type WireTopology } from '@memdb/protocol';
-import { FORMAT_WHOLE_REDIS } from '../../model/cluster-format.js';
+import { capabilitiesOf, formatOf, type WireTopology } from '@memdb/protocol';
 import { holdsForMajority } from '../../model/majority.js';
 import { joiningNodesOf, preferenceListOf } from '../epochs/epoch-roles.js';
 
@@ -10,7 +9,7 @@ import { joiningNodesOf, preferenceListOf } from '../epochs/epoch-roles.js';
 export function connectingFirstIfNeeded(next: WireTopology, reachable: (node: number) => boolean): WireTopology {
   const { pending, owners, replicas, partitions } = next;
   // An earlier release would commit a connecting epoch as it is.
-  if (pending === undefined || formatOf(next) < FORMAT_WHOLE_REDIS) return next;
+  if (pending === undefined || !capabilitiesOf(formatOf(next)).connectingEpochs) return next;
   const joiners = joiningNodesOf(next);
   const hasQuorum = (list: Uint16Array): boolean =>
     holdsForMajority([...list], (node) => !joiners.includes(node) && reachable(node));

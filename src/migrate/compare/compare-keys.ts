@@ -1,5 +1,7 @@
 import { createHash } from 'node:crypto';
 import { withoutCachedCount } from '../../redis/commands/hyperloglog/sketch.js';
+import { EXPIRY_TOLERANCE_MS } from '../codecs/differences.js';
+import { TYPE_CODECS } from '../codecs/type-codecs.js';
 import { describeLibrary, type EntryOrRejection, type KeyEntry } from '../entry.js';
 import { addressOfId, idOf, type KeyAddress } from '../key-address.js';
 import { KeyMap } from '../key-map.js';
@@ -12,7 +14,7 @@ import { CollectionError } from '../target/key-commands.js';
 import type { ReadOptions } from '../target/read-key.js';
 import { scanSelection } from '../target/scan-database.js';
 import { besideStored, keyEntryOf, readWholeKeys, type StoredKey, withWholeKeys } from '../target/whole-keys.js';
-import { differenceOf, EXPIRY_TOLERANCE_MS } from './key-difference.js';
+import { differenceOf } from './key-difference.js';
 
 export interface CompareOptions extends ReadOptions {
   readonly source: Pick<RedisSource, 'entries' | 'read'>;
@@ -123,7 +125,7 @@ function digestOf(entry: KeyEntry | undefined): string {
   if (entry?.kind === 'key') hash.update(withoutCachedCount(entry.value));
   else if (entry !== undefined) {
     const words = entry.elements.map((element) => element.join());
-    for (const word of entry.type === 'list' ? words : words.sort()) hash.update(word, 'latin1');
+    for (const word of TYPE_CODECS[entry.type].isOrdered ? words : words.sort()) hash.update(word, 'latin1');
     for (const { lastId, pending } of entry.groups ?? []) hash.update(`${lastId} ${pending.length}`);
   }
   return hash.digest('base64');

@@ -5,6 +5,7 @@ import { hasExpiringFields, type WritableValue } from '../../rdb/write-value.js'
 import { RdbWriter } from '../../rdb/writer.js';
 import { CliError, ExitCode } from '../../terminal/cli-error.js';
 import { showValue } from '../../terminal/value-text.js';
+import { TYPE_CODECS } from '../codecs/type-codecs.js';
 import { describeLibrary, type KeyEntry } from '../entry.js';
 import { addressIn, addressOfId, idOf, type KeyAddress, placeOf } from '../key-address.js';
 import { KeyMap } from '../key-map.js';
@@ -119,12 +120,10 @@ async function listKeys({ addresses, isOneDatabase, merges }: RdbExportOptions):
 function writableOf(entry: KeyEntry): WritableValue {
   if (entry.kind === 'key') return { type: 'string', value: entry.value };
   const { type, elements, lastId, entriesAdded, maxDeletedId, groups } = entry;
-  if (type === 'stream')
-    return {
-      type,
-      elements,
-      stream: lastId === undefined ? undefined : { lastId, entriesAdded, maxDeletedId, groups },
-    };
-  // A member whose score changes during a scan may come twice.
-  return { type, elements: type === 'list' ? elements : [...new Map(elements.map((one) => [one[0], one])).values()] };
+  return {
+    type,
+    // A member whose score changes during a scan may come twice.
+    elements: TYPE_CODECS[type].isOrdered ? elements : [...new Map(elements.map((one) => [one[0], one])).values()],
+    stream: lastId === undefined ? undefined : { lastId, entriesAdded, maxDeletedId, groups },
+  };
 }

@@ -1,6 +1,6 @@
 import type { RespValue } from '@memdb/protocol';
+import { RespParser } from '@memdb/protocol';
 import { listOf, textOf } from '../replies.js';
-import { RespParser } from '../source/resp-parser.js';
 import { Spool, type SpoolOptions } from './spool.js';
 
 /** A command of the source, with the database that it ran in. */

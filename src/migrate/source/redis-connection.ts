@@ -1,11 +1,10 @@
-import { byteText, formatDurationMs, type RespValue } from '@memdb/protocol';
+import { byteText, formatDurationMs, RespParser, type RespValue } from '@memdb/protocol';
 import type { Dial, DialedConnection, DialHandler } from '../../ports/dial.js';
 import type { Timer, Timers } from '../../ports/timers.js';
 import { CliError, ExitCode, messageOf } from '../../terminal/cli-error.js';
 import { errorOf, listOf, textOf, type Words } from '../replies.js';
 import type { RedisAddress } from './redis-address.js';
 import { nameOfServer } from './redis-address.js';
-import { RespParser } from './resp-parser.js';
 
 export interface RedisPorts {
   readonly dial: Dial;

@@ -1,5 +1,6 @@
 import { isAtomicDatabase } from '../../model/database-prefix.js';
 import type { SizeLimits } from '../../model/long-commands.js';
+import { TYPE_CODECS } from '../codecs/type-codecs.js';
 import { bytesOfEntry, describeKey, type EntryOrRejection, type KeyEntry } from '../entry.js';
 import { placeOf } from '../key-address.js';
 import type { Feature } from '../known-commands.js';
@@ -8,7 +9,7 @@ import { exceededLimit } from '../target/size-limits.js';
 /** What MemDB needs beside the bytes of keys and values, as the metrics of live records and the index show it. */
 const KEY_OVERHEAD_BYTES = 60;
 const COLLECTION_OVERHEAD_BYTES = 120;
-const ELEMENT_OVERHEAD_BYTES = { list: 4, set: 10, hash: 12, zset: 30, stream: 10 } as const;
+
 const OVERSIZED_LISTED_MAX = 10;
 
 /** Counts what the keys of a source are, and what they would need in MemDB. */
@@ -76,7 +77,7 @@ export class Survey {
       return;
     }
     const { type, elements, groups = [] } = entry;
-    const stored = (type === 'zset' ? 2 : 1) * bytes + ELEMENT_OVERHEAD_BYTES[type] * elements.length;
+    const stored = TYPE_CODECS[type].copies * bytes + TYPE_CODECS[type].overheadBytes * elements.length;
     const share = elementCount === undefined ? 1 : elementCount / Math.max(1, elements.length);
     this.memoryBytes += Math.round(stored * share) + (isFirst ? COLLECTION_OVERHEAD_BYTES : 0);
     this.features.consumerGroups += groups.length;

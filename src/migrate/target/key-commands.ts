@@ -1,5 +1,6 @@
 import { type Client, MemDbError } from '@memdb/client';
-import { decodeResp, type RespValue, textBytes } from '@memdb/protocol';
+import { sendCommands } from '@memdb/client/tools';
+import { type RespValue, textBytes } from '@memdb/protocol';
 import { databaseKeyPrefix, RESTORE_MARKER } from '../../model/database-prefix.js';
 import { LONG_COMMANDS } from '../../model/long-commands.js';
 import { UNCHANGED } from '../../redis/proposer/sent-commands.js';
@@ -122,13 +123,13 @@ export class KeyCommands {
     );
     const stored = database === undefined ? key : databaseKeyPrefix(database);
     const options = { timeoutMs: this.#timeoutMs };
-    const { replies } = await withRetries(() => this.#client.relayCommands(stored, words, isWrite, options)).catch(
+    const replies = await withRetries(() => sendCommands(this.#client, stored, words, isWrite, options)).catch(
       (error: unknown) => Promise.reject(isLong ? refusalOfLongRequest(error) : error),
     );
     if (guard.length !== 0 && replies.length === 0)
       throw new CollectionError(`another restore, or a flush, has emptied database ${database}`);
     // A node of an older release answers `memdb.long` with an error.
-    return replies.slice(-commands.length).map(decodeResp);
+    return replies.slice(-commands.length);
   }
 }
 

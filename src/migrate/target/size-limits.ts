@@ -1,5 +1,6 @@
 import type { Client } from '@memdb/client';
 import type { SizeLimits } from '../../model/long-commands.js';
+import { TYPE_CODECS } from '../codecs/type-codecs.js';
 import { bytesOfElement, type CollectionPart, type Element } from '../collection-part.js';
 import type { KeyEntry } from '../entry.js';
 import { withRetries } from './attempt.js';
@@ -25,8 +26,7 @@ export function exceededLimit(entry: KeyEntry, { keyBytes, valueBytes, elementBy
   return `one of its elements takes ${longest} bytes, and storage.segment_size leaves room for ${elementBytes}`;
 }
 
-/** A sorted set stores each member twice. */
 function longestStoredElement({ type, elements }: CollectionPart): number {
   const longer = (most: number, element: Element): number => Math.max(most, bytesOfElement(element));
-  return (type === 'zset' ? 2 : 1) * elements.reduce(longer, 0);
+  return TYPE_CODECS[type].copies * elements.reduce(longer, 0);
 }

@@ -1,5 +1,5 @@
 import { createHash } from 'node:crypto';
-import { EXPIRES_AT_MS_MAX } from '@memdb/protocol';
+import { EXPIRES_AT_MS_MAX, TYPE_DESCRIPTORS } from '@memdb/protocol';
 import { Adoption, type RootReply } from '../../redis/commands/keys/roots.js';
 import type { CollectionHead, CollectionPart } from '../collection-part.js';
 import { CollectionError, isTooLarge, type KeyCommand, type KeyCommands } from './key-commands.js';
@@ -40,7 +40,7 @@ export class StagedCollection {
   async add(part: CollectionPart, replaces: boolean): Promise<boolean | undefined> {
     const { type, elements, hasMore, groups = [] } = part;
     try {
-      if (type === 'stream' && elements.length === 0) await this.#write(addCommands(type, []));
+      if (TYPE_DESCRIPTORS[type].mayBeEmpty && elements.length === 0) await this.#write(addCommands(type, []));
       await this.#writeAll(elements, (some) => addCommands(type, some));
       if (hasMore) return undefined;
       await this.#writeAll(lastIdCommands(part), (some) => some);

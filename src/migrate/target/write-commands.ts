@@ -1,29 +1,16 @@
-import { EXPIRES_AT_MS_MAX, lifetimeUntil, TYPE_DESCRIPTORS } from '@memdb/protocol';
+import { EXPIRES_AT_MS_MAX, lifetimeUntil } from '@memdb/protocol';
 import type { ConsumerGroup } from '../../rdb/values.js';
+import { TYPE_CODECS } from '../codecs/type-codecs.js';
 import type { CollectionHead, CollectionPart, Element, PartType } from '../collection-part.js';
 import type { KeyEntry } from '../entry.js';
 import type { KeyCommand } from './key-commands.js';
 
 /** The Redis commands that rebuild a key. */
 
-const CREATE_EMPTY_STREAM: readonly KeyCommand[] = [
-  ['xadd', 'maxlen', 0, '0-1', '', ''],
-  ['xsetid', '0-0', 'entriesadded', 0],
-];
-
 /** Without elements, a stream must not exist yet. */
 export function addCommands(type: PartType, elements: readonly Element[]): readonly KeyCommand[] {
-  if (type === 'stream') return elements.length === 0 ? CREATE_EMPTY_STREAM : elements.map((one) => ['xadd', ...one]);
-  if (elements.length === 0) return [];
-  const add: [string, ...string[]] = [TYPE_DESCRIPTORS[type].add];
-  const expiries: KeyCommand[] = [];
-  for (const [first, second, expiresAtMs] of elements) {
-    if (type === 'zset') add.push(second, first);
-    else if (type === 'hash') add.push(first, second);
-    else add.push(first);
-    if (expiresAtMs !== undefined) expiries.push(['hpexpireat', expiresAtMs, 'fields', 1, first]);
-  }
-  return [add, ...expiries];
+  const { add, createEmpty = [] } = TYPE_CODECS[type];
+  return elements.length === 0 ? createEmpty : add(elements);
 }
 
 /** What follows the last elements of a stream. */

@@ -1,8 +1,7 @@
-import { byteText } from '@memdb/protocol';
+import { byteText, capabilitiesOf } from '@memdb/protocol';
 import { waitersOf } from '@memdb/protocol/internal';
 import type { Broker } from '../../messages/broker.js';
 import { TopicKind } from '../../messages/interests.js';
-import { FORMAT_WHOLE_REDIS } from '../../model/cluster-format.js';
 import { databaseKeyPrefix, isAtomicDatabase } from '../../model/database-prefix.js';
 import type { Timer, Timers } from '../../ports/timers.js';
 import type { Turn } from '../../ports/turn.js';
@@ -76,7 +75,7 @@ export class BlockedClients {
       ticket: this.#context.peers.nextTicket(turn.wallMs),
       broker,
       tries: isAtomic || isStream ? 'all-at-once' : waited.size > FEW_KEYS ? 'unless-empty' : 'each',
-      takesTurns: (!isStream || group !== undefined) && operations.format >= FORMAT_WHOLE_REDIS,
+      takesTurns: (!isStream || group !== undefined) && capabilitiesOf(operations.format).turnsOfWaiters,
       whenNotified: this.#whenNotified,
       trustedSinceMs: this.#trustedSinceMs,
       onAsleep,

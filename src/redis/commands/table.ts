@@ -1,3 +1,4 @@
+import type { ElementsTypeName } from '@memdb/protocol';
 import { COMBINATION_COMMANDS } from './collections/combinations.js';
 import { POP_COMMANDS } from './collections/pops.js';
 import { SORT_COMMANDS } from './collections/sort.js';
@@ -32,6 +33,14 @@ import { BITMAP_COMMANDS } from './strings/bitmaps.js';
 import { NUMBER_COMMANDS } from './strings/numbers.js';
 import { STRING_COMMANDS } from './strings/strings.js';
 
+const COMMANDS_OF_TYPES: Readonly<Record<ElementsTypeName, readonly Command[]>> = {
+  hash: [...HASH_COMMANDS, ...FIELD_EXPIRY_COMMANDS],
+  set: SET_COMMANDS,
+  zset: [...SORTED_SET_COMMANDS, ...PLACE_COMMANDS, ...GEO_SEARCH_COMMANDS, ...COMBINATION_COMMANDS],
+  list: [...LIST_COMMANDS, ...POP_COMMANDS, ...SORT_COMMANDS],
+  stream: [...STREAM_COMMANDS, ...STREAM_READ_COMMANDS, ...GROUP_READ_COMMANDS, ...PENDING_COMMANDS, XGROUP, XINFO],
+};
+
 const ROWS: readonly Command[] = [
   ...STRING_COMMANDS,
   ...NUMBER_COMMANDS,
@@ -44,22 +53,7 @@ const ROWS: readonly Command[] = [
   ...DUMP_COMMANDS,
   ...RENAME_COMMANDS,
   ...ALL_KEYS_COMMANDS,
-  ...HASH_COMMANDS,
-  ...FIELD_EXPIRY_COMMANDS,
-  ...SET_COMMANDS,
-  ...SORTED_SET_COMMANDS,
-  ...PLACE_COMMANDS,
-  ...GEO_SEARCH_COMMANDS,
-  ...COMBINATION_COMMANDS,
-  ...LIST_COMMANDS,
-  ...POP_COMMANDS,
-  ...SORT_COMMANDS,
-  ...STREAM_COMMANDS,
-  ...STREAM_READ_COMMANDS,
-  ...GROUP_READ_COMMANDS,
-  ...PENDING_COMMANDS,
-  XGROUP,
-  XINFO,
+  ...Object.values(COMMANDS_OF_TYPES).flat(),
   ...SCRIPT_COMMANDS,
   ...FUNCTION_COMMANDS,
   ...SERVER_COMMANDS,

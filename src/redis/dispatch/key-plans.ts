@@ -1,10 +1,16 @@
-import { MemDbError, type Message, textBytes, VALUE_BYTES_HARD_MAX, withoutOutcome } from '@memdb/protocol';
+import {
+  capabilitiesOf,
+  MemDbError,
+  type Message,
+  textBytes,
+  VALUE_BYTES_HARD_MAX,
+  withoutOutcome,
+} from '@memdb/protocol';
 import { Entry } from '../../collections/entry.js';
 import { OneKey } from '../../collections/one-key.js';
 import { NO_PAGES, PageReader } from '../../collections/page-reader.js';
 import { TOO_LONG } from '../../collections/work.js';
 import type { KeyContent } from '../../model/apply-change.js';
-import { FORMAT_WHOLE_REDIS } from '../../model/cluster-format.js';
 import { isAtomicDatabase } from '../../model/database-prefix.js';
 import { latin1Of } from '../../model/page.js';
 import type { Words } from '../commands/core/arguments.js';
@@ -53,7 +59,7 @@ export function planOnKey(
 
 /** Whether the plan of a command is, for all arguments, to send it as it is to the proposer of its first. Hot path. */
 export function goesWhole(command: Command, isAtomic: boolean, format: number): boolean {
-  if (!command.usesKeys || command.wait !== undefined || format < FORMAT_WHOLE_REDIS) return false;
+  if (!command.usesKeys || command.wait !== undefined || !capabilitiesOf(format).stringsKeepReplies) return false;
   if (isAtomic) return command.serve === undefined && command.script === undefined && !command.isListing;
   return command.hasOneKey && command.plain === undefined && command.phases === undefined;
 }
@@ -149,14 +155,14 @@ function planAtProposer(
   const isWrite = calls.some(({ command }) => mayWrite(command, format));
   const finish = (executed: Executed): Promise<readonly Reply[]> | readonly Reply[] =>
     publishMessages(executed, context);
-  if (format < FORMAT_WHOLE_REDIS && takesCompareAndSet(calls, context))
+  if (!capabilitiesOf(format).stringsKeepReplies && takesCompareAndSet(calls, context))
     return { hasPhases: true, run: () => runByCompareAndSet(key, commands, isWrite, context).then(finish) };
   if (isAtomicDatabase(selected)) {
     const bySha = scripts.some(Boolean) ? [...head, ...withSources(calls, scripts, new Set(scripts))] : commands;
     return { hasPhases: false, run: () => database.execute(key, commands, isWrite, bySha).then(finish) };
   }
   const [script] = scripts;
-  if (format < FORMAT_WHOLE_REDIS || commands.length > 1 || !isWrite || script?.hasWritten !== false)
+  if (!capabilitiesOf(format).stringsKeepReplies || commands.length > 1 || !isWrite || script?.hasWritten !== false)
     return { hasPhases: false, run: () => database.execute(key, commands, isWrite).then(finish) };
   // A script that only reads must not make its key serial.
   const run = async (): Promise<readonly Reply[]> => {
@@ -170,7 +176,9 @@ function planAtProposer(
 
 /** An older proposer runs scripts only in an `execute`. */
 function mayWrite({ isWrite, script, flags }: Command, format: number): boolean {
-  return isWrite || (script !== undefined && (format < FORMAT_WHOLE_REDIS || !flags.includes('readonly')));
+  return (
+    isWrite || (script !== undefined && (!capabilitiesOf(format).stringsKeepReplies || !flags.includes('readonly')))
+  );
 }
 
 /** The proposer may not have a script, so it gets the source with the first call. A transaction may make a thousand. */

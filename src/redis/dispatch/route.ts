@@ -1,4 +1,4 @@
-import { FORMAT_WHOLE_REDIS } from '../../model/cluster-format.js';
+import { capabilitiesOf } from '@memdb/protocol';
 import { isAtomicDatabase } from '../../model/database-prefix.js';
 import type { Arguments } from '../commands/core/arguments.js';
 import type { Call, Command, Split } from '../commands/core/command.js';
@@ -49,7 +49,7 @@ export function routeOf(command: Command, args: Arguments, context: CommandConte
   const start = async (): Promise<Reply> => {
     // Request deadlines count from the start of the event loop turn, and parsing this command may have taken long.
     if (keys.length > KEYS_IN_FLIGHT_MAX) await context.database.pause();
-    if (gather !== undefined && context.format >= FORMAT_WHOLE_REDIS) return gather(context);
+    if (gather !== undefined && capabilitiesOf(context.format).packedSources) return gather(context);
     return join((await runOnEachKey(parts, context)).map(decodedReply));
   };
   const writesSeveral = command.isWrite;

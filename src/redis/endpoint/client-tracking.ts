@@ -9,11 +9,11 @@ import { OK, Pushes, RedisError, type Reply, Resp3Reply } from '../commands/core
 import { subcommandOf } from '../commands/core/subcommands.js';
 import type { Route } from '../dispatch/order.js';
 import type { HeldInvalidationsOptions, Invalidation } from '../events/held-invalidations.js';
+import type { Subscriber } from '../events/keyspace-publisher.js';
 import { ReadTracker } from '../events/read-tracker.js';
 import { parseTrackingOptions } from '../events/tracking-options.js';
 import type { TrackingTable } from '../events/tracking-table.js';
 import type { ConnectionState } from './connection-state.js';
-import type { Subscriber } from './keyspace-notifications.js';
 import { openRedirect } from './tracking-redirect.js';
 
 export interface TrackingContext {

@@ -2,6 +2,7 @@ import {
   type ChangeReply,
   type CommandsReply,
   Consistency,
+  capabilitiesOf,
   decodeCommandsReply,
   type KeyChange,
   type Message,
@@ -13,7 +14,6 @@ import {
 } from '@memdb/protocol';
 import type { Inspection } from '../../inspection/inspection.js';
 import type { KeyContent } from '../../model/apply-change.js';
-import { FORMAT_WHOLE_REDIS } from '../../model/cluster-format.js';
 import { DATABASE_PREFIX_BYTES, isAtomicDatabase } from '../../model/database-prefix.js';
 import type { LamportClock } from '../../model/lamport-clock.js';
 import type { Timers } from '../../ports/timers.js';
@@ -160,7 +160,7 @@ export class NodeDatabase extends ClusterDatabase {
   get transactions(): TransactionSender | undefined {
     const { operations, inspection } = this.#options;
     const replies = this.#replies;
-    if (this.#transactions !== undefined || replies === undefined || operations.format < FORMAT_WHOLE_REDIS)
+    if (this.#transactions !== undefined || replies === undefined || !capabilitiesOf(operations.format).frames)
       return this.#transactions;
     // A frame could overtake the operations from before the upgrade.
     if (this.#client.inflight !== 0 || this.isThrottled) return undefined;

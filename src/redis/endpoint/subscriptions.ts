@@ -1,4 +1,4 @@
-import { KEY_BYTES_HARD_MAX, MemDbError, type Message, textBytes } from '@memdb/protocol';
+import { KEY_BYTES_HARD_MAX, MemDbError, type Message, Namespace, textBytes, WatchState } from '@memdb/protocol';
 import type { Broker, Listener } from '../../messages/broker.js';
 import { TopicKind } from '../../messages/interests.js';
 import { FORMAT_WHOLE_REDIS } from '../../model/cluster-format.js';
@@ -10,25 +10,18 @@ import { missingToSubscribe, refuseIfMissing } from '../commands/core/command-ri
 import { checkedPattern, literalPrefix, matchesGlob } from '../commands/core/glob.js';
 import { Pushes, RedisError, type Reply } from '../commands/core/reply.js';
 import { helpOf, subcommandOf } from '../commands/core/subcommands.js';
-import {
-  type AtomicNotifications,
-  type AtomicSubscription,
-  atomicDatabasesOf,
-} from '../events/atomic-notifications.js';
+import type { AtomicNotifications } from '../events/atomic-notifications.js';
+import type { KeyspaceSubscription, Subscriber } from '../events/keyspace-publisher.js';
+import { isKeyspaceName, keyspaceSubscriptionOf } from '../events/keyspace-publisher.js';
 import { INVALIDATIONS_CHANNEL } from './client-tracking.js';
 import { errorOfRefusal, errorText } from './error-text.js';
-import {
-  forwardNotifications,
-  isKeyspaceName,
-  type KeyspaceSubscription,
-  keyspaceSubscriptionOf,
-  type NotificationRoute,
-} from './keyspace-notifications.js';
+import { forwardNotifications, type NotificationRoute } from './keyspace-notifications.js';
 
 /** What a subscription's name is: a channel, a pattern of channels, or a sharded channel. */
 export type SubscriptionKind = (typeof TopicKind)['channel' | 'pattern' | 'shard'];
 
 export interface SubscriptionsOptions extends NotificationRoute {
+  readonly subscriber: Subscriber;
   readonly broker: Broker;
   readonly operations: Operations;
   readonly notifications: AtomicNotifications;
@@ -38,7 +31,8 @@ interface Subscription {
   readonly topic: string;
   readonly name: string;
   readonly keyspace: KeyspaceSubscription | undefined;
-  readonly atomic: AtomicSubscription | undefined;
+  /** Set if it hears of the databases 0 to 15. */
+  readonly watch: WatchState | undefined;
   readonly hearsMessages: boolean;
 }
 
@@ -72,7 +66,7 @@ export class Subscriptions implements Listener {
   async subscribe(kind: SubscriptionKind, names: Arguments): Promise<Reply> {
     const { broker, subscriber, notifications } = this.#options;
     const wanted = names.map((name) => this.#subscriptionOf(kind, name));
-    const watches = wanted.flatMap(({ keyspace }) => keyspace?.watch ?? []);
+    const watches = wanted.flatMap(({ watch }) => watch ?? []);
     if (this.#keyspaceCount + watches.length > KEYSPACE_SUBSCRIPTIONS_MAX) {
       const limit = `at most ${KEYSPACE_SUBSCRIPTIONS_MAX} subscriptions to keyspace notifications`;
       throw new RedisError(`ERR a connection has ${limit}; a pattern covers many keys`);
@@ -81,9 +75,9 @@ export class Subscriptions implements Listener {
     if (!broker.gate.isOpen) await new Promise<void>((resolve) => broker.whenKnown(resolve));
     try {
       await Promise.all(watches.map(async (watch) => watch.take(await this.#options.database.watch(watch.request()))));
-      await Promise.all(wanted.map(({ atomic }) => atomic && notifications.add(atomic)));
+      await Promise.all(wanted.map(({ keyspace }) => keyspace && notifications.add(keyspace)));
     } catch (error) {
-      for (const { atomic } of wanted) if (atomic !== undefined) notifications.remove(atomic);
+      for (const { keyspace } of wanted) if (keyspace !== undefined) notifications.remove(keyspace);
       throw error instanceof MemDbError ? new RedisError(errorText(error, false)) : error;
     }
     const topics = wanted.filter(({ hearsMessages }) => hearsMessages).map(({ topic }) => topic);
@@ -101,18 +95,17 @@ export class Subscriptions implements Listener {
       throw new RedisError(`ERR a channel's name has at most ${KEY_BYTES_HARD_MAX} bytes`);
     const isPattern = kind === TopicKind.pattern;
     const name = isPattern ? checkedPattern(args) : args;
-    const keyspace = kind === TopicKind.shard ? undefined : keyspaceSubscriptionOf(name, isPattern);
     const { subscriber } = this.#options;
     const { rights } = subscriber;
-    const databases = kind === TopicKind.shard ? [] : atomicDatabasesOf(name, isPattern);
-    const atomic = databases.length === 0 ? undefined : { name, isPattern, databases, subscriber, isConfirmed: false };
-    if (atomic !== undefined && keyspace === undefined) {
+    const keyspace = kind === TopicKind.shard ? undefined : keyspaceSubscriptionOf(name, isPattern, subscriber);
+    const watch = keyspace?.prefix && new WatchState(Namespace.key, keyspace.prefix, 'now', true);
+    if (keyspace !== undefined && watch === undefined) {
       checkKnownFormat(
         { name: `${WORD_PREFIXES[kind]}subscribe`, format: FORMAT_WHOLE_REDIS },
         this.#options.operations.format,
       );
-      if (rights !== undefined) refuseIfMissing(missingToHear(rights, atomic));
-      return { topic: kind + name, name, keyspace, atomic, hearsMessages: false };
+      if (rights !== undefined) refuseIfMissing(missingToHear(rights, keyspace));
+      return { topic: kind + name, name, keyspace, watch, hearsMessages: false };
     }
     // Keyspace notifications need the right to their keys, which the change feed checks.
     if (rights !== undefined && keyspace === undefined && name !== INVALIDATIONS_CHANNEL)
@@ -121,20 +114,19 @@ export class Subscriptions implements Listener {
     const hearsMessages = keyspace === undefined || (hasCollections && !isKeyspaceName(name));
     if (hearsMessages && messagesRefusal !== undefined)
       throw new RedisError(errorText(errorOfRefusal(messagesRefusal), false));
-    return { topic: kind + name, name, keyspace, atomic, hearsMessages };
+    return { topic: kind + name, name, keyspace, watch, hearsMessages };
   }
 
   #confirm(kind: SubscriptionKind, subscription: Subscription): Reply[] {
-    const { topic, name, keyspace, atomic } = subscription;
-    if (atomic !== undefined && this.#confirmed.has(topic)) this.#options.notifications.remove(atomic);
-    else if (atomic !== undefined) atomic.isConfirmed = true;
+    const { topic, name, keyspace, watch } = subscription;
+    if (keyspace !== undefined && this.#confirmed.has(topic)) this.#options.notifications.remove(keyspace);
+    else if (keyspace !== undefined) keyspace.isActive = true;
     if (!this.#confirmed.has(topic)) {
       this.#confirmed.set(topic, subscription);
       this.#counts[kind]++;
-      if (keyspace !== undefined) {
+      if (keyspace !== undefined && watch !== undefined) {
         this.#keyspaceCount++;
-        const isActive = (): boolean => !this.#options.subscriber.closed && this.#confirmed.get(topic) === subscription;
-        void forwardNotifications(keyspace, this.#options, isActive);
+        void forwardNotifications(keyspace, watch, this.#options);
       }
     }
     return [`${WORD_PREFIXES[kind]}subscribe`, name, this.#reportedCount(kind)];
@@ -171,8 +163,12 @@ export class Subscriptions implements Listener {
     if (subscription === undefined) return;
     this.#confirmed.delete(topic);
     this.#counts[topic[0] as SubscriptionKind]--;
-    if (subscription.keyspace !== undefined) this.#keyspaceCount--;
-    if (subscription.atomic !== undefined) this.#options.notifications.remove(subscription.atomic);
+    const { keyspace, watch } = subscription;
+    if (watch !== undefined) this.#keyspaceCount--;
+    if (keyspace !== undefined) {
+      keyspace.isActive = false;
+      this.#options.notifications.remove(keyspace);
+    }
     this.#options.broker.unlisten(topic, this);
   }
 
@@ -198,7 +194,7 @@ export class Subscriptions implements Listener {
 /** A subscription that covers many keys hears those that the client may read. */
 function missingToHear(
   rights: Rights,
-  { name, isPattern, databases: [database] }: AtomicSubscription,
+  { name, isPattern, databases: [database] }: KeyspaceSubscription,
 ): string | undefined {
   const key = isPattern ? undefined : /^__keyspace@\d+__:(.*)$/s.exec(name)?.[1];
   return key === undefined ? rights.missingDatabase(database) : rights.missingKeyIn('read', database, textBytes(key));

@@ -1,5 +1,5 @@
 import type { OutgoingBuffer } from '@memdb/protocol';
-import { FORMAT_WHOLE_REDIS } from '../../model/cluster-format.js';
+import { capabilitiesOf } from '@memdb/protocol';
 import type { Span } from '../../model/span.js';
 import type { Command } from '../commands/core/command.js';
 import type { Script, Scripts } from '../commands/core/scripts.js';
@@ -13,7 +13,8 @@ export function scriptOfRequest(
   scripts: Scripts,
   format: number,
 ): Script | undefined {
-  if ((name !== 'evalsha' && name !== 'eval') || request.count < 4 || format < FORMAT_WHOLE_REDIS) return undefined;
+  if ((name !== 'evalsha' && name !== 'eval') || request.count < 4 || !capabilitiesOf(format).stringsKeepReplies)
+    return undefined;
   const script = name === 'eval' ? scripts.add(request.word(1)) : scripts.find(request.word(1));
   return script?.isLibrary === false ? script : undefined;
 }

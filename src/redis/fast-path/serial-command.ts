@@ -23,7 +23,7 @@ export interface SerialCommand {
 
 const { sum, okIfApplied, oneIfApplied, value } = ReplyForm;
 
-const COMMANDS: readonly SerialCommand[] = [
+export const SERIAL_COMMANDS: readonly SerialCommand[] = [
   { name: 'set', form: okIfApplied, fill: fillConditionalSetChange },
   { name: 'incr', form: sum, fill: (change, { count }) => count === 2 && fillIncrementChange(change, 1, 1) },
   { name: 'decr', form: sum, fill: (change, { count }) => count === 2 && fillIncrementChange(change, 1, -1) },
@@ -59,8 +59,8 @@ const COMMANDS: readonly SerialCommand[] = [
  * Finds the fast-path definition of an atomic command, such as INCR, by the request's name, if there is one. Hot path.
  */
 export function serialCommandOf(request: RespRequest): SerialCommand | undefined {
-  for (let index = 0; index < COMMANDS.length; index++) {
-    if (argumentEquals(request, 0, COMMANDS[index].name)) return COMMANDS[index];
+  for (let index = 0; index < SERIAL_COMMANDS.length; index++) {
+    if (argumentEquals(request, 0, SERIAL_COMMANDS[index].name)) return SERIAL_COMMANDS[index];
   }
   return undefined;
 }

@@ -1,4 +1,4 @@
-import { type ChangeExpiry, type KeyChange, MemDbError, textBytes } from '@memdb/protocol';
+import { type ChangeExpiry, capabilitiesOf, type KeyChange, MemDbError, textBytes } from '@memdb/protocol';
 import type { KeyContent } from '../../model/apply-change.js';
 import { FORMAT_COLLECTIONS } from '../../model/cluster-format.js';
 import { isAtomicDatabase } from '../../model/database-prefix.js';
@@ -52,7 +52,7 @@ async function runUntilStored(
   const isWatched = commands[0][0] === 'memdb.unchanged';
   for (
     let attempts = 0;
-    attempts < (format < FORMAT_COLLECTIONS ? ATTEMPTS_MAX : ATTEMPTS_BEFORE_PROPOSER);
+    attempts < (capabilitiesOf(format).collections ? ATTEMPTS_BEFORE_PROPOSER : ATTEMPTS_MAX);
     attempts++
   ) {
     const content = await database.get(key);
@@ -61,7 +61,7 @@ async function runUntilStored(
     if (ran.next === undefined || (await database.change(key, compareAndSetOf(content, ran.next, isWatched))).applied)
       return ran;
   }
-  if (format < FORMAT_COLLECTIONS) throw new MemDbError('overloaded', CONTENDED_KEY_MESSAGE);
+  if (!capabilitiesOf(format).collections) throw new MemDbError('overloaded', CONTENDED_KEY_MESSAGE);
   return database.execute(key, commands, isWrite);
 }
 

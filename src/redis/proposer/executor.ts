@@ -1,4 +1,11 @@
-import { COMMANDS_REPLY_FIXED_BYTES, decodeCommandsReply, OutgoingBuffer, textBytes, viewOf } from '@memdb/protocol';
+import {
+  COMMANDS_REPLY_FIXED_BYTES,
+  capabilitiesOf,
+  decodeCommandsReply,
+  OutgoingBuffer,
+  textBytes,
+  viewOf,
+} from '@memdb/protocol';
 import { AtomicDatabase } from '../../collections/atomic-database.js';
 import { Entry } from '../../collections/entry.js';
 import type {
@@ -14,7 +21,6 @@ import { NO_PAGES, PageReader } from '../../collections/page-reader.js';
 import { TOO_LONG } from '../../collections/work.js';
 import type { WorkingSet } from '../../collections/working-set.js';
 import type { KeyContent } from '../../model/apply-change.js';
-import { FORMAT_WHOLE_REDIS } from '../../model/cluster-format.js';
 import { latin1Of } from '../../model/page.js';
 import { Span } from '../../model/span.js';
 import {
@@ -138,7 +144,7 @@ export class RedisExecutor implements CommandExecutor, LocalCommands, Transactio
     const { bytes, start } = commands;
     const out = this.#beginFrameReply();
     // Below that format, a node of an older release may have passed the frame on unchecked. A node sends it again.
-    if (!(keys instanceof AtomicDatabase) || facts.format < FORMAT_WHOLE_REDIS) return this.#replyInOut();
+    if (!(keys instanceof AtomicDatabase) || !capabilitiesOf(facts.format).frames) return this.#replyInOut();
     const replyBytesMax = facts.isReadOnly
       ? FRAME_REPLY_BYTES_MAX
       : Math.min(FRAME_REPLY_BYTES_MAX, facts.valueBytesMax);

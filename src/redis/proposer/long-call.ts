@@ -1,4 +1,4 @@
-import { CollectionType, OutgoingBuffer, ownCopy, viewOf } from '@memdb/protocol';
+import { CollectionType, capabilitiesOf, OutgoingBuffer, ownCopy, viewOf } from '@memdb/protocol';
 import { AtomicDatabase } from '../../collections/atomic-database.js';
 import { type Collection, decodeRoot, encodeRoot } from '../../collections/collection.js';
 import { Entry } from '../../collections/entry.js';
@@ -11,7 +11,6 @@ import { PageWriter } from '../../collections/page-writer.js';
 import { Recency } from '../../collections/recency.js';
 import { PageBodyParser } from '../../collections/tree-node.js';
 import type { WorkingSet } from '../../collections/working-set.js';
-import { FORMAT_WHOLE_REDIS } from '../../model/cluster-format.js';
 import { isAtomicDatabase } from '../../model/database-prefix.js';
 import type { KeyEvent } from '../../model/key-events.js';
 import { latin1Of, PAGE_NAME_BYTES, type Page, pageName } from '../../model/page.js';
@@ -196,7 +195,7 @@ function runLongCall(
     return { ...done, next };
   }
   const writer = new PageWriter(pages, pageNames(ask), facts.pageBytesMax);
-  const root = encodeRoot({ collection: writeWhole(keys, writer, facts.format >= FORMAT_WHOLE_REDIS), replies: [] });
+  const root = encodeRoot({ collection: writeWhole(keys, writer, capabilitiesOf(facts.format).journals), replies: [] });
   writer.keepOnlyPagesOf(root);
   return { ...done, next: { value: root, isRoot: true, expiresAtMs }, pageRuns: packPages(writer.pages) };
 }

@@ -1,7 +1,6 @@
-import { Opcode, ProtocolError, type WireTopology } from '@memdb/protocol';
+import { capabilitiesOf, Opcode, ProtocolError, type WireTopology } from '@memdb/protocol';
 import type { PeerLink } from '../../cluster/links/peer-link.js';
 import { OutgoingRequests } from '../../cluster/rebalance/outgoing-requests.js';
-import { FORMAT_WITH_STREAMED_PROPOSALS } from '../../model/cluster-format.js';
 import type { Timer, Timers } from '../../ports/timers.js';
 import { type Replies, type ReplyTarget, refusal } from '../../requests/replies.js';
 import {
@@ -239,9 +238,7 @@ export class Purger {
     const { sets, links } = this.#options;
     const isSettled = former.length === 0 && sets.ofPartition(partition).nextMask === 0;
     return (
-      isSettled &&
-      sets.format >= FORMAT_WITH_STREAMED_PROPOSALS &&
-      others.every((member) => links[member]?.isUp === true)
+      isSettled && capabilitiesOf(sets.format).serialPurges && others.every((member) => links[member]?.isUp === true)
     );
   }
 

@@ -1,9 +1,8 @@
-import { keyHash, Namespace, textBytes, viewOf } from '@memdb/protocol';
+import { capabilitiesOf, keyHash, Namespace, textBytes, viewOf } from '@memdb/protocol';
 import type { ReplicaSets } from '../../cluster/epochs/replica-sets.js';
 import { AtomicDatabase } from '../../collections/atomic-database.js';
 import { factsOf } from '../../collections/open.js';
 import { storedDatabaseRoot } from '../../collections/stored-database.js';
-import { FORMAT_WHOLE_REDIS } from '../../model/cluster-format.js';
 import { DATABASES, databaseKeyPrefix, PARTITIONED_DATABASES } from '../../model/database-prefix.js';
 import type { Telemetry } from '../../ports/telemetry.js';
 import type { Turn } from '../../ports/turn.js';
@@ -73,7 +72,7 @@ export class CollectionMaintenance {
 
   tick(nowMs: number): void {
     const { store, sets, commands } = this.#options;
-    if (sets.format < FORMAT_WHOLE_REDIS) return;
+    if (!capabilitiesOf(sets.format).journals) return;
     const memory = { memoryBytesMax: store.bounds.memoryBytesMax, isShort: store.isShortOfMemory };
     commands.collections.sweep(
       memory,

@@ -1,4 +1,4 @@
-import { briefCopy, CollectionType, SerialContent, textBytes, type WireStamp } from '@memdb/protocol';
+import { briefCopy, CollectionType, capabilitiesOf, SerialContent, textBytes, type WireStamp } from '@memdb/protocol';
 import type { ReplicaSets } from '../../cluster/epochs/replica-sets.js';
 import { AtomicDatabase } from '../../collections/atomic-database.js';
 import { type Collection, decodeRoot, encodeRoot } from '../../collections/collection.js';
@@ -19,7 +19,6 @@ import { OpenCollection, OpenCollections } from '../../collections/open-collecti
 import { PageReader } from '../../collections/page-reader.js';
 import { PageWriter } from '../../collections/page-writer.js';
 import { WORK_COSTS } from '../../collections/work.js';
-import { FORMAT_WHOLE_REDIS } from '../../model/cluster-format.js';
 import { databaseAt, isAtomicDatabase } from '../../model/database-prefix.js';
 import type { Notices } from '../../model/notices.js';
 import { latin1Of, PAGE_KEY_BYTES, PageNameGenerator } from '../../model/page.js';
@@ -96,7 +95,7 @@ export class ProposalCommandRunner {
       pages: this.pages,
       nowMs: () => turn.nowMs,
       hasRoomFor: (bytes) => !store.wouldExceedMemoryLimit(bytes),
-      mayJournal: () => sets.format >= FORMAT_WHOLE_REDIS,
+      mayJournal: () => capabilitiesOf(sets.format).journals,
       replayFuelMax,
     });
     this.#services = {

@@ -1,8 +1,8 @@
+import { capabilitiesOf } from '@memdb/protocol';
 import type { ReplicaSet, ReplicaSets } from '../../cluster/epochs/replica-sets.js';
 import { decodeRoot } from '../../collections/collection.js';
 import type { CommandExecutor, LongOutcome } from '../../collections/executor.js';
 import { AbsentPageError } from '../../collections/page-reader.js';
-import { FORMAT_WHOLE_REDIS } from '../../model/cluster-format.js';
 import type { Page } from '../../model/page.js';
 import { RECORD_HEADER_BYTES, RecordKind } from '../../model/record.js';
 import { Span } from '../../model/span.js';
@@ -53,7 +53,7 @@ export class LongRunner {
     let noticeTimer: Timer | undefined;
     let stopWork = (): void => {};
     const notify = (): void => {
-      longKeys.announce(hash, sets.format >= FORMAT_WHOLE_REDIS);
+      longKeys.announce(hash, capabilitiesOf(sets.format).longCommands);
       noticeTimer = timers.start(WORKING_NOTICE_MS, notify);
     };
     run.cancel = () => {

@@ -107,8 +107,8 @@ export const REDIS_MUTANTS: readonly Mutant[] = [
     why: 'After READONLY, DEL asks one replica whether the key exists.',
     workload: 'redis-cuts',
     file: 'dist/src/redis/dispatch/key-plans.js',
-    find: 'isLookup && door.mayBeStale',
-    replace: 'door.mayBeStale',
+    find: 'isLookup && context.mayBeStale',
+    replace: 'context.mayBeStale',
   },
   {
     name: 'fast-path-prefixes-plain-keys-only',

@@ -1,8 +1,8 @@
+import { RespParser } from '@memdb/protocol';
 import test from 'ava';
 import { listOf, textOf } from '../../../src/migrate/replies.js';
 import { Selection } from '../../../src/migrate/selection.js';
 import { RedisSource, selectEach } from '../../../src/migrate/source/redis-source.js';
-import { RespParser } from '../../../src/migrate/source/resp-parser.js';
 import type { Dial } from '../../../src/ports/dial.js';
 import { sourceOptions } from '../../system/e2e/redis-source.js';
 

@@ -1,16 +1,16 @@
 import {
   byteText,
   type CollectionTypeName,
-  type CommandsReply,
-  type CommandWords,
-  decodeResp,
   ELEMENTS_TYPES,
+  elementsOfItems,
   type RespValue,
   TYPE_DESCRIPTORS,
   textBytes,
 } from '@memdb/protocol';
 import type { Key, OperationOptions } from '../options.js';
-import { bytesOf, textOf } from '../request/text.js';
+import { textOf } from '../request/text.js';
+import type { CommandRelay } from './send-commands.js';
+import { sendCommands } from './send-commands.js';
 
 /**
  * An element of a collection. That of a hash has a `field`, and that of a sorted set a `score`. An entry of a stream has
@@ -36,15 +36,6 @@ export interface CollectionPreview {
   readonly readMore: string;
 }
 
-interface CommandRelay {
-  relayCommands(
-    key: Key,
-    commands: readonly CommandWords[],
-    isWrite: false,
-    options?: OperationOptions,
-  ): Promise<CommandsReply>;
-}
-
 const ELEMENTS_MAX = 10;
 
 const TYPES: readonly CollectionTypeName[] = [...ELEMENTS_TYPES, 'database'];
@@ -65,15 +56,13 @@ export async function previewCollection(
 ): Promise<CollectionPreview | undefined> {
   // The commands of all types are sent, and those of the other types fail.
   const commands = ['TYPE KEY', 'PEXPIRETIME KEY', ...TYPES.flatMap((type) => readsOf(type, ELEMENTS_MAX))].map(
-    (command) => command.split(' ').map((word) => (word === 'KEY' ? bytesOf(key) : textBytes(word))),
+    (command) => command.split(' ').map((word) => (word === 'KEY' ? key : word)),
   );
-  const [typeReply, expiry, ...replies] = (await client.relayCommands(key, commands, false, options)).replies.map(
-    decodeResp,
-  );
+  const [typeReply, expiry, ...replies] = await sendCommands(client, key, commands, false, options);
   for (const [index, type] of TYPES.entries()) {
     const [size, first = null] = replies.slice(2 * index);
-    const isEmptyStream = type === 'stream' && (typeReply as { readonly status?: string }).status === 'stream';
-    if (typeof size !== 'number' || (size === 0 && !isEmptyStream)) continue;
+    const isNamed = (typeReply as { readonly status?: string }).status === type;
+    if (typeof size !== 'number' || (size === 0 && !isNamed)) continue;
     const expiresAt = typeof expiry === 'number' && expiry > 0 ? new Date(expiry) : undefined;
     return {
       type,
@@ -89,15 +78,11 @@ export async function previewCollection(
 /** The elements in the reply to HSCAN, SSCAN, ZRANGE with scores, LRANGE, XRANGE or SCAN. */
 export function elementsOf(type: CollectionTypeName, reply: RespValue): PreviewedElement[] {
   if (!Array.isArray(reply)) return [];
-  if (type === 'stream')
-    return reply.map(([id, words]: [Uint8Array, Uint8Array[]]) => ({
-      field: id,
-      value: textBytes(words.map(byteText).join(' ')),
-    }));
-  const words: Uint8Array[] = type === 'list' || type === 'zset' ? reply : reply[1];
-  if (type !== 'hash' && type !== 'zset') return words.map((value) => ({ value }));
-  return Array.from({ length: words.length / 2 }, (_, index) => {
-    const [first, second] = words.slice(2 * index, 2 * index + 2) as [Uint8Array, Uint8Array];
-    return type === 'hash' ? { field: first, value: second } : { value: first, score: textOf(second) };
+  if (type === 'database') return reply[1].map((value: Uint8Array) => ({ value }));
+  const { paging, parts } = TYPE_DESCRIPTORS[type];
+  return elementsOfItems(type, paging === 'scan' ? reply[1] : reply).map((words) => {
+    const [first, second] = words as [Uint8Array, Uint8Array];
+    if (parts[0] === 'value') return parts[1] === 'score' ? { value: first, score: textOf(second) } : { value: first };
+    return { field: first, value: words.length === 2 ? second : textBytes(words.slice(1).map(byteText).join(' ')) };
   });
 }

@@ -1,16 +1,15 @@
 import { Buffer } from 'node:buffer';
-import { databaseKeyPrefix, decodeResp, isAtomicDatabase, MemDbError, type RespValue } from '@memdb/protocol';
+import { databaseKeyPrefix, isAtomicDatabase, MemDbError, type RespValue } from '@memdb/protocol';
+import type { Command } from '../calls/send-commands.js';
+import { sendCommands } from '../calls/send-commands.js';
 import type { Client } from '../client.js';
 import type { OperationOptions } from '../options.js';
-import { bytesOf } from '../request/text.js';
 
 /** A key of a Redis database. Database 0 has the keys of MemDB's own clients. */
 export interface KeyPlace {
   readonly database: number;
   readonly name: Uint8Array;
 }
-
-export type Command = readonly (string | number | Uint8Array)[];
 
 /** The key under which the cluster stores it: with the prefix of its database, or the root key of an atomic one. */
 export function storedKeyOf({ database, name }: KeyPlace): Uint8Array {
@@ -29,11 +28,10 @@ export async function tryOnKey(
   isWrite: boolean,
   options?: OperationOptions,
 ): Promise<(RespValue | MemDbError)[]> {
-  const words = commands.map((command) => command.map((word) => bytesOf(typeof word === 'number' ? `${word}` : word)));
-  const { replies } = await client.relayCommands(storedKeyOf(place), words, isWrite, options);
-  return replies
-    .map(decodeResp)
-    .map((reply) => (reply !== null && typeof reply === 'object' && 'error' in reply ? errorOf(reply.error) : reply));
+  const replies = await sendCommands(client, storedKeyOf(place), commands, isWrite, options);
+  return replies.map((reply) =>
+    reply !== null && typeof reply === 'object' && 'error' in reply ? errorOf(reply.error) : reply,
+  );
 }
 
 /** Like `tryOnKey`, but throws the first error reply. */

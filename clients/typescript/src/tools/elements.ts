@@ -1,8 +1,16 @@
-import { byteText, type ElementsTypeName, MemDbError, type RespValue, TYPE_DESCRIPTORS } from '@memdb/protocol';
+import {
+  byteText,
+  capabilitiesOf,
+  type ElementsTypeName,
+  MemDbError,
+  type RespValue,
+  TYPE_DESCRIPTORS,
+} from '@memdb/protocol';
 import { elementsOf, type PreviewedElement } from '../calls/collection-preview.js';
+import type { Command } from '../calls/send-commands.js';
 import type { Client } from '../client.js';
 import type { OperationOptions } from '../options.js';
-import { type Command, type KeyPlace, runOnKey } from './database-commands.js';
+import { type KeyPlace, runOnKey } from './database-commands.js';
 import { describeKeys } from './key-facts.js';
 import { badCursorError } from './key-pages.js';
 
@@ -44,7 +52,8 @@ export interface ElementEdit {
 
 const ELEMENTS_PER_PAGE = 50;
 /** Whether the cluster's format has consumer groups and expiries of fields. */
-const hasFormat4 = ({ topology }: Client): boolean => (topology?.format ?? 0) >= 4;
+const hasGroupsAndExpiries = ({ topology }: Client): boolean =>
+  capabilitiesOf(topology?.format ?? 0).groupsAndFunctions;
 const SCORE = /^[+-]?(?:inf|(?:\d+\.?\d*|\.\d+)(?:e[+-]?\d{1,2})?)$/i;
 /** A list's indexes shift, so this script first compares the element. Without a third argument it removes it. */
 const EDIT_LIST = `if redis.call('LINDEX', KEYS[1], ARGV[1]) ~= ARGV[2] then return 0 end
@@ -67,13 +76,14 @@ export async function readElements(
   const [facts] = await describeKeys(client, place.database, [place.name], options);
   if (facts?.elements === undefined) return undefined;
   const [type, size] = [facts.type as ElementsTypeName, facts.elements];
-  if (cursor !== undefined && !(type === 'stream' ? /^\d{1,20}-\d{1,20}$/ : /^\d{1,16}$/).test(cursor))
+  const { paging } = TYPE_DESCRIPTORS[type];
+  if (cursor !== undefined && !(paging === 'id' ? /^\d{1,20}-\d{1,20}$/ : /^\d{1,16}$/).test(cursor))
     throw badCursorError();
   const [reply = null] = await runOnKey(client, place, [pageCommand(type, place.name, cursor)], false, options);
   const elements = elementsOf(type, reply);
   const listOf = async (command: Command): Promise<RespValue[]> =>
-    hasFormat4(client) ? ((await runOnKey(client, place, [command], false, options))[0] as RespValue[]) : [];
-  if (type === 'hash' || type === 'set') {
+    hasGroupsAndExpiries(client) ? ((await runOnKey(client, place, [command], false, options))[0] as RespValue[]) : [];
+  if (paging === 'scan') {
     const fields = elements.flatMap(({ field }) => (field === undefined ? [] : [field]));
     const times =
       fields.length === 0 ? [] : await listOf(['hpexpiretime', place.name, 'fields', fields.length, ...fields]);
@@ -83,7 +93,7 @@ export async function readElements(
     const next = byteText((reply as [Uint8Array, RespValue])[0]);
     return { type, size, elements: dated, cursor: next === '0' ? undefined : next };
   }
-  if (type === 'stream') {
+  if (paging === 'id') {
     const next = elements[ELEMENTS_PER_PAGE]?.field;
     const groups = (await listOf(['xinfo', 'groups', place.name])).map(groupOf);
     return { type, size, groups, elements: elements.slice(0, ELEMENTS_PER_PAGE), cursor: next && byteText(next) };
@@ -100,7 +110,10 @@ function groupOf(reply: RespValue): GroupFacts {
 
 function pageCommand(type: ElementsTypeName, name: Uint8Array, cursor: string | undefined): Command {
   // A stream's next cursor is the id of one more entry.
-  const [command, ...rest] = TYPE_DESCRIPTORS[type].page(ELEMENTS_PER_PAGE + Number(type === 'stream'), cursor);
+  const [command, ...rest] = TYPE_DESCRIPTORS[type].page(
+    ELEMENTS_PER_PAGE + Number(TYPE_DESCRIPTORS[type].paging === 'id'),
+    cursor,
+  );
   return [command, name, ...rest];
 }
 
@@ -114,8 +127,14 @@ export async function editElement(
   edit: ElementEdit,
   options?: OperationOptions,
 ): Promise<boolean> {
-  const [reply] = await runOnKey(client, place, commandsOfEdit(place.name, edit, hasFormat4(client)), true, options);
-  return edit.type !== 'list' || reply !== 0;
+  const [reply] = await runOnKey(
+    client,
+    place,
+    commandsOfEdit(place.name, edit, hasGroupsAndExpiries(client)),
+    true,
+    options,
+  );
+  return TYPE_DESCRIPTORS[edit.type].remove !== undefined || reply !== 0;
 }
 
 function commandsOfEdit(name: Uint8Array, { type, before, after }: ElementEdit, hasExpiries: boolean): Command[] {
@@ -124,26 +143,26 @@ function commandsOfEdit(name: Uint8Array, { type, before, after }: ElementEdit, 
     wanted: Name,
   ): NonNullable<EditedElement[Name]> => element?.[wanted] ?? refuse(`An element of a ${type} needs its ${wanted}.`);
   if (before === undefined && after === undefined) refuse('Give the element before the edit, after it, or both.');
-  const { add, remove } = TYPE_DESCRIPTORS[type];
+  const { add, remove, paging, parts } = TYPE_DESCRIPTORS[type];
   if (remove === undefined) {
     if (before === undefined) return [[add, name, part(after, 'value')]];
     const replacement = after === undefined ? [] : [part(after, 'value')];
     return [['eval', EDIT_LIST, 1, name, part(before, 'index'), part(before, 'value'), ...replacement]];
   }
-  if (type === 'stream') {
+  if (paging === 'id') {
     if (before === undefined) return [[add, name, '*', part(after, 'field'), part(after, 'value')]];
     if (after !== undefined) refuse('An entry of a stream cannot be changed; add a new one, and remove this one.');
     return [[remove, name, part(before, 'field')]];
   }
-  if (type === 'zset' && after !== undefined && !SCORE.test(part(after, 'score')))
+  if (parts[1] === 'score' && after !== undefined && !SCORE.test(part(after, 'score')))
     refuse('A score is a number such as 1.5, inf or -inf.');
-  const [oldName, newName] = [before, after].map((one) => one && part(one, type === 'hash' ? 'field' : 'value'));
+  const [oldName, newName] = [before, after].map((one) => one && part(one, parts[0]));
   const commands: Command[] = [];
   // Adding comes first, since a collection would vanish with its last element, and lose its expiry.
   if (newName !== undefined) {
     const set = hasExpiries && oldName !== undefined ? ['eval', EDIT_FIELD, 1, name, oldName] : [add, name];
-    if (type === 'hash') commands.push([...set, newName, part(after, 'value')]);
-    else commands.push(type === 'set' ? [add, name, newName] : [add, name, part(after, 'score'), newName]);
+    if (parts[1] === 'value') commands.push([...set, newName, part(after, 'value')]);
+    else commands.push(parts.length === 1 ? [add, name, newName] : [add, name, part(after, 'score'), newName]);
   }
   if (oldName !== undefined && (newName === undefined || byteText(oldName) !== byteText(newName)))
     commands.push([remove, name, oldName]);

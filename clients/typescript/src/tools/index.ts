@@ -1,4 +1,6 @@
 /** What the command line and the manager show of a cluster and its keys. The reports are JSON documents. */
+
+export { sendCommands } from '../calls/send-commands.js';
 export { type ClientActivity, type ClusterActivity, clusterActivity, type HotKey } from './activity.js';
 export type { MissingNode } from './ask-nodes.js';
 export { type ClusterConnections, clusterConnections, type OpenConnection } from './connections.js';

@@ -1,7 +1,8 @@
 import { ELEMENTS_TYPES, isAtomicDatabase, MemDbError, type RespValue, TYPE_DESCRIPTORS } from '@memdb/protocol';
+import type { Command } from '../calls/send-commands.js';
 import type { Client } from '../client.js';
 import type { OperationOptions } from '../options.js';
-import { type Command, type KeyPlace, orThrow, statusOf, storedKeyOf, tryOnKey } from './database-commands.js';
+import { type KeyPlace, orThrow, statusOf, storedKeyOf, tryOnKey } from './database-commands.js';
 import { inParallel } from './in-parallel.js';
 import { type ShownKey, shownKeyOf } from './shown-key.js';
 

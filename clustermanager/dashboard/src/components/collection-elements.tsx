@@ -1,33 +1,16 @@
 import { useEffect, useState } from 'preact/hooks';
 import { call, messageOf, withQuery } from '../api.js';
 import type { ElementPage } from '../documents.js';
-import { showExpiry, showNumberOf, showText, TYPE_NAMES } from '../format.js';
+import { showExpiry, showNumberOf, showText } from '../format.js';
+import type { CollectionType, Part } from '../value-types.js';
+import { PARTS, TYPE_NAMES } from '../value-types.js';
 import { ConfirmDialog } from './confirm-dialog.js';
 import { type Column, DataTable } from './data-table.js';
 import { Problem } from './problem.js';
 
-export type CollectionType = ElementPage['type'];
 type Element = ElementPage['elements'][0];
-type Part = 'field' | 'value' | 'score';
 type Bytes = Element['value'];
 
-/** The parts of an element of each type, with their labels. */
-const PARTS: Readonly<Record<CollectionType, readonly (readonly [Part, string])[]>> = {
-  hash: [
-    ['field', 'Field'],
-    ['value', 'Value'],
-  ],
-  set: [['value', 'Member']],
-  zset: [
-    ['value', 'Member'],
-    ['score', 'Score'],
-  ],
-  list: [['value', 'Element']],
-  stream: [
-    ['field', 'Id'],
-    ['value', 'Fields'],
-  ],
-};
 const GROUP_COLUMNS: Column<NonNullable<ElementPage['groups']>[0]>[] = [
   { label: 'Consumer group', kind: 'wide', cell: ({ name }) => <code>{elementText(name)}</code> },
   { label: 'Last delivered', kind: 'wide', cell: ({ lastDeliveredId }) => <code>{lastDeliveredId}</code> },

@@ -1,8 +1,9 @@
 import { useEffect, useState } from 'preact/hooks';
 import { call, messageOf, withQuery } from '../api.js';
 import type { Cluster, KeyList } from '../documents.js';
-import { showBytes, showCount, showExpiry, showNumberOf, TYPE_NAMES } from '../format.js';
+import { showBytes, showCount, showExpiry, showNumberOf } from '../format.js';
 import { addressOf, filterOptions, goTo, type KeyFilter } from '../route.js';
+import { TYPE_NAMES } from '../value-types.js';
 import { type Column, DataTable } from './data-table.js';
 import { DeletePrefix } from './delete-prefix.js';
 import { idOfKey, KeyName } from './key-name.js';

@@ -1,9 +1,10 @@
 import { withQuery } from '../api.js';
 import type { Usage } from '../documents.js';
-import { showBytes, showCount, showExpiry, showNumberOf, showShare, TYPE_NAMES } from '../format.js';
+import { showBytes, showCount, showExpiry, showNumberOf, showShare } from '../format.js';
 import { useReport } from '../report.js';
 import { useIsAdmin } from '../role.js';
 import { addressOf, filterOptions, goTo, type KeyFilter } from '../route.js';
+import { TYPE_NAMES } from '../value-types.js';
 import { Bar, type Column, DataTable } from './data-table.js';
 import { idOfKey, KeyName, linkedName } from './key-name.js';
 import { PrefixForm } from './prefix-form.js';

@@ -1,4 +1,4 @@
-import { EXPIRES_AT_MS_MAX } from '@memdb/protocol';
+import { EXPIRES_AT_MS_MAX, TYPE_DESCRIPTORS } from '@memdb/protocol';
 import { Hash } from '../../../collections/hash.js';
 import type { Tree } from '../../../collections/tree.js';
 import type { Element, ElementsType, ElementsValue } from '../../../rdb/values.js';
@@ -15,26 +15,58 @@ import { fieldKey, memberKey, memberOfKey } from './members.js';
 /** How many elements are read with one walk down the tree. */
 const ELEMENTS_PER_WALK = 64;
 
-function* entriesOfStream(stream: Stream): Generator<Element, void> {
-  for (let from = 0; from < stream.count; from += ELEMENTS_PER_WALK) {
-    const found: Element[] = [];
-    const to = Math.min(stream.count, from + ELEMENTS_PER_WALK);
-    stream.each(from, to, (id, fields) => found.push([idText(id), ...fields]));
-    yield* found;
-  }
+/** A tree as plain elements. */
+interface ElementsView {
+  readonly count: number;
+  /** Visits the elements with the ranks `[from, to)`. */
+  readonly each: (from: number, to: number, visit: (element: Element) => unknown) => void;
+  readonly add: (element: Element, nowMs: number) => unknown;
 }
 
+const VIEWS: Readonly<Record<ElementsType, (tree: Tree) => ElementsView>> = {
+  hash: (tree) => {
+    const hash = new Hash(tree);
+    return {
+      count: hash.count,
+      each: (from, to, visit) => tree.each(from, to, (key, value) => visit(fieldOf(hash, key, value))),
+      add: ([field, value, ms = '0'], nowMs) => {
+        if (ms === '0' || Number(ms) > nowMs) hash.set(fieldKey(field), value, Math.min(Number(ms), EXPIRES_AT_MS_MAX));
+      },
+    };
+  },
+  set: (tree) => ({
+    count: tree.count,
+    each: (from, to, visit) => tree.each(from, to, (key) => visit([memberOfKey(key)])),
+    add: ([member]) => tree.put(memberKey(member), ''),
+  }),
+  zset: (tree) => {
+    const set = new SortedSet(tree);
+    return {
+      count: set.count,
+      each: (from, to, visit) => set.each(from, to, (member, score) => visit([member, scoreText(score)])),
+      add: ([member, score]) => set.set(member, scoreOf(score), set.scoreOf(member)),
+    };
+  },
+  list: (tree) => ({
+    count: tree.count,
+    each: (from, to, visit) => tree.each(from, to, (_key, value) => visit([value])),
+    add: ([element]) => tree.insertAt(tree.count, element),
+  }),
+  stream: (tree) => {
+    const stream = new Stream(tree);
+    return {
+      count: stream.count,
+      each: (from, to, visit) => stream.each(from, to, (id, fields) => visit([idText(id), ...fields])),
+      add: ([id, ...fields]) => stream.add(parseIdKey(id), fields),
+    };
+  },
+};
+
 export function* elementsOfTree(type: ElementsType, tree: Tree): Generator<Element, void> {
-  if (type === 'stream') return yield* entriesOfStream(new Stream(tree));
-  const sorted = type === 'zset' ? new SortedSet(tree) : undefined;
-  const hash = type === 'hash' ? new Hash(tree) : undefined;
-  const { count } = sorted ?? hash ?? tree;
+  const { count, each } = VIEWS[type](tree);
   for (let from = 0; from < count; from += ELEMENTS_PER_WALK) {
-    const to = Math.min(count, from + ELEMENTS_PER_WALK);
     const found: Element[] = [];
-    if (sorted !== undefined) sorted.each(from, to, (member, score) => found.push([member, scoreText(score)]));
-    else if (hash !== undefined) tree.each(from, to, (key, value) => found.push(fieldOf(hash, key, value)));
-    else tree.each(from, to, (key, value) => found.push([type === 'set' ? memberOfKey(key) : value]));
+    each(from, Math.min(count, from + ELEMENTS_PER_WALK), (element) => found.push(element));
     yield* found;
   }
 }
@@ -46,17 +78,9 @@ function fieldOf(hash: Hash, key: string, value: string): Element {
 
 /** Fills an empty tree, without the fields that have expired. Throws RedisError. */
 export function fillTree(tree: Tree, { type, elements, stream: state }: ElementsValue, nowMs: number): void {
-  if (elements.length === 0 && type !== 'stream') throw new RedisError('ERR Bad data format: the collection is empty');
-  const [hash, sorted, stream] = [new Hash(tree), new SortedSet(tree), new Stream(tree)];
-  const adders: Record<ElementsType, (element: Element) => unknown> = {
-    list: ([element]) => tree.insertAt(tree.count, element),
-    set: ([member]) => tree.put(memberKey(member), ''),
-    zset: ([member, score]) => sorted.set(member, scoreOf(score), sorted.scoreOf(member)),
-    stream: ([id, ...fields]) => stream.add(parseIdKey(id), fields),
-    hash: ([field, value, ms = '0']) => {
-      if (ms === '0' || Number(ms) > nowMs) hash.set(fieldKey(field), value, Math.min(Number(ms), EXPIRES_AT_MS_MAX));
-    },
-  };
-  for (const element of elements) adders[type](element);
+  if (elements.length === 0 && !TYPE_DESCRIPTORS[type].mayBeEmpty)
+    throw new RedisError('ERR Bad data format: the collection is empty');
+  const { add } = VIEWS[type](tree);
+  for (const element of elements) add(element, nowMs);
   if (state !== undefined) storeStreamState(tree, state, nowMs);
 }

@@ -1,4 +1,4 @@
-import { CollectionType, type Message } from '@memdb/protocol';
+import { CollectionType, capabilitiesOf, type Message } from '@memdb/protocol';
 import { AtomicDatabase } from '../../../collections/atomic-database.js';
 import { type Entry, STRING_TYPE } from '../../../collections/entry.js';
 import type { CallFacts } from '../../../collections/executor.js';
@@ -11,7 +11,6 @@ import {
 import { Tree } from '../../../collections/tree.js';
 import { fuelToStore, WORK_COSTS } from '../../../collections/work.js';
 import { PageTooLongError, type WorkingSet } from '../../../collections/working-set.js';
-import { FORMAT_WHOLE_REDIS } from '../../../model/cluster-format.js';
 import type { Arguments, Words } from './arguments.js';
 import {
   type CommandFacts,
@@ -242,7 +241,7 @@ export class KeySpace {
     const length = Math.max(lengthOf(entry), at + part.length);
     this.checkLength(length, 'the value');
     // Outside an atomic database the tree lasts for one operation, whose patches then need no copy each.
-    const mayPage = this.#storesPagedStrings || (this.#hasPatched && this.format >= FORMAT_WHOLE_REDIS);
+    const mayPage = this.#storesPagedStrings || (this.#hasPatched && capabilitiesOf(this.format).pagedStrings);
     this.#hasPatched = true;
     if (entry?.tree !== undefined) this.#keys.edit(name, STRING_TYPE, (tree) => new PagedString(tree).write(at, part));
     else if (length <= UNPAGED_CHANGE_BYTES_MAX || !mayPage)
@@ -257,7 +256,7 @@ export class KeySpace {
   }
 
   get #storesPagedStrings(): boolean {
-    return this.format >= FORMAT_WHOLE_REDIS && this.#keys instanceof AtomicDatabase;
+    return capabilitiesOf(this.format).pagedStrings && this.#keys instanceof AtomicDatabase;
   }
 
   /** The tree of a collection, to read it. That of an absent key is empty. */

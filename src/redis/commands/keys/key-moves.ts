@@ -1,10 +1,9 @@
-import { type KeyChange, MemDbError, withoutOutcome } from '@memdb/protocol';
+import { capabilitiesOf, MemDbError, withoutOutcome } from '@memdb/protocol';
 import { CLAIM, CLAIM_MS, CLAIM_TOKEN_MAX, type ClaimVerb } from '../../../model/claim-words.js';
-import { FORMAT_WHOLE_REDIS } from '../../../model/cluster-format.js';
 import { type CommandContext, executeOne } from '../core/command-context.js';
 import { decodedReply, RedisError, type Reply } from '../core/reply.js';
+import { moveUnclaimed } from '../old-format/move-unclaimed.js';
 import {
-  copy,
   type NotCopied,
   type Place,
   PULL_CHECK_MS,
@@ -28,7 +27,7 @@ type Moved = 'moved' | NotCopied;
 type Taken = readonly [expiresAtMs: number, value?: Uint8Array] | number;
 
 export function move(source: Place, destination: Place, replaces: boolean, context: CommandContext): Promise<Moved> {
-  if (context.format < FORMAT_WHOLE_REDIS) return moveUnclaimed(source, destination, replaces);
+  if (!capabilitiesOf(context.format).claims) return moveUnclaimed(source, destination, replaces);
   return new Move(source, destination, replaces, context.local.randomBelow).run();
 }
 
@@ -126,23 +125,4 @@ class Move {
   async #send(verb: ClaimVerb, { database, key }: Place = this.#source): Promise<Reply> {
     return decodedReply(await executeOne(database, key, [CLAIM, key, verb, `${this.#token}`], verb !== 'ask'));
   }
-}
-
-/** Older proposers know no claims. The source is deleted if it is unchanged, and otherwise copied again. */
-async function moveUnclaimed(source: Place, destination: Place, replaces: boolean): Promise<Moved> {
-  for (let attempt = 0; attempt < ATTEMPTS_MAX; attempt++) {
-    const stamp = await copy(source, destination, replaces || attempt > 0);
-    // If somebody else has deleted the source meanwhile, the copy may be all that is left of it.
-    if (typeof stamp === 'string') return attempt === 0 ? stamp : 'moved';
-    const removal: KeyChange = {
-      condition: { kind: 'stamp', stamp },
-      effect: { kind: 'remove' },
-      expiry: { kind: 'keep' },
-      tells: 'nothing',
-    };
-    if ((await source.database.change(source.key, removal)).applied) return 'moved';
-  }
-  throw new RedisError(
-    'ERR others change the source all the time; it stays, and the destination has an earlier version of it',
-  );
 }

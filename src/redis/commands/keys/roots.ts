@@ -1,8 +1,7 @@
-import { CollectionType, collectionTypeName, textBytes, type WireStamp } from '@memdb/protocol';
+import { CollectionType, capabilitiesOf, collectionTypeName, textBytes, type WireStamp } from '@memdb/protocol';
 import { decodeRoot, encodeRoot } from '../../../collections/collection.js';
 import type { CommandsCall } from '../../../collections/executor.js';
 import type { WorkingSet } from '../../../collections/working-set.js';
-import { FORMAT_WHOLE_REDIS } from '../../../model/cluster-format.js';
 import { isValidExpiry } from '../../../model/record.js';
 import { type Arguments, numberOf } from '../core/arguments.js';
 import { type Database, executeOne } from '../core/command-context.js';
@@ -64,7 +63,7 @@ export function runAdopt(
     collection === undefined ||
     collection.type === CollectionType.database ||
     collectionTypeName(collection.type) === undefined ||
-    ((collection.top === undefined || collection.fieldTimes !== undefined) && facts.format < FORMAT_WHOLE_REDIS) ||
+    ((collection.top === undefined || collection.fieldTimes !== undefined) && !capabilitiesOf(facts.format).journals) ||
     !isValidExpiryOrNone(collection.fieldTimes?.lastMs ?? 0) ||
     !isValidExpiryOrNone(expiresAtMs)
   )

@@ -1,3 +1,4 @@
+import { capabilitiesOf } from '@memdb/protocol';
 import { FORMAT_WHOLE_REDIS } from '../../../model/cluster-format.js';
 import { integerOf } from '../core/arguments.js';
 import type { RowOptions } from '../core/command.js';
@@ -25,7 +26,9 @@ const missingToSelect: Command['missingRight'] = ([word], granted) => {
 const versions: Command['run'] = (keys, names) => {
   const database = atomicOf(keys);
   const draw = (): number => keys.randomBelow(2 ** 24) * 2 ** 24 + keys.randomBelow(2 ** 24);
-  return names.map((name) => database.versionToWatch(name, keys.format < FORMAT_WHOLE_REDIS ? undefined : draw));
+  return names.map((name) =>
+    database.versionToWatch(name, !capabilitiesOf(keys.format).watchedAbsences ? undefined : draw),
+  );
 };
 
 /** `memdb.tracked token` ends a step of a tracking connection. It replies with the keys that scripts have read. */

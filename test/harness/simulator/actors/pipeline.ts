@@ -6,7 +6,7 @@ import {
   Opcode,
   type SerialRequest,
 } from '@memdb/protocol';
-import { applyChange } from '../../../../src/model/apply-change.js';
+import { applyChange } from '../../support/apply-change.js';
 import type { SimRandom } from '../world/sim-random.js';
 import { type BareClient, type BareReply, LEVEL } from './bare-client.js';
 

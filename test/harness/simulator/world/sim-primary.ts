@@ -1,6 +1,5 @@
-import { byteText, textBytes } from '@memdb/protocol';
+import { byteText, RespParser, textBytes } from '@memdb/protocol';
 import { listOf, textOf } from '../../../../src/migrate/replies.js';
-import { RespParser } from '../../../../src/migrate/source/resp-parser.js';
 import type { Connection, ConnectionHandler } from '../../../../src/ports/transport.js';
 import { VERSION_REDIS_7 } from '../../../../src/rdb/format.js';
 import { writePayload } from '../../../../src/rdb/payload.js';

@@ -1,0 +1,32 @@
+import type { ElementPage } from './documents.js';
+
+export type CollectionType = ElementPage['type'];
+export type Part = 'field' | 'value' | 'score';
+
+/** By the names that Redis's TYPE gives them. */
+export const TYPE_NAMES: Readonly<Record<string, string>> = {
+  string: 'String',
+  hash: 'Hash',
+  set: 'Set',
+  zset: 'Sorted set',
+  list: 'List',
+  stream: 'Stream',
+} satisfies Record<CollectionType | 'string', string>;
+
+/** The parts of an element of each type, with their labels. */
+export const PARTS: Readonly<Record<CollectionType, readonly (readonly [Part, string])[]>> = {
+  hash: [
+    ['field', 'Field'],
+    ['value', 'Value'],
+  ],
+  set: [['value', 'Member']],
+  zset: [
+    ['value', 'Member'],
+    ['score', 'Score'],
+  ],
+  list: [['value', 'Element']],
+  stream: [
+    ['field', 'Id'],
+    ['value', 'Fields'],
+  ],
+};

@@ -1,0 +1,49 @@
+/** The cluster format from which on nodes may do each thing. Below it, some member may be of a release that would misread it. */
+const FIRST_FORMATS = {
+  /** Proposals travel on the replication streams, and a key's first one needs no Prepare. */
+  streamedProposals: 2,
+  serialPurges: 2,
+  /** Collections, atomic databases and messages. */
+  collections: 3,
+  /** All nodes heed the rights of access keys. */
+  rights: 3,
+  /** A serial key moves to the zone that writes it. */
+  zoneMoves: 3,
+  /** A string keeps replies for retries, so that every command can run at its proposer. */
+  stringsKeepReplies: 4,
+  /** Consumer groups, expiries of fields, and libraries of functions. */
+  groupsAndFunctions: 4,
+  journals: 4,
+  /** The transactions of many connections travel as one operation. */
+  frames: 4,
+  pagedStrings: 4,
+  /** RENAME claims its source. */
+  claims: 4,
+  watchedAbsences: 4,
+  /** Blocked clients of different nodes are served in order. */
+  turnsOfWaiters: 4,
+  /** SINTER and its like read their keys in packed form. */
+  packedSources: 4,
+  databaseEvents: 4,
+  databaseEviction: 4,
+  /** A proposer says that it works on a key, and sends a long reply in pieces. */
+  longCommands: 4,
+  fullDiskPolls: 4,
+  /** Rivals for a collection leave it to the first of them among its replicas. */
+  agreedBidder: 4,
+  connectingEpochs: 4,
+  clusterQueries: 4,
+  /** A node that stops ends its messages with a last frame. */
+  orderlyEnds: 4,
+} as const;
+
+export type Capabilities = Readonly<Record<keyof typeof FIRST_FORMATS, boolean>>;
+
+const BY_FORMAT = Array.from({ length: 1 + Math.max(...Object.values(FIRST_FORMATS)) }, (_, format) =>
+  Object.fromEntries(Object.entries(FIRST_FORMATS).map(([name, first]) => [name, format >= first])),
+);
+
+/** What a cluster of this format can do. The format 0 is not known yet, and has nothing. Hot path. */
+export function capabilitiesOf(format: number): Capabilities {
+  return BY_FORMAT[Math.min(format, BY_FORMAT.length - 1)] as Capabilities;
+}
