@@ -26,7 +26,8 @@ export class RespParser {
   readonly #open: { readonly items: RespValue[]; readonly length: number }[] = [];
 
   /** `bytes` must not change afterwards, since strings share their memory. */
-  push(bytes: Buffer): void {
+  push(arrived: Uint8Array): void {
+    const bytes = Buffer.from(arrived.buffer, arrived.byteOffset, arrived.length);
     this.#later.push(bytes);
     this.#missing -= bytes.length;
     if (this.#missing > 0) return;
@@ -104,7 +105,7 @@ function notResp(offset: number): ProtocolError {
 /** Reads one whole RESP2 reply. Its strings share memory with `bytes`. Throws ProtocolError. */
 export function decodeResp(bytes: Uint8Array): RespValue {
   const parser = new RespParser();
-  parser.push(Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length));
+  parser.push(bytes);
   const value = parser.next();
   if (value === undefined || parser.offset !== bytes.length)
     throw new ProtocolError('bad-request', parser.offset, 'a RESP reply is malformed');

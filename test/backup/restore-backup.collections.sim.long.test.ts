@@ -201,7 +201,7 @@ test('an atomic database refuses its clients until a restore has written all its
     let requests = 0;
     const relayCommands: Client['relayCommands'] = (...given) =>
       ++requests > count ? Promise.reject(new MemDbError('client-closed', 'killed')) : to.db.relayCommands(...given);
-    const client = { relayCommands } as Client;
+    const client = withRelay(to.db, relayCommands);
     await t.throwsAsync(to.restore(from.disk, { ...later, client, existing: 'overwrite' }), { message: 'killed' });
     for (const words of [['get', 'lock'], ['set', 'a', 'b'], ['dbsize']])
       t.regex(((await to.runIn(16, ...words)) as { error: string }).error, /^LOADING .*restore --merge/);
@@ -229,7 +229,7 @@ test('an atomic database refuses its clients until a restore has written all its
     if (++requests === 3) await to.db.delete(databaseKeyPrefix(16));
     return to.db.relayCommands(...given);
   };
-  const flushed = to.restore(from.disk, { ...later, client: { relayCommands } as Client, existing: 'overwrite' });
+  const flushed = to.restore(from.disk, { ...later, client: withRelay(to.db, relayCommands), existing: 'overwrite' });
   await t.throwsAsync(flushed, { message: /^database 16 is not restored.*flush/ });
   t.deepEqual(await to.contents(16), {});
 });
@@ -257,7 +257,7 @@ test('an interrupted restore shows no part of a collection, and merge or overwri
     given[2] && ++requests > 1
       ? Promise.reject(new MemDbError('client-closed', 'killed'))
       : to.db.relayCommands(...given);
-  const client = { relayCommands } as Client;
+  const client = withRelay(to.db, relayCommands);
   await t.throwsAsync(to.restore(from.disk, { client, existing: 'overwrite' }), { message: 'killed' });
   t.regex(Object.keys(await to.contents()).join(), /^memdb-staging:\w+$/);
   const [staging] = Object.keys(await to.contents());
@@ -356,3 +356,12 @@ test('under load and compaction, each log of a backup has all pages of its roots
   isRunning = false;
   await settle(Promise.all(loads));
 });
+
+function withRelay(client: Client, relayCommands: Client['relayCommands']): Client {
+  return new Proxy(client, {
+    get: (real, name) => {
+      const member = name === 'relayCommands' ? relayCommands : Reflect.get(real, name);
+      return typeof member === 'function' ? member.bind(real) : member;
+    },
+  });
+}

@@ -192,8 +192,8 @@ final class SerialCall<T> extends Call<T> {
     // What the last copy says of its own outcome would contradict that.
     String message = outcome == error.outcome()
         ? error.getMessage()
-        : "An earlier copy of the operation may have been applied, or may yet be: resolve tells. The last one failed with "
-            + error.code() + ".";
+        : "An earlier copy of the operation may have been applied, or may yet be: resolve tells. The last one: "
+            + error.getMessage().replaceFirst("(?is)[;:,.] [^;:,.]*(applied|no effect|nothing was|try again).*", ".");
     fail(error.ofOperation(request.operationId(id), outcome, message));
   }
 
