@@ -56,6 +56,7 @@ const innerLayers = [
     layers: [
       'sentinel',
       '(endpoint|fast-path|admin)',
+      'admission',
       'blocking',
       'events',
       'dispatch',

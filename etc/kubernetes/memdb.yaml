@@ -131,7 +131,7 @@ spec:
       terminationGracePeriodSeconds: 40
       containers:
         - name: manager
-          image: "registry.example/memdb:0.4.0"
+          image: "registry.example/memdb:0.5.0"
           imagePullPolicy: IfNotPresent
           securityContext:
             allowPrivilegeEscalation: false
@@ -226,7 +226,7 @@ spec:
         # This runs once in each new pod, and not when the node's container restarts. So a pod that has left stays out
         # until it is scaled away, and joins as a new node when it is scaled up again.
         - name: clear-if-left
-          image: "registry.example/memdb:0.4.0"
+          image: "registry.example/memdb:0.5.0"
           imagePullPolicy: IfNotPresent
           securityContext:
             allowPrivilegeEscalation: false
@@ -245,7 +245,7 @@ spec:
         # New pods join one at a time. Below cluster format 4, partitions that get two new replicas at once refuse
         # requests until the other nodes have resolved their names and connected to them.
         - name: wait-for-turn
-          image: "registry.example/memdb:0.4.0"
+          image: "registry.example/memdb:0.5.0"
           imagePullPolicy: IfNotPresent
           securityContext:
             allowPrivilegeEscalation: false
@@ -279,7 +279,7 @@ spec:
             - { name: data, mountPath: /var/lib/memdb, readOnly: true }
       containers:
         - name: memdb
-          image: "registry.example/memdb:0.4.0"
+          image: "registry.example/memdb:0.5.0"
           imagePullPolicy: IfNotPresent
           securityContext:
             allowPrivilegeEscalation: false
@@ -307,8 +307,8 @@ spec:
             - { name: MEMDB_NODE_PROCESSES, value: "1" }
             - { name: MEMDB_REDIS_LISTEN, value: "[::]:6379" }
             - { name: MEMDB_REDIS_SENTINEL_LISTEN, value: "[::]:26379" }
-            # Two thirds of what the memory limit leaves beyond 128 MiB for each process.
-            - { name: MEMDB_STORAGE_MAX_MEMORY, value: 1280MiB }
+            # Two thirds of what the memory limit leaves beyond 384 MiB for each process.
+            - { name: MEMDB_STORAGE_MAX_MEMORY, value: 1109MiB }
           # Reading the log takes as long as there is data.
           startupProbe:
             httpGet: { path: /livez, port: http, scheme: HTTP }

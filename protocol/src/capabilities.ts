@@ -35,6 +35,12 @@ const FIRST_FORMATS = {
   clusterQueries: 4,
   /** A node that stops ends its messages with a last frame. */
   orderlyEnds: 4,
+  /** Nodes report whom they reach, pass operations and messages on, and yield to the proposer that has outbid them. */
+  relays: 5,
+  /** A key keeps the short result of a forwarded `change`, such as the sum of an INCR, for its retries. */
+  changesKeepResults: 5,
+  /** A node copies large collections before its vote is needed. */
+  warmUps: 5,
 } as const;
 
 export type Capabilities = Readonly<Record<keyof typeof FIRST_FORMATS, boolean>>;

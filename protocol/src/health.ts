@@ -52,6 +52,8 @@ export interface NodeHealth {
   /** The cluster format versions that the node supports. Undefined for release 0.1.0, which supports only format 1. */
   readonly formats?: NodeFormats | undefined;
   readonly purgeBlock?: PurgeBlock | undefined;
+  /** For how long the running sync of its log has taken, if that is so long that the disk counts as hung. */
+  readonly hungSyncSeconds?: number | undefined;
   /** Undefined for a release that enforces no rights. */
   readonly keysFile?: KeysReport | undefined;
 }
@@ -81,7 +83,9 @@ export function clusterHealth(topology: WireTopology, nodes: ReadonlyMap<number,
   const serves = (node: number): boolean => nodes.get(node)?.serves === true;
   const reaches = (from: number, to: number): boolean => nodes.has(to) && !nodes.get(from)?.missing.includes(to);
   const takesWrites = (node: number): boolean =>
-    serves(node) && !nodes.get(node)?.limits.some(({ state, unit }) => state === 'reached' && unit !== 'connections');
+    serves(node) &&
+    nodes.get(node)?.hungSyncSeconds === undefined &&
+    !nodes.get(node)?.limits.some(({ state, unit }) => state === 'reached' && unit !== 'connections');
   let underReplicated = 0;
   let unavailable = 0;
   let unwritable = 0;
@@ -96,7 +100,11 @@ export function clusterHealth(topology: WireTopology, nodes: ReadonlyMap<number,
     else if (!isMajority(owners, takesWrites)) unwritable++;
   }
   const lost = copiesLost(topology);
-  const problems = [...resourceLimitMessages(nodes, 'reached'), ...unreachableNodeMessages(topology, nodes)];
+  const problems = [
+    ...resourceLimitMessages(nodes, 'reached'),
+    ...hungDiskMessages(nodes),
+    ...unreachableNodeMessages(topology, nodes),
+  ];
   // A member that is leaving owns nothing, and may still hold the only copy of a write. A joining one holds none.
   const isAnyDown = topology.nodes.some(({ number, standing }) => standing !== 'joining' && !serves(number));
   const isDegraded = isAnyDown || underReplicated + lost + problems.length > 0;
@@ -139,6 +147,16 @@ function resourceLimitMessages(nodes: ReadonlyMap<number, NodeHealth>, state: Li
     const same = found.filter(({ limit }) => limit.name === name);
     return `${formatNodeList(same.map(({ node }) => node))}: ${tightestLimit(same.map(({ limit }) => limit))?.message}`;
   });
+}
+
+function hungDiskMessages(nodes: ReadonlyMap<number, NodeHealth>): string[] {
+  return [...nodes].flatMap(([node, { hungSyncSeconds }]) =>
+    hungSyncSeconds === undefined
+      ? []
+      : [
+          `the disk of node ${node} has not finished a sync for ${hungSyncSeconds} s: check that disk, or replace the node`,
+        ],
+  );
 }
 
 /** One message for each running node that some serving nodes cannot reach. */

@@ -79,6 +79,10 @@ export const Opcode = {
   usage: 0x67,
   question: 0x68,
   serialExpiry: 0x69,
+  vitals: 0x6a,
+  rebid: 0x6b,
+  relay: 0x6c,
+  pageRoots: 0x6d,
 
   hello: 0x70,
   welcome: 0x71,

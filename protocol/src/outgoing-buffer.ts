@@ -46,7 +46,7 @@ export class OutgoingBuffer {
   reserve(length: number): number {
     const at = this.end;
     const end = at + length;
-    if (end > this.bytes.length) this.#grow(end);
+    if (end > this.bytes.length) this.grow(end);
     this.end = end;
     return at;
   }
@@ -94,11 +94,16 @@ export class OutgoingBuffer {
 
   /** Switches to a fresh buffer, for when the connection still refers to the current one. */
   replace(): void {
-    this.bytes = spareBuffers.take(
+    const bytes = spareBuffers.take(
       Math.min(this.bytes.length, NEVER_SHRUNK_BUFFER_BYTES_MAX),
       NEVER_SHRUNK_BUFFER_BYTES_MAX,
     );
-    this.view = new DataView(this.bytes.buffer);
+    this.switchTo(bytes, new DataView(bytes.buffer));
+  }
+
+  protected switchTo(bytes: Uint8Array, view: DataView): void {
+    this.bytes = bytes;
+    this.view = view;
     this.#bufferForText = undefined;
     this.#smallFlushesInARow = 0;
     this.end = 0;
@@ -121,8 +126,8 @@ export class OutgoingBuffer {
     this.end = 0;
   }
 
-  #grow(needed: number): void {
-    let capacity = this.bytes.length * 2;
+  protected grow(needed: number): void {
+    let capacity = Math.max(this.bytes.length * 2, OUTGOING_START_BYTES);
     while (capacity < needed) capacity *= 2;
     const bytes = spareBuffers.take(capacity, Number.POSITIVE_INFINITY);
     bytes.set(this.bytes.subarray(0, this.end));

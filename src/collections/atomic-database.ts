@@ -6,6 +6,7 @@ import { DatabaseTree } from './database-tree.js';
 import { decodeFields, Entry, encodeFields, STRING_TYPE } from './entry.js';
 import type { EventRecorder } from './event-recorder.js';
 import { replayEdits } from './journal.js';
+import { EXPIRED_PER_COMMAND_MAX } from './limits.js';
 import { OpenKeys } from './open-keys.js';
 import type { PageReader } from './page-reader.js';
 import type { PageWriter } from './page-writer.js';
@@ -159,8 +160,8 @@ export class AtomicDatabase extends WorkingSet {
     this.#writeWithEvents(name, events, () => this.remove(name, entry));
   }
 
-  override removeExpiredFields(name: string, most: number): number {
-    return this.#writeWithEvents(name, ['hexpired'], () => super.removeExpiredFields(name, most));
+  override removeExpiredFields(name: string, most: number, named?: readonly string[]): number {
+    return this.#writeWithEvents(name, ['hexpired'], () => super.removeExpiredFields(name, most, named));
   }
 
   #writeWithEvents<Result>(name: string, named: readonly string[], write: () => Result): Result {
@@ -237,8 +238,10 @@ export class AtomicDatabase extends WorkingSet {
     return Entry.ofTree(type, tree, expiresAtMs);
   }
 
-  override *replay(stored: JournalledCollection): Sliced<void> {
-    yield* super.replay(stored);
+  override *replay(stored: JournalledCollection, names: readonly string[]): Sliced<void> {
+    // Another proposer may have written them.
+    this.absences.versions.clear();
+    yield* super.replay(stored, names);
     const { keys: count, expiring, isRestoring } = stored.facts;
     Object.assign(this.#keys, { count, expiring, isRestoring, bytes: stored.bytes });
   }
@@ -318,16 +321,16 @@ export class AtomicDatabase extends WorkingSet {
     return (this.get(name)?.version ?? (version < 0 ? this.absences.versions.get(name) : 0)) === version;
   }
 
-  /** The number of keys that have not expired. */
+  /** The number of keys. As in Redis, it falls gradually when very many expire together. */
   get size(): number {
     const { count } = this.#keys;
-    return count - this.#expiredNames().size;
+    return count - this.#expiredNames(EXPIRED_PER_COMMAND_MAX).size;
   }
 
-  /** Like `get`, it removes them, since a reply will say that they are gone. */
-  #expiredNames(): ReadonlySet<string> {
-    const names = this.#keys.expiredNames(this.nowMs);
-    if (this.removesExpired) for (const name of names) this.get(name);
+  /** Like `get`, it removes the first of them, since a reply will say that they are gone. */
+  #expiredNames(most: number = Number.POSITIVE_INFINITY): ReadonlySet<string> {
+    const names = this.#keys.expiredNames(this.nowMs, most);
+    if (this.removesExpired) for (const name of [...names].slice(0, EXPIRED_PER_COMMAND_MAX)) this.get(name);
     return names;
   }
 

@@ -36,10 +36,9 @@ export class Deadlines {
     return first;
   }
 
-  /** Visits the items up to `untilMs`, in no order. */
-  eachUntil(untilMs: number, visit: (name: string) => void, at = 0): void {
-    if (!(this.#times[at] <= untilMs)) return;
-    visit(this.#names[at]);
+  /** Visits the items up to `untilMs`, in no order, while `visit` returns true. */
+  eachUntil(untilMs: number, visit: (name: string) => boolean, at = 0): void {
+    if (!(this.#times[at] <= untilMs && visit(this.#names[at]))) return;
     this.eachUntil(untilMs, visit, 2 * at + 1);
     this.eachUntil(untilMs, visit, 2 * at + 2);
   }

@@ -1,5 +1,6 @@
 import { CollectionType } from '@memdb/protocol';
 import { earlierExpiry, type FieldTimes } from '../model/field-times.js';
+import { latin1Of } from '../model/page.js';
 import { Hash } from './hash.js';
 import type { PageReader } from './page-reader.js';
 import type { PageWriter } from './page-writer.js';
@@ -84,6 +85,11 @@ export class Entry {
     return paged === undefined ? this.#text : paged.read(0, paged.length);
   }
 
+  /** The bytes `[from, to)` of a string that has them. */
+  slice(from: number, to: number): string {
+    return this.paged?.read(from, to) ?? this.#text.slice(from, to);
+  }
+
   /** Reads the memory that a command will need, and returns a meaningless number. */
   touch(): number {
     const text = this.#text;
@@ -92,6 +98,28 @@ export class Entry {
 
   withExpiry(expiresAtMs: number, tree: Tree | undefined = this.tree): Entry {
     return new Entry(this.type, this.#text, tree, this.bytes, expiresAtMs);
+  }
+}
+
+/** A long string that stays in the memory where it lies. It is valid only until the commands that it is made for return. */
+export class BorrowedString extends Entry {
+  readonly #value: Uint8Array;
+
+  constructor(value: Uint8Array, expiresAtMs: number) {
+    super(STRING_TYPE, '', undefined, value.length, expiresAtMs);
+    this.#value = value;
+  }
+
+  override get text(): string {
+    return this.slice(0, this.bytes);
+  }
+
+  override slice(from: number, to: number): string {
+    return latin1Of(this.#value, from, to);
+  }
+
+  override withExpiry(expiresAtMs: number): Entry {
+    return new BorrowedString(this.#value, expiresAtMs);
   }
 }
 

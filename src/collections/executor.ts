@@ -69,6 +69,8 @@ export interface LongCall {
   readonly commands: Uint8Array;
   readonly facts: CallFacts;
   readonly content: StoredContent;
+  /** The memory that the writes of scripts may take; by default any. */
+  readonly roomBytes?: number;
   /** Whether somebody listens to the events of the atomic database. */
   readonly hasListeners?: boolean;
   /** Set if the atomic database evicts, so that uses of keys count. */

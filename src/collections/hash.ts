@@ -64,10 +64,14 @@ export class Hash {
     return this.tree.delete(key);
   }
 
-  /** Removes up to `most` fields that have expired, the earliest first, and returns their number. */
-  removeExpired(nowMs: number, most: number): number {
+  countExpired(nowMs: number): number {
+    return this.#mayHaveExpiries ? this.tree.rankOf(BY_TIME + sortableNumber(Math.floor(nowMs) + 1)) - this.count : 0;
+  }
+
+  /** Removes up to `most` fields that have expired, the earliest first, and returns their number. Those of `named` go too. */
+  removeExpired(nowMs: number, most: number, named: readonly string[] = []): number {
     const { tree, count } = this;
-    const end = Math.min(count + most, tree.rankOf(BY_TIME + sortableNumber(Math.floor(nowMs) + 1)));
+    const end = count + Math.min(most, this.countExpired(nowMs));
     const keys: string[] = [];
     tree.eachKey(count, end, (key) => keys.push(key.slice(BY_TIME.length + NUMBER_BYTES)));
     tree.cut(count, end);
@@ -75,6 +79,7 @@ export class Hash {
       tree.delete(BY_FIELD + key);
       tree.delete(key);
     }
+    if (keys.length === most) for (const key of named) if ((this.expiryOf(key) || Infinity) <= nowMs) this.delete(key);
     return keys.length;
   }
 }

@@ -48,10 +48,32 @@ export function sealJournal(writer: PageWriter, levels: readonly string[]): stri
   return names === '' ? '' : writeList(writer, names);
 }
 
-/** The records of a journal, oldest first, in runs of whole records. */
-export function* readJournal(pages: PageReader, levels: readonly string[]): Generator<PageBodyParser, void> {
-  const names = levels.toReversed().join('');
-  const unread = new PageBodyParser(new PageBodyBuilder().names(names).body).names().reverse();
+/** The pages that a root names for its journal, oldest first. */
+export function pagesOfJournal(levels: readonly string[]): string[] {
+  return new PageBodyParser(new PageBodyBuilder().names(levels.toReversed().join('')).body).names();
+}
+
+/** The pages that a journal has got since it was `earlier`; undefined if it has not grown from that. */
+export function pagesSince(
+  pages: PageReader,
+  levels: readonly string[],
+  earlier: readonly string[],
+): string[] | undefined {
+  const last = pagesOfJournal(earlier).pop();
+  const [older, newer] = [pagesOfJournal(levels), [] as string[]];
+  if (last === undefined) return older;
+  for (let name = older.pop(); name !== undefined; name = older.pop()) {
+    if (name === last) return newer.reverse();
+    const page = new PageBodyParser(pages.body(name));
+    if (page.skips(PageKind.list)) older.push(...page.names());
+    else newer.push(name);
+  }
+  return undefined;
+}
+
+/** The records in pages of a journal, oldest first, in runs of whole records. */
+export function* readJournal(pages: PageReader, names: readonly string[]): Generator<PageBodyParser, void> {
+  const unread = names.toReversed();
   let records = CHILDLESS_PAGE_PREFIX;
   for (let name = unread.pop(); name !== undefined; name = unread.pop()) {
     const page = new PageBodyParser(pages.body(name));

@@ -59,10 +59,13 @@ export class OneKey extends WorkingSet {
   }
 
   get(): Entry | undefined {
-    return this.#entry.exists ? this.#entry : undefined;
+    const entry = this.#entry;
+    // A command may have deleted the last field that had not expired.
+    const hasOnlyExpiredFields = (entry.fieldTimes?.lastMs || Number.POSITIVE_INFINITY) <= this.nowMs;
+    return entry.exists && !hasOnlyExpiredFields ? entry : undefined;
   }
 
-  protected put(_name: string, entry: Entry, _before: Entry | undefined, write: Write): string {
+  protected put(_name: string, entry: Entry, before: Entry | undefined, write: Write): string {
     const last = this.#entry;
     const isReplaced = this.#isReplaced;
     this.undoList.push(() => {
@@ -70,7 +73,7 @@ export class OneKey extends WorkingSet {
       this.#isReplaced = isReplaced;
     });
     this.#entry = entry;
-    this.#isReplaced ||= write.kind === 'whole' || !last.exists;
+    this.#isReplaced ||= write.kind === 'whole' || before === undefined;
     return write.kind === 'edits' ? write.edits : '';
   }
 

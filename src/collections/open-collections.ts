@@ -4,9 +4,10 @@ import type { Span } from '../model/span.js';
 import { AtomicDatabase } from './atomic-database.js';
 import { type Collection, isSameJournal, type JournalledCollection, withFieldTimes } from './collection.js';
 import type { Entry } from './entry.js';
+import { pagesSince } from './journal.js';
 import { Journalling } from './journalling.js';
 import { OneKey } from './one-key.js';
-import { open, opening, writeWhole } from './open.js';
+import { catchingUp, open, opening, writeWhole } from './open.js';
 import type { PageReader } from './page-reader.js';
 import type { PageWriter } from './page-writer.js';
 import { runSlice, type Sliced } from './work.js';
@@ -37,6 +38,8 @@ export interface OpenCollectionsOptions {
   /** Whether the memory limit leaves so many bytes. */
   readonly hasRoomFor: (bytes: number) => boolean;
   readonly replayFuelMax: number;
+  /** Called when a journal is replayed from its beginning. */
+  readonly onReplay: () => void;
 }
 
 /** A serial key's content while rounds run commands on it. Hot path. */
@@ -90,12 +93,18 @@ export class OpenCollection implements CollectionSummary {
   }
 }
 
+interface Replay {
+  readonly of: JournalledCollection;
+  readonly sliced: Sliced<WorkingSet>;
+  fuel: number;
+}
+
 interface Slot {
   /** The stored key. */
   readonly key: Uint8Array;
   /** Undefined until `replay` has ended. */
   open: OpenCollection | undefined;
-  replay: { readonly of: JournalledCollection; readonly sliced: Sliced<WorkingSet>; fuel: number } | undefined;
+  replay: Replay | undefined;
 }
 
 export interface OpenRequest {
@@ -175,8 +184,7 @@ export class OpenCollections {
     const { pages } = this.#options;
     const slot = this.#slots.get(request.hash);
     if (slot?.open !== undefined && isCurrent(slot.open, collection)) return slot.open;
-    const goesOn = slot?.replay !== undefined && isSameJournal(slot.replay.of, collection);
-    const replay = (goesOn && slot.replay) || { of: collection, sliced: opening(collection, pages), fuel: 0 };
+    const replay = (slot && this.#continuedReplay(slot, collection)) ?? this.#wholeReplay(collection);
     const { spent } = pages.work;
     // If the replay throws, it is not continued.
     this.#slots.delete(request.hash);
@@ -185,6 +193,24 @@ export class OpenCollections {
     if (step.done) return this.#keep(request, step.value, replay.fuel);
     this.#slots.set(request.hash, { key: request.key.copy(), open: undefined, replay });
     return undefined;
+  }
+
+  #wholeReplay(of: JournalledCollection): Replay {
+    if (of.levels.length !== 0) this.#options.onReplay();
+    return { of, sliced: opening(of, this.#options.pages), fuel: 0 };
+  }
+
+  /** Undefined unless the slot has a part of this journal, and nothing else. */
+  #continuedReplay({ open, replay }: Slot, of: JournalledCollection): Replay | undefined {
+    if (replay !== undefined && isSameJournal(replay.of, of)) return replay;
+    if (open?.isClosed || open?.keys.isChanged || open?.journalling?.isInCheckpoint) return undefined;
+    const [known, earlier] = [replay?.of ?? open?.keys.stored, replay?.sliced ?? open?.keys];
+    if (earlier === undefined || known === undefined || known.top !== undefined || known.base !== of.base)
+      return undefined;
+    const names = pagesSince(this.#options.pages, of.levels, known.levels);
+    return (
+      names && { of, sliced: catchingUp(earlier, of, names), fuel: replay?.fuel ?? open?.journalling?.replayFuel ?? 0 }
+    );
   }
 
   #keep({ key, hash }: OpenRequest, keys: WorkingSet, replayFuel: number): OpenCollection {

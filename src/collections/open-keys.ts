@@ -248,12 +248,14 @@ export class OpenKeys {
     return names;
   }
 
-  /** The names of the keys that have expired at `nowMs`. */
-  expiredNames(nowMs: number): Set<string> {
+  /** The names of `most` keys that have expired at `nowMs`, or of all if they are fewer. */
+  expiredNames(nowMs: number, most: number): Set<string> {
     const names = new Set<string>();
-    const visit = (name: string): void => {
+    const visit = (name: string): boolean => {
+      if (names.size === most) return false;
       this.#work.spend(WORK_COSTS.lookup);
       if ((this.#open.get(name)?.entry ?? this.#tree.get(name))?.hasEnded(nowMs)) names.add(name);
+      return true;
     };
     if (this.dueMs > nowMs) return names;
     this.#tree.eachExpiry(this.#treeExpiriesDone, (atMs, name) => atMs <= nowMs && visit(name));

@@ -1,8 +1,10 @@
 import { CollectionType } from '@memdb/protocol';
 import { AtomicDatabase } from './atomic-database.js';
+import type { JournalledCollection } from './collection.js';
 import { type Collection, type DatabaseFacts, withFieldTimes } from './collection.js';
 import { DatabaseTree } from './database-tree.js';
 import { Entry } from './entry.js';
+import { pagesOfJournal } from './journal.js';
 import { OneKey } from './one-key.js';
 import type { PageReader } from './page-reader.js';
 import type { PageWriter } from './page-writer.js';
@@ -19,7 +21,18 @@ export function* opening(collection: Collection, pages: PageReader): Sliced<Work
     type === CollectionType.database
       ? new AtomicDatabase(pages, collection, top)
       : new OneKey(pages, Entry.ofTree(type, new Tree(pages, top), 0), collection);
-  if (collection.top === undefined) yield* keys.replay(collection);
+  if (collection.top === undefined) yield* keys.replay(collection, pagesOfJournal(collection.levels));
+  return keys;
+}
+
+/** Like `opening`, from keys that lack only these last pages of the journal, or will once they are open. */
+export function* catchingUp(
+  earlier: WorkingSet | Sliced<WorkingSet>,
+  collection: JournalledCollection,
+  names: readonly string[],
+): Sliced<WorkingSet> {
+  const keys = 'next' in earlier ? yield* earlier : earlier;
+  yield* keys.replay(collection, names);
   return keys;
 }
 

@@ -4,6 +4,7 @@ import type { Collection, DatabaseFacts, JournalledCollection } from './collecti
 import { Entry, STRING_TYPE } from './entry.js';
 import { Hash } from './hash.js';
 import { cutEdit, END_OF_EDITS, putEdit, readJournal } from './journal.js';
+import { EXPIRED_PER_COMMAND_MAX } from './limits.js';
 import type { PageReader } from './page-reader.js';
 import type { PageWriter } from './page-writer.js';
 import { nextOwner, Tree, type TreeLog } from './tree.js';
@@ -138,9 +139,10 @@ export abstract class WorkingSet implements CollectionSummary {
     return false;
   }
 
-  /** Makes the changes in a journal. */
-  *replay({ levels }: JournalledCollection): Sliced<void> {
-    for (const records of readJournal(this.pages, levels)) {
+  /** Makes the changes in these last pages of a collection's journal. */
+  *replay(stored: JournalledCollection, names: readonly string[]): Sliced<void> {
+    this.stored = stored;
+    for (const records of readJournal(this.pages, names)) {
       for (let done = 0; !records.isAtEnd; done++) {
         this.pages.work.spent += REPLAY_COSTS.record;
         this.replayRecord(records);
@@ -219,21 +221,21 @@ export abstract class WorkingSet implements CollectionSummary {
   }
 
   /** Removes up to `most` expired fields, if the key is a hash. Returns their number. */
-  removeExpiredFields(name: string, most: number): number {
+  removeExpiredFields(name: string, most: number, named?: readonly string[]): number {
     const entry = this.get(name);
     if (entry?.fieldTimes === undefined || entry.fieldTimes.firstMs > this.nowMs) return 0;
-    return this.edit(name, entry.type, (tree) => new Hash(tree).removeExpired(this.nowMs, most));
+    return this.edit(name, entry.type, (tree) => new Hash(tree).removeExpired(this.nowMs, most, named));
   }
 
-  /** A hash as a command sees it. `entry` is the result of `get`. */
-  withoutExpiredFields(name: string, entry: Entry): Entry | undefined {
-    if (entry.dueMs > this.nowMs) return entry;
+  /** A hash as a command sees it that uses the fields `named`, or else all. `entry` is the result of `get`. */
+  withoutExpiredFields(name: string, entry: Entry, named: readonly string[] | undefined): Entry | undefined {
+    const most = named === undefined ? Number.POSITIVE_INFINITY : EXPIRED_PER_COMMAND_MAX;
     if (this.removesExpired) {
-      this.removeExpiredFields(name, Number.POSITIVE_INFINITY);
+      this.removeExpiredFields(name, most, named);
       return this.get(name);
     }
     const tree = (entry.tree as Tree).fork();
-    new Hash(tree).removeExpired(this.nowMs, Number.POSITIVE_INFINITY);
+    new Hash(tree).removeExpired(this.nowMs, most, named);
     return entry.withExpiry(entry.expiresAtMs, tree);
   }
 

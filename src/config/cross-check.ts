@@ -7,6 +7,7 @@ import {
   minMemoryPerProcess,
   PARTITIONS_PER_PROCESS_MIN,
 } from './processes.js';
+import { maxMemoryWithin, residentBytesFor } from './resident-memory.js';
 import type { MachineFacts } from './schema.js';
 import { formatBytes } from './units.js';
 
@@ -19,12 +20,6 @@ const segmentOverheadBytesMax = 128 * 1024;
 const PORT_MAX = 65_535;
 
 const MiB = 2 ** 20;
-/**
- * Peak memory under load as a multiple of `storage.max_memory`, because of buffers that wait to be freed. The memory of
- * the runtime comes on top.
- */
-const PEAK_MEMORY_FACTOR = 1.5;
-const RUNTIME_BYTES_PER_PROCESS = 128 * MiB;
 
 /** A violated constraint between several settings. */
 export interface ViolatedConstraint {
@@ -54,9 +49,9 @@ export function riskySettingWarnings(config: MemDbConfig, { memoryLimitBytes }: 
 
 /** Warns if the data may grow until the kernel's OOM killer ends the server. */
 function memoryWarnings({ node, storage }: MemDbConfig, limitBytes: number): string[] {
-  const needs = (bytes: number): number => bytes * PEAK_MEMORY_FACTOR + node.processes * RUNTIME_BYTES_PER_PROCESS;
+  const needs = (bytes: number): number => residentBytesFor(bytes, node.processes);
   if (needs(storage.memoryBytesMax || node.processes * MEMORY_BYTES_MAX) <= limitBytes) return [];
-  const fits = Math.floor((limitBytes - needs(0)) / PEAK_MEMORY_FACTOR / MiB) * MiB;
+  const fits = Math.floor(maxMemoryWithin(limitBytes, node.processes) / MiB) * MiB;
   const least = node.processes * minMemoryPerProcess(storage);
   const fewer = node.processes > 1 ? ', or lower node.processes' : '';
   const remedy =

@@ -1,5 +1,6 @@
 import { tlsWantedFrame } from '@memdb/protocol';
 import { formatAddress } from '../config/address.js';
+import { REDIS_READ_BYTES } from '../model/limits.js';
 import type { ListenTcp } from '../platform/network/tcp-listener.js';
 import { TcpTransport } from '../platform/network/tcp-transport.js';
 import { TlsTransport } from '../platform/network/tls-transport.js';
@@ -34,7 +35,7 @@ export function makeTransports(
   if (tls === undefined)
     return {
       nodes: new TcpTransport({ acceptFailed }),
-      redis: new TcpTransport({ acceptFailed, listen: listenRedis }),
+      redis: new TcpTransport({ acceptFailed, listen: listenRedis, readBytes: REDIS_READ_BYTES }),
       sentinel: new TcpTransport({ acceptFailed }),
     };
   const { credentials, acceptsPlain } = tls;

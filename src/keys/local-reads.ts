@@ -3,6 +3,7 @@ import { timesOfRoot } from '../model/field-times.js';
 import { collectionSummaryOfRoot } from '../model/page.js';
 import { expiryBytes, RecordKind, writeExpiry } from '../model/record.js';
 import type { Turn } from '../ports/turn.js';
+import { isPatient } from '../requests/deadlines.js';
 import type { HeldReplies } from '../requests/held-replies.js';
 import { TOO_MANY_REPLIES_AWAIT_DISK } from '../requests/read-errors.js';
 import { expiryToIncludeInReply, type Replies } from '../requests/replies.js';
@@ -51,12 +52,13 @@ export class LocalReads {
       return;
     }
     // Verify tombstones too: one may be a value with a flipped bit.
-    found.verify();
+    if (answersValue) found.verify();
+    else found.verifyForPart(this.#options.turn.nowMs);
     const expiresAtMs = answersValue ? expiryToIncludeInReply(target, found.expiresAtMs) : 0;
     const flags = absent ? Flag.absent : expiresAtMs === 0 ? 0 : Flag.expires;
     const bodyBytes = STAMP_BYTES + valueLength + expiryBytes(expiresAtMs);
     const { durable } = found;
-    if (!durable && held.full) {
+    if (!durable && held.full && (!isPatient(deadlineMs) || request.isForwarded)) {
       replies.error(target, opcode, correlation, TOO_MANY_REPLIES_AWAIT_DISK);
       return;
     }

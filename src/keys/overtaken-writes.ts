@@ -105,9 +105,9 @@ export class OvertakenWrites {
   }
 
   /** Fails the writes that are past their deadline, with an unknown outcome. */
-  failTimedOutWrites(nowMs: number): void {
+  failTimedOutWrites(isOverdue: (deadlineMs: number, hash: number) => boolean): void {
     this.#writes = this.#writes.filter((write) => {
-      if (write.deadlineMs > nowMs) return true;
+      if (!isOverdue(write.deadlineMs, write.hash)) return true;
       this.#replies.error(write.target, write.opcode, write.correlation, WRITE_TIMEOUT);
       return false;
     });

@@ -93,6 +93,8 @@ export class KeyRead extends QuorumRead {
   hash = 0;
   /** The next read in the same bucket of the hash table of reads in flight (`IntrusiveHashTable`). */
   following: KeyRead | undefined;
+  preceding: KeyRead | undefined = undefined;
+  bucket = -1;
   counter = 0;
   node = 0;
   kind: number = VersionKind.never;
@@ -111,6 +113,8 @@ export class KeyRead extends QuorumRead {
   localCounter = 0;
   localNode = 0;
   localKind: number = RecordKind.value;
+  /** A `contains` copies a long local value only after it has found that replicas disagree. */
+  localValue: 'unwanted' | 'left-out' | 'wanted' = 'wanted';
   readonly key: ScratchBuffer;
   readonly value: ScratchBuffer;
   /** For a `quorumGet`: each replica's answer. */

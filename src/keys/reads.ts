@@ -18,11 +18,14 @@ import { HELD_SERIAL } from '@memdb/protocol/internal';
 import type { PeerLink } from '../cluster/links/peer-link.js';
 import { IntrusiveHashTable } from '../model/hash-chains.js';
 import { KeyValue } from '../model/key-value.js';
+import { LONG_VALUE_BYTES } from '../model/limits.js';
 import { expiryBytes, RecordKind, writeExpiry } from '../model/record.js';
 import { isFirm } from '../model/serial-record.js';
 import type { Counter, Telemetry } from '../ports/telemetry.js';
 import { QuorumReads, type QuorumReadsOptions } from '../replicas/quorum-reads.js';
+import { isPatient } from '../requests/deadlines.js';
 import { TOO_MANY_READS } from '../requests/read-errors.js';
+import { saltedHash } from '../requests/replies.js';
 import type { ReplyContext, Request } from '../requests/request.js';
 import type { Store } from '../storage/store.js';
 import { KeyRead, type ReadMemoryUsage, ReportedVersion, recordKindOf } from './read-state.js';
@@ -36,6 +39,8 @@ const CONCURRENT_QUORUM_READS_MAX = 65_536;
  * The reads in flight may still receive as much again from other replicas.
  */
 export const IN_FLIGHT_READ_VALUE_BYTES_MAX: number = 128 * 1024 * 1024;
+
+const FORWARDED_READ_VALUE_BYTES_MAX: number = 16 * 1024 * 1024;
 
 export interface KeyReadsOptions extends QuorumReadsOptions {
   readonly store: Store;
@@ -56,7 +61,7 @@ const IN_FLIGHT_READ_BUCKETS = 2048;
 export class KeyReads extends QuorumReads<KeyRead> {
   readonly #options: KeyReadsOptions;
   readonly #memory: ReadMemoryUsage = { bytes: 0 };
-  /** Unanswered reads by the hash of their key. */
+  /** Unanswered reads by the `saltedHash` of their session and key. */
   readonly inFlight: IntrusiveHashTable<KeyRead> = new IntrusiveHashTable(IN_FLIGHT_READ_BUCKETS);
   /** Finished read objects, for reuse. */
   readonly #readObjectPool: KeyRead[] = [];
@@ -78,7 +83,7 @@ export class KeyReads extends QuorumReads<KeyRead> {
   /**
    * Starts a read that needs a quorum of replies. A `quorumGet` queries all replicas at once, and lists each answer.
    */
-  read({ target, opcode, correlation, consistency, deadlineMs, keyValue }: Request): void {
+  read({ target, opcode, correlation, consistency, deadlineMs, isForwarded, keyValue }: Request): void {
     const { replies, sets } = this.#options;
     // Refuse early, before the value of every replica is copied.
     const saturation = opcode === Opcode.quorumGet ? target.saturation : undefined;
@@ -86,7 +91,10 @@ export class KeyReads extends QuorumReads<KeyRead> {
       replies.error(target, opcode, correlation, saturation);
       return;
     }
-    if (this.pending >= CONCURRENT_QUORUM_READS_MAX || this.#memory.bytes > IN_FLIGHT_READ_VALUE_BYTES_MAX) {
+    // The door has bounded this node's patient reads. Another node knows no sizes, and sends those again that are refused.
+    const bytesMax = isPatient(deadlineMs) ? FORWARDED_READ_VALUE_BYTES_MAX : IN_FLIGHT_READ_VALUE_BYTES_MAX;
+    const isFull = this.pending >= CONCURRENT_QUORUM_READS_MAX || this.#memory.bytes > bytesMax;
+    if (isFull && (isForwarded || !isPatient(deadlineMs))) {
       replies.error(target, opcode, correlation, TOO_MANY_READS);
       return;
     }
@@ -97,15 +105,16 @@ export class KeyReads extends QuorumReads<KeyRead> {
     read.consistency = consistency;
     read.deadlineMs = deadlineMs;
     read.hash = keyValue.hash;
+    read.localValue = opcode === Opcode.contains ? 'unwanted' : 'wanted';
     read.partition = partitionOfHash(keyValue.hash, sets.partitions);
     read.key.set(keyValue.bytes, keyValue.view, keyValue.keyStart, keyValue.keyLength);
-    this.inFlight.add(read);
+    this.inFlight.add(read, saltedHash(target.session, read.hash));
     this.start(read);
   }
 
   /** Whether `session` has an unanswered read of a key with this hash. Hot path. */
   isInFlight(session: object, hash: number): boolean {
-    let read = this.inFlight.first(hash);
+    let read = this.inFlight.first(saltedHash(session, hash));
     while (read !== undefined && !(read.hash === hash && read.target?.session === session)) read = read.following;
     return read !== undefined;
   }
@@ -218,7 +227,11 @@ export class KeyReads extends QuorumReads<KeyRead> {
       this.#fallBackToPaxosRead(read);
       return;
     }
-    if (has) found.verify();
+    const isLeftOut = has && found.valueLength >= LONG_VALUE_BYTES && read.localValue !== 'wanted';
+    if (isLeftOut) {
+      read.localValue = 'left-out';
+      found.verifyForPart(this.#options.turn.nowMs);
+    } else if (has) found.verify();
     if (has && !found.durable) {
       this.awaitDurable(read, store.lastLsn);
       return;
@@ -232,7 +245,7 @@ export class KeyReads extends QuorumReads<KeyRead> {
     reported.bytes = found.bytes;
     reported.view = found.view;
     reported.start = found.valueStart;
-    reported.length = isValue ? found.valueLength : 0;
+    reported.length = isValue && !isLeftOut ? found.valueLength : 0;
     read.recordReplicaVersion(read.set.selfIndex, reported);
     this.advance(read);
   }
@@ -273,6 +286,7 @@ export class KeyReads extends QuorumReads<KeyRead> {
   protected override onRefused(read: KeyRead, at: number, view: DataView, body: number, end: number): void {
     const code = end - body >= 2 ? view.getUint16(body, true) : 0;
     if (code === ErrorCode['serial-key']) this.#fallBackToPaxosRead(read);
+    else if (code === ErrorCode.overloaded && isPatient(read.deadlineMs)) read.postpone(at);
     else this.onReplicaFailed(read, at);
   }
 
@@ -288,6 +302,14 @@ export class KeyReads extends QuorumReads<KeyRead> {
     const name = key.bytes.slice(0, key.length);
     this.release(read);
     if (target !== undefined) this.#options.onSerial({ target, opcode, correlation, deadlineMs }, name, hash);
+  }
+
+  protected override readRepair(read: KeyRead, replicas: number): void {
+    if (read.localValue !== 'left-out') super.readRepair(read, replicas);
+    else {
+      read.localValue = 'wanted';
+      this.start(read);
+    }
   }
 
   /** Read repair: sends the newest version of the key to a stale replica. */
@@ -323,6 +345,7 @@ export class KeyReads extends QuorumReads<KeyRead> {
     version.expiresAtMs = read.expiresAtMs;
     const stored = replica.store(recordKindOf(read.kind), read.counter, read.node, version);
     if (stored === 'serial') this.#fallBackToPaxosRead(read);
+    else if (stored === 'full' && replica.wasBusy && isPatient(read.deadlineMs)) read.postpone(set.selfIndex);
     else if (stored === 'full') this.onReplicaFailed(read, set.selfIndex);
     else if (stored === 'durable' || store.lastLsn <= store.durableLsn) read.holders |= 1 << set.selfIndex;
     else {

@@ -37,8 +37,9 @@ import {
 import { isFirm } from '../model/serial-record.js';
 import { compareVersions } from '../model/version-order.js';
 import type { HeldReplies } from '../requests/held-replies.js';
-import { type Replies, type ReplyError, type ReplyTarget, refusal } from '../requests/replies.js';
+import type { Replies, ReplyError, ReplyTarget } from '../requests/replies.js';
 import { KEY_IS_SERIAL_ERROR } from '../requests/serial-errors.js';
+import { ERROR_BY_STORE_ADMISSION_RESULT } from '../requests/write-errors.js';
 import type { Store } from '../storage/store.js';
 
 /**
@@ -50,6 +51,8 @@ export class Replica {
   readonly #replies: Replies;
   readonly #repliesAwaitingDurability: HeldReplies;
   readonly #hashSeed: number;
+  /** Why `store` last returned `full`. */
+  #refusal: ReplyError = ERROR_BY_STORE_ADMISSION_RESULT.busy;
   readonly #scratchVersion: KeyValue = new KeyValue();
   /** Called after a repair has stored a version. `node` is the node that originally wrote that version. */
   onStored: (node: number) => void = () => {};
@@ -186,7 +189,7 @@ export class Replica {
     version.expiresAtMs = expiresAtMs;
     const stored = this.store(kind, counter, node, version);
     if (stored === 'serial') this.#replies.error(target, Opcode.repair, correlation, KEY_IS_SERIAL_ERROR);
-    else if (stored === 'full') this.#replies.error(target, Opcode.repair, correlation, LOG_FULL_ERROR);
+    else if (stored === 'full') this.#replies.error(target, Opcode.repair, correlation, this.#refusal);
     else if (stored === 'durable' || this.#store.lastLsn <= this.#store.durableLsn) {
       this.#replies.begin(target, Opcode.repair, 0, correlation, 0);
     } else
@@ -201,6 +204,18 @@ export class Replica {
       );
   }
 
+  /** Whether the last version that found no room only has to wait for the next log file. */
+  get wasBusy(): boolean {
+    return this.#refusal.code === 'overloaded';
+  }
+
+  /** Like a tombstone, a repair may exceed the memory limit, since it only restores an acknowledged write. */
+  #hasRoomFor(bytes: number): boolean {
+    const admission = this.#store.admission(bytes, RecordKind.tombstone);
+    if (admission !== 'ok') this.#refusal = ERROR_BY_STORE_ADMISSION_RESULT[admission];
+    return admission === 'ok';
+  }
+
   /**
    * Stores a version of a key, unless the local version is at least as new, or the key is serial (managed by Paxos).
    */
@@ -209,7 +224,7 @@ export class Replica {
     const store = this.#store;
     const hash = recordHash(kind, bytes, view, keyStart, keyLength, this.#hashSeed);
     if (kind === RecordKind.counterEntry) {
-      if (store.admission(recordBytes(keyLength, valueLength), RecordKind.tombstone) !== 'ok') return 'full';
+      if (!this.#hasRoomFor(recordBytes(keyLength, valueLength))) return 'full';
       if (store.entries.mergeEntryRecord(hash, bytes, view, keyStart, keyLength, counter, node)) this.onStored(node);
       return 'stored';
     }
@@ -223,10 +238,7 @@ export class Replica {
       if (has) found.verify();
       return has && found.durable ? 'durable' : 'stored';
     }
-    // Like a tombstone, a repair may exceed the memory limit, since it only restores an acknowledged write.
-    const size = RECORD_HEADER_BYTES + keyLength + expiryBytes(expiresAtMs) + valueLength;
-    const admission = store.admission(size, RecordKind.tombstone);
-    if (admission !== 'ok') return 'full';
+    if (!this.#hasRoomFor(RECORD_HEADER_BYTES + keyLength + expiryBytes(expiresAtMs) + valueLength)) return 'full';
     store.append(kind, counter, node, hash, bytes, keyStart, keyLength, bytes, valueStart, valueLength, expiresAtMs);
     this.onStored(node);
     return 'stored';
@@ -261,11 +273,8 @@ export class Replica {
     const store = this.#store;
     const key = Uint8Array.prototype.slice.call(bytes, keyStart, keyStart + keyLength);
     const correlation = frameCorrelation(view, start);
-    if (
-      store.admission(store.serial.stateRecordBytes(keyLength, transferred) + BALLOT_BYTES, RecordKind.tombstone) !==
-      'ok'
-    ) {
-      this.#replies.error(target, Opcode.repair, correlation, LOG_FULL_ERROR);
+    if (!this.#hasRoomFor(store.serial.stateRecordBytes(keyLength, transferred) + BALLOT_BYTES)) {
+      this.#replies.error(target, Opcode.repair, correlation, this.#refusal);
       return;
     }
     store.storeTransferredState(namespace, nameHash(namespace, key, this.#hashSeed), key, transferred);
@@ -281,7 +290,6 @@ export class Replica {
 export type StoreOutcome = 'stored' | 'durable' | 'full' | 'serial';
 
 const NO_BYTES = new Uint8Array(0);
-const LOG_FULL_ERROR: ReplyError = refusal('overloaded', 'no free space in the log of this node');
 
 /**
  * Reads the optional expiry time that precedes the value in a frame with a key's version; 0 if the frame has none.

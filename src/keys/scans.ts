@@ -15,9 +15,11 @@ import {
   scannedNamespace,
 } from '@memdb/protocol';
 import type { PeerLink } from '../cluster/links/peer-link.js';
+import { Queue } from '../model/queue.js';
 import { nameHash } from '../model/record.js';
 import type { Counter, Telemetry } from '../ports/telemetry.js';
 import { QuorumRead, QuorumReads, type QuorumReadsOptions } from '../replicas/quorum-reads.js';
+import { isPatient } from '../requests/deadlines.js';
 import { type ReplyError, refusal } from '../requests/replies.js';
 import type { ReplyContext, Request } from '../requests/request.js';
 import type { Store } from '../storage/store.js';
@@ -26,7 +28,7 @@ import { mergePages } from './merge-pages.js';
 import { mayShow } from './readable-names.js';
 import type { ScanPages } from './scan-pages.js';
 
-/** Scans that a node coordinates at once; one more is refused. Each holds 7 pages of 32 KiB at most: 1.4 MiB in all. */
+/** Scans that a node coordinates at once; one more is refused, or waits if it is patient. Each holds 7 pages of 32 KiB at most: 1.4 MiB in all. */
 const SCANS_MAX = 6;
 
 /** Partitions covered by one scan reply, so that small partitions do not take a request each. */
@@ -106,6 +108,7 @@ class Scan extends QuorumRead {
 export class Scans extends QuorumReads<Scan> {
   readonly #options: ScansOptions;
   readonly #answeredPagesMetric: Counter;
+  readonly #waiting: Queue<Scan> = new Queue();
 
   constructor(options: ScansOptions) {
     super(options);
@@ -130,7 +133,8 @@ export class Scans extends QuorumReads<Scan> {
   }
 
   #startScan({ target, opcode, correlation, deadlineMs }: ReplyContext, scan: Scan): void {
-    const error = this.#reasonToRefuseScan(opcode, scan);
+    const isFull = this.pending >= SCANS_MAX;
+    const error = isFull && !isPatient(deadlineMs) ? TOO_MANY_SCANS_ERROR : this.#reasonToRefuseScan(opcode, scan);
     if (error !== undefined) {
       this.#options.replies.error(target, opcode, correlation, error);
       return;
@@ -139,7 +143,29 @@ export class Scans extends QuorumReads<Scan> {
     scan.correlation = correlation;
     scan.deadlineMs = deadlineMs;
     scan.partitionsMax = this.#maxPartitionsPerReply();
-    this.start(scan);
+    if (isFull) this.#waiting.push(scan);
+    else this.start(scan);
+  }
+
+  #startWaiting(): void {
+    for (let left = this.#waiting.size; left > 0 && this.pending < SCANS_MAX; left--) {
+      const scan = this.#waiting.shift();
+      if (scan !== undefined) this.start(scan);
+    }
+  }
+
+  override sweep(nowMs: number): void {
+    super.sweep(nowMs);
+    this.#startWaiting();
+  }
+
+  protected override fail(scan: Scan, error: ReplyError): void {
+    const { deadlineMs, set } = scan;
+    if (error === REPLICAS_BUSY_ERROR && isPatient(deadlineMs) && !this.#options.deadlines.isOverdue(deadlineMs, set)) {
+      this.forget(scan);
+      scan.clear();
+      this.#waiting.push(scan);
+    } else super.fail(scan, error);
   }
 
   /**
@@ -159,7 +185,7 @@ export class Scans extends QuorumReads<Scan> {
 
   #reasonToRefuseScan(opcode: number, place: ScanPlace): ReplyError | undefined {
     const { links, sets } = this.#options;
-    if (this.pending >= SCANS_MAX) return TOO_MANY_SCANS_ERROR;
+
     if (place.partition >= sets.partitions) return UNKNOWN_PARTITION_ERROR;
     const older = links.find((link) => link?.isUp === true && !supportsScan(link, opcode));
     return older && peerTooOldError(older.number);
@@ -285,6 +311,7 @@ export class Scans extends QuorumReads<Scan> {
     this.#answeredPagesMetric.value++;
     const body = encodeScanReply(next, count, keys.bytes.subarray(0, keys.end));
     if (target !== undefined) this.#options.replies.body(target, opcode, 0, correlation, body);
+    this.#startWaiting();
   }
 }
 

@@ -18,6 +18,7 @@ import type { PendingWrites } from '../replicas/pending-writes.js';
 import { WriteLoad } from '../replicas/write-load.js';
 import { QUEUED_CONSISTENCY_LEVELS, WriteQueues, type WriteQueuesOptions } from '../replicas/write-queues.js';
 import type { Zones } from '../replicas/zones.js';
+import { isPatient } from '../requests/deadlines.js';
 import type { ReplyError } from '../requests/replies.js';
 import { Request } from '../requests/request.js';
 import {
@@ -26,6 +27,7 @@ import {
   KEY_BECAME_SERIAL_ERROR,
   MAX_ENTRIES_REACHED,
   OVERWRITTEN_BY_LATER_WRITE_ERROR,
+  REPLICAS_HANG,
   RETRY_WITH_NEW_TIMESTAMP_FAILED_ERROR,
   WRITE_TIMEOUT,
 } from '../requests/write-errors.js';
@@ -110,25 +112,22 @@ export class KeyWrites extends WriteQueues {
     return store.lookup(hash, view, keyStart, keyLength) && store.found.lsn >= oldestLsn;
   }
 
-  /** Whether backpressure would refuse a write of `bytes` on a connection with `inflight` open requests. Hot path. */
-  isThrottled(inflight: number, bytes: number): boolean {
-    const length = RECORD_HEADER_BYTES + expiryBytes(1) + bytes;
+  /** Whether a patient write must wait for a log file, for stamps, or for replicas that have only just fallen silent. Hot path. */
+  mustWait({ consistency, keyValue }: Request, set: ReplicaSet): boolean {
+    const { store, lamport, deadlines } = this.#options;
+    if (deadlines.isHung(set)) return false;
+    const length = RECORD_HEADER_BYTES + keyValue.keyLength + expiryBytes(1) + keyValue.valueLength;
     return (
-      this.load.refusal(inflight, bytes) !== undefined ||
-      this.#checkStoreAdmission(inflight, bytes, length, RecordKind.tombstone) === 'busy' ||
-      !this.#options.lamport.hasStamps(0, 1)
+      store.admissionForClient(length, RecordKind.tombstone) === 'busy' ||
+      (!lamport.hasStamps(0, 1) && !store.isDiskFull) ||
+      this.unavailable(this.queueIndexOf(set, consistency)) !== undefined
     );
   }
 
-  /** Whether `count` writes, whose keys and values total `bytes`, could start now without being throttled. */
-  canAdmit(count: number, bytes: number): boolean {
-    const { store, lamport } = this.#options;
-    const length = count * RECORD_HEADER_BYTES + bytes;
-    return (
-      this.load.canAdmit(length) &&
-      store.admissionForClient(length, RecordKind.tombstone) !== 'busy' &&
-      lamport.hasStamps(0, count)
-    );
+  /** The door has bounded the patient writes. Hot path. */
+  #refusalForLoad({ target, deadlineMs, keyValue }: Request, set: ReplicaSet): ReplyError | undefined {
+    if (!isPatient(deadlineMs)) return this.load.refusal(target.inflight, keyValue.valueLength);
+    return this.#options.deadlines.isHung(set) ? REPLICAS_HANG : undefined;
   }
 
   /**
@@ -158,7 +157,7 @@ export class KeyWrites extends WriteQueues {
       return;
     }
     const lane = this.queueIndexOf(set, consistency);
-    const refusal = this.unavailable(lane) ?? this.load.refusal(target.inflight, valueLength);
+    const refusal = this.unavailable(lane) ?? this.#refusalForLoad(request, set);
     if (refusal !== undefined) {
       replies.error(target, opcode, correlation, refusal);
       return;
@@ -229,10 +228,12 @@ export class KeyWrites extends WriteQueues {
     this.#overwrittenPendingWrites.failAll(why);
   }
 
-  override expire(nowMs: number): void {
-    this.load.sweep(this.readLsn, this.#options.store.lastLsn, nowMs);
-    this.#overwrittenPendingWrites.failTimedOutWrites(nowMs);
-    super.expire(nowMs);
+  override expire(): void {
+    this.load.sweep(this.readLsn, this.#options.store.lastLsn, this.#options.turn.nowMs);
+    // A write may have waited for room for its next stamp.
+    this.release();
+    this.#overwrittenPendingWrites.failTimedOutWrites(this.isOverdue);
+    super.expire();
   }
 
   /**
@@ -268,7 +269,17 @@ export class KeyWrites extends WriteQueues {
    * Retries a write that replicas refused as stale, with a timestamp above their newer version. If this node has since
    * coordinated a later write to the same key, the refused write is not retried, so that the two keep their order.
    */
-  protected override supersede(queue: PendingWrites, slot: number, lane: number): void {
+  protected override supersede(queue: PendingWrites, slot: number, lane: number): boolean {
+    const { store, lamport } = this.#options;
+    const isBusy =
+      store.admission(queue.recordBytes(slot), RecordKind.tombstone) === 'busy' ||
+      !lamport.hasStamps(queue.supersedingCounter(slot), 1);
+    if (isBusy && isPatient(queue.deadlineMs(slot)) && !store.isDiskFull) return false;
+    this.#stampAgain(queue, slot, lane);
+    return true;
+  }
+
+  #stampAgain(queue: PendingWrites, slot: number, lane: number): void {
     const request = this.#rebuildRequest(queue, slot);
     if (request === undefined) return;
     const { store, lamport, replies, self } = this.#options;

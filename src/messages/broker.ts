@@ -46,7 +46,11 @@ export interface SubscriberSession extends ReplyTarget {
   /** Number of the connection. A newer connection has a higher one. */
   readonly id: number;
   readonly identity: string | undefined;
+  end(): void;
 }
+
+/** The way to a peer on which this node announces its subscriptions: its link, or a detour. */
+export type PublisherLink = Pick<PeerLink, 'send' | 'features' | 'generation'>;
 
 type PeerTopicWatcher = (peer: SubscriberSession, topic: string, isListening: boolean) => void;
 
@@ -95,7 +99,7 @@ export class Broker implements Notices {
   readonly #own: Interests = new Interests();
   /** The peers that have announced their subscriptions to this node, by UUID. */
   readonly #subscribers: Map<string | undefined, SubscribingPeer> = new Map();
-  readonly #publishers: Map<PeerLink, PublishingPeer> = new Map();
+  readonly #publishers: Map<PublisherLink, PublishingPeer> = new Map();
   /**
    * By UUID, the restart count of a peer up to which its runs publish nothing more, and no present listener has missed
    * a message of them. Infinite for a peer that has left the cluster.
@@ -328,14 +332,19 @@ export class Broker implements Notices {
     if (this.#end !== undefined) this.#sendToSubscriberNode(session, END_KIND, this.#end);
   }
 
-  onUp(link: PeerLink, uuid: string): void {
+  /** A peer has given up its connection, which this node may not have noticed. */
+  endSessionOf(uuid: string): void {
+    this.#subscribers.get(uuid)?.session.end();
+  }
+
+  onUp(link: PublisherLink, uuid: string): void {
     if ((link.features & Feature.collections) === 0) return;
     this.lsnsAtEnd.delete(uuid);
     this.#publishers.set(link, { uuid, generation: link.generation, known: -1 });
     this.#sendSubscriptionUpdate(link, this.#own.encode(this.#own.counts.keys()));
   }
 
-  onDown(link: PeerLink): void {
+  onDown(link: PublisherLink): void {
     const publisher = this.#publishers.get(link);
     if (publisher === undefined) return;
     this.#publishers.delete(link);
@@ -363,7 +372,7 @@ export class Broker implements Notices {
     return (this.#finishedRuns.get(uuid) ?? 0) >= generation;
   }
 
-  #onEnd(link: PeerLink, body: BodyReader): void {
+  #onEnd(link: PublisherLink, body: BodyReader): void {
     const publisher = this.#publishers.get(link);
     if (publisher === undefined) return;
     this.#finishedRuns.set(publisher.uuid, body.flag('for good') ? Number.POSITIVE_INFINITY : publisher.generation);
@@ -375,7 +384,7 @@ export class Broker implements Notices {
    * Handles a peer's pub/sub message, or its acknowledgement of subscriptions. Returns false for any other frame.
    * Throws `ProtocolError` if it is malformed.
    */
-  onReply(link: PeerLink, bytes: Uint8Array, view: DataView, start: number, end: number): boolean {
+  onReply(link: PublisherLink, bytes: Uint8Array, view: DataView, start: number, end: number): boolean {
     const [opcode, correlation, body] = [
       frameOpcode(view, start),
       frameCorrelation(view, start),
@@ -393,7 +402,7 @@ export class Broker implements Notices {
     return true;
   }
 
-  #onSubscriptionsAcknowledged(link: PeerLink, changeBits: number, [inAnyRun, inThisRun]: Uint8Array): void {
+  #onSubscriptionsAcknowledged(link: PublisherLink, changeBits: number, [inAnyRun, inThisRun]: Uint8Array): void {
     const publisher = this.#publishers.get(link);
     if (publisher === undefined) return;
     // Until now that peer did not know this node's subscriptions, so messages may have been missed.
@@ -416,7 +425,7 @@ export class Broker implements Notices {
     for (const listener of new Set(struck.flatMap(([, listeners]) => [...listeners]))) listener.onGap();
   }
 
-  #sendSubscriptionUpdate(link: PeerLink, bodies: readonly Uint8Array[]): void {
+  #sendSubscriptionUpdate(link: PublisherLink, bodies: readonly Uint8Array[]): void {
     for (const [at, body] of bodies.entries())
       link.send(
         Opcode.interest,

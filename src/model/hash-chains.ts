@@ -1,7 +1,8 @@
-/** An item of a `IntrusiveHashTable`. `following` is the next item in its bucket, and only the table sets it. */
+/** An item of a `IntrusiveHashTable`. Only the table sets its neighbours, and its bucket, which is -1 outside the table. */
 export interface IntrusiveHashItem<T> {
-  readonly hash: number;
   following: T | undefined;
+  preceding: T | undefined;
+  bucket: number;
 }
 
 /**
@@ -34,23 +35,23 @@ export class IntrusiveHashTable<T extends IntrusiveHashItem<T>> {
   }
 
   /** Inserts an item, which must not already be in the table. */
-  add(item: T): void {
-    const bucket = item.hash & this.#mask;
-    item.following = this.#buckets[bucket];
-    this.#buckets[bucket] = item;
+  add(item: T, hash: number): void {
+    item.bucket = hash & this.#mask;
+    item.following = this.#buckets[item.bucket];
+    if (item.following !== undefined) item.following.preceding = item;
+    this.#buckets[item.bucket] = item;
     this.size++;
   }
 
   /** Removes an item from the table; does nothing if it is not there. */
   remove(item: T): void {
-    const bucket = item.hash & this.#mask;
-    let before = this.#buckets[bucket];
-    if (before === item) this.#buckets[bucket] = item.following;
-    else {
-      while (before !== undefined && before.following !== item) before = before.following;
-      if (before === undefined) return;
-      before.following = item.following;
-    }
+    const { preceding, following, bucket } = item;
+    if (bucket === -1) return;
+    if (preceding === undefined) this.#buckets[bucket] = following;
+    else preceding.following = following;
+    if (following !== undefined) following.preceding = preceding;
+    item.bucket = -1;
+    item.preceding = undefined;
     // Otherwise a removed item would keep the next one alive until it is collected itself.
     item.following = undefined;
     this.size--;

@@ -171,3 +171,9 @@ export const REPLY_PART_BYTES_MAX: number = 1024 * 1024;
 
 /** The default of `limits.script_timeout`. */
 export const SCRIPT_TIMEOUT_MS = 30_000;
+
+/** A Redis connection is read in pieces of this size, and buffers as much without a share of its node's budget. */
+export const REDIS_READ_BYTES: number = 16 * 1024;
+
+/** A question about a part of a value of this length neither copies it nor checks it whole. */
+export const LONG_VALUE_BYTES: number = 16 * 1024;

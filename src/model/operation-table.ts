@@ -21,6 +21,8 @@ export type HandlerComponent =
   | 'entries'
   | 'pages'
   | 'long-keys'
+  | 'vitals'
+  | 'maintenance'
   | 'messages'
   | 'questions'
   | 'anti-entropy'
@@ -99,8 +101,12 @@ const OPERATION_ROWS: Readonly<Record<keyof typeof Opcode, OperationTableRow>> =
   serialAccept: ['node', 'acceptor'],
   serialExpiry: ['node', 'acceptor'],
   pageFetch: ['node', 'pages'],
+  pageRoots: ['node', 'pages'],
   pagePush: ['node', 'pages'],
   working: ['node', 'long-keys'],
+  vitals: ['node', 'vitals'],
+  rebid: ['node', 'maintenance'],
+  relay: ['node', 'messages'],
   interest: ['node', 'messages'],
   question: ['node', 'questions'],
   counterEntries: ['node', 'entries'],

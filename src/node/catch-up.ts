@@ -3,6 +3,7 @@ import type { Membership } from '../cluster/gossip/membership.js';
 import type { PeerLink } from '../cluster/links/peer-link.js';
 import { TICK_MS } from '../cluster/links/timing.js';
 import type { Timer, Timers } from '../ports/timers.js';
+import type { WarmUps } from './warm-ups.js';
 
 /** A peer is not awaited once it has had no link for this many ticks. A silent link counts: the backlog may clog it. */
 const CONNECT_TICKS = 10;
@@ -34,6 +35,7 @@ export interface CatchUpOptions {
   readonly generation: number;
   readonly membership: Pick<Membership, 'admitted' | 'links'>;
   readonly timers: Timers;
+  readonly warmUps: Pick<WarmUps, 'catchUp' | 'isCatchingUp'>;
 }
 
 /** Asks the peers of a restarted node whether it has acknowledged the writes that it missed, until it has. */
@@ -55,7 +57,11 @@ export class CatchUp {
   /** What the node still waits for; undefined once it has caught up, and from then on. */
   get problem(): string | undefined {
     const [peer] = this.#awaitedPeers();
-    if (peer === undefined) return undefined;
+    const lacksPages = (!this.#isDone && this.#backlogs.size !== 0) || this.#options.warmUps.isCatchingUp;
+    if (peer === undefined)
+      return lacksPages
+        ? 'the node is catching up: it fetches the pages of large collections and atomic databases'
+        : undefined;
     const { stream, records = 0 } = this.#backlogs.get(peer.number) ?? {};
     const isSending = stream !== undefined && stream !== 'down';
     const what = isSending ? `has up to ${records} records for it` : 'has not connected to it yet';
@@ -72,8 +78,14 @@ export class CatchUp {
     const refusals = (known?.refusals ?? 0) + (stream === 'refused' ? 1 : 0);
     const isDone = refusals === REFUSALS_MAX || (endLsn !== undefined && lastLsn - records >= endLsn);
     this.#backlogs.set(number, { stream, records, endLsn, refusals, isDone });
-    this.#isDone ||= this.#awaitedPeers().length === 0;
+    this.#endUnlessAwaiting();
     return true;
+  }
+
+  #endUnlessAwaiting(): void {
+    if (this.#isDone || this.#awaitedPeers().length !== 0) return;
+    this.#isDone = true;
+    this.#options.warmUps.catchUp();
   }
 
   stop(): void {
@@ -95,7 +107,7 @@ export class CatchUp {
       this.#ticks++;
       for (const link of membership.links) if (link?.isUp === true) this.#linkedTicks.set(link.number, this.#ticks);
       const awaited = this.#awaitedPeers();
-      this.#isDone = awaited.length === 0;
+      this.#endUnlessAwaiting();
       for (const link of awaited.filter(({ isUp }) => isUp).slice(0, PEERS_ASKED_MAX)) link.send(Opcode.status);
     }
     this.#timer = this.#isDone ? undefined : timers.start(TICK_MS, this.#tick);

@@ -1,4 +1,12 @@
-import { frameEpoch, frameOpcode, Opcode, SERIAL_OPERATIONS_MAX, type WireTopology } from '@memdb/protocol';
+import {
+  capabilitiesOf,
+  FRAME_HEADER_BYTES,
+  frameEpoch,
+  frameOpcode,
+  Opcode,
+  SERIAL_OPERATIONS_MAX,
+  type WireTopology,
+} from '@memdb/protocol';
 import { isConnecting, nodeOf, votersOf } from '../cluster/epochs/epoch-roles.js';
 import { Epochs } from '../cluster/epochs/epochs.js';
 import { MemberRecords } from '../cluster/gossip/member-records.js';
@@ -13,7 +21,9 @@ import { REPLAY_FUEL_MAX } from '../collections/open-collections.js';
 import { settingErrorIn } from '../config/cluster-settings.js';
 import { Replica } from '../keys/replica.js';
 import type { Broker } from '../messages/broker.js';
+import { Detours } from '../messages/detours.js';
 import type { PeerQuestions } from '../messages/peer-questions.js';
+import { showBytes } from '../model/byte-text.js';
 import { PURGE_TIMING, WATCH_LIMITS } from '../model/limits.js';
 import type { Operations } from '../server/operations.js';
 import { OperationsForWatches } from '../server/operations-for-watches.js';
@@ -24,6 +34,7 @@ import { CatchUp } from './catch-up.js';
 import { highestAllowedFormatVersion, type NodeOptions } from './options.js';
 import { ProcessStorageQuota } from './process-storage-quota.js';
 import type { NodeComponents } from './recovery.js';
+import { WarmUps } from './warm-ups.js';
 
 /** The components that exist once the node belongs to a cluster. */
 export interface ClusterComponents {
@@ -35,6 +46,8 @@ export interface ClusterComponents {
   readonly reconfigurer: Reconfigurer;
   readonly transfers: Transfers;
   readonly catchUp: CatchUp;
+  readonly warmUps: WarmUps;
+  readonly detours: Detours;
   /** Computes this process's share of a multi-process server's storage limits; undefined if the node runs alone. */
   readonly share: ProcessStorageQuota | undefined;
   /** Returns a status message about this node's progress in joining the cluster; undefined once it is a full member. */
@@ -99,11 +112,13 @@ export function joinCluster(options: ClusterOptions): ClusterComponents {
       onLinked: (peer) => epochs.onUp(peer),
       onUp: (peer, { identity: uuid }) => {
         replication.onUp(peer);
+        detours.onLinkChanged(peer);
         broker.onUp(peer, uuid);
       },
       onDown: (peer) => {
         replication.onDown(peer);
         broker.onDown(peer);
+        detours.onLinkChanged(peer);
         questions.onDown(peer);
         watches.logs.onLost(peer.number);
       },
@@ -111,13 +126,16 @@ export function joinCluster(options: ClusterOptions): ClusterComponents {
       onFrame: (peer, bytes, view, start, end) => {
         const epoch = frameEpoch(view, start);
         if (epoch !== epochs.current.epoch) epochs.onPeerEpoch(peer.number, epoch);
+        if (frameOpcode(view, start) === Opcode.pageRoots) return warmUps.onReply(peer, bytes, view, start, end);
         if (transfers.onReply(peer, bytes, view, start, end)) return;
         if (routePeerReply(replication, peer, bytes, view, start, end)) return;
         if (broker.onReply(peer, bytes, view, start, end)) return;
         if (questions.onReply(peer, bytes, view, start, end)) return;
         if (reconfigurer.onReply(peer, bytes, view, start, end)) return;
         if (catchUp.onReply(peer, bytes, view, start, end)) return;
-        if (frameOpcode(view, start) === Opcode.goodbye) replication.forwarder.onGoodbye(peer);
+        if (frameOpcode(view, start) === Opcode.goodbye) replication.onGoodbye(peer);
+        else if (frameOpcode(view, start) === Opcode.relay)
+          detours.onPacket(peer.number, bytes.subarray(start + FRAME_HEADER_BYTES, end));
         else if (frameOpcode(view, start) === Opcode.logNames) watches.logs.onReply(peer, bytes, view, start, end);
         else if (!epochs.onReply(peer, bytes, view, start, end)) membership.onReply(peer, bytes, view, start, end);
       },
@@ -168,10 +186,19 @@ export function joinCluster(options: ClusterOptions): ClusterComponents {
     operationsMax: config.limits.serialOperationsMax ?? SERIAL_OPERATIONS_MAX,
     executor: options.executor,
     replayFuelMax: config.limits.replayFuelMax ?? REPLAY_FUEL_MAX,
-    requestTimeoutMs: () => options.operations.deadlineOf(0) - turn.nowMs,
+    requestTimeoutMs: () => Math.round(options.operations.deadlineOf(0) - turn.nowMs),
     onElements: (key, name) => broker.onElements(key, name),
     notices: broker,
     purgePace: config.limits.purge ?? PURGE_TIMING,
+  });
+  const detours = new Detours({
+    ...common,
+    generation: identity.generation,
+    broker,
+    replies,
+    vitals: replication.vitals,
+    uuidOf: (member) => nodeOf(epochs.current, member)?.uuid ?? '',
+    isEnabled: () => membership.admitted && capabilitiesOf(replication.sets.format).relays,
   });
   const watches = new Watches({
     ...common,
@@ -205,11 +232,15 @@ export function joinCluster(options: ClusterOptions): ClusterComponents {
         watches.onEpoch(next);
       });
       transfers.onEpoch(next);
+      warmUps.onEpoch(next);
       share?.recomputeLimits();
       reconfigurer.onEpoch();
     },
   });
+  const { pulls } = replication.serial;
+  const warmUps = new WarmUps({ ...common, sets: replication.sets, pulls });
   const transfers = new Transfers({
+    isWarmingUp: () => warmUps.isPreparingMove,
     isBetweenReconfigurations: () => epochs.isBetweenReconfigurations,
     ...common,
     lamport,
@@ -218,6 +249,7 @@ export function joinCluster(options: ClusterOptions): ClusterComponents {
     onOwnWritesRecovered: () => replication.onOwnWritesRecovered(),
     onReleased: (partition, node) => replication.purger.onReleased(partition, node),
   });
+  pulls.pace = transfers.pace;
   const share =
     part &&
     new ProcessStorageQuota({
@@ -241,16 +273,18 @@ export function joinCluster(options: ClusterOptions): ClusterComponents {
   });
   const joining = (): string | undefined => {
     if (nodeOf(epochs.current, self)?.standing !== 'joining') return undefined;
-    const { filled, partitions } = transfers.progress();
+    const { filled, partitions, bytesTaken } = transfers.progress();
     const state = isConnecting(epochs.current)
-      ? 'the other nodes connect to it'
+      ? bytesTaken === 0
+        ? 'the other nodes connect to it'
+        : `it has copied ${showBytes(bytesTaken)} of large collections and atomic databases`
       : `it holds ${filled} of its ${partitions} partitions`;
     const { blockedReason } = reconfigurer;
     const why = blockedReason === undefined ? '' : `; ${blockedReason}`;
     return `the node is joining: ${state}${why}`;
   };
   const isLinked = (member: number): boolean => member === self || (membership.links[member]?.generation ?? 0) !== 0;
-  const catchUp = new CatchUp({ self, generation: identity.generation, membership, timers });
+  const catchUp = new CatchUp({ self, generation: identity.generation, membership, timers, warmUps });
   // An earlier run may have said that its messages have ended for good.
   if (nodeOf(topology, self)?.standing === 'departing') broker.end(true);
   membership.start(topology.nodes);
@@ -264,6 +298,8 @@ export function joinCluster(options: ClusterOptions): ClusterComponents {
     reconfigurer,
     transfers,
     catchUp,
+    warmUps,
+    detours,
     share,
     joining,
     isLinked,

@@ -280,6 +280,8 @@ export class Node {
     this.#clusterComponents?.epochs.stop();
     this.#clusterComponents?.transfers.stop();
     this.#clusterComponents?.catchUp.stop();
+    this.#clusterComponents?.warmUps.stop();
+    this.#clusterComponents?.detours.stop();
     this.#clusterComponents?.membership.stop();
     this.#servingComponents?.server.stop();
     this.#redis?.stop();
@@ -359,8 +361,7 @@ export class Node {
       turn: this.#turn,
       components: this.#requireRecoveredComponents(),
       serving,
-      isFullyLinked: () =>
-        this.#topology?.nodes.every(({ number }) => this.#clusterComponents?.isLinked(number)) === true,
+      isFullyLinked: () => this.#topology?.nodes.every(({ number }) => this.membership?.reachable(number)) === true,
       limits: () => this.#settings.limits,
     });
     this.#redis = server;

@@ -31,6 +31,8 @@ export function makeRedisServer(node: NodeState, wiring: RedisServerDependencies
     transport: redis.transport,
     clientKeys: redis.clientKeys,
     local: executor,
+    clock: ports.clock,
+    store,
     broker,
     peers: questions,
     connectionNumbers: new ConnectionNumbers(store, identity.generation),

@@ -11,7 +11,7 @@ import type { LiveNode, SentinelView } from '../redis/sentinel/live-nodes.js';
 import { SentinelServer } from '../redis/sentinel/sentinel-server.js';
 import { ListenFailure } from './listen-failure.js';
 import type { NodeOptions, RedisOptions, SentinelOptions } from './options.js';
-import { reachesMajority } from './readiness.js';
+import { diskProblem, isCutOffMember, reachesMajority } from './readiness.js';
 import type { NodeState } from './status.js';
 
 export interface SentinelDependencies {
@@ -134,7 +134,7 @@ export class Sentinel {
 
   #portsToAnnounce(): RedisPorts {
     const takesClients = !this.#isWithdrawn && this.#wiring.sentinel.isDataPortOpen() && reachesMajority(this.#node);
-    return takesClients ? this.#ownPorts : NO_REDIS_PORTS;
+    return takesClients && diskProblem(this.#node) === undefined ? this.#ownPorts : NO_REDIS_PORTS;
   }
 
   #currentView(): SentinelView {
@@ -144,7 +144,8 @@ export class Sentinel {
     );
     const nodes = (reachesMajority(this.#node) ? members : []).flatMap(({ number, uuid, zone }): LiveNode[] => {
       const ports = uuid === selfUuid ? this.#portsToAnnounce() : this.#wiring.peers.of(uuid);
-      return ports.data !== '' && membership?.reachable(number) === true ? [{ ...ports, uuid, zone }] : [];
+      const serves = membership?.reachable(number) === true && !isCutOffMember(this.#node, number);
+      return ports.data !== '' && serves ? [{ ...ports, uuid, zone }] : [];
     });
     const zones = [...new Set(members.map(({ zone }) => zone))].filter((zone) => zone !== '');
     return { clusterName: config.cluster.name, selfUuid, zones, nodes };

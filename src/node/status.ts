@@ -16,7 +16,7 @@ import type { Server } from '../server/server.js';
 import type { Store } from '../storage/store.js';
 import type { KeyCounts } from './key-counts.js';
 import { highestAllowedFormatVersion, type NodeConfig } from './options.js';
-import { type ReadinessFacts, readinessProblem } from './readiness.js';
+import { hungSyncSecondsOf, type ReadinessFacts, readinessProblem } from './readiness.js';
 
 /** A read-only view of `Node`. The components are undefined until they are opened. */
 export interface NodeState extends ReadinessFacts {
@@ -72,6 +72,7 @@ export function nodeStatus(node: NodeState): object {
       elementBytes: elementBytesMax(node.config.storage.segmentBytes),
     } satisfies SizeLimits,
     purgeBlock: node.checks?.purges.block,
+    hungSyncSeconds: hungSyncSecondsOf(node),
     lastLsn: store?.lastLsn ?? 0,
     durableLsn: store?.durableLsn ?? 0,
     connections: node.server?.sessions.size ?? 0,
@@ -115,6 +116,11 @@ export function registerGauges(node: NodeState, telemetry: Telemetry): void {
   telemetry.gauge('log_disk_bytes', 'Bytes of log files.', () => store.stats().logBytesOnDisk);
   telemetry.gauge('log_lsn', 'LSN of the newest record.', () => store.lastLsn);
   telemetry.gauge('log_durable_lsn', 'LSN up to which the log is durable.', () => store.durableLsn);
+  telemetry.gauge(
+    'log_sync_running_seconds',
+    'For how long the running sync of the log has taken.',
+    () => (node.replication?.vitals.syncMs ?? 0) / 1000,
+  );
   telemetry.gauge('pending_requests', 'Requests of clients not answered yet.', () => node.replication?.pending ?? 0);
   telemetry.gauge('members_reachable', 'Members that answer, this node included.', () => {
     return reachableMembersOf(node).length;

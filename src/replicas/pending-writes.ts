@@ -110,6 +110,10 @@ export class PendingWrites {
   offset(slot: number): number {
     return this.#recordOffset[slot];
   }
+  recordBytes(slot: number): number {
+    return this.#recordBytes[slot];
+  }
+
   hash(slot: number): number {
     return this.#keyHash[slot];
   }

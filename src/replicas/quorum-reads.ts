@@ -3,6 +3,7 @@ import { type Quorum, quorumOf } from '../cluster/epochs/quorum.js';
 import type { ReplicaSet } from '../cluster/epochs/replica-sets.js';
 import type { PeerLink } from '../cluster/links/peer-link.js';
 import type { Turn } from '../ports/turn.js';
+import { isPatient, type RequestDeadlines, timeoutOnWire } from '../requests/deadlines.js';
 import { READ_TIMEOUT, READ_UNAVAILABLE } from '../requests/read-errors.js';
 import type { Replies, ReplyError, ReplyTarget } from '../requests/replies.js';
 import type { Traces } from '../requests/traces.js';
@@ -19,6 +20,7 @@ const HEDGE_EXTRA_MS = 20;
 
 export interface QuorumReadsOptions extends QuorumRequestsOptions {
   readonly zones: Zones;
+  readonly deadlines: RequestDeadlines;
   readonly replies: Replies;
   readonly turn: Turn;
   readonly traces: Traces;
@@ -160,7 +162,9 @@ export abstract class QuorumReads<R extends QuorumRead> extends QuorumRequests<R
     read.quorum = read.quorumOf(set);
     read.requestedMs = turn.nowMs;
     this.begin(read);
-    const alive = this.reachable(set) & ~read.leftOut;
+    let alive = this.reachable(set) & ~read.leftOut;
+    if (isPatient(read.deadlineMs) && !read.isQuorum(alive))
+      alive |= this.#options.deadlines.presentIn(set) & ~read.leftOut;
     const asksSelf = selfIndex !== -1 && (alive & (1 << selfIndex)) !== 0;
     if (!read.isQuorum(alive)) {
       this.fail(read, unavailable(alive, read.quorum, set));
@@ -223,7 +227,9 @@ export abstract class QuorumReads<R extends QuorumRead> extends QuorumRequests<R
   /** Ends reads past their deadline, and hedges slow ones by querying more replicas. */
   sweep(nowMs: number): void {
     for (const read of this.all()) {
-      if (read.deadlineMs <= nowMs || read.target?.closed === true) this.expire(read);
+      const lost = read.leftOut | (read.failed & ~read.done);
+      if (this.#options.deadlines.isOverdue(read.deadlineMs, read.set, lost) || read.target?.closed === true)
+        this.expire(read);
       else if (this.isLate(read, nowMs)) this.#contactRemainingReplicas(read);
     }
   }
@@ -272,6 +278,13 @@ export abstract class QuorumReads<R extends QuorumRead> extends QuorumRequests<R
     }
   }
 
+  /** A patient read still waits for a replica that has only fallen silent. */
+  protected override onReplicaLost(read: R, at: number): void {
+    const isAwaited = isPatient(read.deadlineMs) && (this.#options.deadlines.presentIn(read.set) & (1 << at)) !== 0;
+    if (isAwaited) this.#contactRemainingReplicas(read);
+    else this.onReplicaFailed(read, at);
+  }
+
   /** Gives up on a replica, and queries others instead. */
   protected override onReplicaFailed(read: R, at: number): void {
     const { id } = read;
@@ -301,9 +314,9 @@ export abstract class QuorumReads<R extends QuorumRead> extends QuorumRequests<R
     read.leftOut = 0;
   }
 
-  /** Milliseconds left until the read's deadline (at least 1), sent to replicas as the request's timeout. */
+  /** Milliseconds left until the read's deadline, sent to replicas as the request's timeout. */
   protected remainingMs(read: R): number {
-    return Math.max(1, Math.ceil(read.deadlineMs - this.#options.turn.nowMs));
+    return timeoutOnWire(read.deadlineMs, this.#options.turn.nowMs);
   }
 
   #needsMoreReplicas(read: R): boolean {

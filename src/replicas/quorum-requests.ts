@@ -93,6 +93,11 @@ export abstract class QuorumRequests<Q extends QuorumRequest> {
     this.onReplicaFailed(request, at);
   }
 
+  /** Called when the queried replica at index `at` has lost its link, or has fallen silent. */
+  protected onReplicaLost(request: Q, at: number): void {
+    this.onReplicaFailed(request, at);
+  }
+
   /** Number of requests in flight. */
   get inFlightCount(): number {
     return this.#size;
@@ -173,7 +178,7 @@ export abstract class QuorumRequests<Q extends QuorumRequest> {
   onLost(member: number): void {
     for (const request of this.all()) {
       const at = request.set.members.indexOf(member);
-      if (at !== -1 && (request.queried & ~request.done & (1 << at)) !== 0) this.onReplicaFailed(request, at);
+      if (at !== -1 && (request.queried & ~request.done & (1 << at)) !== 0) this.onReplicaLost(request, at);
     }
   }
 

@@ -84,14 +84,6 @@ export class WriteLoad {
     return inflight <= 1 && bytes <= SHORT_WRITE_BYTES_MAX;
   }
 
-  /** Whether records of this total size can be added without any of them being refused. */
-  canAdmit(bytes: number): boolean {
-    return (
-      this.#pendingBytes + bytes < PENDING_BYTES_LIMIT_WHEN_LATE &&
-      this.#pendingLongWriteBytes + bytes < this.#longWriteBytesLimit
-    );
-  }
-
   /**
    * The error for a write of `bytes`, one of `inflight` requests of its connection; undefined if it may begin. The only
    * request of a connection is admitted, unless it is long and long writes are at their limit. Hot path.

@@ -2,6 +2,7 @@ import { partitionOfHash } from '@memdb/protocol';
 import { isQuorum, type Quorum, quorumOf } from '../cluster/epochs/quorum.js';
 import type { ReplicaSet, ReplicaSets } from '../cluster/epochs/replica-sets.js';
 import type { Counter } from '../ports/telemetry.js';
+import type { RequestDeadlines } from '../requests/deadlines.js';
 import type { Replies, ReplyError } from '../requests/replies.js';
 import { unavailable } from '../requests/write-errors.js';
 import type { OutgoingStream } from './outgoing-stream.js';
@@ -12,6 +13,7 @@ export interface WriteQueuesOptions {
   readonly self: number;
   readonly sets: ReplicaSets;
   readonly replies: Replies;
+  readonly deadlines: RequestDeadlines;
   /** The outgoing replication stream to each peer, indexed by member number. */
   readonly streams: readonly (OutgoingStream | undefined)[];
   readonly reachable: (member: number) => boolean;
@@ -55,8 +57,10 @@ export abstract class WriteQueues {
   protected abstract readonly timeout: ReplyError;
   protected abstract readonly timeouts: Counter;
 
-  /** Called when a write misses its quorum because replicas with a newer version refused it. */
-  protected supersede(_queue: PendingWrites, _slot: number, _lane: number): void {}
+  /** Called when a write misses its quorum because replicas with a newer version refused it. False: it must wait. */
+  protected supersede(_queue: PendingWrites, _slot: number, _lane: number): boolean {
+    return true;
+  }
 
   /** Called after the write with this LSN was acknowledged to its client. */
   protected onAcknowledged(_lsn: number): void {}
@@ -181,7 +185,7 @@ export abstract class WriteQueues {
         // The commit point includes replicas that refused the write, so the others are counted one by one. Waiting for
         // more of them would block all later writes, and they may be down.
         if (queue.refused(slot) !== 0 && !isQuorum(set, this.#replicasHolding(set, lsn, queue.refused(slot)), quorum)) {
-          this.supersede(queue, slot, lane);
+          if (!this.supersede(queue, slot, lane)) return;
         } else {
           replies.stamp(target, queue.opcode(slot), 0, queue.correlation(slot), queue.counter(slot), self);
           this.onAcknowledged(lsn);
@@ -234,21 +238,24 @@ export abstract class WriteQueues {
 
   /** Fails all waiting writes. */
   failAll(why: ReplyError): void {
-    this.#failOverdueWrites(Number.POSITIVE_INFINITY, why);
+    this.#failWrites(() => true, why);
   }
 
   /** Answers writes that have passed their deadline. Their outcome is unknown, because they may be stored somewhere. */
-  expire(nowMs: number): void {
-    this.timeouts.value += this.#failOverdueWrites(nowMs, this.timeout);
+  expire(): void {
+    this.timeouts.value += this.#failWrites(this.isOverdue, this.timeout);
   }
 
-  #failOverdueWrites(dueMs: number, error: ReplyError): number {
+  protected readonly isOverdue = (deadlineMs: number, hash: number): boolean =>
+    this.#options.deadlines.isOverdue(deadlineMs, this.#options.sets.ofHash(hash));
+
+  #failWrites(isDue: (deadlineMs: number, hash: number) => boolean, error: ReplyError): number {
     let answered = 0;
     for (const queue of this.queues) {
       for (let index = 0; index < queue.size; index++) {
         const slot = queue.slotAt(index);
         const target = queue.target(slot);
-        if (target === undefined || queue.deadlineMs(slot) > dueMs) continue;
+        if (target === undefined || !isDue(queue.deadlineMs(slot), queue.hash(slot))) continue;
         this.#options.replies.error(target, queue.opcode(slot), queue.correlation(slot), error);
         queue.markAnswered(slot);
         answered++;

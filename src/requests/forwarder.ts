@@ -1,4 +1,5 @@
 import {
+  capabilitiesOf,
   carriesExpiry,
   copyBytes,
   decodeErrorBody,
@@ -18,18 +19,33 @@ import {
   TraceAbout,
   viewOf,
 } from '@memdb/protocol';
+import type { ReplicaSets } from '../cluster/epochs/replica-sets.js';
 import type { PeerLink } from '../cluster/links/peer-link.js';
 import { IntrusiveHashTable } from '../model/hash-chains.js';
 import { PENDING_PAXOS_VALUE_BYTES_MAX, REPLY_PART_BYTES_MAX, SWEEP_INTERVAL_MS } from '../model/limits.js';
 import { isRead } from '../model/operation-table.js';
+import { Queue } from '../model/queue.js';
 import { Span } from '../model/span.js';
 import type { Turn } from '../ports/turn.js';
+import { isPatient, type RequestDeadlines, timeoutOnWire } from './deadlines.js';
 import type { LongKeys } from './long-keys.js';
 import { ArrivingReply, type LongReplies } from './long-replies.js';
-import { type Replies, type ReplyError, type ReplyTarget, refusal, WRONG_TYPE, withOutcome } from './replies.js';
+import {
+  hopsOf,
+  type Replies,
+  type ReplyError,
+  type ReplyTarget,
+  refusal,
+  saltedHash,
+  WRONG_TYPE,
+  withOutcome,
+} from './replies.js';
 import type { ReplyContext } from './request.js';
+import { EARLIER_HOPS_MAX, EARLIER_HOPS_SHIFT } from './request.js';
 import { SERIAL_TIMEOUT_OUTCOME_UNKNOWN } from './serial-errors.js';
 import type { Traces } from './traces.js';
+import type { Vitals } from './vitals.js';
+import { CLOCK_LEASE_EXHAUSTED } from './write-errors.js';
 
 export interface ForwarderOptions {
   readonly replies: Replies;
@@ -39,6 +55,9 @@ export interface ForwarderOptions {
   readonly traces: Traces;
   readonly longKeys: LongKeys;
   readonly longReplies: LongReplies;
+  readonly deadlines: RequestDeadlines;
+  readonly vitals: Vitals;
+  readonly sets: Pick<ReplicaSets, 'format'>;
 }
 
 /** The fields of a serial (Paxos) operation that are needed to forward it to another node. */
@@ -55,13 +74,17 @@ export interface ForwardableSerialOperation extends Omit<ReplyContext, 'target'>
  * id.
  */
 export interface PaxosForwardingCallbacks<Operation> {
+  /** Gives a write its id, unless it has one. False while the clock has no stamp. */
+  identify(operation: Operation): boolean;
+  /** Whether the member can get the operation to a replica that reaches a majority, or else nobody can. */
+  isWorthAwaiting(operation: Operation, member: number): boolean;
   /** Appends the beginning of the operation's request body to `out`, and returns the rest, which may be long. */
   write(operation: Operation, out: OutgoingBuffer): Span;
   /** Called when the client has been answered; `isAnswered` is false if the reply was an error. */
   onEnded(operation: Operation, isAnswered: boolean): void;
   /** The member (possibly this node) at which to retry the operation if member `lost` fails; 0 if there is none. */
   nextReplica(operation: Operation, lost: number): number;
-  onLost(operation: Operation, next: number): void;
+  onLost(operation: Operation, next: number, wasSent: boolean): void;
 }
 
 /** A slot for a forwarded request; it is free while `target` is undefined. */
@@ -76,6 +99,10 @@ export interface ForwardedRequest<Operation> {
   hash: number;
   /** The next request in the same bucket of `IntrusiveHashTable`. */
   following: ForwardedRequest<Operation> | undefined;
+  preceding: ForwardedRequest<Operation> | undefined;
+  bucket: number;
+  /** Whether it is a serial operation that waits for its key's window, and has not been sent. */
+  isHeld: boolean;
   deadlineMs: number;
   replicas: Uint16Array | undefined;
   /** The request's body, kept only for a plain (non-Paxos) read, so that it can be resent to another replica. */
@@ -89,13 +116,29 @@ export interface ForwardedRequest<Operation> {
   arriving: ArrivingReply | undefined;
 }
 
+/** A request in a queue. It counts while its slot still has that `order`. */
+interface Ticket<Operation> {
+  readonly forwarded: ForwardedRequest<Operation>;
+  readonly order: number;
+}
+
 /** Most requests forwarded at once: a slot number is the low half of the correlation id. */
 const FORWARDED_REQUESTS_MAX = 65_536;
+const SILENT_MS = 500;
 /**
  * Number of periodic checks (half a second) after which a replica that owes an answer and has sent nothing counts as
  * silent; clients use the same rule. Checks are counted, not time, so that a pause of this node is not blamed on it.
  */
-const CHECKS_UNTIL_REPLICA_IS_UNRESPONSIVE: number = 500 / SWEEP_INTERVAL_MS;
+const CHECKS_UNTIL_REPLICA_IS_UNRESPONSIVE: number = SILENT_MS / SWEEP_INTERVAL_MS;
+/** A replica whose answers are long in coming shows by a ping that it is only busy. */
+const CHECKS_UNTIL_PING = 3;
+/** A replica that has said that it is busy may be silent for longer. Its successor would only have more to do. */
+const BUSY_SILENCE_MS_MAX = 1800;
+/** A node has at most this many patient operations on their way to one key, so that the key remembers them all for a retry. */
+const WINDOW_OF_KEY = 384;
+const WINDOW_SLOTS = 4096;
+/** Reads that a busy replica has refused are sent again one for each answer, and this many at each periodic check. */
+const RESENT_PER_CHECK = 4;
 /** A distant replica has at least this many round trips to answer: a forwarded operation may need three of them. */
 const ROUND_TRIPS_UNTIL_REPLICA_IS_UNRESPONSIVE = 4;
 /**
@@ -132,10 +175,14 @@ export class Forwarder<Operation extends ForwardableSerialOperation = Forwardabl
   readonly #options: ForwarderOptions;
   readonly #slots: ForwardedRequest<Operation>[] = [];
   readonly #freeSlotIndexes: number[] = [];
-  /** Unanswered requests by the hash of their key. */
+  /** Unanswered requests by `saltedHash` their session and key. */
   readonly inFlight: IntrusiveHashTable<ForwardedRequest<Operation>> = new IntrusiveHashTable(IN_FLIGHT_HASH_BUCKETS);
-  /** Number of unanswered forwarded requests that are serial (Paxos) operations. */
-  serialInFlight = 0;
+  /** By the low bits of a key's hash: how many serial operations are sent, and those that are held. */
+  readonly #windows: Uint32Array = new Uint32Array(WINDOW_SLOTS);
+  readonly #held: Map<number, Queue<Ticket<Operation>>> = new Map();
+  readonly #refused: Queue<Ticket<Operation>> = new Queue();
+  /** The version of the vitals by which the requests were last checked. */
+  #checkedVersion = 0;
   /** For each member: when it last sent anything, and for how many periodic checks since then it has owed an answer. */
   readonly #silenceByMember: ({ readonly heardMs: number; readonly sweeps: number } | undefined)[] = [];
   /** For each member: the connection, identified by its handshake, on which it has said that it stops. */
@@ -147,6 +194,11 @@ export class Forwarder<Operation extends ForwardableSerialOperation = Forwardabl
 
   constructor(options: ForwarderOptions) {
     this.#options = options;
+  }
+
+  /** Whether patient requests should wait, since few slots are left. Hot path. */
+  get isNearlyFull(): boolean {
+    return this.pending > FORWARDED_REQUESTS_MAX / 2;
   }
 
   get pending(): number {
@@ -186,32 +238,71 @@ export class Forwarder<Operation extends ForwardableSerialOperation = Forwardabl
    * reachable. Hot path.
    */
   forwardPaxosOperation(operation: Operation, member: number): void {
-    const { target, opcode, correlation, hash, isWrite, isRepeated } = operation;
+    const { target, opcode, correlation, hash, isWrite, isRepeated, deadlineMs } = operation;
+    // Reads carry no value, and the door has bounded the patient writes.
+    const isTooMuch =
+      isWrite && !isPatient(deadlineMs) && this.#pendingPaxosRequestBytes > PENDING_PAXOS_VALUE_BYTES_MAX;
+    const forwarded =
+      target !== undefined && member !== 0 && !isTooMuch ? this.#allocateSlot(operation, target, hash, 0) : undefined;
+    if (forwarded === undefined) {
+      const error = member === 0 ? NO_REACHABLE_REPLICA : TOO_MANY_FORWARDED_REQUESTS_ERROR;
+      if (target !== undefined) this.#replyWithError(target, opcode, correlation, isWrite && isRepeated, error);
+      this.sender.onEnded(operation, false);
+      return;
+    }
+    forwarded.operation = operation;
+    forwarded.member = member;
+    forwarded.isHeld = true;
+    const slot = hash & (WINDOW_SLOTS - 1);
+    // Retries and questions go first, and what another node has sent is in that node's window.
+    const mayWait = isPatient(deadlineMs) && !isRepeated && opcode !== Opcode.resolve && target?.identity === undefined;
+    const queue = this.#held.size === 0 ? undefined : this.#held.get(slot);
+    const isInLine = mayWait && (queue !== undefined || this.#windows[slot] >= WINDOW_OF_KEY);
+    if (!isInLine && this.#sendOperation(forwarded, operation)) return;
+    if (!mayWait) this.#failRequest(forwarded, CLOCK_LEASE_EXHAUSTED);
+    else {
+      const line = queue ?? new Queue<Ticket<Operation>>();
+      line.push({ forwarded, order: forwarded.order });
+      this.#held.set(slot, line);
+    }
+  }
+
+  /** False if the operation cannot get its id yet. Hot path. */
+  #sendOperation(forwarded: ForwardedRequest<Operation>, operation: Operation): boolean {
+    if (!this.sender.identify(operation)) return false;
     const body = this.#encodingBuffer;
     const rest = this.sender.write(operation, body);
-    // Reads carry no value, so the limit does not apply to them.
-    const mayGo =
-      target !== undefined &&
-      member !== 0 &&
-      !(isWrite && this.#pendingPaxosRequestBytes > PENDING_PAXOS_VALUE_BYTES_MAX);
-    const forwarded = mayGo ? this.#allocateSlot(operation, target, hash, body.end + rest.length) : undefined;
-    if (forwarded === undefined) {
-      if (target !== undefined)
-        this.#replyWithError(
-          target,
-          opcode,
-          correlation,
-          isWrite && isRepeated,
-          member === 0 ? NO_REACHABLE_REPLICA : TOO_MANY_FORWARDED_REQUESTS_ERROR,
-        );
-      this.sender.onEnded(operation, false);
-    } else {
-      forwarded.operation = operation;
-      this.serialInFlight++;
+    if (forwarded.isHeld) {
+      forwarded.isHeld = false;
+      forwarded.bytes = body.end + rest.length;
       this.#pendingPaxosRequestBytes += forwarded.bytes;
-      this.#sendToReplica(forwarded, member, body.bytes, body.view, rest);
+      this.#windows[forwarded.hash & (WINDOW_SLOTS - 1)]++;
     }
+    this.#sendToReplica(forwarded, forwarded.member, body.bytes, body.view, rest);
     body.clearAndShrink();
+    return true;
+  }
+
+  /** Sends the held operations for which there is room now. Called at the end of each turn. */
+  flush(): void {
+    if (this.#held.size === 0) return;
+    for (const [slot, queue] of this.#held) {
+      for (; queue.first !== undefined && this.#windows[slot] < WINDOW_OF_KEY; queue.shift()) {
+        const { forwarded, order } = queue.first;
+        if (forwarded.order === order && !this.#sendOperation(forwarded, forwarded.operation as Operation)) return;
+      }
+      if (queue.size === 0) this.#held.delete(slot);
+    }
+  }
+
+  #resendRefused(count: number): void {
+    for (let left = count; left > 0 && this.#refused.size !== 0; ) {
+      const { forwarded, order } = this.#refused.shift() as Ticket<Operation>;
+      if (forwarded.order !== order) continue;
+      if (forwarded.operation !== undefined) this.#sendOperation(forwarded, forwarded.operation);
+      else this.#retryAtOtherReplica(forwarded, forwarded.member);
+      left--;
+    }
   }
 
   /** Records a forwarded request in a free slot; returns undefined if all slots are in use. */
@@ -231,7 +322,7 @@ export class Forwarder<Operation extends ForwardableSerialOperation = Forwardabl
     forwarded.deadlineMs = deadlineMs;
     forwarded.bytes = bytes;
     forwarded.order = ++this.#lastSequenceNumber;
-    this.inFlight.add(forwarded);
+    this.inFlight.add(forwarded, saltedHash(target.session, hash));
     return forwarded;
   }
 
@@ -248,6 +339,15 @@ export class Forwarder<Operation extends ForwardableSerialOperation = Forwardabl
     }
     const bodyBytes = end - start - FRAME_HEADER_BYTES;
     const flags = frameFlags(view, start) & (Flag.absent | Flag.error | Flag.expires | Flag.collection);
+    const isBusy =
+      (flags & Flag.error) !== 0 &&
+      bodyBytes >= 2 &&
+      view.getUint16(start + FRAME_HEADER_BYTES, true) === ErrorCode.overloaded;
+    if (isBusy && isPatient(forwarded.deadlineMs) && isRead(forwarded.opcode) && !target.closed) {
+      this.#refused.push({ forwarded, order: forwarded.order });
+      return;
+    }
+    this.#resendRefused(1);
     const isRepeated = mayEarlierAttemptBeApplied(forwarded);
     this.#finishRequest(forwarded, (flags & Flag.error) === 0);
     if (target.closed) {
@@ -285,6 +385,7 @@ export class Forwarder<Operation extends ForwardableSerialOperation = Forwardabl
     // Neither this request nor those that wait for it may time out while it makes progress.
     if (rest.length > REPLY_PART_BYTES_MAX) longKeys.onNotice(member, hash);
     if (!arriving.add(body)) return;
+    this.#resendRefused(1);
     this.#finishRequest(forwarded, true);
     const saturation = isRead(opcode) ? target.saturation : undefined;
     if (saturation !== undefined) replies.error(target, opcode, correlation, saturation);
@@ -313,15 +414,17 @@ export class Forwarder<Operation extends ForwardableSerialOperation = Forwardabl
   }
 
   /** Fails the requests that are past their deadline. Retryable requests at a silent replica fail over to another. */
-  sweep(nowMs: number): void {
+  sweep(): void {
     if (this.inFlight.size === 0) return;
+    const { deadlines, longKeys, vitals, links } = this.#options;
+    this.#resendRefused(RESENT_PER_CHECK);
     /** By member: the bytes of its unanswered requests. */
     const awaited = new Map<number, number>();
     for (const forwarded of this.#slots) {
       const { target, deadlineMs, member, opcode, operation, bytes } = forwarded;
       if (target === undefined) continue;
       const isSerial = operation !== undefined;
-      if (!this.#options.longKeys.isOverdue(forwarded.hash, deadlineMs, nowMs))
+      if (!deadlines.isOverdueAt(deadlineMs, member) || longKeys.has(forwarded.hash))
         awaited.set(member, (awaited.get(member) ?? 0) + bytes);
       else
         this.#failRequest(
@@ -338,14 +441,21 @@ export class Forwarder<Operation extends ForwardableSerialOperation = Forwardabl
       const before = this.#silenceByMember[member];
       const isCounted = before?.heardMs === heardMs && bytes < SLOW_LINK_BACKLOG_BYTES;
       this.#silenceByMember[member] = { heardMs, sweeps: isCounted ? before.sweeps + 1 : 0 };
-      if (this.#isAnswering(member)) continue;
+      if (isCounted && before.sweeps === CHECKS_UNTIL_PING && links[member]?.isUp === true) links[member].ping();
+    }
+    vitals.refresh();
+    for (const member of awaited.keys()) {
+      const isAnswering = this.#isAnswering(member);
+      if (isAnswering && vitals.version === this.#checkedVersion) continue;
       for (const forwarded of this.#unansweredRequestsTo(member)) {
         const { operation, replicas = NO_REPLICAS } = forwarded;
+        if (isAnswering && (operation === undefined || this.sender.isWorthAwaiting(operation, member))) continue;
         const next =
           operation === undefined ? this.chooseReplica(replicas, member) : this.sender.nextReplica(operation, member);
         if (!this.#hasStoppedAnswering(next)) this.#retryAtOtherReplica(forwarded, next);
       }
     }
+    this.#checkedVersion = vitals.version;
   }
 
   /** The unanswered requests to a member, in their order. */
@@ -358,11 +468,11 @@ export class Forwarder<Operation extends ForwardableSerialOperation = Forwardabl
    * Retries a read or a serial (Paxos) operation at member `next`. Returns false for a plain write, or if `next` is 0.
    */
   #retryAtOtherReplica(forwarded: ForwardedRequest<Operation>, next: number): boolean {
-    const { body, operation } = forwarded;
+    const { body, operation, isHeld } = forwarded;
     if (next === 0) return false;
     if (operation !== undefined) {
       this.#freeSlot(forwarded);
-      this.sender.onLost(operation, next);
+      this.sender.onLost(operation, next, !isHeld);
     } else if (body !== undefined) this.#sendToReplica(forwarded, next, body, viewOf(body));
     return operation !== undefined || body !== undefined;
   }
@@ -389,6 +499,9 @@ export class Forwarder<Operation extends ForwardableSerialOperation = Forwardabl
       member: 0,
       hash: 0,
       following: undefined,
+      preceding: undefined,
+      bucket: -1,
+      isHeld: false,
       deadlineMs: 0,
       replicas: undefined,
       body: undefined,
@@ -413,7 +526,11 @@ export class Forwarder<Operation extends ForwardableSerialOperation = Forwardabl
     member: number,
     awaitsReads: boolean,
   ): boolean {
-    for (let earlier = this.inFlight.first(hash); earlier !== undefined; earlier = earlier.following) {
+    for (
+      let earlier = this.inFlight.first(saltedHash(session, hash));
+      earlier !== undefined;
+      earlier = earlier.following
+    ) {
       if (earlier.hash !== hash || earlier.target?.session !== session) continue;
       const isSameRoute = earlier.member === member && (earlier.operation !== undefined) === isSerial;
       if (isRead(earlier.opcode) ? awaitsReads : !(isSameRoute && (isWrite || isSerial))) return true;
@@ -432,6 +549,15 @@ export class Forwarder<Operation extends ForwardableSerialOperation = Forwardabl
   }
 
   #isAnswering(member: number): boolean {
+    const { vitals, links, turn } = this.#options;
+    const link = links[member];
+    if (
+      vitals.isBusy(member) &&
+      link?.isUp === true &&
+      link.generation !== 0 &&
+      turn.nowMs - link.heardMs < BUSY_SILENCE_MS_MAX
+    )
+      return true;
     return this.#options.reachable(member) && !this.#hasStoppedAnswering(member);
   }
 
@@ -449,7 +575,17 @@ export class Forwarder<Operation extends ForwardableSerialOperation = Forwardabl
 
   #hasStoppedAnswering(member: number): boolean {
     const silence = this.#silenceByMember[member];
-    const link = this.#options.links[member];
+    const { links, turn, vitals } = this.#options;
+    const link = links[member];
+    // A relay need not wait again for as long as the node that sends through it has waited.
+    if (link !== undefined && link.unansweredPingSinceMs !== 0 && turn.nowMs - link.heardMs >= SILENT_MS) {
+      const pingMs = turn.nowMs - link.unansweredPingSinceMs;
+      if (
+        pingMs > SILENT_MS / 4 + ROUND_TRIPS_UNTIL_REPLICA_IS_UNRESPONSIVE * link.roundTrip.ms &&
+        vitals.isMissed(member)
+      )
+        return true;
+    }
     return (
       silence !== undefined &&
       silence.sweeps >= CHECKS_UNTIL_REPLICA_IS_UNRESPONSIVE &&
@@ -475,14 +611,23 @@ export class Forwarder<Operation extends ForwardableSerialOperation = Forwardabl
     }
     forwarded.use = (forwarded.use + 1) & 0xffff;
     forwarded.member = member;
-    const remainingMs = Math.max(1, Math.ceil(forwarded.deadlineMs - this.#options.turn.nowMs));
+    const remainingMs = timeoutOnWire(forwarded.deadlineMs, this.#options.turn.nowMs);
+    const hops = capabilitiesOf(this.#options.sets.format).relays
+      ? Math.min(hopsOf(forwarded.target), EARLIER_HOPS_MAX)
+      : 0;
     const correlation = ((forwarded.use << 16) | forwarded.slot) >>> 0;
     const trace = forwarded.target?.trace;
     if (trace !== undefined) {
       trace.markStage(`sent to node ${member}`);
       this.#options.traces.propagate(member, trace, TraceAbout.forwarded, correlation);
     }
-    const at = link.begin(forwarded.opcode, Flag.forwarded, correlation, remainingMs, forwarded.bytes);
+    const at = link.begin(
+      forwarded.opcode,
+      Flag.forwarded | (hops << EARLIER_HOPS_SHIFT),
+      correlation,
+      remainingMs,
+      forwarded.bytes,
+    );
     const headBytes = forwarded.bytes - rest.length;
     copyBytes(link.out.bytes, link.out.view, at, bytes, view, 0, headBytes);
     rest.copyTo(link.out.bytes, link.out.view, at + headBytes);
@@ -495,9 +640,10 @@ export class Forwarder<Operation extends ForwardableSerialOperation = Forwardabl
   }
 
   #failRequest(forwarded: ForwardedRequest<Operation>, error: ReplyError): void {
-    const { target, opcode, correlation } = forwarded;
+    const { target, opcode, correlation, isHeld } = forwarded;
+    const outcome = isHeld && !mayEarlierAttemptBeApplied(forwarded) ? 'not-applied' : error.outcome;
     this.#finishRequest(forwarded, false);
-    if (target !== undefined) this.#options.replies.error(target, opcode, correlation, error);
+    if (target !== undefined) this.#options.replies.error(target, opcode, correlation, withOutcome(error, outcome));
   }
 
   #finishRequest(forwarded: ForwardedRequest<Operation>, isAnswered: boolean): void {
@@ -510,13 +656,15 @@ export class Forwarder<Operation extends ForwardableSerialOperation = Forwardabl
     this.inFlight.remove(forwarded);
     forwarded.target = undefined;
     forwarded.replicas = undefined;
-    if (forwarded.operation !== undefined) {
-      this.serialInFlight--;
+    if (forwarded.operation !== undefined && !forwarded.isHeld) {
+      this.#windows[forwarded.hash & (WINDOW_SLOTS - 1)]--;
       this.#pendingPaxosRequestBytes -= forwarded.bytes;
     }
     forwarded.body = undefined;
     forwarded.operation = undefined;
     forwarded.arriving = undefined;
+    forwarded.isHeld = false;
+    forwarded.order = 0;
     this.#freeSlotIndexes.push(forwarded.slot);
   }
 }

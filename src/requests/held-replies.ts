@@ -63,7 +63,7 @@ export class HeldReplies {
     this.#lsns.push(lsn);
     this.#targets.push(target);
     this.#deadlines.push(deadlineMs);
-    if (deadlineMs < this.#nextDeadlineMs) this.#nextDeadlineMs = deadlineMs;
+    this.#nextDeadlineMs = Math.min(this.#nextDeadlineMs, Math.abs(deadlineMs));
     this.#opcodes.push(opcode);
     this.#flags.push(flags);
     this.#correlations.push(correlation);
@@ -107,14 +107,14 @@ export class HeldReplies {
   }
 
   /** Answers the replies that are past their deadline with a timeout. */
-  expire(nowMs: number): void {
+  expire(nowMs: number, isOverdue: (deadlineMs: number) => boolean): void {
     if (this.#nextDeadlineMs > nowMs) return;
     this.#nextDeadlineMs = Number.POSITIVE_INFINITY;
     for (let index = this.#releasedReplyCount; index < this.#lsns.length; index++) {
       const target = this.#targets[index];
       const deadlineMs = this.#deadlines[index];
       if (target === undefined) continue;
-      if (deadlineMs > nowMs) this.#nextDeadlineMs = Math.min(this.#nextDeadlineMs, deadlineMs);
+      if (!isOverdue(deadlineMs)) this.#nextDeadlineMs = Math.min(this.#nextDeadlineMs, Math.abs(deadlineMs));
       else {
         this.#targets[index] = undefined;
         this.#replies.error(target, this.#opcodes[index], this.#correlations[index], DURABILITY_TIMEOUT_ERROR);

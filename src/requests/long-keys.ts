@@ -42,13 +42,9 @@ export class LongKeys {
     this.#notices.set(hash, { member, atMs: this.#options.turn.nowMs });
   }
 
-  /** Whether an operation on the key with this hash has timed out. Hot path. */
-  isOverdue(hash: number, deadlineMs: number, nowMs: number): boolean {
-    return deadlineMs <= nowMs && !this.#notices.has(hash);
-  }
-
-  get isEmpty(): boolean {
-    return this.#notices.size === 0;
+  /** Whether the operations on the key with this hash are kept from timing out. */
+  has(hash: number): boolean {
+    return this.#notices.has(hash);
   }
 
   /** The member that works on a key; 0 if none does. Hot path. */

@@ -34,6 +34,8 @@ export interface ReplyTarget {
   readonly session: object;
   /** What the connection's key may do now; undefined if it may do everything. */
   readonly rights?: Rights | undefined;
+  /** How often its requests have been forwarded, if more than once. */
+  readonly hops?: number | undefined;
   /** The UUID of the node at the other end; undefined for a client. */
   readonly identity?: string | undefined;
   /** The operation's trace, if it was sampled for tracing. */
@@ -79,6 +81,16 @@ interface ValueVersion {
   readonly node: number;
   readonly expiresAtMs: number;
   readonly value: { readonly bytes: Uint8Array; readonly view: DataView; readonly length: number };
+}
+
+/** Where tables keep a session's operations on a key. Thousands of connections may use one key, so each has a `salt`. Hot path. */
+export function saltedHash(session: object, hash: number): number {
+  return hash ^ ((session as { readonly salt?: number }).salt ?? 0);
+}
+
+/** How often the requests of this target have been forwarded. Hot path. */
+export function hopsOf(target: ReplyTarget | undefined): number {
+  return target?.identity === undefined ? 0 : (target.hops ?? 1);
 }
 
 /** The error for a request that had no effect. The message should say what to do. */

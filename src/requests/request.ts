@@ -16,12 +16,14 @@ export class Request {
   correlation = 0;
   /** The requested `Consistency` level; for a quorumGet, the number of replies to wait for. */
   consistency = 0;
-  /** The time by which the request must be answered, in milliseconds on the monotonic clock. */
+  /** The time by which the request must be answered, in milliseconds on the monotonic clock, or `patient`. */
   deadlineMs = 0;
   /** The client's session token: the highest Lamport counter among the versions that it may have seen. */
   token = 0;
   /** Whether another node forwarded the request here; if so, it is not forwarded again. */
   isForwarded = false;
+  /** Whether metrics and inspection have seen its commands already, when they were to travel in a frame. */
+  isCounted = false;
   /** The epoch of the forwarding node; 0 if the request was not forwarded. */
   epoch = 0;
   /** Whether the reply to this read should include the value's expiry time. */
@@ -106,6 +108,10 @@ export class PerRequestReplyTarget implements ReplyTarget {
   get session(): object {
     return this.#target.session;
   }
+  get hops(): number | undefined {
+    return this.#target.hops;
+  }
+
   get unsentBytes(): number | undefined {
     return this.#target.unsentBytes;
   }
@@ -116,5 +122,34 @@ export class PerRequestReplyTarget implements ReplyTarget {
 
   flush(): void {
     this.#target.flush();
+  }
+}
+
+/** In the flags of a forwarded request, the bits from this one on say how often it was forwarded before. */
+export const EARLIER_HOPS_SHIFT = 4;
+export const EARLIER_HOPS_MAX = 7;
+
+/**
+ * A peer's connection, for its requests that have been forwarded equally often. Those are a session of their own: otherwise two
+ * requests that cross between two nodes could each wait for the other's earlier hop.
+ */
+export class RelayedTarget extends PerRequestReplyTarget {
+  static readonly #all: WeakMap<ReplyTarget, RelayedTarget[]> = new WeakMap();
+  #hops = 0;
+
+  static of(target: ReplyTarget, hops: number): RelayedTarget {
+    const byHops = RelayedTarget.#all.get(target) ?? [];
+    RelayedTarget.#all.set(target, byHops);
+    byHops[hops] ??= new RelayedTarget(target, false);
+    byHops[hops].#hops = hops;
+    return byHops[hops];
+  }
+
+  override get hops(): number {
+    return this.#hops;
+  }
+
+  override get session(): object {
+    return this;
   }
 }

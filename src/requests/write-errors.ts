@@ -50,6 +50,11 @@ export const CLOCK_LEASE_EXHAUSTED: ReplyError = refusal(
   'the node is extending its clock lease; try again in a moment',
 );
 
+export const REPLICAS_HANG: ReplyError = refusal(
+  'unavailable',
+  'no majority of the replicas has stored anything within limits.request_timeout; memdb status says what hangs',
+);
+
 export const WRITE_TIMEOUT: ReplyError = {
   code: 'timeout',
   outcome: 'unknown',

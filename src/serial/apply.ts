@@ -1,11 +1,13 @@
-import { Opcode, Resolution, SerialContent, SerialVerdict } from '@memdb/protocol';
+import { capabilitiesOf, Opcode, Resolution, SerialContent, SerialVerdict } from '@memdb/protocol';
 import { SerialHead } from '@memdb/protocol/internal';
+import type { ReplicaSets } from '../cluster/epochs/replica-sets.js';
 import { applyChangeInPlace } from '../model/apply-change.js';
-import { NUMBER_MAX, NUMBER_MIN, Returns } from '../model/change.js';
+import { Effect, NUMBER_MAX, NUMBER_MIN, Returns } from '../model/change.js';
 import { FLUSH } from '../model/key-events.js';
 import type { LamportClock } from '../model/lamport-clock.js';
 import { latin1Of } from '../model/page.js';
 import { Span } from '../model/span.js';
+import { isPatient } from '../requests/deadlines.js';
 import type { ProposalCommandRunner } from './collections/commands.js';
 import type { ProposalDraft } from './draft.js';
 import type { SerialOperation } from './operation.js';
@@ -22,6 +24,7 @@ export interface TimestampSource {
 
 export interface ApplyContext extends TimestampSource {
   readonly commands: ProposalCommandRunner;
+  readonly sets: Pick<ReplicaSets, 'format'>;
 }
 
 /** Deletes the key's value in the draft (the Paxos proposal being built) if it has expired at `wallMs`. Hot path. */
@@ -51,6 +54,7 @@ export function applyOperation(draft: ProposalDraft, operation: SerialOperation,
   else if (task === 'read') draft.copyValueToResult(result);
   else if (task === 'add') applyCounterAdd(draft, operation, stamper);
   else if (task === 'sum') result.number = draft.number + operation.amount;
+  else if (operation.asksForVersion) resolveVersion(draft, operation);
   else if (task === 'resolve') resolveOperationOutcome(draft, operation);
   else if (task !== 'settle') return applyRedisCommands(draft, operation, stamper);
   return true;
@@ -174,7 +178,8 @@ function setResultForRetryOfAppliedWrite(draft: ProposalDraft, operation: Serial
   else if (task === 'execute') setResultFromStoredReply(draft, operation, index, 'result-lost');
   else if (change.returns === Returns.after && counter === head.stampCounter && node === head.stampNode)
     draft.copyValueToResult(result);
-  else if (change.returns === Returns.after || change.returns === Returns.before) result.kind = 'result-lost';
+  else if (change.returns === Returns.after || change.returns === Returns.before)
+    setResultFromStoredReply(draft, operation, index, 'result-lost');
 }
 
 /**
@@ -190,16 +195,23 @@ function setResultForRetryOfFailedWrite(draft: ProposalDraft, operation: SerialO
   if (kind === 'unmet' && change.returns !== Returns.nothing) draft.copyValueToResult(result);
 }
 
-function change(draft: ProposalDraft, operation: SerialOperation, stamper: TimestampSource): void {
+function change(draft: ProposalDraft, operation: SerialOperation, stamper: ApplyContext): void {
   const { result, change } = operation;
   const { returns } = change;
   if (returns === Returns.before) draft.copyValueToResult(result);
   result.kind = applyChangeInPlace(draft.head, draft.value, change, operation.valueBytesMax);
-  if (result.kind === 'applied') stampAndRememberWrite(draft, operation, stamper);
+  let index = -1;
+  if (result.kind === 'applied') index = stampAndRememberWrite(draft, operation, stamper);
   else rememberFailedRetry(draft, operation);
   if (result.kind === 'applied') draft.events?.push({ event: FLUSH, key: '', origin: '' });
   if (returns === Returns.after || (returns === Returns.refused && result.kind === 'unmet'))
     draft.copyValueToResult(result);
+  // A Redis client cannot ask again, and needs no expiry.
+  const isKept =
+    index !== -1 && change.effect === Effect.add && returns === Returns.after && isPatient(operation.deadlineMs);
+  if (!isKept || !capabilitiesOf(stamper.sets.format).changesKeepResults) return;
+  const { bytes, start, length } = result.value;
+  draft.remembered.setReply(index, latin1Of(bytes, start, start + length));
 }
 
 function applyCounterAdd(draft: ProposalDraft, operation: SerialOperation, stamper: TimestampSource): void {
@@ -268,4 +280,10 @@ function resolveOperationOutcome({ remembered, head }: ProposalDraft, operation:
   else if (index === -1 && operation.sequence <= head.forgottenRetries) resolution = Resolution.unknown;
   else if (index === -1) remembered.add(operation, SerialVerdict.cancelled, 0, 0);
   result.number = BigInt(resolution);
+}
+
+/** Says whether the version that the operation's id names is part of the key's history. */
+function resolveVersion({ remembered, head }: ProposalDraft, { result, sequence, sessionLow }: SerialOperation): void {
+  const otherwise = sequence <= head.forgottenRetries ? Resolution.unknown : Resolution.notApplied;
+  result.number = BigInt(remembered.hasVersion(sequence, sessionLow) ? Resolution.applied : otherwise);
 }

@@ -3,8 +3,7 @@ import type { SerialHead } from '@memdb/protocol/internal';
 import type { Zones } from '../replicas/zones.js';
 
 /**
- * How long a key counts as contended after a Paxos Prepare or a failed round. Meanwhile its operations are routed to
- * its first live replica, so that proposers do not compete.
+ * How long a key counts as contended after a Paxos Prepare or a failed round. Meanwhile it makes no move that it need not make.
  */
 const KEY_CONTENTION_WINDOW_MS = 1000;
 
@@ -46,6 +45,10 @@ export class Ballots {
   /** The proposers of that key's recent Prepares, as bits of their member numbers modulo 32, and the time for a rival. */
   readonly #bidders: Int32Array = new Int32Array(KEY_HASH_SLOTS);
   readonly #rivalTurnsMs: Uint16Array = new Uint16Array(KEY_HASH_SLOTS);
+  /** For each slot of key hashes: the proposer that has last outbid this node, on which key, and the end of the log then. */
+  readonly #rivals: ({ readonly hash: number; readonly node: number; readonly lsn: number } | undefined)[] = new Array(
+    KEY_HASH_SLOTS,
+  ).fill(undefined);
   readonly #zones: Pick<Zones, 'longLinkMs'>;
 
   constructor(partitions: number, lastLsn: number, zones: Pick<Zones, 'longLinkMs'> = { longLinkMs: 0 }) {
@@ -129,6 +132,17 @@ export class Ballots {
     this.#preparedHashes[slot] = hash;
     this.#preparingNodes[slot] = node;
     this.#preparedMs[slot] = nowMs;
+  }
+
+  /** An acceptor has promised `node` a higher ballot, whose Prepare may never reach this node. */
+  onOutbid(hash: number, node: number, lsn: number): void {
+    this.#rivals[hash & (KEY_HASH_SLOTS - 1)] = { hash, node, lsn };
+  }
+
+  /** The proposer that has outbid this node since the key's record at `lsn` was written; 0 if none has. */
+  rivalSince(hash: number, lsn: number): number {
+    const rival = this.#rivals[hash & (KEY_HASH_SLOTS - 1)];
+    return rival?.hash === hash && rival.lsn >= lsn ? rival.node : 0;
   }
 
   /** This node is about to send a Prepare. A rival that comes back after it has needed more time. */

@@ -18,6 +18,7 @@ import { PENDING_PAXOS_VALUE_BYTES_MAX } from '../model/limits.js';
 import { RecordKind, recordBytes } from '../model/record.js';
 import type { Counter, Telemetry } from '../ports/telemetry.js';
 import { QuorumRequests, type QuorumRequestsOptions } from '../replicas/quorum-requests.js';
+import { isPatient } from '../requests/deadlines.js';
 import type { LongReplies } from '../requests/long-replies.js';
 import type { Replies, ReplyError } from '../requests/replies.js';
 import { withOutcome } from '../requests/replies.js';
@@ -36,7 +37,7 @@ import { OperationIdRetention } from './id-retention.js';
 import { POOLED_PAXOS_OBJECTS_MAX } from './limits.js';
 import { OperationPool, type SerialOperation } from './operation.js';
 import { Proposer } from './proposer.js';
-import type { RoundOptions, SerialContext } from './round-context.js';
+import type { Forwarding, RoundOptions, SerialContext } from './round-context.js';
 import { ALREADY_ANSWERED_SENTINEL, RoundDriver } from './round-driver.js';
 import { StreamedProposals } from './streamed-proposals.js';
 
@@ -71,11 +72,8 @@ export class SerialCoordinator extends QuorumRequests<RoundDriver> implements Se
   readonly inFlight: IntrusiveHashTable<RoundDriver> = new IntrusiveHashTable(IN_FLIGHT_TABLE_BUCKETS);
   /** Number of operations on this node that are queued for a Paxos round, or are part of a round in flight. */
   pending = 0;
-  /**
-   * Forwards a key's operations to the replica from which this node is fetching the key's collection pages; false if
-   * there is none. Set by the router.
-   */
-  forwardToPageSource: (hash: number, take: () => readonly SerialOperation[]) => boolean = () => false;
+  /** Set by the router. */
+  router!: Forwarding;
   readonly fullDisks: FullDisks = new FullDisks();
   readonly #gathered: GatheredRounds;
   readonly #retention: OperationIdRetention;
@@ -118,7 +116,7 @@ export class SerialCoordinator extends QuorumRequests<RoundDriver> implements Se
   add(operation: SerialOperation): void {
     if (operation.isRepeated) this.expectRetries();
     let driver = this.roundDriverOf(operation);
-    const refusal = (driver?.size ?? 0) >= SERIAL_WAITING_MAX ? KEY_QUEUE_FULL_ERROR : this.#capacityError(operation);
+    const refusal = this.#refusalForLoad(operation, driver) ?? this.#capacityError(operation);
     if (refusal !== undefined) {
       this.refuse(operation, refusal);
       return;
@@ -126,7 +124,7 @@ export class SerialCoordinator extends QuorumRequests<RoundDriver> implements Se
     if (driver === undefined) {
       driver = this.#idleDrivers.pop() ?? new RoundDriver(this);
       driver.start(operation);
-      this.inFlight.add(driver);
+      this.inFlight.add(driver, driver.hash);
     }
     this.#heldBytes += operation.heldBytes;
     this.pending++;
@@ -137,6 +135,13 @@ export class SerialCoordinator extends QuorumRequests<RoundDriver> implements Se
     // Without a disk or a peer to wait for, batching gains only if operations on one key follow each other.
     if (isAlone && this.#scheduledCount === 1 && hash !== this.#lastHash) this.#startScheduledAttempts();
     this.#lastHash = hash;
+  }
+
+  /** The doors have bounded the patient operations. Hot path. */
+  #refusalForLoad({ deadlineMs, heldBytes }: SerialOperation, driver: RoundDriver | undefined): ReplyError | undefined {
+    if (isPatient(deadlineMs)) return undefined;
+    if ((driver?.size ?? 0) >= SERIAL_WAITING_MAX) return KEY_QUEUE_FULL_ERROR;
+    return this.#heldBytes > PENDING_PAXOS_VALUE_BYTES_MAX && heldBytes !== 0 ? TOO_MANY_QUEUED_BYTES_ERROR : undefined;
   }
 
   /** Replies with an error to an operation that is not queued for any Paxos round, and returns it to the pool. */
@@ -151,8 +156,6 @@ export class SerialCoordinator extends QuorumRequests<RoundDriver> implements Se
    * and only need a reply.
    */
   #capacityError(operation: SerialOperation): ReplyError | undefined {
-    if (this.#heldBytes > PENDING_PAXOS_VALUE_BYTES_MAX && operation.heldBytes !== 0)
-      return TOO_MANY_QUEUED_BYTES_ERROR;
     const { namespace, key, hash, writtenBytes, isRepeated } = operation;
     // Whether commands make their key larger shows only when they have run.
     if (writtenBytes === 0 || isRepeated || operation.task === 'execute') return undefined;
@@ -350,17 +353,10 @@ export class SerialCoordinator extends QuorumRequests<RoundDriver> implements Se
     this.pool.release(operation);
   }
 
-  handOver({ hash, waiting }: RoundDriver): boolean {
-    for (let operation = waiting.first; operation !== undefined; operation = operation.next) {
-      // Only this node knows the results that it has proposed, and a serial quorumGet cannot be forwarded.
-      if (operation.isSent || operation.opcode === Opcode.quorumGet) return false;
-    }
-    return this.forwardToPageSource(hash, () => {
-      const operations = waiting.drain();
-      this.pending -= operations.length;
-      for (const { heldBytes } of operations) this.#heldBytes -= heldBytes;
-      return operations;
-    });
+  handOver(operation: SerialOperation, member: number): void {
+    this.#heldBytes -= operation.heldBytes;
+    this.pending--;
+    this.router.submit(operation, member);
   }
 
   done(driver: RoundDriver): void {

@@ -96,6 +96,12 @@ export class SerialOperation {
   readonly result: SerialResult = new SerialResult();
   proposed: ResultInEarlierProposal[] | undefined = undefined;
   long: LongRun | undefined = undefined;
+  /** The holder of the key when the operation was routed. If it runs here, this node may bid against that one. */
+  displaced = 0;
+  /** Whether it takes the key from that holder even if it only reads. */
+  mustBid = false;
+  /** Whether this node has made its id. A copy that comes back from another node has not. */
+  hasIdFromHere = false;
   /** The next operation in the same `OperationList`, or in the pool's free list. */
   next: SerialOperation | undefined = undefined;
   #bytes: Uint8Array = new Uint8Array(0);
@@ -144,6 +150,26 @@ export class SerialOperation {
     return this.sequence !== 0 && this.sessionHigh < 0;
   }
 
+  /** A serial quorumGet has no encoding for that, and another node would read the entries of a sum again. */
+  get isForwardable(): boolean {
+    return this.target === undefined || (this.opcode !== Opcode.quorumGet && this.task !== 'sum');
+  }
+
+  /** Whether it is a `resolve` that asks for a version, and not for a client's operation (`LostProposals`). */
+  get asksForVersion(): boolean {
+    return this.task === 'resolve' && this.sessionHigh === 0;
+  }
+
+  /** None of this node's proposals with the operation has had an effect, or will. */
+  forgetRounds(): void {
+    this.isRepeated = this.isElsewhere;
+    this.isSent = false;
+    this.since = 0;
+    this.proposed = undefined;
+    this.long?.cancel?.();
+    this.long = undefined;
+  }
+
   /** Total bytes of the operation's expected value and new value. */
   get heldBytes(): number {
     return this.change.compared.length + this.change.value.length;
@@ -178,6 +204,9 @@ export class SerialOperation {
     this.isElsewhere = other.isRepeated;
     this.since = 0;
     this.isSent = false;
+    this.displaced = 0;
+    this.mustBid = false;
+    this.hasIdFromHere = false;
     const { change } = this;
     change.pointToSame(other.change);
     const length = other.key.length + other.heldBytes;
@@ -274,6 +303,12 @@ export class OperationList {
     this.first = first.next;
     if (--this.size === 0) this.#last = undefined;
     return first;
+  }
+
+  toArray(): SerialOperation[] {
+    const all: SerialOperation[] = [];
+    for (let operation = this.first; operation !== undefined; operation = operation.next) all.push(operation);
+    return all;
   }
 
   /** Empties the list, and returns its operations as an array. Allocates, so it is not for the hot path. */

@@ -4,7 +4,9 @@ import type { RestartCounts } from '../cluster/links/restart-sum.js';
 import type { Span } from '../model/span.js';
 import type { Random } from '../ports/random.js';
 import type { Timers } from '../ports/timers.js';
+import type { Reach } from '../replicas/reach.js';
 import type { Zones } from '../replicas/zones.js';
+import type { RequestDeadlines } from '../requests/deadlines.js';
 import type { LongKeys } from '../requests/long-keys.js';
 import type { ReplyError } from '../requests/replies.js';
 import type { Traces } from '../requests/traces.js';
@@ -14,6 +16,7 @@ import type { MissingPageFetcher } from './collections/page-pulls.js';
 import type { FullDisks } from './full-disks.js';
 import type { SerialOperation } from './operation.js';
 import type { Proposer, ProposerOptions } from './proposer.js';
+import type { ProposerRule } from './proposer-rule.js';
 
 export interface RoundOptions extends ProposerOptions, RestartCounts {
   readonly zones: Zones;
@@ -23,6 +26,8 @@ export interface RoundOptions extends ProposerOptions, RestartCounts {
   readonly acceptor: SerialAcceptor;
   readonly pulls: MissingPageFetcher;
   readonly longKeys: LongKeys;
+  readonly deadlines: RequestDeadlines;
+  readonly reach: Reach;
   /**
    * Called to wake the clients that wait for elements of a key, or of the key `name` in the atomic database with that
    * root key. `key` is valid during the call only.
@@ -64,11 +69,17 @@ export interface SerialContext<Driver> {
   expire(operation: SerialOperation): void;
   /** Returns an answered operation to the pool. The driver must no longer refer to it. */
   release(operation: SerialOperation): void;
-  /**
-   * Forwards the driver's queued operations to the replica from which this node is fetching the key's collection pages,
-   * so that they need not wait for those. Returns false, and does nothing, if they must stay here.
-   */
-  handOver(driver: Driver): boolean;
+  readonly router: Forwarding;
+  /** Sends an operation that has left its driver to another node. */
+  handOver(operation: SerialOperation, member: number): void;
   /** Called when the driver's key has no operations left, so that the driver can be reused for another key. */
   done(driver: Driver): void;
+}
+
+/** What drivers need of the router. */
+export interface Forwarding {
+  readonly rule: ProposerRule;
+  /** Sends a copy of `template` to that member. */
+  ask(template: SerialOperation, member: number): void;
+  submit(operation: SerialOperation, member: number): void;
 }

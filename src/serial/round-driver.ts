@@ -1,7 +1,7 @@
+import type { WireStamp } from '@memdb/protocol';
 import {
   type Ballot,
   capabilitiesOf,
-  countOperations,
   encodeSerialAccept,
   encodeSerialPrepare,
   encodeSerialRead,
@@ -10,12 +10,16 @@ import {
   type SerialAnswer,
   type SerialState,
 } from '@memdb/protocol';
+import { SWEEP_INTERVAL_MS } from '../model/limits.js';
 import type { Timer } from '../ports/timers.js';
+import { isPatient } from '../requests/deadlines.js';
 import type { ReplyError } from '../requests/replies.js';
+import { hopsOf } from '../requests/replies.js';
 import type { Trace } from '../requests/traces.js';
-import { ERROR_BY_STORE_ADMISSION_RESULT, unavailable } from '../requests/write-errors.js';
+import { ERROR_BY_STORE_ADMISSION_RESULT, REPLICAS_HANG, unavailable } from '../requests/write-errors.js';
 import { isReplyError, type OnAnswer } from './acceptor.js';
 import { applyOperation } from './apply.js';
+import { HOPS_MAX } from './choose-proposer.js';
 import { passesClaim } from './collections/claims.js';
 import type { Progress } from './collections/commands.js';
 import { encodeExpiryQuestion } from './full-disk-read.js';
@@ -24,8 +28,8 @@ import {
   SERIAL_BACKOFF_MS_MIN,
   SERIAL_PHASE_TIMEOUT_MS,
   SERIAL_PHASE_TIMEOUT_MS_MAX,
-  SERIAL_REMEMBERED_IDS,
 } from './limits.js';
+import { LostProposals } from './lost-proposals.js';
 import type { SerialOperation } from './operation.js';
 import { areAllReads, hasOperationOfSession, includesReadOnlyCommands, isRead } from './operation-kinds.js';
 import { Polls } from './polls.js';
@@ -33,6 +37,7 @@ import { type AcceptorStateReply, chooseProposalBase, decidedStateOfQuorum } fro
 import { SerialResult } from './result.js';
 import { Round } from './round.js';
 import type { SerialContext } from './round-context.js';
+import { SessionCounts } from './session-counts.js';
 
 /** A phase has at least this many round trips to the acceptors before it times out. */
 const PHASE_TIMEOUT_ROUND_TRIPS = 4;
@@ -43,12 +48,16 @@ const PHASE_TIMEOUT_ROUND_TRIPS = 4;
 const [BALLOT_LEAD, BALLOT_LEAD_ON_LONG_LINKS] = [2048, 65_536];
 /** How often writes that wait for a claim look whether it has ended. */
 const CLAIM_POLL_MS = 10;
+const LOG_FILE_POLL_MS = 2;
+/** More operations are not searched for those of a session. */
+const SEARCHED_OPERATIONS_MAX = 64;
 
 /**
  * The phase of the current Paxos attempt on a key. `due` means scheduled to start, `waiting` means backing off,
  * `running` that the first operation's `LongRun` is under way, and `polling` a read of all replicas, whose disks are too full for a round.
+ * While `yielding` the driver asks a rival about its proposals.
  */
-type Phase = 'idle' | 'due' | 'reading' | 'polling' | 'preparing' | 'accepting' | 'waiting' | 'running';
+type Phase = 'idle' | 'due' | 'reading' | 'polling' | 'preparing' | 'accepting' | 'waiting' | 'running' | 'yielding';
 
 /**
  * Runs the Paxos rounds for the operations on one key or counter. The waiting operations go into one round together
@@ -60,6 +69,8 @@ type Phase = 'idle' | 'due' | 'reading' | 'polling' | 'preparing' | 'accepting' 
 export class RoundDriver extends Round {
   /** The next driver in the same bucket of the coordinator's hash table (`IntrusiveHashTable`). */
   following: RoundDriver | undefined = undefined;
+  preceding: RoundDriver | undefined = undefined;
+  bucket = -1;
   /** How many of this driver's queued and in-flight operations are not writes. */
   reads = 0;
   readonly #context: SerialContext<RoundDriver>;
@@ -78,6 +89,13 @@ export class RoundDriver extends Round {
    * The highest ballot counter that an acceptor has named when refusing this driver. The next ballot must exceed it.
    */
   #preemptedBy = 0;
+  /** The counter of the current attempt's ballot, or of the highest promise that has refused it, and that promise's proposer. */
+  #highestCounter = 0;
+  #rival = 0;
+  /** The holder from which this driver takes the key; 0 once it has. */
+  #displaced = 0;
+  #lost: LostProposals | undefined = undefined;
+  #sessions: SessionCounts | undefined = undefined;
   #attempts = 0;
   /**
    * Timeout of one Paxos phase. It doubles after each timeout, so that replicas with slow disks eventually answer in
@@ -96,10 +114,11 @@ export class RoundDriver extends Round {
   }
 
   /** Binds this reusable driver to the key of the given operation, and resets its retry state. */
-  start({ namespace, hash }: SerialOperation): void {
+  start({ namespace, hash, displaced, mustBid }: SerialOperation): void {
     this.namespace = namespace;
     this.hash = hash;
-    this.#attempts = 0;
+    this.#displaced = displaced;
+    this.#attempts = mustBid ? 1 : 0;
     this.#preemptedBy = 0;
     this.#timeoutMs = SERIAL_PHASE_TIMEOUT_MS;
     this.#findReplicas();
@@ -114,10 +133,18 @@ export class RoundDriver extends Round {
   /** Whether `session` has an unanswered operation on this key. `reads` and `writes` select which kinds count. */
   isInFlight(session: object, reads: boolean, writes: boolean): boolean {
     if (!writes && (!reads || this.reads === 0)) return false;
+    if (this.size > SEARCHED_OPERATIONS_MAX) {
+      this.#sessions ??= new SessionCounts([...this.batch.toArray(), ...this.waiting.toArray()]);
+      return this.#sessions.has(session, reads, writes);
+    }
     return (
       hasOperationOfSession(this.waiting.first, session, reads, writes) ||
       hasOperationOfSession(this.batch.first, session, reads, writes)
     );
+  }
+
+  get isYielding(): boolean {
+    return this.#phase === 'yielding';
   }
 
   /** Whether an operation is here that no client waits for. */
@@ -148,7 +175,15 @@ export class RoundDriver extends Round {
   }
 
   add(operation: SerialOperation): void {
-    this.waiting.push(operation);
+    const { first } = this.waiting;
+    // The key soon forgets the version. An operation that has been in a round keeps its place, for `oldestCounter`.
+    if (operation.asksForVersion && first?.since === 0 && first.long === undefined) this.waiting.unshift(operation);
+    else this.waiting.push(operation);
+    this.#sessions?.add(operation, 1);
+    if (this.isYielding && operation.target !== undefined) {
+      this.#displaced = operation.displaced;
+      this.#abortAttempt();
+    }
     if (!operation.isWrite) this.reads++;
     const trace = operation.target?.trace;
     if (trace !== undefined) this.#traces = [...(this.#traces ?? []), trace];
@@ -178,7 +213,7 @@ export class RoundDriver extends Round {
   onAnswer(at: number, answer: SerialAnswer): void {
     if ((this.answered & (1 << at)) !== 0) return;
     if (answer.kind === 'refused') {
-      this.onRefused(at, answer.promised.counter);
+      this.onRefused(at, answer.promised);
       return;
     }
     this.answered |= 1 << at;
@@ -192,8 +227,12 @@ export class RoundDriver extends Round {
     else this.onDecided(this.answered);
   }
 
-  override onRefused(at: number, promised: number): void {
-    this.#preemptedBy = Math.max(this.#preemptedBy, promised);
+  override onRefused(at: number, { counter, node }: WireStamp): void {
+    this.#preemptedBy = Math.max(this.#preemptedBy, counter);
+    if (counter > this.#highestCounter || (counter === this.#highestCounter && node > this.#context.options.self)) {
+      this.#highestCounter = counter;
+      this.#rival = node;
+    }
     this.onAcceptorFailed(at);
   }
 
@@ -208,11 +247,17 @@ export class RoundDriver extends Round {
   /** Fails operations that are past their deadline, and begins another attempt if acceptors do not answer. */
   sweep(nowMs: number): void {
     const context = this.#context;
-    const isOverdue = ({ deadlineMs }: SerialOperation): boolean =>
-      context.options.longKeys.isOverdue(this.hash, deadlineMs, nowMs);
+    const isOverdue = this.#isOverdue;
+    if (context.options.deadlines.isHung(this.set) && this.#isAwaitingReplies)
+      this.#failQueuedOperations(
+        ({ isWrite, isSent, deadlineMs }) => isWrite && !isSent && isPatient(deadlineMs),
+        REPLICAS_HANG,
+      );
     for (let operation = this.batch.first; operation !== undefined; operation = operation.next) {
       // The operation stays in the round, but its result is discarded.
-      if (isOverdue(operation)) context.expire(operation);
+      if (!isOverdue(operation)) continue;
+      this.#sessions?.add(operation, -1);
+      context.expire(operation);
     }
     let due = this.waiting.first;
     while (due !== undefined && !isOverdue(due)) due = due.next;
@@ -234,6 +279,14 @@ export class RoundDriver extends Round {
       this.#retryInHigherBallot();
     }
   }
+
+  readonly #isOverdue = ({ deadlineMs }: SerialOperation): boolean => {
+    const { deadlines, longKeys } = this.#context.options;
+    if (!deadlines.hasPassed(deadlineMs) || longKeys.has(this.hash)) return false;
+    if (this.isYielding) return !isPatient(deadlineMs);
+    // Full disks make no progress.
+    return this.#polls !== undefined || deadlines.isOverdue(deadlineMs, this.set);
+  };
 
   /** Whether so many replicas refuse this node's streams that the proposal on them cannot be decided. */
   get #isStreamedInVain(): boolean {
@@ -267,6 +320,7 @@ export class RoundDriver extends Round {
         this.waiting.push(operation);
         continue;
       }
+      this.#sessions?.add(operation, -1);
       if (error === undefined) this.#context.expire(operation);
       else this.#context.fail(operation, error);
       this.#releaseOperation(operation);
@@ -275,6 +329,7 @@ export class RoundDriver extends Round {
 
   #releaseOperation(operation: SerialOperation): void {
     if (!operation.isWrite) this.reads--;
+    this.#sessions?.add(operation, -1);
     this.#context.release(operation);
   }
 
@@ -302,6 +357,7 @@ export class RoundDriver extends Round {
     if (this.#mustPrepare) context.options.ballots.doubt(this.hash, context.options.store.lastLsn);
     this.#mustPrepare = false;
     this.#phase = 'idle';
+    this.#sessions = undefined;
     this.#traces = undefined;
     context.done(this);
   }
@@ -315,18 +371,82 @@ export class RoundDriver extends Round {
     if (this.#phase !== 'due') return;
     const context = this.#context;
     const alive = context.reachable(this.set);
-    if (!this.isQuorum(alive)) {
-      // An operation that may have been accepted somewhere waits for its deadline, or for more replicas.
-      this.#failQueuedOperations(({ isSent }) => !isSent, unavailable(alive, this.quorum, this.set));
-      if (this.waiting.size === 0) this.#scheduleAttemptOrGoIdle();
-      else this.#backOff();
-    } else if (this.#isOutOfDisk(alive)) this.#failWritesAndPoll(alive);
-    else if (this.#attempts === 0 && this.reads === this.size && areAllReads(this.waiting.first))
-      this.#sendQuorumRead(alive, 'reading');
+    const { self, reach, store } = context.options;
+    if (reach.pathsTo(this.set).firstHops[self] !== self && this.#yields()) return;
+    if (!this.isQuorum(alive)) this.#failOrAwaitReplicas(alive);
+    else if (this.#isOutOfDisk(alive)) this.#failWritesAndPoll(alive);
+    else if (this.#attempts === 0 && this.reads === this.size && areAllReads(this.waiting.first)) {
+      if (!this.#yields()) this.#sendQuorumRead(alive, 'reading');
+    } else if (store.awaitsLogFile && !reach.isDiskHung(self)) this.#wait(LOG_FILE_POLL_MS);
     else if (!this.#mustPrepare && context.proposer.buildProposalWithoutPrepare(this, this.#attempts === 0)) {
       this.#ballot = NO_BALLOT;
       this.#sendProposal(alive);
-    } else this.#sendPrepare(alive);
+    } else if (this.#yields()) return;
+    else if (context.router.rule.mayBid(this.waiting.first as SerialOperation)) this.#sendPrepare(alive);
+    else this.#wait(SWEEP_INTERVAL_MS);
+  }
+
+  /** An operation that may have been accepted somewhere waits for its deadline, and a patient one for silent replicas. */
+  #failOrAwaitReplicas(alive: number): void {
+    const mayAnswer = this.isQuorum(this.#context.options.deadlines.presentIn(this.set));
+    this.#failQueuedOperations(
+      ({ isSent, deadlineMs }) => !isSent && !(mayAnswer && isPatient(deadlineMs)),
+      unavailable(alive, this.quorum, this.set),
+    );
+    if (this.waiting.size === 0) this.#scheduleAttemptOrGoIdle();
+    else this.#backOff();
+  }
+
+  /** Leaves the key to the node that should propose, if that is another (docs/design/proposers.md#yielding). */
+  #yields(): boolean {
+    const { router, options } = this.#context;
+    const rival = this.#currentRival;
+    // Whoever settles a key has proposed its newest state, or cannot ask the one that has.
+    if (rival === 0 || (this.waiting.first?.task === 'settle' && this.#attempts === 0)) return false;
+    const operations = this.waiting.toArray().filter(({ target }) => target !== undefined);
+    const mayAsk = capabilitiesOf(options.sets.format).relays;
+    // The last hop must not end where the pages are missing: a full disk never gets them.
+    const hopsMax = HOPS_MAX + (options.pulls.pageSourceOf(this.hash) === rival ? 1 : 0);
+    if (operations.some((one) => !one.isForwardable || hopsOf(one.target) >= hopsMax || (one.isSent && !mayAsk)))
+      return false;
+    const lost = new LostProposals(operations);
+    const questions = lost.questions(operations[0], options.self, options.turn.nowMs, (isKnown) => {
+      this.#lost = undefined;
+      if (isKnown) this.#handOver(lost);
+      else {
+        this.#attempts++;
+        this.#backOff();
+      }
+    });
+    if (questions.length === 0) this.#handOver(lost);
+    else {
+      this.#lost = lost;
+      this.#enterPhase('yielding');
+      for (const question of questions) router.ask(question, rival);
+    }
+    return true;
+  }
+
+  get #currentRival(): number {
+    const { first } = this.waiting;
+    return first === undefined ? 0 : this.#context.router.rule.rivalOf(first, this.#displaced);
+  }
+
+  #handOver(lost: LostProposals): void {
+    const context = this.#context;
+    const rival = this.#currentRival;
+    this.#sessions = undefined;
+    for (const operation of this.waiting.drain()) {
+      if (operation.target === undefined || lost.settle(operation)) {
+        context.answer(operation, this);
+        this.#releaseOperation(operation);
+      } else if (rival === 0) this.waiting.push(operation);
+      else {
+        if (!operation.isWrite) this.reads--;
+        context.handOver(operation, rival);
+      }
+    }
+    this.#scheduleAttemptOrGoIdle();
   }
 
   #enterPhase(phase: Phase): void {
@@ -426,10 +546,7 @@ export class RoundDriver extends Round {
     const member = this.#answeringMembers[this.#answers.findIndex((answer) => answer.state === state)];
     if (context.options.pulls.ensurePagesOfState(this.hash, state, member)) return true;
     this.#abortAttempt();
-    if (context.handOver(this)) {
-      this.reads = 0;
-      this.#scheduleAttemptOrGoIdle();
-    } else {
+    if (!this.#yields()) {
       this.#attempts++;
       this.#backOff();
     }
@@ -455,6 +572,7 @@ export class RoundDriver extends Round {
     const { namespace, hash } = this;
     const key = this.key.copy();
     this.#ballot = ballot;
+    this.#highestCounter = ballot.counter;
     ballots.onOwnPrepare(hash);
     this.#enterPhase('preparing');
     this.#sendToAcceptors(alive, Opcode.serialPrepare, encodeSerialPrepare({ namespace, ballot, key }), (answer) =>
@@ -466,15 +584,15 @@ export class RoundDriver extends Round {
     const context = this.#context;
     const alive = context.reachable(this.set);
     const { state, forgotten } = chooseProposalBase(this.#answers);
+    this.#displaced = 0;
     // With too few acceptors the proposal could not be decided, and its outcome would be unknown.
     if (!this.isQuorum(alive) || !context.proposer.hasStamps(state.stamp.counter)) {
       this.#retryInHigherBallot();
       return;
     }
     if (!this.#ensurePagesOrAbortAttempt(state)) return;
-    // If another node drove this busy key before, its clients may now send retries.
-    const isBusy = countOperations(state.operations) >= SERIAL_REMEMBERED_IDS;
-    if (isBusy && state.accepted.node !== context.options.self) context.expectRetries();
+    // If another node drove this key before, it may ask about its last proposal, and its clients may send retries.
+    if (state.accepted.counter !== 0 && state.accepted.node !== context.options.self) context.expectRetries();
     context.forget(this);
     context.proposer.buildProposalAfterPrepare(this, this.#ballot, state, forgotten);
     this.#sendProposal(alive);
@@ -490,6 +608,8 @@ export class RoundDriver extends Round {
     this.#enterPhase('accepting');
     this.clear();
     this.refused = 0;
+    this.#highestCounter = proposer.draft.head.acceptedCounter;
+    this.#rival = 0;
     this.lsn = proposer.logAndReplicateProposal(this);
     if (this.lsn !== 0) {
       this.queried = alive;
@@ -518,6 +638,8 @@ export class RoundDriver extends Round {
 
   override onDecided(holders: number): void {
     this.answered = holders;
+    this.#rival = this.#displaced = 0;
+    this.#polls = undefined;
     this.#mustPrepare = false;
     this.#attempts = 0;
     this.#preemptedBy = 0;
@@ -582,7 +704,9 @@ export class RoundDriver extends Round {
 
   /** Retries the operations of a failed attempt in a higher ballot, after a backoff. */
   #retryInHigherBallot(): void {
-    const { ballots, turn } = this.#context.options;
+    const { ballots, turn, store } = this.#context.options;
+    if (this.#rival !== 0) ballots.onOutbid(this.hash, this.#rival, store.lastLsn);
+    this.#rival = 0;
     this.#abortAttempt();
     this.#attempts++;
     ballots.markContended(this.hash, turn.nowMs);
@@ -644,6 +768,8 @@ export class RoundDriver extends Round {
   stop(): void {
     if (this.#timer !== undefined) this.#context.options.timers.stop(this.#timer);
     this.#timer = undefined;
+    if (this.#lost !== undefined) this.#lost.closed = true;
+    this.#lost = undefined;
     this.list?.remove(this);
     this.#context.forget(this);
   }

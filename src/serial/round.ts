@@ -1,3 +1,4 @@
+import type { WireStamp } from '@memdb/protocol';
 import { Namespace } from '@memdb/protocol';
 import type { RoundEvents } from '../model/key-events.js';
 import { Span } from '../model/span.js';
@@ -62,10 +63,8 @@ export abstract class Round extends QuorumRequest {
   abstract onFirstProposalReachedMajority(): void;
 
   /**
-   * Called when the replica at index `at` refuses the proposal, because it has promised a ballot with counter
-   * `promised`.
-   */
-  abstract onRefused(at: number, promised: number): void;
+   * Called when the replica at index `at` refuses the proposal, because it has promised the ballot `promised`. */
+  abstract onRefused(at: number, promised: WireStamp): void;
 }
 
 /** Rounds in the order of their LSNs, linked through the rounds themselves. Hot path. */

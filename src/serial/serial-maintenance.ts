@@ -1,12 +1,14 @@
-import { Namespace } from '@memdb/protocol';
+import { capabilitiesOf, encodeSerialRead, Namespace, Opcode } from '@memdb/protocol';
 import type { ReplicaSets } from '../cluster/epochs/replica-sets.js';
+import type { PeerLink } from '../cluster/links/peer-link.js';
 import { Condition, Effect, Expiry, Returns } from '../model/change.js';
-import { RECORD_HEADER_BYTES, recordKeyLength } from '../model/record.js';
+import { nameHash, RECORD_HEADER_BYTES, recordKeyLength } from '../model/record.js';
 import { readPaxosHeaderIntoScratch } from '../model/serial-record.js';
 import type { Turn } from '../ports/turn.js';
 import type { LaggingKey } from '../storage/index/lagging-keys.js';
 import type { Segment } from '../storage/log/segment.js';
 import type { Store } from '../storage/store.js';
+import type { Ballots } from './ballots.js';
 import type { SerialCoordinator } from './coordinator.js';
 import { SerialOperation } from './operation.js';
 import type { SerialRouter } from './router.js';
@@ -30,6 +32,9 @@ export interface SerialMaintenanceOptions {
   readonly turn: Turn;
   readonly coordinator: SerialCoordinator;
   readonly router: SerialRouter;
+  readonly ballots: Ballots;
+  readonly hashSeed: number;
+  readonly links: readonly (PeerLink | undefined)[];
 }
 
 /** Timeout of a background Paxos round. Nothing is lost on a timeout: a later check finds the key and tries again. */
@@ -65,23 +70,45 @@ export class SerialMaintenance {
       this.#dueMs.set(lagging, dueMs);
       if (nowMs < dueMs || begun === SERIAL_CATCH_UP_KEYS_PER_TICK) continue;
       if (!store.lagging.removeAndCheckIfStillLagging(lagging) || !sets.ofHash(lagging.hash).coordinates) continue;
-      this.#template.reset('settle', lagging.namespace).key.pointToWholeArray(lagging.key);
-      this.#startMaintenanceRound(lagging.hash);
+      this.#catchUp(lagging);
       begun++;
     }
+  }
+
+  /** Has the proposer of the refused state bid above this replica's promise. If that one is not at hand, this node bids. */
+  #catchUp({ namespace, key, hash, refused }: LaggingKey): void {
+    const { self, sets, router, links, ballots, store } = this.#options;
+    const proposer = refused.accepted.node;
+    const isAtHand =
+      proposer !== self && router.rule.caretakerOf(hash, proposer, Number.POSITIVE_INFINITY) === proposer;
+    if (isAtHand && capabilitiesOf(sets.format).relays) {
+      ballots.onOutbid(hash, proposer, store.lastLsn);
+      links[proposer]?.send(Opcode.rebid, encodeSerialRead({ namespace, key }));
+    } else this.#settle(namespace, key, hash);
+  }
+
+  /** A replica lags on a key. Its frame has raised this node's clock above its promise. */
+  onRebid({ namespace, key }: { readonly namespace: number; readonly key: Uint8Array }): void {
+    const { hashSeed, sets } = this.#options;
+    const hash = nameHash(namespace, key, hashSeed);
+    if (sets.ofHash(hash).coordinates) this.#settle(namespace, key, hash);
+  }
+
+  #settle(namespace: number, key: Uint8Array, hash: number): void {
+    const { ballots, store } = this.#options;
+    ballots.doubt(hash, store.lastLsn);
+    this.#template.reset('settle', namespace).key.pointToWholeArray(key);
+    this.#startMaintenanceRound(hash);
   }
 
   /**
    * Whether this node looks after the serial key whose record is at `offset`: it is the key's
    * current proposer or, if that one is down, the first live replica.
    */
-  isResponsibleFor({ view }: Segment, offset: number, hash: number): boolean {
+  isResponsibleFor({ view }: Segment, offset: number, hash: number, lsn: number = Number.POSITIVE_INFINITY): boolean {
     const { self, sets, router } = this.#options;
     const driver = readPaxosHeaderIntoScratch(view, offset).promisedNode;
-    return (
-      sets.ofHash(hash).coordinates &&
-      (router.isLiveReplica(driver, hash) ? driver : router.preferredReplica(hash)) === self
-    );
+    return sets.ofHash(hash).coordinates && router.rule.caretakerOf(hash, driver, lsn) === self;
   }
 
   /**

@@ -1,3 +1,4 @@
+import type { WireStamp } from '@memdb/protocol';
 import type { ReplicaSet, ReplicaSets } from '../cluster/epochs/replica-sets.js';
 import type { PeerLink } from '../cluster/links/peer-link.js';
 import type { Timer, Timers } from '../ports/timers.js';
@@ -93,7 +94,7 @@ export class StreamedProposals {
    * Handles a member's refusal of the proposal logged at `lsn`. Must be called before the acknowledgement that carried
    * the refusal is counted.
    */
-  onRefused(member: number, lsn: number, promised: number): void {
+  onRefused(member: number, lsn: number, promised: WireStamp): void {
     for (const { set, proposed, established } of this.#proposalsByReplicaSet) {
       const round = findRoundByLsn(proposed, lsn) ?? findRoundByLsn(established, lsn);
       const at = set.members.indexOf(member);

@@ -33,8 +33,9 @@ import {
 import type { LamportClock } from '../model/lamport-clock.js';
 import { operationOf } from '../model/operation-table.js';
 import { isValidExpiry } from '../model/record.js';
+import { patient } from '../requests/deadlines.js';
 import type { Replies, ReplyError, ReplyTarget } from '../requests/replies.js';
-import { Request } from '../requests/request.js';
+import { EARLIER_HOPS_MAX, EARLIER_HOPS_SHIFT, RelayedTarget, Request } from '../requests/request.js';
 import { SerialOperation } from '../serial/operation.js';
 import { readOperation, setOperationId } from '../serial/operation-codec.js';
 import type { BackupRequests } from './backup-requests.js';
@@ -96,7 +97,13 @@ export class ClientRequests {
   /** Decodes and dispatches one request frame. Throws `ProtocolError` when it is malformed. Hot path. */
   onRequest(target: ReplyTarget, bytes: Uint8Array, view: DataView, start: number, end: number): void {
     const request = this.#initRequestFromHeader(target, view, start);
-    const refusal = this.#reasonToRefuseAnyRequest(request) ?? this.#dispatchRequest(request, bytes, view, start, end);
+    let refusal = this.#reasonToRefuseAnyRequest(request);
+    if (request.isForwarded && target.identity !== undefined) {
+      const earlierHops = (frameFlags(view, start) >>> EARLIER_HOPS_SHIFT) & EARLIER_HOPS_MAX;
+      if (earlierHops !== 0) request.target = RelayedTarget.of(target, earlierHops + 1);
+      if (frameDeadlineMs(view, start) === 0) request.deadlineMs = patient(request.deadlineMs);
+    }
+    refusal ??= this.#dispatchRequest(request, bytes, view, start, end);
     if (refusal !== undefined) this.#options.operations.refuse(request, refusal);
   }
 
@@ -135,7 +142,8 @@ export class ClientRequests {
   /** Returns an error if any request must be refused: too many in flight, shutdown, or a client clock far ahead. */
   #reasonToRefuseAnyRequest({ target, token }: Request): ReplyError | undefined {
     const { inflightMax } = this.#options.limits();
-    if (target.inflight > inflightMax) return tooManyInFlight(inflightMax);
+    // A node forwards for all its clients, and has bounded that itself.
+    if (target.inflight > inflightMax && target.identity === undefined) return tooManyInFlight(inflightMax);
     const closing = this.#options.closing();
     if (closing !== undefined && target.isPeerThatHeedsGoodbye !== true) return closing;
     return this.#options.lamport.observeClientCounter(token) ? undefined : CLIENT_CLOCK_TOO_FAR_AHEAD;

@@ -18,10 +18,13 @@ import { FORMAT_HIGHEST } from '../model/cluster-format.js';
 import { IntrusiveHashTable } from '../model/hash-chains.js';
 import type { KeyValue } from '../model/key-value.js';
 import { Span } from '../model/span.js';
+import type { Reach } from '../replicas/reach.js';
 import type { Zones } from '../replicas/zones.js';
+import { isPatient, type RequestDeadlines } from '../requests/deadlines.js';
 import type { Forwarder } from '../requests/forwarder.js';
 import type { LongKeys } from '../requests/long-keys.js';
 import type { Replies, ReplyError, ReplyTarget } from '../requests/replies.js';
+import { saltedHash } from '../requests/replies.js';
 import type { ReplyContext, Request } from '../requests/request.js';
 import type { Traces } from '../requests/traces.js';
 import type { EvictionBudgets } from '../serial/collections/eviction-budgets.js';
@@ -49,6 +52,8 @@ export interface KeyRouterOptions {
   readonly replies: Replies;
   readonly traces: Traces;
   readonly longKeys: LongKeys;
+  readonly deadlines: RequestDeadlines;
+  readonly reach: Reach;
 }
 
 /** An operation that is queued behind an earlier one on the same key, or until eviction has freed memory. */
@@ -67,11 +72,13 @@ interface KeyQueue {
   readonly session: object;
   readonly hash: number;
   following: KeyQueue | undefined;
+  preceding: KeyQueue | undefined;
+  bucket: number;
   waiting: WaitingOperation[];
 }
 
 /** Number of buckets in the hash table of per-key queues; must be a power of two. */
-const KEY_QUEUE_HASH_BUCKETS = 256;
+const KEY_QUEUE_HASH_BUCKETS = 1024;
 /** Memory that a waiting operation takes beside its key and values. */
 const WAITING_OPERATION_OVERHEAD_BYTES = 500;
 const SCRATCH_KEY_SPAN = new Span();
@@ -111,25 +118,28 @@ export class KeyRouter {
     // The usual case: no earlier operation can conflict.
     const isPlain = request.consistency !== Consistency.serial;
     const isFree =
-      isPlain &&
-      set.coordinates &&
-      this.#isKeyIdle(request.keyValue.hash) &&
-      !this.#mayWaitForEvictionOrWrite(request, set);
+      isPlain && this.#coordinates(request, set) && this.#isKeyIdle(request) && !this.#mayWait(request, set);
     if (isFree) this.#beginNonPaxosOperation(request, set);
     else this.#beginOrEnqueueRequest(request);
   }
 
-  /**
-   * Whether a plain (non-Paxos) operation may have to wait: a set for eviction, or a quorum read for a write to its
-   * key that is in flight. Hot path.
-   */
-  #mayWaitForEvictionOrWrite(request: Request, set: ReplicaSet): boolean {
+  /** Whether a plain request runs here. A replica that reaches no majority leaves it to one that does. Hot path. */
+  #coordinates({ isForwarded, consistency }: Request, set: ReplicaSet): boolean {
+    return set.coordinates && (isForwarded || consistency === Consistency.one || !this.#options.reach.needsRelay(set));
+  }
+
+  /** Whether a plain operation may have to wait: a write for room, or a quorum read for a write to its key. Hot path. */
+  #mayWait(request: Request, set: ReplicaSet): boolean {
     const { opcode, keyValue } = request;
-    if (opcode === Opcode.set) return this.#mustWaitForEviction(request);
+    if (opcode === Opcode.set || opcode === Opcode.delete) return this.#mustWriteWait(request, set);
+    return !isLocalRead(request, set) && this.#options.writes.mayHavePendingWriteToKey(keyValue, set);
+  }
+
+  /** Hot path. */
+  #mustWriteWait(request: Request, set: ReplicaSet): boolean {
     return (
-      opcode !== Opcode.delete &&
-      !isLocalRead(request, set) &&
-      this.#options.writes.mayHavePendingWriteToKey(keyValue, set)
+      (isPatient(request.deadlineMs) && this.#options.writes.mustWait(request, set)) ||
+      this.#mustWaitForEviction(request)
     );
   }
 
@@ -175,7 +185,7 @@ export class KeyRouter {
   runSerially(template: SerialOperation, { target, isForwarded, epoch }: Request): void {
     const operation = this.#options.coordinator.pool.copyOf(template);
     const isBehind = isOrdered(operation) && this.#hasQueuedOperationsOnKey(target.session, operation.hash);
-    if (isBehind || !this.#tryBeginPaxosOperation(operation, target, isForwarded, epoch))
+    if (isBehind || !this.#tryBeginPaxosOperation(operation, target, isForwarded, epoch, true))
       this.#enqueuePaxosOperation(operation, target, isForwarded, epoch, false);
   }
 
@@ -188,10 +198,12 @@ export class KeyRouter {
     { session }: ReplyTarget,
     isForwarded: boolean,
     epoch: number,
+    hasJustCome = false,
   ): boolean {
     const { self, sets, router, evictor } = this.#options;
     const { key, hash, isWrite, task } = operation;
-    const member = router.chooseProposer(operation, isForwarded);
+    const member = router.rule.choose(operation, isForwarded, hasJustCome);
+    if (member !== self && this.#mustWaitToForward(operation.deadlineMs, isForwarded)) return false;
     if (member !== self && epoch > sets.epoch) return false;
     // The sender has chosen the way of its commands by the format of its own epoch.
     if (epoch > sets.epoch && sets.format < FORMAT_HIGHEST && (task === 'query' || task === 'execute')) return false;
@@ -233,24 +245,31 @@ export class KeyRouter {
    */
   #tryBeginRequest(request: Request): boolean {
     const { opcode, consistency, isForwarded, keyValue } = request;
-    const { self, sets, zones, forwarder, router, coordinator } = this.#options;
+    const { self, sets, forwarder, router, coordinator } = this.#options;
     const { hash } = keyValue;
     const { session } = request.target;
     const isWrite = opcode === Opcode.set || opcode === Opcode.delete;
     if (consistency !== Consistency.serial || opcode === Opcode.quorumGet) {
       const set = sets.ofHash(hash);
       if (!set.coordinates && isForwarded && request.epoch > sets.epoch) return false;
-      const member = set.coordinates ? self : forwarder.chooseReplica(zones.nearestReplicasOfHash(hash));
+      const isHere = this.#coordinates(request, set);
+      const member = isHere ? self : forwarder.chooseReplica(this.#coordinatorsOf(hash));
       if (this.#canBeginWithoutReordering(session, hash, isWrite, false, member, isForwarded)) {
-        if (set.coordinates && this.#mustWaitForEviction(request)) return false;
-        this.#beginNonPaxosOperation(request, set);
+        if (
+          isHere
+            ? isWrite && this.#mustWriteWait(request, set)
+            : this.#mustWaitToForward(request.deadlineMs, isForwarded)
+        )
+          return false;
+        if (isHere) this.#beginNonPaxosOperation(request, set);
+        else this.#forwardToReplica(request);
         return true;
       }
       // On a key that is known to be serial, it can follow the earlier serial operations on their route.
       if (!set.coordinates || !this.#isPaxosManagedKey(keyValue)) return false;
     }
     const operation = router.createOperationFromRequest(request);
-    const proposer = router.chooseProposer(operation, false);
+    const proposer = router.rule.choose(operation, false, true);
     const mayBegin = this.#canBeginWithoutReordering(session, hash, isWrite, true, proposer, isForwarded);
     const isBegun = mayBegin && !(proposer === self && this.#mustWaitForEviction(request));
     if (isBegun) router.submit(operation, proposer);
@@ -258,16 +277,24 @@ export class KeyRouter {
     return isBegun;
   }
 
+  #mustWaitToForward(deadlineMs: number, isForwarded: boolean): boolean {
+    return isPatient(deadlineMs) && !isForwarded && this.#options.forwarder.isNearlyFull;
+  }
+
+  #coordinatorsOf(hash: number): Uint16Array {
+    const { reach, zones, sets } = this.#options;
+    return reach.coordinatorsAmong(zones.nearestReplicasOfHash(hash), sets.ofHash(hash));
+  }
+
   #isPaxosManagedKey({ hash, view, keyStart, keyLength }: KeyValue): boolean {
     const { store } = this.#options;
     return store.lookup(hash, view, keyStart, keyLength) && store.found.serial;
   }
 
-  /** Begins a plain (non-Paxos) read or write here, or forwards it if this node is not a replica. Hot path. */
+  /** Begins a plain (non-Paxos) read or write here. Hot path. */
   #beginNonPaxosOperation(request: Request, set: ReplicaSet): void {
     const { opcode } = request;
-    if (!set.coordinates) this.#forwardToReplica(request);
-    else if (opcode === Opcode.set || opcode === Opcode.delete) this.#coordinateWrite(request, set);
+    if (opcode === Opcode.set || opcode === Opcode.delete) this.#coordinateWrite(request, set);
     else if (isLocalRead(request, set)) this.#options.localReads.read(request);
     else this.#options.reads.read(request);
   }
@@ -280,22 +307,23 @@ export class KeyRouter {
   }
 
   #forwardToReplica(request: Request): void {
-    const { forwarder, zones } = this.#options;
+    const { forwarder } = this.#options;
     const { hash } = request.keyValue;
     const body = this.#forwardingBuffer;
     encodeKeyRequestBody(body, request);
-    forwarder.forward(request, zones.nearestReplicasOfHash(hash), hash, body);
+    forwarder.forward(request, this.#coordinatorsOf(hash), hash, body);
     body.clearAndShrink();
   }
 
-  /** Whether no operation on a key with this hash is in flight or queued, except local plain writes. Hot path. */
-  #isKeyIdle(hash: number): boolean {
+  /** Whether the session surely has no operation on the key in flight or queued, except local plain writes. Hot path. */
+  #isKeyIdle({ target, keyValue: { hash } }: Request): boolean {
     const { coordinator, forwarder, reads } = this.#options;
+    const place = saltedHash(target.session, hash);
     return (
-      this.#queues.isBucketEmpty(hash) &&
+      this.#queues.isBucketEmpty(place) &&
       coordinator.inFlight.isBucketEmpty(hash) &&
-      forwarder.inFlight.isBucketEmpty(hash) &&
-      reads.inFlight.isBucketEmpty(hash)
+      forwarder.inFlight.isBucketEmpty(place) &&
+      reads.inFlight.isBucketEmpty(place)
     );
   }
 
@@ -334,7 +362,7 @@ export class KeyRouter {
 
   /** Queues an operation behind the others of its session on this hash, or with `isFirst` in front of them. */
   #enqueueOperation(hash: number, operation: WaitingOperation, isFirst = false): void {
-    if (this.#queuedOperationBytes > PER_KEY_ORDERING_QUEUE_BYTES_MAX) {
+    if (this.#queuedOperationBytes > PER_KEY_ORDERING_QUEUE_BYTES_MAX && !isPatient(operation.deadlineMs)) {
       operation.fail(TOO_MANY_QUEUED_OPERATIONS_ERROR);
       return;
     }
@@ -342,7 +370,11 @@ export class KeyRouter {
     const { session } = operation.target;
     const queue = this.#findKeyQueue(session, hash);
     if (queue !== undefined) queue.waiting.splice(isFirst ? 0 : queue.waiting.length, 0, operation);
-    else this.#queues.add({ session, hash, following: undefined, waiting: [operation] });
+    else
+      this.#queues.add(
+        { session, hash, following: undefined, preceding: undefined, bucket: -1, waiting: [operation] },
+        saltedHash(session, hash),
+      );
   }
 
   /** Begins the queued operations that are no longer blocked. Called at the end of each event-loop iteration. */
@@ -361,10 +393,14 @@ export class KeyRouter {
   }
 
   /** Fails the waiting operations that are past their deadline. */
-  sweep(nowMs: number): void {
+  sweep(): void {
+    const { deadlines, longKeys, sets, reach, self } = this.#options;
     for (const queue of this.#queues.all()) {
+      if (longKeys.has(queue.hash)) continue;
+      const set = sets.ofHash(queue.hash);
+      const relay = reach.needsRelay(set) ? this.#coordinatorsOf(queue.hash)[0] : self;
       const isDue = ({ deadlineMs }: WaitingOperation): boolean =>
-        this.#options.longKeys.isOverdue(queue.hash, deadlineMs, nowMs);
+        relay === self ? deadlines.isOverdue(deadlineMs, set) : deadlines.isOverdueAt(deadlineMs, relay);
       const due = queue.waiting.filter(isDue);
       if (due.length === 0) continue;
       queue.waiting = queue.waiting.filter((operation) => !isDue(operation));
@@ -376,7 +412,7 @@ export class KeyRouter {
   }
 
   #findKeyQueue(session: object, hash: number): KeyQueue | undefined {
-    let queue = this.#queues.first(hash);
+    let queue = this.#queues.first(saltedHash(session, hash));
     while (queue !== undefined && !(queue.hash === hash && queue.session === session)) queue = queue.following;
     return queue;
   }

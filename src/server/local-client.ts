@@ -1,3 +1,4 @@
+import type { WireStamp } from '@memdb/protocol';
 import {
   briefCopy,
   type ChangeReply,
@@ -29,6 +30,7 @@ import {
   type WatchRequest,
 } from '@memdb/protocol';
 import type { KeyContent } from '../model/apply-change.js';
+import { LeanBuffer } from '../model/lean-buffer.js';
 import { COLLECTION_VALUE, readSummary } from '../model/page.js';
 import { EXPIRY_BYTES, readExpiry } from '../model/record.js';
 import type { Rights } from '../model/rights.js';
@@ -66,6 +68,7 @@ interface PendingCall {
 const NO_BYTES = new Uint8Array(0);
 /** Scratch object shared by all local clients. That is safe, since the callee copies what it needs before returning. */
 const SCRATCH_OPERATION = new SerialOperation();
+const SCRATCH_REQUEST = new Request();
 const KEY_AND_VALUE_BUFFER = new OutgoingBuffer();
 
 /**
@@ -73,7 +76,7 @@ const KEY_AND_VALUE_BUFFER = new OutgoingBuffer();
  * iteration.
  */
 export class LocalClient implements ReplyTarget {
-  readonly out: OutgoingBuffer = new OutgoingBuffer();
+  readonly out: OutgoingBuffer = new LeanBuffer();
   readonly session: LocalSession;
   readonly readsSummaries = true;
   readonly knowsCollections = true;
@@ -81,7 +84,7 @@ export class LocalClient implements ReplyTarget {
   dirty = false;
   readonly #operations: Operations;
   readonly #getSessionToken: () => number;
-  readonly #request: Request = new Request();
+  readonly #isPatient: boolean;
   readonly #pendingCalls: Map<number, PendingCall> = new Map();
   #nextCorrelationId = 0;
 
@@ -89,7 +92,13 @@ export class LocalClient implements ReplyTarget {
    * Creates an in-process client. `token` returns its session token: the highest Lamport counter that the caller may
    * have seen.
    */
-  constructor(operations: Operations, session: LocalSession, token: () => number = () => 0) {
+  constructor(
+    operations: Operations,
+    session: LocalSession,
+    token: () => number = () => 0,
+    deadlines: 'fixed' | 'patient' = 'fixed',
+  ) {
+    this.#isPatient = deadlines === 'patient';
     this.#operations = operations;
     this.session = session;
     this.#getSessionToken = token;
@@ -116,6 +125,13 @@ export class LocalClient implements ReplyTarget {
   contains(key: Uint8Array, consistency: number, receiver: ResultReceiver<boolean>): void {
     this.#operations.run(
       fillKeyRequest(this.#beginCall(Opcode.contains, decodeIsKeyPresent, receiver), consistency, key, NO_BYTES),
+    );
+  }
+
+  /** Like `contains`, with the stamp of the value; undefined if there is none. */
+  stampOf(key: Uint8Array, consistency: number, receiver: ResultReceiver<WireStamp | undefined>): void {
+    this.#operations.run(
+      fillKeyRequest(this.#beginCall(Opcode.contains, decodeStampOfValue, receiver), consistency, key, NO_BYTES),
     );
   }
 
@@ -153,8 +169,10 @@ export class LocalClient implements ReplyTarget {
     isWrite: boolean,
     decode: ReplyDecoder<Result>,
     receiver: ResultReceiver<Result>,
+    isCounted = false,
   ): void {
     const call = this.#beginCall(isWrite ? Opcode.execute : Opcode.query, decode, receiver);
+    call.isCounted = isCounted;
     const request = fillKeyRequest(call, Consistency.serial, key, NO_BYTES);
     const { value } = SCRATCH_OPERATION.reset(isWrite ? 'execute' : 'query', Namespace.key).change;
     if (typeof commands === 'function') commands(KEY_AND_VALUE_BUFFER);
@@ -186,7 +204,7 @@ export class LocalClient implements ReplyTarget {
   /** Polls the change feed. */
   watch(poll: WatchRequest, receiver: ResultReceiver<WatchReply>): void {
     const request = this.#beginCall(Opcode.watch, decodeWatchReply, receiver);
-    request.deadlineMs += poll.waitMs;
+    request.deadlineMs = this.#operations.deadlineOf(0) + poll.waitMs;
     this.#operations.watch(request, poll);
   }
 
@@ -209,14 +227,14 @@ export class LocalClient implements ReplyTarget {
   }
 
   #beginCall<Result>(opcode: number, decode: ReplyDecoder<Result>, receiver: ResultReceiver<Result>): Request {
-    const request = this.#request;
+    const request = SCRATCH_REQUEST;
     const correlation = this.#nextCorrelationId++ >>> 0;
     this.#pendingCalls.set(correlation, { decode: decode as ReplyDecoder<never>, receiver });
     this.inflight++;
     request.target = this;
     request.opcode = opcode;
     request.correlation = correlation;
-    request.deadlineMs = this.#operations.deadlineOf(0);
+    request.deadlineMs = this.#isPatient ? this.#operations.patientDeadline : this.#operations.deadlineOf(0);
     request.token = this.#getSessionToken();
     request.returnsExpiry = false;
     request.expiresAtMs = 0;
@@ -253,6 +271,8 @@ function fillKeyRequest(request: Request, consistency: number, key: Uint8Array, 
 
 const decodeNothing: ReplyDecoder<void> = () => {};
 const decodeIsKeyPresent: ReplyDecoder<boolean> = (_bytes, _view, _body, _end, flags) => (flags & Flag.absent) === 0;
+const decodeStampOfValue: ReplyDecoder<WireStamp | undefined> = (_bytes, view, body, _end, flags) =>
+  (flags & Flag.absent) === 0 ? { counter: stampCounter(view, body), node: stampNode(view, body) } : undefined;
 const decodeCounterReply: ReplyDecoder<bigint> = (_bytes, view, body, end) => decodeCounterValue(view, body, end);
 
 function decodeKeyContent(bytes: Uint8Array, view: DataView, body: number, end: number, flags: number): KeyContent {

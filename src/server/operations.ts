@@ -26,6 +26,7 @@ import { isFrame } from '../model/transaction-frames.js';
 import type { Clock } from '../ports/clock.js';
 import type { Counter, Telemetry } from '../ports/telemetry.js';
 import type { Turn } from '../ports/turn.js';
+import { patient } from '../requests/deadlines.js';
 import type { OperationLog } from '../requests/operation-log.js';
 import type { Replies, ReplyError } from '../requests/replies.js';
 import { PerRequestReplyTarget, type Request } from '../requests/request.js';
@@ -108,19 +109,9 @@ export class Operations {
     return this.#options.turn.nowMs + timeout;
   }
 
-  /**
-   * Whether backpressure would refuse a write of `bytes` on a connection with `inflight` unanswered requests. Hot path.
-   */
-  isThrottled(inflight: number, bytes: number): boolean {
-    return this.#options.replication()?.writes.isThrottled(inflight, bytes) === true;
-  }
-
-  /** Number of unanswered serial (Paxos) operations that this node coordinates or has forwarded. Hot path. */
-  get serialInFlight(): number {
-    const replication = this.#options.replication();
-    return replication === undefined
-      ? 0
-      : replication.serial.coordinator.pending + replication.forwarder.serialInFlight;
+  /** The deadline of an operation of a Redis command. Hot path. */
+  get patientDeadline(): number {
+    return patient(this.deadlineOf(0));
   }
 
   /**
@@ -166,11 +157,6 @@ export class Operations {
   /** Whether every connected node accepts writes with an absolute expiry. */
   get carriesExpiry(): boolean {
     return this.#options.replication()?.forwarder.carriesExpiry !== false;
-  }
-
-  /** Whether `count` writes of `bytes` in total would all pass admission control now. */
-  canAdmit(count: number, bytes: number): boolean {
-    return this.#options.replication()?.writes.canAdmit(count, bytes) === true;
   }
 
   /** Answers a request with an error before it has begun. */
@@ -226,7 +212,7 @@ export class Operations {
     const limits = this.#options.limits();
     const hasCommands = task === 'query' || task === 'execute';
     // The transactions of a frame have been counted and sampled each by itself.
-    const isOfFrame = hasCommands && isFrame(change.value);
+    const isOfFrame = hasCommands && (request.isCounted || isFrame(change.value));
     if (!isOfFrame) this.metrics.count(opcode, Consistency.serial);
     if (key.length === 0) return KEY_EMPTY;
     const { rights } = request.target;
@@ -303,7 +289,8 @@ export class Operations {
     if (!set.coordinates && request.isForwarded && request.epoch > replication.sets.epoch) return NOT_REPLICA;
     this.#traceRequestIfSampled(request, set.coordinates ? 'coordinated' : 'forwarded', replication);
     const { target } = request;
-    if (!set.coordinates) {
+    const { reach, zones } = replication;
+    if (!set.coordinates || (!request.isForwarded && consistency !== Consistency.one && reach.needsRelay(set))) {
       const name = keyValue.copyKey();
       const body = new OutgoingBuffer();
       body.append(
@@ -311,7 +298,12 @@ export class Operations {
           ? encodeCounterGet(consistency, name)
           : encodeCounterAdd(consistency, name, signedAmountOf(amount)),
       );
-      replication.forwarder.forward(request, replication.zones.nearestReplicasOfHash(hash), hash, body);
+      replication.forwarder.forward(
+        request,
+        reach.coordinatorsAmong(zones.nearestReplicasOfHash(hash), set),
+        hash,
+        body,
+      );
       return undefined;
     }
     const { adds, reads } = replication.counters;

@@ -1,7 +1,6 @@
-import { frameOpcode, Opcode } from '@memdb/protocol';
+import { BodyReader, FRAME_HEADER_BYTES, frameOpcode, Opcode } from '@memdb/protocol';
 import type { PeerLink } from '../cluster/links/peer-link.js';
 import { operationOf } from '../model/operation-table.js';
-
 import type { ReplicationComponents } from './replication-components.js';
 
 /**
@@ -26,6 +25,9 @@ export function routePeerReply(
       return true;
     case 'acceptor':
       parts.serial.coordinator.onReply(link, bytes, view, start, end);
+      return true;
+    case 'vitals':
+      parts.vitals.onReport(link.number, new BodyReader('vitals', bytes, view, start + FRAME_HEADER_BYTES, end));
       return true;
     case 'pages':
       parts.serial.pulls.onReply(bytes, view, start, end);

@@ -1,6 +1,8 @@
 import {
+  BodyReader,
   decodeLogNamesRequest,
   decodeScanRequest,
+  decodeSerialRead,
   decodeTrace,
   encodeTopology,
   Flag,
@@ -32,6 +34,7 @@ import type { CounterReplica } from '../counters/replica.js';
 import type { Replica } from '../keys/replica.js';
 import type { ScanPages } from '../keys/scan-pages.js';
 import type { Broker } from '../messages/broker.js';
+import type { Detours } from '../messages/detours.js';
 import type { PeerQuestions } from '../messages/peer-questions.js';
 import type { LamportClock } from '../model/lamport-clock.js';
 import { operationOf } from '../model/operation-table.js';
@@ -44,8 +47,10 @@ import type { HeldReplies } from '../requests/held-replies.js';
 import { type LongKeys, WORKING_BYTES } from '../requests/long-keys.js';
 import { type Replies, refusal } from '../requests/replies.js';
 import type { Traces } from '../requests/traces.js';
+import type { Vitals } from '../requests/vitals.js';
 import type { SerialAcceptor } from '../serial/acceptor.js';
 import type { MissingPageFetcher } from '../serial/collections/page-pulls.js';
+import type { SerialMaintenance } from '../serial/serial-maintenance.js';
 import type { Store } from '../storage/store.js';
 import type { LogPages } from '../watch/log-pages.js';
 import type { ClientRequests } from './client-requests.js';
@@ -77,8 +82,11 @@ export interface PeerRequestsOptions {
   readonly acceptor: () => SerialAcceptor | undefined;
   readonly pulls: () => MissingPageFetcher | undefined;
   readonly broker: Broker;
+  readonly detours: () => Detours | undefined;
   readonly questions: PeerQuestions;
   readonly longKeys: () => LongKeys | undefined;
+  readonly vitals: () => Vitals | undefined;
+  readonly maintenance: () => SerialMaintenance | undefined;
   readonly redisPorts: PeerRedisPorts;
   readonly antiEntropy: AntiEntropyResponder;
   readonly scanPages: () => ScanPages | undefined;
@@ -145,16 +153,28 @@ export class PeerRequests {
       case 'pages': {
         const pulls = this.#options.pulls();
         if (pulls !== undefined) pulls.onRequest(session, bytes, view, start, end);
-        else if (opcode === Opcode.pageFetch) this.#admitOrRefuseRequest(session, view, start);
+        else if (opcode !== Opcode.pagePush) this.#admitOrRefuseRequest(session, view, start);
         return;
       }
       case 'long-keys':
         if (end - body !== WORKING_BYTES) throw new ProtocolError('bad-request', body, 'working is cut');
         this.#options.longKeys()?.onNotice(this.#options.numberOf(session.identity ?? ''), view.getUint32(body, true));
         return;
+      case 'vitals':
+        this.#heardFrom(session)?.onReport(
+          this.#options.numberOf(session.identity ?? ''),
+          new BodyReader('vitals', bytes, view, body, end),
+        );
+        return;
+      case 'maintenance':
+        this.#options.maintenance()?.onRebid(decodeSerialRead(bytes, view, body, end));
+        return;
       case 'messages':
-        if (opcode !== Opcode.interest) throw new ProtocolError('bad-request', start, 'a message is no request');
-        this.#options.broker.onPeerSubscriptions(session, correlation, bytes, view, body, end);
+        if (opcode === Opcode.message) throw new ProtocolError('bad-request', start, 'a message is no request');
+        if (opcode === Opcode.interest)
+          this.#options.broker.onPeerSubscriptions(session, correlation, bytes, view, body, end);
+        else
+          this.#options.detours()?.onPacket(this.#options.numberOf(session.identity ?? ''), bytes.subarray(body, end));
         return;
       case 'questions':
         this.#options.questions.onQuestion(session, correlation, bytes.subarray(body, end));
@@ -187,6 +207,7 @@ export class PeerRequests {
       case 'self':
         if (opcode === Opcode.topology) this.#onTopologyRequest(session, correlation);
         else if (opcode === Opcode.ping) {
+          this.#heardFrom(session);
           session.inflight++;
           replies.body(session, opcode, 0, correlation, this.#pingReplyBody(bytes.subarray(body, end)));
         } else this.#options.clientRequests.onRequest(session, bytes, view, start, end);
@@ -219,6 +240,14 @@ export class PeerRequests {
         }
         this.#options.clientRequests.onRequest(session, bytes, view, start, end);
     }
+  }
+
+  /** Notes that a connection is alive. Returns the vitals if it is that of a member. */
+  #heardFrom(session: Session): Vitals | undefined {
+    const member = this.#options.numberOf(session.identity ?? '');
+    const vitals = member === 0 ? undefined : this.#options.vitals();
+    vitals?.onPing(member, session);
+    return vitals;
   }
 
   /** Builds the reply to a `ping`: an echo of its body, or this node's wall clock if the body is eight zero bytes. */

@@ -29,8 +29,10 @@ import { CURSOR_SAVE_INTERVAL_MS } from '../replicas/cursors.js';
 import type { OutgoingStream } from '../replicas/outgoing-stream.js';
 import { OutgoingStreams } from '../replicas/outgoing-streams.js';
 import { Purger } from '../replicas/purge/purger.js';
+import { Reach } from '../replicas/reach.js';
 import { StreamPositions } from '../replicas/stream-positions.js';
 import { Zones } from '../replicas/zones.js';
+import { RequestDeadlines } from '../requests/deadlines.js';
 import { Forwarder } from '../requests/forwarder.js';
 import type { HeldReplies } from '../requests/held-replies.js';
 import { LongKeys } from '../requests/long-keys.js';
@@ -38,6 +40,7 @@ import { LongReplies } from '../requests/long-replies.js';
 import type { OperationLog } from '../requests/operation-log.js';
 import type { Replies } from '../requests/replies.js';
 import { Traces } from '../requests/traces.js';
+import { Vitals } from '../requests/vitals.js';
 import { NODE_REMOVED } from '../requests/write-errors.js';
 import { SerialAcceptor } from '../serial/acceptor.js';
 import { Ballots } from '../serial/ballots.js';
@@ -106,10 +109,13 @@ export class ReplicationComponents {
     readonly router: SerialRouter;
     readonly pulls: MissingPageFetcher;
   };
-  readonly #serialMaintenance: SerialMaintenance;
+  readonly serialMaintenance: SerialMaintenance;
   readonly #collectionMaintenance: CollectionMaintenance;
   readonly keys: KeyRouter;
   readonly longKeys: LongKeys;
+  readonly vitals: Vitals;
+  readonly reach: Reach;
+  readonly #deadlines: RequestDeadlines;
   readonly budgets: EvictionBudgets;
   readonly antiEntropy: AntiEntropy;
   readonly purger: Purger;
@@ -143,7 +149,7 @@ export class ReplicationComponents {
       positions: this.#streamPositions,
       onRefused: (peer, lsn, held, serial) => {
         this.writes.onRefused(peer, lsn, held, serial);
-        if (serial) this.serial.coordinator.streamed.onRefused(peer, lsn, held.counter);
+        if (serial) this.serial.coordinator.streamed.onRefused(peer, lsn, held);
       },
       onProgress: (peer, acknowledgedLsn) => {
         this.traces.onAcknowledged(peer, acknowledgedLsn);
@@ -160,7 +166,20 @@ export class ReplicationComponents {
     const traces = new Traces({ ...options, log: options.operationLog });
     const longKeys = new LongKeys(options);
     const longReplies = new LongReplies({ ...options, format: () => sets.format });
-    const forwarder = new Forwarder<SerialOperation>({ ...options, traces, longKeys, longReplies });
+    const vitals = new Vitals({ ...options, sets, isResponsive: (member) => this.forwarder.isResponsive(member) });
+    const deadlines = new RequestDeadlines({ ...options, streams, vitals });
+    const forwarder = new Forwarder<SerialOperation>({
+      ...options,
+      sets,
+      traces,
+      longKeys,
+      longReplies,
+      vitals,
+      deadlines,
+    });
+    this.vitals = vitals;
+    this.#deadlines = deadlines;
+    this.reach = new Reach({ ...options, sets, vitals });
     this.longKeys = longKeys;
     this.traces = traces;
     this.forwarder = forwarder;
@@ -179,6 +198,9 @@ export class ReplicationComponents {
       traces,
       forwarder,
       ballots,
+      deadlines,
+      reach: this.reach,
+      vitals,
       onOwnWritesRecovered,
     };
 
@@ -188,11 +210,11 @@ export class ReplicationComponents {
     const coordinator = new SerialCoordinator({ ...shared, acceptor });
     const router = new SerialRouter({ ...shared, coordinator });
     this.serial = { acceptor, coordinator, router, pulls };
-    this.#serialMaintenance = new SerialMaintenance({ ...shared, coordinator, router });
+    this.serialMaintenance = new SerialMaintenance({ ...shared, coordinator, router });
     this.#collectionMaintenance = new CollectionMaintenance({
       ...shared,
       coordinator,
-      serial: this.#serialMaintenance,
+      serial: this.serialMaintenance,
     });
 
     this.writes = new KeyWrites({
@@ -212,7 +234,7 @@ export class ReplicationComponents {
         return coordinator.lowestInFlightLamportCounter(partition) ?? counter;
       },
     });
-    const remover = new Remover({ ...shared, serial: this.#serialMaintenance });
+    const remover = new Remover({ ...shared, serial: this.serialMaintenance });
     this.#expiry = new Expiry({ ...shared, remover, isPurgeBlocked: () => this.purger.isBlocked });
     const evictor = eviction && new Evictor({ ...shared, remover, expiry: this.#expiry, limits: eviction });
     this.#evictor = evictor;
@@ -273,6 +295,7 @@ export class ReplicationComponents {
       this.serial.coordinator.failAllOperations(NODE_REMOVED);
     }
     this.outgoing.setMembers(isMember ? topology.nodes : []);
+    this.#onLinksChanged();
     this.writes.onEpoch();
     this.#streamPositions.onEpoch(topology.epoch, this.streams);
     this.reads.onEpoch();
@@ -356,6 +379,17 @@ export class ReplicationComponents {
     for (const stream of this.streams) stream?.close();
   }
 
+  #onLinksChanged(): void {
+    this.vitals.refresh();
+    this.#deadlines.sweep();
+  }
+
+  /** A member has said that it stops. */
+  onGoodbye(link: PeerLink): void {
+    this.forwarder.onGoodbye(link);
+    this.#onLinksChanged();
+  }
+
   onUp(link: PeerLink): void {
     this.streams[link.number]?.open(link);
     this.antiEntropy.onUp(link);
@@ -370,6 +404,7 @@ export class ReplicationComponents {
 
   /** Called when the failure detector finds a member reachable again, or suspects that it is down. */
   onLiveness(member: number, reachable: boolean): void {
+    this.#onLinksChanged();
     this.writes.onLiveness();
     this.counters.adds.onLiveness();
     this.#evictor?.onLivenessChanged();
@@ -419,6 +454,7 @@ export class ReplicationComponents {
   flush(): void {
     this.keys.flush();
     this.serial.coordinator.flush();
+    this.forwarder.flush();
     this.serial.pulls.flush();
     this.counters.adds.flush(this.#onCountersSynced);
     for (const stream of this.streams) stream?.flush();
@@ -435,21 +471,24 @@ export class ReplicationComponents {
     this.#options.lamport.coverObserved();
     this.zones.sweep(nowMs);
     this.longKeys.sweep(nowMs);
-    this.writes.expire(nowMs);
-    this.#options.held.expire(nowMs);
+    this.vitals.sweep(nowMs);
+    this.reach.sweep();
+    this.#deadlines.sweep();
+    this.writes.expire();
+    this.#options.held.expire(nowMs, (deadlineMs) => this.#deadlines.isOverdueAt(deadlineMs, this.self));
     this.reads.sweep(nowMs);
-    this.counters.adds.expire(nowMs);
+    this.counters.adds.expire();
     this.counters.reads.sweep(nowMs);
-    this.forwarder.sweep(nowMs);
+    this.forwarder.sweep();
     this.#evictor?.tick();
     this.#expiry.tick();
     this.scans.sweep(nowMs);
     this.serial.coordinator.sweep(nowMs);
     this.serial.router.sweep();
     this.serial.pulls.sweep(nowMs);
-    this.#serialMaintenance.tick(nowMs);
+    this.serialMaintenance.tick(nowMs);
     this.#collectionMaintenance.tick(nowMs);
-    this.keys.sweep(nowMs);
+    this.keys.sweep();
     this.#periodicCheckTimer = timers.start(SWEEP_INTERVAL_MS, this.#runPeriodicChecks);
   };
 

@@ -87,7 +87,7 @@ export class OutputBufferPool {
 }
 
 /**
- * One incoming connection: handshake, frames in, replies out, and back-pressure. A peer that does not read its replies
+ * One incoming connection: handshake, frames in, replies out, and back-pressure. A client that does not read its replies
  * is not read from either, and is disconnected if that persists.
  */
 export class Session implements ConnectionHandler, ReplyTarget {
@@ -116,7 +116,7 @@ export class Session implements ConnectionHandler, ReplyTarget {
   #queuedHelloFrame: Uint8Array | undefined;
   #hasReceivedHello = false;
   #out: OutgoingBuffer | undefined;
-  #isReadingPaused = false;
+  #isBackedUp = false;
   /**
    * The connection's byte count at the last periodic check. If it stays the same for too many checks, the connection
    * has stalled.
@@ -194,6 +194,10 @@ export class Session implements ConnectionHandler, ReplyTarget {
     return this.role === Role.node;
   }
 
+  get salt(): number {
+    return this.id;
+  }
+
   get session(): object {
     return this;
   }
@@ -243,8 +247,8 @@ export class Session implements ConnectionHandler, ReplyTarget {
   }
 
   onDrain(): void {
-    if (!this.#isReadingPaused || this.closed) return;
-    this.#isReadingPaused = false;
+    if (!this.#isBackedUp || this.closed) return;
+    this.#isBackedUp = false;
     this.#checksWithoutProgress = 0;
     this.#connection.resume();
   }
@@ -260,10 +264,11 @@ export class Session implements ConnectionHandler, ReplyTarget {
     this.#context.buffers.releaseBuffer(this.#out);
     this.#out = undefined;
     if (this.closed) return;
-    if (this.#connection.retainedBytes() > SESSION_OUTPUT_PAUSE_BYTES && !this.#isReadingPaused) {
-      this.#isReadingPaused = true;
+    if (this.#connection.retainedBytes() > SESSION_OUTPUT_PAUSE_BYTES && !this.#isBackedUp) {
+      this.#isBackedUp = true;
       this.#checksWithoutProgress = 0;
-      this.#connection.pause();
+      // Votes share a peer's connection with the work that it forwards.
+      if (this.role !== Role.node) this.#connection.pause();
     }
   }
 
@@ -278,7 +283,7 @@ export class Session implements ConnectionHandler, ReplyTarget {
       if (this.#queuedHelloFrame !== undefined) return;
       if (nowMs - this.#state.startedMs <= HANDSHAKE_TIMEOUT_MS) return;
       this.close('warn', 'session-silent', `no authentication within ${HANDSHAKE_TIMEOUT_MS} ms`);
-    } else if (this.#isReadingPaused) {
+    } else if (this.#isBackedUp) {
       if (!this.#checkForStall(this.#connection.takenBytes())) return;
       this.close('warn', 'session-stalled', `took no replies for ${SESSION_STALL_MS} ms`);
     } else if (this.#reader.midFrame) {

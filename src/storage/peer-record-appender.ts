@@ -161,7 +161,7 @@ export class PeerRecordAppender {
     if (run.source !== 'stream') serial.mergePeerPaxosState(run, at, hash, run.source === 'transfer');
     else if (serial.isAcceptedOnFastPath(run.view, at, hash)) return true;
     else if (!serial.handleAccept(run, at, hash, run.wallMs)) {
-      onRefused(recordLsnLow(run.view, at), serial.promisedCounter, 0, true);
+      onRefused(recordLsnLow(run.view, at), serial.promisedCounter, serial.promisedNode, true);
     }
     return false;
   }

@@ -198,6 +198,11 @@ export class Store {
     return { partitions: index.partitions, hashSeed, configured };
   }
 
+  /** Hot path. */
+  get hashSeed(): number {
+    return this.#directory.hashSeed;
+  }
+
   /** Sets the partition count and hash seed, and stores them in the log. Rebuilds the index if it has keys. */
   configurePlacement(partitions: number, hashSeed: number): void {
     const placement: Placement = { partitions, hashSeed: hashSeed >>> 0 };
@@ -277,6 +282,21 @@ export class Store {
    */
   admissionForClient(bytes: number, kind: number): Admission {
     return this.#log.hasOnlyReplicationReserveLeft ? 'busy' : this.admission(bytes, kind);
+  }
+
+  /** Whether clients' writes must wait until another log file is prepared. Hot path. */
+  get awaitsLogFile(): boolean {
+    return this.#log.hasOnlyReplicationReserveLeft;
+  }
+
+  /** When the running sync of the log began, on the monotonic clock; 0 without one. */
+  get syncBeganMs(): number {
+    return this.#files?.writer.syncBeganMs ?? 0;
+  }
+
+  /** The size of the longest record that any key has had since the start. Hot path. */
+  get longestRecordBytes(): number {
+    return this.#directory.longestRecordBytes;
   }
 
   /** Number of keys that have a value (deleted keys do not count). */

@@ -65,12 +65,12 @@ test('environment variables can change the storage and log settings of dev nodes
     MEMDB_CLUSTER_SEEDS: '',
     PATH: '/bin',
   };
-  const GLIBC_TUNABLES = 'glibc.malloc.hugetlb=1';
+  const GLIBC_TUNABLES = 'glibc.malloc.hugetlb=1:glibc.malloc.mmap_threshold=262144';
   t.deepEqual(nodeEnvironment(environment), { MEMDB_STORAGE_DURABILITY: 'interval', PATH: '/bin', GLIBC_TUNABLES });
 });
 
 test('dev nodes enable huge pages, unless the environment overrides the setting', (t) => {
-  t.is(nodeEnvironment({}).GLIBC_TUNABLES, 'glibc.malloc.hugetlb=1');
+  t.is(nodeEnvironment({}).GLIBC_TUNABLES, 'glibc.malloc.hugetlb=1:glibc.malloc.mmap_threshold=262144');
   t.is(nodeEnvironment({ GLIBC_TUNABLES: '' }).GLIBC_TUNABLES, '');
 });
 

@@ -2,6 +2,7 @@ import type { Client, ClusterTopology } from '@memdb/client';
 import test from 'ava';
 import { commandsFor } from '../../src/cli/command-table.js';
 import { runCli } from '../../src/cli/program.js';
+import { isConnecting } from '../../src/cluster/epochs/epoch-roles.js';
 import type { CliIo } from '../../src/terminal/cli-io.js';
 import { libraryClient } from '../harness/simulator/actors/connections.js';
 import { SimCluster, type SimClusterOptions } from '../harness/simulator/world/sim-cluster.js';
@@ -58,7 +59,8 @@ test('memdb shrink lets the last pods leave in one reconfiguration, and can be r
   const { cluster, memdb, lostKeys } = running({
     nodes: 5,
     onLine: (name, { event }) => {
-      if (event === 'epoch') begun.add(cluster.node(name).topology?.pending?.begun);
+      const topology = event === 'epoch' ? cluster.node(name).topology : undefined;
+      if (topology !== undefined && !isConnecting(topology)) begun.add(topology.pending?.begun);
     },
   });
   t.like(await memdb('shrink', '3'), { code: 2 }, 'nobody can be asked');

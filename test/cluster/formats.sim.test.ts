@@ -130,7 +130,7 @@ test('a node of an older format cannot join until it is upgraded', (t) => {
 });
 
 test('a cluster format upgrade drops the queued join request of an older node, and its retry is refused', (t) => {
-  const run = running(7, ['n3']);
+  const run = running(17, ['n3']);
   const { cluster, until } = run;
   cluster.crash('n3');
   run.restart('n4', FORMAT_FIRST);

@@ -3,11 +3,12 @@ import test from 'ava';
 import { Entry } from '../../src/collections/entry.js';
 import { Hash } from '../../src/collections/hash.js';
 import { replayEdits } from '../../src/collections/journal.js';
+import { memberKey } from '../../src/collections/member-key.js';
 import { OneKey } from '../../src/collections/one-key.js';
 import { NO_PAGES, PageReader } from '../../src/collections/page-reader.js';
 import { Tree } from '../../src/collections/tree.js';
 import { CHILDLESS_PAGE_PREFIX, PageBodyParser } from '../../src/collections/tree-node.js';
-import { mapMembers, memberKey } from '../../src/redis/commands/collections/members.js';
+import { mapMembers } from '../../src/redis/commands/collections/members.js';
 
 test('commands with any number of edits are taken back, and keep few steps for that', (t) => {
   const keys = new OneKey(new PageReader(NO_PAGES), Entry.absent());

@@ -38,7 +38,13 @@ function exported(): Set<string> {
   registerTlsMetrics(telemetry, { expiresMs: 0 }, () => 0);
   // Registers the Redis metrics. The servers do not listen, so they need no other options.
   const broker = { watchPeerTopics: () => undefined };
-  new RedisServer({ telemetry, broker, inspection: {}, peers: {} } as unknown as RedisServerOptions);
+  new RedisServer({
+    telemetry,
+    broker,
+    turn: { addFirstStage: () => {} },
+    inspection: {},
+    peers: {},
+  } as unknown as RedisServerOptions);
   new SentinelServer({ telemetry } as unknown as SentinelServerOptions);
   const { counters, gauges, histograms } = telemetry.reading();
   const process = [counters, gauges, histograms].flatMap(Object.keys).map((name) => name.replace(/\{.*/, ''));

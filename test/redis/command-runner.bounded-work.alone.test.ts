@@ -39,7 +39,7 @@ function runOn(database: object, line: string) {
 test.serial('a SCAN that finds no match reads only as many pages as COUNT allows, then returns a cursor', async (t) => {
   const database = {
     scan: async (cursor: number) => ({ keys: ['page'], next: (cursor + 1) % 1000 }),
-    get: async () => ({ value: Buffer.from('a string') }),
+    peek: async (_key: string, ask: (content: object) => unknown) => ask({ value: Buffer.from('a string') }),
   };
   t.deepEqual(await runOn(database, 'scan 0 MATCH *:avatar'), ['4', []]);
   t.deepEqual(await runOn(database, 'scan 0 TYPE hash COUNT 10000'), ['40', []]);

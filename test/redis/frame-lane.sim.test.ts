@@ -70,6 +70,8 @@ test('a script that the proposer lacks, a long step and long replies keep their 
 test('WATCH notices a write that travels in its frame', async (t) => {
   const stage = await stageInDatabase16();
   const other = stage.connect('n2');
+  // A pipeline that arrives in pieces travels in several frames.
+  Object.assign(stage.world.network.behaviour, { splitChance: 0, retainChance: 0 });
   await stage.call(other, ['SELECT', '16']);
   for (let round = 0; round < 20; round++) {
     const watched = stage.send('n2', [

@@ -1,6 +1,6 @@
 import { textBytes } from '@memdb/protocol';
 import test from 'ava';
-import { FORMAT_WHOLE_REDIS } from '../../src/model/cluster-format.js';
+import { FORMAT_HIGHEST } from '../../src/model/cluster-format.js';
 import { LIBRARIES_KEY } from '../../src/model/libraries-key.js';
 import { Rights } from '../../src/model/rights.js';
 import { RealNode, until } from '../harness/support/real-node.js';
@@ -46,7 +46,7 @@ test('no scan, count or flush meets the libraries, and no restricted key can ove
 test('libraries are loaded, dumped, restored and called over HTTP', async (t) => {
   const node = await RealNode.start({ requestTimeoutMs: 60_000 });
   t.teardown(() => node.stop());
-  await until(() => node.node.replication?.sets.format === FORMAT_WHOLE_REDIS);
+  await until(() => node.node.replication?.sets.format === FORMAT_HIGHEST);
   const [one, other] = [await httpEntryPoint(t, node), await httpEntryPoint(t, node, Date.now, 16)];
   t.is(await one(load(3)), 'counting');
   const payload = `${await other(['function', 'dump'])}`;

@@ -93,7 +93,7 @@ test('a quorum read asks the nearest other zone, follows a change of distances, 
   t.deepEqual(await costsOf(stage, get), { get: [1] });
   t.is(stage.total('reads_hedged_total'), 0);
   t.is(
-    Math.round(1000 * (stage.cluster.ports('n1').telemetry.metric('zone_round_trip_seconds', { to: 'c' }) ?? 0)),
+    Math.floor(1000 * (stage.cluster.ports('n1').telemetry.metric('zone_round_trip_seconds', { to: 'c' }) ?? 0)),
     20,
   );
 

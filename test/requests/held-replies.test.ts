@@ -54,11 +54,11 @@ test('a reply that waits for a log sync past its deadline becomes one timeout er
     const at = held.holdReply(5, deadlineMs, sink, 1, 0, correlation, 1);
     held.out.bytes[at] = 7;
   }
-  held.expire(99);
+  held.expire(99, (deadlineMs) => deadlineMs <= 99);
   replies.flush();
   t.is(sink.received.length, 0);
-  held.expire(150);
-  held.expire(160);
+  held.expire(150, (deadlineMs) => deadlineMs <= 150);
+  held.expire(160, (deadlineMs) => deadlineMs <= 160);
   replies.flush();
   t.deepEqual(
     sink.received.map(({ correlation }) => correlation),
@@ -66,7 +66,7 @@ test('a reply that waits for a log sync past its deadline becomes one timeout er
   );
   t.regex(Buffer.from(sink.received[0].body).toString(), /did not become durable/);
   held.onDurable(5);
-  held.expire(1000);
+  held.expire(1000, (deadlineMs) => deadlineMs <= 1000);
   replies.flush();
   t.deepEqual(
     sink.received.map(({ correlation }) => correlation),

@@ -9,6 +9,7 @@ import { writeOf } from '../harness/support/serial-rounds.js';
 function nodeBehind() {
   const state = {
     epoch: 1,
+    ofHash: () => ({}),
     proposer: 2,
     isEarlierOneAtNode2: false,
     isPlainWriteHere: false,
@@ -18,8 +19,13 @@ function nodeBehind() {
   const router = new KeyRouter({
     self: 1,
     sets: state,
-    longKeys: { isOverdue: () => true },
-    router: { chooseProposer: () => state.proposer, submit: (_: SerialOperation, to: number) => state.sentTo.push(to) },
+    longKeys: { has: () => false },
+    deadlines: { isOverdue: () => true },
+    reach: { needsRelay: () => false },
+    router: {
+      rule: { choose: () => state.proposer },
+      submit: (_: SerialOperation, to: number) => state.sentTo.push(to),
+    },
     coordinator: {
       pool: new OperationPool(),
       isInFlight: () => false,
@@ -40,7 +46,7 @@ test('forwarded operations that wait for a newer epoch stay within a memory budg
   const { state, router, send } = nodeBehind();
   send(66);
   t.deepEqual([router.pending, ...state.refused.splice(0)], [64, 'overloaded', 'overloaded']);
-  router.sweep(0);
+  router.sweep();
   t.deepEqual(state.refused.splice(0), new Array(64).fill('timeout'));
   send(64);
   state.epoch = 2;

@@ -26,7 +26,7 @@ import {
   textBytes,
 } from '@memdb/protocol';
 import test, { type ExecutionContext } from 'ava';
-import { FORMAT_WHOLE_REDIS } from '../../src/model/cluster-format.js';
+import { FORMAT_HIGHEST } from '../../src/model/cluster-format.js';
 import { databaseKeyPrefix } from '../../src/model/database-prefix.js';
 import { OPERATIONS } from '../../src/model/operation-table.js';
 import type { Access } from '../../src/model/rights.js';
@@ -134,7 +134,7 @@ async function start(t: ExecutionContext, partitions = 4) {
   const keys = keysOfAllKinds();
   const node = await RealNode.start({ requestTimeoutMs: 60_000 }, undefined, { keys, partitions });
   t.teardown(() => node.stop());
-  await until(() => node.node.replication?.sets.format === FORMAT_WHOLE_REDIS);
+  await until(() => node.node.replication?.sets.format === FORMAT_HIGHEST);
   return { node, keys };
 }
 

@@ -82,6 +82,15 @@ function isAnswering(node: NodeView): boolean {
 
 function nodeHealthOf(node: NodeView): NodeHealth {
   const missing = (node.status?.members ?? []).filter(({ reachable }) => !reachable).map(({ number }) => number);
-  const { release, formats, purgeBlock, keysFile } = node.status ?? {};
-  return { serves: isServing(node), missing, limits: limitsOf(node), release, formats, purgeBlock, keysFile };
+  const { release, formats, purgeBlock, keysFile, hungSyncSeconds } = node.status ?? {};
+  return {
+    serves: isServing(node),
+    missing,
+    limits: limitsOf(node),
+    release,
+    formats,
+    purgeBlock,
+    keysFile,
+    hungSyncSeconds,
+  };
 }

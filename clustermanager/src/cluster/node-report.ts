@@ -54,6 +54,7 @@ export const statusSchema = z.looseObject({
   formats: z.object({ known: z.number(), offered: z.number() }).optional(),
   purgeBlock: z.object({ limit: z.string().optional(), fullInSeconds: z.number().optional() }).optional(),
   keysFile: z.object({ digest: z.string(), hasRights: z.boolean() }).optional(),
+  hungSyncSeconds: z.number().optional(),
   pid: z.number().optional(),
   startedAtMs: z.number().optional(),
   residentBytes: z.number().optional(),

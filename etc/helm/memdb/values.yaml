@@ -22,7 +22,7 @@ resources:
   requests:
     cpu: "1"
   limits:
-    # storage.max_memory follows from this: two thirds of what it leaves beyond 128 MiB for each process.
+    # storage.max_memory follows from this: two thirds of what it leaves beyond 384 MiB for each process.
     memory: 2Gi
 
 persistence:

@@ -19,6 +19,7 @@ export interface NodeReport {
   readonly formats: NodeFormats | undefined;
   readonly purgeBlock: PurgeBlock | undefined;
   readonly keysFile?: KeysReport | undefined;
+  readonly hungSyncSeconds?: number | undefined;
   readonly keys: number;
   readonly atomicDatabases?: readonly AtomicDatabaseReport[];
   readonly accountedBytes: number;
@@ -87,6 +88,7 @@ function parseNodeStatus(status: Readonly<Record<string, unknown>>): NodeReport 
     formats: status.formats as NodeFormats | undefined,
     purgeBlock: status.purgeBlock as PurgeBlock | undefined,
     keysFile: status.keysFile as KeysReport | undefined,
+    hungSyncSeconds: status.hungSyncSeconds as number | undefined,
     keys: numberOrZero(storage.keys),
     atomicDatabases: Array.isArray(status.atomicDatabases) ? (status.atomicDatabases as AtomicDatabaseReport[]) : [],
     accountedBytes: numberOrZero(storage.accountedBytes),

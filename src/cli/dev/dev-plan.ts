@@ -172,7 +172,7 @@ sentinel_listen = ${JSON.stringify(plan.sentinel === undefined ? 'off' : formatA
  * Environment variable that makes glibc's allocator use huge pages, as `bin/memdb.js` does by default
  * (docs/decisions/runtime.md).
  */
-const hugePages = { GLIBC_TUNABLES: 'glibc.malloc.hugetlb=1' } as const;
+const allocatorSettings = { GLIBC_TUNABLES: 'glibc.malloc.hugetlb=1:glibc.malloc.mmap_threshold=262144' } as const;
 
 /** The environment for a child process, without the variables that would override its assigned addresses and paths. */
 export function nodeEnvironment(
@@ -180,7 +180,7 @@ export function nodeEnvironment(
 ): Readonly<Record<string, string | undefined>> {
   const decided = /^MEMDB_(NODE|CLUSTER|AUTH|REDIS|MANAGER)_/;
   const kept = Object.fromEntries(Object.entries(environment).filter(([name]) => !decided.test(name)));
-  return { ...hugePages, ...kept };
+  return { ...allocatorSettings, ...kept };
 }
 
 /** Builds the connection URL of the development cluster, with its first shared key of the given role. */

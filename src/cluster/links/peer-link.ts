@@ -291,6 +291,11 @@ export class PeerLink implements ConnectionHandler {
     return this.#connection?.retainedBytes() ?? 0;
   }
 
+  /** Bytes that the kernel has accepted on this connection. */
+  get takenBytes(): number {
+    return this.#connection?.takenBytes() ?? 0;
+  }
+
   onOpen(): void {
     if (this.#state.kind !== 'dialing') return;
     this.#state = { kind: 'handshaking' };

@@ -12,6 +12,7 @@ import {
 } from '../../model/record.js';
 import type { Counter, Telemetry } from '../../ports/telemetry.js';
 import type { Store } from '../../storage/store.js';
+import { isConnecting } from '../epochs/epoch-roles.js';
 import { ByteBudget } from './byte-budget.js';
 import { CopiedPartitionsLedger } from './fill-ledger.js';
 import type { OutgoingRequests } from './outgoing-requests.js';
@@ -108,6 +109,9 @@ export class PartitionReceiver {
   }
 
   onEpoch(topology: WireTopology): void {
+    const begins =
+      topology.pending !== undefined && topology.pending.begun !== this.begun && !isConnecting(this.#topology);
+    if (begins) this.#receivedBytesAtReconfigurationStart = this.#receivedBytesMetric.value;
     this.#topology = topology;
     if ((topology.pending?.begun ?? 0) !== this.#reconfigurationStartEpoch) {
       this.#planPartitionCopies(topology);
@@ -131,8 +135,7 @@ export class PartitionReceiver {
     const { self, store, requests } = this.#options;
     const { partitionVersions } = store;
     this.#reconfigurationStartEpoch = topology.pending?.begun ?? 0;
-    if (this.#reconfigurationStartEpoch !== 0)
-      this.#receivedBytesAtReconfigurationStart = this.#receivedBytesMetric.value;
+
     const options = {
       store,
       requests,
@@ -203,9 +206,13 @@ export class PartitionReceiver {
     });
   }
 
+  onReceived(bytes: number): void {
+    this.#receivedBytesMetric.value += bytes;
+    this.budget.spend(bytes);
+  }
+
   #onRecordsStored(view: DataView, start: number, end: number): void {
-    this.#receivedBytesMetric.value += end - start;
-    this.budget.spend(end - start);
+    this.onReceived(end - start);
     let isOwn = false;
     for (let at = start; at < end; at += paddedRecordBytes(lengthOf(recordKindLength(view, at)))) {
       isOwn ||= recordNode(view, at) === this.#options.self;

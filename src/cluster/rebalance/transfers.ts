@@ -15,6 +15,7 @@ import type { Store } from '../../storage/store.js';
 import { isConnecting, joiningNodesOf } from '../epochs/epoch-roles.js';
 import type { PeerLink } from '../links/peer-link.js';
 import type { PeerRequest } from '../links/peer-request.js';
+import type { ByteBudget } from './byte-budget.js';
 import { OutgoingRequests } from './outgoing-requests.js';
 import { PartitionReceiver } from './partition-receiver.js';
 import { PartitionReleaser } from './partition-releaser.js';
@@ -44,6 +45,8 @@ export interface TransfersOptions {
   /** LSN in this node's log up to which a member has acknowledged the write stream. */
   readonly cursorOf: (member: number) => number;
   readonly isBetweenReconfigurations: () => boolean;
+  /** Whether this node still copies large collections, ahead of the epoch that needs its vote. */
+  readonly isWarmingUp: () => boolean;
   /** Whether this node still coordinates an unanswered write to the partition. */
   readonly isPending: (partition: number) => boolean;
   /** Called when fetched records include writes that this node coordinated and then lost in a crash. */
@@ -92,8 +95,10 @@ export class Transfers {
   /** This node's progress in copying the partitions that it gains, and in handing over those that it lost. */
   progress(): TransferProgress {
     const { partitions, filled, bytesTaken } = this.#receiver;
-    const lacksLinks = isConnecting(this.#topology) && !joiningNodesOf(this.#topology).every(this.#options.reachable);
-    return { partitions, filled, bytesTaken, isDrained: this.isDrained, ...(lacksLinks && { isConnecting: true }) };
+    const { reachable, isWarmingUp } = this.#options;
+    const isUnprepared =
+      isConnecting(this.#topology) && (isWarmingUp() || !joiningNodesOf(this.#topology).every(reachable));
+    return { partitions, filled, bytesTaken, isDrained: this.isDrained, ...(isUnprepared && { isConnecting: true }) };
   }
 
   /**
@@ -123,6 +128,12 @@ export class Transfers {
   isReleased({ partition, node }: WireFormerOwner): boolean {
     if (node === this.#options.self) return !this.#releaser.holdings.includes(partition);
     return this.#heldPartitionsByFormerReplica.get(node)?.has(partition) === false;
+  }
+
+  /** For the pages of collections, which travel apart from their partitions. */
+  get pace(): Pick<ByteBudget, 'allows' | 'spend'> {
+    const receiver = this.#receiver;
+    return { allows: (nowMs) => receiver.budget.allows(nowMs), spend: (bytes) => receiver.onReceived(bytes) };
   }
 
   /** Sets the rate limit for incoming transfers. */

@@ -4,19 +4,22 @@ import { joiningNodesOf, preferenceListOf } from '../epochs/epoch-roles.js';
 
 /**
  * Turns the epoch that begins a reconfiguration into a connecting one, which moves nothing yet, if a quorum would
- * depend on joining nodes: no member has a connection to those (docs/design/membership.md#connecting-first).
+ * depend on new replicas, which lack connections or pages (docs/design/membership.md#connecting-first).
  */
 export function connectingFirstIfNeeded(next: WireTopology, reachable: (node: number) => boolean): WireTopology {
   const { pending, owners, replicas, partitions } = next;
   // An earlier release would commit a connecting epoch as it is.
   if (pending === undefined || !capabilitiesOf(formatOf(next)).connectingEpochs) return next;
   const joiners = joiningNodesOf(next);
-  const hasQuorum = (list: Uint16Array): boolean =>
-    holdsForMajority([...list], (node) => !joiners.includes(node) && reachable(node));
+  const { warmUps } = capabilitiesOf(formatOf(next));
   for (let partition = 0; partition < partitions; partition++) {
+    const now = preferenceListOf(owners, replicas, partition);
     const then = preferenceListOf(pending.owners, pending.replicas, partition);
-    const needsJoiners = !hasQuorum(then) && then.some((node) => joiners.includes(node));
-    if (needsJoiners && hasQuorum(preferenceListOf(owners, replicas, partition)))
+    // A member that lacks the pages of a collection cannot vote on it either.
+    const isNew = (node: number): boolean => (warmUps ? !now.includes(node) : joiners.includes(node));
+    const hasQuorum = (list: Uint16Array): boolean =>
+      holdsForMajority([...list], (node) => !isNew(node) && reachable(node));
+    if (!hasQuorum(then) && then.some(isNew) && hasQuorum(now))
       return { ...next, pending: { ...pending, owners, replicas } };
   }
   return next;

@@ -1,4 +1,5 @@
 import { MEMORY_BYTES_MAX } from '../../config/processes.js';
+import { residentBytesFor } from '../../config/resident-memory.js';
 import { showBytes } from '../../model/byte-text.js';
 import type { Command } from '../../redis/commands/core/command.js';
 import { findSubcommands, servesSubcommand } from '../../redis/commands/core/subcommands.js';
@@ -81,7 +82,7 @@ export function surveyReport({ survey, commands, features, format, eviction }: F
   const more = refused > refusals.length ? [`and ${refused - refusals.length} more`] : [];
   const rows: [string, readonly string[]][] = [
     ['keys', [[amount, counted(survey.types).join(', ')].filter((text) => text !== '').join(': ')]],
-    ['memory', [`about ${showBytes(memoryBytes)} on each replica; leave half as much again for overwritten values`]],
+    ['memory', memoryAdvice(memoryBytes)],
     ['database', databaseAdvice(kind, atomic, memoryBytes, eviction)],
     ['failing there', conflicting.length === 0 ? [] : [`${named(conflicting)}, if given another database`]],
     ['lacking commands', [commands === undefined ? 'unknown without INFO commandstats' : named(ofPrograms) || 'none']],
@@ -128,5 +129,13 @@ function databaseAdvice(
     `an atomic one (--atomic), since these may use several keys in one step: ${named(atomic)}`,
     ...size,
     ...evicts,
+  ];
+}
+
+function memoryAdvice(bytes: number): string[] {
+  const limit = Math.max(2 * bytes, 64 * 2 ** 20);
+  return [
+    `about ${showBytes(bytes)} on each replica`,
+    `with room for overwritten values: a storage.max_memory of ${showBytes(limit)}, on a server with ${showBytes(residentBytesFor(limit))}`,
   ];
 }

@@ -26,7 +26,11 @@ export interface ReceiveSink {
 export class SharedReceiveBuffer {
   readonly #bytes: Uint8Array = new Uint8Array(HEADROOM_BYTES + SOCKET_READ_BYTES_MAX);
   readonly #view: DataView = new DataView(this.#bytes.buffer);
-  readonly #window: Uint8Array = this.#bytes.subarray(HEADROOM_BYTES);
+  readonly #window: Uint8Array;
+
+  constructor(readBytes: number = SOCKET_READ_BYTES_MAX) {
+    this.#window = this.#bytes.subarray(HEADROOM_BYTES, HEADROOM_BYTES + readBytes);
+  }
 
   /** Creates a socket for an outgoing connection that reads into the shared buffer and delivers to `sink`. */
   socket(sink: ReceiveSink): Socket {

@@ -3,7 +3,7 @@ import type { Address, Listener } from '../../ports/transport.js';
 import { descriptorsMax, leavesEnoughDescriptors } from './descriptor-limit.js';
 
 /** Connections that wait to be accepted; the kernel caps it at net.core.somaxconn. */
-const BACKLOG = 1024;
+const BACKLOG = 8192;
 /** Idle time after which the kernel sends TCP keep-alive probes. */
 export const KEEP_ALIVE_DELAY_MS = 30_000;
 /** Accept failures are reported at most once in this time, since refused clients keep retrying. */

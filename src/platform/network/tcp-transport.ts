@@ -12,6 +12,8 @@ export interface TcpTransportOptions {
   readonly acceptFailed?: (error: Error) => void;
   /** `chunks` forces the fallback of one buffer per read, so that tests can cover it. Default `shared`. */
   readonly receive?: 'shared' | 'chunks';
+  /** The most bytes of one read, which a handler must take before it can pause. Default and at most 256 KiB. */
+  readonly readBytes?: number;
   /** How long a connection that was ended may make no progress before it is destroyed. Default 2000. */
   readonly lingerMs?: number;
   /** Replaces the source of incoming connections. By default the transport opens its own listening socket. */
@@ -26,7 +28,7 @@ export class TcpTransport implements Transport {
   readonly #listen: ListenTcp;
 
   constructor(options: TcpTransportOptions = {}) {
-    this.#shared = options.receive === 'chunks' ? undefined : new SharedReceiveBuffer();
+    this.#shared = options.receive === 'chunks' ? undefined : new SharedReceiveBuffer(options.readBytes);
     this.#acceptFailed = options.acceptFailed ?? (() => {});
     this.#lingerMs = options.lingerMs ?? LINGER_MS;
     this.#listen = options.listen ?? listenTcp;

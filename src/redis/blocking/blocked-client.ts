@@ -205,7 +205,7 @@ export class BlockedClient implements Waiter, KeyClient {
     for (const [key, { isWoken }] of this.#tried) if (isWoken) this.#woken.add(key);
     for (const key of keys.keys()) {
       key.clients.delete(this);
-      if (this.#woken.has(key) && !key.isEmpty) key.wake(1);
+      if (this.#woken.has(key) && !key.isEmpty) key.handOn();
       key.onLineMoved();
     }
     if (this.#topic !== undefined) broker.unlisten(this.#topic, DEAF);

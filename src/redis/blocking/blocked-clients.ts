@@ -23,6 +23,8 @@ export interface BlockedClientsOptions {
 
 /** How often keys that nobody waits for are given up, and the others are tried while a link is down. */
 const SWEEP_MS = 5000;
+/** How often the keys are tried in the first seconds without a link, until it has been replaced by a detour. */
+const POLL_MS = 1000;
 /** A longer timeout is none. Timers cannot count further. */
 const TIMEOUT_MS_MAX: number = 2 ** 31 - 1;
 /** How long a key counts as empty without a notification: with all links, and without one. */
@@ -37,8 +39,12 @@ export class BlockedClients {
   /** By type or group, and key. A key stays for a while after its last client, since a worker comes back at once. */
   readonly #keys: Map<string, WaitedKey> = new Map();
   readonly #clients: Set<BlockedClient> = new Set();
-  readonly #needingTheirKeys: WeakSet<object> = new WeakSet();
+  /** By a key's topic: how many clients wait for it, and how many of those need it to exist. */
+  readonly #waitingFor: Map<string, number> = new Map();
+  readonly #needing: Map<string, number> = new Map();
   #sweeper: Timer | undefined;
+  #polls = 0;
+  #pollsWithoutLink = 0;
   /** When a pop has last waited in vain for a peer's notifications. */
   #silenceMs: number = Number.NEGATIVE_INFINITY;
 
@@ -70,6 +76,14 @@ export class BlockedClients {
     const expires = timeoutMs !== 0 && timeoutMs <= TIMEOUT_MS_MAX;
     const timer = expires ? timers.start(timeoutMs, () => client.stop('timeout')) : undefined;
     const isStream = waitersOf(type) === 'read';
+    const count = (change: number): void => {
+      for (const counts of needsItsKeys ? [this.#waitingFor, this.#needing] : [this.#waitingFor])
+        for (const { topics } of waited.keys()) {
+          const sum = (counts.get(topics[0]) ?? 0) + change;
+          if (sum === 0) counts.delete(topics[0]);
+          else counts.set(topics[0], sum);
+        }
+    };
     const client: BlockedClient = new BlockedClient({
       keys: waited,
       ticket: this.#context.peers.nextTicket(turn.wallMs),
@@ -81,25 +95,19 @@ export class BlockedClients {
       onAsleep,
       onEnd: () => {
         if (timer !== undefined) timers.stop(timer);
-        this.#clients.delete(client);
+        if (this.#clients.delete(client)) count(-1);
         onEnd();
       },
     });
     this.#clients.add(client);
-    if (needsItsKeys) this.#needingTheirKeys.add(client);
-    this.#sweeper ??= timers.start(SWEEP_MS, this.#sweep);
+    count(1);
+    this.#sweeper ??= timers.start(POLL_MS, this.#poll);
     return client;
   }
 
   /** For INFO: how many keys clients wait for, and how many of those a client needs to exist. */
   get keyCounts(): Readonly<Record<string, number>> {
-    const count = (counts: (client: object) => boolean): number =>
-      new Set([...this.#keys.values()].flatMap(({ clients, topics }) => ([...clients].some(counts) ? topics[0] : [])))
-        .size;
-    return {
-      total_blocking_keys: count(() => true),
-      total_blocking_keys_on_nokey: count((client) => this.#needingTheirKeys.has(client)),
-    };
+    return { total_blocking_keys: this.#waitingFor.size, total_blocking_keys_on_nokey: this.#needing.size };
   }
 
   /** Ends all waits, because the node is stopping. */
@@ -152,8 +160,17 @@ export class BlockedClients {
     return key;
   }
 
-  readonly #sweep = (): void => {
-    const { broker, timers, isFullyLinked } = this.#options;
+  readonly #poll = (): void => {
+    const { timers, isFullyLinked } = this.#options;
+    this.#pollsWithoutLink = isFullyLinked() ? 0 : this.#pollsWithoutLink + 1;
+    if ((++this.#polls * POLL_MS) % SWEEP_MS === 0) this.#sweep();
+    else if (this.#pollsWithoutLink !== 0 && this.#pollsWithoutLink * POLL_MS < SWEEP_MS)
+      for (const key of this.#keys.values()) key.onGap();
+    this.#sweeper = this.#keys.size === 0 ? undefined : timers.start(POLL_MS, this.#poll);
+  };
+
+  #sweep(): void {
+    const { broker, isFullyLinked } = this.#options;
     // A returning node's streams may yet decide a proposal that it has given up, and then nobody notifies.
     const mayMissPushes = !isFullyLinked() || broker.hadGapWithin(2 * SWEEP_MS);
     for (const [name, key] of this.#keys) {
@@ -164,6 +181,5 @@ export class BlockedClients {
       }
       key.wasUsed = key.clients.size !== 0;
     }
-    this.#sweeper = this.#keys.size === 0 ? undefined : timers.start(SWEEP_MS, this.#sweep);
-  };
+  }
 }

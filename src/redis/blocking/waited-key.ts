@@ -47,8 +47,7 @@ export class WaitedKey implements Listener {
   /** Counts the signs of elements. That the key was empty counts only if none has come during the attempt. */
   version = 0;
   protected readonly context: WaitedKeyContext;
-  /** Whether clients take what they find. Otherwise each waits for something else, and all are woken. */
-  readonly #isConsumed: boolean;
+  readonly #type: number;
   #state: 'unknown' | 'empty' | 'worth-trying' = 'unknown';
   #emptyAtMs = 0;
   #looking: Promise<void> | undefined;
@@ -59,7 +58,17 @@ export class WaitedKey implements Listener {
     this.context = context;
     this.topics = topics;
     this.line = line;
-    this.#isConsumed = waitersOf(type) === 'take';
+    this.#type = type;
+  }
+
+  /** Whether clients take what they find. Otherwise each waits for something else, and all are woken. */
+  protected get isConsumed(): boolean {
+    return waitersOf(this.#type) === 'take';
+  }
+
+  /** A client that was woken has left without finding the key empty. */
+  handOn(): void {
+    this.wake(1);
   }
 
   get isEmpty(): boolean {
@@ -74,7 +83,7 @@ export class WaitedKey implements Listener {
   onMessage(topic: string | undefined): void {
     this.version++;
     this.#state = topic === this.topics[0] ? 'worth-trying' : 'unknown';
-    this.wake(this.#isConsumed ? 1 : this.clients.size);
+    this.wake(this.isConsumed ? 1 : this.clients.size);
   }
 
   onGap(): void {

@@ -49,6 +49,14 @@ export abstract class ClusterDatabase implements Database {
     bySha?: readonly Words[],
   ): Promise<CommandsReply>;
 
+  peek<Answer>(key: string, ask: (content: KeyContent) => Answer, mayBeStale?: boolean): Promise<Answer> {
+    return this.get(key, mayBeStale).then(ask);
+  }
+
+  hasLongValue(_key: string): boolean {
+    return false;
+  }
+
   async execute(
     key: string,
     commands: readonly Words[],

@@ -6,12 +6,13 @@ import {
   VALUE_BYTES_HARD_MAX,
   withoutOutcome,
 } from '@memdb/protocol';
-import { Entry } from '../../collections/entry.js';
+import { BorrowedString, Entry } from '../../collections/entry.js';
 import { OneKey } from '../../collections/one-key.js';
 import { NO_PAGES, PageReader } from '../../collections/page-reader.js';
 import { TOO_LONG } from '../../collections/work.js';
 import type { KeyContent } from '../../model/apply-change.js';
 import { isAtomicDatabase } from '../../model/database-prefix.js';
+import { LONG_VALUE_BYTES } from '../../model/limits.js';
 import { latin1Of } from '../../model/page.js';
 import type { Words } from '../commands/core/arguments.js';
 import type { Call, Command, PlainNeed } from '../commands/core/command.js';
@@ -47,8 +48,9 @@ export function planOnKey(
   const need = guard === undefined ? plainNeedOf(calls, context) : undefined;
   if (need === undefined) return planAtProposer(key, calls, context, guard);
   if (need !== 'nothing') {
-    const hasPhases = calls.some(({ command }) => command.isWrite);
-    return { hasPhases, run: () => readAndRun(key, calls, need, context) };
+    const read = need === 'part' && !context.database.hasLongValue(key) ? 'value' : need;
+    const hasPhases = read === 'part' || calls.some(({ command }) => command.isWrite);
+    return { hasPhases, run: () => readAndRun(key, calls, read, context) };
   }
   // The first command replaces whatever the key holds.
   const ran = tryToRun(calls, Entry.ofString('', 0), context);
@@ -122,6 +124,7 @@ async function write(
 function entryOf({ value, collection, expiresAtMs }: KeyContent): Entry {
   if (value === undefined) return Entry.absent();
   if (collection !== undefined) return new Entry(collection.type, '', undefined, collection.bytes, expiresAtMs);
+  if (value.length >= LONG_VALUE_BYTES) return new BorrowedString(value, expiresAtMs);
   return Entry.ofString(latin1Of(value, 0, value.length), expiresAtMs);
 }
 
@@ -134,11 +137,14 @@ export async function readAndRun(
 ): Promise<readonly Reply[]> {
   const isLookup = calls.every(({ command }) => !command.isWrite);
   const mayBeStale = isLookup && context.mayBeStale;
-  let entry: Entry;
-  if (need === 'value') entry = entryOf(await context.database.get(key, mayBeStale));
-  else entry = (await context.database.has(key, mayBeStale)) ? Entry.ofString('', 0) : Entry.absent();
-  if (isLookup) context.onLookup(entry.exists);
-  return write(key, runPlainly(calls, entry, context), context);
+  const { database } = context;
+  const runOn = (entry: Entry): Promise<readonly Reply[]> => {
+    if (isLookup) context.onLookup(entry.exists);
+    return write(key, runPlainly(calls, entry, context), context);
+  };
+  if (need === 'part') return database.peek(key, (content) => runOn(entryOf(content)), mayBeStale);
+  if (need === 'value') return runOn(entryOf(await database.get(key, mayBeStale)));
+  return runOn((await database.has(key, mayBeStale)) ? Entry.ofString('', 0) : Entry.absent());
 }
 
 function planAtProposer(

@@ -28,6 +28,11 @@ export class TransactionQueue {
     return this.#queued !== undefined;
   }
 
+  /** Hot path. */
+  get bytes(): number {
+    return this.#queued === undefined ? 0 : this.#queuedBytes;
+  }
+
   /** The number and size of the commands queued since MULTI; undefined outside a transaction. */
   get size(): { readonly commands: number; readonly bytes: number } | undefined {
     return this.#queued && { commands: this.#queued.length, bytes: this.#queuedBytes };

@@ -122,6 +122,11 @@ export class CommandRunner {
     return this.#database.transactions;
   }
 
+  /** The size of the commands since MULTI. Hot path. */
+  get queuedBytes(): number {
+    return this.#queue.bytes;
+  }
+
   get isQueueing(): boolean {
     return this.#queue.isOpen;
   }
@@ -183,9 +188,9 @@ export class CommandRunner {
     this.#subscriptions.clear();
   }
 
-  /** Whether new commands must wait, for one that runs alone or because of backpressure. Hot path. */
+  /** Whether new commands must wait, for one that runs alone , or for messages that other nodes cannot take yet. Hot path. */
   get mustWait(): boolean {
-    return this.#order.isTaken || this.#database.isThrottled;
+    return this.#order.isTaken || this.#database.holdsMessages;
   }
 
   /** Runs or queues one command, or returns `RETRY_LATER`. Not while it `mustWait`. */

@@ -8,7 +8,6 @@ import type { Turn } from '../../ports/turn.js';
 import { Gathering, type SenderHistory } from '../../serial/collections/gathering.js';
 import { LocalClient } from '../../server/local-client.js';
 import type { Operations } from '../../server/operations.js';
-import { BackpressureQueue } from './backpressure-queue.js';
 
 export interface FrameLaneOptions {
   readonly operations: Operations;
@@ -48,7 +47,7 @@ export class FrameLane {
   readonly key: Span;
   readonly #options: FrameLaneOptions;
   readonly #gathering: Gathering;
-  readonly #backpressure: BackpressureQueue;
+
   /** Each has one frame in flight, so that no frame waits for another. */
   readonly #idleWriters: LocalClient[];
   readonly #idleReaders: LocalClient[];
@@ -57,12 +56,12 @@ export class FrameLane {
   constructor(database: number, options: FrameLaneOptions) {
     const { operations, lamport, timers, turn } = options;
     const newClient = (): LocalClient =>
-      new LocalClient(operations, { closed: false, saturation: undefined }, () => lamport.current);
+      new LocalClient(operations, { closed: false, saturation: undefined }, () => lamport.current, 'patient');
     this.database = database;
     this.key = new Span().pointToWholeArray(databaseKeyPrefix(database));
     this.#options = options;
     this.#gathering = new Gathering(timers, turn, () => turn.wake());
-    this.#backpressure = new BackpressureQueue(timers, turn, () => operations.deadlineOf(0));
+
     this.#idleWriters = Array.from({ length: FRAMES_IN_FLIGHT_MAX }, newClient);
     this.#idleReaders = Array.from({ length: FRAMES_IN_FLIGHT_MAX }, newClient);
     turn.addFirstStage(() => this.#sendFrames());
@@ -79,14 +78,8 @@ export class FrameLane {
     const waiting = this.#waiting;
     if (waiting.length === 0 || this.#gathering.holdsBatch()) return;
     while (this.#idleReaders.length !== 0 && waiting.some(onlyReads)) this.#send(false);
-    while (this.#idleWriters.length !== 0 && this.#backpressure.isEmpty && !waiting.every(onlyReads)) {
-      if (this.#isThrottled())
-        this.#backpressure.add({ isThrottled: this.#isThrottled, begin: () => this.#send(true) });
-      else this.#send(true);
-    }
+    while (this.#idleWriters.length !== 0 && !waiting.every(onlyReads)) this.#send(true);
   }
-
-  readonly #isThrottled = (): boolean => this.#options.operations.isThrottled(1, 0);
 
   #send(isWrite: boolean): void {
     const waiting = this.#waiting;

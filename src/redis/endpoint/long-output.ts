@@ -25,6 +25,7 @@ export function isLongReply(reply: Reply): boolean {
 export class LongOutput {
   /** About the size of the replies that are not sent yet; above 0 if there is one. */
   bytes = 0;
+  sentBytes = 0;
   /** Nothing else may be written to the connection meanwhile. */
   isInReply = false;
   readonly #connection: Connection;
@@ -53,6 +54,7 @@ export class LongOutput {
     flushTo(out, connection);
     this.isInReply = false;
     this.bytes -= bytes;
+    this.sentBytes += bytes;
     order.bufferFor(number);
     order.markReplyWritten(number);
     output.flush();

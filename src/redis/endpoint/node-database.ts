@@ -1,3 +1,4 @@
+import type { WireStamp } from '@memdb/protocol';
 import {
   type ChangeReply,
   type CommandsReply,
@@ -5,10 +6,12 @@ import {
   capabilitiesOf,
   decodeCommandsReply,
   type KeyChange,
+  keyHash,
   type Message,
   type ScanPlace,
   type ScanReply,
   TTL_MS_MAX,
+  viewOf,
   type WatchReply,
   type WatchRequest,
 } from '@memdb/protocol';
@@ -16,17 +19,18 @@ import type { Inspection } from '../../inspection/inspection.js';
 import type { KeyContent } from '../../model/apply-change.js';
 import { DATABASE_PREFIX_BYTES, isAtomicDatabase } from '../../model/database-prefix.js';
 import type { LamportClock } from '../../model/lamport-clock.js';
+import { LONG_VALUE_BYTES, SWEEP_INTERVAL_MS } from '../../model/limits.js';
+import { RecordKind } from '../../model/record.js';
 import type { Timers } from '../../ports/timers.js';
 import type { Turn } from '../../ports/turn.js';
 import { LocalClient, type LocalSession, type ResultReceiver } from '../../server/local-client.js';
 import type { Operations } from '../../server/operations.js';
+import type { Store } from '../../storage/store.js';
 import type { Words } from '../commands/core/arguments.js';
 import { ROOT_KEY } from '../commands/core/database-prefix.js';
-import { KEYS_IN_FLIGHT_MAX } from '../commands/core/key-window.js';
 import { ClusterDatabase } from '../dispatch/cluster-database.js';
 import type { ReadTracker } from '../events/read-tracker.js';
 import { appendCommands } from '../proposer/sent-commands.js';
-import { BackpressureQueue } from './backpressure-queue.js';
 import { errorOfRefusal } from './error-text.js';
 import type { FrameLane } from './frame-lane.js';
 import {
@@ -39,6 +43,7 @@ import {
 export interface NodeDatabaseOptions {
   readonly operations: Operations;
   readonly lamport: LamportClock;
+  readonly store: Store;
   readonly turn: Turn;
   readonly timers: Timers;
   readonly inspection: Inspection;
@@ -64,7 +69,8 @@ export class NodeDatabase extends ClusterDatabase {
   readonly #client: LocalClient;
   readonly #selection: DatabaseSelection;
   readonly #options: NodeDatabaseOptions;
-  readonly #backpressure: BackpressureQueue;
+  /** The last of the messages that wait for a busy node. */
+  #heldMessage: Promise<number> | undefined;
 
   /** Made on first use. From then on it has all transactions in atomic databases. */
   #transactions: TransactionSender | undefined;
@@ -82,13 +88,12 @@ export class NodeDatabase extends ClusterDatabase {
     this.#options = options;
     this.#selection = selection;
     // Redis clients send no causal token, so assume that the client has seen every stamp that this node has.
-    this.#client = new LocalClient(options.operations, session, () => options.lamport.current);
-    this.#backpressure = new BackpressureQueue(options.timers, options.turn, () => options.operations.deadlineOf(0));
+    this.#client = new LocalClient(options.operations, session, () => options.lamport.current, 'patient');
   }
 
-  /** Whether operations are queued because of backpressure. */
-  get isThrottled(): boolean {
-    return !this.#backpressure.isEmpty;
+  /** Hot path. */
+  get holdsMessages(): boolean {
+    return this.#heldMessage !== undefined;
   }
 
   /** Bytes of the replies that have arrived in this turn of the event loop. Hot path. */
@@ -98,23 +103,53 @@ export class NodeDatabase extends ClusterDatabase {
 
   get(key: string, mayBeStale = false): Promise<KeyContent> {
     const stored = this.withDatabasePrefix(key);
-    return this.#runOperation(undefined, (receiver) => this.#client.get(stored, readConsistency(mayBeStale), receiver));
+    return called((receiver) => this.#client.get(stored, readConsistency(mayBeStale), receiver));
   }
 
   has(key: string, mayBeStale = false): Promise<boolean> {
     const stored = this.withDatabasePrefix(key);
-    return this.#runOperation(undefined, (receiver) =>
-      this.#client.contains(stored, readConsistency(mayBeStale), receiver),
+    return called((receiver) => this.#client.contains(stored, readConsistency(mayBeStale), receiver));
+  }
+
+  /** Leaves the key's record in `store.found`. */
+  override hasLongValue(key: string): boolean {
+    const { store } = this.#options;
+    if (store.longestRecordBytes < LONG_VALUE_BYTES) return false;
+    const stored = this.withDatabasePrefix(key);
+    const view = viewOf(stored);
+    if (!store.lookup(keyHash(stored, view, 0, stored.length, store.hashSeed), view, 0, stored.length)) return false;
+    const { kind, serial, head, valueLength } = store.found;
+    return kind === RecordKind.value && valueLength >= LONG_VALUE_BYTES && !(serial && head.hasRoot);
+  }
+
+  /** A quorum says which version counts. If that is this node's, it is read where it lies. */
+  override async peek<Answer>(key: string, ask: (content: KeyContent) => Answer, mayBeStale = false): Promise<Answer> {
+    if (!this.hasLongValue(key)) return super.peek(key, ask, mayBeStale);
+    const {
+      store: { found },
+      turn,
+    } = this.#options;
+    const stamp = await new Promise<WireStamp | undefined>((resolve, reject) =>
+      this.#client.stampOf(this.withDatabasePrefix(key), readConsistency(mayBeStale), {
+        reject,
+        resolve: (stamp) => {
+          // Damage must end the node, and a promise would catch that.
+          if (this.hasLongValue(key)) found.verifyForPart(turn.nowMs);
+          resolve(stamp);
+        },
+      }),
     );
+    if (!this.hasLongValue(key) || found.counter !== stamp?.counter || found.node !== stamp.node)
+      return super.peek(key, ask, mayBeStale);
+    const { bytes, valueStart, valueLength, expiresAtMs } = found;
+    return ask({ value: bytes.subarray(valueStart, valueStart + valueLength), expiresAtMs, stamp });
   }
 
   async set(key: string, value: Uint8Array, expiresAtMs: number): Promise<void> {
     const { operations, turn } = this.#options;
     if (expiresAtMs - turn.beginMs < TTL_MS_MAX || operations.carriesExpiry) {
       const stored = this.withDatabasePrefix(key);
-      return this.#runOperation(stored.length + value.length, (receiver) =>
-        this.#client.set(stored, value, expiresAtMs, receiver),
-      );
+      return called((receiver) => this.#client.set(stored, value, expiresAtMs, receiver));
     }
     // Programs write 2147483647 seconds for "never". Only a `change` can send such an expiry to an older release.
     const expiry = { kind: 'at', ms: expiresAtMs, unlessSet: false } as const;
@@ -123,23 +158,42 @@ export class NodeDatabase extends ClusterDatabase {
 
   delete(key: string): Promise<void> {
     const stored = this.withDatabasePrefix(key);
-    return this.#runOperation(stored.length, (receiver) => this.#client.delete(stored, receiver));
+    return called((receiver) => this.#client.delete(stored, receiver));
   }
 
   change(key: string, change: KeyChange): Promise<ChangeReply> {
-    const { effect } = change;
     const stored = this.withDatabasePrefix(key);
-    const bytes = key.length + ('value' in effect ? effect.value.length : 0);
-    return this.#runOperation(bytes, (receiver) => this.#client.change(stored, change, receiver));
+    return called((receiver) => this.#client.change(stored, change, receiver));
   }
 
   publish(message: Message): number | Promise<number> {
     const { messageGate } = this.#options.operations;
     if (!messageGate.isOpen)
       return new Promise<Message>((resolve) => messageGate.hold(message, resolve)).then((held) => this.publish(held));
+    const receivers = this.#heldMessage === undefined ? this.#tryToPublish(message) : undefined;
+    if (receivers !== undefined) return receivers;
+    const held = this.#publishAfter(this.#heldMessage, message).finally(() => {
+      if (this.#heldMessage === held) this.#heldMessage = undefined;
+    });
+    this.#heldMessage = held;
+    return held;
+  }
+
+  /** Undefined while a node with subscribers is behind. One that stops reading loses its connection. */
+  #tryToPublish(message: Message): number | undefined {
     const receivers = this.#options.operations.publish(message, this.#client.rights);
-    if (typeof receivers !== 'number') throw errorOfRefusal(receivers);
-    return receivers;
+    if (typeof receivers === 'number') return receivers;
+    if (receivers.code !== 'overloaded' || this.#client.closed) throw errorOfRefusal(receivers);
+    return undefined;
+  }
+
+  async #publishAfter(earlier: Promise<number> | undefined, message: Message): Promise<number> {
+    await Promise.allSettled([earlier]);
+    for (;;) {
+      const receivers = this.#tryToPublish(message);
+      if (receivers !== undefined) return receivers;
+      await this.pause(SWEEP_INTERVAL_MS);
+    }
   }
 
   pause(ms?: number): Promise<void> {
@@ -163,10 +217,10 @@ export class NodeDatabase extends ClusterDatabase {
     if (this.#transactions !== undefined || replies === undefined || !capabilitiesOf(operations.format).frames)
       return this.#transactions;
     // A frame could overtake the operations from before the upgrade.
-    if (this.#client.inflight !== 0 || this.isThrottled) return undefined;
+    if (this.#client.inflight !== 0) return undefined;
     const sendAlone: TransactionSenderOptions['sendAlone'] = async (encode, isWrite, bytes) => {
       if (bytes > COPIED_PER_TURN_BYTES_MAX) await this.pause();
-      return this.#execute(ROOT_KEY, encode, isWrite ? bytes : undefined);
+      return this.#execute(ROOT_KEY, encode, isWrite, true);
     };
     this.#transactions = new TransactionSender({
       operations,
@@ -203,10 +257,7 @@ export class NodeDatabase extends ClusterDatabase {
     const { version = 2 } = this.#selection;
     const encodeWhole: Encode = (out) => appendCommands(out, commands, version);
     const transactions = isAtomicDatabase(database) ? this.transactions : undefined;
-    if (transactions === undefined) {
-      const bytes = commands.reduce((sum, words) => words.reduce((all, { length }) => all + length + 4, sum), 0);
-      return this.#execute(key, encodeWhole, isWrite ? bytes : undefined);
-    }
+    if (transactions === undefined) return this.#execute(key, encodeWhole, isWrite);
     return new Promise((resolve, reject) => {
       const at = transactions.beginTransaction();
       appendCommands(transactions.out, bySha, version);
@@ -214,39 +265,22 @@ export class NodeDatabase extends ClusterDatabase {
     });
   }
 
-  /** Without `encode` it sends the oldest transaction, whose buffer may change until the operation begins. */
-  #execute(key: string, encode: Encode | undefined, written: number | undefined): Promise<CommandsReply> {
+  /** Without `encode` it sends the oldest transaction. */
+  #execute(key: string, encode: Encode | undefined, isWrite: boolean, isCounted = false): Promise<CommandsReply> {
     const stored = this.withDatabasePrefix(key);
-    return this.#runOperation(written, (receiver) => {
+    return called((receiver) => {
       const commands = encode ?? (this.#transactions as TransactionSender).oldestTransaction;
-      this.#client.execute(stored, commands, written !== undefined, decodeCommandsReply, receiver);
+      this.#client.execute(stored, commands, isWrite, decodeCommandsReply, receiver, isCounted);
     });
   }
 
   protected storedPage(place: ScanPlace, prefix: Uint8Array): Promise<ScanReply> {
     return new Promise((resolve, reject) => this.#client.scan(place, prefix, { resolve, reject }));
   }
+}
 
-  #runOperation<Result>(written: number | undefined, run: (receiver: ResultReceiver<Result>) => void): Promise<Result> {
-    return new Promise((resolve, reject) => this.#startOrQueue(written, () => run({ resolve, reject })));
-  }
-
-  /**
-   * Starts an operation now, or queues it if the node is overloaded or others are queued. `written` is the size of a
-   * write in bytes, or undefined for a read.
-   */
-  #startOrQueue(written: number | undefined, begin: () => void): void {
-    if (this.#backpressure.isEmpty && !this.#mustWait(written)) begin();
-    else this.#backpressure.add({ isThrottled: () => this.#mustWait(written), begin });
-  }
-
-  #mustWait(written: number | undefined): boolean {
-    const { inflight } = this.#client;
-    return (
-      inflight >= KEYS_IN_FLIGHT_MAX ||
-      (written !== undefined && this.#options.operations.isThrottled(inflight + 1, written))
-    );
-  }
+function called<Result>(run: (receiver: ResultReceiver<Result>) => void): Promise<Result> {
+  return new Promise((resolve, reject) => run({ resolve, reject }));
 }
 
 /** The `Consistency` of a read. Hot path. */

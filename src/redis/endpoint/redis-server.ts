@@ -1,8 +1,10 @@
 import { byteText } from '@memdb/protocol';
 import type { PeerQuestions } from '../../messages/peer-questions.js';
 import { PARTITIONED_DATABASES } from '../../model/database-prefix.js';
+import type { Clock } from '../../ports/clock.js';
 import type { Counter } from '../../ports/telemetry.js';
 import type { Address, Connection, Listener, Transport } from '../../ports/transport.js';
+import type { Store } from '../../storage/store.js';
 import { AllEndpoints, type ClusterQuery, type Endpoint } from '../admin/all-endpoints.js';
 import { DESCRIBE_DATABASES } from '../admin/atomic-info.js';
 import { type ConnectionNumbers, clusterWideId } from '../admin/client-ids.js';
@@ -12,6 +14,7 @@ import { LIST_CLIENTS } from '../admin/client-list.js';
 import { UNBLOCK_CLIENT } from '../admin/client-unblock.js';
 import { Monitors } from '../admin/monitors.js';
 import { LIST_SLOW_REQUESTS, RESET_SLOW_LOG } from '../admin/slowlog-command.js';
+import { Admission } from '../admission/admission.js';
 import { BlockedClients, type BlockedClientsOptions } from '../blocking/blocked-clients.js';
 import { AtomicNotifications } from '../events/atomic-notifications.js';
 import { Feeds } from '../events/feeds.js';
@@ -30,6 +33,8 @@ export interface RedisServerOptions
     BlockedClientsOptions {
   readonly clientKeys: () => readonly ClientKey[];
   readonly transport: Transport;
+  readonly clock: Clock;
+  readonly store: Store;
   readonly peers: PeerQuestions;
   readonly atomicDatabases: Endpoint['atomicDatabases'];
   readonly connectionNumbers: ConnectionNumbers;
@@ -71,7 +76,7 @@ export class RedisServer {
   /** The ids of the client keys that have got CROSSSLOT. */
   readonly #warnedKeys: Set<string | undefined> = new Set();
   /** Commands received by connections that have closed. */
-  #commandsOfClosedSessions = 0;
+  readonly #commands: { total: number } = { total: 0 };
 
   constructor(options: RedisServerOptions) {
     this.#options = options;
@@ -103,16 +108,18 @@ export class RedisServer {
         return lanes[database - PARTITIONED_DATABASES];
       },
       blocked: this.blocked,
+      admission: new Admission(options),
       monitors: new Monitors(options.broker, options.turn),
       onCrossSlot: (client) => this.#warnOfCrossSlot(client),
       tracking: this.tracking,
       notifications: new AtomicNotifications(feeds, options),
       inflightMax: () => limits().inflightMax,
+      commands: this.#commands,
       onLookup: (isFound) => (isFound ? this.lookups.hits++ : this.lookups.misses++),
       endpoints,
       onAuthenticationFailed: () => failures.value++,
       onClosed: (session) => {
-        if (this.#sessions.delete(session)) this.#commandsOfClosedSessions += session.commands;
+        this.#sessions.delete(session);
         if (this.#sessions.size === 0) for (const done of this.#onFinished.splice(0)) done();
       },
     };
@@ -137,7 +144,7 @@ export class RedisServer {
 
   /** Commands received since the start. */
   get commandsTotal(): number {
-    return [...this.#sessions.keys()].reduce((sum, { commands }) => sum + commands, this.#commandsOfClosedSessions);
+    return this.#commands.total;
   }
 
   /** Starts to accept connections. `ready` gets the bound address, or the error. */
@@ -205,7 +212,7 @@ export class RedisServer {
     const { limits, turn, connectionNumbers, member } = this.#options;
     const number = connectionNumbers.next();
     this.#accepted++;
-    const session = new RedisSession(() => clusterWideId(member(), number), connection, this.#context);
+    const session = new RedisSession(() => clusterWideId(member(), number), connection, this.#context, this.#accepted);
     this.#sessions.set(session, turn.nowMs);
     if (this.#sessions.size > limits().connectionsMax) {
       this.#refused.value++;

@@ -1,22 +1,29 @@
-import { flushTo, frameBytes, MemDbError, OutgoingBuffer } from '@memdb/protocol';
+import { flushTo, frameBytes, MemDbError, type OutgoingBuffer } from '@memdb/protocol';
 import { isAtomicDatabase } from '../../model/database-prefix.js';
-import { SESSION_OUTPUT_PAUSE_BYTES } from '../../model/limits.js';
+import { LeanBuffer } from '../../model/lean-buffer.js';
+import { REDIS_READ_BYTES, SESSION_OUTPUT_PAUSE_BYTES } from '../../model/limits.js';
 import type { Rights } from '../../model/rights.js';
 import type { LogLevel } from '../../ports/telemetry.js';
 import type { Connection, ConnectionHandler } from '../../ports/transport.js';
 import { splitReplies } from '../../requests/long-replies.js';
 import { type LongReply, type ReplyError, type ReplyTarget, TARGET_SATURATED } from '../../requests/replies.js';
 import { StorageError } from '../../storage/log/storage-error.js';
+import type { Store } from '../../storage/store.js';
 import type { ClientInfo } from '../admin/client-info.js';
 import { InspectedRedisSession } from '../admin/inspected-session.js';
 import { MonitoredCommands } from '../admin/monitored-commands.js';
+import type { Admission } from '../admission/admission.js';
+import type { Admitted } from '../admission/connection-shares.js';
+import { ConnectionShares } from '../admission/connection-shares.js';
 import { UnblockedError } from '../blocking/blocked-client.js';
+import { isAboutConnection } from '../commands/core/command.js';
 import { EncodedReply, type Pushes, RedisError, type Reply, type Status } from '../commands/core/reply.js';
 import { REPLY_BYTES_MAX } from '../commands/core/reply-size.js';
 import { writeReply } from '../commands/core/resp-writer.js';
-import { isReadOnlyCommand } from '../commands/table.js';
+import { findCommand, isReadOnlyCommand } from '../commands/table.js';
 import { encodeSome } from '../fast-path/encoded-request.js';
 import { FastPath } from '../fast-path/fast-path.js';
+import { CommandCost } from './command-cost.js';
 import { CommandRunner, HTTP_REQUEST_DETECTED, RETRY_LATER, type RunnerContext } from './command-runner.js';
 import { type ConnectionContext, ConnectionState } from './connection-state.js';
 import { errorText } from './error-text.js';
@@ -30,6 +37,9 @@ import type { NumberedReplies } from './transaction-sender.js';
 export interface RedisSessionContext extends RunnerContext, ConnectionContext {
   /** Maximum number of unanswered requests per connection. */
   readonly inflightMax: () => number;
+  readonly admission: Admission;
+  readonly commands: { total: number };
+  readonly store: Store;
   readonly onCrossSlot: (client: ClientInfo) => void;
   readonly onClosed: (session: RedisSession) => void;
 }
@@ -37,23 +47,11 @@ export interface RedisSessionContext extends RunnerContext, ConnectionContext {
 const MiB: number = 1024 * 1024;
 const LIMITS: RespLimits = { argumentsMax: 16 * MiB, argumentBytesMax: 64 * MiB, requestBytesMax: 128 * MiB };
 const UNAUTHENTICATED_LIMITS: RespLimits = { argumentsMax: 10, argumentBytesMax: 1024, requestBytesMax: 4096 };
-/**
- * Approximate limit for the bytes of a connection's unanswered commands, each counted as at least `COMMAND_BYTES_MIN`.
- * It keeps one client below the load at which a replica refuses writes (`WriteLoad`).
- */
-const PENDING_COMMAND_BYTES_MAX: number = 256 * 1024;
-const COMMAND_BYTES_MIN = 512;
-/**
- * Overload threshold: with this many Paxos operations in flight on the node, each connection may have only
- * `OVERLOAD_PENDING_MAX` unanswered commands. With many more, Paxos rounds would time out, and the replica of a hot key
- * would refuse requests (`SERIAL_WAITING_MAX`).
- */
-const SERIAL_IN_FLIGHT_MAX = 1024;
-const OVERLOAD_PENDING_MAX = 2;
+/** Client libraries send up to this many commands when they connect. */
+const GREETING_COMMANDS = 8;
 /** A subscriber with more unread output is disconnected, as by Redis's default. */
 const SUBSCRIBER_BEHIND_BYTES_MAX: number = 32 * MiB;
-/** Reading pauses while this many bytes wait behind a command that cannot begin. */
-const INPUT_PAUSE_BYTES: number = MiB;
+
 /** Limit for buffered input while a client reads no replies. It is high since redis-py sends a whole pipeline first. */
 const PIPELINE_BYTES_MAX: number = LIMITS.requestBytesMax;
 
@@ -63,10 +61,11 @@ const PIPELINE_BYTES_MAX: number = LIMITS.requestBytesMax;
  *
  * Commands begin in order. A command that depends on an unfinished one waits, and so do all commands behind it.
  */
-export class RedisSession implements ConnectionHandler, ReplyTarget, NumberedReplies {
+export class RedisSession implements ConnectionHandler, ReplyTarget, NumberedReplies, Admitted {
+  readonly salt: number;
   readonly trace: undefined = undefined;
   /** The replies to fast-path commands, in MemDB's native format, until they are translated to RESP. */
-  readonly out: OutgoingBuffer = new OutgoingBuffer();
+  readonly out: OutgoingBuffer = new LeanBuffer();
   inflight = 0;
   closed = false;
   dirty = false;
@@ -80,14 +79,21 @@ export class RedisSession implements ConnectionHandler, ReplyTarget, NumberedRep
   readonly #fast: FastPath;
   readonly #inspected: InspectedRedisSession;
   readonly #monitored: MonitoredCommands;
+  readonly #shares: ConnectionShares;
+  readonly #costs: CommandCost;
+  /** The cost of the commands since MULTI, which EXEC pays. */
+  #queuedCost = 0;
   readonly #acceptedMs: number;
   /** When the client last sent anything. */
   #lastInputMs: number;
+  #sentBytes = 0;
   #isFlushDue = false;
-  /** True while too much output is unsent because the client is not reading it. No new commands start meanwhile. */
+  /** True while output is unsent because the client is not reading it. No new commands start meanwhile. */
   #isPaused = false;
   /** The next command has arrived completely, but cannot begin yet. */
   #isWaiting = false;
+  /** Whether the last command took the slow path, where one may run for a millisecond. */
+  #wasSlow = false;
   #isReceiving = true;
   /** No more requests are accepted, and the connection closes once all replies are sent. */
   #isEnding = false;
@@ -97,7 +103,10 @@ export class RedisSession implements ConnectionHandler, ReplyTarget, NumberedRep
   /** Callbacks that resume subscriptions once the client has read their earlier messages. */
   readonly #pushWaiters: (() => void)[] = [];
 
-  constructor(id: () => number, connection: Connection, context: RedisSessionContext) {
+  constructor(id: () => number, connection: Connection, context: RedisSessionContext, salt: number) {
+    this.salt = salt;
+    this.#shares = new ConnectionShares(context.admission, this);
+    this.#costs = new CommandCost(context.store);
     this.#connection = connection;
     this.#context = context;
     this.#long = new LongOutput(connection, this.#order, this);
@@ -106,7 +115,7 @@ export class RedisSession implements ConnectionHandler, ReplyTarget, NumberedRep
     this.#state = new ConnectionState(context, id, connection.remote);
     this.#monitored = new MonitoredCommands(context.monitors, this.#state);
     this.#runner = new CommandRunner(context, this, this.#state, this.#order);
-    this.#runner.onAsleep = () => this.#pauseOrResumeReading();
+    this.#runner.onAsleep = () => this.resume();
     this.#inspected = new InspectedRedisSession(context.inspection, {
       session: this,
       state: this.#state,
@@ -144,6 +153,22 @@ export class RedisSession implements ConnectionHandler, ReplyTarget, NumberedRep
 
   get session(): object {
     return this;
+  }
+
+  get database(): number {
+    return this.#state.database;
+  }
+
+  get receivedBytes(): number {
+    return this.#reader.receivedBytes;
+  }
+
+  get takenBytes(): number {
+    return this.#connection.takenBytes();
+  }
+
+  get isBackedUp(): boolean {
+    return !this.closed && this.#connection.retainedBytes() > SESSION_OUTPUT_PAUSE_BYTES;
   }
 
   get input(): RespReader {
@@ -199,7 +224,7 @@ export class RedisSession implements ConnectionHandler, ReplyTarget, NumberedRep
   }
 
   onDrain(): void {
-    this.#resumeIfOutputDrained();
+    this.resume();
   }
 
   onEnd(): void {
@@ -300,10 +325,7 @@ export class RedisSession implements ConnectionHandler, ReplyTarget, NumberedRep
       this.end('the client said goodbye');
       return;
     }
-    if (!this.#isPaused && this.#connection.retainedBytes() > SESSION_OUTPUT_PAUSE_BYTES) {
-      this.#isPaused = true;
-      this.#pauseOrResumeReading();
-    } else this.#resumeIfOutputDrained();
+    this.resume();
     if (this.#inputEndReason !== undefined && !this.#isWaiting && this.#order.pending === 0)
       this.end(this.#inputEndReason);
   }
@@ -316,23 +338,42 @@ export class RedisSession implements ConnectionHandler, ReplyTarget, NumberedRep
       this.#fast.translateReplyFrame(bytes, view, at, at + frameBytes(view, at));
     out.clearAndShrink();
     this.#runner.tracking.tracker?.held.release();
-    if (!this.closed && !this.#long.isInReply) flushTo(this.#order.out, this.#connection);
+    if (this.closed || this.#long.isInReply) return;
+    this.#sentBytes += this.#order.out.end;
+    flushTo(this.#order.out, this.#connection);
+    this.#costs.onReplies(this.#order.begun - this.#order.pending, this.#sentBytes + this.#long.sentBytes);
   }
 
-  #resumeIfOutputDrained(): void {
-    if (this.closed || this.#connection.retainedBytes() > SESSION_OUTPUT_PAUSE_BYTES) return;
-    this.#isPaused = false;
-    if (this.#pushWaiters.length !== 0) for (const resolve of this.#pushWaiters.splice(0)) resolve();
+  resume(): void {
+    if (this.closed) return;
+    const unsentBytes = this.#connection.retainedBytes();
+    this.#isPaused = unsentBytes > REDIS_READ_BYTES;
+    this.#shares.onReplies(
+      this.#runner.isAsleep ? 0 : this.#order.pending,
+      this.#isPaused ? unsentBytes + this.#long.bytes : 0,
+    );
+    if (this.#pushWaiters.length !== 0 && !this.isBackedUp)
+      for (const resolve of this.#pushWaiters.splice(0)) resolve();
     if (this.#reader.bufferedBytes !== 0) this.#parseInput(() => this.#reader.resume());
     else this.#pauseOrResumeReading();
   }
 
+  #mayReceive(): boolean {
+    const { bufferedBytes, expectedBytes } = this.#reader;
+    const { isAsleep, queuedBytes } = this.#runner;
+    const isShort = bufferedBytes + queuedBytes < REDIS_READ_BYTES;
+    // Only reading shows that a waiter has hung up, and a client may read nothing until it has sent its whole pipeline.
+    const awaitsClient = this.#isWaiting && (isAsleep || (this.#shares.isOutputStalled && this.isAuthenticated));
+    if (!isShort && !this.#isWaiting) return this.#shares.mayBuffer(expectedBytes + queuedBytes);
+    this.#shares.keepInput(isShort || awaitsClient ? 0 : bufferedBytes + queuedBytes);
+    return isShort || (awaitsClient && bufferedBytes <= PIPELINE_BYTES_MAX);
+  }
+
   #pauseOrResumeReading(): void {
-    const { isAsleep } = this.#runner;
-    const waitingMax = isAsleep || (this.#isPaused && this.isAuthenticated) ? PIPELINE_BYTES_MAX : INPUT_PAUSE_BYTES;
-    const receives = !(this.#isWaiting && this.#reader.bufferedBytes > waitingMax);
-    // Only reading shows that a waiter has hung up, and it must not take an element then.
-    if (isAsleep && !receives) this.close('warn', `over ${waitingMax / MiB} MiB wait behind a blocking command`);
+    if (this.closed) return;
+    const receives = this.#mayReceive();
+    if (!receives && this.#isWaiting && this.#runner.isAsleep)
+      this.close('warn', `over ${PIPELINE_BYTES_MAX / MiB} MiB wait behind a blocking command`);
     if (this.closed || receives === this.#isReceiving) return;
     this.#isReceiving = receives;
     if (receives) this.#connection.resume();
@@ -346,6 +387,7 @@ export class RedisSession implements ConnectionHandler, ReplyTarget, NumberedRep
       if (!(error instanceof RespError)) throw error;
       this.#replyAndClose(new RedisError(`ERR Protocol error: ${error.message}`));
     }
+    this.#shares.endTurn();
     this.#pauseOrResumeReading();
   }
 
@@ -359,17 +401,29 @@ export class RedisSession implements ConnectionHandler, ReplyTarget, NumberedRep
   /** Starts a parsed request on the fast or slow path. Returns false if it must wait and be offered again later. */
   #onRequest(request: RespRequest): boolean {
     if (this.#isEnding) return true;
-    const { pending } = this.#order;
-    const { count, starts, lengths } = request;
-    const bytes = starts[count - 1] + lengths[count - 1] - starts[0];
-    if (pending * Math.max(bytes, COMMAND_BYTES_MIN) >= PENDING_COMMAND_BYTES_MAX) return false;
-    if (Math.max(pending, this.inflight) >= this.#context.inflightMax() || this.#isPaused) return false;
-    if (pending >= OVERLOAD_PENDING_MAX && this.#context.operations.serialInFlight >= SERIAL_IN_FLIGHT_MAX)
-      return false;
+    const [shares, runner, reader] = [this.#shares, this.#runner, this.#reader];
+    if (shares.mustWait || this.#isPaused || runner.mustWait || this.#long.bytes !== 0) return false;
+    if (Math.max(this.#order.pending, this.inflight) >= this.#context.inflightMax()) return false;
     if (this.out.end + this.#order.outOfOrderBytes > SESSION_OUTPUT_PAUSE_BYTES) return false;
-    if (this.#runner.mustWait || this.#long.bytes !== 0) return false;
+    const own = this.#costs.of(request, this.#state);
+    const isQueued = runner.isQueueing && request.count > 1;
+    // Until a client has logged in and chosen its database, its commands belong to no lane.
+    const cost =
+      isQueued || !this.isAuthenticated || (this.#order.begun < GREETING_COMMANDS && isAboutItself(request))
+        ? 0
+        : own + this.#queuedCost;
+    if (!shares.admits(cost, reader.receivedBytes - reader.parsedBytes) || !this.#begin(request)) return false;
+    this.#context.commands.total++;
+    if (!this.closed) shares.onBegun(cost);
+    this.#queuedCost = runner.isQueueing ? this.#queuedCost + own : 0;
+    if (this.#wasSlow && this.#context.admission.isTurnOver) shares.endTurn();
+    return true;
+  }
+
+  #begin(request: RespRequest): boolean {
     const isEncoded = encodeSome(request);
-    if (isEncoded && this.#fast.run(request, bytes)) {
+    this.#wasSlow = !(isEncoded && this.#fast.run(request));
+    if (!this.#wasSlow) {
       if (this.#context.monitors.mayBeOn) this.#monitored.onBegun(request);
       return true;
     }
@@ -461,10 +515,16 @@ export class RedisSession implements ConnectionHandler, ReplyTarget, NumberedRep
     this.closed = true;
     this.#runner.onClientGone();
     this.#order.close();
+    this.#shares.close();
     for (const resolve of this.#pushWaiters.splice(0)) resolve();
     this.#reader.stop();
     this.#context.telemetry.log(level, 'redis-session-ended', { session: this.id, remote: this.#state.remote, reason });
     this.#context.inspection.removeConnection(this);
     this.#context.onClosed(this);
   }
+}
+
+function isAboutItself(request: RespRequest): boolean {
+  const command = findCommand(request.word(0));
+  return command !== undefined && isAboutConnection(command) && command.name !== 'exec';
 }

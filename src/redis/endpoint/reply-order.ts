@@ -1,4 +1,5 @@
-import { OutgoingBuffer } from '@memdb/protocol';
+import type { OutgoingBuffer } from '@memdb/protocol';
+import { LeanBuffer } from '../../model/lean-buffer.js';
 
 /**
  * The width of a request's sequence number, which wraps around. It must fit in a 32-bit correlation id with some flags.
@@ -17,11 +18,11 @@ const ERROR_MARK = 0x2d;
  */
 export class ReplyOrder {
   /** The replies that are ready to be sent. */
-  readonly out: OutgoingBuffer = new OutgoingBuffer();
+  readonly out: OutgoingBuffer = new LeanBuffer();
   /** Called for each error reply, whose text begins at `bytes[start]`. */
   onError: (bytes: Uint8Array, start: number) => void = () => {};
   /** Replies that completed out of order and wait for earlier ones. `#earlyRanges` holds the start and end of each. */
-  readonly #early: OutgoingBuffer = new OutgoingBuffer();
+  readonly #early: OutgoingBuffer = new LeanBuffer();
   #earlyRanges: Int32Array = new Int32Array(0);
   #earlyCount = 0;
   /** The offset in its buffer at which the reply that is being written starts. */

@@ -1,4 +1,5 @@
 import { type OutgoingBuffer, spareBuffers, viewOf } from '@memdb/protocol';
+import { REDIS_READ_BYTES } from '../../model/limits.js';
 import { inlineWords } from '../commands/core/inline-command.js';
 import { wordAt } from '../commands/core/word-at.js';
 
@@ -94,6 +95,8 @@ const DIGITS_MAX = 10;
 /** A length of no more digits is read in one pass. */
 const USUAL_DIGITS_MAX = 8;
 const BUFFER_BYTES_MIN = 4096;
+/** Holds what a connection may buffer without a share, and one more read. */
+const SHORT_BUFFER_BYTES: number = 2 * REDIS_READ_BYTES;
 const INCOMPLETE = -1;
 const NO_BYTES = new Uint8Array(0);
 const NO_VIEW = viewOf(NO_BYTES);
@@ -118,6 +121,8 @@ export class RespReader {
   #needed = 0;
   /** Where the request began whose words `#request` has so far. */
   #requestStart = 0;
+  /** The size of the incomplete request if its remaining words are like those so far. */
+  #expected = 0;
   #isStopped = false;
   #isReading = false;
 
@@ -133,6 +138,11 @@ export class RespReader {
   /** During `onRequest`: the bytes of all requests up to its own end. */
   get parsedBytes(): number {
     return this.receivedBytes - this.#bytesBehind;
+  }
+
+  /** About what will be buffered when the incomplete request is whole. */
+  get expectedBytes(): number {
+    return Math.max(this.bufferedBytes, this.#needed === 0 ? 0 : this.#expected);
   }
 
   /** Parses newly received bytes. Throws RespError. */
@@ -152,9 +162,11 @@ export class RespReader {
   resume(): void {
     if (this.#isReading || this.bufferedBytes === 0 || this.bufferedBytes < this.#needed) return;
     this.#bufferStart = this.#parseRequests(this.#buffer, this.#view, this.#bufferStart, this.#bufferEnd);
-    if (this.bufferedBytes !== 0) return;
-    spareBuffers.give(this.#buffer);
-    this.#clearBuffer();
+    if (this.bufferedBytes === 0 || this.#isStopped) {
+      spareBuffers.give(this.#buffer);
+      this.#clearBuffer();
+    } else if (this.#buffer.length > SHORT_BUFFER_BYTES && this.bufferedBytes <= REDIS_READ_BYTES)
+      this.#moveToBufferOf(SHORT_BUFFER_BYTES);
   }
 
   /** Drops the buffered bytes and ignores all further input. */
@@ -169,6 +181,28 @@ export class RespReader {
     if (this.#buffer.length <= BUFFER_BYTES_MIN) return;
     this.#buffer = NO_BYTES;
     this.#view = NO_VIEW;
+    this.#forgetRequestBytes();
+  }
+
+  /** Otherwise an idle connection would keep the buffer of its last request alive. */
+  #forgetRequestBytes(): void {
+    if (this.#isReading) return;
+    this.#request.bytes = NO_BYTES;
+    this.#request.view = NO_VIEW;
+  }
+
+  #moveToBufferOf(size: number): void {
+    if (size === this.#buffer.length) this.#buffer.copyWithin(0, this.#bufferStart, this.#bufferEnd);
+    else {
+      const next = spareBuffers.take(size, size > SHORT_BUFFER_BYTES ? 2 * size : size);
+      next.set(this.#buffer.subarray(this.#bufferStart, this.#bufferEnd));
+      spareBuffers.give(this.#buffer);
+      this.#buffer = next;
+      this.#view = viewOf(next);
+      this.#forgetRequestBytes();
+    }
+    this.#bufferEnd = this.bufferedBytes;
+    this.#bufferStart = 0;
   }
 
   #append(bytes: Uint8Array, start: number, end: number): void {
@@ -176,13 +210,8 @@ export class RespReader {
     if (length === 0 || this.#isStopped) return;
     if (this.#bufferEnd + length > this.#buffer.length) {
       const needed = this.bufferedBytes + length;
-      const larger = spareBuffers.take(Math.max(BUFFER_BYTES_MIN, 2 * needed, this.#needed), Number.POSITIVE_INFINITY);
-      larger.set(this.#buffer.subarray(this.#bufferStart, this.#bufferEnd));
-      this.#bufferEnd = this.bufferedBytes;
-      this.#bufferStart = 0;
-      spareBuffers.give(this.#buffer);
-      this.#buffer = larger;
-      this.#view = viewOf(larger);
+      const short = needed > BUFFER_BYTES_MIN ? SHORT_BUFFER_BYTES : BUFFER_BYTES_MIN;
+      this.#moveToBufferOf(needed <= short ? short : Math.max(2 * needed, this.#needed + REDIS_READ_BYTES));
     }
     this.#buffer.set(bytes.subarray(start, end), this.#bufferEnd);
     this.#bufferEnd += length;
@@ -248,6 +277,7 @@ export class RespReader {
       if (next - start > requestBytesMax) throw new RespError('the request is too long');
       if (next > end) {
         this.#needed = next - start;
+        this.#expected = Math.min(requestBytesMax, Math.floor((this.#needed * count) / (index + 1)));
         return INCOMPLETE;
       }
       this.#request.add(at, length);

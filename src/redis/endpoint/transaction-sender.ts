@@ -3,10 +3,11 @@ import {
   decodeRepliesAndMessages,
   MemDbError,
   Opcode,
-  OutgoingBuffer,
+  type OutgoingBuffer,
   withoutOutcome,
 } from '@memdb/protocol';
 import type { Inspection, OnEnded } from '../../inspection/inspection.js';
+import { LeanBuffer } from '../../model/lean-buffer.js';
 import { Span } from '../../model/span.js';
 import { TransactionStatus } from '../../model/transaction-frames.js';
 import { DATABASE_FULL, ERROR_BY_STORE_ADMISSION_RESULT, MAX_ENTRIES_REACHED } from '../../requests/write-errors.js';
@@ -25,6 +26,9 @@ export interface NumberedReplies {
   onOwnReply(number: number, bytes: Uint8Array): void;
   onFailure(number: number, error: MemDbError, isWrite: boolean): void;
   flush(): void;
+  /** Whether much output waits for the client. `drained` resolves when that is over. */
+  readonly isBackedUp: boolean;
+  drained(): Promise<void>;
 }
 
 export interface TransactionSenderOptions {
@@ -59,7 +63,7 @@ const COMMANDS = new Span();
 /** The unanswered transactions of one connection in an atomic database. Only the oldest ones are in flight. Hot path. */
 export class TransactionSender implements TransactionSource {
   /** The transactions from `#start` on, as a frame has them. A caller appends one between `beginTransaction` and `endTransaction`. */
-  readonly out: OutgoingBuffer = new OutgoingBuffer();
+  readonly out: OutgoingBuffer = new LeanBuffer();
   readonly history: SenderHistory = new SenderHistory();
   readonly #options: TransactionSenderOptions;
   #lane: FrameLane | undefined;
@@ -193,9 +197,9 @@ export class TransactionSender implements TransactionSource {
     const oldest = this.#transactions[0];
     this.#isBusy = oldest !== undefined;
     if (oldest === undefined) return;
-    // An operation of its own is refused while the connection has too many unsent replies.
-    const isSaturated = this.#options.session.saturation !== undefined;
-    if (this.#mustGoAlone || oldest.bytes > TRANSACTION_BYTES_MAX || isSaturated) void this.#sendAlone(oldest);
+    const { replies } = this.#options;
+    if (replies.isBackedUp) void replies.drained().then(() => this.#goOn());
+    else if (this.#mustGoAlone || oldest.bytes > TRANSACTION_BYTES_MAX) void this.#sendAlone(oldest);
     else this.#lane?.add(this);
   }
 

@@ -40,7 +40,12 @@ export class AtomicFeed implements Feed, Listener {
     const { operations, lamport, broker } = options;
     this.#database = database;
     this.#options = options;
-    this.#client = new LocalClient(operations, { closed: false, saturation: undefined }, () => lamport.current);
+    this.#client = new LocalClient(
+      operations,
+      { closed: false, saturation: undefined },
+      () => lamport.current,
+      'patient',
+    );
     this.#chain = new RoundChain({
       onEvents: (events) => {
         for (const listener of this.listeners) listener.onEvents(events, database);

@@ -138,8 +138,10 @@ export class ReadTracker implements Tracker {
     await this.#whenReady(tracked);
     if (!(feed instanceof WatchedFeed)) return;
     const noteExpiry = async (key: string): Promise<void> => {
-      const { value, expiresAtMs } = await database.get(key);
-      if (value !== undefined && expiresAtMs !== 0) feed.reportAt(expiresAtMs, key);
+      const expiresAtMs = await database.peek(key, (content) =>
+        content.value === undefined ? 0 : content.expiresAtMs,
+      );
+      if (expiresAtMs !== 0) feed.reportAt(expiresAtMs, key);
     };
     await new KeyConcurrencyLimiter().map(keys, noteExpiry).catch(this.#onFailure);
   }

@@ -58,6 +58,7 @@ const HAS_VALUE_FLAG_OFFSET: number = STAMP_BYTES + 1;
 const VALUE_OFFSET: number = STAMP_BYTES + 12;
 /** A reusable operation object, to avoid allocation. All connections can share it, since each use is synchronous. */
 const REUSED_OPERATION = new SerialOperation();
+const REUSED_REQUEST = new Request();
 const ENCODED_COMMAND = new OutgoingBuffer();
 /** A key of a database above 0 behind its prefix, and then the value of a SET. */
 const PREFIXED_KEY = new OutgoingBuffer();
@@ -72,7 +73,6 @@ export class FastPath {
   readonly gathered: GatheredReplies;
   readonly #context: RunnerContext;
   readonly #connection: FastConnection;
-  readonly #request: Request = new Request();
 
   constructor(context: RunnerContext, connection: FastConnection) {
     this.#context = context;
@@ -81,34 +81,28 @@ export class FastPath {
   }
 
   /**
-   * Starts a command on the fast path. Returns false if it needs the slow path or is throttled. `bytes` is its size.
-   */
-  run(command: RespRequest, bytes: number): boolean {
-    const { operations } = this.#context;
-    const { runner, order, target } = this.#connection;
+   * Starts a command on the fast path. Returns false if it needs the slow path . */
+  run(command: RespRequest): boolean {
+    const { runner, order } = this.#connection;
     if (command.count < 2 || !runner.allowsFastPath) return false;
     if (isAtomicDatabase(this.#connection.state.database)) return this.#tryAddTransaction(command);
     const ttlMs = plainTtlMs(command);
     if (ttlMs === NOT_PLAIN)
-      return (
-        this.#tryRunAtomicUpdate(command, bytes) ||
-        this.#tryRunMgetOrMset(command, bytes) ||
-        this.#trySendToProposer(command, bytes)
-      );
+      return this.#tryRunAtomicUpdate(command) || this.#tryRunMgetOrMset(command) || this.#trySendToProposer(command);
     const isSet = command.count > 2;
-    if (runner.isKeyHeldFor(command) || (isSet && operations.isThrottled(target.inflight + 1, bytes))) return false;
+    if (runner.isKeyHeldFor(command)) return false;
     runner.lastCommand = isSet ? 'set' : 'get';
     this.#runGetOrSet(command, 1, isSet, ttlMs, order.assignRequestNumber());
     return true;
   }
 
-  #tryRunMgetOrMset(command: RespRequest, bytes: number): boolean {
+  #tryRunMgetOrMset(command: RespRequest): boolean {
     const { runner, order } = this.#connection;
     const each = argumentsPerKey(command);
     if (each === NOT_PLAIN || runner.holdsKeys) return false;
     const isSet = each === 2;
     const keys = (command.count - 1) / each;
-    if (keys > KEYS_IN_FLIGHT_MAX || (isSet && !this.#context.operations.canAdmit(keys, bytes))) return false;
+    if (keys > KEYS_IN_FLIGHT_MAX) return false;
     const { rights } = this.#connection.target;
     // The slow path refuses the whole command, where this one would refuse a part of it.
     for (let at = 1; rights !== undefined && at < command.count; at += each) {
@@ -121,14 +115,14 @@ export class FastPath {
     return true;
   }
 
-  #tryRunAtomicUpdate(command: RespRequest, bytes: number): boolean {
+  #tryRunAtomicUpdate(command: RespRequest): boolean {
     const { operations, turn } = this.#context;
-    const { runner, order, target } = this.#connection;
+    const { runner, order } = this.#connection;
     const known = serialCommandOf(command);
     if (known === undefined) return false;
     const operation = REUSED_OPERATION.reset('change', Namespace.key);
     if (!known.fill(operation.change, command, Math.floor(turn.beginMs))) return false;
-    if (runner.isKeyHeldFor(command) || operations.isThrottled(target.inflight + 1, bytes)) return false;
+    if (runner.isKeyHeldFor(command)) return false;
     runner.lastCommand = known.name;
     this.#pointToKey(operation, command);
     operations.runSerially(
@@ -173,12 +167,12 @@ export class FastPath {
   }
 
   /** Sends a script on one key that is known to write. */
-  #trySendScript(known: Command, command: RespRequest, bytes: number): boolean {
+  #trySendScript(known: Command, command: RespRequest): boolean {
     const { operations, local } = this.#context;
-    const { runner, target, state } = this.#connection;
+    const { runner, state } = this.#connection;
     const script = scriptOfRequest(known, command, local.scripts, operations.format);
     if (script?.hasWritten !== true || positiveIntegerAt(command, 2) !== 1 || runner.holdsKeys) return false;
-    if (operations.isThrottled(target.inflight + 1, bytes + script.source.length)) return false;
+
     runner.lastCommand = known.name;
     appendRequest(ENCODED_COMMAND, command, state.version, ['eval', script.source]);
     this.#sendEncodedCommand(ENCODED_COMMAND, command, 3, true);
@@ -196,15 +190,15 @@ export class FastPath {
   }
 
   /** Sends a command as it is. The key's proposer parses it, and encodes the reply. */
-  #trySendToProposer(command: RespRequest, bytes: number): boolean {
+  #trySendToProposer(command: RespRequest): boolean {
     const { operations } = this.#context;
-    const { runner, target, state } = this.#connection;
+    const { runner, state } = this.#connection;
     const known = findCommand(command.word(0));
-    if (known?.script !== undefined) return this.#trySendScript(known, command, bytes);
+    if (known?.script !== undefined) return this.#trySendScript(known, command);
     if (known === undefined || !goesWhole(known, false, operations.format) || !fitsArity(known.arity, command.count))
       return false;
     const { isWrite } = known;
-    if (runner.isKeyHeldFor(command) || (isWrite && operations.isThrottled(target.inflight + 1, bytes))) return false;
+    if (runner.isKeyHeldFor(command)) return false;
     runner.lastCommand = known.name;
     this.#sendEncodedCommand(encodedRequest(ENCODED_COMMAND, command, state.version), command, 1, isWrite);
     return true;
@@ -236,7 +230,7 @@ export class FastPath {
 
   /** Points the reused request to argument `at` as it is stored in the selected database, and to the value after it. */
   #keyValueOf({ bytes, view, starts, lengths }: RespRequest, at: number, hasValue: boolean): KeyValue {
-    const { keyValue } = this.#request;
+    const { keyValue } = REUSED_REQUEST;
     keyValue.bytes = bytes;
     keyValue.view = view;
     keyValue.keyStart = starts[at];
@@ -251,13 +245,13 @@ export class FastPath {
   #prepareRequest(opcode: number, correlation: number, ttlMs: number): Request {
     const { operations, lamport } = this.#context;
     const { target } = this.#connection;
-    const request = this.#request;
+    const request = REUSED_REQUEST;
     target.inflight++;
     request.target = target;
     request.opcode = opcode;
     request.correlation = correlation;
     request.ttlMs = ttlMs;
-    request.deadlineMs = operations.deadlineOf(0);
+    request.deadlineMs = operations.patientDeadline;
     // Redis clients send no causal token, so assume that the client has seen every stamp that this node has.
     request.token = lamport.current;
     return request;

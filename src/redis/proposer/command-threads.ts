@@ -174,7 +174,8 @@ export class CommandThreads {
     if (result.kind === 'done')
       job.movedBytes += result.pageRuns.reduce((sum, run) => sum + run.length, result.reply.length);
     const hasIdleThread = [...this.#workers].some((other) => other !== worker && other.job === undefined);
-    if (job.movedBytes > REUSED_THREAD_BYTES_MAX || (hasIdleThread && this.#waiting.size === 0)) this.#end(worker);
+    const hasMuchGarbage = result.kind === 'refused' || job.movedBytes > REUSED_THREAD_BYTES_MAX;
+    if (hasMuchGarbage || (hasIdleThread && this.#waiting.size === 0)) this.#end(worker);
     else
       this.#setTimer(
         worker,
@@ -182,7 +183,7 @@ export class CommandThreads {
       );
     this.#startWaitingJobs();
     job.done(
-      result.kind === 'stale' ? result : { ...result, pageRuns: result.pageRuns.map((run) => () => unpackPages(run)) },
+      result.kind !== 'done' ? result : { ...result, pageRuns: result.pageRuns.map((run) => () => unpackPages(run)) },
     );
   }
 

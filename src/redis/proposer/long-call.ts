@@ -3,7 +3,7 @@ import { AtomicDatabase } from '../../collections/atomic-database.js';
 import { type Collection, decodeRoot, encodeRoot } from '../../collections/collection.js';
 import { Entry } from '../../collections/entry.js';
 import { EventRecorder } from '../../collections/event-recorder.js';
-import type { LongCall, StoredContent, Traces } from '../../collections/executor.js';
+import type { LongCall, StoredContent, Traces, WriteRefusal } from '../../collections/executor.js';
 import { OneKey } from '../../collections/one-key.js';
 import { open, writeWhole } from '../../collections/open.js';
 import { AbsentPageError, PageReader, type PageSource } from '../../collections/page-reader.js';
@@ -20,6 +20,7 @@ import type { LogLevel } from '../../ports/telemetry.js';
 import { NEEDS_PROPOSER } from '../commands/core/key-space.js';
 import { RedisError } from '../commands/core/reply.js';
 import { appendLatin1 } from '../commands/core/resp-writer.js';
+import { OUT_OF_ROOM, ScriptMemory } from '../commands/core/script-memory.js';
 import { findSentCommand } from '../commands/table.js';
 import { Rand48 } from '../lua/rand48.js';
 import { ScriptLibrary } from '../lua/script-library.js';
@@ -37,6 +38,7 @@ export interface LongRequest extends Omit<LongCall, 'store'> {
 
 export type LongResult =
   | { readonly kind: 'stale' }
+  | { readonly kind: 'refused'; readonly refusal: WriteRefusal }
   | {
       readonly kind: 'done';
       readonly reply: Uint8Array;
@@ -155,13 +157,14 @@ export function longCallServer(machine: () => ScriptMachine, ask: Ask): (request
       return { ...runLongCall(request, runtime, ask, recorder), events: recorder?.finish() };
     } catch (error) {
       if (error instanceof AbsentPageError || error === NEEDS_PROPOSER) return { kind: 'stale' };
+      if (error === OUT_OF_ROOM) return { kind: 'refused', refusal: 'memory-full' };
       throw error;
     }
   };
 }
 
 function runLongCall(
-  { commands, facts, content, hasStore, eviction }: LongRequest,
+  { commands, facts, content, hasStore, eviction, roomBytes = Number.POSITIVE_INFINITY }: LongRequest,
   runtime: TransactionRuntime,
   ask: Ask,
   events: EventRecorder | undefined,
@@ -180,6 +183,7 @@ function runLongCall(
   }
   const runner = new TransactionRunner(keys, facts, runtime, hasStore);
   runner.mayBeStale = true;
+  runner.space.scriptMemory = new ScriptMemory(keys, roomBytes);
   const replies = runner.run(decodeCommands(new Span().pointToWholeArray(commands)));
   const out = new OutgoingBuffer();
   writeReplies(out, replies, runner.space, versionAt(commands, 0));

@@ -12,6 +12,7 @@ import { CommandRights } from '../commands/core/command-rights.js';
 import { KeySpace, NEEDS_EXECUTE, NEEDS_PROPOSER, type Runtime } from '../commands/core/key-space.js';
 import { RedisError, type Reply } from '../commands/core/reply.js';
 import { writeReply } from '../commands/core/resp-writer.js';
+import { OUT_OF_ROOM } from '../commands/core/script-memory.js';
 import { TRACKED } from '../commands/server/connection-commands.js';
 import { ADOPT, appendLength, LONG, ROOT, type SentCommand, takeRights, UNCHANGED } from './sent-commands.js';
 
@@ -113,7 +114,14 @@ export class TransactionRunner {
       return this.space.call(command, args);
     } catch (error) {
       const isStale = error instanceof AbsentPageError && this.mayBeStale;
-      if (error === TOO_LONG || error === NEEDS_PROPOSER || error instanceof StorageError || isStale) throw error;
+      if (
+        error === TOO_LONG ||
+        error === NEEDS_PROPOSER ||
+        error === OUT_OF_ROOM ||
+        error instanceof StorageError ||
+        isStale
+      )
+        throw error;
       keys.undo(mark);
       this.space.dropMessages(messages);
       if (error === NEEDS_EXECUTE) return new RedisError(SCRIPT_WRITES_ERROR);

@@ -109,7 +109,7 @@ export class CollectionMaintenance {
     // A round on an outdated record would take the key from its proposer, and both would replay its journal.
     const isOwn = found.head.promisedNode === self && found.head.promisedGeneration === generation;
     if (pulls.pageSourceOf(hash) !== 0 || (!isOwn && turn.nowMs - this.#startedMs < CATCH_UP_MS)) return false;
-    return found.segment !== undefined && serial.isResponsibleFor(found.segment, found.offset, hash);
+    return found.segment !== undefined && serial.isResponsibleFor(found.segment, found.offset, hash, found.lsn);
   }
 
   #isDriving(key: Uint8Array, hash: number): boolean {

@@ -2,7 +2,7 @@ import { briefCopy, CollectionType, capabilitiesOf, SerialContent, textBytes, ty
 import type { ReplicaSets } from '../../cluster/epochs/replica-sets.js';
 import { AtomicDatabase } from '../../collections/atomic-database.js';
 import { type Collection, decodeRoot, encodeRoot } from '../../collections/collection.js';
-import { Entry } from '../../collections/entry.js';
+import { BorrowedString, Entry } from '../../collections/entry.js';
 import { EventRecorder } from '../../collections/event-recorder.js';
 import type {
   CallFacts,
@@ -20,10 +20,12 @@ import { PageReader } from '../../collections/page-reader.js';
 import { PageWriter } from '../../collections/page-writer.js';
 import { WORK_COSTS } from '../../collections/work.js';
 import { databaseAt, isAtomicDatabase } from '../../model/database-prefix.js';
+import { LONG_VALUE_BYTES } from '../../model/limits.js';
 import type { Notices } from '../../model/notices.js';
 import { latin1Of, PAGE_KEY_BYTES, PageNameGenerator } from '../../model/page.js';
 import { RECORD_HEADER_BYTES } from '../../model/record.js';
 import { Span } from '../../model/span.js';
+import type { Telemetry } from '../../ports/telemetry.js';
 import type { Turn } from '../../ports/turn.js';
 import { StorageError } from '../../storage/log/storage-error.js';
 import type { Store } from '../../storage/store.js';
@@ -46,6 +48,7 @@ export interface CommandRunnerOptions {
   readonly pulls: MissingPageFetcher;
   readonly replayFuelMax: number;
   readonly notices: Notices;
+  readonly telemetry: Telemetry;
 }
 
 /** `later`: the operation waits for the next attempt, or for its `long` run. `round`: a read has to write. */
@@ -91,7 +94,12 @@ export class ProposalCommandRunner {
     this.names = new PageNameGenerator(options.self, options.generation);
     const pageBytesMax = store.recordBytesMax - RECORD_HEADER_BYTES - PAGE_KEY_BYTES - 64;
     this.writer = new PageWriter(this.pages, () => this.names.next(), pageBytesMax);
+    const replays = options.telemetry.counter(
+      'journal_replays_total',
+      'Journals that this node has begun to replay from their start.',
+    );
     this.collections = new OpenCollections({
+      onReplay: () => replays.value++,
       pages: this.pages,
       nowMs: () => turn.nowMs,
       hasRoomFor: (bytes) => !store.wouldExceedMemoryLimit(bytes),
@@ -226,7 +234,8 @@ export class ProposalCommandRunner {
     if (collection === undefined) {
       if (isAtomic) return this.collections.openEmptyDatabase(operation);
       if (!draft.hasValue) return this.collections.openString(Entry.absent());
-      if (value.length * WORK_COSTS.copiedByte > fuelMax) return 'commands';
+      if (value.length >= LONG_VALUE_BYTES)
+        return this.collections.openString(new BorrowedString(value.subarray(), head.expiresAtMs));
       this.pages.work.spent += value.length * WORK_COSTS.copiedByte;
       const text = latin1Of(value.bytes, value.start, value.start + value.length);
       return this.collections.openString(Entry.ofString(text, head.expiresAtMs));
@@ -255,6 +264,7 @@ export class ProposalCommandRunner {
     keys.keepChanges();
     const { plainEntry } = keys;
     if (plainEntry === undefined) draft.setCollection(open, keys.expiresAtMs, keys.type !== typeBefore, keys.hasNews);
+    else if (plainEntry instanceof BorrowedString) draft.head.expiresAtMs = plainEntry.expiresAtMs;
     else draft.setString(plainEntry.exists ? plainEntry.text : undefined, plainEntry.expiresAtMs);
     keys.hasNews = false;
   }
@@ -278,6 +288,13 @@ export class ProposalCommandRunner {
     this.#grownBytes += bytes;
     this.#freedBytes = Math.max(0, this.#freedBytes - bytes);
     return undefined;
+  }
+
+  /** By how much a long command may grow its keys before it is stopped. Eviction could free everything else. */
+  roomOfLongWrite(database: number): number {
+    const { bounds, accountedBytes } = this.#options.store;
+    const mayEvict = this.canEvictFor !== undefined || this.budgets.evictorOf(database) !== undefined;
+    return Math.max(0, (bounds.memoryBytesMax || Number.POSITIVE_INFINITY) - (mayEvict ? 0 : accountedBytes));
   }
 
   refusalOfLongWrite(

@@ -100,6 +100,7 @@ export class LongRunner {
       commands: change.value.subarray(),
       facts,
       content,
+      roomBytes: commands.roomOfLongWrite(facts.database),
       hasListeners: commands.announcer.hasListeners(facts.database),
       eviction: commands.budgets.evictorOf(facts.database)?.policy,
       store: { pages: store.pages, names: commands.names },

@@ -1,4 +1,5 @@
 import {
+  Consistency,
   Flag,
   FRAME_HEADER_BYTES,
   frameCorrelation,
@@ -11,6 +12,7 @@ import {
   type SerialState,
   viewOf,
 } from '@memdb/protocol';
+import { isQuorum, quorumOf } from '../../cluster/epochs/quorum.js';
 import type { ReplicaSets } from '../../cluster/epochs/replica-sets.js';
 import type { PeerLink } from '../../cluster/links/peer-link.js';
 import type { Page } from '../../model/page.js';
@@ -19,6 +21,7 @@ import type { Counter, Telemetry } from '../../ports/telemetry.js';
 import type { Turn } from '../../ports/turn.js';
 import type { Replies, ReplyTarget } from '../../requests/replies.js';
 import type { Store } from '../../storage/store.js';
+import { encodeLargeRoots } from './large-roots.js';
 import { decodePageList, encodePageList } from './page-messages.js';
 
 /**
@@ -28,7 +31,7 @@ import { decodePageList, encodePageList } from './page-messages.js';
 const PAGES_PER_FETCH_MAX = 1024;
 const PAGE_FRAME_BYTES: number = 1024 * 1024;
 
-/** Timeout of a request for missing collection pages, after which another replica is tried. */
+/** After this time another replica is tried in the place of a source that has fallen silent. */
 const PAGE_FETCH_TIMEOUT_MS = 2000;
 
 /**
@@ -45,6 +48,7 @@ export interface MissingPageFetcherOptions {
   readonly replies: Replies;
   readonly turn: Turn;
   readonly telemetry: Telemetry;
+  readonly reachable: (member: number) => boolean;
   /** The connection to each peer, indexed by member number. */
   readonly links: readonly (PeerLink | undefined)[];
 }
@@ -73,6 +77,7 @@ interface PageFetchRequest {
   readonly pull: KeyPagePull;
   readonly wanted: IncompleteTree;
   readonly member: number;
+  readonly connection: unknown;
   readonly dueMs: number;
 }
 
@@ -82,6 +87,9 @@ interface PageFetchRequest {
  * writes keep arriving by replication meanwhile, so it catches up even with a busy key.
  */
 export class MissingPageFetcher {
+  /** `transfer.rate`, and the progress of a move. */
+  pace: { allows(nowMs: number): boolean; spend(bytes: number): void } | undefined;
+  fetchedBytes = 0;
   readonly #options: MissingPageFetcherOptions;
   /** The keys whose missing pages are being fetched, by key hash. */
   readonly #pulls: Map<number, KeyPagePull> = new Map();
@@ -111,7 +119,11 @@ export class MissingPageFetcher {
   /**
    * Whether this node has all collection pages of the Paxos state that `member` reported. If not, starts fetching them.
    */
-  ensurePagesOfState(hash: number, { hasRoot, value }: SerialState, member: number): boolean {
+  ensurePagesOfState(
+    hash: number,
+    { hasRoot, value }: Pick<SerialState, 'hasRoot' | 'value'>,
+    member: number,
+  ): boolean {
     if (hasRoot !== true || this.#options.store.pages.hasAllPagesOfRoot(value)) return true;
     this.#startOrRetargetPull(hash, { root: value, sources: this.#connectedReplicasOf(hash, member), isOwn: true });
     return false;
@@ -137,6 +149,19 @@ export class MissingPageFetcher {
     return wanted?.isOwn === true ? (wanted.sources[0] ?? 0) : 0;
   }
 
+  isPulling(hash: number): boolean {
+    return this.#pulls.has(hash);
+  }
+
+  /** A new replica keeps to `transfer.rate`, unless rounds wait for its vote, or the pages of later writes fill its memory. */
+  #mustWait(hash: number): boolean {
+    const { sets, store, turn, reachable } = this.#options;
+    const set = sets.ofHash(hash);
+    if (set.coordinates || store.isShortOfMemory || this.pace?.allows(turn.nowMs) !== false) return false;
+    const alive = set.members.reduce((mask, member, at) => (reachable(member) ? mask | (1 << at) : mask), 0);
+    return isQuorum(set, alive & set.currentMask, quorumOf(set, Consistency.quorum));
+  }
+
   #connectedReplicasOf(hash: number, likeliest: number): number[] {
     const { self, sets } = this.#options;
     return [...new Set([likeliest, ...sets.ofHash(hash).members])].filter(
@@ -150,7 +175,10 @@ export class MissingPageFetcher {
 
   #startOrRetargetPull(hash: number, wanted: IncompleteTree): void {
     const pull = this.#pulls.get(hash);
-    if (pull !== undefined) pull.wanted = wanted;
+    // A root may be offered again before a distant source has said that it lacks the pages, and would be asked for ever.
+    const isAgain =
+      pull !== undefined && pull.wanted.sources.length !== 0 && Buffer.compare(pull.wanted.root, wanted.root) === 0;
+    if (pull !== undefined) pull.wanted = isAgain ? { ...wanted, sources: pull.wanted.sources } : wanted;
     else if (this.#pulls.size < KEYS_FETCHING_PAGES_MAX) this.#pulls.set(hash, { hash, wanted, isFetching: false });
     this.#hasPullsToAdvance = true;
     this.#options.turn.wake();
@@ -165,7 +193,7 @@ export class MissingPageFetcher {
     this.#hasPullsToAdvance = false;
     for (const pull of this.#pulls.values()) {
       if (this.#fetches.size === PAGE_FETCHES_IN_FLIGHT_MAX) return;
-      if (!pull.isFetching) this.#requestMissingPagesOrFinish(pull);
+      if (!pull.isFetching && !this.#mustWait(pull.hash)) this.#requestMissingPagesOrFinish(pull);
     }
   }
 
@@ -182,7 +210,13 @@ export class MissingPageFetcher {
     }
     const [member] = wanted.sources;
     this.#correlation = (this.#correlation + 1) >>> 0;
-    this.#fetches.set(this.#correlation, { pull, wanted, member, dueMs: turn.nowMs + PAGE_FETCH_TIMEOUT_MS });
+    this.#fetches.set(this.#correlation, {
+      pull,
+      wanted,
+      member,
+      connection: links[member]?.peer,
+      dueMs: turn.nowMs + PAGE_FETCH_TIMEOUT_MS,
+    });
     pull.isFetching = true;
     const pages = absent.map((name) => ({ name, body: '' }));
     links[member]?.send(Opcode.pageFetch, encodePageList({ hash, pages }), this.#correlation);
@@ -211,6 +245,8 @@ export class MissingPageFetcher {
     const pages = isError ? [] : decodePageList(bytes, view, start + FRAME_HEADER_BYTES, end).pages;
     const sent = pages.filter(({ body }) => body !== '');
     this.#pulled.value += sent.length;
+    this.fetchedBytes += end - start;
+    if (!this.#options.sets.ofHash(inFlight.pull.hash).coordinates) this.pace?.spend(end - start);
     this.#endPageRequest(correlation, inFlight, !isError && sent.length === pages.length);
     // Without space in the log, the next sweep tries again.
     this.#hasPullsToAdvance = this.#storePages(inFlight.pull.hash, sent);
@@ -233,9 +269,14 @@ export class MissingPageFetcher {
     return pages.every((page) => store.pages.has(page.name) || store.appendPage(hash, page) !== 0);
   }
 
-  /** Handles a peer's `pageFetch` or `pagePush`. Throws `ProtocolError` when it is malformed. */
+  /** Handles a peer's `pageRoots`, `pageFetch` or `pagePush`. Throws `ProtocolError` when it is malformed. */
   onRequest(target: ReplyTarget, bytes: Uint8Array, view: DataView, start: number, end: number): void {
     const { store, replies } = this.#options;
+    if (frameOpcode(view, start) === Opcode.pageRoots) {
+      target.inflight++;
+      replies.body(target, Opcode.pageRoots, 0, frameCorrelation(view, start), encodeLargeRoots(store));
+      return;
+    }
     const { hash, pages } = decodePageList(bytes, view, start + FRAME_HEADER_BYTES, end);
     if (frameOpcode(view, start) === Opcode.pagePush) {
       const sent = pages.filter(({ body }) => body !== '');
@@ -281,9 +322,11 @@ export class MissingPageFetcher {
   }
 
   sweep(nowMs: number): void {
-    const { store, turn } = this.#options;
+    const { store, turn, links, reachable } = this.#options;
     for (const [correlation, inFlight] of this.#fetches) {
-      if (inFlight.dueMs <= nowMs || !this.#isConnectedTo(inFlight.member))
+      const { member, connection } = inFlight;
+      // A source that is only busy or on a slow link will answer.
+      if (links[member]?.peer !== connection || (inFlight.dueMs <= nowMs && !reachable(member)))
         this.#endPageRequest(correlation, inFlight, false);
     }
     for (const hash of this.#pulls.keys()) store.pages.renewPagePins(hash);

@@ -46,6 +46,8 @@ const POOLED_OUTPUT_FILL_FRACTION_MIN = 0.75;
 const POOLED_OUTPUT_FILL_FRACTION_MIN_UNDER_PRESSURE = 0.97;
 /** Above this fraction of the memory bound, compaction runs as fast as it can. */
 const MEMORY_PRESSURE_FRACTION = 0.85;
+/** Above this fraction of the memory bound, appends make the compactor look for work that often. */
+const [FULL_FRACTION, FULL_POLL_MS] = [0.99, 10];
 /**
  * Segments smaller than a full segment divided by this are merged even if all their records are live. Restarts leave
  * such segments behind.
@@ -91,6 +93,7 @@ export class Compactor {
   /** Bytes that compaction may still copy, earned by appends. Negative after a compaction that exceeded the budget. */
   #budgetBytes = 0;
   #idleUntilMs = 0;
+  #searchedMs = 0;
   #sealedMs: number = Number.NEGATIVE_INFINITY;
   /** The bytes appended since the last turn are this many plus the tail of the active segment. */
   #appendedBeforeActive: number;
@@ -146,7 +149,7 @@ export class Compactor {
     const { tail } = this.#options.log.active;
     const bytes = this.#appendedBeforeActive + tail;
     this.#appendedBeforeActive = -tail;
-    if (this.#hasNewSealedSegment && this.#isIdle) this.#startCompaction();
+    if (this.#isIdle && (this.#hasNewSealedSegment || (records > 0 && this.#isSearchUrgent))) this.#startCompaction();
     this.#options.background.onAppended(records, bytes);
   }
 
@@ -175,6 +178,13 @@ export class Compactor {
     if (this.#timer !== undefined) this.#options.timers.stop(this.#timer);
   }
 
+  /** A full node seals no segment, and refuses writes until the room that deletions have made is found. */
+  get #isSearchUrgent(): boolean {
+    const { bounds, accountedBytes, clock } = this.#options;
+    const isFull = bounds.memoryBytesMax > 0 && accountedBytes() > FULL_FRACTION * bounds.memoryBytesMax;
+    return isFull && clock.monotonicMs() - this.#searchedMs >= FULL_POLL_MS;
+  }
+
   get #isIdle(): boolean {
     return this.#job === undefined && !this.#stopped;
   }
@@ -200,6 +210,7 @@ export class Compactor {
     if (!directory.segments.hasFreeSlot || this.#pendingSegmentWrites === PENDING_SEGMENT_WRITES_MAX) return;
     const { ordered } = directory.segments;
     const nowMs = clock.monotonicMs();
+    this.#searchedMs = nowMs;
     const pressed = this.#isUnderMemoryPressure();
     pool.underPressure = pressed;
     pool.sweep(nowMs);

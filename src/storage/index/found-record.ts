@@ -18,6 +18,8 @@ import type { Segment } from '../log/segment.js';
 import { verifyRecord } from '../log/verify-record.js';
 import type { Watermarks } from './watermarks.js';
 
+const RARELY_VERIFIED_BYTES: number = 128 * 1024;
+
 /** The result of `Store.lookup`. The object is reused, so read it before the next lookup. */
 export class FoundRecord {
   /**
@@ -50,10 +52,23 @@ export class FoundRecord {
   lsn = 0;
   /** Whether the record is durable, so that a reply may reveal it. */
   durable = false;
+  readonly #verifiedLsns: Set<number> = new Set();
+  #verifiedUntilMs = 0;
 
   /** Throws if the record's checksum does not match. Call before any of it leaves this node. Hot path. */
   verify(): void {
     if (this.segment !== undefined) verifyRecord(this.segment, this.offset);
+  }
+
+  /** Like `verify`, before only a small part leaves. A long record that is asked again and again is checked once a second. */
+  verifyForPart(nowMs: number): void {
+    if (nowMs >= this.#verifiedUntilMs) {
+      this.#verifiedLsns.clear();
+      this.#verifiedUntilMs = nowMs + 1000;
+    }
+    if (this.#verifiedLsns.has(this.lsn)) return;
+    this.verify();
+    if (this.valueLength >= RARELY_VERIFIED_BYTES) this.#verifiedLsns.add(this.lsn);
   }
 
   /**

@@ -48,6 +48,7 @@ const SAMPLE_PARTITIONS_MAX = 256;
 /** Above this many keys the sample is cached briefly, since many clients send INFO whenever they connect. */
 const KEYS_WITHOUT_SAMPLE_CACHE_MAX = 2000;
 const SAMPLE_CACHE_MS = 250;
+const LARGE_COLLECTION_BYTES: number = 1024 * 1024;
 
 /**
  * Counts the values of each Redis database. The counts are exact, except for values that have expired: they stay in the
@@ -59,6 +60,8 @@ export class DatabaseKeyCounts {
   /** The bytes of the elements of all collections, and of the keys of atomic databases. */
   collectionBytes = 0;
   readonly expiringCollections: ExpiringCollections = new ExpiringCollections();
+  /** The keys of atomic databases and large collections, each with its number of records: two while one replaces the other. */
+  readonly largeCollections: Map<string, number> = new Map();
   /** 1 if the key of the libraries is here. It counts in no database. */
   libraryKeys = 0;
   readonly #directory: KeyDirectoryToSample;
@@ -75,6 +78,7 @@ export class DatabaseKeyCounts {
     this.atomicDatabases = 0;
     this.collectionBytes = 0;
     this.expiringCollections.clear();
+    this.largeCollections.clear();
     this.libraryKeys = 0;
     this.#withoutExpiry.fill(0);
     this.#withExpiry.fill(0);
@@ -87,8 +91,19 @@ export class DatabaseKeyCounts {
     if (isAtomicDatabase(database)) this.atomicDatabases += delta;
     else if (isSerial && holdsLibraries(view, offset)) this.libraryKeys += delta;
     else (hasExpiry ? this.#withExpiry : this.#withoutExpiry)[database] += delta;
-    if (isSerial) this.collectionBytes += delta * collectionBytes(view, offset);
-    if (isSerial) this.expiringCollections.count(view, offset, delta);
+    if (!isSerial) return;
+    const bytes = collectionBytes(view, offset);
+    this.collectionBytes += delta * bytes;
+    this.expiringCollections.count(view, offset, delta);
+    if (bytes < (isAtomicDatabase(database) ? 1 : LARGE_COLLECTION_BYTES)) return;
+    const key = Buffer.from(
+      view.buffer,
+      view.byteOffset + offset + RECORD_HEADER_BYTES,
+      recordKeyLength(view, offset),
+    ).toString('latin1');
+    const records = (this.largeCollections.get(key) ?? 0) + delta;
+    if (records > 0) this.largeCollections.set(key, records);
+    else this.largeCollections.delete(key);
   }
 
   /** Returns the counts of each database; `nowMs` is the wall clock. */

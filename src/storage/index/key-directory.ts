@@ -72,6 +72,7 @@ export class KeyDirectory {
   registers = 0;
   /** The highest Lamport counter of any stamp or ballot that was indexed. */
   highestLamportCounter = 0;
+  longestRecordBytes = 0;
   /**
    * Lamport counter of the local version, after `compareWithIndexedVersion` has found an incoming record not to be
    * newer. `heldNode` completes the stamp, and `heldSerial` says whether the key is managed by Paxos.
@@ -170,6 +171,7 @@ export class KeyDirectory {
     const { index, versions, segments } = this;
     const { view } = segment;
     if (counter > this.highestLamportCounter) this.highestLamportCounter = counter;
+    if (bytes > this.longestRecordBytes) this.longestRecordBytes = bytes;
     const partition = index.foundPartition;
     const held = index.lastFoundLocation(hash);
     if (held === 0) {

@@ -45,6 +45,7 @@ export class IncomingPaxosStates {
   readonly lagging: LaggingKeys;
   /** Lamport counter of the promised ballot that made the last `handleAccept` call refuse a proposal. */
   promisedCounter = 0;
+  promisedNode = 0;
   onPagesAbsent: MissingPagesCallback = () => {};
   /** Number of peers' Paxos states that were not stored because pages of their collection were missing here. */
   statesWithoutPages = 0;
@@ -100,6 +101,7 @@ export class IncomingPaxosStates {
         ? undefined
         : acceptProposal(own, proposal, watermark);
     this.promisedCounter = own.promised.counter || watermark;
+    this.promisedNode = own.promised.node;
     if (next !== undefined && this.requestPagesIfMissing(hash, key, next, true)) return false;
     if (next !== undefined) this.#states.appendState(namespace, hash, key, next, own);
     if (next !== undefined || isAgain) return true;

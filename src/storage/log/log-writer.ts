@@ -101,6 +101,11 @@ export class LogWriter {
     this.#unwritten.push(segment);
   }
 
+  /** When the running sync began, on the monotonic clock; 0 without one. */
+  get syncBeganMs(): number {
+    return this.#syncsRunning === 0 ? 0 : this.#syncStartedMs;
+  }
+
   /** Bytes by which the files will grow when everything appended is written. */
   get pendingFileGrowthBytes(): number {
     return this.#unwritten.reduce((sum, { tail, fileBytes }) => sum + Math.max(0, tail - fileBytes), 0);

@@ -62,7 +62,7 @@ const PLANTED: readonly Mutant[] = [
     why: 'XADD wakes only one of the readers at a node.',
     workload: 'wake-ups',
     file: 'dist/src/redis/blocking/waited-key.js',
-    find: 'this.#isConsumed ? 1 : this.clients.size',
+    find: 'this.isConsumed ? 1 : this.clients.size',
     replace: '1',
   },
   {

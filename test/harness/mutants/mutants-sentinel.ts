@@ -10,7 +10,7 @@ export const SENTINEL_MUTANTS: readonly Mutant[] = [
     why: 'A sentinel names a node that does not answer, as long as its connection is open.',
     workload,
     file: SENTINEL,
-    find: '&& membership?.reachable(number) === true',
+    find: '&& serves',
     replace: '',
   },
   {
@@ -18,8 +18,8 @@ export const SENTINEL_MUTANTS: readonly Mutant[] = [
     why: 'A node that is cut off believes that it has a majority.',
     workload,
     file: 'dist/src/node/readiness.js',
-    find: 'holdsForMajority(votersOf(topology),',
-    replace: 'votersOf(topology).some(',
+    find: 'holdsForMajority(votersOf(topology), (voter) => membership',
+    replace: 'votersOf(topology).some((voter) => membership',
   },
   {
     name: 'stopping-node-is-named',

@@ -28,6 +28,7 @@ import { STORAGE_MUTANTS } from './mutants-storage.js';
 import { TURN_MUTANTS } from './mutants-turns.js';
 import { UPKEEP_MUTANTS } from './mutants-upkeep.js';
 import { WATCH_MUTANTS } from './mutants-watch.js';
+import { WORST_DAY_MUTANTS } from './mutants-worst-day.js';
 import { WRITE_MUTANTS } from './mutants-writes.js';
 import { ZONE_MUTANTS } from './mutants-zones.js';
 
@@ -85,6 +86,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...RIGHTS_MUTANTS,
   ...ZONE_MUTANTS,
   ...FOLLOW_MUTANTS,
+  ...WORST_DAY_MUTANTS,
 ];
 
 export function mutantOf(name: string): Mutant {

@@ -81,6 +81,8 @@ export async function checkFillAndDrain(t: ExecutionContext, eviction: 'reject' 
   t.deepEqual([...new Set(popped)], [`$${ELEMENT.length}`, '$-1']);
   t.true(popped.indexOf('$-1') >= length);
   t.true(seen.peakBytes < 1.1 * MEMORY_BYTES, `${seen.peakBytes} bytes`);
+  // The last reply has waited for only two of the three replicas.
+  await pass(10);
   t.is(pageBytes(), 0);
   t.regex(await push('queue', MEMORY_BYTES / 2), /^:/);
 }

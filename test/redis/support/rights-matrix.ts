@@ -1,7 +1,7 @@
 import { byteText, textBytes } from '@memdb/protocol';
 import type { ExecutionContext } from 'ava';
 import type { KeyRing } from '../../../src/config/key-ring.js';
-import { FORMAT_WHOLE_REDIS } from '../../../src/model/cluster-format.js';
+import { FORMAT_HIGHEST } from '../../../src/model/cluster-format.js';
 import { databaseKeyPrefix } from '../../../src/model/database-prefix.js';
 import { HttpCommands } from '../../../src/remote-redis/http-commands.js';
 import { RealNode, until } from '../../harness/support/real-node.js';
@@ -27,7 +27,7 @@ export async function start(t: ExecutionContext): Promise<{ node: RealNode; keys
   const keys = keysOfAllKinds();
   const node = await RealNode.start({ requestTimeoutMs: 60_000 }, undefined, { keys, partitions: 4 });
   t.teardown(() => node.stop());
-  await until(() => node.node.replication?.sets.format === FORMAT_WHOLE_REDIS);
+  await until(() => node.node.replication?.sets.format === FORMAT_HIGHEST);
   return { node, keys };
 }
 

@@ -27,7 +27,13 @@ function callOf(t: ExecutionContext, program: string, environment: Readonly<Reco
 
 test('the launcher enables huge pages unless GLIBC_TUNABLES is set, and passes its arguments on', (t) => {
   const program = join(repository, 'bin/memdb.js');
-  t.deepEqual(callOf(t, program, {}), ['glibc.malloc.hugetlb=1', program, 'get', 'a key', '--json']);
+  t.deepEqual(callOf(t, program, {}), [
+    'glibc.malloc.hugetlb=1:glibc.malloc.mmap_threshold=262144',
+    program,
+    'get',
+    'a key',
+    '--json',
+  ]);
   t.is(callOf(t, program, { GLIBC_TUNABLES: 'glibc.malloc.check=1' })[0], 'glibc.malloc.check=1');
   t.is(callOf(t, program, { GLIBC_TUNABLES: '' })[0], '');
 });

@@ -198,3 +198,20 @@ tests:
         exp_alerts:
           - exp_labels: { severity: warning, job: memdb, instance: a1 }
             exp_annotations: { summary: "a1 cannot purge deleted keys, and its memory is full in 10m 0s: bring back or remove the member that is away" }
+
+  - name: a link is cut, and a disk hangs
+    interval: 1m
+    input_series:
+      - { series: 'memdb_peer_link_cut{job="memdb",instance="a1",peer="2"}', values: "0 1x5" }
+      - { series: 'memdb_log_sync_running_seconds{job="memdb",instance="a3"}', values: "0+60x5" }
+    alert_rule_test:
+      - eval_time: 3m
+        alertname: MemDbLinkCut
+        exp_alerts:
+          - exp_labels: { severity: warning, job: memdb, instance: a1, peer: "2" }
+            exp_annotations: { summary: "a1 cannot connect to node 2, although that runs" }
+      - eval_time: 3m
+        alertname: MemDbDiskHangs
+        exp_alerts:
+          - exp_labels: { severity: critical, job: memdb, instance: a3 }
+            exp_annotations: { summary: "the disk of a3 has not finished a sync for 3m 0s" }

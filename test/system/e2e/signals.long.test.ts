@@ -78,7 +78,7 @@ test('in a container, a node warns of the memory limit, and memdb kill ends it e
     directory: node.directory,
     through: ['unshare', '--pid', '--fork', '--kill-child', '--mount-proc', 'sh', '-c', limit, 'sh'],
   });
-  t.regex(`${(await server.logged('config-warning')).message}`, /memory limit is 256 MiB.* to "85MiB" or less/);
+  t.regex(`${(await server.logged('config-warning')).message}`, /memory limit is 256 MiB.* raise the limit to 480MiB/);
   await server.logged('serving');
   const environment = { MEMDB_AUTH_KEYS_FILE: node.keysFile, MEMDB_NODE_LISTEN: `127.0.0.1:${node.port}` };
   const killed = await runMemDb(t, ['kill', '1', '--yes'], { directory: node.directory, environment });

@@ -70,11 +70,11 @@ test('the chart passes helm lint, and the plain manifest is what it renders', (t
 test('max_memory is the most that the memory limit allows without a warning, unless it is set', (t) => {
   if (!hasPrograms(t, ['helm'])) return;
   for (const [memory, bytes, processes, fitsMiB] of [
-    ['2Gi', 2048 * MiB, 1, 1280],
-    ['1.5Gi', 1536 * MiB, 2, 853],
-    ['1G', 1e9, 1, 550],
-    [3e9, 3e9, 1, 1822],
-    ['224Mi', 224 * MiB, 1, 64],
+    ['2Gi', 2048 * MiB, 1, 1109],
+    ['1.5Gi', 1536 * MiB, 2, 512],
+    ['1G', 1e9, 1, 379],
+    [3e9, 3e9, 1, 1651],
+    ['480Mi', 480 * MiB, 1, 64],
     ['64Gi', 65_536 * MiB, 1, 16_384],
   ] as const) {
     const { config, warnings } = nodeConfig(render(t, { processes, resources: { limits: { memory } } }), bytes);
@@ -87,7 +87,7 @@ test('max_memory is the most that the memory limit allows without a warning, unl
 test('values that cannot work are refused with advice', (t) => {
   if (!hasPrograms(t, ['helm'])) return;
   for (const [values, message] of [
-    [{ resources: { limits: { memory: '200Mi' } } }, /raise it to 224Mi/],
+    [{ resources: { limits: { memory: '200Mi' } } }, /raise it to 480Mi/],
     [{ resources: { limits: { memory: '2GB' } } }, /set it to a size such as 2Gi/],
     [{ resources: { limits: null } }, /or set config\.storage\.max_memory/],
     [{ config: { cluster: { seeds: ['a:1'] } } }, /config\.cluster\.seeds: the chart sets this itself/],

@@ -136,6 +136,8 @@ export class Link implements ConnectionHandler, OperationLink {
   chunks = 0;
   /** True if the node has sent nothing for a while although a reply is due. Any received data clears it. */
   isSilent = false;
+  /** Whether the node has found no quorum since the last heartbeat. Other replicas are tried first. */
+  isUnavailable = false;
   /** Monotonic time at which the handshake ended. */
   readyAtMs = 0;
   readonly #context: LinkContext;

@@ -221,6 +221,7 @@ export class Dispatcher implements OperationHandler {
       return;
     }
     if (error.code === 'overloaded' && operation.prepared === undefined) link.onOverloaded();
+    if (error.code === 'unavailable') link.isUnavailable = true;
     if (error.code === 'shutting-down') link.drain();
     if (error.code === 'wrong-epoch' || error.code === 'not-replica') this.#context.onStaleTopology(link);
     const delayMs = retryDelayMs(operation, error, this.routes?.replicas ?? 1, this.#random);

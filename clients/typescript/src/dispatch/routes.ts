@@ -130,14 +130,14 @@ export class Routes {
    */
   #pickReplica(partition: number, hash: number, skip: number): Link | undefined {
     const first = (partition % this.#partitions) * this.replicas;
-    let silent: Link | undefined;
+    let avoided: Link | undefined;
     for (let at = 0; at < this.replicas; at++) {
       const link = this.nodes[this.#nearestFirst[first + ((at + skip) % this.replicas)] as number]?.pick(hash);
       if (link === undefined) continue;
-      if (!link.isSilent) return link;
-      silent ??= link;
+      if (!link.isSilent && !link.isUnavailable) return link;
+      if (avoided === undefined || (avoided.isSilent && !link.isSilent)) avoided = link;
     }
-    return silent ?? this.pickAnyLink();
+    return avoided ?? this.pickAnyLink();
   }
 
   /** How many different nodes the attempts of one request can go to now. */
@@ -161,14 +161,14 @@ export class Routes {
   }
 
   #pickInTurn(nodes: readonly NodeEntry[]): Link | undefined {
-    let silent: Link | undefined;
+    let avoided: Link | undefined;
     for (let at = 0; at < nodes.length; at++) {
       const link = nodes[this.#roundRobin++ % nodes.length]?.pick(0);
       if (link === undefined) continue;
-      if (!link.isSilent) return link;
-      silent = link;
+      if (!link.isSilent && !link.isUnavailable) return link;
+      if (avoided?.isSilent !== false) avoided = link;
     }
-    return silent;
+    return avoided;
   }
 }
 

@@ -49,6 +49,16 @@ groups:
         for: 2m
         labels: { severity: warning }
         annotations: { summary: "{{ $labels.instance }} does not reach {{ $value }} members" }
+      - alert: MemDbLinkCut
+        expr: memdb_peer_link_cut == 1
+        for: 1m
+        labels: { severity: warning }
+        annotations: { summary: "{{ $labels.instance }} cannot connect to node {{ $labels.peer }}, although that runs" }
+      - alert: MemDbDiskHangs
+        expr: memdb_log_sync_running_seconds > 10
+        for: 1m
+        labels: { severity: critical }
+        annotations: { summary: "the disk of {{ $labels.instance }} has not finished a sync for {{ $value | humanizeDuration }}" }
       - alert: MemDbEpochsDiffer
         expr: memdb_epochs_behind > 0
         for: 2m

@@ -111,7 +111,7 @@ spec:
             - { name: MEMDB_REDIS_SENTINEL_LISTEN, value: "[::]:26379" }
             {{- end }}
             {{- if not (hasKey (.Values.config.storage | default dict) "max_memory") }}
-            # Two thirds of what the memory limit leaves beyond 128 MiB for each process.
+            # Two thirds of what the memory limit leaves beyond 384 MiB for each process.
             - { name: MEMDB_STORAGE_MAX_MEMORY, value: {{ include "memdb.maxMemory" . }} }
             {{- end }}
             {{- with include "memdb.configEnvironment" . | trim }}

@@ -1,4 +1,5 @@
 import { byteText, CollectionType, textBytes } from '@memdb/protocol';
+import { memberKey } from '../../../collections/member-key.js';
 import { WORK_COSTS } from '../../../collections/work.js';
 import { FORMAT_COLLECTIONS, FORMAT_WHOLE_REDIS } from '../../../model/cluster-format.js';
 import { type Arguments, numberOf, syntaxError } from '../core/arguments.js';
@@ -18,7 +19,6 @@ import { addMember, hasMember } from '../sets/sets.js';
 import { parseRangeQuery } from '../sorted-sets/score-ranges.js';
 import { scoreOf, scoreReply } from '../sorted-sets/scores.js';
 import { SortedSet } from '../sorted-sets/sorted-set.js';
-import { memberKey } from './members.js';
 import { ReplyList } from './reply-list.js';
 import {
   MEMBERS_COMMAND,

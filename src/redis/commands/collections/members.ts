@@ -1,4 +1,5 @@
 import { EXPIRIES_PREFIX } from '../../../collections/hash.js';
+import { hashText, memberHash, memberKey } from '../../../collections/member-key.js';
 import type { Tree } from '../../../collections/tree.js';
 import { WORK_COSTS } from '../../../collections/work.js';
 import type { Words } from '../core/arguments.js';
@@ -28,17 +29,6 @@ const INTEGER_PATTERN = /^(?:0|-?[1-9][0-9]{0,18})$/;
 /** Returning `false` ends the visits. */
 export type VisitMember = (member: string, value: string) => unknown;
 
-/** The key of a member in the tree. Its hash is FNV-1a, which is part of the log's format. Hot path. */
-export function memberKey(member: string): string {
-  return hashText(hashOf(member)) + member;
-}
-
-function hashOf(member: string): number {
-  let hash = 0x811c9dc5;
-  for (let at = 0; at < member.length; at++) hash = Math.imul(hash ^ member.charCodeAt(at), 0x01000193);
-  return hash;
-}
-
 /**
  * Like `map`, for the members that stand at every `step`-th word. Very many are visited in the order of the
  * tree, where each finds its path in the processor's cache. Equal members keep their order. Hot path.
@@ -49,7 +39,7 @@ export function mapMembers<Result>(words: Words, visit: (member: string, at: num
   const order =
     count < SORTED_COUNT_MIN
       ? undefined
-      : new Float64Array(count).map((_, index) => (hashOf(words[index * step]) >>> 8) * count + index).sort();
+      : new Float64Array(count).map((_, index) => (memberHash(words[index * step]) >>> 8) * count + index).sort();
   for (let done = 0; done < count; done++) {
     const index = order === undefined ? done : order[done] % count;
     results[index] = visit(words[index * step], index * step);
@@ -71,10 +61,6 @@ export function fieldKey(field: string): string {
 
 export function memberOfKey(key: string): string {
   return key.slice(HASH_BYTES);
-}
-
-function hashText(hash: number): string {
-  return String.fromCharCode(hash >>> 24, (hash >>> 16) & 255, (hash >>> 8) & 255, hash & 255);
 }
 
 /** Visits all members of a hash or set. Those of a small one come sorted, as numbers if all are integers. */

@@ -1,5 +1,6 @@
 import { EXPIRES_AT_MS_MAX, TYPE_DESCRIPTORS } from '@memdb/protocol';
 import { Hash } from '../../../collections/hash.js';
+import { memberKey } from '../../../collections/member-key.js';
 import type { Tree } from '../../../collections/tree.js';
 import type { Element, ElementsType, ElementsValue } from '../../../rdb/values.js';
 import { RedisError } from '../core/reply.js';
@@ -8,7 +9,7 @@ import { SortedSet } from '../sorted-sets/sorted-set.js';
 import { storeStreamState } from '../streams/groups/stream-state.js';
 import { Stream } from '../streams/stream.js';
 import { idText, parseIdKey } from '../streams/stream-ids.js';
-import { fieldKey, memberKey, memberOfKey } from './members.js';
+import { fieldKey, memberOfKey } from './members.js';
 
 /** Turns trees into plain elements and back, for DUMP, RESTORE and backups. */
 

@@ -31,6 +31,10 @@ export interface Database {
   /** Reads a key from a quorum. With `mayBeStale` one replica may answer, so no write may depend on the result. */
   get(key: string, mayBeStale?: boolean): Promise<KeyContent>;
   has(key: string, mayBeStale?: boolean): Promise<boolean>;
+  /** Like `get`, for a small question. The value is valid only during `ask`, since a long one may not have been copied. */
+  peek<Answer>(key: string, ask: (content: KeyContent) => Answer, mayBeStale?: boolean): Promise<Answer>;
+  /** Whether `peek` would spare a copy now. It may then take two operations in turn. */
+  hasLongValue(key: string): boolean;
   /**
    * Writes a value unconditionally. `expiresAtMs` is Unix milliseconds, or 0 for never. `isAbsolute` means that the
    * client gave a point in time rather than a TTL.

@@ -7,8 +7,8 @@ import type { KeySpace } from './key-space.js';
 import type { Reply } from './reply.js';
 import type { Script, Scripts } from './scripts.js';
 
-/** What a plain read or write must know of its key. */
-export type PlainNeed = 'nothing' | 'presence' | 'value';
+/** What a plain read or write must know of its key. A `part` is the type, length and expiry, and perhaps some bytes. */
+export type PlainNeed = 'nothing' | 'presence' | 'part' | 'value';
 
 export interface Call {
   readonly command: Command;
@@ -42,6 +42,8 @@ interface Row extends DeclaredFacts {
   readonly serve: ((args: Arguments, context: CommandContext) => Reply | Promise<Reply>) | undefined;
   /** For `serve`: it waits for the connection's earlier commands, and with `alone` the later ones wait for it. */
   readonly order: 'after' | 'alone' | undefined;
+  /** It looks at no field of a hash but those among its arguments, so other expired fields may stay. */
+  readonly namesItsFields: boolean;
   /** The script that it runs. Its first argument names that. */
   readonly script: ((args: Arguments, scripts: Scripts) => Script) | undefined;
 }
@@ -56,6 +58,8 @@ type Define = (name: string, arity: number, run: Command['run'], options?: RowOp
 
 export const NO_KEYS: Row['keys'] = [0, 0, 0];
 export const ALL_ARGUMENTS: Row['keys'] = [1, -1, 1];
+
+export const READS_PART: RowOptions = { plain: () => 'part' };
 
 /** Whether a row may use several keys, and has no way to take them one by one. */
 function isOneOperationOnSeveralKeys({
@@ -86,6 +90,7 @@ export function command(row: Pick<Row, 'name' | 'arity' | 'flags' | 'group'> & R
     isListing: row.isListing ?? false,
     isPeek: row.isPeek ?? row.isListing ?? false,
     usage: [],
+    namesItsFields: row.namesItsFields ?? group === 'hash',
     event: row.event ?? (isWrite && group !== 'internal' ? name : UNNAMED),
     needsDatabase:
       row.needsDatabase ??

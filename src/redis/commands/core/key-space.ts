@@ -2,6 +2,7 @@ import { CollectionType, capabilitiesOf, type Message } from '@memdb/protocol';
 import { AtomicDatabase } from '../../../collections/atomic-database.js';
 import { type Entry, STRING_TYPE } from '../../../collections/entry.js';
 import type { CallFacts } from '../../../collections/executor.js';
+import { memberKey } from '../../../collections/member-key.js';
 import {
   PagedString,
   patched,
@@ -24,6 +25,7 @@ import {
 import { type CommandRights, isRefusal } from './command-rights.js';
 import { otherWayOf } from './other-ways.js';
 import { RedisError, type Reply, STRING_TOO_LONG, WRONG_TYPE_ERROR } from './reply.js';
+import type { ScriptMemory } from './script-memory.js';
 import type { Script, ScriptCall, Scripts } from './scripts.js';
 
 /** Thrown where a command needs a collection, and runs at a node that has only read the key. */
@@ -35,8 +37,7 @@ const MESSAGES_BYTES_MAX: number = 16 * 1024 * 1024;
 const MESSAGE_OVERHEAD_BYTES = 128;
 const NOT_FROM_SCRIPT_ERROR = 'ERR This Redis command is not allowed from script';
 const COMMAND_COST = 100;
-/** Beyond this length of the undo list, only a script that may yet lack a right stays able to take its writes back. */
-const UNDO_ENTRIES_MAX = 100_000;
+
 const PAGE_TOO_LONG_ERROR =
   'ERR an element or name is too long for a log segment, and nothing was changed; shorten it, or raise storage.segment_size';
 
@@ -44,6 +45,7 @@ const PAGE_TOO_LONG_ERROR =
 export interface RunnableCommand extends CommandFacts {
   readonly run: ((keys: KeySpace, args: Arguments) => Reply) | undefined;
   readonly script: unknown;
+  readonly namesItsFields: boolean;
 }
 
 /** What the thread that runs commands gives to all of them. */
@@ -79,6 +81,8 @@ export class KeySpace {
   readonly messages: Message[] = [];
   /** The keys that the scripts of this transaction have read; undefined unless its sender tracks them. */
   scriptReads: Set<string> | undefined = undefined;
+  /** Set only in a thread. */
+  scriptMemory: ScriptMemory | undefined = undefined;
   readonly #keys: WorkingSet;
   readonly #facts: SpaceFacts;
   readonly #runtime: Runtime;
@@ -90,6 +94,8 @@ export class KeySpace {
   /** Whether the running command has called `edit`. */
   #hasEdited = false;
   #messageBytes = 0;
+  /** The arguments of the running command, if it uses no field of a hash that is not among them. */
+  #namedFields: Arguments | undefined = undefined;
 
   constructor(keys: WorkingSet, facts: SpaceFacts, runtime: Runtime, hasCollections: boolean) {
     this.#keys = keys;
@@ -108,6 +114,11 @@ export class KeySpace {
     return this.#keys instanceof AtomicDatabase ? this.#keys : undefined;
   }
 
+  /** The time by which keys and fields expire. It may be behind `nowMs`. */
+  get expiryMs(): number {
+    return this.#keys.nowMs;
+  }
+
   get isReadOnly(): boolean {
     return this.#facts.isReadOnly;
   }
@@ -120,6 +131,7 @@ export class KeySpace {
       this.spend(COMMAND_COST);
       this.#check(command, args);
       if (keys instanceof AtomicDatabase) keys.isPeeking = command.isPeek;
+      this.#namedFields = command.namesItsFields ? args : undefined;
       this.#hasEdited = false;
       const reply = (command.run as NonNullable<RunnableCommand['run']>)(this, args);
       if (keys instanceof AtomicDatabase) keys.events?.endCommand(command.event, this.#hasEdited, keys.mark);
@@ -197,7 +209,8 @@ export class KeySpace {
   #entryOfType(name: string, type: number): Entry | undefined {
     const entry = this.#keys.get(name);
     if (entry !== undefined && entry.type !== type) throw new RedisError(WRONG_TYPE_ERROR);
-    return entry?.fieldTimes === undefined ? entry : this.#keys.withoutExpiredFields(name, entry);
+    if (entry?.fieldTimes === undefined || entry.dueMs > this.expiryMs) return entry;
+    return this.#keys.withoutExpiredFields(name, entry, this.#namedFields?.map(memberKey));
   }
 
   /** Undefined if the key is absent. */
@@ -219,7 +232,7 @@ export class KeySpace {
     const end = Math.min(to, lengthOf(entry));
     if (entry === undefined || from >= end) return '';
     this.spend((end - from) * WORK_COSTS.copiedByte);
-    return entry.paged?.read(from, end) ?? entry.text.slice(from, end);
+    return entry.slice(from, end);
   }
 
   /** Replaces a key of any type. The expiry is Unix milliseconds, or 0 for none; one in the past deletes the key. */
@@ -355,9 +368,10 @@ export class KeySpace {
       return new RedisError('ERR Write commands are not allowed from read-only scripts.');
     if (command.isWrite && this.isReadOnly) throw NEEDS_EXECUTE;
     const { mark, pages } = this.#keys;
+    const { spent } = pages.work;
     const reply = this.call(command, words.slice(1));
-    const isInThread = pages.work.limit === Number.POSITIVE_INFINITY;
-    if (mark > UNDO_ENTRIES_MAX && isInThread && this.rights === undefined) this.#keys.giveUpUndo(mark);
+    if (this.#keys.mark !== mark)
+      this.scriptMemory?.onWritten(mark, pages.work.spent - spent, this.rights !== undefined);
     return reply;
   };
 }

@@ -15,6 +15,7 @@ import {
 } from '../collections/members.js';
 import { bulk, ReplyList } from '../collections/reply-list.js';
 import { type Words, wrongArity } from '../core/arguments.js';
+import type { RowOptions } from '../core/command.js';
 import { type Command, described } from '../core/command.js';
 import { add, decimalText } from '../core/decimal.js';
 import { OK, RedisError } from '../core/reply.js';
@@ -22,6 +23,7 @@ import { checkInteger, costOfDecimal, parseDecimal, sumOf } from '../strings/num
 import { parseFields } from './field-expiry.js';
 
 const { read, write } = commandsOn('hash', CollectionType.hash);
+const ANY_FIELDS: RowOptions = { namesItsFields: false };
 
 /** Sets the fields and values that alternate in `words`. Returns how many fields are new. */
 function setFields(tree: Tree, words: Words): number {
@@ -164,18 +166,25 @@ export const HASH_COMMANDS: readonly Command[] = described(USAGE, [
       (tree) =>
         tree.get(fieldKey(field))?.length ?? 0,
   ),
-  read('hlen', 2, () => (tree) => new Hash(tree).count),
-  read('hkeys', 2, () => (tree) => listFields(tree, true, false).items),
-  read('hvals', 2, () => (tree) => listFields(tree, false, true).items),
-  read('hgetall', 2, () => (tree) => listFields(tree, true, true).as('map')),
-  read('hrandfield', -2, parseRandomFields),
-  read('hscan', -3, (words) =>
-    parseScan(words, (tree) => ({
-      count: new Hash(tree).count,
-      prefix: '',
-      eachInOrder: (visit) => eachMember(tree, visit, new Hash(tree).count),
-      shown: (value) => value,
-      hiddenBy: 'NOVALUES',
-    })),
+  read('hlen', 2, () => (tree, keys) => {
+    const hash = new Hash(tree);
+    return hash.count - hash.countExpired(keys.expiryMs);
+  }),
+  read('hkeys', 2, () => (tree) => listFields(tree, true, false).items, ANY_FIELDS),
+  read('hvals', 2, () => (tree) => listFields(tree, false, true).items, ANY_FIELDS),
+  read('hgetall', 2, () => (tree) => listFields(tree, true, true).as('map'), ANY_FIELDS),
+  read('hrandfield', -2, parseRandomFields, ANY_FIELDS),
+  read(
+    'hscan',
+    -3,
+    (words) =>
+      parseScan(words, (tree) => ({
+        count: new Hash(tree).count,
+        prefix: '',
+        eachInOrder: (visit) => eachMember(tree, visit, new Hash(tree).count),
+        shown: (value) => value,
+        hiddenBy: 'NOVALUES',
+      })),
+    ANY_FIELDS,
   ),
 ]);

@@ -81,7 +81,7 @@ async function scanCluster(args: Arguments, { database }: CommandContext): Promi
 async function keysOfType(database: Database, keys: readonly string[], pattern: string | undefined, type: string) {
   const matching = keys.filter((key) => pattern === undefined || matchesGlob(pattern, key));
   const types = await new KeyConcurrencyLimiter().map(matching, (key) =>
-    database.get(key).then(({ value, collection }) => typeName(value && (collection?.type ?? STRING_TYPE))),
+    database.peek(key, ({ value, collection }) => typeName(value && (collection?.type ?? STRING_TYPE))),
   );
   return matching.filter((_key, at) => types[at] === type);
 }

@@ -11,7 +11,7 @@ import {
   shortIntegerOf,
   syntaxError,
 } from '../core/arguments.js';
-import { type Command, commandsOf, described } from '../core/command.js';
+import { type Command, commandsOf, described, READS_PART } from '../core/command.js';
 import type { KeySpace } from '../core/key-space.js';
 import { RedisError } from '../core/reply.js';
 
@@ -169,7 +169,7 @@ export function timeLeft(expiresAtMs: number | undefined, { unitMs, isAbsolute }
 
 function timeLeftCommand(name: string, form: ExpiryFormat): Command {
   const run: Command['run'] = (keys, [key]) => timeLeft(keys.get(key)?.expiresAtMs, form, keys.nowMs);
-  return read(name, 2, run, { plain: () => 'value', isPeek: true });
+  return read(name, 2, run, { ...READS_PART, isPeek: true });
 }
 
 const USAGE = `

@@ -2,7 +2,15 @@ import { collectionTypeName } from '@memdb/protocol';
 import { STRING_TYPE } from '../../../collections/entry.js';
 import { recordBytes } from '../../../model/record.js';
 import { numberOf, OptionReader, syntaxError } from '../core/arguments.js';
-import { ALL_ARGUMENTS, type Command, commandsOf, described, type RowOptions, splitByKey } from '../core/command.js';
+import {
+  ALL_ARGUMENTS,
+  type Command,
+  commandsOf,
+  described,
+  READS_PART,
+  type RowOptions,
+  splitByKey,
+} from '../core/command.js';
 import { Status } from '../core/reply.js';
 import { helpOf, subcommandOf } from '../core/subcommands.js';
 
@@ -46,6 +54,6 @@ export const KEY_COMMANDS: readonly Command[] = described(USAGE, [
   read('touch', -2, count, COUNTING_KEYS),
   write('del', -2, remove, COUNTING_KEYS),
   write('unlink', -2, remove, COUNTING_KEYS),
-  read('type', 2, (keys, [name]) => new Status(typeName(keys.typeOf(name))), { plain: () => 'value', isPeek: true }),
-  read('memory', -2, memory, { flags: ['readonly'], keys: [2, 2, 1], plain: () => 'value', isPeek: true }),
+  read('type', 2, (keys, [name]) => new Status(typeName(keys.typeOf(name))), { ...READS_PART, isPeek: true }),
+  read('memory', -2, memory, { flags: ['readonly'], keys: [2, 2, 1], ...READS_PART, isPeek: true }),
 ]);

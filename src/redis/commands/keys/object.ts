@@ -1,6 +1,6 @@
 import { STRING_TYPE } from '../../../collections/entry.js';
 import { FORMAT_WHOLE_REDIS } from '../../../model/cluster-format.js';
-import { type Command, commandsOf } from '../core/command.js';
+import { type Command, commandsOf, READS_PART } from '../core/command.js';
 import { RedisError } from '../core/reply.js';
 import { helpOf, subcommandOf } from '../core/subcommands.js';
 
@@ -22,6 +22,6 @@ const describe: Command['run'] = (keys, args) => {
 export const OBJECT_COMMAND: Command = commandsOf('keyspace', FORMAT_WHOLE_REDIS).read('object', -2, describe, {
   flags: ['readonly'],
   keys: [2, 2, 1],
-  plain: () => 'value',
+  ...READS_PART,
   isPeek: true,
 });

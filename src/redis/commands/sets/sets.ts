@@ -1,11 +1,11 @@
 import { CollectionType } from '@memdb/protocol';
+import { memberKey } from '../../../collections/member-key.js';
 import type { Tree } from '../../../collections/tree.js';
 import { commandsOn, type RunOnTree } from '../collections/collection-command.js';
 import {
   countMembers,
   eachMember,
   mapMembers,
-  memberKey,
   memberOfKey,
   parseRandomCount,
   parseScan,

@@ -1,5 +1,6 @@
+import { memberKey } from '../../../collections/member-key.js';
 import type { Tree } from '../../../collections/tree.js';
-import { mapMembers, memberKey } from '../collections/members.js';
+import { mapMembers } from '../collections/members.js';
 import { decodeScore, encodeScore, SCORE_BYTES } from './scores.js';
 
 /** The first characters of the two ranges of keys. The range by member comes first. */

@@ -10,6 +10,7 @@ import { bitOffsetOf } from './bitmaps.js';
 const { read, write } = commandsOf('bitmap', FORMAT_WHOLE_REDIS);
 
 const FIELD_COST = 300;
+const PLAIN_WORDS_MAX = 1024;
 const TYPE_PATTERN = /^([iu])([1-9]\d?)$/;
 const TYPE_ERROR = 'ERR Invalid bitfield type. Use something like i16 u8. Note that u64 is not supported but i64 is.';
 
@@ -106,5 +107,8 @@ export const BIT_FIELD_COMMANDS: readonly Command[] = described(USAGE, [
     event: 'setbit',
     flags: ['write', 'denyoom'],
   }),
-  read('bitfield_ro', -2, (keys, args) => runActions(keys, args, false)),
+  read('bitfield_ro', -2, (keys, args) => runActions(keys, args, false), {
+    // A door has no thread for very many fields.
+    plain: ({ length }) => (length <= PLAIN_WORDS_MAX ? 'part' : undefined),
+  }),
 ]);

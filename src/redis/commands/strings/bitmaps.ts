@@ -1,7 +1,7 @@
 import { FORMAT_WHOLE_REDIS } from '../../../model/cluster-format.js';
 import { latin1Of, writeLatin1 } from '../../../model/page.js';
 import { type Arguments, numberOf, optionOf, shortIntegerOf, syntaxError } from '../core/arguments.js';
-import { type Command, commandsOf, described } from '../core/command.js';
+import { type Command, commandsOf, described, READS_PART } from '../core/command.js';
 import type { KeySpace } from '../core/key-space.js';
 import { RedisError, type Reply } from '../core/reply.js';
 
@@ -157,10 +157,10 @@ bitop; AND|OR|XOR|NOT destination key ...; Combines strings bit by bit.
 `;
 
 export const BITMAP_COMMANDS: readonly Command[] = described(USAGE, [
-  read('getbit', 3, getBit),
+  read('getbit', 3, getBit, READS_PART),
   write('setbit', 4, setBit, { flags: ['write', 'denyoom'] }),
-  read('bitcount', -2, countBits, { flags: ['readonly'] }),
-  read('bitpos', -3, findBit, { flags: ['readonly'] }),
+  read('bitcount', -2, countBits, { ...READS_PART, flags: ['readonly'] }),
+  read('bitpos', -3, findBit, { ...READS_PART, flags: ['readonly'] }),
   write('bitop', -4, combineBits, {
     event: 'set',
     flags: ['write', 'denyoom'],

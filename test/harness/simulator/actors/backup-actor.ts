@@ -138,6 +138,7 @@ function collector(client: Client, into: Map<string, string>, { relayCommands }:
   // The counters of a backup are not checked here.
   const counter = (): object => ({ get: () => Promise.resolve(0n), add: (amount: bigint) => Promise.resolve(amount) });
   const methods = {
+    topology: { value: client.topology },
     set: { value: set },
     setMany: { value: setMany },
     counter: { value: counter },

@@ -22,6 +22,10 @@ export type FaultKind =
   | 'cut'
   | 'one-way-cut'
   | 'cut-off'
+  | 'dial-cut'
+  | 'flapping-cut'
+  | 'lossy'
+  | 'hung-disk'
   | 'reset'
   | 'clog'
   | 'detour'
@@ -50,6 +54,10 @@ export const FAULTS: Readonly<Record<FaultKind, readonly SimFault[]>> = {
   cut: ['bytes-held-by-cut'],
   'one-way-cut': ['bytes-held-by-cut'],
   'cut-off': ['bytes-held-by-cut'],
+  'dial-cut': ['bytes-held-by-cut'],
+  'flapping-cut': ['bytes-held-by-cut'],
+  lossy: ['packet-lost'],
+  'hung-disk': ['sync-hung'],
   reset: ['connection-reset', 'bytes-lost'],
   clog: ['bytes-clogged'],
   detour: ['bytes-delayed'],
@@ -69,13 +77,16 @@ export const FAULTS: Readonly<Record<FaultKind, readonly SimFault[]>> = {
  * before the nodes start.
  */
 const APART: readonly FaultKind[] = ['bit-rot', 'detour', 'cut-off', 'mixed-versions'];
-const DRAWN = (Object.keys(FAULTS) as FaultKind[]).filter((kind) => !APART.includes(kind));
+/** They last for seconds, so only one is in force at a time. */
+const HALF_FAILURES: readonly FaultKind[] = ['dial-cut', 'flapping-cut', 'lossy', 'hung-disk'];
+const DRAWN = (Object.keys(FAULTS) as FaultKind[]).filter((kind) => ![...APART, ...HALF_FAILURES].includes(kind));
 
 const CLOCK_KINDS: readonly FaultKind[] = ['clock-jump', 'clock-drift'];
 
 /** Resets the faults of a disk, but not its speed. */
 const HEALTHY_DISK: Partial<SimDiskBehaviour> = {
   slowChance: 0,
+  isHung: false,
   failSyncs: 0,
   failWrites: 0,
   capacityBytes: Number.POSITIVE_INFINITY,
@@ -129,7 +140,9 @@ export class FaultPlan {
   /** The one clock that is wrong now, and when the next one may be. */
   #wrongClock: { readonly name: string; readonly byMs: number } | undefined;
   #clocksRestMs = 0;
+  #untilMs = 0;
   #cutOffRestMs = 0;
+  #halfFailureEndMs = 0;
 
   constructor(world: SimWorld, cluster: SimCluster, options: FaultPlanOptions, journal: Journal) {
     this.#world = world;
@@ -156,7 +169,7 @@ export class FaultPlan {
 
   /** Whether a fault of this run may delay the answer of a healthy node. */
   get delaysAnswers(): boolean {
-    return this.kinds.some((kind) => /cut|clog|detour|spikes|pause|down|clock/.test(kind));
+    return this.kinds.some((kind) => /cut|lossy|hung|clog|detour|spikes|pause|down|clock/.test(kind));
   }
 
   get movesClocks(): boolean {
@@ -177,6 +190,7 @@ export class FaultPlan {
   }
 
   run(untilMs: number): void {
+    this.#untilMs = untilMs;
     const world = this.#world;
     const random = this.#random;
     const kinds = this.kinds.filter((kind) => kind !== 'mixed-versions');
@@ -198,7 +212,8 @@ export class FaultPlan {
     const possible = DRAWN.filter((kind) => allowed(kind) && !always.includes(kind));
     const share = random.pick([0.15, 0.3, 0.5]);
     const chosen = possible.filter(() => random.chance(share));
-    const all = [...always, ...chosen];
+    const half = random.fork('half failures');
+    const all = [...always, ...chosen, ...HALF_FAILURES.filter(() => half.chance(share / 2))];
     return all.length === 0 ? [random.pick(possible)] : all;
   }
 
@@ -261,6 +276,12 @@ export class FaultPlan {
       case 'cut-off':
         this.#cutOff(victim);
         break;
+      case 'dial-cut':
+      case 'flapping-cut':
+      case 'lossy':
+      case 'hung-disk':
+        this.#halfFail(kind, victim, other);
+        break;
       case 'reset':
         world.reset(victim, other);
         break;
@@ -315,6 +336,26 @@ export class FaultPlan {
       world.cut(victim, other, { oneWay });
       this.#later(lengthMs, () => world.heal(victim, other));
     }
+  }
+
+  #halfFail(kind: FaultKind, victim: string, other: string): void {
+    const world = this.#world;
+    const { network } = world;
+    if (world.nowMs < this.#halfFailureEndMs) return;
+    const lengthMs = Math.min(this.#random.between(1000, 9000), this.#untilMs - world.nowMs);
+    const others = this.#random.chance(0.5) ? [other] : this.#cluster.names.filter((name) => name !== victim);
+    const isOutgoing = this.#random.chance(0.5);
+    this.#halfFailureEndMs = world.nowMs + lengthMs;
+    if (kind === 'hung-disk') this.#disk(victim, lengthMs, { isHung: true });
+    else if (kind === 'flapping-cut') flap(world, this.#random, [victim, other], this.#halfFailureEndMs);
+    else
+      for (const name of others) {
+        const [from, to] = isOutgoing ? [victim, name] : [name, victim];
+        const link = kind === 'lossy' ? network.link(from, to) : network.dials(from, to);
+        if (kind === 'lossy') link.lose(0.2);
+        else link.cut();
+        this.#later(lengthMs, () => network.healLink(link));
+      }
   }
 
   #wrongClockOf(name: string): void {
@@ -394,5 +435,14 @@ export class FaultPlan {
 
   #later(delayMs: number, call: () => void): void {
     this.#world.at(this.#world.nowMs + delayMs, call);
+  }
+}
+
+/** Cuts and heals a link in turns, and leaves it healed at `untilMs`. */
+export function flap(world: SimWorld, random: SimRandom, [one, other]: readonly string[], untilMs: number): void {
+  for (let atMs = world.nowMs; atMs < untilMs; atMs += random.between(200, 1500)) {
+    world.at(atMs, () => world.cut(one, other));
+    atMs = Math.min(untilMs, atMs + random.between(500, 2500));
+    world.at(atMs, () => world.heal(one, other));
   }
 }

@@ -21,6 +21,8 @@ export type SimFault =
   | 'write-failed'
   | 'sync-failed'
   | 'sync-slow'
+  | 'sync-hung'
+  | 'packet-lost'
   | 'disk-full'
   | 'bit-flipped'
   | 'disk-restored'

@@ -20,7 +20,9 @@ const KEPT: Readonly<Record<string, readonly number[]>> = {
   // In 1722621662 the serial clients kept asking a machine that had left the cluster and was switched off.
   // In 704085510 a partition was dropped at an LSN that a power cut had freed for reuse.
   // In 704085629 a replica promised on a key that it had purged, before the other replica purged it too.
+  // In 2061948638 a pull kept asking a replica that lacked the pages.
   any: [
+    2061948638,
     1404882553,
     1812320045,
     ...Array.from({ length: 4 }, (_, index) => index + 1),
@@ -78,10 +80,14 @@ const KEPT: Readonly<Record<string, readonly number[]>> = {
   'watch-purge': [25],
 };
 
-/** Declares a test for each of the seeds that `choose` takes from those of a load. */
-export function testKeptSeeds(choose: (seeds: readonly number[]) => readonly number[]): void {
+/** The long tests run the last seed of these loads, and the extended tests all other seeds. */
+const LOADS_IN_CI = ['any', 'atomic', 'counters', 'serial-moves', 'watch-moves'];
+
+/** Declares a test for each seed of a tier. */
+export function testKeptSeeds(tier: 'long' | 'extended'): void {
   for (const [kind, seeds] of Object.entries(KEPT)) {
-    for (const seed of choose(seeds)) {
+    const extended = seeds.length - (LOADS_IN_CI.includes(kind) ? 1 : 0);
+    for (const seed of tier === 'long' ? seeds.slice(extended) : seeds.slice(0, extended)) {
       const workload = kind === 'any' ? undefined : kind;
       const command = `npm run sim --${workload === undefined ? '' : ` --workload ${workload}`} --seed ${seed}`;
       test.serial(`a simulated cluster keeps all its guarantees with a regression seed: ${command}`, async (t) => {

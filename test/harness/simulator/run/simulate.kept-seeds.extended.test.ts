@@ -1,3 +1,3 @@
 import { testKeptSeeds } from './kept-seeds.js';
 
-testKeptSeeds((seeds) => seeds.slice(0, -1));
+testKeptSeeds('extended');

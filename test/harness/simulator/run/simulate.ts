@@ -39,13 +39,16 @@ import { Activity } from './activity.js';
 import { MUST_RISE, PROFILES, profileNameOf } from './profiles.js';
 import { type Asked, askedBy, suffixesOf } from './run-names.js';
 import { simulateAtomicClocks } from './simulate-atomic-clocks.js';
+import { simulateBursts } from './simulate-bursts.js';
 import { simulateContest } from './simulate-contest.js';
 import { simulateCounterexamples } from './simulate-counterexamples.js';
 import { simulateDistantWrites } from './simulate-distant-writes.js';
+import { simulateDuels } from './simulate-duels.js';
 import { simulateFollow } from './simulate-follow.js';
 import { simulateFormerSelves } from './simulate-former-selves.js';
 import { simulateFullDisks } from './simulate-full-disks.js';
 import { simulateGossip } from './simulate-gossip.js';
+import { simulateHalfFailures } from './simulate-half-failures.js';
 import { simulateHedges } from './simulate-hedges.js';
 import { simulateInspection } from './simulate-inspection.js';
 import { simulateJoins } from './simulate-joins.js';
@@ -142,6 +145,9 @@ export const SCENARIOS: ReadonlyMap<string, Simulation> = new Map<string, Simula
   ['former-selves', simulateFormerSelves],
   ['servers', simulateServers],
   ['overload', simulateOverload],
+  ['bursts', simulateBursts],
+  ['duels', simulateDuels],
+  ['half-failures', simulateHalfFailures],
   ['hedges', simulateHedges],
   ['resets', simulateResets],
   ['reconnects', simulateReconnects],
@@ -346,6 +352,12 @@ class Run {
     this.#cluster.awaitReady();
     const { syncMsMax, faultMs, faults } = profile;
     for (const name of names) world.disk(name).behaviour.syncMsMax = syncMsMax;
+    const hardware = random.fork('hardware');
+    world.equip(names, () => ({
+      slowness: hardware.pick([0, 0, 1, 4]),
+      linkBytesPerMs: hardware.pick([30_000, 125_000, 1_250_000]),
+      diskBytesPerMs: hardware.pick([50_000, 500_000]),
+    }));
     const bitRot = new BitRot(world, this.#cluster, journal);
     this.#bitRot = bitRot;
     const powerLoss = this.#lasting || this.#forgets;

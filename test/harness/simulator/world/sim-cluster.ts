@@ -194,6 +194,7 @@ export class SimCluster {
         },
       });
       this.#nodes.set(name, node);
+      ports.meter(() => node.replication?.serial.coordinator.options.commands.pages.work.spent ?? 0);
       // As in the real server, an uncaught exception ends the process. Any cause but damage or a fault fails the test.
       ports.onUncaught((error) => {
         const isDamage = error instanceof StorageError && error.code === 'damaged-memory';

@@ -11,6 +11,10 @@ export interface SimDiskBehaviour {
   /** With this chance a sync takes `slowMs` more. */
   slowChance: number;
   slowMs: number;
+  /** No sync ends meanwhile. */
+  isHung: boolean;
+  /** How fast a sync stores what was written. */
+  bytesPerMs: number;
   /** Chance that a sync fails. */
   syncErrorChance: number;
   /** Number of upcoming syncs that fail. */
@@ -30,6 +34,8 @@ const DISK_BEHAVIOUR: Readonly<SimDiskBehaviour> = {
   syncMsMax: 3,
   slowChance: 0,
   slowMs: 500,
+  isHung: false,
+  bytesPerMs: Number.POSITIVE_INFINITY,
   syncErrorChance: 0,
   failSyncs: 0,
   failWrites: 0,

@@ -13,6 +13,7 @@ import type { SimTrace } from './sim-trace.js';
 
 /** Time to write a whole file, in addition to its sync. */
 const REPLACE_MS_PER_MIB = 2;
+const HUNG_POLL_MS = 50;
 
 export interface SimDiskContext {
   readonly scheduler: SimScheduler;
@@ -280,6 +281,7 @@ class SimDiskFile implements DiskFile {
   readonly path: string;
   readonly #context: SimDiskContext;
   readonly #file: SimFile;
+  #unsyncedBytes = 0;
   #failed = false;
   #closed = false;
 
@@ -302,6 +304,7 @@ class SimDiskFile implements DiskFile {
     this.#mustBeUsable();
     const { image, random, trace, faults, scheduler, host } = this.#context;
     scheduler.compute(host, (length / 2 ** 20) * image.behaviour.writeMsPerMib);
+    this.#unsyncedBytes += length;
     trace.word(position);
     trace.bytes(source, offset, offset + length);
     if (image.behaviour.failWrites > 0) {
@@ -327,10 +330,19 @@ class SimDiskFile implements DiskFile {
     const { behaviour } = image;
     const slow = random.chance(behaviour.slowChance);
     if (slow) faults.bump('sync-slow');
-    const delayMs = random.between(behaviour.syncMsMin, behaviour.syncMsMax) + (slow ? behaviour.slowMs : 0);
+    const delayMs =
+      random.between(behaviour.syncMsMin, behaviour.syncMsMax) +
+      (slow ? behaviour.slowMs : 0) +
+      this.#unsyncedBytes / behaviour.bytesPerMs;
+    this.#unsyncedBytes = 0;
     const fails = nextSyncFails(this.#context);
     const layer = this.#file.beginSync();
     const finish = (): void => {
+      if (behaviour.isHung) {
+        faults.bump('sync-hung');
+        scheduler.schedule(new SimCall(host, SIM_EVENT.disk, finish), scheduler.nowMs + HUNG_POLL_MS);
+        return;
+      }
       if (!fails) {
         this.#file.syncDone(layer);
         done();

@@ -45,6 +45,7 @@ export const NETWORK_BEHAVIOUR: Readonly<SimNetworkBehaviour> = {
 
 /** Longest queueing delay on a clogged link. */
 const CLOG_MS_MAX = 5000;
+const RETRANSMIT_MS = 200;
 
 /** One direction between two nodes. While it is `held` (cut, or the receiver is down), deliveries wait. */
 export class SimLink {
@@ -58,6 +59,9 @@ export class SimLink {
   readonly #waiting: SimEvent[] = [];
   /** The further delay of each message if the ends are in different zones. */
   zoneDelayMs: () => number = () => 0;
+  bytesPerMs: number = Number.POSITIVE_INFINITY;
+  #sentMs = 0;
+  #lossChance = 0;
   #cut = false;
   /** Bytes per millisecond while the link is clogged (0: it is not), and the time when its queue will be empty. */
   #clogRate = 0;
@@ -91,7 +95,9 @@ export class SimLink {
     if (this.#detourMs > 0 && bytes > 0) this.#faults.bump('bytes-delayed', bytes);
     let latencyMs =
       this.#detourMs + this.#queueMs(bytes) + this.#baseMs + this.#random.exponential(this.#behaviour.jitterMs);
-    latencyMs += this.zoneDelayMs();
+    this.#sentMs = Math.max(this.#sentMs, this.#scheduler.nowMs) + bytes / this.bytesPerMs;
+    latencyMs += this.zoneDelayMs() + (this.#sentMs - this.#scheduler.nowMs);
+    if (this.#lossChance !== 0) latencyMs += this.#retransmissionsMs();
     if (this.#random.chance(this.#behaviour.spikeChance)) {
       this.#faults.bump('latency-spike');
       latencyMs += this.#behaviour.spikeMs;
@@ -120,7 +126,13 @@ export class SimLink {
     this.#detourMs = byMs;
   }
 
+  /** Loses a share of the packets, which TCP sends again after ever longer waits. */
+  lose(chance: number): void {
+    this.#lossChance = chance;
+  }
+
   heal(): void {
+    this.#lossChance = 0;
     this.#cut = false;
     this.#clogRate = 0;
     this.#detourMs = 0;
@@ -131,6 +143,17 @@ export class SimLink {
   setDown(down: boolean): void {
     this.#downAtEnd = down;
     this.#release();
+  }
+
+  #retransmissionsMs(): number {
+    let ms = 0;
+    // Half of the time later packets reveal the loss, and the first repetition needs no timeout.
+    let waitMs = this.#random.pick([0, RETRANSMIT_MS]);
+    for (; waitMs < CLOG_MS_MAX && this.#random.chance(this.#lossChance); waitMs = 2 * waitMs || RETRANSMIT_MS) {
+      this.#faults.bump('packet-lost');
+      ms += waitMs;
+    }
+    return ms;
   }
 
   #queueMs(bytes: number): number {

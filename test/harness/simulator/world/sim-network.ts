@@ -69,6 +69,15 @@ export class SimNetwork {
     return link;
   }
 
+  /** Cutting it holds both directions of the connections that `dialler` has opened to `target`, as a firewall does. */
+  dials(dialler: string, target: string): SimLink {
+    const key = `${dialler} dials ${target}`;
+    const link =
+      this.#links.get(key) ?? new SimLink(key, key, this.scheduler, this.random.fork(key), this.behaviour, this.faults);
+    this.#links.set(key, link);
+    return link;
+  }
+
   /** Heals every link. */
   heal(): void {
     for (const link of this.#links.values()) this.healLink(link);
@@ -103,7 +112,8 @@ export class SimNetwork {
     const request = this.link(host.name, target);
     const arrive = new SimCall(undefined, SIM_EVENT.dial, () => {
       if (!host.alive) return;
-      if (request.held) request.hold(arrive);
+      const holder = [request, this.dials(host.name, target)].find(({ held }) => held);
+      if (holder !== undefined) holder.hold(arrive);
       else this.#arrive(connection, address, target);
     });
     this.scheduler.schedule(arrive, this.scheduler.nowMs + request.latencyMs());
@@ -120,6 +130,7 @@ export class SimNetwork {
   deliver(target: SimConnection, bytes: Uint8Array, start: number, end: number): void {
     this.trace.bytes(bytes, start, end);
     if (target.ended) return;
+    target.host.movedBytes += end - start;
     const choice = this.random.below(8);
     const headroom = choice < 2 ? 0 : choice < 4 ? 1 + this.random.below(64) : HEADROOM_BYTES_MAX;
     const last = headroom + end - start;
@@ -200,8 +211,9 @@ export class SimNetwork {
     const remote = { host: dialler.host.name, port: this.#nextPort++ };
     const accepted = new SimConnection(this, listening.host, remote);
     const there = this.link(dialler.host.name, listening.host.name);
-    dialler.out = new SimPipe(this, dialler, accepted, there, answer);
-    dialler.inbound = new SimPipe(this, accepted, dialler, answer, there);
+    const dials = this.dials(dialler.host.name, listening.host.name);
+    dialler.out = new SimPipe(this, dialler, accepted, there, answer, dials);
+    dialler.inbound = new SimPipe(this, accepted, dialler, answer, there, dials);
     accepted.out = dialler.inbound;
     accepted.inbound = dialler.out;
     accepted.opened = true;

@@ -18,6 +18,7 @@ export class SimPipe extends SimEvent {
   readonly #network: SimNetwork;
   readonly #link: SimLink;
   readonly #back: SimLink;
+  readonly #dials: SimLink;
   #bytes: Uint8Array = new Uint8Array(BUFFER_BYTES_MIN);
   #head = 0;
   #tail = 0;
@@ -32,13 +33,21 @@ export class SimPipe extends SimEvent {
   #ending: 'none' | 'end' | 'reset' = 'none';
   #stall: SimCall | undefined;
 
-  constructor(network: SimNetwork, source: SimConnection, target: SimConnection, link: SimLink, back: SimLink) {
+  constructor(
+    network: SimNetwork,
+    source: SimConnection,
+    target: SimConnection,
+    link: SimLink,
+    back: SimLink,
+    dials: SimLink,
+  ) {
     super(target.host, SIM_EVENT.data);
     this.#network = network;
     this.source = source;
     this.target = target;
     this.#link = link;
     this.#back = back;
+    this.#dials = dials;
     const drawn = network.random.pick([4096, 65_536, 65_536, 262_144, 1_048_576]);
     this.windowBytes = network.behaviour.windowBytes === 0 ? drawn : network.behaviour.windowBytes;
   }
@@ -61,6 +70,7 @@ export class SimPipe extends SimEvent {
     this.#bytes.set(bytes.subarray(start, end), this.#tail);
     this.#tail += end - start;
     this.#sent += end - start;
+    this.source.host.movedBytes += end - start;
     const arrivalMs = this.#nextArrivalMs(end - start);
     const last = this.#messageMs.length - 1;
     if (last >= 0 && this.#messageMs[last] === arrivalMs) {
@@ -107,7 +117,7 @@ export class SimPipe extends SimEvent {
   }
 
   override run(): void {
-    if (this.#link.held) {
+    if (this.#link.held || this.#dials.held) {
       this.#waitForLink();
       return;
     }
@@ -188,7 +198,7 @@ export class SimPipe extends SimEvent {
   #waitForLink(): void {
     const { faults, random, scheduler, behaviour } = this.#network;
     faults.bump('bytes-held-by-cut');
-    this.#link.hold(this);
+    (this.#link.held ? this.#link : this.#dials).hold(this);
     if (this.#stall !== undefined) scheduler.cancel(this.#stall);
     this.#stall = new SimCall(this.source.host, SIM_EVENT.close, () => this.#giveUp());
     const timeoutMs = random.between(behaviour.stallTimeoutMsMin, behaviour.stallTimeoutMsMax);

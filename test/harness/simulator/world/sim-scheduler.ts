@@ -87,7 +87,12 @@ export class SimScheduler {
     this.#trace.word((event.kind << 16) | (host === undefined ? 0 : host.number));
     run(host, () => event.run());
     if (this.#endOfTurn.length > 0) this.#finishTurn();
+    this.#charge(this.lastHost);
     return true;
+  }
+
+  #charge(host: SimHost | undefined): void {
+    if (host !== undefined && host.slowness !== 0) this.compute(host, host.takeCostMs());
   }
 
   /** Resumes a paused host. Its postponed events run now, in order. */
@@ -110,8 +115,14 @@ export class SimScheduler {
 
   #finishTurn(): void {
     let index = 0;
+    let turnEnd = this.#endOfTurn.length;
     try {
       while (index < this.#endOfTurn.length) {
+        // What a callback adds belongs to the next turn, as the slices of a replay do.
+        if (index === turnEnd) {
+          turnEnd = this.#endOfTurn.length;
+          this.#charge(this.#endOfTurnHosts[index]);
+        }
         const callback = this.#endOfTurn[index];
         const host = this.#endOfTurnHosts[index++];
         if (!host.alive) continue;

@@ -31,8 +31,17 @@ export interface SimPorts {
   readonly telemetry: RecordingTelemetry;
   /** Makes the process busy for `ms` of virtual time. */
   readonly compute: (ms: number) => void;
+  /** Tells the world how much fuel the commands of the process have taken. */
+  readonly meter: (fuel: () => number) => void;
   /** Sets the handler for uncaught exceptions of the process. */
   readonly onUncaught: (handler: (error: unknown) => void) => void;
+}
+
+export interface Hardware {
+  /** See `SimHost`. */
+  readonly slowness: number;
+  readonly linkBytesPerMs: number;
+  readonly diskBytesPerMs: number;
 }
 
 export interface SimCrashOptions {
@@ -95,6 +104,7 @@ export class SimWorld {
     if (this.#hosts.get(name)?.alive) throw new Error(`${name} runs already: crash or stop it first`);
     const host = new SimHost(name, ++this.#hostsMade);
     host.awaits = awaits;
+    host.slowness = this.#hosts.get(name)?.slowness ?? 0;
     this.#hosts.set(name, host);
     this.network.started(name);
     const random = this.#root.fork(`${name}/${host.number}`);
@@ -115,10 +125,25 @@ export class SimWorld {
       transport: new SimTransport(this.network, host),
       telemetry,
       compute: (ms) => this.#scheduler.compute(host, ms),
+      meter: (fuel) => {
+        host.fuel = fuel;
+      },
       onUncaught: (handler) => {
         host.onUncaught = handler;
       },
     };
+  }
+
+  /** Gives machines a speed, and their disks and the links between them a bandwidth. It outlasts restarts and `heal`. */
+  equip(names: readonly string[], draw: () => Hardware): void {
+    for (const name of names) {
+      const { slowness, linkBytesPerMs, diskBytesPerMs } = draw();
+      const host = this.#hosts.get(name);
+      host?.takeCostMs();
+      if (host !== undefined) host.slowness = slowness;
+      this.disk(name).behaviour.bytesPerMs = diskBytesPerMs;
+      for (const other of names) this.network.link(name, other).bytesPerMs = linkBytesPerMs;
+    }
   }
 
   isRunning(name: string): boolean {

@@ -77,6 +77,7 @@ final class Dispatcher {
     if (operation.overcomes(error)) return;
     ErrorCode code = error.code();
     if (code == ErrorCode.OVERLOADED && operation.kind.isPlain()) link.onOverloaded();
+    if (code == ErrorCode.UNAVAILABLE) link.isUnavailable = true;
     if (code == ErrorCode.SHUTTING_DOWN) link.drain();
     if (code == ErrorCode.WRONG_EPOCH || code == ErrorCode.NOT_REPLICA) engine.connections.refresh(link);
     double delayMs = Retry.delayMs(operation.kind, operation.attempts, error, routes == null ? 1 : routes.replicas);

@@ -49,6 +49,8 @@ final class Link {
   long chunks;
   /** The node said nothing while an answer was due. The next bytes clear this. */
   boolean isSilent;
+  /** Whether the node has found no quorum since the last heartbeat. Other replicas are tried first. */
+  boolean isUnavailable;
   double readyAtMs;
 
   private final Engine engine;

@@ -57,14 +57,14 @@ final class Routes {
 
   /** A different node each time, and a silent one only if there is no other. */
   Link any() {
-    Link silent = null;
+    Link avoided = null;
     for (int tried = 0; tried < nodes.size(); tried++) {
       turn = (turn + 1) % nodes.size();
       Link link = nodes.get(turn).up;
-      if (link != null && !link.isSilent) return link;
-      if (link != null) silent = link;
+      if (link != null && !link.isSilent && !link.isUnavailable) return link;
+      if (link != null && (avoided == null || avoided.isSilent)) avoided = link;
     }
-    return silent;
+    return avoided;
   }
 
   /**
@@ -72,12 +72,12 @@ final class Routes {
    * replica, and then to any node, which forwards the request.
    */
   private Link owner(int partition, int skip) {
-    Link silent = null;
+    Link avoided = null;
     for (int at = 0; at < replicas; at++) {
       Link link = nodes.get(nearestFirst[partition * replicas + (at + skip) % replicas]).up;
-      if (link != null && !link.isSilent) return link;
-      if (silent == null) silent = link;
+      if (link != null && !link.isSilent && !link.isUnavailable) return link;
+      if (avoided == null || (link != null && avoided.isSilent && !link.isSilent)) avoided = link;
     }
-    return silent != null ? silent : any();
+    return avoided != null ? avoided : any();
   }
 }

@@ -53,6 +53,18 @@ class OrderTest extends WithFakeNodes {
   }
 
   @Test
+  void aNodeWithoutQuorumIsTriedLast() {
+    connect(2);
+    CompletableFuture<Void> first = async.set("k", "1");
+    asked(1).refuse(ErrorCode.UNAVAILABLE, Outcome.NOT_APPLIED);
+    passUntil("the write is sent again", () -> !cluster.requests.isEmpty());
+    asked(2).confirm();
+    Checks.result(first);
+    async.set("k", "2");
+    asked(2).confirm();
+  }
+
+  @Test
   void aReadFollowsTheUnfinishedWritesToItsKey() {
     connect(2);
     async.set("k", "1");

@@ -1,0 +1,51 @@
+/** What a node knows of the links and disks of the cluster. */
+export interface Network {
+  /** Whether `from` can dial `to`, and gets its answers. */
+  reaches(from: number, to: number): boolean;
+  isDiskHung(member: number): boolean;
+}
+
+/** How one node gets to the replicas of one replica set. */
+export interface Paths {
+  /** The replicas that reach a majority. */
+  readonly fit: readonly number[];
+  /** The replicas that are fit, or can pass an operation on to one that is. */
+  readonly useful: readonly number[];
+  /** By member number: the first hop towards each replica that may propose. That of the node itself is itself. */
+  readonly firstHops: readonly (number | undefined)[];
+}
+
+/**
+ * Finds the paths from `self` (docs/design/proposers.md#who-may-propose). A fit replica may propose unless it can get to a fit one
+ * that cannot get to it: that one would have to bid against it. `isMajority` judges the replicas for which `counts` holds.
+ */
+export function findPaths(
+  self: number,
+  replicas: readonly number[],
+  isMajority: (counts: (member: number) => boolean) => boolean,
+  network: Network,
+): Paths {
+  const fit = replicas.filter(
+    (one) =>
+      !network.isDiskHung(one) && isMajority((other) => network.reaches(one, other) && !network.isDiskHung(other)),
+  );
+  const hops = new Map(replicas.map((one) => [one, firstHopsFrom(one, replicas, network)]));
+  const getsTo = (from: number, to: number): boolean => hops.get(from)?.has(to) === true;
+  const own = hops.get(self) ?? firstHopsFrom(self, replicas, network);
+  const firstHops: (number | undefined)[] = [];
+  for (const one of fit)
+    if (fit.every((other) => !getsTo(one, other) || getsTo(other, one))) firstHops[one] = own.get(one);
+  return { fit, firstHops, useful: replicas.filter((one) => fit.some((other) => getsTo(one, other))) };
+}
+
+/** The first hop of a shortest path to each of `members` that `origin` can get to through them. */
+export function firstHopsFrom(
+  origin: number,
+  members: readonly number[],
+  network: Pick<Network, 'reaches'>,
+): Map<number, number> {
+  const hops = new Map([[origin, origin]]);
+  for (const [from, hop] of hops)
+    for (const to of members) if (!hops.has(to) && network.reaches(from, to)) hops.set(to, from === origin ? to : hop);
+  return hops;
+}

@@ -1,0 +1,60 @@
+/** A bad link between two members, or with both the same a member's own trouble. */
+export type Pair = readonly [one: number, other: number];
+
+/** Trouble adds up while it lasts, and fades this many times more slowly, so that a link that flaps counts as a bad one. */
+const FADING_FACTOR = 8;
+/** Links that fail or return together are all known within less time. */
+const [LASTING_MS, MS_MAX] = [1500, 2500];
+/** A link that fails again has been silent for this long before that is noticed. */
+const RELAPSE_MS = 500;
+/** Trouble that has faded is still remembered for a relapse, for four seconds. */
+const FORGOTTEN_MS = -500;
+
+/** Remembers which links and disks have been bad lately (docs/design/proposers.md#moves). It knows no clock. */
+export class Troubles {
+  readonly #byPair: Map<string, { readonly pair: Pair; ms: number; isPresent: boolean }> = new Map();
+  readonly #byMember: Map<number, number> = new Map();
+
+  /** Hot path. */
+  has(member: number): boolean {
+    return this.#byMember.size !== 0 && this.#byMember.has(member);
+  }
+
+  /** Hot path. */
+  isLasting(member: number): boolean {
+    return this.#byMember.size !== 0 && this.#msOf(member) > LASTING_MS;
+  }
+
+  /** Whether nobody is worse off than `holder`, and `other` has at most half of its trouble, and none of its own. Hot path. */
+  shouldRelieve(other: number, holder: number): boolean {
+    if (!this.isLasting(holder) || (this.#byPair.get(nameOf([other, other]))?.ms ?? 0) > 0) return false;
+    return 2 * this.#msOf(other) <= this.#msOf(holder) && this.#msOf(holder) === Math.max(...this.#byMember.values());
+  }
+
+  #msOf(member: number): number {
+    return this.#byMember.get(member) ?? 0;
+  }
+
+  /** These pairs have been in trouble for `passedMs`, and no others. */
+  pass(passedMs: number, pairs: readonly Pair[]): void {
+    if (pairs.length + this.#byPair.size === 0) return;
+    const present = new Map(pairs.map((pair) => [nameOf(pair), pair]));
+    for (const [name, pair] of present)
+      if (!this.#byPair.has(name)) this.#byPair.set(name, { pair, ms: 0, isPresent: true });
+    this.#byMember.clear();
+    for (const [name, trouble] of this.#byPair) {
+      const { ms, isPresent: wasPresent } = trouble;
+      trouble.isPresent = present.has(name);
+      trouble.ms = trouble.isPresent
+        ? Math.min(MS_MAX, Math.max(0, ms) + passedMs + (wasPresent ? 0 : RELAPSE_MS))
+        : ms - passedMs / FADING_FACTOR;
+      if (trouble.ms < FORGOTTEN_MS) this.#byPair.delete(name);
+      if (trouble.ms > 0)
+        for (const member of new Set(trouble.pair)) this.#byMember.set(member, this.#msOf(member) + trouble.ms);
+    }
+  }
+}
+
+function nameOf(pair: Pair): string {
+  return `${Math.min(...pair)} ${Math.max(...pair)}`;
+}

@@ -1,0 +1,92 @@
+import { Namespace, Opcode } from '@memdb/protocol';
+import type { PeerLink } from '../../cluster/links/peer-link.js';
+import { nameHash } from '../../model/record.js';
+import type { Store } from '../../storage/store.js';
+import type { LargeRoot } from './large-roots.js';
+import { acceptedCounterOf } from './large-roots.js';
+import type { MissingPageFetcher } from './page-pulls.js';
+
+export interface WarmUpOptions {
+  readonly store: Store;
+  readonly pulls: MissingPageFetcher;
+  readonly links: readonly (PeerLink | undefined)[];
+  readonly reachable: (member: number) => boolean;
+  readonly isWanted: (hash: number) => boolean;
+}
+
+/** So little can be fetched while a round waits. */
+const REST_BYTES_MAX: number = 2 * 1024 * 1024;
+/** Collections that change faster than they are copied are given up after this many passes, or this many times their size. */
+const [PASSES_MAX, COPIES_MAX] = [64, 2];
+
+/**
+ * Copies the pages of large collections ahead of their roots (docs/design/collections.md#warm-up). Each pass asks the peers for
+ * their roots, and pulls what is new since the last. It stores no state of any key, so it has no part in safety.
+ */
+export class WarmUp {
+  isDone = false;
+  readonly #options: WarmUpOptions;
+  /** The newest root of each key's hash. */
+  readonly #roots: Map<number, LargeRoot & { readonly member: number }> = new Map();
+  /** The links that owe an answer, each with its connection. */
+  readonly #asked: Map<PeerLink, unknown> = new Map();
+  #phase: 'idle' | 'asking' | 'pulling' = 'idle';
+  #passes = 0;
+  readonly #bytesAtStart: number;
+  #bytesAtPass = 0;
+
+  constructor(options: WarmUpOptions) {
+    this.#options = options;
+    this.#bytesAtStart = options.pulls.fetchedBytes;
+  }
+
+  /** Call often for as long as the pages should wait for their roots. */
+  keepPages(): void {
+    const { store } = this.#options;
+    for (const [hash, { key, counter }] of this.#roots)
+      if (acceptedCounterOf(store, key) < counter) store.pages.renewPagePins(hash);
+      else this.#roots.delete(hash);
+  }
+
+  advance(): void {
+    const { pulls, links, reachable } = this.#options;
+    this.keepPages();
+    if (this.isDone) return;
+    if (this.#phase === 'idle') {
+      this.#phase = 'asking';
+      for (const link of links) if (link?.isUp === true) this.#asked.set(link, link.peer);
+      for (const link of this.#asked.keys()) link.send(Opcode.pageRoots);
+    }
+    for (const [link, connection] of this.#asked)
+      if (link.peer !== connection || !reachable(link.number)) this.#asked.delete(link);
+    if (this.#phase === 'asking' && this.#asked.size === 0) {
+      this.#phase = 'pulling';
+      this.#bytesAtPass = pulls.fetchedBytes;
+      for (const [hash, { names, member }] of this.#roots)
+        if (!pulls.isPulling(hash)) pulls.ensurePagesOfState(hash, { hasRoot: true, value: names }, member);
+    }
+    if (this.#phase === 'pulling' && ![...this.#roots.keys()].some((hash) => pulls.isPulling(hash))) this.#endPass();
+  }
+
+  #endPass(): void {
+    const { store, pulls } = this.#options;
+    const roots = [...this.#roots.values()];
+    const isWhole = roots.every(({ names }) => store.pages.hasAllPagesOfRoot(names));
+    const bytesMax = roots.reduce((sum, { bytes }) => sum + COPIES_MAX * bytes, REST_BYTES_MAX);
+    const isHopeless =
+      ++this.#passes === PASSES_MAX || pulls.fetchedBytes - this.#bytesAtStart > bytesMax || store.isDiskFull;
+    this.isDone = isHopeless || (isWhole && pulls.fetchedBytes - this.#bytesAtPass <= REST_BYTES_MAX);
+    this.#phase = 'idle';
+  }
+
+  onRoots(link: PeerLink, roots: readonly LargeRoot[]): void {
+    const { store, isWanted } = this.#options;
+    if (!this.#asked.delete(link)) return;
+    for (const root of roots) {
+      const hash = nameHash(Namespace.key, root.key, store.hashSeed);
+      if (isWanted(hash) && root.counter >= (this.#roots.get(hash)?.counter ?? 0))
+        this.#roots.set(hash, { ...root, member: link.number });
+    }
+    this.advance();
+  }
+}

@@ -1,0 +1,15 @@
+import type { SerialOperation } from './operation.js';
+
+/** Says where a key's operations go. Each answer is a member's number, which may be that of this node. */
+export interface ProposerRule {
+  /** 0 if no replica can be reached. Only an operation that `hasJustCome` may move its key. */
+  choose(operation: SerialOperation, isForwarded: boolean, hasJustCome: boolean): number;
+  /** Where to retry an operation that was forwarded to `lost`; 0 for nowhere. */
+  afterLoss(operation: SerialOperation, lost: number): number;
+  /** Where a driver must send its operations instead of bidding; 0 if it goes on. It may bid against `displaced`. */
+  rivalOf(operation: SerialOperation, displaced: number): number;
+  /** False while a Prepare of this node could only unseat another proposer, and not win. */
+  mayBid(operation: SerialOperation): boolean;
+  /** Who runs the rounds that no client asks for, given the promise in the key's record at `lsn`. */
+  caretakerOf(hash: number, promisedNode: number, lsn: number): number;
+}
