@@ -13,6 +13,8 @@ export interface ChildOptions {
   /** Pin to one core with `taskset`; undefined: wherever the kernel likes. */
   readonly core?: number | undefined;
   readonly env?: Readonly<Record<string, string>>;
+  /** The port at which it is dialled by its peers. */
+  readonly peerPort?: number;
   /** Open a message channel (for children that are ours). */
   readonly messages?: boolean;
 }
@@ -32,6 +34,8 @@ export class Children {
   readonly directory: string;
   private readonly running: Set<Child> = new Set();
   private started = 0;
+  /** What a server with this `peerPort` is started with, so that faults can tell it from the others. */
+  marksOf: ((peerPort: number) => { readonly gid: number; readonly env: Readonly<Record<string, string>> }) | undefined;
 
   constructor(parentDirectory: string) {
     this.directory = mkdtempSync(join(parentDirectory, 'memdb-bench-'));
@@ -47,9 +51,11 @@ export class Children {
     this.started++;
     const logFile = join(this.directory, `${this.started}-${name}.log`);
     const log = openSync(logFile, 'a');
+    const marks = options.peerPort === undefined ? undefined : this.marksOf?.(options.peerPort);
     const child = spawn(file, rest, {
       stdio: options.messages === true ? ['ignore', log, log, 'ipc'] : ['ignore', log, log],
-      env: { ...process.env, ...options.env },
+      env: { ...process.env, ...options.env, ...marks?.env },
+      gid: marks?.gid,
     });
     closeSync(log);
     if (child.pid === undefined) throw new Error(`could not start ${command}`);

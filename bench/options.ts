@@ -7,14 +7,18 @@ import type { Options, Part } from './context.js';
 import { atomic } from './rows/atomic.js';
 import { cas } from './rows/cas.js';
 import { client } from './rows/client.js';
+import { faults } from './rows/faults.js';
 import { imports } from './rows/import.js';
 import { redis, speed } from './rows/one-node.js';
+import { overload } from './rows/overload.js';
 import { queues } from './rows/queues.js';
 import { sizing } from './rows/sizing.js';
 import { workloads } from './rows/workloads.js';
 
 export const PARTS: Readonly<Record<string, Part>> = {
   workloads,
+  overload,
+  faults,
   queues,
   atomic,
   cas,
@@ -62,6 +66,7 @@ export function parseOptions(args: readonly string[]): Options {
       loads: { type: 'string' },
       databases: { type: 'string' },
       depths: { type: 'string' },
+      cores: { type: 'string' },
       keys: { type: 'string' },
       minutes: { type: 'string', default: '10' },
       warm: { type: 'string' },

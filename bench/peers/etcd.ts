@@ -12,7 +12,7 @@ export function etcdVersion(): string | undefined {
  * Three etcd members on loopback, each with a directory of its own, with the settings that etcd comes with (a put is
  * answered when a majority has it on disk). Not pinned: three processes share all cores, as MemDB's three nodes do.
  */
-export async function startEtcd(children: Children): Promise<Peer> {
+export async function startEtcd(children: Children, flags: readonly string[] = []): Promise<Peer> {
   if (etcdVersion() === undefined) throw new Error('etcd is not on the PATH: apt-get install etcd-server');
   const clientPorts: number[] = [];
   const peerPorts: number[] = [];
@@ -28,7 +28,7 @@ export async function startEtcd(children: Children): Promise<Peer> {
     args.push('--log-level', 'error', '--initial-cluster', cluster, '--initial-cluster-state', 'new');
     args.push('--initial-advertise-peer-urls', peerUrl, '--listen-peer-urls', peerUrl);
     args.push('--advertise-client-urls', clientUrl, '--listen-client-urls', clientUrl);
-    return children.start('etcd', 'etcd', args);
+    return children.start('etcd', 'etcd', [...args, ...flags], { peerPort: peerPorts[member] });
   });
   for (let member = 0; member < MEMBERS; member++) {
     await untilReady(members[member], () => isHealthy(clientPorts[member]), 100);

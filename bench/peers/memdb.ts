@@ -11,7 +11,7 @@ const CHECKOUT: string = fileURLToPath(new URL('../../..', import.meta.url));
 /** What a server finds: this very runtime under its name, and what `bin/memdb.js` sets when it is the one to be started. */
 const ENVIRONMENT: Readonly<Record<string, string>> = {
   PATH: `${dirname(process.execPath)}${delimiter}${process.env.PATH}`,
-  GLIBC_TUNABLES: process.env.GLIBC_TUNABLES ?? 'glibc.malloc.hugetlb=1',
+  GLIBC_TUNABLES: process.env.GLIBC_TUNABLES ?? 'glibc.malloc.hugetlb=1:glibc.malloc.mmap_threshold=262144',
   // As under a service manager: whoever has it set in his shell has Node.js read a file of certificates at each start, for 50 ms.
   NODE_EXTRA_CA_CERTS: '',
 };
@@ -67,7 +67,11 @@ export async function startMemdb(children: Children, options: MemdbOptions): Pro
     for (const [name, value] of Object.entries(settings)) args.push('--set', `${name}=${value}`);
     const core = options.nodes === 1 ? SERVER_CORE : undefined;
     const [command, ...words] = commandFor(options.profileDirectory, options.checkout);
-    return children.start(`memdb${index}`, command, [...words, ...args], { core, env: ENVIRONMENT });
+    return children.start(`memdb${index}`, command, [...words, ...args], {
+      core,
+      env: ENVIRONMENT,
+      peerPort: ports[index],
+    });
   };
   const running = Array.from({ length: options.nodes }, (_, index) => launch(index));
   for (let index = 0; index < running.length; index++) {
