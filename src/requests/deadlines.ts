@@ -96,8 +96,9 @@ export class RequestDeadlines {
     const isLinked = link.isUp && link.generation !== 0;
     const disk = vitals.diskOf(number);
     const owes = isLinked && (disk === DiskState.hung || (disk === DiskState.working && stream?.idle === false));
-    // A long record on a slow link is acknowledged only at its end.
-    const position = (stream?.acknowledgedLsn ?? 0) + (link.retainedBytes === 0 ? 0 : link.takenBytes);
+    // A long record on a slow link is acknowledged only at its end. What is sent again after a refusal is no progress.
+    const isOnItsWay = link.retainedBytes !== 0 && stream?.isRefused !== true;
+    const position = (stream?.acknowledgedLsn ?? 0) + (isOnItsWay ? link.takenBytes : 0);
     const owedMs = stored.stillMs(owes ? position : undefined, vitals.ranMs);
     const silentMs = heard.stillMs(link.heardMs, vitals.ranMs);
     if (!isLinked || (silentMs >= timeoutMs && !reachable(number))) return IS_GONE;
