@@ -76,7 +76,7 @@ const innerLayers = [
   {
     name: 'client',
     folder: 'clients/typescript/src',
-    layers: ['collections', 'calls', 'cluster', 'dispatch', 'connection', 'request'],
+    layers: ['(locks|databases)', 'collections', 'calls', 'cluster', 'dispatch', 'connection', 'request'],
     shared: ['options', 'ports'],
   },
 ];

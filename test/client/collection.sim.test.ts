@@ -1,43 +1,7 @@
-import { type Client, MemDbError } from '@memdb/client';
+import type { MemDbError } from '@memdb/client';
 import test from 'ava';
 import { libraryClient } from '../harness/simulator/actors/connections.js';
-import { SimCluster, type SimClusterOptions } from '../harness/simulator/world/sim-cluster.js';
-import { SimWorld } from '../harness/simulator/world/sim-world.js';
-
-/** Runs a program with a client of simulated nodes. */
-async function withClient(
-  options: Partial<SimClusterOptions>,
-  program: (db: Client, cluster: SimCluster) => Promise<void>,
-): Promise<void> {
-  const world = new SimWorld(1);
-  const cluster = new SimCluster(world, { nodes: 3, partitions: 4, ...options });
-  cluster.start();
-  cluster.awaitReady();
-  const db = libraryClient(cluster, world.createPorts('client'), {});
-  const run = async (): Promise<void> => {
-    await db.ready();
-    await program(db, cluster);
-    await db.close();
-  };
-  await world.settle(run(), world.nowMs + 600_000);
-  if (cluster.fatal.size !== 0) throw new Error(cluster.fatalTexts().join('\n'));
-}
-
-/** "code outcome: message" of a call that must fail. */
-async function failureOf(call: Promise<unknown>): Promise<string> {
-  const error = await call.catch((thrown) => thrown);
-  return error instanceof MemDbError ? `${error.code} ${error.outcome}: ${error.message}` : `no MemDbError: ${error}`;
-}
-
-async function all<Item>(scan: AsyncIterable<Item>): Promise<Item[]> {
-  const items: Item[] = [];
-  for await (const item of scan) items.push(item);
-  return items;
-}
-
-function pass({ world }: SimCluster, ms: number): Promise<void> {
-  return new Promise((resolve) => world.at(world.nowMs + ms, resolve));
-}
+import { all, failureOf, pass, withClient } from './support/client-stage.js';
 
 test('a hash of the client stores, counts and deletes fields, as text and as bytes', (t) =>
   withClient({}, async (db) => {

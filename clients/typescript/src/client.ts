@@ -5,6 +5,7 @@ import {
   type CommandWords,
   decodeCasReply,
   decodeChangeReply,
+  isAtomicDatabase,
   isKeyId,
   type KeyChange,
   type MemDbError,
@@ -13,7 +14,6 @@ import {
   Role,
   type ScanPlace,
   type ScanReply,
-  type WireStamp,
 } from '@memdb/protocol';
 import { Admin } from './calls/admin.js';
 import { checkedPrefixBytes, encodeRequiredReplies, typeErrorOf } from './calls/arguments.js';
@@ -47,13 +47,20 @@ import { Alarm } from './connection/alarm.js';
 import { HandshakeTimeouts } from './connection/handshake-timeouts.js';
 import type { Link, LinkContext } from './connection/link.js';
 import { Session } from './connection/session.js';
+import { AtomicDatabase } from './databases/atomic-database.js';
+import { type CompareAndSetResult, checkDatabase, type Database } from './databases/database.js';
+import { PartitionedDatabase } from './databases/partitioned-database.js';
 import { Dispatcher } from './dispatch/dispatcher.js';
 import { type ClientStatistics, createStatistics, type Statistics } from './dispatch/statistics.js';
+import { Election } from './locks/election.js';
+import type { Lock } from './locks/lock.js';
+import { Locks } from './locks/locks.js';
 import type {
   CasOptions,
   ConnectOptions,
   Key,
   KeysOptions,
+  LockOptions,
   OperationOptions,
   QuorumGetOptions,
   ReadOptions,
@@ -70,18 +77,6 @@ import { Form } from './request/operation.js';
 import { acceptorStateRequest, readNothing, scanRequest } from './request/prepared-request.js';
 import type { QuorumGetResult, Version } from './request/quorum-result.js';
 import { bytesOf, textOf } from './request/text.js';
-
-/** The result of `db.compareAndSet`. */
-export interface CompareAndSetResult {
-  /** True if the key had the expected value and was updated. */
-  readonly applied: boolean;
-  /** The key's actual value if the comparison failed. Undefined if the key was absent or the comparison succeeded. */
-  readonly actual: string | undefined;
-  /** The value that failed the comparison (`actual`) as bytes, for binary values. */
-  readonly actualBytes: Uint8Array | undefined;
-  /** The stamp (Lamport timestamp) of the key's current version. */
-  readonly stamp: WireStamp;
-}
 
 export interface CreateClientOptions extends ConnectOptions {
   readonly ports: ClientPorts;
@@ -111,6 +106,8 @@ export class Client {
   readonly #dispatcher: Dispatcher;
   readonly #connections: Connections;
   readonly #calls: Calls;
+  readonly #locks: Locks;
+  readonly #databases: Database[] = [];
   readonly #ready: Promise<void>;
   readonly #connectTimer: Alarm;
   #whenOpened: (error: MemDbError | undefined) => void = noop;
@@ -141,6 +138,7 @@ export class Client {
       session: this.session,
       ports,
     });
+    this.#locks = new Locks(this.#calls, ports);
     this.admin = new Admin(this.#calls, () => this.topology);
     const identity = new Uint8Array(16);
     ports.random.fill(identity);
@@ -483,6 +481,50 @@ export class Client {
     return new List(new CollectionCommands(this.#calls, key), readText);
   }
 
+  /**
+   * Returns a handle for a database that Redis clients can `SELECT`, 0 to 255, without contacting the cluster. It uses
+   * this client's connections. The databases from 16 on are atomic, and have transactions.
+   *
+   * @example await db.database(16).transaction(async (tx) => tx.set('copy', (await tx.get('original')) ?? ''));
+   */
+  database(number: number): Database {
+    checkDatabase(number);
+    this.#databases[number] ??= isAtomicDatabase(number)
+      ? new AtomicDatabase(number, this.#calls, this.#ports)
+      : new PartitionedDatabase(number, this, this.#calls);
+    return this.#databases[number];
+  }
+
+  /**
+   * Waits for the lock `name`, behind those who asked earlier. The lock is the key of that name. It renews its lease
+   * until it is released, or lost (`docs/locks.md`).
+   *
+   * @example await using lock = await db.lock('report', { leaseMs: 10_000 });
+   */
+  lock(name: Key, options: LockOptions = {}): Promise<Lock> {
+    return this.#locks.lock(name, options);
+  }
+
+  /**
+   * Like `lock`, but returns undefined if another has the lock. If that holder seems to be dead, the call waits for its
+   * lease to end, and takes the lock.
+   *
+   * @example const lock = await db.tryLock('report'); if (lock === undefined) return;
+   */
+  tryLock(name: Key, options: LockOptions = {}): Promise<Lock | undefined> {
+    return this.#locks.tryLock(name, options);
+  }
+
+  /**
+   * Returns a handle for the election `name`, without contacting the cluster. An election is a lock whose holder
+   * publishes a value.
+   *
+   * @example const term = await db.election('billing').campaign('10.0.0.7:8080');
+   */
+  election(name: Key, options: Pick<LockOptions, 'leaseMs'> = {}): Election {
+    return new Election(this.#locks, name, options);
+  }
+
   /** Returns a counter's value from a majority of its replicas, regardless of the client's default consistency. */
   async getQuorumCounter(name: Key, options?: OperationOptions): Promise<bigint> {
     return this.counter(name).get({ ...options, consistency: 'quorum' });
@@ -540,10 +582,11 @@ export class Client {
   }
 
   /**
-   * Refuses new operations, ends watches, waits for running operations (at most their time limits), and closes all
-   * connections. It is safe to call more than once.
+   * Refuses new operations, ends watches, releases locks, waits for running operations (at most their time limits), and
+   * closes all connections. It is safe to call more than once.
    */
   close(): Promise<void> {
+    this.#locks.close();
     this.#closing ??= new Promise((resolve) => {
       this.#calls.close(() => {
         this.#connectTimer.stop();

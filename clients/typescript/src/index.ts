@@ -24,7 +24,7 @@ export {
   type PutEvent,
   type WatchEvent,
 } from './calls/watch-event.js';
-export { Client, type CompareAndSetResult, type CreateClientOptions, createClient } from './client.js';
+export { Client, type CreateClientOptions, createClient } from './client.js';
 export type { ClientEvents, NodeEvent, ResetEvent } from './cluster/connections.js';
 export type { NodeDescription, TopologyDescription } from './cluster/topology.js';
 export type { Collection, CollectionScan, ExpireOptions } from './collections/collection.js';
@@ -35,7 +35,11 @@ export type { RankOptions, ScoredMember, ScoreRangeOptions, SortedSet } from './
 export type { Values } from './collections/words.js';
 export { connect } from './connect.js';
 export type { Session } from './connection/session.js';
+export type { CompareAndSetResult, Database } from './databases/database.js';
+export type { Transaction } from './databases/transaction.js';
 export type { ClientStatistics } from './dispatch/statistics.js';
+export type { Election, WaitOptions } from './locks/election.js';
+export type { Lock } from './locks/lock.js';
 export type {
   AddOptions,
   CasOptions,
@@ -45,6 +49,7 @@ export type {
   Key,
   KeysOptions,
   KillOptions,
+  LockOptions,
   OperationOptions,
   QuorumGetOptions,
   ReadOptions,

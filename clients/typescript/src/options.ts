@@ -137,6 +137,18 @@ export interface QuorumGetOptions extends OperationOptions {
   readonly replies?: 'quorum' | 'all' | number;
 }
 
+export interface LockOptions {
+  /**
+   * For how many milliseconds the lock stays with a holder that has stopped renewing it, 100 to a billion. Default
+   * 10,000. It should be at least 2,000, so that a renewal can get past a node that hangs.
+   */
+  readonly leaseMs?: number | undefined;
+  /** The call fails with `timeout` when it has waited for this many milliseconds. Default: it waits for ever. */
+  readonly timeoutMs?: number | undefined;
+  /** Ends the wait with the error `aborted`. It does not release a lock that is held. */
+  readonly signal?: AbortSignal | undefined;
+}
+
 export interface KillOptions extends OperationOptions {
   /** If true, the node finishes accepted requests, syncs and exits with 0. By default its process ends at once. */
   readonly graceful?: boolean;

@@ -13,6 +13,7 @@ import type {
   Key,
   KeysOptions,
   KillOptions,
+  LockOptions,
   QuorumGetOptions,
   ReadOptions,
   SetOptions,
@@ -84,6 +85,7 @@ type OptionName = keyof (ConnectOptions &
   KeysOptions &
   WatchOptions &
   QuorumGetOptions &
+  LockOptions &
   KillOptions);
 
 /** The option names of all client methods. Each method accepts them all, so programs can share an options object. */
@@ -98,6 +100,7 @@ const KNOWN_OPTION_NAMES: Readonly<Record<OptionName | 'ports', true>> = {
   from: true,
   counters: true,
   collections: true,
+  leaseMs: true,
   graceful: true,
   zone: true,
   connectTimeoutMs: true,

@@ -18,6 +18,7 @@ import {
   type SerialOperation,
   type Settlement,
   serialKeyOperation,
+  storedVerdictRequest,
 } from './serial-operation.js';
 import { checkExpiresAt, checkTimeoutMs, checkTtlMs, encodeConsistency, expiryOf } from './settings.js';
 
@@ -62,6 +63,10 @@ export class Calls {
 
   get era(): number {
     return this.#dispatcher.era;
+  }
+
+  get isClosed(): boolean {
+    return this.#isClosed;
   }
 
   /** Refuses new calls, and calls `callback` once all earlier ones have ended. */
@@ -130,9 +135,11 @@ export class Calls {
     const { era } = this;
     if (this.#serialContext.ids.isFromBeforeReset(named.id, era)) return 'unknown';
     try {
-      return await this.prepared({ ...resolveRequest(named), era }, options);
+      const settlement = await this.prepared({ ...resolveRequest(named), era }, options);
+      if (settlement !== 'applied' || !named.isConditional) return settlement;
+      return await this.prepared({ ...storedVerdictRequest(named), era }, options);
     } catch (error) {
-      if (this.era === era) throw error;
+      if (this.era === era && (error as MemDbError).code !== 'operation-forgotten') throw error;
       return 'unknown';
     }
   }
@@ -185,7 +192,7 @@ export class Calls {
     read: ReadBody<Result>,
   ): Promise<Result> {
     if (this.#isClosed) throw closedError();
-    const timeoutMs = this.#timeoutOf(options);
+    const timeoutMs = this.timeoutOf(options);
     if (options?.consistency !== undefined) encodeConsistency(options.consistency);
     this.#serialsInFlight++;
     try {
@@ -233,7 +240,7 @@ export class Calls {
   /** Validates a call's options (throws MemDbError), then returns a pooled operation that is set up with them. */
   #operationFromOptions(options: SetOptions | undefined, stores = false): Operation {
     if (this.#isClosed) throw closedError();
-    const timeoutMs = this.#timeoutOf(options);
+    const timeoutMs = this.timeoutOf(options);
     const level = options?.consistency === undefined ? this.level : encodeConsistency(options.consistency);
     if (options?.signal?.aborted === true) throw abortedBeforeStartError(options.signal);
     const mayExpire = stores && options !== undefined;
@@ -249,7 +256,7 @@ export class Calls {
   }
 
   /** Checks the options that every call takes, and returns its time limit. Throws MemDbError. */
-  #timeoutOf(options: OperationOptions | undefined): number {
+  timeoutOf(options: OperationOptions | undefined): number {
     if (options === undefined) return this.#settings.timeoutMs;
     checkOptionNames(options);
     if (options.signal !== undefined) checkSignal(options.signal);

@@ -2,6 +2,7 @@ import {
   type CommandsReply,
   type CommandWords,
   decodeCommandsReply,
+  decodeResp,
   encodeCommands,
   encodeMessage,
   encodeSerialRequest,
@@ -9,8 +10,12 @@ import {
   Namespace,
   Opcode,
   ProtocolError,
+  type RespValue,
   type SerialRequest,
+  stampCounter,
+  stampNode,
   VALUE_BYTES_HARD_MAX,
+  type WireStamp,
 } from '@memdb/protocol';
 import type { Key, OperationOptions } from '../options.js';
 import { commandsTooLargeError } from '../request/failures.js';
@@ -48,6 +53,22 @@ export function queryRequest<Result>(
   const target = { namespace: Namespace.key, key: checkedKeyBytes(name) };
   const body = encodeSerialRequest({ ...fieldsOf(commands), ...target, id: undefined, isRepeated: false }, false);
   return { opcode: Opcode.query, body, target: { kind: 'owners', name: target, skip: 0 }, read };
+}
+
+/** The reply to a `query` or `execute`. */
+export interface StepReply {
+  /** Whether the key was written. `SerialCall` needs it: a reply without a write does not count once a retry was sent. */
+  readonly applied: boolean;
+  /** The stamp of the key after the commands. */
+  readonly stamp: WireStamp;
+  /** One for each command, or none if their guard has failed. */
+  readonly replies: readonly RespValue[];
+}
+
+export function readStepReply(bytes: Uint8Array, view: DataView, start: number, end: number): StepReply {
+  const { applied, replies } = decodeCommandsReply(bytes, view, start, end);
+  const stamp = { counter: stampCounter(view, start), node: stampNode(view, start) };
+  return { applied, stamp, replies: replies.map(decodeResp) };
 }
 
 function fieldsOf(commands: readonly CommandWords[]): Pick<SerialRequest, 'expected' | 'value' | 'ttlMs'> {

@@ -1,8 +1,11 @@
 import {
   type AnsweredRange,
   clientOperationId,
+  decodeCommandsReply,
   decodeResolveReply,
+  decodeResp,
   decodeSerialAddReply,
+  encodeCommands,
   encodeSerialAdd,
   encodeSerialRequest,
   FRAME_BYTES_FLOOR,
@@ -12,6 +15,7 @@ import {
   Opcode,
   type OperationId,
   Resolution,
+  type RespValue,
   readOperationId,
   type SerialName,
   type SerialRequest,
@@ -32,6 +36,11 @@ export type Settlement = 'applied' | 'not-applied' | 'unknown';
 /** A serial (Paxos) operation that has no id yet. Its request is encoded anew, with the id, for each attempt. */
 export interface SerialOperation extends SerialName {
   readonly opcode: Opcode;
+  /**
+   * Commands of an atomic database whose first reply says whether they took effect (`hasTakenEffect`). The database may
+   * count them as applied although their condition failed, since testing it removes expired keys.
+   */
+  readonly isConditional?: boolean;
   /** Encodes the request body of one attempt. `isRepeated` says that an earlier attempt may have been applied. */
   readonly encode: (id: OperationId, isRepeated: boolean, answered: AnsweredRange | undefined) => Uint8Array;
 }
@@ -65,6 +74,8 @@ export function serialAddOperation(name: Uint8Array, amount: bigint): SerialOper
 
 /** Length of the header (id and namespace) that precedes the key in a base64url-decoded `operationId`. */
 const ID_HEADER_BYTES: number = OPERATION_ID_BYTES + 1;
+/** Set in that header's byte of the namespace. */
+const CONDITIONAL_FLAG = 0x80;
 
 /**
  * Generates the ids by which nodes deduplicate serial (Paxos) operations: a session id and a sequence number. Sequence
@@ -132,6 +143,29 @@ function readSettlement(bytes: Uint8Array, view: DataView, start: number, end: n
   return resolution === Resolution.notApplied ? 'not-applied' : 'unknown';
 }
 
+/** Whether conditional commands took effect, by their first reply. A guard that fails leaves no replies. */
+export function hasTakenEffect(first: RespValue | undefined): boolean {
+  return first === 1 || (typeof first === 'object' && first !== null && 'status' in first);
+}
+
+/**
+ * Builds the request for the replies that a database keeps of conditional commands that it counts as applied. It is a
+ * retry of their id without any commands, so it can change nothing.
+ */
+export function storedVerdictRequest({ id, namespace, key }: OperationReference): PreparedRequest<Settlement> {
+  const value = encodeCommands([], 2);
+  return {
+    opcode: Opcode.execute,
+    body: encodeSerialRequest({ namespace, key, ttlMs: 0, id, isRepeated: true, expected: undefined, value }, false),
+    target: { kind: 'owners', name: { namespace, key }, skip: 0 },
+    read: (...body) => {
+      const { applied, replies } = decodeCommandsReply(...body);
+      if (!applied) return 'unknown';
+      return hasTakenEffect(replies[0] && decodeResp(replies[0])) ? 'applied' : 'not-applied';
+    },
+  };
+}
+
 /** Decodes the reply to a serial (Paxos) counter add: the sum of all serial adds so far. */
 export function readSerialAddSum(bytes: Uint8Array, view: DataView, start: number, end: number): bigint {
   return decodeSerialAddReply(bytes, view, start, end).value;
@@ -140,13 +174,14 @@ export function readSerialAddSum(bytes: Uint8Array, view: DataView, start: numbe
 /** An operation id, together with the key or counter that the operation targets. */
 interface OperationReference extends SerialName {
   readonly id: OperationId;
+  readonly isConditional: boolean;
 }
 
 /** Formats the `operationId` string that errors carry: id, namespace byte and key, in base64url. */
-function formatOperationId(id: OperationId, { namespace, key }: SerialName): string {
+function formatOperationId(id: OperationId, { namespace, key, isConditional }: SerialOperation): string {
   const bytes = Buffer.alloc(ID_HEADER_BYTES + key.length);
   writeOperationId(new DataView(bytes.buffer, bytes.byteOffset), 0, id);
-  bytes[OPERATION_ID_BYTES] = namespace;
+  bytes[OPERATION_ID_BYTES] = namespace | (isConditional === true ? CONDITIONAL_FLAG : 0);
   bytes.set(key, ID_HEADER_BYTES);
   return bytes.toString('base64url');
 }
@@ -154,13 +189,14 @@ function formatOperationId(id: OperationId, { namespace, key }: SerialName): str
 /** Parses an error's `operationId` string into id, namespace and key. Throws MemDbError if it is malformed. */
 export function parseOperationId(text: string): OperationReference {
   const bytes = Buffer.from(text, 'base64url');
-  const namespace = bytes[OPERATION_ID_BYTES] ?? 0;
+  const kind = bytes[OPERATION_ID_BYTES] ?? 0;
+  const namespace = kind & ~CONDITIONAL_FLAG;
   const isSound = bytes.length > ID_HEADER_BYTES && namespace <= Namespace.counter;
   if (!isSound || bytes.toString('base64url') !== text) {
     throw badArgument('operationId must be the one that an error of a serial operation carries.');
   }
   const id = readOperationId(new DataView(bytes.buffer, bytes.byteOffset), 0);
-  return { id, namespace, key: Uint8Array.from(bytes.subarray(ID_HEADER_BYTES)) };
+  return { id, namespace, key: Uint8Array.from(bytes.subarray(ID_HEADER_BYTES)), isConditional: kind !== namespace };
 }
 
 /**
@@ -171,7 +207,7 @@ export function errorWithOperationId(
   error: MemDbError,
   isRepeated: boolean,
   id: OperationId,
-  name: SerialName,
+  name: SerialOperation,
 ): MemDbError {
   // Every attempt of an add that overflows is refused, so none can have been applied.
   const outcome = isRepeated && error.code !== 'counter-overflow' ? 'unknown' : error.outcome;

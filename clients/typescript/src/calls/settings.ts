@@ -17,7 +17,7 @@ const DEFAULT_MAX_RETAINED_BYTES = 1_048_576;
 /** Lower bound of option `maxRetainedBytes`. Below the socket's high-water mark, `drain` would never fire. */
 const RETAINED_BYTES_MIN = 65_536;
 /** The longest delay that a timer supports. */
-const TIMER_DELAY_MS_MAX = 2 ** 31 - 1;
+export const TIMER_DELAY_MS_MAX: number = 2 ** 31 - 1;
 const INTEGER_OPTION_MAX = 2 ** 31 - 1;
 
 /** Checks the options and fills in defaults. Throws MemDbError `bad-request`. */
@@ -134,7 +134,7 @@ export function expiryOf(options: CasOptions | undefined): { readonly ttlMs: num
   return { ttlMs: checkTtlMs(options?.ttlMs), expiresAtMs: options ? checkExpiresAt(options) : 0 };
 }
 
-function integerOptionInRange(
+export function integerOptionInRange(
   name: string,
   value: number | undefined,
   otherwise: number,

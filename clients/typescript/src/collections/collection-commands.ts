@@ -6,7 +6,7 @@ import type { CasOptions, Key, OperationOptions, Value } from '../options.js';
 import { badArgument } from '../request/failures.js';
 import type { ReadBody } from '../request/prepared-request.js';
 import { bytesOf } from '../request/text.js';
-import { errorOfReply, type ReadReply } from './replies.js';
+import { errorIn, type ReadReply } from './replies.js';
 
 /** A Redis command without its key: the name, and the arguments that follow the key. */
 export type Command = readonly [name: string, ...words: Value[]];
@@ -23,11 +23,14 @@ type Answer<Result> = { readonly applied: boolean } & ({ readonly result: Result
 /** Sends single Redis commands on one key to its proposer, and returns their results. */
 export class CollectionCommands {
   readonly #calls: Calls;
+  readonly #name: Uint8Array;
   readonly #key: Uint8Array;
 
-  constructor(calls: Calls, key: Key) {
+  /** `rootKey` is that of the atomic database which has the collection. */
+  constructor(calls: Calls, name: Key, rootKey?: Uint8Array) {
     this.#calls = calls;
-    this.#key = checkedPrefixBytes(key);
+    this.#name = checkedPrefixBytes(name);
+    this.#key = rootKey ?? this.#name;
   }
 
   async query<Result>(command: Command, read: ReadReply<Result>, options?: OperationOptions): Promise<Result> {
@@ -51,7 +54,7 @@ export class CollectionCommands {
   }
 
   #wordsOf([name, ...words]: Command): CommandWords {
-    return [bytesOf(name), this.#key, ...words.map(checkedBytes)];
+    return [bytesOf(name), this.#name, ...words.map(checkedBytes)];
   }
 }
 
@@ -60,8 +63,8 @@ function answerReader<Result>(read: ReadReply<Result>): ReadBody<Answer<Result>>
     const { applied, replies } = decodeCommandsReply(bytes, view, start, end);
     if (replies.length !== 1) throw new ProtocolError('bad-request', start, `${replies.length} replies to one command`);
     const reply = decodeResp(replies[0] as Uint8Array);
-    const isError = typeof reply === 'object' && reply !== null && 'error' in reply;
-    return isError ? { applied, error: errorOfReply(reply.error) } : { applied, result: read(reply) };
+    const error = errorIn(reply);
+    return error === undefined ? { applied, result: read(reply) } : { applied, error };
   };
 }
 

@@ -67,7 +67,7 @@ const KNOWN_ERRORS: readonly (readonly [start: string, code: ErrorCodeName, mess
     'counter-overflow',
     'The field would leave the 64-bit range; nothing was added.',
   ],
-  ['ERR string exceeds', 'value-too-large', 'An element is longer than limits.max_value; store it in parts.'],
+  ['ERR string exceeds', 'value-too-large', 'A value or element is longer than limits.max_value; store it in parts.'],
   [
     'ERR the reply would exceed',
     'batch-too-large',
@@ -77,9 +77,32 @@ const KNOWN_ERRORS: readonly (readonly [start: string, code: ErrorCodeName, mess
   ['ERR no such key', 'bad-request', 'The list has no element at this index: it is empty.'],
 ];
 
+/** The first words of the error replies whose text says all. */
+const CODES_BY_WORD: ReadonlyMap<string, ErrorCodeName> = new Map([
+  ['NOPERM', 'not-permitted'],
+  ['OOM', 'memory-full'],
+  ['LOADING', 'unavailable'],
+]);
+
 /** The error for the error reply of a command. A command that fails changes nothing. */
-export function errorOfReply(text: string): MemDbError {
+function errorOfReply(text: string): MemDbError {
+  const [word = ''] = text.split(' ', 1);
+  const codeOfWord = CODES_BY_WORD.get(word);
+  if (codeOfWord !== undefined) return new MemDbError(codeOfWord, text.slice(word.length + 1));
   const known = KNOWN_ERRORS.find(([start]) => text.startsWith(start));
   const [, code, message] = known ?? [text, 'bad-request', `The node refused the command: ${text}`];
   return new MemDbError(code, message, { outcome: 'not-applied', retryable: false, cause: new Error(text) });
+}
+
+/** The error that a reply stands for; undefined if it is no error reply. */
+export function errorIn(reply: RespValue): MemDbError | undefined {
+  return typeof reply === 'object' && reply !== null && 'error' in reply ? errorOfReply(reply.error) : undefined;
+}
+
+/** Throws MemDbError for an error reply, and ProtocolError for a missing one. */
+export function checkedReply(reply: RespValue | undefined): RespValue {
+  if (reply === undefined) return unexpected('there');
+  const error = errorIn(reply);
+  if (error !== undefined) throw error;
+  return reply;
 }

@@ -1,5 +1,6 @@
 import type { MemDbError } from '@memdb/protocol';
 import type { Random, Timers } from '../ports.js';
+import { onAbort } from './on-abort.js';
 import { Form, type Operation } from './operation.js';
 
 export const RETRY_FIRST_MS = 4;
@@ -44,13 +45,14 @@ export function backoffMs(failures: number, firstMs: number, maxMs: number, rand
 
 /** Resolves after `delayMs`, or as soon as `signal` fires. */
 export function pause(timers: Timers, delayMs: number, signal: AbortSignal | undefined): Promise<void> {
+  if (signal?.aborted === true) return Promise.resolve();
   return new Promise((resolve) => {
     const end = (): void => {
       timers.stop(timer);
-      signal?.removeEventListener('abort', end);
+      stopListening();
       resolve();
     };
     const timer = timers.start(delayMs, end);
-    signal?.addEventListener('abort', end);
+    const stopListening = onAbort(signal, end);
   });
 }

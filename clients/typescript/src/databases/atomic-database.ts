@@ -1,0 +1,267 @@
+import { byteText, MemDbError, type RespValue, textBytes, type WireStamp } from '@memdb/protocol';
+import { checkedBytes, checkedKeyBytes, checkedPrefixBytes } from '../calls/arguments.js';
+import type { Calls } from '../calls/calls.js';
+import type { StepReply } from '../calls/commands.js';
+import { Scan } from '../calls/scan.js';
+import { hasTakenEffect } from '../calls/serial-operation.js';
+import { CollectionCommands } from '../collections/collection-commands.js';
+import { Hash } from '../collections/hash.js';
+import { List } from '../collections/list.js';
+import {
+  arrayOf,
+  checkedReply,
+  errorIn,
+  optional,
+  type ReadReply,
+  readBoolean,
+  readBytes,
+  readNumber,
+  readText,
+} from '../collections/replies.js';
+import { SetOf } from '../collections/set-of.js';
+import { SortedSet } from '../collections/sorted-set.js';
+import type {
+  CasOptions,
+  Key,
+  KeysOptions,
+  OperationOptions,
+  ReadOptions,
+  SetOptions,
+  Value,
+  WriteOptions,
+} from '../options.js';
+import type { ClientPorts } from '../ports.js';
+import type { ManyResult } from '../request/batch.js';
+import type { Version } from '../request/quorum-result.js';
+import { textOf } from '../request/text.js';
+import { CommitQueue } from './commit-queue.js';
+import type { CompareAndSetResult, Comparison, Database } from './database.js';
+import { failed, forManyKeys, type Outcome } from './many-keys.js';
+import { expiryWords, RootKey, type Words } from './root-key.js';
+import type { Transaction } from './transaction.js';
+import { TransactionCall, type TransactionContext } from './transaction-call.js';
+
+/** The most keys in one request of `getMany`, `setMany` or `keys`. */
+const KEYS_PER_REQUEST = 1000;
+
+/** One of the databases 16 to 255. Each call is a few Redis commands on its root key, and so is linearizable. */
+export class AtomicDatabase implements Database {
+  readonly number: number;
+  readonly #root: RootKey;
+  readonly #transactions: TransactionContext;
+
+  constructor(number: number, calls: Calls, ports: ClientPorts) {
+    this.number = number;
+    this.#root = new RootKey(number, calls);
+    this.#transactions = { root: this.#root, commits: new CommitQueue(), ports };
+  }
+
+  get(key: Key, options?: ReadOptions): Promise<string | undefined> {
+    return this.#read('get', key, optional(readText), options);
+  }
+
+  getBytes(key: Key, options?: ReadOptions): Promise<Uint8Array | undefined> {
+    return this.#read('get', key, optional(readBytes), options);
+  }
+
+  async getVersion(key: Key, options?: ReadOptions): Promise<Version> {
+    const name = checkedKeyBytes(key);
+    const commands = ['get', 'pexpiretime', 'memdb.versions'].map((command) => [command, name]);
+    const { replies, stamp } = await this.#step(commands, false, options);
+    const bytes = optional(readBytes)(checkedReply(replies[0]));
+    const expiresAtMs = readNumber(checkedReply(replies[1]));
+    const version = { value: bytes && textOf(bytes), bytes, stamp: stampOfKey(replies[2], stamp) };
+    return expiresAtMs < 0 ? version : { ...version, expiresAt: new Date(expiresAtMs) };
+  }
+
+  getMany(keys: Iterable<Key>, options?: ReadOptions): Promise<ManyResult<string | undefined>[]> {
+    return this.#getMany(keys, optional(readText), options);
+  }
+
+  getManyBytes(keys: Iterable<Key>, options?: ReadOptions): Promise<ManyResult<Uint8Array | undefined>[]> {
+    return this.#getMany(keys, optional(readBytes), options);
+  }
+
+  contains(key: Key, options?: ReadOptions): Promise<boolean> {
+    return this.#read('exists', key, readBoolean, options);
+  }
+
+  async set(key: Key, value: Value, options?: SetOptions): Promise<void> {
+    checkedReply((await this.#step([setCommand(key, value, options)], true, options)).replies[0]);
+  }
+
+  setMany(entries: Iterable<readonly [Key, Value]>, options?: SetOptions): Promise<ManyResult<undefined>[]> {
+    const pairs = [...entries];
+    return forManyKeys(
+      pairs.map(([key]) => key),
+      (key, index) => setCommand(key, pairs[index]?.[1] as Value, options),
+      (commands) => this.#runMany(commands, true, () => undefined, options),
+    );
+  }
+
+  async delete(key: Key, options?: WriteOptions): Promise<void> {
+    checkedReply((await this.#step([['del', checkedKeyBytes(key)]], true, options)).replies[0]);
+  }
+
+  async cas(key: Key, expected: Value | undefined, next: Value | undefined, options?: CasOptions): Promise<boolean> {
+    return (await this.compareAndSet(key, { expected, next }, options)).applied;
+  }
+
+  async compareAndSet(key: Key, comparison: Comparison, options?: CasOptions): Promise<CompareAndSetResult> {
+    const name = checkedKeyBytes(key);
+    const write = conditionalWrite(name, comparison, options);
+    const reads = ['get', 'memdb.versions'].map((command) => [command, name]);
+    const { replies, stamp } = await (write === undefined
+      ? this.#root.query(reads, options)
+      : this.#root.execute([write, ...reads], options, true));
+    const [verdict, value] = [checkedReply(replies[0]), checkedReply(replies.at(-2))];
+    const applied = write === undefined ? value === null : hasTakenEffect(verdict);
+    const actualBytes = applied ? undefined : optional(readBytes)(value);
+    return {
+      applied,
+      actual: actualBytes && textOf(actualBytes),
+      actualBytes,
+      stamp: stampOfKey(replies.at(-1), stamp),
+    };
+  }
+
+  async change(): Promise<never> {
+    throw this.#refusal('has no call change. Use transaction or cas.');
+  }
+
+  async quorumGet(): Promise<never> {
+    throw this.#refusal('is replicated as a whole, so quorumGet cannot compare the replicas of a key. Use get.');
+  }
+
+  keys(options?: KeysOptions): Scan<string, string> {
+    return this.#scan(options, readText);
+  }
+
+  keysBytes(options?: KeysOptions): Scan<Uint8Array, string> {
+    return this.#scan(options, readBytes);
+  }
+
+  hash(key: Key): Hash {
+    return new Hash(this.#commandsOf(key), readText);
+  }
+
+  setOf(key: Key): SetOf {
+    return new SetOf(this.#commandsOf(key), readText);
+  }
+
+  sortedSet(key: Key): SortedSet {
+    return new SortedSet(this.#commandsOf(key), readText);
+  }
+
+  list(key: Key): List {
+    return new List(this.#commandsOf(key), readText);
+  }
+
+  async transaction<Result>(
+    work: (tx: Transaction) => Result | Promise<Result>,
+    options?: OperationOptions,
+  ): Promise<Result> {
+    return new TransactionCall(this.#transactions, options).run(work);
+  }
+
+  #refusal(reason: string): MemDbError {
+    return new MemDbError('not-supported', `The atomic database ${this.number} ${reason}`);
+  }
+
+  #step(commands: readonly Words[], isWrite: boolean, options: ReadOptions | undefined): Promise<StepReply> {
+    if (options?.consistency === 'all')
+      throw this.#refusal("decides each call at a majority, and cannot wait for 'all'. Leave consistency out.");
+    return isWrite ? this.#root.execute(commands, options) : this.#root.query(commands, options);
+  }
+
+  async #read<Result>(command: string, key: Key, read: ReadReply<Result>, options?: ReadOptions): Promise<Result> {
+    return read(checkedReply((await this.#step([[command, checkedKeyBytes(key)]], false, options)).replies[0]));
+  }
+
+  #getMany<Result>(keys: Iterable<Key>, read: ReadReply<Result>, options?: ReadOptions): Promise<ManyResult<Result>[]> {
+    return forManyKeys(
+      [...keys],
+      (key) => ['get', checkedKeyBytes(key)],
+      (commands) => this.#runMany(commands, false, read, options),
+    );
+  }
+
+  /**
+   * Runs independent commands, one request after the other. A request that is refused for its size, or for the rights to
+   * one of its keys, is sent again in halves. After any other error the remaining commands are not sent.
+   */
+  async #runMany<Result>(
+    commands: readonly Words[],
+    isWrite: boolean,
+    read: ReadReply<Result>,
+    options: ReadOptions | undefined,
+  ): Promise<Outcome<Result>[]> {
+    const outcomes: Outcome<Result>[] = [];
+    for (let most = KEYS_PER_REQUEST; outcomes.length < commands.length; ) {
+      const part = commands.slice(outcomes.length, outcomes.length + most);
+      try {
+        const { replies } = await this.#step(part, isWrite, options);
+        outcomes.push(...part.map((_, at) => outcomeOf(replies[at] ?? null, read)));
+        most = Math.min(2 * most, KEYS_PER_REQUEST);
+      } catch (thrown) {
+        const error = thrown as MemDbError;
+        const isOfSomeKeys = error.outcome === 'not-applied' && REFUSALS_OF_SOME_KEYS.has(error.code);
+        if (isOfSomeKeys && part.length > 1) most = Math.ceil(part.length / 2);
+        else outcomes.push(...part.map(() => failed(error)));
+        if (isOfSomeKeys) continue;
+        const unsent = failed(unsentError(error));
+        while (outcomes.length < commands.length) outcomes.push(unsent);
+      }
+    }
+    return outcomes;
+  }
+
+  #scan<Read>(options: KeysOptions | undefined, read: ReadReply<Read>): Scan<Read, string> {
+    const prefix = checkedPrefixBytes(options?.prefix ?? '');
+    // A node limits the length of a pattern, so only the start of a prefix is sent.
+    const pattern = textBytes(`${byteText(prefix.subarray(0, 1024)).replace(/[\\*?[\]]/g, '\\$&')}*`);
+    const hasPrefix = (name: Uint8Array): boolean => prefix.every((byte, at) => name[at] === byte);
+    const query = this.#root.createSeries(options);
+    return new Scan('0', async (cursor) => {
+      const { replies } = await query(['scan', cursor, 'match', pattern, 'count', `${KEYS_PER_REQUEST}`]);
+      const [place = null, names = null] = arrayOf((part) => part)(checkedReply(replies[0]));
+      const next = readText(place);
+      return { items: arrayOf(readBytes)(names).filter(hasPrefix).map(read), next: next === '0' ? undefined : next };
+    });
+  }
+
+  #commandsOf(key: Key): CollectionCommands {
+    return new CollectionCommands(this.#root.calls, checkedKeyBytes(key), this.#root.bytes);
+  }
+}
+
+const REFUSALS_OF_SOME_KEYS: ReadonlySet<string> = new Set(['batch-too-large', 'frame-too-large', 'not-permitted']);
+
+function outcomeOf<Result>(reply: RespValue, read: ReadReply<Result>): Outcome<Result> {
+  const error = errorIn(reply);
+  return error === undefined ? { value: read(reply), error } : failed(error);
+}
+
+function unsentError(earlier: MemDbError): MemDbError {
+  const { code, retryable } = earlier;
+  const message = 'This key was not sent, since the request for earlier keys of the call has failed.';
+  return earlier.outcome === 'not-applied'
+    ? earlier
+    : new MemDbError(code, message, { outcome: 'not-applied', retryable, cause: earlier });
+}
+
+function setCommand(key: Key, value: Value, options: CasOptions | undefined): Words {
+  return ['set', checkedKeyBytes(key), checkedBytes(value), ...expiryWords(options)];
+}
+
+/** The command for a compare-and-set; undefined if it only asks whether the key is absent. */
+function conditionalWrite(name: Uint8Array, { expected, next }: Comparison, options?: CasOptions): Words | undefined {
+  if (next === undefined) return expected === undefined ? undefined : ['delifeq', name, checkedBytes(expected)];
+  return [...setCommand(name, next, options), ...(expected === undefined ? ['nx'] : ['ifeq', checkedBytes(expected)])];
+}
+
+/** A key's version is above the database's stamp before its write. An absent key has the stamp of the database. */
+function stampOfKey(versions: RespValue | undefined, ofDatabase: WireStamp): WireStamp {
+  const [version = 0] = arrayOf(readNumber)(checkedReply(versions));
+  return { counter: version > 0 ? version : ofDatabase.counter, node: 0 };
+}

@@ -1,0 +1,145 @@
+import { Buffer } from 'node:buffer';
+import { databaseKeyPrefix, databaseOfBytes, MemDbError, Opcode, PARTITIONED_DATABASES } from '@memdb/protocol';
+import { checkedKeyBytes, checkedPrefixBytes } from '../calls/arguments.js';
+import type { Calls } from '../calls/calls.js';
+import type { Change, ChangeResult } from '../calls/change.js';
+import { KeyScan } from '../calls/key-scan.js';
+import type { Hash } from '../collections/hash.js';
+import type { List } from '../collections/list.js';
+import type { SetOf } from '../collections/set-of.js';
+import type { SortedSet } from '../collections/sorted-set.js';
+import type {
+  CasOptions,
+  Key,
+  KeysOptions,
+  OperationOptions,
+  QuorumGetOptions,
+  ReadOptions,
+  SetOptions,
+  Value,
+  WriteOptions,
+} from '../options.js';
+import type { ManyResult } from '../request/batch.js';
+import { scanRequest } from '../request/prepared-request.js';
+import type { QuorumGetResult, Version } from '../request/quorum-result.js';
+import { textOf } from '../request/text.js';
+import type { CompareAndSetResult, Comparison, Database, KeyCalls } from './database.js';
+import { forManyKeys } from './many-keys.js';
+
+/** One of the databases 0 to 15. Its keys are those of the client, behind the prefix of the database. */
+export class PartitionedDatabase implements Database {
+  readonly number: number;
+  readonly #client: KeyCalls;
+  readonly #calls: Calls;
+  readonly #prefix: Uint8Array;
+
+  constructor(number: number, client: KeyCalls, calls: Calls) {
+    this.number = number;
+    this.#client = client;
+    this.#calls = calls;
+    this.#prefix = databaseKeyPrefix(number);
+  }
+
+  async get(key: Key, options?: ReadOptions): Promise<string | undefined> {
+    return this.#client.get(this.#stored(key), options);
+  }
+
+  async getBytes(key: Key, options?: ReadOptions): Promise<Uint8Array | undefined> {
+    return this.#client.getBytes(this.#stored(key), options);
+  }
+
+  async getVersion(key: Key, options?: ReadOptions): Promise<Version> {
+    return this.#client.getVersion(this.#stored(key), options);
+  }
+
+  getMany(keys: Iterable<Key>, options?: ReadOptions): Promise<ManyResult<string | undefined>[]> {
+    return forManyKeys([...keys], this.#stored, (stored) => this.#client.getMany(stored, options));
+  }
+
+  getManyBytes(keys: Iterable<Key>, options?: ReadOptions): Promise<ManyResult<Uint8Array | undefined>[]> {
+    return forManyKeys([...keys], this.#stored, (stored) => this.#client.getManyBytes(stored, options));
+  }
+
+  async contains(key: Key, options?: ReadOptions): Promise<boolean> {
+    return this.#client.contains(this.#stored(key), options);
+  }
+
+  async set(key: Key, value: Value, options?: SetOptions): Promise<void> {
+    return this.#client.set(this.#stored(key), value, options);
+  }
+
+  setMany(entries: Iterable<readonly [Key, Value]>, options?: SetOptions): Promise<ManyResult<undefined>[]> {
+    const pairs = [...entries];
+    return forManyKeys(
+      pairs.map(([key]) => key),
+      (key, index) => [this.#stored(key), pairs[index]?.[1] as Value] as const,
+      (stored) => this.#client.setMany(stored, options),
+    );
+  }
+
+  async delete(key: Key, options?: WriteOptions): Promise<void> {
+    return this.#client.delete(this.#stored(key), options);
+  }
+
+  async cas(key: Key, expected: Value | undefined, next: Value | undefined, options?: CasOptions): Promise<boolean> {
+    return this.#client.cas(this.#stored(key), expected, next, options);
+  }
+
+  async compareAndSet(key: Key, comparison: Comparison, options?: CasOptions): Promise<CompareAndSetResult> {
+    return this.#client.compareAndSet(this.#stored(key), comparison, options);
+  }
+
+  async change(key: Key, change: Change, options?: OperationOptions): Promise<ChangeResult> {
+    return this.#client.change(this.#stored(key), change, options);
+  }
+
+  async quorumGet(key: Key, options?: QuorumGetOptions): Promise<QuorumGetResult> {
+    return this.#client.quorumGet(this.#stored(key), options);
+  }
+
+  keys(options?: KeysOptions): KeyScan<string> {
+    return this.#scan(options, textOf);
+  }
+
+  keysBytes(options?: KeysOptions): KeyScan<Uint8Array> {
+    return this.#scan(options, (bytes) => bytes);
+  }
+
+  hash(key: Key): Hash {
+    return this.#client.hash(this.#stored(key));
+  }
+
+  setOf(key: Key): SetOf {
+    return this.#client.setOf(this.#stored(key));
+  }
+
+  sortedSet(key: Key): SortedSet {
+    return this.#client.sortedSet(this.#stored(key));
+  }
+
+  list(key: Key): List {
+    return this.#client.list(this.#stored(key));
+  }
+
+  async transaction(): Promise<never> {
+    throw new MemDbError(
+      'not-supported',
+      `Database ${this.number} has no transactions, since its keys lie all over the cluster. Use an atomic database, such as db.database(${PARTITIONED_DATABASES}), or cas for a single key.`,
+    );
+  }
+
+  readonly #stored = (key: Key): Uint8Array => Buffer.concat([this.#prefix, checkedKeyBytes(key)]);
+
+  #scan<Read>(options: KeysOptions | undefined, read: (bytes: Uint8Array) => Read): KeyScan<Read> {
+    const prefix = Buffer.concat([this.#prefix, checkedPrefixBytes(options?.prefix ?? '')]);
+    const ask = this.#calls.createSeriesSender(options);
+    return new KeyScan(
+      async (place) => {
+        const page = await ask(scanRequest(Opcode.scan, place, prefix));
+        // Database 0 has no prefix that would keep the keys of the others out.
+        return { ...page, keys: page.keys.filter((key) => databaseOfBytes(key, 0, key.length) === this.number) };
+      },
+      (key) => read(key.subarray(this.#prefix.length)),
+    );
+  }
+}

@@ -1,0 +1,144 @@
+import { MemDbError } from '@memdb/protocol';
+import { Alarm } from '../connection/alarm.js';
+import type { OperationOptions } from '../options.js';
+import type { ClientPorts } from '../ports.js';
+import { badArgument, closedError } from '../request/failures.js';
+import { onAbort } from '../request/on-abort.js';
+import { backoffMs, pause } from '../request/retry.js';
+import type { CommitQueue, Turn } from './commit-queue.js';
+import type { RootKey } from './root-key.js';
+import { type Transaction, TransactionRun } from './transaction.js';
+
+/** The pause after the first conflict, and the longest. */
+const [PAUSE_FIRST_MS, PAUSE_MAX_MS] = [2, 128];
+/** A transaction that runs again keeps its turn for at most this long. Its function may be waiting for a later one. */
+const TURN_MS_MAX = 250;
+
+export interface TransactionContext {
+  readonly root: RootKey;
+  readonly commits: CommitQueue;
+  readonly ports: ClientPorts;
+}
+
+/** One call of `transaction`. Invariant: **the function runs again only if its last run is sure to have written nothing**. */
+export class TransactionCall {
+  readonly #context: TransactionContext;
+  readonly #timeoutMs: number;
+  readonly #signal: AbortSignal | undefined;
+  readonly #endMs: number;
+  readonly #turnTimer: Alarm;
+  #turn: Turn | undefined;
+  #conflicts = 0;
+
+  /** Throws MemDbError for invalid options. */
+  constructor(context: TransactionContext, options: OperationOptions | undefined) {
+    this.#context = context;
+    this.#timeoutMs = context.root.calls.timeoutOf(options);
+    this.#signal = options?.signal;
+    this.#endMs = context.ports.clock.monotonicMs() + this.#timeoutMs;
+    this.#turnTimer = new Alarm(context.ports.timers);
+  }
+
+  async run<Result>(work: (tx: Transaction) => Result | Promise<Result>): Promise<Result> {
+    if (typeof work !== 'function') throw badArgument('transaction takes a function, such as async (tx) => { … }.');
+    const { root, ports } = this.#context;
+    try {
+      for (;;) {
+        if (root.calls.isClosed) throw closedError();
+        const run = new TransactionRun(root, ports.timers, () => this.#options(1));
+        const result = await this.#runFunction(run, work);
+        const isOutdated = !run.hasConflict && (await this.#awaitTurn(run));
+        if (!run.hasConflict && !isOutdated && (await this.#commit(run))) return result as Result;
+        if (this.#turn !== undefined && !this.#turnTimer.isRunning) this.#turnTimer.start(TURN_MS_MAX, this.#turn.end);
+        if (isOutdated) continue;
+        const pauseMs = backoffMs(this.#conflicts++, PAUSE_FIRST_MS, PAUSE_MAX_MS, ports.random);
+        await pause(ports.timers, Math.max(0, Math.min(pauseMs, this.#leftMs)), this.#signal);
+      }
+    } finally {
+      this.#turnTimer.stop();
+      this.#turn?.end();
+    }
+  }
+
+  get #leftMs(): number {
+    return this.#endMs - this.#context.ports.clock.monotonicMs();
+  }
+
+  #options(leastMs: number): OperationOptions {
+    const timeoutMs = Math.ceil(Math.max(leastMs, this.#leftMs));
+    return this.#signal === undefined ? { timeoutMs } : { timeoutMs, signal: this.#signal };
+  }
+
+  /** What a run with a conflict returns or throws does not count. */
+  async #runFunction<Result>(
+    run: TransactionRun,
+    work: (tx: Transaction) => Result | Promise<Result>,
+  ): Promise<Result | undefined> {
+    try {
+      const result = await this.#inTime(async () => work(run));
+      run.checkNoReadIsOpen();
+      return result;
+    } catch (error) {
+      if (run.hasConflict) return undefined;
+      throw error;
+    } finally {
+      run.end();
+    }
+  }
+
+  /** Waits for the client's earlier transactions that write the same keys. Returns whether the run had read one of those. */
+  async #awaitTurn(run: TransactionRun): Promise<boolean> {
+    if (this.#turn !== undefined) return false;
+    this.#turn = this.#context.commits.takeTurn(run.writtenKeys);
+    const { earlier, sharedKeys } = this.#turn;
+    if (earlier === undefined) return false;
+    await this.#inTime(() => earlier, 'it waited for other transactions of this client that write the same keys');
+    return sharedKeys.some((key) => run.hasRead(key));
+  }
+
+  async #commit(run: TransactionRun): Promise<boolean> {
+    if (!run.hasWrites) return true;
+    const { commits } = this.#context;
+    const slot = commits.takeSlot();
+    try {
+      if (slot !== undefined) await this.#inTime(() => slot, 'it waited for other commits of this client');
+      // A commit that began just before the deadline would needlessly end as `unknown`.
+      return await run.commit(this.#options(this.#timeoutMs / 2));
+    } finally {
+      if (slot === undefined) commits.freeSlot();
+      else void slot.then(() => commits.freeSlot());
+    }
+  }
+
+  /** Stops waiting for `work` at the deadline, or when the signal fires. */
+  #inTime<Result>(work: () => Promise<Result>, reason?: string): Promise<Result> {
+    const { timers } = this.#context.ports;
+    if (this.#signal?.aborted === true || this.#leftMs <= 0) return Promise.reject(this.#unfinishedError(reason));
+    return new Promise((resolve, reject) => {
+      const end = <Given>(settle: (given: Given) => void, given: Given): void => {
+        timers.stop(timer);
+        stopListening();
+        settle(given);
+      };
+      const giveUp = (): void => end(reject, this.#unfinishedError(reason));
+      const timer = timers.start(this.#leftMs, giveUp);
+      const stopListening = onAbort(this.#signal, giveUp);
+      work().then(
+        (result) => end(resolve, result),
+        (error) => end(reject, error),
+      );
+    });
+  }
+
+  #unfinishedError(reason: string | undefined): MemDbError {
+    const outcome = 'not-applied';
+    const cause = this.#signal?.reason;
+    if (this.#signal?.aborted === true)
+      return new MemDbError('aborted', 'The transaction was aborted. It had no effect.', { outcome, cause });
+    const times = this.#conflicts === 1 ? 'once' : `${this.#conflicts} times`;
+    const conflicts = `other writes changed the keys that it had read ${times}`;
+    const why = reason ?? (this.#conflicts === 0 ? 'its function, or a read, took too long' : conflicts);
+    const message = `The transaction did not finish within ${this.#timeoutMs} ms (timeoutMs): ${why}. It had no effect.`;
+    return new MemDbError('timeout', message, { outcome });
+  }
+}

@@ -1,0 +1,199 @@
+import { byteText, MemDbError, type RespValue } from '@memdb/protocol';
+import { checkedBytes, checkedKeyBytes, checkOptionNames } from '../calls/arguments.js';
+import { arrayOf, checkedReply, optional, readBytes, readNumber, readText } from '../collections/replies.js';
+import type { CasOptions, Key, OperationOptions, Value } from '../options.js';
+import type { Timers } from '../ports.js';
+import { badArgument } from '../request/failures.js';
+import { expiryWords, type RootKey, type Words } from './root-key.js';
+
+/** What the function of `database.transaction` reads and writes with. It is valid until that function returns. */
+export interface Transaction {
+  /** Returns the value of `key` as text, or undefined if the key is absent. The reads of one tick share a request. */
+  get(key: Key): Promise<string | undefined>;
+  /** Like `get`, but returns bytes. */
+  getBytes(key: Key): Promise<Uint8Array | undefined>;
+  /** Stores a value at the commit. Later reads of this transaction return it. `ttlMs` counts from the commit. */
+  set(key: Key, value: Value, expiry?: Pick<CasOptions, 'ttlMs' | 'expiresAt'>): void;
+  /** Deletes a key of any type at the commit. */
+  delete(key: Key): void;
+}
+
+interface Write {
+  readonly name: Uint8Array;
+  /** Undefined deletes the key. */
+  readonly value: Uint8Array | undefined;
+  readonly expiry: Words;
+}
+
+interface Read {
+  readonly name: Uint8Array;
+  readonly resolve: (reply: RespValue) => void;
+  readonly reject: (error: unknown) => void;
+}
+
+/** Each write has four arguments: its key, `set`, `px`, `pxat` or `del`, its value, and its expiry. */
+const COMMIT_SCRIPT = `for at = 1, #ARGV, 4 do
+  local key, verb = ARGV[at], ARGV[at + 1]
+  if verb == 'del' then redis.call('del', key)
+  elseif verb == 'set' then redis.call('set', key, ARGV[at + 2])
+  else redis.call('set', key, ARGV[at + 2], verb, ARGV[at + 3]) end
+end
+return 1`;
+
+/**
+ * One run of a transaction's function (docs/design/transactions-and-locks.md#transactions).
+ *
+ * Invariant: **each read is answered in a step in which all earlier reads still hold**. So the function sees one state,
+ * and a run without writes needs no commit.
+ */
+export class TransactionRun implements Transaction {
+  /** Whether a key that this run has read was found changed. The run then counts for nothing. */
+  hasConflict = false;
+  readonly #root: RootKey;
+  readonly #timers: Timers;
+  readonly #optionsOfRead: () => OperationOptions;
+  readonly #replies: Map<string, Promise<RespValue>> = new Map();
+  readonly #writes: Map<string, Write> = new Map();
+  /** The keys that were read, each followed by its version. */
+  readonly #versions: Value[] = [];
+  #unsent: Read[] = [];
+  #isReading = false;
+  #isEnded = false;
+
+  constructor(root: RootKey, timers: Timers, optionsOfRead: () => OperationOptions) {
+    this.#root = root;
+    this.#timers = timers;
+    this.#optionsOfRead = optionsOfRead;
+  }
+
+  get(key: Key): Promise<string | undefined> {
+    return handled(this.#read(key).then(optional(readText)));
+  }
+
+  getBytes(key: Key): Promise<Uint8Array | undefined> {
+    return handled(this.#read(key).then(optional(readBytes)));
+  }
+
+  set(key: Key, value: Value, expiry?: Pick<CasOptions, 'ttlMs' | 'expiresAt'>): void {
+    if (expiry !== undefined) checkOptionNames(expiry);
+    this.#write(key, checkedBytes(value), expiryWords(expiry));
+  }
+
+  delete(key: Key): void {
+    this.#write(key, undefined, []);
+  }
+
+  /** Refuses further reads and writes. */
+  end(): void {
+    this.#isEnded = true;
+  }
+
+  get hasWrites(): boolean {
+    return this.#writes.size !== 0;
+  }
+
+  /** With one character for each byte, as `hasRead` takes them. */
+  get writtenKeys(): string[] {
+    return [...this.#writes.keys()];
+  }
+
+  hasRead(key: string): boolean {
+    return this.#replies.has(key);
+  }
+
+  /** Throws MemDbError otherwise, since the writes that depend on that read would be missing. */
+  checkNoReadIsOpen(): void {
+    if (this.#isReading)
+      throw badArgument("the transaction's function returned while a read was under way; await each tx.get.");
+  }
+
+  /** Sends the writes, unless what was read has changed. Returns whether they were committed. */
+  async commit(options: OperationOptions): Promise<boolean> {
+    const { replies } = await this.#root.execute([...this.#guard(), this.#commandOfWrites()], options, true);
+    if (replies.length !== 0) checkedReply(replies[0]);
+    return replies.length !== 0;
+  }
+
+  /** All writes are one command, since one that fails takes back only itself. Its arguments are checked before it runs. */
+  #commandOfWrites(): Words {
+    const writes = [...this.#writes.values()];
+    if (writes.every(({ value, expiry }) => value !== undefined && expiry.length === 0))
+      return ['mset', ...writes.flatMap(({ name, value = '' }) => [name, value])];
+    const words = writes.flatMap(({ name, value, expiry: [verb = 'set', ms = ''] }) =>
+      value === undefined ? [name, 'del', '', ''] : [name, verb, value, ms],
+    );
+    return ['eval', COMMIT_SCRIPT, '0', ...words];
+  }
+
+  #guard(): Words[] {
+    return this.#versions.length === 0 ? [] : [['memdb.unchanged', ...this.#versions]];
+  }
+
+  #write(key: Key, value: Uint8Array | undefined, expiry: Words): void {
+    if (this.#isEnded) throw endedError();
+    const name = checkedKeyBytes(key);
+    this.#writes.set(byteText(name), { name, value, expiry });
+  }
+
+  async #read(key: Key): Promise<RespValue> {
+    if (this.#isEnded) throw endedError();
+    const name = checkedKeyBytes(key);
+    const text = byteText(name);
+    const written = this.#writes.get(text);
+    if (written !== undefined) return written.value ?? null;
+    let reply = this.#replies.get(text);
+    if (reply === undefined) {
+      reply = new Promise((resolve, reject) => this.#unsent.push({ name, resolve, reject }));
+      this.#replies.set(text, reply);
+      if (!this.#isReading) this.#timers.endOfTurn(() => void this.#sendReads());
+      this.#isReading = true;
+    }
+    return checkedReply(await reply);
+  }
+
+  /** One request is in flight at a time, since the next must carry the versions that it returns. */
+  async #sendReads(): Promise<void> {
+    while (this.#unsent.length !== 0) {
+      const reads = this.#unsent;
+      this.#unsent = [];
+      try {
+        const replies = await this.#fetch(reads.map(({ name }) => name));
+        for (const [at, { resolve }] of reads.entries()) resolve(replies[at] ?? null);
+      } catch (error) {
+        for (const { name, reject } of reads) {
+          this.#replies.delete(byteText(name));
+          reject(error);
+        }
+      }
+    }
+    this.#isReading = false;
+  }
+
+  async #fetch(names: readonly Uint8Array[]): Promise<readonly RespValue[]> {
+    if (this.hasConflict) throw conflictError();
+    const commands = [...this.#guard(), ['memdb.versions', ...names], ...names.map((name) => ['get', name])];
+    const [versions, ...replies] = (await this.#root.query(commands, this.#optionsOfRead())).replies;
+    this.hasConflict = versions === undefined;
+    if (this.hasConflict) throw conflictError();
+    for (const [at, version] of arrayOf(readNumber)(checkedReply(versions)).entries())
+      this.#versions.push(names[at] as Uint8Array, `${version}`);
+    return replies;
+  }
+}
+
+/** A conflict rejects all reads of a request. A function that awaits them in turn sees only the first rejection. */
+function handled<Result>(promise: Promise<Result>): Promise<Result> {
+  promise.catch(noop);
+  return promise;
+}
+
+function noop(): void {}
+
+function conflictError(): MemDbError {
+  const message = 'Another write has changed what this transaction had read. Its function will run again.';
+  return new MemDbError('aborted', message, { outcome: 'not-applied' });
+}
+
+function endedError(): MemDbError {
+  return badArgument('this transaction has ended; use tx only until its function returns, and await each tx.get.');
+}

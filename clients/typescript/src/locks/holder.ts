@@ -1,0 +1,104 @@
+import { MemDbError } from '@memdb/protocol';
+import { closedError } from '../request/failures.js';
+import type { Lease } from './lease.js';
+import { leave } from './leaver.js';
+import type { Lock } from './lock.js';
+import type { Host, Party, Plan } from './plan.js';
+
+/** The share of a lease after which it is renewed. */
+const RENEWAL_SHARE: number = 1 / 3;
+
+interface Renewal {
+  readonly resolve: (isHeld: boolean) => void;
+  readonly reject: (error: MemDbError) => void;
+}
+
+/** Invariant: **once `isHeld()` is false it stays so**, whatever reply arrives later. */
+export class Holder implements Lock, Party {
+  readonly token: number;
+  readonly #host: Host;
+  readonly #lease: Lease;
+  readonly #stopper: AbortController = new AbortController();
+  /** The calls of `renew` that await a renewal. */
+  readonly #renewals: Set<Renewal> = new Set();
+  #lastError: MemDbError | undefined;
+  #released: Promise<void> | undefined;
+
+  /** The view must begin with the lease's ticket. Each later holder sees a later version, so its token is greater. */
+  constructor(host: Host, lease: Lease) {
+    this.token = host.view.counter;
+    this.#host = host;
+    this.#lease = lease;
+    host.add(this);
+  }
+
+  get signal(): AbortSignal {
+    return this.#stopper.signal;
+  }
+
+  isHeld(): boolean {
+    if (!this.signal.aborted && this.#host.ports.clock.monotonicMs() >= this.#lease.msAt(1)) {
+      const message = `The lock is lost: its lease of ${this.#lease.ticket.leaseMs} ms was not renewed in time.`;
+      this.#end(new MemDbError('timeout', message, { outcome: 'not-applied', cause: this.#lastError }));
+    }
+    return !this.signal.aborted;
+  }
+
+  async renew(): Promise<boolean> {
+    if (!this.isHeld()) return false;
+    this.#host.add(this);
+    return new Promise((resolve, reject) => this.#renewals.add({ resolve, reject }));
+  }
+
+  release(): Promise<void> {
+    this.#released ??= leave(this.#host, this.#lease.ticket);
+    this.#end(new MemDbError('aborted', 'The lock was released.', { outcome: 'not-applied' }));
+    return this.#released;
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.release();
+  }
+
+  review(plan: Plan): void {
+    if (!this.#isStillFirst()) return;
+    const lease = this.#lease;
+    plan.isDue(lease.msAt(1));
+    plan.hurryFor(lease.ticket.leaseMs);
+    if (!plan.isDue(lease.msAt(RENEWAL_SHARE)) && this.#renewals.size === 0) return;
+    const renewals = [...this.#renewals];
+    lease.renew(plan, this, (extend) => {
+      if (!this.#isStillFirst() || !extend()) return;
+      this.#lastError = undefined;
+      for (const renewal of renewals) if (this.#renewals.delete(renewal)) renewal.resolve(true);
+    });
+  }
+
+  onFailure(error: MemDbError, isFinal: boolean): void {
+    this.#lastError = error;
+    if (isFinal) this.#end(error);
+    for (const { reject } of this.#renewals) reject(error);
+    this.#renewals.clear();
+  }
+
+  onClientClosed(): void {
+    this.#end(closedError());
+    void this.release();
+  }
+
+  #isStillFirst(): boolean {
+    if (this.isHeld() && this.#host.view.placeOf(this.#lease.ticket) !== 0) {
+      const message = 'The lock is lost: its key was deleted, flushed, evicted or overwritten.';
+      this.#end(new MemDbError('aborted', message, { outcome: 'not-applied' }));
+    }
+    return !this.signal.aborted;
+  }
+
+  #end(reason: MemDbError): void {
+    if (this.signal.aborted) return;
+    this.#host.remove(this);
+    for (const { resolve } of this.#renewals) resolve(false);
+    this.#renewals.clear();
+    this.#stopper.abort(reason);
+  }
+}

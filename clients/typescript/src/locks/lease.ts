@@ -1,0 +1,47 @@
+import type { Host, Party, Plan } from './plan.js';
+import { randomId, type Ticket } from './tickets.js';
+
+/**
+ * A ticket of this client, and the moment from which its lease counts.
+ *
+ * Invariant: **that moment precedes the first request with the ticket's nonce**, so nobody has begun to outwait it earlier.
+ */
+export class Lease {
+  ticket: Ticket;
+  readonly #host: Host;
+  #fromMs: number;
+
+  constructor(host: Host, leaseMs: number, value: string | undefined) {
+    const { clock, random } = host.ports;
+    this.#host = host;
+    this.#fromMs = clock.monotonicMs();
+    this.ticket = this.#dated({ holder: randomId(random, 3), nonce: '', leaseMs, value });
+  }
+
+  /** When this share of the lease has passed. */
+  msAt(share: number): number {
+    return this.#fromMs + share * this.ticket.leaseMs;
+  }
+
+  /**
+   * Plans a renewal of the first ticket. After its reply `done` may call `extend`, which begins the lease anew if the line
+   * begins with that renewal, and says whether it does.
+   */
+  renew(plan: Plan, party: Party, done: (extend: () => boolean) => void): void {
+    const ticket = this.#dated(this.ticket);
+    plan.send(party, { verb: 'renew', ticket }, () =>
+      done(() => {
+        if (!this.#host.view.beginsWith(ticket)) return false;
+        this.ticket = ticket;
+        this.#fromMs = plan.nowMs;
+        return true;
+      }),
+    );
+  }
+
+  #dated(ticket: Ticket): Ticket {
+    const { clock, random } = this.#host.ports;
+    const wallMs = clock.wallMs?.();
+    return { ...ticket, nonce: randomId(random, 2), at: wallMs && Math.floor(wallMs) };
+  }
+}

@@ -1,0 +1,197 @@
+import { type MemDbError, Opcode } from '@memdb/protocol';
+import type { Calls } from '../calls/calls.js';
+import { executeOperation, readStepReply } from '../calls/commands.js';
+import { TIMER_DELAY_MS_MAX } from '../calls/settings.js';
+import { checkedReply, optional, readBytes } from '../collections/replies.js';
+import { Alarm } from '../connection/alarm.js';
+import type { ClientPorts } from '../ports.js';
+import { Form } from '../request/operation.js';
+import type { Version } from '../request/quorum-result.js';
+import { backoffMs, RETRY_FIRST_MS, RETRY_MAX_MS } from '../request/retry.js';
+import { LineView, type Sighting } from './line-view.js';
+import { watchLine } from './line-watch.js';
+import { type Party, Plan, type Wish } from './plan.js';
+import { type Edit, editCommand, noLockError, type Ticket, ticketsOf } from './tickets.js';
+
+/** A watch stays for this long after its last waiter, since a program that has had its turn often asks again. */
+const WATCH_LINGER_MS = 1000;
+/** A waiter far behind takes the changes of the key less often: it pauses this long for each waiter before it. */
+const PAUSE_MS_PER_PLACE = 1;
+/** These errors say only that a reply was lost. Edits may be repeated, so the next attempt tells. */
+const LOST_REPLY_CODES: ReadonlySet<string> = new Set(['operation-forgotten', 'aborted', 'connection-lost']);
+
+/**
+ * All that one client does about one lock. Its parties share a view of the key, a watch, and one request at a time. So
+ * their edits keep their order, and a burst of them is one operation.
+ */
+export class Line {
+  readonly view: LineView;
+  readonly #ports: ClientPorts;
+  readonly #calls: Calls;
+  readonly #key: Uint8Array;
+  readonly #onIdle: () => void;
+  readonly #parties: Set<Party> = new Set();
+  readonly #alarm: Alarm;
+  #plan: Plan;
+  #isReviewPlanned = false;
+  #isSending = false;
+  #isClosed = false;
+  #failures = 0;
+  #retryMs = 0;
+  #watch: AbortController | undefined;
+  #watchedMs = 0;
+  /** Whether the view may be outdated although no watch will say so. */
+  #isInDoubt = false;
+  /** The counter of the last version that the watch has shown while a request was in flight. */
+  #watchedCounter = -1;
+
+  /** `onIdle` is called when it has no party and does nothing; it must not be used afterwards. */
+  constructor(calls: Calls, ports: ClientPorts, key: Uint8Array, earlier: Sighting | undefined, onIdle: () => void) {
+    this.#ports = ports;
+    this.view = new LineView(ports.clock, earlier);
+    this.#calls = calls;
+    this.#key = key;
+    this.#onIdle = onIdle;
+    this.#alarm = new Alarm(ports.timers);
+    this.#plan = new Plan(this.view, 0);
+  }
+
+  add(party: Party): void {
+    this.#parties.add(party);
+    this.#planReview();
+  }
+
+  remove(party: Party): void {
+    this.#parties.delete(party);
+    this.#planReview();
+  }
+
+  /** Ends all parties, and sends what they leave behind before the client refuses it. */
+  close(): void {
+    this.#isClosed = true;
+    this.#alarm.stop();
+    this.#watch?.abort();
+    for (const party of this.#parties) party.onClientClosed();
+    const plan = this.#makePlan();
+    if (plan.wishes.length !== 0) void this.#send(plan);
+  }
+
+  #planReview(): void {
+    if (this.#isReviewPlanned || this.#isClosed) return;
+    this.#isReviewPlanned = true;
+    this.#ports.timers.endOfTurn(this.#review);
+  }
+
+  #makePlan(): Plan {
+    this.#plan = new Plan(this.view, this.#ports.clock.monotonicMs());
+    for (const party of this.#parties) party.review(this.#plan);
+    return this.#plan;
+  }
+
+  readonly #review = (): void => {
+    // The plan includes the parties that others add meanwhile.
+    this.#isReviewPlanned = true;
+    const plan = this.#isClosed ? undefined : this.#makePlan();
+    this.#isReviewPlanned = false;
+    if (plan === undefined || this.#isClosed) return;
+    const isWatched = plan.watchers.length !== 0;
+    if (isWatched) this.#watchedMs = plan.nowMs;
+    if (isWatched) this.#watch ??= this.#startWatch();
+    else if (this.#watch !== undefined && plan.isDue(this.#watchedMs + WATCH_LINGER_MS)) this.#stopWatch();
+    const hasWork = plan.wishes.length !== 0 || (isWatched && this.#isInDoubt);
+    if (hasWork && !this.#isSending && plan.isDue(this.#retryMs)) void this.#send(plan);
+    if (plan.wakeMs === Number.POSITIVE_INFINITY) this.#alarm.stop();
+    else this.#alarm.start(Math.min(Math.ceil(plan.wakeMs - plan.nowMs), TIMER_DELAY_MS_MAX), this.#review);
+    if (this.#parties.size !== 0 || this.#watch !== undefined || this.#isSending) return;
+    this.#isClosed = true;
+    this.#onIdle();
+  };
+
+  /** A new ticket may be refused for its size. That must not fail the others, so after a failure they go first. */
+  async #send({ wishes, shortestLeaseMs }: Plan): Promise<void> {
+    const others = wishes.filter((wish) => !addsTicket(wish));
+    const sent = this.#failures !== 0 && others.length !== 0 ? others : wishes;
+    const edits = sent.flatMap(({ edit }) => edit ?? []);
+    const timeoutMs = Math.min(this.#calls.timeoutOf(undefined), Math.ceil(shortestLeaseMs / 2));
+    this.#isSending = true;
+    this.#isInDoubt = false;
+    this.#watchedCounter = -1;
+    try {
+      const { tickets, counter } = await this.#request(edits, timeoutMs);
+      if (counter > this.#watchedCounter) this.view.show(tickets, counter);
+      this.#failures = 0;
+      for (const { done } of sent) done();
+    } catch (error) {
+      const added = sent.filter(addsTicket).map(({ party }) => party);
+      const pauseMs = backoffMs(this.#failures++, RETRY_FIRST_MS, RETRY_MAX_MS, this.#ports.random);
+      this.#retryMs = this.#ports.clock.monotonicMs() + pauseMs;
+      this.#isInDoubt = true;
+      this.#fail(added.length === 0 ? [...this.#parties] : added, error as MemDbError);
+    }
+    this.#isSending = false;
+    this.#planReview();
+  }
+
+  /** Applies the edits, or without any reads the key. */
+  async #request(edits: readonly Edit[], timeoutMs: number): Promise<{ tickets: Ticket[]; counter: number }> {
+    const key = this.#key;
+    const { bytes, stamp } = await (edits.length === 0 ? this.#read(timeoutMs) : this.#edit(edits, timeoutMs)).catch(
+      (error: MemDbError) => Promise.reject(error.code === 'wrong-type' ? noLockError(key) : error),
+    );
+    const tickets = bytes === undefined ? [] : ticketsOf(bytes);
+    if (tickets === undefined) throw noLockError(key);
+    return { tickets, counter: stamp.counter };
+  }
+
+  #read(timeoutMs: number): Promise<Version> {
+    return this.#calls.runKeyOperation(Opcode.get, Form.version, this.#key, '', { consistency: 'serial', timeoutMs });
+  }
+
+  async #edit(edits: readonly Edit[], timeoutMs: number): Promise<Pick<Version, 'bytes' | 'stamp'>> {
+    const operation = executeOperation(this.#key, [editCommand(this.#key, edits)]);
+    const { replies, stamp } = await this.#calls.serial(operation, { timeoutMs }, readStepReply);
+    return { bytes: optional(readBytes)(checkedReply(replies[0])), stamp };
+  }
+
+  #fail(parties: readonly Party[], error: MemDbError): void {
+    const isFinal = this.#isClosed || !(error.retryable || LOST_REPLY_CODES.has(error.code));
+    for (const party of parties) party.onFailure(error, isFinal);
+  }
+
+  #startWatch(): AbortController {
+    const stopper = new AbortController();
+    const onDoubt = (): void => {
+      this.#isInDoubt = true;
+      this.#planReview();
+    };
+    void watchLine(this.#calls, this.#ports, this.#key, stopper.signal, {
+      onDoubt,
+      onValue: (value, counter) => {
+        const { view } = this;
+        // An empty view may have a purge watermark as its stamp.
+        if (counter < view.counter && view.first !== undefined) return;
+        const tickets = counter < view.counter ? undefined : ticketsOf(value);
+        if (tickets === undefined) return onDoubt();
+        view.show(tickets, counter);
+        this.#watchedCounter = counter;
+        this.#review();
+      },
+      onFailure: (error) => {
+        this.#stopWatch();
+        this.#fail(this.#plan.watchers, error);
+        this.#planReview();
+      },
+      pauseMs: () => (this.#plan.watchers.length === 0 ? 0 : (this.#plan.distance - 1) * PAUSE_MS_PER_PLACE),
+    });
+    return stopper;
+  }
+
+  #stopWatch(): void {
+    this.#watch?.abort();
+    this.#watch = undefined;
+  }
+}
+
+function addsTicket({ edit }: Wish): boolean {
+  return edit?.verb === 'join' || edit?.verb === 'take';
+}

@@ -1,0 +1,111 @@
+import type { MemDbError } from '@memdb/protocol';
+import { closedError } from '../request/failures.js';
+import { Holder } from './holder.js';
+import { Lease } from './lease.js';
+import { leave } from './leaver.js';
+import { SignsOfLife } from './line-view.js';
+import type { Lock } from './lock.js';
+import { Patience, type WaitLimits } from './patience.js';
+import type { Host, Party, Plan } from './plan.js';
+
+/** A waiter whose turn comes within this share of its lease needs no renewal first. */
+const FRESH_SHARE: number = 1 / 2;
+
+export interface Claim extends WaitLimits {
+  readonly leaseMs: number;
+  readonly value: string | undefined;
+  /** Whether it joins the line. If not, it ends without a lock when another holder seems to live. */
+  readonly queues: boolean;
+}
+
+/** A call of `lock`, `tryLock` or `campaign` that has no result yet. It sends nothing while others are before it. */
+export class Waiter implements Party {
+  readonly #host: Host;
+  readonly #claim: Claim;
+  readonly #resolve: (lock: Lock | undefined) => void;
+  readonly #reject: (error: MemDbError) => void;
+  readonly #patience: Patience;
+  readonly #signs: SignsOfLife;
+  #lease: Lease;
+  /** `outside`: the line was not empty when it tried to take the lock. */
+  #state: 'new' | 'inside' | 'outside' | 'ended' = 'new';
+  /** When it gives up a turn for which its renewals get no timely answer. They would keep the others waiting for ever. */
+  #turnEndMs: number = Number.POSITIVE_INFINITY;
+
+  constructor(
+    host: Host,
+    claim: Claim,
+    resolve: (lock: Lock | undefined) => void,
+    reject: (error: MemDbError) => void,
+  ) {
+    this.#host = host;
+    this.#claim = claim;
+    this.#resolve = resolve;
+    this.#reject = reject;
+    this.#patience = new Patience(host.ports.clock, claim, (error) => this.#giveUp(error));
+    this.#signs = new SignsOfLife(host.ports.clock);
+    this.#lease = new Lease(host, claim.leaseMs, claim.value);
+  }
+
+  review(plan: Plan): void {
+    const { view } = this.#host;
+    const place = view.placeOf(this.#lease.ticket);
+    if (this.#patience.runsOut(plan)) return;
+    if (this.#state === 'inside' && (place === undefined || plan.isDue(this.#turnEndMs))) this.#beginAnew();
+    if (this.#state === 'outside' && view.first === undefined) this.#beginAnew();
+    if (this.#state === 'new') this.#enter(plan);
+    else if (place === 0) this.#takeTurn(plan);
+    else if (place !== undefined) plan.outwait(this, place);
+    else if (view.first === undefined || !this.#signs.areShownBy(view.first)) plan.outwait(this, 1);
+    else if (this.#end()) this.#resolve(undefined);
+  }
+
+  onFailure(error: MemDbError, isFinal: boolean): void {
+    this.#patience.onFailure(error, isFinal);
+  }
+
+  onClientClosed(): void {
+    this.#giveUp(closedError());
+  }
+
+  #enter(plan: Plan): void {
+    const { ticket } = this.#lease;
+    const { queues } = this.#claim;
+    plan.send(this, { verb: queues ? 'join' : 'take', ticket }, () => {
+      this.#patience.onAnswer();
+      if (this.#state === 'new') this.#state = queues || this.#host.view.placeOf(ticket) === 0 ? 'inside' : 'outside';
+    });
+  }
+
+  #takeTurn(plan: Plan): void {
+    const lease = this.#lease;
+    if (this.#host.view.beginsWith(lease.ticket) && plan.nowMs < lease.msAt(FRESH_SHARE)) {
+      if (this.#end()) this.#resolve(new Holder(this.#host, lease));
+      return;
+    }
+    this.#turnEndMs = Math.min(this.#turnEndMs, plan.nowMs + lease.ticket.leaseMs);
+    lease.renew(plan, this, (extend) => void extend());
+  }
+
+  #beginAnew(): void {
+    if (this.#host.view.placeOf(this.#lease.ticket) !== undefined) void leave(this.#host, this.#lease.ticket);
+    this.#lease = new Lease(this.#host, this.#claim.leaseMs, this.#claim.value);
+    this.#state = 'new';
+    this.#turnEndMs = Number.POSITIVE_INFINITY;
+  }
+
+  #giveUp(error: MemDbError): void {
+    if (!this.#end()) return;
+    void leave(this.#host, this.#lease.ticket);
+    this.#reject(error);
+  }
+
+  /** Returns false if it had ended before. */
+  #end(): boolean {
+    if (this.#state === 'ended') return false;
+    this.#state = 'ended';
+    this.#patience.end();
+    this.#host.remove(this);
+    return true;
+  }
+}

@@ -1,0 +1,206 @@
+import type { Client, Lock } from '@memdb/client';
+import test from 'ava';
+import type { SimCluster } from '../harness/simulator/world/sim-cluster.js';
+import { clientOn, cutOff, failureOf, pass, proposerOf, withClient } from './support/client-stage.js';
+
+const LEASE = { leaseMs: 1000 };
+
+function clientsOn(cluster: SimCluster, count: number): Promise<Client[]> {
+  return Promise.all(Array.from({ length: count }, (_, index) => clientOn(cluster, `c${index}`)));
+}
+
+/** How long the call takes from now. */
+async function msOf({ world }: SimCluster, call: Promise<unknown>): Promise<number> {
+  const beganMs = world.nowMs;
+  await call;
+  return world.nowMs - beganMs;
+}
+
+test('a lock renews itself under one token, and its key is gone after a release that overlaps renewals', (t) =>
+  withClient({}, async (db, cluster) => {
+    const other = await clientOn(cluster, 'other');
+    const lock = await db.lock('a', LEASE);
+    const { token } = lock;
+    await pass(cluster, 5000);
+    t.deepEqual(await Promise.all([lock.renew(), lock.renew()]), [true, true]);
+    t.deepEqual([lock.isHeld(), lock.signal.aborted, lock.token], [true, false, token]);
+    t.true((await msOf(cluster, other.tryLock('a').then(t.falsy))) < 50);
+    const renewal = lock.renew();
+    await pass(cluster, 0.01);
+    await Promise.all([lock.release(), lock.release()]);
+    t.deepEqual([await renewal, lock.isHeld(), lock.signal.aborted], [false, false, true]);
+    t.false(await db.contains('a'));
+    {
+      await using next = await other.tryLock('a');
+      t.true((next as Lock).token > token);
+    }
+    t.false(await db.contains('a'));
+  }));
+
+test('waiters for a lock send no polls, and get it in order within a few round trips', (t) =>
+  withClient({}, async (db, cluster) => {
+    const clients = await clientsOn(cluster, 4);
+    const held = await db.lock('a', { leaseMs: 60_000 });
+    const order: number[] = [];
+    const turns: Promise<void>[] = [];
+    for (let place = 0; place < 8; place++) {
+      const takeTurn = (lock: Lock): Promise<void> => {
+        order.push(place);
+        return lock.release();
+      };
+      turns.push(clients[place % 4].lock('a', LEASE).then(takeTurn));
+      await pass(cluster, 50);
+    }
+    const before = clients[0].stats.operations;
+    await pass(cluster, 8000);
+    t.is(clients[0].stats.operations, before);
+    t.true((await msOf(cluster, Promise.all([held.release(), ...turns]))) < 8 * 30);
+    t.deepEqual(order, [0, 1, 2, 3, 4, 5, 6, 7]);
+  }));
+
+test('contenders for a lock get equal turns, and none fails when its proposer is killed', (t) =>
+  withClient({}, async (db, cluster) => {
+    const proposer = await proposerOf(db, cluster, 'a');
+    const turns = [0, 0, 0, 0];
+    const tokens: number[] = [];
+    const contend = async (client: Client, index: number): Promise<void> => {
+      while (tokens.length < 60) {
+        await using lock = await client.lock('a');
+        turns[index]++;
+        if (tokens.push(lock.token) === 30) cluster.crash(proposer);
+      }
+    };
+    t.true((await msOf(cluster, Promise.all((await clientsOn(cluster, 4)).map(contend)))) < 3000);
+    t.true(Math.max(...turns) - Math.min(...turns) <= 2, `${turns}`);
+    t.true(tokens.every((token, at) => at === 0 || token > tokens[at - 1]));
+  }));
+
+test('a dead holder and each dead waiter cost a lease and the margin, whoever comes and goes', (t) =>
+  withClient({}, async (db, cluster) => {
+    const [holder, waiter, visitor] = await clientsOn(cluster, 3);
+    await holder.lock('a', LEASE);
+    void waiter.lock('a', { leaseMs: 500 });
+    await pass(cluster, 50);
+    for (const name of ['c0', 'c1']) cluster.world.crash(name);
+    const waitedMs = msOf(cluster, db.lock('a'));
+    for (let count = 0; count < 15; count++)
+      t.regex(await failureOf(visitor.lock('a', { timeoutMs: 100 })), /^timeout not-applied.*100 ms/);
+    t.true((await waitedMs) > 1800 && (await waitedMs) < 1880, `${await waitedMs}`);
+  }));
+
+test('a holder that is cut off or paused loses its lock before another gets it, and for good', (t) =>
+  withClient({}, async (db, cluster) => {
+    const { world } = cluster;
+    const [lonely, sleepy] = await clientsOn(cluster, 2);
+    world.setClockRate('client', 1.19);
+    const [first, second] = [await lonely.lock('a', LEASE), await sleepy.lock('b', LEASE)];
+    cutOff(cluster, 'c0');
+    world.pause('c1');
+    const next = await Promise.all([db.lock('a'), db.lock('b')]);
+    t.regex(first.signal.reason.message, /lease of 1000 ms was not renewed/);
+    t.false(second.signal.aborted);
+    world.resume('c1');
+    world.heal();
+    await pass(cluster, 1);
+    t.true(second.signal.aborted);
+    t.deepEqual([first.isHeld(), await second.renew()], [false, false]);
+    await Promise.all([first.release(), second.release()]);
+    t.deepEqual(await Promise.all(next.map((lock) => lock.renew())), [true, true]);
+  }));
+
+test('a waiter that was evicted joins again, and one that hears no answers does not hold up the line', (t) =>
+  withClient({}, async (db, cluster) => {
+    const [sleepy, deaf] = await clientsOn(cluster, 2);
+    const held = await db.lock('a');
+    const waiting = sleepy.lock('a', LEASE);
+    await pass(cluster, 50);
+    cluster.world.pause('c0');
+    cutOff(cluster, 'c1', true);
+    const stopper = new AbortController();
+    const unheard = failureOf(deaf.lock('a', { ...LEASE, signal: stopper.signal }));
+    await pass(cluster, 50);
+    await held.release();
+    const again = db.lock('a');
+    t.true((await msOf(cluster, again)) < 2500);
+    stopper.abort();
+    t.regex(await unheard, /^aborted not-applied/);
+    cluster.world.resume('c0');
+    await (await again).release();
+    t.true((await waiting).isHeld());
+  }));
+
+test("tryLock takes a dead holder's lock after its lease, whatever the wall clocks say", (t) =>
+  withClient({}, async (db, cluster) => {
+    const { world } = cluster;
+    const [dead, ahead, behind] = await clientsOn(cluster, 3);
+    world.jumpWallClock('c1', 3_600_000);
+    world.jumpWallClock('c2', -3_600_000);
+    await Promise.all([dead.lock('dead', LEASE), ahead.lock('ahead', LEASE), behind.lock('behind', LEASE)]);
+    for (const name of ['c0', 'c1']) world.crash(name);
+    t.deepEqual([await db.tryLock('ahead'), await db.tryLock('behind')], [undefined, undefined]);
+    await pass(cluster, 1300);
+    t.true((await msOf(cluster, db.tryLock('ahead').then(t.truthy))) < 50, 'it remembers its first try');
+    t.true((await msOf(cluster, db.tryLock('dead').then(t.truthy))) > 1200, 'a first try outwaits the lease');
+  }));
+
+test('a lock whose key is deleted is lost, and its waiters and tokens go on', (t) =>
+  withClient({}, async (db, cluster) => {
+    const other = await clientOn(cluster, 'other');
+    const held = await db.lock('a', LEASE);
+    const waiting = other.lock('a');
+    await pass(cluster, 50);
+    await db.delete('a');
+    t.true((await waiting).token > held.token);
+    t.false(await held.renew());
+    t.regex(held.signal.reason.message, /deleted, flushed/);
+  }));
+
+test('a lock takes over from the value that the former example has left', (t) =>
+  withClient({}, async (db, cluster) => {
+    await db.cas('a', undefined, JSON.stringify({ holder: 'h', nonce: 'n', leaseMs: 500 }));
+    t.true((await msOf(cluster, db.lock('a', LEASE))) > 600);
+    t.is(JSON.parse(`${await db.get('a')}`).leaseMs, 1000);
+  }));
+
+test('a line that outgrows its value refuses the newcomers, and keeps its holder', (t) =>
+  withClient({ valueBytesMax: 4096 }, async (db, cluster) => {
+    const held = await db.lock('a', LEASE);
+    const refusal = failureOf(db.election('a').campaign('x'.repeat(4050)));
+    t.true(await held.renew());
+    t.regex(await refusal, /too-large not-applied/);
+    await pass(cluster, 2000);
+    t.true(held.isHeld());
+  }));
+
+test('closing a client releases its locks, and ends its waits', (t) =>
+  withClient({}, async (db, cluster) => {
+    const other = await clientOn(cluster, 'other');
+    const [held] = [await other.lock('a'), await db.lock('b')];
+    const waiting = failureOf(other.lock('b'));
+    await pass(cluster, 50);
+    await other.close();
+    t.deepEqual([held.isHeld(), held.signal.reason.code, await held.release()], [false, 'client-closed', undefined]);
+    t.regex(await waiting, /^client-closed/);
+    t.regex(await failureOf(other.lock('c')), /^client-closed/);
+    t.false(await db.contains('a'));
+    t.notRegex(`${await db.get('b')}`, /waiters/);
+  }));
+
+test('a lock refuses bad arguments and keys that hold something else, and says why it waits in vain', (t) =>
+  withClient({}, async (db, cluster) => {
+    await Promise.all([db.set('text', 'x'), db.set('json', '{"holder":1}'), db.hash('hash').set('f', 'v')]);
+    for (const key of ['text', 'json', 'hash'])
+      t.regex(await failureOf(db.lock(key)), new RegExp(`^wrong-type.*"${key}" holds something else than a lock`));
+    t.is(await db.get('text'), 'x');
+    t.regex(await failureOf(db.lock('a', { leaseMs: 10 })), /leaseMs must be a whole number from 100/);
+    t.regex(await failureOf(db.lock('a', { ttlMs: 1000 } as never)), /pass leaseMs/);
+    t.regex(await failureOf(db.lock('a', { lease: 1000 } as never)), /no option lease/);
+    t.regex(await failureOf(db.lock('')), /^key-empty/);
+    t.regex(await failureOf(db.lock('a', { signal: AbortSignal.abort() })), /^aborted not-applied/);
+    for (const node of ['n1', 'n2']) cluster.crash(node);
+    t.regex(await failureOf(db.tryLock('a')), /^(unavailable|timeout)/);
+    t.regex(await failureOf(db.lock('a', { timeoutMs: 5000 })), /^timeout not-applied.*The last request has failed/);
+    const waiting = db.lock('b');
+    cluster.start(['n1']);
+    t.true((await waiting).isHeld());
+  }));

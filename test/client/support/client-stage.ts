@@ -1,0 +1,68 @@
+import { type Client, type CreateClientOptions, MemDbError } from '@memdb/client';
+import { byteText, databaseKeyPrefix, textBytes } from '@memdb/protocol';
+import { libraryClient } from '../../harness/simulator/actors/connections.js';
+import { SimCluster, type SimClusterOptions } from '../../harness/simulator/world/sim-cluster.js';
+import { SimWorld } from '../../harness/simulator/world/sim-world.js';
+
+/** Runs a program with a client of simulated nodes. Its machine is called `client`. */
+export async function withClient(
+  options: Partial<SimClusterOptions>,
+  program: (db: Client, cluster: SimCluster) => Promise<void>,
+  clientOptions: Partial<CreateClientOptions> = {},
+): Promise<void> {
+  const world = new SimWorld(1);
+  const cluster = new SimCluster(world, { nodes: 3, partitions: 4, ...options });
+  cluster.start();
+  cluster.awaitReady();
+  const run = async (): Promise<void> => {
+    const db = await clientOn(cluster, 'client', clientOptions);
+    await program(db, cluster);
+    await db.close();
+  };
+  await world.settle(run(), world.nowMs + 600_000);
+  if (cluster.fatal.size !== 0) throw new Error(cluster.fatalTexts().join('\n'));
+}
+
+/** A connected client on a machine of its own. */
+export async function clientOn(
+  cluster: SimCluster,
+  machine: string,
+  options: Partial<CreateClientOptions> = {},
+): Promise<Client> {
+  const db = libraryClient(cluster, cluster.world.createPorts(machine), options);
+  await db.ready();
+  return db;
+}
+
+/** "code outcome: message" of a call that must fail. */
+export async function failureOf(call: Promise<unknown>): Promise<string> {
+  const error = await call.catch((thrown) => thrown);
+  return error instanceof MemDbError ? `${error.code} ${error.outcome}: ${error.message}` : `no MemDbError: ${error}`;
+}
+
+export async function all<Item>(scan: AsyncIterable<Item>): Promise<Item[]> {
+  const items: Item[] = [];
+  for await (const item of scan) items.push(item);
+  return items;
+}
+
+export function pass({ world }: SimCluster, ms: number): Promise<void> {
+  return new Promise((resolve) => world.at(world.nowMs + ms, resolve));
+}
+
+/** Cuts a machine off from all nodes. With `oneWay` its requests still arrive. */
+export function cutOff({ world, names }: SimCluster, machine: string, oneWay = false): void {
+  for (const node of names) world.cut(node, machine, { oneWay });
+}
+
+/** The name of the node that drives the rounds of a key, or of an atomic database. */
+export async function proposerOf(db: Client, cluster: SimCluster, key: string | number): Promise<string> {
+  const { owners } = await db.explain(typeof key === 'number' ? databaseKeyPrefix(key) : key);
+  return cluster.nameOf(owners[0].node) as string;
+}
+
+/** The reply to a Redis command in an atomic database, in RESP. */
+export async function commandIn(db: Client, database: number, ...words: string[]): Promise<string> {
+  const { replies } = await db.relayCommands(databaseKeyPrefix(database), [words.map(textBytes)], true);
+  return byteText(replies[0]);
+}
