@@ -6,6 +6,8 @@ import { CachedKeys } from '../actors/atomic/cached-keys.js';
 import { ConsumerGroups } from '../actors/atomic/consumer-groups.js';
 import { EvictedKeys } from '../actors/atomic/evicted-keys.js';
 import { HeardEvents } from '../actors/atomic/heard-events.js';
+import { LibraryLocks } from '../actors/client/library-locks.js';
+import { LibraryTransactions } from '../actors/client/library-transactions.js';
 import type { CollectionMix } from '../actors/collections/collection-load.js';
 import { EndlessScripts } from '../actors/collections/endless-scripts.js';
 import { ExpiringFields } from '../actors/collections/expiring-fields.js';
@@ -564,6 +566,10 @@ export const PROFILES: Readonly<Record<string, ProfileMaker>> = {
     valueBytesMax: 32_768,
     operations: 800,
   }),
+  /** Transactions of the client library, whose programs are paused and cut off. */
+  transactions: (random) => ({ ...withIncidents(LibraryTransactions, random), formatMin: FORMAT_COLLECTIONS }),
+  /** Locks and elections of the client library, whose programs are paused, cut off and killed, and have wrong clocks. */
+  locks: (random) => ({ ...withIncidents(LibraryLocks, random), formatMin: FORMAT_COLLECTIONS }),
   /** Subscribers of the keyspace notifications of atomic databases. */
   notifications: (random) => withIncidents(HeardEvents, random),
   /** Clients with CLIENT TRACKING, in both kinds of database. */
@@ -624,7 +630,7 @@ const VARIANTS: Readonly<Record<string, readonly string[]>> = {
   epochs: ['epochs', 'epochs', 'short-lived', 'short-lived'],
   wide: ['wide', 'short-lived-redis'],
   bare: ['bare', 'atomic', 'expiring-fields'],
-  deaths: ['deaths', 'deaths', 'sentinel'],
+  deaths: ['deaths', 'deaths', 'sentinel', 'locks'],
   hot: ['hot', 'quick-purges', 'groups'],
   scans: ['scans', 'scans', 'notifications', 'tracking'],
   reject: ['reject', 'reject', 'atomic-eviction'],
@@ -632,7 +638,7 @@ const VARIANTS: Readonly<Record<string, readonly string[]>> = {
   'serial-detours': ['serial-detours', 'collections'],
   backup: ['backup', 'backup', 'backup-collections'],
   counters: ['collections', 'redis-collections', 'counters', 'counters'],
-  large: ['large', 'large', 'large', 'redis-databases', 'functions', 'endless-scripts'],
+  large: ['large', 'large', 'large', 'redis-databases', 'functions', 'endless-scripts', 'transactions'],
   default: ['default', 'default', 'default', 'default', 'default', 'redis', 'redis', 'redis-cuts'],
 };
 
@@ -699,6 +705,8 @@ export const MUST_RISE: Readonly<Record<string, readonly string[]>> = {
     'long_strings_patched',
   ],
   watch: ['watch_reads_total', 'watch_gaps_total'],
+  transactions: ['transactions_committed', 'transactions_repeated', 'transactions_resolved', 'transactions_refused'],
+  locks: ['locks_granted', 'locks_lost', 'locks_tried', 'leaders_read'],
   functions: ['functions_called'],
   'endless-scripts': ['scripts_killed'],
   'watch-cuts': ['watch_reads_total'],

@@ -1,0 +1,153 @@
+import { type Lock, MemDbError } from '@memdb/client';
+import type { WorkloadContext } from '../../run/workload.js';
+import { Incidents } from '../collections/incidents.js';
+import { Program } from './program.js';
+
+const PROGRAMS = 5;
+const LOCKS = 3;
+/** The fastest clock is just under a fifth faster than the slowest. */
+const RATES = [0.92, 0.92, 1, 1.1, 1.1];
+const LEASES_MS = [200, 400, 1000];
+const WALL_ERRORS_MS = [0, 0, -3_600_000, 3_600_000];
+/** The most calls that wait for one lock, so that each has its turn. */
+const WAITERS_MAX = 5;
+/** The errors of a call that waits in vain, or finds the cluster in trouble. */
+const EXCUSED: readonly string[] = ['aborted', 'not-supported', 'operation-forgotten', 'connection-lost'];
+
+interface Grant {
+  readonly program: Program;
+  readonly lock: Lock;
+  readonly token: number;
+}
+
+/**
+ * Locks and elections of the client library. When a lock is granted, no earlier holder believes that it holds it, the
+ * signals of those that run have fired, and its token is the highest. A leader reads its own value, and in the end all
+ * observers know the last.
+ */
+export class LibraryLocks extends Incidents {
+  readonly activity = { locks_granted: 0, locks_lost: 0, locks_tried: 0, leaders_read: 0 };
+  readonly #programs: Program[];
+  readonly #grants: Map<string, Grant[]> = new Map();
+  readonly #waiters: Map<string, number> = new Map();
+  readonly #running: Set<Promise<unknown>> = new Set();
+  readonly #observer: Program;
+  readonly #observed: Map<string, string | undefined> = new Map();
+  #names = 0;
+
+  constructor(context: WorkloadContext) {
+    super(context, 'locks', 0.9);
+    this.#programs = Array.from({ length: PROGRAMS }, () => this.#newProgram());
+    this.#observer = this.#newProgram();
+    for (let count = 0; count < LOCKS; count++) this.#grants.set(this.newKey(), []);
+    void this.#observe(this.keys[0]);
+  }
+
+  #newProgram(): Program {
+    const { world } = this.context;
+    const program = new Program(this.context, `locker-${this.#names++}`);
+    world.clock(program.name).setRate(this.random.pick(RATES));
+    world.clock(program.name).jumpWall(this.random.pick(WALL_ERRORS_MS));
+    return program;
+  }
+
+  async #observe(name: string): Promise<void> {
+    const { db } = this.#observer;
+    try {
+      for await (const value of db.election(name).observe()) this.#observed.set(name, value);
+    } catch (error) {
+      this.#excuse(error as MemDbError, name);
+      await this.#observer.sleep(100);
+      await this.#observe(name);
+    }
+  }
+
+  /** A cluster in which a node of an older release takes part refuses watches and scripts. */
+  #excuse(error: MemDbError, name: string): void {
+    if (!error.retryable && !EXCUSED.includes(error.code))
+      this.context.broken.add(`a call failed with ${error.code}: ${error.message}`, name);
+  }
+
+  protected async stage(): Promise<void> {
+    const { random } = this;
+    const at = random.below(PROGRAMS);
+    const program = this.#programs[at];
+    const name = random.pick(this.keys);
+    if (random.chance(0.03)) program.disturb();
+    if (random.chance(0.01)) this.#observer.disturb();
+    if (random.chance(0.01)) {
+      program.kill();
+      this.#programs[at] = this.#newProgram();
+    } else if ((this.#waiters.get(name) ?? 0) < WAITERS_MAX) {
+      const running = Promise.race([this.#useLock(program, name), program.death]);
+      this.#waiters.set(name, (this.#waiters.get(name) ?? 0) + 1);
+      this.#running.add(running);
+      await running;
+      this.#running.delete(running);
+      this.#waiters.set(name, (this.#waiters.get(name) ?? 0) - 1);
+    }
+  }
+
+  async #useLock(program: Program, name: string): Promise<void> {
+    const { random } = this;
+    const { db } = program;
+    await program.sleep(0);
+    const stopper = new AbortController();
+    const options = { leaseMs: random.pick(LEASES_MS), timeoutMs: random.pick([300, 3000]), signal: stopper.signal };
+    if (random.chance(0.1)) void program.sleep(random.pick([0, 3, 30])).then(() => stopper.abort());
+    const kind = random.pick(['lock', 'lock', 'tryLock', 'campaign'] as const);
+    const value = `value-${this.#names++}`;
+    const election = db.election(name);
+    program.note(name, `calls ${kind} with a lease of ${options.leaseMs} ms`);
+    const lock = await program.count(kind === 'campaign' ? election.campaign(value, options) : db[kind](name, options));
+    if (lock === undefined) this.activity.locks_tried++;
+    else if (lock instanceof MemDbError) this.#excuse(lock, name);
+    else {
+      this.#onGrant(name, program, lock);
+      if (random.chance(0.08)) program.disturb();
+      if (kind === 'campaign') this.#checkLeader(name, await program.count(election.leader()), value, lock);
+      const renewals = Array.from({ length: random.pick([0, 0, 0, 1, 2]) }, () => program.count(lock.renew()));
+      await program.sleep(random.pick([0, 0, 2, 10, 10, 50, 1.5 * options.leaseMs]));
+      if (lock.signal.aborted) this.activity.locks_lost++;
+      program.note(name, `releases ${lock.token}: ${lock.signal.reason?.message ?? 'it is held'}`);
+      await Promise.all([kind === 'campaign' ? election.resign() : lock.release(), ...renewals]);
+    }
+  }
+
+  #checkLeader(name: string, leader: string | undefined | MemDbError, value: string, lock: Lock): void {
+    if (leader instanceof MemDbError || !lock.isHeld()) return;
+    this.activity.leaders_read++;
+    if (leader !== value) this.context.broken.add(`the leader ${value} was told that ${leader} leads`, name);
+  }
+
+  #onGrant(name: string, program: Program, lock: Lock): void {
+    const { broken, world } = this.context;
+    const grants = this.#grants.get(name) as Grant[];
+    program.note(name, `holds it with the token ${lock.token}`);
+    this.activity.locks_granted++;
+    for (const earlier of grants) {
+      const who = `${earlier.program.name} with the token ${earlier.token}`;
+      const isAwake = !earlier.program.isDead && earlier.program.pausedUntilMs < world.nowMs;
+      // Asking `isHeld` would fire the signal.
+      const isTold = earlier.lock.signal.aborted;
+      if (earlier.lock.isHeld()) broken.add(`${program.name} got the lock while ${who} held it`, name);
+      else if (isAwake && !isTold) broken.add(`${program.name} got the lock before the signal of ${who} fired`, name);
+      if (earlier.token >= lock.token) broken.add(`${program.name} got the token ${lock.token} after ${who}`, name);
+      if (earlier.token !== earlier.lock.token) broken.add(`${who} has the token ${earlier.lock.token} now`, name);
+    }
+    grants.push({ program, lock, token: lock.token });
+  }
+
+  async judge(): Promise<void> {
+    await Promise.all(this.#running);
+    const program = this.#newProgram();
+    await Promise.all(
+      this.keys.map(async (name) => this.#onGrant(name, program, await program.db.election(name).campaign('last'))),
+    );
+    await program.sleep(2000);
+    for (const [name, value] of this.#observed)
+      if (value !== 'last') this.context.broken.add(`an observer takes ${value} for the last leader`, name);
+    if (this.#observed.size === 0) this.context.broken.add('the observer has heard of no leader');
+    await Promise.all([...this.#programs, this.#observer, program].map(({ db }) => db.close()));
+  }
+}

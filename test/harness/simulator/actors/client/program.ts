@@ -1,0 +1,87 @@
+import { type Client, MemDbError } from '@memdb/client';
+import type { WorkloadContext } from '../../run/workload.js';
+import type { SimRandom } from '../../world/sim-random.js';
+import type { SimPorts } from '../../world/sim-world.js';
+import { libraryClient } from '../connections.js';
+
+const LENGTHS_MS = [30, 200, 700, 2000];
+
+/** A process with a client of the library, on a machine that has faults of its own. */
+export class Program {
+  readonly name: string;
+  readonly db: Client;
+  /** Resolves when it is killed. Its calls then never end. */
+  readonly death: Promise<void>;
+  isDead = false;
+  /** Until this time it does not run, or has yet to catch up. */
+  pausedUntilMs = -1;
+  readonly #context: WorkloadContext;
+  readonly #ports: SimPorts;
+  readonly #random: SimRandom;
+  #die: () => void = () => {};
+
+  constructor(context: WorkloadContext, name: string) {
+    this.name = name;
+    this.#context = context;
+    this.#random = context.world.random.fork(name);
+    this.#ports = context.world.createPorts(name, true);
+    const timeoutMs = this.#random.pick([400, 800, 2000]);
+    this.db = libraryClient(context.cluster, this.#ports, { timeoutMs, connectTimeoutMs: 600_000 });
+    this.death = new Promise((resolve) => {
+      this.#die = resolve;
+    });
+  }
+
+  /** What follows runs in this process, so not while that is paused. */
+  sleep(ms: number): Promise<void> {
+    return new Promise((resolve) => this.#ports.timers.start(ms, resolve));
+  }
+
+  note(key: string, text: string): void {
+    this.#context.journal.note(key, () => `${this.name} ${text}`);
+  }
+
+  /** Counts a call for the share of those that succeed. An error of MemDB is its result. */
+  async count<Result>(call: Promise<Result>): Promise<Result | MemDbError> {
+    const { workload } = this.#context;
+    workload.begun++;
+    try {
+      const result = await call;
+      workload.done++;
+      return result;
+    } catch (error) {
+      if (!(error instanceof MemDbError)) throw error;
+      if (error.outcome === 'unknown') workload.unknown++;
+      return error;
+    }
+  }
+
+  /** Pauses the process, or cuts it off from some nodes, for a while. A cut may let its requests pass. */
+  disturb(): void {
+    const { world, cluster, journal } = this.#context;
+    const { name } = this;
+    const random = this.#random;
+    const untilMs = world.nowMs + random.pick(LENGTHS_MS) * random.between(0.5, 1.5);
+    const kind = random.pick(['pause', 'pause', 'cut', 'deafness']);
+    if (this.isDead || world.nowMs <= this.pausedUntilMs) return;
+    journal.note(undefined, () => `fault: ${kind} of ${name} until ${untilMs.toFixed(0)}`);
+    if (kind === 'pause') {
+      this.pausedUntilMs = untilMs;
+      world.pause(name);
+      world.at(untilMs, () => this.isDead || world.resume(name));
+      return;
+    }
+    const share = random.pick([0.4, 1]);
+    for (const node of cluster.names.filter(() => random.chance(share))) {
+      world.cut(node, name, { oneWay: kind === 'deafness' });
+      world.at(untilMs, () => world.heal(node, name));
+    }
+  }
+
+  kill(): void {
+    this.note('', 'is killed');
+    this.isDead = true;
+    this.#context.world.crash(this.name, { machineDown: this.#random.chance(0.5) });
+    this.#die();
+  }
+}
