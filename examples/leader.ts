@@ -5,20 +5,16 @@
  *       while (!signal.aborted) await billNext({ token: token() });
  *     });
  *
- * It is a lock that is renewed while the work goes on (`lock.ts` has what it promises, and why a token is needed beside
- * it). `signal` is aborted when the lock is lost, when its lease is about to end without having been renewed, and when the
- * candidate withdraws. Work that does not stop then is still kept out by its token.
+ * It is a lock that is held while the work goes on (docs/locks.md). `signal` is aborted when the lock is lost, and when the
+ * candidate withdraws. Work that does not stop then is still kept out by its token. If other programs must know who leads,
+ * use `db.election`.
  */
-import { setTimeout as delay } from 'node:timers/promises';
-import { type Client, MemDbError } from '@memdb/client';
-import { acquire, type Lock, type LockOptions } from './lock.js';
-
-/** How often a lease is renewed. */
-const RENEWALS = 4;
+import type { Client } from '@memdb/client';
+import { acquire, type LockOptions } from './lock.js';
 
 /** What a leader works with. */
 export interface Term {
-  /** Of the lock: it grows with every renewal, and is greater than any of an earlier leader's. */
+  /** Of the lock: it is greater than that of any earlier leader. A renewal no longer raises it. */
   token(): number;
   /** The term is over, or may be. */
   readonly signal: AbortSignal;
@@ -35,45 +31,10 @@ export async function lead(
   work: (term: Term) => Promise<void>,
 ): Promise<void> {
   const lock = await acquire(db, name, options);
-  const over = new AbortController();
-  const signal = options.signal === undefined ? over.signal : AbortSignal.any([over.signal, options.signal]);
-  const renewing = renewUntil(lock, options.leaseMs, over, signal);
+  const signal = options.signal === undefined ? lock.signal : AbortSignal.any([lock.signal, options.signal]);
   try {
     await work({ token: () => lock.token, signal });
   } finally {
-    over.abort();
-    await renewing;
     await lock.release();
-  }
-}
-
-/** Renews the lock until the work is over, and declares it over when the lock is lost. */
-async function renewUntil(lock: Lock, leaseMs: number, over: AbortController, signal: AbortSignal): Promise<void> {
-  // Even while a renewal gets no answer, the work is told in time.
-  const watch = setInterval(
-    () => {
-      if (!lock.isHeld()) over.abort();
-    },
-    leaseMs / (10 * RENEWALS),
-  );
-  try {
-    while (!signal.aborted) {
-      await delay(leaseMs / RENEWALS, undefined, { signal });
-      if (!(await renewed(lock))) over.abort();
-    }
-  } catch (error) {
-    over.abort(error);
-  } finally {
-    clearInterval(watch);
-  }
-}
-
-/** False when the lock is lost. While nobody answers it may still be held, until its lease ends. */
-async function renewed(lock: Lock): Promise<boolean> {
-  try {
-    return await lock.renew();
-  } catch (error) {
-    if (!(error instanceof MemDbError)) throw error;
-    return lock.isHeld();
   }
 }

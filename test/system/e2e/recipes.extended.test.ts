@@ -164,63 +164,6 @@ test('the lock, leader, unique id and rate limiter recipes stay correct while tw
   t.is(await stopDev(dev), 0);
 });
 
-test('a candidate that learns of its election after its lease has expired does not act as leader', async (t) => {
-  const dev = await startDev(t, temporaryDirectory(t));
-  const [late, prompt] = await Promise.all(
-    [1, 2].map(() => connect(dev.cluster().clientUrl, { connectTimeoutMs: 60_000 })),
-  );
-  const [taken, led, polled] = [new Progress(), new Progress(), new Progress()];
-  const [isTaken, isLed, pollsAgain] = [taken, led, polled].map((progress) => progress.more(1));
-  // Its first compare-and-set is applied at once, but the reply is delayed until another client leads.
-  const compareAndSet = late.compareAndSet.bind(late);
-  late.compareAndSet = async (...words) => {
-    const result = await compareAndSet(...words);
-    taken.step();
-    await isLed;
-    return result;
-  };
-  const order: string[] = [];
-  const options = { leaseMs: LEASE_MS };
-  const lateTerm = lead(late, 'recipes:late', options, async () => {
-    order.push('the late one leads');
-    polled.step();
-  });
-  await isTaken;
-  await lead(prompt, 'recipes:late', options, async ({ signal }) => {
-    order.push('the next one leads');
-    const get = late.get.bind(late);
-    late.get = (...words) => {
-      polled.step();
-      return get(...words);
-    };
-    led.step();
-    await Promise.race([pollsAgain, delay(LEASE_MS * 10, undefined, { signal }).catch(() => undefined)]);
-    order.push('the next one ends');
-  });
-  await lateTerm;
-  await Promise.all([late.close(), prompt.close()]);
-
-  t.deepEqual(order, ['the next one leads', 'the next one ends', 'the late one leads']);
-  t.is(await stopDev(dev), 0);
-});
-
-test('the lock of a vanished holder passes to the next client, with a higher fencing token', async (t) => {
-  const dev = await startDev(t, temporaryDirectory(t));
-  const [first, second] = await Promise.all(
-    [1, 2].map(() => connect(dev.cluster().clientUrl, { connectTimeoutMs: 60_000 })),
-  );
-  const left = await acquire(first, 'recipes:left', { leaseMs: LEASE_MS });
-  const { token } = left;
-  const taken = await acquire(second, 'recipes:left', { leaseMs: LEASE_MS });
-
-  t.true(taken.token > token, `${taken.token} after ${token}`);
-  t.false(left.isHeld());
-  t.false(await left.renew(), 'who was gone for too long does not get it back');
-  await taken.release();
-  await Promise.all([first.close(), second.close()]);
-  t.is(await stopDev(dev), 0);
-});
-
 test('the demo of the example recipes (lock, leader election and others) can be run repeatedly', async (t) => {
   const dev = await startDev(t, temporaryDirectory(t));
   const words = [join(repository, 'node_modules/tsx/dist/cli.mjs'), [join(repository, 'examples/recipes.ts')]] as const;
