@@ -108,3 +108,9 @@ groups:
         for: 1h
         labels: { severity: warning }
         annotations: { summary: "the certificate of {{ $labels.instance }} expires in {{ $value | humanizeDuration }}" }
+      # Of a whole cluster, since a node that was down has missed a backup. A cluster that never had one is not judged.
+      - alert: MemDbBackupOld
+        expr: time() - max by (job, cluster) (memdb_last_backup_timestamp_seconds > 0) > 26 * 3600
+        for: 10m
+        labels: { severity: warning }
+        annotations: { summary: "the last complete backup is {{ $value | humanizeDuration }} old" }

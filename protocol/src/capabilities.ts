@@ -35,6 +35,8 @@ const FIRST_FORMATS = {
   clusterQueries: 4,
   /** A node that stops ends its messages with a last frame. */
   orderlyEnds: 4,
+  /** Logs may have records that the tools of release 0.4.0 would misread, so backups get a format that those refuse. */
+  newerBackups: 5,
   /** Nodes report whom they reach, pass operations and messages on, and yield to the proposer that has outbid them. */
   relays: 5,
   /** A key keeps the short result of a forwarded `change`, such as the sum of an INCR, for its retries. */

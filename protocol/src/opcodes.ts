@@ -16,6 +16,7 @@ export const Opcode = {
   backupRead: 0x19,
   backupClose: 0x1a,
   watch: 0x1b,
+  backupDone: 0x1c,
 
   heartbeat: 0x20,
   streamOpen: 0x21,

@@ -7,8 +7,9 @@ import { root } from './staging.js';
 /** No bundled package has the ISC licence, so its terms come from a development dependency. */
 const ISC_FILE = 'node_modules/yaml/LICENSE';
 
-/** The terms of the Apache licence, without its appendix. */
-export const APACHE_TERMS: RegExp = /Apache License\s+Version 2\.0, January 2004[\s\S]*?END OF TERMS AND CONDITIONS/;
+/** The terms of the Apache licence, without its appendix. Some copies lack the closing line. */
+export const APACHE_TERMS: RegExp =
+  /Apache License\s+Version 2\.0, January 2004[\s\S]*?such warranty or additional liability\.(?:\s+END OF TERMS AND CONDITIONS)?/;
 /** Finds the terms of a licence in the text of a package, by SPDX name. They are the same for all who use it. */
 const TERMS: Readonly<Record<string, RegExp | undefined>> = {
   'Apache-2.0': APACHE_TERMS,
@@ -86,7 +87,8 @@ function completed({ folder, title, license, hasLicenceFile, texts }: Notice, fi
 
 function authorOf(folder: string, title: string): string {
   const readme = readdirSync(folder).includes('README.md') ? read(folder, 'README.md') : '';
-  const [, authors] = /^#+ Authors?\n+((?:.+\n)+)/m.exec(`${readme}\n`) ?? [];
+  const { author } = JSON.parse(read(folder, 'package.json')) as { author?: { name?: string } };
+  const [, authors = author?.name] = /^#+ Authors?\n+((?:.+\n)+)/m.exec(`${readme}\n`) ?? [];
   if (authors === undefined) throw new Error(`${title} names no copyright holder, and its README no author`);
   return authors.trim().replaceAll(/^- /gm, '').replaceAll('\n', ', ');
 }

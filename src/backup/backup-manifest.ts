@@ -1,5 +1,6 @@
 import { createHash } from 'node:crypto';
 import { capabilitiesOf } from '@memdb/protocol';
+import { FORMAT_HIGHEST } from '../model/cluster-format.js';
 import type { Disk } from '../ports/disk.js';
 import { IDENTITY_FILE } from '../storage/recovery/identity-file.js';
 import { CliError, ExitCode } from '../terminal/cli-error.js';
@@ -41,17 +42,40 @@ export interface SalvageLosses {
   readonly damaged: number;
 }
 
+/** The number of keys, by the number of each database that has some. */
+export type KeysByDatabase = Readonly<Record<number, number>>;
+
+/** The newest format. It has restore points, and the records of every cluster format from 5 on. */
+export const BACKUP_FORMAT = 4;
+
 export interface BackupManifest {
-  /** A program refuses a backup whose records it may not understand: 2 has collections, and 3 journals. */
-  readonly format: 1 | 2 | 3;
+  /**
+   * Makes older programs refuse records that they may not understand: 2 has collections, and 3 journals. It proves nothing
+   * about the records, since an older program gives its own highest format to the backup of a newer cluster.
+   */
+  readonly format: 1 | 2 | 3 | typeof BACKUP_FORMAT;
   /** UUID of the cluster. */
   readonly cluster: string;
+  /** The format of the cluster. Like `completed` and `keys`, it is absent from the backups of release 0.4.0 and before. */
+  readonly clusterFormat?: number | undefined;
   readonly epoch: number;
   /** When the backup began, in ISO 8601. The backup holds every write acknowledged before then. */
   readonly begun: string;
+  readonly completed?: string | undefined;
+  /** As the nodes reported them when their snapshots were taken. */
+  readonly keys?: KeysByDatabase | undefined;
   readonly nodes: readonly BackupNode[];
   /** What the backup may lack. Set only by `memdb salvage`; other backups hold every acknowledged write. */
-  readonly salvaged?: SalvageLosses;
+  readonly salvaged?: SalvageLosses | undefined;
+}
+
+/** What `BACKUP.json` has in a target with restore points. */
+export interface HistoryHeader {
+  readonly format: typeof BACKUP_FORMAT;
+  readonly cluster: string;
+  readonly restorePoints: true;
+  /** The folders with the files of the single backup that the target held before. */
+  readonly formerFolders: readonly string[];
 }
 
 /** Name of the manifest file. A directory counts as a backup only if it contains this file. */
@@ -65,55 +89,89 @@ export function markIncomplete(disk: Disk, nowMs: number): void {
 
 /** The lowest format that describes these logs. */
 export function manifestFormatOf(nodes: readonly BackupNode[], clusterFormat: number): BackupManifest['format'] {
+  if (capabilitiesOf(clusterFormat).newerBackups) return BACKUP_FORMAT;
   if (capabilitiesOf(clusterFormat).journals) return 3;
   return nodes.some(({ segments }) => segments.some(({ hasCollections }) => hasCollections)) ? 2 : 1;
 }
 
 /** Writes the manifest, which completes a backup. The caller syncs the directory afterwards. */
 export function writeManifest(disk: Disk, manifest: BackupManifest): void {
-  const text = JSON.stringify({ manifest, checksum: manifestChecksum(manifest) }, undefined, 2);
-  disk.replace(MANIFEST_FILE, Buffer.from(`${text}\n`));
+  disk.replace(MANIFEST_FILE, encodeManifest(manifest, 2));
   disk.remove(INCOMPLETE_FILE);
 }
 
-/** The manifest of a complete backup; undefined when there is none. Throws `CliError` when it is damaged. */
-export function readManifest(disk: Disk, directory: string): BackupManifest | undefined {
-  if (!disk.exists(MANIFEST_FILE)) return undefined;
-  let document: { readonly manifest?: BackupManifest; readonly checksum?: unknown };
+/** The document of a manifest, with its checksum. */
+export function encodeManifest(manifest: object, indent = 0): Uint8Array {
+  return Buffer.from(`${JSON.stringify({ manifest, checksum: manifestChecksum(manifest) }, undefined, indent)}\n`);
+}
+
+/** The manifest in a document, or why it is damaged. Throws `CliError` if a later version wrote it. */
+export function decodeManifest<Manifest extends { readonly format: number }>(
+  bytes: Uint8Array,
+  target: string,
+): Manifest | string {
+  let document: { readonly manifest?: Manifest | null; readonly checksum?: unknown } | null;
   try {
-    document = JSON.parse(Buffer.from(disk.read(MANIFEST_FILE)).toString());
+    document = JSON.parse(Buffer.from(bytes).toString());
   } catch {
-    return damaged(directory, 'it is not JSON');
+    return 'it is not JSON';
   }
-  const { manifest, checksum } = document;
-  if (manifest === undefined || checksum !== manifestChecksum(manifest))
-    return damaged(directory, 'its checksum is wrong');
-  if (![1, 2, 3].includes(manifest.format)) {
-    const message = `${directory} was written by a later version of memdb (format ${manifest.format}); use that one`;
-    throw new CliError('unsupported-format', ExitCode.failed, message);
-  }
+  const manifest = document?.manifest;
+  if (!manifest || document?.checksum !== manifestChecksum(manifest)) return 'its checksum is wrong';
+  if (![1, 2, 3, BACKUP_FORMAT].includes(manifest.format)) throw laterVersionError(target, `format ${manifest.format}`);
   return manifest;
 }
 
-/** Like `readManifest`, but throws `CliError` if there is no backup. */
-export function requireManifest(disk: Disk, directory: string): BackupManifest {
-  const manifest = readManifest(disk, directory);
-  if (manifest !== undefined) return manifest;
+/** Decodes `BACKUP.json`. Throws `CliError` when it is damaged. */
+export function decodeTopManifest(bytes: Uint8Array, target: string): BackupManifest | HistoryHeader {
+  const manifest = decodeManifest<BackupManifest | HistoryHeader>(bytes, target);
+  return typeof manifest === 'string' ? damaged(target, manifest) : manifest;
+}
+
+/** The manifest of a directory's single backup; undefined when there is none. Throws `CliError` when it is damaged. */
+export function readManifest(disk: Disk, directory: string): BackupManifest | undefined {
+  if (!disk.exists(MANIFEST_FILE)) return undefined;
+  const manifest = decodeTopManifest(disk.read(MANIFEST_FILE), directory);
+  if ('restorePoints' in manifest) throw new Error(`invariant: ${directory} has restore points, and no single backup`);
+  return manifest;
+}
+
+/** Throws `CliError` if the logs of a backup may have records that this release does not know. */
+export function requireKnownRecords(
+  { clusterFormat = 0 }: Pick<BackupManifest, 'clusterFormat'>,
+  target: string,
+): void {
+  if (clusterFormat > FORMAT_HIGHEST) throw laterVersionError(target, `cluster format ${clusterFormat}`);
+}
+
+/** Throws `CliError` if a target holds the backups of a cluster other than this one. */
+export function requireSameCluster(held: string | undefined, cluster: string, target: string): void {
+  if (held === undefined || held === cluster) return;
+  const message = `${target} holds a backup of another cluster (${held}); name another directory or prefix`;
+  throw new CliError('other-cluster', ExitCode.failed, message);
+}
+
+export function totalKeys(keys: KeysByDatabase): number {
+  return Object.values(keys).reduce((sum, count) => sum + count, 0);
+}
+
+/** Says what a directory without a backup holds instead, and what to do. */
+export function noBackupError(disk: Disk | undefined, directory: string): CliError {
   // Segments at the top level mean the log of a node. The user must not be advised to make a backup there.
-  const segment = disk.list('.').find((name) => name.endsWith('.seg'));
+  const segment = disk?.list('.').find((name) => name.endsWith('.seg'));
   if (segment !== undefined) {
     const message = `${directory} is the log of a node, and no backup; check its files one by one: memdb log verify ${shellWord(`${directory}/${segment}`)}`;
-    throw new CliError('no-backup', ExitCode.failed, message);
+    return new CliError('no-backup', ExitCode.failed, message);
   }
-  if (disk.exists(IDENTITY_FILE)) {
+  if (disk?.exists(IDENTITY_FILE)) {
     const message = `${directory} is the data directory of a node, and no backup. \`memdb log verify FILE\` checks a file in its folder log, and \`memdb salvage --from ${shellWord(directory)} --to DIR\` makes a backup of it once the node is stopped`;
-    throw new CliError('no-backup', ExitCode.failed, message);
+    return new CliError('no-backup', ExitCode.failed, message);
   }
-  const begun = disk.exists(INCOMPLETE_FILE);
+  const begun = disk?.exists(INCOMPLETE_FILE);
   const message = begun
     ? `the backup in ${directory} was interrupted; run \`memdb backup --to ${shellWord(directory)}\` again: it goes on where it stopped`
     : `there is no backup in ${directory}; make one with \`memdb backup --to ${shellWord(directory)}\``;
-  throw new CliError(begun ? 'backup-incomplete' : 'no-backup', ExitCode.failed, message);
+  return new CliError(begun ? 'backup-incomplete' : 'no-backup', ExitCode.failed, message);
 }
 
 /** The path of a segment. Id and generation identify its contents, so different segments never share a file. */
@@ -126,11 +184,11 @@ export function nodeDirectory(node: string): string {
 }
 
 /** The checksum of a segment's bytes, as the manifest has it. */
-export function segmentChecksum(bytes: Uint8Array): string {
-  return createHash('sha256').update(bytes).digest('hex');
+export function segmentChecksum(...ranges: readonly Uint8Array[]): string {
+  return ranges.reduce((hash, bytes) => hash.update(bytes), createHash('sha256')).digest('hex');
 }
 
-function manifestChecksum(manifest: BackupManifest): string {
+function manifestChecksum(manifest: object): string {
   return segmentChecksum(Buffer.from(JSON.stringify(manifest)));
 }
 
@@ -141,4 +199,9 @@ function hex(value: number, digits: number): string {
 function damaged(directory: string, why: string): never {
   const message = `${directory}/${MANIFEST_FILE} is damaged: ${why}. Without it the backup cannot be trusted; take another one into an empty directory`;
   throw new CliError('backup-damaged', ExitCode.failed, message);
+}
+
+function laterVersionError(target: string, format: string): CliError {
+  const message = `${target} was written by a later version of memdb (${format}); use that one`;
+  return new CliError('unsupported-format', ExitCode.failed, message);
 }

@@ -2,21 +2,21 @@ import { textBytes, viewOf } from '@memdb/protocol';
 import type { PageSource } from '../collections/page-reader.js';
 import { latin1Of, PAGE_KEY_BYTES } from '../model/page.js';
 import { lengthOf, paddedRecordBytes, RECORD_HEADER_BYTES, recordKindLength } from '../model/record.js';
-import type { Disk } from '../ports/disk.js';
 import { PageTable } from '../storage/index/page-table.js';
 import { isValidRecordAt } from '../storage/log/verify-record.js';
 import type { DescribedRecord } from '../storage/recovery/log-inspect.js';
 import { CliError, ExitCode } from '../terminal/cli-error.js';
 import type { BackupSegment } from './backup-manifest.js';
+import type { SegmentFiles } from './segment-files.js';
 
 /** Finds the pages of collections in the files of a backup. Only their places are kept in memory. */
 export class BackupPages {
-  readonly #disk: Disk;
+  readonly #disk: SegmentFiles;
   readonly #segments: BackupSegment[] = [];
   /** By the number of the log. A page's `location` is 1 + the index of its segment, and its `state` is its offset. */
   readonly #tables: Map<number, PageTable> = new Map();
 
-  constructor(disk: Disk) {
+  constructor(disk: SegmentFiles) {
     this.#disk = disk;
   }
 

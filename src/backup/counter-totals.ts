@@ -3,6 +3,7 @@ import { ENTRY_ID_BYTES } from '../model/record.js';
 import type { DescribedRecord } from '../storage/recovery/log-inspect.js';
 import { latin1 } from '../terminal/value-text.js';
 import { HASH_RANGE_END } from './newest-index.js';
+import type { RestorePart } from './restore-part.js';
 
 /** One summand of a counter's value: the newest state of one counter entry, or of the counter's Paxos register. */
 interface CounterSummand {
@@ -25,11 +26,13 @@ export class CounterTotals {
   /** Exclusive upper end of the hash range of this pass. Counters with higher name hashes are left to a later pass. */
   high: number = HASH_RANGE_END;
   readonly #bytesMax: number;
+  readonly #chosen: Pick<RestorePart, 'hasCounter'>;
   /** The summands of each counter, keyed by counter name (as Latin-1 text) and then by entry id. */
   readonly #parts: Map<string, Map<string, CounterSummand>> = new Map();
   #bytes = 0;
 
-  constructor(low: number, bytesMax: number) {
+  constructor(low: number, bytesMax: number, chosen: Pick<RestorePart, 'hasCounter'>) {
+    this.#chosen = chosen;
     this.low = low;
     this.#bytesMax = bytesMax;
   }
@@ -59,7 +62,7 @@ export class CounterTotals {
 
   #recordSummand(bytes: Uint8Array, id: string, counter: number, node: number, amount: bigint): void {
     const hash = hashOf(bytes);
-    if (hash < this.low || hash >= this.high) return;
+    if (hash < this.low || hash >= this.high || !this.#chosen.hasCounter(bytes)) return;
     const name = latin1(bytes);
     let parts = this.#parts.get(name);
     if (parts === undefined) {

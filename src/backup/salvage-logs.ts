@@ -81,6 +81,7 @@ export function salvageLogs(options: SalvageOptions): SalvageResult {
   const manifest: BackupManifest = {
     format: manifestFormatOf(numbered, formatOf(topology)),
     cluster: formatUuid(topology.clusterId),
+    clusterFormat: formatOf(topology),
     epoch: topology.epoch,
     begun: new Date(nowMs).toISOString(),
     nodes: numbered,

@@ -4,9 +4,7 @@ import { verifySegment } from '../storage/recovery/log-inspect.js';
 import { CliError, ExitCode } from '../terminal/cli-error.js';
 import { shellWord } from '../terminal/text-table.js';
 import { type BackupSegment, segmentChecksum, segmentFile } from './backup-manifest.js';
-
-/** Concurrent 256 KiB reads per node during a backup. 1 MiB in flight is enough to keep a fast link busy. */
-const CHUNKS_IN_FLIGHT = 4;
+import { readChunks } from './cluster-snapshot.js';
 
 export interface DownloadedSegment {
   readonly segment: BackupSegment;
@@ -32,7 +30,7 @@ export async function downloadSegment(
   if (!disk.exists(path)) disk.replace(path, new Uint8Array(0));
   const file = disk.open(path);
   try {
-    await downloadIntoFile(snapshot, wanted, file, have);
+    await readChunks(snapshot, wanted, have, (chunk, offset) => file.write(chunk, 0, chunk.length, offset));
     if (file.size() < capacity) file.write(ZERO_BYTE, 0, 1, capacity - 1);
     await syncFile(file);
     const content = readFile(file, capacity);
@@ -77,30 +75,6 @@ function verifyExistingFile(disk: Disk, directory: string, held: BackupSegment):
   throw new CliError('backup-damaged', ExitCode.failed, message);
 }
 
-async function downloadIntoFile(
-  snapshot: NodeSnapshot,
-  wanted: SnapshotSegment,
-  file: DiskFile,
-  from: number,
-): Promise<void> {
-  let next = from;
-  const work = async (): Promise<void> => {
-    while (next < wanted.bytes) {
-      const offset = next;
-      next = Math.min(offset + CHUNK_BYTES, wanted.bytes);
-      const end = next;
-      for (let at = offset; at < end; ) {
-        const chunk = await snapshot.read(wanted, at);
-        const length = Math.min(chunk.length, end - at);
-        file.write(chunk, 0, length, at);
-        at += length;
-      }
-    }
-  };
-  await Promise.all(Array.from({ length: CHUNKS_IN_FLIGHT }, work));
-}
-
-const CHUNK_BYTES: number = 256 * 1024;
 const ZERO_BYTE = new Uint8Array(1);
 
 function readFile(file: DiskFile, bytes: number): Uint8Array {

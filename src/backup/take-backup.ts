@@ -1,95 +1,107 @@
-import type { Client, NodeSnapshot, SnapshotSegment, TopologyDescription } from '@memdb/client';
-import { MemDbError } from '@memdb/protocol';
+import type { NodeSnapshot, SnapshotSegment } from '@memdb/client';
+import { inParallel } from '@memdb/client/tools';
 import type { Disk } from '../ports/disk.js';
-import { CliError, ExitCode } from '../terminal/cli-error.js';
 import {
   type BackupManifest,
   type BackupNode,
   type BackupSegment,
+  INCOMPLETE_FILE,
   manifestFormatOf,
   markIncomplete,
   nodeDirectory,
   readManifest,
+  requireSameCluster,
+  totalKeys,
   writeManifest,
 } from './backup-manifest.js';
+import {
+  type ClusterSnapshot,
+  type MissingNode,
+  type SnapshotOptions,
+  topologyOf,
+  withClusterSnapshot,
+} from './cluster-snapshot.js';
 import { type DownloadedSegment, downloadSegment } from './segment-writer.js';
 
-/** A node whose log could not be backed up: its node number, and the error. */
-export interface MissingNode {
-  readonly node: number;
-  readonly error: Error;
-}
-
-export interface BackupResult {
-  readonly manifest: BackupManifest;
-  /** Whether the directory held an earlier backup. */
+export interface BackupResult<Manifest = BackupManifest> {
+  readonly manifest: Manifest;
+  /** Whether it could build on an earlier backup. */
   readonly incremental: boolean;
   readonly segments: number;
+  /** The bytes of all logs, and of those that were read from the nodes this time. */
   readonly bytes: number;
-  /** Number of bytes downloaded from the nodes, as opposed to reused from an earlier backup. */
   readonly freshBytes: number;
-  /** Nodes that could not be backed up. The backup still covers a majority of the replicas of every partition. */
+  /** The nodes that could not be read. The backup still covers a majority of the replicas of every partition. */
   readonly missing: readonly MissingNode[];
 }
 
-export interface BackupOptions {
-  readonly client: Client;
+export interface BackupOptions extends SnapshotOptions {
   /** The directory that receives the backup. The caller must have locked it. */
   readonly disk: Disk;
   /** Path of the backup directory as the user typed it, for messages. */
   readonly directory: string;
-  readonly nowMs: number;
-  readonly timeoutMs: number;
+  readonly nowMs: () => number;
+  /** If the cluster has fewer keys, nothing is changed, and `TooFewKeys` is thrown. */
+  readonly keysMin?: number;
   /** Reports progress after each downloaded segment. */
   readonly onProgress: (doneBytes: number, allBytes: number) => void;
 }
 
-/**
- * Attempts to open the snapshots of all nodes in one topology epoch. A reconfiguration passes through a few epochs in
- * quick succession, so this many suffice unless the cluster is reconfigured repeatedly.
- */
-const SNAPSHOT_OPEN_ATTEMPTS = 5;
+export class TooFewKeys extends Error {}
 
 /**
- * Copies the logs of all reachable nodes into a directory, without stopping writes. Each log is taken as it was durable
- * at one moment after the start. A write acknowledged at quorum is durable on a majority of its replicas, and the backup
- * fails unless it has a majority of the replicas of every partition. So it holds every such write.
- *
- * Writing the manifest replaces the previous backup atomically. The manifest lists each node's log as a whole, so keys
- * whose deletion has been purged since do not come back. Unchanged files are not read again.
+ * Takes the single backup of a directory without restore points. Writing the manifest replaces the previous backup
+ * atomically. The manifest lists each node's log as a whole, so keys whose deletion has been purged since do not come
+ * back. Unchanged files are not read again.
  */
 export async function takeBackup(options: BackupOptions): Promise<BackupResult> {
-  const { client, disk, directory, nowMs } = options;
+  const { client, disk, directory, nowMs, keysMin = 0 } = options;
   const before = readManifest(disk, directory);
-  if (before !== undefined && before.cluster !== topologyOf(client).clusterId) {
-    const message = `${directory} holds a backup of another cluster (${before.cluster}); name another directory`;
-    throw new CliError('other-cluster', ExitCode.failed, message);
-  }
-  markIncomplete(disk, nowMs);
-  const { topology, snapshots, missing } = await openSnapshotsInOneEpoch(client, options.timeoutMs);
-  try {
-    checkMajorities(topology, { snapshots, missing });
-    const bytes = snapshots.flatMap(({ segments }) => segments).reduce((sum, segment) => sum + segment.bytes, 0);
-    let doneBytes = 0;
-    let freshBytes = 0;
-    const onTaken = ({ segment, fresh }: DownloadedSegment): void => {
-      doneBytes += segment.bytes;
-      freshBytes += fresh;
-      options.onProgress(doneBytes, bytes);
-    };
-    const nodes = await Promise.all(snapshots.map((snapshot) => downloadLog(options, snapshot, before, onTaken)));
-    const begun = new Date(nowMs).toISOString();
-    const format = manifestFormatOf(nodes, topology.format ?? 0);
-    const manifest: BackupManifest = { format, cluster: topology.clusterId, epoch: topology.epoch, begun, nodes };
-    for (const { node } of nodes) disk.syncDirectory(nodeDirectory(node));
-    writeManifest(disk, manifest);
-    removeUnusedFiles(disk, manifest, before);
-    disk.syncDirectory('.');
-    const segments = nodes.reduce((sum, node) => sum + node.segments.length, 0);
-    return { manifest, incremental: before !== undefined, segments, bytes, freshBytes, missing };
-  } finally {
-    await closeSnapshots(snapshots);
-  }
+  requireSameCluster(before?.cluster, topologyOf(client).clusterId, directory);
+  const begunMs = nowMs();
+  markIncomplete(disk, begunMs);
+  return withClusterSnapshot(options, (snapshot) => {
+    if (snapshot.keys === undefined || totalKeys(snapshot.keys) >= keysMin)
+      return replaceBackup(options, snapshot, before, begunMs);
+    disk.remove(INCOMPLETE_FILE);
+    throw new TooFewKeys();
+  });
+}
+
+async function replaceBackup(
+  options: BackupOptions,
+  { topology, snapshots, missing, keys }: ClusterSnapshot,
+  before: BackupManifest | undefined,
+  begunMs: number,
+): Promise<BackupResult> {
+  const { disk } = options;
+  const bytes = snapshots.flatMap(({ segments }) => segments).reduce((sum, segment) => sum + segment.bytes, 0);
+  let doneBytes = 0;
+  let freshBytes = 0;
+  const onTaken = ({ segment, fresh }: DownloadedSegment): void => {
+    doneBytes += segment.bytes;
+    freshBytes += fresh;
+    options.onProgress(doneBytes, bytes);
+  };
+  const nodes = await inParallel(snapshots, snapshots.length, (snapshot) =>
+    downloadLog(options, snapshot, before, onTaken),
+  );
+  const manifest: BackupManifest = {
+    format: manifestFormatOf(nodes, topology.format ?? 0),
+    cluster: topology.clusterId,
+    clusterFormat: topology.format,
+    epoch: topology.epoch,
+    begun: new Date(begunMs).toISOString(),
+    completed: new Date(options.nowMs()).toISOString(),
+    keys,
+    nodes,
+  };
+  for (const { node } of nodes) disk.syncDirectory(nodeDirectory(node));
+  writeManifest(disk, manifest);
+  removeUnusedFiles(disk, manifest, before);
+  disk.syncDirectory('.');
+  const segments = nodes.reduce((sum, node) => sum + node.segments.length, 0);
+  return { manifest, incremental: before !== undefined, segments, bytes, freshBytes, missing };
 }
 
 async function downloadLog(
@@ -114,73 +126,6 @@ async function downloadLog(
     onTaken(taken);
   }
   return { node, number, lastLsn, segments };
-}
-
-function topologyOf(client: Client): TopologyDescription {
-  const { topology } = client;
-  if (topology === undefined) throw new MemDbError('not-founded', 'The cluster has not reported its members yet.');
-  return topology;
-}
-
-/** The snapshots of all nodes that could be reached. */
-interface OpenedSnapshots {
-  readonly snapshots: readonly NodeSnapshot[];
-  readonly missing: readonly MissingNode[];
-}
-
-/**
- * Opens the snapshots, and retries if a node is in a later epoch than the client. That epoch may have other replicas,
- * whose writes would be missing. The node's answer makes the client learn the new epoch.
- */
-async function openSnapshotsInOneEpoch(
-  client: Client,
-  timeoutMs: number,
-): Promise<OpenedSnapshots & { readonly topology: TopologyDescription }> {
-  for (let tries = 0; tries < SNAPSHOT_OPEN_ATTEMPTS; tries++) {
-    const topology = topologyOf(client);
-    const opened = await openSnapshots(client, topology, timeoutMs);
-    if (opened.snapshots.every(({ epoch }) => epoch <= topology.epoch)) return { topology, ...opened };
-    await closeSnapshots(opened.snapshots);
-  }
-  const message =
-    'the replica placement changed each time the logs were about to be read. Nothing was taken; run the command again once `memdb status` shows that the change is done';
-  throw new CliError('owners-changed', ExitCode.failed, message);
-}
-
-/** Closes the snapshots. Failures are ignored, because an unreachable node releases its snapshot by itself. */
-async function closeSnapshots(snapshots: readonly NodeSnapshot[]): Promise<void> {
-  await Promise.allSettled(snapshots.map((snapshot) => snapshot.close()));
-}
-
-async function openSnapshots(
-  client: Client,
-  topology: TopologyDescription,
-  timeoutMs: number,
-): Promise<OpenedSnapshots> {
-  const snapshots: NodeSnapshot[] = [];
-  const missing: MissingNode[] = [];
-  await Promise.all(
-    topology.nodes.map(({ number }) =>
-      client.openSnapshot(number, { timeoutMs }).then(
-        (snapshot) => snapshots.push(snapshot),
-        (error: Error) => missing.push({ node: number, error }),
-      ),
-    ),
-  );
-  snapshots.sort((left, right) => left.number - right.number);
-  return { snapshots, missing };
-}
-
-/** Requires a majority of the replicas of every partition, so that it overlaps with every write quorum. */
-function checkMajorities(topology: TopologyDescription, { snapshots, missing }: OpenedSnapshots): void {
-  const taken = new Set(snapshots.map(({ number }) => number));
-  const short = topology.owners.some(
-    (replicas) => replicas.filter((replica) => taken.has(replica)).length * 2 <= replicas.length,
-  );
-  if (!short) return;
-  const reasons = missing.map(({ node, error }) => `node ${node}: ${error.message.replace(/\.$/, '')}`).join('; ');
-  const message = `too few nodes can be read for a backup that holds every acknowledged write: a majority of the replicas of each key is needed. ${reasons}. Bring them back; if they are gone for good, stop the others and save what is left: memdb salvage --from DATA_DIR --to DIR`;
-  throw new CliError('nodes-missing', ExitCode.unreachable, message);
 }
 
 /** Removes the files that this backup no longer needs. After a crash, the next backup removes them. */

@@ -1,6 +1,6 @@
-import type { Disk } from '../ports/disk.js';
 import { verifySegment } from '../storage/recovery/log-inspect.js';
 import { type BackupManifest, type BackupSegment, segmentChecksum } from './backup-manifest.js';
+import type { SegmentFiles } from './segment-files.js';
 
 /** A place where a backup is damaged. */
 export interface BackupDamage {
@@ -17,7 +17,7 @@ export interface BackupCheck {
 }
 
 /** Reads every file that the manifest names and checks every byte of it; one file is in memory at a time. */
-export function verifyBackup(disk: Disk, manifest: BackupManifest): BackupCheck {
+export function verifyBackup(disk: SegmentFiles, manifest: BackupManifest): BackupCheck {
   const damage: BackupDamage[] = [];
   const segments = manifest.nodes.flatMap((node) => node.segments);
   let bytes = 0;
@@ -32,7 +32,7 @@ export function verifyBackup(disk: Disk, manifest: BackupManifest): BackupCheck 
 }
 
 /** Returns the part of a segment file that belongs to the backup, or the location of its damage. */
-export function readSegment(disk: Disk, segment: BackupSegment): Uint8Array | BackupDamage {
+export function readSegment(disk: SegmentFiles, segment: BackupSegment): Uint8Array | BackupDamage {
   const { file, bytes, checksum } = segment;
   if (!disk.exists(file)) return { file, offset: 0, reason: 'the file is gone' };
   const content = disk.read(file);

@@ -47,6 +47,7 @@ const commands: ReadonlyMap<string, () => Promise<RegisterCommand>> = new Map([
   ['import', async () => (await import('./commands/import.js')).registerImport],
   ['compare', async () => (await import('./commands/compare.js')).registerCompare],
   ['backup', async () => (await import('./commands/backup.js')).registerBackup],
+  ['backups', async () => (await import('./commands/backups.js')).registerBackups],
   ['salvage', async () => (await import('./commands/salvage.js')).registerSalvage],
   ['restore', async () => (await import('./commands/restore.js')).registerRestore],
   ['log', async () => (await import('./commands/log.js')).registerLogCommand],

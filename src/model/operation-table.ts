@@ -81,6 +81,7 @@ const OPERATION_ROWS: Readonly<Record<keyof typeof Opcode, OperationTableRow>> =
   backupOpen: ['client', 'backups'],
   backupRead: ['client', 'backups'],
   backupClose: ['client', 'backups'],
+  backupDone: ['client', 'backups'],
   epochChange: ['client', 'reconfiguration'],
   epochPreview: ['client', 'reconfiguration'],
 

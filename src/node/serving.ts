@@ -24,6 +24,7 @@ import { Operations } from '../server/operations.js';
 import { PeerRequests } from '../server/peer-requests.js';
 import { ReconfigurationRequests } from '../server/reconfiguration-requests.js';
 import { Server } from '../server/server.js';
+import { noteBackup } from '../storage/last-backup.js';
 import { SnapshotSessions } from '../storage/snapshot-sessions.js';
 import { type ClusterComponents, memberNumber } from './cluster-components.js';
 import type { NodeConfig, NodeOptions } from './options.js';
@@ -130,7 +131,7 @@ export function makeServer(node: NodeState, options: ServingOptions): ServingCom
     limits,
     closing,
     status: () => ({ ...nodeStatus(node), keysFile: ports.keys.report() }),
-    backups: new BackupRequests(snapshots, replies, identity.uuid),
+    backups: new BackupRequests(snapshots, replies, identity.uuid, () => noteBackup(store, clock.wallMs())),
     reconfigurer: new ReconfigurationRequests({
       replies,
       reconfigurer: () => cluster()?.reconfigurer,

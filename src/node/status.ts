@@ -13,6 +13,7 @@ import type { Address } from '../ports/transport.js';
 import { elementBytesMax } from '../server/long-frames.js';
 import type { ReplicationComponents } from '../server/replication-components.js';
 import type { Server } from '../server/server.js';
+import { lastBackupAtMs } from '../storage/last-backup.js';
 import type { Store } from '../storage/store.js';
 import type { KeyCounts } from './key-counts.js';
 import { highestAllowedFormatVersion, type NodeConfig } from './options.js';
@@ -73,6 +74,7 @@ export function nodeStatus(node: NodeState): object {
     } satisfies SizeLimits,
     purgeBlock: node.checks?.purges.block,
     hungSyncSeconds: hungSyncSecondsOf(node),
+    lastBackupAtMs: store && lastBackupAtMs(store),
     lastLsn: store?.lastLsn ?? 0,
     durableLsn: store?.durableLsn ?? 0,
     connections: node.server?.sessions.size ?? 0,
@@ -120,6 +122,11 @@ export function registerGauges(node: NodeState, telemetry: Telemetry): void {
     'log_sync_running_seconds',
     'For how long the running sync of the log has taken.',
     () => (node.replication?.vitals.syncMs ?? 0) / 1000,
+  );
+  telemetry.gauge(
+    'last_backup_timestamp_seconds',
+    'When a backup that read this node was last completed; 0 if none was.',
+    () => (lastBackupAtMs(store) ?? 0) / 1000,
   );
   telemetry.gauge('pending_requests', 'Requests of clients not answered yet.', () => node.replication?.pending ?? 0);
   telemetry.gauge('members_reachable', 'Members that answer, this node included.', () => {

@@ -13,20 +13,22 @@ import { type Replies, type ReplyError, type ReplyTarget, refusal } from '../req
 import { segmentCapacity } from '../storage/log/segment-header.js';
 import type { SnapshotSession, SnapshotSessions } from '../storage/snapshot-sessions.js';
 
-/** Answers the requests of a backup: open a snapshot of this node's log, read its chunks, close it. */
+/** Answers the requests of a backup: open a snapshot of this node's log, read its chunks, close it, note its success. */
 export class BackupRequests {
   readonly #sessions: SnapshotSessions;
   readonly #replies: Replies;
   readonly #node: string;
+  readonly #noteBackup: () => boolean;
 
-  /** `node` is the UUID of this node. */
-  constructor(sessions: SnapshotSessions, replies: Replies, node: string) {
+  /** `node` is the UUID of this node. `noteBackup` logs that a backup is complete now, and returns whether it could. */
+  constructor(sessions: SnapshotSessions, replies: Replies, node: string, noteBackup: () => boolean) {
+    this.#noteBackup = noteBackup;
     this.#sessions = sessions;
     this.#replies = replies;
     this.#node = node;
   }
 
-  /** Handles a request to open, read or close a backup snapshot. Throws `ProtocolError` when it is malformed. */
+  /** Handles a request of a backup. Throws `ProtocolError` when it is malformed. */
   onRequest(target: ReplyTarget, bytes: Uint8Array, view: DataView, start: number, end: number): void {
     const opcode = frameOpcode(view, start);
     const correlation = frameCorrelation(view, start);
@@ -49,6 +51,11 @@ export class BackupRequests {
         else this.#replies.sendUnlessOutputFull(target, opcode, correlation, chunk);
         return;
       }
+      case Opcode.backupDone:
+        if (body !== end) throw new ProtocolError('bad-request', body, 'backupDone has no body');
+        if (this.#noteBackup()) this.#replies.body(target, opcode, 0, correlation, NO_BYTES);
+        else this.#replies.error(target, opcode, correlation, LOG_FULL_ERROR);
+        return;
       default:
         this.#sessions.close(decodeSessionRequest(bytes, view, body, end));
         this.#replies.body(target, opcode, 0, correlation, NO_BYTES);
@@ -91,6 +98,10 @@ const TOO_MANY_BACKUPS: ReplyError = refusal(
 const LOG_BUSY_ERROR: ReplyError = refusal(
   'overloaded',
   'the log of this node did not quiesce within two seconds; try again in a moment',
+);
+const LOG_FULL_ERROR: ReplyError = refusal(
+  'storage-full',
+  'the log of this node has no room for the time of the backup',
 );
 const UNKNOWN_SNAPSHOT_ERROR: ReplyError = refusal(
   'bad-request',

@@ -73,7 +73,8 @@ async function running(seed: number, options: Partial<SimClusterOptions> = {}) {
     run: (name: string, key: string, ...rest: string[]) => settle(call(name, key, ...rest)),
     runIn: (database: number, ...words: string[]) => settle(callIn(database, ...words)),
     contents: (database = 0) => settle(contents(database)),
-    backup: async () => (await settle(takeBackup({ ...shared, client: db, disk: ports.disk, nowMs: 0 }))).manifest,
+    backup: async () =>
+      (await settle(takeBackup({ ...shared, client: db, disk: ports.disk, nowMs: () => 0 }))).manifest,
     restore: (disk: Disk, changes: Partial<RestoreOptions> = {}) => {
       const manifest = readManifest(disk, 'B') as BackupManifest;
       const limits = { indexBytesMax: 2 ** 20, nowMs: () => ports.clock.wallMs() };
@@ -121,7 +122,7 @@ test('a restore brings back collections of every type and size, with their expir
   await run('lpop', 'drained');
   await run('sadd', 'replaced', 'member');
   await run('set', 'replaced', 'string');
-  t.is((await from.backup()).format, 3);
+  t.is((await from.backup()).format, 4);
 
   // With more nodes than replicas, a key's replicas must pull the pages from those of the staging key.
   const to = await running(2, { nodes: 5, partitions: 16 });

@@ -64,7 +64,7 @@ async function running() {
           Promise.all(entries.map(([key, value]) => set(key, value).then(() => ({ key })))),
       } as unknown as Client;
       const shared = { client, disk, directory: 'B', timeoutMs: 5000, onProgress: () => {} };
-      const { manifest, missing } = await settle(takeBackup({ ...shared, nowMs: 0 }));
+      const { manifest, missing } = await settle(takeBackup({ ...shared, nowMs: () => 0 }));
       if (missing.length > 0) throw missing[0].error;
       const nowMs = () => clock.wallMs();
       await settle(restoreBackup({ ...shared, manifest, existing: 'overwrite', indexBytesMax: 1000, nowMs }));
@@ -162,7 +162,7 @@ test('the stamps of a restored cluster pass those of its backup, also with no ke
     timeoutMs: 5000,
     onProgress: () => {},
   };
-  const { manifest } = await old.settle(takeBackup({ ...shared, client: old.db, nowMs: 0 }));
+  const { manifest } = await old.settle(takeBackup({ ...shared, client: old.db, nowMs: () => 0 }));
   await fresh.settle(
     restoreBackup({
       ...shared,

@@ -43,7 +43,7 @@ async function running(
 }
 
 function backup(client: Client, disk: Disk): Promise<BackupResult> {
-  return takeBackup({ client, disk, directory: 'B', nowMs: 0, timeoutMs: 5000, onProgress: () => {} });
+  return takeBackup({ client, disk, directory: 'B', nowMs: () => 0, timeoutMs: 5000, onProgress: () => {} });
 }
 
 function manifestOf(disk: Disk): BackupManifest {

@@ -18,7 +18,7 @@ test('every bundled package has the terms of its licence in the notices, and a c
   for (const [name, section] of byName) {
     t.regex(section, /WITHOUT WARRANT|"AS IS"/i, name);
     if (/^.*\(MIT\)/.test(section)) t.regex(section, /^\W*Copyright \S/m, name);
-    if (/^.*Apache-2\.0/.test(section)) t.regex(section, /END OF TERMS AND CONDITIONS/, name);
+    if (/^.*Apache-2\.0/.test(section)) t.regex(section, /such warranty or additional liability/, name);
   }
   t.regex(byName.get('@bufbuild/protobuf') ?? '', /^Copyright 2008 Google Inc.*\n\nRedistribution and use/m);
 });

@@ -115,6 +115,7 @@ const ROWS: readonly Row[] = [
   ['backupOpen', 'backup', () => NO_BYTES],
   ['backupRead', 'backup', () => encodeChunkRequest({ session: 1, id: 1, generation: 1, offset: 0, length: 1 })],
   ['backupClose', 'backup', () => encodeSessionRequest(1)],
+  ['backupDone', 'backup', () => NO_BYTES],
   ['epochChange', 'admin', () => encodeRequest({ kind: 'pause' })],
   ['epochPreview', 'admin', () => encodeRequest({ kind: 'pause' })],
   ['ping', 'state', () => new Uint8Array(16)],

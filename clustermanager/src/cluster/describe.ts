@@ -53,6 +53,7 @@ export function describeCluster(watcher: Watcher, { name, lastError, nowMs }: Cl
     tightestLimit: tightestLimit(
       nodes.flatMap((node) => limitsOf(node).map((limit) => ({ ...limit, node: node.number }))),
     ),
+    lastBackupAtMs: Math.max(0, ...nodes.map(({ status }) => status?.lastBackupAtMs ?? 0)) || undefined,
     conflicts: sum((node) => counterTotal(node, 'conflicts_total')),
     repairs: {
       byReads: sum(

@@ -55,6 +55,7 @@ export const statusSchema = z.looseObject({
   purgeBlock: z.object({ limit: z.string().optional(), fullInSeconds: z.number().optional() }).optional(),
   keysFile: z.object({ digest: z.string(), hasRights: z.boolean() }).optional(),
   hungSyncSeconds: z.number().optional(),
+  lastBackupAtMs: z.number().optional(),
   pid: z.number().optional(),
   startedAtMs: z.number().optional(),
   residentBytes: z.number().optional(),

@@ -103,6 +103,9 @@ export const clusterSchema = z
         ofDamage: z.number().describe('damaged records that were put right'),
       })
       .describe('since each node started'),
+    lastBackupAtMs: unixTimeSchema
+      .optional()
+      .describe('when the last backup was completed; absent if no node knows of one'),
     pending: pendingSchema.nullable(),
     atMs: unixTimeSchema,
   })

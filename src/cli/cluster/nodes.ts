@@ -20,6 +20,7 @@ export interface NodeReport {
   readonly purgeBlock: PurgeBlock | undefined;
   readonly keysFile?: KeysReport | undefined;
   readonly hungSyncSeconds?: number | undefined;
+  readonly lastBackupAtMs?: number | undefined;
   readonly keys: number;
   readonly atomicDatabases?: readonly AtomicDatabaseReport[];
   readonly accountedBytes: number;
@@ -89,6 +90,7 @@ function parseNodeStatus(status: Readonly<Record<string, unknown>>): NodeReport 
     purgeBlock: status.purgeBlock as PurgeBlock | undefined,
     keysFile: status.keysFile as KeysReport | undefined,
     hungSyncSeconds: status.hungSyncSeconds as number | undefined,
+    lastBackupAtMs: status.lastBackupAtMs as number | undefined,
     keys: numberOrZero(storage.keys),
     atomicDatabases: Array.isArray(status.atomicDatabases) ? (status.atomicDatabases as AtomicDatabaseReport[]) : [],
     accountedBytes: numberOrZero(storage.accountedBytes),

@@ -1,55 +1,85 @@
 import type { Command } from 'commander';
-import { type BackupResult, takeBackup } from '../../backup/take-backup.js';
+import { type BackUpResult, backUp } from '../../backup/back-up.js';
+import { encryptionTo } from '../../backup/history/age.js';
+import type { Retention } from '../../backup/history/prune.js';
+import { ExitCode } from '../../terminal/cli-error.js';
 import type { JsonValue } from '../../terminal/json-value.js';
 import { showBytes } from '../../terminal/text-table.js';
 import { addDataOptions, type DataOptions, withClient } from '../cluster/connection.js';
-import { type CliContext, makeProgressPrinter } from '../context/cli-context.js';
+import type { CliContext } from '../context/cli-context.js';
+import {
+  byteProgress,
+  collect,
+  instanceMetadataOption,
+  newRunName,
+  openTarget,
+  parseRetention,
+  type TargetOptions,
+  whileLocked,
+} from './backup-target.js';
 
-interface BackupOptions extends DataOptions {
+interface BackupOptions extends DataOptions, TargetOptions {
   readonly to: string;
+  readonly keep?: Retention;
+  readonly encryptTo?: readonly string[];
+  readonly full?: true;
 }
 
 /** Default request timeout of a backup. It is long because a node may have to wait for its disk before answering. */
 const TIMEOUT_MS = 10_000;
 
-/** `memdb backup --to DIR`: copies the logs of all nodes while they serve. */
+/** `memdb backup --to TARGET`: copies the logs of all nodes while they serve. */
 export function registerBackup(program: Command, context: CliContext): void {
   const command = program
     .command('backup')
-    .description('copy what the cluster holds into a directory; repeating it with the same directory is incremental')
-    .requiredOption('--to <dir>', 'a directory, which is made when there is none');
-  addDataOptions(command, { timeout: '10s' }).action(async ({ to: directory, ...options }: BackupOptions) => {
+    .description('copy what the cluster holds into a directory or to S3; the next backup stores only what has changed')
+    .requiredOption('--to <target>', 'a directory, which is made when there is none, or s3://BUCKET/PREFIX')
+    .option('--keep <amount>', 'keep so many restore points, or those of a time such as 14d', parseRetention)
+    .option('--encrypt-to <recipient>', 'encrypt to this recipient of age (age1…); may be repeated', collect)
+    .option('--full', 'take a restore point that shares nothing with earlier ones')
+    .addOption(instanceMetadataOption());
+  addDataOptions(command, { timeout: '10s' }).action(async (options: BackupOptions) => {
+    const { io, report } = context;
+    const encryption = options.encryptTo && (await encryptionTo(options.encryptTo));
+    const target = await openTarget(options.to, options, context);
+    const warnings: string[] = [];
+    const onWarning = (text: string): void => {
+      warnings.push(text);
+      report.note(`memdb: warning: ${text}`);
+    };
     await withClient(context, options, async (client) => {
-      const { io, report } = context;
-      const disk = io.openDirectory(directory);
-      const showProgress = makeProgressPrinter(context);
-      const unsure = disk.lock();
-      if (unsure !== undefined) report.note(`memdb: ${unsure}`);
-      try {
-        const result = await takeBackup({
-          client,
-          disk,
-          directory,
-          nowMs: io.nowMs(),
+      const result = await whileLocked(target, context, (isAlone) =>
+        backUp({
+          ...{ client, target, encryption, isAlone, onWarning },
+          keep: options.keep,
+          isFull: options.full,
+          run: newRunName(),
+          nowMs: () => io.nowMs(),
+          pause: (milliseconds) => io.pause(milliseconds),
           timeoutMs: options.timeout ?? TIMEOUT_MS,
-          onProgress: (done, all) => showProgress(`${showBytes(done)} of ${showBytes(all)}`),
-        });
-        for (const { node, error } of result.missing) {
-          report.note(`memdb: node ${node} is not in it (a majority of the replicas of each key is): ${error.message}`);
-        }
-        report.result(backupResultJson(directory, result), backupResultText(directory, result));
-      } finally {
-        disk.unlock();
+          onProgress: byteProgress(context, 'copied'),
+        }),
+      );
+      for (const { node, error } of result.missing)
+        report.note(`memdb: node ${node} is not in it (a majority of the replicas of each key is): ${error.message}`);
+      if (result.pruneFailure !== undefined) {
+        onWarning(`the backup is complete, but pruning has failed: ${result.pruneFailure}`);
+        context.exitCode = ExitCode.failed;
       }
+      report.result(backupResultJson(target.name, result, warnings), backupResultText(target.name, result, options));
     });
   });
 }
 
-function backupResultJson(directory: string, { manifest, missing, ...sizes }: BackupResult): JsonValue {
+function backupResultJson(directory: string, result: BackUpResult, warnings: readonly string[]): JsonValue {
+  const { manifest, missing, incremental, segments, bytes, freshBytes, pruned } = result;
   return {
-    directory,
-    ...sizes,
+    ...{ directory, incremental, segments, bytes, freshBytes, warnings },
+    restorePoint: 'id' in manifest ? manifest.id : null,
     begun: manifest.begun,
+    completed: manifest.completed,
+    keys: manifest.keys ?? null,
+    pruned: pruned?.removed ?? [],
     nodes: manifest.nodes.map(({ node, number, lastLsn, segments }) => ({
       number,
       id: node,
@@ -60,11 +90,15 @@ function backupResultJson(directory: string, { manifest, missing, ...sizes }: Ba
   };
 }
 
-function backupResultText(
-  directory: string,
-  { manifest, incremental, segments, bytes, freshBytes }: BackupResult,
-): string {
+function backupResultText(directory: string, result: BackUpResult, { keep }: BackupOptions): string {
+  const { manifest, incremental, segments, bytes, freshBytes, pruned } = result;
   const nodes = manifest.nodes.map(({ number }) => number).join(', ');
   const fresh = incremental ? `; ${showBytes(freshBytes)} of it new since the backup before` : '';
-  return `${directory}: ${showBytes(bytes)} in ${segments} segments of the nodes ${nodes}${fresh}\n`;
+  const lines = [`${directory}: ${showBytes(bytes)} in ${segments} segments of the nodes ${nodes}${fresh}`];
+  if ('id' in manifest) {
+    const others =
+      keep === undefined ? ', and without --keep none is removed' : `, and ${pruned?.removed.length} pruned`;
+    lines.push(`This is restore point ${manifest.id}${pruned === undefined ? '' : `; ${pruned.left} kept${others}`}.`);
+  }
+  return `${lines.join('\n')}\n`;
 }

@@ -1,7 +1,9 @@
 import { collectionTypeName, viewOf } from '@memdb/protocol';
 import type { Command } from 'commander';
-import { INCOMPLETE_FILE, requireManifest } from '../../backup/backup-manifest.js';
-import { verifyBackup } from '../../backup/verify-backup.js';
+import { INCOMPLETE_FILE } from '../../backup/backup-manifest.js';
+import { History } from '../../backup/history/history.js';
+import { DamagedObjects, withLocalBackup } from '../../backup/history/read-restore-point.js';
+import { type BackupCheck, verifyBackup } from '../../backup/verify-backup.js';
 import { CHILD_COUNT_BYTES, contentsOffset, PAGE_NAME_BYTES, readSummary } from '../../model/page.js';
 import { isCompressedImage } from '../../platform/disk/compressed-image.js';
 import { expandFile } from '../../platform/disk/expand-file.js';
@@ -14,8 +16,10 @@ import {
 } from '../../storage/recovery/log-inspect.js';
 import { CliError, ExitCode } from '../../terminal/cli-error.js';
 import type { JsonObject, JsonValue } from '../../terminal/json-value.js';
+import { shellWord } from '../../terminal/text-table.js';
 import { bytesField, showValue } from '../../terminal/value-text.js';
 import type { CliContext } from '../context/cli-context.js';
+import { openTarget, readOptionsOf } from './backup-target.js';
 
 /** `memdb log verify FILE|DIR`, `memdb log dump FILE`: reads a segment file, whether or not its node runs. */
 export function registerLogCommand(program: Command, context: CliContext): void {
@@ -24,9 +28,9 @@ export function registerLogCommand(program: Command, context: CliContext): void 
     .command('verify')
     .description('check every checksum; exits with 1 when something that was durable is damaged')
     .argument('<file>', 'a segment file, or the directory of a backup')
-    .action((file: string) => {
+    .action(async (file: string) => {
       if (context.io.isDirectory(file)) {
-        verifyDirectory(file, context);
+        await verifyDirectory(file, context);
         return;
       }
       const { bytes, compressed } = readSegment(file, context);
@@ -50,11 +54,21 @@ export function registerLogCommand(program: Command, context: CliContext): void 
     });
 }
 
-function verifyDirectory(directory: string, context: CliContext): void {
-  const disk = context.io.openDirectory(directory);
-  const manifest = requireManifest(disk, directory);
-  const interrupted = disk.exists(INCOMPLETE_FILE);
-  const check = verifyBackup(disk, manifest);
+/** Checks the newest backup in a directory. */
+async function verifyDirectory(directory: string, context: CliContext): Promise<void> {
+  const history = await History.require(await openTarget(directory, {}, context));
+  const manifest = await history.choose(undefined);
+  if (manifest.recipients.length > 0) {
+    const message = `${directory} is encrypted; check it with \`memdb backups --verify --from ${shellWord(directory)}\``;
+    throw new CliError('identity-needed', ExitCode.failed, message);
+  }
+  const interrupted = history.target.disk?.exists(INCOMPLETE_FILE) === true;
+  const check = await withLocalBackup(history, manifest, await readOptionsOf(undefined, context), async (backup) =>
+    verifyBackup(backup.disk, backup.manifest),
+  ).catch((error: unknown): BackupCheck => {
+    if (!(error instanceof DamagedObjects)) throw error;
+    return { segments: 0, bytes: 0, records: 0, damage: error.damage };
+  });
   const lines = check.damage.map(
     ({ file, offset, reason }) => `  DAMAGED: ${directory}/${file}, offset ${offset}: ${reason}`,
   );

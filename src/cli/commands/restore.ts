@@ -1,17 +1,22 @@
 import type { Client } from '@memdb/client';
 import { type Command, Option } from 'commander';
-import { requireManifest } from '../../backup/backup-manifest.js';
+import { History } from '../../backup/history/history.js';
+import { needsSpool, withLocalBackup } from '../../backup/history/read-restore-point.js';
+import { requireEmpty } from '../../backup/require-empty.js';
 import { INDEX_BYTES_MAX, type RestoreResult, restoreBackup } from '../../backup/restore-backup.js';
 import type { ExistingKeysPolicy } from '../../backup/restore-counters.js';
+import { type PartOptions, RestorePart } from '../../backup/restore-part.js';
 import { describeSalvageLosses, describeTorn } from '../../backup/salvaged-text.js';
 import { Omissions } from '../../migrate/omissions.js';
 import { readSizeLimits } from '../../migrate/target/size-limits.js';
-import { ExitCode } from '../../terminal/cli-error.js';
+import { CliError, ExitCode } from '../../terminal/cli-error.js';
+import { shellWord } from '../../terminal/text-table.js';
 import { addDataOptions, type DataOptions, withClient } from '../cluster/connection.js';
 import { type CliContext, makeProgressPrinter } from '../context/cli-context.js';
+import { addSourceOptions, byteProgress, openTarget, readOptionsOf, type SourceOptions } from './backup-target.js';
+import { databaseOption } from './database-option.js';
 
-interface RestoreOptions extends DataOptions {
-  readonly from: string;
+interface RestoreOptions extends DataOptions, SourceOptions, PartOptions {
   readonly merge?: true;
   readonly overwrite?: true;
   readonly dryRun?: true;
@@ -20,58 +25,76 @@ interface RestoreOptions extends DataOptions {
 /** Request timeout of a restore. It is longer than the client's default, because bulk writes wait for the disks. */
 const TIMEOUT_MS = 10_000;
 
-/** `memdb restore --from DIR`: restores the newest version of every key, with ordinary writes. */
+/** `memdb restore --from TARGET`: restores the newest version of every key, with ordinary writes. */
 export function registerRestore(program: Command, context: CliContext): void {
   const command = program
     .command('restore')
-    .description('write what a backup holds into a cluster of any size; an empty one by default')
-    .requiredOption('--from <dir>', 'the directory that `memdb backup` wrote')
-    .option('--merge', 'keys that exist stay as they are; also to go on after an interruption')
+    .description('write a backup, or a part of it, into a cluster of any size; where it is empty, by default');
+  addSourceOptions(command)
+    .addOption(databaseOption('only this Redis database'))
+    .addOption(databaseOption('with --database: restore it into this one, which is of the same kind', '--as'))
+    .option('--prefix <text>', 'only keys and counters that begin so')
+    .option('--merge', 'add the missing keys, even those deleted on purpose; also to go on after an interruption')
     .addOption(
       new Option('--overwrite', 'the values of the backup replace those of keys that exist').conflicts('merge'),
     )
     .option('--dry-run', 'only count, without a cluster');
-  addDataOptions(command, { timeout: '10s' }).action(async (options: RestoreOptions) => {
-    const { io, report } = context;
-    const { from: directory } = options;
-    const disk = io.openDirectory(directory);
-    const manifest = requireManifest(disk, directory);
-    const { salvaged } = manifest;
-    if (salvaged !== undefined) report.note(describeSalvageLosses(salvaged).join('\n'));
-    const showProgress = makeProgressPrinter(context);
-    const existing: ExistingKeysPolicy = options.overwrite ? 'overwrite' : options.merge ? 'merge' : 'refuse';
-    const dryRun = options.dryRun === true;
-    const resumeWith = existing === 'overwrite' ? 'the same command' : '--merge';
-    const omissions = new Omissions((text) => report.note(`memdb: ${text}`));
-    const restore = async (client: Client | undefined): Promise<void> => {
-      const timeoutMs = options.timeout ?? TIMEOUT_MS;
-      const limits = client && (await readSizeLimits(client, timeoutMs));
-      if (!dryRun) context.partlyDone = `some keys may be restored already; go on with ${resumeWith}`;
-      const result = await restoreBackup({
-        client,
-        disk,
-        directory,
-        manifest,
-        existing,
+  addDataOptions(command, { timeout: '10s' }).action((options: RestoreOptions) => runRestore(options, context));
+}
+
+async function runRestore(options: RestoreOptions, context: CliContext): Promise<void> {
+  const { io, report } = context;
+  const part = new RestorePart(options);
+  const reading = await readOptionsOf(options.identity, context);
+  const target = await openTarget(options.from, options, context);
+  const history = await History.require(target);
+  const point = await history.choose(options.at);
+  const { id, begun, completed, salvaged } = point;
+  if (history.hasRestorePoints && !report.json) report.note(`memdb: restore point ${id}, completed ${completed}`);
+  if (salvaged !== undefined) report.note(describeSalvageLosses(salvaged).join('\n'));
+  const showProgress = makeProgressPrinter(context);
+  const existing: ExistingKeysPolicy = options.overwrite ? 'overwrite' : options.merge ? 'merge' : 'refuse';
+  if (existing === 'merge' && !part.isWhole)
+    report.note(
+      'memdb: --merge also revives the keys that were deleted on purpose since the backup, such as finished jobs and released locks',
+    );
+  const dryRun = options.dryRun === true;
+  const timeoutMs = options.timeout ?? TIMEOUT_MS;
+  const omissions = new Omissions((text) => report.note(`memdb: ${text}`));
+  const restore = async (client: Client | undefined): Promise<void> => {
+    const limits = client && (await readSizeLimits(client, timeoutMs));
+    // A refusal should not wait for the download.
+    if (client !== undefined && existing === 'refuse' && needsSpool(target, point))
+      await requireEmpty(client, part, timeoutMs);
+    const result = await withLocalBackup(history, point, reading, (backup) => {
+      const resumeWith = existing === 'overwrite' ? 'the same command' : '--merge';
+      const samePoint = history.hasRestorePoints ? ` and --at ${id}` : '';
+      if (!dryRun) context.partlyDone = `some keys may be restored already; go on with ${resumeWith}${samePoint}`;
+      return restoreBackup({
+        ...{ ...backup, client, part, existing, timeoutMs, limits },
         indexBytesMax: INDEX_BYTES_MAX,
         nowMs: () => io.nowMs(),
-        timeoutMs,
-        limits,
         onOmitted: omissions.onOmitted,
+        onRead: byteProgress(context, 'read'),
         onProgress: (restored) => showProgress(`${restored} keys`),
         onTorn: (key) => {
           report.note(`memdb: ${describeTorn(key)}`);
           context.exitCode = ExitCode.failed;
         },
       });
-      report.result(
-        { directory, dryRun, begun: manifest.begun, ...result },
-        restoreResultText(directory, dryRun, result, omissions.clauses),
-      );
-    };
-    context.mayWrite = !dryRun;
-    await (dryRun ? restore(undefined) : withClient(context, options, restore));
-  });
+    });
+    if (!part.isWhole && !dryRun && result.keys + result.counters + result.torn + result.expired === 0) {
+      const message = `restore point ${id} has no ${part.describe(part.database)}. Choose another with --at; \`memdb backups --from ${shellWord(target.name)}\` shows the keys of each`;
+      throw new CliError('nothing-to-restore', ExitCode.failed, message);
+    }
+    if (part.isMoved && part.database === 0) report.note('memdb: counters belong to database 0, so --as restores none');
+    report.result(
+      { directory: target.name, dryRun, restorePoint: id, begun, ...result },
+      restoreResultText(target.name, dryRun, result, omissions.clauses),
+    );
+  };
+  context.mayWrite = !dryRun;
+  await (dryRun ? restore(undefined) : withClient(context, options, restore));
 }
 
 function restoreResultText(
@@ -87,7 +110,8 @@ function restoreResultText(
     ...(torn === 0 ? [] : [`collections left out because they lack a page: ${torn}`]),
     ...(kept === 0 ? [] : [`${kept} keys existed and stay as they are`]),
     ...result.databasesKept.map(
-      (number) => `atomic database ${number} has keys and stays as it is, without those of the backup`,
+      (number) =>
+        `atomic database ${number} has keys and stays as it is, without those of the backup (--database ${number} --merge adds them)`,
     ),
     ...(countersKept === 0 ? [] : [`${countersKept} counters had a value and stay as they are`]),
     ...omitted,

@@ -1,5 +1,5 @@
 import type { Command } from 'commander';
-import { findTornCollections } from '../../backup/restore-backup.js';
+import { countBackup } from '../../backup/restore-backup.js';
 import { type SalvageResult, type SalvageSource, salvageLogs } from '../../backup/salvage-logs.js';
 import { describeSalvageLosses } from '../../backup/salvaged-text.js';
 import { atomicDatabaseOfRoot } from '../../migrate/key-address.js';
@@ -38,7 +38,9 @@ export function registerSalvage(program: Command, context: CliContext): void {
         const onProgress = (bytes: number): void => showProgress(`${showBytes(bytes)} saved`);
         const result = salvageLogs({ sources, disk, directory: to, nowMs: io.nowMs(), onProgress });
         for (const place of result.damage) report.note(`memdb: damaged: ${place}`);
-        const torn = await findTornCollections(disk, to, result.manifest, io.nowMs());
+        const torn: Uint8Array[] = [];
+        const onTorn = (key: Uint8Array): void => void torn.push(Uint8Array.from(key));
+        await countBackup({ disk, directory: to, manifest: result.manifest }, io.nowMs(), { onTorn });
         for (const key of torn) report.note(`memdb: damaged: ${tornText(key)}`);
         const document = { ...salvageResultJson(to, result), torn: torn.map((key) => bytesField('key', key)) };
         report.result(document, salvageResultText(to, result, torn.length));

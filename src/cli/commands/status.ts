@@ -34,7 +34,10 @@ export function registerStatus(program: Command, context: CliContext): void {
         reports = await fetchNodeReports(client, topology, options.timeout);
       }
       const status = statusOf(topology, reports);
-      context.report.result(status, statusText(status) + status.advice.map((text) => `\n${text}\n`).join(''));
+      context.report.result(
+        status,
+        statusText(status, context.io.nowMs()) + status.advice.map((text) => `\n${text}\n`).join(''),
+      );
       if (options.check === true && status.health !== 'healthy') context.exitCode = ExitCode.failed;
     });
   });
@@ -51,6 +54,7 @@ function statusOf(topology: ClusterTopology, reports: NodeReports) {
   );
   const settings = topology.settings.filter(({ name }) => name !== FORMAT_SETTING);
   const databases = newestAtomicDatabases([...reports.values()].flatMap((report) => report?.atomicDatabases ?? []));
+  const backupMs = Math.max(0, ...[...reports.values()].map((report) => report?.lastBackupAtMs ?? 0));
   return {
     health: HEALTH_LABELS[health.level],
     problems: [...health.problems, ...unready],
@@ -66,6 +70,7 @@ function statusOf(topology: ClusterTopology, reports: NodeReports) {
     replicas: topology.replicas,
     replicationFactor: topology.replicationFactor,
     atomicDatabases: databases.map((database) => ({ ...database })),
+    lastBackupAt: backupMs === 0 ? null : new Date(backupMs).toISOString(),
     copiesLost: health.copiesLost,
     partitionsWithoutAllOwners: health.underReplicated,
     partitionsWithoutQuorum: health.unavailable,
@@ -93,7 +98,7 @@ function pendingReconfigurationJson({ pending }: ClusterTopology, reports: NodeR
   return { begun: pending.begun, paused: pending.isPaused, changes, copies, filled, bytesTaken };
 }
 
-function statusText(status: Status): string {
+function statusText(status: Status, nowMs: number): string {
   const { unreachable, replicas, replicationFactor, departing, waiting, pending } = status;
   const wanted = replicas < replicationFactor ? ` (${replicationFactor} wanted)` : '';
   const away = unreachable.length === 0 ? '' : `; node ${unreachable.join(', ')} cannot be reached`;
@@ -110,6 +115,7 @@ function statusText(status: Status): string {
     ['nodes', `${status.reachable} of ${status.nodes} answer${away}`],
     ['data', `${status.partitions} partitions, ${replicas} replicas each${wanted}`],
     ...status.atomicDatabases.map((one) => ['database', atomicDatabaseText(one)]),
+    ['backup', backupText(status.lastBackupAt, nowMs)],
     ['change', change],
     ...(waiting.length === 0 ? [] : [['waiting', queuedReconfigurationsText(waiting)]]),
     ...(departing.length === 0 ? [] : [['leaving', `node ${departing.join(', ')} hands over what it has`]]),
@@ -121,6 +127,18 @@ function atomicDatabaseText({ database, keys, bytes, replicas, isRestoring }: St
   const size = `${keys} ${keys === 1 ? 'key' : 'keys'}, ${formatBytesCompact(bytes)}`;
   const state = isRestoring ? '; refuses commands until a restore has finished it (memdb restore --merge)' : '';
   return `${database} (atomic): ${size}, on node ${replicas.join(', ')}${state}`;
+}
+
+function backupText(completed: string | null, nowMs: number): string {
+  if (completed === null) return 'none known';
+  const minutes = Math.max(0, Math.floor((nowMs - Date.parse(completed)) / 60_000));
+  const age =
+    minutes < 120
+      ? `${minutes} min`
+      : minutes < 2880
+        ? `${Math.floor(minutes / 60)} h`
+        : `${Math.floor(minutes / 1440)} days`;
+  return `last completed ${completed.replace(/\.\d+Z$/, 'Z')}, ${age} ago`;
 }
 
 function queuedReconfigurationsText(waiting: readonly string[]): string {

@@ -1,11 +1,15 @@
 import type { Client, MemDbError } from '@memdb/client';
-import { lifetimeUntil } from '@memdb/protocol';
+import { lifetimeUntil, type RespValue } from '@memdb/protocol';
+import { UNCHANGED } from '../../redis/proposer/sent-commands.js';
 import type { KeyEntry, StringEntry } from '../entry.js';
-import { errorOf } from '../replies.js';
-import { type CollectionError, isTooLarge, type KeyCommand, type KeyCommands, withKey } from './key-commands.js';
+import { errorOf, type Words } from '../replies.js';
+import { isTooLarge, type KeyCommand, type KeyCommands, withKey } from './key-commands.js';
 import { StagedCollection } from './staged-collection.js';
 import { replaceCommands } from './write-commands.js';
 import { isItemError, refusalOf, type WriteOptions } from './write-options.js';
+
+/** What became of an item: undefined if it is written, and `kept` if its key has appeared meanwhile and stays. */
+export type ItemOutcome = Error | 'kept' | undefined;
 
 /** Where batches of keys go. The keys of one batch all differ. */
 export interface BatchStore<Item extends KeyEntry> {
@@ -14,8 +18,8 @@ export interface BatchStore<Item extends KeyEntry> {
   readonly batchesInFlight: number;
   /** An invalid key counts as missing, so that its write reports it. */
   exist(items: readonly Item[]): Promise<readonly boolean[]>;
-  /** Returns the failure of each item, if any. A MemDbError that is retryable asks for the write to be repeated. */
-  write(items: readonly Item[]): Promise<readonly (Error | undefined)[]>;
+  /** A MemDbError that is retryable asks for the write to be repeated. */
+  write(items: readonly Item[]): Promise<readonly ItemOutcome[]>;
 }
 
 /** The strings of the databases 0 to 15, as plain writes. */
@@ -114,43 +118,53 @@ export class AtomicStore implements BatchStore<KeyEntry> {
     }
   }
 
-  async write(items: readonly KeyEntry[]): Promise<(Error | undefined)[]> {
+  async write(items: readonly KeyEntry[]): Promise<ItemOutcome[]> {
     try {
-      if (items.length > 1 && items.every(isLastingString) && (await this.#setAll(items)))
-        return items.map(() => undefined);
-      const nowMs = this.#options.nowMs();
-      const commands = items.map((item) => withKey(item.key, replaceCommands(item, nowMs)));
-      const replies = await this.#commands.attempt(undefined, commands.flat(), true);
-      let end = 0;
-      return items.map((item, at) => {
-        let error: string | undefined;
-        for (let left = commands[at].length; left > 0; left--) {
-          const failure = errorOf(replies[end++]);
-          error ??= failure;
-        }
-        return error === undefined ? undefined : refusalOf(item, error);
-      });
+      const outcomes = await this.#writeTogether(items);
+      if (outcomes !== undefined) return outcomes;
+      if (items.length === 1) return ['kept'];
     } catch (error) {
       if (!isItemError(error)) throw error;
-      return items.length === 1
-        ? [await this.#writeAlone(items[0], error)]
-        : inHalves(items, (half) => this.write(half));
+      if (items.length === 1) return [await this.#writeAlone(items[0], error)];
     }
+    return inHalves(items, (half) => this.write(half));
   }
 
-  /** False if one of them is refused. */
-  async #setAll(items: readonly StringEntry[]): Promise<boolean> {
-    const words: Uint8Array[] = [];
-    for (const { key, value } of items) words.push(key, value);
-    return errorOf((await this.#commands.attempt(undefined, [['mset', ...words]], true))[0]) === undefined;
+  /** Undefined, and nothing is written, if one of the keys exists and must be kept. */
+  async #writeTogether(items: readonly KeyEntry[], isIndivisible = false): Promise<ItemOutcome[] | undefined> {
+    // The version of an absent key is 0.
+    const guard = this.#options.keepsExisting ? [[UNCHANGED, ...items.flatMap(({ key }) => [key, 0])]] : [];
+    const run = (commands: readonly Words[]): Promise<RespValue[]> =>
+      this.#commands.attempt(undefined, [...guard, ...commands], true, isIndivisible);
+    if (items.length > 1 && items.every(isLastingString)) {
+      const words: Uint8Array[] = [];
+      for (const { key, value } of items) words.push(key, value);
+      const replies = await run([['mset', ...words]]);
+      if (replies.length === 0) return undefined;
+      if (errorOf(replies[0]) === undefined) return items.map(() => undefined);
+    }
+    const nowMs = this.#options.nowMs();
+    const commands = items.map((item) => withKey(item.key, replaceCommands(item, nowMs)));
+    const replies = await run(commands.flat());
+    if (replies.length === 0) return undefined;
+    let end = 0;
+    return items.map((item, at) => {
+      let error: string | undefined;
+      for (let left = commands[at].length; left > 0; left--) {
+        const failure = errorOf(replies[end++]);
+        error ??= failure;
+      }
+      return error === undefined ? undefined : refusalOf(item, error);
+    });
   }
 
-  async #writeAlone(item: KeyEntry, failure: Error): Promise<CollectionError | undefined> {
+  async #writeAlone(item: KeyEntry, failure: Error): Promise<ItemOutcome> {
     if (item.kind === 'key' && !isTooLarge(failure)) return refusalOf(item, failure.message);
     try {
-      if (item.kind === 'key') await this.#commands.write(item.key, replaceCommands(item, this.#options.nowMs()), true);
-      else await new StagedCollection(this.#commands, item, this.#options).add(item, true);
-      return undefined;
+      if (item.kind === 'key') return ((await this.#writeTogether([item], true)) ?? (['kept'] as const))[0];
+      const staged = new StagedCollection(this.#commands, item, this.#options);
+      const { keepsExisting } = this.#options;
+      return (await staged.add(item, !keepsExisting)) ? undefined : 'kept';
     } catch (error) {
       if (!isItemError(error)) throw error;
       return refusalOf(item, error.message);

@@ -126,6 +126,7 @@ export class BulkWriter<Item extends KeyEntry> {
       left = left.filter((item, at) => {
         const error = errors[at];
         if (error === undefined) this.written++;
+        else if (error === 'kept') this.kept++;
         else if (isPassing(error) && (beforeRetry !== undefined || attempt < ATTEMPTS_MAX)) return true;
         else if (!isItemError(error)) throw error;
         else {

@@ -2,6 +2,7 @@ import { createHash } from 'node:crypto';
 import { EXPIRES_AT_MS_MAX, TYPE_DESCRIPTORS } from '@memdb/protocol';
 import { Adoption, type RootReply } from '../../redis/commands/keys/roots.js';
 import type { CollectionHead, CollectionPart } from '../collection-part.js';
+import { addressIn, placeOf } from '../key-address.js';
 import { CollectionError, isTooLarge, type KeyCommand, type KeyCommands } from './key-commands.js';
 import { ReplyLost } from './settled-relay.js';
 import { addCommands, expiryCommands, groupCommands, lastIdCommands } from './write-commands.js';
@@ -30,7 +31,9 @@ export class StagedCollection {
     this.#head = head;
     this.#options = options;
     const name = createHash('sha256').update(`${options.nowMs()} `).update(head.key).digest('hex');
-    this.#stagingKey = Buffer.from(STAGING_PREFIX + name.slice(0, 16));
+    const { stagingPrefix } = options;
+    const staging = Buffer.from((stagingPrefix ?? '') + STAGING_PREFIX + name.slice(0, 16));
+    this.#stagingKey = stagingPrefix === undefined ? staging : addressIn(placeOf(head).database, staging).key;
   }
 
   /**

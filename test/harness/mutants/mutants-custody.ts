@@ -40,7 +40,7 @@ export const CUSTODY_MUTANTS: readonly Mutant[] = [
     name: 'backup-without-a-majority',
     why: 'A backup is taken although only one replica of some keys could be read.',
     workload: 'backup',
-    file: 'dist/src/backup/take-backup.js',
+    file: 'dist/src/backup/cluster-snapshot.js',
     find: 'if (!short) return;',
     replace: 'return;',
   },

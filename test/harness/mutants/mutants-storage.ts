@@ -2,8 +2,9 @@ import type { Mutant } from './mutants.js';
 
 const WRITER = 'dist/src/storage/log/log-writer.js';
 const RECOVERY = 'dist/src/storage/recovery/recovery.js';
+const PRUNE = 'dist/src/backup/history/prune.js';
 
-/** Planted in the log and its recovery. */
+/** Planted in the log, its recovery, and restore points. */
 export const STORAGE_MUTANTS: readonly Mutant[] = [
   {
     name: 'start-counted-before-the-lock',
@@ -72,5 +73,37 @@ export const STORAGE_MUTANTS: readonly Mutant[] = [
     file: 'dist/src/storage/index/key-directory.js',
     find: 'const order = compareStamps(recordCounter(view, offset), recordNode(view, offset), heldCounter, heldNode);',
     replace: 'const order = recordCounter(view, offset) - heldCounter;',
+  },
+  {
+    name: 'pruning-takes-what-is-shared',
+    why: 'Pruning keeps only the objects that a kept restore point has written itself.',
+    workload: 'backup',
+    file: PRUNE,
+    find: 'needed.add(object);',
+    replace: 'idOfObject(object) === point.id && needed.add(object);',
+  },
+  {
+    name: 'pruning-takes-a-running-backup',
+    why: 'Pruning removes the objects of a backup that has no manifest yet.',
+    workload: 'backup',
+    file: PRUNE,
+    find: 'id <= newest.id',
+    replace: 'true',
+  },
+  {
+    name: 'pruning-ignores-a-restore',
+    why: 'Pruning removes a restore point that is being read.',
+    workload: 'backup',
+    file: PRUNE,
+    find: 'held.add(hold.id);',
+    replace: 'void 0;',
+  },
+  {
+    name: 'two-backups-take-one-id',
+    why: 'A manifest is written without the condition that it is new.',
+    workload: 'backup',
+    file: 'dist/src/backup/history/add-restore-point.js',
+    find: 'await store.create(name, bytes)',
+    replace: 'await store.write(name, bytes), true',
   },
 ];

@@ -6,7 +6,7 @@ import { type Browser, chromium, type Page } from 'playwright-core';
 import { FORMAT_HIGHEST } from '../../../src/model/cluster-format.js';
 import { RELEASE } from '../../../src/model/release.js';
 import { startDev, stopDev } from './dev-process.js';
-import { isAlive, startMemDb, temporaryDirectory } from './memdb-process.js';
+import { isAlive, runMemDb, startMemDb, temporaryDirectory } from './memdb-process.js';
 import { startPathProxy } from './path-proxy.js';
 
 /** Its path on Debian. */
@@ -194,6 +194,10 @@ test.serial(
 
     await page.getByRole('link', { name: 'MemDB' }).click();
     await health(page, 'Healthy').waitFor();
+    const lastBackup = page.getByRole('region', { name: 'Last complete backup' });
+    await lastBackup.getByText('No node knows of one.').waitFor();
+    await runMemDb(t, ['backup', '--to', 'backup'], { directory: dev.directory });
+    await lastBackup.getByText(/^\d+ s ago/).waitFor();
     for (const { pid } of nodes) process.kill(pid ?? 0, 'SIGKILL');
     await health(page, 'Critical').waitFor();
     for (const number of [1, 2, 3]) await row(page, number, 'unreachable').waitFor();

@@ -215,3 +215,18 @@ tests:
         exp_alerts:
           - exp_labels: { severity: critical, job: memdb, instance: a3 }
             exp_annotations: { summary: "the disk of a3 has not finished a sync for 3m 0s" }
+
+  - name: the backups of one cluster stop; in another only a node has missed them, and a third never had one
+    interval: 1m
+    input_series:
+      - { series: 'memdb_last_backup_timestamp_seconds{job="memdb",cluster="a",instance="a1"}', values: "3600x1700" }
+      - { series: 'memdb_last_backup_timestamp_seconds{job="memdb",cluster="b",instance="b1"}', values: "60x1700" }
+      - { series: 'memdb_last_backup_timestamp_seconds{job="memdb",cluster="b",instance="b2"}', values: "0+60x1700" }
+      - { series: 'memdb_last_backup_timestamp_seconds{job="memdb",cluster="c",instance="c1"}', values: "0x1700" }
+    alert_rule_test:
+      - { alertname: MemDbBackupOld, eval_time: 27h, exp_alerts: [] }
+      - alertname: MemDbBackupOld
+        eval_time: 28h
+        exp_alerts:
+          - exp_labels: { severity: warning, job: memdb, cluster: a }
+            exp_annotations: { summary: "the last complete backup is 1d 3h 0m 0s old" }

@@ -67,6 +67,16 @@ export class NodeSnapshot {
     await this.#send(nodeRequest(this.number, Opcode.backupRead, body, readNothing));
   }
 
+  /** Starts the node's 30 seconds anew, by releasing a segment that no log has. */
+  async keepOpen(): Promise<void> {
+    await this.letGo({ id: 0, generation: 0xffffffff, firstLsn: 0, bytes: 0, capacity: 0 });
+  }
+
+  /** Tells the node that a backup with this snapshot is complete. The node shows that time in its status and metrics. */
+  async reportBackup(): Promise<void> {
+    await this.#send(nodeRequest(this.number, Opcode.backupDone, new Uint8Array(0), readNothing));
+  }
+
   /** Releases the whole snapshot. */
   async close(): Promise<void> {
     await this.#send(nodeRequest(this.number, Opcode.backupClose, encodeSessionRequest(this.#session), readNothing));

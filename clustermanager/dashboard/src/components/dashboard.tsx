@@ -15,6 +15,7 @@ import { ConnectionsView } from './connections-view.js';
 import { EventFeed } from './event-feed.js';
 import { KeyBrowser } from './key-browser.js';
 import { KeyExplorer } from './key-explorer.js';
+import { LastBackup } from './last-backup.js';
 import { MemoryView } from './memory-view.js';
 import { NodePage } from './node-page.js';
 import { NodeColors } from './node-swatch.js';
@@ -94,6 +95,7 @@ export function Dashboard({ theme, onTheme, onLogout }: DashboardProps) {
                 <div class="stack">
                   <NodeTable nodes={nodes} />
                   <AtomicDatabases cluster={cluster} />
+                  <LastBackup cluster={cluster} />
                   <OperationsChart samples={samples} theme={theme} />
                 </div>
               </div>

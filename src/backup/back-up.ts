@@ -1,0 +1,75 @@
+import { CliError, ExitCode, messageOf } from '../terminal/cli-error.js';
+import { shellWord } from '../terminal/text-table.js';
+import { type BackupManifest, type KeysByDatabase, requireSameCluster, totalKeys } from './backup-manifest.js';
+import { topologyOf } from './cluster-snapshot.js';
+import { addRestorePoint, beginHistory, type RestorePointOptions } from './history/add-restore-point.js';
+import { History } from './history/history.js';
+import { type Pruned, prune, type Retention } from './history/prune.js';
+import type { RestorePoint } from './history/restore-point.js';
+import { countBackup } from './restore-backup.js';
+import { type BackupResult, TooFewKeys, takeBackup } from './take-backup.js';
+
+export interface BackUpOptions extends RestorePointOptions {
+  readonly keep?: Retention | undefined;
+}
+
+export interface BackUpResult extends BackupResult<BackupManifest | RestorePoint> {
+  /** Set in a target with restore points, unless pruning has failed. */
+  readonly pruned?: Pruned;
+  readonly pruneFailure?: string;
+}
+
+/**
+ * Backs a cluster up: as a new restore point, or in place of the single backup of a directory that has none and is asked
+ * for none. A single backup is never replaced by one with under half of its keys; both then become restore points.
+ */
+export async function backUp(options: BackUpOptions): Promise<BackUpResult> {
+  const { client, target, keep, encryption, isFull, nowMs, onWarning } = options;
+  const { disk, name } = target;
+  const found = await History.read(target);
+  const newest = await found.newestReadable();
+  requireSameCluster(found.header?.cluster ?? newest?.cluster, topologyOf(client).clusterId, name);
+  checkEncryption(options, newest);
+  const former = newest && { ...newest, keys: await keysOfPoint(found, newest) };
+  const formerKeys = totalKeys(former?.keys ?? {});
+  if (disk !== undefined && !found.hasRestorePoints && keep === undefined && encryption === undefined && !isFull) {
+    try {
+      return await takeBackup({ ...options, disk, directory: name, keysMin: formerKeys / 2 });
+    } catch (error) {
+      if (!(error instanceof TooFewKeys)) throw error;
+    }
+  }
+  const result = await addRestorePoint(options, await beginHistory(options, found, former));
+  const pruning = await prune(target, keep, nowMs()).then(
+    (pruned) => ({ pruned }),
+    (error: unknown) => ({ pruneFailure: messageOf(error) }),
+  );
+  const { keys } = result.manifest;
+  if (former !== undefined && keys !== undefined && totalKeys(keys) < formerKeys / 2) {
+    const isKept = !('pruned' in pruning && pruning.pruned.removed.includes(former.id));
+    const rescue = `That one is kept as restore point ${former.id}: memdb restore --from ${shellWord(name)} --at ${former.id}`;
+    onWarning(
+      `this backup has ${totalKeys(keys)} keys, and the one before had ${formerKeys}. ${isKept ? rescue : '--keep has removed that one'}`,
+    );
+  }
+  return { ...result, ...pruning };
+}
+
+/** The manifest of an older release has no counts, so the keys of its backup are counted by reading it. */
+export async function keysOfPoint(
+  { single, target }: History,
+  point: RestorePoint,
+): Promise<KeysByDatabase | undefined> {
+  if (point.keys !== undefined || single === undefined || target.disk === undefined) return point.keys;
+  const backup = { disk: target.disk, directory: target.name, manifest: single };
+  return (await countBackup(backup, Date.parse(single.begun))).databases;
+}
+
+function checkEncryption({ target, encryption, onWarning }: BackUpOptions, newest: RestorePoint | undefined): void {
+  if (newest === undefined || newest.recipients.length > 0 === (encryption !== undefined)) return;
+  if (encryption === undefined) {
+    const message = `the backups in ${target.name} are encrypted, and this one would not be. Add --encrypt-to ${newest.recipients.join(',')}, or name another target`;
+    throw new CliError('encryption-needed', ExitCode.failed, message);
+  }
+  onWarning(`the earlier backups in ${target.name} are not encrypted, and stay so until they are pruned`);
+}

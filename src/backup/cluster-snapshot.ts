@@ -1,0 +1,168 @@
+import {
+  type Client,
+  MemDbError,
+  type NodeSnapshot,
+  type SnapshotSegment,
+  type TopologyDescription,
+} from '@memdb/client';
+import { inParallel } from '@memdb/client/tools';
+import { CliError, ExitCode, messageOf } from '../terminal/cli-error.js';
+import type { KeysByDatabase } from './backup-manifest.js';
+import { reportedKeys } from './reported-keys.js';
+
+export interface MissingNode {
+  readonly node: number;
+  readonly error: Error;
+}
+
+export interface SnapshotOptions {
+  readonly client: Client;
+  readonly timeoutMs: number;
+  /** With it, the snapshots stay open however long the target takes for a write. */
+  readonly pause?: (milliseconds: number) => Promise<void>;
+  readonly onWarning?: (text: string) => void;
+}
+
+/** The logs of a majority of the replicas of every partition. */
+export interface ClusterSnapshot extends OpenedSnapshots {
+  readonly topology: TopologyDescription;
+  /** Undefined if no node has reported them. */
+  readonly keys: KeysByDatabase | undefined;
+}
+
+/**
+ * Attempts to open the snapshots of all nodes in one topology epoch. A reconfiguration passes through a few epochs in
+ * quick succession, so this many suffice unless the cluster is reconfigured repeatedly.
+ */
+const SNAPSHOT_OPEN_ATTEMPTS = 5;
+
+/** A node releases a snapshot after 30 seconds without a request. */
+const KEEP_OPEN_INTERVAL_MS = 5000;
+
+/** Concurrent reads of one segment. 1 MiB in flight is enough to keep a fast link busy. */
+const CHUNKS_IN_FLIGHT = 4;
+const CHUNK_BYTES: number = 256 * 1024;
+
+/**
+ * Lets `store` copy the logs of all reachable nodes, without stopping writes. Each log is taken as it was durable at one
+ * moment after the start. A write acknowledged at quorum is durable on a majority of its replicas, and this fails unless
+ * it has a majority of the replicas of every partition. So the logs hold every such write.
+ *
+ * When `store` returns, the backup must be complete, and the nodes are told so.
+ */
+export async function withClusterSnapshot<Result>(
+  { client, timeoutMs, pause, onWarning }: SnapshotOptions,
+  store: (snapshot: ClusterSnapshot) => Promise<Result>,
+): Promise<Result> {
+  const opened = await openSnapshotsInOneEpoch(client, timeoutMs);
+  const { topology, snapshots } = opened;
+  let isOpen = true;
+  const keepOpen = async (): Promise<void> => {
+    // A snapshot that is lost fails its next read.
+    for (await pause?.(KEEP_OPEN_INTERVAL_MS); isOpen; await pause?.(KEEP_OPEN_INTERVAL_MS))
+      for (const snapshot of snapshots) snapshot.keepOpen().catch(() => {});
+  };
+  if (pause !== undefined) void keepOpen();
+  try {
+    checkMajorities(topology, opened);
+    // Asked after the snapshots, so that no backup shows keys that a flush had taken before it.
+    const numbers = snapshots.map(({ number }) => number);
+    const result = await store({ ...opened, keys: await reportedKeys(client, topology, numbers, timeoutMs) });
+    await Promise.any(snapshots.map((snapshot) => snapshot.reportBackup())).catch(({ errors }: AggregateError) => {
+      onWarning?.(
+        `the backup is complete, but no node has noted that for its status and metrics: ${messageOf(errors[0])}`,
+      );
+    });
+    return result;
+  } finally {
+    isOpen = false;
+    await closeSnapshots(snapshots);
+  }
+}
+
+/** Reads a segment from the offset `from` on, in chunks of any order. No read is in flight once it has failed. */
+export async function readChunks(
+  snapshot: NodeSnapshot,
+  wanted: SnapshotSegment,
+  from: number,
+  onChunk: (chunk: Uint8Array, offset: number) => void,
+): Promise<void> {
+  const count = Math.ceil((wanted.bytes - from) / CHUNK_BYTES);
+  const offsets = Array.from({ length: count }, (_, index) => from + index * CHUNK_BYTES);
+  await inParallel(offsets, CHUNKS_IN_FLIGHT, async (offset) => {
+    const end = Math.min(offset + CHUNK_BYTES, wanted.bytes);
+    for (let at = offset; at < end; ) {
+      const chunk = (await snapshot.read(wanted, at)).subarray(0, end - at);
+      onChunk(chunk, at);
+      at += chunk.length;
+    }
+  });
+}
+
+export function topologyOf(client: Client): TopologyDescription {
+  const { topology } = client;
+  if (topology === undefined) throw new MemDbError('not-founded', 'The cluster has not reported its members yet.');
+  return topology;
+}
+
+/** The snapshots of all nodes that could be reached. */
+interface OpenedSnapshots {
+  readonly snapshots: readonly NodeSnapshot[];
+  /** The nodes that could not be read. */
+  readonly missing: readonly MissingNode[];
+}
+
+/**
+ * Opens the snapshots, and retries if a node is in a later epoch than the client. That epoch may have other replicas,
+ * whose writes would be missing. The node's answer makes the client learn the new epoch.
+ */
+async function openSnapshotsInOneEpoch(
+  client: Client,
+  timeoutMs: number,
+): Promise<OpenedSnapshots & { readonly topology: TopologyDescription }> {
+  for (let tries = 0; tries < SNAPSHOT_OPEN_ATTEMPTS; tries++) {
+    const topology = topologyOf(client);
+    const opened = await openSnapshots(client, topology, timeoutMs);
+    if (opened.snapshots.every(({ epoch }) => epoch <= topology.epoch)) return { topology, ...opened };
+    await closeSnapshots(opened.snapshots);
+  }
+  const message =
+    'the replica placement changed each time the logs were about to be read. Nothing was taken; run the command again once `memdb status` shows that the change is done';
+  throw new CliError('owners-changed', ExitCode.failed, message);
+}
+
+/** Closes the snapshots. Failures are ignored, because an unreachable node releases its snapshot by itself. */
+async function closeSnapshots(snapshots: readonly NodeSnapshot[]): Promise<void> {
+  await Promise.allSettled(snapshots.map((snapshot) => snapshot.close()));
+}
+
+async function openSnapshots(
+  client: Client,
+  topology: TopologyDescription,
+  timeoutMs: number,
+): Promise<OpenedSnapshots> {
+  const snapshots: NodeSnapshot[] = [];
+  const missing: MissingNode[] = [];
+  await Promise.all(
+    topology.nodes.map(({ number }) =>
+      client.openSnapshot(number, { timeoutMs }).then(
+        (snapshot) => snapshots.push(snapshot),
+        (error: Error) => missing.push({ node: number, error }),
+      ),
+    ),
+  );
+  snapshots.sort((left, right) => left.number - right.number);
+  return { snapshots, missing };
+}
+
+/** Requires a majority of the replicas of every partition, so that it overlaps with every write quorum. */
+function checkMajorities(topology: TopologyDescription, { snapshots, missing }: OpenedSnapshots): void {
+  const taken = new Set(snapshots.map(({ number }) => number));
+  const short = topology.owners.some(
+    (replicas) => replicas.filter((replica) => taken.has(replica)).length * 2 <= replicas.length,
+  );
+  if (!short) return;
+  const reasons = missing.map(({ node, error }) => `node ${node}: ${error.message.replace(/\.$/, '')}`).join('; ');
+  const message = `too few nodes can be read for a backup that holds every acknowledged write: a majority of the replicas of each key is needed. ${reasons}. Bring them back; if they are gone for good, stop the others and save what is left: memdb salvage --from DATA_DIR --to DIR`;
+  throw new CliError('nodes-missing', ExitCode.unreachable, message);
+}

@@ -1,0 +1,77 @@
+import { CliError, ExitCode } from '../../terminal/cli-error.js';
+
+/** Encryption in the format of age. No message quotes a recipient or an identity that is invalid: it may be a secret. */
+
+export interface Encryption {
+  /** Sorted, and each once. */
+  readonly recipients: readonly string[];
+  encrypt(bytes: Uint8Array): Promise<Uint8Array>;
+}
+
+/** Returns undefined if no identity opens the object. */
+export type Decryption = (bytes: Uint8Array) => Promise<Uint8Array | undefined>;
+
+export interface IdentityFile {
+  readonly path: string;
+  readonly bytes: Uint8Array;
+}
+
+const IDENTITY_PREFIX = /AGE-SECRET-KEY-/i;
+
+export function looksLikeIdentity(text: string): boolean {
+  return IDENTITY_PREFIX.test(text);
+}
+
+/** Each text has one or more recipients, between commas or blanks. Throws `CliError` if one is invalid. */
+export async function encryptionTo(texts: readonly string[]): Promise<Encryption> {
+  const encrypter = new (await import('age-encryption')).Encrypter();
+  const recipients = [
+    ...new Set(
+      texts.flatMap((text) =>
+        text
+          .trim()
+          .toLowerCase()
+          .split(/[\s,]+/),
+      ),
+    ),
+  ].sort();
+  try {
+    for (const recipient of recipients) encrypter.addRecipient(recipient);
+  } catch {
+    const message = recipients.some(looksLikeIdentity)
+      ? '--encrypt-to was given an identity, which is secret and should not be on this machine. Give its recipient, which `age-keygen -y FILE` prints'
+      : '--encrypt-to takes a recipient of age, which begins with age1; `age-keygen -y FILE` prints that of an identity. Is a character missing or wrong?';
+    throw new CliError('bad-recipient', ExitCode.usage, message);
+  }
+  return { recipients, encrypt: (bytes) => encrypter.encrypt(bytes) };
+}
+
+/** Throws `CliError` if a file has no identity, or an invalid one. */
+export async function decryptionWith(files: readonly IdentityFile[]): Promise<Decryption> {
+  const decrypter = new (await import('age-encryption')).Decrypter();
+  for (const { path, bytes } of files) {
+    const lines = textOf(bytes)
+      .split(/\r\n?|\n/)
+      .map((line) => line.trim());
+    if (!lines.some(looksLikeIdentity)) {
+      const message = `${path} has no identity. Give a file that age-keygen wrote, with a line that begins with AGE-SECRET-KEY-; if it has a passphrase, decrypt it first`;
+      throw new CliError('bad-identity', ExitCode.failed, message);
+    }
+    for (const [index, line] of lines.entries()) {
+      try {
+        if (looksLikeIdentity(line) && !line.startsWith('#')) decrypter.addIdentity(line.toUpperCase());
+      } catch {
+        const message = `line ${index + 1} of ${path} is no valid identity: a character is missing or wrong`;
+        throw new CliError('bad-identity', ExitCode.failed, message);
+      }
+    }
+  }
+  return (bytes) => decrypter.decrypt(bytes).catch(() => undefined);
+}
+
+/** PowerShell's `>` writes UTF-16. */
+function textOf(bytes: Uint8Array): string {
+  const encoding =
+    bytes[0] === 0xff && bytes[1] === 0xfe ? 'utf-16le' : bytes[0] === 0xfe && bytes[1] === 0xff ? 'utf-16be' : 'utf-8';
+  return new TextDecoder(encoding).decode(bytes);
+}

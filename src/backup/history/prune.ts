@@ -1,0 +1,78 @@
+import { inParallel } from '@memdb/client/tools';
+import type { ObjectStore } from '../../ports/object-store.js';
+import { History, SMALL_REQUESTS_IN_FLIGHT, type Target } from './history.js';
+import { holdOf, idOfObject, manifestName, POINTS_FOLDER, partsOf, type RestorePoint } from './restore-point.js';
+
+/** Which restore points stay: so many of the newest, or those completed within a time. */
+export type Retention = { readonly count: number } | { readonly ageMs: number };
+
+export interface Pruned {
+  /** The ids of the restore points that were removed. */
+  readonly removed: readonly number[];
+  /** How many restore points are left. */
+  readonly left: number;
+}
+
+/**
+ * Removes the restore points that `keep` does not cover, and then the objects that no restore point needs. Without
+ * `keep` these are only what interrupted runs have left.
+ *
+ * It needs no lock. A backup that can still complete builds only on the newest restore point, which always stays, and
+ * writes its own objects under a higher id, which are left alone.
+ */
+export async function prune(target: Target, keep: Retention | undefined, nowMs: number): Promise<Pruned> {
+  const { store } = target;
+  const history = await History.read(target);
+  const all = await history.points();
+  const points = all.filter((point): point is RestorePoint => !('damage' in point));
+  const newest = points.at(-1);
+  if (newest === undefined || history.single !== undefined) return { removed: [], left: all.length };
+  const covered = points.filter((point, at) => point === newest || covers(keep, point, points.length - at, nowMs));
+  const held = await heldIds(store, nowMs);
+  // A damaged manifest has no time, and so goes when it is older than all that stay.
+  const outdated = all.filter((point) =>
+    'damage' in point ? keep !== undefined && point.id < covered[0].id : !covered.includes(point),
+  );
+  const removed = outdated.map(({ id }) => id).filter((id) => !held.has(id));
+  await removeAll(store, removed.map(manifestName));
+
+  // A restore that has taken its hold meanwhile may have seen the manifest.
+  const heldNow = await heldIds(store, nowMs);
+  const staying = all.filter(({ id }) => !removed.includes(id) || heldNow.has(id));
+  const needed = new Set<string>();
+  let damagedId = 0;
+  for (const point of staying) {
+    if ('damage' in point) damagedId = point.id;
+    else for (const { object } of partsOf(point)) needed.add(object);
+  }
+  const unused = (await history.objects()).filter(({ name }) => {
+    const id = idOfObject(name);
+    return id !== undefined && id > damagedId && id <= newest.id && !needed.has(name);
+  });
+  await removeAll(
+    store,
+    unused.map(({ name }) => name),
+  );
+  return { removed, left: all.length - removed.length };
+}
+
+/** `rank` is 1 for the newest restore point. */
+function covers(keep: Retention | undefined, { completed }: RestorePoint, rank: number, nowMs: number): boolean {
+  if (keep === undefined) return true;
+  return 'count' in keep ? rank <= keep.count : Date.parse(completed) >= nowMs - keep.ageMs;
+}
+
+/** The restore points that are being read. Removes the holds that have lapsed. */
+async function heldIds(store: ObjectStore, nowMs: number): Promise<Set<number>> {
+  const held = new Set<number>();
+  for (const { name } of await store.list(POINTS_FOLDER)) {
+    const hold = holdOf(name);
+    if (hold !== undefined && hold.untilMs > nowMs) held.add(hold.id);
+    else if (hold !== undefined) await store.remove(name);
+  }
+  return held;
+}
+
+export async function removeAll(store: ObjectStore, names: readonly string[]): Promise<void> {
+  await inParallel(names, SMALL_REQUESTS_IN_FLIGHT, (name) => store.remove(name));
+}

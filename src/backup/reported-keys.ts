@@ -1,0 +1,52 @@
+import type { Client, TopologyDescription } from '@memdb/client';
+import type { AtomicDatabaseReport } from '@memdb/protocol';
+import { PARTITIONED_DATABASES } from '../model/database-prefix.js';
+import type { KeysByDatabase } from './backup-manifest.js';
+
+/** The fields of a node's status that count keys. */
+interface KeyReport {
+  readonly number: number;
+  /** The node's estimate for the whole cluster: its own keys, scaled by its share of the partitions. */
+  readonly keyspace?: { readonly databases: readonly { readonly keys: number }[] };
+  readonly atomicDatabases?: readonly AtomicDatabaseReport[];
+}
+
+/**
+ * The keys of each database, as these nodes count them. A backup reads only what has changed, and so cannot count them
+ * itself. Undefined if no node reports them.
+ */
+export async function reportedKeys(
+  client: Client,
+  { owners }: TopologyDescription,
+  nodes: readonly number[],
+  timeoutMs: number,
+): Promise<KeysByDatabase | undefined> {
+  const answers = await Promise.allSettled(nodes.map(async (node) => client.admin.status(node, { timeoutMs })));
+  const reports = answers
+    .flatMap((answer) => (answer.status === 'fulfilled' ? [answer.value as unknown as KeyReport] : []))
+    .filter(({ keyspace }) => keyspace !== undefined);
+  if (reports.length === 0) return undefined;
+  const shares = reports.map(({ number }) => owners.filter((replicas) => replicas.includes(number)).length);
+  const keys: Record<number, number> = {};
+  for (let database = 0; database < PARTITIONED_DATABASES; database++) {
+    const counts = reports.map(({ keyspace }) => keyspace?.databases[database]?.keys ?? 0);
+    keys[database] = shares.every((share) => share === owners.length) ? median(counts) : weightedMean(counts, shares);
+  }
+  for (const { database, replicas } of reports.flatMap(({ atomicDatabases = [] }) => atomicDatabases)) {
+    const counts = reports
+      .filter(({ number }) => replicas.includes(number))
+      .map(({ atomicDatabases }) => atomicDatabases?.find((one) => one.database === database)?.keys ?? 0);
+    keys[database] = median(counts);
+  }
+  return Object.fromEntries(Object.entries(keys).filter(([, count]) => count > 0));
+}
+
+/** Ignores a replica that lags. Of two counts it takes the lower, since the other may have missed a flush. */
+function median(counts: readonly number[]): number {
+  return counts.toSorted((one, other) => one - other)[(counts.length - 1) >> 1];
+}
+
+function weightedMean(counts: readonly number[], weights: readonly number[]): number {
+  const all = weights.reduce((sum, weight) => sum + weight, 0);
+  return Math.round(counts.reduce((sum, count, at) => sum + count * weights[at], 0) / all);
+}

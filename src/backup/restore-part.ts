@@ -1,0 +1,99 @@
+import { byteText } from '@memdb/protocol';
+import type { KeyEntry } from '../migrate/entry.js';
+import { addressIn, placeOf } from '../migrate/key-address.js';
+import { isAtomicDatabase, PARTITIONED_DATABASES } from '../model/database-prefix.js';
+import { isLibrariesKey } from '../model/libraries-key.js';
+import { CliError, ExitCode } from '../terminal/cli-error.js';
+import { showValue } from '../terminal/value-text.js';
+
+export interface PartOptions {
+  readonly database?: number | undefined;
+  /** The database that gets the keys of `database`. */
+  readonly as?: number | undefined;
+  readonly prefix?: string | undefined;
+}
+
+/** Which keys of a backup are restored, and where to. */
+export class RestorePart {
+  /** Undefined for all databases. */
+  readonly database: number | undefined;
+  readonly prefix: string;
+  readonly isWhole: boolean;
+  /** Whether the keys go into another database. */
+  readonly isMoved: boolean;
+  readonly #as: number | undefined;
+  readonly #prefixBytes: Buffer;
+  readonly #prefixText: string;
+
+  /** Throws `CliError` if the options do not go together. */
+  constructor({ database, as, prefix }: PartOptions = {}) {
+    if (as !== undefined && database === undefined)
+      throw usage('--as needs --database, which names the database in the backup');
+    if (as !== undefined && database !== undefined && isAtomicDatabase(as) !== isAtomicDatabase(database)) {
+      const range = isAtomicDatabase(database)
+        ? `atomic, so --as takes one from ${PARTITIONED_DATABASES} on`
+        : `not atomic, so --as takes one below ${PARTITIONED_DATABASES}`;
+      throw usage(`database ${database} is ${range}`);
+    }
+    // A script with an unset variable must not restore everything.
+    if (prefix === '') throw usage('--prefix is empty; leave it out to restore keys of any name');
+    this.database = database;
+    this.prefix = prefix ?? '';
+    this.isWhole = database === undefined && prefix === undefined;
+    this.isMoved = as !== undefined && as !== database;
+    this.#as = as;
+    this.#prefixBytes = Buffer.from(this.prefix);
+    this.#prefixText = byteText(this.#prefixBytes);
+  }
+
+  /** Whether a key of the log is in the part. The root of an atomic database is if some of its keys may be. */
+  hasStoredKey(key: Uint8Array): boolean {
+    if (this.isWhole) return true;
+    if (isLibrariesKey(key)) return false;
+    const { database, name } = placeOf({ key });
+    return (this.database ?? database) === database && (isAtomicDatabase(database) || this.#begins(name));
+  }
+
+  /** For a name in an atomic database, with one character for each byte. */
+  hasName(name: string): boolean {
+    return name.startsWith(this.#prefixText);
+  }
+
+  /** Counters belong to database 0, and no other can take them. */
+  get mayHaveCounters(): boolean {
+    return (this.database ?? 0) === 0 && !this.isMoved;
+  }
+
+  hasCounter(name: Uint8Array): boolean {
+    return this.mayHaveCounters && this.#begins(name);
+  }
+
+  targetOf(database: number): number {
+    return this.#as ?? database;
+  }
+
+  /** An entry of the databases 0 to 15, in the database that gets it. */
+  place(entry: KeyEntry): KeyEntry {
+    if (!this.isMoved) return entry;
+    const { database, name } = placeOf(entry);
+    const address = addressIn(this.targetOf(database), name);
+    if (name.length > 0 ? placeOf(address).database === this.#as : this.#as !== 0) return { ...entry, ...address };
+    const message = `nothing is restored, because database 0 cannot have a key named ${showValue(name)}; give --as another database`;
+    throw new CliError('limit-exceeded', ExitCode.failed, message);
+  }
+
+  /** Names the keys of the part in one database, or in all. */
+  describe(database: number | undefined): string {
+    const keys = this.prefix === '' ? 'keys' : `keys that begin with ${showValue(this.#prefixBytes)}`;
+    return database === undefined ? keys : `${keys} in database ${database}`;
+  }
+
+  #begins(name: Uint8Array): boolean {
+    const prefix = this.#prefixBytes;
+    return prefix.length === 0 || prefix.compare(name, 0, Math.min(name.length, prefix.length)) === 0;
+  }
+}
+
+function usage(message: string): CliError {
+  return new CliError('usage', ExitCode.usage, message);
+}

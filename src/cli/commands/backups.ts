@@ -1,0 +1,121 @@
+import { type Command, Option } from 'commander';
+import { keysOfPoint } from '../../backup/back-up.js';
+import { type KeysByDatabase, totalKeys } from '../../backup/backup-manifest.js';
+import { type DamagedPoint, History } from '../../backup/history/history.js';
+import { prune, type Retention } from '../../backup/history/prune.js';
+import { verifyObjects, withLocalBackup } from '../../backup/history/read-restore-point.js';
+import { partsOf, type RestorePoint } from '../../backup/history/restore-point.js';
+import { countBackup } from '../../backup/restore-backup.js';
+import { describeTorn } from '../../backup/salvaged-text.js';
+import { ExitCode } from '../../terminal/cli-error.js';
+import { formatBytesCompact, textTable } from '../../terminal/text-table.js';
+import type { CliContext } from '../context/cli-context.js';
+import {
+  addSourceOptions,
+  byteProgress,
+  openTarget,
+  parseRetention,
+  readOptionsOf,
+  type SourceOptions,
+  whileLocked,
+} from './backup-target.js';
+
+interface BackupsOptions extends SourceOptions {
+  readonly verify?: true;
+  readonly prune?: Retention;
+}
+
+/** `memdb backups --from TARGET`: lists the restore points of a target, verifies one, or prunes them. */
+export function registerBackups(program: Command, context: CliContext): void {
+  const command = program.command('backups').description('list the restore points of a directory or of S3');
+  addSourceOptions(command)
+    .option('--verify', 'read one restore point whole; exits with 1 if it is damaged')
+    .addOption(
+      new Option('--prune <keep>', 'first remove those that `memdb backup --keep` would')
+        .argParser(parseRetention)
+        .conflicts(['verify', 'at']),
+    )
+    .action(async (options: BackupsOptions) => {
+      const target = await openTarget(options.from, options, context);
+      const history = await History.require(target);
+      if (options.verify) return verify(history, options, context);
+      if (options.prune === undefined) return list(history, options, context);
+      const { removed } = await whileLocked(target, context, () => prune(target, options.prune, context.io.nowMs()));
+      context.report.note(`memdb: restore points pruned: ${removed.length}`);
+      return list(await History.read(target), options, context);
+    });
+}
+
+async function list(history: History, { at }: BackupsOptions, context: CliContext): Promise<void> {
+  const all = at === undefined ? await history.points() : [await history.choose(at)];
+  const damaged = all.filter((point): point is DamagedPoint => 'damage' in point);
+  const sizes = new Map<string, number>();
+  const points: ReturnType<typeof pointJson>[] = [];
+  for (const point of all) {
+    if ('damage' in point) continue;
+    points.push(pointJson(point, await keysOfPoint(history, point), sizes));
+    for (const { object, storedBytes } of partsOf(point)) sizes.set(object, storedBytes);
+  }
+  const rows = points.map(({ id, completed, bytes, newBytes, recipients, keys }) => [
+    `${id}`,
+    completed.replace(/\.\d+Z$/, 'Z'),
+    formatBytesCompact(bytes),
+    formatBytesCompact(newBytes),
+    recipients.length > 0 ? 'yes' : 'no',
+    keys === null ? 'unknown' : `${totalKeys(keys)}`,
+    keysText(keys ?? {}),
+  ]);
+  for (const { damage } of damaged) context.report.note(`memdb: ${damage}`);
+  if (damaged.length > 0) context.exitCode = ExitCode.failed;
+  const storedBytes = [...sizes.values()].reduce((sum, bytes) => sum + bytes, 0);
+  context.report.result(
+    {
+      target: history.target.name,
+      storedBytes,
+      restorePoints: points,
+      damaged: damaged.map((point) => ({ ...point })),
+    },
+    textTable([['ID', 'COMPLETED', 'SIZE', 'NEW', 'ENCRYPTED', 'KEYS', 'BY DATABASE'], ...rows]),
+  );
+}
+
+/** `earlier` has the objects of the restore points before it. */
+function pointJson(point: RestorePoint, keys: KeysByDatabase | undefined, earlier: ReadonlyMap<string, number>) {
+  const { id, cluster, begun, completed, recipients } = point;
+  let [bytes, newBytes] = [0, 0];
+  for (const { object, storedBytes } of partsOf(point)) {
+    bytes += storedBytes;
+    if (!earlier.has(object)) newBytes += storedBytes;
+  }
+  return { id, cluster, begun, completed, bytes, newBytes, recipients, keys: keys ?? null };
+}
+
+function keysText(keys: KeysByDatabase): string {
+  return Object.entries(keys)
+    .map(([database, count]) => `db${database}=${count}`)
+    .join(' ');
+}
+
+async function verify(history: History, options: BackupsOptions, context: CliContext): Promise<void> {
+  const { report } = context;
+  const reading = await readOptionsOf(options.identity, context);
+  const point = await history.choose(options.at);
+  const document = { target: history.target.name, restorePoint: point.id };
+  const head = `${history.target.name}: restore point ${point.id}`;
+  if (point.recipients.length > 0 && reading.decryption === undefined) {
+    await verifyObjects(history, point, reading);
+    const text = `${head} has all its objects, and none has changed. With --identity they are also decrypted and read.\n`;
+    report.result({ ...document, valid: true, decrypted: false }, text);
+    return;
+  }
+  const onTorn = (key: Uint8Array): void => report.note(`memdb: in a restore, ${describeTorn(key)}`);
+  const { keys, databases, counters, torn } = await withLocalBackup(history, point, reading, (backup) =>
+    countBackup(backup, Date.parse(point.begun), { onTorn, onRead: byteProgress(context, 'read') }),
+  );
+  if (torn > 0) context.exitCode = ExitCode.failed;
+  const counts = `${keys} keys${keys === 0 ? '' : ` (${keysText(databases)})`} and ${counters} counters`;
+  report.result(
+    { ...document, valid: torn === 0, decrypted: point.recipients.length > 0, keys: databases, counters, torn },
+    `${head} is ${torn === 0 ? 'sound' : 'not whole'}: ${counts}\n`,
+  );
+}

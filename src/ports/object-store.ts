@@ -1,0 +1,25 @@
+/** An object in a listing. */
+export interface StoredObject {
+  /** With its folder, as in `data/0001`. */
+  readonly name: string;
+  readonly bytes: number;
+}
+
+/**
+ * A directory or a bucket that holds backups. An object appears whole or not at all, is durable once its write has
+ * returned, and shows in every later read and listing.
+ */
+export interface ObjectStore {
+  /** The objects directly in a folder; none if there is no such folder. */
+  list(folder: string): Promise<StoredObject[]>;
+  /** Undefined if there is no such object. */
+  read(name: string): Promise<Uint8Array | undefined>;
+  write(name: string, bytes: Uint8Array): Promise<void>;
+  /** Writes an object unless one of that name exists. Returns whether it wrote. */
+  create(name: string, bytes: Uint8Array): Promise<boolean>;
+  /** Durable on return. A missing object is no error. */
+  remove(name: string): Promise<void>;
+}
+
+/** A request to an object store has failed for good. The message has no secret. */
+export class ObjectStoreError extends Error {}

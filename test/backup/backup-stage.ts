@@ -1,0 +1,194 @@
+import { type Client, createClient } from '@memdb/client';
+import { byteText, decodeResp, type RespValue, textBytes } from '@memdb/protocol';
+import { type BackUpOptions, type BackUpResult, backUp } from '../../src/backup/back-up.js';
+import type { Decryption } from '../../src/backup/history/age.js';
+import { DirectoryStore } from '../../src/backup/history/directory-store.js';
+import { History, type PointChoice, type Target } from '../../src/backup/history/history.js';
+import { withLocalBackup } from '../../src/backup/history/read-restore-point.js';
+import { type RestoreOptions, type RestoreResult, restoreBackup } from '../../src/backup/restore-backup.js';
+import { addressIn } from '../../src/migrate/key-address.js';
+import { scanDatabase } from '../../src/migrate/target/scan-database.js';
+import { databaseKeyPrefix, isAtomicDatabase } from '../../src/model/database-prefix.js';
+import { type Grants, Rights } from '../../src/model/rights.js';
+import { SIM_PORT, SimCluster, type SimClusterOptions } from '../harness/simulator/world/sim-cluster.js';
+import { type SimPorts, SimWorld } from '../harness/simulator/world/sim-world.js';
+import { MemoryBucket, memoryScratchFile, type RequestGate } from '../harness/support/memory-store.js';
+import { TEST_KEYS, TEST_NODE_KEYS } from '../harness/support/test-keys.js';
+
+export interface StageRestore extends Partial<RestoreOptions> {
+  readonly target?: Target;
+  readonly at?: PointChoice;
+  readonly decryption?: Decryption;
+}
+
+const TIMEOUT_MS = 5000;
+
+const shown = (reply: RespValue): unknown =>
+  reply instanceof Uint8Array ? byteText(reply) : Array.isArray(reply) ? reply.map(shown) : reply;
+
+/** A simulated cluster, with a bucket and a directory for its backups. */
+export class BackupStage {
+  readonly world: SimWorld;
+  readonly cluster: SimCluster;
+  readonly ports: SimPorts;
+  readonly db: Client;
+  readonly bucket: MemoryBucket = new MemoryBucket();
+  readonly directory: Target;
+  readonly warnings: string[] = [];
+  readonly #rights: Map<string, Rights> = new Map();
+  #runs = 0;
+
+  constructor(seed = 1, options: Partial<SimClusterOptions> = {}) {
+    this.world = new SimWorld(seed);
+    const keys: typeof TEST_NODE_KEYS = {
+      ...TEST_NODE_KEYS,
+      secret: (role, id) => (this.#rights.has(id) ? TEST_KEYS.client.secret : TEST_NODE_KEYS.secret(role, id)),
+      rights: (id) => this.#rights.get(id),
+    };
+    const sizes = { nodes: 1, partitions: 4, segmentBytes: 128 * 1024, valueBytesMax: 32 * 1024 };
+    this.cluster = new SimCluster(this.world, { ...sizes, keysOf: () => keys, ...options });
+    this.cluster.start();
+    this.cluster.awaitReady();
+    this.ports = this.world.createPorts('operator');
+    this.db = this.#connect(TEST_KEYS.client.id);
+    this.directory = { name: 'B', store: new DirectoryStore(this.ports.disk), disk: this.ports.disk };
+  }
+
+  /** A client whose access key has only these rights. */
+  async restricted(grants: Grants): Promise<Client> {
+    const id = `key-${this.#rights.size}`;
+    this.#rights.set(id, new Rights(id, grants));
+    const client = this.#connect(id);
+    await this.settle(client.ready());
+    return client;
+  }
+
+  settle<Result>(promise: Promise<Result>): Promise<Result> {
+    return this.world.settle(promise, this.world.nowMs + 600_000);
+  }
+
+  pause(ms: number): Promise<void> {
+    return new Promise((resolve) => this.ports.timers.start(ms, resolve));
+  }
+
+  target(gate?: RequestGate): Target {
+    return { name: 's3://b', store: this.bucket.store(gate) };
+  }
+
+  /** Sends a Redis command whose first argument is its key. */
+  async call(database: number, name: string, ...words: string[]): Promise<unknown> {
+    const [first, ...rest] = words.map(textBytes);
+    const key = first && addressIn(database, first).key;
+    const stored = isAtomicDatabase(database) ? databaseKeyPrefix(database) : key;
+    const { replies } = await this.db.relayCommands(stored, [[textBytes(name), ...(key ? [key] : []), ...rest]], true);
+    return shown(decodeResp(replies[0]));
+  }
+
+  run(database: number, name: string, ...words: string[]): Promise<unknown> {
+    return this.settle(this.call(database, name, ...words));
+  }
+
+  /** Sets the keys `prefix` + 0 and so on. */
+  async fill(database: number, prefix: string, count: number, value = 'v'): Promise<void> {
+    await this.settle(
+      Promise.all(Array.from({ length: count }, (_, at) => this.call(database, 'set', prefix + at, value))),
+    );
+  }
+
+  /** Each string of a database, and the length of each list. */
+  contents(database: number): Promise<Record<string, unknown>> {
+    const read = async (): Promise<Record<string, unknown>> => {
+      const names: string[] = [];
+      for await (const name of scanDatabase(this.db, database, '', TIMEOUT_MS)) names.push(byteText(name));
+      const valueOfKey = (name: string) => this.call(database, name.endsWith('list') ? 'llen' : 'get', name);
+      return Object.fromEntries(await Promise.all(names.map(async (name) => [name, await valueOfKey(name)])));
+    };
+    return this.settle(read());
+  }
+
+  /** Begins a backup, by default into the bucket. */
+  async beginBackup(options: Partial<BackUpOptions> = {}): Promise<BackUpResult> {
+    await this.db.ready();
+    const pause = (ms: number): Promise<void> => this.pause(ms);
+    return backUp({ ...this.#shared(), client: this.db, target: this.target(), pause, ...options });
+  }
+
+  backup(options: Partial<BackUpOptions> = {}): Promise<BackUpResult> {
+    return this.settle(this.beginBackup(options));
+  }
+
+  /** Begins a restore, by default of the bucket's newest restore point. */
+  async beginRestore({
+    target = this.target(),
+    at,
+    decryption,
+    ...options
+  }: StageRestore = {}): Promise<RestoreResult> {
+    await this.db.ready();
+    const history = await History.require(target);
+    const shared = this.#shared();
+    return withLocalBackup(
+      history,
+      await history.choose(at),
+      { ...shared, decryption, openSpool: memoryScratchFile },
+      (backup) =>
+        restoreBackup({
+          ...shared,
+          ...backup,
+          client: this.db,
+          existing: 'refuse',
+          indexBytesMax: 2 ** 20,
+          ...options,
+        }),
+    );
+  }
+
+  restore(options: StageRestore = {}): Promise<RestoreResult> {
+    return this.settle(this.beginRestore(options));
+  }
+
+  /** The number of keys in each restore point, found by reading it whole. */
+  async keysById(target: Target = this.target()): Promise<Record<number, number>> {
+    const keys: Record<number, number> = {};
+    for (const id of (await History.read(target)).ids)
+      keys[id] = (await this.restore({ target, at: { id }, client: undefined })).keys;
+    return keys;
+  }
+
+  #shared() {
+    const onWarning = (text: string): void => void this.warnings.push(text);
+    return {
+      run: `${++this.#runs}`,
+      nowMs: () => this.ports.clock.wallMs(),
+      timeoutMs: TIMEOUT_MS,
+      onProgress: () => {},
+      onWarning,
+    };
+  }
+
+  #connect(id: string): Client {
+    const seeds = this.cluster.names.map((host) => ({ host, port: SIM_PORT }));
+    return createClient({ ports: this.ports, seeds, key: { ...TEST_KEYS.client, id }, timeoutMs: TIMEOUT_MS });
+  }
+}
+
+/** A gate that stops the first request for which `isMeant` holds, before it takes effect, until `resume` is called. */
+export function stopAt(isMeant: (request: string, name: string) => boolean): {
+  readonly gate: RequestGate;
+  readonly reached: Promise<void>;
+  readonly resume: () => void;
+} {
+  let [onReached, resume] = [(): void => {}, (): void => {}];
+  const reached = new Promise<void>((resolve) => {
+    onReached = resolve;
+  });
+  const resumed = new Promise<void>((resolve) => {
+    resume = resolve;
+  });
+  const gate: RequestGate = async (request, name, isDone) => {
+    if (isDone || !isMeant(request, name)) return;
+    onReached();
+    await resumed;
+  };
+  return { gate, reached, resume };
+}
