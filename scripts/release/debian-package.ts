@@ -9,6 +9,14 @@ import { copy, inStaging, readManifest, root, run } from './staging.js';
 
 /** Scripts of the package manager (deb-postinst(5) and its kin), as `etc/debian` has them. */
 const SCRIPTS: readonly string[] = ['config', 'postinst', 'prerm', 'postrm'];
+const UNITS: readonly string[] = [
+  'memdb.service',
+  'memdb-manager.service',
+  'memdb-backup.service',
+  'memdb-backup.timer',
+];
+/** It gets the credentials for S3. */
+const BACKUP_SETTINGS = 'etc/memdb/backup.env';
 /** The question that debconf asks before data are removed. */
 const TEMPLATES = 'templates';
 
@@ -29,8 +37,9 @@ export function packDebian(target: string): string | undefined {
     symlinkSync('../lib/memdb/bin/memdb.js', at('usr/bin/memdb'));
     mkdirSync(at('etc/memdb'), { recursive: true });
     copy('etc/memdb/memdb.toml', at('etc/memdb/memdb.toml'));
+    copy(BACKUP_SETTINGS, at(BACKUP_SETTINGS));
     mkdirSync(at('lib/systemd/system'), { recursive: true });
-    for (const unit of ['memdb.service', 'memdb-manager.service']) {
+    for (const unit of UNITS) {
       const text = readFileSync(join(root, 'etc/memdb', unit), 'utf8').replaceAll('/usr/local/bin/', '/usr/bin/');
       writeFileSync(at(`lib/systemd/system/${unit}`), text);
     }
@@ -39,7 +48,7 @@ export function packDebian(target: string): string | undefined {
     mkdirSync(at('DEBIAN'));
     writeFileSync(at('DEBIAN/control'), control);
     writeFileSync(at('DEBIAN/md5sums'), md5sumsOf(staging));
-    writeFileSync(at('DEBIAN/conffiles'), '/etc/memdb/memdb.toml\n');
+    writeFileSync(at('DEBIAN/conffiles'), `/etc/memdb/memdb.toml\n/${BACKUP_SETTINGS}\n`);
     copy(`etc/debian/${TEMPLATES}`, at(`DEBIAN/${TEMPLATES}`));
     for (const script of SCRIPTS) copy(`etc/debian/${script}`, at(`DEBIAN/${script}`));
     // The modes do not depend on the umask or on the checkout.
@@ -47,6 +56,7 @@ export function packDebian(target: string): string | undefined {
     for (const program of ['usr/lib/memdb/bin/memdb.js', ...SCRIPTS.map((script) => `DEBIAN/${script}`)]) {
       chmodSync(at(program), 0o755);
     }
+    chmodSync(at(BACKUP_SETTINGS), 0o600);
     const { version } = readManifest('.');
     run('dpkg-deb', ['--build', '--root-owner-group', staging, join(target, `memdb_${version}_${architecture}.deb`)]);
   });

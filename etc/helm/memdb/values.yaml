@@ -75,6 +75,30 @@ zones:
 # restarts. It should be as long as the cluster's DNS caches an answer.
 readinessDelaySeconds: 30
 
+# The CronJob NAME-backup, which exists once there is a target. docs/backups.md of MemDB explains backups.
+backup:
+  # s3://BUCKET/PREFIX, or /backup with existingClaim.
+  target: ""
+  schedule: "0 * * * *"
+  # A number of restore points, or a time such as 14d.
+  keep: 48
+  # Recipients of age: [age1...]
+  encryptTo: []
+  # Environment variables: { AWS_REGION: eu-central-1, AWS_ENDPOINT_URL: "https://s3.example" }
+  env: {}
+  # A secret whose entries become environment variables, such as AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY.
+  existingSecret: ""
+  # A service account that has a role at AWS, through web identity.
+  serviceAccountName: ""
+  # Whether the metadata service of the machine may be asked for credentials.
+  instanceMetadata: false
+  # A volume claim that is mounted at /backup.
+  existingClaim: ""
+  resources:
+    requests:
+      cpu: 100m
+      memory: 512Mi
+
 # Both need the Prometheus operator.
 monitoring:
   podMonitor: false

@@ -26,9 +26,15 @@ test -s /var/lib/dpkg/info/memdb.md5sums
 same "$(dpkg --verify memdb | grep -v '^missing */usr/share/')" ''
 test "$(dpkg-query -W -f '\${Installed-Size}' memdb)" -gt 1000
 same "$(stat -c '%a %U' /etc/memdb/keys.toml)" '600 memdb'
-! command -v systemd-analyze || systemd-analyze verify --man=no /lib/systemd/system/memdb.service /lib/systemd/system/memdb-manager.service
+! command -v systemd-analyze || systemd-analyze verify --man=no /lib/systemd/system/memdb.service /lib/systemd/system/memdb-manager.service /lib/systemd/system/memdb-backup.*
+same "$(stat -c '%a %U' /etc/memdb/backup.env) $(grep -c '^BACKUP_TARGET=$' /etc/memdb/backup.env)" '600 root 1'
 export MEMDB_URL="memdb://$(tr -d '\\n' < /etc/memdb/keys.toml | sed -E 's/.*id = "(client[^"]*)"[^[]*secret = "([^"]*)".*/\\1:\\2/')@127.0.0.1:10000"
-start && memdb set key value --timeout 60s && kill $node && wait $node
+start && memdb set key value --timeout 60s
+install -d -o memdb /var/backups/memdb
+backup=$(sed -n 's/^ExecStart=//p' /lib/systemd/system/memdb-backup.service)
+MEMDB_URL= BACKUP_TARGET=/var/backups/memdb BACKUP_OPTIONS=$(sed -n 's/^BACKUP_OPTIONS=//p' /etc/memdb/backup.env) setpriv --reuid memdb --regid memdb --clear-groups sh -c "$backup"
+memdb backups --from /var/backups/memdb | grep db0=1
+kill $node && wait $node
 keys=$(sha256sum /etc/memdb/keys.toml)
 echo '# mine' >> /etc/memdb/memdb.toml
 dpkg-deb -R /mnt/memdb_*.deb /tmp/next && sed -i 's/^Version: .*/Version: 99/' /tmp/next/DEBIAN/control
@@ -47,7 +53,7 @@ grep 'try-restart memdb.service' /tmp/told
 same "$(sha256sum /etc/memdb/keys.toml)" "$keys" && tail -1 /etc/memdb/memdb.toml | grep mine
 start && same "$(memdb get key --timeout 60s)" value && kill $node && wait $node
 dpkg -r memdb
-grep 'stop memdb.service' /tmp/told
+grep 'stop memdb.service.* memdb-backup.timer' /tmp/told
 test ! -e /usr/bin/memdb -a -e /etc/memdb/keys.toml -a -L $enabled
 dpkg -P memdb
 test ! -e /etc/memdb -a ! -L $enabled -a -n "$(ls /var/lib/memdb)"

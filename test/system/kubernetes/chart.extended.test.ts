@@ -29,6 +29,15 @@ const EVERYTHING = {
   imagePullSecrets: [{ name: 'registry' }],
   nodeSelector: { disk: 'ssd' },
   tolerations: [{ operator: 'Exists' }],
+  backup: {
+    target: 's3://bucket/a b',
+    keep: 1_000_000,
+    encryptTo: ['age1one', 'age1two'],
+    env: { AWS_REGION: 'eu-central-1' },
+    existingSecret: 's3',
+    serviceAccountName: 'backups',
+    existingClaim: 'backups',
+  },
   podLabels: { team: 'shop' },
   podAnnotations: { note: 'a: b' },
 };
@@ -94,6 +103,7 @@ test('values that cannot work are refused with advice', (t) => {
     [{ config: { storage: { durability: 'none' } } }, /use "interval"/],
     [{ fullnameOverride: 'my.db' }, /choose another release name/],
     [{ replicaCount: 5 }, /replicaCount/],
+    [{ backup: { target: '/backup' } }, /backup.existingClaim/],
     [{ replicas: 0 }, /replicas/],
   ] as const) {
     t.throws(() => render(t, values), { message });
@@ -120,6 +130,21 @@ test('helm template renders no job, which kubectl apply would run', (t) => {
   for (const values of [{}, LEAST, EVERYTHING]) t.deepEqual(ofKind(render(t, values), 'Job'), []);
 });
 
+test('a target creates the CronJob of backups, whose pods may reach the nodes', (t) => {
+  if (!hasPrograms(t, ['helm'])) return;
+  t.deepEqual(ofKind(render(t, {}), 'CronJob'), []);
+  const objects = render(t, EVERYTHING);
+  const { metadata, spec } = ofKind(objects, 'CronJob')[0].spec.jobTemplate.spec.template;
+  t.like(spec, { serviceAccountName: 'backups', containers: [{ envFrom: [{ secretRef: { name: 's3' } }] }] });
+  const args = ['backup', '--to=s3://bucket/a b', '--keep=1000000', '--encrypt-to=age1one', '--encrypt-to=age1two'];
+  t.deepEqual(spec.containers[0].args, args);
+  t.like(environmentOf({ metadata: { namespace: 'shop' } }, spec.containers[0]), { AWS_REGION: 'eu-central-1' });
+  const [peers] = ofKind(objects, 'NetworkPolicy')[0].spec.ingress[0].from;
+  t.true(peers.podSelector.matchExpressions[0].values.includes(metadata.labels.app));
+  const [daily] = ofKind(render(t, { backup: { target: 's3://b', keep: '14d' } }), 'CronJob');
+  t.true(daily.spec.jobTemplate.spec.template.spec.containers[0].args.includes('--keep=14d'));
+});
+
 test('the pod monitors name the jobs that the alert rules expect', (t) => {
   if (!hasPrograms(t, ['helm'])) return;
   const objects = render(t, { ...MONITORED, tls: { enabled: true, plain: 'accepted' } });
@@ -140,7 +165,10 @@ test('the network policy admits all pods of the chart to the nodes, and an empty
   const [nodes, manager] = ofKind(objects, 'NetworkPolicy').map(({ spec }) => spec.ingress ?? []);
   t.deepEqual([nodes.length, manager.length], [1, 0]);
   const apps = objects.flatMap(({ spec }) => spec?.template?.metadata.labels.app ?? []);
-  t.deepEqual(nodes[0].from[0].podSelector.matchExpressions[0].values.sort(), [...apps, 'cache-memdb-shrink'].sort());
+  t.deepEqual(
+    nodes[0].from[0].podSelector.matchExpressions[0].values.sort(),
+    [...apps, 'cache-memdb-shrink', 'cache-memdb-backup'].sort(),
+  );
 });
 
 test('an API server accepts the chart with all options under Pod Security "restricted"', async (t) => {

@@ -18,7 +18,7 @@ spec:
       from:
         - podSelector:
             matchExpressions:
-              - { key: app, operator: In, values: [{{ $name }}, {{ $name }}-manager, {{ $name }}-shrink] }
+              - { key: app, operator: In, values: [{{ $name }}, {{ $name }}-manager, {{ $name }}-shrink, {{ $name }}-backup] }
     {{- with $policy.clients }}
     - ports:
         - { port: 10000, endPort: 10099 }

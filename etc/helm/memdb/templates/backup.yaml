@@ -1,0 +1,66 @@
+{{- $backup := .Values.backup | default dict -}}
+{{- if $backup.target -}}
+{{- $isBucket := hasPrefix "s3://" $backup.target -}}
+{{- if not (or $isBucket (and $backup.existingClaim (regexMatch "^/backup(/|$)" $backup.target))) -}}
+{{- fail "backup.target must be s3://BUCKET/PREFIX, or a directory in /backup, where backup.existingClaim is mounted" -}}
+{{- end -}}
+apiVersion: batch/v1
+kind: CronJob
+metadata:
+  {{- /* The name of a CronJob has at most 52 characters. */}}
+  name: {{ include "memdb.name" . | trunc 45 | trimSuffix "-" }}-backup
+  labels:
+    {{- include "memdb.labels" (list . "backup") | nindent 4 }}
+spec:
+  schedule: {{ $backup.schedule | default "0 * * * *" | quote }}
+  concurrencyPolicy: Forbid
+  jobTemplate:
+    spec:
+      backoffLimit: 2
+      template:
+        metadata:
+          {{- include "memdb.podMetadata" (list . "backup") | nindent 10 }}
+        spec:
+          {{- include "memdb.podSpec" . | nindent 10 }}
+            {{- with $backup.existingClaim }}
+            - name: backup
+              persistentVolumeClaim: { claimName: {{ quote . }} }
+            {{- end }}
+          {{- with $backup.serviceAccountName }}
+          serviceAccountName: {{ quote . }}
+          {{- end }}
+          restartPolicy: Never
+          containers:
+            - name: backup
+              {{- include "memdb.container" . | nindent 14 }}
+              args:
+                - backup
+                - {{ print "--to=" $backup.target | quote }}
+                {{- with $backup.keep }}
+                - {{ print "--keep=" (kindIs "string" . | ternary . (int64 .)) | quote }}
+                {{- end }}
+                {{- range $backup.encryptTo }}
+                - {{ print "--encrypt-to=" . | quote }}
+                {{- end }}
+                {{- if $backup.instanceMetadata }}
+                - --instance-metadata
+                {{- end }}
+              env:
+                {{- include "memdb.clusterEnvironment" . | nindent 16 }}
+                {{- range $name, $value := $backup.env }}
+                - { name: {{ quote $name }}, value: {{ quote $value }} }
+                {{- end }}
+              {{- with $backup.existingSecret }}
+              envFrom:
+                - secretRef: { name: {{ quote . }} }
+              {{- end }}
+              {{- with $backup.resources }}
+              resources:
+                {{- toYaml . | nindent 16 }}
+              {{- end }}
+              volumeMounts:
+                {{- include "memdb.secretMounts" . | nindent 16 }}
+                {{- if $backup.existingClaim }}
+                - { name: backup, mountPath: /backup }
+                {{- end }}
+{{- end }}
