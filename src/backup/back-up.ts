@@ -1,6 +1,7 @@
 import { CliError, ExitCode, messageOf } from '../terminal/cli-error.js';
 import { shellWord } from '../terminal/text-table.js';
 import { type BackupManifest, type KeysByDatabase, requireSameCluster, totalKeys } from './backup-manifest.js';
+import type { ReadProgress } from './backup-logs.js';
 import { topologyOf } from './cluster-snapshot.js';
 import { addRestorePoint, beginHistory, type RestorePointOptions } from './history/add-restore-point.js';
 import { History } from './history/history.js';
@@ -11,6 +12,8 @@ import { type BackupResult, TooFewKeys, takeBackup } from './take-backup.js';
 
 export interface BackUpOptions extends RestorePointOptions {
   readonly keep?: Retention | undefined;
+  /** Reports progress while the keys of an older release's backup are counted. */
+  readonly onRead?: ReadProgress;
 }
 
 export interface BackUpResult extends BackupResult<BackupManifest | RestorePoint> {
@@ -30,7 +33,7 @@ export async function backUp(options: BackUpOptions): Promise<BackUpResult> {
   const newest = await found.newestReadable();
   requireSameCluster(found.header?.cluster ?? newest?.cluster, topologyOf(client).clusterId, name);
   checkEncryption(options, newest);
-  const former = newest && { ...newest, keys: await keysOfPoint(found, newest) };
+  const former = newest && { ...newest, keys: await keysOfPoint(found, newest, options.onRead) };
   const formerKeys = totalKeys(former?.keys ?? {});
   if (disk !== undefined && !found.hasRestorePoints && keep === undefined && encryption === undefined && !isFull) {
     try {
@@ -59,10 +62,11 @@ export async function backUp(options: BackUpOptions): Promise<BackUpResult> {
 export async function keysOfPoint(
   { single, target }: History,
   point: RestorePoint,
+  onRead?: ReadProgress,
 ): Promise<KeysByDatabase | undefined> {
   if (point.keys !== undefined || single === undefined || target.disk === undefined) return point.keys;
   const backup = { disk: target.disk, directory: target.name, manifest: single };
-  return (await countBackup(backup, Date.parse(single.begun))).databases;
+  return (await countBackup(backup, Date.parse(single.begun), { onRead })).databases;
 }
 
 function checkEncryption({ target, encryption, onWarning }: BackUpOptions, newest: RestorePoint | undefined): void {

@@ -57,6 +57,7 @@ export function registerBackup(program: Command, context: CliContext): void {
           nowMs: () => io.nowMs(),
           pause: (milliseconds) => io.pause(milliseconds),
           timeoutMs: options.timeout ?? TIMEOUT_MS,
+          onRead: byteProgress(context, 'counting the keys of the backup before: read'),
           onProgress: byteProgress(context, 'copied'),
         }),
       );
