@@ -1,7 +1,7 @@
 import { CliError, ExitCode, messageOf } from '../terminal/cli-error.js';
 import { shellWord } from '../terminal/text-table.js';
-import { type BackupManifest, type KeysByDatabase, requireSameCluster, totalKeys } from './backup-manifest.js';
 import type { ReadProgress } from './backup-logs.js';
+import { type BackupManifest, type KeysByDatabase, requireSameCluster, totalKeys } from './backup-manifest.js';
 import { topologyOf } from './cluster-snapshot.js';
 import { addRestorePoint, beginHistory, type RestorePointOptions } from './history/add-restore-point.js';
 import { History } from './history/history.js';

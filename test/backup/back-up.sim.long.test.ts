@@ -194,6 +194,28 @@ test('pruning spares what a running backup has written, and a restore point that
   t.deepEqual(stage.bucket.names('points'), [manifestName(3)]);
 });
 
+test('a restore that begins just as its restore point is pruned can read it, also after further pruning', async (t) => {
+  const stage = new BackupStage();
+  await stage.fill(0, 'k', 10);
+  await stage.backup();
+  await stage.backup({ isFull: true });
+  const [removing, reading] = [
+    stopAt((request) => request === 'remove'),
+    stopAt((_, name) => name.startsWith('data/')),
+  ];
+  const pruning = prune(stage.target(removing.gate), { count: 1 }, 0);
+  await removing.reached;
+  const restore = stage.beginRestore({ target: stage.target(reading.gate), at: { id: 1 }, client: undefined });
+  await stage.settle(reading.reached);
+  removing.resume();
+  await pruning;
+  await prune(stage.target(), { count: 1 }, 0);
+  reading.resume();
+  t.is((await stage.settle(restore)).keys, 10);
+  await prune(stage.target(), { count: 1 }, 0);
+  t.deepEqual([stage.bucket.names('points'), await leftovers(stage)], [[manifestName(2)], []]);
+});
+
 test("a target with another cluster's backups is left as it is", async (t) => {
   const [one, other] = [new BackupStage(1), new BackupStage(2)];
   await one.backup();

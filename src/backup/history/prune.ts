@@ -36,18 +36,21 @@ export async function prune(target: Target, keep: Retention | undefined, nowMs: 
   const removed = outdated.map(({ id }) => id).filter((id) => !held.has(id));
   await removeAll(store, removed.map(manifestName));
 
-  // A restore that has taken its hold meanwhile may have seen the manifest.
-  const heldNow = await heldIds(store, nowMs);
-  const staying = all.filter(({ id }) => !removed.includes(id) || heldNow.has(id));
   const needed = new Set<string>();
-  let damagedId = 0;
-  for (const point of staying) {
-    if ('damage' in point) damagedId = point.id;
-    else for (const { object } of partsOf(point)) needed.add(object);
+  // Without its manifest, a restore point may need any object up to its id. That is so for a damaged one, and for one
+  // that some run has removed just as a restore took its hold.
+  const unknown = await heldIds(store, nowMs);
+  for (const point of all.filter(({ id }) => !removed.includes(id))) {
+    if ('damage' in point) unknown.add(point.id);
+    else {
+      unknown.delete(point.id);
+      for (const { object } of partsOf(point)) needed.add(object);
+    }
   }
+  const sparedId = Math.max(0, ...unknown);
   const unused = (await history.objects()).filter(({ name }) => {
     const id = idOfObject(name);
-    return id !== undefined && id > damagedId && id <= newest.id && !needed.has(name);
+    return id !== undefined && id > sparedId && id <= newest.id && !needed.has(name);
   });
   await removeAll(
     store,
