@@ -53,7 +53,9 @@ async function list(history: History, { at }: BackupsOptions, context: CliContex
   const points: ReturnType<typeof pointJson>[] = [];
   for (const point of all) {
     if ('damage' in point) continue;
-    points.push(pointJson(point, await keysOfPoint(history, point, byteProgress(context, 'counting keys: read')), sizes));
+    points.push(
+      pointJson(point, await keysOfPoint(history, point, byteProgress(context, 'counting keys: read')), sizes),
+    );
     for (const { object, storedBytes } of partsOf(point)) sizes.set(object, storedBytes);
   }
   const rows = points.map(({ id, completed, bytes, newBytes, recipients, keys }) => [
