@@ -105,6 +105,7 @@ export class LibraryLocks extends Incidents {
     else {
       this.#onGrant(name, program, lock);
       if (random.chance(0.08)) program.disturb();
+      else if (options.leaseMs < 1000 && random.chance(0.2)) await this.#strain(program, lock, options.leaseMs);
       if (kind === 'campaign') this.#checkLeader(name, await program.count(election.leader()), value, lock);
       const renewals = Array.from({ length: random.pick([0, 0, 0, 1, 2]) }, () => program.count(lock.renew()));
       await program.sleep(random.pick([0, 0, 2, 10, 10, 50, 1.5 * options.leaseMs]));
@@ -112,6 +113,19 @@ export class LibraryLocks extends Incidents {
       program.note(name, `releases ${lock.token}: ${lock.signal.reason?.message ?? 'it is held'}`);
       await Promise.all([kind === 'campaign' ? election.resign() : lock.release(), ...renewals]);
     }
+  }
+
+  /** Holds a lock for two leases, while a waiter misses its renewals, or none arrives after a late or prompt one. */
+  async #strain(program: Program, lock: Lock, leaseMs: number): Promise<void> {
+    const kind = this.random.pick(['deaf waiter', 'late renewal', 'prompt renewal']);
+    program.note('', `holds ${lock.token} with a ${kind}`);
+    if (kind === 'deaf waiter') this.random.pick(this.#programs).cutOff(2 * leaseMs, true);
+    else {
+      if (kind === 'late renewal') program.cutOff(0.35 * leaseMs, true);
+      await program.count(lock.renew());
+      program.cutOff(2 * leaseMs, false);
+    }
+    await program.sleep(2 * leaseMs);
   }
 
   #checkLeader(name: string, leader: string | undefined | MemDbError, value: string, lock: Lock): void {

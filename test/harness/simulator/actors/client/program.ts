@@ -58,7 +58,7 @@ export class Program {
 
   /** Pauses the process, or cuts it off from some nodes, for a while. A cut may let its requests pass. */
   disturb(): void {
-    const { world, cluster, journal } = this.#context;
+    const { world, journal } = this.#context;
     const { name } = this;
     const random = this.#random;
     const untilMs = world.nowMs + random.pick(LENGTHS_MS) * random.between(0.5, 1.5);
@@ -71,10 +71,15 @@ export class Program {
       world.at(untilMs, () => this.isDead || world.resume(name));
       return;
     }
-    const share = random.pick([0.4, 1]);
-    for (const node of cluster.names.filter(() => random.chance(share))) {
-      world.cut(node, name, { oneWay: kind === 'deafness' });
-      world.at(untilMs, () => world.heal(node, name));
+    this.cutOff(untilMs - world.nowMs, kind === 'deafness', random.pick([0.4, 1]));
+  }
+
+  /** Cuts its links to this share of the nodes. With `oneWay` its requests still arrive. */
+  cutOff(ms: number, oneWay: boolean, share = 1): void {
+    const { world, cluster } = this.#context;
+    for (const node of cluster.names.filter(() => this.#random.chance(share))) {
+      world.cut(node, this.name, { oneWay });
+      world.at(world.nowMs + ms, () => world.heal(node, this.name));
     }
   }
 
