@@ -255,7 +255,8 @@ export class CustodyWatch {
       if (!topology.nodes.some((node) => node.number === number)) continue;
       const former = new Set(topology.former.flatMap((entry) => (entry.node === number ? [entry.partition] : [])));
       for (let partition = 0; partition < topology.partitions; partition++) {
-        const place = `${name} ${partition}`;
+        // A machine whose disk was wiped comes back under another number, and has dropped nothing.
+        const place = `${name} ${number} ${partition}`;
         if (owns(topology, number, partition)) {
           this.#leaving.delete(place);
           continue;

@@ -21,8 +21,10 @@ const KEPT: Readonly<Record<string, readonly number[]>> = {
   // In 704085510 a partition was dropped at an LSN that a power cut had freed for reuse.
   // In 704085629 a replica promised on a key that it had purged, before the other replica purged it too.
   // In 2061948638 a pull kept asking a replica that lacked the pages.
+  // In 910000302 the check took the wiped disk of a removed node for a partition that it had dropped.
   any: [
     2061948638,
+    910000302,
     1404882553,
     1812320045,
     ...Array.from({ length: 4 }, (_, index) => index + 1),
