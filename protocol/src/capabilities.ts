@@ -43,6 +43,10 @@ const FIRST_FORMATS = {
   changesKeepResults: 5,
   /** A node copies large collections before its vote is needed. */
   warmUps: 5,
+  /** An atomic database keeps its keys in hashed buckets, and a journal names the pages of long values. */
+  buckets: 5,
+  /** The proposer of an atomic database answers reads once a majority has said what it has promised. */
+  roundlessReads: 5,
 } as const;
 
 export type Capabilities = Readonly<Record<keyof typeof FIRST_FORMATS, boolean>>;

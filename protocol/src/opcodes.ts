@@ -84,6 +84,8 @@ export const Opcode = {
   rebid: 0x6b,
   relay: 0x6c,
   pageRoots: 0x6d,
+  /** Asks an acceptor which ballot it has promised for a key. The answer waits for no sync. */
+  serialPromise: 0x4e,
 
   hello: 0x70,
   welcome: 0x71,
@@ -125,7 +127,7 @@ export const RequestOption = {
   operation: 2,
   /** The request is a retry: an earlier attempt of the same operation may have arrived. */
   repeated: 4,
-  /** In a compare-and-set: the body includes the value that the key must have. Without it, the key must not exist. */
+  /** In a compare-and-set: the body includes the value that the key must have. Without it, the key must not exist. In a `query` of a node: the body includes the ballot that this node has promised. */
   expected: 8,
   /** In a compare-and-set: delete the key if the comparison succeeds. */
   deletes: 16,

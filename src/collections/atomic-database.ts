@@ -1,26 +1,33 @@
 import { CollectionType } from '@memdb/protocol';
 import { waitersOf } from '@memdb/protocol/internal';
 import { FLUSH } from '../model/key-events.js';
-import { type Collection, type DatabaseFacts, type JournalledCollection, NO_FACTS } from './collection.js';
-import { DatabaseTree } from './database-tree.js';
-import { decodeFields, Entry, encodeFields, STRING_TYPE } from './entry.js';
+import type { ThreadJournal } from './buckets/borrowed-keys.js';
+import { BucketKeys } from './buckets/bucket-keys.js';
+import type { Collection, DatabaseFacts, JournalledCollection } from './collection.js';
+import type { DatabaseKeys, NamesPage } from './database-keys.js';
+import { appendFields, decodeFields, Entry, STRING_TYPE } from './entry.js';
 import type { EventRecorder } from './event-recorder.js';
-import { replayEdits } from './journal.js';
+import { DatabaseRecord, replayEdits } from './journal.js';
+import type { JournalRecords, RecordRun } from './journal-records.js';
 import { EXPIRED_PER_COMMAND_MAX } from './limits.js';
-import { OpenKeys } from './open-keys.js';
 import type { PageReader } from './page-reader.js';
 import type { PageWriter } from './page-writer.js';
-import type { Recency } from './recency.js';
+import { StoredKeys } from './stored-keys.js';
 import { nextOwner } from './tree.js';
-import { malformed, type PageBodyParser, sized, type TreeNode } from './tree-node.js';
+import { malformed, type PageBodyParser } from './tree-node.js';
+import { UndecidedKeys } from './undecided-keys.js';
 import { type Sliced, WORK_COSTS } from './work.js';
-import { PageTooLongError, WorkingSet, type Write } from './working-set.js';
+import {
+  type Base,
+  type CheckpointPace,
+  PageTooLongError,
+  REPLAY_COSTS,
+  WorkingSet,
+  type Write,
+} from './working-set.js';
 
-/** The first byte of a record in the journal (docs/log-format.md#journals). */
-const Record = { string: 'S', deletion: 'D', expiry: 'E', copy: 'C', edits: 'T', creation: 'N', flush: 'F' } as const;
-const EMPTY_FACTS: DatabaseFacts = { ...NO_FACTS, nextPosition: 1, treeEndPosition: 1 };
 const NO_ENTRY: Entry = Entry.absent();
-/** How many draws may find a deleted key, before a random key is found by a scan. */
+/** How many draws may find no key, before a random key is found by a scan. */
 const DRAWS_MAX = 32;
 const WATCHED_ABSENT_KEYS_MAX = 100_000;
 /** For how long after a `WATCH` of an absent key an empty database keeps its root. */
@@ -49,110 +56,83 @@ export class AtomicDatabase extends WorkingSet {
   readonly readyKeys: Set<string> = new Set();
   /** Undefined unless somebody listens to the events of this operation. */
   events: EventRecorder | undefined = undefined;
-  /** Undefined unless the database evicts. */
-  recency: Recency | undefined = undefined;
+  readonly undecided: UndecidedKeys = new UndecidedKeys();
   /** Whether a key that is read or written now stays as idle as it was. */
   isPeeking = false;
   /** The Unix milliseconds of the first operation on these open keys. */
   openedMs = 0;
   /** When a long command has last read some of them, in a thread. */
   readInThreadMs = 0;
-  #keys: OpenKeys;
+  keys: DatabaseKeys;
   /** The keys that the last checkpoint was begun for. */
-  #checkpointed: OpenKeys | undefined;
+  #checkpointed: DatabaseKeys | undefined;
+  /** What a thread has written, until it has been replayed here. */
+  #unreplayed: ThreadJournal | undefined;
 
-  /** `top` is that of the collection's tree. A journal is yet to be replayed. */
-  constructor(pages: PageReader, stored?: Collection, top?: TreeNode) {
+  /** A journal is yet to be replayed. `makeKeys` gets the generation of the first writes. */
+  constructor(pages: PageReader, stored: Collection | undefined, makeKeys: (generation: number) => DatabaseKeys) {
     super(pages, stored);
-    const tree = new DatabaseTree(pages, top);
-    const facts = stored === undefined ? EMPTY_FACTS : stored.top === undefined ? stored.facts : tree.facts;
-    this.#keys = new OpenKeys(tree, facts, stored?.bytes ?? 0, this.generation, pages.work);
+    this.keys = makeKeys(this.generation);
+  }
+
+  /** Throws in a thread that has only borrowed the keys. */
+  get storedKeys(): StoredKeys {
+    if (this.keys instanceof StoredKeys) return this.keys;
+    throw new Error('only the proposer has the stored keys');
   }
 
   get bytes(): number {
-    return this.#keys.count === 0 ? 0 : this.#keys.bytes;
+    const { count, bytes } = this.keys;
+    return this.#unreplayed?.bytes ?? (count === 0 ? 0 : Math.max(0, bytes));
   }
 
   get facts(): DatabaseFacts {
-    const { facts } = this.#keys;
-    return facts.keys === 0 ? { ...facts, dueMs: this.absences.untilMs } : facts;
+    if (this.#unreplayed !== undefined) return this.#unreplayed.facts;
+    const { count: keys, expiring, isRestoring, layout } = this.keys;
+    const { seed, isConverting, nextPosition, treeEndPosition } = layout;
+    const expiryMs = expiring === 0 ? 0 : Math.min(this.keys.dueMs, Number.MAX_SAFE_INTEGER);
+    const dueMs = keys === 0 ? this.absences.untilMs : expiryMs;
+    return { keys, expiring, dueMs, isRestoring, seed, isConverting, nextPosition, treeEndPosition };
   }
 
   get plainEntry(): Entry | undefined {
-    return this.#keys.count === 0 && this.absences.untilMs <= this.nowMs ? NO_ENTRY : undefined;
+    return this.keys.count === 0 && this.absences.untilMs <= this.nowMs ? NO_ENTRY : undefined;
   }
 
   get heldBytes(): number {
-    return this.#keys.heldBytes;
+    return this.storedKeys.heldBytes;
   }
 
   /** Some of the keys may have expired. */
   get count(): number {
-    return this.#keys.count;
+    return this.keys.count;
   }
 
   get isRestoring(): boolean {
-    return this.#keys.isRestoring;
+    return this.keys.isRestoring;
   }
 
   /** Hot path. */
   get(name: string): Entry | undefined {
     this.pages.work.spend(WORK_COSTS.key);
-    const entry = this.#keys.find(name);
+    const entry = this.keys.find(name);
+    this.undecided.onRead(name, entry);
     if (!entry.exists) return undefined;
-    if (!entry.hasEnded(this.nowMs)) return this.isPeeking ? entry : this.#use(entry);
+    if (!entry.hasEnded(this.nowMs)) {
+      if (!this.isPeeking) this.keys.use(name, this.nowMs);
+      return entry;
+    }
     if (!this.removesExpired) return undefined;
     const hasExpired = entry.expiresAtMs !== 0 && entry.expiresAtMs <= this.nowMs;
     this.discard(name, entry, hasExpired ? ['expired'] : ['hexpired', 'del']);
     return undefined;
   }
 
-  /** Brings the keys that are about to be used into the processor's cache. */
-  prefetch(names: readonly string[]): void {
-    this.#keys.prefetch(names);
-  }
-
-  /** The next command begins with the name at this index of the last `prefetch`. */
-  expect(index: number): void {
-    this.#keys.expect(index);
-  }
-
-  #use(entry: Entry): Entry {
-    const { recency, nowMs } = this;
-    entry.usedSecond = Math.floor(nowMs / 1000);
-    if (recency !== undefined && (entry.expiresAtMs !== 0 || !recency.isVolatile)) recency.use(entry.position, nowMs);
-    return entry;
-  }
-
-  #forgetUse(recency: Recency, { position }: Entry): void {
-    const usedMs = recency.usedMs(position);
-    recency.delete(position);
-    if (usedMs !== undefined) this.undoList.push(() => recency.set(position, usedMs));
-  }
-
   /** A lower bound for a key that exists, since no time of use is stored. */
   idleSecondsOf(name: string): number {
-    const { usedSecond, position } = this.#keys.find(name);
-    const usedMs =
-      1000 * usedSecond ||
-      this.recency?.usedMs(position) ||
-      Math.max(this.openedMs || this.nowMs, 1000 * this.#keys.closedUsedSecond);
-    return Math.max(0, Math.floor(this.nowMs / 1000) - Math.floor(Math.max(usedMs, this.readInThreadMs) / 1000));
-  }
-
-  /** Visits the keys that were created before `position`, the newest first, until `visit` returns false. */
-  eachCreatedBefore(position: number, visit: (position: number, name: string) => boolean): void {
-    this.#keys.eachCreatedBefore(position, visit);
-  }
-
-  /** The key with this place in the order of creation, if it still exists. */
-  nameAt(position: number): string | undefined {
-    let found: string | undefined;
-    this.eachCreatedBefore(position + 1, (at, name) => {
-      if (at === position) found = name;
-      return false;
-    });
-    return found;
+    const { keys, nowMs } = this;
+    const usedMs = keys instanceof StoredKeys ? keys.usedMsOf(name, nowMs) || this.openedMs || nowMs : nowMs;
+    return Math.max(0, Math.floor((nowMs - Math.max(usedMs, this.readInThreadMs)) / 1000));
   }
 
   /** Removes a key for a reason that is no command's. */
@@ -188,24 +168,19 @@ export class AtomicDatabase extends WorkingSet {
     this.events?.undo(mark);
   }
 
-  protected put(name: string, entry: Entry, before: Entry | undefined, write: Write): string {
-    // An inner node may hold two names.
+  protected put(name: string, entry: Entry, before: Entry | undefined, write: Write): void {
+    // An inner node of a tree may hold two names.
     if (before === undefined && 2 * name.length > this.pageBytesMax) throw new PageTooLongError();
+    const { keys, journal } = this;
     entry.version = this.version;
-    this.undoList.push(this.#keys.write(name, entry));
-    if (entry.exists && !this.isPeeking) this.#use(entry);
-    else if (entry.exists) entry.usedSecond = before?.usedSecond ?? 0;
-    else if (this.recency !== undefined && before !== undefined) this.#forgetUse(this.recency, before);
+    if (!keys.write(name, entry, this.undoLog, journal) && journal !== undefined)
+      appendRecord(journal, name, entry, before, write);
+    if (!entry.exists) this.undecided.onDeleted(name);
+    else if (!this.isPeeking) keys.use(name, this.nowMs);
     this.events?.onWrite(name, before, entry, this.mark);
     if (this.absences.versions.size !== 0) this.#endAbsence(name);
     const wakes = mayWakeWaiters(entry.type, entry.type !== before?.type, waitersOf(before?.type) === 'read');
     if (wakes && !this.isDelivering) this.readyKeys.add(name);
-    if (!this.isRecording) return '';
-    if (!entry.exists) return Record.deletion + sized(name);
-    const head = sized(name) + encodeFields(entry);
-    if (write.kind === 'edits') return (before === undefined ? Record.creation : Record.edits) + head + write.edits;
-    if (write.kind === 'copy') return Record.copy + head + sized(write.from);
-    return write.kind === 'expiry' ? Record.expiry + head : Record.string + head + sized(entry.text);
   }
 
   #endAbsence(name: string): void {
@@ -213,27 +188,34 @@ export class AtomicDatabase extends WorkingSet {
     const version = versions.get(name);
     if (version === undefined) return;
     versions.delete(name);
-    this.undoList.push(() => versions.set(name, version));
+    this.undoLog.addClosure(() => versions.set(name, version));
   }
 
-  protected replayRecord(records: PageBodyParser): void {
-    const kind = records.text(1);
-    if (kind === Record.flush) {
-      this.#keys = this.#noKeys();
-      return;
+  override onJournalled(run: RecordRun, page: string, offset: number): void {
+    if (this.keys instanceof BucketKeys) this.keys.onWritten(run, page, offset);
+  }
+
+  protected replayRecord(records: PageBodyParser, page: string): void {
+    const kind = records.varint();
+    const keys = this.storedKeys;
+    const usedMs = this.#unreplayed === undefined ? 0 : this.nowMs;
+    if (kind === DatabaseRecord.flush) this.keys = keys.emptied(this.generation);
+    else if (kind === DatabaseRecord.key && keys instanceof BucketKeys) keys.replayRecord(records, page, usedMs);
+    else if (kind === DatabaseRecord.conversion && keys instanceof BucketKeys) keys.replayConversion(records.varint());
+    else {
+      const name = records.sized();
+      const make = (type: number, expiresAtMs: number): Entry => this.#replayed(kind, name, type, expiresAtMs, records);
+      keys.replay(name, kind === DatabaseRecord.deletion ? Entry.absent() : decodeFields(records, make), usedMs);
     }
-    const name = records.sized();
-    const make = (type: number, expiresAtMs: number): Entry => this.#replayed(kind, name, type, expiresAtMs, records);
-    this.#keys.replay(name, kind === Record.deletion ? Entry.absent() : decodeFields(records, make));
   }
 
-  #replayed(kind: string, name: string, type: number, expiresAtMs: number, records: PageBodyParser): Entry {
-    const keys = this.#keys;
-    if (kind === Record.string && type === STRING_TYPE) return Entry.ofString(records.sized(), expiresAtMs);
-    if (kind === Record.expiry) return keys.find(name).withExpiry(expiresAtMs);
-    if (kind === Record.copy) return this.copyOf(keys.find(records.sized()), expiresAtMs);
-    if (kind !== Record.edits && kind !== Record.creation) return malformed();
-    const tree = this.editableTreeOf(kind === Record.edits ? keys.find(name) : undefined);
+  #replayed(kind: number, name: string, type: number, expiresAtMs: number, records: PageBodyParser): Entry {
+    const { keys } = this;
+    if (kind === DatabaseRecord.string && type === STRING_TYPE) return Entry.ofString(records.sized(), expiresAtMs);
+    if (kind === DatabaseRecord.expiry) return keys.find(name).withExpiry(expiresAtMs);
+    if (kind === DatabaseRecord.copy) return this.copyOf(keys.find(records.sized()), expiresAtMs);
+    if (kind !== DatabaseRecord.edits && kind !== DatabaseRecord.creation) return malformed();
+    const tree = this.editableTreeOf(kind === DatabaseRecord.edits ? keys.find(name) : undefined);
     replayEdits(records, tree);
     return Entry.ofTree(type, tree, expiresAtMs);
   }
@@ -242,46 +224,70 @@ export class AtomicDatabase extends WorkingSet {
     // Another proposer may have written them.
     this.absences.versions.clear();
     yield* super.replay(stored, names);
-    const { keys: count, expiring, isRestoring } = stored.facts;
-    Object.assign(this.#keys, { count, expiring, isRestoring, bytes: stored.bytes });
+    this.keys.setCounts(stored.facts, stored.bytes);
   }
 
-  #noKeys(): OpenKeys {
-    return new OpenKeys(new DatabaseTree(this.pages), EMPTY_FACTS, 0, this.generation, this.pages.work);
+  /** Counts what a thread has written as a change of this round. No command may run until the returned replay has ended. */
+  takeJournal(journal: ThreadJournal): Sliced<void> {
+    this.#unreplayed = journal;
+    this.undecided.onAllChanged();
+    this.replayFuel += Math.ceil((1 + journal.records) * REPLAY_COSTS.record + journal.recordBytes * REPLAY_COSTS.byte);
+    return this.#replayingJournal(journal);
+  }
+
+  *#replayingJournal({ page, facts, bytes }: ThreadJournal): Sliced<void> {
+    yield* this.replayPages([page]);
+    this.keys.setCounts(facts, bytes);
+    this.#unreplayed = undefined;
   }
 
   clear(): void {
-    const keys = this.#keys;
+    const { keys } = this;
     if (keys.count === 0) return;
-    this.undoList.push(() => {
-      this.#keys = keys;
+    const start = this.beginRecord();
+    this.undoLog.addClosure(() => {
+      this.keys = keys;
     });
-    this.#keys = this.#noKeys();
+    this.keys = keys.emptied(this.generation);
+    this.undecided.onAllChanged();
     // All waiters listen to the root key.
     this.readyKeys.add('');
-    this.record(Record.flush, 0);
+    this.journal?.byte(DatabaseRecord.flush);
+    this.endRecord(start, 0);
     this.notify(FLUSH, '');
   }
 
-  beginCheckpoint(writer: PageWriter): Sliced<TreeNode> {
+  /** Moves keys from the tree below the buckets, if there is one, for about `fuel`. No `undo` may take that back. */
+  convert(fuel: number): void {
+    const { keys, journal } = this;
+    if (!(keys instanceof BucketKeys) || keys.below === undefined || journal === undefined) return;
+    const start = this.beginRecord();
+    this.endRecord(start, keys.convert(fuel, this.undoLog, journal) * REPLAY_COSTS.record);
+  }
+
+  beginCheckpoint(writer: PageWriter, pace: CheckpointPace): Sliced<Base> {
     this.generation = nextOwner();
-    this.#checkpointed = this.#keys;
-    return this.#keys.beginCheckpoint(this.generation, writer);
+    this.#checkpointed = this.keys;
+    return this.storedKeys.beginCheckpoint(this.generation, writer, pace);
+  }
+
+  override needsCleaning(isShortOfMemory: boolean): boolean {
+    return this.keys instanceof BucketKeys && this.keys.needsCleaning(isShortOfMemory);
   }
 
   override takeCancellation(): boolean {
-    if (this.#checkpointed === undefined || this.#checkpointed === this.#keys) return false;
+    if (this.#checkpointed === undefined || this.#checkpointed === this.keys) return false;
     this.#checkpointed = undefined;
     return true;
   }
 
   trim(bytesMax: number, most: number): void {
-    this.#keys.trim(bytesMax, most);
+    this.storedKeys.trim(bytesMax, most, this.journal === undefined);
   }
 
   /** Removes up to `most` keys that have expired, and about as many fields. No `undo` may take that back. Hot path. */
   removeExpired(most: number): void {
-    const keys = this.#keys;
+    const keys = this.storedKeys;
     let fields = most;
     this.isPeeking = true;
     if (keys.expiring !== 0 && keys.dueMs <= this.nowMs)
@@ -293,7 +299,7 @@ export class AtomicDatabase extends WorkingSet {
 
   /** Has the next round store the root, although no key has changed. */
   touch(): void {
-    this.record('', 0);
+    this.endRecord(this.beginRecord(), 0);
   }
 
   /** The version that WATCH reads. For an absent key it is negative if `draw` is given, and otherwise 0. */
@@ -304,9 +310,9 @@ export class AtomicDatabase extends WorkingSet {
     const { absences, nowMs } = this;
     const { versions } = absences;
     // A root that is purged would take the watches with it.
-    if (this.#keys.count === 0 && absences.untilMs < nowMs + EMPTY_ROOT_MS / 2) {
+    if (this.keys.count === 0 && absences.untilMs < nowMs + EMPTY_ROOT_MS / 2) {
       const { untilMs } = absences;
-      this.undoList.push(() => Object.assign(absences, { untilMs }));
+      this.undoLog.addClosure(() => Object.assign(absences, { untilMs }));
       this.touch();
     }
     absences.untilMs = Math.floor(nowMs) + EMPTY_ROOT_MS;
@@ -323,49 +329,55 @@ export class AtomicDatabase extends WorkingSet {
 
   /** The number of keys. As in Redis, it falls gradually when very many expire together. */
   get size(): number {
-    const { count } = this.#keys;
-    return count - this.#expiredNames(EXPIRED_PER_COMMAND_MAX).size;
+    const { count } = this.keys;
+    return count - this.#removeFirstExpired();
   }
 
-  /** Like `get`, it removes the first of them, since a reply will say that they are gone. */
-  #expiredNames(most: number = Number.POSITIVE_INFINITY): ReadonlySet<string> {
-    const names = this.#keys.expiredNames(this.nowMs, most);
-    if (this.removesExpired) for (const name of [...names].slice(0, EXPIRED_PER_COMMAND_MAX)) this.get(name);
-    return names;
+  /** Returns how many it has found. Like `get`, it removes them, since a reply will say that they are gone. */
+  #removeFirstExpired(): number {
+    const { keys } = this;
+    this.undecided.onListed();
+    if (keys.expiring === 0) return 0;
+    const names = keys.expiredNames(this.nowMs, EXPIRED_PER_COMMAND_MAX);
+    if (this.removesExpired) for (const name of names) this.get(name);
+    return names.size;
   }
 
   /** Visits the keys that begin with `prefix` and have not expired. */
   eachName(prefix: string, visit: (name: string) => void): void {
-    const expired = this.#expiredNames();
-    this.#keys.eachName(prefix, (name) => void (expired.has(name) || visit(name)));
+    this.#removeFirstExpired();
+    this.keys.eachName(prefix, this.nowMs, visit);
   }
 
-  /**
-   * The names of up to `count` keys that were created before `cursor`, and the next cursor. 0 is the beginning and the
-   * end. A key keeps its position for as long as it exists, so a scan meets it once. Some of the keys may have expired.
-   */
-  scan(cursor: number, count: number): { readonly names: readonly string[]; readonly next: number } {
-    const names: string[] = [];
-    let [last, next] = [0, 0];
-    this.#keys.eachCreatedBefore(cursor || this.#keys.nextPosition, (position, name) => {
-      if (names.length === count) next = last;
-      else names.push(name);
-      last = position;
-      return next === 0;
-    });
-    return { names: names.reverse(), next };
+  /** Some of the keys may have expired. */
+  scan(cursor: number, count: number): NamesPage {
+    this.undecided.onListed();
+    return this.keys.scan(cursor, count);
   }
 
   /** The name of a random key for which `isWanted` holds; undefined if there is none. */
   randomName(randomBelow: (bound: number) => number, isWanted: (name: string) => boolean): string | undefined {
-    for (let draws = 0; draws < DRAWS_MAX && this.#keys.count !== 0; draws++) {
-      const name = this.#keys.drawName(randomBelow);
+    this.undecided.onListed();
+    for (let draws = 0; draws < DRAWS_MAX && this.keys.count !== 0; draws++) {
+      const name = this.keys.drawName(randomBelow);
       if (name !== undefined && isWanted(name) && this.get(name) !== undefined) return name;
     }
     const names: string[] = [];
     this.eachName('', (name) => void (isWanted(name) && names.push(name)));
     return names[randomBelow(names.length)];
   }
+}
+
+/** The record of a write that has none of its key (docs/log-format.md#journals). Hot path. */
+function appendRecord(out: JournalRecords, name: string, entry: Entry, before: Entry | undefined, write: Write): void {
+  if (!entry.exists) out.byte(DatabaseRecord.deletion).sized(name);
+  else if (write.kind === 'edits')
+    write.appendTo(
+      appendFields(out.byte(before === undefined ? DatabaseRecord.creation : DatabaseRecord.edits).sized(name), entry),
+    );
+  else if (write.kind === 'copy') appendFields(out.byte(DatabaseRecord.copy).sized(name), entry).sized(write.from);
+  else if (write.kind === 'expiry') appendFields(out.byte(DatabaseRecord.expiry).sized(name), entry);
+  else appendFields(out.byte(DatabaseRecord.string).sized(name), entry).sized(entry.text);
 }
 
 /** Whether a blocked client may be waiting for a write that leaves a key with this type. `isNew`: it had another. */

@@ -8,7 +8,7 @@ import {
 } from '../model/field-times.js';
 import { COLLECTION_SUMMARY_BYTES, type CollectionSummary, encodeSummaryAsLatin1 } from '../model/page.js';
 import type { PageWriter } from './page-writer.js';
-import { type LeafValue, PageBodyBuilder, PageBodyParser, TreeNode, varint } from './tree-node.js';
+import { type LeafValue, PageBodyBuilder, PageBodyParser, sized, TreeNode, varint } from './tree-node.js';
 
 /**
  * Longest reply, kept to answer retries, that is stored inline in a collection key's value. A longer one gets its own
@@ -26,7 +26,11 @@ export interface DatabaseFacts {
   /** Unix milliseconds, before which no key expires; 0 if none will. */
   readonly dueMs: number;
   readonly isRestoring: boolean;
-  /** The position that the next new key gets in the order of creation, and the first that the tree cannot have. */
+  /** What the names of its buckets are hashed with; empty if the database is a tree. */
+  readonly seed: string;
+  /** Whether some keys are still in a tree below the buckets. */
+  readonly isConverting: boolean;
+  /** Of a tree: the position that the next new key gets in the order of creation, and the first that the base cannot have. */
   readonly nextPosition: number;
   readonly treeEndPosition: number;
 }
@@ -36,6 +40,8 @@ export const NO_FACTS: DatabaseFacts = {
   expiring: 0,
   dueMs: 0,
   isRestoring: false,
+  seed: '',
+  isConverting: false,
   nextPosition: 0,
   treeEndPosition: 0,
 };
@@ -48,7 +54,7 @@ export interface PlainCollection extends CollectionSummary {
 /** A collection whose root names the last written tree, and the journal of the edits since (docs/design/journal.md). */
 export interface JournalledCollection extends CollectionSummary {
   readonly top: undefined;
-  /** The page with the top of the tree. */
+  /** The page with the top of the tree, or with the directory of an atomic database's buckets. */
   readonly base: string;
   /** The names of the journal's pages, joined for each level. The last level has the oldest. */
   readonly levels: readonly string[];
@@ -78,6 +84,8 @@ export interface Root {
 const EMPTY_LEAF = new TreeNode(true, 0);
 /** Stands in the place of the top node. As a node it has a key longer than any root, so release 0.3.0 refuses it. */
 const JOURNAL_MARK = '\x02\xff\xff\xff\xff\x0f';
+/** Likewise for a database with buckets, which release 0.4.0 refuses too. */
+const BUCKETS_MARK = '\x02\xfd\xff\xff\xff\x0f';
 
 /** Whether both have the same pages, and so the same content. Hot path. */
 export function isSameJournal(one: JournalledCollection, other: JournalledCollection): boolean {
@@ -98,10 +106,11 @@ export function decodeRoot(text: string): Root {
     ? readRootTimes(viewOf(textBytes(body.text(ROOT_TIMES_BYTES))), 0)
     : undefined;
   let collection: Collection | undefined;
-  if (body.skips(JOURNAL_MARK)) {
+  const hasBuckets = body.skips(BUCKETS_MARK);
+  if (hasBuckets || body.skips(JOURNAL_MARK)) {
     let bytes = 0;
     for (let at = COLLECTION_SUMMARY_BYTES - 1; at > 0; at--) bytes = 256 * bytes + summary.charCodeAt(at);
-    collection = decodeJournalled(body, type, bytes);
+    collection = decodeJournalled(body, type, bytes, hasBuckets);
   } else {
     const top = body.node();
     if (top.count !== 0) collection = { type, bytes: top.size, top };
@@ -111,7 +120,12 @@ export function decodeRoot(text: string): Root {
   return { collection: collection && withFieldTimes(collection, times), replies, keyMs: times?.keyMs };
 }
 
-function decodeJournalled(body: PageBodyParser, type: number, bytes: number): JournalledCollection {
+function decodeJournalled(
+  body: PageBodyParser,
+  type: number,
+  bytes: number,
+  hasBuckets: boolean,
+): JournalledCollection {
   const base = body.name();
   const levels: string[] = [];
   for (let left = body.varint(); left > 0; left--) levels.push(body.name(body.varint()));
@@ -120,8 +134,10 @@ function decodeJournalled(body: PageBodyParser, type: number, bytes: number): Jo
     expiring: body.varint(),
     dueMs: body.varint(),
     isRestoring: body.varint() === 1,
-    nextPosition: body.varint(),
-    treeEndPosition: body.varint(),
+    isConverting: hasBuckets && body.varint() === 1,
+    seed: hasBuckets ? body.sized() : '',
+    nextPosition: hasBuckets ? 0 : body.varint(),
+    treeEndPosition: hasBuckets ? 0 : body.varint(),
   };
   return { type, bytes, top: undefined, base, levels, facts };
 }
@@ -138,9 +154,9 @@ export function encodeRoot({ collection, replies, keyMs = 0 }: Root, writer?: Pa
 }
 
 function encodeJournalled(body: PageBodyBuilder, { base, levels, facts }: JournalledCollection): void {
-  body.names(base).text(JOURNAL_MARK + varint(levels.length));
+  const { keys, expiring, dueMs, isRestoring, isConverting, seed, nextPosition, treeEndPosition } = facts;
+  body.names(base).text((seed === '' ? JOURNAL_MARK : BUCKETS_MARK) + varint(levels.length));
   for (const names of levels) body.names(names).text(varint(names.length / base.length));
-  const { keys, expiring, dueMs, isRestoring, nextPosition, treeEndPosition } = facts;
   body.text(varint(keys) + varint(expiring) + varint(dueMs) + varint(Number(isRestoring)));
-  body.text(varint(nextPosition) + varint(treeEndPosition));
+  body.text(seed === '' ? varint(nextPosition) + varint(treeEndPosition) : varint(Number(isConverting)) + sized(seed));
 }

@@ -1,18 +1,18 @@
 import { CollectionType } from '@memdb/protocol';
 import { earlierExpiry, type FieldTimes } from '../model/field-times.js';
 import { latin1Of } from '../model/page.js';
+import type { ByteWriter } from './byte-writer.js';
 import { Hash } from './hash.js';
 import type { PageReader } from './page-reader.js';
-import type { PageWriter } from './page-writer.js';
 import { PagedString } from './paged-string.js';
-import { Tree } from './tree.js';
-import { CHILDLESS_PAGE_PREFIX, type LeafValue, PageBodyBuilder, PageBodyParser, varint } from './tree-node.js';
+import type { Tree } from './tree.js';
+import type { OverflowValueRef, PageBodyParser } from './tree-node.js';
 
 /** The type of a key that holds a string. Collections have a `CollectionType`. */
 export const STRING_TYPE = 0;
 const NO_TYPE = -1;
 /** How the log tells a paged string from one that lies in its entry. */
-const PAGED_STRING_TYPE = 64;
+export const PAGED_STRING_TYPE = 64;
 
 /** What one key holds. A write makes a new entry, but may change the tree of the last one in place. */
 export class Entry {
@@ -29,11 +29,9 @@ export class Entry {
 
   /** In an atomic database: changes with each operation that writes the key. */
   version = 0;
-  /** In an atomic database: the key's place in the order of creation. */
+  /** In an atomic database that is a tree: the key's place in the order of creation. */
   position = 0;
-  /** In an atomic database: the Unix second of its last use; 0 if that was before it was opened. */
-  usedSecond = 0;
-  /** The `Keys.generation` that has written it; 0 if it was read from the database's tree. */
+  /** The `WorkingSet.generation` that has written it; 0 if it was read from a checkpoint. */
   generation = 0;
 
   constructor(type: number, text: string, tree: Tree | undefined, bytes: number, expiresAtMs: number) {
@@ -90,10 +88,9 @@ export class Entry {
     return this.paged?.read(from, to) ?? this.#text.slice(from, to);
   }
 
-  /** Reads the memory that a command will need, and returns a meaningless number. */
-  touch(): number {
-    const text = this.#text;
-    return Number(this.expiresAtMs === 0) + this.generation + (text === '' ? 0 : text.charCodeAt(text.length - 1));
+  /** The type as the log has it. */
+  get storedType(): number {
+    return this.type === STRING_TYPE && this.tree !== undefined ? PAGED_STRING_TYPE : this.type;
   }
 
   withExpiry(expiresAtMs: number, tree: Tree | undefined = this.tree): Entry {
@@ -123,22 +120,36 @@ export class BorrowedString extends Entry {
   }
 }
 
-/** The writes of one operation mostly have the same fields. */
-const last = { stored: NO_TYPE, version: 0, expiresAtMs: 0, text: '' };
+/** A string that has a page of its own, which is read only when its bytes are needed. */
+export class StringInPage extends Entry {
+  readonly page: OverflowValueRef;
+  readonly #pages: PageReader;
 
-/** The fields that the tree of an atomic database and its journal have for each entry. Hot path. */
-export function encodeFields({ type, tree, version, expiresAtMs, position }: Entry): string {
-  const stored = type === STRING_TYPE && tree !== undefined ? PAGED_STRING_TYPE : type;
-  if (stored !== last.stored || version !== last.version || expiresAtMs !== last.expiresAtMs) {
-    last.stored = stored;
-    last.version = version;
-    last.expiresAtMs = expiresAtMs;
-    last.text = varint(stored) + varint(version) + varint(expiresAtMs);
+  constructor(page: OverflowValueRef, pages: PageReader, expiresAtMs: number) {
+    super(STRING_TYPE, '', undefined, page.length, expiresAtMs);
+    this.page = page;
+    this.#pages = pages;
   }
-  return last.text + varint(position);
+
+  override get text(): string {
+    return this.#pages.value(this.page);
+  }
+
+  override slice(from: number, to: number): string {
+    return this.text.slice(from, to);
+  }
+
+  override withExpiry(expiresAtMs: number): Entry {
+    return new StringInPage(this.page, this.#pages, expiresAtMs);
+  }
 }
 
-/** Reads what `encodeFields` has written. `make` reads the rest, and returns the entry. Hot path. */
+/** The fields that the journal of an atomic database has for an entry. Hot path. */
+export function appendFields(out: ByteWriter, { storedType, version, expiresAtMs, position }: Entry): ByteWriter {
+  return out.varint(storedType).varint(version).varint(expiresAtMs).varint(position);
+}
+
+/** Reads what `appendFields` has written. `make` reads the rest, and returns the entry. */
 export function decodeFields(body: PageBodyParser, make: (type: number, expiresAtMs: number) => Entry): Entry {
   const type = body.varint();
   const version = body.varint();
@@ -148,26 +159,4 @@ export function decodeFields(body: PageBodyParser, make: (type: number, expiresA
   entry.version = version;
   entry.position = position;
   return entry;
-}
-
-/**
- * The value for the tree of an atomic database (docs/log-format.md#atomic-databases). A collection is a page with the
- * top of its own tree, so renaming, copying or deleting it touches no element. The nodes below must be written.
- */
-export function storeEntry(entry: Entry, writer: PageWriter): LeafValue {
-  const { tree, bytes } = entry;
-  if (tree === undefined) return encodeFields(entry) + entry.text;
-  return { name: writer.write(new PageBodyBuilder().text(encodeFields(entry)).node(tree.top).body), length: bytes };
-}
-
-/** Reads what `storeEntry` has returned. Throws if it is malformed. Hot path. */
-export function loadEntry(stored: LeafValue, pages: PageReader): Entry {
-  const body = new PageBodyParser(
-    typeof stored === 'string' ? CHILDLESS_PAGE_PREFIX + stored : pages.body(stored.name),
-  );
-  return decodeFields(body, (type, expiresAtMs) =>
-    type === STRING_TYPE
-      ? Entry.ofString(body.rest(), expiresAtMs)
-      : Entry.ofTree(type, new Tree(pages, body.node()), expiresAtMs),
-  );
 }

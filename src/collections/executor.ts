@@ -1,9 +1,10 @@
 import type { WireStamp } from '@memdb/protocol';
-import type { EvictionPolicy } from '../model/eviction-policy.js';
 import type { KeyEvent } from '../model/key-events.js';
 import type { Page, PageNameGenerator } from '../model/page.js';
 import type { Span } from '../model/span.js';
 import type { WatchedAbsences } from './atomic-database.js';
+import type { ThreadJournal } from './buckets/borrowed-keys.js';
+import type { KeyAnswer, KeyQuestion } from './buckets/key-lender.js';
 import type { Collection } from './collection.js';
 import type { PageSource } from './page-reader.js';
 import type { WorkingSet } from './working-set.js';
@@ -73,16 +74,25 @@ export interface LongCall {
   readonly roomBytes?: number;
   /** Whether somebody listens to the events of the atomic database. */
   readonly hasListeners?: boolean;
-  /** Set if the atomic database evicts, so that uses of keys count. */
-  readonly eviction?: EvictionPolicy | undefined;
+  /** Whether the atomic database evicts, so that uses of keys count. */
+  readonly countsUses?: boolean;
+  /** What an atomic database without a root is to hash its names with; empty if it is to be a tree. */
+  readonly hashSeed?: string;
   /** Undefined where there are no collections: at a node that is not the proposer, and at the manager. */
-  readonly store: { readonly pages: PageSource; readonly names: PageNameGenerator } | undefined;
+  readonly store: LongCallStore | undefined;
+}
+
+export interface LongCallStore {
+  readonly pages: PageSource;
+  readonly names: PageNameGenerator;
+  /** Undefined if the keys of the call's content are no longer open. */
+  readonly answer: (question: KeyQuestion) => KeyAnswer | undefined;
 }
 
 /** What commands in a thread have left in an atomic database that only its proposer keeps, and no page. */
 export interface Traces {
-  /** The positions of the keys that they have used, if the database evicts. */
-  readonly used: Float64Array | undefined;
+  /** The hashes of the keys that they have used, if the database evicts. */
+  readonly used: Int32Array | undefined;
   readonly absences: WatchedAbsences;
 }
 
@@ -93,8 +103,10 @@ export type LongOutcome =
       readonly isStopped?: true;
       /** As from `CommandExecutor.runNow`. */
       readonly reply: Uint8Array;
-      /** Undefined if nothing was written. */
+      /** Undefined if nothing was written. With `journal`, a root that stands only for the size and the new pages. */
       readonly next: StoredContent | undefined;
+      /** Set if an atomic database with buckets was written, and still has a root. */
+      readonly journal?: ThreadJournal | undefined;
       readonly readyKeys: readonly string[];
       readonly traces?: Traces | undefined;
       /** Undefined if nobody listened, or they were too many. */

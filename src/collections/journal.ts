@@ -1,15 +1,33 @@
 import { PAGE_NAME_BYTES } from '../model/page.js';
+import type { ByteWriter } from './byte-writer.js';
+import type { RecordRun } from './journal-records.js';
 import type { PageReader } from './page-reader.js';
 import type { PageWriter } from './page-writer.js';
 import type { Tree } from './tree.js';
-import { CHILDLESS_PAGE_PREFIX, malformed, PageBodyBuilder, PageBodyParser, sized, varint } from './tree-node.js';
+import { CHILDLESS_PAGE_PREFIX, type LeafValue, malformed, PageBodyBuilder, PageBodyParser } from './tree-node.js';
 
 /** The pages of a journal, and the edits of trees in them (docs/log-format.md#journals). */
 
 /** The first byte of a page's contents. The records of a `part` go on in the next page. */
 const PageKind = { list: 'L', part: 'P', records: 'R' } as const;
+/** The first byte of a record of an atomic database: the letters S, D, E, C, T, N, F, K and X. */
+export const DatabaseRecord = {
+  string: 0x53,
+  deletion: 0x44,
+  expiry: 0x45,
+  copy: 0x43,
+  edits: 0x54,
+  creation: 0x4e,
+  flush: 0x46,
+  key: 0x4b,
+  conversion: 0x58,
+} as const;
 const NAMES_PER_LIST = 8;
 const RECORD_BYTES_PER_PAGE_MAX: number = 256 * 1024;
+const NO_RECORDS: RecordRun = { start: 0, text: '', held: '', wholeBytes: 0 };
+
+/** Says in which page, and at which offset of its body, a run begins. */
+export type OnRunWritten = (run: RecordRun, page: string, offset: number) => void;
 
 /** The pages of a journal as a shallow tree, so that a root names only a few of them. */
 export class JournalPages {
@@ -20,25 +38,37 @@ export class JournalPages {
     this.levels = [...levels];
   }
 
-  /** Appends records. Their last page also names the pages `held`, which keeps those from being freed. Hot path. */
-  append(writer: PageWriter, records: string, held: string): void {
-    const bytesMax = Math.min(RECORD_BYTES_PER_PAGE_MAX, writer.pageBytesMax >>> 1);
-    let at = 0;
-    for (; records.length - at > bytesMax; at += bytesMax)
-      this.#add(writer, 0, writer.write(CHILDLESS_PAGE_PREFIX + PageKind.part + records.slice(at, at + bytesMax)));
-    const last = new PageBodyBuilder().names(held).text(PageKind.records + (at === 0 ? records : records.slice(at)));
-    this.#add(writer, 0, writer.write(last.body));
+  /** Appends records. Their last page also names the pages `alsoHeld`, which keeps those from being freed. Hot path. */
+  append(writer: PageWriter, runs: readonly RecordRun[], alsoHeld: string, onWritten?: OnRunWritten): void {
+    if (runs.length === 0 && alsoHeld !== '') this.#appendRun(writer, NO_RECORDS, alsoHeld, undefined);
+    for (let at = 0; at < runs.length; at++)
+      this.#appendRun(writer, runs[at], at === runs.length - 1 ? alsoHeld : '', onWritten);
   }
 
-  #add(writer: PageWriter, level: number, name: string): void {
+  #appendRun(writer: PageWriter, run: RecordRun, alsoHeld: string, onWritten: OnRunWritten | undefined): void {
+    const { text } = run;
+    const bytesMax = Math.max(run.wholeBytes, Math.min(RECORD_BYTES_PER_PAGE_MAX, writer.pageBytesMax >>> 1));
+    for (let at = 0; at === 0 || at < text.length; at += bytesMax) {
+      const isLast = text.length - at <= bytesMax;
+      const head = isLast
+        ? new PageBodyBuilder().names(run.held + alsoHeld).text(PageKind.records).body
+        : CHILDLESS_PAGE_PREFIX + PageKind.part;
+      const name = writer.write(head + (at === 0 && isLast ? text : text.slice(at, at + bytesMax)));
+      if (at === 0) onWritten?.(run, name, head.length);
+      this.add(writer, name);
+    }
+  }
+
+  /** Appends a page of records, or a list of such pages. */
+  add(writer: PageWriter, name: string, level = 0): void {
     const names = (this.levels[level] ?? '') + name;
     const isFull = names.length >= NAMES_PER_LIST * PAGE_NAME_BYTES;
     this.levels[level] = isFull ? '' : names;
-    if (isFull) this.#add(writer, level + 1, writeList(writer, names));
+    if (isFull) this.add(writer, writeList(writer, names), level + 1);
   }
 }
 
-function writeList(writer: PageWriter, names: string): string {
+export function writeList(writer: PageWriter, names: string): string {
   return writer.write(new PageBodyBuilder().names(names).text(PageKind.list).body);
 }
 
@@ -71,49 +101,69 @@ export function pagesSince(
   return undefined;
 }
 
-/** The records in pages of a journal, oldest first, in runs of whole records. */
-export function* readJournal(pages: PageReader, names: readonly string[]): Generator<PageBodyParser, void> {
+/** Whole records. `page` is the first that has some of them, and up to its end the parser's offsets are those in its body. */
+export interface StoredRun {
+  readonly page: string;
+  readonly records: PageBodyParser;
+}
+
+/** The records in pages of a journal, oldest first. */
+export function* readJournal(pages: PageReader, names: readonly string[]): Generator<StoredRun, void> {
   const unread = names.toReversed();
-  let records = CHILDLESS_PAGE_PREFIX;
+  let [first, parts] = ['', ''];
   for (let name = unread.pop(); name !== undefined; name = unread.pop()) {
     const page = new PageBodyParser(pages.body(name));
     if (page.skips(PageKind.list)) unread.push(...page.names().reverse());
-    else if (page.skips(PageKind.part)) records += page.rest();
-    else if (!page.skips(PageKind.records)) malformed();
+    else if (page.skips(PageKind.part)) {
+      first ||= name;
+      parts += page.rest();
+    } else if (!page.skips(PageKind.records)) malformed();
+    else if (first === '') yield { page: name, records: page };
     else {
-      yield records === CHILDLESS_PAGE_PREFIX ? page : new PageBodyParser(records + page.rest());
-      records = CHILDLESS_PAGE_PREFIX;
+      const records = new PageBodyParser(CHILDLESS_PAGE_PREFIX + PageKind.part + parts + page.rest());
+      records.skips(PageKind.part);
+      yield { page: first, records };
+      first = parts = '';
     }
   }
 }
 
-const Edit = { end: 0, put: 1, insert: 2, replace: 3, cut: 4 } as const;
-const [END, PUT, INSERT, REPLACE, CUT] = Object.values(Edit).map(varint);
-
-/** What follows the last edit of a record. */
-export const END_OF_EDITS: string = END;
+/** `inPage` is added to one of the first three if the value has a page of its own. */
+const Edit = { end: 0, put: 1, insert: 2, replace: 3, cut: 4, inPage: 8 } as const;
 
 /** Hot path. */
-export function putEdit(key: string, value: string, rank: number, replaces: boolean): string {
-  return (rank === -1 ? PUT + sized(key) : (replaces ? REPLACE : INSERT) + varint(rank)) + sized(value);
+export function appendPut(out: ByteWriter, key: string, value: LeafValue, rank: number, replaces: boolean): void {
+  const inPage = typeof value === 'string' ? 0 : Edit.inPage;
+  if (rank === -1) out.byte(Edit.put + inPage).sized(key);
+  else out.byte((replaces ? Edit.replace : Edit.insert) + inPage).varint(rank);
+  if (typeof value === 'string') out.sized(value);
+  else out.text(value.name).varint(value.length);
 }
 
-export function cutEdit(from: number, to: number): string {
-  return CUT + varint(from) + varint(to - from);
+export function appendCut(out: ByteWriter, from: number, to: number): void {
+  out
+    .byte(Edit.cut)
+    .varint(from)
+    .varint(to - from);
 }
 
-/** Makes the edits up to the next `END_OF_EDITS`. */
+/** Follows the last edit of a record. */
+export function appendEndOfEdits(out: ByteWriter): void {
+  out.byte(Edit.end);
+}
+
+/** Makes the edits of one record. */
 export function replayEdits(records: PageBodyParser, tree: Tree): void {
   tree.mayHaveExpiries ||= undefined;
-  for (let edit = records.varint(); edit !== Edit.end; edit = records.varint()) {
-    if (edit === Edit.put) {
-      tree.put(records.sized(), records.sized());
-      continue;
+  for (let code = records.varint(); code !== Edit.end; code = records.varint()) {
+    const edit = code & ~Edit.inPage;
+    const key = edit === Edit.put ? records.sized() : '';
+    const rank = edit === Edit.put ? -1 : records.varint();
+    if (code === Edit.cut) tree.cut(rank, rank + records.varint());
+    else if (edit < Edit.put || edit > Edit.replace) malformed();
+    else {
+      const value = code === edit ? records.sized() : { name: records.text(PAGE_NAME_BYTES), length: records.varint() };
+      tree.putStored(key, value, rank, edit !== Edit.insert);
     }
-    const rank = records.varint();
-    if (edit === Edit.insert) tree.insertAt(rank, records.sized());
-    else if (edit === Edit.replace) tree.replaceAt(rank, records.sized());
-    else if (edit === Edit.cut) tree.cut(rank, rank + records.varint());
-    else malformed();
   }
 }

@@ -1,16 +1,17 @@
 import { CollectionType } from '@memdb/protocol';
 import { type Collection, encodeRoot, type JournalledCollection } from './collection.js';
-import { JournalPages, sealJournal } from './journal.js';
+import { JournalPages, type OnRunWritten, sealJournal } from './journal.js';
+import { JournalRecords } from './journal-records.js';
 import type { PageWriter } from './page-writer.js';
 import { PageBodyBuilder, TreeNode } from './tree-node.js';
 import type { Sliced } from './work.js';
-import type { WorkingSet } from './working-set.js';
+import type { Base, CheckpointPace, WorkingSet } from './working-set.js';
 
 /** When a journal gets its checkpoint, and how fast. */
-export interface Pace {
+export interface Pace extends CheckpointPace {
   /** A checkpoint begins when a replay of the journal would take this much fuel. It ends before that has doubled. */
   readonly replayFuelMax: number;
-  /** A checkpoint begins too when it would free this many bytes, and as many as the collection has. */
+  /** A checkpoint begins too when it would free this many bytes, and as many as the collection has, or as `replayFuelMax`. */
   readonly garbageBytesMin: number;
   /** If above 0, a checkpoint is wanted now, and gets this much fuel. */
   readonly wantedFuel: number;
@@ -20,18 +21,21 @@ export interface Pace {
 const CHECKPOINT_SHARE = 0.6;
 /** What a round may write of a checkpoint, beyond keeping up with its own records. */
 const SLICE_BYTES: number = 2 * 1024 * 1024;
+/** As a base, this is also a directory without buckets. */
 const NO_ENTRIES = new TreeNode(true, 0);
 
 /** Stores the changes of open keys round by round, and writes their checkpoints (docs/design/journal.md). Hot path. */
 export class Journalling {
   readonly keys: WorkingSet;
+  readonly records: JournalRecords;
   /** The fuel of a replay of the pages in `#pages`, and their bytes. */
   replayFuel: number;
   #journalBytes: number;
   #base: string;
   #baseBytes: number;
   #pages: JournalPages;
-  #checkpoint: Sliced<TreeNode> | undefined;
+  #checkpoint: Sliced<Base> | undefined;
+  readonly #onWritten: OnRunWritten = (run, page, offset) => this.keys.onJournalled(run, page, offset);
   /** While a checkpoint is in progress: the page that stands for the journal before it, and the fuel of that. */
   #sealed = '';
   #sealedFuel = 0;
@@ -40,7 +44,7 @@ export class Journalling {
   #fuelPerReplayFuel = 4;
 
   /** `keys` have replayed their journal, if they have one, in `replayFuel`. */
-  constructor(keys: WorkingSet, replayFuel: number) {
+  constructor(keys: WorkingSet, replayFuel: number, pageBytesMax: number) {
     const { stored } = keys;
     const journalled = stored?.top === undefined ? stored : undefined;
     this.keys = keys;
@@ -49,7 +53,8 @@ export class Journalling {
     this.#pages = new JournalPages(journalled?.levels);
     this.replayFuel = this.hasJournal ? replayFuel : 0;
     this.#journalBytes = this.replayFuel / 4;
-    keys.isRecording = true;
+    this.records = new JournalRecords(pageBytesMax);
+    keys.journal = this.records;
   }
 
   get hasJournal(): boolean {
@@ -70,39 +75,56 @@ export class Journalling {
     return this.#journalBytes + Math.max(0, this.#baseBytes - this.keys.bytes);
   }
 
-  /** Writes the records of one round and a slice of the checkpoint, and returns the collection for the round's root. */
-  commit(writer: PageWriter, { replayFuelMax, garbageBytesMin, wantedFuel }: Pace): Collection {
-    const { keys } = this;
-    const { records, replayFuel } = keys;
-    keys.records = '';
+  /** Appends the page that stands for the records of a thread, after the records so far. */
+  append(writer: PageWriter, page: string, bytes: number): void {
+    this.#writeRecords(writer, '');
+    this.#pages.add(writer, page);
+    this.#journalBytes += bytes;
+  }
+
+  #writeRecords(writer: PageWriter, held: string): void {
+    this.#journalBytes += this.records.end + this.records.valueBytes;
+    this.#pages.append(writer, this.records.take(), held, this.#onWritten);
+  }
+
+  /**
+   * Writes the records of one round and a slice of the checkpoint, and returns the collection for the round's root. While the keys
+   * `lag` behind the journal, the checkpoint rests.
+   */
+  commit(writer: PageWriter, pace: Pace, lag = false): Collection {
+    const { replayFuelMax, garbageBytesMin, wantedFuel } = pace;
+    const { keys, records } = this;
+    const { replayFuel } = keys;
+    const recordBytes = records.end + records.valueBytes;
     keys.replayFuel = 0;
     this.replayFuel += replayFuel;
-    this.#journalBytes += records.length;
     if (keys.takeCancellation()) this.#cancelCheckpoint();
-    const isDue =
-      wantedFuel > 0 || this.replayFuel >= replayFuelMax || this.garbageBytes >= Math.max(garbageBytesMin, keys.bytes);
-    const begins = this.#checkpoint === undefined && isDue && (records !== '' || this.hasJournal);
-    if (begins) {
-      if (records !== '') this.#pages.append(writer, records, '');
-      this.#beginCheckpoint(writer);
-    }
+    const garbageBytesMax = Math.max(garbageBytesMin, Math.min(keys.bytes, replayFuelMax));
+    const isDue = this.replayFuel >= replayFuelMax || this.garbageBytes + recordBytes >= garbageBytesMax;
+    const mayBegin = this.#checkpoint === undefined && !lag && (wantedFuel > 0 || isDue);
+    if (mayBegin && (recordBytes !== 0 || this.hasJournal || keys.needsCleaning(pace.isShortOfMemory)))
+      this.#beginCheckpoint(writer, pace);
     const first = writer.pages.length;
     // A checkpoint that has fallen behind catches up.
     const haste = 1 + (8 * Math.max(0, this.replayFuel - CHECKPOINT_SHARE * replayFuelMax)) / replayFuelMax;
-    const fuel = (haste * this.#fuelPerReplayFuel * replayFuel) / CHECKPOINT_SHARE;
-    const top = this.#goOn(writer, Math.min(Math.max(fuel, wantedFuel), replayFuelMax / 8), records.length);
+    // Long values add little to a replay, and much to the garbage.
+    const progress = Math.max(replayFuel, (this.#sealedFuel * recordBytes) / garbageBytesMax);
+    const fuel = (haste * this.#fuelPerReplayFuel * progress) / CHECKPOINT_SHARE;
+    const base = lag
+      ? undefined
+      : this.#goOn(writer, Math.min(Math.max(fuel, wantedFuel), replayFuelMax / 8), recordBytes);
     // Until its base is in the root, nothing else refers to what the checkpoint has written.
     let held = '';
-    if (top === undefined) for (let at = first; at < writer.pages.length; at++) held += writer.pages[at].name;
-    const unwritten = begins ? '' : records;
-    if (unwritten !== '' || held !== '') this.#pages.append(writer, unwritten, held);
-    if (top === undefined) {
+    if (base === undefined) for (let at = first; at < writer.pages.length; at++) held += writer.pages[at].name;
+    this.#writeRecords(writer, held);
+    if (base === undefined) {
       if (this.#base === '') this.#setBase(writer, keys.stored?.top ?? NO_ENTRIES);
       return this.#collection;
     }
-    const isPlain = !this.hasJournal && keys.type !== CollectionType.database;
-    if (!isPlain) this.#setBase(writer, top);
-    const collection = isPlain ? { type: keys.type, bytes: top.size, top } : this.#collection;
+    const top =
+      typeof base !== 'string' && !this.hasJournal && keys.type !== CollectionType.database ? base : undefined;
+    if (top === undefined) this.#setBase(writer, base);
+    const collection = top === undefined ? this.#collection : { type: keys.type, bytes: top.size, top };
     writer.keepOnlyPagesOf(encodeRoot({ collection, replies: [] }));
     return collection;
   }
@@ -120,19 +142,20 @@ export class Journalling {
     };
   }
 
-  #setBase(writer: PageWriter, top: TreeNode): void {
-    this.#base = writer.write(new PageBodyBuilder().node(top).body);
-    this.#baseBytes = top.size;
+  #setBase(writer: PageWriter, base: Base): void {
+    this.#base = typeof base === 'string' ? base : writer.write(new PageBodyBuilder().node(base).body);
+    this.#baseBytes = typeof base === 'string' ? this.keys.bytes : base.size;
   }
 
-  #beginCheckpoint(writer: PageWriter): void {
+  #beginCheckpoint(writer: PageWriter, pace: CheckpointPace): void {
+    this.#writeRecords(writer, '');
     this.#sealed = sealJournal(writer, this.#pages.levels);
     this.#sealedFuel = this.replayFuel;
     this.#pages = new JournalPages();
     this.replayFuel = 0;
     this.#journalBytes = 0;
     this.#checkpointFuel = 0;
-    this.#checkpoint = this.keys.beginCheckpoint(writer);
+    this.#checkpoint = this.keys.beginCheckpoint(writer, pace);
   }
 
   #cancelCheckpoint(): void {
@@ -143,8 +166,8 @@ export class Journalling {
     this.#checkpoint = undefined;
   }
 
-  /** Returns the top of the new tree once the checkpoint has ended. */
-  #goOn(writer: PageWriter, fuel: number, recordBytes: number): TreeNode | undefined {
+  /** Returns the new base once the checkpoint has ended. */
+  #goOn(writer: PageWriter, fuel: number, recordBytes: number): Base | undefined {
     if (this.#checkpoint === undefined || fuel === 0) return undefined;
     const { work } = this.keys.pages;
     const { spent } = work;

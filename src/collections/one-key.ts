@@ -65,17 +65,17 @@ export class OneKey extends WorkingSet {
     return entry.exists && !hasOnlyExpiredFields ? entry : undefined;
   }
 
-  protected put(_name: string, entry: Entry, before: Entry | undefined, write: Write): string {
-    const last = this.#entry;
-    const isReplaced = this.#isReplaced;
-    this.undoList.push(() => {
-      this.#entry = last;
-      this.#isReplaced = isReplaced;
-    });
+  protected put(_name: string, entry: Entry, before: Entry | undefined, write: Write): void {
+    this.undoLog.add(OneKey.#takeBack, this, this.#entry, this.#isReplaced, undefined);
     this.#entry = entry;
     this.#isReplaced ||= write.kind === 'whole' || before === undefined;
-    return write.kind === 'edits' ? write.edits : '';
+    if (write.kind === 'edits' && this.journal !== undefined) write.appendTo(this.journal);
   }
+
+  static readonly #takeBack = (key: OneKey, entry: Entry, isReplaced: boolean): void => {
+    key.#entry = entry;
+    key.#isReplaced = isReplaced;
+  };
 
   protected replayRecord(records: PageBodyParser): void {
     const { type, expiresAtMs } = this.#entry;

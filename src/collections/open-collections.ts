@@ -2,12 +2,14 @@ import { CollectionType } from '@memdb/protocol';
 import type { CollectionSummary } from '../model/page.js';
 import type { Span } from '../model/span.js';
 import { AtomicDatabase } from './atomic-database.js';
+import type { ThreadJournal } from './buckets/borrowed-keys.js';
+import { writeBase } from './buckets/directory.js';
 import { type Collection, isSameJournal, type JournalledCollection, withFieldTimes } from './collection.js';
 import type { Entry } from './entry.js';
 import { pagesSince } from './journal.js';
 import { Journalling } from './journalling.js';
 import { OneKey } from './one-key.js';
-import { catchingUp, open, opening, writeWhole } from './open.js';
+import { catchingUp, emptyDatabase, open, opening, writeWhole } from './open.js';
 import type { PageReader } from './page-reader.js';
 import type { PageWriter } from './page-writer.js';
 import { runSlice, type Sliced } from './work.js';
@@ -27,14 +29,21 @@ const JOURNAL_AGE_MS_MAX = 30_000;
 /** After this time without a command, nobody waits for a long slice of a checkpoint. */
 const UNUSED_MS = 100;
 const WRITE_TIME_SLOTS = 4096;
-/** The memory for open keys that the trees have too, for each unit of that, unless `storage.max_memory` is low. */
+/** The memory for open keys that the base has too, for each unit of that, unless `storage.max_memory` is low. */
 const CACHED_BYTES_PER_REPLAY_FUEL = 4;
 const SHORT_MEMORY_GARBAGE_BYTES: number = 64 * 1024;
+/** The size of buckets, and the fuel for converting keys in one round, for each unit of the greatest fuel of a replay. */
+const [BUCKET_BYTES_PER_REPLAY_FUEL, CONVERSION_FUEL_PER_REPLAY_FUEL] = [1 / 48, 1 / 16];
 
 export interface OpenCollectionsOptions {
-  readonly pages: PageReader;
+  readonly writer: PageWriter;
   readonly nowMs: () => number;
   readonly mayJournal: () => boolean;
+  /** Whether the cluster's format has buckets, and journals that name the pages of long values. */
+  readonly hasBuckets: () => boolean;
+  /** Draws the seed for the hashes of a database. */
+  readonly newSeed: () => string;
+  readonly isShortOfMemory: () => boolean;
   /** Whether the memory limit leaves so many bytes. */
   readonly hasRoomFor: (bytes: number) => boolean;
   readonly replayFuelMax: number;
@@ -55,12 +64,15 @@ export class OpenCollection implements CollectionSummary {
   wantedFuel = 0;
   /** Whether later rounds must open the key anew. */
   isClosed = false;
+  /** The replay of what a thread has added to the journal. Commands wait for its end. */
+  #lag: Sliced<void> | undefined = undefined;
   readonly #options: OpenCollectionsOptions;
 
   constructor(keys: WorkingSet, journalling: Journalling | undefined, options: OpenCollectionsOptions) {
     this.keys = keys;
     this.journalling = journalling;
     this.#options = options;
+    if (journalling !== undefined && options.hasBuckets()) journalling.records.writer = options.writer;
   }
 
   get type(): number {
@@ -71,25 +83,84 @@ export class OpenCollection implements CollectionSummary {
     return this.keys.bytes;
   }
 
+  get isLagging(): boolean {
+    return this.#lag !== undefined;
+  }
+
+  /** Makes what a thread has written to this atomic database a part of the round being built. */
+  append(journal: ThreadJournal): void {
+    this.journalling?.append(this.#options.writer, journal.page, journal.recordBytes);
+    this.#lag = (this.keys as AtomicDatabase).takeJournal(journal);
+  }
+
+  /** Replays that for about `fuel`. Returns whether commands may run. Hot path. */
+  catchUp(fuel: number): boolean {
+    const lag = this.#lag;
+    if (lag === undefined) return true;
+    try {
+      if (runSlice(lag, this.keys.pages.work, fuel).done) this.#lag = undefined;
+    } catch (error) {
+      this.isClosed = true;
+      throw error;
+    }
+    return this.#lag === undefined;
+  }
+
+  /** Has this round give an atomic database buckets, or move some keys into them, if that is still to do. */
+  convert(): void {
+    const { keys, journalling } = this;
+    const { hasBuckets, hasRoomFor, replayFuelMax } = this.#options;
+    if (!(keys instanceof AtomicDatabase) || journalling === undefined || !hasBuckets()) return;
+    // Until a checkpoint has ended, a moved key lies in the tree, in the journal and in its bucket.
+    const { garbageBytes, isInCheckpoint } = journalling;
+    const hasRoom = hasRoomFor(JOURNAL_ROOM_BYTES) || (garbageBytes <= SHORT_MEMORY_GARBAGE_BYTES && !isInCheckpoint);
+    if (keys.facts.seed === '') keys.touch();
+    else if (hasRoom) keys.convert(CONVERSION_FUEL_PER_REPLAY_FUEL * replayFuelMax);
+    keys.keepChanges();
+  }
+
   /** Writes the pages of a round, and returns the collection for its root. */
-  commit(writer: PageWriter): Collection {
+  commit(): Collection {
     const { keys, journalling, wantedFuel } = this;
-    const { nowMs, mayJournal, replayFuelMax } = this.#options;
+    const { writer, nowMs, mayJournal, hasBuckets, newSeed } = this.#options;
+    if (keys instanceof AtomicDatabase) keys.undecided.onProposed();
     if (!keys.isChanged && wantedFuel === 0) return keys.stored as Collection;
     if (keys.isChanged) this.writtenMs = nowMs();
-    if (journalling === undefined || keys.needsNoJournal) keys.stored = writeWhole(keys, writer, mayJournal());
-    else {
-      if (!journalling.hasJournal || journalling.isInCheckpoint) this.journalSinceMs = nowMs();
-      const garbageBytesMin = replayFuelMax / (keys.type === CollectionType.database ? 4 : 64);
-      keys.stored = withFieldTimes(
-        journalling.commit(writer, { replayFuelMax, garbageBytesMin, wantedFuel }),
-        keys.fieldTimes,
-      );
+    let stored =
+      journalling === undefined || keys.needsNoJournal
+        ? writeWhole(keys, writer, mayJournal())
+        : this.#journal(journalling);
+    this.isClosed = stored.top !== undefined;
+    if (
+      stored.top === undefined &&
+      stored.type === CollectionType.database &&
+      stored.facts.seed === '' &&
+      hasBuckets()
+    ) {
+      const facts = { ...stored.facts, seed: newSeed(), isConverting: true };
+      stored = { ...stored, base: writeBase(writer, [], stored.base), facts };
+      this.isClosed = true;
     }
-    keys.isChanged = false;
+    keys.stored = stored;
+    keys.replayFuel = 0;
     this.wantedFuel = 0;
-    this.isClosed = keys.stored.top !== undefined;
-    return keys.stored;
+    return stored;
+  }
+
+  #journal(journalling: Journalling): Collection {
+    const { keys, wantedFuel } = this;
+    const { writer, nowMs, replayFuelMax, isShortOfMemory } = this.#options;
+    if (!journalling.hasJournal || journalling.isInCheckpoint) this.journalSinceMs = nowMs();
+    const isDatabase = keys.type === CollectionType.database;
+    const pace = {
+      // A tree's checkpoint rewrites a leaf for each scattered edit, so it gains most from a long journal.
+      replayFuelMax: replayFuelMax * (isDatabase ? 1 : 2),
+      garbageBytesMin: replayFuelMax / (isDatabase ? 4 : 64),
+      wantedFuel,
+      bucketBytes: BUCKET_BYTES_PER_REPLAY_FUEL * replayFuelMax,
+      isShortOfMemory: isShortOfMemory(),
+    };
+    return withFieldTimes(journalling.commit(writer, pace, this.isLagging), keys.fieldTimes);
   }
 }
 
@@ -121,6 +192,7 @@ export class OpenCollections {
   /** About the memory of all. `sweep` updates it. */
   heldBytes = 0;
   readonly #options: OpenCollectionsOptions;
+  readonly #pages: PageReader;
   /** By the hash of the key. */
   readonly #slots: Map<number, Slot> = new Map();
   readonly #writtenHashes: Uint32Array = new Uint32Array(WRITE_TIME_SLOTS);
@@ -129,6 +201,7 @@ export class OpenCollections {
 
   constructor(options: OpenCollectionsOptions) {
     this.#options = options;
+    this.#pages = options.writer.reader;
     this.#cachedBytesMaxOfEach = CACHED_BYTES_PER_REPLAY_FUEL * options.replayFuelMax;
   }
 
@@ -142,11 +215,16 @@ export class OpenCollections {
 
   /** Opens a key of the databases 0 to 15 that holds a string, or nothing. Hot path. */
   openString(entry: Entry): OpenCollection {
-    return new OpenCollection(new OneKey(this.#options.pages, entry), undefined, this.#options);
+    return new OpenCollection(new OneKey(this.#pages, entry), undefined, this.#options);
   }
 
-  openEmptyDatabase(request: OpenRequest): OpenCollection {
-    const keys = new AtomicDatabase(this.#options.pages);
+  /** What a new database is to hash its names with; empty while the cluster's format has no buckets. */
+  drawSeed(): string {
+    return this.#options.hasBuckets() ? this.#options.newSeed() : '';
+  }
+
+  openEmptyDatabase(request: OpenRequest, seed: string = this.drawSeed()): OpenCollection {
+    const keys = emptyDatabase(this.#pages, seed);
     return this.#options.mayJournal()
       ? this.#keep(request, keys, 0)
       : new OpenCollection(keys, undefined, this.#options);
@@ -155,10 +233,10 @@ export class OpenCollections {
   /** Returns undefined if its journal takes more than `fuel` to replay; the next call goes on there. Hot path. */
   open(request: OpenRequest, collection: Collection, fuel: number): OpenCollection | undefined {
     if (collection.top === undefined) return this.#openJournalled(request, collection, fuel);
-    const { pages, mayJournal, hasRoomFor } = this.#options;
+    const { mayJournal, hasRoomFor } = this.#options;
     // A journal that is still open here has been replaced, and would ask for its checkpoint for ever.
     this.#slots.delete(request.hash);
-    const keys = open(collection, pages);
+    const keys = open(collection, this.#pages);
     const isWorthJournal =
       collection.type === CollectionType.database ||
       (request.isWrite &&
@@ -181,10 +259,11 @@ export class OpenCollections {
   }
 
   #openJournalled(request: OpenRequest, collection: JournalledCollection, fuel: number): OpenCollection | undefined {
-    const { pages } = this.#options;
+    const pages = this.#pages;
     const slot = this.#slots.get(request.hash);
-    if (slot?.open !== undefined && isCurrent(slot.open, collection)) return slot.open;
-    const replay = (slot && this.#continuedReplay(slot, collection)) ?? this.#wholeReplay(collection);
+    if (slot?.open !== undefined && isCurrent(slot.open, collection))
+      return slot.open.catchUp(fuel) ? slot.open : undefined;
+    const replay = (slot && this.#continuedReplay(slot, collection)) ?? this.#wholeReplay(collection, slot?.open?.keys);
     const { spent } = pages.work;
     // If the replay throws, it is not continued.
     this.#slots.delete(request.hash);
@@ -195,26 +274,31 @@ export class OpenCollections {
     return undefined;
   }
 
-  #wholeReplay(of: JournalledCollection): Replay {
+  #wholeReplay(of: JournalledCollection, earlier: WorkingSet | undefined): Replay {
     if (of.levels.length !== 0) this.#options.onReplay();
-    return { of, sliced: opening(of, this.#options.pages), fuel: 0 };
+    return { of, sliced: opening(of, this.#pages, earlier), fuel: 0 };
   }
 
   /** Undefined unless the slot has a part of this journal, and nothing else. */
   #continuedReplay({ open, replay }: Slot, of: JournalledCollection): Replay | undefined {
     if (replay !== undefined && isSameJournal(replay.of, of)) return replay;
-    if (open?.isClosed || open?.keys.isChanged || open?.journalling?.isInCheckpoint) return undefined;
+    if (open?.isClosed || open?.isLagging || open?.keys.isChanged || open?.journalling?.isInCheckpoint)
+      return undefined;
     const [known, earlier] = [replay?.of ?? open?.keys.stored, replay?.sliced ?? open?.keys];
     if (earlier === undefined || known === undefined || known.top !== undefined || known.base !== of.base)
       return undefined;
-    const names = pagesSince(this.#options.pages, of.levels, known.levels);
+    const names = pagesSince(this.#pages, of.levels, known.levels);
     return (
       names && { of, sliced: catchingUp(earlier, of, names), fuel: replay?.fuel ?? open?.journalling?.replayFuel ?? 0 }
     );
   }
 
   #keep({ key, hash }: OpenRequest, keys: WorkingSet, replayFuel: number): OpenCollection {
-    const open = new OpenCollection(keys, new Journalling(keys, replayFuel), this.#options);
+    const open = new OpenCollection(
+      keys,
+      new Journalling(keys, replayFuel, this.#options.writer.pageBytesMax),
+      this.#options,
+    );
     open.writtenMs = open.journalSinceMs = this.#options.nowMs();
     this.#slots.set(hash, { key: key.copy(), open, replay: undefined });
     return open;
@@ -240,11 +324,12 @@ export class OpenCollections {
    * `memoryBytesMax` is 0 for no limit.
    */
   sweep(
-    memory: { readonly memoryBytesMax: number; readonly isShort: boolean },
+    memoryBytesMax: number,
     isProposer: (key: Uint8Array, hash: number) => boolean,
     startRound: (key: Uint8Array, hash: number) => void,
   ): void {
     const { replayFuelMax } = this.#options;
+    const isShort = this.#options.isShortOfMemory();
     let [heldBytes, replayFuel, databases] = [0, 0, 0];
     for (const [hash, { key, open }] of this.#slots) {
       if (open?.isClosed || open?.keys.isChanged || !isProposer(key, hash)) this.#slots.delete(hash);
@@ -255,10 +340,7 @@ export class OpenCollections {
       }
     }
     this.heldBytes = heldBytes;
-    const cachedBytesMax = Math.min(
-      CACHED_BYTES_PER_REPLAY_FUEL * replayFuelMax,
-      memory.memoryBytesMax / 16 || Infinity,
-    );
+    const cachedBytesMax = Math.min(CACHED_BYTES_PER_REPLAY_FUEL * replayFuelMax, memoryBytesMax / 16 || Infinity);
     this.#cachedBytesMaxOfEach = cachedBytesMax / Math.max(1, databases);
     const fairFuel = replayFuel > JOURNALS_AT_LIMIT_MAX * replayFuelMax ? replayFuel / this.count : Infinity;
     const nowMs = this.#options.nowMs();
@@ -275,9 +357,9 @@ export class OpenCollections {
         nowMs - open.writtenMs > BUSY_MS ||
         nowMs - open.journalSinceMs > JOURNAL_AGE_MS_MAX ||
         journalling.replayFuel >= fairFuel ||
-        (memory.isShort && journalling.garbageBytes > SHORT_MEMORY_GARBAGE_BYTES);
-      if (!isWanted || !journalling.hasJournal) continue;
-      open.wantedFuel = replayFuelMax / (isUnused || memory.isShort ? 8 : 256);
+        (isShort && journalling.garbageBytes > SHORT_MEMORY_GARBAGE_BYTES);
+      if (journalling.hasJournal ? !isWanted : !keys.needsCleaning(isShort)) continue;
+      open.wantedFuel = replayFuelMax / (isUnused || isShort ? 8 : 256);
       startRound(key, hash);
     }
   }

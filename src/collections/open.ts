@@ -1,28 +1,60 @@
 import { CollectionType } from '@memdb/protocol';
 import { AtomicDatabase } from './atomic-database.js';
-import type { JournalledCollection } from './collection.js';
-import { type Collection, type DatabaseFacts, withFieldTimes } from './collection.js';
-import { DatabaseTree } from './database-tree.js';
+import { BucketKeys } from './buckets/bucket-keys.js';
+import { type Collection, type DatabaseFacts, type JournalledCollection, withFieldTimes } from './collection.js';
 import { Entry } from './entry.js';
 import { pagesOfJournal } from './journal.js';
+import { DatabaseTree } from './old-format/database-tree.js';
+import { TreeKeys } from './old-format/tree-keys.js';
 import { OneKey } from './one-key.js';
 import type { PageReader } from './page-reader.js';
 import type { PageWriter } from './page-writer.js';
 import { Tree } from './tree.js';
-import { PageBodyBuilder, PageBodyParser } from './tree-node.js';
+import { PageBodyBuilder, PageBodyParser, type TreeNode } from './tree-node.js';
 import { runToEnd, type Sliced } from './work.js';
 import type { WorkingSet } from './working-set.js';
 
-/** Opens a stored collection, and replays its journal. Everything that reads elements goes through this. */
-export function* opening(collection: Collection, pages: PageReader): Sliced<WorkingSet> {
-  const { type } = collection;
-  const top = collection.top ?? new PageBodyParser(pages.body(collection.base)).node();
-  const keys =
-    type === CollectionType.database
-      ? new AtomicDatabase(pages, collection, top)
-      : new OneKey(pages, Entry.ofTree(type, new Tree(pages, top), 0), collection);
+/** A database without keys. It has buckets unless `seed` is empty. */
+export function emptyDatabase(pages: PageReader, seed: string): AtomicDatabase {
+  return new AtomicDatabase(pages, undefined, (generation) =>
+    seed === '' ? TreeKeys.empty(pages, generation) : new BucketKeys(pages, seed, generation),
+  );
+}
+
+/**
+ * Opens a stored collection, and replays its journal. Everything that reads elements goes through this. `earlier` are keys of
+ * the same collection that are given up, and may spare some work.
+ */
+export function* opening(collection: Collection, pages: PageReader, earlier?: WorkingSet): Sliced<WorkingSet> {
+  const hasBuckets = collection.top === undefined && collection.facts.seed !== '';
+  const keys = hasBuckets ? yield* openingBuckets(collection, pages, earlier) : openTree(collection, pages);
   if (collection.top === undefined) yield* keys.replay(collection, pagesOfJournal(collection.levels));
   return keys;
+}
+
+function* openingBuckets(
+  stored: JournalledCollection,
+  pages: PageReader,
+  earlier: WorkingSet | undefined,
+): Sliced<WorkingSet> {
+  const database = new AtomicDatabase(
+    pages,
+    stored,
+    (generation) => new BucketKeys(pages, stored.facts.seed, generation),
+  );
+  const known = earlier instanceof AtomicDatabase && earlier.keys instanceof BucketKeys ? earlier.keys : undefined;
+  yield* (database.keys as BucketKeys).reading(stored, known);
+  return database;
+}
+
+function openTree(stored: Collection, pages: PageReader): WorkingSet {
+  const top = stored.top ?? new PageBodyParser(pages.body(stored.base)).node();
+  if (stored.type !== CollectionType.database)
+    return new OneKey(pages, Entry.ofTree(stored.type, new Tree(pages, top), 0), stored);
+  const facts = factsOf(stored, pages);
+  return new AtomicDatabase(pages, stored, (generation) =>
+    new TreeKeys(pages, new DatabaseTree(pages, top), facts.treeEndPosition, generation).setCounts(facts, stored.bytes),
+  );
 }
 
 /** Like `opening`, from keys that lack only these last pages of the journal, or will once they are open. */
@@ -46,12 +78,12 @@ export function factsOf(collection: Collection, pages: PageReader): DatabaseFact
 }
 
 /**
- * Writes all changes at once. The keys must hold a collection. With `mayJournal`, the root of an atomic database gets
- * the layout that has its facts. Hot path.
+ * Writes all changes at once. The keys must hold a collection that is a tree. With `mayJournal`, the root of an atomic database
+ * gets the layout that has its facts. Hot path.
  */
 export function writeWhole(keys: WorkingSet, writer: PageWriter, mayJournal: boolean): Collection {
   const { type } = keys;
-  const top = runToEnd(keys.beginCheckpoint(writer));
+  const top = runToEnd(keys.beginCheckpoint(writer, { bucketBytes: 0, isShortOfMemory: false })) as TreeNode;
   if (!mayJournal || type !== CollectionType.database)
     return withFieldTimes({ type, bytes: top.size, top }, keys.fieldTimes);
   const base = writer.write(new PageBodyBuilder().node(top).body);

@@ -1,5 +1,7 @@
+import { textBytes, viewOf } from '@memdb/protocol';
 import { PAGES_CACHED_MAX } from '../model/limits.js';
-import type { Page } from '../model/page.js';
+import { latin1Of, PAGE_NAME_BYTES, type Page, type PagePlace } from '../model/page.js';
+import { TwoGenerations } from '../model/two-generations.js';
 import { PAGE_BYTES } from './limits.js';
 import { CHILDLESS_PAGE_PREFIX, type OverflowValueRef, PageBodyParser, type TreeNode } from './tree-node.js';
 import { WORK_COSTS, Work } from './work.js';
@@ -8,6 +10,8 @@ import { WORK_COSTS, Work } from './work.js';
 export interface PageSource {
   /** Returns the body of the page with this name (id); undefined if there is no such page. */
   read(name: string): string | undefined;
+  /** A source that has its pages in memory offers them there. The name is the three words from `words[at]` on. */
+  locate?(words: Int32Array, at: number, place: PagePlace, verifies: boolean): boolean;
 }
 
 /** A page that was read is not there: its root has been replaced since, or a backup is damaged. */
@@ -21,6 +25,8 @@ export const NO_PAGES: PageSource = { read: () => undefined };
 
 /** Largest page that is cached. Only long strings, and nodes with very long keys, exceed it. */
 const CACHED_PAGE_BYTES_MAX: number = 4 * PAGE_BYTES;
+/** The copies of pages that a source cannot locate: enough for a whole journal, and the bucket that is being read. */
+const COPIED_BYTES_MAX: number = 64 * 1024 * 1024;
 
 const decodeNode = (body: string): TreeNode => new PageBodyParser(body).node();
 
@@ -31,17 +37,21 @@ export class PageReader {
   /** The pages that have been written, and that the source does not have yet. */
   unlogged: readonly Page[] = [];
   readonly #source: PageSource;
-  #recent: Map<string, object> = new Map();
-  #older: Map<string, object> = new Map();
-  readonly #cachedMax: number;
+  readonly #nodes: TwoGenerations<string, TreeNode>;
+  #copies: TwoGenerations<string, Uint8Array> | undefined;
 
   constructor(source: PageSource, cachedMax: number = PAGES_CACHED_MAX) {
-    this.#cachedMax = cachedMax;
+    this.#nodes = new TwoGenerations(cachedMax);
     this.#source = source;
   }
 
   node(name: string): TreeNode {
-    return this.decoded(name, decodeNode);
+    let node = this.#nodes.get(name);
+    if (node !== undefined) return node;
+    const body = this.body(name);
+    node = decodeNode(body);
+    if (body.length <= CACHED_PAGE_BYTES_MAX) this.#nodes.set(name, node);
+    return node;
   }
 
   /**
@@ -49,48 +59,42 @@ export class PageReader {
    * collection to free it.
    */
   takeNode(name: string): TreeNode {
-    const cached = this.#recent.get(name) ?? this.#older.get(name);
-    if (cached === undefined) return decodeNode(this.body(name));
-    this.#recent.delete(name);
-    this.#older.delete(name);
-    return cached as TreeNode;
-  }
-
-  /** A page as `decode` returns it. All callers must pass the same function for the same page. */
-  decoded<Decoded extends object>(name: string, decode: (body: string, pages: PageReader) => Decoded): Decoded {
-    let decoded = this.#recent.get(name);
-    if (decoded !== undefined) return decoded as Decoded;
-    decoded = this.#older.get(name);
-    if (decoded === undefined) {
-      const body = this.body(name);
-      decoded = decode(body, this);
-      if (body.length > CACHED_PAGE_BYTES_MAX) return decoded as Decoded;
-    }
-    this.#remember(name, decoded);
-    return decoded as Decoded;
+    return this.#nodes.take(name) ?? decodeNode(this.body(name));
   }
 
   /** Caches a node that has just been written. */
   onWritten(name: string, node: TreeNode): void {
-    if (node.encodedBytes <= CACHED_PAGE_BYTES_MAX) this.#remember(name, node);
+    if (node.encodedBytes <= CACHED_PAGE_BYTES_MAX) this.#nodes.set(name, node);
   }
 
-  #remember(name: string, decoded: object): void {
-    if (2 * this.#recent.size >= this.#cachedMax) {
-      this.#older = this.#recent;
-      this.#recent = new Map();
+  /** Points `place` at the body of the page whose name is the three words from `words[at]` on. */
+  locate(words: Int32Array, at: number, place: PagePlace, verifies: boolean): void {
+    if (this.#source.locate?.(words, at, place, verifies) === true) return;
+    const name = latin1Of(new Uint8Array(words.buffer, 4 * at, PAGE_NAME_BYTES), 0, PAGE_NAME_BYTES);
+    // A source that locates lacks only the pages of this round.
+    this.#copies ??= new TwoGenerations(
+      this.#source.locate === undefined ? COPIED_BYTES_MAX : COPIED_BYTES_MAX / 64,
+      ({ length }) => 200 + length,
+    );
+    let bytes = this.#copies.get(name);
+    if (bytes === undefined) {
+      bytes = textBytes(this.body(name));
+      this.#copies.set(name, bytes);
     }
-    this.#recent.set(name, decoded);
+    place.bytes = bytes;
+    place.view = viewOf(bytes);
+    place.start = 0;
+    place.end = bytes.length;
   }
 
   value(value: string | OverflowValueRef): string {
     return typeof value === 'string' ? value : this.body(value.name).slice(CHILDLESS_PAGE_PREFIX.length);
   }
 
-  body(name: string, fuel: number = WORK_COSTS.decodedPage): string {
+  body(name: string): string {
     const body = this.#source.read(name) ?? this.unlogged.findLast((page) => page.name === name)?.body;
     if (body === undefined) throw new AbsentPageError();
-    this.work.spent += fuel + body.length * WORK_COSTS.copiedByte;
+    this.work.spent += WORK_COSTS.decodedPage + body.length * WORK_COSTS.copiedByte;
     return body;
   }
 }

@@ -1,4 +1,4 @@
-import type { Page } from '../model/page.js';
+import { isLentPage, type Page } from '../model/page.js';
 import { PAGE_INLINE_VALUE_BYTES_MAX } from './limits.js';
 import type { PageReader } from './page-reader.js';
 import { CHILDLESS_PAGE_PREFIX, type LeafValue, PageBodyBuilder, PageBodyParser, type TreeNode } from './tree-node.js';
@@ -51,12 +51,14 @@ export class PageWriter {
 
   /** The value, or a reference to a page with it if it is longer than `inlineBytesMax`. */
   storedValue(value: LeafValue, inlineBytesMax: number): LeafValue {
-    if (typeof value !== 'string' || value.length <= inlineBytesMax) return value;
+    if (typeof value !== 'string')
+      return isLentPage(value.name) ? { name: this.write(this.reader.body(value.name)), length: value.length } : value;
+    if (value.length <= inlineBytesMax) return value;
     return { name: this.write(CHILDLESS_PAGE_PREFIX + value), length: value.length };
   }
 
   /**
-   * Writes the new nodes and long values below a frozen node, and puts their names in their places. Returns false if it
+   * Writes the new or lent nodes and the long values below a frozen node, and puts their names in their places. Returns false if it
    * has stopped when the fuel spent reached `end`; the next call goes on there.
    */
   writeBelow(node: TreeNode, end: number = Number.POSITIVE_INFINITY): boolean {
@@ -66,8 +68,8 @@ export class PageWriter {
       if (isLeaf) {
         if (this.reader.work.spent >= end) return false;
         items[at] = this.storedValue(item as LeafValue, PAGE_INLINE_VALUE_BYTES_MAX);
-      } else if (typeof item !== 'string') {
-        const child = item as TreeNode;
+      } else if (typeof item !== 'string' || isLentPage(item)) {
+        const child = typeof item === 'string' ? this.reader.node(item) : (item as TreeNode);
         if (child.name === undefined) {
           if (this.reader.work.spent >= end || !this.writeBelow(child, end)) return false;
           child.name = this.write(new PageBodyBuilder().node(child).body);

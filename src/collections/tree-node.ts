@@ -1,4 +1,4 @@
-import { CHILD_COUNT_BYTES, encodeLittleEndianAsLatin1, PAGE_NAME_BYTES } from '../model/page.js';
+import { CHILD_COUNT_BYTES, encodeLittleEndianAsLatin1, PAGE_NAME_BYTES, wordOf } from '../model/page.js';
 import { PAGE_INLINE_VALUE_BYTES_MAX } from './limits.js';
 
 /**
@@ -33,6 +33,9 @@ export class TreeNode {
   readonly isLeaf: boolean;
   /** The keys of a leaf's entries. In an inner node, the lowest key that each child may have, the first being empty. */
   keys: string[] = [];
+  /** As `SearchedNode` has them. */
+  words: number[] | undefined = undefined;
+  width = 0;
   items: Item[] = [];
   /**
    * In an inner node, the number of entries in each child's subtree. `sizes` has the bytes of their keys and values.
@@ -66,6 +69,8 @@ export class TreeNode {
   copyFor(owner: number): TreeNode {
     const node = new TreeNode(this.isLeaf, owner);
     node.keys = this.keys.slice();
+    node.words = this.words?.slice();
+    node.width = this.width;
     node.items = this.items.slice();
     if (!this.isLeaf) {
       node.counts = this.counts.slice();
@@ -141,6 +146,24 @@ export class PageBodyParser {
     this.#text = text;
     this.#namesEnd = CHILD_COUNT_BYTES + (text.charCodeAt(0) + 256 * text.charCodeAt(1)) * PAGE_NAME_BYTES;
     this.#at = this.#namesEnd;
+  }
+
+  /** Where the contents go on. */
+  get offset(): number {
+    return this.#at;
+  }
+
+  /** The little-endian word so many bytes after `offset`. */
+  wordAhead(distance: number): number {
+    const text = this.#text;
+    const at = this.#at + distance;
+    if (at + 4 > text.length) malformed();
+    return wordOf(text, at);
+  }
+
+  skip(length: number): void {
+    this.#at += length;
+    if (this.#at > this.#text.length) malformed();
   }
 
   get isAtEnd(): boolean {

@@ -1,3 +1,4 @@
+import { beginSearch, onKeyInserted, onKeyRemoved, onKeysChanged, searchNode } from './key-search.js';
 import { PAGE_BYTES } from './limits.js';
 import type { PageReader } from './page-reader.js';
 import { INNER_ENTRY_OVERHEAD_BYTES, type Item, type LeafValue, leafEntryBytes, TreeNode } from './tree-node.js';
@@ -13,18 +14,20 @@ type InsertionSide = 'front' | 'middle' | 'back';
 export type VisitEntry = (key: string, value: string, rank: number) => unknown;
 type VisitStored = (key: string, value: LeafValue, rank: number) => unknown;
 
-/** Hears of each change of a tree, after it is made. `undo` takes it back, once all later ones have been. */
+/** Hears of each change of a tree, after it is made. */
 export interface TreeLog {
-  /** `rank` is -1 unless the entry is an element of a list. */
-  onPut(key: string, value: string, rank: number, replaces: boolean, undo: () => void): void;
-  onCut(from: number, to: number, undo: () => void): void;
+  /** The value as the tree is to hold it: a long one may get its page at once. */
+  stored(value: string): LeafValue;
+  /** `rank` is -1 unless the entry is an element of a list. `old` is the value that it has replaced. */
+  onPut(key: string, value: LeafValue, rank: number, replaces: boolean, old: LeafValue | undefined): void;
+  onRemoved(rank: number, key: string, old: LeafValue): void;
+  /** `before` is the frozen top of the tree as it was. */
+  onCut(from: number, to: number, before: TreeNode): void;
 }
 
 const EMPTY_LEAF = new TreeNode(true, 0);
 /** Fewest entries with which an inner node may split. It keeps the tree shallow even if the keys are very long. */
 const INNER_NODE_ENTRIES_TO_SPLIT_MIN = 4;
-
-const COMPARED_IN_LOOP_MAX = 32;
 
 let lastOwner = 0;
 
@@ -115,9 +118,10 @@ export class Tree {
   /** Like `get`, but does not read a value that has a page of its own. */
   storedValueOf(key: string): LeafValue | undefined {
     this.#pages.work.spend(WORK_COSTS.lookup);
+    beginSearch();
     let node = this.top;
     while (!node.isLeaf) node = this.#loadNode(node.items[childIndexForKey(node, key)]);
-    const at = searchKeys(node.keys, key);
+    const at = searchNode(node, key);
     return at >= 0 ? (node.items[at] as LeafValue) : undefined;
   }
 
@@ -129,6 +133,7 @@ export class Tree {
   /** The rank (index in sorted order) that `key` has or would have: the number of smaller keys. */
   rankOf(key: string): number {
     this.#pages.work.spend(WORK_COSTS.lookup);
+    beginSearch();
     let node = this.top;
     let rank = 0;
     while (!node.isLeaf) {
@@ -136,7 +141,7 @@ export class Tree {
       for (let at = 0; at < child; at++) rank += node.counts[at];
       node = this.#loadNode(node.items[child]);
     }
-    const at = searchKeys(node.keys, key);
+    const at = searchNode(node, key);
     this.#isFound = at >= 0;
     return rank + (at < 0 ? ~at : at);
   }
@@ -205,22 +210,33 @@ export class Tree {
     this.#putAndLog('', value, rank, true);
   }
 
-  #putAndLog(key: string, value: string, rank: number, replaces: boolean): LeafValue | undefined {
-    this.#pages.work.spend(fuelToStore(key.length + value.length));
+  #putAndLog(key: string, text: string, rank: number, replaces: boolean): LeafValue | undefined {
+    const { log } = this;
+    this.#pages.work.spend(fuelToStore(key.length + text.length));
+    this.#notePageBytes(Math.max(key.length, text.length));
+    const value = log === undefined ? text : log.stored(text);
     this.#putAndSplitRoot(key, value, rank, replaces);
     const old = this.#oldValue;
-    this.log?.onPut(key, value, rank, replaces, () => {
-      if (old !== undefined) this.#putAndSplitRoot(key, old, rank, true);
-      else this.#removeOne(rank === -1 ? this.rankOf(key) : rank);
-    });
+    log?.onPut(key, value, rank, replaces, old);
     return old;
+  }
+
+  /** Repeats an edit of which a `TreeLog` has heard, or with the old value takes it back. */
+  putStored(key: string, value: LeafValue, rank: number, replaces: boolean): void {
+    this.#pages.work.spent += fuelToStore(key.length + (typeof value === 'string' ? value.length : 0));
+    this.#putAndSplitRoot(key, value, rank, replaces);
+  }
+
+  /** Takes back an edit that has added an entry. */
+  removeAdded(key: string, rank: number): void {
+    this.#removeOne(rank === -1 ? this.rankOf(key) : rank);
   }
 
   #putAndSplitRoot(key: string, value: LeafValue, rank: number, replaces: boolean): void {
     this.changedBytes += key.length + (typeof value === 'string' ? value.length : 0);
-    if (typeof value === 'string') this.#notePageBytes(Math.max(key.length, value.length));
     const top = this.#writableNodeOf(this.top);
     this.top = top;
+    beginSearch();
     const side = this.#putInSubtree(top, key, value, rank, replaces);
     if (!isOverfull(top)) return;
     this.top = new TreeNode(false, this.owner);
@@ -256,6 +272,7 @@ export class Tree {
     const separator = child.isLeaf ? shortestSeparatorKey(left.keys[middle - 1], right.keys[0]) : right.keys[0];
     if (!child.isLeaf) right.keys[0] = '';
     parent.keys.splice(at + 1, 0, separator);
+    onKeyInserted(parent, at + 1, separator);
     parent.items.splice(at, 1, left, right);
     parent.counts.splice(at, 1, left.count, right.count);
     parent.sizes.splice(at, 1, left.size, right.size);
@@ -269,7 +286,7 @@ export class Tree {
   }
 
   #putInLeaf(leaf: TreeNode, key: string, value: LeafValue, rank: number, replaces: boolean): InsertionSide {
-    const found = rank === -1 ? searchKeys(leaf.keys, key) : rank;
+    const found = rank === -1 ? searchNode(leaf, key) : rank;
     const at = found < 0 ? ~found : found;
     const old = replaces && found >= 0 ? (leaf.items[at] as LeafValue) : undefined;
     this.#oldValue = old;
@@ -282,6 +299,7 @@ export class Tree {
       return 'middle';
     }
     insertItem(leaf.keys, at, key);
+    onKeyInserted(leaf, at, key);
     insertItem(leaf.items, at, value);
     return at === leaf.count++ ? 'back' : at === 0 ? 'front' : 'middle';
   }
@@ -304,9 +322,7 @@ export class Tree {
     this.#pages.work.spend(WORK_COSTS.edit);
     if (end - from === 1) {
       this.#removeOne(from);
-      const key = this.#oldKey;
-      const old = this.#oldValue as LeafValue;
-      this.log?.onCut(from, end, () => this.#putAndSplitRoot(key, old, key === '' ? from : -1, false));
+      this.log?.onRemoved(from, this.#oldKey, this.#oldValue as LeafValue);
       return;
     }
     // The entries are too many to be put back one by one.
@@ -314,9 +330,7 @@ export class Tree {
     const top = this.#writableNodeOf(before);
     this.#removeRangeFromSubtree(top, from, end);
     this.#setShrunkTop(top);
-    this.log?.onCut(from, end, () => {
-      this.top = before;
-    });
+    this.log?.onCut(from, end, before);
   }
 
   #setShrunkTop(shrunk: TreeNode): void {
@@ -334,6 +348,7 @@ export class Tree {
   #removeOneFromSubtree(node: TreeNode, rank: number): void {
     if (node.isLeaf) {
       const key = removeItem(node.keys, rank);
+      onKeyRemoved(node, rank);
       const old = removeItem(node.items, rank) as LeafValue;
       this.#oldKey = key;
       this.#oldValue = old;
@@ -398,6 +413,7 @@ export class Tree {
     if (this.#loadNode(parent.items[at]).encodedBytes + separatorBytes + right.encodedBytes > PAGE_BYTES) return false;
     const left = this.#writableNodeOf(parent.items[at]);
     left.keys.push(right.isLeaf ? right.keys[0] : parent.keys[at + 1], ...right.keys.slice(1));
+    onKeysChanged(left);
     left.items.push(...right.items);
     left.counts.push(...right.counts);
     left.sizes.push(...right.sizes);
@@ -438,7 +454,9 @@ function removeItem<Value>(items: Value[], at: number): Value {
   return item;
 }
 
-function removeEntries({ keys, items, counts, sizes }: TreeNode, at: number, count: number): void {
+function removeEntries(node: TreeNode, at: number, count: number): void {
+  const { keys, items, counts, sizes } = node;
+  onKeysChanged(node);
   keys.splice(at, count);
   items.splice(at, count);
   counts.splice(at, count);
@@ -449,42 +467,8 @@ function isOverfull({ isLeaf, keys, encodedBytes }: TreeNode): boolean {
   return encodedBytes > PAGE_BYTES && keys.length >= (isLeaf ? 2 : INNER_NODE_ENTRIES_TO_SPLIT_MIN);
 }
 
-/**
- * The index of the key or, as its complement, of the first greater one. V8's own comparison is four times slower for keys
- * that were cut from a page. Hot path.
- */
-function searchKeys(keys: readonly string[], key: string): number {
-  let low = 0;
-  let high = keys.length;
-  // How much the key shares with those before `low` and at `high`. All between them have the lesser in common.
-  let sharedBelow = 0;
-  let sharedAbove = 0;
-  while (low < high) {
-    const middle = (low + high) >>> 1;
-    const other = keys[middle];
-    const end = Math.min(other.length, key.length, COMPARED_IN_LOOP_MAX);
-    let at = Math.min(sharedBelow, sharedAbove);
-    let order = 0;
-    for (; at < end; at++) {
-      order = other.charCodeAt(at) - key.charCodeAt(at);
-      if (order !== 0) break;
-    }
-    if (at === COMPARED_IN_LOOP_MAX) order = other < key ? -1 : Number(other !== key);
-    else if (at === end) order = other.length - key.length;
-    if (order === 0) return middle;
-    if (order < 0) {
-      low = middle + 1;
-      sharedBelow = at;
-    } else {
-      high = middle;
-      sharedAbove = at;
-    }
-  }
-  return ~low;
-}
-
-export function childIndexForKey({ keys }: TreeNode, key: string): number {
-  const at = searchKeys(keys, key);
+function childIndexForKey(node: TreeNode, key: string): number {
+  const at = searchNode(node, key);
   return at < 0 ? ~at - 1 : at;
 }
 

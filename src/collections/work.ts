@@ -11,7 +11,9 @@ export const WORK_COSTS = {
   visit: 50,
   edit: 400,
   decodedPage: 1200,
-  searchedPage: 200,
+  /** Indexing or copying one record of a bucket, and passing one slot of its index. */
+  record: 20,
+  slot: (1 / 2) as number,
   writtenPage: 1200,
 } as const;
 

@@ -1,69 +1,46 @@
 import type { FieldTimes } from '../model/field-times.js';
 import type { CollectionSummary } from '../model/page.js';
 import type { Collection, DatabaseFacts, JournalledCollection } from './collection.js';
+import { Edits } from './edits.js';
 import { Entry, STRING_TYPE } from './entry.js';
 import { Hash } from './hash.js';
-import { cutEdit, END_OF_EDITS, putEdit, readJournal } from './journal.js';
+import { readJournal } from './journal.js';
+import type { JournalRecords, RecordRun } from './journal-records.js';
 import { EXPIRED_PER_COMMAND_MAX } from './limits.js';
 import type { PageReader } from './page-reader.js';
 import type { PageWriter } from './page-writer.js';
-import { nextOwner, Tree, type TreeLog } from './tree.js';
+import { nextOwner, Tree } from './tree.js';
 import type { PageBodyParser, TreeNode } from './tree-node.js';
+import { UndoLog } from './undo-log.js';
 import type { Sliced } from './work.js';
 
 /** A write would need a page that does not fit into a segment of the log. */
 export class PageTooLongError extends Error {}
 
 /** The fuel in which a new proposer replays a record, an edit of a tree, and a byte of either or of a page. */
-const REPLAY_COSTS = { record: 240, edit: 300, byte: 1 / 4, changedByte: 1 } as const;
+export const REPLAY_COSTS: Readonly<Record<'record' | 'edit' | 'byte' | 'changedByte', number>> = {
+  record: 240,
+  edit: 300,
+  byte: 1 / 4,
+  changedByte: 1,
+};
 
 const REPEATED_BYTES_MAX = 512;
-/** The further edits of a command are taken back together, by returning to a frozen tree. */
-const SINGLY_UNDONE_EDITS = 64;
-
-/** The edits that one command makes to one tree. */
-class Edits implements TreeLog {
-  count = 0;
-  /** Undefined if no journal is kept. */
-  text: string | undefined;
-  readonly #tree: Tree;
-  readonly #undo: (() => void)[];
-
-  constructor(tree: Tree, undo: (() => void)[], isRecorded: boolean) {
-    this.#tree = tree;
-    this.#undo = undo;
-    this.text = isRecorded ? '' : undefined;
-  }
-
-  onPut(key: string, value: string, rank: number, replaces: boolean, undo: () => void): void {
-    this.#add(undo);
-    if (this.text !== undefined) this.text += putEdit(key, value, rank, replaces);
-  }
-
-  onCut(from: number, to: number, undo: () => void): void {
-    this.#add(undo);
-    if (this.text !== undefined) this.text += cutEdit(from, to);
-  }
-
-  #add(undo: () => void): void {
-    if (++this.count <= SINGLY_UNDONE_EDITS) this.#undo.push(undo);
-    if (this.count !== SINGLY_UNDONE_EDITS) return;
-    const top = this.#tree.freeze();
-    this.#undo.push(() => {
-      this.#tree.top = top;
-    });
-  }
-}
 
 /** How an entry came about, as far as a journal must know. */
 export type Write =
   | { readonly kind: 'whole' }
   | { readonly kind: 'expiry' }
   | { readonly kind: 'copy'; readonly from: string }
-  | { readonly kind: 'edits'; readonly edits: string };
+  | Edits;
 
-function cannotUndo(): never {
-  throw new Error('it has failed after very many writes');
+/** The top of the tree that a checkpoint has written, or the name of the page that stands for its buckets. */
+export type Base = TreeNode | string;
+
+export interface CheckpointPace {
+  /** The buckets of an atomic database are split at one to two times this size. */
+  readonly bucketBytes: number;
+  readonly isShortOfMemory: boolean;
 }
 
 const WHOLE: Write = { kind: 'whole' };
@@ -78,7 +55,6 @@ export abstract class WorkingSet implements CollectionSummary {
   readonly pages: PageReader;
   /** The collection that these keys equal, unless `isChanged`; undefined if there is none. */
   stored: Collection | undefined;
-  isChanged = false;
   /** The Unix milliseconds by which keys and fields expire. Time stands still during an operation. */
   nowMs = 0;
   /** Whether a command removes what it finds expired. Otherwise a proposer whose clock is behind could show it again. */
@@ -87,16 +63,15 @@ export abstract class WorkingSet implements CollectionSummary {
   isDelivering = false;
   /** Whether there was any other write since the proposer has cleared this. */
   hasNews = false;
-  /** Whether writes add to `records`. */
-  isRecording = false;
-  /** The journal's records since the last round, and the fuel that their replay takes. */
-  records = '';
+  /** The journal's records since the last round; undefined if no journal is kept. */
+  journal: JournalRecords | undefined = undefined;
+  /** The fuel in which the changes since the last round would be replayed. */
   replayFuel = 0;
   /** A write that would need a longer page throws `PageTooLongError`. */
   pageBytesMax: number = Number.POSITIVE_INFINITY;
   /** Trees with a lower owner may be part of a root or a checkpoint, and are forked before they are changed. */
   protected generation: number = nextOwner();
-  protected readonly undoList: (() => void)[] = [];
+  protected readonly undoLog: UndoLog = new UndoLog();
 
   constructor(pages: PageReader, stored: Collection | undefined) {
     this.pages = pages;
@@ -115,6 +90,10 @@ export abstract class WorkingSet implements CollectionSummary {
   /** An estimate of the memory that this object keeps. */
   abstract readonly heldBytes: number;
 
+  get isChanged(): boolean {
+    return this.replayFuel !== 0;
+  }
+
   /** Undefined unless the serial key is a hash with a field that expires. */
   get fieldTimes(): FieldTimes | undefined {
     return undefined;
@@ -123,16 +102,25 @@ export abstract class WorkingSet implements CollectionSummary {
   /** Undefined if the key is absent. */
   abstract get(name: string): Entry | undefined;
 
-  /** Stores an entry, with an item in `undoList`, and returns the journal's record. `before` is the result of `get`. */
-  protected abstract put(name: string, entry: Entry, before: Entry | undefined, write: Write): string;
+  /** Stores an entry, with an item in `undoLog` and a record in `journal`. `before` is the result of `get`. */
+  protected abstract put(name: string, entry: Entry, before: Entry | undefined, write: Write): void;
 
-  protected abstract replayRecord(records: PageBodyParser): void;
+  /** `page` is the first that has records of this run. */
+  protected abstract replayRecord(records: PageBodyParser, page: string): void;
+
+  /** Says in which page, and at which offset of its body, a run of the journal's records has begun. */
+  onJournalled(_run: RecordRun, _page: string, _offset: number): void {}
 
   /**
-   * Freezes the keys as they are, and returns the work that writes them. That ends with the top of the tree, and all
-   * nodes below it are written then. Commands go on between its slices.
+   * Freezes the keys as they are, and returns the work that writes them. All pages below its result are written then. Commands go
+   * on between its slices.
    */
-  abstract beginCheckpoint(writer: PageWriter): Sliced<TreeNode>;
+  abstract beginCheckpoint(writer: PageWriter, pace: CheckpointPace): Sliced<Base>;
+
+  /** Whether a checkpoint would free much, even without a journal. */
+  needsCleaning(_isShortOfMemory: boolean): boolean {
+    return false;
+  }
 
   /** Whether a checkpoint that has begun is no longer wanted. Once true, it is false again. */
   takeCancellation(): boolean {
@@ -142,10 +130,14 @@ export abstract class WorkingSet implements CollectionSummary {
   /** Makes the changes in these last pages of a collection's journal. */
   *replay(stored: JournalledCollection, names: readonly string[]): Sliced<void> {
     this.stored = stored;
-    for (const records of readJournal(this.pages, names)) {
+    yield* this.replayPages(names);
+  }
+
+  protected *replayPages(names: readonly string[]): Sliced<void> {
+    for (const { page, records } of readJournal(this.pages, names)) {
       for (let done = 0; !records.isAtEnd; done++) {
         this.pages.work.spent += REPLAY_COSTS.record;
-        this.replayRecord(records);
+        this.replayRecord(records, page);
         if (done % 16 === 0) yield;
       }
     }
@@ -201,23 +193,23 @@ export abstract class WorkingSet implements CollectionSummary {
   edit<Result>(name: string, type: number, run: (tree: Tree) => Result): Result {
     const before = this.get(name);
     const tree = this.editableTreeOf(before);
-    const edits = new Edits(tree, this.undoList, this.isRecording);
+    const edits = new Edits(tree, this.undoLog, this.journal);
     const { changedBytes } = tree;
     tree.log = edits;
     tree.longestPageBytes = 0;
-    let result: Result;
     try {
-      result = run(tree);
+      const result = run(tree);
+      tree.log = undefined;
+      if (edits.count === 0 || (before === undefined && tree.count === 0)) return result;
+      if (tree.longestPageBytes > this.pageBytesMax) throw new PageTooLongError();
+      const fuel = edits.count * REPLAY_COSTS.edit + (tree.changedBytes - changedBytes) * REPLAY_COSTS.changedByte;
+      const entry = Entry.ofTree(type, tree, before?.expiresAtMs ?? 0);
+      this.#write(name, entry, before, entry.exists ? edits : WHOLE, fuel + this.#fuelToLoad(before));
+      return result;
     } finally {
       tree.log = undefined;
+      edits.end();
     }
-    if (edits.count === 0 || (before === undefined && tree.count === 0)) return result;
-    if (tree.longestPageBytes > this.pageBytesMax) throw new PageTooLongError();
-    const fuel = edits.count * REPLAY_COSTS.edit + (tree.changedBytes - changedBytes) * REPLAY_COSTS.changedByte;
-    const write: Write = { kind: 'edits', edits: `${edits.text}${END_OF_EDITS}` };
-    const entry = Entry.ofTree(type, tree, before?.expiresAtMs ?? 0);
-    this.#write(name, entry, before, entry.exists ? write : WHOLE, fuel + this.#fuelToLoad(before));
-    return result;
   }
 
   /** Removes up to `most` expired fields, if the key is a hash. Returns their number. */
@@ -262,32 +254,37 @@ export abstract class WorkingSet implements CollectionSummary {
   #write(name: string, entry: Entry, before: Entry | undefined, write: Write, fuel: number): void {
     entry.generation = this.generation;
     this.hasNews ||= !this.isDelivering;
-    this.record(this.put(name, entry, before, write), fuel);
+    const start = this.beginRecord();
+    this.put(name, entry, before, write);
+    this.endRecord(start, fuel);
   }
 
-  protected record(record: string, fuel: number): void {
-    const { isChanged, records, replayFuel } = this;
-    this.undoList.push(() => {
-      this.isChanged = isChanged;
-      this.records = records;
-      this.replayFuel = replayFuel;
-    });
-    this.isChanged = true;
-    this.replayFuel += fuel + REPLAY_COSTS.record + record.length * REPLAY_COSTS.byte;
-    if (this.isRecording) this.records += record;
+  /** Every change lies between this and `endRecord`, which takes the result. */
+  protected beginRecord(): number {
+    const { journal } = this;
+    const start = journal === undefined ? 0 : journal.end;
+    this.undoLog.add(takeRecordBack, this, start, journal === undefined ? 0 : journal.held.length, this.replayFuel);
+    return start;
+  }
+
+  protected endRecord(start: number, fuel: number): void {
+    const { journal } = this;
+    const bytes = journal === undefined ? 0 : journal.end - start;
+    this.replayFuel += Math.ceil(fuel + REPLAY_COSTS.record + bytes * REPLAY_COSTS.byte);
+    journal?.endRecord();
   }
 
   /** A point to which `undo` can return. It differs from an earlier one exactly if something was written since. */
   get mark(): number {
-    return this.undoList.length;
+    return this.undoLog.mark;
   }
 
   undo(mark: number): void {
-    const { undoList, pages } = this;
-    const { limit } = pages.work;
-    pages.work.limit = Number.POSITIVE_INFINITY;
-    while (undoList.length > mark) (undoList.pop() as () => void)();
-    pages.work.limit = limit;
+    const { work } = this.pages;
+    const { limit } = work;
+    work.limit = Number.POSITIVE_INFINITY;
+    this.undoLog.undo(mark);
+    work.limit = limit;
   }
 
   /**
@@ -295,11 +292,16 @@ export abstract class WorkingSet implements CollectionSummary {
    * throws. Only for a thread, whose failure discards all its changes.
    */
   giveUpUndo(mark: number): void {
-    for (let at = mark; at < this.undoList.length; at++) this.undoList[at] = cannotUndo;
+    this.undoLog.giveUp(mark);
   }
 
   /** Gives up all marks. */
   keepChanges(): void {
-    if (this.undoList.length !== 0) this.undoList.length = 0;
+    this.undoLog.clear();
   }
+}
+
+function takeRecordBack(keys: WorkingSet, end: number, heldCount: number, replayFuel: number): void {
+  keys.journal?.truncate(end, heldCount);
+  keys.replayFuel = replayFuel;
 }

@@ -22,8 +22,8 @@ export function evictionPoliciesOf(
   return policies;
 }
 
-/** For each key: its share of the headers of pages, and its place in the proposer's `Recency`. */
-const KEY_OVERHEAD_BYTES = 64;
+/** For each key: its share of the headers of pages, and its slot in the proposer's index. */
+const KEY_OVERHEAD_BYTES = 32;
 
 /** What counts against the budget of a database. Unlike the memory in use, it falls as soon as a key is evicted. */
 export function liveBytesOf(bytes: number, keys: number): number {

@@ -100,6 +100,7 @@ const OPERATION_ROWS: Readonly<Record<keyof typeof Opcode, OperationTableRow>> =
   repair: ['node', 'replica'],
   serialPrepare: ['node', 'acceptor'],
   serialAccept: ['node', 'acceptor'],
+  serialPromise: ['node', 'acceptor'],
   serialExpiry: ['node', 'acceptor'],
   pageFetch: ['node', 'pages'],
   pageRoots: ['node', 'pages'],

@@ -87,6 +87,13 @@ export class PageNameGenerator {
   }
 }
 
+/** No node has the number 0. So this is the writer of pages that a proposer only lends to a thread, and never logs. */
+export const LENDER: number = 0;
+
+export function isLentPage(name: string): boolean {
+  return name.charCodeAt(0) === LENDER && name.charCodeAt(1) === LENDER;
+}
+
 /** Hot path. */
 export function pageName(writer: string, sequence: number): string {
   return writer + encodeLittleEndianAsLatin1(sequence, 6);
@@ -104,6 +111,25 @@ export function encodeLittleEndianAsLatin1(number: number, bytes: number): strin
     high >>> 8,
   );
   return bytes === all.length ? all : all.slice(0, bytes);
+}
+
+/** The little-endian 32-bit word at an offset of a Latin-1 string, such as a third of a page's name. Hot path. */
+export function wordOf(text: string, at: number): number {
+  return (
+    text.charCodeAt(at) |
+    (text.charCodeAt(at + 1) << 8) |
+    (text.charCodeAt(at + 2) << 16) |
+    (text.charCodeAt(at + 3) << 24)
+  );
+}
+
+/** Where the body of a page lies in memory. It stays there only until the event loop's turn ends. */
+export class PagePlace {
+  bytes: Uint8Array = new Uint8Array(0);
+  view: DataView = new DataView(this.bytes.buffer);
+  start = 0;
+  /** Known only for a page that has been verified. */
+  end = 0;
 }
 
 /** Converts `bytes[start, end)` to a Latin-1 string. Hot path. */

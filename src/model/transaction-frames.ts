@@ -18,6 +18,8 @@ export const TransactionStatus = {
   /** It has not run, and must come as an operation of its own, with the sources of its scripts. */
   alone: 4,
   'database-full': 5,
+  /** It only reads, but must come again in a frame that takes a round. So must the later ones of its connection. */
+  'needs-round': 6,
 } as const;
 
 export function isFrame({ bytes, start, length }: Span): boolean {

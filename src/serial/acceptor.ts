@@ -1,5 +1,6 @@
 import {
   type Ballot,
+  BodyWriter,
   decodeSerialAccept,
   decodeSerialPrepare,
   decodeSerialRead,
@@ -11,6 +12,7 @@ import {
   frameOpcode,
   isRegisterState,
   Namespace,
+  NO_BALLOT,
   NO_OPERATIONS,
   Opcode,
   ownSerialState,
@@ -96,6 +98,10 @@ export class SerialAcceptor {
     if (opcode === Opcode.serialRead) {
       const { namespace, key } = decodeSerialRead(bytes, view, body, end);
       this.read(namespace, this.#hashOf(namespace, key), key, answer);
+    } else if (opcode === Opcode.serialPromise) {
+      const { namespace, key } = decodeSerialRead(bytes, view, body, end);
+      const promised = this.promiseOf(this.#hashOf(namespace, key), key);
+      this.#replies.body(target, opcode, 0, correlation, new BodyWriter().ballot(promised).finish());
     } else if (opcode === Opcode.serialExpiry) {
       const question = decodeExpiryQuestion(bytes, view, body, end);
       this.confirmExpiry(this.#hashOf(question.namespace, question.key), question, answer);
@@ -151,6 +157,18 @@ export class SerialAcceptor {
     const has = store.lookup(hash, viewOf(key), 0, key.length, namespace);
     if (has ? store.found.lsn <= store.syncedLsn : store.isDiskFull) answer({ kind: 'state', state });
     else this.#whenSynced(() => answer({ kind: 'state', state }));
+  }
+
+  /**
+   * The ballot that is promised for a key; none unless it is serial. That may not be on disk yet. Whoever takes a lower one as proof
+   * that no rival was accepted here is still right, since a promise that a crash loses has decided nothing. Hot path.
+   */
+  promiseOf(hash: number, key: Uint8Array): Ballot {
+    const { found } = this.#store;
+    if (!this.#store.lookup(hash, viewOf(key), 0, key.length) || !found.serial) return NO_BALLOT;
+    found.verify();
+    const { promisedCounter: counter, promisedNode: node, promisedGeneration: generation } = found.head;
+    return { counter, node, generation };
   }
 
   /**

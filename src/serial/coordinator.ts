@@ -32,6 +32,7 @@ import { ERROR_BY_STORE_ADMISSION_RESULT, MAX_ENTRIES_REACHED } from '../request
 import { writeOperationReply } from './answer.js';
 import { GatheredRounds } from './collections/gathered-rounds.js';
 import { LongRunner, type LongRunnerOptions } from './collections/long-runner.js';
+import { RoundlessReads } from './collections/roundless-reads.js';
 import { FullDisks } from './full-disks.js';
 import { OperationIdRetention } from './id-retention.js';
 import { POOLED_PAXOS_OBJECTS_MAX } from './limits.js';
@@ -50,6 +51,8 @@ const SERIAL_WAITING_MAX = 8192;
 /** Buckets in the hash table of keys with operations in flight; a power of two. */
 const IN_FLIGHT_TABLE_BUCKETS = 4096;
 
+const NO_HOLDERS = { holders: [] };
+
 export interface SerialCoordinatorOptions extends RoundOptions, LongRunnerOptions, QuorumRequestsOptions {
   readonly longReplies: LongReplies;
   /** The most operation ids that a key keeps for deduplicating retries. */
@@ -67,6 +70,7 @@ export class SerialCoordinator extends QuorumRequests<RoundDriver> implements Se
   readonly proposer: Proposer;
   readonly longRunner: LongRunner;
   readonly streamed: StreamedProposals;
+  readonly roundless: RoundlessReads;
   readonly pool: OperationPool = new OperationPool();
   /** The round drivers of all keys and counters that have operations in flight, by hash. */
   readonly inFlight: IntrusiveHashTable<RoundDriver> = new IntrusiveHashTable(IN_FLIGHT_TABLE_BUCKETS);
@@ -103,6 +107,7 @@ export class SerialCoordinator extends QuorumRequests<RoundDriver> implements Se
     this.proposer = new Proposer(options, this.#retention);
     this.longRunner = new LongRunner(options, (...page) => this.proposer.logPage(...page));
     this.streamed = new StreamedProposals(options);
+    this.roundless = new RoundlessReads(this);
     const { telemetry } = options;
     this.#rounds = telemetry.counter(
       'serial_rounds_total',
@@ -114,6 +119,22 @@ export class SerialCoordinator extends QuorumRequests<RoundDriver> implements Se
 
   /** Queues an operation for the next Paxos round of its key, which this node replicates. Hot path. */
   add(operation: SerialOperation): void {
+    if (operation.task === 'query' && this.roundless.take(operation)) this.pending++;
+    else this.#addToDriver(operation);
+  }
+
+  onRoundlessRead(operation: SerialOperation, hasResult: boolean): void {
+    this.pending--;
+    if (!hasResult || operation.target === undefined) {
+      this.#addToDriver(operation);
+      return;
+    }
+    this.#operations.value++;
+    writeOperationReply(this.options, operation.target, operation, NO_HOLDERS);
+    this.pool.release(operation);
+  }
+
+  #addToDriver(operation: SerialOperation): void {
     if (operation.isRepeated) this.expectRetries();
     let driver = this.roundDriverOf(operation);
     const refusal = this.#refusalForLoad(operation, driver) ?? this.#capacityError(operation);
@@ -182,6 +203,7 @@ export class SerialCoordinator extends QuorumRequests<RoundDriver> implements Se
    * which kinds of operation count. Hot path.
    */
   isInFlight(session: object, hash: number, reads: boolean, writes: boolean): boolean {
+    if (reads && this.roundless.has(session, hash)) return true;
     for (let driver = this.inFlight.first(hash); driver !== undefined; driver = driver.following) {
       if (driver.hash === hash && driver.isInFlight(session, reads, writes)) return true;
     }
@@ -205,6 +227,7 @@ export class SerialCoordinator extends QuorumRequests<RoundDriver> implements Se
   flush(): void {
     const { store } = this.options;
     if (this.#scheduledCount !== 0) this.#startScheduledAttempts();
+    this.roundless.flush();
     // In mode `sync` the commit at the end of the turn syncs anyway.
     if (this.#isAppended && store.durability === 'interval') store.syncNow(this.#onSynced);
     this.#isAppended = false;
@@ -264,15 +287,18 @@ export class SerialCoordinator extends QuorumRequests<RoundDriver> implements Se
     this.#majorities = sets.sets.map((set) => quorumOf(set, Consistency.quorum));
     this.streamed.onEpoch();
     for (const driver of this.inFlight.all()) driver.onEpoch();
+    this.roundless.giveUpAll();
   }
 
   /** Fails all operations, because this node is no longer a member. */
   failAllOperations(why: ReplyError): void {
+    this.roundless.giveUpAll();
     for (const driver of this.inFlight.all()) driver.failAllOperations(why);
   }
 
   override onLost(member: number): void {
     this.expectRetries();
+    this.roundless.onLost(member);
     for (const driver of this.inFlight.all()) {
       const at = driver.set.members.indexOf(member);
       if (at !== -1) driver.onAcceptorFailed(at);
@@ -281,6 +307,7 @@ export class SerialCoordinator extends QuorumRequests<RoundDriver> implements Se
 
   sweep(nowMs: number): void {
     this.#retention.sweep(nowMs, this.options.lamport.current);
+    this.roundless.sweep(nowMs);
     for (const driver of this.inFlight.all()) driver.sweep(nowMs);
   }
 

@@ -306,7 +306,7 @@ export class ProposalDraft {
     }
     const kept = remembered.replies?.slice(0, remembered.count) ?? [];
     const replies = kept.some(({ length }) => length !== 0) ? kept : [];
-    const collection = current instanceof OpenCollection ? current.commit(this.#writer) : current;
+    const collection = current instanceof OpenCollection ? current.commit() : current;
     this.#collection = collection;
     head.hasRoot = collection !== undefined || replies.length !== 0;
     this.#keyMs = head.expiresAtMs;

@@ -1,4 +1,6 @@
 import {
+  BALLOT_BYTES,
+  type Ballot,
   Consistency,
   decodeSerialRequest,
   encodeCounterGet,
@@ -11,8 +13,10 @@ import {
   type OutgoingBuffer,
   ProtocolError,
   RequestOption,
+  readBallot,
   readCounter,
   TTL_BYTES,
+  writeBallot,
   writeCounter,
 } from '@memdb/protocol';
 import { ANSWERED_BYTES } from '@memdb/protocol/internal';
@@ -45,8 +49,15 @@ export function readOperation(
   const isCas = opcode === Opcode.cas;
   const isCommands = opcode === Opcode.query || opcode === Opcode.execute;
   const hasValue = isCas || opcode === Opcode.set || opcode === Opcode.change || isCommands;
-  const at = readKeyAndOperationId(operation, request, bytes, view, start, end);
+  let at = readKeyAndOperationId(operation, request, bytes, view, start, end);
   const options = bytes[start + 1];
+  const hasPromise =
+    opcode === Opcode.query && (options & RequestOption.expected) !== 0 && request.target.identity !== undefined;
+  if (hasPromise && at !== -1) {
+    if (at + BALLOT_BYTES > end) throw new ProtocolError('bad-request', at, 'the promise of a query is cut');
+    operation.senderPromise = { ballot: readBallot(view, at), epoch: request.epoch };
+    at += BALLOT_BYTES;
+  }
   const isExpiryValid = (options & RequestOption.expiresAt) === 0 || (hasValue && (options & RequestOption.ttl) === 0);
   if (at !== -1 && isExpiryValid && readExpectedAndNewValue(operation, opcode, options, bytes, view, at, end)) return;
   decodeSerialRequest(bytes, view, start, end, isCas, hasValue);
@@ -139,8 +150,8 @@ function readExpectedAndNewValue(
   return at === end;
 }
 
-/** Encodes the operation into `out` as a request body, for another node. The result is the rest of that body. */
-export function writeOperation(operation: SerialOperation, out: OutgoingBuffer): Span {
+/** Encodes the operation into `out` as a request body, for another node. The result is the rest of that body. Only a `query` may have a `promise`. */
+export function writeOperation(operation: SerialOperation, out: OutgoingBuffer, promise?: Ballot): Span {
   const { task, opcode, key, change, sequence } = operation;
   if (task === 'add' || task === 'sum') {
     out.append(encodeCounterRequestBody(operation));
@@ -155,13 +166,14 @@ export function writeOperation(operation: SerialOperation, out: OutgoingBuffer):
     (expires ? RequestOption.expiresAt : 0) |
     (sequence === 0 ? 0 : RequestOption.operation) |
     (isWrite && operation.isRepeated ? RequestOption.repeated : 0) |
-    (isCas && change.condition === Condition.value ? RequestOption.expected : 0) |
+    ((isCas && change.condition === Condition.value) || promise !== undefined ? RequestOption.expected : 0) |
     (isCas && change.effect === Effect.remove ? RequestOption.deletes : 0) |
     (operation.namespace === Namespace.counter ? RequestOption.counter : 0) |
     (hasRange ? RequestOption.answered : 0) |
     (task === 'read' && operation.target?.returnsExpiry === true ? RequestOption.deadline : 0);
   const idBytes = (sequence === 0 ? 0 : OPERATION_ID_BYTES) + (hasRange ? ANSWERED_BYTES : 0);
-  const valueBytes = opcode === Opcode.change ? change.bytes : isCas ? 4 + change.compared.length : 0;
+  const promiseBytes = promise === undefined ? 0 : BALLOT_BYTES;
+  const valueBytes = opcode === Opcode.change ? change.bytes : isCas ? 4 + change.compared.length : promiseBytes;
   const start = out.reserve(KEY_REQUEST_FIXED_BYTES + key.length + (expires ? TTL_BYTES : 0) + idBytes + valueBytes);
   const { bytes, view } = out;
   view.setUint32(start, Consistency.serial | (options << 8) | (key.length << 16), true);
@@ -172,6 +184,7 @@ export function writeOperation(operation: SerialOperation, out: OutgoingBuffer):
   }
   if (sequence !== 0) writeOperationIdAndAnsweredRange(operation, view, at, hasRange);
   at += idBytes;
+  if (promise !== undefined) writeBallot(view, at, promise);
   if (opcode === Opcode.change) {
     change.write(bytes, view, at);
     return NO_REST;

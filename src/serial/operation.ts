@@ -1,4 +1,12 @@
-import { briefBytes, Namespace, Opcode, REGISTER_NUMBER_BYTES, spareBuffers, viewOf } from '@memdb/protocol';
+import {
+  type Ballot,
+  briefBytes,
+  Namespace,
+  Opcode,
+  REGISTER_NUMBER_BYTES,
+  spareBuffers,
+  viewOf,
+} from '@memdb/protocol';
 import { Change, Condition, Effect, Expiry, Returns } from '../model/change.js';
 import { Span } from '../model/span.js';
 import type { ReplyTarget } from '../requests/replies.js';
@@ -82,6 +90,9 @@ export class SerialOperation {
    */
   isElsewhere = false;
 
+  /** Of a read: what the node that has forwarded it had promised then, and in which epoch. */
+  senderPromise: { readonly ballot: Ballot; readonly epoch: number } | undefined = undefined;
+
   /**
    * This node's Lamport counter when it first put the operation into a Paxos round; 0 until then. Every version that
    * this node has proposed for the operation has a higher counter.
@@ -119,6 +130,7 @@ export class SerialOperation {
     this.answeredAbove = 0;
     this.answeredUpTo = 0;
     this.isRepeated = false;
+    this.senderPromise = undefined;
     return this;
   }
 
@@ -202,6 +214,7 @@ export class SerialOperation {
     this.answeredUpTo = other.answeredUpTo;
     this.isRepeated = other.isRepeated;
     this.isElsewhere = other.isRepeated;
+    this.senderPromise = other.senderPromise;
     this.since = 0;
     this.isSent = false;
     this.displaced = 0;

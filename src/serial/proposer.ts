@@ -5,6 +5,7 @@ import { mayWakeWaiters } from '../collections/atomic-database.js';
 import type { LamportClock } from '../model/lamport-clock.js';
 import type { Page } from '../model/page.js';
 import { RECORD_HEADER_BYTES, RecordKind } from '../model/record.js';
+import type { Span } from '../model/span.js';
 import type { Turn } from '../ports/turn.js';
 import type { OutgoingStream } from '../replicas/outgoing-stream.js';
 import type { Store } from '../storage/store.js';
@@ -83,6 +84,7 @@ export class Proposer {
   buildProposalWithoutPrepare(round: Round, mayOpen: boolean): boolean {
     const { store, turn } = this.#options;
     const { set, namespace, hash } = round;
+    round.decidedCounter = -1;
     const has = this.#lookupKey(round);
     const { found } = store;
     if (!set.coordinates || !this.hasStamps(found.counter)) return false;
@@ -104,6 +106,7 @@ export class Proposer {
     const isPromised = this.#isFoundRecordOwnProposal() && ballots.isNextBallotPromised(round.hash, lsn);
     if (!isAlone && (!isPromised || ballots.isBallotForbiddenByPurge(round.hash, head.promisedCounter, head)))
       return false;
+    if (isPromised) round.decidedCounter = head.stampCounter;
     this.draft.loadRecord(round.namespace, store.found);
     this.draft.convertFirstProposalToOrdinaryState();
     this.#buildProposal(round, isAlone ? BALLOT_TO_BE_CHOSEN : head.promisedCounter, true);
@@ -119,6 +122,17 @@ export class Proposer {
     const { head } = store.found;
     const isOwn = head.isVote && head.acceptedNode === self && head.acceptedGeneration === generation;
     return isOwn && head.promisesProposer && head.promisedCounter === head.nextCounter;
+  }
+
+  /**
+   * Whether a key's record is a collection that this node has proposed, and that is decided unless its round is in flight. It leaves
+   * the record in `store.found`.
+   */
+  findsOwnCollection(hash: number, key: Span): boolean {
+    const { store, ballots } = this.#options;
+    const { found } = store;
+    const isCollection = store.lookup(hash, key.view, key.start, key.length) && found.serial && found.head.isCollection;
+    return isCollection && this.#isFoundRecordOwnProposal() && ballots.isNextBallotPromised(hash, found.lsn);
   }
 
   /**
@@ -147,6 +161,7 @@ export class Proposer {
     const { draft } = this;
     const { head } = draft;
     const { self, store } = this.#options;
+    round.decidedCounter = -1;
     draft.loadState(round.namespace, base);
     // The proposer of that state may have been lost before it could wake anybody.
     draft.wasEmpty = true;

@@ -143,6 +143,17 @@ export class RoundDriver extends Round {
     );
   }
 
+  /**
+   * The highest version of an atomic database that is decided, if this node's own proposal at `lsn` is that state or continues it;
+   * infinite if that proposal is decided itself. Undefined if a thread is using the open keys, too.
+   */
+  decidedVersionAt(lsn: number): number | undefined {
+    const phase = this.#phase;
+    if (this.#mustPrepare) return undefined;
+    if (phase === 'accepting') return lsn === this.lsn && this.decidedCounter !== -1 ? this.decidedCounter : undefined;
+    return phase === 'due' || phase === 'reading' || phase === 'waiting' ? Number.POSITIVE_INFINITY : undefined;
+  }
+
   get isYielding(): boolean {
     return this.#phase === 'yielding';
   }

@@ -101,7 +101,8 @@ export class SerialRouter implements PaxosForwardingCallbacks<SerialOperation> {
     return this.rule.afterLoss(operation, lost);
   }
 
-  readonly write: PaxosForwardingCallbacks<SerialOperation>['write'] = writeOperation;
+  readonly write: PaxosForwardingCallbacks<SerialOperation>['write'] = (operation, out) =>
+    writeOperation(operation, out, this.#options.coordinator.roundless.promiseFor(operation));
 
   onEnded(operation: SerialOperation, isAnswered: boolean): void {
     if (operation.hasIdFromHere)

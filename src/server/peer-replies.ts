@@ -24,7 +24,8 @@ export function routePeerReply(
       else parts.reads.onReadRepairAcknowledged(link, view, start, end);
       return true;
     case 'acceptor':
-      parts.serial.coordinator.onReply(link, bytes, view, start, end);
+      if (opcode === Opcode.serialPromise) parts.serial.coordinator.roundless.onReply(link, bytes, view, start, end);
+      else parts.serial.coordinator.onReply(link, bytes, view, start, end);
       return true;
     case 'vitals':
       parts.vitals.onReport(link.number, new BodyReader('vitals', bytes, view, start + FRAME_HEADER_BYTES, end));

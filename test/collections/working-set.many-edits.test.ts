@@ -3,6 +3,7 @@ import test from 'ava';
 import { Entry } from '../../src/collections/entry.js';
 import { Hash } from '../../src/collections/hash.js';
 import { replayEdits } from '../../src/collections/journal.js';
+import { JournalRecords } from '../../src/collections/journal-records.js';
 import { memberKey } from '../../src/collections/member-key.js';
 import { OneKey } from '../../src/collections/one-key.js';
 import { NO_PAGES, PageReader } from '../../src/collections/page-reader.js';
@@ -57,11 +58,11 @@ test('after an undo is given up, later writes are still taken back, and earlier 
 test('a hash whose first expiry is replayed from a journal has it', (t) => {
   const keys = new OneKey(new PageReader(NO_PAGES), Entry.absent());
   const replayed = new Hash(new Tree(keys.pages));
-  keys.isRecording = true;
+  const journal = new JournalRecords(65_536);
+  keys.journal = journal;
   const times = [0, 5000].map((atMs) => {
-    keys.records = '';
     keys.edit('', CollectionType.hash, (tree) => new Hash(tree).set(memberKey('field'), 'value', atMs));
-    replayEdits(new PageBodyParser(CHILDLESS_PAGE_PREFIX + keys.records), replayed.tree);
+    replayEdits(new PageBodyParser(CHILDLESS_PAGE_PREFIX + journal.take()[0].text), replayed.tree);
     return replayed.times?.firstMs;
   });
   t.deepEqual(times, [undefined, 5000]);

@@ -3,7 +3,7 @@ import { databaseKeyPrefix } from '../../model/database-prefix.js';
 import type { LamportClock } from '../../model/lamport-clock.js';
 import { Span } from '../../model/span.js';
 import { FRAME_MARK } from '../../model/transaction-frames.js';
-import type { Timers } from '../../ports/timers.js';
+import type { Timer, Timers } from '../../ports/timers.js';
 import type { Turn } from '../../ports/turn.js';
 import { Gathering, type SenderHistory } from '../../serial/collections/gathering.js';
 import { LocalClient } from '../../server/local-client.js';
@@ -34,7 +34,23 @@ export interface TransactionSource {
 /** A frame takes no further connection beyond this size. */
 const FRAME_BYTES_MAX: number = 512 * 1024;
 /** For writes, and for reads. With more, frames are smaller, and each costs as much. */
-const FRAMES_IN_FLIGHT_MAX = 2;
+const PROMPT_FRAMES_MAX = 2;
+/** While answers take long, as over a long link or from a slow disk, a further frame may follow after this time, up to this many. */
+const [FURTHER_FRAME_MS, FRAMES_MAX] = [1, 32];
+
+/** The frames of a lane that write, or those that only read. */
+class Frames {
+  /** Each has one frame in flight, so that no frame waits for another. */
+  readonly idleClients: LocalClient[] = [];
+  inFlight = 0;
+  sentMs = 0;
+
+  /** How long the next frame must wait; infinite if it waits for an answer. */
+  waitMs(nowMs: number): number {
+    if (this.inFlight < PROMPT_FRAMES_MAX) return 0;
+    return this.inFlight < FRAMES_MAX ? Math.max(0, this.sentMs + FURTHER_FRAME_MS - nowMs) : Number.POSITIVE_INFINITY;
+  }
+}
 
 const onlyReads = ({ mayWrite }: TransactionSource): boolean => !mayWrite;
 
@@ -47,23 +63,17 @@ export class FrameLane {
   readonly key: Span;
   readonly #options: FrameLaneOptions;
   readonly #gathering: Gathering;
-
-  /** Each has one frame in flight, so that no frame waits for another. */
-  readonly #idleWriters: LocalClient[];
-  readonly #idleReaders: LocalClient[];
+  readonly #writes: Frames = new Frames();
+  readonly #reads: Frames = new Frames();
   readonly #waiting: TransactionSource[] = [];
+  #timer: Timer | undefined = undefined;
 
   constructor(database: number, options: FrameLaneOptions) {
-    const { operations, lamport, timers, turn } = options;
-    const newClient = (): LocalClient =>
-      new LocalClient(operations, { closed: false, saturation: undefined }, () => lamport.current, 'patient');
+    const { timers, turn } = options;
     this.database = database;
     this.key = new Span().pointToWholeArray(databaseKeyPrefix(database));
     this.#options = options;
     this.#gathering = new Gathering(timers, turn, () => turn.wake());
-
-    this.#idleWriters = Array.from({ length: FRAMES_IN_FLIGHT_MAX }, newClient);
-    this.#idleReaders = Array.from({ length: FRAMES_IN_FLIGHT_MAX }, newClient);
     turn.addFirstStage(() => this.#sendFrames());
   }
 
@@ -77,14 +87,28 @@ export class FrameLane {
   #sendFrames(): void {
     const waiting = this.#waiting;
     if (waiting.length === 0 || this.#gathering.holdsBatch()) return;
-    while (this.#idleReaders.length !== 0 && waiting.some(onlyReads)) this.#send(false);
-    while (this.#idleWriters.length !== 0 && !waiting.every(onlyReads)) this.#send(true);
+    const { timers, turn } = this.#options;
+    while (this.#reads.waitMs(turn.nowMs) === 0 && waiting.some(onlyReads)) this.#send(this.#reads);
+    while (this.#writes.waitMs(turn.nowMs) === 0 && !waiting.every(onlyReads)) this.#send(this.#writes);
+    if (waiting.length === 0 || this.#timer !== undefined) return;
+    const frames = waiting.some(onlyReads) && this.#reads.inFlight < FRAMES_MAX ? this.#reads : this.#writes;
+    if (frames.inFlight < FRAMES_MAX) this.#timer = timers.start(FURTHER_FRAME_MS, this.#onTimer);
   }
 
-  #send(isWrite: boolean): void {
+  readonly #onTimer = (): void => {
+    this.#timer = undefined;
+    this.#options.turn.wake();
+  };
+
+  #newClient(): LocalClient {
+    const { operations, lamport } = this.#options;
+    return new LocalClient(operations, { closed: false, saturation: undefined }, () => lamport.current, 'patient');
+  }
+
+  #send(frames: Frames): void {
     const waiting = this.#waiting;
-    const idle = isWrite ? this.#idleWriters : this.#idleReaders;
-    const client = idle.pop() as LocalClient;
+    const isWrite = frames === this.#writes;
+    const client = frames.idleClients.pop() ?? this.#newClient();
     const sources: TransactionSource[] = [];
     const counts: number[] = [];
     const encode = (out: OutgoingBuffer): void => {
@@ -101,8 +125,11 @@ export class FrameLane {
       waiting.length = kept;
     };
     const beganMs = this.#options.turn.nowMs;
+    frames.inFlight++;
+    frames.sentMs = beganMs;
     const end = (): void => {
-      idle.push(client);
+      frames.inFlight--;
+      frames.idleClients.push(client);
       for (const { history } of sources) this.#gathering.onAnswered(history, beganMs);
       for (const source of sources) source.onFrameEnded();
       if (waiting.length !== 0) this.#options.turn.wake();

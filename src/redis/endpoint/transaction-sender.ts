@@ -76,13 +76,15 @@ export class TransactionSender implements TransactionSource {
   /** Whether the lane has this queue, or a transaction is in flight alone. */
   #isBusy = false;
   #mustGoAlone = false;
+  /** Whether the oldest transaction reads what a round in flight has written. */
+  #needsRound = false;
 
   constructor(options: TransactionSenderOptions) {
     this.#options = options;
   }
 
   get mayWrite(): boolean {
-    return this.#writes !== 0;
+    return this.#writes !== 0 || this.#needsRound;
   }
 
   /** The commands of the transaction that is sent alone. */
@@ -122,6 +124,7 @@ export class TransactionSender implements TransactionSource {
   appendTransactions(frame: OutgoingBuffer): number {
     const transactions = this.#transactions;
     let bytes = 0;
+    this.#needsRound = false;
     for (
       this.#sent = this.#first;
       this.#sent < transactions.length && transactions[this.#sent].bytes <= TRANSACTION_BYTES_MAX;
@@ -134,6 +137,8 @@ export class TransactionSender implements TransactionSource {
 
   onTransactionReply(bytes: Uint8Array, view: DataView, start: number, end: number): void {
     const status = bytes[start];
+    this.#needsRound ||= status === TransactionStatus['needs-round'];
+    if (this.#needsRound) return;
     if (status === TransactionStatus.alone) this.#mustGoAlone = true;
     else if (status === TransactionStatus['database-full']) this.#failOldest(errorOfRefusal(DATABASE_FULL));
     else if (status > TransactionStatus.written) {

@@ -32,6 +32,8 @@ const [THREADS_OF_DATABASE_MAX, THREADS_MAX] = [4, 32];
 const IDLE_THREAD_MS = 60_000;
 /** A thread that has had this much input and output is ended, which returns its memory at once. */
 const REUSED_THREAD_BYTES_MAX: number = 16 * 1024 * 1024;
+/** So is one that keeps this many bytes of what it has fetched. */
+const KEPT_BYTES_MAX: number = 64 * 1024 * 1024;
 const PAGE_BYTES_PER_ANSWER: number = 128 * 1024;
 
 interface Job {
@@ -47,6 +49,8 @@ interface Worker {
   job: Job | undefined;
   /** Ends the job's scripts, or the idle thread. */
   timer: Timer | undefined;
+  /** Of the pages that it keeps for later jobs. */
+  pageBytes: number;
 }
 
 /** The threads in which long commands run, one in each (docs/design/commands.md#long-commands). They start on demand. */
@@ -127,7 +131,7 @@ export class CommandThreads {
         else this.#fail(worker.job, threadError(error));
       },
     });
-    const worker: Worker = { thread, job: undefined, timer: undefined };
+    const worker: Worker = { thread, job: undefined, timer: undefined, pageBytes: 0 };
     this.#workers.add(worker);
     return worker;
   }
@@ -143,9 +147,14 @@ export class CommandThreads {
           const body = store?.pages.read(query.names[bodies.length]) ?? null;
           bodies.push(body);
           bytes += body?.length ?? 0;
-          job.movedBytes += body?.length ?? 0;
+          worker.pageBytes += body?.length ?? 0;
         }
         return bodies;
+      }
+      case 'keys': {
+        const answer = store?.answer(query.question);
+        if (answer instanceof Uint8Array) job.movedBytes += answer.length;
+        return answer;
       }
       case 'names':
         return store?.names.reserve(query.count);
@@ -174,7 +183,8 @@ export class CommandThreads {
     if (result.kind === 'done')
       job.movedBytes += result.pageRuns.reduce((sum, run) => sum + run.length, result.reply.length);
     const hasIdleThread = [...this.#workers].some((other) => other !== worker && other.job === undefined);
-    const hasMuchGarbage = result.kind === 'refused' || job.movedBytes > REUSED_THREAD_BYTES_MAX;
+    const hasMuchGarbage =
+      result.kind === 'refused' || job.movedBytes > REUSED_THREAD_BYTES_MAX || worker.pageBytes > KEPT_BYTES_MAX;
     if (hasMuchGarbage || (hasIdleThread && this.#waiting.size === 0)) this.#end(worker);
     else
       this.#setTimer(

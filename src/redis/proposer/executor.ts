@@ -44,13 +44,13 @@ import { findSentCommand } from '../commands/table.js';
 import { mainThreadMachine, ScriptLibrary } from '../lua/script-library.js';
 import { CommandThreads, type CommandThreadsOptions } from './command-threads.js';
 import { factsAtDoor, runInThread } from './door-thread.js';
-import { FrameTransactions } from './frame-transactions.js';
 import {
   appendCommands,
   appendLength,
   countReplies,
   decodeCommands,
   ROOT,
+  readCommands,
   rightsCommand,
   type SentCommand,
 } from './sent-commands.js';
@@ -149,13 +149,16 @@ export class RedisExecutor implements CommandExecutor, LocalCommands, Transactio
       ? FRAME_REPLY_BYTES_MAX
       : Math.min(FRAME_REPLY_BYTES_MAX, facts.valueBytesMax);
     keys.hasShownNewVersion = false;
-    for (const transactions = new FrameTransactions(commands, keys); transactions.next(); ) {
-      const from = transactions.start;
+    for (let next = start + 1, end = start + commands.length; next + 4 < end; ) {
+      const from = next + 4;
+      next = Math.min(from + commands.view.getUint32(next, true), end);
       const { mark, bytes: before, plainEntry } = keys;
       const { misses } = this.scripts;
-      const replies = this.#runWithinLimit(runner, keys, transactions.commands);
+      const replies = this.#runWithinLimit(runner, keys, readCommands(commands, from, next, keys.pages.work));
       let status: keyof typeof TransactionStatus = keys.mark === mark ? 'unchanged' : 'written';
+      const isUndecided = keys.undecided.takeSeen();
       if (replies === 'long' || this.scripts.misses !== misses) status = 'alone';
+      else if (isUndecided || (status === 'written' && keys.undecided.isReading)) status = 'needs-round';
       else if (status === 'written' && keys.plainEntry === undefined)
         status =
           services.refusalOfGrowth(keys.bytes - before - runner.space.deliveryBytes, plainEntry !== undefined) ??

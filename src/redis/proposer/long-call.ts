@@ -1,20 +1,22 @@
 import { CollectionType, capabilitiesOf, OutgoingBuffer, ownCopy, viewOf } from '@memdb/protocol';
 import { AtomicDatabase } from '../../collections/atomic-database.js';
-import { type Collection, decodeRoot, encodeRoot } from '../../collections/collection.js';
+import { BorrowedKeys, type ThreadJournal } from '../../collections/buckets/borrowed-keys.js';
+import type { KeyAnswer, KeyQuestion } from '../../collections/buckets/key-lender.js';
+import { type Collection, decodeRoot, encodeRoot, NO_FACTS } from '../../collections/collection.js';
 import { Entry } from '../../collections/entry.js';
 import { EventRecorder } from '../../collections/event-recorder.js';
 import type { LongCall, StoredContent, Traces, WriteRefusal } from '../../collections/executor.js';
 import { OneKey } from '../../collections/one-key.js';
-import { open, writeWhole } from '../../collections/open.js';
+import { emptyDatabase, open, writeWhole } from '../../collections/open.js';
 import { AbsentPageError, PageReader, type PageSource } from '../../collections/page-reader.js';
 import { PageWriter } from '../../collections/page-writer.js';
-import { Recency } from '../../collections/recency.js';
 import { PageBodyParser } from '../../collections/tree-node.js';
 import type { WorkingSet } from '../../collections/working-set.js';
 import { isAtomicDatabase } from '../../model/database-prefix.js';
 import type { KeyEvent } from '../../model/key-events.js';
 import { latin1Of, PAGE_NAME_BYTES, type Page, pageName } from '../../model/page.js';
 import { Span } from '../../model/span.js';
+import { TwoGenerations } from '../../model/two-generations.js';
 import type { LuaPort } from '../../ports/lua.js';
 import type { LogLevel } from '../../ports/telemetry.js';
 import { NEEDS_PROPOSER } from '../commands/core/key-space.js';
@@ -28,7 +30,7 @@ import type { ScriptMachine } from '../lua/script-machine.js';
 import { appendLength, decodeCommands } from './sent-commands.js';
 import { TransactionRunner, type TransactionRuntime, versionAt, writeReplies } from './transaction-runner.js';
 
-/** What a thread does with a long command: it opens the key, runs the commands, and writes the whole tree. */
+/** What a thread does with a long command: it opens the key, runs the commands, and writes the pages of their result. */
 
 export interface LongRequest extends Omit<LongCall, 'store'> {
   readonly hasStore: boolean;
@@ -43,6 +45,7 @@ export type LongResult =
       readonly kind: 'done';
       readonly reply: Uint8Array;
       readonly next: StoredContent | undefined;
+      readonly journal?: ThreadJournal | undefined;
       readonly readyKeys: readonly string[];
       readonly traces?: Traces | undefined;
       readonly events?: readonly KeyEvent[] | undefined;
@@ -54,6 +57,8 @@ export type LongResult =
 export type LongQuery =
   /** The bodies of the first of these pages, as many as are convenient; null for an absent one. */
   | { readonly kind: 'pages'; readonly names: readonly string[] }
+  /** Undefined if the proposer no longer has the keys. */
+  | { readonly kind: 'keys'; readonly question: KeyQuestion }
   | { readonly kind: 'names'; readonly count: number }
   | { readonly kind: 'source'; readonly sha: string }
   /** The time of scripts counts from here. */
@@ -66,6 +71,7 @@ export type LongQuery =
     };
 
 export type LongAnswer =
+  | KeyAnswer
   | readonly (string | null)[]
   | { readonly writer: string; readonly first: number }
   | string
@@ -85,12 +91,13 @@ const NAMES_AT_ONCE = 65_536;
 const PAGE_RUN_BYTES: number = 256 * 1024;
 const FETCHED_BYTES_MAX: number = 256 * 1024 * 1024;
 
-/** The pages of the main thread's store. Each question takes a turn of that thread, so it brings a page's siblings too. */
+/**
+ * The pages of the main thread's store. Each question takes a turn of that thread, so it brings a page's siblings too. A page never
+ * changes, so later calls use it again.
+ */
 class RemotePages implements PageSource {
   readonly #ask: Ask;
-  #fetched: Map<string, string> = new Map();
-  #older: Map<string, string> = new Map();
-  #fetchedBytes = 0;
+  readonly #fetched: TwoGenerations<string, string> = new TwoGenerations(2 * FETCHED_BYTES_MAX, ({ length }) => length);
   /** For the children of the pages that were read: all children of their parent. */
   readonly #siblings: Map<string, readonly string[]> = new Map();
 
@@ -98,28 +105,30 @@ class RemotePages implements PageSource {
     this.#ask = ask;
   }
 
+  /** Begins a call. */
+  begin(root: string | undefined): void {
+    this.#siblings.clear();
+    if (root !== undefined) this.#noteChildrenOf(root);
+  }
+
   read(name: string): string | undefined {
-    const body = this.#fetched.get(name) ?? this.#older.get(name) ?? this.#fetch(name);
-    if (body !== undefined) this.noteChildrenOf(body);
+    const body = this.#fetched.get(name) ?? this.#fetch(name);
+    if (body !== undefined) this.#noteChildrenOf(body);
     return body;
   }
 
-  noteChildrenOf(body: string): void {
+  #noteChildrenOf(body: string): void {
     const children = new PageBodyParser(body).names();
     for (const child of children) this.#siblings.set(child, children);
   }
 
   #fetch(name: string): string | undefined {
-    const others = (this.#siblings.get(name) ?? []).filter((other) => other !== name && !this.#fetched.has(other));
+    const others = (this.#siblings.get(name) ?? []).filter(
+      (other) => other !== name && this.#fetched.get(other) === undefined,
+    );
     const names = [name, ...others];
     const bodies = this.#ask({ kind: 'pages', names }) as readonly (string | null)[];
-    if (this.#fetchedBytes > FETCHED_BYTES_MAX)
-      [this.#older, this.#fetched, this.#fetchedBytes] = [this.#fetched, new Map(), 0];
-    for (const [at, body] of bodies.entries()) {
-      if (body === null) continue;
-      this.#fetched.set(names[at], body);
-      this.#fetchedBytes += body.length;
-    }
+    for (const [at, body] of bodies.entries()) if (body !== null) this.#fetched.set(names[at], body);
     return bodies[0] ?? undefined;
   }
 }
@@ -128,6 +137,7 @@ class RemotePages implements PageSource {
 export function longCallServer(machine: () => ScriptMachine, ask: Ask): (request: LongRequest) => LongResult {
   const generator = new Rand48();
   const random = { uint32: (): number => Math.floor(generator.nextFraction() * 2 ** 32) };
+  const source = new RemotePages(ask);
   let hasScriptBegun = false;
   const scripts = new ScriptLibrary({
     machine: () => {
@@ -154,7 +164,7 @@ export function longCallServer(machine: () => ScriptMachine, ask: Ask): (request
     hasScriptBegun = false;
     try {
       const recorder = request.hasListeners === true ? new EventRecorder() : undefined;
-      return { ...runLongCall(request, runtime, ask, recorder), events: recorder?.finish() };
+      return { ...runLongCall(request, runtime, source, ask, recorder), events: recorder?.finish() };
     } catch (error) {
       if (error instanceof AbsentPageError || error === NEEDS_PROPOSER) return { kind: 'stale' };
       if (error === OUT_OF_ROOM) return { kind: 'refused', refusal: 'memory-full' };
@@ -164,22 +174,22 @@ export function longCallServer(machine: () => ScriptMachine, ask: Ask): (request
 }
 
 function runLongCall(
-  { commands, facts, content, hasStore, eviction, roomBytes = Number.POSITIVE_INFINITY }: LongRequest,
+  request: LongRequest,
   runtime: TransactionRuntime,
+  source: RemotePages,
   ask: Ask,
   events: EventRecorder | undefined,
 ): LongResult & { kind: 'done' } {
-  const source = new RemotePages(ask);
+  const { commands, facts, content, hasStore, roomBytes = Number.POSITIVE_INFINITY } = request;
   const pages = new PageReader(source, DECODED_PAGES_MAX);
-  if (content.isRoot) source.noteChildrenOf(content.value as string);
-  const keys = openContent(content, isAtomicDatabase(facts.database) && hasStore, pages);
+  source.begin(content.isRoot ? content.value : undefined);
+  const keys = openContent(request, pages, ask);
   keys.nowMs = facts.expiryMs;
   keys.removesExpired = true;
   if (keys instanceof AtomicDatabase) {
     keys.version = facts.stamp.counter + 1;
     keys.absences = content.absences ?? keys.absences;
     keys.events = events;
-    keys.recency = eviction && new Recency(eviction === 'volatile-lru');
   }
   const runner = new TransactionRunner(keys, facts, runtime, hasStore);
   runner.mayBeStale = true;
@@ -189,7 +199,8 @@ function runLongCall(
   writeReplies(out, replies, runner.space, versionAt(commands, 0));
   const reply = out.bytes.subarray(0, out.end);
   const database = keys instanceof AtomicDatabase ? keys : undefined;
-  const traces = database && { used: database.recency?.positions, absences: database.absences };
+  const borrowed = database?.keys instanceof BorrowedKeys ? database.keys : undefined;
+  const traces = database && { used: borrowed?.used && Int32Array.from(borrowed.used), absences: database.absences };
   const done = { kind: 'done', reply, traces, readyKeys: [...(database?.readyKeys ?? [])], pageRuns: [] } as const;
   if (!keys.isChanged) return { ...done, next: undefined };
   keys.keepChanges();
@@ -199,17 +210,43 @@ function runLongCall(
     return { ...done, next };
   }
   const writer = new PageWriter(pages, pageNames(ask), facts.pageBytesMax);
-  const root = encodeRoot({ collection: writeWhole(keys, writer, capabilitiesOf(facts.format).journals), replies: [] });
+  const journal = borrowed && { ...borrowed.writeJournal(writer), facts: keys.facts, bytes: keys.bytes };
+  const collection = journal ? standInFor(journal) : writeWhole(keys, writer, capabilitiesOf(facts.format).journals);
+  const root = encodeRoot({ collection, replies: [] });
   writer.keepOnlyPagesOf(root);
-  return { ...done, next: { value: root, isRoot: true, expiresAtMs }, pageRuns: packPages(writer.pages) };
+  return { ...done, next: { value: root, isRoot: true, expiresAtMs }, journal, pageRuns: packPages(writer.pages) };
 }
 
-function openContent({ value, isRoot, expiresAtMs }: StoredContent, isAtomic: boolean, pages: PageReader): WorkingSet {
-  if (value === undefined) return isAtomic ? new AtomicDatabase(pages) : new OneKey(pages, Entry.absent());
-  if (!isRoot) return new OneKey(pages, Entry.ofString(value, expiresAtMs));
-  const keys = open(decodeRoot(value).collection as Collection, pages);
+/** A collection with the size of the database, and the pages of the journal. */
+function standInFor({ page, facts, bytes }: ThreadJournal): Collection {
+  return { type: CollectionType.database, bytes, top: undefined, base: page, levels: [], facts };
+}
+
+function openContent(
+  { content, facts, hasStore, hashSeed = '', countsUses }: LongRequest,
+  pages: PageReader,
+  ask: Ask,
+): WorkingSet {
+  const { value, isRoot, expiresAtMs } = content;
+  if (value !== undefined && !isRoot) return new OneKey(pages, Entry.ofString(value, expiresAtMs));
+  const stored = value === undefined ? undefined : (decodeRoot(value).collection as Collection);
+  if (stored === undefined && !(isAtomicDatabase(facts.database) && hasStore)) return new OneKey(pages, Entry.absent());
+  const counts =
+    stored === undefined ? { ...NO_FACTS, seed: hashSeed } : stored.top === undefined ? stored.facts : NO_FACTS;
+  if (counts.seed !== '') {
+    const keys = new BorrowedKeys(pages, counts, stored && ((question) => askForKeys(ask, question)));
+    keys.used = countsUses === true ? new Set() : undefined;
+    return new AtomicDatabase(pages, stored, () => keys.setCounts(counts, stored?.bytes ?? 0));
+  }
+  const keys = stored === undefined ? emptyDatabase(pages, '') : open(stored, pages);
   if (keys instanceof OneKey && keys.type !== CollectionType.database) keys.expiresAtMs = expiresAtMs;
   return keys;
+}
+
+function askForKeys(ask: Ask, question: KeyQuestion): KeyAnswer {
+  const answer = ask({ kind: 'keys', question });
+  if (answer === undefined) throw new AbsentPageError();
+  return answer as KeyAnswer;
 }
 
 function pageNames(ask: Ask): () => string {

@@ -73,14 +73,13 @@ export class CollectionMaintenance {
   tick(nowMs: number): void {
     const { store, sets, commands } = this.#options;
     if (!capabilitiesOf(sets.format).journals) return;
-    const memory = { memoryBytesMax: store.bounds.memoryBytesMax, isShort: store.isShortOfMemory };
     commands.collections.sweep(
-      memory,
+      store.bounds.memoryBytesMax,
       (key, hash) => this.#isDriving(key, hash) || this.#isResponsible(key, hash),
       this.#startRound,
     );
-    commands.budgets.tick(nowMs, (key, hash) => this.#isDriving(key, hash) || this.#isResponsible(key, hash));
-    store.openKeyBytes = commands.collections.heldBytes + commands.budgets.heldBytes;
+    commands.budgets.tick(nowMs);
+    store.openKeyBytes = commands.collections.heldBytes;
     this.#removeExpiredFields();
     if (store.census.atomicDatabases === 0) return;
     if (nowMs - this.#censusMs >= CENSUS_MS) {
@@ -116,13 +115,14 @@ export class CollectionMaintenance {
     return this.#options.coordinator.roundDriverOf(this.#operationOn(key, hash)) !== undefined;
   }
 
-  /** Whether a database has a key that has expired or must be evicted, or a journal that a lost proposer has left. */
+  /** Whether a database has a key that has expired or must be evicted or converted, or a journal that a lost proposer has left. */
   #isDue(key: Uint8Array, hash: number): boolean {
-    const { store, turn, commands } = this.#options;
+    const { store, turn, commands, sets } = this.#options;
     const root = this.#isResponsible(key, hash) ? storedDatabaseRoot(store, key, hash) : undefined;
     if (root === undefined || root === 'incomplete') return false;
     const { collection } = root;
-    const { dueMs, keys: count, isRestoring } = factsOf(collection, commands.pages);
+    const { dueMs, keys: count, isRestoring, seed, isConverting } = factsOf(collection, commands.pages);
+    if (isConverting || (seed === '' && capabilitiesOf(sets.format).buckets)) return true;
     if (dueMs !== 0 && dueMs <= turn.wallMs) return true;
     const evictor = commands.budgets.evictorOf(key[key.length - 1]);
     if (evictor?.isOverBudget({ bytes: collection.bytes, count, isRestoring })) {

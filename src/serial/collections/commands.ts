@@ -1,6 +1,9 @@
 import { briefCopy, CollectionType, capabilitiesOf, SerialContent, textBytes, type WireStamp } from '@memdb/protocol';
 import type { ReplicaSets } from '../../cluster/epochs/replica-sets.js';
 import { AtomicDatabase } from '../../collections/atomic-database.js';
+import type { ThreadJournal } from '../../collections/buckets/borrowed-keys.js';
+import { BucketKeys } from '../../collections/buckets/bucket-keys.js';
+import { SEED_BYTES } from '../../collections/buckets/name-hash.js';
 import { type Collection, decodeRoot, encodeRoot } from '../../collections/collection.js';
 import { BorrowedString, Entry } from '../../collections/entry.js';
 import { EventRecorder } from '../../collections/event-recorder.js';
@@ -25,6 +28,7 @@ import type { Notices } from '../../model/notices.js';
 import { latin1Of, PAGE_KEY_BYTES, PageNameGenerator } from '../../model/page.js';
 import { RECORD_HEADER_BYTES } from '../../model/record.js';
 import { Span } from '../../model/span.js';
+import type { Random } from '../../ports/random.js';
 import type { Telemetry } from '../../ports/telemetry.js';
 import type { Turn } from '../../ports/turn.js';
 import { StorageError } from '../../storage/log/storage-error.js';
@@ -49,6 +53,7 @@ export interface CommandRunnerOptions {
   readonly replayFuelMax: number;
   readonly notices: Notices;
   readonly telemetry: Telemetry;
+  readonly random: Random;
 }
 
 /** `later`: the operation waits for the next attempt, or for its `long` run. `round`: a read has to write. */
@@ -100,7 +105,14 @@ export class ProposalCommandRunner {
     );
     this.collections = new OpenCollections({
       onReplay: () => replays.value++,
-      pages: this.pages,
+      writer: this.writer,
+      hasBuckets: () => capabilitiesOf(sets.format).buckets,
+      newSeed: () => {
+        const seed = new Uint8Array(SEED_BYTES);
+        options.random.fill(seed);
+        return latin1Of(seed, 0, SEED_BYTES);
+      },
+      isShortOfMemory: () => store.isShortOfMemory,
       nowMs: () => turn.nowMs,
       hasRoomFor: (bytes) => !store.wouldExceedMemoryLimit(bytes),
       mayJournal: () => capabilitiesOf(sets.format).journals,
@@ -204,13 +216,27 @@ export class ProposalCommandRunner {
     return 'done';
   }
 
+  /**
+   * Runs a `query` of an atomic database whose open keys may be ahead of `decidedVersion`. Returns false if it needs a round after
+   * all. A frame leaves out the transactions that do.
+   */
+  readWithoutRound(draft: ProposalDraft, operation: SerialOperation, decidedVersion: number): boolean {
+    const open = this.#peek(draft, operation.hash);
+    if (!(open?.keys instanceof AtomicDatabase) || open.isLagging) return false;
+    const { undecided } = open.keys;
+    undecided.beginRead(decidedVersion);
+    const progress = this.apply(draft, operation, 'read');
+    const isSeen = undecided.endRead();
+    if (operation.long !== undefined) operation.long.content ??= draft.snapshot(open.keys.absences);
+    return progress === 'done' && !isSeen;
+  }
+
   /** Has an operation record its events and its uses of keys, as far as those are wanted. */
   #observe(keys: AtomicDatabase, database: number, draft: ProposalDraft): void {
     keys.events = draft.events && new EventRecorder();
     keys.openedMs ||= keys.nowMs;
     this.#evictor = this.budgets.evictorOf(database);
-    if (this.#evictor === undefined) keys.recency = undefined;
-    else this.#evictor.attach(keys);
+    this.#evictor?.attach(keys);
   }
 
   #takeAdopted(draft: ProposalDraft): void {
@@ -245,7 +271,7 @@ export class ProposalCommandRunner {
       return this.collections.openString(new Entry(collection.type, '', undefined, collection.bytes, head.expiresAtMs));
     const open =
       collection instanceof OpenCollection ? collection : this.collections.open(operation, collection, fuelMax / 3);
-    if (open === undefined) return 'replay';
+    if (open?.catchUp(fuelMax / 3) !== true) return 'replay';
     if (open.keys instanceof OneKey) open.keys.expiresAtMs = head.expiresAtMs;
     draft.onOpened(open);
     return open;
@@ -310,26 +336,45 @@ export class ProposalCommandRunner {
     );
   }
 
-  #keepTraces(
-    { collection }: ProposalDraft,
-    operation: SerialOperation,
-    { used, absences }: Traces,
-    hasWritten: boolean,
-  ): void {
-    const { key, hash } = operation;
-    const { wallMs } = this.#options.turn;
-    const recency = this.budgets.evictorOf(databaseAt(key.view, key.start, key.length))?.recency;
-    for (const position of used ?? []) recency?.use(position, wallMs);
-    if (collection === undefined) return;
-    const open =
-      collection instanceof OpenCollection
-        ? collection
-        : hasWritten
-          ? this.collections.open(operation, collection, Number.POSITIVE_INFINITY)
-          : this.collections.peek(hash, collection);
+  #keepTraces(open: OpenCollection | undefined, { used, absences }: Traces, hasWritten: boolean): void {
     if (!(open?.keys instanceof AtomicDatabase)) return;
+    const { wallMs } = this.#options.turn;
+    const { keys } = open.keys;
+    if (used !== undefined && keys instanceof BucketKeys) keys.useHashes(used, wallMs);
     open.keys.absences = absences;
     if (!hasWritten) open.keys.readInThreadMs = wallMs;
+  }
+
+  /** The draft's collection, if it is open here already. */
+  #peek({ collection }: ProposalDraft, hash: number): OpenCollection | undefined {
+    return collection instanceof OpenCollection ? collection : this.collections.peek(hash, collection);
+  }
+
+  /** Returns false if the keys on which the thread has worked are no longer open. */
+  #appendJournal(draft: ProposalDraft, operation: SerialOperation, journal: ThreadJournal): boolean {
+    const { seed } = journal.facts;
+    const open = draft.hasValue
+      ? this.#peek(draft, operation.hash)
+      : this.collections.openEmptyDatabase(operation, seed);
+    if (open === undefined || open.isLagging || open.keys.facts.seed !== seed) return false;
+    open.keys.nowMs = this.#options.turn.wallMs;
+    open.append(journal);
+    draft.setCollection(open, 0, !draft.hasValue);
+    return true;
+  }
+
+  /** Returns false if the root cannot take the place of the draft's. */
+  #replaceRoot(draft: ProposalDraft, operation: SerialOperation, { value, expiresAtMs }: StoredContent): boolean {
+    const { collection: current } = draft;
+    // The database may have got buckets meanwhile, and scans may have their cursors.
+    const facts = current instanceof OpenCollection ? current.keys.facts : current?.top ? undefined : current?.facts;
+    if (facts?.seed) return false;
+    const collection = decodeRoot(value as string).collection as Collection;
+    draft.setCollection(collection, expiresAtMs, collection.type !== current?.type);
+    // What only the proposer knows of a database needs its open keys.
+    if (collection.type === CollectionType.database && collection.top === undefined)
+      this.collections.open(operation, collection, Number.POSITIVE_INFINITY);
+    return true;
   }
 
   /** Returns undefined if the commands must run again. */
@@ -344,16 +389,15 @@ export class ProposalCommandRunner {
       operation.result.kind = outcome.refusal;
       return 'done';
     }
-    const { next, reply, readyKeys } = outcome;
+    const { next, journal, reply, readyKeys, traces } = outcome;
     if (next !== undefined && !isInRound) return 'round';
     if (next?.isRoot === true) {
       // Another proposer's checkpoint keeps the stamp, and may have freed pages that this root shares.
       if (!this.#options.store.pages.hasAllPagesOfRoot(textBytes(next.value as string))) return undefined;
-      const collection = decodeRoot(next.value as string).collection as Collection;
-
-      draft.setCollection(collection, next.expiresAtMs, collection.type !== draft.collection?.type);
+      if (!(journal ? this.#appendJournal(draft, operation, journal) : this.#replaceRoot(draft, operation, next)))
+        return undefined;
     } else if (next !== undefined) draft.setString(next.value, next.expiresAtMs);
-    if (outcome.traces !== undefined) this.#keepTraces(draft, operation, outcome.traces, next !== undefined);
+    if (traces !== undefined) this.#keepTraces(this.#peek(draft, operation.hash), traces, next !== undefined);
     for (const name of readyKeys) draft.readyKeys.push(name);
     if (next !== undefined) draft.addEvents(outcome.events);
     operation.result.kind = next === undefined ? 'unmet' : 'applied';
@@ -393,6 +437,7 @@ export class ProposalCommandRunner {
       return 'done';
     }
     keys.version = draft.head.stampCounter + 1;
+    if (!this.isTurnOver) open.convert();
     const { bytes } = keys;
     const { dueMs } = keys.facts;
     this.#observe(keys, database, draft);
@@ -410,8 +455,7 @@ export class ProposalCommandRunner {
 
   /** What a long run of the key with this hash must know beside the draft's value. */
   absencesOf(hash: number, draft: ProposalDraft): StoredContent['absences'] {
-    const { collection } = draft;
-    const open = collection instanceof OpenCollection ? collection : this.collections.peek(hash, collection);
+    const open = this.#peek(draft, hash);
     return open?.keys instanceof AtomicDatabase ? open.keys.absences : undefined;
   }
 }

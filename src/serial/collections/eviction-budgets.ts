@@ -64,12 +64,6 @@ export class EvictionBudgets {
     return isFull && this.expectsRoom;
   }
 
-  get heldBytes(): number {
-    let bytes = 0;
-    for (const { evictor } of this.#databases.values()) bytes += evictor.recency.bytes;
-    return bytes;
-  }
-
   onEpoch({ settings, hashSeed }: WireTopology): void {
     const { notices } = this.#options;
     const policies = evictionPoliciesOf(settings);
@@ -86,14 +80,13 @@ export class EvictionBudgets {
     else notices.listen(BUDGETS_TOPIC, this);
   }
 
-  tick(nowMs: number, isProposer: (key: Uint8Array, hash: number) => boolean): void {
+  tick(nowMs: number): void {
     if (this.#databases.size === 0) return;
     const { self, sets, store, notices } = this.#options;
     if (!store.wouldExceedMemoryLimit(0)) this.#hadRoomMs = nowMs;
     this.expectsRoom = nowMs - this.#hadRoomMs < PATIENCE_MS;
     if (nowMs - this.#reportedMs < REPORT_MS) return;
     this.#reportedMs = nowMs;
-    for (const { key, hash, evictor } of this.#databases.values()) if (!isProposer(key, hash)) evictor.forget();
     const held = [...this.#databases].filter(([, { hash }]) => sets.ofHash(hash).selfIndex !== -1);
     const sizes = held.map(([, one]) => this.#sizeOf(one));
     if (held.length === 0 || !sizes.every((size) => size !== undefined)) return;

@@ -1,9 +1,12 @@
 import { capabilitiesOf } from '@memdb/protocol';
 import type { ReplicaSet, ReplicaSets } from '../../cluster/epochs/replica-sets.js';
+import { AtomicDatabase } from '../../collections/atomic-database.js';
+import { BucketKeys } from '../../collections/buckets/bucket-keys.js';
+import { KeyLender } from '../../collections/buckets/key-lender.js';
 import { decodeRoot } from '../../collections/collection.js';
-import type { CommandExecutor, LongOutcome } from '../../collections/executor.js';
+import type { CommandExecutor, LongCallStore, LongOutcome } from '../../collections/executor.js';
 import { AbsentPageError } from '../../collections/page-reader.js';
-import type { Page } from '../../model/page.js';
+import { LENDER, type Page, PageNameGenerator } from '../../model/page.js';
 import { RECORD_HEADER_BYTES, RecordKind } from '../../model/record.js';
 import { Span } from '../../model/span.js';
 import type { Timer, Timers } from '../../ports/timers.js';
@@ -37,6 +40,7 @@ const STAGING_PATIENCE_MS = 5000;
 /** Carries out a `LongRun` while its key's rounds pause. */
 export class LongRunner {
   readonly #options: LongRunnerOptions;
+  readonly #lentNames: PageNameGenerator = new PageNameGenerator(LENDER, 0);
   readonly #logPage: (set: ReplicaSet, hash: number, page: Page) => boolean;
 
   /** `logPage` appends a page to the log and the streams, and returns false if there is no room. */
@@ -92,7 +96,7 @@ export class LongRunner {
   }
 
   #runCommands(operation: SerialOperation, run: LongRun, content: Snapshot, end: () => void): () => void {
-    const { executor, commands, store } = this.#options;
+    const { executor, commands } = this.#options;
     const { hash, change } = operation;
     const facts = commands.factsOf(operation, content.stamp);
     const call = {
@@ -102,8 +106,9 @@ export class LongRunner {
       content,
       roomBytes: commands.roomOfLongWrite(facts.database),
       hasListeners: commands.announcer.hasListeners(facts.database),
-      eviction: commands.budgets.evictorOf(facts.database)?.policy,
-      store: { pages: store.pages, names: commands.names },
+      countsUses: commands.budgets.evictorOf(facts.database) !== undefined,
+      hashSeed: content.value === undefined ? commands.collections.drawSeed() : '',
+      store: this.#storeFor(hash, content),
     };
     return executor.runLong(call, (outcome) => {
       const refusal =
@@ -116,6 +121,26 @@ export class LongRunner {
       else if (outcome.kind !== 'done') finish(outcome);
       else this.#stage(hash, run, outcome.pageRuns, (isStaged) => finish(isStaged ? outcome : { kind: 'stale' }));
     });
+  }
+
+  #storeFor(hash: number, content: Snapshot): LongCallStore {
+    const { commands, store } = this.#options;
+    const collection = content.isRoot ? decodeRoot(content.value as string).collection : undefined;
+    const lender = new KeyLender(this.#lentNames);
+    return {
+      pages: { read: (name) => store.pages.read(name) ?? lender.read(name) },
+      names: commands.names,
+      answer: (question) => {
+        const open = commands.collections.peek(hash, collection);
+        const keys = open?.isLagging === false && open.keys instanceof AtomicDatabase ? open.keys.keys : undefined;
+        try {
+          return keys instanceof BucketKeys ? lender.answer(keys, question) : undefined;
+        } catch (error) {
+          if (error instanceof AbsentPageError) return undefined;
+          throw error;
+        }
+      },
+    };
   }
 
   /**

@@ -1,5 +1,13 @@
 import { viewOf } from '@memdb/protocol';
-import { CHILD_COUNT_BYTES, contentsOffset, latin1Of, PAGE_KEY_BYTES, PAGE_NAME_BYTES } from '../../model/page.js';
+import {
+  CHILD_COUNT_BYTES,
+  contentsOffset,
+  latin1Of,
+  PAGE_KEY_BYTES,
+  PAGE_NAME_BYTES,
+  type PagePlace,
+  wordOf,
+} from '../../model/page.js';
 import { lengthOf, RECORD_HEADER_BYTES, recordKindLength } from '../../model/record.js';
 import type { Segment } from '../log/segment.js';
 import type { SegmentTable } from '../log/segment-table.js';
@@ -80,8 +88,7 @@ export class Pages {
    * here. Hot path.
    */
   read(name: string): string | undefined {
-    if (!this.#table.find(readInt32OfPageName(name, 0), readInt32OfPageName(name, 4), readInt32OfPageName(name, 8)))
-      return undefined;
+    if (!this.#table.find(wordOf(name, 0), wordOf(name, 4), wordOf(name, 8))) return undefined;
     const { location } = this.#table;
     const segment = this.#segments.segmentAt(location);
     const offset = this.#segments.offsetAt(location);
@@ -93,8 +100,26 @@ export class Pages {
     );
   }
 
+  /**
+   * Finds the body of the page whose name is the three words from `words[at]` on; false if it is not stored here. A caller that
+   * does not let it verify the page must verify the bytes that it uses. Hot path.
+   */
+  locate(words: Int32Array, at: number, place: PagePlace, verifies: boolean): boolean {
+    if (!this.#table.find(words[at], words[at + 1], words[at + 2])) return false;
+    const { location } = this.#table;
+    const segment = this.#segments.segmentAt(location);
+    const offset = this.#segments.offsetAt(location);
+    place.bytes = segment.bytes;
+    place.view = segment.view;
+    place.start = offset + PAGE_BODY_OFFSET;
+    if (!verifies) return true;
+    verifyRecord(segment, offset);
+    place.end = offset + lengthOf(recordKindLength(segment.view, offset));
+    return true;
+  }
+
   has(name: string): boolean {
-    return this.#table.find(readInt32OfPageName(name, 0), readInt32OfPageName(name, 4), readInt32OfPageName(name, 8));
+    return this.#table.find(wordOf(name, 0), wordOf(name, 4), wordOf(name, 8));
   }
 
   /**
@@ -305,13 +330,4 @@ export class Pages {
     segment.markDead(offset, segment.recordSizeAt(offset));
     this.recordBytes -= segment.recordSizeAt(offset);
   }
-}
-
-function readInt32OfPageName(name: string, at: number): number {
-  return (
-    name.charCodeAt(at) |
-    (name.charCodeAt(at + 1) << 8) |
-    (name.charCodeAt(at + 2) << 16) |
-    (name.charCodeAt(at + 3) << 24)
-  );
 }

@@ -37,11 +37,11 @@ export const EVENT_MUTANTS: readonly Mutant[] = [
     replace: ';',
   },
   {
-    name: 'new-proposer-evicts-lasting-keys',
-    why: 'Under volatile-lru a proposer evicts any key that it has not seen in use.',
+    name: 'lasting-keys-are-evicted',
+    why: 'Under volatile-lru a proposer evicts keys without an expiry too.',
     workload: 'atomic-eviction',
     file: 'dist/src/collections/key-evictor.js',
-    find: 'this.recency.isVolatile && entry.expiresAtMs === 0',
-    replace: 'false',
+    find: "this.#cursor, this.policy === 'volatile-lru'",
+    replace: 'this.#cursor, false',
   },
 ];

@@ -5,8 +5,8 @@ const PLANTED: readonly Mutant[] = [
     name: 'delivery-is-not-journalled',
     why: 'Only the proposer knows of a delivery, so its successor delivers the entry again.',
     file: 'dist/src/collections/working-set.js',
-    find: 'if (this.isRecording) this.records += record;',
-    replace: 'if (this.isRecording && !this.isDelivering) this.records += record;',
+    find: 'const edits = new Edits(tree, this.undoLog, this.journal);',
+    replace: 'const edits = new Edits(tree, this.undoLog, this.isDelivering ? undefined : this.journal);',
   },
   {
     name: 'deleted-stream-wakes-nobody',

@@ -1,7 +1,7 @@
 import type { Mutant } from './mutants.js';
 
 const DATABASE = 'dist/src/collections/atomic-database.js';
-const OPEN_KEYS = 'dist/src/collections/open-keys.js';
+const TREE_KEYS = 'dist/src/collections/old-format/tree-keys.js';
 const EXECUTOR = 'dist/src/redis/proposer/executor.js';
 const JOURNALLING = 'dist/src/collections/journalling.js';
 
@@ -9,15 +9,16 @@ const PLANTED: readonly Mutant[] = [
   {
     name: 'journal-lacks-deletions',
     why: 'The deletion of a key of an atomic database gets no record in the journal.',
+    workload: 'atomic-format4',
     file: DATABASE,
-    find: 'return Record.deletion + sized(name);',
-    replace: "return '';",
+    find: 'out.byte(DatabaseRecord.deletion).sized(name);',
+    replace: ';',
   },
   {
     name: 'journal-keeps-undone-writes',
     why: 'The records of an abandoned attempt stay in the journal.',
     file: 'dist/src/collections/working-set.js',
-    find: 'this.records = records;',
+    find: 'keys.journal?.truncate(end, heldCount);',
     replace: '',
   },
   {
@@ -25,13 +26,6 @@ const PLANTED: readonly Mutant[] = [
     why: 'A proposer uses its open keys for a root that another round has stored.',
     file: 'dist/src/collections/open-collections.js',
     find: '&& isSameJournal(stored, collection)',
-    replace: '',
-  },
-  {
-    name: 'closed-key-stays-prefetched',
-    why: 'A frame finds a key that has been closed, and misses what was written since.',
-    file: 'dist/src/collections/open-keys.js',
-    find: 'this.#prefetcher.forget(key);',
     replace: '',
   },
   {
@@ -51,21 +45,24 @@ const PLANTED: readonly Mutant[] = [
   {
     name: 'checkpoint-skips-rewritten-keys',
     why: 'A checkpoint leaves out the keys that were written again after it began.',
-    file: OPEN_KEYS,
+    workload: 'atomic-format4',
+    file: TREE_KEYS,
     find: 'key.frozenEntry = last;',
     replace: ';',
   },
   {
     name: 'deleted-keys-are-closed-early',
     why: 'A checkpoint closes a deleted key while the old tree, which has it, still serves.',
-    file: OPEN_KEYS,
+    workload: 'atomic-format4',
+    file: TREE_KEYS,
     find: '!entry.exists && position !== 0',
     replace: 'false',
   },
   {
     name: 'unwritten-keys-are-closed',
     why: 'Open keys are dropped for memory although the checkpoint in progress has yet to write them.',
-    file: OPEN_KEYS,
+    workload: 'atomic-format4',
+    file: TREE_KEYS,
     find: '(this.#frozen ?? this.#changes).generation',
     replace: 'this.#changes.generation',
   },

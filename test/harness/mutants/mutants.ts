@@ -1,4 +1,5 @@
 import { ATOMIC_MUTANTS } from './mutants-atomic.js';
+import { BUCKET_MUTANTS } from './mutants-buckets.js';
 import { CLIENT_MUTANTS } from './mutants-client.js';
 import { COLLECTION_MUTANTS } from './mutants-collections.js';
 import { COUNTER_MUTANTS } from './mutants-counters.js';
@@ -83,6 +84,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...GROUP_MUTANTS,
   ...EVENT_MUTANTS,
   ...JOURNAL_MUTANTS,
+  ...BUCKET_MUTANTS,
   ...RIGHTS_MUTANTS,
   ...ZONE_MUTANTS,
   ...FOLLOW_MUTANTS,

@@ -6,6 +6,7 @@ import { CachedKeys } from '../actors/atomic/cached-keys.js';
 import { ConsumerGroups } from '../actors/atomic/consumer-groups.js';
 import { EvictedKeys } from '../actors/atomic/evicted-keys.js';
 import { HeardEvents } from '../actors/atomic/heard-events.js';
+import { ReadKeys } from '../actors/atomic/read-keys.js';
 import { LibraryLocks } from '../actors/client/library-locks.js';
 import { LibraryTransactions } from '../actors/client/library-transactions.js';
 import type { CollectionMix } from '../actors/collections/collection-load.js';
@@ -570,6 +571,8 @@ export const PROFILES: Readonly<Record<string, ProfileMaker>> = {
   transactions: (random) => ({ ...withIncidents(LibraryTransactions, random), formatMin: FORMAT_COLLECTIONS }),
   /** Locks and elections of the client library, whose programs are paused, cut off and killed, and have wrong clocks. */
   locks: (random) => ({ ...withIncidents(LibraryLocks, random), formatMin: FORMAT_COLLECTIONS }),
+  /** Reads and scans of an atomic database whose keys come and go. */
+  'atomic-reads': (random) => withIncidents(ReadKeys, random),
   /** Subscribers of the keyspace notifications of atomic databases. */
   notifications: (random) => withIncidents(HeardEvents, random),
   /** Clients with CLIENT TRACKING, in both kinds of database. */
@@ -633,7 +636,7 @@ const VARIANTS: Readonly<Record<string, readonly string[]>> = {
   deaths: ['deaths', 'deaths', 'sentinel', 'locks'],
   hot: ['hot', 'quick-purges', 'groups'],
   scans: ['scans', 'scans', 'notifications', 'tracking'],
-  reject: ['reject', 'reject', 'atomic-eviction'],
+  reject: ['reject', 'atomic-reads', 'atomic-eviction'],
   lru: ['lru', 'lru', 'allkeys-lru'],
   'serial-detours': ['serial-detours', 'collections'],
   backup: ['backup', 'backup', 'backup-collections'],
@@ -713,6 +716,7 @@ export const MUST_RISE: Readonly<Record<string, readonly string[]>> = {
   notifications: ['expiries_heard', 'subscribers_kept'],
   tracking: ['invalidations_heard', 'cached_values_judged'],
   'atomic-eviction': ['atomic_keys_evicted'],
+  'atomic-reads': ['atomic_reads_judged', 'atomic_scans_judged', 'serial_roundless_reads_total'],
   'watch-purge': ['watch_gaps_total', 'audit_purged_total', 'compaction_groups_total'],
   shrinking: ['members_lost', 'transfer_partitions_total'],
   processes: ['transfer_partitions_total', 'transfer_partitions_dropped_total'],

@@ -9,6 +9,7 @@ for (const workload of [
   'bursts',
   'duels',
   'half-failures',
+  'atomic-reads',
   'transactions',
   'locks',
 ]) {

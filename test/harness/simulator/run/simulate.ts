@@ -61,6 +61,7 @@ import { simulateReconnects } from './simulate-reconnects.js';
 import { simulateResets } from './simulate-resets.js';
 import { simulateRestarts } from './simulate-restarts.js';
 import { simulateRights } from './simulate-rights.js';
+import { simulateRoundlessReads } from './simulate-roundless-reads.js';
 import { simulateSentinel } from './simulate-sentinel.js';
 import { simulateServers } from './simulate-servers.js';
 import { simulateStarts } from './simulate-starts.js';
@@ -162,6 +163,7 @@ export const SCENARIOS: ReadonlyMap<string, Simulation> = new Map<string, Simula
   ['rights', simulateRights],
   ['follow', simulateFollow],
   ['atomic-clocks', simulateAtomicClocks],
+  ['roundless-reads', simulateRoundlessReads],
   ['sentinel-incidents', simulateSentinel],
   ['counterexamples', simulateCounterexamples],
   ['distant-writes', simulateDistantWrites],

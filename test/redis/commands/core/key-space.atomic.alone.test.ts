@@ -80,7 +80,8 @@ test.serial('a scan meets a key that is replaced meanwhile, by a stored result o
   await one.ask('SADD set a', 'RPUSH list a', 'SET string a', 'SADD source 1');
   const [cursor, first] = (await one.ask('SCAN 0 COUNT 1')) as [string, string[]];
   await one.ask('SUNIONSTORE set source', 'SORT source STORE list', ['SET', 'string', 'x'.repeat(100_000)]);
-  t.deepEqual([first, await one.ask(`SCAN ${cursor}`)], [['source'], ['0', ['set', 'list', 'string']]]);
+  const [end, rest] = (await one.ask(`SCAN ${cursor}`)) as [string, string[]];
+  t.deepEqual([end, first.length, [...first, ...rest].sort()], ['0', 1, ['list', 'set', 'source', 'string']]);
 });
 
 test.serial('a paged string is a string to every command, and its copy stays as it was', async (t) => {
@@ -94,13 +95,10 @@ test.serial('a paged string is a string to every command, and its copy stays as 
     'APPEND k !',
     'RENAME k new',
   );
-  t.deepEqual(await other.pipeline('TYPE new', 'SCAN 0 TYPE string', 'STRLEN new', 'PERSIST new', 'MGET copy new'), [
-    '+string',
-    ['0', ['copy', 'new']],
-    100_004,
-    1,
-    [text, `${text}!`],
-  ]);
+  t.deepEqual(
+    await other.pipeline('TYPE new', 'SCAN 0 TYPE string MATCH n*', 'STRLEN new', 'PERSIST new', 'MGET copy new'),
+    ['+string', ['0', ['new']], 100_004, 1, [text, `${text}!`]],
+  );
   t.regex(`${await other.ask('LPUSH new a')}`, /WRONGTYPE/);
   t.regex(`${await other.ask('SETBIT new 8388608 1')}`, /limits.max_value/);
   t.deepEqual(await other.pipeline(['SET', 'copy', '1', 'IFEQ', text], 'INCR copy'), ['+OK', 2]);

@@ -1,12 +1,11 @@
 import test from 'ava';
-import { PageReader } from '../../src/collections/page-reader.js';
-import { PageWriter } from '../../src/collections/page-writer.js';
-import { Tree } from '../../src/collections/tree.js';
-import { merging } from '../../src/collections/tree-merge.js';
-import { TreeSearch } from '../../src/collections/tree-search.js';
-import { runToEnd } from '../../src/collections/work.js';
-import { PageNameGenerator } from '../../src/model/page.js';
-import { SimRandom } from '../harness/simulator/world/sim-random.js';
+import { merging } from '../../../src/collections/old-format/tree-merge.js';
+import { PageReader } from '../../../src/collections/page-reader.js';
+import { PageWriter } from '../../../src/collections/page-writer.js';
+import { Tree } from '../../../src/collections/tree.js';
+import { runToEnd } from '../../../src/collections/work.js';
+import { PageNameGenerator } from '../../../src/model/page.js';
+import { SimRandom } from '../../harness/simulator/world/sim-random.js';
 
 test('a tree that grows and shrinks by merges equals a map, to a walk and to a search of its pages', (t) => {
   const random = new SimRandom(3);
@@ -36,9 +35,9 @@ test('a tree that grows and shrinks by merges equals a map, to a walk and to a s
           .join(),
     );
     t.is(top.size, walked.join('').length);
-    const search = new TreeSearch(top, pages);
+    const search = new Tree(pages, top);
     const isFound = (key: string) => {
-      const stored = search.find(key);
+      const stored = search.storedValueOf(key);
       return (stored && pages.value(stored)) === model.get(key);
     };
     t.true(['', '2', ...Array.from({ length: 300 }, () => keyOf(below(8000)))].every(isFound));

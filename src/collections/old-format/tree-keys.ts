@@ -1,12 +1,13 @@
-import { RESTORE_MARKER } from '../model/database-prefix.js';
-import type { DatabaseFacts } from './collection.js';
-import { bytesInTree, DatabaseChanges, type DatabaseTree } from './database-tree.js';
-import { Deadlines } from './deadlines.js';
-import { Entry } from './entry.js';
-import { KeyPrefetcher } from './key-prefetcher.js';
-import type { PageWriter } from './page-writer.js';
-import type { TreeNode } from './tree-node.js';
-import { type Sliced, WORK_COSTS, type Work } from './work.js';
+import { type NamesPage, SAMPLED_KEYS, type Sample } from '../database-keys.js';
+import { Deadlines } from '../deadlines.js';
+import { Entry } from '../entry.js';
+import type { PageReader } from '../page-reader.js';
+import type { PageWriter } from '../page-writer.js';
+import { StoredKeys } from '../stored-keys.js';
+import type { TreeNode } from '../tree-node.js';
+import type { UndoLog } from '../undo-log.js';
+import { type Sliced, WORK_COSTS, type Work } from '../work.js';
+import { bytesInTree, DatabaseChanges, DatabaseTree } from './database-tree.js';
 
 const UNKNOWN = -1;
 
@@ -21,7 +22,8 @@ class OpenKey {
   /** What the tree has for it, with the checkpoint in progress: 0 for nothing. After a replay the position is `UNKNOWN`. */
   storedPosition: number;
   storedDueMs: number;
-  slot = 0;
+  /** Unix milliseconds; 0 if it has not been used since it was opened. */
+  usedMs = 0;
 
   constructor(name: string, entry: Entry, storedPosition: number) {
     this.name = name;
@@ -45,31 +47,24 @@ class Changes {
 
 /** The memory of an open key beside its name and value. */
 const ENTRY_OVERHEAD_BYTES = 240;
-const NONE: readonly OpenKey[] = [];
+const SAMPLED_NAMES_MAX = 1024;
 const ABSENT: Entry = Entry.absent();
 
 /**
- * The keys of an atomic database: its tree, and in front of it the keys that were written since, or read lately
- * (docs/design/journal.md#open-keys). It knows no clock, so some keys may have expired. Hot path.
+ * The keys of an atomic database of cluster format 3 or 4: its tree, and in front of it the keys that were written since, or read
+ * lately. A cluster keeps writing these until all its nodes can read buckets.
  */
-export class OpenKeys {
-  count: number;
-  expiring: number;
-  /** About the bytes that the tree would have with all changes. */
-  bytes: number;
-  isRestoring: boolean;
+export class TreeKeys extends StoredKeys {
   heldBytes = 0;
-  /** The latest `usedSecond` of the keys that were closed. */
-  closedUsedSecond = 0;
+  /** The latest `usedMs` of the keys that were closed. */
+  #closedUsedMs = 0;
+  readonly #pages: PageReader;
   #tree: DatabaseTree;
   readonly #work: Work;
   readonly #open: Map<string, OpenKey> = new Map();
   /** A command asks for its key several times. */
   #lastFound: OpenKey | undefined;
   #lastName = '';
-  readonly #prefetcher: KeyPrefetcher<OpenKey> = new KeyPrefetcher(this.#open);
-  #prefetchedNames: readonly string[] = [];
-  #prefetched: readonly (OpenKey | undefined)[] = NONE;
   #changes: Changes;
   /** The changes that the checkpoint in progress writes. */
   #frozen: Changes | undefined;
@@ -81,43 +76,63 @@ export class OpenKeys {
   #treeDueMs = 0;
   #oldestFirst: Iterator<OpenKey> | undefined;
 
-  constructor(tree: DatabaseTree, facts: DatabaseFacts, bytes: number, generation: number, work: Work) {
+  /** `treeEndPosition` is the first position that the tree cannot have. */
+  constructor(pages: PageReader, tree: DatabaseTree, treeEndPosition: number, generation: number) {
+    super();
+    this.#pages = pages;
     this.#tree = tree;
-    this.#work = work;
-    this.count = facts.keys;
-    this.expiring = facts.expiring;
-    this.isRestoring = facts.isRestoring;
-    this.bytes = bytes;
-    this.#treeEndPosition = facts.treeEndPosition;
+    this.#work = pages.work;
+    this.#treeEndPosition = treeEndPosition;
     this.#changes = new Changes(generation);
   }
 
-  get facts(): DatabaseFacts {
-    const { count: keys, expiring, isRestoring, nextPosition } = this;
-    const dueMs = expiring === 0 ? 0 : Math.min(this.dueMs, Number.MAX_SAFE_INTEGER);
-    return { keys, expiring, dueMs, isRestoring, nextPosition, treeEndPosition: this.#treeEndPosition };
+  static empty(pages: PageReader, generation: number): TreeKeys {
+    return new TreeKeys(pages, new DatabaseTree(pages), 1, generation);
   }
 
-  get nextPosition(): number {
+  emptied(generation: number): TreeKeys {
+    return TreeKeys.empty(this.#pages, generation);
+  }
+
+  get layout(): StoredKeys['layout'] {
+    return { seed: '', isConverting: false, nextPosition: this.#nextPosition, treeEndPosition: this.#treeEndPosition };
+  }
+
+  protected bytesOf(name: string, entry: Entry): number {
+    return bytesInTree(name, entry);
+  }
+
+  get #nextPosition(): number {
     return this.#treeEndPosition + this.#created.length;
   }
 
-  /** The entry of a key, also of an absent one. */
   find(name: string): Entry {
     return this.#openKey(name).entry;
   }
 
-  /** Brings the keys of the next commands into the processor's cache. */
-  prefetch(names: readonly string[]): void {
-    this.#prefetchedNames = names;
-    this.#prefetched = this.#prefetcher.find(names);
+  use(name: string, nowMs: number): void {
+    this.#openKey(name).usedMs = nowMs;
   }
 
-  /** Spares the lookup of the name with this index in the last `prefetch`. */
-  expect(index: number): void {
-    if (index >= this.#prefetched.length || this.#prefetched[index] === undefined) return;
-    this.#lastName = this.#prefetchedNames[index];
-    this.#lastFound = this.#prefetched[index];
+  usedMsOf(name: string): number {
+    return this.#openKey(name).usedMs || this.#closedUsedMs;
+  }
+
+  /** A key that is not open counts as unused. Among equals, the one that was created first is the oldest. */
+  sample(cursor: number, isVolatile: boolean): Sample {
+    const first = this.scan(cursor, isVolatile ? SAMPLED_NAMES_MAX : SAMPLED_KEYS);
+    const rest = first.next === 0 && cursor !== 0 ? this.scan(0, SAMPLED_KEYS).names : [];
+    const names = [...first.names, ...rest].filter((name) => !isVolatile || this.#peek(name)?.expiresAtMs !== 0);
+    const usedMs = (name: string): number => this.#open.get(name)?.usedMs ?? 0;
+    return {
+      name: names.sort((one, other) => usedMs(one) - usedMs(other))[0],
+      next: first.next,
+      hasTurned: first.next === 0,
+    };
+  }
+
+  #peek(name: string): Entry | undefined {
+    return this.#open.get(name)?.entry ?? this.#tree.get(name);
   }
 
   #openKey(name: string): OpenKey {
@@ -142,30 +157,25 @@ export class OpenKeys {
   #close(key: OpenKey): void {
     const { name, entry } = key;
     this.#open.delete(name);
-    this.#prefetcher.forget(key);
-    this.#prefetched = NONE;
-    this.closedUsedSecond = Math.max(this.closedUsedSecond, entry.usedSecond);
+    this.#closedUsedMs = Math.max(this.#closedUsedMs, key.usedMs);
     this.#lastFound = undefined;
     this.heldBytes -= ENTRY_OVERHEAD_BYTES + name.length + heldBytesOf(entry);
   }
 
-  /** Stores the entry that a command has written, and returns the function that takes it back. */
-  write(name: string, entry: Entry): () => void {
+  protected store(name: string, entry: Entry, last: Entry, undo: UndoLog): boolean {
     const key = this.#openKey(name);
-    const last = key.entry;
     const isNew = entry.exists && !last.exists;
-    if (entry.exists) entry.position = isNew ? this.nextPosition : last.position;
+    if (entry.exists) entry.position = isNew ? this.#nextPosition : last.position;
     if (last.generation === this.#frozen?.generation) key.frozenEntry = last;
     this.#note(key, entry);
-    this.#count(name, last, entry);
-    return () => {
+    undo.addClosure(() => {
       if (isNew) this.#created.pop();
-      this.#count(name, entry, last);
       this.#place(key, last);
-    };
+    });
+    return false;
   }
 
-  /** Stores an entry from the journal, without reading the tree. The root has had the counts. */
+  /** It does not read the tree. */
   replay(name: string, entry: Entry): void {
     entry.generation = this.#changes.generation;
     const key = this.#lastName === name ? this.#lastFound : undefined;
@@ -178,7 +188,7 @@ export class OpenKeys {
     this.#list(key);
     // A key whose expiry is put off keeps its earlier deadline, and gets the next one then.
     if (dueMs !== 0 && (dueBefore === 0 || dueMs < dueBefore)) this.#changes.deadlines.add(dueMs, key.name);
-    if (position === this.nextPosition) this.#created.push(key.name);
+    if (position === this.#nextPosition) this.#created.push(key.name);
     this.#place(key, entry);
   }
 
@@ -188,19 +198,11 @@ export class OpenKeys {
     key.listedIn = generation;
   }
 
-  #count(name: string, from: Entry, to: Entry): void {
-    this.count += Number(to.exists) - Number(from.exists);
-    this.expiring += Number(to.dueMs !== 0) - Number(from.dueMs !== 0);
-    this.bytes += bytesInTree(name, to) - bytesInTree(name, from);
-    if (name.length === RESTORE_MARKER.length && name === RESTORE_MARKER) this.isRestoring = to.exists;
-  }
-
   #place(key: OpenKey, entry: Entry): void {
     this.heldBytes += heldBytesOf(entry) - heldBytesOf(key.entry);
     key.entry = entry;
   }
 
-  /** Looks at up to `most` open keys while they take more than `bytesMax`, and closes those that the tree has. */
   trim(bytesMax: number, most: number): void {
     const oldest = (this.#frozen ?? this.#changes).generation;
     for (let left = most; left > 0 && this.heldBytes > bytesMax; left--) {
@@ -214,7 +216,6 @@ export class OpenKeys {
     }
   }
 
-  /** No key expires before this time; it is infinite if none will. */
   get dueMs(): number {
     if (this.#treeDueMs === 0) {
       let dueMs = Number.POSITIVE_INFINITY;
@@ -227,7 +228,6 @@ export class OpenKeys {
     return Math.min(this.#treeDueMs, this.#changes.deadlines.firstMs, this.#frozen?.deadlines.firstMs ?? Infinity);
   }
 
-  /** Calls `expire` for up to `most` keys that may be due at `nowMs`. It must remove what has expired. */
   eachDue(nowMs: number, most: number, expire: (name: string) => void): void {
     for (const name of this.#takeDueNames(nowMs, most)) {
       expire(name);
@@ -248,13 +248,12 @@ export class OpenKeys {
     return names;
   }
 
-  /** The names of `most` keys that have expired at `nowMs`, or of all if they are fewer. */
   expiredNames(nowMs: number, most: number): Set<string> {
     const names = new Set<string>();
     const visit = (name: string): boolean => {
       if (names.size === most) return false;
       this.#work.spend(WORK_COSTS.lookup);
-      if ((this.#open.get(name)?.entry ?? this.#tree.get(name))?.hasEnded(nowMs)) names.add(name);
+      if (this.#peek(name)?.hasEnded(nowMs)) names.add(name);
       return true;
     };
     if (this.dueMs > nowMs) return names;
@@ -267,8 +266,9 @@ export class OpenKeys {
     return this.#frozen === undefined ? [this.#changes] : [this.#frozen, this.#changes];
   }
 
-  /** Visits the names that begin with `prefix`: those of the tree in order, and then the newer ones. */
-  eachName(prefix: string, visit: (name: string) => void): void {
+  eachName(prefix: string, nowMs: number, visitAlive: (name: string) => void): void {
+    const expired = this.expiredNames(nowMs, Number.POSITIVE_INFINITY);
+    const visit = (name: string): void => void (expired.has(name) || visitAlive(name));
     const end = this.#treeEndPosition;
     this.#tree.eachName(prefix, (name) => {
       const entry = this.#open.get(name)?.entry;
@@ -280,10 +280,23 @@ export class OpenKeys {
     }
   }
 
+  /** A cursor is a position. A key keeps its own for as long as it exists. */
+  scan(cursor: number, count: number): NamesPage {
+    const names: string[] = [];
+    let [last, next] = [0, 0];
+    this.#eachCreatedBefore(cursor || this.#nextPosition, (position, name) => {
+      if (names.length === count) next = last;
+      else names.push(name);
+      last = position;
+      return next === 0;
+    });
+    return { names: names.reverse(), next };
+  }
+
   /** Visits the keys that were created before `position`, the newest first, until `visit` returns false. */
-  eachCreatedBefore(position: number, visit: (position: number, name: string) => boolean): void {
+  #eachCreatedBefore(position: number, visit: (position: number, name: string) => boolean): void {
     const end = this.#treeEndPosition;
-    for (let at = Math.min(position, this.nextPosition) - 1; at >= end; at--) {
+    for (let at = Math.min(position, this.#nextPosition) - 1; at >= end; at--) {
       const name = this.#created[at - end];
       this.#work.spend(WORK_COSTS.visit);
       if (this.#hasPosition(name, at) && !visit(at, name)) return;
@@ -311,7 +324,6 @@ export class OpenKeys {
     return entry === undefined ? position < this.#treeEndPosition : entry.position === position;
   }
 
-  /** No other checkpoint may be in progress. Later writes have the generation `next`. */
   beginCheckpoint(next: number, writer: PageWriter): Sliced<TreeNode> {
     const frozen = this.#changes;
     this.#frozen = frozen;

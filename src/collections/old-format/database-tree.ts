@@ -1,40 +1,44 @@
-import { RESTORE_MARKER } from '../model/database-prefix.js';
-import type { DatabaseFacts } from './collection.js';
-import { type Entry, loadEntry, storeEntry } from './entry.js';
-import type { PageReader } from './page-reader.js';
-import type { PageWriter } from './page-writer.js';
-import { NUMBER_BYTES, sortableNumber, sortableNumberAt } from './sortable-number.js';
-import { Tree } from './tree.js';
+import { RESTORE_MARKER } from '../../model/database-prefix.js';
+import type { DatabaseFacts } from '../collection.js';
+import { decodeFields, Entry, STRING_TYPE } from '../entry.js';
+import type { PageReader } from '../page-reader.js';
+import type { PageWriter } from '../page-writer.js';
+import { NUMBER_BYTES, sortableNumber, sortableNumberAt } from '../sortable-number.js';
+import { Tree } from '../tree.js';
+import {
+  CHILDLESS_PAGE_PREFIX,
+  type LeafValue,
+  PageBodyBuilder,
+  PageBodyParser,
+  type TreeNode,
+  varint,
+} from '../tree-node.js';
+import { type Sliced, sorted, WORK_COSTS, type Work } from '../work.js';
 import { type Change, merging } from './tree-merge.js';
-import type { TreeNode } from './tree-node.js';
-import { TreeSearch } from './tree-search.js';
-import { type Sliced, sorted, WORK_COSTS, type Work } from './work.js';
 
 /**
  * The first characters of the tree's three ranges, in their order: keys by the order of their creation, keys by their
  * expiry, and the keys themselves with their contents.
  */
-const [BY_CREATION, BY_EXPIRY, BY_NAME] = ['c', 'e', 'k'];
-/** About the length of `encodeFields`. */
+const [BY_CREATION, BY_EXPIRY] = ['c', 'e'];
+export const BY_NAME = 'k';
+/** About the length of an entry's fields. */
 const FIELDS_BYTES = 12;
 
 /** About the bytes that a key adds to the tree. Hot path. */
-export function bytesInTree(name: string, entry: Entry | undefined): number {
-  if (entry?.exists !== true) return 0;
+export function bytesInTree(name: string, entry: Entry): number {
   const indexBytes = (entry.dueMs === 0 ? 1 : 2) * (1 + NUMBER_BYTES + name.length);
   return indexBytes + 1 + name.length + entry.bytes + (entry.tree === undefined ? FIELDS_BYTES : 0);
 }
 
-/** The keys of an atomic database as its last checkpoint has written them (docs/log-format.md#atomic-databases). */
+/** The keys of an atomic database of cluster format 3 or 4, as its last checkpoint has written them (docs/log-format.md#atomic-databases). */
 export class DatabaseTree {
   readonly #pages: PageReader;
   readonly #tree: Tree;
-  readonly #search: TreeSearch;
 
   constructor(pages: PageReader, top?: TreeNode) {
     this.#pages = pages;
     this.#tree = new Tree(pages, top);
-    this.#search = new TreeSearch(this.top, pages);
   }
 
   get top(): TreeNode {
@@ -55,12 +59,21 @@ export class DatabaseTree {
     });
     const isRestoring = this.#tree.has(BY_NAME + RESTORE_MARKER);
     const expiring = this.#tree.count - 2 * keys;
-    return { keys, expiring, dueMs, isRestoring, nextPosition, treeEndPosition: nextPosition };
+    return {
+      keys,
+      expiring,
+      dueMs,
+      isRestoring,
+      seed: '',
+      isConverting: false,
+      nextPosition,
+      treeEndPosition: nextPosition,
+    };
   }
 
   /** Hot path. */
   get(name: string): Entry | undefined {
-    const stored = this.#tree.count === 0 ? undefined : this.#search.find(BY_NAME + name);
+    const stored = this.#tree.count === 0 ? undefined : this.#tree.storedValueOf(BY_NAME + name);
     return stored === undefined ? undefined : loadEntry(stored, this.#pages);
   }
 
@@ -184,4 +197,27 @@ function* inTreeOrder(
 /** The number after the first character of a key of the tree. */
 function numberAt(key: string): number {
   return sortableNumberAt(key, 1);
+}
+
+/**
+ * The value of an entry in the tree. A collection is a page with the top of its own tree, so renaming, copying or deleting it
+ * touches no element. The nodes below must be written.
+ */
+function storeEntry(entry: Entry, writer: PageWriter): LeafValue {
+  const { tree, bytes } = entry;
+  const fields = [entry.storedType, entry.version, entry.expiresAtMs, entry.position].map(varint).join('');
+  if (tree === undefined) return fields + entry.text;
+  return { name: writer.write(new PageBodyBuilder().text(fields).node(tree.top).body), length: bytes };
+}
+
+/** Reads what `storeEntry` has returned. Throws if it is malformed. */
+export function loadEntry(stored: LeafValue, pages: PageReader): Entry {
+  const body = new PageBodyParser(
+    typeof stored === 'string' ? CHILDLESS_PAGE_PREFIX + stored : pages.body(stored.name),
+  );
+  return decodeFields(body, (type, expiresAtMs) =>
+    type === STRING_TYPE
+      ? Entry.ofString(body.rest(), expiresAtMs)
+      : Entry.ofTree(type, new Tree(pages, body.node()), expiresAtMs),
+  );
 }
