@@ -22,6 +22,7 @@ const commands: ReadonlyMap<string, () => Promise<RegisterCommand>> = new Map([
   ['keys', async () => (await import('./commands/keys.js')).registerKeysCommand],
   ['redis', async () => (await import('./commands/redis.js')).registerRedis],
   ['watch', async () => (await import('./commands/watch.js')).registerWatch],
+  ['lock', async () => (await import('./commands/lock.js')).registerLock],
   ['shell', async () => (await import('./commands/shell.js')).registerShell],
   ['explain', async () => (await import('./commands/explain.js')).registerExplain],
   ['conflicts', async () => (await import('./commands/conflicts.js')).registerConflicts],

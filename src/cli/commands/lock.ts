@@ -1,0 +1,89 @@
+import { constants } from 'node:os';
+import { type Client, type Lock, MemDbError } from '@memdb/client';
+import { type Command, InvalidArgumentError, Option } from 'commander';
+import { parseDurationMs } from '../../config/units.js';
+import { runSupervised } from '../../platform/process/supervised-command.js';
+import { CliError, ExitCode, messageOf } from '../../terminal/cli-error.js';
+import { StopRequest } from '../../terminal/stop-request.js';
+import { addDataOptions, type DataOptions, withClient } from '../cluster/connection.js';
+import type { CliContext } from '../context/cli-context.js';
+
+interface LockOptions extends DataOptions {
+  readonly lease: number;
+  readonly wait?: number;
+  readonly try?: boolean;
+}
+
+/** Others take a lost lock over a fifth of its lease later. Its command is killed after half of that. */
+const GRACE_SHARE = 0.1;
+
+/** `memdb lock NAME -- COMMAND`. */
+export function registerLock(program: Command, context: CliContext): void {
+  const command = program
+    .command('lock')
+    .description('run a command under a lock, and end it if the lock is lost; exits with the code of the command')
+    .usage('[options] <name> -- <command...>')
+    .argument('<name>')
+    .argument('<command...>', 'it finds the fencing token in MEMDB_LOCK_TOKEN')
+    .addOption(
+      new Option('--lease <time>', 'how long the lock outlasts this process')
+        .argParser(parseTime)
+        .default(10_000, '10s'),
+    )
+    .option('--wait <time>', 'exit with 3 if the lock is not free within this time (default: no limit)', parseTime)
+    .addOption(new Option('--try', 'exit with 3 if another has the lock').conflicts('wait'));
+  addDataOptions(command).action(async (name: string, words: string[], options: LockOptions) => {
+    await withClient(context, options, async (client) => {
+      const lock = await acquire(client, name, options);
+      if (!lock.isHeld()) throw lostError(lock, 'the command was not started');
+      const exitCode = await runSupervised(words, {
+        environment: { ...context.io.environment, MEMDB_LOCK_TOKEN: `${lock.token}` },
+        divertsOutput: context.report.json,
+        stop: lock.signal,
+        graceMs: options.lease * GRACE_SHARE,
+      });
+      if (!lock.isHeld()) throw lostError(lock, 'the command was ended, and may not have finished');
+      context.report.result({ lock: name, token: lock.token, exitCode }, '');
+      context.exitCode = exitCode as ExitCode;
+    });
+  });
+}
+
+/** Closing the client releases the lock, or leaves its line. */
+async function acquire(client: Client, name: string, options: LockOptions): Promise<Lock> {
+  const stop = new StopRequest();
+  const stopper = new AbortController();
+  void stop.requested.then((cause) => stopper.abort(cause));
+  const lockOptions = { leaseMs: options.lease, timeoutMs: options.wait, signal: stopper.signal };
+  const taken = new CliError(
+    'lock-taken',
+    ExitCode.notFound,
+    `another has the lock ${name}; the command was not started`,
+  );
+  try {
+    const lock = await (options.try === true ? client.tryLock(name, lockOptions) : client.lock(name, lockOptions));
+    if (lock === undefined) throw taken;
+    return lock;
+  } catch (error) {
+    if (stopper.signal.aborted) {
+      const exitCode = 128 + constants.signals[stopper.signal.reason as NodeJS.Signals];
+      throw new CliError('interrupted', exitCode as ExitCode, 'interrupted; the command was not started');
+    }
+    if (options.wait === undefined || !(error instanceof MemDbError) || error.code !== 'timeout') throw error;
+    // The cause is the failure of a request, so the cluster is at fault.
+    throw error.cause ?? taken;
+  } finally {
+    stop.close();
+  }
+}
+
+function lostError({ signal }: Lock, consequence: string): CliError {
+  return new CliError('lock-lost', ExitCode.failed, `${consequence}. ${messageOf(signal.reason)}`);
+}
+
+function parseTime(text: string): number {
+  const milliseconds = parseDurationMs(text);
+  if (milliseconds === undefined || milliseconds < 100 || milliseconds > 7 * 86_400_000)
+    throw new InvalidArgumentError('Give a time with its unit, from 100ms to a week, such as 10s or 5m.');
+  return milliseconds;
+}
