@@ -8,6 +8,7 @@ import { atomic } from './rows/atomic.js';
 import { cas } from './rows/cas.js';
 import { client } from './rows/client.js';
 import { counts } from './rows/counts.js';
+import { coordination } from './rows/coordination.js';
 import { faults } from './rows/faults.js';
 import { imports } from './rows/import.js';
 import { redis, speed } from './rows/one-node.js';
@@ -24,6 +25,7 @@ export const PARTS: Readonly<Record<string, Part>> = {
   atomic,
   counts,
   cas,
+  coordination,
   speed,
   redis,
   client,
@@ -35,18 +37,18 @@ const WITH_OTHER = NAMES.filter((name) => PARTS[name].takesOther);
 
 function usageOf(name: string): string {
   const { about, choices = {} } = PARTS[name];
-  const lists = Object.entries(choices).map(([option, names]) => `\n${' '.repeat(15)}--${option} ${names}`);
-  return `  ${name.padEnd(11)}${about}${lists.join('')}`;
+  const lists = Object.entries(choices).map(([option, names]) => `\n${' '.repeat(18)}--${option} ${names}`);
+  return `  ${name.padEnd(14)}${about}${lists.join('')}`;
 }
 
 export const USAGE: string = `npm run bench -- PART... [options]
 
 ${NAMES.map(usageOf).join('\n')}
-  all        every part
+  all           every part
 
   --rounds N       rounds of each side (5)
   --seconds S      length of a round (1)
-  --warm S         load before the rounds (workloads 40; cas 30; queues and atomic 20; one node 3)
+  --warm S         load before the rounds (workloads 40; cas 30; queues and atomic 20; coordination 10; one node 3)
   --minutes N      length of the steady load of queues (10)
   --keys N         keys of the large load of atomic and of counts (10000000), and of import and sizing (1000000)
   --one-entry      the connections of workloads all go to one node, as they go to Valkey's primary

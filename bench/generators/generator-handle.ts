@@ -11,6 +11,7 @@ const PIPELINE_FILE = fileURLToPath(new URL('./pipeline-process.js', import.meta
 const GROUP_FILE = fileURLToPath(new URL('./group-process.js', import.meta.url));
 const BULLMQ_FILE = fileURLToPath(new URL('./bullmq-process.js', import.meta.url));
 const CLIENT_FILE = fileURLToPath(new URL('./client-process.js', import.meta.url));
+const COORDINATION_FILE = fileURLToPath(new URL('./coordination-process.js', import.meta.url));
 
 /** A process that sends pre-encoded requests. Credentials are for MemDB. */
 export function startGenerator(
@@ -59,6 +60,17 @@ export function startClient(
 ): GeneratorHandle {
   const options = { core, env: { MEMDB_BENCH_URL: url } };
   return new GeneratorHandle(children, `client-${library}`, [CLIENT_FILE, library], options);
+}
+
+/** A process that makes transfers or takes turns at a lock; `url` is MemDB's, or the list of etcd's hosts. */
+export function startCoordination(
+  children: Children,
+  library: 'memdb' | 'etcd3',
+  load: 'transfers' | 'hand-overs',
+  url: string,
+): GeneratorHandle {
+  const options = { env: { MEMDB_BENCH_URL: url } };
+  return new GeneratorHandle(children, `${load}-${library}`, [COORDINATION_FILE, library, load], options);
 }
 
 /** The harness's end of a process that loads a server. */
