@@ -15,7 +15,7 @@ export interface Options {
   readonly warmSeconds: number | undefined;
   /** Length of the steady load of `queues`. */
   readonly minutes: number;
-  /** How many keys `atomic`, `import` and `sizing` store, if not their own number. */
+  /** How many keys `atomic`, `backup`, `import` and `sizing` store, if not their own number. */
   readonly keys: number | undefined;
   /** Whether all connections of `workloads` go to one node. */
   readonly hasOneEntry: boolean;

@@ -5,10 +5,11 @@ import { parseArgs } from 'node:util';
 import { parseChoices } from './choices.js';
 import type { Options, Part } from './context.js';
 import { atomic } from './rows/atomic.js';
+import { backups } from './rows/backup.js';
 import { cas } from './rows/cas.js';
 import { client } from './rows/client.js';
-import { counts } from './rows/counts.js';
 import { coordination } from './rows/coordination.js';
+import { counts } from './rows/counts.js';
 import { faults } from './rows/faults.js';
 import { imports } from './rows/import.js';
 import { redis, speed } from './rows/one-node.js';
@@ -30,6 +31,7 @@ export const PARTS: Readonly<Record<string, Part>> = {
   redis,
   client,
   import: imports,
+  backup: backups,
   sizing,
 };
 const NAMES = Object.keys(PARTS);
@@ -50,7 +52,7 @@ ${NAMES.map(usageOf).join('\n')}
   --seconds S      length of a round (1)
   --warm S         load before the rounds (workloads 40; cas 30; queues and atomic 20; coordination 10; one node 3)
   --minutes N      length of the steady load of queues (10)
-  --keys N         keys of the large load of atomic and of counts (10000000), and of import and sizing (1000000)
+  --keys N         keys of the large load of atomic and of counts (10000000), of backup (5000000), and of import and sizing (1000000)
   --one-entry      the connections of workloads all go to one node, as they go to Valkey's primary
   --other DIR      also beside another MemDB, built or installed: ${WITH_OTHER.join(', ')}
   --json FILE      the results, for programs
