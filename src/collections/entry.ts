@@ -12,7 +12,7 @@ import type { OverflowValueRef, PageBodyParser } from './tree-node.js';
 export const STRING_TYPE = 0;
 const NO_TYPE = -1;
 /** How the log tells a paged string from one that lies in its entry. */
-export const PAGED_STRING_TYPE = 64;
+const PAGED_STRING_TYPE = 64;
 
 /** What one key holds. A write makes a new entry, but may change the tree of the last one in place. */
 export class Entry {
