@@ -44,6 +44,7 @@ function running(options: SimClusterOptions, arePods = true) {
       environment: { MEMDB_URL: `memdb://app:${'A'.repeat(43)}@n1:10000` },
       writeOutput: write,
       writeError: write,
+      nowMs: () => world.nowMs,
       pause: (ms: number) => new Promise<void>((resolve) => ports.timers.start(ms, resolve)),
     } as Partial<CliIo> as CliIo;
     const commands = await commandsFor(words);

@@ -36,7 +36,8 @@ for (const database of ['0', '16']) {
   test(`a slow script in database ${database} that misses a page runs again, although its key is unchanged`, async (t) => {
     const stage = new RedisStage({ nodes: 3 });
     const element = 'x'.repeat(1000);
-    await stage.call('n1', ['SELECT', database], ['RPUSH', 'list', element]);
+    // So long a list has pages of its own.
+    await stage.call('n1', ['SELECT', database], ['RPUSH', 'list', ...Array.from({ length: 2000 }, () => element)]);
     // A former replica, or one with a full disk, has not stored the pages of its own proposal.
     let missesLeft = 1;
     for (const name of stage.cluster.names) {
@@ -46,10 +47,10 @@ for (const database of ['0', '16']) {
     }
 
     const script = "for i = 1, 5e6 do end return redis.call('rpush', KEYS[1], #redis.call('lindex', KEYS[1], 0))";
-    const replies = await stage.call('n1', ['EVAL', script, '1', 'list'], ['LRANGE', 'list', '1', '-1']);
+    const replies = await stage.call('n1', ['EVAL', script, '1', 'list'], ['LRANGE', 'list', '2000', '-1']);
 
     t.true(missesLeft < 0);
-    t.deepEqual(replies, [':2\r\n', '*1\r\n$4\r\n1000\r\n']);
+    t.deepEqual(replies, [':2001\r\n', '*1\r\n$4\r\n1000\r\n']);
   });
 }
 
