@@ -1,10 +1,12 @@
 import { createHash } from 'node:crypto';
 import { type KeysReport, MemDbError, parseSecret } from '@memdb/protocol';
 import { parse as parseToml, TomlError } from 'smol-toml';
-import { type Grants, Rights } from '../model/rights.js';
+import { type DatabaseRange, describeDatabases } from '../model/database-range.js';
+import { type Grants, Rights, rangeOf } from '../model/rights.js';
+import { isSameSecret } from '../model/same-secret.js';
 import type { Random } from '../ports/random.js';
 import { ConfigError, type ConfigProblem } from './config-error.js';
-import { formatGrants, readGrants } from './grants.js';
+import { formatGrants, GRANT_ENTRIES, readGrants } from './grants.js';
 
 /** The kind of caller that a shared key admits. */
 export type KeyRole = 'client' | 'node' | 'admin' | 'viewer';
@@ -100,10 +102,23 @@ export function parseKeys(fileName: string, text: string): KeyRing {
     if (keys.some((other) => other.role === rival && other.id === key.id)) {
       report(`key ${index + 1}: a client key and a viewer key both have the id "${key.id}"; rename one`);
     }
+    const conflict = keys.map((other) => conflictOfRanges(key, other)).find(Boolean);
+    if (conflict !== undefined) report(`key ${index + 1}: ${conflict}`);
     keys.push(key);
   }
   if (problems.length > 0) throw new ConfigError(problems);
   return new KeyRing(keys);
+}
+
+/** Why two keys cannot both have their `atomic_from`. */
+function conflictOfRanges(key: SharedKey, other: SharedKey): string | undefined {
+  const [own, others] = [rangeOf(key.rights), rangeOf(other.rights)];
+  if (key.role !== 'client' || other.role !== 'client' || own.equals(others)) return undefined;
+  if (isSameSecret(key.secret, other.secret))
+    return `"${key.id}" has the secret of "${other.id}", and the password must tell their databases apart; make a key with memdb keygen`;
+  if (own.isAll || others.isAll || !own.overlaps(others)) return undefined;
+  const text = ({ first, count }: DatabaseRange): string => describeDatabases(first, count);
+  return `"${key.id}" has ${text(own)}, and "${other.id}" ${text(others)}; give both the same atomic_from and atomic_count, or ranges that do not overlap`;
 }
 
 function parseKeyTables(text: string, report: (message: string) => void): readonly unknown[] {
@@ -136,11 +151,10 @@ function readKey(entry: unknown, place: string, report: (message: string) => voi
     return undefined;
   }
   const { id: idText, role: roleName, secret: secretText, ...rest } = entry as Record<string, unknown>;
-  const { read, write, databases, ...others } = rest;
   const id = typeof idText === 'string' ? idText.trim() : undefined;
-  for (const name of Object.keys(others))
+  for (const name of Object.keys(rest).filter((one) => !Object.hasOwn(GRANT_ENTRIES, one)))
     report(
-      `${place}: unknown entry ${name}; a key has id, role and secret, and a client key may have read, write and databases`,
+      `${place}: unknown entry ${name}; a key has id, role and secret, and a client key may have ${Object.keys(GRANT_ENTRIES).join(', ')}`,
     );
   const role = keyRoles.find((candidate) => candidate === String(roleName).trim().toLowerCase());
   if (role === undefined) report(`${place}: role must be one of ${keyRoles.map((name) => `"${name}"`).join(', ')}`);
@@ -150,7 +164,8 @@ function readKey(entry: unknown, place: string, report: (message: string) => voi
   if (secret === undefined) {
     report(`${place}: secret must be ${secretBytes} bytes in base64url (43 characters), as memdb keygen prints it`);
   }
-  const grants = readGrants({ read, write, databases }, role, (message) => report(`${place}: ${message}`));
+  const given = Object.fromEntries(Object.entries(GRANT_ENTRIES).map(([name, field]) => [field, rest[name]]));
+  const grants = readGrants(given, role, (message) => report(`${place}: ${message}`));
   return validId && role !== undefined && secret !== undefined ? withGrants({ id, role, secret }, grants) : undefined;
 }
 

@@ -1,4 +1,5 @@
 import { BodyReader, byteText, OutgoingBuffer, textBytes } from '@memdb/protocol';
+import { spaceOfName, withoutSpace } from '../model/channel-space.js';
 
 /**
  * The kinds of things that clients subscribe to (PROTOCOL.md, "Messages"). A topic is a Latin-1 string: one of these
@@ -27,8 +28,8 @@ const SUBSCRIPTION_FRAME_BYTES: number = 1024 * 1024;
 /** The pub/sub subscriptions of one node: its topics, each with its number of subscribers. */
 export class Interests {
   readonly counts: Map<string, number> = new Map();
-  /** The glob pattern of each pattern subscription, by topic. */
-  readonly #patterns: Map<string, string> = new Map();
+  /** The channel space and the glob pattern of each pattern subscription, by topic. */
+  readonly #patterns: Map<string, { readonly space: number; readonly pattern: string }> = new Map();
 
   set(topic: string, count: number): void {
     if (count === 0) {
@@ -37,14 +38,17 @@ export class Interests {
       return;
     }
     this.counts.set(topic, count);
-    if (topic.startsWith(TopicKind.pattern)) this.#patterns.set(topic, topic.slice(1));
+    if (topic.startsWith(TopicKind.pattern))
+      this.#patterns.set(topic, { space: spaceOfName(topic.slice(1)), pattern: withoutSpace(topic.slice(1)) });
   }
 
   /** The subscribed topics that match a message: `topic`, which is that of its channel, and any matching patterns. */
   topicsMatchingMessage(topic: string, matches: ChannelPatternMatcher): string[] {
     const topics = this.counts.has(topic) ? [topic] : [];
-    if (!topic.startsWith(TopicKind.channel)) return topics;
-    for (const [one, pattern] of this.#patterns) if (matches(pattern, topic.slice(1))) topics.push(one);
+    if (!topic.startsWith(TopicKind.channel) || this.#patterns.size === 0) return topics;
+    const [ownSpace, channel] = [spaceOfName(topic.slice(1)), withoutSpace(topic.slice(1))];
+    for (const [one, { space, pattern }] of this.#patterns)
+      if (space === ownSpace && matches(pattern, channel)) topics.push(one);
     return topics;
   }
 

@@ -1,6 +1,8 @@
 import { byteText, textBytes } from '@memdb/protocol';
 import { DATABASES, databaseKeyPrefix, isAtomicDatabase } from '../model/database-prefix.js';
+import { type DatabaseRange, describeDatabases } from '../model/database-range.js';
 import { databaseOfKey } from '../redis/commands/core/database-prefix.js';
+import { CliError, ExitCode } from '../terminal/cli-error.js';
 
 /** Where a key is. */
 export interface KeyAddress {
@@ -13,6 +15,14 @@ export const DATABASE_ADVICE: string = `a whole number from 0 to ${DATABASES - 1
 
 export function parseDatabaseNumber(text: string): number | undefined {
   return /^\d{1,3}$/.test(text) && Number(text) < DATABASES ? Number(text) : undefined;
+}
+
+/** The cluster's database that an access key calls `number`. Throws CliError if it has none. */
+export function requireDatabase(range: DatabaseRange, number: number, advice = ''): number {
+  const database = range.databaseOf(number);
+  if (database !== undefined) return database;
+  const owned = `${range.isAll ? 'MemDB' : 'this access key'} has ${describeDatabases(0, range.count)}`;
+  throw new CliError('usage', ExitCode.usage, `${owned}, and no database ${number}${advice}`);
 }
 
 export function addressIn(database: number, name: Uint8Array): KeyAddress {

@@ -1,4 +1,4 @@
-import type { RespValue } from '@memdb/protocol';
+import { MemDbError, type RespValue, withoutOutcome } from '@memdb/protocol';
 import { errorOf, fieldsOf, listOf, type ServerCall, textOf } from './replies.js';
 import { CollectionError } from './target/key-commands.js';
 
@@ -25,8 +25,8 @@ export function needsValkey(code: string): boolean {
 }
 
 /**
- * Returns false if `keepsExisting` is set, and a library of that name exists. Throws CollectionError if it is refused.
- * Another library that has one of its functions is deleted if `mayDelete` says so.
+ * Returns false if `keepsExisting` is set, and a library of that name exists, or if it is there and the access key may not
+ * load it. Throws CollectionError if it is refused. Another library that has one of its functions is deleted if `mayDelete` says so.
  */
 export async function loadLibrary(
   call: ServerCall,
@@ -35,7 +35,9 @@ export async function loadLibrary(
   mayDelete: (name: string) => boolean,
 ): Promise<boolean> {
   for (;;) {
-    const error = errorOf(await call(['function', 'load', ...(keepsExisting ? [] : ['replace']), code]));
+    const reply = await call(['function', 'load', ...(keepsExisting ? [] : ['replace']), code]).catch(ownRefusal);
+    if (reply instanceof MemDbError) return requireLoaded(call, code, reply);
+    const error = errorOf(reply);
     if (error === undefined) return true;
     if (keepsExisting && /^ERR Library .* already exists/.test(error)) return false;
     const taken = /^ERR Function (\w+) already exists/.exec(error)?.[1];
@@ -44,6 +46,18 @@ export async function loadLibrary(
     if (!mayDelete(other) || errorOf(await call(['function', 'delete', other])) !== undefined)
       throw new CollectionError(`the library "${other}" has a function ${taken} too; remove it with FUNCTION DELETE`);
   }
+}
+
+function ownRefusal(error: unknown): MemDbError {
+  if (error instanceof MemDbError && error.code === 'not-permitted') return error;
+  throw error;
+}
+
+/** For an access key that may not load libraries. Throws CollectionError unless the cluster has this very code. */
+async function requireLoaded(call: ServerCall, code: string, { message }: MemDbError): Promise<false> {
+  const libraries = await listLibraries(call);
+  if (typeof libraries !== 'string' && libraries.get(libraryName(code)) === code) return false;
+  throw new CollectionError(`${withoutOutcome(message)}; load it with a key that may do everything`);
 }
 
 async function libraryOfFunction(call: ServerCall, name: string): Promise<string | undefined> {

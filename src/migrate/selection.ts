@@ -1,23 +1,26 @@
-import { DATABASES, PARTITIONED_DATABASES } from '../model/database-prefix.js';
+import { PARTITIONED_DATABASES } from '../model/database-prefix.js';
+import { DatabaseRange } from '../model/database-range.js';
 import { CliError, ExitCode } from '../terminal/cli-error.js';
 import type { EntryOrRejection } from './entry.js';
-import { addressIn, type KeyAddress, placeOf } from './key-address.js';
+import { addressIn, type KeyAddress, placeOf, requireDatabase } from './key-address.js';
 
 export interface SelectionOptions {
   /** The one database that is read; undefined for all. */
   readonly source?: number | undefined;
   /** The database of MemDB that gets the keys. Default: the one with the number of the source's. */
   readonly database?: number | undefined;
-  /** Adds 16 to that number. */
+  /** Adds 16 to that number, unless all databases of the access key are atomic. */
   readonly atomic?: boolean | undefined;
   readonly prefix?: string | undefined;
   readonly mirror?: boolean | undefined;
 }
 
-/** Which keys of a source are taken, and into which databases of MemDB. */
+/** Which keys of a source are taken, and into which databases of MemDB. Options have the access key's numbers, and targets the cluster's. */
 export class Selection {
   readonly source: number | undefined;
   readonly prefix: Buffer;
+  readonly range: DatabaseRange;
+  readonly #options: SelectionOptions;
   readonly #database: number | undefined;
   readonly #offset: number;
   /** Whether each entry of a file stays where it is, and `targets` is not needed. */
@@ -29,15 +32,23 @@ export class Selection {
   readonly #seen: Set<number> = new Set();
 
   /** Throws CliError if the one database has no place. */
-  constructor({ source, database, atomic, prefix = '', mirror }: SelectionOptions) {
-    this.#isAll = [source, database, atomic, mirror].every((option) => option === undefined) && prefix === '';
+  constructor(options: SelectionOptions, range: DatabaseRange = DatabaseRange.ALL) {
+    const { source, database, atomic, prefix = '', mirror } = options;
+    this.#isAll = [source, database, atomic, mirror].every((one) => one === undefined) && prefix === '' && range.isAll;
+    this.#options = options;
+    this.range = range;
     this.source = source;
     this.prefix = Buffer.from(prefix);
     this.#database = database;
-    this.#offset = atomic === true ? PARTITIONED_DATABASES : 0;
-    const usual = Array.from({ length: PARTITIONED_DATABASES }, (_, number) => number + this.#offset);
+    this.#offset = atomic === true && range.isAll ? PARTITIONED_DATABASES : 0;
+    const usual = range.databases.slice(this.#offset, this.#offset + PARTITIONED_DATABASES);
     this.#targets = new Set(source === undefined && database === undefined ? usual : []);
     if (source !== undefined || database !== undefined) this.requireTarget(source ?? 0);
+  }
+
+  /** The same choice for an access key with these databases. */
+  within(range: DatabaseRange): Selection {
+    return new Selection(this.#options, range);
   }
 
   /** The chosen databases of MemDB. If all are read, they are those for Redis's usual 16, and any other that got a key. */
@@ -48,24 +59,21 @@ export class Selection {
   /** Undefined for a database that is not read. */
   targetOf(database: number): number | undefined {
     return this.source === undefined || this.source === database
-      ? (this.#database ?? database + this.#offset)
+      ? this.range.first + (this.#database ?? database + this.#offset)
       : undefined;
   }
 
   /** Like `targetOf`, for a database that is read. Throws CliError if MemDB has no such number. */
   requireTarget(database: number): number {
-    const target = this.#database ?? database + this.#offset;
-    if (target < DATABASES) this.#targets.add(target);
-    else {
-      const message = `MemDB has the databases 0 to ${DATABASES - 1}, so the keys of database ${database} have no place: name one with --database`;
-      throw new CliError('usage', ExitCode.usage, message);
-    }
+    const advice = ', so those keys have no place: name one with --database';
+    const target = requireDatabase(this.range, this.#database ?? database + this.#offset, advice);
+    this.#targets.add(target);
     return target;
   }
 
   /** The source's database for one of MemDB. Not for `--database` with a file. */
   sourceOf(target: number): number {
-    return this.source ?? target - this.#offset;
+    return this.source ?? this.range.numberOf(target) - this.#offset;
   }
 
   hasName(name: Uint8Array): boolean {

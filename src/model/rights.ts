@@ -1,4 +1,11 @@
-import { DATABASE_PREFIX_BYTES, DATABASES, databaseOfBytes, isAtomicDatabase } from './database-prefix.js';
+import {
+  DATABASE_PREFIX_BYTES,
+  DATABASES,
+  databaseOfBytes,
+  isAtomicDatabase,
+  PARTITIONED_DATABASES,
+} from './database-prefix.js';
+import { DatabaseRange } from './database-range.js';
 import { isLibrariesKey } from './libraries-key.js';
 import { PrefixList } from './prefix-list.js';
 
@@ -10,7 +17,15 @@ export interface Grants {
   readonly read?: readonly string[] | undefined;
   readonly write?: readonly string[] | undefined;
   readonly databases?: readonly number[] | undefined;
+  /** The atomic database that the key calls 0. */
+  readonly atomicFrom?: number | undefined;
+  readonly atomicCount?: number | undefined;
+  /** False denies flushes. */
+  readonly flush?: boolean | undefined;
 }
+
+/** A key with `atomicFrom` has as many databases as a Redis, or fewer. */
+export const ATOMIC_COUNT_MAX: number = PARTITIONED_DATABASES;
 
 /** A refusal quotes this many bytes of a name. */
 const QUOTED_BYTES_MAX = 64;
@@ -26,26 +41,36 @@ export class Rights {
   readonly grants: Grants;
   /** A key of role `viewer` has no right to any data, and may ask a node only about its state. */
   readonly isViewer: boolean;
+  /** The databases that the key's Redis clients can name. The methods of this class take the cluster's numbers. */
+  readonly range: DatabaseRange;
+  readonly #mayFlush: boolean;
   readonly #readable: PrefixList;
   readonly #writable: PrefixList;
   /** 1 at the number of each allowed database. */
   readonly #databases: Uint8Array;
 
   constructor(keyId: string, grants: Grants, isViewer = false) {
-    const { read = [], write = grants.read === undefined ? [''] : [], databases } = grants;
+    const {
+      read = [],
+      write = grants.read === undefined ? [''] : [],
+      atomicFrom,
+      atomicCount = ATOMIC_COUNT_MAX,
+    } = grants;
+    this.range = atomicFrom === undefined ? DatabaseRange.ALL : new DatabaseRange(atomicFrom, atomicCount);
+    this.#mayFlush = grants.flush !== false;
     this.keyId = keyId;
     this.grants = grants;
     this.isViewer = isViewer;
     this.#readable = new PrefixList([...write, ...read]);
     this.#writable = new PrefixList(write);
-    this.#databases = new Uint8Array(DATABASES).fill(databases === undefined ? 1 : 0);
-    for (const database of databases ?? []) this.#databases[database] = 1;
+    this.#databases = new Uint8Array(DATABASES);
+    for (const database of grants.databases ?? this.range.databases) this.#databases[database] = 1;
   }
 
   /** The rights of a client key; undefined if it may do everything. */
   static of(keyId: string, grants: Grants): Rights | undefined {
     const rights = new Rights(keyId, grants);
-    return rights.allowsAll('write') ? undefined : rights;
+    return rights.allowsAll('write') && rights.#mayFlush ? undefined : rights;
   }
 
   static ofViewer(keyId: string): Rights {
@@ -71,6 +96,12 @@ export class Rights {
     return hasDatabase && this.#listOf(access).matchesAll;
   }
 
+  /** Whether it may see all that the clients of another key do: it may read everything, or all of the range that both have. */
+  oversees(otherRange: Pick<DatabaseRange, 'first'>): boolean {
+    const { isAll, first } = this.range;
+    return isAll ? this.allowsAll('read') : first === otherRange.first && this.allowsAll('read', first);
+  }
+
   /** Whether a name begins with one of the prefixes. That is the whole rule for a channel. Hot path. */
   allowsName(access: Access, bytes: Uint8Array, start = 0, length: number = bytes.length): boolean {
     return this.#listOf(access).matches(bytes, start, length);
@@ -78,11 +109,13 @@ export class Rights {
 
   /**
    * Whether the right covers a key as it is stored: with the prefix of its Redis database, if it has one. The root key
-   * of an atomic database stands for all keys in it. Every client key may read the libraries, to call them. Hot path.
+   * of an atomic database stands for all keys in it, and writing it is a flush. Every client key may read the
+   * libraries, to call them. Hot path.
    */
   allowsKey(access: Access, bytes: Uint8Array, start = 0, length: number = bytes.length): boolean {
-    if (isLibrariesKey(bytes, start, length)) return access === 'read' && !this.isViewer;
+    if (isLibrariesKey(bytes, start, length)) return access === 'read' ? !this.isViewer : this.allowsAll('write');
     const database = databaseOfBytes(bytes, start, length);
+    if (!this.#mayFlush && access === 'write' && isAtomicDatabase(database)) return false;
     const skipped = database === 0 ? 0 : DATABASE_PREFIX_BYTES;
     return this.#databases[database] === 1 && this.allowsName(access, bytes, start + skipped, length - skipped);
   }
@@ -110,11 +143,20 @@ export class Rights {
     return this.#lacks(`${access} everything in ${place}, which ${purpose} needs`);
   }
 
+  /** `purpose` names the flush. */
+  missingFlush(purpose: string): string | undefined {
+    return this.#mayFlush ? undefined : this.#lacks(`flush, which ${purpose} needs`);
+  }
+
   /** Hot path. */
   missingKey(access: Access, bytes: Uint8Array, start = 0, length: number = bytes.length): string | undefined {
     if (this.allowsKey(access, bytes, start, length)) return undefined;
     const database = databaseOfBytes(bytes, start, length);
-    if (isAtomicDatabase(database)) return this.missingAll(access, database, 'an operation on its root key');
+    if (isAtomicDatabase(database))
+      return (
+        this.missingAll(access, database, 'an operation on its root key') ??
+        this.missingFlush(`a write to the root key of database ${database}`)
+      );
     const name = bytes.subarray(start + (database === 0 ? 0 : DATABASE_PREFIX_BYTES), start + length);
     return this.missingDatabase(database) ?? this.#lacks(`${access} the key ${quoted(name)}`);
   }
@@ -148,4 +190,9 @@ function quoted(name: Uint8Array): string {
     return isPlain ? String.fromCharCode(byte) : `\\x${byte.toString(16).padStart(2, '0')}`;
   });
   return `"${characters.join('')}${name.length > QUOTED_BYTES_MAX ? '...' : ''}"`;
+}
+
+/** The databases that the Redis clients of a key can name. */
+export function rangeOf(rights: Rights | undefined): DatabaseRange {
+  return rights?.range ?? DatabaseRange.ALL;
 }

@@ -2,12 +2,18 @@ import type { Client } from '@memdb/client';
 import type { CallerLog, CommandReply, CommandRunner, CommandWords, ReplyBound } from '@memdb/clustermanager';
 import { byteText, MemDbError, textBytes, withoutOutcome } from '@memdb/protocol';
 import { databaseKeyPrefix } from '../model/database-prefix.js';
-import type { Rights } from '../model/rights.js';
+import { type Rights, rangeOf } from '../model/rights.js';
 import { type KeyCounts, keyEstimateOfDatabase } from '../node/key-counts.js';
 import { type Call, type Command, isAboutConnection } from '../redis/commands/core/command.js';
 import type { CommandContext, KeyEstimate, LocalCommands } from '../redis/commands/core/command-context.js';
-import { checkArity, unknownCommandError } from '../redis/commands/core/command-facts.js';
+import {
+  checkArity,
+  type Scope,
+  unknownCommandError,
+  withClusterNumbers,
+} from '../redis/commands/core/command-facts.js';
 import { CommandRights } from '../redis/commands/core/command-rights.js';
+import { databaseIn } from '../redis/commands/core/database-prefix.js';
 import { KeyConcurrencyLimiter } from '../redis/commands/core/key-window.js';
 import {
   DoubleReply,
@@ -22,6 +28,7 @@ import {
 } from '../redis/commands/core/reply.js';
 import { replyValueBytes } from '../redis/commands/core/reply-size.js';
 import { LibraryReads } from '../redis/commands/functions/library-reads.js';
+import { flushedDatabases } from '../redis/commands/keys/all-keys.js';
 import { findCommand } from '../redis/commands/table.js';
 import type { Route } from '../redis/dispatch/order.js';
 import { routeOf } from '../redis/dispatch/route.js';
@@ -36,7 +43,7 @@ export interface HttpCommandsOptions {
   readonly local: LocalCommands;
   /** Estimated key count of all databases. Used if the queried node runs an older release or has no partitions. */
   readonly keyCount: () => number;
-  /** The number of the Redis database, below `DATABASES`. Default: 0. */
+  /** The number of the Redis database, as the client's key calls it. Default: 0. */
   readonly database?: number;
   /** What errors call the commands that come this way. Default: "requests over HTTP". */
   readonly senders?: string;
@@ -55,18 +62,14 @@ interface RequestParts extends Pick<CommandContext, 'afterEarlierCommands' | 'ke
 export class HttpCommands implements CommandRunner {
   readonly #client: Client;
   readonly #options: HttpCommandsOptions;
-  readonly #selected: number;
   readonly #senders: string;
-  readonly #database: ClientDatabase;
   readonly #allDatabases: () => ClientDatabase;
 
   constructor(client: Client, options: HttpCommandsOptions) {
-    const { nowMs, database = 0 } = options;
+    const { nowMs } = options;
     this.#client = client;
     this.#options = options;
-    this.#selected = database;
     this.#senders = options.senders ?? 'requests over HTTP';
-    this.#database = new ClientDatabase(client, { nowMs, prefix: databaseKeyPrefix(database) });
     this.#allDatabases = () => new ClientDatabase(client, { nowMs, prefix: undefined });
   }
 
@@ -88,10 +91,10 @@ export class HttpCommands implements CommandRunner {
 
   /** Throws RedisError. */
   #routeOf(words: CommandWords, bound: ReplyBound, request: RequestParts): Route {
-    const { command, args } = lookUpCommand(words);
     const admit = (reply: Reply): Reply => countAgainstReplyLimit(reply, command, bound);
     // Each value counts against the size limit of the reply as soon as it arrives.
     const context = this.#context(request, admit);
+    const { command, args } = lookUpCommand(words, context);
     context.rights?.check(command, args);
     if (isAboutConnection(command))
       throw new RedisError(`ERR '${command.name}' is about a connection, and ${this.#senders} have none`);
@@ -116,7 +119,7 @@ export class HttpCommands implements CommandRunner {
         { log, afterEarlierCommands: async () => {}, libraryReads: new LibraryReads() },
         () => {},
       );
-      const queued = commands.map(lookUpCommand);
+      const queued = commands.map((words) => lookUpCommand(words, context));
       for (const { command, args } of queued) queue.add(command, args, context);
       const replies = await withUnknownOutcomeOnPartialWrite(queue.routeOfExec(context));
       if (replies instanceof RedisError) throw replies;
@@ -127,15 +130,20 @@ export class HttpCommands implements CommandRunner {
     return reply instanceof Error ? reply : (reply as readonly Reply[]).map(toResp2Reply);
   }
 
+  /** Throws RedisError if the key has no such database. */
   #context({ log, ...request }: RequestParts, onPartReply: CommandContext['onPartReply']): CommandContext {
     const granted = this.#options.rights?.();
+    const { nowMs, database = 0 } = this.#options;
+    const range = rangeOf(granted);
+    const selected = databaseIn(range, database);
     return {
-      database: this.#database,
-      selected: this.#selected,
+      database: new ClientDatabase(this.#client, { nowMs, prefix: databaseKeyPrefix(selected) }),
+      selected,
+      range,
       format: this.#client.topology?.format ?? 0,
-      nowMs: this.#options.nowMs(),
+      nowMs: nowMs(),
       version: 2,
-      rights: granted && new CommandRights(granted, this.#selected),
+      rights: granted && new CommandRights(granted, selected),
       mayBeStale: false,
       local: this.#options.local,
       ...request,
@@ -145,17 +153,17 @@ export class HttpCommands implements CommandRunner {
         throw new RedisError(`ERR ${this.#senders} cannot wait for elements; use a pop that does not block`);
       },
       allDatabases: this.#allDatabases,
-      onFlush: (command) => log('flush', { command, ...(command === 'FLUSHDB' && { database: this.#selected }) }),
-      estimateKeys: () => this.#estimateKeyCount(),
+      onFlush: (command) => log('flush', { command, ...flushedDatabases(command, { selected, range }) }),
+      estimateKeys: () => this.#estimateKeyCount(selected),
       // Memory, limits and connections belong to a node, and an HTTP request is not tied to one.
       facts: () => ({ Server: () => SERVER_INFO }),
       settings: () => ({}),
     };
   }
 
-  async #estimateKeyCount(): Promise<KeyEstimate> {
+  async #estimateKeyCount(selected: number): Promise<KeyEstimate> {
     const { keyspace } = (await this.#client.admin.status()) as { readonly keyspace?: KeyCounts };
-    if (keyspace !== undefined) return keyEstimateOfDatabase(keyspace, this.#selected);
+    if (keyspace !== undefined) return keyEstimateOfDatabase(keyspace, selected);
     const keys = this.#options.keyCount();
     return { keys, versions: keys };
   }
@@ -183,12 +191,12 @@ class PerKeyCommandQueue {
 }
 
 /** Looks up a Redis command by name and checks its argument count. Throws `RedisError` if either is wrong. */
-function lookUpCommand(words: CommandWords): Call {
+function lookUpCommand(words: CommandWords, { range }: Scope): Call {
   const [name, ...args] = words.map(byteText);
   const command = findCommand(name);
   if (command === undefined) throw unknownCommandError(name, args);
   checkArity(command, args);
-  return { command, args };
+  return { command, args: withClusterNumbers(command, args, range) };
 }
 
 /** If a command writes several keys and fails, some may have been written, so its error has the outcome "unknown". */

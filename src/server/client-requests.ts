@@ -206,9 +206,10 @@ export class ClientRequests {
         return undefined;
       case 'self':
         if (opcode === Opcode.ping) replies.body(target, opcode, 0, correlation, bytes.subarray(body, end));
-        else if (opcode === Opcode.status)
-          replies.sendUnlessOutputFull(target, opcode, correlation, encodeJson(status()));
-        else return this.#sendTopology(request);
+        else if (opcode === Opcode.status) {
+          const accessKey = rights && { id: rights.keyId, grants: rights.grants };
+          replies.sendUnlessOutputFull(target, opcode, correlation, encodeJson({ ...status(), accessKey }));
+        } else return this.#sendTopology(request);
         return undefined;
       default:
         return unknownOpcode(opcode);

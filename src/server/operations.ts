@@ -18,6 +18,7 @@ import type { Inspection } from '../inspection/inspection.js';
 import type { Broker } from '../messages/broker.js';
 import type { StartGate } from '../messages/start-gate.js';
 import { Expiry } from '../model/change.js';
+import { channelSpaceOf, messageInSpace } from '../model/channel-space.js';
 import { consistencyOfRequest } from '../model/operation-table.js';
 import { expiryAfter, isValidExpiry } from '../model/record.js';
 import type { Rights } from '../model/rights.js';
@@ -151,7 +152,7 @@ export class Operations {
     const limits = this.#options.limits();
     const longest = Math.max(message.channel.length, message.payload.length);
     if (longest > limits.valueBytesMax) return valueTooLarge(longest, limits);
-    return this.messagesRefusal ?? this.#options.broker.publish(message);
+    return this.messagesRefusal ?? this.#options.broker.publish(messageInSpace(channelSpaceOf(rights), message));
   }
 
   /** Whether every connected node accepts writes with an absolute expiry. */

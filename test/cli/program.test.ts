@@ -113,7 +113,7 @@ async function run(words: readonly string[], options: RunOptions = {}): Promise<
         throw new MemDbError('authentication-failed', `no key of role ${role}`);
       }
       if (options.connectError !== undefined) throw options.connectError;
-      return { close, ...options.client } as unknown as Client;
+      return { close, admin: { status: async () => ({}) }, ...options.client } as unknown as Client;
     },
   });
   const bytes = Buffer.concat(output);

@@ -171,7 +171,13 @@ test('each route and gRPC call is allowed or refused as the rights of the key th
     for (const name of distinctAreas(kind === 'viewer' ? 'nothing' : kind).map((area) => `${area}k`)) {
       for (const [operation, [need, request, body]] of Object.entries(HTTP_ROWS)) {
         const { status, text } = await ask(token, request, body, name);
-        const isRefused = check(operation, need, name, operation.endsWith('InDatabase') ? 16 : 0, text);
+        const number = operation.endsWith('InDatabase') ? 16 : 0;
+        const isRanged = kind === 'ranged' && /^run(Command|Transaction)/.test(operation);
+        if (isRanged && number === 16) {
+          t.regex(text, /DB index is out of range/, operation);
+          continue;
+        }
+        const isRefused = check(operation, need, name, isRanged ? 16 : number, text);
         if (isRefused && !ROUTES_WITH_PARTS.includes(operation))
           t.deepEqual([status, JSON.parse(text).outcome], [403, 'not-applied'], operation);
         t.true(status < 500, `${operation}: ${text}`);
@@ -186,6 +192,10 @@ test('each route and gRPC call is allowed or refused as the rights of the key th
         );
         check(method, need, name, 0, text);
       }
+    }
+    if (kind === 'ranged') {
+      await ask(token, 'POST /1', ['SET', 'own', 'of-ranged']);
+      t.regex((await ask(DATA_TOKEN, 'POST /17', ['GET', 'own'])).text, /of-ranged/);
     }
     for (const { method, path, operationId } of routes.filter(isOfAdminApi)) {
       if (operationId === 'login') continue;

@@ -126,7 +126,7 @@ const ROWS: readonly Row[] = [
 function isAllowed(kind: Kind | 'viewer', need: Need, name: string, database: number): boolean {
   if (need === 'state' || need === 'admin' || kind === 'viewer') return need === 'state';
   if (need === 'anything') return true;
-  if (need === 'backup') return kind === 'full' || kind === 'reader';
+  if (need === 'backup') return kind === 'full' || kind === 'reader' || kind === 'keeper';
   const [access, what] = need.split(' ') as [Access, string];
   return may(kind, access, name, what === 'key' ? database : what === 'counter' ? 0 : undefined);
 }
@@ -332,4 +332,20 @@ test('a change of rights reaches an open native connection and its watch', async
   await shop.set('other:k', 'v');
   t.is(await next, 'other:k');
   await events.return?.();
+});
+
+test('a key that is denied flushes cannot empty an atomic database with a native operation', async (t) => {
+  const { node } = await start(t);
+  const [send, keeper] = [await rawClientOf(t, node, 'keeper'), await nativeClientOf(t, node, 'keeper')];
+  const root = storedKey(16, '');
+  const run = async (...words: string[]): Promise<string> =>
+    byteText((await keeper.relayCommands(root, [words.map(textBytes)], true)).replies[0]);
+  await run('set', 'k', 'v');
+  for (const [operation, need, bodyOf] of ROWS) {
+    if (need !== 'write key' || operation === 'execute' || operation === 'resolve') continue;
+    t.regex(`${(await send(Opcode[operation], bodyOf(root)))?.message}`, /no right to flush/, operation);
+  }
+  await t.throwsAsync(run('flushdb'), { code: 'not-permitted', message: /no right to flush/ });
+  t.regex(await run('eval', "return redis.call('flushdb')", '0'), /^-NOPERM .*no right to flush/);
+  t.is(await run('dbsize'), ':1\r\n');
 });

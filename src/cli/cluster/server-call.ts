@@ -9,6 +9,7 @@ import { JsonTelemetry } from '../../platform/telemetry/json-telemetry.js';
 import { RedisExecutor } from '../../redis/proposer/executor.js';
 import { HttpCommands } from '../../remote-redis/http-commands.js';
 import type { CliContext } from '../context/cli-context.js';
+import { ownRights } from './own-rights.js';
 
 export type CommandReply = Awaited<ReturnType<HttpCommands['run']>>[number];
 
@@ -22,6 +23,7 @@ export async function runRedisCommand(
   database: number,
   words: readonly Uint8Array[],
 ): Promise<CommandReply> {
+  const rights = await ownRights(client);
   const telemetry = new JsonTelemetry({ format: 'pretty', write: (line) => report.note(line) });
   const local = new RedisExecutor({
     scriptTimeoutMs: () => SCRIPT_TIMEOUT_MS,
@@ -36,6 +38,7 @@ export async function runRedisCommand(
     senders: 'the commands of memdb redis',
     keyCount: () => 0,
     database,
+    rights: () => rights,
   });
   const [reply] = await runner.run([words], NO_REPLY_BOUND, () => {}).finally(() => local.shutDown());
   if (reply instanceof Error && reply.cause instanceof MemDbError) throw reply.cause;

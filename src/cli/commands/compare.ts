@@ -6,6 +6,7 @@ import { RedisSource } from '../../migrate/source/redis-source.js';
 import { ExitCode } from '../../terminal/cli-error.js';
 import { bytesField, showValue } from '../../terminal/value-text.js';
 import { addDataOptions, withClient } from '../cluster/connection.js';
+import { ownRange } from '../cluster/own-rights.js';
 import { callOfCluster } from '../cluster/server-call.js';
 import { type CliContext, makeProgressPrinter } from '../context/cli-context.js';
 import {
@@ -27,9 +28,11 @@ export function registerCompare(program: Command, context: CliContext): void {
   addDataOptions(addSourceOptions(command), { timeout: '10s' }).action(
     async (options: SourceOptions & { readonly with: string }) => {
       const { io, report } = context;
-      const redis = redisSourceOptions(options.with, options, context);
+      const server = redisSourceOptions(options.with, options, context);
       const showProgress = makeProgressPrinter(context);
       await withClient(context, options, async (client) => {
+        const range = await ownRange(client);
+        const redis = { ...server, selection: server.selection.within(range) };
         const source = await RedisSource.open(redis);
         let [count, changing] = [0, 0];
         report.beginList('differences');
@@ -48,7 +51,8 @@ export function registerCompare(program: Command, context: CliContext): void {
             changing += Number(isChanging);
             if (typeof subject === 'string')
               return report.listItem({ subject, difference }, `${subject}: ${difference}\n`);
-            const { database, name } = placeOf(subject);
+            const { database: stored, name } = placeOf(subject);
+            const database = range.numberOf(stored);
             const text = `database ${database}, key ${showValue(name, Number.POSITIVE_INFINITY)}: ${isChanging ? 'it keeps changing; ' : ''}${difference}\n`;
             report.listItem({ database, ...bytesField('key', name), difference, changing: isChanging }, text);
           },

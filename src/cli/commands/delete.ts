@@ -4,6 +4,7 @@ import type { Command } from 'commander';
 import { withRetries } from '../../migrate/target/attempt.js';
 import { pagesOfDatabase } from '../../migrate/target/scan-database.js';
 import { addDataOptions, callOptions, type DataOptions, withClient } from '../cluster/connection.js';
+import { ownDatabase } from '../cluster/own-rights.js';
 import { type CliContext, confirm, makeProgressPrinter } from '../context/cli-context.js';
 import { databaseOption } from './database-option.js';
 
@@ -33,8 +34,9 @@ export function registerDelete(program: Command, context: CliContext): void {
     if (key !== undefined && options.dryRun === true) command.error('error: --dry-run needs --prefix');
     await withClient(context, options, async (client) => {
       if (key === undefined) return deletePrefix(client, prefix as string, options, context);
+      const stored = await ownDatabase(client, database);
       context.mayWrite = true;
-      await deleteKeys(client, database, [Buffer.from(key)], callOptions(options));
+      await deleteKeys(client, stored, [Buffer.from(key)], callOptions(options));
       context.report.result({ key, deleted: true }, 'deleted\n');
     });
   });
@@ -47,7 +49,8 @@ async function deletePrefix(
   context: CliContext,
 ): Promise<void> {
   const { database = 0, timeout = TIMEOUT_MS, dryRun = false, yes = false } = options;
-  const pages = (): AsyncIterable<readonly Uint8Array[]> => pagesOfDatabase(client, database, prefix, timeout);
+  const stored = await ownDatabase(client, database);
+  const pages = (): AsyncIterable<readonly Uint8Array[]> => pagesOfDatabase(client, stored, prefix, timeout);
   const progress = makeProgressPrinter(context);
   const keysText = (count: number): string =>
     `${count} ${count === 1 ? 'key' : 'keys'} with the prefix ${JSON.stringify(prefix)} in database ${database}`;
@@ -65,7 +68,7 @@ async function deletePrefix(
   context.partlyDone = 'Some of the keys may be deleted; run the command again for the others.';
   let deleted = 0;
   for await (const names of pages()) {
-    await withRetries(() => deleteKeys(client, database, names, callOptions(options)));
+    await withRetries(() => deleteKeys(client, stored, names, callOptions(options)));
     deleted += names.length;
     progress(`deleted ${deleted} of ${counted} keys`);
   }

@@ -1,9 +1,15 @@
-import { type Client, MemDbError } from '@memdb/client';
+import { MemDbError } from '@memdb/client';
 import { type Command, Option } from 'commander';
 import type { Entry } from '../../migrate/entry.js';
 import { exportRdb, RDB_READERS } from '../../migrate/files/export-rdb.js';
 import { entryToJson } from '../../migrate/files/json-lines.js';
-import { addressIn, atomicDatabaseOfRoot, type KeyAddress, placeOf } from '../../migrate/key-address.js';
+import {
+  addressIn,
+  atomicDatabaseOfRoot,
+  type KeyAddress,
+  placeOf,
+  requireDatabase,
+} from '../../migrate/key-address.js';
 import { featuresOf } from '../../migrate/known-commands.js';
 import { listLibraries } from '../../migrate/libraries.js';
 import { countWithNoun } from '../../migrate/omissions.js';
@@ -13,9 +19,11 @@ import { type ReadOptions, readString } from '../../migrate/target/read-key.js';
 import { scanDatabase } from '../../migrate/target/scan-database.js';
 import { counterValue } from '../../migrate/target/set-counter.js';
 import { openKeys } from '../../migrate/target/whole-keys.js';
+import type { DatabaseRange } from '../../model/database-range.js';
 import { CliError, ExitCode } from '../../terminal/cli-error.js';
 import { showValue } from '../../terminal/value-text.js';
 import { addDataOptions, type DataOptions, withClient } from '../cluster/connection.js';
+import { ownRange } from '../cluster/own-rights.js';
 import { callOfCluster } from '../cluster/server-call.js';
 import type { CliContext } from '../context/cli-context.js';
 import { databaseOption } from './database-option.js';
@@ -60,7 +68,9 @@ export function registerExport(program: Command, context: CliContext): void {
     const problem = usageProblem(options, context);
     if (problem !== undefined) throw new CliError('usage', ExitCode.usage, problem);
     await withClient(context, options, async (client) => {
-      const reading = { client, timeoutMs: options.timeout ?? TIMEOUT_MS, nowMs: () => context.io.nowMs() };
+      const range = await ownRange(client);
+      if (options.database !== undefined) requireDatabase(range, options.database);
+      const reading = { client, range, timeoutMs: options.timeout ?? TIMEOUT_MS, nowMs: () => context.io.nowMs() };
       const onIncomplete: OnIncomplete = (subject, reason) => {
         context.report.note(`memdb: ${subject}: ${reason}`);
         context.exitCode = ExitCode.failed;
@@ -68,6 +78,11 @@ export function registerExport(program: Command, context: CliContext): void {
       await (options.format === 'rdb' ? printRdb : printJsonLines)(context, reading, options, onIncomplete);
     });
   });
+}
+
+interface ExportReading extends ReadOptions {
+  /** An export has the numbers that its access key gives these databases. */
+  readonly range: DatabaseRange;
 }
 
 type OnIncomplete = (subject: string, reason: string) => void;
@@ -84,7 +99,7 @@ const describeAddress = (address: KeyAddress): string => `key ${showValue(placeO
 
 async function printJsonLines(
   context: CliContext,
-  reading: ReadOptions,
+  reading: ExportReading,
   options: ExportOptions,
   onIncomplete: OnIncomplete,
 ): Promise<void> {
@@ -98,7 +113,7 @@ async function printJsonLines(
     isAll ? await librariesOf(context, reading, onIncomplete) : [],
     onIncomplete,
   )) {
-    const document = entryToJson(entry);
+    const document = entryToJson(entry, reading.range);
     report.listItem(document, `${JSON.stringify(document)}\n`);
     if (++count % LINES_BETWEEN_DRAINS === 0 || entry.kind === 'collection') await io.outputDrained();
   }
@@ -107,16 +122,15 @@ async function printJsonLines(
 
 async function printRdb(
   context: CliContext,
-  reading: ReadOptions,
+  reading: ExportReading,
   options: ExportOptions,
   onIncomplete: OnIncomplete,
 ): Promise<void> {
   const { io, report } = context;
-  const { client, timeoutMs } = reading;
   const { database, prefix = '' } = options;
   await exportRdb({
     ...reading,
-    addresses: keysToExport(client, database, prefix, timeoutMs),
+    addresses: keysToExport(reading, database, prefix),
     libraries: await librariesOf(context, reading, onIncomplete),
     isOneDatabase: database !== undefined,
     merges: options.merge === true,
@@ -151,7 +165,7 @@ async function librariesOf(
 }
 
 async function* entriesOf(
-  reading: ReadOptions,
+  reading: ExportReading,
   { prefix = '', database, counter }: ExportOptions,
   libraries: readonly string[],
   onIncomplete: OnIncomplete,
@@ -160,7 +174,7 @@ async function* entriesOf(
   for (const code of libraries) yield { kind: 'library', code };
   for (const name of (counter ?? []).map((text) => Buffer.from(text)))
     yield { kind: 'counter', name, value: await counterValue(client, name, timeoutMs) };
-  for await (const [address, found] of openKeys(reading, keysToExport(client, database, prefix, timeoutMs))) {
+  for await (const [address, found] of openKeys(reading, keysToExport(reading, database, prefix))) {
     try {
       if (found instanceof CollectionError) throw found;
       if (found?.kind === 'opened') yield* found.parts;
@@ -175,19 +189,22 @@ async function* entriesOf(
 
 /** The keys of one database, or of all. The keys of an atomic database stand in the place of its root key. */
 async function* keysToExport(
-  client: Client,
-  database: number | undefined,
+  { client, range, timeoutMs }: ExportReading,
+  number: number | undefined,
   prefix: string,
-  timeoutMs: number,
 ): AsyncGenerator<KeyAddress, void, undefined> {
-  if (database !== undefined) {
-    for await (const name of scanDatabase(client, database, prefix, timeoutMs)) yield addressIn(database, name);
+  async function* keysOf(database: number, start: string): AsyncGenerator<KeyAddress, void, undefined> {
+    for await (const name of scanDatabase(client, database, start, timeoutMs)) yield addressIn(database, name);
+  }
+  if (number !== undefined || !range.isAll) {
+    for (const database of number === undefined ? range.databases : [requireDatabase(range, number)])
+      yield* keysOf(database, prefix);
     return;
   }
   for await (const key of client.keysBytes({ timeoutMs, prefix })) {
     const atomic = atomicDatabaseOfRoot(key);
     if (atomic === undefined || (await readString(client, key, timeoutMs)) !== 'collection') yield { key };
-    else yield* keysToExport(client, atomic, '', timeoutMs);
+    else yield* keysOf(atomic, '');
   }
 }
 

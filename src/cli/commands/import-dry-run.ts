@@ -7,9 +7,11 @@ import { Survey } from '../../migrate/survey/survey.js';
 import { surveyReport } from '../../migrate/survey/survey-report.js';
 import { readSizeLimits } from '../../migrate/target/size-limits.js';
 import { FORMAT_HIGHEST } from '../../model/cluster-format.js';
+import { DatabaseRange } from '../../model/database-range.js';
 import type { SizeLimits } from '../../model/long-commands.js';
 import { CliError } from '../../terminal/cli-error.js';
 import { withClient } from '../cluster/connection.js';
+import { ownRange } from '../cluster/own-rights.js';
 import type { CliContext } from '../context/cli-context.js';
 import { type SourceOptions, TIMEOUT_MS } from './source-options.js';
 
@@ -20,11 +22,13 @@ export const DEFAULT_LIMITS: SizeLimits = { keyBytes: 4096, valueBytes: 8 * 2 **
 export async function runDryRun(
   context: CliContext,
   options: SourceOptions,
-  from: RedisSourceOptions | AsyncIterable<EntryOrRejection>,
+  sourceFor: (range: DatabaseRange) => RedisSourceOptions | AsyncIterable<EntryOrRejection>,
 ): Promise<void> {
   const { report } = context;
   let [limits, format]: [SizeLimits | undefined, number] = [undefined, FORMAT_HIGHEST];
+  let range = DatabaseRange.ALL;
   const ask = async (client: Client): Promise<void> => {
+    range = await ownRange(client);
     limits = await readSizeLimits(client, options.timeout ?? TIMEOUT_MS);
     format = client.topology?.format ?? 0;
   };
@@ -33,7 +37,15 @@ export async function runDryRun(
   });
   if (limits === undefined) report.note('memdb: no cluster has told its limits, so the default ones are assumed');
   const survey = new Survey(limits ?? DEFAULT_LIMITS);
-  const findings = { survey, format, features: featuresOfFormat(format), commands: undefined, eviction: undefined };
+  const from = sourceFor(range);
+  const findings = {
+    survey,
+    range,
+    format,
+    features: featuresOfFormat(format),
+    commands: undefined,
+    eviction: undefined,
+  };
   if (Symbol.asyncIterator in from) {
     for await (const line of from) survey.add(line);
     return report.result(...surveyReport(findings));

@@ -2,7 +2,7 @@ import { type Client, MemDbError } from '@memdb/client';
 import { type Command, Option } from 'commander';
 import { Mirror } from '../../migrate/compare/mirror.js';
 import type { EntryOrRejection } from '../../migrate/entry.js';
-import { type FileOptions, readFile } from '../../migrate/files/read-file.js';
+import { readFile } from '../../migrate/files/read-file.js';
 import { checkRdbFile } from '../../migrate/files/read-rdb-file.js';
 import { countWithNoun, Omissions } from '../../migrate/omissions.js';
 import { Selection } from '../../migrate/selection.js';
@@ -11,6 +11,7 @@ import { type ImportResult, importEntries } from '../../migrate/target/import-en
 import { scanSelection } from '../../migrate/target/scan-database.js';
 import { CliError, ExitCode } from '../../terminal/cli-error.js';
 import { addDataOptions, withClient } from '../cluster/connection.js';
+import { ownRange } from '../cluster/own-rights.js';
 import { callOfCluster } from '../cluster/server-call.js';
 import { type CliContext, confirm, makeProgressPrinter } from '../context/cli-context.js';
 import {
@@ -58,24 +59,31 @@ export function registerImport(program: Command, context: CliContext): void {
       if (options.follow && file !== undefined)
         throw new CliError('usage', ExitCode.usage, '--follow needs a running server: give --from redis://HOST');
       const { io, report } = context;
-      const redis = options.from === undefined ? undefined : redisSourceOptions(options.from, options, context);
-      const selection = redis?.selection ?? new Selection({ ...options, source: options.fromDatabase });
+      const server = options.from === undefined ? undefined : redisSourceOptions(options.from, options, context);
+      const chosen = server?.selection ?? new Selection({ ...options, source: options.fromDatabase });
       const path = file ?? '-';
-      const fileOptions: FileOptions = {
-        path,
-        encoding: options.encoding,
-        nowMs: () => io.nowMs(),
-        selection,
-        needsEntries: options.mirror === true,
-      };
+      const entriesOfFile = (selection: Selection, beforeRdb?: () => Promise<void>): AsyncIterable<EntryOrRejection> =>
+        readFile(io.readChunks(path), {
+          path,
+          encoding: options.encoding,
+          nowMs: () => io.nowMs(),
+          selection,
+          needsEntries: options.mirror === true,
+          ...(beforeRdb && { beforeRdb }),
+        });
       if (options.dryRun) {
         const { runDryRun } = await import('./import-dry-run.js');
-        return runDryRun(context, options, redis ?? readFile(io.readChunks(path), fileOptions));
+        return runDryRun(context, options, (range) => {
+          const selection = chosen.within(range);
+          return server === undefined ? entriesOfFile(selection) : { ...server, selection };
+        });
       }
-      if (options.mirror) await confirm(mirrorQuestion(selection), options.yes === true, context);
+      if (options.mirror) await confirm(mirrorQuestion(chosen), options.yes === true, context);
       context.mayWrite = true;
       await withClient(context, options, async (client) => {
         const timeoutMs = options.timeout ?? TIMEOUT_MS;
+        const selection = chosen.within(await ownRange(client));
+        const redis = server && { ...server, selection };
         const warn = async (): Promise<void> => {
           if (!options.mirror && (await hasKeys(client, selection, timeoutMs)))
             report.note(
@@ -93,8 +101,7 @@ export function registerImport(program: Command, context: CliContext): void {
           if (io.isFile(path)) await checkRdbFile(io.readChunks(path), path, selection);
           await warn();
         };
-        const lines =
-          redis === undefined ? readFile(io.readChunks(path), { ...fileOptions, beforeRdb }) : entriesOf(redis);
+        const lines = redis === undefined ? entriesOfFile(selection, beforeRdb) : entriesOf(redis);
         await copy(context, client, lines, selection, omissions, options);
       });
     },

@@ -19,6 +19,9 @@ interface KeygenOptions {
   readonly read?: readonly string[];
   readonly write?: readonly string[];
   readonly database?: readonly number[];
+  readonly atomicFrom?: number;
+  readonly atomicCount?: number;
+  readonly flush: boolean;
 }
 
 /** `memdb keygen --role ROLE [--id NAME]`: generates a shared key and prints it as a TOML table for the keys file. */
@@ -35,9 +38,17 @@ export function registerKeygen(program: Command, context: CliContext): void {
       addPrefix,
     )
     .option('--database <number>', 'restrict a client key to this database; may be repeated', addDatabase)
-    .action(({ role, id, read, write, database }: KeygenOptions) => {
-      const grants = readGrants({ read, write, databases: database }, role, (message) => {
-        throw new CliError('usage', ExitCode.usage, message);
+    .option(
+      '--atomic-from <number>',
+      'give a client key a Redis of its own: its databases 0 to 15 are the atomic ones from this number on',
+      parseNumber,
+    )
+    .option('--atomic-count <number>', 'with --atomic-from: give it fewer databases than 16', parseNumber)
+    .option('--no-flush', 'deny a client key FLUSHDB, FLUSHALL and the other flushes')
+    .action(({ role, id, database, flush, ...given }: KeygenOptions) => {
+      const grants = readGrants({ ...given, databases: database, ...(!flush && { flush }) }, role, (message) => {
+        const withOptions = message.replace(/atomic_(from|count)/g, '--atomic-$1');
+        throw new CliError('usage', ExitCode.usage, withOptions.replace('leave out databases', 'leave out --database'));
       });
       const key = withGrants(generateKey(role, id, new SystemRandom()), grants);
       context.report.result(
@@ -54,6 +65,11 @@ function addPrefix(prefix: string, earlier: readonly string[] = []): readonly st
 function addDatabase(text: string, earlier: readonly number[] = []): readonly number[] {
   if (!/^\d+$/.test(text)) throw new InvalidArgumentError('Give one number, and repeat the option for more.');
   return [...earlier, Number(text)];
+}
+
+function parseNumber(text: string): number {
+  if (!/^\d+$/.test(text.trim())) throw new InvalidArgumentError('Give a whole number.');
+  return Number(text);
 }
 
 function parseId(text: string): string {

@@ -1,11 +1,12 @@
 import type { Client } from '@memdb/client';
 import { describeKeys } from '@memdb/client/tools';
 import type { Command } from 'commander';
-import { atomicDatabaseOfRoot } from '../../migrate/key-address.js';
+import { atomicDatabaseOfRoot, requireDatabase } from '../../migrate/key-address.js';
 import { pagesOfDatabase, scanDatabase } from '../../migrate/target/scan-database.js';
 import { formatBytesCompact } from '../../terminal/text-table.js';
 import { asText } from '../../terminal/value-text.js';
 import { addDataOptions, callOptions, type DataOptions, withClient } from '../cluster/connection.js';
+import { ownDatabase, ownRange } from '../cluster/own-rights.js';
 import type { CliContext } from '../context/cli-context.js';
 import { databaseOption } from './database-option.js';
 import { keyText, limitOption } from './report-text.js';
@@ -33,7 +34,10 @@ export function registerKeysCommand(program: Command, context: CliContext): void
   addDataOptions(command).action(async (options: KeysOptions) => {
     await withClient(context, options, async (client) => {
       if (options.long === true) return listWithFacts(client, options, context);
-      const { prefix, database, limit = Number.POSITIVE_INFINITY } = options;
+      const { prefix, limit = Number.POSITIVE_INFINITY } = options;
+      const range = await ownRange(client);
+      const isOfAll = options.database === undefined && range.isAll;
+      const database = isOfAll ? undefined : requireDatabase(range, options.database ?? 0);
       const scan =
         database === undefined
           ? client.keysBytes({ ...(prefix !== undefined && { prefix }), ...callOptions(options) })
@@ -61,7 +65,8 @@ export function registerKeysCommand(program: Command, context: CliContext): void
 }
 
 async function listWithFacts(client: Client, options: KeysOptions, { report, io }: CliContext): Promise<void> {
-  const { prefix = '', database = 0, limit = Number.POSITIVE_INFINITY, timeout = TIMEOUT_MS } = options;
+  const { prefix = '', limit = Number.POSITIVE_INFINITY, timeout = TIMEOUT_MS } = options;
+  const database = await ownDatabase(client, options.database ?? 0);
   report.beginList('keys');
   let count = 0;
   let complete = true;

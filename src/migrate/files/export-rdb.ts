@@ -1,4 +1,5 @@
 import { PARTITIONED_DATABASES } from '../../model/database-prefix.js';
+import type { DatabaseRange } from '../../model/database-range.js';
 import { VERSION_REDIS_7, VERSION_REDIS_7_4, VERSION_VALKEY_9 } from '../../rdb/format.js';
 import { disputedLengthIn } from '../../rdb/write-stream.js';
 import { hasExpiringFields, type WritableValue } from '../../rdb/write-value.js';
@@ -35,6 +36,8 @@ export const RDB_READERS: Readonly<
 export interface RdbExportOptions extends ReadOptions, RdbTarget {
   readonly addresses: AsyncIterable<KeyAddress>;
   readonly libraries: readonly string[];
+  /** The file has the numbers that the access key gives these databases. */
+  readonly range: DatabaseRange;
   /** All keys are of one database, which is written as 0. */
   readonly isOneDatabase: boolean;
   /** Two databases may become one, if no name is in both. */
@@ -49,7 +52,8 @@ const WRITE_BYTES: number = 256 * 1024;
 /** Writes an RDB file. It lists all keys first, and writes nothing if they do not fit into Redis's 16 databases. */
 export async function exportRdb(options: RdbExportOptions): Promise<void> {
   const { version, backLength, write, onIncomplete } = options;
-  const numberOf = (database: number): number => (options.isOneDatabase ? 0 : database % PARTITIONED_DATABASES);
+  const numberOf = (database: number): number =>
+    options.isOneDatabase ? 0 : options.range.numberOf(database) % PARTITIONED_DATABASES;
   const ids = await listKeys(options);
   const writer = new RdbWriter(version, options.nowMs(), backLength === 'short');
   for (const code of options.libraries) {
@@ -94,7 +98,7 @@ export async function exportRdb(options: RdbExportOptions): Promise<void> {
 }
 
 /** Lists each key once, since Redis does not start from a file that has one twice. */
-async function listKeys({ addresses, isOneDatabase, merges }: RdbExportOptions): Promise<KeyMap<true>> {
+async function listKeys({ addresses, range, isOneDatabase, merges }: RdbExportOptions): Promise<KeyMap<true>> {
   const ids = new KeyMap<true>();
   const databases = new Set<number>();
   const refuse = (problem: string): never => {
@@ -103,7 +107,7 @@ async function listKeys({ addresses, isOneDatabase, merges }: RdbExportOptions):
   };
   for await (const address of addresses) {
     ids.set(idOf(address), true);
-    if (isOneDatabase) continue;
+    if (isOneDatabase || !range.isAll) continue;
     const { database, name } = placeOf(address);
     if (database >= 2 * PARTITIONED_DATABASES)
       refuse(`database ${database} has keys, and only those up to 31 have a place among the 16 of Redis`);

@@ -1,4 +1,5 @@
 import { jsonParts, storedText, textBytes } from '@memdb/protocol';
+import { DatabaseRange } from '../../model/database-range.js';
 import { CliError, ExitCode, messageOf } from '../../terminal/cli-error.js';
 import type { JsonObject } from '../../terminal/json-value.js';
 import { bytesField } from '../../terminal/value-text.js';
@@ -8,15 +9,15 @@ import { partToJson } from './collection-json.js';
 /** Maximum line length: enough for the longest value (64 MiB) with every byte written as a six-character escape. */
 const LINE_LENGTH_MAX: number = 400 * 1024 * 1024;
 
-/** One line of an export, in the format that `readJsonLines` reads. */
-export function entryToJson(entry: Entry): JsonObject {
+/** One line of an export, in the format that `readJsonLines` reads, with the numbers of `range`. */
+export function entryToJson(entry: Entry, range: DatabaseRange = DatabaseRange.ALL): JsonObject {
   if (entry.kind === 'counter') return { ...bytesField('counter', entry.name), value: `${entry.value}` };
   if (entry.kind === 'library') return bytesField('library', textBytes(entry.code));
   const { key, database, expiresAtMs } = entry;
   const expiresAt = expiresAtMs === undefined ? undefined : new Date(expiresAtMs).toISOString();
   const content = entry.kind === 'key' ? bytesField('value', entry.value) : partToJson(entry);
   return {
-    ...(database !== undefined && { database }),
+    ...(database !== undefined && { database: range.numberOf(database) }),
     ...bytesField('key', key),
     ...content,
     ...(expiresAt && { expiresAt }),

@@ -1,6 +1,7 @@
 import { MEMORY_BYTES_MAX } from '../../config/processes.js';
 import { residentBytesFor } from '../../config/resident-memory.js';
 import { showBytes } from '../../model/byte-text.js';
+import { type DatabaseRange, describeDatabases } from '../../model/database-range.js';
 import type { Command } from '../../redis/commands/core/command.js';
 import { findSubcommands, servesSubcommand } from '../../redis/commands/core/subcommands.js';
 import { findCommand } from '../../redis/commands/table.js';
@@ -15,6 +16,8 @@ export interface Findings {
   /** Undefined if the source does not tell them. */
   readonly commands: readonly CommandUse[] | undefined;
   readonly features: Features;
+  /** The databases of the access key that imports. */
+  readonly range: DatabaseRange;
   /** The cluster's format. */
   readonly format: number;
   /** The source's `maxmemory_policy`, if it has a `maxmemory`. */
@@ -49,13 +52,13 @@ const counted = (counts: ReadonlyMap<string, number>): string[] =>
   [...counts].map(([type, count]) => `${count} of type ${type}`);
 
 /** What `import --dry-run` prints. */
-export function surveyReport({ survey, commands, features, format, eviction }: Findings): [JsonObject, string] {
+export function surveyReport({ survey, commands, features, range, format, eviction }: Findings): [JsonObject, string] {
   const lacking = commands?.filter((use) => isLacking(use, format)) ?? [];
   const [ofAdmins, ofPrograms] = [true, false].map((wanted) => lacking.filter(({ isAdmin }) => isAdmin === wanted));
   const [atomic, ordinary] = ['atomic', 'ordinary'].map(
     (needed) => commands?.filter((use) => rowOf(use)?.needsDatabase === needed) ?? [],
   );
-  const conflicting = atomic.length > 0 ? ordinary : [];
+  const conflicting = atomic.length > 0 || !range.isAll ? ordinary : [];
   const unseen = blindSpots(commands, survey);
   const lackingFeatures = (Object.keys(features) as Feature[]).filter(
     (one) => !features[one] && survey.features[one] > 0,
@@ -84,6 +87,7 @@ export function surveyReport({ survey, commands, features, format, eviction }: F
     ['keys', [[amount, counted(survey.types).join(', ')].filter((text) => text !== '').join(': ')]],
     ['memory', memoryAdvice(memoryBytes)],
     ['database', databaseAdvice(kind, atomic, memoryBytes, eviction)],
+    ['access key', keyAdvice(kind, range)],
     ['failing there', conflicting.length === 0 ? [] : [`${named(conflicting)}, if given another database`]],
     ['lacking commands', [commands === undefined ? 'unknown without INFO commandstats' : named(ofPrograms) || 'none']],
     ['lacking for operators', ofAdmins.length === 0 ? [] : [named(ofAdmins)]],
@@ -129,6 +133,14 @@ function databaseAdvice(
     `an atomic one (--atomic), since these may use several keys in one step: ${named(atomic)}`,
     ...size,
     ...evicts,
+  ];
+}
+
+function keyAdvice(kind: string | null, { isAll, first, count }: DatabaseRange): string[] {
+  if (!isAll) return [`it has a Redis of its own, which is atomic: ${describeDatabases(first, count)} of the cluster`];
+  if (kind === 'ordinary') return [];
+  return [
+    'with one from memdb keygen --role client --atomic-from 32, programs keep their database numbers, and all are atomic',
   ];
 }
 

@@ -1,6 +1,8 @@
 import { ProtocolError } from '@memdb/protocol';
 import type { SlowLog } from '../../inspection/slow-log.js';
 import type { PeerQuestions } from '../../messages/peer-questions.js';
+import type { DatabaseRange } from '../../model/database-range.js';
+import { rangeOf } from '../../model/rights.js';
 import type { Arguments } from '../commands/core/arguments.js';
 import { RedisError } from '../commands/core/reply.js';
 import type { ClientKey } from '../endpoint/password.js';
@@ -34,6 +36,8 @@ export interface Caller {
   readonly id: number;
   /** With the rights that it has at the answering node. */
   readonly key: ClientKey;
+  /** Answers name these databases by the caller's numbers. */
+  readonly range: DatabaseRange;
 }
 
 /** The part of a command that every endpoint of the cluster runs. `Answer` must survive JSON. */
@@ -99,7 +103,9 @@ export class AllEndpoints {
     const key = this.#options.clientKeys().find((one) => one.id === keyId);
     if (question === undefined || key === undefined) return NO_ANSWER;
     try {
-      const answer = encodeJson({ answer: question.answer(this.own, { id: Number(id), key }, args) });
+      const answer = encodeJson({
+        answer: question.answer(this.own, { id: Number(id), key, range: rangeOf(key.rights) }, args),
+      });
       if (answer.length <= ANSWER_BYTES_MAX) return answer;
       throw new RedisError(`ERR the answer of another node exceeds ${ANSWER_BYTES_MAX / MiB} MiB; use a filter`);
     } catch (error) {

@@ -18,7 +18,10 @@ export function runClientCommand(
   const caller = state.asCaller();
   switch (subcommandOf('client', args)) {
     case 'INFO':
-      return endpoints.own.clients(caller.id).map(clientLine).join('');
+      return endpoints.own
+        .clients(caller.id)
+        .map((own) => clientLine(own, caller.range))
+        .join('');
     case 'LIST':
       return endpoints.ask(LIST_CLIENTS, caller, args.slice(1)).then((lists) => lists.join(''));
     case 'KILL':

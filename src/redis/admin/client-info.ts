@@ -1,10 +1,12 @@
+import type { ClientKey } from '../endpoint/password.js';
+
 /** The settings of one client connection. */
 interface ClientSettings {
   readonly id: number;
   readonly remote: string;
   readonly name: string;
   readonly database: number;
-  readonly key: { readonly id: string } | undefined;
+  readonly key: Pick<ClientKey, 'id' | 'rights'> | undefined;
   readonly version: number;
   readonly isReadOnly: boolean;
   readonly library: string;

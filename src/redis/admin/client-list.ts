@@ -1,18 +1,24 @@
+import type { DatabaseRange } from '../../model/database-range.js';
+import { rangeOf } from '../../model/rights.js';
 import { type Arguments, integerOf, optionOf, printableArgument, syntaxError } from '../commands/core/arguments.js';
 import { RedisError } from '../commands/core/reply.js';
 import type { ClusterQuery } from './all-endpoints.js';
 import type { ClientInfo } from './client-info.js';
 
 /**
- * The lines of CLIENT LIST, whose arguments are none, `TYPE type` or `ID id...`. A key that may not read everything sees
- * only the connections that use it.
+ * The lines of CLIENT LIST, whose arguments are none, `TYPE type` or `ID id...`. A restricted key sees the connections
+ * that use it, and those of the keys that it oversees.
  */
 export const LIST_CLIENTS: ClusterQuery<string> = {
   name: 'client list',
-  answer({ clients }, { key }, filter) {
-    const seesAll = key.rights?.allowsAll('read') !== false;
-    const visible = clients().filter(({ state }) => seesAll || state.key?.id === key.id);
-    return visible.filter(parseClientFilter(filter)).map(clientLine).join('');
+  answer({ clients }, { key, range }, filter) {
+    const visible = clients().filter(
+      ({ state }) => state.key?.id === key.id || key.rights?.oversees(rangeOf(state.key?.rights)) !== false,
+    );
+    return visible
+      .filter(parseClientFilter(filter))
+      .map((client) => clientLine(client, range))
+      .join('');
   },
 };
 
@@ -39,8 +45,8 @@ export function isSubscriber({ channels, patterns, shards }: ClientInfo): boolea
   return channels + patterns + shards > 0;
 }
 
-/** Formats one line of CLIENT LIST. Fields for Redis buffers that MemDB lacks are 0, since clients expect them. */
-export function clientLine(client: ClientInfo): string {
+/** One line of CLIENT LIST for a reader with this range. Fields for Redis buffers that MemDB lacks are 0, since clients expect them. */
+export function clientLine(client: ClientInfo, range: DatabaseRange): string {
   const { state, queued, inputBytes, outputBytes } = client;
   const flags = `${client.isMonitor ? 'O' : ''}${isSubscriber(client) ? 'P' : ''}${queued === undefined ? '' : 'x'}${client.isBlocked ? 'b' : ''}${client.tracking.flags}${state.isReadOnly ? 'r' : ''}`;
   const fields = {
@@ -50,7 +56,7 @@ export function clientLine(client: ClientInfo): string {
     age: Math.floor(client.ageMs / 1000),
     idle: Math.floor(client.idleMs / 1000),
     flags: flags === '' ? 'N' : flags,
-    db: state.database,
+    db: range.numberOf(state.database),
     sub: client.channels,
     psub: client.patterns,
     ssub: client.shards,

@@ -1,6 +1,9 @@
 import { textBytes } from '@memdb/protocol';
 import type { Broker, Listener } from '../../messages/broker.js';
 import { TopicKind } from '../../messages/interests.js';
+import { channelSpaceOf } from '../../model/channel-space.js';
+import type { DatabaseRange } from '../../model/database-range.js';
+import { rangeOf } from '../../model/rights.js';
 import type { Turn } from '../../ports/turn.js';
 import { type Arguments, optionOf } from '../commands/core/arguments.js';
 import type { Command } from '../commands/core/command.js';
@@ -20,6 +23,8 @@ export type Seen = readonly [
   keyId: string,
   isWhole: boolean,
   words: Arguments,
+  /** Of the sender's key. A node of an earlier release leaves it out. */
+  atomicFrom?: number,
 ];
 
 const SHOWN_BYTES_MAX: number = 64 * 1024;
@@ -54,7 +59,7 @@ export class Monitors {
     const listener: Listener = {
       onMessage: (_topic, { payload }) => {
         const seen = JSON.parse(Buffer.from(payload).toString('latin1')) as Seen;
-        if (reader.key !== undefined && maySee(reader.key, seen)) show(lineOf(seen));
+        if (reader.key !== undefined && maySee(reader.key, seen)) show(lineOf(seen, reader.range));
       },
       onGap: () => {},
     };
@@ -64,13 +69,14 @@ export class Monitors {
   }
 
   /** Undefined for a command that is left out: an unknown or administrative one may hold a password. */
-  describe({ database, remote, key }: ConnectionState, request: RespRequest): Seen | undefined {
+  describe(state: ConnectionState, request: RespRequest): Seen | undefined {
+    const { database, remote, key } = state;
     this.mayBeOn = this.#broker.hasListeners(TopicKind.monitor);
     const command = this.mayBeOn ? findCommand(request.word(0)) : undefined;
     if (key === undefined || command === undefined || command.flags.includes('admin')) return undefined;
     if (!fitsArity(command.arity, request.count)) return undefined;
     // On the fast path, rights are checked only after the command has begun.
-    if (key.rights && new CommandRights(key.rights, database).missing(command, request.arguments())) return undefined;
+    if (isRefused(state, command, request)) return undefined;
     const words: string[] = [];
     let isWhole = true;
     for (let at = 0, left = SHOWN_BYTES_MAX; at < request.count && isWhole; at++) {
@@ -78,12 +84,19 @@ export class Monitors {
       isWhole = left >= 0;
       words.push(isWhole ? withoutSecret(command, at, request.word(at)) : `(${request.count - at} more)`);
     }
-    return [this.#turn.wallMs, database, remote, key.id, isWhole, words];
+    return [this.#turn.wallMs, database, remote, key.id, isWhole, words, rangeOf(key.rights).first];
   }
 
   report(seen: Seen): void {
     this.#broker.notify(TopicKind.monitor, textBytes(JSON.stringify(seen)));
   }
+}
+
+function isRefused({ key, database, range }: ConnectionState, command: Command, request: RespRequest): boolean {
+  if (key?.rights === undefined) return false;
+  // A command that names a database has taken the slow path if its numbers were translated, and was checked there.
+  if (command.databaseArguments !== undefined && !range.isAll) return false;
+  return new CommandRights(key.rights, database, undefined, range).missing(command, request.arguments()) !== undefined;
 }
 
 /** In a malformed HELLO the password may stand anywhere. */
@@ -92,11 +105,13 @@ function withoutSecret({ publicWords }: Command, at: number, word: string): stri
 }
 
 /** A restricted key sees its own commands, and those of others that name only what it may read. A script may use more. */
-function maySee({ id, rights }: ClientKey, [, database, , keyId, isWhole, [name, ...args]]: Seen): boolean {
-  if (rights === undefined || rights.allowsAll('read') || keyId === id) return true;
+function maySee({ id, rights }: ClientKey, seen: Seen): boolean {
+  const [, database, , keyId, isWhole, [name, ...args], first = 0] = seen;
+  if (rights === undefined || rights.oversees({ first }) || keyId === id) return true;
   const command = findCommand(name);
   if (command === undefined || command.group === 'scripting' || !isWhole) return false;
-  if (command.flags.includes('pubsub')) return rights.missingChannel('read', textBytes(args[0])) === undefined;
+  if (command.flags.includes('pubsub'))
+    return first === channelSpaceOf(rights) && rights.allowsName('read', textBytes(args[0]));
   try {
     const { read = [], written = [], writtenDatabase = database } = usedKeysOf(command, args, database);
     const allows = (keys: Arguments, where: number): boolean =>
@@ -108,8 +123,8 @@ function maySee({ id, rights }: ClientKey, [, database, , keyId, isWhole, [name,
   }
 }
 
-function lineOf([atMs, database, remote, , , words]: Seen): Status {
+function lineOf([atMs, database, remote, , , words]: Seen, range: DatabaseRange): Status {
   const escaped = (one: string): string => `\\${ESCAPES[one] ?? `x${one.charCodeAt(0).toString(16).padStart(2, '0')}`}`;
   const quoted = words.map((word) => `"${word.replace(/[^ -~]|["\\]/g, escaped)}"`);
-  return new Status(`${(atMs / 1000).toFixed(6)} [${database} ${remote}] ${quoted.join(' ')}`);
+  return new Status(`${(atMs / 1000).toFixed(6)} [${range.numberOf(database)} ${remote}] ${quoted.join(' ')}`);
 }

@@ -38,7 +38,7 @@ export function runSlowLogCommand(endpoints: AllEndpoints, caller: Caller, args:
   return endpoints.ask(LIST_SLOW_REQUESTS, caller, []).then((logs) => {
     const requests = newestFirst(logs);
     if (subcommand === 'LEN') return requests.length;
-    return requests.slice(0, count === -1n ? undefined : Number(count)).map(entryOf);
+    return requests.slice(0, count === -1n ? undefined : Number(count)).map((one) => entryOf(one, caller));
   });
 }
 
@@ -63,10 +63,10 @@ function mayRead({ id, rights }: ClientKey, { key, clientKey }: SlowRequest): bo
 }
 
 /** Clients expect Redis's six fields, so what MemDB adds is a last word of the command, in parentheses. */
-function entryOf(request: SlowRequest): Reply {
+function entryOf(request: SlowRequest, { range }: Caller): Reply {
   const { id, atMs, tookMs, operation, key, stages, error, clientKey, address, clientName } = request;
   const notes = [
-    `db ${key.database}`,
+    `db ${range.numberOf(key.database)}`,
     `client key ${clientKey}`,
     ...(stages === '' ? [] : [`stages: ${stages}`]),
     ...(error === undefined ? [] : [`error ${error}`]),

@@ -2,6 +2,7 @@ import { MemDbError, type Message } from '@memdb/protocol';
 import type { Broker } from '../../messages/broker.js';
 import { TopicKind } from '../../messages/interests.js';
 import { isAtomicDatabase } from '../../model/database-prefix.js';
+import { rangeOf } from '../../model/rights.js';
 import type { Telemetry } from '../../ports/telemetry.js';
 import type { LocalSession } from '../../server/local-client.js';
 import type { AllEndpoints } from '../admin/all-endpoints.js';
@@ -16,11 +17,12 @@ import type { BlockedClients } from '../blocking/blocked-clients.js';
 import type { Arguments } from '../commands/core/arguments.js';
 import { type Command, isAboutConnection } from '../commands/core/command.js';
 import type { CommandContext, KeyEstimate, Wait } from '../commands/core/command-context.js';
-import { checkArity, checkFormat, unknownCommandError } from '../commands/core/command-facts.js';
+import { checkArity, checkFormat, unknownCommandError, withClusterNumbers } from '../commands/core/command-facts.js';
 import { CommandRights } from '../commands/core/command-rights.js';
 import { OK, RedisError, type Reply } from '../commands/core/reply.js';
 import { replyValueBytes } from '../commands/core/reply-size.js';
 import { type InputProgress, LibraryReads } from '../commands/functions/library-reads.js';
+import { flushedDatabases } from '../commands/keys/all-keys.js';
 import { findCommand } from '../commands/table.js';
 import { publishInOrder } from '../dispatch/key-plans.js';
 import { CommandOrder, type Route } from '../dispatch/order.js';
@@ -221,12 +223,13 @@ export class CommandRunner {
     if (command?.name === 'exec' || !this.#queue.isOpen) tracker.isExcepted = false;
   }
 
-  #run(command: Command, args: Arguments): RunResult {
+  #run(command: Command, given: Arguments): RunResult {
     const { name } = command;
     this.lastCommand = name;
-    checkArity(command, args);
+    checkArity(command, given);
     if (this.#isSubscriberOnly() && !command.runsWhile.includes('subscribed'))
       throw notAllowedWhileSubscribedError(name);
+    const args = withClusterNumbers(command, given, this.#state.range);
     const gathered = { bytes: 0 };
     const door = this.#door(gathered);
     door.rights?.check(command, args);
@@ -290,8 +293,20 @@ export class CommandRunner {
             this.tracking.end();
             this.#subscriptions.clear();
           }
-          return this.#state.run(name, args);
+          return this.#changeState(name, args);
         });
+    }
+  }
+
+  /** Subscriptions and tracked keys belong to the databases and channels of one access key, so they end with the connection. */
+  #changeState(name: string, args: Arguments): Reply {
+    const state = this.#state;
+    const before = rangeOf(state.key?.rights);
+    try {
+      return state.run(name, args);
+    } finally {
+      const listens = this.#subscriptions.count !== 0 || this.tracking.tracker !== undefined;
+      if (listens && !before.equals(rangeOf(state.key?.rights))) state.isEnding = true;
     }
   }
 
@@ -313,16 +328,17 @@ export class CommandRunner {
 
   #door(gathered: { bytes: number }): CommandContext {
     const { turn, local, facts, settings, operations, onLookup } = this.#context;
-    const { key, database: selected, version, isReadOnly } = this.#state;
+    const { key, database: selected, range, version, isReadOnly } = this.#state;
     const granted = key?.rights;
     const { begun } = this.#replies;
     return {
       database: this.#database,
       selected,
+      range,
       format: operations.format,
       nowMs: turn.beginMs,
       version,
-      rights: granted && new CommandRights(granted, selected),
+      rights: granted && new CommandRights(granted, selected, undefined, range),
       mayBeStale: isReadOnly,
       local,
       libraryReads: this.#libraryReads,
@@ -366,10 +382,10 @@ export class CommandRunner {
   readonly #estimateKeys = (): KeyEstimate => this.#context.estimateKeys(this.#state.database);
 
   readonly #onFlush = (command: string): void => {
-    const { key, remote, database } = this.#state;
-    const fields = { command, key: key?.id, remote, ...(command === 'FLUSHDB' && { database }) };
+    const { key, remote, database, range } = this.#state;
+    const fields = { command, key: key?.id, remote, ...flushedDatabases(command, { selected: database, range }) };
     this.#context.telemetry.log('warn', 'flush', fields);
-    if (command === 'FLUSHALL') this.#context.tracking.onFlush(undefined);
+    if (command === 'FLUSHALL' && range.isAll) this.#context.tracking.onFlush(undefined);
     else if (!isAtomicDatabase(database)) this.#context.tracking.onFlush(database);
   };
 }

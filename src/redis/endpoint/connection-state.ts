@@ -1,4 +1,6 @@
+import { DatabaseRange } from '../../model/database-range.js';
 import { RELEASE } from '../../model/release.js';
+import { rangeOf } from '../../model/rights.js';
 import { formatAddress } from '../../ports/address.js';
 import type { Address } from '../../ports/transport.js';
 import type { Caller } from '../admin/all-endpoints.js';
@@ -44,6 +46,7 @@ export class ConnectionState {
   readonly #id: () => number;
   #key: ClientKey | undefined;
   #database = 0;
+  #range: DatabaseRange = DatabaseRange.ALL;
 
   constructor(context: ConnectionContext, id: () => number, remote: Address) {
     this.#context = context;
@@ -58,15 +61,21 @@ export class ConnectionState {
 
   /** Only for an authenticated connection. */
   asCaller(): Caller {
-    return { id: this.id, key: this.#key as ClientKey };
+    return { id: this.id, key: this.#key as ClientKey, range: this.#range };
   }
 
   get isAuthenticated(): boolean {
     return this.#key !== undefined;
   }
 
+  /** The cluster's number of the selected database. */
   get database(): number {
     return this.#database;
+  }
+
+  /** The databases that the client can select. */
+  get range(): DatabaseRange {
+    return this.#range;
   }
 
   /** The authentication key with which the client logged in; undefined before AUTH. */
@@ -74,15 +83,19 @@ export class ConnectionState {
     return this.#key;
   }
 
-  /** Takes over the rights that the connection's key has in `keys`. Returns false if the key is no longer there. */
+  /**
+   * Takes over the rights that the connection's key has in `keys`. Returns false if the key is no longer there, or has
+   * other databases under its numbers.
+   */
   followKey(keys: readonly ClientKey[]): boolean {
     if (this.#key === undefined) return true;
     const current = currentKey(this.#key, keys);
-    this.#key = current ?? this.#key;
-    return current !== undefined;
+    if (current === undefined || !rangeOf(current.rights).equals(rangeOf(this.#key.rights))) return false;
+    this.#key = current;
+    return true;
   }
 
-  /** Runs a command that affects only the connection. */
+  /** Runs a command that affects only the connection. SELECT has the cluster's number. */
   run(name: string, args: Arguments): Reply {
     switch (name) {
       case 'auth':
@@ -94,9 +107,8 @@ export class ConnectionState {
         return OK;
       case 'reset':
         this.version = 2;
-        this.#selectDatabase(0n);
+        this.#takeKey(undefined, 0);
         this.name = '';
-        this.#key = undefined;
         this.isReadOnly = false;
         return new Status('RESET');
       case 'select':
@@ -120,6 +132,13 @@ export class ConnectionState {
     this.#database = Number(number);
   }
 
+  /** Selects the database that the key calls `number`, or else its first. */
+  #takeKey(key: ClientKey | undefined, number: number): void {
+    this.#key = key;
+    this.#range = rangeOf(key?.rights);
+    this.#selectDatabase(BigInt(this.#range.databaseOf(number) ?? this.#range.first));
+  }
+
   #authenticate(args: Arguments): Reply {
     if (args.length > 2) syntaxError();
     const [user, password] = args.length === 2 ? args : [undefined, args[0]];
@@ -130,13 +149,13 @@ export class ConnectionState {
   #logIn(user: string | undefined, password: string): void {
     const keys = this.#context.clientKeys();
     const id = user ?? DEFAULT_USER;
-    const isAny = id === DEFAULT_USER && !keys.some((key) => key.id === DEFAULT_USER);
-    const key = keyOfPassword(keys, isAny ? undefined : id, password);
+    const key =
+      keyOfPassword(keys, id, password) ?? (id === DEFAULT_USER ? keyOfPassword(keys, undefined, password) : undefined);
     if (key === undefined) {
       this.#context.onAuthenticationFailed();
       throw new RedisError(WRONG_PASSWORD);
     }
-    this.#key = key;
+    this.#takeKey(key, this.#range.numberOf(this.#database));
   }
 
   #runHelloCommand(args: Arguments): Reply {

@@ -29,7 +29,7 @@ export async function forwardNotifications(
   { database, timers }: NotificationRoute,
 ): Promise<void> {
   const { subscriber } = subscription;
-  const publisher = new KeyspacePublisher();
+  const publisher = new KeyspacePublisher(subscription.range);
   publisher.add(subscription);
   while (subscription.isActive && !subscriber.closed) {
     try {

@@ -1,5 +1,6 @@
 import { flushTo, frameBytes, MemDbError, type OutgoingBuffer } from '@memdb/protocol';
 import { isAtomicDatabase } from '../../model/database-prefix.js';
+import type { DatabaseRange } from '../../model/database-range.js';
 import { LeanBuffer } from '../../model/lean-buffer.js';
 import { REDIS_READ_BYTES, SESSION_OUTPUT_PAUSE_BYTES } from '../../model/limits.js';
 import type { Rights } from '../../model/rights.js';
@@ -28,7 +29,7 @@ import { CommandRunner, HTTP_REQUEST_DETECTED, RETRY_LATER, type RunnerContext }
 import { type ConnectionContext, ConnectionState } from './connection-state.js';
 import { errorText } from './error-text.js';
 import { isLongReply, LongOutput } from './long-output.js';
-import type { ClientKey } from './password.js';
+import { type ClientKey, isKeyStillConfigured } from './password.js';
 import { ReplyOrder } from './reply-order.js';
 import { prefetchPipeline } from './resp-lookahead.js';
 import { RespError, type RespLimits, RespReader, type RespRequest } from './resp-reader.js';
@@ -157,6 +158,10 @@ export class RedisSession implements ConnectionHandler, ReplyTarget, NumberedRep
 
   get database(): number {
     return this.#state.database;
+  }
+
+  get range(): DatabaseRange {
+    return this.#state.range;
   }
 
   get receivedBytes(): number {
@@ -291,8 +296,8 @@ export class RedisSession implements ConnectionHandler, ReplyTarget, NumberedRep
   }
 
   /**
-   * Starts a graceful close if the client's authentication key is no longer in `keys`. A second call forces the close.
-   * A key that is still there gets its current rights.
+   * Starts a graceful close if the client's authentication key is no longer in `keys`, or has other databases. A
+   * second call forces the close. A key that is still there gets its current rights.
    */
   closeIfKeyRevoked(keys: readonly ClientKey[]): void {
     const { key } = this.#state;
@@ -300,7 +305,7 @@ export class RedisSession implements ConnectionHandler, ReplyTarget, NumberedRep
     else if (key !== undefined && !this.#state.followKey(keys)) {
       this.#isKeyRevoked = true;
       const fields = { session: this.id, remote: this.#state.remote, key: key.id, role: 'client', protocol: 'redis' };
-      this.#context.telemetry.log('info', 'key-removed', fields);
+      this.#context.telemetry.log('info', isKeyStillConfigured(key, keys) ? 'key-renumbered' : 'key-removed', fields);
       this.closeGracefully();
     }
   }

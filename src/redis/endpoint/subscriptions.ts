@@ -1,6 +1,13 @@
 import { KEY_BYTES_HARD_MAX, MemDbError, type Message, Namespace, textBytes, WatchState } from '@memdb/protocol';
 import type { Broker, Listener } from '../../messages/broker.js';
 import { TopicKind } from '../../messages/interests.js';
+import {
+  channelSpaceOf,
+  channelWithoutSpace,
+  nameInSpace,
+  spaceOfName,
+  withoutSpace,
+} from '../../model/channel-space.js';
 import { FORMAT_WHOLE_REDIS } from '../../model/cluster-format.js';
 import type { Rights } from '../../model/rights.js';
 import type { Operations } from '../../server/operations.js';
@@ -99,13 +106,13 @@ export class Subscriptions implements Listener {
     const { rights } = subscriber;
     const keyspace = kind === TopicKind.shard ? undefined : keyspaceSubscriptionOf(name, isPattern, subscriber);
     const watch = keyspace?.prefix && new WatchState(Namespace.key, keyspace.prefix, 'now', true);
+    const topic = this.#topicOf(kind, name);
     if (keyspace !== undefined && watch === undefined) {
       checkKnownFormat(
         { name: `${WORD_PREFIXES[kind]}subscribe`, format: FORMAT_WHOLE_REDIS },
         this.#options.operations.format,
       );
       if (rights !== undefined) refuseIfMissing(missingToHear(rights, keyspace));
-      return { topic: kind + name, name, keyspace, watch, hearsMessages: false };
     }
     // Keyspace notifications need the right to their keys, which the change feed checks.
     if (rights !== undefined && keyspace === undefined && name !== INVALIDATIONS_CHANNEL)
@@ -114,7 +121,11 @@ export class Subscriptions implements Listener {
     const hearsMessages = keyspace === undefined || (hasCollections && !isKeyspaceName(name));
     if (hearsMessages && messagesRefusal !== undefined)
       throw new RedisError(errorText(errorOfRefusal(messagesRefusal), false));
-    return { topic: kind + name, name, keyspace, watch, hearsMessages };
+    return { topic, name, keyspace, watch, hearsMessages };
+  }
+
+  #topicOf(kind: SubscriptionKind, name: string): string {
+    return kind + nameInSpace(channelSpaceOf(this.#options.subscriber.rights), name);
   }
 
   #confirm(kind: SubscriptionKind, subscription: Subscription): Reply[] {
@@ -148,7 +159,7 @@ export class Subscriptions implements Listener {
     if (ended.length === 0) return new Pushes([[word, null, this.#reportedCount(kind)]]);
     return new Pushes(
       ended.map((name) => {
-        this.#remove(kind + name);
+        this.#remove(this.#topicOf(kind, name));
         return [word, name, this.#reportedCount(kind)];
       }),
     );
@@ -177,7 +188,9 @@ export class Subscriptions implements Listener {
     return kind === TopicKind.shard ? this.#counts.s : this.#counts.c + this.#counts.p;
   }
 
-  onMessage(topic: string, { channel, payload, isSharded }: Message): void {
+  onMessage(topic: string, message: Message): void {
+    const { payload, isSharded } = message;
+    const channel = channelWithoutSpace(message);
     const name = this.#confirmed.get(topic)?.name;
     if (name === undefined || this.#options.subscriber.rights?.allowsName('read', channel) === false) return;
     const head = topic[0] === TopicKind.pattern ? ['pmessage', name] : [isSharded ? 'smessage' : 'message'];
@@ -202,7 +215,7 @@ function missingToHear(
 
 /**
  * PUBSUB, over the whole cluster. Subscriptions to keyspace notifications are not counted, nor those to channels that
- * `rights` do not cover.
+ * `rights` do not cover, or that are of another space.
  */
 export function describeSubscriptions(broker: Broker, args: Arguments, rights: Rights | undefined): Reply {
   const isReadable = (name: string): boolean => rights?.allowsName('read', textBytes(name)) !== false;
@@ -210,13 +223,14 @@ export function describeSubscriptions(broker: Broker, args: Arguments, rights: R
   if (subcommand === 'HELP') return helpOf('pubsub');
   const kind = subcommand.startsWith('SHARD') ? TopicKind.shard : TopicKind.channel;
   const [, ...names] = args;
+  const space = channelSpaceOf(rights);
+  const namesOf = (ofKind: TopicKind): string[] =>
+    broker.namesOf(ofKind).flatMap((name) => (spaceOfName(name) === space ? [withoutSpace(name)] : []));
   if (subcommand === 'NUMPAT')
-    return broker.namesOf(TopicKind.pattern).filter((name) => isReadable(literalPrefix(name))).length;
+    return namesOf(TopicKind.pattern).filter((name) => isReadable(literalPrefix(name))).length;
   if (subcommand.endsWith('NUMSUB'))
-    return names.flatMap((name) => [name, isReadable(name) ? broker.countOf(kind + name) : 0]);
+    return names.flatMap((name) => [name, isReadable(name) ? broker.countOf(kind + nameInSpace(space, name)) : 0]);
   if (names.length > 1) throw wrongArity(`pubsub|${subcommand.toLowerCase()}`);
   const pattern = names[0] && checkedPattern(names[0]);
-  return broker
-    .namesOf(kind)
-    .filter((name) => isReadable(name) && (pattern === undefined || matchesGlob(pattern, name)));
+  return namesOf(kind).filter((name) => isReadable(name) && (pattern === undefined || matchesGlob(pattern, name)));
 }

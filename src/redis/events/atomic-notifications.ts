@@ -1,4 +1,5 @@
-import { capabilitiesOf } from '@memdb/protocol';
+import { capabilitiesOf, DATABASES } from '@memdb/protocol';
+import type { DatabaseRange } from '../../model/database-range.js';
 import type { FeedOptions } from './feed.js';
 import type { Feeds } from './feeds.js';
 import type { KeyspaceSubscription } from './keyspace-publisher.js';
@@ -6,10 +7,14 @@ import { KeyspacePublisher } from './keyspace-publisher.js';
 
 const UPGRADE_CHECK_MS = 200;
 
+/** A database has a publisher for each number by which subscribers call it. */
+const placeOf = (database: number, range: DatabaseRange): number => range.numberOf(database) * DATABASES + database;
+
 /** Sends the keyspace notifications of atomic databases to the subscribers of one node. */
 export class AtomicNotifications {
   readonly #feeds: Feeds;
   readonly #options: FeedOptions;
+  /** By `placeOf`. */
   readonly #publishers: Map<number, KeyspacePublisher> = new Map();
   #awaitsUpgrade = false;
 
@@ -20,12 +25,12 @@ export class AtomicNotifications {
 
   /** Resolves once all later events reach it. Rejects with a `MemDbError` if its only database cannot be read. */
   async add(subscription: KeyspaceSubscription): Promise<void> {
-    const { databases } = subscription;
+    const { databases, range } = subscription;
     const hasEvents = capabilitiesOf(this.#options.operations.format).databaseEvents;
     const ready = databases.map((database) => {
-      const publisher = this.#publishers.get(database) ?? new KeyspacePublisher();
+      const publisher = this.#publishers.get(placeOf(database, range)) ?? new KeyspacePublisher(range);
 
-      this.#publishers.set(database, publisher);
+      this.#publishers.set(placeOf(database, range), publisher);
       publisher.add(subscription);
       return hasEvents ? this.#feeds.join(database, publisher).whenReady() : undefined;
     });
@@ -34,14 +39,14 @@ export class AtomicNotifications {
   }
 
   remove(subscription: KeyspaceSubscription): void {
-    const { databases } = subscription;
+    const { databases, range } = subscription;
     for (const database of databases) {
-      const publisher = this.#publishers.get(database);
+      const publisher = this.#publishers.get(placeOf(database, range));
       if (publisher === undefined) continue;
 
       publisher.remove(subscription);
       if (!publisher.isEmpty) continue;
-      this.#publishers.delete(database);
+      this.#publishers.delete(placeOf(database, range));
       this.#feeds.leave(database, publisher);
     }
   }
@@ -50,6 +55,6 @@ export class AtomicNotifications {
     const { operations, timers } = this.#options;
     this.#awaitsUpgrade = !capabilitiesOf(operations.format).databaseEvents && this.#publishers.size !== 0;
     if (this.#awaitsUpgrade) timers.start(UPGRADE_CHECK_MS, this.#joinAfterUpgrade);
-    else for (const [database, publisher] of this.#publishers) this.#feeds.join(database, publisher);
+    else for (const [place, publisher] of this.#publishers) this.#feeds.join(place % DATABASES, publisher);
   };
 }

@@ -1,7 +1,8 @@
 /** What a channel or pattern of keyspace notifications hears, and the messages for an event, whichever feed it comes from. */
 
-import { byteText, DATABASES, isAtomicDatabase, PARTITIONED_DATABASES, textBytes } from '@memdb/protocol';
+import { byteText, isAtomicDatabase, textBytes } from '@memdb/protocol';
 import { RESTORE_MARKER } from '../../model/database-prefix.js';
+import type { DatabaseRange } from '../../model/database-range.js';
 import type { KeyEvent } from '../../model/key-events.js';
 import { FLUSH, UNNAMED } from '../../model/key-events.js';
 import type { Rights } from '../../model/rights.js';
@@ -14,6 +15,8 @@ import type { Gap } from './feed.js';
 export interface Subscriber {
   readonly closed: boolean;
   readonly rights?: Rights | undefined;
+  /** Channels name these databases by the subscriber's numbers. */
+  readonly range: DatabaseRange;
   /** Sends messages. A client that is too far behind is disconnected instead. */
   push(messages: Pushes | Status): void;
   /** Resolves once the client has read enough of its output, or is gone. */
@@ -26,6 +29,7 @@ export interface KeyspaceSubscription {
   readonly name: string;
   readonly isPattern: boolean;
   readonly subscriber: Subscriber;
+  readonly range: DatabaseRange;
   /** What the stored keys begin with that it may hear of in the databases 0 to 15; undefined if it hears of none. */
   readonly prefix: Uint8Array | undefined;
   /** The atomic databases that it may hear of. */
@@ -35,10 +39,6 @@ export interface KeyspaceSubscription {
 }
 
 const [KEYSPACE, KEYEVENT] = ['__keyspace@', '__keyevent@'];
-const ATOMIC_DATABASES = Array.from(
-  { length: DATABASES - PARTITIONED_DATABASES },
-  (_, at) => PARTITIONED_DATABASES + at,
-);
 
 /** Whether a channel, or every channel that a pattern matches, is one of keyspace notifications. */
 export function isKeyspaceName(name: string): boolean {
@@ -60,20 +60,29 @@ export function keyspaceSubscriptionOf(
       (start) => literal.startsWith(start) || (isOpen && start.startsWith(literal)),
     );
   const named = /^__key[^@]*@(\d+)__:/.exec(name)?.[1];
-  const databases = ATOMIC_DATABASES.filter((one) => (named ?? `${one}`) === `${one}` && mayMatch(`${one}__:`));
+  const { range } = subscriber;
+  const databases = range.databases.filter(isAtomicDatabase).filter((one) => {
+    const number = `${range.numberOf(one)}`;
+    return (named ?? number) === number && mayMatch(`${number}__:`);
+  });
   const [, kind, database, key] = /^__(keyspace|keyevent)@(\d{1,3})__:(.*)$/s.exec(literal) ?? [];
-  let prefix = kind === undefined && isOpen && mayMatch('') ? textBytes('') : undefined;
-  if (kind !== undefined && !isAtomicDatabase(Number(database)))
+  let prefix = range.isAll && kind === undefined && isOpen && mayMatch('') ? textBytes('') : undefined;
+  if (range.isAll && kind !== undefined && !isAtomicDatabase(Number(database)))
     prefix = textBytes(byteText(prefixOfDatabase(BigInt(database))) + (kind === 'keyspace' ? key : ''));
   return prefix === undefined && databases.length === 0
     ? undefined
-    : { name, isPattern, subscriber, prefix, databases, isActive: false };
+    : { name, isPattern, subscriber, range, prefix, databases, isActive: false };
 }
 
-/** Sends the events of one feed to its subscriptions. */
+/** Sends the events of one feed to its subscriptions, which all number the databases alike. */
 export class KeyspacePublisher {
   readonly #channels: Map<string, Set<KeyspaceSubscription>> = new Map();
   readonly #patterns: Map<string, Set<KeyspaceSubscription>> = new Map();
+  readonly #range: DatabaseRange;
+
+  constructor(range: DatabaseRange) {
+    this.#range = range;
+  }
 
   get #all(): KeyspaceSubscription[] {
     return [...this.#channels.values(), ...this.#patterns.values()].flatMap((alike) => [...alike]);
@@ -104,8 +113,9 @@ export class KeyspacePublisher {
   }
 
   publish(database: number, key: string, event: string): void {
-    this.#send(`${KEYSPACE}${database}__:${key}`, event, database, key);
-    this.#send(`${KEYEVENT}${database}__:${event}`, key, database, key);
+    const number = this.#range.numberOf(database);
+    this.#send(`${KEYSPACE}${number}__:${key}`, event, database, key);
+    this.#send(`${KEYEVENT}${number}__:${event}`, key, database, key);
   }
 
   #send(channel: string, message: string, database: number, key: string): void {

@@ -140,6 +140,7 @@ export class FastPath {
     if (known?.script !== undefined) return this.#tryAddScriptTransaction(known, command);
     if (known === undefined || !goesWhole(known, true, operations.format) || !fitsArity(known.arity, command.count))
       return false;
+    if (known.databaseArguments !== undefined && !state.range.isAll) return false;
     const { transactions } = runner;
     if (transactions === undefined || runner.holdsKeys) return false;
     runner.lastCommand = known.name;

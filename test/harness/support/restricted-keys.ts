@@ -1,4 +1,5 @@
 import { type Client, connect } from '@memdb/client';
+import { formatGrants } from '../../../src/config/grants.js';
 import { formatKey, formatSecret, type KeyRing, parseKeys, type SharedKey } from '../../../src/config/key-ring.js';
 import type { Access, Grants } from '../../../src/model/rights.js';
 import { formatAddress } from '../../../src/ports/address.js';
@@ -8,7 +9,7 @@ import type { Teardown } from '../../system/e2e/teardown.js';
 import type { RealNode } from './real-node.js';
 import { TEST_KEYS } from './test-keys.js';
 
-export type Kind = 'full' | 'shop' | 'reader' | 'writer' | 'tenant' | 'nothing';
+export type Kind = 'full' | 'shop' | 'reader' | 'writer' | 'tenant' | 'ranged' | 'keeper' | 'nothing';
 
 /** One client key of each kind, by its id. */
 const GRANTS: Readonly<Record<Kind, Grants>> = {
@@ -17,6 +18,8 @@ const GRANTS: Readonly<Record<Kind, Grants>> = {
   reader: { read: [''] },
   writer: { write: ['shop:'] },
   tenant: { databases: [1, 16] },
+  ranged: { atomicFrom: 16, atomicCount: 2 },
+  keeper: { flush: false },
   nothing: { read: [] },
 };
 
@@ -26,8 +29,8 @@ export const AREAS: readonly string[] = ['shop:', 'catalog:', 'other:'];
 
 /** What docs/rights.md promises. Without `database` it is about a channel. The name '' stands for all. */
 export function may(kind: Kind, access: Access, name: string, database?: number): boolean {
-  const { read, write, databases } = GRANTS[kind];
-  if (database !== undefined && databases?.includes(database) === false) return false;
+  const { read, write } = GRANTS[kind];
+  if (database !== undefined && !mayUseDatabase(kind, database)) return false;
   if (read === undefined && write === undefined) return true;
   return [...(write ?? []), ...(access === 'read' ? (read ?? []) : [])].some((prefix) => name.startsWith(prefix));
 }
@@ -40,7 +43,12 @@ export function distinctAreas(kind: Kind): string[] {
 
 export function mayUseDatabase(kind: Kind, database: number): boolean {
   const { databases } = GRANTS[kind];
-  return databases?.includes(database) !== false;
+  return kind === 'ranged' ? database === 16 || database === 17 : databases?.includes(database) !== false;
+}
+
+/** What the key's Redis clients call a database of the cluster. */
+export function numberFor(kind: Kind, database: number): number {
+  return database - (GRANTS[kind].atomicFrom ?? 0);
 }
 
 export function keyOf(id: Kind | 'viewer'): SharedKey {
@@ -50,10 +58,7 @@ export function keyOf(id: Kind | 'viewer'): SharedKey {
 
 /** A keys file with a key of each kind and role, as a node reads it. `changes` replaces the rights of some. */
 export function keysOfAllKinds(changes: Partial<Record<Kind, Grants>> = {}): KeyRing {
-  const clients = KINDS.map((kind) => {
-    const fields = Object.entries(changes[kind] ?? GRANTS[kind]);
-    return formatKey(keyOf(kind)) + fields.map(([name, list]) => `${name} = ${JSON.stringify(list)}\n`).join('');
-  });
+  const clients = KINDS.map((kind) => formatKey(keyOf(kind)) + formatGrants(changes[kind] ?? GRANTS[kind]));
   const others = [keyOf('viewer'), ...(['node', 'admin'] as const).map((role) => ({ ...TEST_KEYS[role], role }))];
   return parseKeys('keys.toml', [...clients, ...others.map(formatKey)].join(''));
 }
@@ -65,13 +70,18 @@ export async function nativeClientOf(t: Teardown, node: RealNode, id: Kind | 'vi
   return client;
 }
 
-/** A Redis client that has logged in, and has tried to select the database. */
-export async function redisClientOf(t: Teardown, node: RealNode, kind: Kind, database = 0): Promise<RawRedis> {
+/** A Redis client that has logged in, and has tried to select this database of the cluster. */
+export async function redisClientOf(
+  t: Teardown,
+  node: RealNode,
+  kind: Kind,
+  database: number = -numberFor(kind, 0),
+): Promise<RawRedis> {
   const client = await RawRedis.connect({ host: '127.0.0.1', port: node.redisPort });
   t.teardown(() => client.close());
   await client.send([
     ['auth', kind, redisPassword(keyOf(kind).secret)],
-    ['select', `${database}`],
+    ['select', `${numberFor(kind, database)}`],
   ]);
   return client;
 }

@@ -4,12 +4,14 @@ import { featuresOfFormat } from '../../../src/migrate/known-commands.js';
 import { Survey } from '../../../src/migrate/survey/survey.js';
 import { surveyReport } from '../../../src/migrate/survey/survey-report.js';
 import { FORMAT_HIGHEST } from '../../../src/model/cluster-format.js';
+import { DatabaseRange } from '../../../src/model/database-range.js';
 
 function reportOn(names: string, survey = new Survey(DEFAULT_LIMITS)) {
   const commands = names.split(' ').map((name) => ({ name, calls: 1, isAdmin: false }));
   return surveyReport({
     survey,
     commands,
+    range: DatabaseRange.ALL,
     features: featuresOfFormat(FORMAT_HIGHEST),
     format: FORMAT_HIGHEST,
     eviction: undefined,

@@ -1,6 +1,7 @@
 import test from 'ava';
 import { keyInDatabase } from '../../../src/inspection/named-key.js';
 import { SlowLog } from '../../../src/inspection/slow-log.js';
+import { DatabaseRange } from '../../../src/model/database-range.js';
 import { Rights } from '../../../src/model/rights.js';
 import { AllEndpoints, type AllEndpointsOptions } from '../../../src/redis/admin/all-endpoints.js';
 import { LIST_SLOW_REQUESTS, RESET_SLOW_LOG, runSlowLogCommand } from '../../../src/redis/admin/slowlog-command.js';
@@ -40,7 +41,7 @@ function slowLog(): (asker: ClientKey, line: string) => Promise<unknown> {
     const questions = [LIST_SLOW_REQUESTS, RESET_SLOW_LOG];
     return new AllEndpoints({ own, peers, clientKeys: () => [ALL, SHOP], questions });
   });
-  return async (key, line) => runSlowLogCommand(endpoints, { id: 1, key }, line.split(' '));
+  return async (key, line) => runSlowLogCommand(endpoints, { id: 1, key, range: DatabaseRange.ALL }, line.split(' '));
 }
 
 test('SLOWLOG GET has the six fields of Redis, merges all nodes, and shows only what the asking key may read', async (t) => {

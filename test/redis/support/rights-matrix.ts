@@ -13,6 +13,7 @@ import {
   may,
   mayUseDatabase,
   nativeClientOf,
+  numberFor,
   redisClientOf,
 } from '../../harness/support/restricted-keys.js';
 import { fromResp, realScripts } from './entry-points.js';
@@ -78,6 +79,12 @@ function wrongCases(cases: readonly Case[], replies: readonly string[]): string[
   );
 }
 
+function mayFlush(kind: Kind, words: Words, database: number): boolean {
+  if (kind === 'keeper') return !words.join().includes('flush');
+  if (words[0] === 'flushdb') return may(kind, 'write', '', database);
+  return kind === 'full' || (kind === 'ranged' && words[0] === 'flushall');
+}
+
 /** Sends each command in each way, and checks that it is refused exactly if the key lacks a right. */
 export async function checkEachCommand(t: ExecutionContext, kind: Kind, database: number): Promise<void> {
   const { node, keys } = await start(t);
@@ -96,7 +103,7 @@ export async function checkEachCommand(t: ExecutionContext, kind: Kind, database
   t.deepEqual(wrongCases(cases, joined), [], 'in a transaction');
 
   const native = await nativeClientOf(t, node, kind);
-  const options = { nowMs: Date.now, local: realScripts(t), keyCount: () => 0, database };
+  const options = { nowMs: Date.now, local: realScripts(t), keyCount: () => 0, database: numberFor(kind, database) };
   const http = new HttpCommands(native, { ...options, rights: () => keys.rights(kind) });
   const bound = { admitRead: () => {}, admitWrite: () => {} };
   const overHttp = await http.run(
@@ -142,7 +149,7 @@ export async function checkEachCommand(t: ExecutionContext, kind: Kind, database
     })),
     ...FLUSHES.map((words) => ({
       words,
-      isAllowed: words[0] === 'flushdb' ? may(kind, 'write', '', database) : kind === 'full',
+      isAllowed: mayFlush(kind, words, database),
     })),
     ...OPEN_COMMANDS.map((words) => ({ words, isAllowed: true })),
   ].map((one) => ({ ...one, key: undefined }));

@@ -43,9 +43,9 @@ export const COMMANDS_OF_CONNECTIONS: readonly (readonly string[])[] = words(`
 /** They need the right to use the database, and leave out the keys that may not be read. */
 export const LISTINGS: readonly (readonly string[])[] = words('dbsize, scan 0, keys *, randomkey');
 
-/** They need the right to write everything: in the selected database, or in all. */
+/** They need the right to write everything: in the selected database, or in all. A flush can also be denied. */
 export const FLUSHES: readonly (readonly string[])[] = words(
-  'flushdb, flushall, script flush, function flush, function load x, function delete x, function restore x',
+  'flushdb, flushall, script flush, function flush, function load x, function delete x, function restore x, function restore x flush',
 );
 
 /** They need no right. SELECT, MOVE, CLIENT, PUBSUB and INFO have tests of their own too. */

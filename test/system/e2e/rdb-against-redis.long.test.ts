@@ -14,6 +14,7 @@ import { errorOf, textOf } from '../../../src/migrate/replies.js';
 import { Selection } from '../../../src/migrate/selection.js';
 import { RedisConnection } from '../../../src/migrate/source/redis-connection.js';
 import { importEntries } from '../../../src/migrate/target/import-entries.js';
+import { DatabaseRange } from '../../../src/model/database-range.js';
 import { openScratchFile } from '../../../src/platform/disk/scratch-file.js';
 import { readPayload, writePayload } from '../../../src/rdb/payload.js';
 import { contentsOf, fillWithEveryType, hasCommand, LIBRARY } from './every-type.js';
@@ -119,6 +120,7 @@ withTwo(
         ...{
           addresses: addresses(),
           libraries: [LIBRARY],
+          range: DatabaseRange.ALL,
           isOneDatabase: false,
           merges: false,
           ...RDB_READERS[server],

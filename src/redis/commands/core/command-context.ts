@@ -3,6 +3,7 @@ import type { KeyContent } from '../../../model/apply-change.js';
 import type { Libraries } from '../functions/libraries.js';
 import type { LibraryReads } from '../functions/library-reads.js';
 import type { Arguments, Words } from './arguments.js';
+import type { Scope } from './command-facts.js';
 import type { CommandRights } from './command-rights.js';
 import type { Runtime } from './key-space.js';
 import type { KeyConcurrencyLimiter } from './key-window.js';
@@ -152,10 +153,9 @@ export type Fields = Readonly<Record<string, string | number>>;
 export type InfoSections = Readonly<Record<string, () => Fields>>;
 
 /** A door as one command sees it. */
-export interface CommandContext {
+export interface CommandContext extends Scope {
+  /** The selected database. */
   readonly database: Database;
-  /** The number of that database. */
-  readonly selected: number;
   /** The cluster's format; 0 until it is known. */
   readonly format: number;
   /** Unix milliseconds. */

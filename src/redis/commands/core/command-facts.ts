@@ -1,6 +1,8 @@
 import { FORMAT_COLLECTIONS } from '../../../model/cluster-format.js';
+import type { DatabaseRange } from '../../../model/database-range.js';
 import type { Rights } from '../../../model/rights.js';
-import { type Arguments, printableArgument, wrongArity } from './arguments.js';
+import { type Arguments, integerOf, printableArgument, wrongArity } from './arguments.js';
+import { databaseIn } from './database-prefix.js';
 import { otherWayOf } from './other-ways.js';
 import { RedisError } from './reply.js';
 
@@ -33,6 +35,14 @@ export interface UsedKeys {
   readonly written?: Arguments;
   /** The database of `written`; default: the selected one. */
   readonly writtenDatabase?: number;
+}
+
+/** Where a command is sent. */
+export interface Scope {
+  /** The cluster's number of the selected database. */
+  readonly selected: number;
+  /** The databases that the sender can name. */
+  readonly range: DatabaseRange;
 }
 
 /** The part of a command's row that routing, rights, `COMMAND` and inspection read. */
@@ -69,7 +79,9 @@ export interface DeclaredFacts {
   /** For a command with a password: the arguments that MONITOR may show. */
   readonly publicWords: readonly string[] | undefined;
   /** For a command without keys: the message about the right that it needs and `granted` lacks. */
-  readonly missingRight: ((args: Arguments, granted: Rights) => string | undefined) | undefined;
+  readonly missingRight: ((args: Arguments, granted: Rights, scope: Scope) => string | undefined) | undefined;
+  /** The indexes of the arguments that are numbers of databases. */
+  readonly databaseArguments: ((args: Arguments) => readonly number[]) | undefined;
   /** Whether Redis counts it among the dangerous commands. */
   readonly isDangerous: boolean;
 }
@@ -80,6 +92,20 @@ export interface CommandFacts extends DeclaredFacts {
   readonly usesKeys: boolean;
   /** Whether its first argument is its only key. */
   readonly hasOneKey: boolean;
+}
+
+/**
+ * The arguments with the cluster's numbers of databases in place of the sender's. A door calls it before anything else reads
+ * them, and so does `redis.call`. The arity must fit. Throws RedisError. Hot path.
+ */
+export function withClusterNumbers(
+  { databaseArguments }: CommandFacts,
+  args: Arguments,
+  range: DatabaseRange,
+): Arguments {
+  if (databaseArguments === undefined || range.isAll) return args;
+  const places = databaseArguments(args);
+  return args.map((word, at) => (places.includes(at) ? `${databaseIn(range, integerOf(word))}` : word));
 }
 
 /** The keys that a command reads and writes. Its arity must fit. */

@@ -1,4 +1,5 @@
 import { byteText, MemDbError, textBytes } from '@memdb/protocol';
+import type { DatabaseRange } from '../../../model/database-range.js';
 import type { Access, Rights } from '../../../model/rights.js';
 import type { Arguments } from './arguments.js';
 import { type CommandFacts, usedKeysOf } from './command-facts.js';
@@ -25,10 +26,12 @@ export function isRefusal(reply: unknown): boolean {
 export class CommandRights {
   readonly granted: Rights;
   readonly #database: number;
+  readonly #range: DatabaseRange;
   readonly #onlyKey: Uint8Array | undefined;
 
   /** `onlyKey` is the stored key of a `query` or `execute`. Its commands work on that key, whatever they call it. */
-  constructor(granted: Rights, database: number, onlyKey?: Uint8Array) {
+  constructor(granted: Rights, database: number, onlyKey?: Uint8Array, range: DatabaseRange = granted.range) {
+    this.#range = range;
     this.granted = granted;
     this.#database = database;
     this.#onlyKey = onlyKey;
@@ -77,7 +80,8 @@ export class CommandRights {
     const { granted } = this;
     if (isListing) return granted.missingDatabase(this.#database);
     if (flags.includes('pubsub')) return granted.missingChannel('write', textBytes(args[0]));
-    if (missingRight !== undefined) return missingRight(args, granted);
+    if (missingRight !== undefined)
+      return missingRight(args, granted, { selected: this.#database, range: this.#range });
     // A command that reads or writes keys without saying which needs the right to all of them.
     const access = isWrite ? 'write' : flags.includes('readonly') ? 'read' : undefined;
     return access && granted.missingAll(access, this.#database, name.toUpperCase());

@@ -99,6 +99,7 @@ export function command(row: Pick<Row, 'name' | 'arity' | 'flags' | 'group'> & R
     runsWhile: row.runsWhile ?? [],
     publicWords: row.publicWords,
     missingRight: row.missingRight,
+    databaseArguments: row.databaseArguments,
     isDangerous: row.isDangerous ?? false,
     run,
     plain: row.plain,

@@ -12,6 +12,7 @@ import {
 import { Tree } from '../../../collections/tree.js';
 import { fuelToStore, WORK_COSTS } from '../../../collections/work.js';
 import { PageTooLongError, type WorkingSet } from '../../../collections/working-set.js';
+import { rangeOf } from '../../../model/rights.js';
 import type { Arguments, Words } from './arguments.js';
 import {
   type CommandFacts,
@@ -21,6 +22,7 @@ import {
   fitsArity,
   keysOf,
   severalKeysError,
+  withClusterNumbers,
 } from './command-facts.js';
 import { type CommandRights, isRefusal } from './command-rights.js';
 import { otherWayOf } from './other-ways.js';
@@ -124,11 +126,13 @@ export class KeySpace {
   }
 
   /** Checks a command and runs it. An error is returned as the reply, and the command has then changed nothing. */
-  call(command: RunnableCommand, args: Arguments): Reply {
+  call(command: RunnableCommand, given: Arguments): Reply {
     const keys = this.#keys;
     const { mark } = keys;
     try {
       this.spend(COMMAND_COST);
+      checkArity(command, given);
+      const args = this.#isInScript ? withClusterNumbers(command, given, rangeOf(this.rights?.granted)) : given;
       this.#check(command, args);
       if (keys instanceof AtomicDatabase) keys.isPeeking = command.isPeek;
       this.#namedFields = command.namesItsFields ? args : undefined;
@@ -145,7 +149,6 @@ export class KeySpace {
   }
 
   #check(command: RunnableCommand, args: Arguments): void {
-    checkArity(command, args);
     checkFormat(command, this.format);
     // Neither a script's source is a value, nor what a door has read and passes on.
     const isExempt = this.takesLongArguments || (command.group === 'internal' && !command.isWrite);

@@ -61,10 +61,13 @@ export const FUNCTION_COMMANDS: readonly Command[] = described(USAGE, [
   command({
     name: 'function',
     // A library's code runs with the rights of its callers.
-    missingRight: (args, granted) =>
-      changesLibraries('function', args)
-        ? granted.missingAll('write', undefined, `FUNCTION ${optionOf(args[0])}`)
-        : undefined,
+    missingRight: (args, granted) => {
+      if (!changesLibraries('function', args)) return undefined;
+      const subcommand = optionOf(args[0]);
+      const flushes = (subcommand === 'RESTORE' ? optionOf(args[2] ?? '') : subcommand) === 'FLUSH';
+      const missing = granted.missingAll('write', undefined, `FUNCTION ${subcommand}`);
+      return missing ?? (flushes ? granted.missingFlush('removing all libraries') : undefined);
+    },
     arity: -2,
     flags: ['noscript'],
     group: 'scripting',

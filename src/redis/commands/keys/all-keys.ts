@@ -6,8 +6,8 @@ import { FLUSH } from '../../../model/key-events.js';
 import { ReplyList } from '../collections/reply-list.js';
 import { type Arguments, numberOf, OptionReader, optionOf, syntaxError } from '../core/arguments.js';
 import { type Command, command, described, type RowOptions } from '../core/command.js';
-import { type CommandContext, type Database, executeOne } from '../core/command-context.js';
-import { crossSlotError } from '../core/command-facts.js';
+import { type CommandContext, type Database, executeOne, type Fields } from '../core/command-context.js';
+import { crossSlotError, type Scope } from '../core/command-facts.js';
 import { checkedPattern, literalPrefix, matchesGlob } from '../core/glob.js';
 import type { KeySpace } from '../core/key-space.js';
 import { KeyConcurrencyLimiter } from '../core/key-window.js';
@@ -134,12 +134,19 @@ export function checkFlushMode(args: Arguments): void {
   if (args.length > 1 || (args.length === 1 && !['SYNC', 'ASYNC'].includes(optionOf(args[0])))) syntaxError();
 }
 
+/** What the log says about the reach of a flush, in the cluster's numbers. */
+export function flushedDatabases(name: string, { selected, range }: Scope): Fields {
+  if (name === 'FLUSHDB') return { database: selected };
+  return range.isAll ? {} : { database: range.first, databases: range.count };
+}
+
 /** Deletes every key that exists when the command begins. */
 async function flush(name: 'FLUSHDB' | 'FLUSHALL', args: Arguments, context: CommandContext): Promise<Reply> {
   checkFlushMode(args);
   context.onFlush(name);
   if (name === 'FLUSHDB' && isAtomicDatabase(context.selected))
     return executeOne(context.database, '', ['flushdb'], true);
+  if (name === 'FLUSHALL' && !context.range.isAll) return flushRange(context);
   const database = name === 'FLUSHALL' ? context.allDatabases() : context.database;
   const window = new KeyConcurrencyLimiter();
   const remove = async (key: string): Promise<void> => {
@@ -150,6 +157,15 @@ async function flush(name: 'FLUSHDB' | 'FLUSHALL', args: Arguments, context: Com
   };
   for await (const keys of database.pages('')) await window.map(keys, remove);
   return OK;
+}
+
+/** Empties each atomic database of the sender in a step of its own. It ends after all of them, also if one has failed. */
+async function flushRange({ range, selected, database, allDatabases }: CommandContext): Promise<Reply> {
+  const flushes = range.databases.map((one) =>
+    executeOne(one === selected ? database : allDatabases(), byteText(databaseKeyPrefix(one)), ['flushdb'], true),
+  );
+  await Promise.allSettled(flushes);
+  return (await Promise.all(flushes)).map(plainReply).find((reply) => reply instanceof RedisError) ?? OK;
 }
 
 export function atomicOf({ atomic }: KeySpace): AtomicDatabase {
@@ -201,8 +217,13 @@ function listingCommand(name: string, arity: number, run: Command['run'], option
 
 function flushCommand(name: 'FLUSHDB' | 'FLUSHALL', options: RowOptions): Command {
   const serve: Command['serve'] = (args, context) => flush(name, args, context);
+  const missingRight: Command['missingRight'] = (_args, granted, { selected, range }) => {
+    const flushed = name === 'FLUSHDB' ? [selected] : range.isAll ? [undefined] : range.databases;
+    const missing = flushed.map((database) => granted.missingAll('write', database, name));
+    return missing.find(Boolean) ?? granted.missingFlush(name);
+  };
   const row = { arity: -1, flags: ['write'], group: 'keyspace', isDangerous: true, order: 'alone' } as const;
-  return command({ ...row, name: name.toLowerCase(), event: FLUSH, serve, ...options });
+  return command({ ...row, name: name.toLowerCase(), event: FLUSH, serve, missingRight, ...options });
 }
 
 const USAGE = `
@@ -211,7 +232,7 @@ scan; cursor [MATCH pattern] [COUNT count] [TYPE type]; Lists keys, some at a ti
 keys; pattern; Lists all keys that match.
 randomkey; ; Draws a key of an atomic database.
 flushdb; [ASYNC|SYNC]; Empties this database.
-flushall; [ASYNC|SYNC]; Empties all databases.
+flushall; [ASYNC|SYNC]; Empties all databases that this connection can select.
 `;
 
 export const ALL_KEYS_COMMANDS: readonly Command[] = described(USAGE, [
@@ -231,5 +252,5 @@ export const ALL_KEYS_COMMANDS: readonly Command[] = described(USAGE, [
       return OK;
     },
   }),
-  flushCommand('FLUSHALL', { missingRight: (_, granted) => granted.missingAll('write', undefined, 'FLUSHALL') }),
+  flushCommand('FLUSHALL', {}),
 ]);

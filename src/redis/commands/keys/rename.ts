@@ -1,7 +1,7 @@
 import { byteText } from '@memdb/protocol';
 import { FORMAT_WHOLE_REDIS } from '../../../model/cluster-format.js';
 import { isAtomicDatabase } from '../../../model/database-prefix.js';
-import { type Arguments, integerOf, OptionReader, syntaxError } from '../core/arguments.js';
+import { type Arguments, integerOf, OptionReader, optionOf, syntaxError } from '../core/arguments.js';
 import { type Command, commandsOf, described } from '../core/command.js';
 import type { CommandContext } from '../core/command-context.js';
 import { severalKeysError } from '../core/command-facts.js';
@@ -70,7 +70,9 @@ function prefixOfOther(name: string, selected: number, other: bigint): Uint8Arra
   if (other === BigInt(selected)) throw new RedisError(SAME_KEY_ERROR);
   if (!isAtomicDatabase(selected) && !isAtomicDatabase(Number(other))) return prefix;
   const advice = 'use memdb export, then memdb import FILE';
-  throw new RedisError(`ERR ${name} cannot enter or leave an atomic database (16 to 255); ${advice}`);
+  throw new RedisError(
+    `ERR ${name} cannot enter or leave an atomic database (16 to 255, and all of an access key with atomic_from); ${advice}`,
+  );
 }
 
 const moveInPhases: Command['phases'] = async ([key, other], context) => {
@@ -115,6 +117,7 @@ export const RENAME_COMMANDS: readonly Command[] = described(USAGE, [
     format: FORMAT_WHOLE_REDIS,
     phases: moveInPhases,
     event: 'move_to',
+    databaseArguments: () => [1],
     needsDatabase: 'ordinary',
     usedKeys: ([key, other], selected) => {
       prefixOfOther('MOVE', selected, integerOf(other));
@@ -123,6 +126,7 @@ export const RENAME_COMMANDS: readonly Command[] = described(USAGE, [
   }),
   write('copy', -3, runCopy, {
     event: 'copy_to',
+    databaseArguments: (args) => args.flatMap((word, at) => (at > 1 && optionOf(word) === 'DB' ? [at + 1] : [])),
     needsDatabase: 'ordinary',
     replay: 'with-expiry',
     keys: [1, 2, 1],

@@ -59,7 +59,7 @@ export const CONNECTION_COMMANDS: readonly Command[] = described(USAGE, [
   row('hello', -1, 'connection', { runsWhile: ['unauthenticated'], publicWords: ['2', '3', 'AUTH', 'SETNAME'] }),
   row('quit', -1, 'connection', { runsWhile: ['unauthenticated', 'subscribed', 'queueing'] }),
   row('reset', 1, 'connection', { runsWhile: ['subscribed', 'queueing'] }),
-  row('select', 2, 'connection', { missingRight: missingToSelect }),
+  row('select', 2, 'connection', { missingRight: missingToSelect, databaseArguments: () => [0] }),
   row('client', -2, 'connection'),
   row('readonly', 1, 'connection'),
   row('readwrite', 1, 'connection'),

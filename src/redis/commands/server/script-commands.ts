@@ -122,7 +122,8 @@ export const SCRIPT_COMMANDS: readonly Command[] = described(USAGE, [
     // All access keys share the cache of scripts.
     missingRight: ([word], granted) => {
       const access = optionOf(word) === 'FLUSH' ? 'write' : optionOf(word) === 'SHOW' ? 'read' : undefined;
-      return access && granted.missingAll(access, undefined, `SCRIPT ${optionOf(word)}`);
+      const missing = access && granted.missingAll(access, undefined, `SCRIPT ${optionOf(word)}`);
+      return missing ?? (access === 'write' ? granted.missingFlush('SCRIPT FLUSH') : undefined);
     },
     arity: -2,
     flags: ['noscript'],

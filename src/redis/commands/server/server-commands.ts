@@ -1,6 +1,6 @@
 import { type Message, textBytes } from '@memdb/protocol';
 import { FORMAT_COLLECTIONS } from '../../../model/cluster-format.js';
-import { DATABASES } from '../../../model/database-prefix.js';
+import type { DatabaseRange } from '../../../model/database-range.js';
 import { type Arguments, integerOf, optionOf, wrongArity } from '../core/arguments.js';
 import { type Command, command, described, type RowOptions } from '../core/command.js';
 import type { CommandContext, Fields } from '../core/command-context.js';
@@ -50,29 +50,36 @@ const wait: Command['run'] = (_keys, [replicas, timeout]) => {
   return 0;
 };
 
-async function infoText(args: Arguments, { facts, withAtomicFacts, selected }: CommandContext): Promise<string> {
+async function infoText(args: Arguments, { facts, withAtomicFacts, selected, range }: CommandContext): Promise<string> {
   const wanted = args.map(optionOf);
   const isAll = wanted.length === 0 || wanted.some((name) => ['ALL', 'DEFAULT', 'EVERYTHING'].includes(name));
   const isOfDatabases = isAll || wanted.some((name) => ['MEMORY', 'STATS', 'KEYSPACE'].includes(name));
   const all = isOfDatabases && withAtomicFacts ? await withAtomicFacts(facts(selected)) : facts(selected);
   const sections = Object.entries(all).filter(([name]) => isAll || wanted.includes(name.toUpperCase()));
   const lines = sections.map(([name, fields]) => {
-    const texts = Object.entries(fields()).map(([field, value]) => `${field}:${value}\r\n`);
+    const shown = name === 'Keyspace' ? keyspaceIn(range, fields()) : fields();
+    const texts = Object.entries(shown).map(([field, value]) => `${field}:${value}\r\n`);
     return `# ${name}\r\n${texts.join('')}`;
   });
   return lines.join('\r\n');
 }
 
+/** The lines of INFO keyspace for the databases that the sender can name, under its numbers. */
+function keyspaceIn(range: DatabaseRange, lines: Fields): Fields {
+  const numbered = Object.entries(lines).map(([name, line]) => [Number(name.slice('db'.length)), line] as const);
+  const own = numbered.filter(([database]) => range.has(database));
+  return Object.fromEntries(own.map(([database, line]) => [`db${range.numberOf(database)}`, line]));
+}
+
 /** Settings that tools read with CONFIG GET when they start, and that are the same everywhere. */
 const FIXED_SETTINGS: Fields = {
   save: '',
-  databases: DATABASES,
   timeout: 0,
   'replica-read-only': 'yes',
   'notify-keyspace-events': 'AKE',
 };
 
-function runConfigCommand(args: Arguments, { settings, selected }: CommandContext): Reply {
+function runConfigCommand(args: Arguments, { settings, selected, range }: CommandContext): Reply {
   const subcommand = subcommandOf('config', args);
   if (subcommand === 'HELP') return helpOf('config');
   const [, ...patterns] = args;
@@ -84,8 +91,8 @@ function runConfigCommand(args: Arguments, { settings, selected }: CommandContex
     throw new RedisError('ERR MemDB is configured in /etc/memdb, and settings of the cluster by memdb setting');
   }
   const matchers = patterns.map(nameMatcher);
-  const matching = Object.entries({ ...FIXED_SETTINGS, ...settings(selected) }).filter(([name]) =>
-    matchers.some((one) => one(name)),
+  const matching = Object.entries({ ...FIXED_SETTINGS, databases: range.count, ...settings(selected) }).filter(
+    ([name]) => matchers.some((one) => one(name)),
   );
   return new Map(matching.map(([name, value]) => [name, textReply(`${value}`)]));
 }
