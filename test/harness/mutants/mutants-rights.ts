@@ -24,4 +24,48 @@ const PLANTED: readonly Mutant[] = [
   },
 ];
 
-export const RIGHTS_MUTANTS: readonly Mutant[] = PLANTED.map((mutant) => ({ ...mutant, workload: 'rights' }));
+const PLANTED_IN_RANGES: readonly Mutant[] = [
+  {
+    name: 'select-keeps-its-number',
+    why: "SELECT takes the client's number for the cluster's.",
+    file: 'dist/src/redis/commands/server/connection-commands.js',
+    find: 'missingRight: missingToSelect, databaseArguments: () => [0]',
+    replace: '',
+  },
+  {
+    name: 'flushall-empties-neighbour',
+    why: 'FLUSHALL of a key with its own databases empties one more.',
+    file: 'dist/src/redis/commands/keys/all-keys.js',
+    find: 'const flushes = range.databases.map(',
+    replace: 'const flushes = [...range.databases, range.first + range.count].map(',
+    also: [
+      { file: 'dist/src/model/rights.js', find: 'return this.#databases[database] === 1;', replace: 'return true;' },
+    ],
+  },
+  {
+    name: 'pattern-hears-all-ranges',
+    why: 'A pattern matches the channels of other access keys.',
+    file: 'dist/src/messages/interests.js',
+    find: 'space === ownSpace &&',
+    replace: '',
+  },
+  {
+    name: 'event-has-number-of-cluster',
+    why: "A keyspace channel has the cluster's number of the database.",
+    file: 'dist/src/redis/events/keyspace-publisher.js',
+    find: 'this.#range.numberOf(database)',
+    replace: 'database',
+  },
+  {
+    name: 'denial-of-flushes-stays-behind',
+    why: 'A script takes the rights of its sender to the proposer, without the denial of flushes.',
+    file: 'dist/src/redis/proposer/sent-commands.js',
+    find: 'JSON.stringify([keyId, grants, digest])',
+    replace: 'JSON.stringify([keyId, { ...grants, flush: undefined }, digest])',
+  },
+];
+
+export const RIGHTS_MUTANTS: readonly Mutant[] = [
+  ...PLANTED.map((mutant) => ({ ...mutant, workload: 'rights' })),
+  ...PLANTED_IN_RANGES.map((mutant) => ({ ...mutant, workload: 'ranges' })),
+];

@@ -57,6 +57,7 @@ import { simulateObsoleteRequests } from './simulate-obsolete-requests.js';
 import { simulateOverload } from './simulate-overload.js';
 import { simulatePipelines } from './simulate-pipelines.js';
 import { simulateQuestions } from './simulate-questions.js';
+import { simulateRanges } from './simulate-ranges.js';
 import { simulateReconnects } from './simulate-reconnects.js';
 import { simulateResets } from './simulate-resets.js';
 import { simulateRestarts } from './simulate-restarts.js';
@@ -161,6 +162,7 @@ export const SCENARIOS: ReadonlyMap<string, Simulation> = new Map<string, Simula
   ['restarts', simulateRestarts],
   ['full-disks', simulateFullDisks],
   ['rights', simulateRights],
+  ['ranges', simulateRanges],
   ['follow', simulateFollow],
   ['atomic-clocks', simulateAtomicClocks],
   ['roundless-reads', simulateRoundlessReads],

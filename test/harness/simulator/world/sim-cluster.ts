@@ -3,6 +3,7 @@ import type { PurgeTiming, WatchLimits } from '../../../../src/model/limits.js';
 import type { Departure } from '../../../../src/node/departure.js';
 import { createNode, type Node } from '../../../../src/node/node.js';
 import type { NodeConfig, NodeKeys } from '../../../../src/node/options.js';
+import type { ClientKey } from '../../../../src/redis/endpoint/password.js';
 import { StorageError } from '../../../../src/storage/log/storage-error.js';
 import { TEST_NODE_KEYS } from '../../support/test-keys.js';
 import { slowDrops } from '../faults/slow-drops.js';
@@ -40,6 +41,8 @@ export interface SimClusterOptions {
   readonly redis?: boolean;
   /** The Redis endpoints have Sentinel too; `open`: without a password. */
   readonly sentinel?: boolean | 'open' | undefined;
+  /** The keys of Redis clients; default: that of all tests. */
+  readonly redisKeys?: readonly ClientKey[];
   /** Nodes use promises without a Redis endpoint too, for the slow scripts of collections. */
   readonly awaits?: boolean;
   /** CPU time of one handshake; default: 0. */
@@ -173,7 +176,10 @@ export class SimCluster {
         ...ports,
         disk: durability === 'none' ? undefined : ports.disk,
         config: this.#config(name, host ?? name, advertised ?? host ?? name),
-        redis: this.#options.redis === true ? simRedis(ports, host ?? name, this.#options.sentinel) : undefined,
+        redis:
+          this.#options.redis === true
+            ? simRedis(ports, host ?? name, this.#options.sentinel, this.#options.redisKeys)
+            : undefined,
         lua: simLua(ports, this.#options.hasUsualFuel, () => this.hasSlowThreads),
         keys: this.#options.keysOf?.(name) ?? TEST_NODE_KEYS,
         part: this.#options.partOf?.(name),

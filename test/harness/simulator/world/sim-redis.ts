@@ -1,6 +1,7 @@
 import { byteText } from '@memdb/protocol';
 import type { RedisOptions } from '../../../../src/node/options.js';
 import { readLua } from '../../../../src/platform/lua-file.js';
+import type { ClientKey } from '../../../../src/redis/endpoint/password.js';
 import { compileLua } from '../../../../src/redis/lua/lua-program.js';
 import { ScriptMachine } from '../../../../src/redis/lua/script-machine.js';
 import { MAIN_THREAD_FUEL_MAX } from '../../../../src/redis/proposer/executor.js';
@@ -24,12 +25,17 @@ const FEW_STEPS = 6000;
 let machine: ScriptMachine | undefined;
 
 /** The Redis endpoint of a simulated node. */
-export function simRedis(ports: SimPorts, host: string, sentinel: boolean | 'open' = false): RedisOptions {
+export function simRedis(
+  ports: SimPorts,
+  host: string,
+  sentinel: boolean | 'open' = false,
+  clientKeys: readonly ClientKey[] = [TEST_KEYS.client],
+): RedisOptions {
   const { transport } = ports;
   return {
     listen: { host, port: SIM_REDIS_PORT },
     transport,
-    clientKeys: () => [TEST_KEYS.client],
+    clientKeys: () => clientKeys,
     sentinel:
       sentinel === false
         ? undefined
