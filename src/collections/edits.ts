@@ -52,6 +52,11 @@ export class Edits implements TreeLog {
     if (this.#journal !== undefined) appendCut(pending, from, to);
   }
 
+  onMerged(edits: number, before: TreeNode): void {
+    this.#add(returnTo, '', before, 0);
+    this.count += edits - 1;
+  }
+
   #add<Old>(
     action: (tree: Tree, key: string, old: Old, rank: number) => void,
     key: string,

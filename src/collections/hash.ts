@@ -45,10 +45,10 @@ export class Hash {
     const beforeMs = this.expiryOf(key);
     if (beforeMs === atMs) return false;
     tree.mayHaveExpiries = true;
-    if (beforeMs !== 0) tree.delete(BY_TIME + sortableNumber(beforeMs) + key);
-    if (atMs === 0) return tree.delete(BY_FIELD + key);
-    tree.put(BY_FIELD + key, sortableNumber(atMs));
-    return tree.put(BY_TIME + sortableNumber(atMs) + key, '');
+    if (beforeMs !== 0) tree.write(BY_TIME + sortableNumber(beforeMs) + key, undefined);
+    tree.write(BY_FIELD + key, atMs === 0 ? undefined : sortableNumber(atMs));
+    if (atMs !== 0) tree.write(BY_TIME + sortableNumber(atMs) + key, '');
+    return true;
   }
 
   /** Sets a field's value and expiry. Returns whether the field is new. */

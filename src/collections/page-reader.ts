@@ -3,7 +3,13 @@ import { PAGES_CACHED_MAX } from '../model/limits.js';
 import { latin1Of, PAGE_NAME_BYTES, type Page, type PagePlace } from '../model/page.js';
 import { TwoGenerations } from '../model/two-generations.js';
 import { PAGE_BYTES } from './limits.js';
-import { CHILDLESS_PAGE_PREFIX, type OverflowValueRef, PageBodyParser, type TreeNode } from './tree-node.js';
+import {
+  CHILDLESS_PAGE_PREFIX,
+  type LeafValue,
+  type OverflowValueRef,
+  PageBodyParser,
+  type TreeNode,
+} from './tree-node.js';
 import { WORK_COSTS, Work } from './work.js';
 
 /** Provides the stored B+tree pages of collections, from a node's store or from a backup. */
@@ -12,6 +18,15 @@ export interface PageSource {
   read(name: string): string | undefined;
   /** A source that has its pages in memory offers them there. The name is the three words from `words[at]` on. */
   locate?(words: Int32Array, at: number, place: PagePlace, verifies: boolean): boolean;
+}
+
+/** Writes pages while commands run, as `PageWriter` does. Its reader finds them at once. */
+export interface EarlyPages {
+  readonly writtenBytes: number;
+  /** The edits of fewer members are not made as a batch. */
+  readonly batchedCountMin: number;
+  write(body: string): string;
+  storedValue(value: LeafValue, inlineBytesMax: number): LeafValue;
 }
 
 /** A page that was read is not there: its root has been replaced since, or a backup is damaged. */
@@ -28,6 +43,8 @@ const CACHED_PAGE_BYTES_MAX: number = 4 * PAGE_BYTES;
 /** The copies of pages that a source cannot locate: enough for a whole journal, and the bucket that is being read. */
 const COPIED_BYTES_MAX: number = 64 * 1024 * 1024;
 
+const CACHED_IN_ORDER_MAX = 256;
+
 const decodeNode = (body: string): TreeNode => new PageBodyParser(body).node();
 
 /** Decodes stored pages, and caches the recently used ones. Throws `AbsentPageError`. Hot path. */
@@ -36,8 +53,10 @@ export class PageReader {
   readonly work: Work = new Work();
   /** The pages that have been written, and that the source does not have yet. */
   unlogged: readonly Page[] = [];
+  /** Only a thread has this. */
+  early: EarlyPages | undefined = undefined;
   readonly #source: PageSource;
-  readonly #nodes: TwoGenerations<string, TreeNode>;
+  #nodes: TwoGenerations<string, TreeNode>;
   #copies: TwoGenerations<string, Uint8Array> | undefined;
 
   constructor(source: PageSource, cachedMax: number = PAGES_CACHED_MAX) {
@@ -60,6 +79,17 @@ export class PageReader {
    */
   takeNode(name: string): TreeNode {
     return this.#nodes.take(name) ?? decodeNode(this.body(name));
+  }
+
+  /** Runs work that reads a tree from one end to the other. It gets a small cache, so that the nodes behind it die young. */
+  inOrder(run: () => void): void {
+    const nodes = this.#nodes;
+    this.#nodes = new TwoGenerations(CACHED_IN_ORDER_MAX);
+    try {
+      run();
+    } finally {
+      this.#nodes = nodes;
+    }
   }
 
   /** Caches a node that has just been written. */

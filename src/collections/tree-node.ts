@@ -110,6 +110,13 @@ export function leafEntryBytes(key: string, value: LeafValue): number {
   return 3 + key.length + (isInline ? value.length : PAGE_NAME_BYTES);
 }
 
+/** The shortest prefix of `key` that sorts after `before`, for use as the separator between two leaves. */
+export function shortestSeparatorKey(before: string, key: string): string {
+  let same = 0;
+  while (same < before.length && before.charCodeAt(same) === key.charCodeAt(same)) same++;
+  return key.slice(0, same + 1);
+}
+
 /** Encodes a number as a varint (seven bits per character, the lowest first). */
 export function varint(number: number): string {
   if (number < 128) return String.fromCharCode(number);

@@ -1,7 +1,15 @@
 import { beginSearch, onKeyInserted, onKeyRemoved, onKeysChanged, searchNode } from './key-search.js';
 import { PAGE_BYTES } from './limits.js';
-import type { PageReader } from './page-reader.js';
-import { INNER_ENTRY_OVERHEAD_BYTES, type Item, type LeafValue, leafEntryBytes, TreeNode } from './tree-node.js';
+import type { EarlyPages, PageReader } from './page-reader.js';
+import { TreeBatch } from './tree-batch.js';
+import {
+  INNER_ENTRY_OVERHEAD_BYTES,
+  type Item,
+  type LeafValue,
+  leafEntryBytes,
+  shortestSeparatorKey,
+  TreeNode,
+} from './tree-node.js';
 import { fuelToStore, WORK_COSTS } from './work.js';
 
 /**
@@ -23,11 +31,16 @@ export interface TreeLog {
   onRemoved(rank: number, key: string, old: LeafValue): void;
   /** `before` is the frozen top of the tree as it was. */
   onCut(from: number, to: number, before: TreeNode): void;
+  /** A batch, which only a thread makes. A thread keeps no journal. */
+  onMerged(edits: number, before: TreeNode): void;
 }
 
 const EMPTY_LEAF = new TreeNode(true, 0);
 /** Fewest entries with which an inner node may split. It keeps the tree shallow even if the keys are very long. */
 const INNER_NODE_ENTRIES_TO_SPLIT_MIN = 4;
+
+/** The pages of a batch stay in memory until its operation ends, even once they are replaced. Beyond these bytes no batch begins. */
+const EARLY_BYTES_MAX: number = 16 * 1024 * 1024;
 
 let lastOwner = 0;
 
@@ -59,6 +72,7 @@ export class Tree {
   /** The entry that the last edit has replaced or removed. */
   #oldKey = '';
   #oldValue: LeafValue | undefined = undefined;
+  #batch: TreeBatch | undefined = undefined;
 
   constructor(pages: PageReader, top: TreeNode = EMPTY_LEAF) {
     this.#pages = pages;
@@ -197,7 +211,50 @@ export class Tree {
 
   /** Sets the value of a key. Returns whether the key is new. */
   put(key: string, value: string): boolean {
-    return this.#putAndLog(key, value, -1, true) === undefined;
+    if (this.#batch === undefined) return this.#putAndLog(key, value, -1, true) === undefined;
+    this.write(key, value);
+    return !this.has(key);
+  }
+
+  /** Like `put`, or for undefined like `delete`. In a batch it saves their search. */
+  write(key: string, value: string | undefined): void {
+    const batch = this.#batch;
+    if (batch !== undefined) {
+      this.#pages.work.spend(fuelToStore(key.length + (value?.length ?? 0)));
+      this.#notePageBytes(Math.max(key.length, value?.length ?? 0));
+      batch.add(key, value);
+    } else if (value === undefined) this.delete(key);
+    else this.#putAndLog(key, value, -1, true);
+  }
+
+  /** Whether `inBatch` gains anything for so many members. */
+  batches(count: number): boolean {
+    const { early } = this.#pages;
+    return early !== undefined && count >= early.batchedCountMin && early.writtenBytes <= EARLY_BYTES_MAX;
+  }
+
+  /**
+   * Lets `run` edit `count` members by key. In a thread, very many cost a fraction of what they cost one by one. The edits may take
+   * effect only when `run` returns, so it must not read what it has written.
+   */
+  inBatch(count: number, run: () => void): void {
+    if (!this.batches(count)) {
+      run();
+      return;
+    }
+    const batch = new TreeBatch(this.#pages, this.#pages.early as EarlyPages);
+    this.#batch = batch;
+    try {
+      this.#pages.inOrder(run);
+    } finally {
+      this.#batch = undefined;
+    }
+    if (batch.count === 0) return;
+    const before = this.freeze();
+    this.#setShrunkTop(batch.mergeWith(before, this.owner));
+    this.changedBytes += batch.builtBytes;
+    this.#notePageBytes(batch.longestNodeBytes);
+    this.log?.onMerged(batch.count, before);
   }
 
   /** Inserts a list element (an entry without a key) at index `rank`. */
@@ -308,7 +365,8 @@ export class Tree {
   delete(key: string): boolean {
     const rank = this.rankOf(key);
     if (!this.#isFound) return false;
-    this.cut(rank, rank + 1);
+    if (this.#batch === undefined) this.cut(rank, rank + 1);
+    else this.write(key, undefined);
     return true;
   }
 
@@ -470,11 +528,4 @@ function isOverfull({ isLeaf, keys, encodedBytes }: TreeNode): boolean {
 function childIndexForKey(node: TreeNode, key: string): number {
   const at = searchNode(node, key);
   return at < 0 ? ~at - 1 : at;
-}
-
-/** The shortest prefix of `key` that sorts after `before`, for use as the separator between two leaves. */
-export function shortestSeparatorKey(before: string, key: string): string {
-  let same = 0;
-  while (same < before.length && before.charCodeAt(same) === key.charCodeAt(same)) same++;
-  return key.slice(0, same + 1);
 }

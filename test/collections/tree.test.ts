@@ -20,13 +20,15 @@ function pageStore() {
   const names = new PageNameGenerator(1, 1);
   const pages = new PageReader({ read: (name) => bodies.get(name) });
   const written: string[] = [];
+  const newWriter = () =>
+    Object.assign(new PageWriter(pages, () => names.next(), Number.POSITIVE_INFINITY), { batchedCountMin: 0 });
   const commit = (tree: Tree): Tree => {
-    const writer = new PageWriter(pages, () => names.next(), Number.POSITIVE_INFINITY);
+    const writer = newWriter();
     const stored = writeAndRead(tree, writer, bodies);
     written.push(...writer.pages.map(({ body }) => body));
     return stored;
   };
-  return { empty: new Tree(pages), commit, written };
+  return { empty: new Tree(pages), commit, written, pages, bodies, newWriter };
 }
 
 function randomOf(seed: number) {
@@ -132,4 +134,61 @@ test('pages that a write replaces leave the cache, and the others stay', (t) => 
   t.is(reads, 0);
   t.deepEqual(entriesOf(stored), before);
   t.is(reads, 1);
+});
+
+test('batches of edits give the tree that the same edits give one by one, and leave its origin as it is', (t) => {
+  const below = randomOf(3);
+  const { pages, bodies, newWriter } = pageStore();
+  const model = new Map<string, string>();
+  let tree = new Tree(pages);
+  const drawKey = (from: number, width: number): string =>
+    ['', '\0\0\0\0\0\0', '\xff'.repeat(9)][below(3)] +
+    `${from + below(width)}`.padEnd([0, 0, 0, 9, below(40) === 0 ? 900 : 0][below(5)], '\0');
+  for (let step = 0; step < 60; step++) {
+    const writer = newWriter();
+    pages.early = writer;
+    const [origin, before] = [tree, entriesOf(tree)];
+    tree = tree.fork();
+    const [from, width, removedTenths] = [1000 + below(3000), [20, 3000][below(2)], [0, 3, 10][below(3)]];
+    const doomed = step % 20 === 19 ? [...model.keys()].slice(step % 3) : [];
+    tree.inBatch(1, () => {
+      for (let left = [1, 30, 3000][below(3)]; left > 0; left--) {
+        const key = drawKey(from, width);
+        const value = below(10) < removedTenths ? undefined : `${step}`.repeat(below(30) === 0 ? 300 : below(9));
+        tree.write(key, value);
+        if (value === undefined) model.delete(key);
+        else model.set(key, value);
+      }
+      for (const key of doomed) if (model.delete(key)) tree.write(key, undefined);
+    });
+    t.deepEqual(entriesOf(origin), before);
+    const single = drawKey(from, width);
+    t.is(tree.put(single, 'single'), !model.has(single));
+    model.set(single, 'single');
+    if (below(2) === 0) tree = writeAndRead(tree, writer, bodies);
+    else for (const { name, body } of writer.pages) bodies.set(name, body);
+    const keys = [...model.keys()].sort();
+    t.is(entriesOf(tree).join(), keys.map((key) => `${key}=${model.get(key)}`).join());
+    t.true(keys.every((key, rank) => tree.rankOf(key) === rank && tree.has(key)));
+    t.is(tree.bytes, [...model].flat().join('').length);
+  }
+});
+
+test('a batch writes each leaf once and well filled, and only those that it touches', (t) => {
+  const { empty, commit, written, pages, bodies, newWriter } = pageStore();
+  const below = randomOf(4);
+  const edit = (tree: Tree, count: number): number => {
+    const early = newWriter();
+    pages.early = early;
+    tree.inBatch(1, () => {
+      for (let left = count; left > 0; left--) tree.write(`${10 ** 8 + below(10 ** 8)}`, 'value');
+    });
+    t.true(early.pages.every(({ body }) => body.length > PAGE_BYTES / 3 && body.length <= PAGE_BYTES));
+    for (const { name, body } of early.pages) bodies.set(name, body);
+    return early.pages.length;
+  };
+  t.true(edit(empty, 20_000) < (1.25 * 20_000 * 16) / PAGE_BYTES);
+  const tree = commit(empty);
+  t.true(written.length < 20, 'only inner nodes are left to write');
+  t.true(edit(tree, 10) <= 20);
 });

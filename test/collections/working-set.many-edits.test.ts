@@ -38,7 +38,12 @@ test('commands with any number of edits are taken back, and keep few steps for t
 test('very many members are visited in the order of the tree, equal ones and the results in their own', (t) => {
   const words = Array.from({ length: 6000 }, (_, at) => [`field${at % 5000}`, `${at}`]).flat();
   const values = new Map<string, string>();
-  const areNew = mapMembers(words, (field, at) => values.size < values.set(field, words[at + 1]).size, 2);
+  const areNew = mapMembers(
+    new Tree(new PageReader(NO_PAGES)),
+    words,
+    (field, at) => values.size < values.set(field, words[at + 1]).size,
+    2,
+  );
   t.deepEqual([areNew.lastIndexOf(true), areNew.indexOf(false), values.get('field7')], [4999, 5000, '5007']);
   const hashes = [...values.keys()].map((field) => memberKey(field).slice(0, 3));
   t.is(hashes.join(), hashes.toSorted().join());

@@ -1,7 +1,13 @@
 import { PAGE_BYTES, PAGE_INLINE_VALUE_BYTES_MAX } from '../limits.js';
 import type { PageWriter } from '../page-writer.js';
-import { shortestSeparatorKey } from '../tree.js';
-import { INNER_ENTRY_OVERHEAD_BYTES, type Item, type LeafValue, leafEntryBytes, TreeNode } from '../tree-node.js';
+import {
+  INNER_ENTRY_OVERHEAD_BYTES,
+  type Item,
+  type LeafValue,
+  leafEntryBytes,
+  shortestSeparatorKey,
+  TreeNode,
+} from '../tree-node.js';
 import { type Sliced, WORK_COSTS } from '../work.js';
 
 /** The new value of a key; undefined removes it. */

@@ -24,6 +24,7 @@ export interface CommandThreadsOptions {
   readonly telemetry: Telemetry;
   readonly scripts: Scripts;
   readonly scriptTimeoutMs: () => number;
+  readonly mainThreadFuel: () => number;
   readonly failAll: (commands: Span, error: unknown) => Span;
 }
 
@@ -103,7 +104,7 @@ export class CommandThreads {
   }
 
   #start(job: Job): void {
-    const { random, timers } = this.#options;
+    const { random, timers, mainThreadFuel } = this.#options;
     const { store, ...call } = job.call;
     try {
       const worker = [...this.#workers].find((one) => one.job === undefined) ?? this.#startWorker();
@@ -112,7 +113,8 @@ export class CommandThreads {
       job.worker = worker;
       const commands = ownCopy(call.commands, 0, call.commands.length);
       const seed = random.uint32() * 2 ** 16 + (random.uint32() >>> 16);
-      worker.thread.post({ ...call, commands, hasStore: store !== undefined, seed }, [commands.buffer as ArrayBuffer]);
+      const request = { ...call, commands, hasStore: store !== undefined, mainThreadFuel: mainThreadFuel(), seed };
+      worker.thread.post(request, [commands.buffer as ArrayBuffer]);
     } catch (error) {
       if (error instanceof StorageError) throw error;
       timers.endOfTurn(() => this.#fail(job, threadError(error as Error)));

@@ -99,6 +99,7 @@ export class RedisExecutor implements CommandExecutor, LocalCommands, Transactio
       share: shareScript && ((source) => shareScript(textBytes(source))),
     });
     this.#threads = new CommandThreads({
+      mainThreadFuel: () => this.fuelMax,
       ...options,
       scripts: this.scripts,
       failAll: (commands, error) => this.failAll(commands, error),

@@ -8,7 +8,7 @@ import { EventRecorder } from '../../collections/event-recorder.js';
 import type { LongCall, StoredContent, Traces, WriteRefusal } from '../../collections/executor.js';
 import { OneKey } from '../../collections/one-key.js';
 import { emptyDatabase, open, writeWhole } from '../../collections/open.js';
-import { AbsentPageError, PageReader, type PageSource } from '../../collections/page-reader.js';
+import { AbsentPageError, type EarlyPages, PageReader, type PageSource } from '../../collections/page-reader.js';
 import { PageWriter } from '../../collections/page-writer.js';
 import { PageBodyParser } from '../../collections/tree-node.js';
 import type { WorkingSet } from '../../collections/working-set.js';
@@ -34,6 +34,7 @@ import { TransactionRunner, type TransactionRuntime, versionAt, writeReplies } f
 
 export interface LongRequest extends Omit<LongCall, 'store'> {
   readonly hasStore: boolean;
+  readonly mainThreadFuel: number;
   /** 48 random bits. */
   readonly seed: number;
 }
@@ -87,6 +88,8 @@ type Ask = (query: LongQuery) => LongAnswer;
 
 /** Enough for lookups all over a million elements. */
 const DECODED_PAGES_MAX = 262_144;
+/** About what the edits of one member cost. A command that is too long for the main thread by those alone makes a batch. */
+const FUEL_OF_MEMBER = 1000;
 const NAMES_AT_ONCE = 65_536;
 const PAGE_RUN_BYTES: number = 256 * 1024;
 const FETCHED_BYTES_MAX: number = 256 * 1024 * 1024;
@@ -98,6 +101,8 @@ const FETCHED_BYTES_MAX: number = 256 * 1024 * 1024;
 class RemotePages implements PageSource {
   readonly #ask: Ask;
   readonly #fetched: TwoGenerations<string, string> = new TwoGenerations(2 * FETCHED_BYTES_MAX, ({ length }) => length);
+  /** The pages of the present call. */
+  readonly #written: Map<string, string> = new Map();
   /** For the children of the pages that were read: all children of their parent. */
   readonly #siblings: Map<string, readonly string[]> = new Map();
 
@@ -107,14 +112,22 @@ class RemotePages implements PageSource {
 
   /** Begins a call. */
   begin(root: string | undefined): void {
-    this.#siblings.clear();
     if (root !== undefined) this.#noteChildrenOf(root);
   }
 
+  end(): void {
+    this.#siblings.clear();
+    this.#written.clear();
+  }
+
   read(name: string): string | undefined {
-    const body = this.#fetched.get(name) ?? this.#fetch(name);
+    const body = this.#fetched.get(name) ?? this.#written.get(name) ?? this.#fetch(name);
     if (body !== undefined) this.#noteChildrenOf(body);
     return body;
+  }
+
+  onWritten(name: string, body: string): void {
+    this.#written.set(name, body);
   }
 
   #noteChildrenOf(body: string): void {
@@ -130,6 +143,24 @@ class RemotePages implements PageSource {
     const bodies = this.#ask({ kind: 'pages', names }) as readonly (string | null)[];
     for (const [at, body] of bodies.entries()) if (body !== null) this.#fetched.set(names[at], body);
     return bodies[0] ?? undefined;
+  }
+}
+
+/** Later commands of the same call may read what a batch has written. */
+class ThreadWriter extends PageWriter implements EarlyPages {
+  readonly batchedCountMin: number;
+  readonly #source: RemotePages;
+
+  constructor({ facts, mainThreadFuel }: LongRequest, source: RemotePages, pages: PageReader, ask: Ask) {
+    super(pages, pageNames(ask), facts.pageBytesMax);
+    this.#source = source;
+    this.batchedCountMin = mainThreadFuel / FUEL_OF_MEMBER;
+  }
+
+  override write(body: string): string {
+    const name = super.write(body);
+    this.#source.onWritten(name, body);
+    return name;
   }
 }
 
@@ -169,6 +200,8 @@ export function longCallServer(machine: () => ScriptMachine, ask: Ask): (request
       if (error instanceof AbsentPageError || error === NEEDS_PROPOSER) return { kind: 'stale' };
       if (error === OUT_OF_ROOM) return { kind: 'refused', refusal: 'memory-full' };
       throw error;
+    } finally {
+      source.end();
     }
   };
 }
@@ -182,6 +215,8 @@ function runLongCall(
 ): LongResult & { kind: 'done' } {
   const { commands, facts, content, hasStore, roomBytes = Number.POSITIVE_INFINITY } = request;
   const pages = new PageReader(source, DECODED_PAGES_MAX);
+  const writer = new ThreadWriter(request, source, pages, ask);
+  if (hasStore) pages.early = writer;
   source.begin(content.isRoot ? content.value : undefined);
   const keys = openContent(request, pages, ask);
   keys.nowMs = facts.expiryMs;
@@ -209,7 +244,6 @@ function runLongCall(
     const next = { value: plainEntry.exists ? plainEntry.text : undefined, isRoot: false, expiresAtMs };
     return { ...done, next };
   }
-  const writer = new PageWriter(pages, pageNames(ask), facts.pageBytesMax);
   const journal = borrowed && { ...borrowed.writeJournal(writer), facts: keys.facts, bytes: keys.bytes };
   const collection = journal ? standInFor(journal) : writeWhole(keys, writer, capabilitiesOf(facts.format).journals);
   const root = encodeRoot({ collection, replies: [] });

@@ -118,6 +118,14 @@ const OF_PAGES_AND_REPLIES: readonly Mutant[] = [
     replace: ': -1;',
   },
   {
+    name: 'batch-keeps-removed-entries',
+    why: 'A batch of edits in a thread leaves the entries that it was to remove.',
+    workload: 'redis-collections',
+    file: 'dist/src/collections/tree-batch.js',
+    find: 'if (side >= 0)',
+    replace: 'if (side > 0 || (side === 0 && !edits.isRemoval(index)))',
+  },
+  {
     name: 'slow-script-overwrites',
     why: 'The result of a slow script is stored although its key has changed meanwhile.',
     file: 'dist/src/serial/collections/commands.js',

@@ -218,10 +218,12 @@ function readingCounted(
 function store(keys: KeySpace, destination: string, type: number, result: Scores): number {
   keys.replace(destination, type, (tree) => {
     const set = new SortedSet(tree);
-    for (const [member, score] of result) {
-      if (type === CollectionType.set) addMember(tree, member);
-      else set.set(member, score, undefined);
-    }
+    tree.inBatch(result.size, () => {
+      for (const [member, score] of result) {
+        if (type === CollectionType.set) addMember(tree, member);
+        else set.set(member, score, undefined);
+      }
+    });
   });
   return result.size;
 }

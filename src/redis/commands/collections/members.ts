@@ -20,7 +20,7 @@ const HASH_BYTES = 4;
 const SMALL_COUNT_MAX = 128;
 /** One scan returns a small collection whole only if no member or value is longer, as in Redis. */
 const SMALL_ENTRY_BYTES_MAX = 64;
-const SORTED_COUNT_MIN = 4096;
+const ORDERED_COUNT_MIN = 4096;
 const SCAN_DEFAULT_COUNT = 10;
 /** A scan visits at most this many members, and stops after this many bytes, whatever its COUNT. */
 const [SCAN_COUNT_MAX, SCAN_BYTES] = [100_000, 4 * 1024 * 1024];
@@ -30,26 +30,59 @@ const INTEGER_PATTERN = /^(?:0|-?[1-9][0-9]{0,18})$/;
 export type VisitMember = (member: string, value: string) => unknown;
 
 /**
- * Like `map`, for the members that stand at every `step`-th word. Very many are visited in the order of the
- * tree, where each finds its path in the processor's cache. Equal members keep their order. Hot path.
+ * Like `map`, for the members that stand at every `step`-th word. `visit` may read and edit the entries of its member, but not read
+ * what it has edited. Very many members are visited in the order of the tree, where each finds its path in the processor's cache,
+ * and their edits are one batch. Equal members keep their order. Hot path.
  */
-export function mapMembers<Result>(words: Words, visit: (member: string, at: number) => Result, step = 1): Result[] {
+export function mapMembers<Result>(
+  tree: Tree,
+  words: Words,
+  visit: (member: string, at: number) => Result,
+  step = 1,
+): Result[] {
   const count = words.length / step;
   const results = new Array<Result>(count);
-  const order =
-    count < SORTED_COUNT_MIN
-      ? undefined
-      : new Float64Array(count).map((_, index) => (memberHash(words[index * step]) >>> 8) * count + index).sort();
-  for (let done = 0; done < count; done++) {
-    const index = order === undefined ? done : order[done] % count;
-    results[index] = visit(words[index * step], index * step);
-  }
+  if (count < ORDERED_COUNT_MIN && !tree.batches(count))
+    for (let index = 0; index < count; index++) results[index] = visit(words[index * step], index * step);
+  else
+    visitInBatch(
+      tree,
+      count,
+      (index) => memberHash(words[index * step]),
+      (index) => {
+        results[index] = visit(words[index * step], index * step);
+      },
+    );
   return results;
 }
 
+function visitInBatch(
+  tree: Tree,
+  count: number,
+  hashOf: (index: number) => number,
+  visit: (index: number) => void,
+): void {
+  // Little-endian: an index, and above it the hash of its member.
+  const words = new Uint32Array(2 * count).map((_, at) => (at % 2 === 0 ? at / 2 : hashOf(at >>> 1)));
+  new BigUint64Array(words.buffer).sort();
+  // Each of these may be a member that the batch has edited already.
+  const repeats: number[] = [];
+  tree.inBatch(count, () => {
+    for (let at = 0; at < words.length; at += 2)
+      if (at !== 0 && words[at + 1] === words[at - 1]) repeats.push(words[at]);
+      else visit(words[at]);
+  });
+  for (const index of repeats) visit(index);
+}
+
 /** Like `mapMembers`, but returns how often `visit` has returned true. Hot path. */
-export function countMembers(words: Words, visit: (member: string, at: number) => boolean, step = 1): number {
-  return mapMembers(words, visit, step).reduce((sum, isCounted) => sum + Number(isCounted), 0);
+export function countMembers(
+  tree: Tree,
+  words: Words,
+  visit: (member: string, at: number) => boolean,
+  step = 1,
+): number {
+  return mapMembers(tree, words, visit, step).reduce((sum, isCounted) => sum + Number(isCounted), 0);
 }
 
 /** The key of a hash's field. Throws RedisError for the one name in 2^64 whose key would lie among the expiries. Hot path. */

@@ -76,8 +76,10 @@ function runSearch(keys: KeySpace, search: Search): Reply {
   if (destination === undefined) return listPlaces(keys, found, search);
   keys.replace(destination, CollectionType.zset, (tree) => {
     const set = new SortedSet(tree);
-    for (const { member, score, distance } of found)
-      set.set(member, flags.has('STOREDIST') ? distance : score, undefined);
+    tree.inBatch(found.length, () => {
+      for (const { member, score, distance } of found)
+        set.set(member, flags.has('STOREDIST') ? distance : score, undefined);
+    });
   });
   return found.length;
 }

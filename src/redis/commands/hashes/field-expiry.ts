@@ -62,7 +62,7 @@ function expireCommand(name: string, form: ExpiryFormat): Command {
     const fields = parseFields(rest);
     const atMs = parseExpiryMsFrom(0, args[1], form, keys.nowMs, name);
     const replies = editHash(keys, args[0], (hash) =>
-      mapMembers(fields, (field) => {
+      mapMembers(hash.tree, fields, (field) => {
         const key = fieldKey(field);
         if (!hash.tree.has(key)) return FieldReply.absent;
         const isAllowed = conditions.size === 0 || allowsExpiry(conditions, hash.expiryOf(key), atMs);
@@ -87,7 +87,7 @@ function timeLeftCommand(name: string, form: ExpiryFormat): Command {
 const persistFields: Command['run'] = (keys, args) => {
   const fields = parseFields(args.slice(1));
   return editHash(keys, args[0], (hash) =>
-    mapMembers(fields, (field) => {
+    mapMembers(hash.tree, fields, (field) => {
       const key = fieldKey(field);
       if (!hash.tree.has(key)) return FieldReply.absent;
       return hash.setExpiry(key, 0) ? FieldReply.changed : FieldReply.lasting;

@@ -28,7 +28,7 @@ const ANY_FIELDS: RowOptions = { namesItsFields: false };
 /** Sets the fields and values that alternate in `words`. Returns how many fields are new. */
 function setFields(tree: Tree, words: Words): number {
   const hash = new Hash(tree);
-  return countMembers(words, (field, at) => hash.set(fieldKey(field), words[at + 1]), 2);
+  return countMembers(tree, words, (field, at) => hash.set(fieldKey(field), words[at + 1]), 2);
 }
 
 function parsePairs(name: string, words: Words): Words {
@@ -136,7 +136,11 @@ export const HASH_COMMANDS: readonly Command[] = described(USAGE, [
   write('hsetnx', 4, (words) => (tree) => (tree.has(fieldKey(words[0])) ? 0 : setFields(tree, words)), {
     event: 'hset',
   }),
-  write('hdel', -3, (fields) => (tree) => countMembers(fields, (field) => new Hash(tree).delete(fieldKey(field)))),
+  write(
+    'hdel',
+    -3,
+    (fields) => (tree) => countMembers(tree, fields, (field) => new Hash(tree).delete(fieldKey(field))),
+  ),
   write('hgetdel', -5, parseGetAndDelete, { event: 'hdel', format: FORMAT_WHOLE_REDIS }),
   write('hincrby', 4, parseIncrement),
   write('hincrbyfloat', 4, parseFloatIncrement),

@@ -65,8 +65,8 @@ sscan; key cursor [MATCH pattern] [COUNT count]; Lists members, some at a time.
 `;
 
 export const SET_COMMANDS: readonly Command[] = described(USAGE, [
-  write('sadd', -3, (members) => (tree) => countMembers(members, (member) => addMember(tree, member))),
-  write('srem', -3, (members) => (tree) => countMembers(members, (member) => tree.delete(memberKey(member)))),
+  write('sadd', -3, (members) => (tree) => countMembers(tree, members, (member) => addMember(tree, member))),
+  write('srem', -3, (members) => (tree) => countMembers(tree, members, (member) => tree.delete(memberKey(member)))),
   write('spop', -2, parsePop),
   read('scard', 2, () => (tree) => tree.count),
   read(
@@ -76,7 +76,7 @@ export const SET_COMMANDS: readonly Command[] = described(USAGE, [
       (tree) =>
         hasMember(tree, member),
   ),
-  read('smismember', -3, (members) => (tree) => mapMembers(members, (member) => hasMember(tree, member))),
+  read('smismember', -3, (members) => (tree) => mapMembers(tree, members, (member) => hasMember(tree, member))),
   read('smembers', 2, () => (tree) => {
     const list = new ReplyList('use SSCAN').expectEntries(tree, 0, tree.count);
     eachMember(tree, (member) => list.addText(member));

@@ -1,7 +1,7 @@
 import { CollectionType } from '@memdb/protocol';
 import type { Tree } from '../../../collections/tree.js';
 import { commandsOn, type RunOnTree } from '../collections/collection-command.js';
-import { parseRandomCount, parseScan, randomRanks, type ScannedMembers } from '../collections/members.js';
+import { countMembers, parseRandomCount, parseScan, randomRanks, type ScannedMembers } from '../collections/members.js';
 import { bulk, ReplyList } from '../collections/reply-list.js';
 import { NOT_POSITIVE, numberAtLeast } from '../collections/words.js';
 import type { Words } from '../core/arguments.js';
@@ -52,15 +52,14 @@ export function addScores(
   members: Words,
   scores: readonly number[],
 ): Reply {
-  let counted = 0;
   let score: number | undefined;
-  for (let at = 0; at < scores.length; at++) {
-    const before = set.scoreOf(members[at]);
+  const counted = countMembers(set.tree, members, (member, at) => {
+    const before = set.scoreOf(member);
     score = scoreAfterAdd(options, scores[at], before);
-    if (score === undefined || score === before) continue;
-    set.set(members[at], score, before);
-    if (before === undefined || options.includes('CH')) counted++;
-  }
+    if (score === undefined || score === before) return false;
+    set.set(member, score, before);
+    return before === undefined || options.includes('CH');
+  });
   return options.includes('INCR') ? scoreReply(score) : counted;
 }
 
@@ -195,7 +194,7 @@ zpopmin zpopmax; key [count]; Takes members from one end of a sorted set.
 export const SORTED_SET_COMMANDS: readonly Command[] = described(USAGE, [
   write('zadd', -4, parseAdd),
   write('zincrby', 4, (words) => parseAdd(['INCR', ...words]), { event: 'zincr' }),
-  write('zrem', -3, (members) => onSet((set) => members.filter((member) => set.delete(member)).length)),
+  write('zrem', -3, (members) => onSet((set) => countMembers(set.tree, members, (member) => set.delete(member)))),
   write('zpopmin', -2, (words) => parsePop(words, true)),
   write('zpopmax', -2, (words) => parsePop(words, false)),
   countCommand('zremrangebyrank', 'rank', true),
