@@ -43,15 +43,10 @@ export class BulkWriter<Item extends KeyEntry> {
   }
 
   /** Queues a write. Waits while too many batches are in flight; rejects once any write has failed permanently. */
-  add(given: Item, place: string): Promise<void> {
+  async add(given: Item, place: string): Promise<void> {
     // Key and value are copied, so that they do not keep the large buffers of their source alive.
     const key = Buffer.from(given.key);
     const entry = given.kind === 'key' ? { ...given, key, value: Buffer.from(given.value) } : { ...given, key };
-    return this.addUnchanging(entry, place);
-  }
-
-  /** Like `add`, without a copy. */
-  protected async addUnchanging(entry: Item, place: string): Promise<void> {
     this.#batch.push({ entry, name: latin1Of(entry.key, 0, entry.key.length), place });
     this.#batchBytes += weightOf(entry);
     if (this.#batch.length < this.#store.batchItems && this.#batchBytes < BATCH_BYTES) return;

@@ -5,13 +5,12 @@ import { AtomicStore, PlainStore, SerialStore } from './batch-stores.js';
 import { BulkWriter } from './bulk-writer.js';
 import { CollectionWriter } from './collection-writer.js';
 import { KeyCommands } from './key-commands.js';
-import { SortingWriter } from './sorting-writer.js';
 import { isOneTransaction } from './write-commands.js';
 import type { WriteOptions } from './write-options.js';
 
 /** The writers of an atomic database, or of all others. */
 interface Writers {
-  readonly batches: SortingWriter | BulkWriter<StringEntry>;
+  readonly batches: BulkWriter<KeyEntry> | BulkWriter<StringEntry>;
   readonly collections: CollectionWriter;
 }
 
@@ -23,8 +22,6 @@ export class KeyWriter {
   readonly #writers: Map<number | undefined, Writers> = new Map();
   /** The one that got the last part. Only it may be waiting for another. */
   #current: CollectionWriter | undefined;
-  /** Only one database at a time holds entries back, which bounds their memory. */
-  #sorting: SortingWriter | undefined;
 
   /** A restore of an atomic database gives the version of its marker. */
   constructor(options: WriteOptions, markerVersion?: number) {
@@ -48,10 +45,6 @@ export class KeyWriter {
   async add(given: KeyEntry, place = ''): Promise<void> {
     const entry = given.kind === 'key' ? given : this.#storable(given);
     const { batches, collections } = this.#writersOf(entry.database);
-    if (batches !== this.#sorting && batches instanceof SortingWriter) {
-      await this.#sorting?.release();
-      this.#sorting = batches;
-    }
     const isBatched = entry.kind === 'key' || (entry.database !== undefined && isOneTransaction(entry));
     if (this.#current !== undefined && (isBatched || this.#current !== collections))
       await this.#current.refuseUnfinished();
@@ -88,7 +81,7 @@ export class KeyWriter {
     const batches =
       atomic === undefined
         ? new BulkWriter(options.isSerial ? new SerialStore(commands, options) : new PlainStore(options), options)
-        : new SortingWriter(new AtomicStore(commands, options), options);
+        : new BulkWriter(new AtomicStore(commands, options), options);
     writers = { batches, collections: new CollectionWriter(commands, options) };
     this.#writers.set(database, writers);
     return writers;

@@ -80,13 +80,6 @@ const PLANTED: readonly Mutant[] = [
     find: 'if (wholesale !== undefined)',
     replace: 'if (false)',
   },
-  {
-    name: 'import-forgets-a-sorted-run',
-    why: 'At the end of a snapshot, the rest of the run that is being written stays behind.',
-    file: 'dist/src/migrate/target/sorting-writer.js',
-    find: '[this.#leaving, this.#filling]',
-    replace: '[this.#filling]',
-  },
 ];
 
 export const FOLLOW_MUTANTS: readonly Mutant[] = PLANTED.map((mutant) => ({ ...mutant, workload: 'follow' }));

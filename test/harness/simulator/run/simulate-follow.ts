@@ -99,7 +99,7 @@ class Run extends ClientRun {
     this.#mover = moves ? new Mover(world, cluster, journal, { intervalMs: 500, onWiped: () => {} }) : undefined;
     this.#checker = clientOf(world.createPorts('checker', true), cluster, 5000);
     for (let count = 0; count < 300; count++) this.#writeOnce();
-    // Enough strings for sorted runs.
+    // Enough strings for several batches.
     for (let at = random.pick([0, 200]); at > 0; at--) this.#source.write(['set', `app:string:${at}`, `${at}`]);
     // A collection of several parts.
     this.#source.write(['rpush', 'app:long', ...Array.from({ length: random.pick([1, 2100]) }, (_, at) => `${at}`)]);
