@@ -17,11 +17,13 @@ import { overload } from './rows/overload.js';
 import { queues } from './rows/queues.js';
 import { sizing } from './rows/sizing.js';
 import { workloads } from './rows/workloads.js';
+import { zones } from './rows/zones.js';
 
 export const PARTS: Readonly<Record<string, Part>> = {
   workloads,
   overload,
   faults,
+  zones,
   queues,
   atomic,
   counts,

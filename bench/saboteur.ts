@@ -11,14 +11,22 @@ export interface Fault {
   readonly hungDisk?: number;
 }
 
-const HANGING_SYNC = `
+const SLOW_SYNC = `
 #include <stdlib.h>
 #include <sys/syscall.h>
 #include <unistd.h>
 int fdatasync(int file) {
-  while (access(getenv("HANGS_WHILE"), F_OK) == 0) usleep(10000);
+  while (getenv("HANGS_WHILE") && access(getenv("HANGS_WHILE"), F_OK) == 0) usleep(10000);
+  if (getenv("SYNC_MS")) usleep(1000 * atoi(getenv("SYNC_MS")));
   return syscall(SYS_fdatasync, file);
 }`;
+
+/** A library for `LD_PRELOAD`. With it a sync hangs while the file `HANGS_WHILE` exists, and takes `SYNC_MS` longer. */
+export function buildSyncLibrary(children: Children): string {
+  const library = join(children.makeDirectory('sync'), 'slow-sync.so');
+  execFileSync('cc', ['-shared', '-fPIC', '-xc', '-o', library, '-'], { input: SLOW_SYNC });
+  return library;
+}
 
 /** Breaks the links and disks of the servers that are started from now on. Use it only in a network namespace of its own. */
 export class Saboteur {
@@ -27,8 +35,7 @@ export class Saboteur {
 
   constructor(children: Children) {
     this.#directory = children.makeDirectory('faults');
-    const library = join(this.#directory, 'hanging-sync.so');
-    execFileSync('cc', ['-shared', '-fPIC', '-xc', '-o', library, '-'], { input: HANGING_SYNC });
+    const library = buildSyncLibrary(children);
     // Connections are tracked only while a rule asks for it, and must be from their first packet on.
     this.cause({});
     children.marksOf = (port) => ({

@@ -1,4 +1,5 @@
 import { type Child, type Children, freePort, untilReady, versionOf } from '../children.js';
+import type { Distance } from '../distance.js';
 import type { Peer } from './peer.js';
 
 const MEMBERS = 3;
@@ -12,7 +13,7 @@ export function etcdVersion(): string | undefined {
  * Three etcd members on loopback, each with a directory of its own, with the settings that etcd comes with (a put is
  * answered when a majority has it on disk). Not pinned: three processes share all cores, as MemDB's three nodes do.
  */
-export async function startEtcd(children: Children, flags: readonly string[] = []): Promise<Peer> {
+export async function startEtcd(children: Children, flags: readonly string[] = [], distance?: Distance): Promise<Peer> {
   if (etcdVersion() === undefined) throw new Error('etcd is not on the PATH: apt-get install etcd-server');
   const clientPorts: number[] = [];
   const peerPorts: number[] = [];
@@ -20,13 +21,15 @@ export async function startEtcd(children: Children, flags: readonly string[] = [
     clientPorts.push(await freePort());
     peerPorts.push(await freePort());
   }
-  const cluster = peerPorts.map((port, member) => `m${member}=http://127.0.0.1:${port}`).join(',');
+  await distance?.open(peerPorts);
+  const advertised = peerPorts.map((port) => `http://127.0.0.1:${distance?.farOf(port) ?? port}`);
+  const cluster = advertised.map((url, member) => `m${member}=${url}`).join(',');
   const members: Child[] = clientPorts.map((port, member) => {
     const peerUrl = `http://127.0.0.1:${peerPorts[member]}`;
     const clientUrl = `http://127.0.0.1:${port}`;
     const args = ['--name', `m${member}`, '--data-dir', children.makeDirectory('etcd'), '--logger', 'zap'];
     args.push('--log-level', 'error', '--initial-cluster', cluster, '--initial-cluster-state', 'new');
-    args.push('--initial-advertise-peer-urls', peerUrl, '--listen-peer-urls', peerUrl);
+    args.push('--initial-advertise-peer-urls', advertised[member], '--listen-peer-urls', peerUrl);
     args.push('--advertise-client-urls', clientUrl, '--listen-client-urls', clientUrl);
     return children.start('etcd', 'etcd', [...args, ...flags], { peerPort: peerPorts[member] });
   });

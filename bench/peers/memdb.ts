@@ -3,6 +3,7 @@ import { rmSync, writeFileSync } from 'node:fs';
 import { delimiter, dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { type Child, type Children, freePort, SERVER_CORE, untilReady } from '../children.js';
+import type { Distance } from '../distance.js';
 import type { Credentials } from '../generators/jobs.js';
 import type { Peer } from './peer.js';
 
@@ -23,6 +24,9 @@ interface MemdbOptions {
   /** The built checkout whose server is started, if not this one. */
   readonly checkout?: string | undefined;
   readonly profileDirectory: string | undefined;
+  /** Gives each node a zone of its own. */
+  readonly distance?: Distance;
+  readonly environment?: Readonly<Record<string, string>>;
 }
 
 export interface MemdbPeer extends Peer {
@@ -53,23 +57,27 @@ export async function startMemdb(children: Children, options: MemdbOptions): Pro
     httpPorts.push(await freePort());
     redisPorts.push(await freePort());
   }
+  const { distance } = options;
+  await distance?.open(ports);
+  const addresses = ports.map((port) => `127.0.0.1:${distance?.farOf(port) ?? port}`);
   const dataDirectories = httpPorts.map((_, index) => join(directory, `node${index}`));
   const launch = (index: number): Child => {
     const args = ['server', '--data', dataDirectories[index]];
     args.push('--listen', `127.0.0.1:${ports[index]}`, '--http', `127.0.0.1:${httpPorts[index]}`);
-    args.push('--seeds', ports.map((port) => `127.0.0.1:${port}`).join(','));
+    args.push('--seeds', addresses.join(','));
     const settings = {
       'cluster.founders': options.nodes,
       'auth.keys_file': keysFile,
       'storage.durability': options.durability,
       'redis.listen': `127.0.0.1:${redisPorts[index]}`,
+      ...(distance && { 'node.advertise': addresses[index], 'node.zone': `z${index}` }),
     };
     for (const [name, value] of Object.entries(settings)) args.push('--set', `${name}=${value}`);
     const core = options.nodes === 1 ? SERVER_CORE : undefined;
     const [command, ...words] = commandFor(options.profileDirectory, options.checkout);
     return children.start(`memdb${index}`, command, [...words, ...args], {
       core,
-      env: ENVIRONMENT,
+      env: { ...ENVIRONMENT, ...options.environment },
       peerPort: ports[index],
     });
   };

@@ -1,6 +1,7 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { type Child, type Children, freePorts, untilReady } from '../children.js';
+import type { Distance } from '../distance.js';
 import { redisAnswers, redisCommand } from './redis-command.js';
 
 const SERVERS = 3;
@@ -8,30 +9,52 @@ export const PRIMARY_NAME = 'jobs';
 /** Sentinel's defaults wait 30 s for a dead primary, and minutes between two fail-overs. */
 const SENTINEL_TIMEOUTS = { 'down-after-milliseconds': 2000, 'failover-timeout': 10_000 };
 
-/** A Valkey primary with two replicas and three Sentinels. Replication and persistence have their defaults. */
+const DURABLE = ['appendonly yes', 'appendfsync always', 'save ""', 'repl-diskless-sync-delay 0'];
+
+/** A Valkey primary with two replicas and three Sentinels. */
 export class SentinelGroup {
+  /** The first is the primary at the start. */
+  readonly serverPorts: readonly number[];
   readonly sentinelPorts: readonly number[];
   private readonly children: Children;
+  private readonly distance: Distance | undefined;
   private readonly files: Map<number, string> = new Map();
   private readonly running: Map<number, Child> = new Map();
 
-  private constructor(children: Children, sentinelPorts: readonly number[]) {
+  private constructor(children: Children, ports: readonly number[], distance: Distance | undefined) {
     this.children = children;
-    this.sentinelPorts = sentinelPorts;
+    this.distance = distance;
+    this.serverPorts = ports.slice(0, SERVERS);
+    this.sentinelPorts = ports.slice(SERVERS);
   }
 
-  static async start(children: Children): Promise<SentinelGroup> {
-    const [primary, ...others] = await freePorts(2 * SERVERS);
-    const group = new SentinelGroup(children, others.slice(SERVERS - 1));
+  /** Replication and persistence have their defaults. With a `distance`, each zone has a server that syncs every write, and a Sentinel. */
+  static async start(children: Children, distance?: Distance): Promise<SentinelGroup> {
+    const ports = await freePorts(2 * SERVERS);
+    const group = new SentinelGroup(children, ports, distance);
+    await distance?.open(ports);
+    const primary = `127.0.0.1 ${group.advertised(ports[0])}`;
+    for (const port of group.serverPorts) {
+      const zoned = distance === undefined ? [] : [...DURABLE, `replica-announce-port ${group.advertised(port)}`];
+      await group.add(port, port === ports[0] ? zoned : [...zoned, `replicaof ${primary}`]);
+    }
     const monitor = [
-      `sentinel monitor ${PRIMARY_NAME} 127.0.0.1 ${primary} 2`,
+      `sentinel monitor ${PRIMARY_NAME} ${primary} 2`,
       ...Object.entries(SENTINEL_TIMEOUTS).map(([name, value]) => `sentinel ${name} ${PRIMARY_NAME} ${value}`),
     ];
-    await group.add(primary, []);
-    for (const port of others)
-      await group.add(port, group.sentinelPorts.includes(port) ? monitor : [`replicaof 127.0.0.1 ${primary}`]);
+    for (const port of group.sentinelPorts)
+      await group.add(port, [...monitor, `sentinel announce-port ${group.advertised(port)}`]);
     await group.untilHealthy();
     return group;
+  }
+
+  private advertised(port: number): number {
+    return this.distance?.farOf(port) ?? port;
+  }
+
+  killZone(zone: number): void {
+    for (const port of [this.serverPorts[zone], this.sentinelPorts[zone]])
+      this.running.get(port)?.process.kill('SIGKILL');
   }
 
   /** Returns its port. */
@@ -76,7 +99,8 @@ export class SentinelGroup {
   }
 
   private async primaryPort(): Promise<number> {
-    return Number(/address=[\d.]+:(\d+)/.exec(await info(this.sentinelPorts[0], 'sentinel'))?.[1]);
+    const named = Number(/address=[\d.]+:(\d+)/.exec(await info(this.sentinelPorts[0], 'sentinel'))?.[1]);
+    return this.serverPorts.find((port) => this.advertised(port) === named) as number;
   }
 }
 

@@ -2,6 +2,7 @@ import { execFile } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import { type Context, type Part, partOfLoads } from '../context.js';
+import { countRoundTrips, countSyncs } from './waits.js';
 
 const PROGRAM = fileURLToPath(new URL('../micro/counts.js', import.meta.url));
 
@@ -15,8 +16,12 @@ function countsOf(load: string): (context: Context) => Promise<void> {
 
 export const counts: Part = {
   ...partOfLoads(
-    'bytes that a command of an atomic database logs and allocates, in one process',
-    Object.fromEntries(['strings', 'long-values', 'collections'].map((load) => [load, countsOf(load)])),
+    'bytes that a command of an atomic database logs and allocates, and the round trips and syncs that it waits for',
+    {
+      ...Object.fromEntries(['strings', 'long-values', 'collections'].map((load) => [load, countsOf(load)])),
+      'round-trips': countRoundTrips,
+      syncs: countSyncs,
+    },
   ),
   takesOther: false,
 };

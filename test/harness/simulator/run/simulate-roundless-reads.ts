@@ -72,8 +72,12 @@ class Run extends ClientRun {
     this.begin(winsItBack ? 'regained-database' : 'lost-database', `of ${proposer}`);
     for (const link of others.flatMap((name) => [network.link(proposer, name), network.link(name, proposer)]))
       link.cut();
+    // A proposer that was frozen has not noticed the cut, so it still takes itself for fit.
+    const isFrozen = !winsItBack && this.random.chance(0.5);
+    if (isFrozen) this.world.pause(proposer);
     await this.pass(2500);
     this.#expect(await this.#ask(others[0], ['SET', 'key', 'new']), OK, 'the write of the others');
+    if (isFrozen) this.world.resume(proposer);
     const rival =
       others.find((name) => this.#cluster.ports(name).telemetry.metric('journal_replay_steps')) ?? others[0];
     const reads = [this.#send(proposer, ['GET', 'key'])];
