@@ -47,6 +47,8 @@ const FIRST_FORMATS = {
   buckets: 5,
   /** The proposer of an atomic database answers reads once a majority has said what it has promised. */
   roundlessReads: 5,
+  /** Nodes report the busy atomic databases for which they propose, and hand them over. */
+  handOvers: 5,
 } as const;
 
 export type Capabilities = Readonly<Record<keyof typeof FIRST_FORMATS, boolean>>;

@@ -38,3 +38,16 @@ export function endTransactionReply({ view, end }: OutgoingBuffer, at: number): 
   view.setUint32(at, end - at - 4, true);
   view.setUint32(0, view.getUint32(0, true) + 1, true);
 }
+
+/** How many commands the reply to a `query` or `execute` answers. A transaction that was refused counts as one. Hot path. */
+export function countAnsweredCommands({ bytes, view, start, length }: Span, isOfFrame: boolean): number {
+  if (length < 4) return 0;
+  if (!isOfFrame) return view.getUint32(start, true);
+  let count = 0;
+  for (let at = start + 4, end = start + length; at < end; at += 4 + view.getUint32(at, true)) {
+    const status = bytes[at + 4];
+    if (status <= TransactionStatus.written) count += view.getUint32(at + 5, true);
+    else if (status !== TransactionStatus.alone && status !== TransactionStatus['needs-round']) count++;
+  }
+  return count;
+}

@@ -189,6 +189,7 @@ export function joinCluster(options: ClusterOptions): ClusterComponents {
     requestTimeoutMs: () => Math.round(options.operations.deadlineOf(0) - turn.nowMs),
     onElements: (key, name) => broker.onElements(key, name),
     notices: broker,
+    isCaughtUp: (): boolean => membership.admitted && catchUp.problem === undefined,
     purgePace: config.limits.purge ?? PURGE_TIMING,
   });
   const detours = new Detours({

@@ -1,4 +1,4 @@
-import { type BodyReader, BodyWriter, capabilitiesOf, Opcode } from '@memdb/protocol';
+import { type BodyReader, BodyWriter, capabilitiesOf, isAtomicDatabase, Opcode } from '@memdb/protocol';
 import type { ReplicaSets } from '../cluster/epochs/replica-sets.js';
 import type { PeerLink } from '../cluster/links/peer-link.js';
 import { SWEEP_INTERVAL_MS } from '../model/limits.js';
@@ -22,6 +22,9 @@ export interface Report {
   readonly isBusy: boolean;
   /** The members that it cannot dial, or that do not answer it. */
   readonly unreached: ReadonlySet<number>;
+  /** The busy atomic databases for which it proposes, and whether it would take further ones. */
+  readonly databases: readonly number[];
+  readonly takesDatabases: boolean;
 }
 
 export interface VitalsOptions {
@@ -74,6 +77,8 @@ export class Vitals {
       disk: DiskState.working,
       isBusy: false,
       unreached: new Set(),
+      databases: [],
+      takesDatabases: false,
     };
     this.#sweptMs = options.turn.nowMs;
   }
@@ -127,10 +132,21 @@ export class Vitals {
     const [generation, number, disk] = [body.u32('generation'), body.u32('number'), body.u8('disk')];
     const isBusy = body.flag('busy');
     const unreached = new Set(Array.from({ length: body.u16('count') }, () => body.u16('member')));
+    const takesDatabases = body.flag('takes databases');
+    const databases = Array.from({ length: body.u8('count') }, () => body.u8('database'));
+    if (!databases.every(isAtomicDatabase)) body.fail('a database that is not atomic');
     const known = this.#reports[member];
     if (known !== undefined && (generation - known.generation || number - known.number) <= 0) return;
-    this.#reports[member] = { generation, number, disk, isBusy, unreached };
+    this.#reports[member] = { generation, number, disk, isBusy, unreached, databases, takesDatabases };
     this.version++;
+  }
+
+  setDatabases(databases: readonly number[], takesDatabases: boolean): void {
+    const own = this.#own;
+    if (takesDatabases === own.takesDatabases && databases.join() === own.databases.join()) return;
+    this.#own = { ...own, number: own.number + 1, databases, takesDatabases };
+    this.#isSendDue = true;
+    this.refresh();
   }
 
   sweep(nowMs: number): void {
@@ -181,6 +197,8 @@ export class Vitals {
       .flag(own.isBusy)
       .u16(own.unreached.size);
     for (const member of own.unreached) writer.u16(member);
+    writer.flag(own.takesDatabases).u8(own.databases.length);
+    for (const database of own.databases) writer.u8(database);
     const body = writer.finish();
     const isNewOn = (connection: object): boolean => {
       const isNew = this.#sent.get(connection) !== own;

@@ -40,6 +40,7 @@ import { OperationPool, type SerialOperation } from './operation.js';
 import { Proposer } from './proposer.js';
 import type { Forwarding, RoundOptions, SerialContext } from './round-context.js';
 import { ALREADY_ANSWERED_SENTINEL, RoundDriver } from './round-driver.js';
+import { DatabaseUse } from './spreading/database-use.js';
 import { StreamedProposals } from './streamed-proposals.js';
 
 /**
@@ -79,6 +80,7 @@ export class SerialCoordinator extends QuorumRequests<RoundDriver> implements Se
   /** Set by the router. */
   router!: Forwarding;
   readonly fullDisks: FullDisks = new FullDisks();
+  readonly databaseUse: DatabaseUse = new DatabaseUse();
   readonly #gathered: GatheredRounds;
   readonly #retention: OperationIdRetention;
   readonly #idleDrivers: RoundDriver[] = [];
@@ -130,6 +132,7 @@ export class SerialCoordinator extends QuorumRequests<RoundDriver> implements Se
       return;
     }
     this.#operations.value++;
+    this.databaseUse.onAnswered(operation);
     writeOperationReply(this.options, operation.target, operation, NO_HOLDERS);
     this.pool.release(operation);
   }
@@ -356,6 +359,7 @@ export class SerialCoordinator extends QuorumRequests<RoundDriver> implements Se
     if (operation.target === undefined) return;
     this.#operations.value++;
     this.#gathered.onAnswered(operation, driver);
+    this.databaseUse.onAnswered(operation);
     writeOperationReply(this.options, operation.target, operation, driver);
   }
 

@@ -16,6 +16,7 @@ import type { SerialCoordinator } from './coordinator.js';
 import type { KeyUse } from './key-use.js';
 import type { SerialOperation } from './operation.js';
 import type { ProposerRule } from './proposer-rule.js';
+import type { Spreader } from './spreading/spreader.js';
 
 export interface ProposerDirectoryOptions {
   readonly self: number;
@@ -32,6 +33,7 @@ export interface ProposerDirectoryOptions {
   readonly longKeys: LongKeys;
   readonly links: readonly (PeerLink | undefined)[];
   readonly keyUse: KeyUse;
+  readonly spreader: Spreader;
 }
 
 /** Gathers what this node knows of a key for `chooseProposer`. */
@@ -47,12 +49,13 @@ export class ProposerDirectory implements ProposerRule {
 
   /** Hot path. */
   choose(operation: SerialOperation, _isForwarded: boolean, hasJustCome: boolean): number {
-    const { self, sets, zones, coordinator, pulls, forwarder } = this.#options;
+    const { self, sets, zones, coordinator, pulls, forwarder, spreader, links } = this.#options;
     const { hash, target } = operation;
     const set = sets.ofHash(hash);
     if (!set.coordinates) {
       const replicas = zones.areSeveral ? zones.nearestReplicasOfHash(hash) : sets.preferenceListOfHash(hash);
-      const choice = this.#choiceOf(hash, 0, hopsOf(target));
+      const proposer = spreader.proposerOf(hash);
+      const choice = this.#choiceOf(hash, links[proposer]?.isLong === false ? proposer : 0, hopsOf(target));
       choice.replicas = replicas;
       return chooseProposer(choice) || forwarder.chooseReplica(replicas);
     }
@@ -64,7 +67,7 @@ export class ProposerDirectory implements ProposerRule {
     const choice = this.#choiceOf(hash, holder, hopsOf(target));
     if (hasJustCome && holder !== 0 && pulls.pageSourceOf(hash) === 0) {
       choice.sender = zones.memberOf(target?.identity);
-      choice.wanted =
+      choice.wanted ||=
         holder === self ? this.#heirOf(hash, choice.sender) : this.#takesKey(operation, choice) ? self : 0;
     }
     operation.displaced = choice.wanted === self || choice.sender === holder ? holder : 0;
@@ -107,12 +110,13 @@ export class ProposerDirectory implements ProposerRule {
   }
 
   #choiceOf(hash: number, holder: number, hops: number): Choice {
-    const { sets, reach } = this.#options;
+    const { sets, reach, spreader } = this.#options;
     const choice = this.#choice;
     choice.replicas = sets.preferenceListOfHash(hash);
     choice.paths = reach.pathsTo(sets.ofHash(hash));
     choice.holder = holder;
-    choice.sender = choice.wanted = 0;
+    choice.sender = 0;
+    choice.wanted = spreader.handOvers.heirOf(hash);
     choice.hops = hops;
     return choice;
   }
@@ -150,7 +154,7 @@ export class ProposerDirectory implements ProposerRule {
 
   /** Whether the key in `store.found` is better off here than with its holder (docs/design/proposers.md#moves). */
   #takesKey(operation: SerialOperation, { holder, sender, replicas, paths }: Choice): boolean {
-    const { self, reach, links, keyUse, store, sets } = this.#options;
+    const { self, reach, links, keyUse, store, sets, spreader } = this.#options;
     const { hash, isFromClient, isWrite } = operation;
     if (paths.firstHops[holder] === undefined || !this.#mayMove(hash)) return false;
     operation.mustBid = reach.troubles.shouldRelieve(self, holder);
@@ -159,6 +163,7 @@ export class ProposerDirectory implements ProposerRule {
     if (links[holder]?.isLong === true) return keyUse.isIdle(store.found.lsn);
     // MemDB's clients and the nodes without a copy send to the first replica, which would otherwise forward for ever.
     if (replicas[0] !== self || (!isWrite && store.found.head.hasRoot)) return false;
+    if (!spreader.isIndifferentTo(operation.key, holder)) return false;
     return isFromClient || (sender !== 0 && !sets.ofHash(hash).members.includes(sender));
   }
 }

@@ -158,6 +158,11 @@ export class RoundDriver extends Round {
     return this.#phase === 'yielding';
   }
 
+  /** Whether the next round is about to begin, and no waiting operation has been proposed or has run in a thread. */
+  get isBetweenRounds(): boolean {
+    return this.#phase === 'due' && !this.#mustPrepare && this.waiting.first?.long === undefined;
+  }
+
   /** Whether an operation is here that no client waits for. */
   get hasOwnOperation(): boolean {
     return [this.batch, this.waiting].some(({ first }) => {

@@ -52,6 +52,7 @@ import { SerialCoordinator } from '../serial/coordinator.js';
 import type { SerialOperation } from '../serial/operation.js';
 import { SerialRouter } from '../serial/router.js';
 import { SerialMaintenance } from '../serial/serial-maintenance.js';
+import { Spreader } from '../serial/spreading/spreader.js';
 import type { Store } from '../storage/store.js';
 import { KeyRouter } from './key-router.js';
 import { PREFETCH_STORED_KEYS_MIN } from './limits.js';
@@ -86,6 +87,8 @@ export interface ReplicationComponentsOptions {
   /** The connection to each peer, indexed by member number. */
   readonly links: readonly (PeerLink | undefined)[];
   readonly reachable: (member: number) => boolean;
+  /** Whether this node has what it has missed while it was away. */
+  readonly isCaughtUp: () => boolean;
 }
 
 /**
@@ -108,6 +111,7 @@ export class ReplicationComponents {
     readonly coordinator: SerialCoordinator;
     readonly router: SerialRouter;
     readonly pulls: MissingPageFetcher;
+    readonly spreader: Spreader;
   };
   readonly serialMaintenance: SerialMaintenance;
   readonly #collectionMaintenance: CollectionMaintenance;
@@ -208,8 +212,9 @@ export class ReplicationComponents {
     this.budgets.onEpoch(topology);
     const acceptor = new SerialAcceptor(shared);
     const coordinator = new SerialCoordinator({ ...shared, acceptor });
-    const router = new SerialRouter({ ...shared, coordinator });
-    this.serial = { acceptor, coordinator, router, pulls };
+    const spreader = new Spreader({ ...shared, coordinator });
+    const router = new SerialRouter({ ...shared, coordinator, spreader });
+    this.serial = { acceptor, coordinator, router, pulls, spreader };
     this.serialMaintenance = new SerialMaintenance({ ...shared, coordinator, router });
     this.#collectionMaintenance = new CollectionMaintenance({
       ...shared,
@@ -452,6 +457,7 @@ export class ReplicationComponents {
    * Begins queued operations and sends new log records to the peers. Called at the end of each event-loop iteration.
    */
   flush(): void {
+    this.serial.spreader.handOvers.flush();
     this.keys.flush();
     this.serial.coordinator.flush();
     this.forwarder.flush();
@@ -485,6 +491,7 @@ export class ReplicationComponents {
     this.scans.sweep(nowMs);
     this.serial.coordinator.sweep(nowMs);
     this.serial.router.sweep();
+    this.serial.spreader.sweep(nowMs);
     this.serial.pulls.sweep(nowMs);
     this.serialMaintenance.tick(nowMs);
     this.#collectionMaintenance.tick(nowMs);

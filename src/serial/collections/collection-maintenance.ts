@@ -3,7 +3,6 @@ import type { ReplicaSets } from '../../cluster/epochs/replica-sets.js';
 import { AtomicDatabase } from '../../collections/atomic-database.js';
 import { factsOf } from '../../collections/open.js';
 import { storedDatabaseRoot } from '../../collections/stored-database.js';
-import { DATABASES, databaseKeyPrefix, PARTITIONED_DATABASES } from '../../model/database-prefix.js';
 import type { Telemetry } from '../../ports/telemetry.js';
 import type { Turn } from '../../ports/turn.js';
 import type { Store } from '../../storage/store.js';
@@ -12,6 +11,7 @@ import { SerialOperation } from '../operation.js';
 import type { SerialMaintenance } from '../serial-maintenance.js';
 import type { ProposalCommandRunner } from './commands.js';
 import type { MissingPageFetcher } from './page-pulls.js';
+import { allRootKeys, type RootKey } from './root-keys.js';
 
 export interface CollectionMaintenanceOptions {
   readonly self: number;
@@ -25,11 +25,6 @@ export interface CollectionMaintenanceOptions {
   readonly commands: ProposalCommandRunner;
   readonly coordinator: SerialCoordinator;
   readonly serial: SerialMaintenance;
-}
-
-interface RootKey {
-  readonly key: Uint8Array;
-  readonly hash: number;
 }
 
 const TIMEOUT_MS = 2000;
@@ -47,7 +42,7 @@ const [HASHES_PER_TICK, HASH_ROUNDS_PER_TICK] = [4096, 64];
 export class CollectionMaintenance {
   readonly #options: CollectionMaintenanceOptions;
   readonly #template: SerialOperation = new SerialOperation();
-  readonly #rootKeys: RootKey[] = [];
+  readonly #rootKeys: readonly RootKey[];
   #held: readonly RootKey[] = [];
   #censusMs = 0;
   readonly #startedMs: number;
@@ -55,10 +50,7 @@ export class CollectionMaintenance {
   constructor(options: CollectionMaintenanceOptions) {
     this.#options = options;
     this.#startedMs = options.turn.nowMs;
-    for (let database = PARTITIONED_DATABASES; database < DATABASES; database++) {
-      const key = databaseKeyPrefix(database);
-      this.#rootKeys.push({ key, hash: keyHash(key, viewOf(key), 0, key.length, options.hashSeed) });
-    }
+    this.#rootKeys = allRootKeys(options.hashSeed);
     const { collections } = options.commands;
     options.telemetry.gauge('journal_replay_steps', 'The work of replaying the journals that this node writes.', () =>
       collections.journals.reduce((sum, journal) => sum + journal.successorFuel, 0),

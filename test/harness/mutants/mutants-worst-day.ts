@@ -30,7 +30,7 @@ export const WORST_DAY_MUTANTS: readonly Mutant[] = [
     why: 'A node keeps its keys although it reaches no majority.',
     workload: 'half-failures',
     file: 'dist/src/requests/vitals.js',
-    find: 'this.#reports[member] = { generation, number, disk, isBusy, unreached };',
+    find: 'this.#reports[member] = { generation, number, disk, isBusy, unreached, databases, takesDatabases };',
     replace: '',
   },
   {

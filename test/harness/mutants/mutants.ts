@@ -4,6 +4,7 @@ import { CLIENT_MUTANTS } from './mutants-client.js';
 import { COLLECTION_MUTANTS } from './mutants-collections.js';
 import { COUNTER_MUTANTS } from './mutants-counters.js';
 import { CUSTODY_MUTANTS } from './mutants-custody.js';
+import { DATABASE_MUTANTS } from './mutants-databases.js';
 import { EPOCH_MUTANTS } from './mutants-epochs.js';
 import { EVENT_MUTANTS } from './mutants-events.js';
 import { FOLLOW_MUTANTS } from './mutants-follow.js';
@@ -89,6 +90,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...ZONE_MUTANTS,
   ...FOLLOW_MUTANTS,
   ...WORST_DAY_MUTANTS,
+  ...DATABASE_MUTANTS,
 ];
 
 export function mutantOf(name: string): Mutant {

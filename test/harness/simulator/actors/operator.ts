@@ -1,4 +1,6 @@
+import { capabilitiesOf } from '@memdb/protocol';
 import { withSetting } from '../../../../src/cluster/reconfiguration/epoch-transitions.js';
+import { allRootKeys } from '../../../../src/serial/collections/root-keys.js';
 import type { Journal } from '../checks/journal.js';
 import type { SimCluster } from '../world/sim-cluster.js';
 
@@ -16,6 +18,26 @@ export function proposeSettings(cluster: SimCluster, journal: Journal, intervalM
       const value = String(++proposals);
       journal.note(undefined, () => `${name} proposes epoch ${epochs.current.epoch + 1}, with ${value}`);
       epochs.propose(withSetting(epochs.current, 'simulated', value));
+    }
+  });
+}
+
+/** Has proposers hand their atomic databases to any other replica until `untilMs`, far more often than spreading would. */
+export function handOverAtRandom(cluster: SimCluster, journal: Journal, untilMs: number): void {
+  const { world } = cluster;
+  const random = world.random.fork('hand-overs');
+  world.repeat(random, random.pick([100, 500, 5000]), untilMs, () => {
+    const name = random.pick(cluster.names);
+    if (!world.isRunning(name)) return;
+    const { replication, number } = cluster.node(name);
+    if (replication === undefined || !capabilitiesOf(replication.sets.format).handOvers) return;
+    const { spreader, coordinator } = replication.serial;
+    for (const root of allRootKeys(replication.hashSeed)) {
+      if (!coordinator.databaseUse.isUsed(root.database) || spreader.caretakerOf(root) !== number) continue;
+      const heir = random.pick(replication.sets.ofHash(root.hash).members);
+      if (heir === number) continue;
+      journal.note(undefined, () => `${name} hands database ${root.database} to member ${heir}`);
+      spreader.handOvers.begin(root, heir);
     }
   });
 }

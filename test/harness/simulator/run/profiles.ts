@@ -706,6 +706,7 @@ export const MUST_RISE: Readonly<Record<string, readonly string[]>> = {
     'entries_followed',
     'keys_seen_expiring',
     'long_strings_patched',
+    'database_hand_overs_total',
   ],
   watch: ['watch_reads_total', 'watch_gaps_total'],
   transactions: ['transactions_committed', 'transactions_repeated', 'transactions_resolved', 'transactions_refused'],

@@ -6,7 +6,7 @@ import { RedisConnection } from '../actors/redis-connection.js';
 import type { SimClusterOptions } from '../world/sim-cluster.js';
 import { SimCluster } from '../world/sim-cluster.js';
 import type { SimRandom } from '../world/sim-random.js';
-import type { SimPorts } from '../world/sim-world.js';
+import type { SimPorts, SimWorld } from '../world/sim-world.js';
 import { ClientRun } from './client-run.js';
 
 export const ATOMIC = 16;
@@ -16,13 +16,13 @@ export abstract class RedisRun extends ClientRun {
   protected readonly cluster: SimCluster;
   protected readonly ports: SimPorts = this.world.createPorts('program', true);
 
-  constructor(seed: number, label: string, options: (random: SimRandom) => SimClusterOptions) {
+  constructor(seed: number, label: string, options: (random: SimRandom, world: SimWorld) => SimClusterOptions) {
     super(seed, label);
     this.cluster = new SimCluster(this.world, {
       redis: true,
       hasUsualFuel: true,
       onLine: (name, line) => this.noteLine(name, line),
-      ...options(this.random),
+      ...options(this.random, this.world),
     });
     this.cluster.hasSlowThreads = false;
     this.cluster.start();
@@ -53,11 +53,15 @@ export abstract class RedisRun extends ClientRun {
     return this.cluster.names.filter((name) => this.world.isRunning(name));
   }
 
-  /** The node with the highest ballot for the database `ATOMIC`. */
   protected get proposer(): string {
+    return this.proposerOf(ATOMIC);
+  }
+
+  /** The node with the highest ballot for an atomic database. */
+  protected proposerOf(database: number): string {
     const ballots = this.#running.flatMap((name) => {
       const store = this.cluster.node(name).store as Store;
-      const counter = acceptedCounterOf(store, databaseKeyPrefix(ATOMIC));
+      const counter = acceptedCounterOf(store, databaseKeyPrefix(database));
       return { counter, node: store.found.head.acceptedNode };
     });
     return this.cluster.nameOf(ballots.sort((one, other) => other.counter - one.counter)[0].node) as string;
@@ -65,8 +69,11 @@ export abstract class RedisRun extends ClientRun {
 
   /** Returns a function that counts the replays of journals from now on. */
   protected countReplays(): () => number {
-    const counters = () =>
-      this.#running.map((name) => this.cluster.ports(name).telemetry.counter('journal_replays_total', ''));
+    return this.countSince('journal_replays_total');
+  }
+
+  protected countSince(metric: string): () => number {
+    const counters = () => this.#running.map((name) => this.cluster.ports(name).telemetry.counter(metric, ''));
     const before = new Map(counters().map((counter) => [counter, counter.value]));
     return () => counters().reduce((sum, counter) => sum + counter.value - (before.get(counter) ?? 0), 0);
   }

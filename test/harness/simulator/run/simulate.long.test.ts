@@ -9,6 +9,7 @@ for (const workload of [
   'bursts',
   'duels',
   'half-failures',
+  'spreading',
   'atomic-reads',
   'transactions',
   'locks',

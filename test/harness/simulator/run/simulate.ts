@@ -4,7 +4,7 @@ import { FORMAT_FIRST, FORMAT_HIGHEST } from '../../../../src/model/cluster-form
 import { testUuid } from '../../support/test-keys.js';
 import { CounterLoad } from '../actors/counter-load.js';
 import { Mover } from '../actors/mover.js';
-import { proposeSettings } from '../actors/operator.js';
+import { handOverAtRandom, proposeSettings } from '../actors/operator.js';
 import { readRedisKeys } from '../actors/redis-actor.js';
 import { SentinelFollower } from '../actors/sentinel-follower.js';
 import { WatchActor } from '../actors/watch-actor.js';
@@ -65,6 +65,7 @@ import { simulateRights } from './simulate-rights.js';
 import { simulateRoundlessReads } from './simulate-roundless-reads.js';
 import { simulateSentinel } from './simulate-sentinel.js';
 import { simulateServers } from './simulate-servers.js';
+import { simulateSpreading } from './simulate-spreading.js';
 import { simulateStarts } from './simulate-starts.js';
 import { simulateTurns } from './simulate-turns.js';
 import { simulateWakeUps } from './simulate-wake-ups.js';
@@ -150,6 +151,7 @@ export const SCENARIOS: ReadonlyMap<string, Simulation> = new Map<string, Simula
   ['bursts', simulateBursts],
   ['duels', simulateDuels],
   ['half-failures', simulateHalfFailures],
+  ['spreading', simulateSpreading],
   ['hedges', simulateHedges],
   ['resets', simulateResets],
   ['reconnects', simulateReconnects],
@@ -449,6 +451,7 @@ class Run {
     for (const watcher of this.#watchers) watcher.run(endMs + CALM_MS);
     this.faults.run(endMs);
     if (this.#epochMs !== 0) proposeSettings(this.#cluster, this.#journal, this.#epochMs, endMs);
+    if (this.load.collections !== undefined) handOverAtRandom(this.#cluster, this.#journal, endMs);
     this.#mover?.run(endMs);
     if (this.#mover !== undefined) this.#late.run(endMs);
     if (this.#mover !== undefined || this.#epochMs !== 0) this.load.custody.run(endMs + CALM_MS);

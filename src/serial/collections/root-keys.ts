@@ -1,0 +1,21 @@
+import { keyHash, viewOf } from '@memdb/protocol';
+import { DATABASES, databaseKeyPrefix, PARTITIONED_DATABASES } from '../../model/database-prefix.js';
+
+/** The serial key that stores an atomic database. */
+export interface RootKey {
+  readonly database: number;
+  readonly key: Uint8Array;
+  readonly hash: number;
+}
+
+export function rootKeyOf(database: number, hashSeed: number): RootKey {
+  const key = databaseKeyPrefix(database);
+  return { database, key, hash: keyHash(key, viewOf(key), 0, key.length, hashSeed) };
+}
+
+/** Those of all atomic databases, in the order of their numbers. */
+export function allRootKeys(hashSeed: number): RootKey[] {
+  return Array.from({ length: DATABASES - PARTITIONED_DATABASES }, (_, at) =>
+    rootKeyOf(PARTITIONED_DATABASES + at, hashSeed),
+  );
+}

@@ -1,0 +1,60 @@
+import type { Mutant } from './mutants.js';
+
+export const DATABASE_MUTANTS: readonly Mutant[] = [
+  {
+    name: 'databases-stay-gathered',
+    why: 'A proposer plans hand-overs, and begins none.',
+    workload: 'spreading',
+    file: 'dist/src/serial/spreading/spreader.js',
+    find: 'const HAND_OVERS_AT_ONCE_MAX = 32;',
+    replace: 'const HAND_OVERS_AT_ONCE_MAX = 0;',
+  },
+  {
+    name: 'odd-database-goes-round',
+    why: 'A proposer with one database more than another gives it away, and gets it back.',
+    workload: 'spreading',
+    file: 'dist/src/serial/spreading/plan-hand-overs.js',
+    find: 'gapOf(best) < 2',
+    replace: 'gapOf(best) < 1',
+  },
+  {
+    name: 'first-replica-takes-back',
+    why: "The first replica takes a busy database whenever one of MemDB's clients writes it.",
+    workload: 'spreading',
+    file: 'dist/src/serial/proposer-directory.js',
+    find: '!spreader.isIndifferentTo(operation.key, holder)',
+    replace: 'false',
+  },
+  {
+    name: 'proposer-does-not-let-go',
+    why: 'A proposer goes on with its rounds after it has asked its heir to bid, and both serve the database in turns.',
+    workload: 'spreading',
+    file: 'dist/src/serial/proposer-directory.js',
+    find: 'choice.wanted = spreader.handOvers.heirOf(hash);',
+    replace: 'choice.wanted = 0;',
+  },
+  {
+    name: 'spreading-crosses-zones',
+    why: 'A database is handed over a long link, away from the zone that writes it.',
+    workload: 'spreading',
+    file: 'dist/src/serial/spreading/spreader.js',
+    find: ' && links[member]?.isLong !== true',
+    replace: '',
+  },
+  {
+    name: 'probation-never-grows',
+    why: 'A node that fails again and again gets its databases back each time.',
+    workload: 'spreading',
+    file: 'dist/src/serial/spreading/probations.js',
+    find: '2 * standing.probationMs',
+    replace: 'standing.probationMs',
+  },
+  {
+    name: 'stop-without-hand-over',
+    why: 'A node that stops leaves its databases to their first replicas, from where some must move again.',
+    workload: 'spreading',
+    file: 'dist/src/node/drain.js',
+    find: 'spreader?.leave();',
+    replace: '',
+  },
+];
