@@ -49,6 +49,8 @@ const FIRST_FORMATS = {
   roundlessReads: 5,
   /** Nodes report the busy atomic databases for which they propose, and hand them over. */
   handOvers: 5,
+  /** An atomic database can have a limit, and a topology packs the settings of all of them. */
+  databaseLimits: 5,
 } as const;
 
 export type Capabilities = Readonly<Record<keyof typeof FIRST_FORMATS, boolean>>;

@@ -53,6 +53,12 @@ export {
 export * from './counter-entries.js';
 export * from './counter-messages.js';
 export * from './database-prefix.js';
+export {
+  DATABASE_LIMIT_TEXT,
+  EVICTION_POLICIES,
+  type EvictionPolicy,
+  parseDatabaseSetting,
+} from './database-settings.js';
 export * from './durations.js';
 export * from './epoch-messages.js';
 export { decodeErrorBody, type ErrorBody, encodeErrorBody, errorBodyBytes, markUnknown } from './error-body.js';

@@ -46,7 +46,7 @@ export const PARTITIONS_MAX = 65_536;
 export const GOSSIP_MEMBERS_MAX: number = 2 * NODES_MAX + 1;
 /** The longest name of a zone or host, in bytes of UTF-8. */
 export const NAME_BYTES_MAX = 255;
-/** The most cluster-wide settings in one topology. */
+/** The most cluster-wide settings in one encoded topology. `packSettings` makes more fit. */
 export const SETTINGS_MAX = 64;
 /** The longest name or value of a cluster-wide setting, in bytes. */
 export const SETTING_BYTES_MAX = 64;

@@ -1,6 +1,7 @@
 import { BodyReader } from './body-reader.js';
 import { BodyWriter } from './body-writer.js';
 import { viewOf } from './bytes.js';
+import { packSettings, unpackSettings } from './database-settings.js';
 import {
   ADDRESS_BYTES_MAX,
   NAME_BYTES_MAX,
@@ -45,7 +46,8 @@ export function encodeTopology(topology: WireTopology): Uint8Array {
 
 /** Writes the second half of a topology: pending reconfiguration, settings, removed nodes and former replicas. */
 function writeReconfigurationAndSettings(body: BodyWriter, topology: WireTopology): void {
-  const { pending, replicationFactor, highestNumber, settings, removed, former } = topology;
+  const { pending, replicationFactor, highestNumber, removed, former } = topology;
+  const settings = packSettings(topology.settings);
   const { replicas, changes, begun, owners } = pending ?? { replicas: 0, changes: [], begun: 0, owners: [] };
   body.u8(replicationFactor).u8(replicas).u16(changes.length).u16(settings.length).u16(removed.length);
   body.u16(highestNumber).zeros(2).u32(former.length).u32(begun);
@@ -226,7 +228,7 @@ function readReconfigurationAndSettings(
     const owners = readReplicas(reader, view, nodes, ['member', 'joining'], partitions, replicas);
     pending = { begun, isPaused: state === 2, changes, replicas, owners };
   }
-  return { pending, replicationFactor, highestNumber, settings, removed, former };
+  return { pending, replicationFactor, highestNumber, settings: unpackSettings(settings), removed, former };
 }
 
 function readReconfigurationStep(reader: BodyReader, known: ReadonlyMap<number, WireNode>): WireChange {

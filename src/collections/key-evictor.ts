@@ -1,10 +1,11 @@
-import { type EvictionPolicy, liveBytesOf } from '../model/eviction-policy.js';
+import type { EvictionPolicy } from '@memdb/protocol';
+import { liveBytesOf } from '../model/eviction-policy.js';
 import type { AtomicDatabase } from './atomic-database.js';
 import { WORK_COSTS } from './work.js';
 
 const EVICTED = ['evicted'];
 
-/** Keeps one atomic database within its budget, at its proposer (docs/design/atomic-databases.md#eviction). Hot path. */
+/** Keeps one atomic database within its budget, at its proposer (docs/design/atomic-databases.md#limits-and-eviction). Hot path. */
 export class KeyEvictor {
   readonly policy: EvictionPolicy;
   budgetBytes: number = Number.POSITIVE_INFINITY;

@@ -1,6 +1,15 @@
-import { capabilitiesOf, formatOf, nearest, SETTINGS_MAX, type WireTopology } from '@memdb/protocol';
-import { FORMAT_WHOLE_REDIS } from '../model/cluster-format.js';
-import { databaseOfEvictionSetting, EVICTION_POLICIES } from '../model/eviction-policy.js';
+import {
+  capabilitiesOf,
+  DATABASE_LIMIT_TEXT,
+  EVICTION_POLICIES,
+  formatOf,
+  nearest,
+  parseDatabaseSetting,
+  SETTINGS_MAX,
+  type WireTopology,
+} from '@memdb/protocol';
+import { FORMAT_DATABASE_LIMITS, FORMAT_WHOLE_REDIS } from '../model/cluster-format.js';
+import { type DatabaseLimit, NO_DATABASE_LIMIT } from '../model/eviction-policy.js';
 import type { ConfiguredLogLevel } from './config.js';
 import type { SettingKind } from './setting-kind.js';
 import * as kind from './setting-kind.js';
@@ -57,33 +66,61 @@ function setting<T>(name: string, settingKind: SettingKind<T>, help: string): Cl
 
 const allClusterSettings: readonly ClusterSetting<unknown>[] = Object.values(schema);
 
-function evictionSetting(name: string): ClusterSetting<unknown> {
-  return setting(name, kind.oneOf(...EVICTION_POLICIES), 'what this atomic database (16 to 255) may evict');
-}
+const limitSize = kind.bytes(64 * KiB, 64 * GiB, 'no limit');
 
-const isEviction = (name: string): boolean => databaseOfEvictionSetting(name) !== undefined;
+/** The settings of each atomic database, by the last part of their names. */
+const databaseSchema = {
+  eviction: { kind: kind.oneOf(...EVICTION_POLICIES), help: 'what this atomic database (16 to 255) may evict' },
+  max_memory: { kind: limitSize, help: 'the most memory of this atomic database (16 to 255)' },
+};
 
 function findSetting(name: string): ClusterSetting<unknown> | undefined {
-  return isEviction(name) ? evictionSetting(name) : allClusterSettings.find((candidate) => candidate.name === name);
+  const field = parseDatabaseSetting(name)?.field;
+  if (field === undefined) return allClusterSettings.find((candidate) => candidate.name === name);
+  return { name, ...(databaseSchema[field] as Omit<ClusterSetting<unknown>, 'name'>) };
 }
 
 /** Name and description of every cluster-wide setting. Of the atomic databases it has the first, and those in `set`. */
 export function clusterSettingNames(
   set: readonly { readonly name: string }[] = [],
 ): readonly { readonly name: string; readonly help: string }[] {
-  const evictions = new Set(['database.16.eviction', ...set.map(({ name }) => name).filter(isEviction)]);
-  return [...allClusterSettings, ...[...evictions].map(evictionSetting)];
+  const names = ['database.16.eviction', 'database.16.max_memory', ...set.map(({ name }) => name)];
+  const numberOf = (name: string): number => parseDatabaseSetting(name)?.database ?? 0;
+  const ofDatabases = [...new Set(names)].filter(numberOf).sort((one, other) => numberOf(one) - numberOf(other));
+  return [...allClusterSettings, ...ofDatabases.flatMap((name) => findSetting(name) ?? [])];
 }
 
 /** Like `clusterSettingError`, for a cluster as it is now. */
 export function settingErrorIn(topology: WireTopology, name: string, value: string | undefined): string | undefined {
-  if (value === undefined || !isEviction(name)) return clusterSettingError(name, value);
-  if (!capabilitiesOf(formatOf(topology)).databaseEviction)
-    return `${name} needs cluster format ${FORMAT_WHOLE_REDIS}; upgrade all nodes (memdb nodes), and leave cluster.format at "auto"`;
-  const others = topology.settings.filter((one) => one.name !== name && isEviction(one.name));
-  if (others.length >= SETTINGS_MAX / 2)
-    return `at most ${SETTINGS_MAX / 2} databases have an eviction setting; unset one`;
-  return clusterSettingError(name, value);
+  const field = parseDatabaseSetting(name)?.field;
+  const error = clusterSettingError(name, value);
+  if (error !== undefined || value === undefined || field === undefined) return error;
+  const { databaseEviction, databaseLimits } = capabilitiesOf(formatOf(topology));
+  const needs = (what: string, format: number): string =>
+    `${what} needs cluster format ${format}; upgrade all nodes (memdb nodes), and leave cluster.format at "auto"`;
+  if (field === 'max_memory') {
+    if (!databaseLimits) return needs(name, FORMAT_DATABASE_LIMITS);
+    return DATABASE_LIMIT_TEXT.test(value) ? undefined : `write ${name} as "${canonicalSettingValue(name, value)}"`;
+  }
+  if (!databaseEviction) return needs(name, FORMAT_WHOLE_REDIS);
+  const others = topology.settings.filter((one) => one.name !== name && parseDatabaseSetting(one.name) !== undefined);
+  return databaseLimits || others.length < SETTINGS_MAX / 2
+    ? undefined
+    : needs(`an eviction setting for more than ${SETTINGS_MAX / 2} databases`, FORMAT_DATABASE_LIMITS);
+}
+
+/** The atomic databases that have a limit, or evict. */
+export function databaseLimitsOf(settings: WireTopology['settings']): Map<number, DatabaseLimit> {
+  const limits = new Map<number, DatabaseLimit>();
+  for (const { name, value } of settings) {
+    const { database = 0, field } = parseDatabaseSetting(name) ?? {};
+    const known = limits.get(database) ?? NO_DATABASE_LIMIT;
+    const bytesMax = field === 'max_memory' ? limitSize.parse(value) : undefined;
+    if (bytesMax) limits.set(database, { ...known, bytesMax });
+    else if (field === 'eviction' && (value === 'volatile-lru' || value === 'allkeys-lru'))
+      limits.set(database, { ...known, policy: value });
+  }
+  return limits;
 }
 
 /**
@@ -94,8 +131,15 @@ export function settingErrorIn(topology: WireTopology, name: string, value: stri
 export function clusterSettingError(name: string, value: string | undefined): string | undefined {
   const found = findSetting(name);
   if (found === undefined) {
+    if (/^database\.\d+\.(eviction|max_memory)$/.test(name))
+      return `${name} is no setting: only the atomic databases 16 to 255 have their own; 0 to 15 go by storage.max_memory and storage.eviction of each node`;
     const names = clusterSettingNames().map((candidate) => candidate.name);
-    const close = nearest(name, names);
+    // Whoever misspells a setting of one database does not mean that of another.
+    const database = /^databases?\.(\d+)\./.exec(name)?.[1] ?? '16';
+    const close = nearest(
+      name,
+      names.map((one) => one.replace('.16.', `.${database}.`)),
+    );
     const hint = close === undefined ? `there are ${names.join(', ')}` : `did you mean ${close}?`;
     return `${name} is no setting of a whole cluster; ${hint}`;
   }

@@ -19,3 +19,5 @@ export const FORMAT_COLLECTIONS = 3;
  * proposer. Below it, a node writes and sends only what release 0.3.0 reads.
  */
 export const FORMAT_WHOLE_REDIS = 4;
+/** The format version in which every atomic database can have a limit, and evict. */
+export const FORMAT_DATABASE_LIMITS = 5;

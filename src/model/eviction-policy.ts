@@ -1,31 +1,40 @@
-import { DATABASES, isAtomicDatabase } from './database-prefix.js';
+import type { EvictionPolicy } from '@memdb/protocol';
 
-/** What an atomic database may evict, in Redis's words. */
-export const EVICTION_POLICIES = ['noeviction', 'volatile-lru', 'allkeys-lru'] as const;
-export type EvictionPolicy = (typeof EVICTION_POLICIES)[number];
-
-/** The number in the name of a cluster setting `database.N.eviction`; undefined unless it is that of an atomic database. */
-export function databaseOfEvictionSetting(name: string): number | undefined {
-  const database = Number(/^database\.([1-9]\d+)\.eviction$/.exec(name)?.[1]);
-  return database < DATABASES && isAtomicDatabase(database) ? database : undefined;
+/** What the cluster's settings say of one atomic database. */
+export interface DatabaseLimit {
+  readonly policy: EvictionPolicy;
+  /** The most live bytes; infinite for no limit. */
+  readonly bytesMax: number;
 }
 
-/** The policies of the databases that evict. */
-export function evictionPoliciesOf(
-  settings: readonly { readonly name: string; readonly value: string }[],
-): Map<number, EvictionPolicy> {
-  const policies = new Map<number, EvictionPolicy>();
-  for (const { name, value } of settings) {
-    const database = databaseOfEvictionSetting(name);
-    if (database !== undefined && (value === 'volatile-lru' || value === 'allkeys-lru')) policies.set(database, value);
-  }
-  return policies;
-}
+export const NO_DATABASE_LIMIT: DatabaseLimit = { policy: 'noeviction', bytesMax: Number.POSITIVE_INFINITY };
+
+export const DATABASE_FULL_MESSAGE =
+  'this database is at its limit (memdb databases shows it), and no eviction makes room for this: delete keys, raise database.N.max_memory or storage.max_memory, or change database.N.eviction; volatile-lru evicts only keys with an expiry';
 
 /** For each key: its share of the headers of pages, and its slot in the proposer's index. */
 const KEY_OVERHEAD_BYTES = 32;
 
-/** What counts against the budget of a database. Unlike the memory in use, it falls as soon as a key is evicted. */
+/** What counts against the limit and the budget of a database. Unlike the memory in use, it falls as soon as a key is evicted. */
 export function liveBytesOf(bytes: number, keys: number): number {
   return bytes + keys * KEY_OVERHEAD_BYTES;
+}
+
+/** Whether a database that evicts nothing has outgrown its limit. A restore may, since it must lose nothing. Hot path. */
+export function isBeyond(
+  { policy, bytesMax }: DatabaseLimit,
+  database: { readonly bytes: number; readonly count: number; readonly isRestoring: boolean },
+): boolean {
+  if (policy !== 'noeviction' || bytesMax === Number.POSITIVE_INFINITY) return false;
+  return liveBytesOf(database.bytes, database.count) > bytesMax && !database.isRestoring;
+}
+
+/** The most that each can get of `total`, if none takes more than its limit and the others get equally much. */
+export function equalShare(total: number, limits: readonly number[]): number {
+  let left = total;
+  for (const [at, limit] of limits.toSorted((one, other) => one - other || 0).entries()) {
+    if (limit > left / (limits.length - at)) return left / (limits.length - at);
+    left -= limit;
+  }
+  return Number.POSITIVE_INFINITY;
 }

@@ -46,18 +46,20 @@ export function reportAtomicDatabases({
   return reports;
 }
 
-/** For INFO: the atomic databases that this node holds, and those that evict. */
+/** For INFO: the atomic databases that this node holds, and those that have a limit or evict. */
 export function atomicFactsOf({ store, replication }: NodeState): AtomicFacts[] {
   if (store === undefined || replication === undefined) return [];
   const all: AtomicFacts[] = [];
   for (let database = PARTITIONED_DATABASES; database < DATABASES; database++) {
     const evictor = replication.budgets.evictorOf(database);
-    if (evictor === undefined && store.census.atomicDatabases === 0) continue;
+    const budgetBytes = replication.budgets.budgetOf(database);
+    const isBounded = evictor !== undefined || budgetBytes !== undefined;
+    if (!isBounded && store.census.atomicDatabases === 0) continue;
     const key = databaseKeyPrefix(database);
     const hash = keyHash(key, viewOf(key), 0, key.length, replication.hashSeed);
     const stored = replication.sets.ofHash(hash).coordinates ? storedDatabaseRoot(store, key, hash) : undefined;
     const root = stored === 'incomplete' ? undefined : stored;
-    if (root === undefined && evictor === undefined) continue;
+    if (root === undefined && !isBounded) continue;
     const { keys, expiring, isRestoring } = root ? factsOf(root.collection, new PageReader(store.pages)) : NO_FACTS;
     all.push({
       database,
@@ -65,7 +67,7 @@ export function atomicFactsOf({ store, replication }: NodeState): AtomicFacts[] 
       keys: keys - Number(isRestoring),
       expiring,
       liveBytes: liveBytesOf(root?.collection.bytes ?? 0, keys),
-      budgetBytes: Number.isFinite(evictor?.budgetBytes) ? evictor?.budgetBytes : undefined,
+      budgetBytes,
       evictions: evictor?.evictions ?? 0,
     });
   }

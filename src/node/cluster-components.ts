@@ -18,7 +18,7 @@ import { Transfers } from '../cluster/rebalance/transfers.js';
 import { Reconfigurer } from '../cluster/reconfiguration/reconfigurer.js';
 import type { CommandExecutor } from '../collections/executor.js';
 import { REPLAY_FUEL_MAX } from '../collections/open-collections.js';
-import { settingErrorIn } from '../config/cluster-settings.js';
+import { databaseLimitsOf, settingErrorIn } from '../config/cluster-settings.js';
 import { Replica } from '../keys/replica.js';
 import type { Broker } from '../messages/broker.js';
 import { Detours } from '../messages/detours.js';
@@ -189,6 +189,7 @@ export function joinCluster(options: ClusterOptions): ClusterComponents {
     requestTimeoutMs: () => Math.round(options.operations.deadlineOf(0) - turn.nowMs),
     onElements: (key, name) => broker.onElements(key, name),
     notices: broker,
+    databaseLimitsOf,
     isCaughtUp: (): boolean => membership.admitted && catchUp.problem === undefined,
     purgePace: config.limits.purge ?? PURGE_TIMING,
   });

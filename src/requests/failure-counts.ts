@@ -1,9 +1,16 @@
+import { DATABASE_FULL_MESSAGE } from '../model/eviction-policy.js';
 import { isRead, OPERATIONS, operationName } from '../model/operation-table.js';
 import type { Counter, Telemetry } from '../ports/telemetry.js';
 
 /** Error codes that a well-formed request can get. */
 const COMMON_ERROR_CODES = ['unavailable', 'overloaded'];
 const WRITE_ERROR_CODES = ['storage-full', 'memory-full'];
+
+interface Failure {
+  readonly code: string;
+  readonly outcome: string;
+  readonly message?: string;
+}
 
 /** Operations that were answered with an error, by kind, code and outcome: `operations_failed_total`. */
 export class FailureCounts {
@@ -27,12 +34,13 @@ export class FailureCounts {
   }
 
   /** Counts a failed operation by its error code and outcome. Opcodes that do not access client data are ignored. */
-  count(opcode: number, { code, outcome }: { readonly code: string; readonly outcome: string }): void {
+  count(opcode: number, { code, outcome, message }: Failure): void {
     const operation = operationName(opcode);
     // A read that finds a collection has its answer: MGET, an export and the key browser go on from there.
     if (operation === undefined || (code === 'wrong-type' && isRead(opcode))) return;
     this.#getOrCreateCounter(operation, code, outcome).value++;
-    this.#totalsByErrorCode.set(code, this.total(code) + 1);
+    // A database at its own limit says nothing about the memory of this node.
+    if (message !== DATABASE_FULL_MESSAGE) this.#totalsByErrorCode.set(code, this.total(code) + 1);
   }
 
   /** How many operations have failed with this code. */

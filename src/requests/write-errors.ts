@@ -1,6 +1,7 @@
 import type { Quorum } from '../cluster/epochs/quorum.js';
 import { bitCount } from '../cluster/epochs/quorum.js';
 import type { ReplicaSet } from '../cluster/epochs/replica-sets.js';
+import { DATABASE_FULL_MESSAGE } from '../model/eviction-policy.js';
 import { type ReplyError, refusal } from './replies.js';
 
 /** Errors of writes: refusals, and failures with an unknown outcome. */
@@ -35,10 +36,7 @@ export const ERROR_BY_STORE_ADMISSION_RESULT: Record<'busy' | 'disk-full' | 'mem
   ),
 };
 
-export const DATABASE_FULL: ReplyError = refusal(
-  'memory-full',
-  'no eviction makes room for this in the database (INFO memory has its limit), and volatile-lru evicts only keys with an expiry: delete keys, or raise storage.max_memory',
-);
+export const DATABASE_FULL: ReplyError = refusal('memory-full', DATABASE_FULL_MESSAGE);
 
 export const MAX_ENTRIES_REACHED: ReplyError = refusal(
   'memory-full',

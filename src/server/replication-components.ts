@@ -15,6 +15,7 @@ import type { Replica } from '../keys/replica.js';
 import { ScanPages } from '../keys/scan-pages.js';
 import { Scans } from '../keys/scans.js';
 import { KeyWrites } from '../keys/writes.js';
+import type { DatabaseLimit } from '../model/eviction-policy.js';
 import type { LamportClock } from '../model/lamport-clock.js';
 import { type PurgeTiming, SWEEP_INTERVAL_MS } from '../model/limits.js';
 import type { Notices } from '../model/notices.js';
@@ -89,6 +90,7 @@ export interface ReplicationComponentsOptions {
   readonly reachable: (member: number) => boolean;
   /** Whether this node has what it has missed while it was away. */
   readonly isCaughtUp: () => boolean;
+  readonly databaseLimitsOf: (settings: WireTopology['settings']) => ReadonlyMap<number, DatabaseLimit>;
 }
 
 /**
@@ -209,7 +211,7 @@ export class ReplicationComponents {
     };
 
     this.budgets = shared.commands.budgets;
-    this.budgets.onEpoch(topology);
+    this.budgets.onEpoch(this.#options.databaseLimitsOf(topology.settings), topology.hashSeed);
     const acceptor = new SerialAcceptor(shared);
     const coordinator = new SerialCoordinator({ ...shared, acceptor });
     const spreader = new Spreader({ ...shared, coordinator });
@@ -292,7 +294,7 @@ export class ReplicationComponents {
     this.#topology = topology;
     this.sets.update(topology);
     this.zones.onEpoch(topology);
-    this.budgets.onEpoch(topology);
+    this.budgets.onEpoch(this.#options.databaseLimitsOf(topology.settings), topology.hashSeed);
     const isMember = nodeOf(topology, this.#options.self) !== undefined;
     if (!isMember) {
       this.writes.failAll(NODE_REMOVED);

@@ -117,6 +117,7 @@ const ROWS: readonly Row[] = [
   ['backupClose', 'backup', () => encodeSessionRequest(1)],
   ['backupDone', 'backup', () => NO_BYTES],
   ['epochChange', 'admin', () => encodeRequest({ kind: 'pause' })],
+  ['epochChange', 'admin', () => encodeRequest({ kind: 'set', name: 'database.16.max_memory', value: '0' })],
   ['epochPreview', 'admin', () => encodeRequest({ kind: 'pause' })],
   ['ping', 'state', () => new Uint8Array(16)],
   ['topology', 'state', () => NO_BYTES],

@@ -4,7 +4,7 @@ import { AtomicDatabase } from '../../collections/atomic-database.js';
 import type { ThreadJournal } from '../../collections/buckets/borrowed-keys.js';
 import { BucketKeys } from '../../collections/buckets/bucket-keys.js';
 import { SEED_BYTES } from '../../collections/buckets/name-hash.js';
-import { type Collection, decodeRoot, encodeRoot } from '../../collections/collection.js';
+import { type Collection, decodeRoot, encodeRoot, NO_FACTS } from '../../collections/collection.js';
 import { BorrowedString, Entry } from '../../collections/entry.js';
 import { EventRecorder } from '../../collections/event-recorder.js';
 import type {
@@ -23,6 +23,7 @@ import { PageReader } from '../../collections/page-reader.js';
 import { PageWriter } from '../../collections/page-writer.js';
 import { WORK_COSTS } from '../../collections/work.js';
 import { databaseAt, isAtomicDatabase } from '../../model/database-prefix.js';
+import { type DatabaseLimit, isBeyond, NO_DATABASE_LIMIT } from '../../model/eviction-policy.js';
 import { LONG_VALUE_BYTES } from '../../model/limits.js';
 import type { Notices } from '../../model/notices.js';
 import { latin1Of, PAGE_KEY_BYTES, PageNameGenerator } from '../../model/page.js';
@@ -64,6 +65,8 @@ const [EXPIRED_PER_WRITE, EXPIRED_PER_MAINTENANCE] = [64, 1024];
 /** The fuel for which one operation evicts. The rest is left to the next. */
 const EVICTION_FUEL_MAX = 2_000_000;
 const FREED_BYTES_MAX = 4096;
+/** In a thread a small key takes up to so many times what counts against the limit of its database. */
+const THREAD_BYTES_PER_LIVE_BYTE = 8;
 
 /** Runs the Redis commands of `query` and `execute` on the proposal being built (docs/design/commands.md). Hot path. */
 export class ProposalCommandRunner {
@@ -85,8 +88,10 @@ export class ProposalCommandRunner {
   /** What commands have removed, and others may use at once. The store gets it back only after a checkpoint. */
   #freedBytes = 0;
   #hash = 0;
-  /** That of the operation's database. */
+  /** The operation's atomic database, with its evictor and its limit. */
+  #database: AtomicDatabase | undefined;
   #evictor: KeyEvictor | undefined;
+  #limit: DatabaseLimit = NO_DATABASE_LIMIT;
   #adopted: { readonly collection: Collection; readonly expiresAtMs: number } | undefined;
 
   constructor(options: CommandRunnerOptions) {
@@ -120,7 +125,10 @@ export class ProposalCommandRunner {
     });
     this.#services = {
       isTurnOver: () => this.isTurnOver,
-      refusalOfGrowth: (bytes, isNew) => this.#refusalOfGrowth(bytes, isNew, this.#evictor),
+      refusalOfGrowth: (bytes, isNew) =>
+        bytes > 0 && this.#database !== undefined && isBeyond(this.#limit, this.#database)
+          ? 'database-full'
+          : this.#refusalOfGrowth(bytes, isNew, this.#evictor),
       adopt: (collection, expiresAtMs, sourceHash) => {
         const root = textBytes(encodeRoot({ collection, replies: [] }));
         if (!options.pulls.ensurePagesForKeyCopy(this.#hash, root, sourceHash)) return false;
@@ -137,6 +145,7 @@ export class ProposalCommandRunner {
 
   onTurnEnded(): void {
     this.#turnBeganAt = this.pages.work.spent;
+    this.#database = undefined;
     this.#grownBytes = 0;
   }
 
@@ -184,7 +193,7 @@ export class ProposalCommandRunner {
     if (typeof open === 'string') return postpone(operation, open);
     const keys = open?.keys;
     const typeBefore = draft.collection?.type;
-    this.#evictor = undefined;
+    this.#evictor = this.#database = undefined;
     if (keys !== undefined) {
       keys.nowMs = facts.expiryMs;
       keys.removesExpired = attempt !== 'poll';
@@ -235,6 +244,8 @@ export class ProposalCommandRunner {
   #observe(keys: AtomicDatabase, database: number, draft: ProposalDraft): void {
     keys.events = draft.events && new EventRecorder();
     keys.openedMs ||= keys.nowMs;
+    this.#limit = this.budgets.limitOf(database);
+    this.#database = keys;
     this.#evictor = this.budgets.evictorOf(database);
     this.#evictor?.attach(keys);
   }
@@ -320,7 +331,17 @@ export class ProposalCommandRunner {
   roomOfLongWrite(database: number): number {
     const { bounds, accountedBytes } = this.#options.store;
     const mayEvict = this.canEvictFor !== undefined || this.budgets.evictorOf(database) !== undefined;
-    return Math.max(0, (bounds.memoryBytesMax || Number.POSITIVE_INFINITY) - (mayEvict ? 0 : accountedBytes));
+    const room = (bounds.memoryBytesMax || Number.POSITIVE_INFINITY) - (mayEvict ? 0 : accountedBytes);
+    return Math.max(0, Math.min(room, this.#roomWithinLimit(database)));
+  }
+
+  #roomWithinLimit(database: number): number {
+    return THREAD_BYTES_PER_LIVE_BYTE * this.budgets.limitOf(database).bytesMax;
+  }
+
+  /** Why a long command was stopped that had this room. */
+  refusalOfRoom(roomBytes: number, database: number): WriteRefusal {
+    return roomBytes === this.#roomWithinLimit(database) ? 'database-full' : 'memory-full';
   }
 
   refusalOfLongWrite(
@@ -329,11 +350,15 @@ export class ProposalCommandRunner {
     database: number,
   ): WriteRefusal | undefined {
     if (next?.value === undefined) return undefined;
-    return this.#refusalOfGrowth(
-      bytesOf(next) - bytesOf(before),
-      before.value === undefined,
-      this.budgets.evictorOf(database),
-    );
+    const grownBytes = bytesOf(next) - bytesOf(before);
+    const limit = this.budgets.limitOf(database);
+    const collection = limit !== NO_DATABASE_LIMIT && next.isRoot ? decodeRoot(next.value).collection : undefined;
+    if (grownBytes > 0 && collection !== undefined) {
+      // The pages of a tree have not been stored yet, so its keys are not counted.
+      const { keys: count, isRestoring } = collection.top === undefined ? collection.facts : NO_FACTS;
+      if (isBeyond(limit, { bytes: collection.bytes, count, isRestoring })) return 'database-full';
+    }
+    return this.#refusalOfGrowth(grownBytes, before.value === undefined, this.budgets.evictorOf(database));
   }
 
   #keepTraces(open: OpenCollection | undefined, { used, absences }: Traces, hasWritten: boolean): void {

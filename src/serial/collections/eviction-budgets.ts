@@ -1,15 +1,16 @@
-import { BodyReader, BodyWriter, keyHash, type Message, viewOf, type WireTopology } from '@memdb/protocol';
+import { BodyReader, BodyWriter, type Message, viewOf } from '@memdb/protocol';
 import type { ReplicaSets } from '../../cluster/epochs/replica-sets.js';
 import { KeyEvictor } from '../../collections/key-evictor.js';
 import { factsOf } from '../../collections/open.js';
 import type { PageReader } from '../../collections/page-reader.js';
 import { storedDatabaseRoot } from '../../collections/stored-database.js';
-import { databaseAt, databaseKeyPrefix } from '../../model/database-prefix.js';
-import { evictionPoliciesOf, liveBytesOf } from '../../model/eviction-policy.js';
+import { databaseAt } from '../../model/database-prefix.js';
+import { type DatabaseLimit, equalShare, liveBytesOf, NO_DATABASE_LIMIT } from '../../model/eviction-policy.js';
 import { BUDGETS_TOPIC, type Notices } from '../../model/notices.js';
 import type { Span } from '../../model/span.js';
 import type { Turn } from '../../ports/turn.js';
 import type { Store } from '../../storage/store.js';
+import { type RootKey, rootKeyOf } from './root-keys.js';
 
 export interface EvictionBudgetsOptions {
   readonly self: number;
@@ -19,9 +20,7 @@ export interface EvictionBudgetsOptions {
   readonly notices: Notices;
 }
 
-interface EvictingDatabase {
-  readonly key: Uint8Array;
-  readonly hash: number;
+interface EvictingDatabase extends RootKey {
   readonly evictor: KeyEvictor;
   /** By member: the live bytes for which it has room. */
   readonly budgets: Map<number, number>;
@@ -36,7 +35,10 @@ const REPORT_MS = 250;
 const PATIENCE_MS = 1000;
 const NO_LIMIT: number = Number.MAX_SAFE_INTEGER;
 
-/** Gives each atomic database that evicts the budget of its fullest replica (docs/design/atomic-databases.md#eviction). */
+/**
+ * Knows the limit of each atomic database, and gives one that evicts the budget of its fullest replica, if that is lower
+ * (docs/design/atomic-databases.md#limits-and-eviction).
+ */
 export class EvictionBudgets {
   /** Whether the writes of a database that evicts wait for memory, instead of being refused. */
   expectsRoom = true;
@@ -44,11 +46,23 @@ export class EvictionBudgets {
   readonly #options: EvictionBudgetsOptions;
   readonly #pages: PageReader;
   readonly #databases: Map<number, EvictingDatabase> = new Map();
+  #limits: ReadonlyMap<number, DatabaseLimit> = new Map();
   #reportedMs: number = Number.NEGATIVE_INFINITY;
 
   constructor(options: EvictionBudgetsOptions, pages: PageReader) {
     this.#options = options;
     this.#pages = pages;
+  }
+
+  /** Hot path. */
+  limitOf(database: number): DatabaseLimit {
+    return (this.#limits.size === 0 ? undefined : this.#limits.get(database)) ?? NO_DATABASE_LIMIT;
+  }
+
+  /** The live bytes at which a database evicts or refuses writes now; undefined if there are none. */
+  budgetOf(database: number): number | undefined {
+    const bytes = this.evictorOf(database)?.budgetBytes ?? this.limitOf(database).bytesMax;
+    return Number.isFinite(bytes) ? bytes : undefined;
   }
 
   /** Undefined if the database evicts nothing. Hot path. */
@@ -64,19 +78,19 @@ export class EvictionBudgets {
     return isFull && this.expectsRoom;
   }
 
-  onEpoch({ settings, hashSeed }: WireTopology): void {
+  onEpoch(limits: ReadonlyMap<number, DatabaseLimit>, hashSeed: number): void {
     const { notices } = this.#options;
-    const policies = evictionPoliciesOf(settings);
+    this.#limits = limits;
     for (const [database, { evictor }] of this.#databases)
-      if (policies.get(database) !== evictor.policy) this.#databases.delete(database);
-    for (const [database, policy] of policies) {
-      if (this.#databases.has(database)) continue;
-      const key = databaseKeyPrefix(database);
-      const hash = keyHash(key, viewOf(key), 0, key.length, hashSeed);
-      this.#databases.set(database, { key, hash, evictor: new KeyEvictor(policy), budgets: new Map() });
+      if (this.limitOf(database).policy !== evictor.policy) this.#databases.delete(database);
+    for (const [database, { policy }] of limits) {
+      if (policy === 'noeviction' || this.#databases.has(database)) continue;
+      const root = rootKeyOf(database, hashSeed);
+      this.#databases.set(database, { ...root, evictor: new KeyEvictor(policy), budgets: new Map() });
       this.#reportedMs = Number.NEGATIVE_INFINITY;
     }
-    if (policies.size === 0) notices.unlisten(BUDGETS_TOPIC, this);
+    for (const database of this.#databases.values()) this.#updateBudget(database);
+    if (this.#databases.size === 0) notices.unlisten(BUDGETS_TOPIC, this);
     else notices.listen(BUDGETS_TOPIC, this);
   }
 
@@ -97,10 +111,14 @@ export class EvictionBudgets {
       store.candidates.heldBytes - pageBytes + Math.min(pageBytes, PAGED_BYTES_PER_BYTE * otherElements);
     const shared = Math.max(0, BUDGET_SHARE * (memoryBytesMax - otherBytes));
     const unused = sizes.reduce((left, { liveBytes }) => left - liveBytes, shared);
+    const share = equalShare(
+      shared,
+      held.map(([database]) => this.limitOf(database).bytesMax),
+    );
     const report = new BodyWriter().u16(self);
     for (const [at, [database]] of held.entries()) {
       // A database may use what the others leave, and takes its equal share back from them.
-      const budget = Math.floor(Math.max(shared / held.length, sizes[at].liveBytes + unused));
+      const budget = Math.floor(Math.max(Math.min(share, shared), sizes[at].liveBytes + unused));
       report.u8(database).u64(memoryBytesMax === 0 ? NO_LIMIT : budget);
     }
     notices.notify(BUDGETS_TOPIC, report.finish());
@@ -121,11 +139,15 @@ export class EvictionBudgets {
     for (const member = body.u16('member'); body.at < payload.length; ) {
       const [database, bytes] = [this.#databases.get(body.u8('database')), body.u64('bytes')];
       if (database === undefined) continue;
-      const { hash, budgets, evictor } = database;
-      budgets.set(member, bytes);
-      const lowest = Math.min(...this.#options.sets.ofHash(hash).members.map((one) => budgets.get(one) ?? NO_LIMIT));
-      evictor.budgetBytes = lowest === NO_LIMIT ? Number.POSITIVE_INFINITY : lowest;
+      database.budgets.set(member, bytes);
+      this.#updateBudget(database);
     }
+  }
+
+  #updateBudget({ database, hash, budgets, evictor }: EvictingDatabase): void {
+    const lowest = Math.min(...this.#options.sets.ofHash(hash).members.map((one) => budgets.get(one) ?? NO_LIMIT));
+    const { bytesMax } = this.limitOf(database);
+    evictor.budgetBytes = lowest === NO_LIMIT ? bytesMax : Math.min(lowest, bytesMax);
   }
 
   /** The next report follows soon. */

@@ -118,6 +118,8 @@ export class LongRunner {
         end();
       };
       if (refusal !== undefined) finish({ kind: 'refused', refusal });
+      else if (outcome.kind === 'refused' && outcome.refusal === 'memory-full')
+        finish({ kind: 'refused', refusal: commands.refusalOfRoom(call.roomBytes, facts.database) });
       else if (outcome.kind !== 'done') finish(outcome);
       else this.#stage(hash, run, outcome.pageRuns, (isStaged) => finish(isStaged ? outcome : { kind: 'stale' }));
     });

@@ -57,4 +57,20 @@ export const DATABASE_MUTANTS: readonly Mutant[] = [
     find: 'spreader?.leave();',
     replace: '',
   },
+  {
+    name: 'long-script-passes-the-limit',
+    why: 'A script that runs in a thread may grow its database beyond the limit.',
+    workload: 'atomic-limits',
+    file: 'dist/src/serial/collections/commands.js',
+    find: 'if (grownBytes > 0 && collection !== undefined) {',
+    replace: 'if (false) {',
+  },
+  {
+    name: 'cache-ignores-its-limit',
+    why: 'A database that evicts goes only by the memory of its replicas.',
+    workload: 'atomic-limits',
+    file: 'dist/src/serial/collections/eviction-budgets.js',
+    find: 'lowest === NO_LIMIT ? bytesMax : Math.min(lowest, bytesMax)',
+    replace: 'lowest',
+  },
 ];

@@ -1,11 +1,16 @@
 import { SERIAL_OPERATIONS_MAX } from '@memdb/protocol';
-import { FORMAT_COLLECTIONS, FORMAT_WHOLE_REDIS } from '../../../../src/model/cluster-format.js';
+import {
+  FORMAT_COLLECTIONS,
+  FORMAT_DATABASE_LIMITS,
+  FORMAT_WHOLE_REDIS,
+} from '../../../../src/model/cluster-format.js';
 import { type PurgeTiming, WATCH_LIMITS, type WatchLimits } from '../../../../src/model/limits.js';
 import { SERIAL_REMEMBERED_IDS } from '../../../../src/serial/limits.js';
 import { CachedKeys } from '../actors/atomic/cached-keys.js';
 import { ConsumerGroups } from '../actors/atomic/consumer-groups.js';
 import { EvictedKeys } from '../actors/atomic/evicted-keys.js';
 import { HeardEvents } from '../actors/atomic/heard-events.js';
+import { LimitedDatabases } from '../actors/atomic/limited-databases.js';
 import { ReadKeys } from '../actors/atomic/read-keys.js';
 import { LibraryLocks } from '../actors/client/library-locks.js';
 import { LibraryTransactions } from '../actors/client/library-transactions.js';
@@ -583,6 +588,8 @@ export const PROFILES: Readonly<Record<string, ProfileMaker>> = {
     memoryBytesMax: 6_000_000,
     segmentBytes: 262_144,
   }),
+  /** Atomic databases with limits of their own. */
+  'atomic-limits': (random) => ({ ...withIncidents(LimitedDatabases, random), formatMin: FORMAT_DATABASE_LIMITS }),
   /** Libraries of functions that change while they are called. */
   functions: (random) => withIncidents(Functions, random),
   /** Scripts that never end, and are killed from any node. */
@@ -636,7 +643,7 @@ const VARIANTS: Readonly<Record<string, readonly string[]>> = {
   deaths: ['deaths', 'deaths', 'sentinel', 'locks'],
   hot: ['hot', 'quick-purges', 'groups'],
   scans: ['scans', 'scans', 'notifications', 'tracking'],
-  reject: ['reject', 'atomic-reads', 'atomic-eviction'],
+  reject: ['reject', 'atomic-reads', 'atomic-eviction', 'atomic-limits'],
   lru: ['lru', 'lru', 'allkeys-lru'],
   'serial-detours': ['serial-detours', 'collections'],
   backup: ['backup', 'backup', 'backup-collections'],
@@ -717,6 +724,7 @@ export const MUST_RISE: Readonly<Record<string, readonly string[]>> = {
   notifications: ['expiries_heard', 'subscribers_kept'],
   tracking: ['invalidations_heard', 'cached_values_judged'],
   'atomic-eviction': ['atomic_keys_evicted'],
+  'atomic-limits': ['writes_beyond_limits'],
   'atomic-reads': ['atomic_reads_judged', 'atomic_scans_judged', 'serial_roundless_reads_total'],
   'watch-purge': ['watch_gaps_total', 'audit_purged_total', 'compaction_groups_total'],
   shrinking: ['members_lost', 'transfer_partitions_total'],
