@@ -56,3 +56,20 @@ test('beside a round in flight, only the reads of its keys wait for the disk', a
   ]);
   t.true(unchanged < 20 && absent < 20 && changed > 150, `${[unchanged, absent, changed]}`);
 });
+
+test("a write at the proposer does not wait for the check of another connection's read", async (t) => {
+  const stage = new RedisStage({ nodes: 3, hasUsualFuel: true });
+  const { world, cluster } = stage;
+  for (const connection of ['n1', 'n1 reader']) await stage.call(connection, ['SELECT', '16'], ['SET', 'read', 'v']);
+  for (const node of ['n2', 'n3']) world.pause(node);
+  const read = stage.send('n1 reader', [['GET', 'read']]);
+  await world.play(world.nowMs + 10);
+  const lsn = cluster.node('n1').store?.lastLsn;
+  const written = stage.send('n1', [['SET', 'written', 'w']]);
+  await world.play(world.nowMs + 10);
+  t.deepEqual(read, []);
+  t.not(cluster.node('n1').store?.lastLsn, lsn, 'the write has been proposed');
+  for (const node of ['n2', 'n3']) world.resume(node);
+  await stage.until(() => read.length + written.length === 2);
+  t.deepEqual([read, written], [['$1\r\nv\r\n'], ['+OK\r\n']]);
+});

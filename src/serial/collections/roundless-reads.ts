@@ -14,7 +14,6 @@ import { databaseAt, isAtomicDatabase } from '../../model/database-prefix.js';
 import { isFrame } from '../../model/transaction-frames.js';
 import type { Counter, Telemetry } from '../../ports/telemetry.js';
 import { QuorumRequest, QuorumRequests, type QuorumRequestsOptions } from '../../replicas/quorum-requests.js';
-import { saltedHash } from '../../requests/replies.js';
 import { SERIAL_PHASE_TIMEOUT_MS } from '../limits.js';
 import type { SerialOperation } from '../operation.js';
 import type { RoundOptions, SerialContext } from '../round-context.js';
@@ -53,8 +52,8 @@ export class RoundlessReads extends QuorumRequests<Check> {
   readonly #unsent: Map<number, Check> = new Map();
   /** The checks that have the answers of a majority. */
   #answered: Check[] = [];
-  /** How many reads each session has here, by `saltedHash`. */
-  readonly #sessions: Map<number, number> = new Map();
+  /** For each session, the hash of the key of each read that it has here. */
+  readonly #sessions: Map<object, number[]> = new Map();
   #size = 0;
   readonly #reads: Counter;
 
@@ -73,7 +72,7 @@ export class RoundlessReads extends QuorumRequests<Check> {
 
   /** Whether a session may have a read of this key here. */
   has(session: object, hash: number): boolean {
-    return this.#size !== 0 && this.#sessions.has(saltedHash(session, hash));
+    return this.#size !== 0 && this.#sessions.get(session)?.includes(hash) === true;
   }
 
   /** What this replica has promised for the key of a read that it forwards; undefined if that would be of no use. */
@@ -128,11 +127,13 @@ export class RoundlessReads extends QuorumRequests<Check> {
     return check;
   }
 
-  #count({ target, hash }: SerialOperation, change: number): void {
-    const place = saltedHash(target?.session ?? this, hash);
-    const count = (this.#sessions.get(place) ?? 0) + change;
-    if (count === 0) this.#sessions.delete(place);
-    else this.#sessions.set(place, count);
+  #count({ target, hash }: SerialOperation, change: 1 | -1): void {
+    const session = target?.session ?? this;
+    const hashes = this.#sessions.get(session);
+    if (hashes === undefined) this.#sessions.set(session, [hash]);
+    else if (change > 0) hashes.push(hash);
+    else if (hashes.length === 1) this.#sessions.delete(session);
+    else hashes.splice(hashes.lastIndexOf(hash), 1);
     this.#size += change;
   }
 
