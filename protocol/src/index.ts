@@ -59,6 +59,7 @@ export {
   type EvictionPolicy,
   parseDatabaseSetting,
 } from './database-settings.js';
+export * from './database-summaries.js';
 export * from './durations.js';
 export * from './epoch-messages.js';
 export { decodeErrorBody, type ErrorBody, encodeErrorBody, errorBodyBytes, markUnknown } from './error-body.js';

@@ -33,6 +33,7 @@ const commands: ReadonlyMap<string, () => Promise<RegisterCommand>> = new Map([
   ['disconnect', async () => (await import('./commands/connections.js')).registerDisconnect],
   ['kill', async () => (await import('./commands/kill.js')).registerKill],
   ['nodes', async () => (await import('./commands/nodes.js')).registerNodesCommand],
+  ['databases', async () => (await import('./commands/databases.js')).registerDatabases],
   ['ring', async () => (await import('./commands/ring.js')).registerRing],
   ['status', async () => (await import('./commands/status.js')).registerStatus],
   ['leave', async () => (await import('./commands/departures.js')).registerLeaveCommand],

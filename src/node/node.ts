@@ -22,6 +22,7 @@ import type { Watches } from '../watch/watches.js';
 import { reportAtomicDatabases } from './atomic-databases.js';
 import type { CatchUp } from './catch-up.js';
 import { type ClusterComponents, joinCluster, memberNumber } from './cluster-components.js';
+import { registerDatabaseGauges } from './database-reports.js';
 import { describeDeparture } from './departure.js';
 import { drainNode, SHUTTING_DOWN_ERROR } from './drain.js';
 import { EffectiveSettings } from './effective-settings.js';
@@ -326,6 +327,7 @@ export class Node {
     });
     this.#servingComponents = serving;
     registerGauges(this, telemetry);
+    registerDatabaseGauges(this, telemetry, () => this.#turn.wallMs);
     this.#selfChecks = new SelfChecks(this, this.#options, this.#requireRecoveredComponents(), {
       server: serving.server,
       redis: () => this.#redis,

@@ -15,6 +15,7 @@ import type { ReplicationComponents } from '../server/replication-components.js'
 import type { Server } from '../server/server.js';
 import { lastBackupAtMs } from '../storage/last-backup.js';
 import type { Store } from '../storage/store.js';
+import { reportDatabases } from './database-reports.js';
 import type { KeyCounts } from './key-counts.js';
 import { highestAllowedFormatVersion, type NodeConfig } from './options.js';
 import { hungSyncSecondsOf, type ReadinessFacts, readinessProblem } from './readiness.js';
@@ -66,6 +67,7 @@ export function nodeStatus(node: NodeState): object {
     storage: store?.stats(),
     keyspace: node.keyspace,
     atomicDatabases: node.atomicDatabases,
+    databases: reportDatabases(node),
     limits: node.checks?.limits.report() ?? [],
     sizeLimits: {
       keyBytes: node.config.limits.keyBytesMax,
@@ -100,7 +102,7 @@ export function registerGauges(node: NodeState, telemetry: Telemetry): void {
   if (store === undefined) return;
   telemetry.gauge('ready', '1 while /readyz answers 200.', () => (readinessProblem(node) === undefined ? 1 : 0));
   telemetry.gauge('epoch', 'Topology epoch; 0 before the cluster is formed.', () => node.topology?.epoch ?? 0);
-  telemetry.gauge('keys', 'Keys with a value.', () => store.stats().keys);
+  telemetry.gauge('keys', 'Stored keys with a value. An atomic database is one.', () => store.stats().keys);
   telemetry.gauge('tombstones', 'Keys whose newest version is a deletion.', () => store.stats().tombstones);
   telemetry.gauge('serial_keys', 'Keys that take serial operations.', () => store.serial.keys);
   telemetry.gauge(

@@ -49,6 +49,24 @@ test.serial('memdb redis edits and shows a collection, and memdb keys --long lis
   t.is((await memdb('redis --database 16 DBSIZE')).text, '0\n');
 });
 
+test.serial('memdb databases lists keys, memory, limit, eviction, proposer and replicas', async (t) => {
+  const redis = await connectionAt(t, node);
+  await redis.ask('SELECT 3', 'SET plain 1', 'SELECT 40', 'MSET a 1 b 2');
+  const settings = { 'database.40.max_memory': '512MiB', 'database.41.eviction': 'allkeys-lru' };
+  for (const [name, value] of Object.entries(settings)) {
+    node.node.reconfigurer?.submit({ kind: 'set', name, value }, false);
+    await until(() => node.node.topology?.settings.some((setting) => setting.name === name) === true);
+  }
+  const { text } = await memdb('databases');
+  t.regex(text, /^database +keys +memory +limit +eviction +proposer +replicas +commands\/s\n/);
+  t.regex(text, /^3 +~1 +- +- +noeviction +- +all +-$/m);
+  t.regex(text, /^40 +2 +\d+B +512MiB +noeviction +1 +1 +[\d.]+$/m);
+  t.regex(text, /^41 +0 +0B +- +allkeys-lru +- +1 +0$/m);
+  const { databases } = JSON.parse((await memdb('databases --json')).text);
+  t.like(databases.at(-2), { database: 40, isAtomic: true, keys: 2, limitBytes: 2 ** 29, proposer: 1, replicas: [1] });
+  await redis.ask('FLUSHALL');
+});
+
 test.serial('memdb delete --prefix counts, asks, and deletes nothing without a yes', async (t) => {
   const redis = await connectionAt(t, node);
   await redis.ask('MSET old:1 a old:2 b older c', 'SADD old:set a');

@@ -100,3 +100,11 @@ test('a wrong local clock shortens a time to live by at most the tolerated skew,
     }
   }
 });
+
+test('a right clock is not called wrong when the next readings are long in coming, and a wrong one still is', (t) => {
+  const old = { requestedMs: NOW_MS - 5001, heardMs: NOW_MS - 5000 };
+  t.is(clockOf(0, [-5000, -5000], old).aheadMs, 0);
+  t.is(clockOf(0, [-5000, HOUR_MS], old).aheadMs, 0);
+  for (const wrongMs of [-HOUR_MS, -3000, 3000, HOUR_MS])
+    t.true(Math.abs(clockOf(wrongMs, [-5000, -5000], old).aheadMs - wrongMs) < 5, `${wrongMs}`);
+});

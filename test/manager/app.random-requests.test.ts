@@ -46,7 +46,7 @@ const path = fc
   .oneof(
     fc.tuple(
       fc.constantFrom(
-        ...['/cluster', '/nodes', '/ring', '/conflicts', '/metrics/summary', '/events', '/login'],
+        ...['/cluster', '/nodes', '/ring', '/databases', '/conflicts', '/metrics/summary', '/events', '/login'],
         ...['/topology/pause', '/topology/abort', '/topology/preview', '/operations/resolve', '/nothing', ''],
       ),
       fc.constant(''),

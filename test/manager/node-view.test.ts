@@ -113,6 +113,15 @@ test('health is critical if a partition has no live majority, and degraded if it
   t.deepEqual(ask('up', 'dead', 'up'), { health: 'degraded', underReplicated: 2, unavailable: 0 });
   t.deepEqual(ask('up', 'dead', 'starting'), { health: 'critical', underReplicated: 2, unavailable: 2 });
   t.is(healthOf(undefined, [], 'nobody is there').health, 'unknown');
+  const failing = (failures: Record<string, number>) =>
+    healthOf(topology, [view(1, 'up'), view(2, 'up'), view(3, 'up')], '', failures);
+  t.like(failing({ timeout: 0.4, 'wrong-type': 0.5 }), { health: 'ok', reasons: [], warnings: [] });
+  t.is(failing({ timeout: 2, overloaded: 20 }).health, 'degraded');
+  t.regex(failing({ timeout: 2, overloaded: 20 }).reasons[0], /^22 operations a second fail with overloaded, timeout/);
+  t.like(failing({ 'not-permitted': 22 }), {
+    health: 'ok',
+    warnings: ['22 operations a second fail with not-permitted.'],
+  });
   const two = { ...topology, replicas: 2, nodes: topology.nodes.slice(0, 2), owners: new Uint16Array([1, 2, 1, 2]) };
   const both = [view(1, 'up'), view(2, 'up')];
   t.is(healthOf(two, both, '').health, 'ok', 'it was founded with two');

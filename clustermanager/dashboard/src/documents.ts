@@ -1,3 +1,4 @@
+import type { databasesSchema } from '@memdb/clustermanager/parts/requests/database-schemas.js';
 import type {
   activitySchema,
   connectionsSchema,
@@ -26,6 +27,7 @@ import type {
 
 /** The types of the REST API's responses, derived from its schemas. */
 export type Cluster = (typeof clusterSchema)['_output'];
+export type Databases = (typeof databasesSchema)['_output'];
 export type NodeDocument = (typeof nodeSchema)['_output'];
 export type Limit = (typeof limitSchema)['_output'];
 export type Preview = (typeof previewSchema)['_output'];

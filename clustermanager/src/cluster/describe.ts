@@ -23,7 +23,12 @@ export interface ClusterFacts {
 /** Builds the response of `GET /cluster`: the cluster's health, size and load. */
 export function describeCluster(watcher: Watcher, { name, lastError, nowMs }: ClusterFacts): Cluster {
   const { topology, nodes, rates } = watcher;
-  const { health, reasons, warnings, underReplicated, unavailable } = healthOf(topology, nodes, lastError);
+  const { health, reasons, warnings, underReplicated, unavailable } = healthOf(
+    topology,
+    nodes,
+    lastError,
+    rates.failures,
+  );
   const live = nodes.filter(isServing);
   const sum = (read: (node: NodeView) => number | undefined): number =>
     live.reduce((total, node) => total + (read(node) ?? 0), 0);

@@ -5,11 +5,22 @@ import { type NodeView, sentenceOf } from './node-view.js';
 
 const SEVERITIES = { ok: 'good', near: 'warning', reached: 'critical' } as const;
 
+/** Failures that are the cluster's fault. The others come from what a client asks for, or from a limit, which has its own report. */
+const FAULT_CODES: ReadonlySet<string> = new Set([
+  'unavailable',
+  'overloaded',
+  'timeout',
+  'connection-lost',
+  'clock-ahead',
+  'storage-failed',
+  'operation-forgotten',
+]);
+
 export interface Health {
   readonly health: 'ok' | 'degraded' | 'critical' | 'unknown';
   /** Why the health is not `ok`, worst first. */
   readonly reasons: readonly string[];
-  /** Warnings about resource limits that are almost reached, blocked tombstone purges and an unfinished upgrade. */
+  /** Warnings about resource limits that are almost reached, blocked tombstone purges, an unfinished upgrade and refused requests. */
   readonly warnings: readonly string[];
   /** Number of partitions with at least one replica that does not answer. */
   readonly underReplicated: number;
@@ -17,8 +28,13 @@ export interface Health {
   readonly unavailable: number;
 }
 
-/** Computes the cluster's health level from the states of its nodes, with human-readable reasons. */
-export function healthOf(topology: ClusterTopology | undefined, nodes: readonly NodeView[], why: string): Health {
+/** Computes the cluster's health level from the states of its nodes and the failed operations a second, with human-readable reasons. */
+export function healthOf(
+  topology: ClusterTopology | undefined,
+  nodes: readonly NodeView[],
+  why: string,
+  failures: Readonly<Record<string, number>> = {},
+): Health {
   if (topology === undefined) {
     const reasons = [`No node has answered yet: ${why}`];
     return { health: 'unknown', reasons, warnings: [], underReplicated: 0, unavailable: 0 };
@@ -50,7 +66,30 @@ export function healthOf(topology: ClusterTopology | undefined, nodes: readonly 
       `Each key has ${replicas} of the ${replicas + lost} replicas that it had: start another node, or settle for ${replicas} replicas.`,
     );
   }
-  return { health: level, reasons, warnings: warnings.map(sentenceOf), underReplicated, unavailable };
+  const faults = failureText(failures, (code) => FAULT_CODES.has(code));
+  const refusals = failureText(failures, (code) => !FAULT_CODES.has(code));
+  if (faults !== undefined) reasons.push(`${faults}: the nodes do not keep up, or cannot reach each other.`);
+  const advice = failures['memory-full'] === undefined ? '' : ' Databases shows which database is at its limit.';
+  return {
+    health: level === 'ok' && faults !== undefined ? 'degraded' : level,
+    reasons,
+    warnings: [...warnings.map(sentenceOf), ...(refusals === undefined ? [] : [`${refusals}.${advice}`])],
+    underReplicated,
+    unavailable,
+  };
+}
+
+/** Undefined unless at least one operation a second fails with one of these codes. */
+function failureText(
+  failures: Readonly<Record<string, number>>,
+  isCounted: (code: string) => boolean,
+): string | undefined {
+  const counted = Object.entries(failures).filter(([code]) => isCounted(code));
+  const rate = counted.reduce((sum, [, one]) => sum + one, 0);
+  if (rate < 1) return undefined;
+  const codes = counted.sort(([, one], [, other]) => other - one).map(([code]) => code);
+  const count = Math.round(rate);
+  return `${count} ${count === 1 ? 'operation a second fails' : 'operations a second fail'} with ${codes.join(', ')}`;
 }
 
 /** Whether the node serves client requests. */

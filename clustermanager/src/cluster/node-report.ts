@@ -1,4 +1,5 @@
 import { z } from 'zod';
+import { databaseFields } from '../requests/database-schemas.js';
 
 /**
  * The `status` and `metrics` replies of a node (PROTOCOL.md). Other versions may send more or fewer fields, so only
@@ -65,6 +66,7 @@ export const statusSchema = z.looseObject({
   storage: storageSchema.optional(),
   keyspace: z.looseObject({ databases: z.array(z.looseObject({ keys: z.number() })) }).optional(),
   atomicDatabases: z.array(atomicDatabaseSchema).optional(),
+  databases: z.array(z.object({ ...databaseFields, version: z.number() })).optional(),
   limits: z.array(limitSchema).optional(),
   transfer: z.looseObject({ partitions: z.number(), filled: z.number(), bytesTaken: z.number() }).optional(),
   lastLsn: z.number(),

@@ -74,7 +74,9 @@ export const clusterSchema = z
     reasons: z.array(z.string()).describe('why it is not ok, worst first'),
     warnings: z
       .array(z.string())
-      .describe('limits that are near, and an unfinished upgrade; they do not change the health'),
+      .describe(
+        'limits that are near, an unfinished upgrade, and requests that are refused; they do not change the health',
+      ),
     partitions: z.number().int(),
     replicas: z.number().int().describe('replicas that each partition has'),
     replicationFactor: z.number().int(),

@@ -1,6 +1,7 @@
 import type { Client, ClusterChange, ClusterTopology, NodeDescription, TopologyDescription } from '@memdb/client';
 import {
   type AtomicDatabaseReport,
+  type DatabaseReport,
   type KeysReport,
   type LimitReport,
   type NodeFormats,
@@ -23,6 +24,8 @@ export interface NodeReport {
   readonly lastBackupAtMs?: number | undefined;
   readonly keys: number;
   readonly atomicDatabases?: readonly AtomicDatabaseReport[];
+  /** Undefined if the node's release does not report them. */
+  readonly databases?: readonly DatabaseReport[] | undefined;
   readonly accountedBytes: number;
   readonly lagRecords: number;
   /** The members that this node cannot reach. */
@@ -93,6 +96,7 @@ function parseNodeStatus(status: Readonly<Record<string, unknown>>): NodeReport 
     lastBackupAtMs: status.lastBackupAtMs as number | undefined,
     keys: numberOrZero(storage.keys),
     atomicDatabases: Array.isArray(status.atomicDatabases) ? (status.atomicDatabases as AtomicDatabaseReport[]) : [],
+    databases: status.databases as DatabaseReport[] | undefined,
     accountedBytes: numberOrZero(storage.accountedBytes),
     lagRecords: Math.max(0, ...members.map(({ lagRecords }) => numberOrZero(lagRecords))),
     waiting: Array.isArray(status.waiting) ? (status.waiting as ClusterChange[]) : [],

@@ -43,6 +43,11 @@ export class MajorityClock {
    * members. Stored as offsets from monotonic time.
    */
   #ttlStartCorrection: ClockCorrectionBounds = NO_CORRECTION;
+  /**
+   * What the majority's clock shows, as an offset from monotonic time. Unlike a reading it does not age, so a reading that comes
+   * late under load does not make the local clock seem ahead.
+   */
+  #offsetOfMajority = { leastMs: NO_CORRECTION.fromMs, mostMs: NO_CORRECTION.toMs };
 
   constructor(own: Clock) {
     this.#own = own;
@@ -68,10 +73,10 @@ export class MajorityClock {
 
   /** How far the local clock is ahead of the majority's; negative if behind, 0 if they agree. */
   get aheadMs(): number {
-    const ownMs = this.#own.wallMs();
-    const { fromMs, toMs } = this.#expiryCorrection;
-    if (ownMs > toMs) return ownMs - toMs + CLOCKS_AGREE_MS;
-    return ownMs < fromMs - CLOCKS_AGREE_MS ? ownMs - fromMs : 0;
+    const ownMs = this.#own.wallMs() - this.#own.monotonicMs();
+    const { leastMs, mostMs } = this.#offsetOfMajority;
+    if (ownMs > mostMs + CLOCKS_AGREE_MS) return ownMs - mostMs;
+    return ownMs < leastMs - CLOCKS_AGREE_MS ? ownMs - leastMs : 0;
   }
 
   /** Recomputes the corrections of the local clock from the connected members' clock readings. `nowMs` is monotonic. */
@@ -93,6 +98,10 @@ export class MajorityClock {
     const least = readings.map(({ wallMs, heardMs }) => wallMs - heardMs).sort((a, b) => a - b);
     // A reading is rounded down to a millisecond.
     const most = readings.map(({ wallMs, requestedMs }) => wallMs + 1 - requestedMs).sort((a, b) => a - b);
+    this.#offsetOfMajority = {
+      leastMs: least[readings.length - majority] ?? NO_CORRECTION.fromMs,
+      mostMs: most[readings.length + 1 - majority] ?? NO_CORRECTION.toMs,
+    };
     this.#ttlStartCorrection = {
       fromMs: (least[majority - 2] ?? NO_CORRECTION.fromMs) - CLOCKS_AGREE_MS,
       belowMs: (most[majority - 2] ?? NO_CORRECTION.fromMs) - CLOCKS_AGREE_MS,

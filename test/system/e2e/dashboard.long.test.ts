@@ -92,10 +92,15 @@ test.serial('every view fits desktop and phone widths, and the ring shows zones 
   const url = `${manager?.url}/`;
   const db = await connect(clientUrl);
   await db.set('user:1', 'Ada');
+  await db.database(16).set('job:1', 'mail');
   await db.close();
+  const settings = ['17.max_memory 512MiB', '17.eviction allkeys-lru', '18.max_memory 64KiB'];
+  for (const words of settings)
+    await runMemDb(t, ['setting', ...`database.${words}`.split(' ')], { directory: dev.directory });
   const rest = screenshots === undefined ? async () => {} : await busy(clientUrl);
   await fitsEverywhere(t.log, browser, url, adminUrl, (overflow) => t.true(overflow <= 0));
   await rest();
+  await showsFullDatabase(t, browser, url, adminUrl, await dev.connect());
   await showsZones(t, browser, url, adminUrl);
   await showsLimit(t, browser, url, adminUrl, await dev.connect());
   t.is(await stopDev(dev), 0);
@@ -444,6 +449,7 @@ async function busy(url: string): Promise<() => Promise<void>> {
       const keys = Array.from({ length: 8 }, (_, index) => `load:${(at * 8 + index) % 5000}`);
       await Promise.all(keys.map((key) => (at % 4 === 0 ? first.set(key, 'x'.repeat(200)) : first.get(key))));
       if (at % 8 === 0) await first.counter('visits').add(1n);
+      await first.database(at % 3 === 0 ? 16 : 17).set(keys[0], 'x'.repeat(200));
     }
   };
   const loading = load();
@@ -453,6 +459,41 @@ async function busy(url: string): Promise<() => Promise<void>> {
     await Promise.all([first.close(), second.close()]);
   };
 }
+
+/** A database at its limit is listed, and the page is not called healthy. Its buttons can be seen at every width. */
+async function showsFullDatabase(
+  t: ExecutionContext,
+  browser: Browser,
+  url: string,
+  adminUrl: string,
+  db: Client,
+): Promise<void> {
+  const page = await openPage(browser);
+  await page.goto(url);
+  await page.getByLabel('Admin key').fill(adminUrl);
+  await page.keyboard.press('Enter');
+  await health(page, 'Healthy').waitFor();
+  const writes = Array.from({ length: 100 }, (_, at) => db.database(18).set(`k${at}`, 'x'.repeat(10_000)));
+  await Promise.allSettled(writes);
+  await health(page, 'Requests fail').waitFor();
+  await page.getByText(/operations a second fail with memory-full/).waitFor();
+  for (const width of [1920, 1400, 1200, 1024, 800, 400]) {
+    await page.setViewportSize({ width, height: 900 });
+    t.deepEqual(await page.evaluate(SCROLLING_TABLES), [], `at ${width} pixels`);
+  }
+  await page.getByRole('link', { name: 'Databases', exact: true }).click();
+  const cells = page.locator('tr', { has: page.getByRole('link', { name: 'Database 18' }) }).locator('td');
+  await page.getByRole('heading', { name: 'Databases', exact: true }).waitFor();
+  await cells.first().waitFor();
+  t.regex(
+    (await cells.allTextContents()).join('|'),
+    /^18\|6\|5[89]\.\d KiB\|64\.0 KiB\|noeviction\|node \d\|\d, \d, \d\|/,
+  );
+}
+
+const SCROLLING_TABLES = `[...document.querySelectorAll('.scrolls')]
+  .filter((one) => one.scrollWidth > one.clientWidth)
+  .map((one) => one.closest('.card').querySelector('h2').textContent)`;
 
 /** A full cluster is not healthy: the page names the limit, the remedy and the failures, at every width. */
 async function showsLimit(
@@ -489,6 +530,7 @@ async function showsLimit(
 const VIEWS = [
   ['key', '#/keys/user%3A1', 'Value, 3 bytes'],
   ['node', '#/nodes/3', 'Share of all replicas'],
+  ['databases', '#/databases', 'allkeys-lru'],
   ['dashboard', '#/', 'Partitions with all replicas'],
 ] as const;
 

@@ -29,7 +29,7 @@ export function Banner({ cluster, isUp }: { readonly cluster: Cluster | undefine
         </Notice>
       )}
       {warnings.length === 0 ? null : (
-        <Notice kind="warning" title="Near a limit">
+        <Notice kind="warning" title="Needs attention">
           <Sentences sentences={warnings} />
         </Notice>
       )}

@@ -7,11 +7,11 @@ import { useIsAdmin } from '../role.js';
 import { type Route, useRoute } from '../route.js';
 import type { Theme } from '../theme.js';
 import { ActivityView } from './activity-view.js';
-import { AtomicDatabases } from './atomic-databases.js';
 import { Banner } from './banner.js';
 import { LatencyChart, OperationsChart } from './charts.js';
 import { ConflictList } from './conflict-list.js';
 import { ConnectionsView } from './connections-view.js';
+import { BusiestDatabases, DatabasesView } from './databases.js';
 import { EventFeed } from './event-feed.js';
 import { KeyBrowser } from './key-browser.js';
 import { KeyExplorer } from './key-explorer.js';
@@ -90,11 +90,11 @@ export function Dashboard({ theme, onTheme, onLogout }: DashboardProps) {
           {route.view === 'cluster' ? (
             <>
               <Tiles cluster={cluster} />
+              <NodeTable nodes={nodes} />
+              <BusiestDatabases />
               <div class="columns wide-right">
                 <RingCard ring={ring} states={states} />
                 <div class="stack">
-                  <NodeTable nodes={nodes} />
-                  <AtomicDatabases cluster={cluster} />
                   <LastBackup cluster={cluster} />
                   <OperationsChart samples={samples} theme={theme} />
                 </div>
@@ -124,6 +124,7 @@ export function Dashboard({ theme, onTheme, onLogout }: DashboardProps) {
 /** The views of keys and clients. */
 function InspectionView({ route, cluster }: { readonly route: Route; readonly cluster: Cluster | undefined }) {
   const isAdmin = useIsAdmin();
+  if (route.view === 'databases') return <DatabasesView />;
   if (route.view === 'memory') return <MemoryView filter={route} />;
   if (route.view === 'activity') return <ActivityView />;
   if (route.view === 'slow') return <SlowView />;

@@ -54,7 +54,10 @@ export function TopBar({ cluster, isUp, theme, onTheme, onLogout }: TopBarProps)
 function shownHealth(cluster: Cluster | undefined, isUp: boolean): { readonly text: string; readonly tone: string } {
   // Without a connection the last known health may be out of date.
   if (!isUp) return { text: 'No connection', tone: 'critical' };
-  return cluster === undefined ? { text: 'Connecting', tone: '' } : HEALTH[cluster.health];
+  if (cluster === undefined) return { text: 'Connecting', tone: '' };
+  const failures = Object.values(cluster.failuresPerSecond).reduce((sum, rate) => sum + rate, 0);
+  // The cluster is sound, but an application is not served: it lacks a right, or its database is full.
+  return cluster.health === 'ok' && failures >= 1 ? { text: 'Requests fail', tone: 'warning' } : HEALTH[cluster.health];
 }
 
 /** Shows the theme that a click switches to: a moon in the light theme, a sun in the dark one. */

@@ -1,6 +1,8 @@
+import { describeDatabases } from '../../cluster/databases.js';
 import { describeCluster, describeRing } from '../../cluster/describe.js';
 import type { ManagerContext } from '../../context.js';
 import { POLL_MS } from '../../limits.js';
+import { databasesSchema } from '../../requests/database-schemas.js';
 import { ApiError } from '../../requests/problem.js';
 import { clusterSchema, eventsSchema, ringSchema, summarySchema } from '../../requests/schemas.js';
 import type { Api } from '../environment.js';
@@ -22,6 +24,14 @@ const ringRoute = route({
   responses: responses(ringSchema, 'partitions and their preference lists'),
 });
 
+const databasesRoute = route({
+  method: 'get',
+  path: '/databases',
+  operationId: 'listDatabases',
+  summary: 'The Redis databases that have keys, commands or a limit',
+  responses: responses(databasesSchema, 'keys, memory, limit, eviction, proposer, replicas and load of each'),
+});
+
 const summary = route({
   method: 'get',
   path: '/metrics/summary',
@@ -39,14 +49,19 @@ const events = route({
 });
 
 export function registerCluster(api: Api, { options, world, link, watcher, events: log }: ManagerContext): void {
+  const noAnswer = (): ApiError => new ApiError(503, 'unavailable', `No node has answered yet: ${link.lastError}`);
   api.openapi(clusterRoute, (context) => {
     const facts = { name: options.clusterName, lastError: link.lastError, nowMs: world.wallMs() };
     return context.json(describeCluster(watcher, facts), 200);
   });
   api.openapi(ringRoute, (context) => {
     const described = describeRing(watcher);
-    if (described === undefined) throw new ApiError(503, 'unavailable', `No node has answered yet: ${link.lastError}`);
+    if (described === undefined) throw noAnswer();
     return context.json(described, 200);
+  });
+  api.openapi(databasesRoute, (context) => {
+    if (watcher.topology === undefined) throw noAnswer();
+    return context.json(describeDatabases(watcher.nodes), 200);
   });
   api.openapi(summary, (context) => {
     const samples = watcher.rates.samples.map((sample) => ({ ...sample, nodes: { ...sample.nodes } }));
