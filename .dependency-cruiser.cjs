@@ -55,7 +55,7 @@ const innerLayers = [
     folder: 'src/redis',
     layers: [
       'sentinel',
-      '(endpoint|fast-path|admin)',
+      '(endpoint|fast-path|admin|cluster)',
       'admission',
       'blocking',
       'events',

@@ -75,6 +75,7 @@ spec:
   selector: { app: memdb }
   ports:
     - { name: redis, port: 6379 }
+    - { name: redis-cluster, port: 7000 }
 ---
 apiVersion: v1
 kind: Service
@@ -293,6 +294,7 @@ spec:
             - { name: http, containerPort: 10100 }
             - { name: redis, containerPort: 6379 }
             - { name: sentinel, containerPort: 26379 }
+            - { name: redis-cluster, containerPort: 7000 }
           env:
             - { name: NAMESPACE, valueFrom: { fieldRef: { fieldPath: metadata.namespace } } }
             - { name: MEMDB_CLUSTER_SEEDS, value: "memdb-0.memdb.$(NAMESPACE).svc.cluster.local:10000,memdb-1.memdb.$(NAMESPACE).svc.cluster.local:10000,memdb-2.memdb.$(NAMESPACE).svc.cluster.local:10000" }
@@ -307,6 +309,8 @@ spec:
             - { name: MEMDB_NODE_PROCESSES, value: "1" }
             - { name: MEMDB_REDIS_LISTEN, value: "[::]:6379" }
             - { name: MEMDB_REDIS_SENTINEL_LISTEN, value: "[::]:26379" }
+            - { name: MEMDB_REDIS_CLUSTER_LISTEN, value: "[::]:7000" }
+            - { name: MEMDB_REDIS_CLUSTER_ADVERTISE, value: "memdb-redis.$(NAMESPACE).svc.cluster.local:7000" }
             # Two thirds of what the memory limit leaves beyond 384 MiB for each process.
             - { name: MEMDB_STORAGE_MAX_MEMORY, value: 1109MiB }
           # Reading the log takes as long as there is data.

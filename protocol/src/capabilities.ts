@@ -51,6 +51,8 @@ const FIRST_FORMATS = {
   handOvers: 5,
   /** An atomic database can have a limit, and a topology packs the settings of all of them. */
   databaseLimits: 5,
+  /** A node announces its port for clients of Redis Cluster. */
+  shardPorts: 5,
 } as const;
 
 export type Capabilities = Readonly<Record<keyof typeof FIRST_FORMATS, boolean>>;

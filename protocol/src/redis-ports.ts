@@ -6,10 +6,13 @@ import { ADDRESS_BYTES_MAX } from './limits.js';
 export interface RedisPorts {
   readonly data: string;
   readonly sentinel: string;
+  /** The port for clients of Redis Cluster. Only a cluster with the capability `shardPorts` may send one. */
+  readonly cluster: string;
 }
 
-export function encodeRedisPorts({ data, sentinel }: RedisPorts): Uint8Array {
-  return new BodyWriter().string(data).string(sentinel).finish();
+export function encodeRedisPorts({ data, sentinel, cluster }: RedisPorts): Uint8Array {
+  const body = new BodyWriter().string(data).string(sentinel);
+  return (cluster === '' ? body : body.string(cluster)).finish();
 }
 
 /** Throws ProtocolError if the body is malformed. */
@@ -17,6 +20,7 @@ export function decodeRedisPorts(bytes: Uint8Array, view: DataView, start: numbe
   const reader = new BodyReader('redisPorts', bytes, view, start, end);
   const data = reader.string(ADDRESS_BYTES_MAX, 'data address');
   const sentinel = reader.string(ADDRESS_BYTES_MAX, 'sentinel address');
+  const cluster = reader.at < end ? reader.string(ADDRESS_BYTES_MAX, 'cluster address') : '';
   reader.finish();
-  return { data, sentinel };
+  return { data, sentinel, cluster };
 }

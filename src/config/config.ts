@@ -74,6 +74,10 @@ export interface MemDbConfig {
     /** The Sentinel port; undefined if it is off. */
     readonly sentinelListen: Address | undefined;
     readonly sentinelAuth: boolean;
+    /** The port for clients of Redis Cluster; undefined if it is off. */
+    readonly clusterListen: Address | undefined;
+    /** A load balancer before that port of all nodes. */
+    readonly clusterAdvertise: Address | undefined;
   };
   /** Settings that only `memdb manager` reads. */
   readonly manager: {

@@ -114,9 +114,15 @@ export function checkCrossSettingRules(config: MemDbConfig, machine: MachineFact
         'set node.advertise to the address that other nodes and clients reach',
     });
   }
-  if (redis.advertise !== undefined && isWildcard(redis.advertise.host)) {
-    const message = `redis.advertise = "${formatAddress(redis.advertise)}" cannot be dialed: set the address that clients reach`;
-    broken.push({ key: 'redis.advertise', message });
+  const advertised = { 'redis.advertise': redis.advertise, 'redis.cluster_advertise': redis.clusterAdvertise };
+  for (const [key, address] of Object.entries(advertised)) {
+    if (address === undefined || !isWildcard(address.host)) continue;
+    const message = `${key} = "${formatAddress(address)}" cannot be dialed: set the address that clients reach`;
+    broken.push({ key, message });
+  }
+  if (redis.clusterAdvertise !== undefined && redis.clusterListen === undefined) {
+    const message = 'redis.cluster_advertise is set, but redis.cluster_listen is "off": set the port that it leads to';
+    broken.push({ key: 'redis.cluster_advertise', message });
   }
   if (redis.sentinelListen !== undefined && redis.listen === undefined) {
     const message = 'redis.sentinel_listen is set, but redis.listen is "off": Sentinel needs a Redis port to name';
@@ -162,7 +168,12 @@ export function checkCrossSettingRules(config: MemDbConfig, machine: MachineFact
 
 /** By setting: the addresses that a server listens on once, however many processes it has. */
 function portsOfWholeServer({ node, redis }: MemDbConfig): Record<string, Address | undefined> {
-  return { 'node.http': node.http, 'redis.listen': redis.listen, 'redis.sentinel_listen': redis.sentinelListen };
+  return {
+    'node.http': node.http,
+    'redis.listen': redis.listen,
+    'redis.sentinel_listen': redis.sentinelListen,
+    'redis.cluster_listen': redis.clusterListen,
+  };
 }
 
 /** Checks the additional rules for a server with several processes. */

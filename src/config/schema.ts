@@ -252,7 +252,7 @@ const redisSettings = {
     'advertise',
     kind.addressOr('listen'),
     null,
-    'the address that Sentinel names for this node; by default `listen`, with the host of `node.advertise` for every interface',
+    'the address that Sentinel names for this node; by default `listen`, with the host of `node.advertise` for every interface. Its host also stands in the map for clients of Redis Cluster',
   ),
   sentinelListen: redis<Address | null>(
     'sentinel_listen',
@@ -261,6 +261,18 @@ const redisSettings = {
     'where Redis clients ask for a live node; the usual port is 26379',
   ),
   sentinelAuth: redis('sentinel_auth', kind.flag, true, 'whether the Sentinel port asks for the Redis password'),
+  clusterListen: redis<Address | null>(
+    'cluster_listen',
+    kind.addressOr('off'),
+    null,
+    'where clients of Redis Cluster connect, such as port 7000',
+  ),
+  clusterAdvertise: redis<Address | null>(
+    'cluster_advertise',
+    kind.addressOr('nodes'),
+    null,
+    'a load balancer before the `cluster_listen` of all nodes; the map of the cluster then names only this address',
+  ),
 };
 
 const managerSettings = {
@@ -356,6 +368,8 @@ export function assembleConfig(read: ReadSetting, machine: MachineFacts): MemDbC
       listen: redis.listen ?? undefined,
       advertise: redis.advertise ?? undefined,
       sentinelListen: redis.sentinelListen ?? undefined,
+      clusterListen: redis.clusterListen ?? undefined,
+      clusterAdvertise: redis.clusterAdvertise ?? undefined,
     },
     manager: {
       ...manager,

@@ -60,7 +60,7 @@ export function unencryptedWarning(
   tls: { readonly acceptsPlain: boolean } | undefined,
 ): string | undefined {
   if (tls?.acceptsPlain === false) return undefined;
-  const open = [node.listen, node.http, redis.listen, redis.sentinelListen]
+  const open = [node.listen, node.http, redis.listen, redis.sentinelListen, redis.clusterListen]
     .filter((address) => address !== undefined)
     .filter(({ host }) => !isLoopback(host));
   if (open.length === 0) return undefined;

@@ -10,6 +10,9 @@ import { type NodeTls, registerTlsMetrics } from './node-tls.js';
 
 const REDIS_TLS_REQUIRED_REPLY = '-ERR this node speaks TLS: connect with rediss:// in place of redis://\r\n';
 
+/** The ports that a supervisor shares between its processes. */
+export type SharedPort = 'redis' | 'cluster';
+
 /** The transports for a node's incoming and outgoing connections. */
 export interface NodeTransports {
   readonly nodes: Transport;
@@ -17,6 +20,8 @@ export interface NodeTransports {
    * The transport for the Redis port. If it refuses a connection without TLS, it replies with a Redis error message.
    */
   readonly redis: Transport;
+  /** Like `redis`, for clients of Redis Cluster. */
+  readonly cluster: Transport;
   /** Like `redis`, but always with a listening socket of its own. */
   readonly sentinel: Transport;
 }
@@ -29,13 +34,14 @@ export function makeTransports(
   tls: NodeTls | undefined,
   telemetry: Telemetry,
   nowMs: () => number,
-  listenRedis?: ListenTcp,
+  listenRedis?: Readonly<Record<SharedPort, ListenTcp>>,
 ): NodeTransports {
   const acceptFailed = (error: Error): void => telemetry.log('warn', 'accept-failed', { message: error.message });
   if (tls === undefined)
     return {
       nodes: new TcpTransport({ acceptFailed }),
-      redis: new TcpTransport({ acceptFailed, listen: listenRedis, readBytes: REDIS_READ_BYTES }),
+      redis: new TcpTransport({ acceptFailed, listen: listenRedis?.redis, readBytes: REDIS_READ_BYTES }),
+      cluster: new TcpTransport({ acceptFailed, listen: listenRedis?.cluster, readBytes: REDIS_READ_BYTES }),
       sentinel: new TcpTransport({ acceptFailed }),
     };
   const { credentials, acceptsPlain } = tls;
@@ -52,5 +58,10 @@ export function makeTransports(
       },
     });
   const redisAnswer = Buffer.from(REDIS_TLS_REQUIRED_REPLY);
-  return { nodes: make(tlsWantedFrame()), redis: make(redisAnswer, listenRedis), sentinel: make(redisAnswer) };
+  return {
+    nodes: make(tlsWantedFrame()),
+    redis: make(redisAnswer, listenRedis?.redis),
+    cluster: make(redisAnswer, listenRedis?.cluster),
+    sentinel: make(redisAnswer),
+  };
 }

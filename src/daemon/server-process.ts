@@ -30,7 +30,7 @@ import type { CliIo } from '../terminal/cli-io.js';
 import { markAsLeft } from './left-directory.js';
 import { loadKeys } from './load-keys.js';
 import { loadNodeTls, type NodeTls, unencryptedWarning } from './node-tls.js';
-import { makeTransports } from './node-transports.js';
+import { makeTransports, type SharedPort } from './node-transports.js';
 import type { ProcessHealth } from './processes/assignment.js';
 import { planReload, tryReload } from './reload.js';
 import { onStopSignals, serveHealth } from './server-controls.js';
@@ -56,7 +56,7 @@ export interface ServerProcessOptions {
   /** Set if this is one of several processes of a server. The supervisor then owns the http and Redis ports. */
   readonly supervised?: {
     readonly part: ServerPart;
-    readonly listenRedis: ListenTcp;
+    readonly listenRedis: Readonly<Record<SharedPort, ListenTcp>>;
     readonly isRedisPortOpen: () => boolean;
     readonly shareScript: (source: Uint8Array) => Promise<void>;
     /** Drains the whole server. */
@@ -141,7 +141,7 @@ export class ServerProcess {
         this.#clusterLogLevel = logLevel;
         telemetry.setLevel(logLevel ?? this.#config.log.level);
       },
-      redis: redis.listen && {
+      redis: (redis.listen ?? redis.clusterListen) && {
         listen: redis.listen,
         transport: transports.redis,
         clientKeys,
@@ -153,8 +153,16 @@ export class ServerProcess {
             advertisedHost: advertised.sentinel.host,
             transport: transports.sentinel,
             requiresPassword: redis.sentinelAuth,
-            isDataPortOpen: supervised?.isRedisPortOpen ?? (() => true),
           },
+        cluster: redis.clusterListen &&
+          advertised.cluster && {
+            listen: redis.clusterListen,
+            transport: transports.cluster,
+            advertise: advertised.cluster,
+            isBalanced: redis.clusterAdvertise !== undefined,
+            isEncrypted: tls !== undefined,
+          },
+        arePortsOpen: supervised?.isRedisPortOpen,
       },
       part: supervised?.part,
       process: new OwnProcess(

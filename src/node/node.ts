@@ -367,24 +367,29 @@ export class Node {
       limits: () => this.#settings.limits,
     });
     this.#redis = server;
-    server.listen(redis.listen, (error, bound) => {
-      if (error === undefined) telemetry.log('info', 'listening-redis', { address: formatAddress(bound) });
-      const { sentinel } = redis;
-      if (error !== undefined || sentinel === undefined || this.#phase !== 'running') {
-        done(error && new ListenFailure('redis.listen', redis.listen, error));
+    const listenAtOtherPorts = (): void => {
+      if ((redis.sentinel ?? redis.cluster) === undefined || this.#phase !== 'running') {
+        done();
         return;
       }
       this.#sentinel = new Sentinel(this, {
         ports: this.#options,
         redis,
-        sentinel,
         server,
         peers: serving.redisPorts,
         turn: this.#turn,
         connectionsMax: () => this.#settings.limits.connectionsMax,
       });
       this.#sentinel.start(done);
-    });
+    };
+    const { listen } = redis;
+    if (listen === undefined) listenAtOtherPorts();
+    else
+      server.listen(listen, (error, bound) => {
+        if (error !== undefined) return done(new ListenFailure('redis.listen', listen, error));
+        telemetry.log('info', 'listening-redis', { address: formatAddress(bound) });
+        listenAtOtherPorts();
+      });
   }
 
   #makeBootstrap(onBootstrapped: (topology: WireTopology) => void): Bootstrap {

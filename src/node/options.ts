@@ -73,13 +73,28 @@ export interface NodePorts {
 
 /** Options of the endpoint for Redis clients, such as its address and the authentication keys that it accepts. */
 export interface RedisOptions {
-  readonly listen: Address;
+  /** Undefined if only the port for clients of Redis Cluster is on. */
+  readonly listen: Address | undefined;
   readonly transport: Transport;
   readonly clientKeys: () => readonly { readonly id: string; readonly secret: Uint8Array }[];
   /** Sends a Lua script that a client has loaded to the server's other processes; resolves once they have it. */
   readonly shareScript?: ((source: Uint8Array) => Promise<void>) | undefined;
   /** Undefined turns Sentinel off. */
   readonly sentinel?: SentinelOptions | undefined;
+  /** Undefined turns the port for clients of Redis Cluster off. */
+  readonly cluster?: ShardPortOptions | undefined;
+  /** Whether the Redis ports accept connections; default: true. A supervisor opens them only once all its processes have started. */
+  readonly arePortsOpen?: (() => boolean) | undefined;
+}
+
+export interface ShardPortOptions {
+  readonly listen: Address;
+  readonly transport: Transport;
+  /** Where clients reach this port. */
+  readonly advertise: Address;
+  /** Whether that is a load balancer before all nodes. */
+  readonly isBalanced: boolean;
+  readonly isEncrypted: boolean;
 }
 
 /** Options of Sentinel, through which Redis clients find a live node. */
@@ -92,8 +107,6 @@ export interface SentinelOptions {
   readonly advertisedHost: string;
   readonly transport: Transport;
   readonly requiresPassword: boolean;
-  /** Whether the Redis port accepts connections. A supervisor opens it only once all its processes have started. */
-  readonly isDataPortOpen: () => boolean;
 }
 
 export interface NodeOptions extends NodePorts {

@@ -1,4 +1,4 @@
-import type { WireTopology } from '@memdb/protocol';
+import { capabilitiesOf, formatOf, type WireTopology } from '@memdb/protocol';
 import type { RedisPorts } from '@memdb/protocol/internal';
 import { nodeOf } from '../cluster/epochs/epoch-roles.js';
 import { NO_REDIS_PORTS, type PeerRedisPorts } from '../cluster/gossip/peer-redis-ports.js';
@@ -10,14 +10,14 @@ import type { RedisServer } from '../redis/endpoint/redis-server.js';
 import type { LiveNode, SentinelView } from '../redis/sentinel/live-nodes.js';
 import { SentinelServer } from '../redis/sentinel/sentinel-server.js';
 import { ListenFailure } from './listen-failure.js';
-import type { NodeOptions, RedisOptions, SentinelOptions } from './options.js';
+import type { NodeOptions, RedisOptions } from './options.js';
 import { diskProblem, isCutOffMember, reachesMajority } from './readiness.js';
+import { shardPortOf } from './shard-map.js';
 import type { NodeState } from './status.js';
 
 export interface SentinelDependencies {
   readonly ports: NodeOptions;
   readonly redis: RedisOptions;
-  readonly sentinel: SentinelOptions;
   readonly server: RedisServer;
   readonly peers: PeerRedisPorts;
   readonly turn: Turn;
@@ -32,62 +32,84 @@ const AUTH_CHECK_TICKS = 5;
 
 /**
  * Keeps Redis clients at nodes that can serve them (docs/design/sentinel.md): it announces whether this node can,
- * gives the Sentinel port its view of the others, and disconnects the clients of a node that cannot.
+ * gives the ports of Sentinel and of cluster mode their view of the others, and disconnects the clients of a node that cannot.
  */
 export class Sentinel {
   readonly #node: NodeState;
   readonly #wiring: SentinelDependencies;
-  readonly #port: SentinelServer;
+  readonly #port: SentinelServer | undefined;
   /** The addresses that this node announces while it serves. */
   #ownPorts: RedisPorts = NO_REDIS_PORTS;
+  #ownPortsInOlderFormat: RedisPorts = NO_REDIS_PORTS;
+  /** The nodes that take Redis clients now, at any port. */
+  #live: readonly LiveNode[] = [];
   #view: SentinelView;
   #lastMajorityMs: number;
   #isCutOff = false;
   #isWithdrawn = false;
+  #isStopped = false;
   #ticks = 0;
   #timer: Timer | undefined;
 
   constructor(node: NodeState, wiring: SentinelDependencies) {
     this.#node = node;
     this.#wiring = wiring;
-    const { ports, redis, sentinel, turn, connectionsMax } = wiring;
+    const { ports, redis, turn, connectionsMax } = wiring;
     this.#lastMajorityMs = turn.nowMs;
     this.#view = this.#currentView();
-    this.#port = new SentinelServer({
-      ...sentinel,
-      clientKeys: redis.clientKeys,
-      telemetry: ports.telemetry,
-      turn,
-      connectionsMax,
-      view: () => this.#view,
-    });
+    this.#port =
+      redis.sentinel &&
+      new SentinelServer({
+        ...redis.sentinel,
+        clientKeys: redis.clientKeys,
+        telemetry: ports.telemetry,
+        turn,
+        connectionsMax,
+        view: () => this.#view,
+      });
   }
 
-  /** Call once the Redis endpoint listens. */
+  /** Opens the ports of Sentinel and of cluster mode. Call once the Redis endpoint listens. */
   start(done: (error?: Error) => void): void {
-    const { sentinel, server, ports } = this.#wiring;
-    const { listen, advertise, advertisedHost } = sentinel;
-    const begin = (sentinelAddress: string): void => {
+    const { redis, server } = this.#wiring;
+    const begin = (sentinel: string): void => {
+      const advertise = redis.sentinel?.advertise;
       // Port 0 asks for any port: the one that was bound is the one to advertise.
-      this.#ownPorts = {
-        data: formatAddress({ ...advertise, port: advertise.port || server.port }),
-        sentinel: sentinelAddress,
-      };
+      const data = advertise === undefined ? '' : formatAddress({ ...advertise, port: advertise.port || server.port });
+      this.#ownPorts = { data, sentinel, cluster: server.shard?.address ?? '' };
+      this.#ownPortsInOlderFormat = { data, sentinel, cluster: '' };
       this.#tick();
       done();
     };
-    if (listen === undefined) {
-      begin('');
-      return;
-    }
-    this.#port.listen(listen, (error, bound) => {
-      if (error !== undefined) {
-        done(new ListenFailure('redis.sentinel_listen', listen, error));
-        return;
-      }
-      ports.telemetry.log('info', 'listening-sentinel', { address: formatAddress(bound) });
-      begin(formatAddress({ host: advertisedHost, port: bound.port }));
-    });
+    this.#listenForShard(done, () => (this.#isStopped ? done() : this.#listenAsSentinel(done, begin)));
+  }
+
+  #listenForShard(fail: (error: Error) => void, next: () => void): void {
+    const { redis, server, ports } = this.#wiring;
+    const { cluster } = redis;
+    if (cluster === undefined) next();
+    else
+      server.listenForShard(
+        cluster,
+        (bound) => shardPortOf(this.#node, cluster, bound, () => this.#liveNodes()),
+        (error, bound) => {
+          if (error !== undefined) return fail(new ListenFailure('redis.cluster_listen', cluster.listen, error));
+          ports.telemetry.log('info', 'listening-redis-cluster', { address: formatAddress(bound) });
+          next();
+        },
+      );
+  }
+
+  #listenAsSentinel(fail: (error: Error) => void, next: (address: string) => void): void {
+    const { redis, ports } = this.#wiring;
+    const { listen, advertisedHost = '' } = redis.sentinel ?? {};
+    if (listen === undefined || this.#port === undefined) next('');
+    else
+      this.#port.listen(listen, (error, bound) => {
+        if (error !== undefined) return fail(new ListenFailure('redis.sentinel_listen', listen, error));
+        ports.telemetry.log('info', 'listening-sentinel', { address: formatAddress(bound) });
+        next(formatAddress({ host: advertisedHost, port: bound.port }));
+      });
   }
 
   /** Has all sentinels name other nodes from now on, and calls `done` when clients have had the time to move. */
@@ -95,25 +117,29 @@ export class Sentinel {
     const { server, ports } = this.#wiring;
     this.#isWithdrawn = true;
     this.refresh();
-    if (server.connections === 0 || this.#view.nodes.length === 0) done();
+    if (server.connections === 0 || this.#live.length === 0) done();
     else ports.timers.start(MOVE_AWAY_MS, done);
   }
 
   stop(): void {
     if (this.#timer !== undefined) this.#wiring.ports.timers.stop(this.#timer);
     this.#timer = undefined;
-    this.#port.stop();
+    this.#isStopped = true;
+    this.#port?.stop();
   }
 
   /** Acts on the current state of the cluster. Runs at every tick, and should be called when a new epoch begins. */
   refresh(): void {
     const { peers, server, turn, ports } = this.#wiring;
     const { membership, topology, number } = this.#node;
-    peers.announce(membership?.links ?? [], this.#portsToAnnounce());
+    const own = this.#portsToAnnounce();
+    const isWhole = own === NO_REDIS_PORTS || (topology !== undefined && capabilitiesOf(formatOf(topology)).shardPorts);
+    peers.announce(membership?.links ?? [], isWhole || own.cluster === '' ? own : this.#ownPortsInOlderFormat);
+    this.#live = this.#liveNodes();
     const view = this.#currentView();
     if (JSON.stringify(view) !== JSON.stringify(this.#view)) {
       this.#view = view;
-      this.#port.onView(view);
+      this.#port?.onView(view);
     }
     if (reachesMajority(this.#node)) this.#lastMajorityMs = turn.nowMs;
     const isCutOff = turn.nowMs - this.#lastMajorityMs > MAJORITY_LOST_MS;
@@ -123,31 +149,41 @@ export class Sentinel {
     }
     this.#isCutOff = isCutOff;
     if (isCutOff) server.closeWritingConnections();
-    else if (isLeaving(topology, number) && view.nodes.length !== 0) server.closeConnections();
+    else if (isLeaving(topology, number) && this.#live.length !== 0) server.closeConnections();
   }
 
   readonly #tick = (): void => {
     this.refresh();
-    if (++this.#ticks % AUTH_CHECK_TICKS === 0) this.#port.closeUnauthorizedSessions();
+    if (++this.#ticks % AUTH_CHECK_TICKS === 0) this.#port?.closeUnauthorizedSessions();
     this.#timer = this.#wiring.ports.timers.start(TICK_MS, this.#tick);
   };
 
   #portsToAnnounce(): RedisPorts {
-    const takesClients = !this.#isWithdrawn && this.#wiring.sentinel.isDataPortOpen() && reachesMajority(this.#node);
+    const takesClients =
+      !this.#isWithdrawn && this.#wiring.redis.arePortsOpen?.() !== false && reachesMajority(this.#node);
     return takesClients && diskProblem(this.#node) === undefined ? this.#ownPorts : NO_REDIS_PORTS;
   }
 
-  #currentView(): SentinelView {
-    const { topology, membership, uuid: selfUuid, config } = this.#node;
-    const members = (topology?.nodes ?? []).filter(
+  get #members(): WireTopology['nodes'] {
+    const { topology } = this.#node;
+    return (topology?.nodes ?? []).filter(
       ({ number, standing }) => standing === 'member' && !isLeaving(topology, number),
     );
-    const nodes = (reachesMajority(this.#node) ? members : []).flatMap(({ number, uuid, zone }): LiveNode[] => {
+  }
+
+  #liveNodes(): LiveNode[] {
+    const { membership, uuid: selfUuid } = this.#node;
+    return (reachesMajority(this.#node) ? this.#members : []).flatMap(({ number, uuid, zone }): LiveNode[] => {
       const ports = uuid === selfUuid ? this.#portsToAnnounce() : this.#wiring.peers.of(uuid);
       const serves = membership?.reachable(number) === true && !isCutOffMember(this.#node, number);
-      return ports.data !== '' && serves ? [{ ...ports, uuid, zone }] : [];
+      return (ports.data !== '' || ports.cluster !== '') && serves ? [{ ...ports, uuid, zone }] : [];
     });
-    const zones = [...new Set(members.map(({ zone }) => zone))].filter((zone) => zone !== '');
+  }
+
+  #currentView(): SentinelView {
+    const { uuid: selfUuid, config } = this.#node;
+    const nodes = this.#live.filter(({ data }) => data !== '');
+    const zones = [...new Set(this.#members.map(({ zone }) => zone))].filter((zone) => zone !== '');
     return { clusterName: config.cluster.name, selfUuid, zones, nodes };
   }
 }

@@ -886,6 +886,10 @@ test('redis-url finds an installed node by its configuration, or by keys file an
     tls: config('[::1]:6379', '[tls]\ncert = "c"\nkey = "d"\n'),
     off: config('off'),
     sentinel: config('*:6379', 'sentinel_listen = "*:26379"\nadvertise = "db1:7000"\nsentinel_auth = false\n'),
+    cluster: config('off', 'cluster_listen = "*:7000"\n'),
+    balanced: config('off', 'cluster_listen = "*:7000"\ncluster_advertise = "lb:7001"\n'),
+    unled: config('off', 'cluster_advertise = "lb:7001"\n'),
+    ranged: Buffer.from(`${key('shop', 'client')}atomic_from = 32\n`),
     lone: config('off', 'sentinel_listen = "*:26379"\n'),
   };
   const urlOf = async (...words: string[]): Promise<string> => {
@@ -906,4 +910,9 @@ test('redis-url finds an installed node by its configuration, or by keys file an
   t.regex(await urlOf('--config', 'sentinel', '--sentinel'), /^name +memdb\nsentinels +db1:26379\nusername +app\n/);
   t.regex(await urlOf('--config', 'plain', '--sentinel'), /redis\.sentinel_listen of the installed node is "off"/);
   t.regex(await urlOf('--config', 'lone', '--sentinel'), /Sentinel needs a Redis port/);
+  t.is(await urlOf('--config', 'cluster', '--cluster'), 'redis://app:PASSWORD@10.0.0.1:7000');
+  t.is(await urlOf('--config', 'balanced', '--cluster', '--atomic'), 'redis://app:PASSWORD@lb:7001');
+  t.regex(await urlOf('--config', 'plain', '--cluster'), /redis\.cluster_listen of the installed node is "off"/);
+  t.regex(await urlOf('--config', 'unled', '--cluster'), /redis\.cluster_advertise is set, but/);
+  t.is(await urlOf('--keys', 'ranged', '--address', 'db:1', '--atomic'), 'redis://shop:PASSWORD@db:1');
 });

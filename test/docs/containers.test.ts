@@ -32,7 +32,7 @@ test('nodes and manager of the manifest load their settings without a warning, a
     const { node, redis, manager } = config;
     const listeners =
       container.args[0] === 'server'
-        ? [node.listen, node.http, redis.listen, redis.sentinelListen]
+        ? [node.listen, node.http, redis.listen, redis.sentinelListen, redis.clusterListen]
         : [manager.listen, manager.grpcListen];
     for (const listener of listeners) t.is(listener?.host, '::', 'IPv4 and IPv6');
     if (container.args[0] === 'server') t.deepEqual(config.node.advertise, config.cluster.seeds[0]);

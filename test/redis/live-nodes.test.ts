@@ -2,7 +2,13 @@ import test from 'ava';
 import { type LiveNode, masterFor, masterNames, type SentinelView } from '../../src/redis/sentinel/live-nodes.js';
 import { eventsBetween } from '../../src/redis/sentinel/sentinel-events.js';
 
-const node = (name: string, zone: string): LiveNode => ({ uuid: name, zone, data: `${name}:1`, sentinel: `${name}:2` });
+const node = (name: string, zone: string): LiveNode => ({
+  uuid: name,
+  zone,
+  data: `${name}:1`,
+  cluster: '',
+  sentinel: `${name}:2`,
+});
 const [a1, a2, b1] = [node('a1', 'a'), node('a2', 'a'), node('b1', 'b')];
 const viewOf = (...nodes: LiveNode[]): SentinelView => ({
   clusterName: 'shop',

@@ -53,6 +53,10 @@ redis:
 sentinel:
   enabled: true
 
+# Port 7000 of the service NAME-redis, for clients of Redis Cluster. It needs redis.enabled.
+redisCluster:
+  enabled: true
+
 # The service NAME-manager: dashboard and HTTP on port 8080, gRPC on 8081.
 manager:
   enabled: true

@@ -56,6 +56,8 @@ export interface ClusterFile {
   readonly redisUrl: string | null;
   /** Absent if no node has a Sentinel port. */
   readonly sentinel?: ClusterFileSentinel;
+  /** The "host:port" of each node for clients of Redis Cluster. Earlier versions wrote none. */
+  readonly redisCluster?: readonly string[];
   readonly manager: ClusterFileManager | null;
   /** The HTTP data endpoint. The manager serves it, so it is absent if no manager runs. */
   readonly http?: ClusterFileHttp;
@@ -85,15 +87,25 @@ export function parseClusterFile(text: string): ClusterFile | undefined {
     ...(hasStrings(http, 'url', 'token') && { http }),
     ...(hasStrings(grpc, 'address', 'token') && { grpc }),
   };
-  return { clientUrl, adminUrl, redisUrl, ...(isSentinel(sentinel) && { sentinel }), manager, ...data, nodes };
+  const shard = isStrings(value.redisCluster) && { redisCluster: value.redisCluster };
+  return {
+    clientUrl,
+    adminUrl,
+    redisUrl,
+    ...(isSentinel(sentinel) && { sentinel }),
+    ...shard,
+    manager,
+    ...data,
+    nodes,
+  };
 }
 
 function isSentinel(value: unknown): value is ClusterFileSentinel {
-  return (
-    hasStrings(value, 'name') &&
-    Array.isArray(value.addresses) &&
-    value.addresses.every((one) => typeof one === 'string')
-  );
+  return hasStrings(value, 'name') && isStrings(value.addresses);
+}
+
+function isStrings(value: unknown): value is string[] {
+  return Array.isArray(value) && value.every((one) => typeof one === 'string');
 }
 
 function isManager(value: unknown): value is ClusterFileManager {

@@ -38,7 +38,7 @@ export function registerDev(program: Command, context: CliContext): void {
     .option('--data <dir>', 'where everything is kept', defaultDataDirectory)
     .option(
       '--port <port>',
-      'of node 1; node i takes port + i − 1, its http port is 100 above, that for clients of Redis 200, that of Sentinel 300',
+      'of node 1; node i takes port + i − 1, its http port is 100 above, that for clients of Redis 200, that of Sentinel 300, that for Redis Cluster 500',
       (text) => parseIntegerInRange(text, 1, 65_535),
       portDefault,
     )
@@ -92,7 +92,8 @@ async function runUntilStopped(
         running as unknown as JsonValue,
         clusterReadyMessage(running, options.data, commandName(context.io)),
       );
-      for (const plan of plans) if (plan.sentinel === undefined) report.note(noRedisPortMessage(plan));
+      for (const plan of plans)
+        if (plan.sentinel === undefined || plan.cluster === undefined) report.note(noRedisPortMessage(plan));
       if (running.manager !== null && running.grpc === undefined) {
         report.note(noGrpcPortMessage(options.managerPort ?? managerPortDefault));
       }

@@ -1,8 +1,9 @@
 import { join } from 'node:path';
-import type { Command } from 'commander';
+import { type Command, Option } from 'commander';
 import { type Address, formatAddress, parseAddress } from '../../config/address.js';
 import { type KeyRing, parseKeys, type SharedKey } from '../../config/key-ring.js';
 import { advertisedRedisPorts } from '../../config/redis-ports.js';
+import { rangeOf } from '../../model/rights.js';
 import { redisPassword } from '../../redis/endpoint/password.js';
 import { CliError, ExitCode } from '../../terminal/cli-error.js';
 import type { CliIo } from '../../terminal/cli-io.js';
@@ -25,6 +26,14 @@ interface RedisUrlOptions {
   readonly key?: string;
   readonly atomic?: true;
   readonly sentinel?: true;
+  readonly cluster?: true;
+}
+
+/** What a client needs to connect. The URL names the first address. */
+interface RedisAccess {
+  readonly key: SharedKey;
+  readonly addresses: readonly Address[];
+  readonly tls: boolean;
 }
 
 /** What a client needs to connect through Sentinel. */
@@ -52,26 +61,71 @@ export function registerRedisUrl(program: Command, context: CliContext): void {
       '--sentinel',
       'print what a client needs to find a live node through Sentinel; --address is then a sentinel',
     )
-    .action(({ atomic, ...options }: RedisUrlOptions) => {
+    .addOption(
+      new Option(
+        '--cluster',
+        'print the URL for clients of Redis Cluster; --address is then that of redis.cluster_listen',
+      ).conflicts('sentinel'),
+    )
+    .action(({ atomic, cluster, ...options }: RedisUrlOptions) => {
+      const { io, report } = context;
       const isOfDev = Object.keys(options).every((option) => option === 'key' || option === 'sentinel');
       if (options.sentinel === true) {
-        const ofDev = isOfDev ? sentinelsOfDevCluster(options.key, context.io) : undefined;
+        const ofDev = isOfDev ? sentinelsOfDevCluster(options.key, io) : undefined;
         printSentinels(ofDev ?? sentinelOfInstalledNode(options, context), atomic, context);
         return;
       }
-      const base =
-        (isOfDev ? redisUrlOfDevCluster(options.key, context.io) : undefined) ??
-        redisUrlOfInstalledNode(options, context.io);
-      const url = atomic ? `${base}/${ATOMIC_DATABASE}` : base;
-      const { protocol, username, password, hostname, port } = new URL(url);
-      const host = hostname.replace(/^\[(.*)\]$/, '$1');
-      const document = { url, host, port: Number(port), username, password, tls: protocol === 'rediss:' };
-      context.report.result({ ...document, ...(atomic && { database: ATOMIC_DATABASE }) }, `${url}\n`);
+      const { key, addresses, tls } = cluster
+        ? ((isOfDev ? shardOfDevCluster(options.key, io) : undefined) ?? shardOfInstalledNode(options, context))
+        : ((isOfDev ? redisOfDevCluster(options.key, io) : undefined) ?? redisOfInstalledNode(options, io));
+      const database = cluster ? undefined : databaseToSelect(key, atomic);
+      const url = redisUrl(key, addresses[0], tls) + (database === undefined ? '' : `/${database}`);
+      const document = { url, ...addresses[0], username: key.id, password: redisPassword(key.secret), tls };
+      const nodes = cluster && { nodes: addresses.map((one) => ({ ...one })) };
+      report.result({ ...document, ...(database !== undefined && { database }), ...nodes }, `${url}\n`);
     });
 }
 
-/** The Redis URL of the running development cluster; undefined if none runs. */
-function redisUrlOfDevCluster(keyId: string | undefined, io: CliIo): string | undefined {
+/** All databases of a key with `atomic_from` are atomic, and it has no database 16. */
+function databaseToSelect({ rights }: SharedKey, atomic: true | undefined): number | undefined {
+  return atomic && rangeOf(rights).isAll ? ATOMIC_DATABASE : undefined;
+}
+
+/** Undefined if no development cluster runs. */
+function shardOfDevCluster(keyId: string | undefined, io: CliIo): RedisAccess | undefined {
+  const cluster = runningDevCluster(io);
+  if (cluster === undefined) return undefined;
+  const addresses = (cluster.redisCluster ?? []).flatMap((text) => parseAddress(text) ?? []);
+  if (addresses.length === 0) {
+    const message =
+      'the development cluster that runs here has no port for clients of Redis Cluster, since those ports were in use or an earlier version started it: stop it, and start it again with memdb dev, on another --port if they are still in use';
+    throw new CliError('no-redis', ExitCode.failed, message);
+  }
+  return { key: devKey(keyId, io), addresses, tls: false };
+}
+
+function shardOfInstalledNode(options: RedisUrlOptions, { io, report }: CliContext): RedisAccess {
+  const { address: given, ...others } = options;
+  const { config, keys } = requireInstalledNode(others, io);
+  const address = given === undefined ? advertisedRedisPorts(config).cluster : parseAddress(given);
+  if (address === undefined && given !== undefined)
+    throw new CliError('usage', ExitCode.usage, '--address must be "host:port", as in 10.0.0.1:7000');
+  if (address === undefined) {
+    const message =
+      'redis.cluster_listen of the installed node is "off". Set it on every node, as in "0.0.0.0:7000", and restart them; or pass --address if the node has that setting from elsewhere';
+    throw new CliError('no-redis', ExitCode.failed, message);
+  }
+  if (config.redis.clusterAdvertise === undefined)
+    report.note("memdb: give clients the other nodes' addresses too, so that they can start while this one is down");
+  return {
+    key: findKey(keys, options.key),
+    addresses: [address],
+    tls: options.tls ?? config.tls.certFile !== undefined,
+  };
+}
+
+/** Undefined if no development cluster runs. */
+function redisOfDevCluster(keyId: string | undefined, io: CliIo): RedisAccess | undefined {
   const url = runningDevCluster(io)?.redisUrl;
   if (url === null) {
     const message =
@@ -81,7 +135,7 @@ function redisUrlOfDevCluster(keyId: string | undefined, io: CliIo): string | un
   if (url === undefined) return undefined;
   // The stored URL has the key from when the cluster started, which may have been rotated since.
   const { hostname: host, port } = new URL(url);
-  return redisUrl(devKey(keyId, io), { host, port: Number(port) }, false);
+  return { key: devKey(keyId, io), addresses: [{ host, port: Number(port) }], tls: false };
 }
 
 function devKey(keyId: string | undefined, io: CliIo): SharedKey {
@@ -123,6 +177,7 @@ function printSentinels(
   { report }: CliContext,
 ): void {
   const password = redisPassword(key.secret);
+  const database = databaseToSelect(key, atomic);
   const rows = [
     ['name', name],
     ['sentinels', sentinels.map(formatAddress).join(',')],
@@ -130,7 +185,7 @@ function printSentinels(
     ['password', password],
     ['sentinel-password', password],
     ['tls', `${tls}`],
-    ...(atomic ? [['database', `${ATOMIC_DATABASE}`]] : []),
+    ...(database === undefined ? [] : [['database', `${database}`]]),
   ];
   const document = {
     name,
@@ -139,7 +194,7 @@ function printSentinels(
     password,
     sentinelPassword: password,
     tls,
-    ...(atomic && { database: ATOMIC_DATABASE }),
+    ...(database !== undefined && { database }),
   };
   report.result(document, textTable(rows));
 }
@@ -161,7 +216,7 @@ function requireInstalledNode(options: RedisUrlOptions, io: CliIo): InstalledNod
   return installed;
 }
 
-function redisUrlOfInstalledNode(options: RedisUrlOptions, io: CliIo): string {
+function redisOfInstalledNode(options: RedisUrlOptions, io: CliIo): RedisAccess {
   const installed = requireInstalledNode(options, io);
   const { redis, tls } = installed.config;
   // `--address` has become `redis.listen`, and overrides `redis.advertise`.
@@ -172,7 +227,11 @@ function redisUrlOfInstalledNode(options: RedisUrlOptions, io: CliIo): string {
       'clients of Redis cannot connect: redis.listen of the installed node is "off". Set it, as in "127.0.0.1:6379", and restart the node; or pass --address if the node has that setting from elsewhere';
     throw new CliError('no-redis', ExitCode.failed, message);
   }
-  return redisUrl(findKey(installed.keys, options.key), address, options.tls ?? tls.certFile !== undefined);
+  return {
+    key: findKey(installed.keys, options.key),
+    addresses: [address],
+    tls: options.tls ?? tls.certFile !== undefined,
+  };
 }
 
 function findKey(ring: KeyRing, id: string | undefined): SharedKey {

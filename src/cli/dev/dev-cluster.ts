@@ -8,7 +8,14 @@ import type { CliContext } from '../context/cli-context.js';
 import type { DevFiles } from './dev-files.js';
 import { DevManager } from './dev-manager.js';
 import { DevNode } from './dev-node.js';
-import { type DevManagerPlan, type DevNodePlan, redisUrlFor, sentinelsOf, urlFor } from './dev-plan.js';
+import {
+  clusterAddressesOf,
+  type DevManagerPlan,
+  type DevNodePlan,
+  redisUrlFor,
+  sentinelsOf,
+  urlFor,
+} from './dev-plan.js';
 import { commandName, nodeDiedMessage, restartText } from './dev-text.js';
 
 export interface DevClusterOptions {
@@ -54,6 +61,7 @@ export class DevCluster {
       adminUrl: urlFor('admin', keys, members),
       redisUrl: redisUrlFor(keys, members),
       ...(sentinel && { sentinel }),
+      redisCluster: clusterAddressesOf(members),
       ...(await manager),
       nodes: this.#nodes.map((node, offset) => node.describe(serving[offset])),
     };

@@ -15,6 +15,7 @@ import {
   parseClusterFile,
 } from '../cluster/cluster-file.js';
 import {
+  clusterAddressesOf,
   type DevManagerPlan,
   type DevNodePlan,
   dataTokenName,
@@ -122,12 +123,18 @@ export class DevFiles {
     });
   }
 
-  /** Adds a node and its sentinel to `cluster.json`. Does nothing if the cluster is not running. */
+  /** Adds a node and its Redis ports to `cluster.json`. Does nothing if the cluster is not running. */
   addToCluster(node: ClusterFileNode, plan: DevNodePlan): void {
     const added = sentinelsOf([plan]);
     this.#updateClusterFileIfRunning((cluster) => {
       const addresses = [...(cluster.sentinel?.addresses ?? []), ...(added?.addresses ?? [])];
-      return { ...cluster, ...(added && { sentinel: { ...added, addresses } }), nodes: [...cluster.nodes, node] };
+      const redisCluster = [...(cluster.redisCluster ?? []), ...clusterAddressesOf([plan])];
+      return {
+        ...cluster,
+        ...(added && { sentinel: { ...added, addresses } }),
+        redisCluster,
+        nodes: [...cluster.nodes, node],
+      };
     });
   }
 

@@ -12,6 +12,8 @@ export const devNodesMax: number = httpPortDistance;
 /** A node's Redis port is this far above its data port. */
 const redisPortDistance = 200;
 const sentinelPortDistance = 300;
+/** Scripts often put the manager 400 above. */
+const clusterPortDistance = 500;
 const devClusterName = 'dev';
 export const portMax = 65_535;
 
@@ -35,6 +37,8 @@ export interface DevNodePlan {
   readonly redis: Address | undefined;
   /** The address of Sentinel; undefined if the port is not available, or `redis` is not. */
   readonly sentinel: Address | undefined;
+  /** The address for clients of Redis Cluster; undefined if the port is not available, or `redis` is not. */
+  readonly cluster: Address | undefined;
   readonly dataDir: string;
   readonly logFile: string;
   readonly configFile: string;
@@ -85,7 +89,7 @@ data_token_file = ${JSON.stringify(join(directory, dataTokenName))}
 
 /**
  * Assigns ports and paths to the nodes. Node i listens on `port` + i − 1; its HTTP port is 100 higher, its Redis
- * port 200 and its Sentinel port 300. Its files are in `DIR/node<i>`.
+ * port 200, its Sentinel port 300, and that for Redis Cluster 500. Its files are in `DIR/node<i>`.
  */
 export function planNodes(choice: DevLayoutOptions): DevNodePlan[] {
   const lastPort = choice.port + httpPortDistance + choice.nodes - 1;
@@ -129,9 +133,18 @@ export function sentinelPortOf(address: Address): number {
   return address.port + sentinelPortDistance;
 }
 
-function redisAddressesOf(address: Address): Pick<DevNodePlan, 'redis' | 'sentinel'> {
+/** Like `redisPortOf`, for clients of Redis Cluster. */
+export function clusterPortOf(address: Address): number {
+  return address.port + clusterPortDistance;
+}
+
+function redisAddressesOf(address: Address): Pick<DevNodePlan, 'redis' | 'sentinel' | 'cluster'> {
   const at = (port: number): Address | undefined => (port > portMax ? undefined : { host: loopback, port });
-  return { redis: at(redisPortOf(address)), sentinel: at(sentinelPortOf(address)) };
+  return {
+    redis: at(redisPortOf(address)),
+    sentinel: at(sentinelPortOf(address)),
+    cluster: at(clusterPortOf(address)),
+  };
 }
 
 function nodeFilePaths(
@@ -165,6 +178,7 @@ keys_file = ${JSON.stringify(keysFileOf(directory))}
 [redis]
 listen = ${JSON.stringify(plan.redis === undefined ? 'off' : formatAddress(plan.redis))}
 sentinel_listen = ${JSON.stringify(plan.sentinel === undefined ? 'off' : formatAddress(plan.sentinel))}
+cluster_listen = ${JSON.stringify(plan.cluster === undefined ? 'off' : formatAddress(plan.cluster))}
 `;
 }
 
@@ -200,6 +214,11 @@ export function redisUrlFor(keys: KeyRing, nodes: readonly DevNodePlan[]): strin
 export function sentinelsOf(nodes: readonly DevNodePlan[]): ClusterFileSentinel | undefined {
   const addresses = nodes.flatMap(({ sentinel }) => (sentinel === undefined ? [] : [formatAddress(sentinel)]));
   return addresses.length === 0 ? undefined : { name: devClusterName, addresses };
+}
+
+/** Where clients of Redis Cluster reach these nodes. */
+export function clusterAddressesOf(nodes: readonly DevNodePlan[]): string[] {
+  return nodes.flatMap(({ cluster }) => (cluster === undefined ? [] : [formatAddress(cluster)]));
 }
 
 function firstKey(role: KeyRole, keys: KeyRing): SharedKey {

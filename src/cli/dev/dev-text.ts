@@ -2,7 +2,7 @@ import type { CliIo } from '../../terminal/cli-io.js';
 import { shellWord } from '../../terminal/text-table.js';
 import { type ClusterFile, defaultDataDirectory } from '../cluster/cluster-file.js';
 import { ATOMIC_DATABASE } from '../cluster/redis-url.js';
-import { type DevNodePlan, portMax, redisPortOf, sentinelPortOf } from './dev-plan.js';
+import { clusterPortOf, type DevNodePlan, portMax, redisPortOf, sentinelPortOf } from './dev-plan.js';
 
 /**
  * The command to show in advice for running this program. `npx memdb` is suggested only where it resolves to this
@@ -34,7 +34,7 @@ export function clusterReadyMessage(cluster: ClusterFile, directory: string, mem
   const adminUrl = findsItself ? '' : ` --url '${cluster.adminUrl}'`;
   const adminKey = /^memdb:\/\/([^@]*)@/.exec(cluster.adminUrl)?.[1] ?? '';
   const last = members.at(-1);
-  const redis = cluster.redisUrl === null ? '' : redisText(cluster.redisUrl);
+  const redis = cluster.redisUrl === null ? '' : redisText(cluster.redisUrl, cluster.redisCluster);
   const http =
     cluster.http && `  curl -H 'Authorization: Bearer ${cluster.http.token}' '${cluster.http.url}/get?key=greeting'\n`;
   return `MemDB serves: ${members.length} ${members.length === 1 ? 'node' : 'nodes'}, data in ${directory}
@@ -54,18 +54,23 @@ Logs: ${directory}/node1/memdb.log and so on. Ctrl-C stops everything; the data 
 `;
 }
 
-function redisText(url: string): string {
+function redisText(url: string, [clusterAddress]: readonly string[] = []): string {
+  const forCluster = `  redis-cli -c -u ${url.replace(/[^@]*$/, clusterAddress)}
+    for clients of Redis Cluster: the same atomic database, as a cluster of one shard
+`;
   return `
 With a client of Redis:
   redis-cli -u ${url}
     for caches, sessions and locks: the keys lie all over the cluster, and a step uses one
   redis-cli -u ${url}/${ATOMIC_DATABASE}
     for job queues and existing Redis applications: an atomic database, where a step uses any keys
-`;
+${clusterAddress === undefined ? '' : forCluster}`;
 }
 
-/** Explains why a running node has no Redis port, or no Sentinel port. */
-export function noRedisPortMessage({ name, address, redis }: DevNodePlan): string {
+/** Explains why a running node has no Redis port, no Sentinel port, or none for Redis Cluster. */
+export function noRedisPortMessage({ name, address, redis, sentinel }: DevNodePlan): string {
+  if (sentinel !== undefined)
+    return `memdb: ${name} has no port for clients of Redis Cluster: ${portProblem(clusterPortOf(address))}`;
   if (redis !== undefined) return `memdb: ${name} has no Sentinel port: ${portProblem(sentinelPortOf(address))}`;
   return `memdb: clients of Redis cannot connect to ${name}: ${portProblem(redisPortOf(address))}`;
 }

@@ -2,13 +2,16 @@ import { TcpTransport } from '../../platform/network/tcp-transport.js';
 import type { Address } from '../../ports/transport.js';
 import type { DevManagerPlan, DevNodePlan } from './dev-plan.js';
 
-/** Drops the Redis endpoint and Sentinel from a node's plan if their port is in use or is the manager's. */
+/** Drops the Redis ports from a node's plan that are in use or are the manager's. */
 export async function withFreeRedisPort(plan: DevNodePlan, managerPort?: number): Promise<DevNodePlan> {
   const isFree = async (address: Address | undefined): Promise<boolean> =>
     address !== undefined && address.port !== managerPort && (await canListen(address));
-  if (!(await isFree(plan.redis))) return { ...plan, redis: undefined, sentinel: undefined };
-  const isGrpcPort = managerPort !== undefined && plan.sentinel?.port === managerPort + 1;
-  return !isGrpcPort && (await isFree(plan.sentinel)) ? plan : { ...plan, sentinel: undefined };
+  if (!(await isFree(plan.redis))) return { ...plan, redis: undefined, sentinel: undefined, cluster: undefined };
+  const ifFree = async (address: Address | undefined): Promise<Address | undefined> => {
+    const isGrpcPort = managerPort !== undefined && address?.port === managerPort + 1;
+    return !isGrpcPort && (await isFree(address)) ? address : undefined;
+  };
+  return { ...plan, sentinel: await ifFree(plan.sentinel), cluster: await ifFree(plan.cluster) };
 }
 
 /** Drops the gRPC endpoint from the manager's plan if its port is in use or is planned for a node. */

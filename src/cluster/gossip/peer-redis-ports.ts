@@ -11,10 +11,10 @@ interface PeerSession {
 }
 
 /** What a node announces while it takes no Redis clients. */
-export const NO_REDIS_PORTS: RedisPorts = { data: '', sentinel: '' };
+export const NO_REDIS_PORTS: RedisPorts = { data: '', sentinel: '', cluster: '' };
 
 /**
- * The ports at which the other nodes take Redis clients, for Sentinel. Each node sends its own to every peer directly,
+ * The ports at which the other nodes take Redis clients, for Sentinel and the map of cluster mode. Each node sends its own to every peer directly,
  * since a gossiped withdrawal would arrive after the node has stopped. An announcement ends with its connection.
  */
 export class PeerRedisPorts {

@@ -4,6 +4,7 @@ import type { MemDbConfig } from '../../config/config.js';
 import { addressOfProcess } from '../../config/processes.js';
 import type { NodeReport } from '../../platform/process/parent-channel.js';
 import type { TransferredSocket } from '../../platform/process/remote-calls.js';
+import type { SharedPort } from '../node-transports.js';
 
 /** The messages between a supervisor and its processes. Only the supervisor reads the configuration. */
 
@@ -43,7 +44,7 @@ export interface ProcessCalls {
   /** Resolves when the process has answered and closed all its Redis connections. */
   finishRedis(nothing: undefined): Promise<void>;
   /** Hands over the connection of a Redis client. */
-  accept(nothing: undefined, socket: TransferredSocket): void;
+  accept(port: SharedPort, socket: TransferredSocket): void;
 }
 
 /**

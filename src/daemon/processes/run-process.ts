@@ -11,7 +11,7 @@ import type { ProcessAssignment, ProcessCalls, SupervisorCalls } from './assignm
 export async function runProcess(context: ProcessContext): Promise<ExitCode> {
   let server: ServerProcess | undefined;
   let assignment: ProcessAssignment;
-  const redis = new TransferredSocketListener();
+  const ports = { redis: new TransferredSocketListener(), cluster: new TransferredSocketListener() };
   const calls: ProcessCalls = {
     reload: (next) => {
       assignment = next;
@@ -21,7 +21,7 @@ export async function runProcess(context: ProcessContext): Promise<ExitCode> {
     metrics: async () => (await server?.metricsText()) ?? '',
     addScript: (source) => server?.addScript(source),
     finishRedis: async () => await server?.finishRedis(),
-    accept: (_, socket) => redis.acceptTransferredSocket(socket),
+    accept: (port, socket) => ports[port].acceptTransferredSocket(socket),
   };
   const supervisor = new RemoteCalls<SupervisorCalls>(process, calls);
   const first = await supervisor.call('assignment', undefined);
@@ -45,7 +45,7 @@ export async function runProcess(context: ProcessContext): Promise<ExitCode> {
       version: context.version,
       supervised: {
         part: first.part,
-        listenRedis: redis.listen,
+        listenRedis: { redis: ports.redis.listen, cluster: ports.cluster.listen },
         isRedisPortOpen: () => isRedisPortOpen,
         shareScript: async (source) => await supervisor.call('shareScript', source),
         drain: () => void supervisor.call('drain', undefined),

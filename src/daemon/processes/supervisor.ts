@@ -19,6 +19,7 @@ import type { CliIo } from '../../terminal/cli-io.js';
 import { RestartBackoff } from '../../terminal/restart-backoff.js';
 import type { StopRequest } from '../../terminal/stop-request.js';
 import { loadNodeTls } from '../node-tls.js';
+import type { SharedPort } from '../node-transports.js';
 import { planReload, tryReload } from '../reload.js';
 import { onStopSignals, serveHealth } from '../server-controls.js';
 import { listenError } from '../start-error.js';
@@ -58,7 +59,7 @@ export class Supervisor {
   readonly #supervisions: Promise<void>[] = [];
   #config: MemDbConfig;
   #phase: 'starting' | 'running' | 'stopping' = 'starting';
-  #redis: TcpListener | undefined;
+  readonly #redisListeners: TcpListener[] = [];
   #onRedisPortOpen: () => void = () => {};
   readonly #redisPortOpened: Promise<void> = new Promise((resolve) => {
     this.#onRedisPortOpen = resolve;
@@ -120,7 +121,9 @@ export class Supervisor {
         await this.#startProcessGroups(added.map((number) => [number]));
     }
     if (this.#phase !== 'starting') return;
-    if (redis.listen !== undefined) await this.#listenRedis(redis.listen);
+    if (redis.listen !== undefined) await this.#listenRedis('redis', redis.listen, 'redis.listen');
+    if (redis.clusterListen !== undefined && !this.#isStopping())
+      await this.#listenRedis('cluster', redis.clusterListen, 'redis.cluster_listen');
     if (this.#isStopping()) return;
     this.#onRedisPortOpen();
     this.#phase = 'running';
@@ -258,7 +261,7 @@ export class Supervisor {
     if (this.#isStopping()) return;
     this.#phase = 'stopping';
     if (cause !== 'internal') this.#telemetry.log('info', 'stopping', { message: `${cause}: ending all processes` });
-    this.#redis?.close();
+    for (const listener of this.#redisListeners) listener.close();
     // Processes forward Redis commands to each other, so none may end while another still waits for an answer.
     const finished = this.#runningProcesses().map(({ calls }) => withTimeout(calls.call('finishRedis', undefined)));
     void Promise.all(finished).then(() => this.#signalAllProcesses('SIGTERM'));
@@ -281,13 +284,14 @@ export class Supervisor {
     await serveHealth(http, health, tls, '--http');
   }
 
-  #listenRedis(address: Address): Promise<void> {
+  #listenRedis(port: SharedPort, address: Address, setting: string): Promise<void> {
     return new Promise((resolve, reject) => {
-      this.#redis = new TcpListener(address, {
-        accepted: (socket) => this.#dispatchRedisConnection(socket),
+      const listener = new TcpListener(address, {
+        accepted: (socket) => this.#dispatchRedisConnection(port, socket),
         acceptFailed: ({ message }) => this.#telemetry.log('warn', 'accept-failed', { message }),
-        ready: (error) => (error === undefined ? resolve() : reject(listenError(address, 'redis.listen', error))),
+        ready: (error) => (error === undefined ? resolve() : reject(listenError(address, setting, error))),
       });
+      this.#redisListeners.push(listener);
     });
   }
 
@@ -295,12 +299,12 @@ export class Supervisor {
    * Passes a Redis client's connection to a child process, round robin. A process that is not serving yet, or is
    * leaving, gets connections only if no other can.
    */
-  #dispatchRedisConnection(socket: TransferredSocket): void {
+  #dispatchRedisConnection(port: SharedPort, socket: TransferredSocket): void {
     const running = this.#runningProcesses();
     const serving = running.filter(({ number, phase }) => phase === 'serving' && number <= this.#config.node.processes);
     const takers = serving.length > 0 ? serving : running;
     if (takers.length === 0) socket.destroy();
-    else void takers[this.#connections++ % takers.length].calls.call('accept', undefined, socket);
+    else void takers[this.#connections++ % takers.length].calls.call('accept', port, socket);
   }
 
   /** The processes that are members of the cluster or are joining. */

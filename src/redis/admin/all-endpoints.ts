@@ -3,8 +3,10 @@ import type { SlowLog } from '../../inspection/slow-log.js';
 import type { PeerQuestions } from '../../messages/peer-questions.js';
 import type { DatabaseRange } from '../../model/database-range.js';
 import { rangeOf } from '../../model/rights.js';
+import { shardOf } from '../cluster/shard-port.js';
 import type { Arguments } from '../commands/core/arguments.js';
 import { RedisError } from '../commands/core/reply.js';
+import type { Scripts } from '../commands/core/scripts.js';
 import type { ClientKey } from '../endpoint/password.js';
 import type { ClientInfo } from './client-info.js';
 
@@ -26,6 +28,9 @@ export interface Endpoint {
   /** The connection with this id, or all connections. */
   readonly clients: (id?: number) => readonly ClientInfo[];
   readonly slowLog: SlowLog;
+  readonly scripts: Pick<Scripts, 'add' | 'forgetAll'>;
+  /** The address of its port for clients of Redis Cluster; undefined if that is off. */
+  readonly shardAddress: () => string | undefined;
   readonly atomicDatabases: () => readonly AtomicFacts[];
   /** Makes an id that is unique in the cluster of a number that is unique in this node. */
   readonly clusterWideId: (number: number) => number;
@@ -38,12 +43,16 @@ export interface Caller {
   readonly key: ClientKey;
   /** Answers name these databases by the caller's numbers. */
   readonly range: DatabaseRange;
+  /** The address to which it has connected, if that is a shard's port. Peers know it only if the question `isByAddress`. */
+  readonly shardAddress?: string | undefined;
 }
 
 /** The part of a command that every endpoint of the cluster runs. `Answer` must survive JSON. */
 export interface ClusterQuery<Answer> {
   /** Names the question between nodes. */
   readonly name: string;
+  /** For a caller at a shard's port, it covers only the endpoints and connections with the same address. */
+  readonly isByAddress?: true;
   /** Throws RedisError, before it has any effect. */
   answer(endpoint: Endpoint, caller: Caller, args: Arguments): Answer;
 }
@@ -59,7 +68,7 @@ export interface AllEndpointsOptions {
 type Outcome<Answer> = { readonly answer: Answer } | { readonly error: string };
 
 const MiB: number = 1024 * 1024;
-const QUESTION_BYTES_MAX: number = MiB;
+export const QUESTION_BYTES_MAX: number = MiB;
 const ANSWER_BYTES_MAX: number = 32 * MiB;
 const NO_ANSWER = new Uint8Array(0);
 
@@ -81,8 +90,14 @@ export class AllEndpoints {
   ask<Answer>(question: ClusterQuery<Answer>, caller: Caller, args: Arguments): Promise<Answer[]> {
     if (args.reduce((sum, { length }) => sum + length + 1, 0) > QUESTION_BYTES_MAX)
       throw new RedisError(`ERR the arguments of this command exceed ${QUESTION_BYTES_MAX / MiB} MiB`);
-    const own = question.answer(this.own, caller, args);
-    const body = encodeJson([question.name, caller.key.id, `${caller.id}`, ...args]);
+    const address = question.isByAddress && caller.shardAddress;
+    const own = question.answer(this.#endpointAt(address), caller, args);
+    const body = encodeJson([
+      address === undefined ? question.name : `${question.name}@${address}`,
+      caller.key.id,
+      `${caller.id}`,
+      ...args,
+    ]);
     return new Promise<Uint8Array[]>((resolve) => this.#options.peers.ask(body, resolve)).then((bodies) => [
       own,
       ...bodies.map((one) => {
@@ -93,19 +108,27 @@ export class AllEndpoints {
     ]);
   }
 
+  #endpointAt(address: string | undefined): Endpoint {
+    const { own } = this;
+    if (address === undefined) return own;
+    return { ...own, clients: (id) => own.clients(id).filter(({ state }) => state.shard?.address === address) };
+  }
+
   /** A node says nothing to a question or a client key that it does not know. */
   #answerPeer(body: Uint8Array): Uint8Array {
     const words = decodeJson(body);
     if (!Array.isArray(words) || words.length < 3 || !words.every((word) => typeof word === 'string'))
       throw new ProtocolError('bad-request', 0, 'a question is a list of at least three strings');
-    const [name, keyId, id, ...args] = words;
+    const [nameAndAddress, keyId, id, ...args] = words;
+    const [name, shardAddress]: (string | undefined)[] = nameAndAddress.split('@');
+    if (shardAddress !== undefined && shardAddress !== this.own.shardAddress()) return NO_ANSWER;
     const question = this.#options.questions.find((one) => one.name === name);
     const key = this.#options.clientKeys().find((one) => one.id === keyId);
     if (question === undefined || key === undefined) return NO_ANSWER;
     try {
-      const answer = encodeJson({
-        answer: question.answer(this.own, { id: Number(id), key, range: rangeOf(key.rights) }, args),
-      });
+      const range = (shardAddress === undefined ? rangeOf : shardOf)(key.rights);
+      const caller = { id: Number(id), key, range, shardAddress };
+      const answer = encodeJson({ answer: question.answer(this.#endpointAt(shardAddress), caller, args) });
       if (answer.length <= ANSWER_BYTES_MAX) return answer;
       throw new RedisError(`ERR the answer of another node exceeds ${ANSWER_BYTES_MAX / MiB} MiB; use a filter`);
     } catch (error) {

@@ -7,6 +7,8 @@ interface ClientSettings {
   readonly name: string;
   readonly database: number;
   readonly key: Pick<ClientKey, 'id' | 'rights'> | undefined;
+  /** Set at a shard's port. */
+  readonly shard: { readonly address: string } | undefined;
   readonly version: number;
   readonly isReadOnly: boolean;
   readonly library: string;
@@ -24,6 +26,8 @@ export interface ClientInfo {
   readonly channels: number;
   readonly patterns: number;
   readonly shards: number;
+  /** What it hears messages on. */
+  readonly topics: () => readonly string[];
   readonly isBlocked: boolean;
   readonly isMonitor: boolean;
   readonly tracking: {

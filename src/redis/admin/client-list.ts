@@ -11,6 +11,7 @@ import type { ClientInfo } from './client-info.js';
  */
 export const LIST_CLIENTS: ClusterQuery<string> = {
   name: 'client list',
+  isByAddress: true,
   answer({ clients }, { key, range }, filter) {
     const visible = clients().filter(
       ({ state }) => state.key?.id === key.id || key.rights?.oversees(rangeOf(state.key?.rights)) !== false,

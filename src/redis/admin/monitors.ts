@@ -25,6 +25,8 @@ export type Seen = readonly [
   words: Arguments,
   /** Of the sender's key. A node of an earlier release leaves it out. */
   atomicFrom?: number,
+  /** Empty unless the sender has connected to a shard's port. */
+  shardAddress?: string,
 ];
 
 const SHOWN_BYTES_MAX: number = 64 * 1024;
@@ -59,6 +61,7 @@ export class Monitors {
     const listener: Listener = {
       onMessage: (_topic, { payload }) => {
         const seen = JSON.parse(Buffer.from(payload).toString('latin1')) as Seen;
+        if (reader.shard !== undefined && reader.shard.address !== seen[7]) return;
         if (reader.key !== undefined && maySee(reader.key, seen)) show(lineOf(seen, reader.range));
       },
       onGap: () => {},
@@ -84,7 +87,16 @@ export class Monitors {
       isWhole = left >= 0;
       words.push(isWhole ? withoutSecret(command, at, request.word(at)) : `(${request.count - at} more)`);
     }
-    return [this.#turn.wallMs, database, remote, key.id, isWhole, words, rangeOf(key.rights).first];
+    return [
+      this.#turn.wallMs,
+      database,
+      remote,
+      key.id,
+      isWhole,
+      words,
+      rangeOf(key.rights).first,
+      state.shard?.address ?? '',
+    ];
   }
 
   report(seen: Seen): void {

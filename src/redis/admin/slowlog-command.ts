@@ -12,15 +12,17 @@ const BAD_COUNT = 'ERR count should be greater than or equal to -1';
 /** The slow requests that the asker may see, newest first. */
 export const LIST_SLOW_REQUESTS: ClusterQuery<SlowRequest[]> = {
   name: 'slowlog get',
-  answer: ({ slowLog, clusterWideId }, { key }) =>
+  isByAddress: true,
+  answer: ({ slowLog, clusterWideId }, { key, range }) =>
     slowLog
       .list(key.id)
-      .filter((request) => mayRead(key, request))
+      .filter((request) => range.has(request.key.database) && mayRead(key, request))
       .map((request) => ({ ...request, id: clusterWideId(request.id) })),
 };
 
 export const RESET_SLOW_LOG: ClusterQuery<null> = {
   name: 'slowlog reset',
+  isByAddress: true,
   answer({ slowLog }, { key }) {
     slowLog.resetFor(key.id);
     return null;

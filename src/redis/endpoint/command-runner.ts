@@ -2,7 +2,7 @@ import { MemDbError, type Message } from '@memdb/protocol';
 import type { Broker } from '../../messages/broker.js';
 import { TopicKind } from '../../messages/interests.js';
 import { isAtomicDatabase } from '../../model/database-prefix.js';
-import { rangeOf } from '../../model/rights.js';
+import { type Rights, rangeOf } from '../../model/rights.js';
 import type { Telemetry } from '../../ports/telemetry.js';
 import type { LocalSession } from '../../server/local-client.js';
 import type { AllEndpoints } from '../admin/all-endpoints.js';
@@ -14,6 +14,9 @@ import { withReadableKeyspace } from '../admin/readable-info.js';
 import { runSlowLogCommand } from '../admin/slowlog-command.js';
 import type { BlockedClient, Ending } from '../blocking/blocked-client.js';
 import type { BlockedClients } from '../blocking/blocked-clients.js';
+import { runClusterCommand } from '../cluster/cluster-command.js';
+import { inClusterMode } from '../cluster/shard-port.js';
+import { changeScriptsAtAllNodes, subscriptionsAtAddress } from '../cluster/shard-queries.js';
 import type { Arguments } from '../commands/core/arguments.js';
 import { type Command, isAboutConnection } from '../commands/core/command.js';
 import type { CommandContext, KeyEstimate, Wait } from '../commands/core/command-context.js';
@@ -36,7 +39,7 @@ import { errorText } from './error-text.js';
 import { NodeDatabase, type NodeDatabaseOptions } from './node-database.js';
 import type { ReplyOrder } from './reply-order.js';
 import type { RespRequest } from './resp-reader.js';
-import { describeSubscriptions, type SubscriptionKind, Subscriptions } from './subscriptions.js';
+import { describeSubscriptions, type SubscriptionKind, Subscriptions, topicsOfPubsub } from './subscriptions.js';
 import type { NumberedReplies, TransactionSender } from './transaction-sender.js';
 
 export interface RunnerContext
@@ -158,7 +161,7 @@ export class CommandRunner {
 
   get facts(): Pick<
     ClientInfo,
-    'lastCommand' | 'channels' | 'patterns' | 'shards' | 'queued' | 'isBlocked' | 'isMonitor'
+    'lastCommand' | 'channels' | 'patterns' | 'shards' | 'topics' | 'queued' | 'isBlocked' | 'isMonitor'
   > {
     const { lastCommand } = this;
     return {
@@ -254,7 +257,7 @@ export class CommandRunner {
 
   /** The commands about the connection itself. */
   #routeOfOwn(name: string, args: Arguments, door: CommandContext): Route {
-    const { endpoints, broker } = this.#context;
+    const { endpoints } = this.#context;
     const route = (order: Route['order'], start: Route['start']): Route => ({ keys: [], order, start });
     switch (name) {
       case 'multi':
@@ -282,7 +285,13 @@ export class CommandRunner {
       case 'slowlog':
         return route('after', () => runSlowLogCommand(endpoints, this.#state.asCaller(), args));
       case 'pubsub':
-        return route(undefined, () => describeSubscriptions(broker, args, door.rights?.granted));
+        return route(undefined, () => this.#describeSubscriptions(args, door.rights?.granted));
+      case 'cluster':
+      case 'asking': {
+        const { shard, database } = this.#state;
+        if (shard === undefined) throw unknownCommandError(name, args);
+        return route(undefined, () => (name === 'asking' ? OK : runClusterCommand(args, shard, database)));
+      }
       default:
         // Earlier commands must end with the database and protocol version that they began with.
         return route('after', () => {
@@ -296,6 +305,13 @@ export class CommandRunner {
           return this.#changeState(name, args);
         });
     }
+  }
+
+  #describeSubscriptions(args: Arguments, rights: Rights | undefined): Reply | Promise<Reply> {
+    const { endpoints, broker } = this.#context;
+    if (this.#state.shard === undefined) return describeSubscriptions(broker, args, rights);
+    const counted = subscriptionsAtAddress(endpoints, this.#state.asCaller(), topicsOfPubsub(args, rights));
+    return counted.then((counts) => describeSubscriptions(counts, args, rights));
   }
 
   /** Subscriptions and tracked keys belong to the databases and channels of one access key, so they end with the connection. */
@@ -327,8 +343,8 @@ export class CommandRunner {
   }
 
   #door(gathered: { bytes: number }): CommandContext {
-    const { turn, local, facts, settings, operations, onLookup } = this.#context;
-    const { key, database: selected, range, version, isReadOnly } = this.#state;
+    const { turn, local, settings, operations, onLookup } = this.#context;
+    const { key, database: selected, range, shard, version, isReadOnly } = this.#state;
     const granted = key?.rights;
     const { begun } = this.#replies;
     return {
@@ -352,7 +368,8 @@ export class CommandRunner {
       allDatabases: this.#allDatabases,
       onFlush: this.#onFlush,
       estimateKeys: this.#estimateKeys,
-      facts: granted === undefined ? facts : (database) => withReadableKeyspace(facts(database), granted),
+      facts: this.#facts,
+      shardPort: shard && this.#shardPort,
       withAtomicFacts: this.#withAtomicFacts,
       settings,
     };
@@ -369,6 +386,19 @@ export class CommandRunner {
     if (this.#isClientGone) this.onClientGone();
     return blocked;
   };
+
+  readonly #facts: CommandContext['facts'] = (database) => {
+    const { key, shard } = this.#state;
+    const all = this.#context.facts(database);
+    const readable = key?.rights === undefined ? all : withReadableKeyspace(all, key.rights);
+    return shard === undefined ? readable : inClusterMode(readable, shard);
+  };
+
+  get #shardPort(): CommandContext['shardPort'] {
+    return {
+      changeScripts: (source) => changeScriptsAtAllNodes(this.#context.endpoints, this.#state.asCaller(), source),
+    };
+  }
 
   readonly #withAtomicFacts: NonNullable<CommandContext['withAtomicFacts']> = async (sections) => {
     const { endpoints, knowsAtomicFacts } = this.#context;

@@ -4,6 +4,7 @@ import { rangeOf } from '../../model/rights.js';
 import { formatAddress } from '../../ports/address.js';
 import type { Address } from '../../ports/transport.js';
 import type { Caller } from '../admin/all-endpoints.js';
+import { type ShardPort, shardOf } from '../cluster/shard-port.js';
 import {
   type Arguments,
   integerOf,
@@ -34,6 +35,8 @@ const DEFAULT_USER = 'default';
 export class ConnectionState {
   /** The address of the client. */
   readonly remote: string;
+  /** Set if the client has connected to the port for Redis Cluster. */
+  readonly shard: ShardPort | undefined;
   name = '';
   library = '';
   libraryVersion = '';
@@ -48,10 +51,12 @@ export class ConnectionState {
   #database = 0;
   #range: DatabaseRange = DatabaseRange.ALL;
 
-  constructor(context: ConnectionContext, id: () => number, remote: Address) {
+  constructor(context: ConnectionContext, id: () => number, remote: Address, shard?: ShardPort) {
     this.#context = context;
     this.#id = id;
     this.remote = formatAddress(remote);
+    this.shard = shard;
+    this.#takeKey(undefined, 0);
   }
 
   /** It changes once if the connection is older than its node's membership in a cluster. */
@@ -61,7 +66,7 @@ export class ConnectionState {
 
   /** Only for an authenticated connection. */
   asCaller(): Caller {
-    return { id: this.id, key: this.#key as ClientKey, range: this.#range };
+    return { id: this.id, key: this.#key as ClientKey, range: this.#range, shardAddress: this.shard?.address };
   }
 
   get isAuthenticated(): boolean {
@@ -135,7 +140,7 @@ export class ConnectionState {
   /** Selects the database that the key calls `number`, or else its first. */
   #takeKey(key: ClientKey | undefined, number: number): void {
     this.#key = key;
-    this.#range = rangeOf(key?.rights);
+    this.#range = (this.shard === undefined ? rangeOf : shardOf)(key?.rights);
     this.#selectDatabase(BigInt(this.#range.databaseOf(number) ?? this.#range.first));
   }
 
@@ -181,7 +186,7 @@ export class ConnectionState {
       ['version', REDIS_VERSION],
       ['proto', version],
       ['id', this.id],
-      ['mode', 'standalone'],
+      ['mode', this.shard === undefined ? 'standalone' : 'cluster'],
       ['role', 'master'],
       ['modules', []],
     ]);

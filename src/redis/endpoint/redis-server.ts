@@ -16,6 +16,8 @@ import { Monitors } from '../admin/monitors.js';
 import { LIST_SLOW_REQUESTS, RESET_SLOW_LOG } from '../admin/slowlog-command.js';
 import { Admission } from '../admission/admission.js';
 import { BlockedClients, type BlockedClientsOptions } from '../blocking/blocked-clients.js';
+import type { ShardPort } from '../cluster/shard-port.js';
+import { CHANGE_SCRIPTS, COUNT_SUBSCRIBERS } from '../cluster/shard-queries.js';
 import { AtomicNotifications } from '../events/atomic-notifications.js';
 import { Feeds } from '../events/feeds.js';
 import { TrackingTable } from '../events/tracking-table.js';
@@ -52,6 +54,8 @@ const QUESTIONS: readonly ClusterQuery<unknown>[] = [
   UNBLOCK_CLIENT,
   LIST_SLOW_REQUESTS,
   RESET_SLOW_LOG,
+  CHANGE_SCRIPTS,
+  COUNT_SUBSCRIBERS,
 ];
 const AUTH_CHECK_INTERVAL_MS = 1000;
 /** The time that a new connection has to say READONLY, at a node that keeps only such connections. */
@@ -70,7 +74,8 @@ export class RedisServer {
   readonly #sessions: Map<RedisSession, number> = new Map();
   readonly #context: RedisSessionContext;
   readonly #refused: Counter;
-  #listener: Listener | undefined;
+  readonly #listeners: Listener[] = [];
+  #shard: ShardPort | undefined;
   readonly #onFinished: (() => void)[] = [];
   #accepted = 0;
   /** The ids of the client keys that have got CROSSSLOT. */
@@ -95,6 +100,10 @@ export class RedisServer {
         [...this.#sessions.keys()].filter((one) => id === undefined || one.id === id).map(({ facts }) => facts),
       atomicDatabases: options.atomicDatabases,
       slowLog: options.inspection.slowLog,
+      get scripts() {
+        return options.local.scripts;
+      },
+      shardAddress: () => this.#shard?.address,
       clusterWideId: (number: number) => clusterWideId(options.member(), number),
     };
     const endpoints = new AllEndpoints({ ...options, own, questions: QUESTIONS });
@@ -149,15 +158,37 @@ export class RedisServer {
 
   /** Starts to accept connections. `ready` gets the bound address, or the error. */
   listen(address: Address, ready: (error: Error | undefined, bound: Address) => void): void {
-    this.#listener = this.#options.transport.listen(
+    const listener = this.#options.transport.listen(
       address,
-      (connection) => this.#accept(connection),
+      (connection) => this.#accept(connection, undefined),
       (error, bound) => {
         if (error === undefined) this.port = bound.port;
         ready(error, bound);
       },
     );
-    this.#closeUnauthorizedSessions();
+    if (this.#listeners.push(listener) === 1) this.#closeUnauthorizedSessions();
+  }
+
+  /** Like `listen`, for clients of Redis Cluster. `portAt` describes the port once it is bound. */
+  listenForShard(
+    { listen, transport }: { readonly listen: Address; readonly transport: Transport },
+    portAt: (bound: Address) => ShardPort,
+    ready: (error: Error | undefined, bound: Address) => void,
+  ): void {
+    const listener = transport.listen(
+      listen,
+      (connection) => this.#accept(connection, this.#shard),
+      (error, bound) => {
+        if (error === undefined) this.#shard = portAt(bound);
+        ready(error, bound);
+      },
+    );
+    if (this.#listeners.push(listener) === 1) this.#closeUnauthorizedSessions();
+  }
+
+  /** The port for clients of Redis Cluster; undefined if it is off. */
+  get shard(): ShardPort | undefined {
+    return this.#shard;
   }
 
   /** Caches a Lua script that a client loaded into a sibling process of this server, so that EVALSHA works here too. */
@@ -178,8 +209,7 @@ export class RedisServer {
 
   #stopAccepting(): void {
     this.blocked.stop();
-    this.#listener?.close();
-    this.#listener = undefined;
+    for (const listener of this.#listeners.splice(0)) listener.close();
   }
 
   /** Closes each connection once its commands in flight are answered, and calls `done` after the last. */
@@ -195,11 +225,12 @@ export class RedisServer {
     for (const session of this.#sessions.keys()) session.closeGracefully();
   }
 
-  /** Like `closeConnections`, but spares the READONLY connections, whose reads need no majority. */
+  /** Like `closeConnections`, but spares the READONLY connections, whose reads need no majority unless they are of a shard. */
   closeWritingConnections(): void {
     for (const session of this.#sessions.keys()) {
       const { state, ageMs } = session.facts;
-      if (!state.isReadOnly && ageMs > READONLY_GRACE_MS) session.closeGracefully();
+      const needsMajority = !state.isReadOnly || state.shard !== undefined;
+      if (needsMajority && ageMs > READONLY_GRACE_MS) session.closeGracefully();
     }
   }
 
@@ -209,11 +240,17 @@ export class RedisServer {
     for (const session of this.#sessions.keys()) session.end('the node is stopping');
   }
 
-  #accept(connection: Connection): RedisSession {
+  #accept(connection: Connection, shard: ShardPort | undefined): RedisSession {
     const { limits, turn, connectionNumbers, member } = this.#options;
     const number = connectionNumbers.next();
     this.#accepted++;
-    const session = new RedisSession(() => clusterWideId(member(), number), connection, this.#context, this.#accepted);
+    const session = new RedisSession(
+      () => clusterWideId(member(), number),
+      connection,
+      this.#context,
+      this.#accepted,
+      shard,
+    );
     this.#sessions.set(session, turn.nowMs);
     if (this.#sessions.size > limits().connectionsMax) {
       this.#refused.value++;
@@ -232,6 +269,6 @@ export class RedisServer {
       else if (turn.nowMs - sinceMs > AUTH_TIMEOUT_MS) session.close('info', 'no password came');
       session.closeIfKeyRevoked(keys);
     }
-    if (this.#listener !== undefined) timers.start(AUTH_CHECK_INTERVAL_MS, () => this.#closeUnauthorizedSessions());
+    if (this.#listeners.length !== 0) timers.start(AUTH_CHECK_INTERVAL_MS, () => this.#closeUnauthorizedSessions());
   }
 }

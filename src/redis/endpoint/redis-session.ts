@@ -17,6 +17,7 @@ import type { Admission } from '../admission/admission.js';
 import type { Admitted } from '../admission/connection-shares.js';
 import { ConnectionShares } from '../admission/connection-shares.js';
 import { UnblockedError } from '../blocking/blocked-client.js';
+import type { ShardPort } from '../cluster/shard-port.js';
 import { isAboutConnection } from '../commands/core/command.js';
 import { EncodedReply, type Pushes, RedisError, type Reply, type Status } from '../commands/core/reply.js';
 import { REPLY_BYTES_MAX } from '../commands/core/reply-size.js';
@@ -104,7 +105,7 @@ export class RedisSession implements ConnectionHandler, ReplyTarget, NumberedRep
   /** Callbacks that resume subscriptions once the client has read their earlier messages. */
   readonly #pushWaiters: (() => void)[] = [];
 
-  constructor(id: () => number, connection: Connection, context: RedisSessionContext, salt: number) {
+  constructor(id: () => number, connection: Connection, context: RedisSessionContext, salt: number, shard?: ShardPort) {
     this.salt = salt;
     this.#shares = new ConnectionShares(context.admission, this);
     this.#costs = new CommandCost(context.store);
@@ -113,7 +114,7 @@ export class RedisSession implements ConnectionHandler, ReplyTarget, NumberedRep
     this.#long = new LongOutput(connection, this.#order, this);
     this.#acceptedMs = context.turn.nowMs;
     this.#lastInputMs = this.#acceptedMs;
-    this.#state = new ConnectionState(context, id, connection.remote);
+    this.#state = new ConnectionState(context, id, connection.remote, shard);
     this.#monitored = new MonitoredCommands(context.monitors, this.#state);
     this.#runner = new CommandRunner(context, this, this.#state, this.#order);
     this.#runner.onAsleep = () => this.resume();

@@ -11,6 +11,7 @@ import {
 import { FORMAT_WHOLE_REDIS } from '../../model/cluster-format.js';
 import type { Rights } from '../../model/rights.js';
 import type { Operations } from '../../server/operations.js';
+import type { ClientInfo } from '../admin/client-info.js';
 import { type Arguments, wrongArity } from '../commands/core/arguments.js';
 import { checkKnownFormat } from '../commands/core/command-facts.js';
 import { missingToSubscribe, refuseIfMissing } from '../commands/core/command-rights.js';
@@ -65,9 +66,12 @@ export class Subscriptions implements Listener {
     return this.#confirmed.size;
   }
 
-  get facts(): { readonly channels: number; readonly patterns: number; readonly shards: number } {
-    return { channels: this.#counts.c, patterns: this.#counts.p, shards: this.#counts.s };
+  get facts(): Pick<ClientInfo, 'channels' | 'patterns' | 'shards' | 'topics'> {
+    return { channels: this.#counts.c, patterns: this.#counts.p, shards: this.#counts.s, topics: this.#topics };
   }
+
+  readonly #topics = (): string[] =>
+    [...this.#confirmed.values()].flatMap(({ topic, hearsMessages }) => (hearsMessages ? [topic] : []));
 
   /** Confirms the subscriptions only once they are active, so that the client hears all that comes later. */
   async subscribe(kind: SubscriptionKind, names: Arguments): Promise<Reply> {
@@ -213,15 +217,27 @@ function missingToHear(
   return key === undefined ? rights.missingDatabase(database) : rights.missingKeyIn('read', database, textBytes(key));
 }
 
+export type SubscriptionCounts = Pick<Broker, 'countOf' | 'namesOf'>;
+
+/** The topics that PUBSUB asks about; empty for all. Throws RedisError. */
+export function topicsOfPubsub(args: Arguments, rights: Rights | undefined): string[] {
+  const subcommand = subcommandOf('pubsub', args);
+  const names = subcommand.endsWith('NUMSUB') ? args.slice(1) : [];
+  return names.map((name) => kindOfPubsub(subcommand) + nameInSpace(channelSpaceOf(rights), name));
+}
+
+const kindOfPubsub = (subcommand: string): TopicKind =>
+  subcommand.startsWith('SHARD') ? TopicKind.shard : TopicKind.channel;
+
 /**
- * PUBSUB, over the whole cluster. Subscriptions to keyspace notifications are not counted, nor those to channels that
+ * PUBSUB. Subscriptions to keyspace notifications are not counted, nor those to channels that
  * `rights` do not cover, or that are of another space.
  */
-export function describeSubscriptions(broker: Broker, args: Arguments, rights: Rights | undefined): Reply {
+export function describeSubscriptions(broker: SubscriptionCounts, args: Arguments, rights: Rights | undefined): Reply {
   const isReadable = (name: string): boolean => rights?.allowsName('read', textBytes(name)) !== false;
   const subcommand = subcommandOf('pubsub', args);
   if (subcommand === 'HELP') return helpOf('pubsub');
-  const kind = subcommand.startsWith('SHARD') ? TopicKind.shard : TopicKind.channel;
+  const kind = kindOfPubsub(subcommand);
   const [, ...names] = args;
   const space = channelSpaceOf(rights);
   const namesOf = (ofKind: TopicKind): string[] =>

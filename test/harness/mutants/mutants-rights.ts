@@ -43,6 +43,23 @@ const PLANTED_IN_RANGES: readonly Mutant[] = [
     ],
   },
   {
+    name: 'shard-is-16-for-all-keys',
+    why: "A client of Redis Cluster gets database 16, and not its key's first.",
+    file: 'dist/src/redis/cluster/shard-port.js',
+    find: 'isAll ? PARTITIONED_DATABASES : first',
+    replace: 'PARTITIONED_DATABASES',
+    also: [
+      { file: 'dist/src/model/rights.js', find: 'return this.#databases[database] === 1;', replace: 'return true;' },
+    ],
+  },
+  {
+    name: 'flushall-leaves-the-shard',
+    why: 'FLUSHALL of a client of Redis Cluster empties all databases.',
+    file: 'dist/src/redis/commands/keys/all-keys.js',
+    find: "name === 'FLUSHALL' && !context.range.isAll",
+    replace: "name === 'FLUSHALL' && context.rights !== undefined",
+  },
+  {
     name: 'pattern-hears-all-ranges',
     why: 'A pattern matches the channels of other access keys.',
     file: 'dist/src/messages/interests.js',

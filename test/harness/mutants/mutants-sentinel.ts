@@ -51,8 +51,16 @@ export const SENTINEL_MUTANTS: readonly Mutant[] = [
     why: 'A node without a majority closes READONLY connections too.',
     workload,
     file: 'dist/src/redis/endpoint/redis-server.js',
-    find: '!state.isReadOnly &&',
-    replace: '',
+    find: '!state.isReadOnly ||',
+    replace: 'true ||',
+  },
+  {
+    name: 'map-names-its-own-node',
+    why: 'Each node names itself as the master for clients of Redis Cluster, also when it is cut off.',
+    workload,
+    file: 'dist/src/node/shard-map.js',
+    find: 'isBalanced ? [address] :',
+    replace: 'true ? [address, address] :',
   },
   {
     name: 'redis-ports-sent-once',

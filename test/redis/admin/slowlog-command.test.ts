@@ -35,6 +35,8 @@ function slowLog(): (asker: ClientKey, line: string) => Promise<unknown> {
     const own = {
       slowLog: log,
       atomicDatabases: () => [],
+      scripts: {} as never,
+      shardAddress: () => undefined,
       clients: () => [],
       clusterWideId: (id: number) => 10 * node + id,
     };

@@ -1,7 +1,7 @@
 import { once } from 'node:events';
 import { createServer } from 'node:net';
 import test from 'ava';
-import { Redis } from 'ioredis';
+import { Cluster, Redis } from 'ioredis';
 import { startDev, stopDev } from './dev-process.js';
 import { freePorts } from './free-ports.js';
 import { runMemDb, startMemDb, temporaryDirectory } from './memdb-process.js';
@@ -42,6 +42,15 @@ test('memdb dev prints the Redis URL, and runs a node without Redis while its Re
   const viaSentinel = new Redis(access);
   t.is(await viaSentinel.set('key', 'value'), 'OK');
   viaSentinel.disconnect();
+  const clusterUrl = `${(await runMemDb(t, ['redis-url', '--cluster'], { directory })).stdout}`.trim();
+  t.is(clusterUrl, url.replace(/\d+$/, `${port + 500}`));
+  t.true(dev.program.stdout.includes(`\n  redis-cli -c -u ${clusterUrl}\n`));
+  const { nodes, password } = JSON.parse(
+    `${(await runMemDb(t, ['redis-url', '--cluster', '--json'], { directory })).stdout}`,
+  );
+  const ofCluster = new Cluster(nodes, { redisOptions: { password } });
+  t.deepEqual([nodes.length, await ofCluster.set('key', 'value')], [2, 'OK']);
+  ofCluster.disconnect();
   const urlOf = (node: number): string => url.replace(/\d+$/, String(port + 199 + node));
   t.deepEqual(await Promise.all([1, 2, 3].map((node) => isServed(urlOf(node)))), [true, false, true]);
 
@@ -57,5 +66,6 @@ test('memdb dev prints the Redis URL, and runs a node without Redis while its Re
   await added.printed(/node4 has joined/);
   t.true(await isServed(urlOf(4)));
   t.is(dev.cluster().sentinel?.addresses.at(-1), sentinels(4)[0]);
+  t.is(dev.cluster().redisCluster?.at(-1), `127.0.0.1:${port + 503}`);
   t.is(await stopDev(dev), 0);
 });

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
 import { connect } from '@memdb/client';
 import test from 'ava';
-import { Redis } from 'ioredis';
+import { Cluster, Redis } from 'ioredis';
 import { TlsAuthority } from '../../harness/support/tls-authority.js';
 import { isAlive, type Program, runMemDb, startMemDb } from './memdb-process.js';
 import { makeKey, prepare, type SingleNode, start } from './single-node.js';
@@ -164,7 +164,12 @@ test.serial('with durability none, one crash restarts all processes; their share
     writeFileSync(join(node.directory, name), files[name], { mode: 0o600 });
   }
   appendFileSync(node.configFile, '[tls]\ncert = "cert"\nkey = "key"\nca = "ca"\n');
-  const server = await start(2, 'storage.durability=none', `redis.sentinel_listen=127.0.0.1:${node.port + 300}`);
+  const server = await start(
+    2,
+    'storage.durability=none',
+    `redis.sentinel_listen=127.0.0.1:${node.port + 300}`,
+    `redis.cluster_listen=127.0.0.1:${node.port + 500}`,
+  );
   process.kill(childrenOf(server)[0], 'SIGKILL');
   t.regex(String((await server.logged('process-died')).message), /all processes are started again/);
   await server.logged('process-serving', 3);
@@ -173,6 +178,14 @@ test.serial('with durability none, one crash restarts all processes; their share
   const sentinels = [{ host: '127.0.0.1', port: node.port + 300 }];
   const overTls = { tls, sentinelTLS: tls, enableTLSForSentinelMode: true };
   const redis = new Redis({ name: 'memdb', sentinels, password, sentinelPassword: password, ...overTls });
+  const ofCluster = new Cluster([{ host: '127.0.0.1', port: node.port + 500 }], { redisOptions: { password, tls } });
+  ofCluster.on('error', () => {});
+  t.teardown(() => ofCluster.disconnect());
+  t.is(await ofCluster.set('key', 'of the shard'), 'OK');
+  t.regex(
+    `${await ofCluster.cluster('SHARDS')}`,
+    new RegExp(`^slots,0,16383,nodes,id,\\w+,port,\\d+,tls-port,${node.port + 500},(?!.*role,replica)`),
+  );
   redis.on('error', () => {});
   t.teardown(() => redis.disconnect());
   await redis.mset(KEYS.flatMap((key) => [key, key]));

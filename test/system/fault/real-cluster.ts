@@ -26,6 +26,8 @@ export interface RealClusterOptions {
   /** More lines for `[storage]`. Segments are small, so that they roll over often under load. */
   readonly storage?: string;
   readonly sentinel?: boolean;
+  /** Opens the ports for clients of Redis Cluster, with these further lines for `[redis]`. */
+  readonly redisCluster?: string;
 }
 
 /** One node as a process that can be ended and started again. */
@@ -108,6 +110,9 @@ export class RealCluster {
         `[node]\ndata_dir = "${place.dataDir ?? join(home, 'data')}"\nlisten = "${addresses[index]}"\n` +
           `http = "off"\nhost = "node${index + 1}"\n[redis]\nlisten = "${redisAddress(addresses[index])}"\n` +
           `sentinel_listen = "${options.sentinel === true ? sentinelAddress(addresses[index]) : 'off'}"\n` +
+          (options.redisCluster === undefined
+            ? ''
+            : `cluster_listen = "${clusterAddress(addresses[index])}"\n${options.redisCluster}`) +
           `[cluster]\nseeds = [${addresses.map((address) => `"${address}"`).join(', ')}]\n` +
           `founders = ${initialMembers}\nreplication_factor = ${Math.min(3, options.nodes)}\n` +
           `[auth]\nkeys_file = "${keysFile}"\n[storage]\nsegment_size = "1MiB"\n${options.storage ?? ''}[limits]\nmax_value = "64KiB"\n`,
@@ -124,6 +129,10 @@ export class RealCluster {
 
   get sentinelAddresses(): string[] {
     return this.addresses.map(sentinelAddress);
+  }
+
+  get clusterAddresses(): string[] {
+    return this.addresses.map(clusterAddress);
   }
 
   node(index: number): RealServer {
@@ -160,6 +169,11 @@ function redisAddress(address: string): string {
 function sentinelAddress(address: string): string {
   const { host, port } = parseAddress(address);
   return formatAddress({ host, port: port + 300 });
+}
+
+function clusterAddress(address: string): string {
+  const { host, port } = parseAddress(address);
+  return formatAddress({ host, port: port + 500 });
 }
 
 function newSecret(): string {

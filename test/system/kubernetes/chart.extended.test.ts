@@ -116,6 +116,10 @@ test('settings reach the nodes, and each installation gets keys of its own', (t)
   t.deepEqual(warnings, []);
   t.like(config, {
     node: { advertise: { host: 'cache-memdb-0.cache-memdb.shop.svc.cluster.local' }, host: MACHINE, processes: 2 },
+    redis: {
+      clusterListen: { port: 7000 },
+      clusterAdvertise: { host: 'cache-memdb-redis.shop.svc.cluster.local', port: 7000 },
+    },
     storage: { eviction: 'lru', entriesMax: 10_000_000 },
     manager: { corsOrigins: ['https://a.example', 'https://b.example'] },
   });

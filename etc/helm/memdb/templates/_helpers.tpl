@@ -44,6 +44,11 @@ app.kubernetes.io/component: {{ index . 1 }}
 {{- if and .Values.redis.enabled .Values.sentinel.enabled }}true{{ end -}}
 {{- end }}
 
+{{/* Not empty if the nodes take clients of Redis Cluster. Values that are reused from an earlier chart lack the entry. */}}
+{{- define "memdb.hasRedisCluster" -}}
+{{- if and .Values.redis.enabled (.Values.redisCluster | default dict).enabled }}true{{ end -}}
+{{- end }}
+
 {{/* The metadata of a pod. Takes (list $ COMPONENT). */}}
 {{- define "memdb.podMetadata" -}}
 {{- $values := (first .).Values -}}

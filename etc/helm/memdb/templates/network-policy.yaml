@@ -28,6 +28,9 @@ spec:
         {{- if include "memdb.hasSentinel" $ }}
         - { port: 26379 }
         {{- end }}
+        {{- if include "memdb.hasRedisCluster" $ }}
+        - { port: 7000 }
+        {{- end }}
       from:
         {{- toYaml . | nindent 8 }}
     {{- end }}

@@ -94,6 +94,9 @@ spec:
             {{- if include "memdb.hasSentinel" . }}
             - { name: sentinel, containerPort: 26379 }
             {{- end }}
+            {{- if include "memdb.hasRedisCluster" . }}
+            - { name: redis-cluster, containerPort: 7000 }
+            {{- end }}
           env:
             {{- include "memdb.clusterEnvironment" . | nindent 12 }}
             - { name: POD, valueFrom: { fieldRef: { fieldPath: metadata.name } } }
@@ -109,6 +112,12 @@ spec:
             {{- end }}
             {{- if include "memdb.hasSentinel" . }}
             - { name: MEMDB_REDIS_SENTINEL_LISTEN, value: "[::]:26379" }
+            {{- end }}
+            {{- if include "memdb.hasRedisCluster" . }}
+            - { name: MEMDB_REDIS_CLUSTER_LISTEN, value: "[::]:7000" }
+            {{- if not (hasKey (.Values.config.redis | default dict) "cluster_advertise") }}
+            - { name: MEMDB_REDIS_CLUSTER_ADVERTISE, value: "{{ include "memdb.name" . }}-redis.$(NAMESPACE).svc.{{ .Values.clusterDomain }}:7000" }
+            {{- end }}
             {{- end }}
             {{- if not (hasKey (.Values.config.storage | default dict) "max_memory") }}
             # Two thirds of what the memory limit leaves beyond 384 MiB for each process.

@@ -27,6 +27,9 @@ spec:
   selector: { app: {{ $name }} }
   ports:
     - { name: redis, port: 6379 }
+    {{- if include "memdb.hasRedisCluster" . }}
+    - { name: redis-cluster, port: 7000 }
+    {{- end }}
 {{- end }}
 {{- if include "memdb.hasSentinel" . }}
 ---

@@ -185,6 +185,13 @@ export interface CommandContext extends Scope {
   readonly facts: (database: number) => InfoSections;
   /** Adds what the replicas of atomic databases know. */
   readonly withAtomicFacts?: (sections: InfoSections) => Promise<InfoSections>;
+  /** Set at the port for clients of Redis Cluster, which send some commands to one master after the other. */
+  readonly shardPort?:
+    | {
+        /** Caches a script at all nodes, or without one empties their caches. */
+        readonly changeScripts: (source?: string) => Promise<void>;
+      }
+    | undefined;
   /** The CONFIG GET settings that depend on the node's configuration. */
   readonly settings: (database: number) => Fields;
 }

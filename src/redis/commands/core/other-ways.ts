@@ -13,7 +13,35 @@ const WAYS: readonly (readonly [names: string, way: string])[] = [
   ['waitaof', 'MemDB acknowledges a write once a majority has it, by default on disk (storage.durability)'],
   ['swapdb', 'MemDB cannot swap databases. Give clients the other number, or use memdb export and memdb import'],
   ['acl', "MemDB's users are the client keys in its keys file, each with its rights. To make one, use memdb keygen"],
-  ['cluster asking', 'every MemDB node serves all keys, so connect as to a single Redis. memdb nodes lists them'],
+  [
+    'cluster asking',
+    'every MemDB node serves all keys, so connect here as to a single Redis. Clients of Redis Cluster have a port of their own; see memdb redis-url --cluster',
+  ],
+  [
+    [
+      'addslots',
+      'addslotsrange',
+      'delslots',
+      'delslotsrange',
+      'flushslots',
+      'setslot',
+      'meet',
+      'forget',
+      'replicate',
+      'failover',
+      'reset',
+      'bumpepoch',
+      'set-config-epoch',
+      'saveconfig',
+    ]
+      .map((name) => `cluster|${name}`)
+      .join(' '),
+    'MemDB places its one shard by itself. To retire a node, use memdb leave',
+  ],
+  [
+    'cluster|countkeysinslot cluster|getkeysinslot cluster|slot-stats',
+    'MemDB keeps no keys by slot; use SCAN or DBSIZE',
+  ],
   ['sentinel', 'MemDB answers it on a port of its own; see memdb redis-url --sentinel'],
   ['shutdown', 'a MemDB node stops on SIGTERM. To retire one, use memdb leave'],
   ['debug', 'to see where and how MemDB stores a key, use memdb explain'],

@@ -9,6 +9,7 @@ type Subcommand = readonly [arity: number, parameters: string, summary: string, 
 /** The commands that have subcommands. */
 type Container =
   | 'client'
+  | 'cluster'
   | 'command'
   | 'config'
   | 'function'
@@ -48,6 +49,17 @@ const SUBCOMMANDS: Readonly<Record<Container, Readonly<Record<string, Subcommand
       '<address> | [ID <id>] [ADDR <address>] [TYPE <type>] [USER <key id>] [MAXAGE <seconds>] [SKIPME yes|no]',
       'Closes the matching connections that use the same client key as this one.',
     ],
+  },
+  cluster: {
+    SLOTS: [2, '', 'The one shard, with the addresses of its master and replicas.'],
+    SHARDS: [2, '', 'The same as SLOTS, with names for the fields.'],
+    NODES: [2, '', 'The same as SLOTS, with a line for each address.'],
+    REPLICAS: [3, '<id>', 'The lines of NODES for the replicas of this master.'],
+    SLAVES: [3, '<id>', 'The same as REPLICAS.'],
+    INFO: [2, '', 'Whether this node serves.'],
+    MYID: [2, '', 'The id of this address.'],
+    MYSHARDID: [2, '', 'The id of the shard.'],
+    KEYSLOT: [3, '<key>', 'The slot that clients compute for a key.'],
   },
   command: {
     DOCS: [-2, '[<command> ...]', 'The arguments and purpose of these commands, or of all.'],

@@ -27,7 +27,8 @@ export async function runFunctionCommand(args: Arguments, context: CommandContex
       return load(rest, stored, context);
     case 'DELETE':
       await stored.change((before) => {
-        if (before.get(rest[0]) === undefined) throw new RedisError('ERR Library not found');
+        if (before.get(rest[0]) === undefined && context.shardPort === undefined)
+          throw new RedisError('ERR Library not found');
         return new Libraries(before.all.filter(({ name }) => name !== rest[0]));
       });
       return OK;
@@ -72,12 +73,18 @@ async function compile(code: string, context: CommandContext): Promise<Library> 
   return new Libraries([{ name, code, functions }]).all[0];
 }
 
+/** A client of Redis Cluster sends a library to each node that it knows, so there the same code may come again. */
+function isInTheWay(before: Libraries, { name, code }: Library, { shardPort }: CommandContext): boolean {
+  const existing = before.get(name);
+  return existing !== undefined && (shardPort === undefined || existing.code !== code);
+}
+
 async function load(args: Arguments, stored: StoredLibraries, context: CommandContext): Promise<Reply> {
   const unknown = args.slice(0, -1).find((option) => optionOf(option) !== 'REPLACE');
   if (unknown !== undefined) throw new RedisError(`ERR Unknown option given: ${printableArgument(unknown)}`);
   const library = await compile(args[args.length - 1], context);
   await stored.change((before) => {
-    if (args.length === 1 && before.get(library.name) !== undefined)
+    if (args.length === 1 && isInTheWay(before, library, context))
       throw new RedisError(`ERR Library '${library.name}' already exists`);
     return before.with([library]);
   });
@@ -99,7 +106,7 @@ async function restore(
     throw error instanceof RdbError ? new RedisError('ERR DUMP payload version or checksum are wrong') : error;
   }
   await stored.change((before) => {
-    const existing = policy === 'APPEND' ? added.find(({ name }) => before.get(name) !== undefined) : undefined;
+    const existing = policy === 'APPEND' ? added.find((one) => isInTheWay(before, one, context)) : undefined;
     if (existing !== undefined) throw new RedisError(`ERR Library ${existing.name} already exists`);
     return (policy === 'FLUSH' ? NO_LIBRARIES : before).with(added);
   });

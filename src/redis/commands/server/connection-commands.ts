@@ -49,6 +49,7 @@ hello; [version [AUTH key-id password] [SETNAME name]]; Chooses the protocol, an
 select; database; Chooses a database. Those from 16 on are atomic.
 readonly; ; Lets one replica answer plain reads.
 readwrite; ; Lets a quorum answer all reads.
+asking; ; Has no effect, since no slot ever moves.
 reset; ; Makes this connection as new, and logs it out.
 quit; ; Hangs up.
 monitor; ; Shows the Redis commands that reach any node.
@@ -63,6 +64,8 @@ export const CONNECTION_COMMANDS: readonly Command[] = described(USAGE, [
   row('client', -2, 'connection'),
   row('readonly', 1, 'connection'),
   row('readwrite', 1, 'connection'),
+  row('cluster', -2, 'server'),
+  row('asking', 1, 'connection'),
   row('slowlog', -2, 'server'),
   row('monitor', 1, 'server', { flags: ['admin', 'noscript'], format: FORMAT_WHOLE_REDIS, isDangerous: true }),
   row('multi', 1, 'transaction', { ...NOT_QUEUED, needsDatabase: 'atomic' }),

@@ -84,7 +84,7 @@ async function runScriptSubcommand(args: Arguments, context: CommandContext): Pr
       const script = scripts.add(first);
       const error = await compile(script, context);
       if (error !== undefined) throw error;
-      await scripts.share(script);
+      await Promise.all([scripts.share(script), context.shardPort?.changeScripts(first)]);
       return script.sha;
     }
     case 'EXISTS': {
@@ -103,6 +103,7 @@ async function runScriptSubcommand(args: Arguments, context: CommandContext): Pr
     default:
       checkFlushMode(args.slice(1));
       scripts.forgetAll();
+      await context.shardPort?.changeScripts();
       return OK;
   }
 }

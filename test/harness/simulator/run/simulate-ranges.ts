@@ -4,6 +4,7 @@ import { partsOf, type Words } from '../../../redis/support/raw-redis.js';
 import { TEST_KEYS } from '../../support/test-keys.js';
 import { RedisConnection } from '../actors/redis-connection.js';
 import { SimCluster } from '../world/sim-cluster.js';
+import { SIM_CLUSTER_PORT, SIM_REDIS_PORT } from '../world/sim-redis.js';
 import type { SimPorts } from '../world/sim-world.js';
 import { ClientRun } from './client-run.js';
 import type { RunReport, SimulateOptions } from './simulate.js';
@@ -17,6 +18,8 @@ interface Application {
   /** What its names and messages begin with. Applications with one range have one owner. */
   readonly owner: string;
   readonly first: number;
+  /** Whether it connects as a client of Redis Cluster, which has only database 0. */
+  readonly isOfShard?: boolean;
 }
 
 function application(id: string, owner: string, grants: Grants): Application {
@@ -26,12 +29,16 @@ function application(id: string, owner: string, grants: Grants): Application {
 
 const KEEPER = application('keeper', 'shop', { atomicFrom: 32, atomicCount: 2, flush: false });
 const CACHE = application('cache', 'cache', { atomicFrom: 34, atomicCount: 2 });
+/** It shares its channels with `plain`. */
+const SHARD = { ...application('shard', 'plain', {}), first: 16, isOfShard: true };
 const APPLICATIONS = [
   application('shop', 'shop', { atomicFrom: 32, atomicCount: 2 }),
   KEEPER,
   CACHE,
   application('mail', 'mail', { atomicFrom: 36, atomicCount: 2 }),
   application('plain', 'plain', {}),
+  { ...application('mailer', 'mail', { atomicFrom: 36, atomicCount: 2 }), isOfShard: true },
+  SHARD,
 ];
 
 const ADD_AND_PUBLISH = "redis.call('sadd', KEYS[1], ARGV[1]) redis.call('publish', 'news', ARGV[1]) return 1";
@@ -40,7 +47,7 @@ const bulkOf = (reply: string): string => reply.split('\r\n')[1];
 /**
  * Applications that all call their databases 0 and 1 write, publish and flush at every node, amid faults and moves. Each
  * acknowledged write must be in the database that its key's range says, and stay there, whoever else flushes. Nobody may
- * hear a message or an event of another range.
+ * hear a message or an event of another range. Two of them connect to the port for Redis Cluster.
  */
 export function simulateRanges(options: SimulateOptions): Promise<RunReport> {
   return new Run(options.seed).play(options, 'ranges', FAULTS.length);
@@ -58,7 +65,7 @@ class Run extends ClientRun {
   constructor(seed: number) {
     super(seed, 'ranges');
     const redisKeys = [TEST_KEYS.client, ...APPLICATIONS.map(({ key }) => key)];
-    this.#cluster = new SimCluster(this.world, { nodes: 4, redis: true, redisKeys });
+    this.#cluster = new SimCluster(this.world, { nodes: 4, redis: true, redisKeys, redisCluster: 'nodes' });
     this.#cluster.start();
     this.#cluster.awaitReady();
     this.#ports = this.world.createPorts('program', true);
@@ -90,14 +97,19 @@ class Run extends ClientRun {
     if (fault !== 'leave' && !world.isRunning(struck)) cluster.start([struck]);
     await this.pass(4000);
     for (const connection of [...listeners, ...writers.map(([, one]) => one)]) connection.close();
-    if (fault === 'none' && this.#heard.size !== 2 * 4 - 1) this.fail(`only these have heard: ${[...this.#heard]}`);
+    if (fault === 'none' && this.#heard.size !== 2 * 4) this.fail(`only these have heard: ${[...this.#heard]}`);
     await this.#checkDatabases(cluster.names.filter((name) => name !== struck));
     if (fault !== 'leave') cluster.awaitReady();
     for (const text of cluster.fatalTexts()) this.fail(text);
   }
 
-  #connect({ key }: Application, host: string): RedisConnection {
-    return new RedisConnection(this.#ports, host, [['AUTH', redisPassword(key.secret)]]);
+  #connect({ key, isOfShard }: Application, host: string): RedisConnection {
+    return new RedisConnection(
+      this.#ports,
+      host,
+      [['AUTH', redisPassword(key.secret)]],
+      isOfShard ? SIM_CLUSTER_PORT : SIM_REDIS_PORT,
+    );
   }
 
   async #listen(one: Application): Promise<RedisConnection> {
@@ -119,17 +131,17 @@ class Run extends ClientRun {
   }
 
   #work(one: Application, connection: RedisConnection): void {
-    const number = this.random.pick(NUMBERS);
+    const number = one.isOfShard ? 0 : this.random.pick(NUMBERS);
     const [name, member] = [`${one.owner}:${number}`, `${one.owner}:${number}:${++this.#members}`];
     const add = this.random.pick([
       ['SADD', name, member],
       ['EVAL', ADD_AND_PUBLISH, '1', name, member],
     ]);
     const flushes = [['FLUSHALL'], ['FLUSHDB'], ['EVAL', "return redis.call('flushdb')", '0']];
-    const flush = (one === CACHE || one === KEEPER) && this.random.chance(0.3) ? [this.random.pick(flushes)] : [];
+    const flush = [CACHE, KEEPER, SHARD].includes(one) && this.random.chance(0.3) ? [this.random.pick(flushes)] : [];
     connection.send([['SELECT', `${number}`], add, ['PUBLISH', 'news', member], ...flush], (at, reply) => {
       const database = one.first + number;
-      if (at === 1 && reply === ':1\r\n' && one !== CACHE)
+      if (at === 1 && reply === ':1\r\n' && one !== CACHE && one !== SHARD)
         this.#added.set(database, [...(this.#added.get(database) ?? []), member]);
       if (at === 3 && one === KEEPER && reply?.[0] === '+') this.fail(`${flush} of a key without flushes got ${reply}`);
     });
@@ -151,7 +163,7 @@ class Run extends ClientRun {
   }
 
   async #checkDatabases(hosts: readonly string[]): Promise<void> {
-    for (const { owner, first } of APPLICATIONS.filter((one) => one !== KEEPER)) {
+    for (const { owner, first } of APPLICATIONS.filter((one) => one === SHARD || (one !== KEEPER && !one.isOfShard))) {
       for (const number of NUMBERS) {
         const [database, name] = [first + number, `${owner}:${number}`];
         const strangers = (await this.#list(hosts, database, ['KEYS', '*'])).filter((one) => one !== name);

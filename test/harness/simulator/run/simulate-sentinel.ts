@@ -1,6 +1,7 @@
 import { RedisConnection } from '../actors/redis-connection.js';
 import { SentinelFollower } from '../actors/sentinel-follower.js';
 import { SimCluster } from '../world/sim-cluster.js';
+import { SIM_CLUSTER_PORT } from '../world/sim-redis.js';
 import { ClientRun } from './client-run.js';
 import type { RunReport, SimulateOptions } from './simulate.js';
 
@@ -16,7 +17,7 @@ const RETRY_MS = 20;
 
 /**
  * Nodes die, freeze, are cut off, stop and leave, one at a time. The sentinels must move that node's clients and no others,
- * and clients that resend unanswered commands must count exactly through an orderly stop or departure.
+ * the map for clients of Redis Cluster must name only live nodes, and clients that resend unanswered commands must count exactly through an orderly stop or departure.
  */
 export function simulateSentinel(options: SimulateOptions): Promise<RunReport> {
   return new Run(options.seed).play(options, 'sentinel-incidents', 5);
@@ -28,7 +29,7 @@ class Run extends ClientRun {
 
   constructor(seed: number) {
     super(seed, 'sentinel');
-    const cluster = new SimCluster(this.world, { nodes: 4, redis: true, sentinel: true });
+    const cluster = new SimCluster(this.world, { nodes: 4, redis: true, sentinel: true, redisCluster: 'nodes' });
     this.#cluster = cluster;
     cluster.start();
     cluster.awaitReady();
@@ -68,7 +69,8 @@ class Run extends ClientRun {
     this.begin('cut', victim);
     const { ports } = this.#followers[0];
     const [writer, reader] = [[], [['READONLY']]].map((greeting) => new RedisConnection(ports, victim, greeting));
-    await this.settle(Promise.all([writer.settled, reader.settled]));
+    const ofShard = new RedisConnection(ports, victim, [['READONLY']], SIM_CLUSTER_PORT);
+    await this.settle(Promise.all([writer.settled, reader.settled, ofShard.settled]));
     await this.#checkFailOver(victim, () => {
       for (const other of this.#others(victim)) this.world.cut(victim, other);
     });
@@ -76,6 +78,9 @@ class Run extends ClientRun {
       this.fail(`${victim} is cut off, and names a node`);
     await this.pass(SEND_AWAY_MS - FAIL_OVER_MS);
     if (!writer.isClosed) this.fail(`${victim} is cut off, and keeps a connection that may write`);
+    if (!ofShard.isClosed) this.fail(`${victim} is cut off, and keeps a client of Redis Cluster`);
+    const map = await this.#mapAt(victim);
+    if (!`${map}`.startsWith('-CLUSTERDOWN')) this.fail(`${victim} is cut off, and has the map ${map}`);
     const newReader = new RedisConnection(ports, victim, [['READONLY']]);
     await this.pass(SEND_AWAY_MS);
     if (reader.isClosed || !newReader.isReady) this.fail(`${victim} has closed a READONLY connection`);
@@ -125,6 +130,29 @@ class Run extends ClientRun {
       if ((master !== before[at]) !== (before[at] === victim))
         this.fail(`${name} had ${before[at]}, and has ${master} ${FAIL_OVER_MS} ms after the loss of ${victim}`);
     for (const follower of this.#followers) follower.checkAgreement(this.#others(victim), `without ${victim}`);
+    await this.#checkMaps(this.#others(victim));
+  }
+
+  /** The hosts in the reply to CLUSTER SLOTS, or the reply itself if it is no map. */
+  async #mapAt(host: string): Promise<string[] | string> {
+    const connection = new RedisConnection(this.#followers[0].ports, host, [], SIM_CLUSTER_PORT);
+    await this.settle(connection.settled);
+    const reply = await this.settle(
+      new Promise<string>((resolve) => connection.send([['CLUSTER', 'SLOTS']], (_, text = '') => resolve(text))),
+    );
+    connection.close();
+    return reply.startsWith('*1\r\n') && reply.includes(':0\r\n:16383\r\n') ? (reply.match(/\bn\d\b/g) ?? []) : reply;
+  }
+
+  /** All live nodes give the same map, which names the shard's live replicas: of four nodes, at least two. */
+  async #checkMaps(live: readonly string[]): Promise<void> {
+    const first = await this.#mapAt(live[0]);
+    if (typeof first === 'string' || first.length < 2 || first.some((host) => !live.includes(host)))
+      this.fail(`${live} live, and the map is ${first}`);
+    for (const host of live.slice(1)) {
+      const map = await this.#mapAt(host);
+      if (`${map}` !== `${first}`) this.fail(`${live[0]} has the map ${first}, and ${host} has ${map}`);
+    }
   }
 
   async #checkSpread(): Promise<void> {
@@ -132,6 +160,7 @@ class Run extends ClientRun {
     this.#cluster.awaitReady(hosts);
     await this.pass(FAIL_OVER_MS);
     for (const follower of this.#followers) follower.checkAgreement(hosts, 'at rest');
+    await this.#checkMaps(hosts);
     for (const host of hosts)
       if (!this.#followers.some(({ master }) => master === host)) this.fail(`${host} has no client`);
   }

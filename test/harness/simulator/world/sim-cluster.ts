@@ -41,6 +41,8 @@ export interface SimClusterOptions {
   readonly redis?: boolean;
   /** The Redis endpoints have Sentinel too; `open`: without a password. */
   readonly sentinel?: boolean | 'open' | undefined;
+  /** The Redis endpoints take clients of Redis Cluster too; their map names the nodes, or a load balancer. */
+  readonly redisCluster?: 'nodes' | 'balanced';
   /** The keys of Redis clients; default: that of all tests. */
   readonly redisKeys?: readonly ClientKey[];
   /** Nodes use promises without a Redis endpoint too, for the slow scripts of collections. */
@@ -178,7 +180,7 @@ export class SimCluster {
         config: this.#config(name, host ?? name, advertised ?? host ?? name),
         redis:
           this.#options.redis === true
-            ? simRedis(ports, host ?? name, this.#options.sentinel, this.#options.redisKeys)
+            ? simRedis(ports, host ?? name, this.#options.sentinel, this.#options.redisKeys, this.#options.redisCluster)
             : undefined,
         lua: simLua(ports, this.#options.hasUsualFuel, () => this.hasSlowThreads),
         keys: this.#options.keysOf?.(name) ?? TEST_NODE_KEYS,

@@ -11,6 +11,7 @@ import type { SimPorts } from './sim-world.js';
 
 export const SIM_REDIS_PORT = 6379;
 export const SIM_SENTINEL_PORT = 26_379;
+export const SIM_CLUSTER_PORT = 7000;
 
 /** A thread never answers a script that has this argument. Running an endless script would stop virtual time. */
 export const ENDLESS = 'endless';
@@ -30,6 +31,7 @@ export function simRedis(
   host: string,
   sentinel: boolean | 'open' = false,
   clientKeys: readonly ClientKey[] = [TEST_KEYS.client],
+  cluster?: 'nodes' | 'balanced',
 ): RedisOptions {
   const { transport } = ports;
   return {
@@ -45,8 +47,14 @@ export function simRedis(
             advertisedHost: host,
             transport,
             requiresPassword: sentinel !== 'open',
-            isDataPortOpen: () => true,
           },
+    cluster: cluster && {
+      listen: { host, port: SIM_CLUSTER_PORT },
+      transport,
+      advertise: { host: cluster === 'balanced' ? 'balancer' : host, port: SIM_CLUSTER_PORT },
+      isBalanced: cluster === 'balanced',
+      isEncrypted: false,
+    },
   };
 }
 
