@@ -42,6 +42,10 @@ export interface WatchedAbsences {
   untilMs: number;
 }
 
+function uncountExpiration(database: AtomicDatabase): void {
+  database.expirations--;
+}
+
 /** The keys of an atomic database, opened at its proposer (docs/design/atomic-databases.md). */
 export class AtomicDatabase extends WorkingSet {
   readonly type: number = CollectionType.database;
@@ -63,6 +67,8 @@ export class AtomicDatabase extends WorkingSet {
   openedMs = 0;
   /** When a long command has last read some of them, in a thread. */
   readInThreadMs = 0;
+  /** How many keys were removed since they had expired. Who counts them sets it to 0. */
+  expirations = 0;
   keys: DatabaseKeys;
   /** The keys that the last checkpoint was begun for. */
   #checkpointed: DatabaseKeys | undefined;
@@ -125,6 +131,10 @@ export class AtomicDatabase extends WorkingSet {
     if (!this.removesExpired) return undefined;
     const hasExpired = entry.expiresAtMs !== 0 && entry.expiresAtMs <= this.nowMs;
     this.discard(name, entry, hasExpired ? ['expired'] : ['hexpired', 'del']);
+    if (hasExpired) {
+      this.expirations++;
+      this.undoLog.add(uncountExpiration, this, undefined, undefined, undefined);
+    }
     return undefined;
   }
 

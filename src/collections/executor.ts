@@ -94,6 +94,7 @@ export interface Traces {
   /** The hashes of the keys that they have used, if the database evicts. */
   readonly used: Int32Array | undefined;
   readonly absences: WatchedAbsences;
+  readonly expirations: number;
 }
 
 export type LongOutcome =

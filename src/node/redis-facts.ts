@@ -1,4 +1,5 @@
 import { isAtomicDatabase } from '../model/database-prefix.js';
+import type { DatabaseRange } from '../model/database-range.js';
 import type { Fields, InfoSections } from '../redis/commands/core/command-context.js';
 import { SERVER_INFO } from '../redis/endpoint/connection-state.js';
 import type { RedisServer } from '../redis/endpoint/redis-server.js';
@@ -18,9 +19,9 @@ const DAY_SECONDS = 86_400;
 
 /**
  * Builds the sections of Redis's INFO reply, with the field names that Redis tools expect. Unmeasured fields are
- * omitted.
+ * omitted. Commands, errors, bytes and expired keys are those of the databases in `range`.
  */
-export function redisInfoSections(sources: RedisInfoSources): InfoSections {
+export function redisInfoSections(sources: RedisInfoSources, range: DatabaseRange): InfoSections {
   const { node, server, ports, limits } = sources;
   return {
     Server: () => serverInfoSection(sources),
@@ -44,14 +45,18 @@ export function redisInfoSections(sources: RedisInfoSources): InfoSections {
     }),
     Stats: () => ({
       total_connections_received: server.connectionsTotal,
-      total_commands_processed: server.commandsTotal,
+      ...server.traffic.statsOf(range),
       rejected_connections: server.connectionsRefused,
+      expired_keys: node.replication?.expirations.totalOf(range) ?? 0,
       evicted_keys: node.replication?.evictions ?? 0,
       keyspace_hits: server.lookups.hits,
       keyspace_misses: server.lookups.misses,
       ...server.tracking.facts,
     }),
     Replication: () => ({ role: 'master', connected_slaves: 0 }),
+    CPU: () => cpuInfoSection(node),
+    Commandstats: () => server.traffic.commandStatsOf(range),
+    Errorstats: () => server.traffic.errorStatsOf(range),
     Cluster: () => ({ cluster_enabled: 0 }),
     Keyspace: () => keyspaceInfoSection(node),
   };
@@ -79,6 +84,12 @@ function serverInfoSection({ node: { process }, server, ports }: RedisInfoSource
     uptime_in_seconds: seconds ?? 0,
     uptime_in_days: Math.floor((seconds ?? 0) / DAY_SECONDS),
   };
+}
+
+function cpuInfoSection({ process }: NodeState): Fields {
+  if (process === undefined) return {};
+  const { system, user } = process.cpuSeconds();
+  return { used_cpu_sys: system.toFixed(6), used_cpu_user: user.toFixed(6) };
 }
 
 function keyspaceInfoSection(node: NodeState): Fields {

@@ -54,7 +54,7 @@ export function makeRedisServer(node: NodeState, wiring: RedisServerDependencies
     knowsAtomicFacts: (database) =>
       (node.topology?.nodes.length ?? 0) <= (node.topology?.replicas ?? 0) &&
       !node.replication?.budgets.evictorOf(database),
-    facts: (database) => redisInfoSections(sources(database)),
+    facts: (database, range) => redisInfoSections(sources(database), range),
     settings: (database) => ({
       ...redisConfigSettings(sources(database)),
       'slowlog-log-slower-than': 1000 * inspection.thresholdMs,

@@ -86,12 +86,13 @@ export function nodeStatus(node: NodeState): object {
 
 /** The status fields that describe the operating-system process. Those that are undefined are left out of the JSON. */
 function processStatus(process: HostProcess | undefined): object {
+  const cpu = process?.cpuSeconds();
   return {
     release: process?.release,
     pid: process?.pid,
     startedAtMs: process?.startedAtMs,
     residentBytes: process?.residentBytes(),
-    cpuSeconds: process?.cpuSeconds(),
+    cpuSeconds: cpu && cpu.user + cpu.system,
     eventLoopDelaySeconds: process?.eventLoopDelaySeconds(),
   };
 }

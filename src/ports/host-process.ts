@@ -27,7 +27,7 @@ export interface HostProcess {
   /** The memory limit and usage of this process's container (cgroup); undefined if there is no limit. */
   containerMemory(): ContainerMemory | undefined;
   /** CPU time spent so far, in the process and in the kernel for it. */
-  cpuSeconds(): number;
+  cpuSeconds(): { readonly user: number; readonly system: number };
   /** Longest time an event waited for the event loop in the last second or so. */
   eventLoopDelaySeconds(): number;
   metrics(): MetricsReading;

@@ -7,6 +7,7 @@ import { CounterAdds } from '../counters/adds.js';
 import { CounterReads } from '../counters/reads.js';
 import { CounterReplica } from '../counters/replica.js';
 import { type EvictionLimits, Evictor } from '../keys/evictor.js';
+import type { Expirations } from '../keys/expirations.js';
 import { Expiry } from '../keys/expiry.js';
 import { LocalReads } from '../keys/local-reads.js';
 import { KeyReads } from '../keys/reads.js';
@@ -123,6 +124,7 @@ export class ReplicationComponents {
   readonly reach: Reach;
   readonly #deadlines: RequestDeadlines;
   readonly budgets: EvictionBudgets;
+  readonly expirations: Expirations;
   readonly antiEntropy: AntiEntropy;
   readonly purger: Purger;
   readonly #expiry: Expiry;
@@ -210,6 +212,7 @@ export class ReplicationComponents {
       onOwnWritesRecovered,
     };
 
+    this.expirations = shared.commands.expirations;
     this.budgets = shared.commands.budgets;
     this.budgets.onEpoch(this.#options.databaseLimitsOf(topology.settings), topology.hashSeed);
     const acceptor = new SerialAcceptor(shared);

@@ -9,7 +9,7 @@ test('replies are sent in request order, whatever order they complete in', (t) =
     [2, 0, 3, 1],
   ]) {
     const replies = new ReplyOrder();
-    const numbers = order.map(() => replies.assignRequestNumber());
+    const numbers = order.map(() => replies.assignRequestNumber('get'));
     for (const at of order) {
       replies.bufferFor(numbers[at]).appendText(`${at};`);
       replies.markReplyWritten(numbers[at]);
@@ -22,7 +22,7 @@ test('replies are sent in request order, whatever order they complete in', (t) =
 
 test('reply order survives the wrap-around of 32-bit request numbers', (t) => {
   const replies = new ReplyOrder(2 ** 32 - 2);
-  const numbers = Uint32Array.from({ length: 4 }, () => replies.assignRequestNumber());
+  const numbers = Uint32Array.from({ length: 4 }, () => replies.assignRequestNumber('get'));
   t.is(replies.pending, 4);
   for (const at of [3, 1, 0, 2]) {
     replies.bufferFor(numbers[at]).appendText(`${at};`);

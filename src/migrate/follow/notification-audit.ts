@@ -53,6 +53,8 @@ export class NotificationAudit {
 
   /** Why writes may have been missed; undefined if none was. */
   get doubt(): string | undefined {
+    if (this.#before?.has('memdb_version'))
+      return 'the source is a MemDB, whose INFO commandstats does not show the flushes at its other nodes';
     if (this.#before !== undefined && callsOf(this.#before).size === 0)
       return 'the source has no INFO commandstats, which would show flushes and unannounced writes';
     const names = [...this.#unheard.values()].join(' and ').toUpperCase();

@@ -110,7 +110,7 @@ export class NotificationLink extends SourceLink {
 
   async #ask(control: RedisConnection, subscriber: RedisConnection, subscription: Subscription): Promise<void> {
     const atMs = this.options.nowMs();
-    const info = await this.inspect(control, 'commandstats', 'persistence');
+    const info = await this.inspect(control, 'server', 'commandstats', 'persistence');
     // A replica that loads a snapshot announces none of its keys.
     if (this.problem !== undefined || (isReplica(info) && historyOf(info) !== subscription.history))
       throw new SourceError(control.address, 'it has lost or changed its primary');

@@ -29,9 +29,9 @@ export class OwnProcess implements HostProcess {
     return containerMemory();
   }
 
-  cpuSeconds(): number {
+  cpuSeconds(): { user: number; system: number } {
     const { user, system } = process.cpuUsage();
-    return (user + system) / MICROSECONDS_PER_SECOND;
+    return { user: user / MICROSECONDS_PER_SECOND, system: system / MICROSECONDS_PER_SECOND };
   }
 
   eventLoopDelaySeconds(): number {

@@ -8,9 +8,9 @@ import type { Arguments } from '../commands/core/arguments.js';
 import { firstKeyOf } from '../commands/core/command-facts.js';
 import { EncodedReply, RedisError } from '../commands/core/reply.js';
 import { findCommand } from '../commands/table.js';
-import { isCrossSlot } from '../dispatch/route.js';
 import type { ClientInfo } from './client-info.js';
 import { isSubscriber } from './client-list.js';
+import type { ConnectionTraffic } from './connection-traffic.js';
 
 /** The parts of a Redis connection that are inspected. */
 export interface InspectedParts {
@@ -21,13 +21,14 @@ export interface InspectedParts {
   };
   readonly state: ClientInfo['state'];
   readonly runner: Pick<ClientInfo, 'lastCommand'>;
+  readonly traffic: ConnectionTraffic;
   readonly onCrossSlot: (client: ClientInfo) => void;
 }
 
 /** An error's text begins with its code. That of a script may begin with anything. */
 const ERROR_CODE = /^[A-Z]{1,16}(?=\s|$)/;
 
-const CROSS_SLOT = Buffer.from('-CROSSSLOT');
+const [ERROR_MARK] = Buffer.from('-');
 
 /** What an operator sees of a Redis connection. */
 export class InspectedRedisSession implements ClientConnection {
@@ -72,16 +73,16 @@ export class InspectedRedisSession implements ClientConnection {
   }
 
   /** Counts the error reply whose text begins at `bytes[start]`. */
-  onErrorReply(bytes: Uint8Array, start: number): void {
-    const code = errorCodeOf(latin1Of(bytes, start, Math.min(start + 17, bytes.length)));
+  onErrorReply(number: number, bytes: Uint8Array, start: number): void {
+    const code = errorCodeAt(bytes, start);
+    this.#parts.traffic.onError(number, code);
     this.#inspection.countError(this, code);
     if (code === 'CROSSSLOT') this.#parts.onCrossSlot(this.#parts.session.facts);
   }
 
   /** Notes the end of a command that did not take the fast path, with its reply or failure. Hot path. */
   onCommandEnded(name: string, args: Arguments, startedMs: number, outcome: unknown): void {
-    if (Array.isArray(outcome) && findCommand(name)?.name === 'exec' && outcome.some(isCrossSlotReply))
-      this.#parts.onCrossSlot(this.#parts.session.facts);
+    if (Array.isArray(outcome) && findCommand(name)?.name === 'exec') this.#onExecReplies(outcome);
     if (!this.#inspection.isSlowSince(startedMs)) return;
     const command = findCommand(name);
     // A blocking pop waits on purpose.
@@ -93,12 +94,23 @@ export class InspectedRedisSession implements ClientConnection {
       error: outcome instanceof RedisError ? errorCodeOf(outcome.message) : undefined,
     }));
   }
+
+  #onExecReplies(replies: readonly unknown[]): void {
+    for (const reply of replies) {
+      const code = codeIfError(reply);
+      if (code !== undefined) this.#parts.traffic.onErrorInExec(code);
+      if (code === 'CROSSSLOT') this.#parts.onCrossSlot(this.#parts.session.facts);
+    }
+  }
 }
 
-function isCrossSlotReply(reply: unknown): boolean {
-  if (!(reply instanceof EncodedReply)) return isCrossSlot(reply);
-  const { bytes } = reply;
-  return bytes[0] === CROSS_SLOT[0] && CROSS_SLOT.equals(bytes.subarray(0, CROSS_SLOT.length));
+function codeIfError(reply: unknown): string | undefined {
+  if (reply instanceof RedisError) return errorCodeOf(reply.message);
+  return reply instanceof EncodedReply && reply.bytes[0] === ERROR_MARK ? errorCodeAt(reply.bytes, 1) : undefined;
+}
+
+function errorCodeAt(bytes: Uint8Array, start: number): string {
+  return errorCodeOf(latin1Of(bytes, start, Math.min(start + 17, bytes.length)));
 }
 
 function errorCodeOf(text: string): string {

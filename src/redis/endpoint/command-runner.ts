@@ -387,9 +387,9 @@ export class CommandRunner {
     return blocked;
   };
 
-  readonly #facts: CommandContext['facts'] = (database) => {
+  readonly #facts: CommandContext['facts'] = (database, range) => {
     const { key, shard } = this.#state;
-    const all = this.#context.facts(database);
+    const all = this.#context.facts(database, range);
     const readable = key?.rights === undefined ? all : withReadableKeyspace(all, key.rights);
     return shard === undefined ? readable : inClusterMode(readable, shard);
   };

@@ -1,6 +1,5 @@
-import { flushTo, OutgoingBuffer } from '@memdb/protocol';
+import { OutgoingBuffer } from '@memdb/protocol';
 import { REPLY_PART_BYTES_MAX } from '../../model/limits.js';
-import type { Connection } from '../../ports/transport.js';
 import { EncodedReply, type Reply } from '../commands/core/reply.js';
 import { replyValueBytes } from '../commands/core/reply-size.js';
 import { writeReply } from '../commands/core/resp-writer.js';
@@ -10,6 +9,8 @@ interface Output {
   readonly closed: boolean;
   /** Resolves in a later turn, once the client has read most of its output. */
   drained(): Promise<void>;
+  /** Hands the bytes to the connection. */
+  write(out: OutgoingBuffer): void;
   flush(): void;
 }
 
@@ -28,30 +29,28 @@ export class LongOutput {
   sentBytes = 0;
   /** Nothing else may be written to the connection meanwhile. */
   isInReply = false;
-  readonly #connection: Connection;
   readonly #order: ReplyOrder;
   readonly #output: Output;
 
-  constructor(connection: Connection, order: ReplyOrder, output: Output) {
-    this.#connection = connection;
+  constructor(order: ReplyOrder, output: Output) {
     this.#order = order;
     this.#output = output;
   }
 
   async send(number: number, reply: Reply, version: number): Promise<void> {
-    const [connection, order, output] = [this.#connection, this.#order, this.#output];
+    const [order, output] = [this.#order, this.#output];
     const bytes = 1 + replyValueBytes(reply);
     const out = new OutgoingBuffer();
     this.bytes += bytes;
     await order.whenNext(number);
-    flushTo(order.out, connection);
+    output.write(order.out);
     this.isInReply = true;
     for (const _ of writing(out, reply, version)) {
       if (output.closed) return;
-      flushTo(out, connection);
+      output.write(out);
       await output.drained();
     }
-    flushTo(out, connection);
+    output.write(out);
     this.isInReply = false;
     this.bytes -= bytes;
     this.sentBytes += bytes;

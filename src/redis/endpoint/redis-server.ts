@@ -14,6 +14,7 @@ import { LIST_CLIENTS } from '../admin/client-list.js';
 import { UNBLOCK_CLIENT } from '../admin/client-unblock.js';
 import { Monitors } from '../admin/monitors.js';
 import { LIST_SLOW_REQUESTS, RESET_SLOW_LOG } from '../admin/slowlog-command.js';
+import { Traffic } from '../admin/traffic.js';
 import { Admission } from '../admission/admission.js';
 import { BlockedClients, type BlockedClientsOptions } from '../blocking/blocked-clients.js';
 import type { ShardPort } from '../cluster/shard-port.js';
@@ -67,6 +68,7 @@ export class RedisServer {
   readonly lookups: { hits: number; misses: number } = { hits: 0, misses: 0 };
   readonly blocked: BlockedClients;
   readonly tracking: TrackingTable;
+  readonly traffic: Traffic;
   /** The TCP port on which the Redis server listens; 0 until it is bound. */
   port = 0;
   readonly #options: RedisServerOptions;
@@ -80,13 +82,12 @@ export class RedisServer {
   #accepted = 0;
   /** The ids of the client keys that have got CROSSSLOT. */
   readonly #warnedKeys: Set<string | undefined> = new Set();
-  /** Commands received by connections that have closed. */
-  readonly #commands: { total: number } = { total: 0 };
 
   constructor(options: RedisServerOptions) {
     this.#options = options;
     const { telemetry, limits } = options;
     this.blocked = new BlockedClients(options);
+    this.traffic = new Traffic(telemetry);
     this.#refused = telemetry.counter('redis_connections_refused_total', 'Refused at limits.max_connections.');
     const failures = telemetry.counter('redis_authentication_failures_total', 'Wrong passwords of Redis clients.');
     telemetry.gauge('redis_connections', 'Open connections that speak the Redis protocol.', () => this.#sessions.size);
@@ -123,7 +124,7 @@ export class RedisServer {
       tracking: this.tracking,
       notifications: new AtomicNotifications(feeds, options),
       inflightMax: () => limits().inflightMax,
-      commands: this.#commands,
+      traffic: this.traffic,
       onLookup: (isFound) => (isFound ? this.lookups.hits++ : this.lookups.misses++),
       endpoints,
       onAuthenticationFailed: () => failures.value++,
@@ -149,11 +150,6 @@ export class RedisServer {
 
   get connectionsRefused(): number {
     return this.#refused.value;
-  }
-
-  /** Commands received since the start. */
-  get commandsTotal(): number {
-    return this.#commands.total;
   }
 
   /** Starts to accept connections. `ready` gets the bound address, or the error. */

@@ -11,8 +11,10 @@ import { type LongReply, type ReplyError, type ReplyTarget, TARGET_SATURATED } f
 import { StorageError } from '../../storage/log/storage-error.js';
 import type { Store } from '../../storage/store.js';
 import type { ClientInfo } from '../admin/client-info.js';
+import { ConnectionTraffic } from '../admin/connection-traffic.js';
 import { InspectedRedisSession } from '../admin/inspected-session.js';
 import { MonitoredCommands } from '../admin/monitored-commands.js';
+import { type Traffic, UNKNOWN_COMMAND } from '../admin/traffic.js';
 import type { Admission } from '../admission/admission.js';
 import type { Admitted } from '../admission/connection-shares.js';
 import { ConnectionShares } from '../admission/connection-shares.js';
@@ -40,7 +42,7 @@ export interface RedisSessionContext extends RunnerContext, ConnectionContext {
   /** Maximum number of unanswered requests per connection. */
   readonly inflightMax: () => number;
   readonly admission: Admission;
-  readonly commands: { total: number };
+  readonly traffic: Traffic;
   readonly store: Store;
   readonly onCrossSlot: (client: ClientInfo) => void;
   readonly onClosed: (session: RedisSession) => void;
@@ -80,6 +82,7 @@ export class RedisSession implements ConnectionHandler, ReplyTarget, NumberedRep
   readonly #long: LongOutput;
   readonly #fast: FastPath;
   readonly #inspected: InspectedRedisSession;
+  readonly #traffic: ConnectionTraffic;
   readonly #monitored: MonitoredCommands;
   readonly #shares: ConnectionShares;
   readonly #costs: CommandCost;
@@ -111,10 +114,11 @@ export class RedisSession implements ConnectionHandler, ReplyTarget, NumberedRep
     this.#costs = new CommandCost(context.store);
     this.#connection = connection;
     this.#context = context;
-    this.#long = new LongOutput(connection, this.#order, this);
+    this.#long = new LongOutput(this.#order, this);
     this.#acceptedMs = context.turn.nowMs;
     this.#lastInputMs = this.#acceptedMs;
     this.#state = new ConnectionState(context, id, connection.remote, shard);
+    this.#traffic = new ConnectionTraffic(context.traffic, context.turn, this.#state);
     this.#monitored = new MonitoredCommands(context.monitors, this.#state);
     this.#runner = new CommandRunner(context, this, this.#state, this.#order);
     this.#runner.onAsleep = () => this.resume();
@@ -122,10 +126,12 @@ export class RedisSession implements ConnectionHandler, ReplyTarget, NumberedRep
       session: this,
       state: this.#state,
       runner: this.#runner,
+      traffic: this.#traffic,
       onCrossSlot: context.onCrossSlot,
     });
     context.inspection.addConnection(this, this.#inspected);
-    this.#order.onError = (bytes, start) => this.#inspected.onErrorReply(bytes, start);
+    this.#order.onError = (number, bytes, start) => this.#inspected.onErrorReply(number, bytes, start);
+    this.#order.observer = this.#traffic;
     const reply = (number: number, whole: Reply): void => this.#queueReply(number, whole);
     this.#fast = new FastPath(context, {
       target: this,
@@ -227,6 +233,7 @@ export class RedisSession implements ConnectionHandler, ReplyTarget, NumberedRep
     this.#context.turn.wake();
     this.#lastInputMs = this.#context.turn.nowMs;
     this.#parseInput(() => this.#reader.push(bytes, view, start, end));
+    this.#traffic.onReceived(end - start);
   }
 
   onDrain(): void {
@@ -346,8 +353,13 @@ export class RedisSession implements ConnectionHandler, ReplyTarget, NumberedRep
     this.#runner.tracking.tracker?.held.release();
     if (this.closed || this.#long.isInReply) return;
     this.#sentBytes += this.#order.out.end;
-    flushTo(this.#order.out, this.#connection);
+    this.write(this.#order.out);
     this.#costs.onReplies(this.#order.begun - this.#order.pending, this.#sentBytes + this.#long.sentBytes);
+  }
+
+  write(out: OutgoingBuffer): void {
+    this.#traffic.onSent(out.end);
+    flushTo(out, this.#connection);
   }
 
   resume(): void {
@@ -398,10 +410,12 @@ export class RedisSession implements ConnectionHandler, ReplyTarget, NumberedRep
   }
 
   /** Sends a last reply and ignores all further input. */
-  #replyAndClose(reply: Reply): void {
+  #replyAndClose(reply: RedisError): void {
     this.#reader.stop();
     this.#isEnding = true;
-    this.#queueReply(this.#order.assignRequestNumber(), reply);
+    const number = this.#order.assignRequestNumber(UNKNOWN_COMMAND);
+    this.#traffic.onRefused(number);
+    this.#queueReply(number, reply);
   }
 
   /** Starts a parsed request on the fast or slow path. Returns false if it must wait and be offered again later. */
@@ -419,7 +433,6 @@ export class RedisSession implements ConnectionHandler, ReplyTarget, NumberedRep
         ? 0
         : own + this.#queuedCost;
     if (!shares.admits(cost, reader.receivedBytes - reader.parsedBytes) || !this.#begin(request)) return false;
-    this.#context.commands.total++;
     if (!this.closed) shares.onBegun(cost);
     this.#queuedCost = runner.isQueueing ? this.#queuedCost + own : 0;
     if (this.#wasSlow && this.#context.admission.isTurnOver) shares.endTurn();
@@ -451,7 +464,8 @@ export class RedisSession implements ConnectionHandler, ReplyTarget, NumberedRep
     }
     if (this.#context.monitors.mayBeOn && !this.#runner.wasRefused)
       this.#monitored.onBegun(request, isQueueing ? running : undefined);
-    const number = this.#order.assignRequestNumber();
+    const number = this.#order.assignRequestNumber(findCommand(name)?.name ?? UNKNOWN_COMMAND);
+    if (this.#runner.wasRefused) this.#traffic.onRefused(number);
     if (this.#state.isEnding) {
       this.#reader.stop();
       this.#isEnding = true;

@@ -12,6 +12,13 @@ const EMPTY_SLOT = -1;
 /** The first byte of an error reply: `-`. */
 const ERROR_MARK = 0x2d;
 
+/** Hears of each request and its reply. Hot path. */
+export interface RequestObserver {
+  /** `pending` includes this request. */
+  onBegun(number: number, pending: number, command: string): void;
+  onAnswered(number: number): void;
+}
+
 /**
  * Puts replies into the order of their requests, since quorums answer in any order. The reply that is next goes
  * straight into `out`; an early one is buffered until all before it are written.
@@ -20,7 +27,8 @@ export class ReplyOrder {
   /** The replies that are ready to be sent. */
   readonly out: OutgoingBuffer = new LeanBuffer();
   /** Called for each error reply, whose text begins at `bytes[start]`. */
-  onError: (bytes: Uint8Array, start: number) => void = () => {};
+  onError: (number: number, bytes: Uint8Array, start: number) => void = () => {};
+  observer: RequestObserver | undefined = undefined;
   /** Replies that completed out of order and wait for earlier ones. `#earlyRanges` holds the start and end of each. */
   readonly #early: OutgoingBuffer = new LeanBuffer();
   #earlyRanges: Int32Array = new Int32Array(0);
@@ -58,8 +66,10 @@ export class ReplyOrder {
   }
 
   /** Assigns a number to the next request. Hot path. */
-  assignRequestNumber(): number {
-    return this.#begun++ & NUMBER_MASK;
+  assignRequestNumber(command: string): number {
+    const number = this.#begun++ & NUMBER_MASK;
+    this.observer?.onBegun(number, this.pending, command);
+    return number;
   }
 
   /** Resolves when all requests are answered that came before the one which found this value of `begun`. */
@@ -97,7 +107,8 @@ export class ReplyOrder {
   markReplyWritten(number: number): void {
     const buffer = number === this.#nextToSend ? this.out : this.#early;
     const { bytes, end } = buffer;
-    if (bytes[this.#start] === ERROR_MARK && end > this.#start) this.onError(bytes, this.#start + 1);
+    if (bytes[this.#start] === ERROR_MARK && end > this.#start) this.onError(number, bytes, this.#start + 1);
+    this.observer?.onAnswered(number);
     if (this.isMuted(number)) buffer.end = this.#start;
     if (number !== this.#nextToSend) {
       this.#recordOutOfOrderReply(number);

@@ -83,7 +83,7 @@ export class FastPath {
   /**
    * Starts a command on the fast path. Returns false if it needs the slow path . */
   run(command: RespRequest): boolean {
-    const { runner, order } = this.#connection;
+    const { runner } = this.#connection;
     if (command.count < 2 || !runner.allowsFastPath) return false;
     if (isAtomicDatabase(this.#connection.state.database)) return this.#tryAddTransaction(command);
     const ttlMs = plainTtlMs(command);
@@ -91,13 +91,19 @@ export class FastPath {
       return this.#tryRunAtomicUpdate(command) || this.#tryRunMgetOrMset(command) || this.#trySendToProposer(command);
     const isSet = command.count > 2;
     if (runner.isKeyHeldFor(command)) return false;
-    runner.lastCommand = isSet ? 'set' : 'get';
-    this.#runGetOrSet(command, 1, isSet, ttlMs, order.assignRequestNumber());
+    this.#runGetOrSet(command, 1, isSet, ttlMs, this.#begin(isSet ? 'set' : 'get'));
     return true;
   }
 
-  #tryRunMgetOrMset(command: RespRequest): boolean {
+  /** Returns the command's request number. */
+  #begin(name: string): number {
     const { runner, order } = this.#connection;
+    runner.lastCommand = name;
+    return order.assignRequestNumber(name);
+  }
+
+  #tryRunMgetOrMset(command: RespRequest): boolean {
+    const { runner } = this.#connection;
     const each = argumentsPerKey(command);
     if (each === NOT_PLAIN || runner.holdsKeys) return false;
     const isSet = each === 2;
@@ -109,24 +115,22 @@ export class FastPath {
       const { bytes, keyStart, keyLength } = this.#keyValueOf(command, at, false);
       if (!rights.allowsKey(isSet ? 'write' : 'read', bytes, keyStart, keyLength)) return false;
     }
-    runner.lastCommand = isSet ? 'mset' : 'mget';
-    const first = this.gathered.begin(order.assignRequestNumber(), keys);
+    const first = this.gathered.begin(this.#begin(isSet ? 'mset' : 'mget'), keys);
     for (let key = 0; key < keys; key++) this.#runGetOrSet(command, 1 + key * each, isSet, 0, first + key);
     return true;
   }
 
   #tryRunAtomicUpdate(command: RespRequest): boolean {
     const { operations, turn } = this.#context;
-    const { runner, order } = this.#connection;
+    const { runner } = this.#connection;
     const known = serialCommandOf(command);
     if (known === undefined) return false;
     const operation = REUSED_OPERATION.reset('change', Namespace.key);
     if (!known.fill(operation.change, command, Math.floor(turn.beginMs))) return false;
     if (runner.isKeyHeldFor(command)) return false;
-    runner.lastCommand = known.name;
     this.#pointToKey(operation, command);
     operations.runSerially(
-      this.#prepareRequest(Opcode.change, order.assignRequestNumber() | (known.form << REQUEST_NUMBER_BITS), 0),
+      this.#prepareRequest(Opcode.change, this.#begin(known.name) | (known.form << REQUEST_NUMBER_BITS), 0),
       operation,
     );
     return true;
@@ -135,7 +139,7 @@ export class FastPath {
   /** Adds a command as it is to the connection's transactions in an atomic database. */
   #tryAddTransaction(command: RespRequest): boolean {
     const { operations, laneOf } = this.#context;
-    const { runner, order, state } = this.#connection;
+    const { runner, state } = this.#connection;
     const known = findCommand(command.word(0));
     if (known?.script !== undefined) return this.#tryAddScriptTransaction(known, command);
     if (known === undefined || !goesWhole(known, true, operations.format) || !fitsArity(known.arity, command.count))
@@ -143,21 +147,19 @@ export class FastPath {
     if (known.databaseArguments !== undefined && !state.range.isAll) return false;
     const { transactions } = runner;
     if (transactions === undefined || runner.holdsKeys) return false;
-    runner.lastCommand = known.name;
     const at = transactions.beginTransaction();
     appendRequest(transactions.out, command, state.version);
-    transactions.endTransaction(at, laneOf(state.database), known.isWrite, order.assignRequestNumber());
+    transactions.endTransaction(at, laneOf(state.database), known.isWrite, this.#begin(known.name));
     return true;
   }
 
   #tryAddScriptTransaction(known: Command, command: RespRequest): boolean {
     const { operations, laneOf, local } = this.#context;
-    const { runner, order, state, reply } = this.#connection;
+    const { runner, state, reply } = this.#connection;
     const script = scriptOfRequest(known, command, local.scripts, operations.format);
     const { transactions } = runner;
     if (script === undefined || transactions === undefined || runner.holdsKeys) return false;
-    runner.lastCommand = known.name;
-    const [at, number] = [transactions.beginTransaction(), order.assignRequestNumber()];
+    const [at, number] = [transactions.beginTransaction(), this.#begin(known.name)];
     appendRequest(transactions.out, command, state.version, ['evalsha', script.sha]);
     transactions.endTransaction(at, laneOf(state.database), true, {
       resolve: (executed) => this.#endScript(number, executed),
@@ -173,10 +175,8 @@ export class FastPath {
     const { runner, state } = this.#connection;
     const script = scriptOfRequest(known, command, local.scripts, operations.format);
     if (script?.hasWritten !== true || positiveIntegerAt(command, 2) !== 1 || runner.holdsKeys) return false;
-
-    runner.lastCommand = known.name;
     appendRequest(ENCODED_COMMAND, command, state.version, ['eval', script.source]);
-    this.#sendEncodedCommand(ENCODED_COMMAND, command, 3, true);
+    this.#sendEncodedCommand(ENCODED_COMMAND, command, 3, true, this.#begin(known.name));
     return true;
   }
 
@@ -200,18 +200,23 @@ export class FastPath {
       return false;
     const { isWrite } = known;
     if (runner.isKeyHeldFor(command)) return false;
-    runner.lastCommand = known.name;
-    this.#sendEncodedCommand(encodedRequest(ENCODED_COMMAND, command, state.version), command, 1, isWrite);
+    const out = encodedRequest(ENCODED_COMMAND, command, state.version);
+    this.#sendEncodedCommand(out, command, 1, isWrite, this.#begin(known.name));
     return true;
   }
 
-  #sendEncodedCommand(out: OutgoingBuffer, command: RespRequest, keyAt: number, isWrite: boolean): void {
+  #sendEncodedCommand(
+    out: OutgoingBuffer,
+    command: RespRequest,
+    keyAt: number,
+    isWrite: boolean,
+    number: number,
+  ): void {
     const { operations } = this.#context;
-    const { order } = this.#connection;
     const operation = REUSED_OPERATION.reset(isWrite ? 'execute' : 'query', Namespace.key);
     operation.change.value.point(out.bytes, out.view, 0, out.end);
     this.#pointToKey(operation, command, keyAt);
-    const request = this.#prepareRequest(isWrite ? Opcode.execute : Opcode.query, order.assignRequestNumber(), 0);
+    const request = this.#prepareRequest(isWrite ? Opcode.execute : Opcode.query, number, 0);
     operations.runSerially(request, operation);
     out.clearAndShrink();
   }

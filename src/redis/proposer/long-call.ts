@@ -235,7 +235,11 @@ function runLongCall(
   const reply = out.bytes.subarray(0, out.end);
   const database = keys instanceof AtomicDatabase ? keys : undefined;
   const borrowed = database?.keys instanceof BorrowedKeys ? database.keys : undefined;
-  const traces = database && { used: borrowed?.used && Int32Array.from(borrowed.used), absences: database.absences };
+  const traces = database && {
+    used: borrowed?.used && Int32Array.from(borrowed.used),
+    absences: database.absences,
+    expirations: database.expirations,
+  };
   const done = { kind: 'done', reply, traces, readyKeys: [...(database?.readyKeys ?? [])], pageRuns: [] } as const;
   if (!keys.isChanged) return { ...done, next: undefined };
   keys.keepChanges();

@@ -22,6 +22,7 @@ import { OpenCollection, OpenCollections } from '../../collections/open-collecti
 import { PageReader } from '../../collections/page-reader.js';
 import { PageWriter } from '../../collections/page-writer.js';
 import { WORK_COSTS } from '../../collections/work.js';
+import { Expirations } from '../../keys/expirations.js';
 import { databaseAt, isAtomicDatabase } from '../../model/database-prefix.js';
 import { type DatabaseLimit, isBeyond, NO_DATABASE_LIMIT } from '../../model/eviction-policy.js';
 import { LONG_VALUE_BYTES } from '../../model/limits.js';
@@ -77,6 +78,7 @@ export class ProposalCommandRunner {
   readonly collections: OpenCollections;
   readonly announcer: RoundAnnouncer;
   readonly budgets: EvictionBudgets;
+  readonly expirations: Expirations;
   /** Whether eviction will make room for a write of `bytes`. Undefined on a node that evicts nothing. */
   canEvictFor: ((bytes: number) => boolean) | undefined;
   readonly #options: CommandRunnerOptions;
@@ -90,6 +92,7 @@ export class ProposalCommandRunner {
   #hash = 0;
   /** The operation's atomic database, with its evictor and its limit. */
   #database: AtomicDatabase | undefined;
+  #databaseNumber = 0;
   #evictor: KeyEvictor | undefined;
   #limit: DatabaseLimit = NO_DATABASE_LIMIT;
   #adopted: { readonly collection: Collection; readonly expiresAtMs: number } | undefined;
@@ -101,6 +104,7 @@ export class ProposalCommandRunner {
     this.announcer = new RoundAnnouncer(options.notices);
     this.pages = new PageReader(store.pages);
     this.budgets = new EvictionBudgets(options, this.pages);
+    this.expirations = new Expirations(options);
     this.names = new PageNameGenerator(options.self, options.generation);
     const pageBytesMax = store.recordBytesMax - RECORD_HEADER_BYTES - PAGE_KEY_BYTES - 64;
     this.writer = new PageWriter(this.pages, () => this.names.next(), pageBytesMax);
@@ -246,6 +250,7 @@ export class ProposalCommandRunner {
     keys.openedMs ||= keys.nowMs;
     this.#limit = this.budgets.limitOf(database);
     this.#database = keys;
+    this.#databaseNumber = database;
     this.#evictor = this.budgets.evictorOf(database);
     this.#evictor?.attach(keys);
   }
@@ -293,6 +298,8 @@ export class ProposalCommandRunner {
     if (keys instanceof AtomicDatabase) {
       keys.removeExpired(expiredMax);
       this.#evictor?.evict(keys, EVICTION_FUEL_MAX);
+      if (keys.expirations !== 0) this.expirations.add(this.#databaseNumber, keys.expirations);
+      keys.expirations = 0;
       draft.addEvents(keys.events?.finish());
       keys.events = undefined;
       for (const name of keys.readyKeys) draft.readyKeys.push(name);
@@ -423,6 +430,8 @@ export class ProposalCommandRunner {
         return undefined;
     } else if (next !== undefined) draft.setString(next.value, next.expiresAtMs);
     if (traces !== undefined) this.#keepTraces(this.#peek(draft, operation.hash), traces, next !== undefined);
+    const { view, start, length } = operation.key;
+    if (traces?.expirations) this.expirations.add(databaseAt(view, start, length), traces.expirations);
     for (const name of readyKeys) draft.readyKeys.push(name);
     if (next !== undefined) draft.addEvents(outcome.events);
     operation.result.kind = next === undefined ? 'unmet' : 'applied';

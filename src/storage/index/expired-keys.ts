@@ -40,6 +40,11 @@ export class ExpiredKeys {
     });
   }
 
+  /** Tells `listener`, in place of an earlier one, of each value with an expiry that leaves the index. */
+  watchEnds(listener: KeyDirectory['onExpiringValueGone']): void {
+    this.#directory.onExpiringValueGone = listener;
+  }
+
   /**
    * Estimates the total size of expired records; with `onlyLong`, of those larger than
    * `EARLY_DELETION_THRESHOLD_BYTES`.

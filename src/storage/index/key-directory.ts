@@ -61,6 +61,8 @@ export class KeyDirectory {
   readonly census: DatabaseKeyCounts = new DatabaseKeyCounts(this);
   /** For each partition, the LSN up to which its records were discarded by dropping it; 0 if it was never dropped. */
   dropped: Float64Array = new Float64Array(0);
+  /** Hears of a value with an expiry, past or not, that is purged or gives way to a record without that expiry. Hot path. */
+  onExpiringValueGone: (partition: number, expiresAtMs: number, view: DataView, offset: number) => void = () => {};
   hashSeed: number;
   keys = 0;
   tombstones = 0;
@@ -190,8 +192,12 @@ export class KeyDirectory {
         const heldBytes = paddedRecordBytes(lengthOf(heldKindLength));
         versions.replace(partition, hash, kind, heldView, heldOffset, view, offset, expiresAtMs);
         if (heldMs !== 0) heldSegment.expiringBytes += heldBytes;
+        if (heldMs !== expiresAtMs) this.onExpiringValueGone(partition, heldMs, heldView, heldOffset);
         heldSegment.markDead(heldOffset, heldBytes);
       } else {
+        const goneMs = deletedOrExpiredAtMs(kindOf(heldKindLength), heldView, heldOffset);
+        if (goneMs > 0 && goneMs !== deletedOrExpiredAtMs(kind, view, offset))
+          this.onExpiringValueGone(partition, goneMs, heldView, heldOffset);
         this.#accountRemovedRecord(heldSegment, heldOffset, partition, hash);
         this.#accountAddedRecord(partition, hash, kind, view, offset);
       }
@@ -352,6 +358,7 @@ export class KeyDirectory {
       if (segment.lsnAt(offset) <= watermark.lsn && isRecordErasableBy(watermark, view, offset)) {
         // A flipped bit may make a value look expired.
         verifyRecord(segment, offset);
+        if (goneMs !== 0) this.onExpiringValueGone(partition, goneMs, view, offset);
         hashes.push(hash | 0);
         locations.push(location);
         return;

@@ -230,3 +230,29 @@ tests:
         exp_alerts:
           - exp_labels: { severity: warning, job: memdb, cluster: a }
             exp_annotations: { summary: "the last complete backup is 1d 3h 0m 0s old" }
+
+  - name: Redis clients get refusals at three nodes, and somebody mistypes a password at a fourth
+    interval: 1m
+    input_series:
+      - { series: 'memdb_redis_authentication_failures_total{job="memdb",instance="a1"}', values: "0x5 20x30" }
+      - { series: 'memdb_redis_authentication_failures_total{job="memdb",instance="a4"}', values: "0x5 2x30" }
+      - { series: 'memdb_redis_crossslot_errors_total{job="memdb",instance="a2"}', values: "0x5 1x30" }
+      - { series: 'memdb_redis_errors_total{job="memdb",instance="a3",database="32",command="set",error="OOM"}', values: "1+60x35" }
+      - { series: 'memdb_redis_errors_total{job="memdb",instance="a4",database="32",command="evalsha",error="NOSCRIPT"}', values: "1+60x35" }
+    alert_rule_test:
+      - alertname: MemDbRedisPasswordsWrong
+        eval_time: 10m
+        exp_alerts:
+          - exp_labels: { severity: warning, job: memdb, instance: a1 }
+            exp_annotations: { summary: "Redis clients send wrong passwords to a1: an application has an outdated key, or somebody tries keys" }
+      - alertname: MemDbCrossSlot
+        eval_time: 10m
+        exp_alerts:
+          - exp_labels: { severity: warning, job: memdb, instance: a2 }
+            exp_annotations: { summary: "Redis clients get CROSSSLOT at a2, which many hide. The log line crossslot names their access key; replace it with one from memdb keygen --atomic-from" }
+      - alertname: MemDbDatabaseFull
+        eval_time: 10m
+        exp_alerts:
+          - exp_labels: { severity: warning, job: memdb, instance: a3, database: "32" }
+            exp_annotations: { summary: database 32 answers OOM at a3 }
+      - { alertname: MemDbCrossSlot, eval_time: 30m, exp_alerts: [] }

@@ -103,6 +103,20 @@ groups:
         for: 5m
         labels: { severity: warning }
         annotations: { summary: "somebody tries keys at {{ $labels.instance }}" }
+      - alert: MemDbRedisPasswordsWrong
+        expr: increase(memdb_redis_authentication_failures_total[10m]) > 10 or increase(memdb_sentinel_authentication_failures_total[10m]) > 10
+        for: 1m
+        labels: { severity: warning }
+        annotations: { summary: "Redis clients send wrong passwords to {{ $labels.instance }}: an application has an outdated key, or somebody tries keys" }
+      - alert: MemDbCrossSlot
+        expr: increase(memdb_redis_crossslot_errors_total[15m]) > 0
+        labels: { severity: warning }
+        annotations: { summary: "Redis clients get CROSSSLOT at {{ $labels.instance }}, which many hide. The log line crossslot names their access key; replace it with one from memdb keygen --atomic-from" }
+      - alert: MemDbDatabaseFull
+        expr: sum without (command, error) (increase(memdb_redis_errors_total{error="OOM"}[5m])) > 0
+        for: 1m
+        labels: { severity: warning }
+        annotations: { summary: "database {{ $labels.database }} answers OOM at {{ $labels.instance }}" }
       - alert: MemDbCertificateExpires
         expr: memdb_tls_certificate_expires_seconds < 14 * 86400
         for: 1h

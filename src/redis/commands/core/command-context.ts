@@ -1,5 +1,6 @@
 import type { ChangeReply, KeyChange, Message } from '@memdb/protocol';
 import type { KeyContent } from '../../../model/apply-change.js';
+import type { DatabaseRange } from '../../../model/database-range.js';
 import type { Libraries } from '../functions/libraries.js';
 import type { LibraryReads } from '../functions/library-reads.js';
 import type { Arguments, Words } from './arguments.js';
@@ -182,7 +183,7 @@ export interface CommandContext extends Scope {
   /** Called before FLUSHDB or FLUSHALL deletes anything, to log which client sent it. */
   readonly onFlush: (command: 'FLUSHDB' | 'FLUSHALL') => void;
   readonly estimateKeys: () => KeyEstimate | Promise<KeyEstimate>;
-  readonly facts: (database: number) => InfoSections;
+  readonly facts: (database: number, range: DatabaseRange) => InfoSections;
   /** Adds what the replicas of atomic databases know. */
   readonly withAtomicFacts?: (sections: InfoSections) => Promise<InfoSections>;
   /** Set at the port for clients of Redis Cluster, which send some commands to one master after the other. */

@@ -54,8 +54,13 @@ async function infoText(args: Arguments, { facts, withAtomicFacts, selected, ran
   const wanted = args.map(optionOf);
   const isAll = wanted.length === 0 || wanted.some((name) => ['ALL', 'DEFAULT', 'EVERYTHING'].includes(name));
   const isOfDatabases = isAll || wanted.some((name) => ['MEMORY', 'STATS', 'KEYSPACE'].includes(name));
-  const all = isOfDatabases && withAtomicFacts ? await withAtomicFacts(facts(selected)) : facts(selected);
-  const sections = Object.entries(all).filter(([name]) => isAll || wanted.includes(name.toUpperCase()));
+  const own = facts(selected, range);
+  const all = isOfDatabases && withAtomicFacts ? await withAtomicFacts(own) : own;
+  // As in Redis, the longest section is not among the default ones.
+  const hasCommands = wanted.includes('ALL') || wanted.includes('EVERYTHING');
+  const sections = Object.entries(all).filter(
+    ([name]) => (name === 'Commandstats' ? hasCommands : isAll) || wanted.includes(name.toUpperCase()),
+  );
   const lines = sections.map(([name, fields]) => {
     const shown = name === 'Keyspace' ? keyspaceIn(range, fields()) : fields();
     const texts = Object.entries(shown).map(([field, value]) => `${field}:${value}\r\n`);
