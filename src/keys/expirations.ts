@@ -14,7 +14,7 @@ export interface ExpirationsOptions {
 
 /**
  * Counts the keys that have expired, each at one node, so that the counts of a cluster add up. That is the proposer of
- * an atomic database, and for other keys their first replica, when it purges or overwrites the value.
+ * an atomic database, and for other keys the replica with the lowest number, when it purges or overwrites the value.
  */
 export class Expirations {
   readonly #telemetry: Telemetry;

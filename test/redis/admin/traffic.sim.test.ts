@@ -87,6 +87,8 @@ test('INFO tells a key with a Redis of its own only of its commands, errors and 
   await shop(`set a ${'x'.repeat(1000)}`, 'get a', 'blpop none 1');
   t.deepEqual(bytes(), [received + 1029 + 20 + 32, sent + 5 + 1009 + 5]);
   const info = await shop.info();
+  // An exporter sends these at each scrape.
+  t.deepEqual(await shop('latency latest', 'latency histogram'), [[], []]);
   t.like(info, { cmdstat_incr: undefined, total_error_replies: '0', total_net_output_bytes: `${sent + 1019}` });
   t.regex(info.cmdstat_set, /^calls=1,/);
   t.regex(info.cmdstat_blpop, /^calls=1,usec=0,/);

@@ -52,5 +52,5 @@ export const FLUSHES: readonly (readonly string[])[] = words(
 export const OPEN_COMMANDS: readonly (readonly string[])[] = words(`
   function list, function dump, function stats, function kill, script kill
   ping, echo a, time, role, wait 0 0, move k 300, info, config get save, command count, script exists 0, script load return
-  auth wrong, hello, client list, client kill id 999999, slowlog len, pubsub channels, readonly, readwrite, multi, discard, exec, select 300, module list, cluster slots, asking, monitor, reset, quit
+  auth wrong, hello, client list, client kill id 999999, slowlog len, pubsub channels, readonly, readwrite, multi, discard, exec, select 300, module list, latency latest, cluster slots, asking, monitor, reset, quit
 `);

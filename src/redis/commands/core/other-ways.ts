@@ -45,7 +45,7 @@ const WAYS: readonly (readonly [names: string, way: string])[] = [
   ['sentinel', 'MemDB answers it on a port of its own; see memdb redis-url --sentinel'],
   ['shutdown', 'a MemDB node stops on SIGTERM. To retire one, use memdb leave'],
   ['debug', 'to see where and how MemDB stores a key, use memdb explain'],
-  ['latency commandlog', 'use SLOWLOG, memdb slow or memdb top'],
+  ['commandlog latency|doctor latency|graph latency|history latency|reset', 'use SLOWLOG, memdb slow or memdb top'],
   ['client|pause client|unpause', 'MemDB has no failover to pause for. To retire a node, use memdb leave'],
   ['config|rewrite', 'MemDB is configured in /etc/memdb, and settings of the cluster by memdb setting'],
   ['config|resetstat', "MemDB's counters only grow; memdb top shows rates"],

@@ -14,6 +14,7 @@ type Container =
   | 'config'
   | 'function'
   | 'memory'
+  | 'latency'
   | 'module'
   | 'object'
   | 'pubsub'
@@ -89,6 +90,10 @@ const SUBCOMMANDS: Readonly<Record<Container, Readonly<Record<string, Subcommand
   },
   memory: {
     USAGE: [-3, '<key> [SAMPLES <count>]', 'The bytes that a key takes at one replica.'],
+  },
+  latency: {
+    LATEST: [2, '', 'Nothing, as in a Redis whose latency monitor is off. SLOWLOG has the slow commands.'],
+    HISTOGRAM: [-2, '[<command> ...]', 'Nothing, as in a Redis without latency-tracking.'],
   },
   module: {
     LIST: [2, '', 'An empty list, since MemDB loads no modules.'],

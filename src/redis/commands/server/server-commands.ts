@@ -80,6 +80,8 @@ function keyspaceIn(range: DatabaseRange, lines: Fields): Fields {
 const FIXED_SETTINGS: Fields = {
   save: '',
   timeout: 0,
+  'latency-monitor-threshold': 0,
+  'latency-tracking': 'no',
   'replica-read-only': 'yes',
   'notify-keyspace-events': 'AKE',
 };
@@ -100,6 +102,13 @@ function runConfigCommand(args: Arguments, { settings, selected, range }: Comman
     ([name]) => matchers.some((one) => one(name)),
   );
   return new Map(matching.map(([name, value]) => [name, textReply(`${value}`)]));
+}
+
+/** Exporters ask at each scrape, and an error would count among those that they report. */
+function runLatencyCommand(args: Arguments): Reply {
+  const subcommand = subcommandOf('latency', args);
+  if (subcommand === 'HELP') return helpOf('latency');
+  return subcommand === 'LATEST' ? [] : new Map();
 }
 
 const USAGE = `
@@ -124,6 +133,7 @@ export const SERVER_COMMANDS: readonly Command[] = described(USAGE, [
     flags: ['admin'],
     serve: (args) => (subcommandOf('module', args) === 'HELP' ? helpOf('module') : []),
   }),
+  keylessCommand('latency', -2, 'server', { flags: ['admin'], serve: runLatencyCommand }),
   keylessCommand('role', 1, 'server', { serve: () => ['master', 0, []] }),
   keylessCommand('info', -1, 'server', {
     isDangerous: true,
