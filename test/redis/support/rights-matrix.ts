@@ -20,7 +20,7 @@ import { fromResp, realScripts } from './entry-points.js';
 import type { RawRedis, Words } from './raw-redis.js';
 import { COMMANDS_OF_CONNECTIONS, COMMANDS_ON_NAMES, FLUSHES, LISTINGS, OPEN_COMMANDS } from './rights-table.js';
 
-export const REFUSAL: RegExp = /NOPERM|has no right to/;
+export const REFUSAL: RegExp = /(?<!errorstat_)NOPERM|has no right to/;
 const PLACEHOLDER = /^[RWCH]\*?$/;
 
 /** A node with a key of each kind. */
