@@ -93,6 +93,12 @@ export class Reach implements Network {
     return !this.troubles.has(this.#options.self);
   }
 
+  /** Counts a link that has failed since the last sweep, too. Hot path. */
+  isSuspect(member: number): boolean {
+    if (this.#troubled === undefined || this.#options.vitals.version !== this.#version) this.sweep();
+    return this.troubles.isSuspect(member);
+  }
+
   /** Whether enough replicas answer this node, whatever their disks do. */
   hearsMajorityOf(set: ReplicaSet): boolean {
     return isMajority(set, (member) => this.reaches(this.#options.self, member));

@@ -14,6 +14,9 @@ const FORGOTTEN_MS = -500;
 export class Troubles {
   readonly #byPair: Map<string, { readonly pair: Pair; ms: number; isPresent: boolean }> = new Map();
   readonly #byMember: Map<number, number> = new Map();
+  /** By member: in how many of the remembered pairs it is. */
+  readonly #pairCounts: Map<number, number> = new Map();
+  #suspects: readonly number[] = [];
 
   /** Hot path. */
   has(member: number): boolean {
@@ -25,10 +28,22 @@ export class Troubles {
     return this.#byMember.size !== 0 && this.#msOf(member) > LASTING_MS;
   }
 
-  /** Whether nobody is worse off than `holder`, and `other` has at most half of its trouble, and none of its own. Hot path. */
-  shouldRelieve(other: number, holder: number): boolean {
-    if (!this.isLasting(holder) || (this.#byPair.get(nameOf([other, other]))?.ms ?? 0) > 0) return false;
-    return 2 * this.#msOf(other) <= this.#msOf(holder) && this.#msOf(holder) === Math.max(...this.#byMember.values());
+  /**
+   * Whether a member should lose its keys: nobody has had more bad links, and it has had two, or its trouble lasts.
+   * Links are counted and not timed, since all nodes then see the same. Hot path.
+   */
+  isSuspect(member: number): boolean {
+    return this.#suspects.length !== 0 && this.#suspects.includes(member);
+  }
+
+  /** Whether `other` has had at most half as many bad links as `suspect`, and no trouble of its own. */
+  mayRelieve(other: number, suspect: number): boolean {
+    const ownMs = this.#byPair.get(nameOf([other, other]))?.ms ?? 0;
+    return ownMs <= 0 && 2 * this.#countOf(other) <= this.#countOf(suspect);
+  }
+
+  #countOf(member: number): number {
+    return this.#pairCounts.get(member) ?? 0;
   }
 
   #msOf(member: number): number {
@@ -42,16 +57,26 @@ export class Troubles {
     for (const [name, pair] of present)
       if (!this.#byPair.has(name)) this.#byPair.set(name, { pair, ms: 0, isPresent: true });
     this.#byMember.clear();
+    this.#pairCounts.clear();
     for (const [name, trouble] of this.#byPair) {
       const { ms, isPresent: wasPresent } = trouble;
       trouble.isPresent = present.has(name);
       trouble.ms = trouble.isPresent
         ? Math.min(MS_MAX, Math.max(0, ms) + passedMs + (wasPresent ? 0 : RELAPSE_MS))
         : ms - passedMs / FADING_FACTOR;
-      if (trouble.ms < FORGOTTEN_MS) this.#byPair.delete(name);
-      if (trouble.ms > 0)
-        for (const member of new Set(trouble.pair)) this.#byMember.set(member, this.#msOf(member) + trouble.ms);
+      if (trouble.ms < FORGOTTEN_MS) {
+        this.#byPair.delete(name);
+        continue;
+      }
+      for (const member of new Set(trouble.pair)) {
+        this.#pairCounts.set(member, this.#countOf(member) + 1);
+        if (trouble.ms > 0) this.#byMember.set(member, this.#msOf(member) + trouble.ms);
+      }
     }
+    const most = Math.max(...this.#pairCounts.values());
+    this.#suspects = [...this.#pairCounts.keys()].filter(
+      (member) => this.#countOf(member) === most && (most >= 2 || this.isLasting(member)),
+    );
   }
 }
 

@@ -76,6 +76,8 @@ export interface ForwardableSerialOperation extends Omit<ReplyContext, 'target'>
 export interface PaxosForwardingCallbacks<Operation> {
   /** Gives a write its id, unless it has one. False while the clock has no stamp. */
   identify(operation: Operation): boolean;
+  /** Whether the member has bad links, so that its keys are about to move. */
+  isSuspect(member: number): boolean;
   /** Whether the member can get the operation to a replica that reaches a majority, or else nobody can. */
   isWorthAwaiting(operation: Operation, member: number): boolean;
   /** Appends the beginning of the operation's request body to `out`, and returns the rest, which may be long. */
@@ -446,7 +448,7 @@ export class Forwarder<Operation extends ForwardableSerialOperation = Forwardabl
     vitals.refresh();
     for (const member of awaited.keys()) {
       const isAnswering = this.#isAnswering(member);
-      if (isAnswering && vitals.version === this.#checkedVersion) continue;
+      if (isAnswering && vitals.version === this.#checkedVersion && !this.sender.isSuspect(member)) continue;
       for (const forwarded of this.#unansweredRequestsTo(member)) {
         const { operation, replicas = NO_REPLICAS } = forwarded;
         if (isAnswering && (operation === undefined || this.sender.isWorthAwaiting(operation, member))) continue;

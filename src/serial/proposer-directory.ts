@@ -10,7 +10,7 @@ import { hopsOf } from '../requests/replies.js';
 import type { Store } from '../storage/store.js';
 import type { Ballots } from './ballots.js';
 import type { Choice } from './choose-proposer.js';
-import { chooseProposer } from './choose-proposer.js';
+import { chooseProposer, HOPS_MAX } from './choose-proposer.js';
 import type { MissingPageFetcher } from './collections/page-pulls.js';
 import type { SerialCoordinator } from './coordinator.js';
 import type { KeyUse } from './key-use.js';
@@ -57,7 +57,8 @@ export class ProposerDirectory implements ProposerRule {
       const proposer = spreader.proposerOf(hash);
       const choice = this.#choiceOf(hash, links[proposer]?.isLong === false ? proposer : 0, hopsOf(target));
       choice.replicas = replicas;
-      return chooseProposer(choice) || forwarder.chooseReplica(replicas);
+      const next = chooseProposer(choice) || forwarder.chooseReplica(replicas);
+      return choice.paths.firstHops[this.#relieverOf(hash, next, choice)] ?? next;
     }
     if (set.members.length === 1 || !operation.isForwardable) return self;
     const isDriven = coordinator.roundDriverOf(operation)?.isYielding === false;
@@ -65,10 +66,15 @@ export class ProposerDirectory implements ProposerRule {
     if (isDriven && !zones.areSeveral) return self;
     const holder = isDriven ? self : this.#holderOf(operation);
     const choice = this.#choiceOf(hash, holder, hopsOf(target));
-    if (hasJustCome && holder !== 0 && pulls.pageSourceOf(hash) === 0) {
-      choice.sender = zones.memberOf(target?.identity);
-      choice.wanted ||=
-        holder === self ? this.#heirOf(hash, choice.sender) : this.#takesKey(operation, choice) ? self : 0;
+    if (holder !== 0 && pulls.pageSourceOf(hash) === 0) {
+      const reliever = this.#relieverOf(hash, holder, choice);
+      operation.mustBid = reliever === self;
+      choice.wanted ||= reliever;
+      if (hasJustCome && (holder === self || !this.#mayBeLate(hash, choice))) {
+        choice.sender = zones.memberOf(target?.identity);
+        choice.wanted ||=
+          holder === self ? this.#heirOf(hash, choice.sender) : this.#takesKey(operation, choice) ? self : 0;
+      }
     }
     operation.displaced = choice.wanted === self || choice.sender === holder ? holder : 0;
     return isDriven && choice.wanted === 0 ? self : this.#next(choice);
@@ -145,6 +151,28 @@ export class ProposerDirectory implements ProposerRule {
     return longKeys.workerOf(hash) === 0 && !ballots.isContended(hash, turn.nowMs);
   }
 
+  /**
+   * Whether the holder may have sent the operation before it took the key from this node, and so does not let go by that.
+   * It gets the operation back, and shows what it means by sending it again. A node with bad links never insists. Hot path.
+   */
+  #mayBeLate(hash: number, { self, hops }: Choice): boolean {
+    const { ballots, reach, turn } = this.#options;
+    return reach.isSuspect(self) || (hops < HOPS_MAX - 2 && ballots.isContended(hash, turn.nowMs));
+  }
+
+  /**
+   * The replica that takes the keys of another node whose links are bad; or 0. All nodes name the same, so that only one bids.
+   * They may differ for a moment, so only the first node of an operation sends it there. Hot path.
+   */
+  #relieverOf(hash: number, holder: number, { self, replicas, paths, hops }: Choice): number {
+    const { reach } = this.#options;
+    if (holder === self || !reach.isSuspect(holder) || !this.#mayMove(hash)) return 0;
+    const isSound = (member: number): boolean =>
+      paths.firstHops[member] !== undefined && reach.troubles.mayRelieve(member, holder);
+    const reliever = Array.from(replicas).find(isSound) ?? 0;
+    return hops === 0 || reliever === self ? reliever : 0;
+  }
+
   /** The replica in a distant zone to which this node gives its key, since nobody else writes it; or 0. */
   #heirOf(hash: number, sender: number): number {
     const { keyUse, turn, reach } = this.#options;
@@ -156,9 +184,7 @@ export class ProposerDirectory implements ProposerRule {
   #takesKey(operation: SerialOperation, { holder, sender, replicas, paths }: Choice): boolean {
     const { self, reach, links, keyUse, store, sets, spreader } = this.#options;
     const { hash, isFromClient, isWrite } = operation;
-    if (paths.firstHops[holder] === undefined || !this.#mayMove(hash)) return false;
-    operation.mustBid = reach.troubles.shouldRelieve(self, holder);
-    if (operation.mustBid || !reach.isSteady) return operation.mustBid;
+    if (paths.firstHops[holder] === undefined || !this.#mayMove(hash) || !reach.isSteady) return false;
     // A Prepare takes no longer than forwarding over a long link, and the next write needs neither.
     if (links[holder]?.isLong === true) return keyUse.isIdle(store.found.lsn);
     // MemDB's clients and the nodes without a copy send to the first replica, which would otherwise forward for ever.

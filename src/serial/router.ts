@@ -88,11 +88,17 @@ export class SerialRouter implements PaxosForwardingCallbacks<SerialOperation> {
     return true;
   }
 
-  isWorthAwaiting({ hash }: SerialOperation, member: number): boolean {
+  isSuspect(member: number): boolean {
+    return this.#options.reach.isSuspect(member);
+  }
+
+  isWorthAwaiting(operation: SerialOperation, member: number): boolean {
     const { sets, reach, vitals } = this.#options;
+    const { hash } = operation;
     const set = sets.ofHash(hash);
     // One that has lost the partition, or stops, still answers what it was sent.
     if (!sets.preferenceListOfHash(hash).includes(member) || vitals.reportOf(member) === undefined) return true;
+    if (reach.isSuspect(member) && this.rule.choose(operation, false, false) !== member) return false;
     const { useful, firstHops } = reach.pathsTo(set);
     return useful.includes(member) || firstHops.every((hop) => hop === undefined);
   }

@@ -1,10 +1,13 @@
 import test from 'ava';
 import { Troubles } from '../../src/replicas/troubles.js';
 
+const relieves = (troubles: Troubles, other: number, holder: number) =>
+  troubles.isSuspect(holder) && troubles.mayRelieve(other, holder);
+
 test('a link that flaps moves a key once, to the node that is no end of it', (t) => {
   const troubles = new Troubles();
   troubles.pass(600, [[1, 2]]);
-  t.false(troubles.shouldRelieve(3, 1));
+  t.false(relieves(troubles, 3, 1));
   for (let flap = 0; flap < 5; flap++) {
     troubles.pass(700, []);
     troubles.pass(600, [[2, 1]]);
@@ -13,7 +16,7 @@ test('a link that flaps moves a key once, to the node that is no end of it', (t)
         [3, 1],
         [2, 1],
         [1, 3],
-      ].map(([other, holder]) => troubles.shouldRelieve(other, holder)),
+      ].map(([other, holder]) => relieves(troubles, other, holder)),
       [true, false, false],
     );
   }
@@ -28,5 +31,16 @@ test('a node with two bad links is relieved, and its neighbours are not', (t) =>
     [1, 2],
     [1, 3],
   ]);
-  t.deepEqual([troubles.shouldRelieve(3, 1), troubles.shouldRelieve(3, 2)], [true, false]);
+  t.deepEqual([relieves(troubles, 3, 1), relieves(troubles, 3, 2)], [true, false]);
+});
+
+test('a node whose links fail briefly and in turns is relieved at the second, and is forgiven in seconds', (t) => {
+  const troubles = new Troubles();
+  troubles.pass(80, [[2, 1]]);
+  troubles.pass(1000, []);
+  t.false(troubles.isSuspect(1));
+  troubles.pass(20, [[3, 1]]);
+  t.deepEqual([relieves(troubles, 2, 1), troubles.isSuspect(2), troubles.isSuspect(3)], [true, false, false]);
+  troubles.pass(5000, []);
+  t.false(troubles.isSuspect(1));
 });
