@@ -18,6 +18,7 @@ export interface ReachOptions {
 
 /** Until this has faded, the streams have not shown a restarted node what it has missed. */
 const TROUBLE_OF_RESTART_MS = 400;
+const DIALLING_MS = 1000;
 
 /** What follows from the vitals: the paths to each replica set, and which members have trouble with their links. */
 export class Reach implements Network {
@@ -29,6 +30,8 @@ export class Reach implements Network {
   #troubled: Pair[] | undefined;
   readonly troubles: Troubles = new Troubles();
   #sweptMs = 0;
+  /** By member: its process, and when that was first heard. */
+  readonly #processes: ({ readonly generation: number; readonly heardMs: number } | undefined)[] = [];
 
   constructor(options: ReachOptions) {
     this.#options = options;
@@ -110,13 +113,26 @@ export class Reach implements Network {
     this.#sweptMs = ranMs;
     this.#forgetIfOutdated();
     this.#troubled ??= this.#findTroubled();
-    this.troubles.pass(passedMs, this.#troubled);
+    this.troubles.pass(passedMs, this.#troubled, this.#isNew);
   }
+
+  #noteProcessOf(member: number): void {
+    const { vitals } = this.#options;
+    const generation = vitals.reportOf(member)?.generation;
+    if (generation !== undefined && generation !== this.#processes[member]?.generation)
+      this.#processes[member] = { generation, heardMs: vitals.ranMs };
+  }
+
+  readonly #isNew = (member: number): boolean => {
+    const { ranMs } = this.#options.vitals;
+    return ranMs - (this.#processes[member]?.heardMs ?? ranMs) < DIALLING_MS;
+  };
 
   #findTroubled(): Pair[] {
     const { self, links, vitals } = this.#options;
     const members = [self, ...links.flatMap((link) => link?.number ?? [])];
     const heard = members.filter((member) => vitals.reportOf(member) !== undefined);
+    for (const member of heard) this.#noteProcessOf(member);
     const living = new Set(members.filter((member) => heard.some((other) => this.reaches(other, member))));
     const troubled = heard.filter((member) => this.isDiskHung(member)).map((member): Pair => [member, member]);
     if (2 * living.size <= members.length) troubled.push([self, self]);

@@ -1,6 +1,14 @@
 /** A bad link between two members, or with both the same a member's own trouble. */
 export type Pair = readonly [one: number, other: number];
 
+interface Trouble {
+  readonly pair: Pair;
+  ms: number;
+  isPresent: boolean;
+  /** False if the link was merely not up yet, or belonged to an earlier process. */
+  isFailure: boolean;
+}
+
 /** Trouble adds up while it lasts, and fades this many times more slowly, so that a link that flaps counts as a bad one. */
 const FADING_FACTOR = 8;
 /** Links that fail or return together are all known within less time. */
@@ -12,9 +20,9 @@ const FORGOTTEN_MS = -500;
 
 /** Remembers which links and disks have been bad lately (docs/design/proposers.md#moves). It knows no clock. */
 export class Troubles {
-  readonly #byPair: Map<string, { readonly pair: Pair; ms: number; isPresent: boolean }> = new Map();
+  readonly #byPair: Map<string, Trouble> = new Map();
   readonly #byMember: Map<number, number> = new Map();
-  /** By member: in how many of the remembered pairs it is. */
+  /** By member: how many of its links have failed lately. */
   readonly #pairCounts: Map<number, number> = new Map();
   #suspects: readonly number[] = [];
 
@@ -50,17 +58,18 @@ export class Troubles {
     return this.#byMember.get(member) ?? 0;
   }
 
-  /** These pairs have been in trouble for `passedMs`, and no others. */
-  pass(passedMs: number, pairs: readonly Pair[]): void {
+  /** These pairs have been in trouble for `passedMs`, and no others. A member `isNew` while its links are being dialled. */
+  pass(passedMs: number, pairs: readonly Pair[], isNew: (member: number) => boolean = () => false): void {
     if (pairs.length + this.#byPair.size === 0) return;
     const present = new Map(pairs.map((pair) => [nameOf(pair), pair]));
     for (const [name, pair] of present)
-      if (!this.#byPair.has(name)) this.#byPair.set(name, { pair, ms: 0, isPresent: true });
+      if (!this.#byPair.has(name)) this.#byPair.set(name, { pair, ms: 0, isPresent: true, isFailure: false });
     this.#byMember.clear();
     this.#pairCounts.clear();
     for (const [name, trouble] of this.#byPair) {
       const { ms, isPresent: wasPresent } = trouble;
       trouble.isPresent = present.has(name);
+      trouble.isFailure = (trouble.isFailure || trouble.isPresent) && !trouble.pair.some(isNew);
       trouble.ms = trouble.isPresent
         ? Math.min(MS_MAX, Math.max(0, ms) + passedMs + (wasPresent ? 0 : RELAPSE_MS))
         : ms - passedMs / FADING_FACTOR;
@@ -69,7 +78,7 @@ export class Troubles {
         continue;
       }
       for (const member of new Set(trouble.pair)) {
-        this.#pairCounts.set(member, this.#countOf(member) + 1);
+        if (trouble.isFailure) this.#pairCounts.set(member, this.#countOf(member) + 1);
         if (trouble.ms > 0) this.#byMember.set(member, this.#msOf(member) + trouble.ms);
       }
     }

@@ -44,3 +44,15 @@ test('a node whose links fail briefly and in turns is relieved at the second, an
   troubles.pass(5000, []);
   t.false(troubles.isSuspect(1));
 });
+
+test('links that are not up yet, and those of an earlier process, make nobody suspect', (t) => {
+  const troubles = new Troubles();
+  const links = [[2, 1] as const, [3, 1] as const];
+  troubles.pass(100, links, (member) => member === 1);
+  troubles.pass(1000, []);
+  t.false(troubles.isSuspect(1));
+  troubles.pass(100, links);
+  t.true(troubles.isSuspect(1));
+  troubles.pass(20, [], (member) => member === 1);
+  t.false(troubles.isSuspect(1));
+});
