@@ -14,7 +14,7 @@ export interface CertificateOptions {
   readonly days?: number;
 }
 
-/** A certificate authority for tests, set up as docs/operations.md describes. */
+/** A certificate authority for tests, set up as docs/production.md describes. */
 export class TlsAuthority {
   /** The CA certificate, in PEM. */
   readonly cert: string;
