@@ -73,3 +73,17 @@ test("a write at the proposer does not wait for the check of another connection'
   await stage.until(() => read.length + written.length === 2);
   t.deepEqual([read, written], [['$1\r\nv\r\n'], ['+OK\r\n']]);
 });
+
+test('a long script logs what it writes, and leaves the journal of the others alone', async (t) => {
+  const stage = new RedisStage({ nodes: 1, hasUsualFuel: true });
+  const metric = (name: string): number => stage.cluster.ports('n1').telemetry.metric(name) ?? 0;
+  const pairs = (from: number) => Array.from({ length: 100 }, (_, at) => [`key:${from + at}`, 'v'.repeat(100)]).flat();
+  await stage.call('n1', ['SELECT', '16']);
+  for (let from = 0; from < 2000; from += 100) await stage.call('n1', ['MSET', ...pairs(from)]);
+  const [logged, replays] = [metric('log_written_bytes_total'), metric('journal_replays_total')];
+  const script = "local n = 0 for i = 1, 3e6 do n = n + i % 7 end return redis.call('INCR', 'x')";
+  t.deepEqual(await stage.call('n1', ['EVAL', script, '0'], ['EXISTS', 'key:1999']), [':1\r\n', ':1\r\n']);
+  t.true(logged > 0);
+  t.true(metric('log_written_bytes_total') - logged < 5000, `${metric('log_written_bytes_total') - logged}`);
+  t.is(metric('journal_replays_total'), replays);
+});

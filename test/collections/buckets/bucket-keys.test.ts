@@ -117,3 +117,12 @@ test('names that crowd together under one seed are spread under another, and eac
   const proposer = new DatabaseProposer(new Replica(), FUEL);
   t.not(proposer.database.facts.seed, proposer.database.facts.seed);
 });
+
+test('the hash of names, which is part of the log format, is HalfSipHash-1-3', (t) => {
+  const counting = (length: number): string => String.fromCharCode(...Array.from({ length }, (_, at) => at));
+  const hash = new NameHash(counting(8));
+  t.deepEqual(
+    [0, 1, 4, 7, 15].map((length) => hash.of(counting(length))),
+    [738878539, 1945383525, 1057148755, 1318874347, 1746058626],
+  );
+});
