@@ -234,9 +234,10 @@ export class OpenCollections {
   open(request: OpenRequest, collection: Collection, fuel: number): OpenCollection | undefined {
     if (collection.top === undefined) return this.#openJournalled(request, collection, fuel);
     const { mayJournal, hasRoomFor } = this.#options;
+    const earlier = this.#slots.get(request.hash)?.open?.keys;
     // A journal that is still open here has been replaced, and would ask for its checkpoint for ever.
     this.#slots.delete(request.hash);
-    const keys = open(collection, this.#pages);
+    const keys = open(collection, this.#pages, earlier);
     const isWorthJournal =
       collection.type === CollectionType.database ||
       (request.isWrite &&

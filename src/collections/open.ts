@@ -28,6 +28,8 @@ export function emptyDatabase(pages: PageReader, seed: string): AtomicDatabase {
 export function* opening(collection: Collection, pages: PageReader, earlier?: WorkingSet): Sliced<WorkingSet> {
   const hasBuckets = collection.top === undefined && collection.facts.seed !== '';
   const keys = hasBuckets ? yield* openingBuckets(collection, pages, earlier) : openTree(collection, pages);
+  const [tree, earlierTree] = [keys, earlier].map((one) => one instanceof AtomicDatabase && one.keys);
+  if (tree instanceof TreeKeys && earlierTree instanceof TreeKeys) tree.inheritUses(earlierTree);
   if (collection.top === undefined) yield* keys.replay(collection, pagesOfJournal(collection.levels));
   return keys;
 }
@@ -68,8 +70,8 @@ export function* catchingUp(
   return keys;
 }
 
-export function open(collection: Collection, pages: PageReader): WorkingSet {
-  return runToEnd(opening(collection, pages));
+export function open(collection: Collection, pages: PageReader, earlier?: WorkingSet): WorkingSet {
+  return runToEnd(opening(collection, pages, earlier));
 }
 
 /** The facts of an atomic database, without a replay. */

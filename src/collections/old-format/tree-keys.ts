@@ -48,6 +48,7 @@ class Changes {
 /** The memory of an open key beside its name and value. */
 const ENTRY_OVERHEAD_BYTES = 240;
 const SAMPLED_NAMES_MAX = 1024;
+const EARLIER_USES_MAX = 16_384;
 const ABSENT: Entry = Entry.absent();
 
 /**
@@ -58,6 +59,8 @@ export class TreeKeys extends StoredKeys {
   heldBytes = 0;
   /** The latest `usedMs` of the keys that were closed. */
   #closedUsedMs = 0;
+  /** When keys were used before a lost round or a long command replaced the open keys. */
+  readonly #earlierUses: Map<string, number> = new Map();
   readonly #pages: PageReader;
   #tree: DatabaseTree;
   readonly #work: Work;
@@ -115,7 +118,15 @@ export class TreeKeys extends StoredKeys {
   }
 
   usedMsOf(name: string): number {
-    return this.#openKey(name).usedMs || this.#closedUsedMs;
+    return this.#openKey(name).usedMs || this.#earlierUses.get(name) || this.#closedUsedMs;
+  }
+
+  /** Takes over the latest uses from the keys that these replace. */
+  inheritUses(earlier: TreeKeys): void {
+    const uses = [...earlier.#earlierUses];
+    for (const { name, usedMs } of earlier.#open.values()) if (usedMs !== 0) uses.push([name, usedMs]);
+    uses.sort(([, one], [, other]) => one - other);
+    for (const [name, usedMs] of uses.slice(-EARLIER_USES_MAX)) this.#earlierUses.set(name, usedMs);
   }
 
   /** A key that is not open counts as unused. Among equals, the one that was created first is the oldest. */
@@ -123,7 +134,7 @@ export class TreeKeys extends StoredKeys {
     const first = this.scan(cursor, isVolatile ? SAMPLED_NAMES_MAX : SAMPLED_KEYS);
     const rest = first.next === 0 && cursor !== 0 ? this.scan(0, SAMPLED_KEYS).names : [];
     const names = [...first.names, ...rest].filter((name) => !isVolatile || this.#peek(name)?.expiresAtMs !== 0);
-    const usedMs = (name: string): number => this.#open.get(name)?.usedMs ?? 0;
+    const usedMs = (name: string): number => this.#open.get(name)?.usedMs || (this.#earlierUses.get(name) ?? 0);
     return {
       name: names.sort((one, other) => usedMs(one) - usedMs(other))[0],
       next: first.next,
