@@ -38,7 +38,7 @@ export function registerDev(program: Command, context: CliContext): void {
     .option('--data <dir>', 'where everything is kept', defaultDataDirectory)
     .option(
       '--port <port>',
-      'of node 1; node i takes port + i − 1, its http port is 100 above, that for clients of Redis 200, that of Sentinel 300, that for Redis Cluster 500',
+      'of node 1; node i takes port + i − 1, its http port is 100 above, that for clients of Redis 200, that of Sentinel 300, that for Redis Cluster 450',
       (text) => parseIntegerInRange(text, 1, 65_535),
       portDefault,
     )

@@ -12,8 +12,8 @@ export const devNodesMax: number = httpPortDistance;
 /** A node's Redis port is this far above its data port. */
 const redisPortDistance = 200;
 const sentinelPortDistance = 300;
-/** Scripts often put the manager 400 above. */
-const clusterPortDistance = 500;
+/** Scripts put servers of their own at the round numbers beyond Sentinel's. */
+const clusterPortDistance = 450;
 const devClusterName = 'dev';
 export const portMax = 65_535;
 
@@ -89,7 +89,7 @@ data_token_file = ${JSON.stringify(join(directory, dataTokenName))}
 
 /**
  * Assigns ports and paths to the nodes. Node i listens on `port` + i − 1; its HTTP port is 100 higher, its Redis
- * port 200, its Sentinel port 300, and that for Redis Cluster 500. Its files are in `DIR/node<i>`.
+ * port 200, its Sentinel port 300, and that for Redis Cluster 450. Its files are in `DIR/node<i>`.
  */
 export function planNodes(choice: DevLayoutOptions): DevNodePlan[] {
   const lastPort = choice.port + httpPortDistance + choice.nodes - 1;

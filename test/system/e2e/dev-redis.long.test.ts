@@ -43,7 +43,7 @@ test('memdb dev prints the Redis URL, and runs a node without Redis while its Re
   t.is(await viaSentinel.set('key', 'value'), 'OK');
   viaSentinel.disconnect();
   const clusterUrl = `${(await runMemDb(t, ['redis-url', '--cluster'], { directory })).stdout}`.trim();
-  t.is(clusterUrl, url.replace(/\d+$/, `${port + 500}`));
+  t.is(clusterUrl, url.replace(/\d+$/, `${port + 450}`));
   t.true(dev.program.stdout.includes(`\n  redis-cli -c -u ${clusterUrl}\n`));
   const { nodes, password } = JSON.parse(
     `${(await runMemDb(t, ['redis-url', '--cluster', '--json'], { directory })).stdout}`,
@@ -66,6 +66,6 @@ test('memdb dev prints the Redis URL, and runs a node without Redis while its Re
   await added.printed(/node4 has joined/);
   t.true(await isServed(urlOf(4)));
   t.is(dev.cluster().sentinel?.addresses.at(-1), sentinels(4)[0]);
-  t.is(dev.cluster().redisCluster?.at(-1), `127.0.0.1:${port + 503}`);
+  t.is(dev.cluster().redisCluster?.at(-1), `127.0.0.1:${port + 453}`);
   t.is(await stopDev(dev), 0);
 });

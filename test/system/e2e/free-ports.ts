@@ -5,18 +5,18 @@ const RANGE = { first: 12_000, end: 30_000 };
 /** Ports per test process. A process claims a block by listening on its last port. */
 const BLOCK = 1500;
 const CLAIM = BLOCK - 1;
-/** Each part of a block has node ports at +0, REST ports at +100, Redis at +200, Sentinel at +300, the manager at +400, Redis Cluster at +500. */
-const PART = 750;
+/** Each part of a block has node ports at +0, REST ports at +100, Redis at +200, Sentinel at +300, the manager at +400, Redis Cluster at +450. */
+const PART = 500;
 /** Distance between clusters. Tests run concurrently, so a port is reused only after all others were used. */
 const STRIDE = 10;
-const STARTS_IN_PART = 100 / STRIDE;
+const STARTS_IN_PART = 50 / STRIDE;
 const STARTS = (BLOCK / PART) * STARTS_IN_PART;
 
 let block: Promise<number> | undefined;
 let started = 0;
 
 /**
- * The first of `nodes` (at most 10) consecutive free ports. Those at +100, +200, +300 and +500, and three at +400, are free too.
+ * The first of `nodes` (at most 10) consecutive free ports. Those at +100, +200, +300 and +450, and three at +400, are free too.
  * No other test process gets or probes them while this one lives.
  */
 export async function freePorts(nodes: number): Promise<number> {
@@ -27,7 +27,7 @@ export async function freePorts(nodes: number): Promise<number> {
     const start = started++ % STARTS;
     const first = base + PART * Math.floor(start / STARTS_IN_PART) + STRIDE * (start % STARTS_IN_PART);
     const ports = Array.from({ length: nodes }, (_, offset) =>
-      [0, 100, 200, 300, 500].map((above) => first + above + offset),
+      [0, 100, 200, 300, 450].map((above) => first + above + offset),
     );
     const free = await Promise.all(
       [...ports.flat(), first + 400, first + 401, first + 402].map((port) => listens(port, false)),

@@ -168,7 +168,7 @@ test.serial('with durability none, one crash restarts all processes; their share
     2,
     'storage.durability=none',
     `redis.sentinel_listen=127.0.0.1:${node.port + 300}`,
-    `redis.cluster_listen=127.0.0.1:${node.port + 500}`,
+    `redis.cluster_listen=127.0.0.1:${node.port + 450}`,
   );
   process.kill(childrenOf(server)[0], 'SIGKILL');
   t.regex(String((await server.logged('process-died')).message), /all processes are started again/);
@@ -178,13 +178,13 @@ test.serial('with durability none, one crash restarts all processes; their share
   const sentinels = [{ host: '127.0.0.1', port: node.port + 300 }];
   const overTls = { tls, sentinelTLS: tls, enableTLSForSentinelMode: true };
   const redis = new Redis({ name: 'memdb', sentinels, password, sentinelPassword: password, ...overTls });
-  const ofCluster = new Cluster([{ host: '127.0.0.1', port: node.port + 500 }], { redisOptions: { password, tls } });
+  const ofCluster = new Cluster([{ host: '127.0.0.1', port: node.port + 450 }], { redisOptions: { password, tls } });
   ofCluster.on('error', () => {});
   t.teardown(() => ofCluster.disconnect());
   t.is(await ofCluster.set('key', 'of the shard'), 'OK');
   t.regex(
     `${await ofCluster.cluster('SHARDS')}`,
-    new RegExp(`^slots,0,16383,nodes,id,\\w+,port,\\d+,tls-port,${node.port + 500},(?!.*role,replica)`),
+    new RegExp(`^slots,0,16383,nodes,id,\\w+,port,\\d+,tls-port,${node.port + 450},(?!.*role,replica)`),
   );
   redis.on('error', () => {});
   t.teardown(() => redis.disconnect());

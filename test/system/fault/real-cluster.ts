@@ -173,7 +173,7 @@ function sentinelAddress(address: string): string {
 
 function clusterAddress(address: string): string {
   const { host, port } = parseAddress(address);
-  return formatAddress({ host, port: port + 500 });
+  return formatAddress({ host, port: port + 450 });
 }
 
 function newSecret(): string {

@@ -22,8 +22,10 @@ const KEPT: Readonly<Record<string, readonly number[]>> = {
   // In 704085629 a replica promised on a key that it had purged, before the other replica purged it too.
   // In 2061948638 a pull kept asking a replica that lacked the pages.
   // In 910000302 the check took the wiped disk of a removed node for a partition that it had dropped.
+  // In 930000003 a database of format 4 forgot in a long command when its keys were used.
   any: [
     2061948638,
+    930000003,
     910000302,
     1404882553,
     1812320045,
