@@ -11,7 +11,7 @@ export interface ManagerTelemetry {
   metricsText(): Promise<string>;
 }
 
-/** A pre-shared key that authenticates connections to nodes. */
+/** An access key that authenticates connections to nodes. */
 export interface SharedKey {
   readonly id: string;
   readonly secret: Uint8Array;

@@ -8,11 +8,11 @@ import type { Random } from '../ports/random.js';
 import { ConfigError, type ConfigProblem } from './config-error.js';
 import { formatGrants, GRANT_ENTRIES, readGrants } from './grants.js';
 
-/** The kind of caller that a shared key admits. */
+/** The kind of caller that an access key admits. */
 export type KeyRole = 'client' | 'node' | 'admin' | 'viewer';
 export const keyRoles: readonly KeyRole[] = ['client', 'node', 'admin', 'viewer'];
 
-/** A shared key. Both sides of a connection hold it; it never crosses the wire. */
+/** An access key. Both sides of a connection hold it; it never crosses the wire. */
 export interface SharedKey {
   readonly id: string;
   readonly role: KeyRole;
@@ -185,13 +185,13 @@ function readSecret(text: string): Uint8Array | undefined {
   }
 }
 
-/** Formats a shared key as a `[[key]]` TOML table, which `parseKeys` reads back. */
+/** Formats an access key as a `[[key]]` TOML table, which `parseKeys` reads back. */
 export function formatKey(key: SharedKey): string {
   const grants = formatGrants(key.rights?.grants ?? {});
   return `[[key]]\nid = "${key.id}"\nrole = "${key.role}"\nsecret = "${formatSecret(key.secret)}"\n${grants}`;
 }
 
-/** A new shared key from `random`; without an id it is named after its role and four random hexadecimal digits. */
+/** A new access key from `random`; without an id it is named after its role and four random hexadecimal digits. */
 export function generateKey(role: KeyRole, id: string | undefined, random: Random): SharedKey {
   const secret = new Uint8Array(secretBytes);
   random.fill(secret);

@@ -138,7 +138,7 @@ function parseTimeout(text: string): number {
 interface TargetCluster {
   readonly origin: ClusterOrigin;
   readonly urlFor: (role: Role) => string;
-  /** The roles (client, admin) that the shared key may have, in the order in which to try them. */
+  /** The roles (client, admin) that the access key may have, in the order in which to try them. */
   readonly roles: readonly Role[];
 }
 

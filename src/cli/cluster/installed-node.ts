@@ -9,7 +9,7 @@ import type { CliIo } from '../../terminal/cli-io.js';
 import { configSources, type NamedFlag } from '../../terminal/config-sources.js';
 import { asText } from '../../terminal/value-text.js';
 
-/** The configuration and shared keys of the node installed on this machine, as `memdb server` would load them. */
+/** The configuration and access keys of the node installed on this machine, as `memdb server` would load them. */
 export interface InstalledNode {
   readonly config: MemDbConfig;
   readonly keys: KeyRing;

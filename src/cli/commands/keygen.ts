@@ -24,11 +24,11 @@ interface KeygenOptions {
   readonly flush: boolean;
 }
 
-/** `memdb keygen --role ROLE [--id NAME]`: generates a shared key and prints it as a TOML table for the keys file. */
+/** `memdb keygen --role ROLE [--id NAME]`: generates an access key and prints it as a TOML table for the keys file. */
 export function registerKeygen(program: Command, context: CliContext): void {
   program
     .command('keygen')
-    .description('make a shared key; append its output to the keys file of every node')
+    .description('make an access key; append its output to the keys file of every node')
     .addOption(new Option('--role <role>', 'who the key lets in').choices(keyRoles).makeOptionMandatory())
     .option('--id <name>', 'name of the key (default: the role and four random digits)', parseId)
     .option('--read <prefix>', 'restrict a client key: it may read what begins so; may be repeated', addPrefix)

@@ -197,7 +197,7 @@ export function nodeEnvironment(
   return { ...allocatorSettings, ...kept };
 }
 
-/** Builds the connection URL of the development cluster, with its first shared key of the given role. */
+/** Builds the connection URL of the development cluster, with its first access key of the given role. */
 export function urlFor(role: 'client' | 'admin', keys: KeyRing, nodes: readonly DevNodePlan[]): string {
   const key = firstKey(role, keys);
   const hosts = nodes.map((node) => formatAddress(node.address)).join(',');

@@ -23,6 +23,6 @@ public interface ClusterListener {
    */
   default void onReset(UUID formerClusterId, UUID clusterId) {}
 
-  /** A problem that retrying cannot solve, such as a shared key that is no longer accepted. */
+  /** A problem that retrying cannot solve, such as an access key that is no longer accepted. */
   default void onError(MemDbException error) {}
 }

@@ -4,7 +4,7 @@ package memdb.client;
 public enum ErrorCode {
   /** An argument, a URL or a request cannot be understood. */
   BAD_REQUEST(1, false),
-  /** The id or the secret of the shared key is wrong, or its role is not client. */
+  /** The id or the secret of the access key is wrong, or its role is not client. */
   AUTHENTICATION_FAILED(2, false),
   /** The role of the key may not do this. */
   NOT_PERMITTED(3, false),
