@@ -7,7 +7,7 @@ import { redisPassword } from '../generators/redis-opening.js';
 import type { MemdbPeer } from '../peers/memdb.js';
 import { startReplicatedValkey } from '../peers/valkey.js';
 import { residentBytes } from '../usage.js';
-import { checkpointRow, failoverRow } from './journal.js';
+import { checkpointRow, failoverRow, killProposerRow } from './journal.js';
 import { ATOMIC_DATABASE, fillWith, onThreeNodes, pipelinesTo, pipelinesToValkey } from './pipelines.js';
 import { inRounds, KEYS, type Side } from './rounds.js';
 import { atLeast, atMost, rowOfFigures, rowOfRounds } from './row.js';
@@ -78,6 +78,8 @@ async function largeRows(context: Context): Promise<void> {
         side.generator.measure({ kind: 'load', load, depth: DEPTH, seconds, serverPids: side.pids });
       await run(warmSeconds);
       const result = { rounds: await inRounds(context, run), mib: Math.max(...side.pids.map(residentBytes)) / MIB };
+      if (count === keys && checkout === undefined)
+        await killProposerRow(context, memdb, `${title}, longest wait after kill -9`, 1000, () => run(1));
       await side.generator.stop();
       return result;
     });

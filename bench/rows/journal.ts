@@ -68,24 +68,35 @@ export function checkpointRow(context: Context): Promise<void> {
 /** The journal is longest just before a checkpoint ends. Then the proposer is killed, while a client writes at each other node. */
 export function failoverRow(context: Context): Promise<void> {
   return underWrites(context, 'failover', 16, async (writeUntil, memdb) => {
-    const options = { host: '127.0.0.1', password: redisPassword(memdb.credentials), db: ATOMIC_DATABASE };
-    const clients = memdb.redisPorts.map((port) => new Redis({ ...options, port, retryStrategy: () => null }));
     const longest = Math.max(...(await writeUntil(endsCheckpoint)).map(({ before }) => before.replayFuel));
-    const errors: string[] = [];
-    const usualMs = await longestWaitMs(clients, errors);
-    const windows = await writeUntil(({ after }) => after.replayFuel >= FULL_SHARE * longest);
-    const { proposer, replayFuel } = windows[windows.length - 1].after;
-    clients.splice(proposer, 1)[0].disconnect();
-    const waiting = longestWaitMs(clients, errors);
-    process.kill(memdb.pids[proposer], 'SIGKILL');
-    const title = 'longest wait after kill -9 of the proposer';
-    context.rows.push(rowOfFigures(title, 'milliseconds', 'before', await waiting, usualMs, atMost(500, 'figure')));
-    context.notes.push(
-      `${title}: a journal of ${Math.round(replayFuel)} steps; ${errors.length} error replies`,
-      ...new Set(errors),
-    );
-    for (const client of clients) client.disconnect();
+    const fillJournal = () => writeUntil(({ after }) => after.replayFuel >= FULL_SHARE * longest);
+    await killProposerRow(context, memdb, 'longest wait after kill -9 of the proposer', 500, fillJournal);
   });
+}
+
+/** Reports how long writes at the other nodes wait when the proposer is killed, right after `prepare`. */
+export async function killProposerRow(
+  context: Context,
+  memdb: MemdbPeer,
+  title: string,
+  targetMs: number,
+  prepare: () => Promise<unknown>,
+): Promise<void> {
+  const options = { host: '127.0.0.1', password: redisPassword(memdb.credentials), db: ATOMIC_DATABASE };
+  const clients = memdb.redisPorts.map((port) => new Redis({ ...options, port, retryStrategy: () => null }));
+  const errors: string[] = [];
+  const usualMs = await longestWaitMs(clients, errors);
+  await prepare();
+  const { proposer, replayFuel } = await journalOf(memdb);
+  clients.splice(proposer, 1)[0].disconnect();
+  const waiting = longestWaitMs(clients, errors);
+  process.kill(memdb.pids[proposer], 'SIGKILL');
+  context.rows.push(rowOfFigures(title, 'milliseconds', 'before', await waiting, usualMs, atMost(targetMs, 'figure')));
+  context.notes.push(
+    `${title}: a journal of ${Math.round(replayFuel)} steps; ${errors.length} error replies`,
+    ...new Set(errors),
+  );
+  for (const client of clients) client.disconnect();
 }
 
 /** Each client writes 200 times. A write that fails is sent again, and its wait goes on. */
