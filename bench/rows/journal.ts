@@ -2,7 +2,6 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { Redis } from 'ioredis';
 import { type Context, OTHER } from '../context.js';
 import { Histogram } from '../generators/histogram.js';
-import { keyText } from '../generators/key-space.js';
 import { repeat } from '../generators/load.js';
 import { redisPassword } from '../generators/redis-opening.js';
 import { type MemdbPeer, memdbMetric } from '../peers/memdb.js';
@@ -105,7 +104,7 @@ async function longestWaitMs(clients: readonly Redis[], errors: string[]): Promi
   const writeAll = async (client: Redis): Promise<void> => {
     for (let key = 0; key < 200; key++) {
       const startMs = performance.now();
-      while ((await client.set(keyText(key), 'probe').catch((error) => errors.push(`${error}`))) !== 'OK') {
+      while ((await client.set(`probe:${key}`, 'v').catch((error) => errors.push(`${error}`))) !== 'OK') {
         if (performance.now() - startMs > WAIT_MS_MAX) throw new Error(`no write succeeds: ${errors.at(-1)}`);
         await sleep(1);
       }
