@@ -76,9 +76,12 @@ export interface ForwardableSerialOperation extends Omit<ReplyContext, 'target'>
 export interface PaxosForwardingCallbacks<Operation> {
   /** Gives a write its id, unless it has one. False while the clock has no stamp. */
   identify(operation: Operation): boolean;
-  /** Whether the member has bad links, so that its keys are about to move. */
+  /** Whether the member has had the most bad links lately. Each sweep then asks again whether it is worth awaiting. */
   isSuspect(member: number): boolean;
-  /** Whether the member can get the operation to a replica that reaches a majority, or else nobody can. */
+  /**
+   * Whether the member can get the operation to a replica that reaches a majority, or else nobody can. False also if the member is
+   * suspect, and the operation now belongs elsewhere.
+   */
   isWorthAwaiting(operation: Operation, member: number): boolean;
   /** Appends the beginning of the operation's request body to `out`, and returns the rest, which may be long. */
   write(operation: Operation, out: OutgoingBuffer): Span;
