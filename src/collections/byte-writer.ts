@@ -2,7 +2,8 @@ import { OutgoingBuffer } from '@memdb/protocol';
 import { writeLatin1 } from '../model/page.js';
 
 /** A loop copies a text of up to this length faster than a call of the runtime does. */
-const LOOPED_LENGTH_MAX = 24;
+const LOOPED_LENGTH_MAX = 40;
+const VARINT_BYTES_MAX = 10;
 
 /** Writes text with one character for each byte. Hot path. */
 export function writeText(bytes: Uint8Array, at: number, text: string): void {
@@ -20,9 +21,15 @@ export class ByteWriter extends OutgoingBuffer {
   }
 
   varint(number: number): this {
+    let at = this.reserve(VARINT_BYTES_MAX);
+    const { bytes } = this;
     let left = number;
-    for (; left >= 128; left = Math.floor(left / 128)) this.byte(128 | (left & 127));
-    return this.byte(left);
+    for (; left >= 2 ** 30; left = Math.floor(left / 128)) bytes[at++] = 128 | (left & 127);
+    let small = left | 0;
+    for (; small >= 128; small >>= 7) bytes[at++] = 128 | (small & 127);
+    bytes[at] = small;
+    this.end = at + 1;
+    return this;
   }
 
   text(text: string): this {

@@ -13,7 +13,7 @@ import type { UndoLog } from '../undo-log.js';
 import { type Sliced, WORK_COSTS } from '../work.js';
 import type { CheckpointPace } from '../working-set.js';
 import type { Bucket } from './bucket.js';
-import { Changes, UNWRITTEN } from './changes.js';
+import { Changes, OPEN, UNWRITTEN } from './changes.js';
 import { BucketCheckpoint, needsCleaning } from './checkpoint.js';
 import { DueKeys } from './due-keys.js';
 import { type HashIndex, PLACE, USED } from './hash-index.js';
@@ -157,6 +157,11 @@ export class BucketKeys extends StoredKeys {
   ): boolean {
     const isRecord = entry.tree === undefined;
     const old = this.#lastPlace;
+    if (!isRecord && this.table.isUnfrozenChange(old) && this.table.changes.pageOf(old) === OPEN) {
+      this.#replaceOpen(name, old, last, entry);
+      undo.add(BucketKeys.#reopen, this, old, entry, last);
+      return false;
+    }
     if (last.tree !== undefined) this.#readCollections.take(name);
     const place = isRecord
       ? this.#addRecord(name, entry, undo, journal as JournalRecords)
@@ -165,6 +170,21 @@ export class BucketKeys extends StoredKeys {
     undo.add(BucketKeys.#unstore, this, old, last, entry);
     return isRecord;
   }
+
+  /** A busy collection is written again and again, and keeps one change until the next checkpoint. */
+  #replaceOpen(name: string, place: number, last: Entry, entry: Entry): void {
+    this.table.changes.replaceEntry(place, name, entry);
+    this.#lastEntry = entry;
+    this.#due.change(this.#lastBucket, this.#lastHash, last.dueMs, entry.dueMs);
+  }
+
+  static readonly #reopen = (keys: BucketKeys, place: number, entry: Entry, last: Entry): void => {
+    const { changes, directory } = keys.table;
+    const hash = changes.hashOf(place);
+    changes.setEntry(place, last);
+    keys.#due.change(directory.of(hash), hash, entry.dueMs, last.dueMs);
+    keys.#lastName = undefined;
+  };
 
   #addRecord(name: string, entry: Entry, undo: UndoLog, journal: JournalRecords): number {
     const { table } = this;

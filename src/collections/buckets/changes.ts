@@ -67,12 +67,13 @@ export class Changes {
   addEntry(hash: number, name: string, entry: Entry): number {
     this.names.push(name);
     this.openBytes += heldBytesOf(entry);
-    return this.addRecord(
-      hash,
-      OPEN,
-      this.entries.push(entry) - 1,
-      keyRecordBytes(name.length, Math.min(entry.bytes, INLINE_BYTES_MAX)),
-    );
+    return this.addRecord(hash, OPEN, this.entries.push(entry) - 1, recordBytesOf(name, entry));
+  }
+
+  /** The change must be an open entry of this name. */
+  replaceEntry(place: number, name: string, entry: Entry): void {
+    this.recordBytes += recordBytesOf(name, entry);
+    this.setEntry(place, entry);
   }
 
   removeLast(): void {
@@ -127,6 +128,10 @@ export class Changes {
       words[at + OFFSET] += offset - start;
     }
   }
+}
+
+function recordBytesOf(name: string, { bytes }: Entry): number {
+  return keyRecordBytes(name.length, Math.min(bytes, INLINE_BYTES_MAX));
 }
 
 /** Of a collection only the top node is counted. */

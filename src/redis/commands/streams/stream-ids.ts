@@ -1,3 +1,4 @@
+import { latin1Of } from '../../../model/page.js';
 import { RedisError } from '../core/reply.js';
 
 /** The id of a stream's entry: its milliseconds in the upper 64 bits, and its sequence number in the lower. */
@@ -6,9 +7,10 @@ export type StreamId = bigint;
 export type IdKey = string;
 
 export const SEQUENCE_MAX: bigint = 2n ** 64n - 1n;
-export const ID_MAX: StreamId = 2n ** 128n - 1n;
+const ID_MAX: StreamId = 2n ** 128n - 1n;
 export const ID_BYTES = 16;
 export const ZERO_KEY: IdKey = '\0'.repeat(ID_BYTES);
+export const LAST_KEY: IdKey = '\xff'.repeat(ID_BYTES);
 const INVALID_ID_ERROR = 'ERR Invalid stream ID specified as stream command argument';
 const ID_BUFFER = Buffer.alloc(ID_BYTES);
 
@@ -33,7 +35,7 @@ export function parseIdKey(word: string): IdKey {
 
 /** Parses an end of a range. `step` is 1 for the lower end, and -1 for the upper. */
 export function parseRangeEnd(word: string, step: bigint): IdKey {
-  if (word === '-' || word === '+') return word === '-' ? ZERO_KEY : keyOfId(ID_MAX);
+  if (word === '-' || word === '+') return word === '-' ? ZERO_KEY : LAST_KEY;
   const isExclusive = word.length > 1 && word.startsWith('(');
   const id =
     parseStreamId(word.slice(Number(isExclusive)), step === 1n ? 0n : SEQUENCE_MAX) + (isExclusive ? step : 0n);
@@ -49,7 +51,7 @@ export function justAfter(id: IdKey): string {
 export function keyOfId(id: StreamId): IdKey {
   ID_BUFFER.writeBigUInt64BE(id >> 64n, 0);
   ID_BUFFER.writeBigUInt64BE(id & SEQUENCE_MAX, 8);
-  return ID_BUFFER.toString('latin1');
+  return latin1Of(ID_BUFFER, 0, ID_BYTES);
 }
 
 /** Half of an id. Hot path. */
@@ -59,8 +61,25 @@ function halfAt(key: IdKey, start: number): number | bigint {
   return half <= Number.MAX_SAFE_INTEGER ? half : Buffer.from(key, 'latin1').readBigUInt64BE(start);
 }
 
-export function idOfKey(key: IdKey): StreamId {
-  return (BigInt(halfAt(key, 0)) << 64n) | BigInt(halfAt(key, 8));
+/** The id after `last`, which must not be the highest. Hot path. */
+export function nextKey(last: IdKey): IdKey {
+  let carry = 1;
+  for (let at = ID_BYTES - 1; at >= 0; at--) {
+    const sum = last.charCodeAt(at) + carry;
+    ID_BUFFER[at] = sum;
+    carry = sum >>> 8;
+  }
+  return latin1Of(ID_BUFFER, 0, ID_BYTES);
+}
+
+/** The first id of this millisecond that is above `last`, or else the id after `last`. Hot path. */
+export function keyAtTime(nowMs: number, last: IdKey): IdKey {
+  const ms = Math.floor(nowMs);
+  if (ms <= halfAt(last, 0)) return nextKey(last);
+  ID_BUFFER.writeUInt32BE(Math.floor(ms / 2 ** 32), 0);
+  ID_BUFFER.writeUInt32BE(ms >>> 0, 4);
+  for (let at = 8; at < ID_BYTES; at++) ID_BUFFER[at] = 0;
+  return latin1Of(ID_BUFFER, 0, ID_BYTES);
 }
 
 export function idText(key: IdKey): string {

@@ -74,8 +74,9 @@ export class Stream {
 
   /** Creates the stream if it is absent. `floor` must not be below the id of the last entry. */
   setHeader(changes: Partial<Header>): void {
-    this.#header = { ...this.header, ...changes };
-    const { floor, removed, maxDeleted } = this.#header;
+    const { header } = this;
+    const { floor = header.floor, removed = header.removed, maxDeleted = header.maxDeleted } = changes;
+    this.#header = { floor, removed, maxDeleted };
     this.#tree.put(HEADER_KEY, floor + varint(removed) + (maxDeleted === ZERO_KEY ? '' : maxDeleted));
   }
 
@@ -91,8 +92,9 @@ export class Stream {
 
   /** The highest id that it has ever had. The header has it, unless the last entry does. */
   get lastId(): IdKey {
-    const [{ floor }, last] = [this.header, this.#idAt(this.#tree.count - 1)];
-    return last > floor ? last : floor;
+    const { floor } = this.header;
+    const last = this.#tree.lastKey;
+    return last?.length === ID_BYTES && last > floor ? last : floor;
   }
 
   #idAt(rank: number): IdKey {
@@ -107,7 +109,9 @@ export class Stream {
   add(id: IdKey, fields: Words): void {
     // With a whole header from the start, no deletion makes the stream larger, which a full node would refuse.
     if (!this.exists) this.setHeader({});
-    this.#tree.put(id, varint(fields.length) + fields.map(sized).join(''));
+    let value = varint(fields.length);
+    for (const word of fields) value += sized(word);
+    this.#tree.put(id, value);
     if (this.#count !== undefined) this.#count++;
   }
 

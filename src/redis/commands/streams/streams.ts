@@ -8,16 +8,17 @@ import { type Command, described } from '../core/command.js';
 import { NULL_ARRAY, OK, RedisError } from '../core/reply.js';
 import { Stream } from './stream.js';
 import {
-  ID_MAX,
-  idOfKey,
+  type IdKey,
   idText,
   justAfter,
+  keyAtTime,
   keyOfId,
+  LAST_KEY,
+  nextKey,
   parseIdKey,
   parseRangeEnd,
   parseStreamId,
   SEQUENCE_MAX,
-  type StreamId,
   ZERO_KEY,
 } from './stream-ids.js';
 
@@ -40,13 +41,13 @@ function parseTrimOptions(words: Words, isAdd: boolean): TrimOptions {
   let excess: TrimOptions['excess'];
   let limit: number | undefined;
   let [mayCreate, isApproximate, at] = [true, false, 0];
-  for (; at < words.length; at++) {
+  for (; at < words.length && !(isAdd && words[at] === '*'); at++) {
     const option = words[at].toUpperCase();
     const left = words.length - 1 - at;
     if ((option === 'MAXLEN' || option === 'MINID') && left > 0) {
       if (excess !== undefined)
         throw new RedisError('ERR syntax error, MAXLEN and MINID options at the same time are not compatible');
-      if (left > 1 && ['~', '='].includes(words[at + 1])) isApproximate = words[++at] === '~';
+      if (left > 1 && (words[at + 1] === '~' || words[at + 1] === '=')) isApproximate = words[++at] === '~';
       excess = option === 'MAXLEN' ? parseMaxLength(words[++at]) : parseMinId(words[++at]);
     } else if (option === 'LIMIT' && left > 0) {
       limit = numberOf(words[++at]);
@@ -82,32 +83,33 @@ function trim(stream: Stream, { excess, limit }: TrimOptions): number {
 }
 
 /** Parses XADD's id into a function that returns the new entry's. */
-function parseNewId(word: string): (last: StreamId, nowMs: number) => StreamId {
-  const atLeast = (id: StreamId, last: StreamId): StreamId => (id > last ? id : last + 1n);
-  if (word === '*') return (last, nowMs) => atLeast(BigInt(Math.floor(nowMs)) << 64n, last);
+function parseNewId(word: string): (nowMs: number, last: IdKey) => IdKey {
+  if (word === '*') return keyAtTime;
   if (/^\d+-\*$/.test(word)) {
-    const first = parseStreamId(word.slice(0, -2), 0n);
-    return (last) => (last < first + SEQUENCE_MAX ? atLeast(first, last) : first);
+    const id = parseStreamId(word.slice(0, -2), 0n);
+    const [first, end] = [keyOfId(id), keyOfId(id + SEQUENCE_MAX)];
+    return (_nowMs, last) => (last >= first && last < end ? nextKey(last) : first);
   }
-  const id = parseStreamId(word, 0n);
-  return () => id;
+  const key = parseIdKey(word);
+  return () => key;
 }
 
 function parseAdd(words: Words): RunOnTree {
   const options = parseTrimOptions(words, true);
-  const [word = '*', ...fields] = words.slice(options.end);
+  const word = words[options.end] ?? '*';
+  const fields = words.slice(options.end + 1);
   const idAfter = parseNewId(word);
   if (fields.length === 0 || fields.length % 2 !== 0) throw wrongArity('xadd');
-  if (/^0+(?:-0+)?$/.test(word)) throw new RedisError('ERR The ID specified in XADD must be greater than 0-0');
+  if (word !== '*' && /^0+(?:-0+)?$/.test(word))
+    throw new RedisError('ERR The ID specified in XADD must be greater than 0-0');
   return (tree, keys, name) => {
     const stream = new Stream(tree);
     if (!stream.exists && !options.mayCreate) return null;
-    const last = idOfKey(stream.lastId);
-    if (last === ID_MAX)
+    const last = stream.lastId;
+    if (last === LAST_KEY)
       throw new RedisError('ERR The stream has exhausted the last possible ID, unable to add more items');
-    const id = idAfter(last, keys.nowMs);
-    if (id <= last) throw new RedisError(ID_TOO_SMALL_ERROR);
-    const key = keyOfId(id);
+    const key = idAfter(keys.nowMs, last);
+    if (key <= last) throw new RedisError(ID_TOO_SMALL_ERROR);
     stream.add(key, fields);
     keys.notify('xadd', name);
     if (trim(stream, options) !== 0) keys.notify('xtrim', name);
