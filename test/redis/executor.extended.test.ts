@@ -59,7 +59,7 @@ test.serial('a RENAME loses no element that another client pushes meanwhile', as
   t.deepEqual((await pusher.pipeline('LRANGE taken 0 -1', 'LRANGE busy 0 -1')).flat(), ['first', ...elements]);
 });
 
-test.serial('a step that would change several keys gets CROSSSLOT, and changes nothing', async (t) => {
+test.serial('a transaction that would change several keys gets CROSSSLOT, and changes nothing', async (t) => {
   const client = await connectionAt(t, nodes[1]);
   await client.ask('RPUSH list a', 'SADD set a', 'ZADD zset 1 a');
   for (const lines of [

@@ -231,7 +231,7 @@ test('a restricted key cannot pass for a node that forwards an operation with an
   t.like(await send(Opcode.execute, body, Flag.forwarded), { code: 'bad-request' });
 });
 
-test('a restricted key cannot send a frame of steps', async (t) => {
+test('a restricted key cannot send a frame of transactions', async (t) => {
   const send = await rawClientOf(t, (await start(t)).node, 'shop');
   const step = commands('get other:secret');
   const frame = Buffer.concat([Uint8Array.of(0xff, step.length, 0, 0, 0), step]);

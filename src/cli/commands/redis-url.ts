@@ -51,7 +51,7 @@ export function registerRedisUrl(program: Command, context: CliContext): void {
     .description(
       'print the URL for clients of Redis: of the development cluster that runs here, else of an installed node',
     )
-    .option('--atomic', `select database ${ATOMIC_DATABASE}, where a step may use any keys, as in a single Redis`)
+    .option('--atomic', `select database ${ATOMIC_DATABASE}, where a transaction may use any keys, as in Redis`)
     .option('--config <file>', `configuration file of the node (default: ${defaultConfigFile}, if it exists)`)
     .option('--keys <file>', 'auth.keys_file')
     .option('--address <host:port>', 'where clients connect, if that is not redis.listen')

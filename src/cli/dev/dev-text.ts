@@ -61,9 +61,9 @@ function redisText(url: string, [clusterAddress]: readonly string[] = []): strin
   return `
 With a client of Redis:
   redis-cli -u ${url}
-    for caches, sessions and locks: the keys lie all over the cluster, and a step uses one
+    for caches, sessions and locks: the keys lie all over the cluster, and a transaction uses one
   redis-cli -u ${url}/${ATOMIC_DATABASE}
-    for job queues and existing Redis applications: an atomic database, where a step uses any keys
+    for job queues and existing Redis applications: an atomic database, where a transaction uses any keys
 ${clusterAddress === undefined ? '' : forCluster}`;
 }
 

@@ -118,8 +118,7 @@ function databaseAdvice(
     eviction === undefined || eviction === 'noeviction'
       ? []
       : [`the source evicts keys (${eviction}); MemDB does so only if you set it to`];
-  if (kind === 'ordinary')
-    return ['an ordinary one (0 to 15): no command has used several keys in one step', ...evicts];
+  if (kind === 'ordinary') return ['an ordinary one (0 to 15): no command has used several keys at once', ...evicts];
   if (kind === null)
     return [
       'an atomic one (--atomic) if transactions or scripts use several keys; otherwise an ordinary one',
@@ -129,11 +128,7 @@ function databaseAdvice(
     bytes > MEMORY_BYTES_MAX / 2
       ? [`one process holds it, and at most ${showBytes(MEMORY_BYTES_MAX)}: divide the keys with --prefix`]
       : [];
-  return [
-    `an atomic one (--atomic), since these may use several keys in one step: ${named(atomic)}`,
-    ...size,
-    ...evicts,
-  ];
+  return [`an atomic one (--atomic), since these may use several keys at once: ${named(atomic)}`, ...size, ...evicts];
 }
 
 function keyAdvice(kind: string | null, { isAll, first, count }: DatabaseRange): string[] {

@@ -38,7 +38,7 @@ export class CommandScreen implements CommandsScreen {
 
   /** Hot path. */
   admit(granted: Rights, key: Span, encoded: Span): string | undefined {
-    if (isFrame(encoded)) return 'only a node sends a frame of steps';
+    if (isFrame(encoded)) return 'only a node sends a frame of transactions';
     const database = databaseAt(key.view, key.start, key.length);
     const isAtomic = isAtomicDatabase(database);
     const missing = isAtomic

@@ -174,10 +174,10 @@ export function unknownCommandError(name: string, args: Arguments): RedisError {
 /** The error for something that only an atomic database can do. */
 export function crossSlotError(problem: string): RedisError {
   return new RedisError(
-    `CROSSSLOT ${problem}. In databases 16 to 255 a step may use any keys: end the Redis URL with /16`,
+    `CROSSSLOT ${problem}. In databases 16 to 255 a transaction may use any keys: end the Redis URL with /16`,
   );
 }
 
 export function severalKeysError(): RedisError {
-  return crossSlotError('this would change or compare several keys in one step, and a step works on one key');
+  return crossSlotError('this would change or compare several keys at once, and a transaction works on one key');
 }

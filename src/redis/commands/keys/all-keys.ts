@@ -170,7 +170,7 @@ async function flushRange({ range, selected, database, allDatabases }: CommandCo
 
 export function atomicOf({ atomic }: KeySpace): AtomicDatabase {
   if (atomic === undefined)
-    throw crossSlotError('this command works on all keys in one step, and a step works on one key');
+    throw crossSlotError('this command works on all keys at once, and a transaction works on one key');
   return atomic;
 }
 

@@ -109,7 +109,7 @@ async function runScriptSubcommand(args: Arguments, context: CommandContext): Pr
 }
 
 const USAGE = `
-eval eval_ro; script numkeys [key ...] [arg ...]; Runs Lua in one atomic step.
+eval eval_ro; script numkeys [key ...] [arg ...]; Runs Lua as one transaction.
 evalsha evalsha_ro; sha1 numkeys [key ...] [arg ...]; Runs a cached script.
 `;
 

@@ -181,7 +181,7 @@ const SET_ALL_WITH_EXPIRY: Command = write('msetex', -4, setAllWithExpiry, {
   split: (args, command) => {
     const [pairs, words] = pairsAndOptions(args);
     if (parseOptionsOfAll(words).condition !== '')
-      throw crossSlotError('MSETEX with NX or XX compares all its keys in one step, and a step works on one key');
+      throw crossSlotError('MSETEX with NX or XX compares all its keys at once, and a transaction works on one key');
     const parts = namesOf(pairs).map((name, at) => ({ command, args: ['1', name, pairs[2 * at + 1], ...words] }));
     return { parts, join: () => 1 };
   },
@@ -339,7 +339,7 @@ export const STRING_COMMANDS: readonly Command[] = described(USAGE, [
     needsDatabase: 'atomic',
     split: (args) => {
       checkPairs('msetnx', args);
-      throw crossSlotError('MSETNX compares all its keys in one step, and a step works on one key');
+      throw crossSlotError('MSETNX compares all its keys at once, and a transaction works on one key');
     },
   }),
   SET_ALL_WITH_EXPIRY,
