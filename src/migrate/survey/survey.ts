@@ -8,6 +8,8 @@ import { exceededLimit } from '../target/size-limits.js';
 
 /** What MemDB needs beside the bytes of keys and values, as the metrics of live records and the index show it. */
 const KEY_OVERHEAD_BYTES = 60;
+/** This includes the proposer's index, and the journal (docs/sizing.md). */
+const ATOMIC_KEY_OVERHEAD_BYTES = 130;
 const COLLECTION_OVERHEAD_BYTES = 120;
 
 const OVERSIZED_LISTED_MAX = 10;
@@ -66,8 +68,7 @@ export class Survey {
     if (isFirst) {
       this.#count();
       increment(this.types, entry.kind === 'key' ? 'string' : entry.type);
-      // An atomic database has each name in two ranges of its tree.
-      this.memoryBytes += KEY_OVERHEAD_BYTES + name.length * (isAtomicDatabase(database) ? 2 : 1);
+      this.memoryBytes += name.length + (isAtomicDatabase(database) ? ATOMIC_KEY_OVERHEAD_BYTES : KEY_OVERHEAD_BYTES);
     }
     const problem = exceededLimit(entry, this.#limits) ?? this.#longElement(entry);
     if (problem !== undefined && !this.#isRefused) this.#refuse(describeKey(name), problem);
