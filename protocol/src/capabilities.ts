@@ -47,6 +47,8 @@ const FIRST_FORMATS = {
   buckets: 5,
   /** The proposer of an atomic database answers reads once a majority has said what it has promised. */
   roundlessReads: 5,
+  /** A connection may be in several frames at once, which pass a baton to keep their order. */
+  batons: 5,
   /** Nodes report the busy atomic databases for which they propose, and hand them over. */
   handOvers: 5,
   /** An atomic database can have a limit, and a topology packs the settings of all of them. */

@@ -3,6 +3,7 @@ import type { KeyEvent } from '../model/key-events.js';
 import type { Page, PageNameGenerator } from '../model/page.js';
 import type { Span } from '../model/span.js';
 import type { WatchedAbsences } from './atomic-database.js';
+import type { Batons } from './batons.js';
 import type { ThreadJournal } from './buckets/borrowed-keys.js';
 import type { KeyAnswer, KeyQuestion } from './buckets/key-lender.js';
 import type { Collection } from './collection.js';
@@ -33,6 +34,7 @@ export interface CallFacts {
 
 /** What only the main thread of a proposer offers to commands. */
 export interface ProposerServices {
+  readonly batons: Batons;
   /** Whether the turn has had its share of commands, so that the rest of a frame waits. */
   readonly isTurnOver: () => boolean;
   /** Judges a write that has made the keys larger by `bytes`. `isNew`: it has made the serial key exist. */

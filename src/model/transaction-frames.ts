@@ -1,4 +1,5 @@
 import type { OutgoingBuffer } from '@memdb/protocol';
+import { writeLatin1 } from './page.js';
 import type { Span } from './span.js';
 
 /**
@@ -9,6 +10,20 @@ import type { Span } from './span.js';
 /** Stands in the place of the RESP version. Each transaction follows as its u32 length, and commands. */
 export const FRAME_MARK = 0xff;
 
+/**
+ * These stand in the place of the RESP version too, before the name of a baton (docs/design/atomic-databases.md#batons). They get no
+ * reply. The transactions between `take` and the next `leave` run only if an earlier frame has left the baton that `take` names.
+ */
+export const BatonMark = { take: 0xfe, leave: 0xfd } as const;
+
+/** Hot path. */
+export function appendBaton(out: OutgoingBuffer, mark: number, name: string): void {
+  const at = out.reserve(5 + name.length);
+  out.view.setUint32(at, 1 + name.length, true);
+  out.bytes[at + 4] = mark;
+  writeLatin1(out.bytes, at + 5, name);
+}
+
 /** The first byte of the reply to a transaction. The reply to its commands follows the first two. */
 export const TransactionStatus = {
   unchanged: 0,
@@ -18,7 +33,7 @@ export const TransactionStatus = {
   /** It has not run, and must come as an operation of its own, with the sources of its scripts. */
   alone: 4,
   'database-full': 5,
-  /** It only reads, but must come again in a frame that takes a round. So must the later ones of its connection. */
+  /** It has not run, and must come again in a frame that takes a round. So must the later ones of its connection. */
   'needs-round': 6,
 } as const;
 

@@ -193,7 +193,8 @@ export class Proposer {
     const most = this.#retention.maxIdsToKeep(waiting.size, remembered.count);
     head.isCompact = isCompact;
     this.#canAcceptLocally = canAcceptLocally;
-    const isAnnounced = options.commands.announcer.begin(round, draft, since);
+    const isOfDatabase = options.commands.announcer.begin(round, draft, since);
+    if (isOfDatabase && round.decidedCounter === -1) options.commands.batons.dropAll();
     if (draft.endMs !== 0) deleteValueIfExpired(draft, options.turn.wallMs, options);
     if (tokenOf(draft) !== 0) putPassingFirst(waiting);
     let ids = 0;
@@ -225,7 +226,7 @@ export class Proposer {
     round.wakesWaiters =
       (draft.wasEmpty || draft.hasNews) && mayWakeWaiters(draft.collection?.type, draft.wasEmpty, draft.wasStream);
     round.readyKeys = draft.readyKeys.length === 0 ? undefined : new Set(draft.readyKeys);
-    if (isAnnounced) options.commands.announcer.finish(round, draft);
+    if (isOfDatabase) options.commands.announcer.finish(round, draft);
     const long = waiting.first?.long;
     if (long !== undefined) long.content ??= draft.snapshot(options.commands.absencesOf(round.hash, draft));
   }

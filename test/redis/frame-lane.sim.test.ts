@@ -37,7 +37,7 @@ test('a pipeline that writes and reads in turn keeps its order, and takes few ro
   t.true(lastLsn(stage) - before < 30, `${lastLsn(stage) - before} records`);
 });
 
-test('a script that the proposer lacks, a long step and long replies keep their places in a pipeline', async (t) => {
+test('a script that the proposer lacks, a long transaction and long replies keep their places in a pipeline', async (t) => {
   const stage = await stageInDatabase16();
   const [long, script] = ['x'.repeat(200_000), "return redis.call('append', 'log', ARGV[1])"];
   const append = (text: string): Words => ['APPEND', 'log', text];
@@ -85,7 +85,7 @@ test('WATCH notices a write that travels in its frame', async (t) => {
   }
 });
 
-test('in a full database only the steps that would grow it are refused', async (t) => {
+test('in a full database only the transactions that would grow it are refused', async (t) => {
   const stage = await stageInDatabase16({ memoryBytesMax: 2 * 2 ** 20 });
   const push: Words = ['RPUSH', 'jobs', 'j'.repeat(20_000)];
   let length = 0;
@@ -103,7 +103,7 @@ test('in a full database only the steps that would grow it are refused', async (
   t.deepEqual(replies.slice(1), [`:${length}\r\n`, '+OK\r\n', `:${length - 1}\r\n`]);
 });
 
-test('the steps of a frame count once, and keep their replies, when the proposer dies at any moment', async (t) => {
+test('the transactions of a frame count once, and keep their replies, when the proposer dies at any moment', async (t) => {
   for (let delayMs = 0; delayMs < 6; delayMs += 0.5) {
     const stage = await stageInDatabase16({ replayFuelMax: 3000 });
     const replies = stage.send('n2', Array(40).fill(['INCR', 'count']));
@@ -114,6 +114,66 @@ test('the steps of a frame count once, and keep their replies, when the proposer
       replies,
       replies.map((_, at) => `:${at + 1}\r\n`),
       `after ${delayMs} ms`,
+    );
+  }
+});
+
+/** Sends the commands over one connection with a pause after each, and returns their replies with the times that they took. */
+async function sendInTurn(
+  stage: RedisStage,
+  commands: readonly Words[],
+  pauseMs: number,
+): Promise<{ readonly replies: (string | undefined)[]; readonly tookMs: number[] }> {
+  const { world } = stage;
+  const startMs = world.nowMs;
+  const sent: (string | undefined)[][] = [];
+  const tookMs: number[] = [];
+  await stage.until(() => {
+    if (sent.length < commands.length && world.nowMs >= startMs + pauseMs * sent.length)
+      sent.push(stage.send('n2', [commands[sent.length]]));
+    while (sent[tookMs.length]?.length === 1) tookMs.push(world.nowMs - startMs - pauseMs * tookMs.length);
+    return tookMs.length === commands.length;
+  });
+  return { replies: sent.flat(), tookMs };
+}
+
+test('a command does not wait for the earlier frame of its connection', async (t) => {
+  const stage = await stageInDatabase16();
+  const roundTripMs = 40;
+  for (const [one, other] of [
+    ['n1', 'n2'],
+    ['n2', 'n1'],
+  ])
+    stage.world.network.link(one, other).detour(roundTripMs / 2);
+  const commands = Array.from({ length: 100 }, (_, at): Words => (at % 2 === 0 ? ['INCR', 'n'] : ['GET', 'n']));
+
+  const { replies, tookMs } = await sendInTurn(stage, commands, 3);
+
+  t.deepEqual(
+    replies,
+    commands.map((_, at) => (at % 2 === 0 ? `:${at / 2 + 1}\r\n` : bulk(`${(at + 1) / 2}`))),
+  );
+  const longestMs = Math.max(...tookMs.slice(50));
+  t.true(longestMs < 1.5 * roundTripMs, `${longestMs} ms`);
+});
+
+test('frames that overlap keep their order when the proposer ends one early, or dies', async (t) => {
+  const slow = "for n = 1, tonumber(ARGV[1]) do end return redis.call('incr', 'n')";
+  const commands = Array.from({ length: 60 }, (_, at): Words => {
+    if (at % 2 === 1) return ['GET', 'n'];
+    return at % 14 === 12 ? ['EVAL', slow, '0', at === 26 ? '3e6' : '2e5'] : ['INCR', 'n'];
+  });
+  for (const crashMs of [15, 30, 45, 60, 75, 5000]) {
+    const stage = await stageInDatabase16();
+    for (const node of NODES) stage.world.disk(node).behaviour.syncMsMax = 20;
+    stage.world.at(stage.world.nowMs + crashMs, () => stage.cluster.crash('n1'));
+
+    const { replies } = await sendInTurn(stage, commands, 2.5);
+
+    t.deepEqual(
+      replies,
+      commands.map((_, at) => (at % 2 === 0 ? `:${at / 2 + 1}\r\n` : bulk(`${(at + 1) / 2}`))),
+      `after ${crashMs} ms`,
     );
   }
 });

@@ -1,4 +1,10 @@
-import { COMMANDS_REPLY_FIXED_BYTES, type MemDbError, type OutgoingBuffer } from '@memdb/protocol';
+import {
+  COMMANDS_REPLY_FIXED_BYTES,
+  capabilitiesOf,
+  type MemDbError,
+  type OutgoingBuffer,
+  viewOf,
+} from '@memdb/protocol';
 import { databaseKeyPrefix } from '../../model/database-prefix.js';
 import type { LamportClock } from '../../model/lamport-clock.js';
 import { Span } from '../../model/span.js';
@@ -14,18 +20,24 @@ export interface FrameLaneOptions {
   readonly lamport: LamportClock;
   readonly turn: Turn;
   readonly timers: Timers;
+  /** This node's member number. */
+  readonly member: () => number;
 }
 
-/** The transactions of one connection, as its lane sees them. It is in at most one frame, which keeps their order. */
+/** The transactions of one connection, as its lane sees them. Its frames end in the order in which they were sent. */
 export interface TransactionSource {
   readonly history: SenderHistory;
-  /** Whether one of the transactions that wait may write. */
+  /** Whether the transactions that wait need a frame that may write. */
   readonly mayWrite: boolean;
+  /** Whether a further frame may follow the one that it was last appended to. */
+  readonly leavesBaton: boolean;
+  /** Whether it waits in the lane, or is in more than one frame. */
+  readonly hasFurtherFrame: boolean;
   /** Appends the transactions that wait, and returns their number. */
   appendTransactions(out: OutgoingBuffer): number;
   /** Takes the reply to its oldest transaction. */
   onTransactionReply(bytes: Uint8Array, view: DataView, start: number, end: number): void;
-  /** Fails all its transactions in the frame. */
+  /** Fails all its transactions in its oldest frame. */
   onFrameFailed(error: MemDbError): void;
   /** Transactions without a reply have not run. */
   onFrameEnded(): void;
@@ -52,6 +64,17 @@ class Frames {
   }
 }
 
+interface SentFrame {
+  readonly frames: Frames;
+  readonly client: LocalClient;
+  readonly beganMs: number;
+  readonly sources: TransactionSource[];
+  /** How many transactions it has of each source. */
+  readonly counts: number[];
+  /** Its reply or its error, while it waits for an earlier frame. */
+  outcome: Uint8Array | MemDbError | undefined;
+}
+
 const onlyReads = ({ mayWrite }: TransactionSource): boolean => !mayWrite;
 
 /**
@@ -66,6 +89,11 @@ export class FrameLane {
   readonly #writes: Frames = new Frames();
   readonly #reads: Frames = new Frames();
   readonly #waiting: TransactionSource[] = [];
+  /** The frames in flight that leave a baton, oldest first. */
+  readonly #ordered: SentFrame[] = [];
+  /** No other lane, and no other run of this node, begins the names of its batons like this. */
+  #batonPrefix = '';
+  #batons = 0;
   #timer: Timer | undefined = undefined;
 
   constructor(database: number, options: FrameLaneOptions) {
@@ -77,11 +105,27 @@ export class FrameLane {
     turn.addFirstStage(() => this.#sendFrames());
   }
 
-  /** The source has transactions that wait, and none in flight. Hot path. */
+  /** The source has transactions that wait. Hot path. */
   add(source: TransactionSource): void {
     this.#gathering.onSent(source.history);
     this.#waiting.push(source);
     this.#options.turn.wake();
+  }
+
+  /** Takes `add` back. */
+  remove(source: TransactionSource): void {
+    this.#waiting.splice(this.#waiting.indexOf(source), 1);
+  }
+
+  /** The name of a new baton; empty while there can be none. Hot path. */
+  newBaton(): string {
+    const { operations, lamport, member } = this.#options;
+    if (this.#batonPrefix === '') {
+      const counter = capabilitiesOf(operations.format).batons ? lamport.next(0) : 0;
+      if (counter === 0) return '';
+      this.#batonPrefix = `${member()}.${counter}.`;
+    }
+    return this.#batonPrefix + ++this.#batons;
   }
 
   #sendFrames(): void {
@@ -109,8 +153,8 @@ export class FrameLane {
     const waiting = this.#waiting;
     const isWrite = frames === this.#writes;
     const client = frames.idleClients.pop() ?? this.#newClient();
-    const sources: TransactionSource[] = [];
-    const counts: number[] = [];
+    const beganMs = this.#options.turn.nowMs;
+    const frame: SentFrame = { frames, client, beganMs, sources: [], counts: [], outcome: undefined };
     const encode = (out: OutgoingBuffer): void => {
       const start = out.reserve(1);
       out.bytes[start] = FRAME_MARK;
@@ -118,37 +162,55 @@ export class FrameLane {
       for (const source of waiting) {
         if (source.mayWrite !== isWrite || out.end - start > FRAME_BYTES_MAX) waiting[kept++] = source;
         else {
-          sources.push(source);
-          counts.push(source.appendTransactions(out));
+          frame.sources.push(source);
+          frame.counts.push(source.appendTransactions(out));
         }
       }
       waiting.length = kept;
+      if (frame.sources.some(({ leavesBaton }) => leavesBaton)) this.#ordered.push(frame);
     };
-    const beganMs = this.#options.turn.nowMs;
     frames.inFlight++;
     frames.sentMs = beganMs;
-    const end = (): void => {
-      frames.inFlight--;
-      frames.idleClients.push(client);
-      for (const { history } of sources) this.#gathering.onAnswered(history, beganMs);
-      for (const source of sources) source.onFrameEnded();
-      if (waiting.length !== 0) this.#options.turn.wake();
-    };
-    const deliver = (bytes: Uint8Array, view: DataView, body: number): void => {
-      let at = body + COMMANDS_REPLY_FIXED_BYTES + 4;
-      let left = view.getUint32(at - 4, true);
-      for (let index = 0; left > 0; index++) {
-        for (let count = Math.min(left, counts[index]); count > 0; count--, left--) {
-          const start = at + 4;
-          at = start + view.getUint32(at, true);
-          sources[index].onTransactionReply(bytes, view, start, at);
-        }
-      }
-    };
-    const reject = (error: MemDbError): void => {
-      for (const source of sources) source.onFrameFailed(error);
-      end();
-    };
-    client.execute(this.key.bytes, encode, isWrite, deliver, { resolve: end, reject });
+    const onOutcome = (outcome: Uint8Array | MemDbError): void => this.#onOutcome(frame, outcome);
+    client.execute(this.key.bytes, encode, isWrite, repliesOfFrame, { resolve: onOutcome, reject: onOutcome });
+  }
+
+  /** A reply is valid only during the call. */
+  #onOutcome(frame: SentFrame, outcome: Uint8Array | MemDbError): void {
+    const ordered = this.#ordered;
+    const place = ordered.indexOf(frame);
+    if (place === -1) this.#end(frame, outcome);
+    else frame.outcome = place === 0 || outcome instanceof Error ? outcome : new Uint8Array(outcome);
+    for (let first = ordered[0]; first?.outcome !== undefined; first = ordered[0]) {
+      ordered.shift();
+      this.#end(first, first.outcome);
+    }
+  }
+
+  #end({ frames, client, beganMs, sources, counts }: SentFrame, outcome: Uint8Array | MemDbError): void {
+    if (outcome instanceof Error) for (const source of sources) source.onFrameFailed(outcome);
+    else deliver(outcome, sources, counts);
+    frames.inFlight--;
+    frames.idleClients.push(client);
+    for (const source of sources) if (!source.hasFurtherFrame) this.#gathering.onAnswered(source.history, beganMs);
+    for (const source of sources) source.onFrameEnded();
+    if (this.#waiting.length !== 0) this.#options.turn.wake();
+  }
+}
+
+function repliesOfFrame(bytes: Uint8Array, _view: DataView, body: number, end: number): Uint8Array {
+  return bytes.subarray(body + COMMANDS_REPLY_FIXED_BYTES, end);
+}
+
+function deliver(replies: Uint8Array, sources: readonly TransactionSource[], counts: readonly number[]): void {
+  const view = viewOf(replies);
+  let at = 4;
+  let left = view.getUint32(0, true);
+  for (let index = 0; left > 0; index++) {
+    for (let count = Math.min(left, counts[index]); count > 0; count--, left--) {
+      const start = at + 4;
+      at = start + view.getUint32(at, true);
+      sources[index].onTransactionReply(replies, view, start, at);
+    }
   }
 }

@@ -212,7 +212,7 @@ export class NodeDatabase extends ClusterDatabase {
 
   /** The queue for the transactions in an atomic database; undefined while each must be an operation of its own. Hot path. */
   get transactions(): TransactionSender | undefined {
-    const { operations, inspection } = this.#options;
+    const { operations, inspection, turn } = this.#options;
     const replies = this.#replies;
     if (this.#transactions !== undefined || replies === undefined || !capabilitiesOf(operations.format).frames)
       return this.#transactions;
@@ -225,6 +225,7 @@ export class NodeDatabase extends ClusterDatabase {
     this.#transactions = new TransactionSender({
       operations,
       inspection,
+      turn,
       session: this.#client.session,
       replies,
       sendAlone,

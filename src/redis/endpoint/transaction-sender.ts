@@ -9,7 +9,8 @@ import {
 import type { Inspection, OnEnded } from '../../inspection/inspection.js';
 import { LeanBuffer } from '../../model/lean-buffer.js';
 import { Span } from '../../model/span.js';
-import { TransactionStatus } from '../../model/transaction-frames.js';
+import { appendBaton, BatonMark, TransactionStatus } from '../../model/transaction-frames.js';
+import type { Turn } from '../../ports/turn.js';
 import { DATABASE_FULL, ERROR_BY_STORE_ADMISSION_RESULT, MAX_ENTRIES_REACHED } from '../../requests/write-errors.js';
 import { SenderHistory } from '../../serial/collections/gathering.js';
 import type { LocalSession, ResultReceiver } from '../../server/local-client.js';
@@ -34,6 +35,7 @@ export interface NumberedReplies {
 export interface TransactionSenderOptions {
   readonly operations: Operations;
   readonly inspection: Inspection;
+  readonly turn: Turn;
   readonly session: LocalSession;
   readonly replies: NumberedReplies;
   /** Sends commands to the database as an operation of their own: `oldestTransaction`, unless `encode` is given. */
@@ -58,6 +60,10 @@ interface Transaction {
 const TRANSACTION_BYTES_MAX: number = 128 * 1024;
 /** In the reply to a transaction: its status, the number of replies, and the length of the first. */
 const FIRST_REPLY_OFFSET = 9;
+/** A frame follows another of its connection no sooner. Where answers are quick, more and smaller frames would lower the rate. */
+const FOLLOWING_MS = 2;
+/** A proposer that ends a frame early is short of time, and would get the next ones in vain. For so long none follows another. */
+const CUT_MS = 1000;
 const COMMANDS = new Span();
 
 /** The unanswered transactions of one connection in an atomic database. Only the oldest ones are in flight. Hot path. */
@@ -68,23 +74,44 @@ export class TransactionSender implements TransactionSource {
   readonly #options: TransactionSenderOptions;
   #lane: FrameLane | undefined;
   readonly #transactions: Transaction[] = [];
-  /** The index of the oldest transaction, its offset in `out`, and the index after the last one in flight. */
+  /** The index of the oldest transaction and its offset in `out`, and the same for the first one that is not in flight. */
   #first = 0;
   #start = 0;
   #sent = 0;
+  #sentEnd = 0;
+  /** How many transactions it has in each of its frames in flight, oldest first. */
+  readonly #counts: number[] = [];
   #writes = 0;
-  /** Whether the lane has this queue, or a transaction is in flight alone. */
-  #isBusy = false;
+  #isInLane = false;
+  /** Whether a transaction is in flight alone, or the client must first read its replies. */
+  #isPaused = false;
   #mustGoAlone = false;
-  /** Whether the oldest transaction reads what a round in flight has written. */
+  /** Whether the oldest transaction must come again in a frame that takes a round. */
   #needsRound = false;
+  /** Whether the client has ever sent a transaction while another was in flight. */
+  #sendsWhileWaiting = false;
+  /** The baton that its newest frame in flight leaves; empty if no frame may follow. */
+  #baton = '';
+  /** When its newest frame was sent, and from when on its frames may leave batons again. */
+  #sentMs = 0;
+  #batonsFromMs = 0;
+  /** Whether a frame has left transactions unanswered, so that its further frames in flight run none. */
+  #awaitsVoidFrames = false;
 
   constructor(options: TransactionSenderOptions) {
     this.#options = options;
   }
 
   get mayWrite(): boolean {
-    return this.#writes !== 0 || this.#needsRound;
+    return this.#writes !== 0 || this.#needsRound || this.#counts.length !== 0;
+  }
+
+  get leavesBaton(): boolean {
+    return this.#baton !== '';
+  }
+
+  get hasFurtherFrame(): boolean {
+    return this.#isInLane || this.#counts.length > 1;
   }
 
   /** The commands of the transaction that is sent alone. */
@@ -118,27 +145,30 @@ export class TransactionSender implements TransactionSource {
     this.#lane = lane;
     this.#transactions.push({ bytes: out.end - at, isWrite, receiver, onEnded });
     if (isWrite) this.#writes++;
-    if (!this.#isBusy) this.#goOn();
+    this.#sendsWhileWaiting ||= this.#counts.length !== 0;
+    this.#goOn();
   }
 
   appendTransactions(frame: OutgoingBuffer): number {
     const transactions = this.#transactions;
-    let bytes = 0;
-    this.#needsRound = false;
-    for (
-      this.#sent = this.#first;
-      this.#sent < transactions.length && transactions[this.#sent].bytes <= TRANSACTION_BYTES_MAX;
-      this.#sent++
-    )
-      bytes += transactions[this.#sent].bytes;
-    frame.appendRange(this.out.bytes, this.out.view, this.#start, bytes);
-    return this.#sent - this.#first;
+    const [first, start] = [this.#sent, this.#sentEnd];
+    if (this.#baton !== '') appendBaton(frame, BatonMark.take, this.#baton);
+    this.#sentMs = this.#options.turn.nowMs;
+    const leavesBaton = this.#sendsWhileWaiting && this.#sentMs >= this.#batonsFromMs && this.mayWrite;
+    this.#baton = leavesBaton ? (this.#lane as FrameLane).newBaton() : '';
+    this.#isInLane = this.#needsRound = false;
+    while (this.#sent < transactions.length && transactions[this.#sent].bytes <= TRANSACTION_BYTES_MAX)
+      this.#sentEnd += transactions[this.#sent++].bytes;
+    frame.appendRange(this.out.bytes, this.out.view, start, this.#sentEnd - start);
+    if (this.#baton !== '') appendBaton(frame, BatonMark.leave, this.#baton);
+    this.#counts.push(this.#sent - first);
+    return this.#sent - first;
   }
 
   onTransactionReply(bytes: Uint8Array, view: DataView, start: number, end: number): void {
     const status = bytes[start];
     this.#needsRound ||= status === TransactionStatus['needs-round'];
-    if (this.#needsRound) return;
+    if (this.#needsRound || this.#awaitsVoidFrames) return;
     if (status === TransactionStatus.alone) this.#mustGoAlone = true;
     else if (status === TransactionStatus['database-full']) this.#failOldest(errorOfRefusal(DATABASE_FULL));
     else if (status > TransactionStatus.written) {
@@ -158,12 +188,13 @@ export class TransactionSender implements TransactionSource {
   }
 
   onFrameFailed(error: MemDbError): void {
+    if (this.#awaitsVoidFrames) return;
     // By themselves, reads need no disk.
     this.#mustGoAlone = error.code === 'storage-full' && error.outcome !== 'unknown';
     if (this.#mustGoAlone) return;
     const message = error.outcome === 'unknown' ? `${withoutOutcome(error.message)}; try again` : error.message;
     const harmless = new MemDbError(error.code, message, { outcome: 'not-applied', retryable: error.retryable });
-    while (this.#first < this.#sent) this.#failOldest(this.#transactions[this.#first].isWrite ? error : harmless);
+    while (this.#first < this.#counts[0]) this.#failOldest(this.#transactions[this.#first].isWrite ? error : harmless);
   }
 
   #failOldest(error: MemDbError): void {
@@ -173,14 +204,30 @@ export class TransactionSender implements TransactionSource {
   }
 
   onFrameEnded(): void {
+    const isCut = this.#first < (this.#counts.shift() as number);
+    const isLast = this.#counts.length === 0;
+    if (isCut && !this.#needsRound && !this.#mustGoAlone) this.#batonsFromMs = this.#options.turn.nowMs + CUT_MS;
+    this.#awaitsVoidFrames = isCut && !isLast;
+    if (isCut || isLast) this.#baton = '';
+    if (isCut && this.#isInLane) {
+      this.#lane?.remove(this);
+      this.#isInLane = false;
+    }
+    this.#dropAnswered();
+  }
+
+  #dropAnswered(): void {
     const { out } = this;
+    const isInFlight = this.#counts.length !== 0;
+    this.#sent = isInFlight ? this.#sent - this.#first : 0;
+    this.#sentEnd = isInFlight ? this.#sentEnd - this.#start : 0;
     this.#transactions.splice(0, this.#first);
     if (this.#start === out.end) out.clearAndShrink();
     else {
       out.bytes.copyWithin(0, this.#start, out.end);
       out.end -= this.#start;
     }
-    this.#first = this.#start = this.#sent = 0;
+    this.#first = this.#start = 0;
     this.#goOn();
     this.#options.replies.flush();
   }
@@ -199,25 +246,43 @@ export class TransactionSender implements TransactionSource {
   }
 
   #goOn(): void {
-    const oldest = this.#transactions[0];
-    this.#isBusy = oldest !== undefined;
-    if (oldest === undefined) return;
-    const { replies } = this.#options;
-    if (replies.isBackedUp) void replies.drained().then(() => this.#goOn());
-    else if (this.#mustGoAlone || oldest.bytes > TRANSACTION_BYTES_MAX) void this.#sendAlone(oldest);
-    else this.#lane?.add(this);
+    const next = this.#transactions[this.#sent];
+    if (next === undefined || this.#isInLane || this.#isPaused) return;
+    const { replies, turn } = this.#options;
+    const fitsFrame = !this.#mustGoAlone && next.bytes <= TRANSACTION_BYTES_MAX;
+    if (this.#counts.length !== 0) {
+      // Reads that follow no write wait, and then need no round.
+      const mayFollow = this.#baton !== '' && this.#writes !== 0 && turn.nowMs - this.#sentMs >= FOLLOWING_MS;
+      if (mayFollow && fitsFrame && !replies.isBackedUp) this.#enterLane();
+    } else if (replies.isBackedUp) void this.#awaitClient();
+    else if (fitsFrame) this.#enterLane();
+    else void this.#sendAlone(next);
+  }
+
+  #enterLane(): void {
+    this.#isInLane = true;
+    this.#lane?.add(this);
+  }
+
+  async #awaitClient(): Promise<void> {
+    this.#isPaused = true;
+    await this.#options.replies.drained();
+    this.#isPaused = false;
+    this.#goOn();
   }
 
   async #sendAlone({ bytes, isWrite, receiver }: Transaction): Promise<void> {
     const { sendAlone, replies } = this.#options;
     const encode = typeof receiver === 'number' ? undefined : receiver.encodeWhole;
     this.#mustGoAlone = false;
+    this.#isPaused = true;
     const outcome = await sendAlone(encode, isWrite, bytes).catch((error: MemDbError) => error);
     const transaction = this.#takeOldest();
     if (!(outcome instanceof Error)) transaction.onEnded?.(undefined);
     if (outcome instanceof Error) this.#fail(transaction, outcome);
     else if (typeof receiver !== 'number') receiver.resolve(outcome);
     else replies.onOwnReply(receiver, outcome.replies[0]);
-    this.onFrameEnded();
+    this.#isPaused = false;
+    this.#dropAnswered();
   }
 }

@@ -14,6 +14,7 @@ import type {
   LongCall,
   LongOutcome,
   Postponed,
+  ProposerServices,
   WriteRefusal,
 } from '../../collections/executor.js';
 import { OneKey } from '../../collections/one-key.js';
@@ -24,6 +25,7 @@ import type { KeyContent } from '../../model/apply-change.js';
 import { latin1Of } from '../../model/page.js';
 import { Span } from '../../model/span.js';
 import {
+  BatonMark,
   beginTransactionReply,
   endTransactionReply,
   isFrame,
@@ -141,7 +143,8 @@ export class RedisExecutor implements CommandExecutor, LocalCommands, Transactio
   }
 
   /** Runs the transactions of a frame, as far as they belong into this round. Hot path. */
-  #runFrame({ commands, facts, services }: CommandsCall, keys: WorkingSet, runner: TransactionRunner): Span {
+  #runFrame(call: CommandsCall, keys: WorkingSet, runner: TransactionRunner): Span {
+    const { commands, facts, services } = call;
     const { bytes, start } = commands;
     const out = this.#beginFrameReply();
     // Below that format, a node of an older release may have passed the frame on unchecked. A node sends it again.
@@ -149,34 +152,59 @@ export class RedisExecutor implements CommandExecutor, LocalCommands, Transactio
     const replyBytesMax = facts.isReadOnly
       ? FRAME_REPLY_BYTES_MAX
       : Math.min(FRAME_REPLY_BYTES_MAX, facts.valueBytesMax);
+    const firstReplyAt = out.end;
     keys.hasShownNewVersion = false;
+    let [isFull, lacksBaton] = [false, false];
     for (let next = start + 1, end = start + commands.length; next + 4 < end; ) {
       const from = next + 4;
       next = Math.min(from + commands.view.getUint32(next, true), end);
-      const { mark, bytes: before, plainEntry } = keys;
-      const { misses } = this.scripts;
-      const replies = this.#runWithinLimit(runner, keys, readCommands(commands, from, next, keys.pages.work));
-      let status: keyof typeof TransactionStatus = keys.mark === mark ? 'unchanged' : 'written';
-      const isUndecided = keys.undecided.takeSeen();
-      if (replies === 'long' || this.scripts.misses !== misses) status = 'alone';
-      else if (isUndecided || (status === 'written' && keys.undecided.isReading)) status = 'needs-round';
-      else if (status === 'written' && keys.plainEntry === undefined)
-        status =
-          services.refusalOfGrowth(keys.bytes - before - runner.space.deliveryBytes, plainEntry !== undefined) ??
-          status;
-      const at = beginTransactionReply(out, TransactionStatus[status]);
-      if (status !== 'written' && status !== 'unchanged') keys.undo(mark);
-      else writeReplies(out, replies as readonly Reply[], runner.space, versionAt(bytes, from));
-      // The replies of the earlier transactions must be kept for a retry.
-      if (out.end > replyBytesMax && from !== start + 5) {
-        keys.undo(mark);
-        out.end = at;
-        break;
+      if (bytes[from] === BatonMark.leave) {
+        if (!lacksBaton) leaveBaton(keys, services, latin1Of(bytes, from + 1, next));
+        lacksBaton = false;
+      } else if (isFull) break;
+      else if (bytes[from] === BatonMark.take) lacksBaton = !services.batons.take(latin1Of(bytes, from + 1, next));
+      else if (lacksBaton) endTransactionReply(out, beginTransactionReply(out, TransactionStatus['needs-round']));
+      else {
+        const { mark } = keys;
+        const at = out.end;
+        const status = this.#runTransaction(call, keys, runner, from, next);
+        // The replies of the earlier transactions must be kept for a retry.
+        if (out.end > replyBytesMax && at !== firstReplyAt) {
+          keys.undo(mark);
+          out.end = at;
+          break;
+        }
+        endTransactionReply(out, at);
+        if (status === 'alone') break;
+        isFull = out.end > replyBytesMax || keys.hasShownNewVersion || services.isTurnOver();
       }
-      endTransactionReply(out, at);
-      if (status === 'alone' || out.end > replyBytesMax || keys.hasShownNewVersion || services.isTurnOver()) break;
     }
     return this.#replyInOut();
+  }
+
+  /** Runs the transaction `[from, to)` of a frame, and begins its reply. Hot path. */
+  #runTransaction(
+    { commands, services }: CommandsCall,
+    keys: AtomicDatabase,
+    runner: TransactionRunner,
+    from: number,
+    to: number,
+  ): keyof typeof TransactionStatus {
+    const out = this.#out;
+    const { mark, bytes: before, plainEntry } = keys;
+    const { misses } = this.scripts;
+    const replies = this.#runWithinLimit(runner, keys, readCommands(commands, from, to, keys.pages.work));
+    let status: keyof typeof TransactionStatus = keys.mark === mark ? 'unchanged' : 'written';
+    const isUndecided = keys.undecided.takeSeen();
+    if (replies === 'long' || this.scripts.misses !== misses) status = 'alone';
+    else if (isUndecided || (status === 'written' && keys.undecided.isReading)) status = 'needs-round';
+    else if (status === 'written' && keys.plainEntry === undefined)
+      status =
+        services.refusalOfGrowth(keys.bytes - before - runner.space.deliveryBytes, plainEntry !== undefined) ?? status;
+    beginTransactionReply(out, TransactionStatus[status]);
+    if (status !== 'written' && status !== 'unchanged') keys.undo(mark);
+    else writeReplies(out, replies as readonly Reply[], runner.space, versionAt(commands.bytes, from));
+    return status;
   }
 
   #beginFrameReply(): OutgoingBuffer {
@@ -305,4 +333,10 @@ export class RedisExecutor implements CommandExecutor, LocalCommands, Transactio
   shutDown(): void {
     this.#threads.stop();
   }
+}
+
+function leaveBaton(keys: AtomicDatabase, { batons }: ProposerServices, name: string): void {
+  // Only a frame that has written is remembered. A retry would run any other again, after the frame that takes the baton.
+  if (keys.mark === 0) keys.touch();
+  batons.leave(name);
 }

@@ -1,6 +1,7 @@
 import { briefCopy, CollectionType, capabilitiesOf, SerialContent, textBytes, type WireStamp } from '@memdb/protocol';
 import type { ReplicaSets } from '../../cluster/epochs/replica-sets.js';
 import { AtomicDatabase } from '../../collections/atomic-database.js';
+import { Batons } from '../../collections/batons.js';
 import type { ThreadJournal } from '../../collections/buckets/borrowed-keys.js';
 import { BucketKeys } from '../../collections/buckets/bucket-keys.js';
 import { SEED_BYTES } from '../../collections/buckets/name-hash.js';
@@ -79,6 +80,7 @@ export class ProposalCommandRunner {
   readonly announcer: RoundAnnouncer;
   readonly budgets: EvictionBudgets;
   readonly expirations: Expirations;
+  readonly batons: Batons = new Batons();
   /** Whether eviction will make room for a write of `bytes`. Undefined on a node that evicts nothing. */
   canEvictFor: ((bytes: number) => boolean) | undefined;
   readonly #options: CommandRunnerOptions;
@@ -128,6 +130,7 @@ export class ProposalCommandRunner {
       replayFuelMax,
     });
     this.#services = {
+      batons: this.batons,
       isTurnOver: () => this.isTurnOver,
       refusalOfGrowth: (bytes, isNew) =>
         bytes > 0 && this.#database !== undefined && isBeyond(this.#limit, this.#database)

@@ -12,6 +12,7 @@ import { EvictedKeys } from '../actors/atomic/evicted-keys.js';
 import { HeardEvents } from '../actors/atomic/heard-events.js';
 import { LimitedDatabases } from '../actors/atomic/limited-databases.js';
 import { ReadKeys } from '../actors/atomic/read-keys.js';
+import { SharedConnections } from '../actors/atomic/shared-connections.js';
 import { LibraryLocks } from '../actors/client/library-locks.js';
 import { LibraryTransactions } from '../actors/client/library-transactions.js';
 import type { CollectionMix } from '../actors/collections/collection-load.js';
@@ -578,6 +579,8 @@ export const PROFILES: Readonly<Record<string, ProfileMaker>> = {
   locks: (random) => ({ ...withIncidents(LibraryLocks, random), formatMin: FORMAT_COLLECTIONS }),
   /** Reads and scans of an atomic database whose keys come and go. */
   'atomic-reads': (random) => withIncidents(ReadKeys, random),
+  /** Connections to an atomic database that send while they wait. */
+  'shared-connections': (random) => withIncidents(SharedConnections, random),
   /** Subscribers of the keyspace notifications of atomic databases. */
   notifications: (random) => withIncidents(HeardEvents, random),
   /** Clients with CLIENT TRACKING, in both kinds of database. */
@@ -645,6 +648,7 @@ const VARIANTS: Readonly<Record<string, readonly string[]>> = {
   scans: ['scans', 'scans', 'notifications', 'tracking'],
   reject: ['reject', 'atomic-reads', 'atomic-eviction', 'atomic-limits'],
   lru: ['lru', 'lru', 'allkeys-lru'],
+  slow: ['slow', 'shared-connections'],
   'serial-detours': ['serial-detours', 'collections'],
   backup: ['backup', 'backup', 'backup-collections'],
   counters: ['collections', 'redis-collections', 'counters', 'counters'],
@@ -725,6 +729,7 @@ export const MUST_RISE: Readonly<Record<string, readonly string[]>> = {
   tracking: ['invalidations_heard', 'cached_values_judged'],
   'atomic-eviction': ['atomic_keys_evicted'],
   'atomic-limits': ['writes_beyond_limits'],
+  'shared-connections': ['shared_connections_judged'],
   'atomic-reads': ['atomic_reads_judged', 'atomic_scans_judged', 'serial_roundless_reads_total'],
   'watch-purge': ['watch_gaps_total', 'audit_purged_total', 'compaction_groups_total'],
   shrinking: ['members_lost', 'transfer_partitions_total'],

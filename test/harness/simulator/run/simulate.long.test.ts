@@ -11,6 +11,8 @@ for (const workload of [
   'half-failures',
   'spreading',
   'atomic-reads',
+  'shared-connections-format5',
+  'batons',
   'transactions',
   'locks',
 ]) {

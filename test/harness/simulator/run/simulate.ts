@@ -39,6 +39,7 @@ import { Activity } from './activity.js';
 import { MUST_RISE, PROFILES, profileNameOf } from './profiles.js';
 import { type Asked, askedBy, suffixesOf } from './run-names.js';
 import { simulateAtomicClocks } from './simulate-atomic-clocks.js';
+import { simulateBatons } from './simulate-batons.js';
 import { simulateBursts } from './simulate-bursts.js';
 import { simulateContest } from './simulate-contest.js';
 import { simulateCounterexamples } from './simulate-counterexamples.js';
@@ -168,6 +169,7 @@ export const SCENARIOS: ReadonlyMap<string, Simulation> = new Map<string, Simula
   ['follow', simulateFollow],
   ['atomic-clocks', simulateAtomicClocks],
   ['roundless-reads', simulateRoundlessReads],
+  ['batons', simulateBatons],
   ['sentinel-incidents', simulateSentinel],
   ['counterexamples', simulateCounterexamples],
   ['distant-writes', simulateDistantWrites],
