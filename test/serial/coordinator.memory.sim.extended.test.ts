@@ -10,6 +10,8 @@ import { SimWorld } from '../harness/simulator/world/sim-world.js';
 test('pending serial writes with long values stay within their memory budget, whether local or forwarded', (t) => {
   const MiB = 2 ** 20;
   const world = new SimWorld(21);
+  // With a small TCP window, the values would arrive no faster than their rounds end.
+  world.network.behaviour.windowBytes = 8 * MiB;
   const cluster = new SimCluster(world, { nodes: 3, segmentBytes: 16 * MiB, valueBytesMax: 8 * MiB });
   cluster.start();
   cluster.awaitReady();
@@ -19,7 +21,7 @@ test('pending serial writes with long values stay within their memory budget, wh
   // Leaves space for the key and the headers.
   const value = new Uint8Array(8 * MiB - 1024);
   // Rounds take a while.
-  for (const name of cluster.names) Object.assign(world.disk(name).behaviour, { syncMsMin: 3000, syncMsMax: 3000 });
+  for (const name of cluster.names) Object.assign(world.disk(name).behaviour, { syncMsMin: 1000, syncMsMax: 1000 });
   for (const isHere of [true, false]) {
     const { sets } = cluster.node('n1').replication ?? t.fail();
     const keys = Array.from({ length: 100 }, (_, index) => `${isHere}-${index}`).filter((key) => {
