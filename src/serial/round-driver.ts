@@ -245,7 +245,8 @@ export class RoundDriver extends Round {
 
   override onRefused(at: number, { counter, node }: WireStamp): void {
     this.#preemptedBy = Math.max(this.#preemptedBy, counter);
-    if (counter > this.#highestCounter || (counter === this.#highestCounter && node > this.#context.options.self)) {
+    const highestNode = this.#rival || this.#context.options.self;
+    if (counter > this.#highestCounter || (counter === this.#highestCounter && node > highestNode)) {
       this.#highestCounter = counter;
       this.#rival = node;
     }
@@ -624,7 +625,9 @@ export class RoundDriver extends Round {
     this.#enterPhase('accepting');
     this.clear();
     this.refused = 0;
-    this.#highestCounter = proposer.draft.head.acceptedCounter;
+    // Simultaneous openings refuse each other with their promises, and must agree on the highest.
+    const { acceptedCounter, promisedCounter } = proposer.draft.head;
+    this.#highestCounter = this.isOpening ? promisedCounter : acceptedCounter;
     this.#rival = 0;
     this.lsn = proposer.logAndReplicateProposal(this);
     if (this.lsn !== 0) {
