@@ -6,6 +6,7 @@ import { WRONG_TYPE } from '../../checks/collection-model.js';
 import type { Actor, WorkloadContext } from '../../run/workload.js';
 import type { SimRandom } from '../../world/sim-random.js';
 import { COUNT, type CommandDrawer, isRead, READ_ALL, shapeOf } from './draw-commands.js';
+import { KILLED } from './endless-scripts.js';
 import type { Route } from './routes.js';
 
 /** A program that sends commands to a few collections, one transaction at a time. */
@@ -65,7 +66,9 @@ export class CollectionActor implements Actor {
   #end(event: CollectionEvent, given: Outcome, error: MemDbError | undefined): void {
     const { workload, journal, broken } = this.#context;
     const { key, commands } = event;
-    const outcome = given === 'unknown' && isRead(commands) ? 'void' : given;
+    // SCRIPT KILL stops every script that is in a thread, and promises that it has changed nothing.
+    const isKilled = Array.isArray(given) && `${given[0]}`.startsWith(KILLED);
+    const outcome = isKilled || (given === 'unknown' && isRead(commands)) ? 'void' : given;
     this.#pending = undefined;
     this.#history.end(event, outcome);
     journal.note(key, () => `${lineOf(event)} ${error?.message ?? ''}`);

@@ -3,7 +3,7 @@ import { ENDLESS } from '../../world/sim-redis.js';
 import { type Answer, Incidents } from './incidents.js';
 
 const SCRIPT = "redis.call('set', KEYS[1], 'lost') while true do end";
-const KILLED = '-ERR Script killed by user';
+export const KILLED = '-ERR Script killed by user';
 const KILL_EVERY_MS = 100;
 /** A script whose caller got no answer may still begin this late. */
 const STRAY_MS = 2000;
