@@ -32,6 +32,8 @@ export class WarmUp {
   readonly #asked: Map<PeerLink, unknown> = new Map();
   #phase: 'idle' | 'asking' | 'pulling' = 'idle';
   #passes = 0;
+  /** Whether a peer has answered in this pass, or there is none. A busy peer may count as unreachable for a moment. */
+  #isAnswered = false;
   readonly #bytesAtStart: number;
   #bytesAtPass = 0;
 
@@ -54,6 +56,7 @@ export class WarmUp {
     if (this.isDone) return;
     if (this.#phase === 'idle') {
       this.#phase = 'asking';
+      this.#isAnswered = links.every((link) => link === undefined);
       for (const link of links) if (link?.isUp === true) this.#asked.set(link, link.peer);
       for (const link of this.#asked.keys()) link.send(Opcode.pageRoots);
     }
@@ -71,7 +74,7 @@ export class WarmUp {
   #endPass(): void {
     const { store, pulls } = this.#options;
     const roots = [...this.#roots.values()];
-    const isWhole = roots.every(({ names }) => store.pages.hasAllPagesOfRoot(names));
+    const isWhole = this.#isAnswered && roots.every(({ names }) => store.pages.hasAllPagesOfRoot(names));
     const bytesMax = roots.reduce((sum, { bytes }) => sum + COPIES_MAX * bytes, REST_BYTES_MAX);
     const isHopeless =
       ++this.#passes === PASSES_MAX || pulls.fetchedBytes - this.#bytesAtStart > bytesMax || store.isDiskFull;
@@ -82,6 +85,7 @@ export class WarmUp {
   onRoots(link: PeerLink, roots: readonly LargeRoot[]): void {
     const { store, isWanted } = this.#options;
     if (!this.#asked.delete(link)) return;
+    this.#isAnswered = true;
     for (const root of roots) {
       const hash = nameHash(Namespace.key, root.key, store.hashSeed);
       if (isWanted(hash) && root.counter >= (this.#roots.get(hash)?.counter ?? 0))
