@@ -120,6 +120,8 @@ export function isClaimCommand({ change, key }: SerialOperation): boolean {
 /** Whether a RENAME that holds a claim may be waiting for this operation. Its connection has no other in flight. */
 export function passesClaim(operation: SerialOperation): boolean {
   const { task } = operation;
+  // An outbid proposer learns by this that its proposal has taken the claim.
+  if (operation.asksForVersion) return true;
   if (task !== 'query' && task !== 'execute') return false;
   if (isClaimCommand(operation)) return lastCommandOf(operation)[2] !== 'take';
   return task === 'query' && lastCommandOf(operation)[0] === 'memdb.root';
