@@ -223,3 +223,27 @@ for (const hasBuckets of [true, false])
       t.deepEqual(counts, [1, 1, 0]);
     }
   });
+
+for (const place of ['tree', 'journal'])
+  test(`no round of a conversion outgrows the room in the log, with long strings in the ${place}`, (t) => {
+    const pageBytesMax = 65_536;
+    const replica = new Replica();
+    const proposer = Object.assign(new DatabaseProposer(replica, 24e6, pageBytesMax), { hasBuckets: false });
+    const value = 'v'.repeat(5000);
+    proposer.round((database) => database.setString('first', value, 0));
+    proposer.settle();
+    for (let at = 0; at < 100; at++) proposer.round((database) => database.setString(`k${at}`, value, 0));
+    if (place === 'tree') proposer.settle();
+    proposer.hasBuckets = true;
+
+    let mostBytes = 0;
+    for (let round = 0; round < 100; round++) {
+      const { loggedBytes } = replica;
+      proposer.round((_database, opened) => Object.assign(opened, { wantedFuel: round > 1 ? 1e9 : 0 }).convert());
+      mostBytes = Math.max(mostBytes, replica.loggedBytes - loggedBytes);
+    }
+
+    t.true(mostBytes <= pageBytesMax, `${mostBytes} bytes`);
+    t.like(proposer.database.facts, { isConverting: false, keys: 101 });
+    t.is(proposer.database.get('k99')?.text, value);
+  });

@@ -257,9 +257,11 @@ export class BucketKeys extends StoredKeys {
     const below = this.below as TreeBelow;
     const { work } = this.table.pages;
     const [end, { count }] = [work.spent + fuel, below];
+    // Long strings are written anew. The log would refuse a round that is too large, again and again.
+    const bytesMax = (journal.writer as PageWriter).pageBytesMax / 4;
     let left = count;
     for (const name of below.names(Math.max(0, count - Math.ceil(fuel / WORK_COSTS.edit)), count).reverse()) {
-      if (left !== count && work.spent >= end) break;
+      if (left !== count && (work.spent >= end || journal.end + journal.valueBytes >= bytesMax)) break;
       left--;
       this.#seek(name);
       if (this.#lastSlot !== NO_SLOT) continue;

@@ -1,5 +1,6 @@
 import { CHILD_COUNT_BYTES, latin1Of } from '../../model/page.js';
 import { ByteWriter } from '../byte-writer.js';
+import type { Entry } from '../entry.js';
 import type { PageWriter } from '../page-writer.js';
 import { PageBodyBuilder, type TreeNode } from '../tree-node.js';
 import { type Sliced, WORK_COSTS } from '../work.js';
@@ -7,7 +8,7 @@ import type { CheckpointPace } from '../working-set.js';
 import { Bucket, storedPlace } from './bucket.js';
 import type { Changes } from './changes.js';
 import { HashIndex, PLACE, USED, WORDS_PER_SLOT } from './hash-index.js';
-import { appendKeyRecord, INLINE_BYTES_MAX, KeyRecord, keyRecordBytes } from './key-record.js';
+import { appendKeyRecord, INLINE_BYTES_MAX, KeyRecord, keyRecordBytes, writeOwnPage } from './key-record.js';
 import type { KeyTable } from './key-table.js';
 
 const PAGE_BYTES_MAX: number = 64 * 1024;
@@ -46,6 +47,8 @@ export class BucketCheckpoint {
   readonly #written: KeyRecord = new KeyRecord();
   readonly #slots: number[] = [];
   #names = '';
+  /** The pages of long strings and large tops. They are written first, since those of one bucket may be too many for a round. */
+  readonly #ownPages: Map<Entry, string> = new Map();
 
   constructor(table: KeyTable, writer: PageWriter, pace: CheckpointPace, tree: TreeNode | undefined) {
     this.#tree = tree;
@@ -62,8 +65,10 @@ export class BucketCheckpoint {
     const { directory, pages } = this.#table;
     for (const [at, entry] of this.#frozen.entries.entries()) {
       if (entry?.tree !== undefined) yield* this.#writer.writingBelow(entry.tree.top);
+      const page = entry === undefined ? '' : writeOwnPage(entry, entry.tree?.top, this.#writer);
+      if (page !== '') this.#ownPages.set(entry as Entry, page);
       pages.work.spent += entry === undefined ? 1 : WORK_COSTS.key;
-      if (at % 64 === 0) yield;
+      if (at % 64 === 0 || page !== '') yield;
     }
     // Only this object adds or removes buckets. It begins anywhere, so that none always comes after the budget is spent.
     const all = [...directory.buckets];
@@ -201,9 +206,10 @@ export class BucketCheckpoint {
     const records = this.#records;
     const written = this.#written;
     const at = records.end;
-    if (open !== undefined)
-      this.#names += appendKeyRecord(records, index.words[slot], openName, open, open.tree?.top, this.#writer);
-    else {
+    if (open !== undefined) {
+      const page = this.#ownPages.get(open);
+      this.#names += appendKeyRecord(records, index.words[slot], openName, open, open.tree?.top, this.#writer, page);
+    } else {
       records.appendRange(record.bytes, record.view, record.at, record.size);
       this.#names += record.pageNames;
     }

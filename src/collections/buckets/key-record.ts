@@ -34,9 +34,17 @@ export function bytesOfKey(name: string, { bytes }: Entry): number {
 }
 
 /**
- * Appends the record of a key, and returns the joined names of the pages that it refers to. `top` is that of the entry's tree,
- * and all nodes below it must have names.
+ * Writes the page of a long string or a large top, unless it has one, and returns its name; empty if the record holds it. `top` is
+ * that of the entry's tree, and all nodes below it must have names.
  */
+export function writeOwnPage(entry: Entry, top: TreeNode | undefined, sink: PageSink): string {
+  if ((top?.encodedBytes ?? entry.bytes) <= INLINE_BYTES_MAX) return '';
+  if (top !== undefined) return sink.write(new PageBodyBuilder().node(top).body);
+  const isStored = entry instanceof StringInPage && !isLentPage(entry.page.name);
+  return isStored ? entry.page.name : sink.write(CHILDLESS_PAGE_PREFIX + entry.text);
+}
+
+/** Appends the record of a key, and returns the joined names of the pages that it refers to. */
 export function appendKeyRecord(
   out: ByteWriter,
   hash: number,
@@ -44,22 +52,19 @@ export function appendKeyRecord(
   entry: Entry,
   top: TreeNode | undefined,
   sink: PageSink,
+  page: string = writeOwnPage(entry, top, sink),
 ): string {
-  if (top === undefined && entry.bytes <= INLINE_BYTES_MAX) {
+  if (top === undefined && page === '') {
     append(out, hash, name, entry, entry.exists ? STRING_TYPE : Kind.deleted, entry.text);
     return '';
   }
   let kind: number = Kind.stringInPage;
   let value: string;
-  if (top === undefined) {
-    const isStored = entry instanceof StringInPage && !isLentPage(entry.page.name);
-    const page = isStored ? entry.page.name : sink.write(CHILDLESS_PAGE_PREFIX + entry.text);
-    value = new PageBodyBuilder().names(page).text(varint(entry.bytes)).body;
-  } else {
-    const isInline = top.encodedBytes <= INLINE_BYTES_MAX;
+  if (top === undefined) value = new PageBodyBuilder().names(page).text(varint(entry.bytes)).body;
+  else {
     const body = new PageBodyBuilder().text(varint(entry.bytes) + varint(entry.expiresAtMs));
-    kind = entry.storedType + (isInline ? 0 : Kind.topInPage);
-    value = (isInline ? body.node(top) : body.names(sink.write(new PageBodyBuilder().node(top).body))).body;
+    kind = entry.storedType + (page === '' ? 0 : Kind.topInPage);
+    value = (page === '' ? body.node(top) : body.names(page)).body;
   }
   append(out, hash, name, entry, kind, value);
   return value.slice(CHILD_COUNT_BYTES, new PageBodyParser(value).offset);

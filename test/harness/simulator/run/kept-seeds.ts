@@ -24,7 +24,9 @@ const KEPT: Readonly<Record<string, readonly number[]>> = {
   // In 910000302 the check took the wiped disk of a removed node for a partition that it had dropped.
   // In 930000003 a database of format 4 forgot in a long command when its keys were used.
   // In 982000229 SCRIPT KILL stopped the script of another client, which the history took for a result.
+  // In 983000402 a round of the conversion wrote more long values than the log had room for, again and again.
   any: [
+    983000402,
     982000229,
     2061948638,
     930000003,
