@@ -25,7 +25,9 @@ const KEPT: Readonly<Record<string, readonly number[]>> = {
   // In 930000003 a database of format 4 forgot in a long command when its keys were used.
   // In 982000229 SCRIPT KILL stopped the script of another client, which the history took for a result.
   // In 983000402 a round of the conversion wrote more long values than the log had room for, again and again.
+  // In 985000706 keys were set while only two clocks were left, one a day ahead, and the check did not wait for them.
   any: [
+    985000706,
     983000402,
     982000229,
     2061948638,

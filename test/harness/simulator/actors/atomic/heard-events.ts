@@ -66,7 +66,25 @@ export class HeardEvents extends Incidents {
   async judge(): Promise<void> {
     const ledger = await this.readAtEnd(['LRANGE', 'ledger', '0', '-1'], this.useDatabase(LEDGER_DATABASE));
     await this.pause(SETTLING_MS);
+    if (this.context.options.movesClocks) await this.#endProlongedKeys();
     for (const subscriber of this.#subscribers) this.#judge(subscriber, ledger);
+  }
+
+  /**
+   * While only two nodes reach each other, a time to live starts by the faster of their clocks, which may be a day ahead. A key
+   * that still lives for that reason gets a millisecond, and must then be heard to expire like any other.
+   */
+  async #endProlongedKeys(): Promise<void> {
+    const unheard = new Map<string, number>();
+    for (const { database, connection, heard } of this.#subscribers)
+      for (const key of connection.isClosed ? [] : heard.set)
+        if (!heard.expired.includes(key)) unheard.set(key, database);
+    for (const [key, database] of unheard) {
+      const answer = await this.askAny(['PEXPIRE', key, '1'], database);
+      if (typeof answer === 'string' || answer.value !== 1)
+        this.context.broken.add('it expired, and nobody heard', key);
+    }
+    if (unheard.size !== 0) await this.pause(SETTLING_MS);
   }
 
   #judge({ database, connection, heard: { set, expired }, confirmedMs }: Subscriber, ledger: readonly Value[]): void {
