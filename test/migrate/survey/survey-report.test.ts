@@ -1,5 +1,6 @@
 import test from 'ava';
 import { DEFAULT_LIMITS } from '../../../src/cli/commands/import-dry-run.js';
+import { addressIn } from '../../../src/migrate/key-address.js';
 import { featuresOfFormat } from '../../../src/migrate/known-commands.js';
 import { Survey } from '../../../src/migrate/survey/survey.js';
 import { surveyReport } from '../../../src/migrate/survey/survey-report.js';
@@ -43,4 +44,14 @@ test('the dry run names subcommands and keys that fail, and what it cannot see',
     entry: { kind: 'key', key: Buffer.alloc(0), value: Buffer.alloc(1), expiresAtMs: undefined },
   });
   t.like(reportOn('get', survey), { fits: false, refused: 1 });
+});
+
+test('the dry run counts the index and the journal for a key of an atomic database', (t) => {
+  const bytesIn = (database: number) => {
+    const survey = new Survey(DEFAULT_LIMITS);
+    const address = addressIn(database, Buffer.alloc(16, 'k'));
+    survey.add({ place: '', entry: { kind: 'key', ...address, value: Buffer.alloc(100), expiresAtMs: undefined } });
+    return survey.memoryBytes;
+  };
+  t.deepEqual([bytesIn(15), bytesIn(16)], [176, 246]);
 });
