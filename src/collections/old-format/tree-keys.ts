@@ -8,6 +8,7 @@ import type { TreeNode } from '../tree-node.js';
 import type { UndoLog } from '../undo-log.js';
 import { type Sliced, WORK_COSTS, type Work } from '../work.js';
 import { bytesInTree, DatabaseChanges, DatabaseTree } from './database-tree.js';
+import { EarlierUses } from './earlier-uses.js';
 
 const UNKNOWN = -1;
 
@@ -48,7 +49,6 @@ class Changes {
 /** The memory of an open key beside its name and value. */
 const ENTRY_OVERHEAD_BYTES = 240;
 const SAMPLED_NAMES_MAX = 1024;
-const EARLIER_USES_MAX = 16_384;
 const ABSENT: Entry = Entry.absent();
 
 /**
@@ -59,8 +59,7 @@ export class TreeKeys extends StoredKeys {
   heldBytes = 0;
   /** The latest `usedMs` of the keys that were closed. */
   #closedUsedMs = 0;
-  /** When keys were used before a lost round or a long command replaced the open keys. */
-  readonly #earlierUses: Map<string, number> = new Map();
+  #earlierUses: EarlierUses = new EarlierUses();
   readonly #pages: PageReader;
   #tree: DatabaseTree;
   readonly #work: Work;
@@ -121,20 +120,23 @@ export class TreeKeys extends StoredKeys {
     return this.#openKey(name).usedMs || this.#earlierUses.get(name) || this.#closedUsedMs;
   }
 
-  /** Takes over the latest uses from the keys that these replace. */
+  /** Takes over the latest uses from the keys that these replace, after a lost round or a long command. */
   inheritUses(earlier: TreeKeys): void {
-    const uses = [...earlier.#earlierUses];
-    for (const { name, usedMs } of earlier.#open.values()) if (usedMs !== 0) uses.push([name, usedMs]);
-    uses.sort(([, one], [, other]) => one - other);
-    for (const [name, usedMs] of uses.slice(-EARLIER_USES_MAX)) this.#earlierUses.set(name, usedMs);
+    this.#earlierUses = earlier.#earlierUses;
+    for (const key of [...earlier.#open.values()].sort((one, other) => one.usedMs - other.usedMs))
+      this.#rememberUse(key);
   }
 
-  /** A key that is not open counts as unused. Among equals, the one that was created first is the oldest. */
+  #rememberUse({ name, entry, usedMs }: OpenKey): void {
+    if (usedMs !== 0 && entry.exists) this.#earlierUses.set(name, usedMs);
+  }
+
+  /** A key whose last use is forgotten counts as unused. Among equals, the one that was created first is the oldest. */
   sample(cursor: number, isVolatile: boolean): Sample {
     const first = this.scan(cursor, isVolatile ? SAMPLED_NAMES_MAX : SAMPLED_KEYS);
     const rest = first.next === 0 && cursor !== 0 ? this.scan(0, SAMPLED_KEYS).names : [];
     const names = [...first.names, ...rest].filter((name) => !isVolatile || this.#peek(name)?.expiresAtMs !== 0);
-    const usedMs = (name: string): number => this.#open.get(name)?.usedMs || (this.#earlierUses.get(name) ?? 0);
+    const usedMs = (name: string): number => this.#open.get(name)?.usedMs || this.#earlierUses.get(name);
     return {
       name: names.sort((one, other) => usedMs(one) - usedMs(other))[0],
       next: first.next,
@@ -168,6 +170,7 @@ export class TreeKeys extends StoredKeys {
   #close(key: OpenKey): void {
     const { name, entry } = key;
     this.#open.delete(name);
+    this.#rememberUse(key);
     this.#closedUsedMs = Math.max(this.#closedUsedMs, key.usedMs);
     this.#lastFound = undefined;
     this.heldBytes -= ENTRY_OVERHEAD_BYTES + name.length + heldBytesOf(entry);

@@ -26,7 +26,10 @@ const KEPT: Readonly<Record<string, readonly number[]>> = {
   // In 982000229 SCRIPT KILL stopped the script of another client, which the history took for a result.
   // In 983000402 a round of the conversion wrote more long values than the log had room for, again and again.
   // In 985000706 keys were set while only two clocks were left, one a day ahead, and the check did not wait for them.
+  // In 990001256 and 990001443 a database of format 4 forgot the last use of a key when it closed the key.
   any: [
+    990001256,
+    990001443,
     985000706,
     983000402,
     982000229,

@@ -1,0 +1,15 @@
+import test from 'ava';
+import { DatabaseProposer, Replica } from '../replica.js';
+
+test('a tree remembers the last use of a key that it has closed, and so evicts another', (t) => {
+  const proposer = Object.assign(new DatabaseProposer(new Replica(), 100_000), { hasBuckets: false, nowMs: 1000 });
+  proposer.round((database) => database.setString('hot', 'value', 0));
+  proposer.settle();
+  proposer.nowMs = 2000;
+  proposer.round((database) => database.setString('cold', 'value', 0));
+  proposer.nowMs = 3000;
+  proposer.round((database) => database.get('hot'));
+  const { database } = proposer;
+  database.trim(0, 100);
+  t.is(database.storedKeys.sample(0, false, 3000).name, 'cold');
+});
