@@ -73,6 +73,22 @@ export class BlockedClient implements Waiter, KeyClient {
     for (const key of this.#woken) key.clients.add(this);
   }
 
+  #addWakeUp(key: WaitedKey): void {
+    this.#woken.add(key);
+    key.unwoken.delete(this);
+  }
+
+  /** Returns whether there was one. */
+  #takeWakeUp(key: WaitedKey): boolean {
+    if (key.clients.has(this)) key.unwoken.add(this);
+    return this.#woken.delete(key);
+  }
+
+  #leave(key: WaitedKey): void {
+    key.clients.delete(this);
+    key.unwoken.delete(this);
+  }
+
   survey(database: Database): Promise<void> | undefined {
     return this.#options.tries === 'unless-empty' ? this.#survey(database) : undefined;
   }
@@ -93,7 +109,7 @@ export class BlockedClient implements Waiter, KeyClient {
     if (tries === 'all-at-once') yield* this.#attempt([...keys.keys()]);
     else
       for (const key of keys.keys()) {
-        if (tries === 'unless-empty' && key.isEmpty) this.#woken.delete(key);
+        if (tries === 'unless-empty' && key.isEmpty) this.#takeWakeUp(key);
         else if (this.#woken.has(key) && !this.#hasYielded) yield* this.#attempt([key]);
       }
   }
@@ -102,7 +118,7 @@ export class BlockedClient implements Waiter, KeyClient {
     if (this.isClientGone) return;
     const ahead = this.#aheadAt(group);
     for (const [at, key] of group.entries())
-      this.#tried.set(key, { version: key.version, ahead: ahead[at], isWoken: this.#woken.delete(key) });
+      this.#tried.set(key, { version: key.version, ahead: ahead[at], isWoken: this.#takeWakeUp(key) });
     yield { keys: group.map((key) => this.#options.keys.get(key) as string), ahead };
     this.#endAttempt(undefined);
   }
@@ -123,7 +139,7 @@ export class BlockedClient implements Waiter, KeyClient {
     for (const [key, tried] of this.#tried) {
       if (this.#options.keys.get(key) === name) found = [key, tried];
       else if (found === undefined) key.onEmpty(tried.version);
-      else if (tried.isWoken) this.#woken.add(key);
+      else if (tried.isWoken) this.#addWakeUp(key);
     }
     this.#tried.clear();
     return found;
@@ -131,7 +147,7 @@ export class BlockedClient implements Waiter, KeyClient {
 
   onPopped(name: string, left: number): void {
     const [key, { version }] = this.#endAttempt(name) as [WaitedKey, Tried];
-    key.clients.delete(this);
+    this.#leave(key);
     if (left === 0) key.onEmpty(version);
     else key.onElementsLeft(left);
   }
@@ -147,7 +163,7 @@ export class BlockedClient implements Waiter, KeyClient {
 
   #retryHeldKey(): void {
     if (this.#heldAt === undefined) return;
-    this.#woken.add(this.#heldAt);
+    this.#addWakeUp(this.#heldAt);
     this.release();
   }
 
@@ -202,9 +218,9 @@ export class BlockedClient implements Waiter, KeyClient {
   end(): void {
     const { keys, broker, onEnd } = this.#options;
     this.#retryHeldKey();
-    for (const [key, { isWoken }] of this.#tried) if (isWoken) this.#woken.add(key);
+    for (const [key, { isWoken }] of this.#tried) if (isWoken) this.#addWakeUp(key);
     for (const key of keys.keys()) {
-      key.clients.delete(this);
+      this.#leave(key);
       if (this.#woken.has(key) && !key.isEmpty) key.handOn();
       key.onLineMoved();
     }
@@ -214,7 +230,7 @@ export class BlockedClient implements Waiter, KeyClient {
 
   wake(key: WaitedKey): boolean {
     if (this.#woken.has(key)) return false;
-    this.#woken.add(key);
+    this.#addWakeUp(key);
     this.#retryHeldKey();
     this.#resume?.();
     return true;

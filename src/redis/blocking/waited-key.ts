@@ -41,6 +41,8 @@ export class WaitedKey implements Listener {
   readonly topics: readonly string[];
   readonly line: number;
   readonly clients: Set<KeyClient> = new Set();
+  /** The clients that have no wake-up for this key. Without them each pop of a burst would visit the whole line in vain. */
+  readonly unwoken: Set<KeyClient> = new Set();
   /** The clients that have found elements, and had to leave them to others. */
   readonly held: Set<KeyClient> = new Set();
   wasUsed = true;
@@ -97,7 +99,7 @@ export class WaitedKey implements Listener {
 
   /** Has up to `count` more clients try the key. Those that are about to pop from another key come last. */
   wake(count: number): void {
-    let left = count;
+    let left = Math.min(count, this.unwoken.size);
     for (const isChoosy of [this.isWorthTrying, false])
       for (const client of this.clients) {
         if (left === 0) return;
