@@ -72,7 +72,7 @@ export class BucketCheckpoint {
     }
     // Only this object adds or removes buckets. It begins anywhere, so that none always comes after the budget is spent.
     const all = [...directory.buckets];
-    const first = Math.imul(this.#frozen.generation, 0x9e3779b1) >>> 1;
+    const first = Math.imul(this.#table.checkpoints++ + this.#frozen.entries.length, 0x9e3779b1) >>> 1;
     for (let at = 0; at < all.length; at++) {
       yield* this.#writingBucket(all[(first + at) % all.length]);
       pages.work.spent++;

@@ -20,3 +20,11 @@ test('two processes that simulate the same seed produce identical events', async
   t.is(one.operations, two.operations);
   t.regex(one.hash, /^[0-9a-f]{16}$/);
 });
+
+test('a run with checkpoints of an atomic database does not depend on earlier runs in its process', async (t) => {
+  const pool = new WorkerPool(1);
+  t.teardown(() => pool.close());
+  const hashes = new Set<string>();
+  for (let left = 3; left > 0; left--) hashes.add((await pool.runOne({ seed: 992000209 })).hash);
+  t.is(hashes.size, 1);
+});
