@@ -120,6 +120,8 @@ export class ReadKeys extends Incidents {
   }
 
   async judge(): Promise<void> {
+    // Across zones, a scan in small pages takes seconds. The deadline of the judgement still bounds it.
+    while (this.#isScanning) await this.pause(100);
     const connection = await this.connect(this.random, DATABASE);
     for (const register of this.#registers) await this.#read(connection, register);
     const size = await this.ask(connection, ['DBSIZE']);
