@@ -25,6 +25,8 @@ const REPROPOSE_MS = 400;
 const DEAD_MS = 2500;
 /** Replication factors to draw from; the usual one has more weight. */
 const REPLICATION_FACTORS: readonly number[] = [2, 3, 3, 4, 5];
+/** Values of `transfer.rate` at which a move of the usual load takes seconds. */
+const SLOW_RATES: readonly string[] = ['16KiB', '64KiB'];
 /** Interval at which the mover checks the progress of a reconfiguration. */
 const POLL_MS = 50;
 
@@ -37,6 +39,8 @@ interface Proposer {
 export interface MoverOptions {
   /** Replication factors to draw from; undefined: `REPLICATION_FACTORS`. */
   readonly replicationFactors?: readonly number[] | undefined;
+  /** Replaces `SLOW_RATES`. */
+  readonly slowRates?: readonly string[] | undefined;
   /** Mean time between the end of one reconfiguration and the beginning of the next. */
   readonly intervalMs: number;
   /** Number of servers. Their first processes have the lowest numbers, and stay. Undefined: each node is a server. */
@@ -78,7 +82,7 @@ export class Mover {
   run(untilMs: number): void {
     this.#untilMs = untilMs;
     // Slow transfers let more events happen during a reconfiguration.
-    const rate = this.#random.pick([undefined, undefined, '16KiB', '64KiB']);
+    const rate = this.#random.pick([undefined, undefined, ...(this.#options.slowRates ?? SLOW_RATES)]);
     const proposer = rate === undefined ? undefined : this.#proposer();
     if (proposer !== undefined) this.#propose(proposer, withSetting(proposer.epochs.current, 'transfer.rate', rate));
     this.#world.at(this.#world.nowMs + POLL_MS, this.#poll);

@@ -27,7 +27,9 @@ const KEPT: Readonly<Record<string, readonly number[]>> = {
   // In 983000402 a round of the conversion wrote more long values than the log had room for, again and again.
   // In 985000706 keys were set while only two clocks were left, one a day ahead, and the check did not wait for them.
   // In 990001256 and 990001443 a database of format 4 forgot the last use of a key when it closed the key.
+  // In 992000209 a scan across zones was still at work when the checks began.
   any: [
+    992000209,
     990001256,
     990001443,
     985000706,
@@ -60,6 +62,8 @@ const KEPT: Readonly<Record<string, readonly number[]>> = {
     704085629,
   ],
   collections: [6],
+  // Megabytes could not move in time at the lowest `transfer.rate`.
+  'atomic-eviction-format4': [993000009, 993000021],
   // The simulator undid a flipped bit in memory that another segment had taken over.
   groups: [8],
   // In 128 the pages of a database were freed before its slow script began, which ended the node.

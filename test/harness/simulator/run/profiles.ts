@@ -66,6 +66,8 @@ export interface Profile extends ClientMix {
   readonly membership?: Membership;
   /** What replaces the usual choices in the topology `moves`. */
   readonly whileMoving?: Partial<Setup>;
+  /** For a load of megabytes: the slow values of `transfer.rate`, at which a move must still end within the checks' time. */
+  readonly slowRates?: readonly string[];
   /** The nodes have Sentinel on, and clients follow it. */
   readonly sentinel?: boolean;
   /** Number of programs that follow the change feed, and the nodes' limits for it; undefined: none. */
@@ -590,6 +592,7 @@ export const PROFILES: Readonly<Record<string, ProfileMaker>> = {
     ...withIncidents(EvictedKeys, random),
     memoryBytesMax: 6_000_000,
     segmentBytes: 262_144,
+    slowRates: ['512KiB', '2MiB'],
   }),
   /** Atomic databases with limits of their own. */
   'atomic-limits': (random) => ({ ...withIncidents(LimitedDatabases, random), formatMin: FORMAT_DATABASE_LIMITS }),

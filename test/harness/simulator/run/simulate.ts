@@ -382,6 +382,7 @@ class Run {
       };
       this.#mover = new Mover(world, this.#cluster, journal, {
         replicationFactors: profile.replicationFactors,
+        slowRates: profile.slowRates,
         intervalMs: profile.moveMs,
         servers: hasProcesses ? nodes : undefined,
         shrinksTo: profile.membership === 'shrinking' ? profile.membersMin : undefined,
