@@ -1,6 +1,8 @@
 import type { Segment } from '../../../../src/storage/log/segment.js';
+import { segmentPath } from '../../../../src/storage/log/segment-header.js';
 import type { Journal } from '../checks/journal.js';
 import type { SimCluster } from '../world/sim-cluster.js';
+import type { SimFile } from '../world/sim-file.js';
 import type { SimRandom } from '../world/sim-random.js';
 import type { SimWorld } from '../world/sim-world.js';
 import { flipInFile, flipInMemory, places } from './flip-bits.js';
@@ -28,8 +30,8 @@ export class BitRot {
   readonly #victim: string;
   readonly #isInFiles: boolean;
   #flips: Flip[] = [];
-  /** The segment whose file is damaged. */
-  #segment: Segment | undefined;
+  /** The file that was damaged last. It outlasts its segment in memory, until the manifest no longer lists it. */
+  #damaged: { readonly path: string; readonly file: SimFile | undefined } | undefined;
 
   constructor(world: SimWorld, cluster: SimCluster, journal: Journal) {
     this.#world = world;
@@ -43,7 +45,7 @@ export class BitRot {
   /** Whether no bit is flipped any more. */
   get isHealed(): boolean {
     if (!this.#cluster.members.includes(this.#victim)) return true;
-    return this.#flips.every(({ segment }) => segment.retired) && this.#segment?.retired !== false;
+    return this.#flips.every(({ segment }) => segment.retired) && !this.hasDamagedFile(this.#victim);
   }
 
   /** Whether this node has flipped bits in memory, which excuses any crash. */
@@ -53,13 +55,14 @@ export class BitRot {
 
   /** Whether this node has yet to find and repair a damaged file. It could not start again with that. */
   hasDamagedFile(name: string): boolean {
-    return name === this.#victim && this.#segment?.retired === false;
+    if (name !== this.#victim || this.#damaged?.file === undefined) return false;
+    return this.#world.disk(name).file(this.#damaged.path) === this.#damaged.file;
   }
 
   /** Call when the disk of a node is wiped. */
   forget(name: string): void {
     if (name !== this.#victim) return;
-    this.#segment = undefined;
+    this.#damaged = undefined;
     this.#world.disk(name).isDamaged = false;
   }
 
@@ -80,8 +83,10 @@ export class BitRot {
       this.#journal.note(place.key, () => `bit rot at ${this.#victim}: byte ${byte} of the record`);
       this.#world.faults.bump('bit-flipped');
       if (this.#isInFiles) {
-        flipInFile(this.#world.disk(this.#victim), place, byte, bit);
-        this.#segment = place.segment;
+        const disk = this.#world.disk(this.#victim);
+        const path = segmentPath(place.segment.id);
+        flipInFile(disk, place, byte, bit);
+        this.#damaged = { path, file: disk.file(path) };
       } else {
         flipInMemory(place, byte, bit);
         this.#flips.push({ segment: place.segment, offset: place.offset + byte, bit });

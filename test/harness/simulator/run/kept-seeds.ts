@@ -28,7 +28,9 @@ const KEPT: Readonly<Record<string, readonly number[]>> = {
   // In 985000706 keys were set while only two clocks were left, one a day ahead, and the check did not wait for them.
   // In 990001256 and 990001443 a database of format 4 forgot the last use of a key when it closed the key.
   // In 992000209 a scan across zones was still at work when the checks began.
+  // In 995001490 the mover killed a node that had copied the records of a damaged file, and still listed that file.
   any: [
+    995001490,
     992000209,
     990001256,
     990001443,
