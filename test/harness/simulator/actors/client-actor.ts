@@ -165,17 +165,18 @@ export class ClientActor implements Actor {
     const replies = this.#random.pick(['quorum', 'quorum', 'all', 1, 2, cluster.replicationFactor] as const);
     const begun = workload.beginRead(key, `${this.#name}: quorumGet of ${replies} replies`);
     const client = this.#db;
-    // Fewer replies than a majority guarantee only what `one` does. The replication factor may change meanwhile.
-    const isMajority = (): boolean => {
-      const replicationFactor = Math.max(cluster.replicationFactor, cluster.topology?.pending?.replicas ?? 0);
+    // Fewer replies than a majority guarantee only what `one` does. The replication factor may change meanwhile,
+    // and a coordinator in an earlier epoch asks that epoch's replicas.
+    const isMajority = (asked: number): boolean => {
+      const replicationFactor = Math.max(asked, cluster.replicationFactor, cluster.topology?.pending?.replicas ?? 0);
       return typeof replies === 'string' || replies >= Math.floor(replicationFactor / 2) + 1;
     };
-    const wasMajority = isMajority();
+    const wasMajority = isMajority(0);
     this.#run(
       this.#db.quorumGet(key, { replies, ...this.#timeout() }),
       ({ value, stamp, mostUpToDate, responses }) => {
         this.#checkToken(client, key, stamp);
-        workload.answerRead(key, begun, wasMajority && isMajority(), stamp, contentOf(value));
+        workload.answerRead(key, begun, wasMajority && isMajority(responses.length), stamp, contentOf(value));
         const answered = responses.filter(({ error }) => error === undefined).length;
         const wanted = replies === 'all' ? responses.length : typeof replies === 'number' ? replies : 1;
         if (answered < Math.min(wanted, responses.length)) {

@@ -29,7 +29,9 @@ const KEPT: Readonly<Record<string, readonly number[]>> = {
   // In 990001256 and 990001443 a database of format 4 forgot the last use of a key when it closed the key.
   // In 992000209 a scan across zones was still at work when the checks began.
   // In 995001490 the mover killed a node that had copied the records of a damaged file, and still listed that file.
+  // In 995001552 the check took two replies for a quorum, although the coordinator's epoch still had four replicas.
   any: [
+    995001552,
     995001490,
     992000209,
     990001256,
