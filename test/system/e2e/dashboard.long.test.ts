@@ -2,7 +2,7 @@ import { existsSync, mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { type Client, connect } from '@memdb/client';
 import test, { type ExecutionContext } from 'ava';
-import { type Browser, chromium, type Page } from 'playwright-core';
+import { type Browser, chromium, type Locator, type Page } from 'playwright-core';
 import { FORMAT_HIGHEST } from '../../../src/model/cluster-format.js';
 import { RELEASE } from '../../../src/model/release.js';
 import { startDev, stopDev } from './dev-process.js';
@@ -460,6 +460,15 @@ async function busy(url: string): Promise<() => Promise<void>> {
   };
 }
 
+/** The page shows only the failures of the last ten seconds, and a busy machine may not draw it in that time. */
+async function repeatUntilShown(write: () => Promise<unknown>, shown: Locator): Promise<void> {
+  let isWaiting = true;
+  const writeOn = async (): Promise<void> => {
+    while (isWaiting) await write();
+  };
+  await Promise.all([writeOn(), shown.waitFor().finally(() => (isWaiting = false))]);
+}
+
 /** A database at its limit is listed, and the page is not called healthy. Its buttons can be seen at every width. */
 async function showsFullDatabase(
   t: ExecutionContext,
@@ -473,10 +482,10 @@ async function showsFullDatabase(
   await page.getByLabel('Admin key').fill(adminUrl);
   await page.keyboard.press('Enter');
   await health(page, 'Healthy').waitFor();
-  const writes = Array.from({ length: 100 }, (_, at) => db.database(18).set(`k${at}`, 'x'.repeat(10_000)));
-  await Promise.allSettled(writes);
-  await health(page, 'Requests fail').waitFor();
-  await page.getByText(/operations a second fail with memory-full/).waitFor();
+  const write = () =>
+    Promise.allSettled(Array.from({ length: 20 }, (_, at) => db.database(18).set(`k${at}`, 'x'.repeat(10_000))));
+  await repeatUntilShown(write, health(page, 'Requests fail'));
+  await repeatUntilShown(write, page.getByText(/operations a second fail with memory-full/));
   for (const width of [1920, 1400, 1200, 1024, 800, 400]) {
     await page.setViewportSize({ width, height: 900 });
     t.deepEqual(await page.evaluate(SCROLLING_TABLES), [], `at ${width} pixels`);
@@ -509,12 +518,14 @@ async function showsLimit(
   await page.keyboard.press('Enter');
   const tile = (label: string) => page.locator('.tile', { hasText: label });
   await tile('Headroom').waitFor();
-  for (let batch = 0; batch <= ENTRIES_MAX / 1000; batch++) {
-    const pairs = Array.from({ length: 1000 }, (_, at) => [`full:${batch}:${at}`, 'v'] as const);
-    const results = await db.setMany(pairs, { timeoutMs: 3000 });
-    if (results.some(({ error }) => error?.code === 'memory-full')) break;
-  }
-  await tile('Failed / s').getByText('memory-full').waitFor();
+  let keys = 0;
+  const write = () =>
+    db.setMany(
+      Array.from({ length: 1000 }, () => [`full:${keys++}`, 'v'] as const),
+      { timeoutMs: 3000 },
+    );
+  while (!(await write()).some(({ error }) => error?.code === 'memory-full'));
+  await repeatUntilShown(write, tile('Failed / s').getByText('memory-full'));
   await health(page, 'Critical').waitFor();
   await tile('Headroom').getByText('none').waitFor();
   t.regex((await page.locator('.notice.critical').textContent()) ?? '', /max_entries \(10000\) is reached.* raise it/);

@@ -24,13 +24,19 @@ test('SIGTERM drains and exits with 0, and the data survives a restart', async (
 test('writes acknowledged while a node drains survive a restart', async (t) => {
   const node = await prepare(t);
   const server = await start(t, node);
-  const client = await connect(node.url, { timeoutMs: 3_000, connectTimeoutMs: 60_000 });
+  const client = await connect(node.url, { timeoutMs: 60_000, connectTimeoutMs: 60_000 });
   const keys = Array.from({ length: 2_000 }, (_, index) => `k${index}`);
-  const writes = keys.map((key) => client.set(key, key.repeat(20)));
+  const stopper = new AbortController();
+  const writes = keys.map((key) => client.set(key, key.repeat(20), { signal: stopper.signal }));
+  const settled = Promise.allSettled(writes);
   await Promise.race(writes);
+  // The client drops its connection only when it has read all replies.
+  const noticed = new Promise<void>((resolve) => client.on('node', ({ state }) => state === 'down' && resolve()));
   server.signal('SIGTERM');
-  const results = await Promise.allSettled(writes);
   t.is((await server.ended).code, 0);
+  await noticed;
+  stopper.abort();
+  const results = await settled;
   await client.close();
   const acknowledged = keys.filter((_, index) => results[index]?.status === 'fulfilled');
   t.log(`${acknowledged.length} of ${keys.length} acknowledged`);

@@ -138,11 +138,22 @@ test('/v1/watch explains bad requests, and no other route accepts a token in its
 
 const redisUrlOf = (node: number): string => dev.cluster().redisUrl?.replace(/\d+$/, `${dev.port + 199 + node}`) ?? '';
 
+/** A node closes the connection of a subscriber that may have missed an event. That ends the messages. */
+const messagesOf = (subscriber: Redis) => on(subscriber, 'pmessage', { close: ['close'] });
+
+/** `expired` is sent only for a value that the node has read alive. On a busy machine the short lives end before that. */
+const LIVES_MS = [300, 3_000, 30_000];
+
+async function channelOfExpiry(messages: AsyncIterator<string[]>): Promise<string> {
+  const received = await until(messages, ([, , event]) => event === 'expired');
+  return received[received.length - 1][1];
+}
+
 test('ioredis receives keyspace notifications from one node for writes made through another node', async (t) => {
   const [subscriber, writer] = [new Redis(redisUrlOf(1)), new Redis(redisUrlOf(2))];
   t.teardown(() => [subscriber, writer].forEach((redis) => void redis.disconnect()));
   t.is(await writer.config('SET', 'notify-keyspace-events', 'KEA'), 'OK');
-  const messages = on(subscriber, 'pmessage');
+  const messages = messagesOf(subscriber);
   const heard = (channel: string, message: string) =>
     until(messages, (received) => received[1] === channel && received[2] === message);
   t.is(await subscriber.psubscribe('__keyspace@0__:io:*'), 1);
@@ -152,8 +163,8 @@ test('ioredis receives keyspace notifications from one node for writes made thro
   await heard('__keyspace@0__:io:a', 'del');
   await writer.incr('io:serial');
   await heard('__keyspace@0__:io:serial', 'set');
-  await writer.set('io:brief', '1', 'PX', 300);
-  await heard('__keyspace@0__:io:brief', 'expired');
+  for (const lifeMs of LIVES_MS) await writer.set(`io:brief:${lifeMs}`, '1', 'PX', lifeMs);
+  t.regex(await channelOfExpiry(messages), /^__keyspace@0__:io:brief:\d+$/);
 
   t.is(await subscriber.punsubscribe(), 0);
   t.is(await subscriber.get('io:serial'), '1');
@@ -162,7 +173,7 @@ test('ioredis receives keyspace notifications from one node for writes made thro
 test('keyspace notifications name a write event of the type for a collection, and del or expired when it goes', async (t) => {
   const [subscriber, writer] = [new Redis(redisUrlOf(1)), new Redis(redisUrlOf(2))];
   t.teardown(() => [subscriber, writer].forEach((redis) => void redis.disconnect()));
-  const messages = on(subscriber, 'pmessage');
+  const messages = messagesOf(subscriber);
   await subscriber.psubscribe('__keyspace@0__:typed:*');
   for (const [command, event] of [
     ['HSET typed:hash field 1', 'hset'],
@@ -171,13 +182,17 @@ test('keyspace notifications name a write event of the type for a collection, an
     ['RPUSH typed:list a', 'lpush'],
     ['LPOP typed:list', 'del'],
     ['DEL typed:set', 'del'],
-    ['PEXPIRE typed:hash 1000', 'hset'],
-    ['PING', 'expired'],
+    ['EXPIRE typed:hash 3600', 'hset'],
   ]) {
     const [name, ...words] = command.split(' ');
     await writer.call(name, ...words);
-    t.deepEqual((await messages.next()).value.slice(1), [`__keyspace@0__:${words[0] ?? 'typed:hash'}`, event], command);
+    t.deepEqual((await messages.next()).value.slice(1), [`__keyspace@0__:${words[0]}`, event], command);
   }
+  for (const lifeMs of LIVES_MS) {
+    await writer.hset(`typed:brief:${lifeMs}`, 'field', '1');
+    await writer.pexpire(`typed:brief:${lifeMs}`, lifeMs);
+  }
+  t.regex(await channelOfExpiry(messages), /^__keyspace@0__:typed:brief:\d+$/);
 });
 
 test('get, explain, watch and the HTTP routes show a collection, or say that the key holds one', async (t) => {
