@@ -31,7 +31,7 @@ export class BitRot {
   readonly #isInFiles: boolean;
   #flips: Flip[] = [];
   /** The file that was damaged last. It outlasts its segment in memory, until the manifest no longer lists it. */
-  #damaged: { readonly path: string; readonly file: SimFile | undefined } | undefined;
+  #damaged: { readonly path: string; readonly file: SimFile } | undefined;
 
   constructor(world: SimWorld, cluster: SimCluster, journal: Journal) {
     this.#world = world;
@@ -55,7 +55,7 @@ export class BitRot {
 
   /** Whether this node has yet to find and repair a damaged file. It could not start again with that. */
   hasDamagedFile(name: string): boolean {
-    if (name !== this.#victim || this.#damaged?.file === undefined) return false;
+    if (name !== this.#victim || this.#damaged === undefined) return false;
     return this.#world.disk(name).file(this.#damaged.path) === this.#damaged.file;
   }
 
@@ -83,10 +83,8 @@ export class BitRot {
       this.#journal.note(place.key, () => `bit rot at ${this.#victim}: byte ${byte} of the record`);
       this.#world.faults.bump('bit-flipped');
       if (this.#isInFiles) {
-        const disk = this.#world.disk(this.#victim);
-        const path = segmentPath(place.segment.id);
-        flipInFile(disk, place, byte, bit);
-        this.#damaged = { path, file: disk.file(path) };
+        const file = flipInFile(this.#world.disk(this.#victim), place, byte, bit);
+        this.#damaged = { path: segmentPath(place.segment.id), file };
       } else {
         flipInMemory(place, byte, bit);
         this.#flips.push({ segment: place.segment, offset: place.offset + byte, bit });

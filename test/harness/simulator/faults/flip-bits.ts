@@ -4,6 +4,7 @@ import { segmentPath } from '../../../../src/storage/log/segment-header.js';
 import { StorageError } from '../../../../src/storage/log/storage-error.js';
 import type { Store } from '../../../../src/storage/store.js';
 import type { SimDiskImage } from '../world/sim-disk-image.js';
+import type { SimFile } from '../world/sim-file.js';
 
 /** The position of a record in a log. */
 export interface Place {
@@ -38,9 +39,12 @@ export function flipInMemory({ segment, offset }: Place, byte: number, bit: numb
   segment.bytes[offset + byte] ^= 1 << bit;
 }
 
-/** Flips one bit of a record in its file. */
-export function flipInFile(image: SimDiskImage, { segment, offset }: Place, byte: number, bit: number): void {
-  image.file(segmentPath(segment.id))?.flipBit(offset + byte, bit);
+/** Flips one bit of a record in its file, and returns that file. */
+export function flipInFile(image: SimDiskImage, { segment, offset }: Place, byte: number, bit: number): SimFile {
+  const file = image.file(segmentPath(segment.id));
+  if (file === undefined) throw new Error(`there is no file ${segmentPath(segment.id)} to damage`);
+  file.flipBit(offset + byte, bit);
+  return file;
 }
 
 /** Returns the result of `ask`, or `ended` if it met a flipped bit, which would end the node. */
