@@ -60,8 +60,11 @@ export class BlockedClients {
     });
   }
 
+  /** Leaves out clients whose first attempt is still running. A write that is sent now might overtake that attempt. */
   get count(): number {
-    return this.#clients.size;
+    let count = 0;
+    for (const { hasSlept } of this.#clients) if (hasSlept) count++;
+    return count;
   }
 
   block(

@@ -30,6 +30,19 @@ test.serial('a push at any node wakes a pop that waits for several keys at any n
   }
 });
 
+test.serial('a client does not count as blocked while its first attempt runs', async (t) => {
+  const [popper, observer] = [await connectionAt(t, nodes[0]), await connectionAt(t, nodes[0])];
+  await untilBlocked(t, nodes[0], 0);
+  const counts = new Set<string | undefined>();
+  for (let round = 0; round < 30; round++) {
+    await popper.ask('RPUSH counted job');
+    const [reply, info] = await Promise.all([popper.ask('BLPOP counted 0'), observer.ask('INFO clients')]);
+    t.deepEqual(reply, ['counted', 'job']);
+    counts.add(/blocked_clients:(\d+)/.exec(`${info}`)?.[1]);
+  }
+  t.deepEqual([...counts], ['0']);
+});
+
 test.serial('each blocking command wakes for each kind of write that gives its key elements', async (t) => {
   const writer = await connectionAt(t, nodes[0]);
   const script = ['EVAL', 'redis.call("zadd", KEYS[1], 1, "a", 2, "b")', '1', 'k'];
