@@ -26,6 +26,8 @@ import { HASH_END, NameHash } from './name-hash.js';
 const READ_COLLECTIONS_MAX = 2048;
 const READ_COLLECTION_BYTES = 2000;
 const NAMES_PER_LISTING = 4096;
+/** A bucket with this many replayed changes is indexed by the replay, which runs in slices, and not at once by its first command. */
+const UNINDEXED_CHANGES_MAX = 512;
 
 /** The keys of an atomic database in hashed buckets (docs/design/atomic-databases.md#buckets). Hot path. */
 export class BucketKeys extends StoredKeys {
@@ -243,7 +245,7 @@ export class BucketKeys extends StoredKeys {
   #noteReplayed(place: number, hash: number, dueMs: number, nowMs: number): void {
     const { table } = this;
     const bucket = table.directory.of(hash);
-    const { index } = bucket;
+    const index = bucket.replayed.length < UNINDEXED_CHANGES_MAX ? bucket.index : table.indexOf(bucket);
     this.#lastName = undefined;
     bucket.replayed.push(place);
     bucket.changedIn |= 1 << table.changes.parity;

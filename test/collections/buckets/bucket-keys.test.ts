@@ -92,6 +92,19 @@ test('a new proposer indexes only the buckets that it uses, and one that has los
   t.deepEqual([proposer.database.get(nameOf(7))?.text, proposer.database.get('lost')], [VALUE, undefined]);
 });
 
+test('the first command of a new proposer does not index a long journal whose keys share a bucket', (t) => {
+  const first = new DatabaseProposer(new Replica(), 1e9, 1e9);
+  write(first, 20_000, (at) => at);
+  const proposer = new DatabaseProposer(first.replica, 1e9);
+  const { database } = proposer;
+  t.is(bucketsOf(proposer).length, 1);
+  const { work } = database.pages;
+  const before = work.spent;
+  t.is(database.get(nameOf(7))?.text, VALUE);
+  t.true(work.spent - before < 1000, `${work.spent - before} of fuel`);
+  for (let at = 0; at < 20_000; at++) if (database.get(nameOf(at))?.text !== VALUE) t.fail(nameOf(at));
+});
+
 test('keys that expire together are removed in bounded steps, also by a new proposer', (t) => {
   const proposer = new DatabaseProposer(filled(3000, 500).replica, FUEL);
   proposer.nowMs = 500;
