@@ -1,7 +1,9 @@
+import { decodeManifest, MANIFEST_PATH } from '../../../../src/storage/log/manifest.js';
 import type { Segment } from '../../../../src/storage/log/segment.js';
 import { segmentPath } from '../../../../src/storage/log/segment-header.js';
 import type { Journal } from '../checks/journal.js';
 import type { SimCluster } from '../world/sim-cluster.js';
+import type { SimDiskImage } from '../world/sim-disk-image.js';
 import type { SimFile } from '../world/sim-file.js';
 import type { SimRandom } from '../world/sim-random.js';
 import type { SimWorld } from '../world/sim-world.js';
@@ -31,7 +33,7 @@ export class BitRot {
   readonly #isInFiles: boolean;
   #flips: Flip[] = [];
   /** The file that was damaged last. It outlasts its segment in memory, until the manifest no longer lists it. */
-  #damaged: { readonly path: string; readonly file: SimFile } | undefined;
+  #damaged: { readonly id: number; readonly file: SimFile } | undefined;
 
   constructor(world: SimWorld, cluster: SimCluster, journal: Journal) {
     this.#world = world;
@@ -56,7 +58,9 @@ export class BitRot {
   /** Whether this node has yet to find and repair a damaged file. It could not start again with that. */
   hasDamagedFile(name: string): boolean {
     if (name !== this.#victim || this.#damaged === undefined) return false;
-    return this.#world.disk(name).file(this.#damaged.path) === this.#damaged.file;
+    const { id, file } = this.#damaged;
+    const disk = this.#world.disk(name);
+    return disk.file(segmentPath(id)) === file && !isSpare(disk, id);
   }
 
   /** Call when the disk of a node is wiped. */
@@ -84,7 +88,7 @@ export class BitRot {
       this.#world.faults.bump('bit-flipped');
       if (this.#isInFiles) {
         const file = flipInFile(this.#world.disk(this.#victim), place, byte, bit);
-        this.#damaged = { path: segmentPath(place.segment.id), file };
+        this.#damaged = { id: place.segment.id, file };
       } else {
         flipInMemory(place, byte, bit);
         this.#flips.push({ segment: place.segment, offset: place.offset + byte, bit });
@@ -103,4 +107,12 @@ export class BitRot {
       if (!this.#world.isRunning(name)) this.#cluster.start([name]);
     });
   }
+}
+
+/** Whether the file of a segment only waits to be recycled: recovery would not read it, even after a power cut. */
+function isSpare(disk: SimDiskImage, id: number): boolean {
+  const file = disk.hasDurably(MANIFEST_PATH) ? disk.file(MANIFEST_PATH) : undefined;
+  const manifest = file && decodeManifest(file.content());
+  if (manifest === undefined) return false;
+  return id < manifest.nextSegmentId && !manifest.segments.some((listed) => listed.id === id && !listed.compressed);
 }

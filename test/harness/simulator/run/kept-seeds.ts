@@ -30,7 +30,9 @@ const KEPT: Readonly<Record<string, readonly number[]>> = {
   // In 992000209 a scan across zones was still at work when the checks began.
   // In 995001490 the mover killed a node that had copied the records of a damaged file, and still listed that file.
   // In 995001552 the check took two replies for a quorum, although the coordinator's epoch still had four replicas.
+  // In 999000364 the check took a repaired file for damaged, while it waited to be recycled.
   any: [
+    999000364,
     995001552,
     995001490,
     992000209,
