@@ -12,6 +12,7 @@ const script = `set -e
 export DEBIAN_FRONTEND=noninteractive LC_ALL=C.UTF-8 PATH=/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin
 mount --make-rprivate / && mount -t tmpfs tmpfs "$OVER" && cd "$OVER" && mkdir new work root
 mount -t overlay overlay -o lowerdir=/,upperdir=new,workdir=work root || exit 77
+mount -t tmpfs tmpfs root/tmp
 mount -t proc proc root/proc && mount --rbind /dev root/dev && mount --bind "$PACKAGES" root/mnt && ip link set lo up
 cat > root/steps.sh <<'END'
 set -ex
