@@ -524,7 +524,12 @@ async function showsLimit(
       Array.from({ length: 1000 }, () => [`full:${keys++}`, 'v'] as const),
       { timeoutMs: 3000 },
     );
-  while (!(await write()).some(({ error }) => error?.code === 'memory-full'));
+  for (let stored = 0; ; ) {
+    const results = await write();
+    if (results.some(({ error }) => error?.code === 'memory-full')) break;
+    stored += results.filter(({ error }) => error === undefined).length;
+    if (stored > 2 * ENTRIES_MAX) throw new Error(`${stored} keys were stored, and max_entries is ${ENTRIES_MAX}`);
+  }
   await repeatUntilShown(write, tile('Failed / s').getByText('memory-full'));
   await health(page, 'Critical').waitFor();
   await tile('Headroom').getByText('none').waitFor();
