@@ -485,6 +485,7 @@ class Run {
     if (this.#mover?.isAtRest === false) {
       this.#broken.add(`owners still change, or a node is not admitted, ${MOVED_MS / 1000} s after everything healed`);
     }
+    await this.#judgeBitRot();
     this.#cluster.awaitReady();
     await this.#judgeFormat();
     await this.#judgeSentinels();
@@ -499,6 +500,16 @@ class Run {
   get #format(): number {
     const { topology } = this.#cluster;
     return topology === undefined ? 0 : formatOf(topology);
+  }
+
+  /** The scrub must find every flipped bit. That may end a node, so it comes before the checks that ask nodes. */
+  async #judgeBitRot(): Promise<void> {
+    const world = this.#world;
+    for (let waitedMs = 0; waitedMs < ROT_HEALED_MS && !this.#bitRot.isHealed; waitedMs += STEP_MS) {
+      await world.play(world.nowMs + STEP_MS);
+    }
+    if (!this.#bitRot.isHealed)
+      this.#broken.add(`a flipped bit is still there ${ROT_HEALED_MS / 1000} s after everything healed`);
   }
 
   /** Once all nodes are upgraded the format is the highest, unless `cluster.format` holds it. */
@@ -606,10 +617,6 @@ class Run {
     }
     this.#checkCursors();
     // Streams and anti-entropy must repair everything, without any read by a client.
-    if (!world.runUntil(() => this.#bitRot.isHealed, world.nowMs + ROT_HEALED_MS)) {
-      broken.add(`a flipped bit is still there ${ROT_HEALED_MS / 1000} s after everything healed`);
-    }
-    cluster.awaitReady();
     this.#converge(() => isConverged(cluster, this.#keys) && this.#counters.isConverged);
     checkConverged(cluster, this.#keys, broken);
     this.#counters.judge(this.#mover?.hasRemovedDead !== true);
