@@ -477,7 +477,7 @@ export class Store {
 
   /** A snapshot of the durable log; undefined while compaction prevents one (see `takeSnapshot`). */
   snapshot(): LogSnapshot | undefined {
-    if (this.syncedLsn < this.#compactor.droppedAtLsn) {
+    if (this.syncedLsn < this.#log.replacedAtLsn) {
       // The durable log would have neither the dropped records nor those that replace them.
       this.syncNow(() => {});
       return undefined;

@@ -40,7 +40,11 @@ test('no two compacted segments share id and generation, even across restarts', 
     // Everything is overwritten while compaction is paused.
     world.store.pauseCompaction();
     write(letter, 1);
-    write(letter, 1);
+    // The next segment recycles the dead ones, before a turn ends that could begin a compaction.
+    world.store.resumeCompaction();
+    for (let key = 0; key < 130; key++) world.set(`key ${key}`, letter.repeat(1000), counter++);
+    world.store.pauseCompaction();
+    world.settle();
     t.is(compactedSegmentsOf(world).size, 0);
     t.is(world.close(), undefined);
     world.open();

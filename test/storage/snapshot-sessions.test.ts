@@ -35,29 +35,41 @@ test('a snapshot opens promptly despite heavy overwriting, compaction and a slow
   }
 });
 
-test('a snapshot has a version of each key, although compaction drops segments before their successors are synced', (t) => {
-  const storage = new StorageWorld(1);
-  const keys = Array.from({ length: 200 }, (_, index) => `key ${index}`);
-  const overwrite = (): void => {
-    for (const key of keys) storage.next(key, VALUE);
-    storage.store.commit();
-  };
-  overwrite();
-  storage.settle();
-  storage.image.behaviour.syncMsMax = 400;
-  let snapshots = 0;
-  for (let step = 0; step < 60; step++) {
-    if (step % 20 === 0) overwrite();
-    storage.run(50);
-    const snapshot = storage.store.snapshot();
-    if (snapshot === undefined) continue;
-    const records = snapshot.segments.flatMap(({ segment, bytes }) => [
-      ...dumpSegment(segment.bytes.subarray(0, bytes)),
-    ]);
-    const found = new Set(records.map(({ key }) => `${Buffer.from(key)}`));
-    t.is(keys.filter((key) => !found.has(key)).length, 0, `step ${step}`);
-    snapshot.release();
-    snapshots++;
-  }
-  t.true(snapshots > 10 && storage.metric('compaction_groups_total') > 0);
-});
+const NAMES = Array.from({ length: 200 }, (_, index) => `key ${index}`);
+/** The keys that fill the first segment. */
+const FIRST = NAMES.slice(0, 64);
+
+/** Ways in which the log forgets old versions: which keys are overwritten, and how much later a snapshot is taken. */
+const FORGETTING = {
+  'compaction drops segments': { overwritten: NAMES, afterMs: 50 },
+  'compaction copies the rest of segments': { overwritten: NAMES.filter((_, index) => index % 10 !== 0), afterMs: 50 },
+  'a new segment recycles dead ones': { overwritten: [...FIRST, ...FIRST], afterMs: 0 },
+};
+
+for (const [how, { overwritten, afterMs }] of Object.entries(FORGETTING)) {
+  test(`a snapshot has a version of each key, although ${how} before their successors are synced`, (t) => {
+    const storage = new StorageWorld(1);
+    const write = (some: readonly string[]): void => {
+      for (const key of some) storage.next(key, VALUE);
+      storage.store.commit();
+    };
+    write(NAMES);
+    storage.settle();
+    storage.image.behaviour.syncMsMax = 400;
+    let snapshots = 0;
+    for (let step = 0; step < 90; step++, storage.run(50 - afterMs)) {
+      if (step % 30 === 0) write(overwritten);
+      if (afterMs > 0) storage.run(afterMs);
+      const snapshot = storage.store.snapshot();
+      if (snapshot === undefined) continue;
+      const records = snapshot.segments.flatMap(({ segment, bytes }) => [
+        ...dumpSegment(segment.bytes.subarray(0, bytes)),
+      ]);
+      const found = new Set(records.map(({ key }) => `${Buffer.from(key)}`));
+      t.is(NAMES.filter((key) => !found.has(key)).length, 0, `step ${step}`);
+      snapshot.release();
+      snapshots++;
+    }
+    t.true(snapshots > 10 && storage.metric('compaction_groups_total') > 0);
+  });
+}

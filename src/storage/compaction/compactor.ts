@@ -83,8 +83,6 @@ export interface CompactorOptions {
  * Without appends it continues slowly until no segment is worth compacting.
  */
 export class Compactor {
-  /** The last LSN when segments without live records were last dropped. What replaces their records lies up to it. */
-  droppedAtLsn = 0;
   readonly #options: CompactorOptions;
   /** The compaction in progress. */
   #job: CompactionJob | undefined;
@@ -101,8 +99,6 @@ export class Compactor {
   #hasNewSealedSegment = false;
   /** Number of compacted segments that are complete in memory and still being written to disk. */
   #pendingSegmentWrites = 0;
-  /** Number of callers of `pause` that have not called `resume` yet. */
-  #pauses = 0;
   readonly #compression: SegmentCompression | undefined;
   #timer: Timer | undefined;
   readonly #copied: Counter;
@@ -153,14 +149,13 @@ export class Compactor {
     this.#options.background.onAppended(records, bytes);
   }
 
-  /** Lets the current compaction finish but starts no other. Match each call with `resume`. */
+  /** Lets the current compaction finish, and releases no other segment. Match each call with `resume`. */
   pause(): void {
-    this.#pauses++;
+    this.#options.log.pauses++;
   }
 
   resume(): void {
-    this.#pauses--;
-    if (this.#pauses === 0 && this.#isIdle) this.#pollAfter(NEXT_POLL_MS);
+    if (--this.#options.log.pauses === 0 && this.#isIdle) this.#pollAfter(NEXT_POLL_MS);
   }
 
   /** Aborts the running compaction and discards its output. The caller must rebuild the index, which points into it. */
@@ -203,8 +198,8 @@ export class Compactor {
 
   /** Starts a compaction, if a segment is worth it now. */
   #startCompaction(): void {
-    if (this.#pauses > 0) return;
     const { directory, log, pool, sizes, clock } = this.#options;
+    if (log.pauses > 0) return;
     log.rollOverIfFileDamaged();
     this.#hasNewSealedSegment = false;
     if (!directory.segments.hasFreeSlot || this.#pendingSegmentWrites === PENDING_SEGMENT_WRITES_MAX) return;
@@ -278,7 +273,6 @@ export class Compactor {
     if (job.isEmpty) {
       this.#releaseOutputSegment(job);
       log.replace(group, undefined);
-      this.droppedAtLsn = log.lastLsn;
       files?.dropSegmentFiles(group);
       this.#freed.value += usedBytes;
     } else {

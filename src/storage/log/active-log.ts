@@ -56,6 +56,10 @@ export class ActiveLog {
   #sealedBytes = 0;
   active: Segment;
   lastLsn: number;
+  /** The last LSN when segments last left the log. The records that supersede theirs lie up to it. */
+  replacedAtLsn = 0;
+  /** Number of snapshots that wait for a sync up to `replacedAtLsn`. Meanwhile no segment begins to leave the log. */
+  pauses = 0;
   /** Called when a segment was sealed. */
   onSealed: (segment: Segment) => void = () => {};
 
@@ -246,6 +250,7 @@ export class ActiveLog {
   /** Replaces consecutive segments by their compacted segment, which is complete in memory, or by nothing. */
   replace(group: readonly Segment[], compacted: Segment | undefined): void {
     this.#segments.replace(group, compacted);
+    this.replacedAtLsn = this.lastLsn;
     for (const segment of group) {
       this.#sealedBytes -= touchedBytes(segment);
       this.#pool.release(segment.bytes);
@@ -260,6 +265,7 @@ export class ActiveLog {
    * Invariant: the index points to no released segment, and no reader uses one: its last LSN is below `readLsn`.
    */
   #releaseDeadSegments(): void {
+    if (this.pauses > 0) return;
     const { readLsn } = this;
     const dead = this.#segments.ordered.filter(
       (segment) =>

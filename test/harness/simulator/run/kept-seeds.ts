@@ -31,7 +31,11 @@ const KEPT: Readonly<Record<string, readonly number[]>> = {
   // In 995001490 the mover killed a node that had copied the records of a damaged file, and still listed that file.
   // In 995001552 the check took two replies for a quorum, although the coordinator's epoch still had four replicas.
   // In 999000364 the check took a repaired file for damaged, while it waited to be recycled.
+  // In 999000986 a backup lacked a key: compaction had dropped its old version, and the new one was not synced.
+  // In 999001360 the scrub found a flipped bit amid the last checks, which ended the node that they asked.
   any: [
+    999001360,
+    999000986,
     999000364,
     995001552,
     995001490,
