@@ -475,7 +475,7 @@ export class Store {
     return new LogCursor(this.#directory.segments, afterLsn);
   }
 
-  /** A snapshot of the durable log; undefined while compaction prevents one (see `takeSnapshot`). */
+  /** A snapshot of the durable log; undefined while compaction or recycling prevents one (see `takeSnapshot`). */
   snapshot(): LogSnapshot | undefined {
     if (this.syncedLsn < this.#log.replacedAtLsn) {
       // The durable log would have neither the dropped records nor those that replace them.
@@ -485,7 +485,7 @@ export class Store {
     return takeSnapshot(this.#directory.segments, this.#files !== undefined);
   }
 
-  /** Pauses new compactions, so that `snapshot` soon succeeds. Match each call with `resumeCompaction`. */
+  /** Pauses compaction and recycling, so that `snapshot` soon succeeds. Match each call with `resumeCompaction`. */
   pauseCompaction(): void {
     this.#compactor.pause();
   }
