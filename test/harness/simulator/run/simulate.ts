@@ -83,6 +83,7 @@ const CALM_MORE_IN_ZONES_MAX = 30;
 const SETTLE_MS = 4000;
 /** Time for the streams to deliver what peers have missed. */
 const CATCH_UP_MS = 20_000;
+const STREAMS_NOT_IDLE = `the streams are not idle ${CATCH_UP_MS / 1000} s after everything healed`;
 /** Time for all replicas to become equal; checked every `STEP_MS`. */
 const CONVERGE_MS = 30_000;
 const STEP_MS = 250;
@@ -485,11 +486,11 @@ class Run {
     if (this.#mover?.isAtRest === false) {
       this.#broken.add(`owners still change, or a node is not admitted, ${MOVED_MS / 1000} s after everything healed`);
     }
-    await this.#judgeBitRot();
     this.#cluster.awaitReady();
     await this.#judgeFormat();
     await this.#judgeSentinels();
     await this.#judgeWatchers();
+    await this.#judgeBitRot();
     await this.#judgeRedis();
     await this.load.collections?.judgeIncidents();
     await this.load.collections?.readAll();
@@ -502,14 +503,31 @@ class Run {
     return topology === undefined ? 0 : formatOf(topology);
   }
 
-  /** The scrub must find every flipped bit. That may end a node, so it comes before the checks that ask nodes. */
+  /**
+   * The scrub must find every flipped bit. That may end a node, so it comes before the final reads. It comes after the
+   * checks with a time limit, because its wait would extend theirs.
+   */
   async #judgeBitRot(): Promise<void> {
     const world = this.#world;
+    if (!this.#bitRot.isHealed) {
+      for (let waitedMs = 0; waitedMs < CATCH_UP_MS && !this.#areStreamsIdle(); waitedMs += STEP_MS) {
+        await world.play(world.nowMs + STEP_MS);
+      }
+      if (!this.#areStreamsIdle()) this.#broken.add(STREAMS_NOT_IDLE);
+    }
     for (let waitedMs = 0; waitedMs < ROT_HEALED_MS && !this.#bitRot.isHealed; waitedMs += STEP_MS) {
       await world.play(world.nowMs + STEP_MS);
     }
     if (!this.#bitRot.isHealed)
       this.#broken.add(`a flipped bit is still there ${ROT_HEALED_MS / 1000} s after everything healed`);
+    this.#cluster.awaitReady();
+  }
+
+  #areStreamsIdle(): boolean {
+    const cluster = this.#cluster;
+    return cluster.members.every(
+      (name) => cluster.node(name).replication?.streams.every((stream) => stream?.idle !== false) === true,
+    );
   }
 
   /** Once all nodes are upgraded the format is the highest, unless `cluster.format` holds it. */
@@ -552,7 +570,14 @@ class Run {
   async #judgeSentinels(): Promise<void> {
     if (this.#followers.length === 0) return;
     const cluster = this.#cluster;
-    await this.#world.play(this.#world.nowMs + SETTLE_MS);
+    const world = this.#world;
+    const doomed = cluster.members.find((name) => this.#bitRot.hasFlippedMemory(name));
+    await world.play(world.nowMs + SETTLE_MS);
+    if (doomed !== undefined && !this.#bitRot.hasFlippedMemory(doomed)) {
+      // The scrub has ended a node meanwhile. That is a new fault, after which the sentinels have the same time.
+      cluster.awaitReady();
+      await world.play(world.nowMs + SETTLE_MS);
+    }
     // A node that plays an older release may lack the feature.
     if (cluster.members.some((name) => cluster.isOlder(name))) return;
     for (const follower of this.#followers) follower.checkAgreement(cluster.members, 'at the end');
@@ -608,13 +633,7 @@ class Run {
     const { history } = this.load;
     for (const what of this.load.unanswered()) broken.add(`never answered: ${what}`);
     this.reportFatal();
-    const idle = (): boolean =>
-      cluster.members.every(
-        (name) => cluster.node(name).replication?.streams.every((stream) => stream?.idle !== false) === true,
-      );
-    if (!world.runUntil(idle, world.nowMs + CATCH_UP_MS)) {
-      broken.add(`the streams are not idle ${CATCH_UP_MS / 1000} s after everything healed`);
-    }
+    if (!world.runUntil(() => this.#areStreamsIdle(), world.nowMs + CATCH_UP_MS)) broken.add(STREAMS_NOT_IDLE);
     this.#checkCursors();
     // Streams and anti-entropy must repair everything, without any read by a client.
     this.#converge(() => isConverged(cluster, this.#keys) && this.#counters.isConverged);
