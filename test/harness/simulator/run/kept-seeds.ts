@@ -86,6 +86,8 @@ const KEPT: Readonly<Record<string, readonly number[]>> = {
   // Records never sent to a new replica; data for a reconfiguration aborted while the next epoch was being synced.
   moves: [822971307, 1500104291],
   'process-moves': [1],
+  // The check took the stamp of a write from a record with a flipped bit.
+  rot: [999300031],
   // In 3 compaction had dropped an acknowledged write from memory, under an opening that was not synced yet.
   serial: [3, 735970727, 1279034154, 1279034161, 1279034164, 445024020, 445024118, 421],
   sentinel: [8],

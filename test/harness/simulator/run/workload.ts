@@ -25,6 +25,7 @@ import { writtenBy } from '../checks/register-model.js';
 import { replicasOf } from '../checks/replica-versions.js';
 import { type SerialEvent, SerialHistory } from '../checks/serial-history.js';
 import type { SerialWatch } from '../checks/serial-watch.js';
+import { unlessEnded } from '../faults/flip-bits.js';
 import type { SimCluster } from '../world/sim-cluster.js';
 import type { SimRandom } from '../world/sim-random.js';
 import type { SimWorld } from '../world/sim-world.js';
@@ -352,7 +353,9 @@ export class Workload {
     if (write.value === undefined || write.value === '') return undefined;
     const { world, cluster } = this.context;
     for (const version of replicasOf(world, cluster, write.key)) {
-      if (version !== 'down' && version.text() === write.value) return version.stamp;
+      if (version === 'down' || version.text() !== write.value) continue;
+      // The stamp itself may have a flipped bit.
+      if (unlessEnded(() => cluster.node(version.node).store?.found.verify()) !== 'ended') return version.stamp;
     }
     return undefined;
   }
