@@ -22,6 +22,11 @@ async function leftovers(stage: BackupStage): Promise<string[]> {
   return stage.bucket.names('data').filter((name) => !named.has(name));
 }
 
+/** Stops a backup at its first listing once the bucket has this manifest. */
+function stopAfterManifest(stage: BackupStage, id: number): ReturnType<typeof stopAt> {
+  return stopAt((request) => request === 'list' && stage.bucket.objects.has(manifestName(id)));
+}
+
 for (const database of [3, 18]) {
   test(`a restore point after few writes to database ${database} stores little, and counts its keys`, async (t) => {
     const stage = new BackupStage(1, { nodes: 3 });
@@ -159,6 +164,50 @@ for (const [step, others] of [
     t.deepEqual([await stage.keysById(), await leftovers(stage)], [{ [1 + others]: 30 }, []]);
   });
 }
+
+test('a backup that stands still after its manifest leaves the objects that a later one shares', async (t) => {
+  const stage = new BackupStage();
+  await stage.fill(0, 'k', 300, LONG);
+  const { gate, reached, resume } = stopAfterManifest(stage, 1);
+  const slow = stage.beginBackup({ target: stage.target(gate) });
+  await stage.settle(reached);
+  const own = stage.bucket.names('data');
+  // Compaction drops the segments of the overwritten keys, so pruning removes some of the objects.
+  for (let round = 0; round < 3; round++) await stage.fill(0, 'k', 150, LONG);
+  await stage.world.play(stage.world.nowMs + 10_000);
+  await stage.backup(KEEP_ONE);
+  const shared = own.filter((name) => stage.bucket.objects.has(name));
+  t.true(shared.length > 0 && shared.length < own.length, `${shared.length} of ${own.length}`);
+  resume();
+  await t.throwsAsync(stage.settle(slow), { code: 'backup-overtaken' });
+  t.deepEqual([await stage.keysById(), await leftovers(stage)], [{ 2: 300 }, []]);
+});
+
+test('pruning that stands still does not take the manifest of a dropped backup for the newest', async (t) => {
+  const stage = new BackupStage();
+  await stage.fill(0, 'k', 10);
+  const before = stopAt((request, name) => request === 'create' && name === manifestName(1));
+  const after = stopAfterManifest(stage, 1);
+  const slow = stage.beginBackup({
+    target: stage.target(async (...request) => {
+      await before.gate(...request);
+      await after.gate(...request);
+    }),
+  });
+  await stage.settle(before.reached);
+  await stage.backup();
+  const reading = stopAt((request, name) => request === 'read' && name === manifestName(1));
+  const pruning = prune(stage.target(reading.gate), undefined, 0);
+  await reading.reached;
+  await stage.backup(KEEP_ONE);
+  before.resume();
+  await stage.settle(after.reached);
+  reading.resume();
+  await pruning;
+  after.resume();
+  await t.throwsAsync(stage.settle(slow), { code: 'backup-overtaken' });
+  t.deepEqual([await stage.keysById(), await leftovers(stage)], [{ 2: 10 }, []]);
+});
 
 test('pruning spares what a running backup has written, and a restore point that is being read', async (t) => {
   const stage = new BackupStage();

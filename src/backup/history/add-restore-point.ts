@@ -14,7 +14,7 @@ import { type SnapshotOptions, topologyOf, withClusterSnapshot } from '../cluste
 import type { BackupResult } from '../take-backup.js';
 import type { Encryption } from './age.js';
 import { History, listIds, type Target } from './history.js';
-import { removeAll } from './prune.js';
+import { prune, removeAll } from './prune.js';
 import {
   bytesOfParts,
   idOfObject,
@@ -120,10 +120,12 @@ export async function addRestorePoint(
       recipients,
       nodes,
     };
-    // After an error the manifest may exist, so the objects stay.
+    // After an error the manifest may exist, so the objects stay. The next backup removes those that nothing needs.
     if (!(await commit(history, point))) {
       const message = `another backup to ${target.name} ran at the same time and finished first. This one is dropped, and no restore point is harmed`;
-      await giveUp(new CliError('backup-overtaken', ExitCode.failed, message));
+      // The manifest may have existed for a while, so a later restore point may share the objects. Only pruning knows.
+      await prune(target, undefined, nowMs()).catch(() => {});
+      throw new CliError('backup-overtaken', ExitCode.failed, message);
     }
     const parts = partsOf(point);
     return {

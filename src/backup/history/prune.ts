@@ -1,6 +1,6 @@
 import { inParallel } from '@memdb/client/tools';
 import type { ObjectStore } from '../../ports/object-store.js';
-import { History, SMALL_REQUESTS_IN_FLIGHT, type Target } from './history.js';
+import { History, listIds, SMALL_REQUESTS_IN_FLIGHT, type Target } from './history.js';
 import { holdOf, idOfObject, manifestName, POINTS_FOLDER, partsOf, type RestorePoint } from './restore-point.js';
 
 /** Which restore points stay: so many of the newest, or those completed within a time. */
@@ -27,6 +27,8 @@ export async function prune(target: Target, keep: Retention | undefined, nowMs: 
   const points = all.filter((point): point is RestorePoint => !('damage' in point));
   const newest = points.at(-1);
   if (newest === undefined || history.single !== undefined) return { removed: [], left: all.length };
+  // Once an id is no longer the highest it may be pruned, and written again by a run that is about to be dropped.
+  if ((await listIds(store)).at(-1) !== history.ids.at(-1)) return prune(target, keep, nowMs);
   const covered = points.filter((point, at) => point === newest || covers(keep, point, points.length - at, nowMs));
   const held = await heldIds(store, nowMs);
   // A damaged manifest has no time, and so goes when it is older than all that stay.

@@ -106,4 +106,12 @@ export const STORAGE_MUTANTS: readonly Mutant[] = [
     find: 'await store.create(name, bytes)',
     replace: 'await store.write(name, bytes), true',
   },
+  {
+    name: 'dropped-backup-takes-what-is-shared',
+    why: 'A backup that is overtaken after it has written its manifest removes all its objects.',
+    workload: 'backup',
+    file: 'dist/src/backup/history/add-restore-point.js',
+    find: 'prune(target, undefined, nowMs())',
+    replace: 'removeAll(store, written)',
+  },
 ];

@@ -86,6 +86,8 @@ const KEPT: Readonly<Record<string, readonly number[]>> = {
   // Records never sent to a new replica; data for a reconfiguration aborted while the next epoch was being synced.
   moves: [822971307, 1500104291],
   'process-moves': [1],
+  // A backup that was overtaken after its manifest removed objects that the next restore point shared.
+  backup: [44],
   // The check took the stamp of a write from a record with a flipped bit.
   rot: [999300031],
   // In 3 compaction had dropped an acknowledged write from memory, under an opening that was not synced yet.
