@@ -1,5 +1,4 @@
 import {
-  capabilitiesOf,
   carriesExpiry,
   copyBytes,
   decodeErrorBody,
@@ -19,7 +18,6 @@ import {
   TraceAbout,
   viewOf,
 } from '@memdb/protocol';
-import type { ReplicaSets } from '../cluster/epochs/replica-sets.js';
 import type { PeerLink } from '../cluster/links/peer-link.js';
 import { IntrusiveHashTable } from '../model/hash-chains.js';
 import { PENDING_PAXOS_VALUE_BYTES_MAX, REPLY_PART_BYTES_MAX, SWEEP_INTERVAL_MS } from '../model/limits.js';
@@ -57,7 +55,6 @@ export interface ForwarderOptions {
   readonly longReplies: LongReplies;
   readonly deadlines: RequestDeadlines;
   readonly vitals: Vitals;
-  readonly sets: Pick<ReplicaSets, 'format'>;
 }
 
 /** The fields of a serial (Paxos) operation that are needed to forward it to another node. */
@@ -617,9 +614,8 @@ export class Forwarder<Operation extends ForwardableSerialOperation = Forwardabl
     forwarded.use = (forwarded.use + 1) & 0xffff;
     forwarded.member = member;
     const remainingMs = timeoutOnWire(forwarded.deadlineMs, this.#options.turn.nowMs);
-    const hops = capabilitiesOf(this.#options.sets.format).relays
-      ? Math.min(hopsOf(forwarded.target), EARLIER_HOPS_MAX)
-      : 0;
+    // Older releases ignore these bits.
+    const hops = Math.min(hopsOf(forwarded.target), EARLIER_HOPS_MAX);
     const correlation = ((forwarded.use << 16) | forwarded.slot) >>> 0;
     const trace = forwarded.target?.trace;
     if (trace !== undefined) {

@@ -178,7 +178,6 @@ export class ReplicationComponents {
     const deadlines = new RequestDeadlines({ ...options, streams, vitals });
     const forwarder = new Forwarder<SerialOperation>({
       ...options,
-      sets,
       traces,
       longKeys,
       longReplies,

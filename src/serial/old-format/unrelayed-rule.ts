@@ -1,4 +1,6 @@
 import { capabilitiesOf, databaseAt, isAtomicDatabase, Namespace, Opcode } from '@memdb/protocol';
+import { hopsOf } from '../../requests/replies.js';
+import { HOPS_MAX } from '../choose-proposer.js';
 import type { SerialOperation } from '../operation.js';
 import type { ProposerDirectoryOptions } from '../proposer-directory.js';
 import type { ProposerRule } from '../proposer-rule.js';
@@ -34,6 +36,8 @@ export class UnrelayedRule implements ProposerRule {
     if (!set.coordinates) return forwarder.chooseReplica(this.#replicasToForwardTo(hash));
     // A serial quorumGet has no encoding in which it could be forwarded.
     if (set.members.length === 1 || operation.opcode === Opcode.quorumGet) return self;
+    // Two replicas may each expect the key's pages from the other.
+    if (hopsOf(operation.target) >= HOPS_MAX) return self;
     const source = operation.namespace === Namespace.key ? this.#livePageSourceOf(hash) : 0;
     if (source !== 0 && coordinator.roundDriverOf(operation) === undefined) return source;
     const chosen = isChosen ? this.#proposerOfRoutedOperation(operation) : 0;

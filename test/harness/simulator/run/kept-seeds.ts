@@ -33,7 +33,9 @@ const KEPT: Readonly<Record<string, readonly number[]>> = {
   // In 999000364 the check took a repaired file for damaged, while it waited to be recycled.
   // In 999000986 a backup lacked a key: compaction had dropped its old version, and the new one was not synced.
   // In 999001360 the scrub found a flipped bit amid the last checks, which ended the node that they asked.
+  // In 999110992 operations of format 4 circled between two replicas, and then waited for their own earlier hops.
   any: [
+    999110992,
     999001360,
     999000986,
     999000364,
