@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { type Client, connect } from '@memdb/client';
 import { type ClusterFile, parseClusterFile } from '../../../src/cli/cluster/cluster-file.js';
 import { freePorts } from './free-ports.js';
-import { type Program, startMemDb } from './memdb-process.js';
+import { type Program, signalIfAlive, startMemDb } from './memdb-process.js';
 import type { Teardown } from './teardown.js';
 
 /** Generous, since other work on the machine may delay any request. */
@@ -41,7 +41,7 @@ export async function startDev(
   t.teardown(() => {
     // It may have started some anew.
     const pids = (program.running ? cluster().nodes : nodes).map((node) => node.pid ?? 0);
-    for (const pid of pids.filter((pid) => pid > 0)) killIfAlive(pid);
+    for (const pid of pids.filter((pid) => pid > 0)) signalIfAlive(pid, 'SIGKILL');
   });
   const connectWithLongTimeouts = async (): Promise<Client> => {
     const client = await connect(cluster().clientUrl, {
@@ -52,15 +52,6 @@ export async function startDev(
     return client;
   };
   return { program, directory, port, cluster, connect: connectWithLongTimeouts };
-}
-
-function killIfAlive(pid: number): void {
-  try {
-    process.kill(pid, 'SIGKILL');
-  } catch (error) {
-    // It may exit between the check and the signal.
-    if ((error as NodeJS.ErrnoException).code !== 'ESRCH') throw error;
-  }
 }
 
 export function readCluster(directory: string): ClusterFile {

@@ -104,7 +104,7 @@ export class Program {
   /** Does nothing if the process has already exited, though its output may still be arriving. */
   signal(name: NodeJS.Signals): void {
     const hasEnded = this.#child.exitCode !== null || this.#child.signalCode !== null;
-    if (!hasEnded || this.#target < 0) process.kill(this.#target, name);
+    if (!hasEnded || this.#target < 0) signalIfAlive(this.#target, name);
   }
 
   /** Resolves with the first match in its output; rejects if it exits or times out first. */
@@ -176,6 +176,15 @@ export function temporaryDirectory(t: Teardown): string {
   // A node whose supervisor was killed writes until it has noticed.
   t.teardown(() => rm(directory, { recursive: true, force: true, maxRetries: 10 }));
   return directory;
+}
+
+/** A process or group may be gone before its parent has been told. */
+export function signalIfAlive(target: number, name: NodeJS.Signals): void {
+  try {
+    process.kill(target, name);
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException).code !== 'ESRCH') throw error;
+  }
 }
 
 /** Whether a process with this number exists. */
