@@ -20,7 +20,7 @@ export class Request {
   deadlineMs = 0;
   /** The client's session token: the highest Lamport counter among the versions that it may have seen. */
   token = 0;
-  /** Whether another node forwarded the request here; if so, it is not forwarded again. */
+  /** Whether another node forwarded the request here. It may be passed on again (`hopsOf`). */
   isForwarded = false;
   /** Whether metrics and inspection have seen its commands already, when they were to travel in a frame. */
   isCounted = false;
