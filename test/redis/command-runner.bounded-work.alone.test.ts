@@ -70,6 +70,8 @@ test.serial('EXEC returns an error if thousands of reads of a long value make it
   for (let count = 0; count < 10; count++) await ask(['MGET', ...Array(500).fill('k')]);
   t.regex(`${await ask(['EXEC'])}`, /^-ERR the transaction was run, but its replies exceed 512 MiB/);
   t.is(await ask(['STRLEN', 'k']), 2 ** 20);
+  const peakGiB = process.resourceUsage().maxRSS / 2 ** 20;
+  t.true(peakGiB < 2, 'a copy for each read would take 5 GiB');
 });
 
 const MANY_KEYS = Array.from({ length: 1000 }, (_, at) => `key${at}`);

@@ -121,10 +121,11 @@ async function write(
   return replies;
 }
 
-function entryOf({ value, collection, expiresAtMs }: KeyContent): Entry {
+/** A single command copies only what it reads of a long string. Several share one copy, however many they are. */
+function entryOf({ value, collection, expiresAtMs }: KeyContent, calls: readonly Call[]): Entry {
   if (value === undefined) return Entry.absent();
   if (collection !== undefined) return new Entry(collection.type, '', undefined, collection.bytes, expiresAtMs);
-  if (value.length >= LONG_VALUE_BYTES) return new BorrowedString(value, expiresAtMs);
+  if (calls.length === 1 && value.length >= LONG_VALUE_BYTES) return new BorrowedString(value, expiresAtMs);
   return Entry.ofString(latin1Of(value, 0, value.length), expiresAtMs);
 }
 
@@ -142,8 +143,8 @@ export async function readAndRun(
     if (isLookup) context.onLookup(entry.exists);
     return write(key, runPlainly(calls, entry, context), context);
   };
-  if (need === 'part') return database.peek(key, (content) => runOn(entryOf(content)), mayBeStale);
-  if (need === 'value') return runOn(entryOf(await database.get(key, mayBeStale)));
+  if (need === 'part') return database.peek(key, (content) => runOn(entryOf(content, calls)), mayBeStale);
+  if (need === 'value') return runOn(entryOf(await database.get(key, mayBeStale), calls));
   return runOn((await database.has(key, mayBeStale)) ? Entry.ofString('', 0) : Entry.absent());
 }
 

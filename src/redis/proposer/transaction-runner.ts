@@ -11,6 +11,7 @@ import { unknownCommandError } from '../commands/core/command-facts.js';
 import { CommandRights } from '../commands/core/command-rights.js';
 import { KeySpace, NEEDS_EXECUTE, NEEDS_PROPOSER, type Runtime } from '../commands/core/key-space.js';
 import { RedisError, type Reply } from '../commands/core/reply.js';
+import { replyValueBytes } from '../commands/core/reply-size.js';
 import { writeReply } from '../commands/core/resp-writer.js';
 import { OUT_OF_ROOM } from '../commands/core/script-memory.js';
 import { TRACKED } from '../commands/server/connection-commands.js';
@@ -77,10 +78,17 @@ export class TransactionRunner {
     // A restore watches its marker.
     let isLockedOut = isAtomic && keys.isRestoring && !(guard?.length === 2 && guard[0] === RESTORE_MARKER);
     const replies = new Array<Reply>(commands.length);
+    const isAlone = commands.length === 1;
+    let keptBytes = 0;
     for (let at = 0; at < commands.length; at++) {
       // An earlier command may have been FLUSHDB.
       isLockedOut &&= isAtomic && keys.isRestoring;
-      replies[at] = this.#runCommand(commands[at], commands.length === 1, isLockedOut);
+      replies[at] = this.#runCommand(commands[at], isAlone, isLockedOut);
+      if (isAlone) break;
+      // A reply that `writeReplies` would leave out must not take memory until then.
+      const bytes = keptBytes + replyValueBytes(replies[at]);
+      if (bytes < COLLECTION_REPLY_BYTES_MAX) keptBytes = bytes;
+      else replies[at] = REPLIES_TOO_LONG;
     }
     return replies;
   }

@@ -107,15 +107,20 @@ function setWithTtlCommand(name: string, form: ExpiryFormat): Command {
   return write(name, 4, run, { plain });
 }
 
-/** MGET may name one long value any number of times. */
-function checkedValues(values: readonly Reply[], code = 'TRYAGAIN'): Reply {
-  if (replyValueBytes(values) <= REPLY_BYTES_MAX) return values;
-  throw new RedisError(`${code} the reply would exceed ${REPLY_BYTES_MAX / 2 ** 20} MiB; ask for fewer keys`);
+/** MGET may name one long value any number of times, and each read may copy it. So reading ends at the limit. */
+function checkedValues<Item>(items: readonly Item[], get: (item: Item) => Reply, code = 'TRYAGAIN'): Reply {
+  let bytes = 0;
+  return items.map((item) => {
+    const value = get(item);
+    bytes += replyValueBytes(value);
+    if (bytes <= REPLY_BYTES_MAX) return value;
+    throw new RedisError(`${code} the reply would exceed ${REPLY_BYTES_MAX / 2 ** 20} MiB; ask for fewer keys`);
+  });
 }
 
 function getAll(keys: KeySpace, names: Arguments): Reply {
-  const values = names.map((name) => (keys.typeOf(name) === STRING_TYPE ? (keys.string(name) as string) : null));
-  return checkedValues(values, keys.atomic && 'ERR');
+  const get = (name: string): Reply => (keys.typeOf(name) === STRING_TYPE ? (keys.string(name) as string) : null);
+  return checkedValues(names, get, keys.atomic && 'ERR');
 }
 
 function checkPairs(name: string, args: Arguments): void {
@@ -316,7 +321,7 @@ export const STRING_COMMANDS: readonly Command[] = described(USAGE, [
   read('mget', -2, getAll, {
     ...PLAIN_READ,
     keys: ALL_ARGUMENTS,
-    split: splitByKey(1, (replies) => checkedValues(replies.map((reply) => (reply as readonly Reply[])[0]))),
+    split: splitByKey(1, (replies) => checkedValues(replies, (reply) => (reply as readonly Reply[])[0])),
   }),
   read('strlen', 2, (keys, [name]) => keys.stringLength(name), READS_PART),
   read('getrange', 4, getRange, READS_PART),
