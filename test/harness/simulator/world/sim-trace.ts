@@ -1,3 +1,8 @@
+import { crc32 } from 'node:zlib';
+
+/** Below this length, the call of a native function costs more than it saves. */
+const NATIVE_HASH_BYTES_MIN = 512;
+
 /**
  * A running hash of all events, in order. If two runs of one seed have different hashes, some code is not
  * deterministic: it has read a real clock, for example.
@@ -39,6 +44,7 @@ export class SimTrace {
 
 /** A 32-bit hash of `bytes[start, end)`. */
 export function hashBytes(bytes: Uint8Array, start: number, end: number): number {
+  if (end - start >= NATIVE_HASH_BYTES_MIN) return crc32(bytes.subarray(start, end)) | 0;
   let hash = end - start;
   let at = start;
   for (const last = end - 3; at < last; at += 4) {
