@@ -84,7 +84,14 @@ function* inlineEnumerations(node: SyntaxNode, imported: ReadonlyMap<string, unk
 }
 
 function childrenOf(node: SyntaxNode): SyntaxNode[] {
-  return Object.values(node)
-    .flat()
-    .filter((child) => typeof child?.type === 'string');
+  const children: SyntaxNode[] = [];
+  for (const value of Object.values(node)) {
+    if (Array.isArray(value)) children.push(...value.filter(isNode));
+    else if (isNode(value)) children.push(value);
+  }
+  return children;
+}
+
+function isNode(value: Partial<SyntaxNode> | null | undefined): boolean {
+  return typeof value?.type === 'string';
 }
