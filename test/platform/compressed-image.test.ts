@@ -1,4 +1,5 @@
 import { createRequire } from 'node:module';
+import { isDeepStrictEqual } from 'node:util';
 import test from 'ava';
 import { type BlockCodec, codecsInstalled } from '../../src/platform/disk/block-codec.js';
 import { compressImage, decompressImage, isCompressedImage } from '../../src/platform/disk/compressed-image.js';
@@ -34,7 +35,7 @@ for (const codec of codecs) {
       for (const content of [text.slice(0, length), noise(length), new Uint8Array(length)]) {
         const image = compressImage(content, codec);
         t.true(isCompressedImage(image));
-        t.deepEqual(expanded(image, codec), content);
+        t.true(isDeepStrictEqual(expanded(image, codec), content), `${length} bytes`);
       }
     }
   });
@@ -60,6 +61,10 @@ for (const codec of codecs) {
 
 test('each LZ4 package decompresses the files that the others compressed', (t) => {
   for (const writer of codecs) {
-    for (const reader of codecs) t.deepEqual(expanded(compressImage(text, writer), reader), text);
+    for (const reader of codecs)
+      t.true(
+        isDeepStrictEqual(expanded(compressImage(text, writer), reader), text),
+        `${writer.name} to ${reader.name}`,
+      );
   }
 });

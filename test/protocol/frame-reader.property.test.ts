@@ -1,3 +1,4 @@
+import { isDeepStrictEqual } from 'node:util';
 import { FrameReader, Opcode, ProtocolError } from '@memdb/protocol';
 import test from 'ava';
 import fc from 'fast-check';
@@ -47,7 +48,7 @@ test('frames are delivered unchanged however the stream is split into chunks', (
         },
       });
       feed(reader, new Uint8Array(Buffer.concat(frames)), sizes, headroom);
-      t.deepEqual(seen, frames);
+      t.true(isDeepStrictEqual(seen, frames));
       t.false(reader.midFrame);
       t.true(reader.heldBytes <= 4096);
     }),

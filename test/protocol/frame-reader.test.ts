@@ -1,3 +1,4 @@
+import { isDeepStrictEqual } from 'node:util';
 import { FRAME_HEADER_BYTES, FrameReader, Opcode, ProtocolError } from '@memdb/protocol';
 import test from 'ava';
 import { viewOf, written } from '../harness/support/protocol-frames.js';
@@ -99,7 +100,7 @@ test('the buffer of a large frame is released after delivery', (t) => {
   const { reader, frames } = collect(2_000_000);
   const frame = ping(new Uint8Array(1_000_000).fill(7));
   for (let at = 0; at < frame.length; at += 65_536) push(reader, frame.subarray(at, at + 65_536), 4096);
-  t.deepEqual(frames, [frame]);
+  t.true(isDeepStrictEqual(frames, [frame]));
   t.is(reader.heldBytes, 0);
 });
 

@@ -1,3 +1,4 @@
+import { isDeepStrictEqual } from 'node:util';
 import test from 'ava';
 import fc from 'fast-check';
 import { SimFaultCounters } from '../faults/sim-faults.js';
@@ -98,7 +99,7 @@ test('after a power cut, each byte of a file has its last synced value or one wr
       const cached = file.content();
       file.losePower(new SimRandom(seed), lossRate, new SimFaultCounters());
       const left = file.content();
-      if (lossRate === 0) t.deepEqual(left, cached);
+      if (lossRate === 0) t.true(isDeepStrictEqual(left, cached));
       t.true(left.length <= cached.length);
       t.true(left.every((byte, at) => oracle.allows(at, byte)));
     }),
@@ -125,7 +126,7 @@ test('a power cut that loses all unsynced sectors leaves a file as of its last s
       // Disables torn sectors, which would keep part of the new data.
       random.chance = (probability) => probability === 1;
       file.losePower(random, 1, faults);
-      t.deepEqual(file.content(), durable);
+      t.true(isDeepStrictEqual(file.content(), durable));
       t.is(faults.count('sector-torn'), 0);
     }),
     { numRuns: 200 },
