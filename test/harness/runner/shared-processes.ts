@@ -3,7 +3,7 @@
  * product would take as long as the tests. A folder that is not named here gets a process of its own.
  */
 const GROUPS: readonly (readonly string[])[] = [
-  ['cluster', 'node', 'server', 'watch', 'config'],
+  ['cluster', 'node', 'server', 'watch', 'config', 'messages'],
   ['serial', 'keys', 'counters', 'replicas', 'requests', 'inspection', 'harness'],
   ['storage', 'model', 'ports', 'platform', 'protocol', 'ring', 'rdb'],
   ['client', 'manager', 'cli', 'backup', 'migrate', 'daemon', 'terminal', 'docs', 'scripts', 'bench'],

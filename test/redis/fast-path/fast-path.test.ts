@@ -9,7 +9,7 @@ async function started(t: ExecutionContext) {
   return { node, redis: await connectionAt(t, node) };
 }
 
-test.serial('pipelined commands in a database above 0 see the same keys as a transaction, and no others', async (t) => {
+test('pipelined commands in a database above 0 see the same keys as a transaction, and no others', async (t) => {
   const [node] = await startCluster(t, 3);
   const redis = await connectionAt(t, node);
   const long = 'x'.repeat(100_000);
@@ -29,7 +29,7 @@ test.serial('pipelined commands in a database above 0 see the same keys as a tra
     t.deepEqual(await redis.pipeline(`SELECT ${database}`, 'MGET a b', 'LLEN list'), ['+OK', [null, null], 0]);
 });
 
-test.serial('each of many pipelined MGETs gets the values of its own keys', async (t) => {
+test('each of many pipelined MGETs gets the values of its own keys', async (t) => {
   const { redis } = await started(t);
   const keys = Array.from({ length: 256 }, (_, at) => `k${at}`);
   await redis.ask(['MSET', ...keys.flatMap((key) => [key, key])]);
@@ -37,7 +37,7 @@ test.serial('each of many pipelined MGETs gets the values of its own keys', asyn
   t.deepEqual(await redis.pipeline(...asked.map((some) => ['MGET', ...some])), asked);
 });
 
-test.serial('pipelined pushes to one list share their records, also on a single node without a disk', async (t) => {
+test('pipelined pushes to one list share their records, also on a single node without a disk', async (t) => {
   const { node, redis } = await started(t);
   const before = Number(node.node.store?.lastLsn);
   const lengths = await redis.pipeline(...Array.from({ length: 100 }, () => 'LPUSH list x'));

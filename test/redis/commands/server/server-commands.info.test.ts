@@ -29,7 +29,7 @@ const CLIENT_FIELD = /([\w-]+)=(\S*)/g;
 const pairs = (prefix: string, count: number): string =>
   Array.from({ length: count }, (_, at) => `${prefix}${at} v`).join(' ');
 
-test.serial('INFO and CONFIG GET report the effective limits and eviction policy', async (t) => {
+test('INFO and CONFIG GET report the effective limits and eviction policy', async (t) => {
   const plain = await started(t);
   t.like(fieldsOf(await plain.ask('INFO memory')), { maxmemory: '0', maxmemory_policy: 'noeviction' });
   const { node, ask } = await started(t, { storage: { memoryBytesMax: 2 ** 27, entriesMax: 100, eviction: 'lru' } });
@@ -55,29 +55,26 @@ test.serial('INFO and CONFIG GET report the effective limits and eviction policy
   t.is(fieldsOf(await ask('INFO stats')).evicted_keys, '5');
 });
 
-test.serial('INFO counts read hits and misses on the fast and slow paths', async (t) => {
+test('INFO counts read hits and misses on the fast and slow paths', async (t) => {
   const { ask } = await started(t);
   await ask('SET a 1, GET a, GET b, MGET a b b, STRLEN a, EXISTS a b, DEL b, INCRBYFLOAT a 1');
   t.like(fieldsOf(await ask('INFO stats')), { keyspace_hits: '4', keyspace_misses: '4' });
 });
 
-test.serial(
-  'INFO and DBSIZE count the values of each database, and no deleted or expired keys or counters',
-  async (t) => {
-    const [node] = await startCluster(t, 3);
-    const ask = lines(await portEntryPoint(t, node));
-    await (await nativeClientAt(t, node)).counter('counter').add(1n);
-    await ask('MSET a 1 b 1 gone 1, DEL gone, SET b 1 EX 100, INCR serial, EXPIRE serial 300, SETNX c 1, GETDEL c');
-    await ask('SET brief 1 PX 1, SELECT 15, SET a 1, SELECT 2, SET brief 1 PX 1');
-    while ((await ask('EXISTS brief')) === 1) await setTimeout(1);
-    const { db0, ...others } = fieldsOf(await ask('INFO keyspace'));
-    t.regex(db0, /^keys=3,expires=2,avg_ttl=(19\d{4}|20000\d)$/);
-    t.deepEqual(others, { db15: 'keys=1,expires=0,avg_ttl=0' });
-    t.deepEqual([await ask('DBSIZE'), await ask('SELECT 15, DBSIZE'), await ask('SELECT 0, DBSIZE')], [0, 1, 3]);
-  },
-);
+test('INFO and DBSIZE count the values of each database, and no deleted or expired keys or counters', async (t) => {
+  const [node] = await startCluster(t, 3);
+  const ask = lines(await portEntryPoint(t, node));
+  await (await nativeClientAt(t, node)).counter('counter').add(1n);
+  await ask('MSET a 1 b 1 gone 1, DEL gone, SET b 1 EX 100, INCR serial, EXPIRE serial 300, SETNX c 1, GETDEL c');
+  await ask('SET brief 1 PX 1, SELECT 15, SET a 1, SELECT 2, SET brief 1 PX 1');
+  while ((await ask('EXISTS brief')) === 1) await setTimeout(1);
+  const { db0, ...others } = fieldsOf(await ask('INFO keyspace'));
+  t.regex(db0, /^keys=3,expires=2,avg_ttl=(19\d{4}|20000\d)$/);
+  t.deepEqual(others, { db15: 'keys=1,expires=0,avg_ttl=0' });
+  t.deepEqual([await ask('DBSIZE'), await ask('SELECT 15, DBSIZE'), await ask('SELECT 0, DBSIZE')], [0, 1, 3]);
+});
 
-test.serial('DBSIZE stays accurate when there are too many keys to count with a scan', async (t) => {
+test('DBSIZE stays accurate when there are too many keys to count with a scan', async (t) => {
   const { node, ask } = await started(t);
   const overHttp = lines(await httpEntryPoint(t, node));
   const client = await clientAt(t, node.redisPort);
@@ -89,7 +86,7 @@ test.serial('DBSIZE stays accurate when there are too many keys to count with a 
   t.is(await overHttp('DBSIZE'), 10_500);
 });
 
-test.serial('CLIENT INFO has the fields that clients parse, and CLIENT LIST applies its filters', async (t) => {
+test('CLIENT INFO has the fields that clients parse, and CLIENT LIST applies its filters', async (t) => {
   const { node, ask } = await started(t);
   const [subscriber, queuing] = [lines(await portEntryPoint(t, node)), lines(await portEntryPoint(t, node))];
   const ids = [await ask('CLIENT ID'), await subscriber('CLIENT ID'), await queuing('CLIENT ID')].map(String);
@@ -137,7 +134,7 @@ test.serial('CLIENT INFO has the fields that clients parse, and CLIENT LIST appl
   t.is(await ask('CLIENT LIST ID'), '-ERR syntax error');
 });
 
-test.serial('COMMAND LIST applies its filters', async (t) => {
+test('COMMAND LIST applies its filters', async (t) => {
   const { ask } = await started(t);
   t.deepEqual(await ask('COMMAND LIST FILTERBY PATTERN FLUSH*'), ['flushdb', 'flushall']);
   t.deepEqual(await ask('COMMAND LIST FILTERBY ACLCAT transaction'), ['multi', 'exec', 'discard', 'watch', 'unwatch']);

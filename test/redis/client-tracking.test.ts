@@ -21,7 +21,7 @@ async function tracking(t: ExecutionContext, database: number, options = ''): Pr
 }
 
 for (const database of [1, 16]) {
-  test.serial(`database ${database}: OPTIN tracks one command or transaction, and OPTOUT spares it`, async (t) => {
+  test(`database ${database}: OPTIN tracks one command or transaction, and OPTOUT spares it`, async (t) => {
     const [reader, target, writer] = await tracking(t, database, 'OPTIN');
     await reader.ask('CLIENT CACHING YES', 'MULTI', 'PTTL in', 'GET in', 'EXEC', 'GET out');
     for (const key of ['out', 'in']) await writer.ask(`SET ${key} 1`);
@@ -32,7 +32,7 @@ for (const database of [1, 16]) {
     t.deepEqual(await its.receive(1), [invalidation(['tracked'])]);
   });
 
-  test.serial(`database ${database}: BCAST names the keys with its prefixes`, async (t) => {
+  test(`database ${database}: BCAST names the keys with its prefixes`, async (t) => {
     const [reader, target, writer] = await tracking(t, database, 'BCAST PREFIX user:');
     t.regex(`${await reader.ask('CLIENT TRACKING ON BCAST PREFIX us')}`, /^-ERR Prefix 'us' overlaps/);
     t.regex(`${await reader.ask('CLIENT INFO')}`, / flags=tB /);
@@ -40,7 +40,7 @@ for (const database of [1, 16]) {
     t.deepEqual(await target.receive(1), [invalidation(['user:1'])]);
   });
 
-  test.serial(`database ${database}: the cache of node-redis follows writes and expiry`, async (t) => {
+  test(`database ${database}: the cache of node-redis follows writes and expiry`, async (t) => {
     const url = `redis://:${PASSWORD}@127.0.0.1:${nodes[0].redisPort}/${database}`;
     const client = await createClient({ url, RESP: 3, clientSideCache: { ttl: 0, maxEntries: 0 } }).connect();
     t.teardown(() => client.destroy());
@@ -59,18 +59,15 @@ for (const database of [1, 16]) {
   });
 }
 
-test.serial(
-  'an atomic database tracks what a script reads, skips own writes with NOLOOP, and tells of a flush',
-  async (t) => {
-    const [reader, target, writer] = await tracking(t, 17, 'NOLOOP');
-    await reader.ask(['EVAL', "redis.call('get', 'read') redis.call('get', 'own')", '1', 'declared']);
-    t.deepEqual(await reader.ask('WATCH own', 'MULTI', 'SET own 1', 'EXEC'), ['+OK']);
-    await writer.ask('MSET declared 1 read 1', 'FLUSHDB');
-    t.deepEqual(await target.receive(2), [invalidation(['read']), invalidation(null)]);
-  },
-);
+test('an atomic database tracks what a script reads, skips own writes with NOLOOP, and tells of a flush', async (t) => {
+  const [reader, target, writer] = await tracking(t, 17, 'NOLOOP');
+  await reader.ask(['EVAL', "redis.call('get', 'read') redis.call('get', 'own')", '1', 'declared']);
+  t.deepEqual(await reader.ask('WATCH own', 'MULTI', 'SET own 1', 'EXEC'), ['+OK']);
+  await writer.ask('MSET declared 1 read 1', 'FLUSHDB');
+  t.deepEqual(await target.receive(2), [invalidation(['read']), invalidation(null)]);
+});
 
-test.serial('a blocked connection gets its invalidations, and is closed when they cannot arrive', async (t) => {
+test('a blocked connection gets its invalidations, and is closed when they cannot arrive', async (t) => {
   const [reader, target, writer] = await tracking(t, 18);
   await reader.ask('MGET first second');
   const ended = t.throwsAsync(reader.ask('BLPOP nothing 0'), { message: /closed/ });
@@ -83,7 +80,7 @@ test.serial('a blocked connection gets its invalidations, and is closed when the
   await ended;
 });
 
-test.serial('a pattern for all databases hears the expiry of keys and fields in an atomic one', async (t) => {
+test('a pattern for all databases hears the expiry of keys and fields in an atomic one', async (t) => {
   const [subscriber, writer] = await connectionsAt(t, nodes);
   await subscriber.ask('PSUBSCRIBE __keyevent@*__:*expired');
   await writer.ask('SELECT 200', 'HSET hash stays 1 goes 1', 'HPEXPIRE hash 1 FIELDS 1 goes', 'SET key 1 PX 20');

@@ -29,10 +29,8 @@ test('every Redis command has a row in the table of rights', (t) => {
 
 // The other kinds of key are in command-rights.extended.test.ts.
 for (const database of [0, 16]) {
-  test.serial(
-    `each Redis command in database ${database} obeys the rights of the key "shop", however it is sent`,
-    (t) => checkEachCommand(t, 'shop', database),
-  );
+  test(`each Redis command in database ${database} obeys the rights of the key "shop", however it is sent`, (t) =>
+    checkEachCommand(t, 'shop', database));
 }
 
 test('SELECT, COPY, MOVE and a key with the prefix of a database need the right to that database', async (t) => {

@@ -19,7 +19,7 @@ async function block(t: ExecutionContext, node: RealNode, line: string, count = 
   return { connection, reply };
 }
 
-test.serial('a push at any node wakes a pop that waits for several keys at any node', async (t) => {
+test('a push at any node wakes a pop that waits for several keys at any node', async (t) => {
   for (const [from, pusher] of (await connectionsAt(t, nodes)).entries()) {
     for (const [at, node] of nodes.entries()) {
       const key = `jobs${from}${at}`;
@@ -30,7 +30,7 @@ test.serial('a push at any node wakes a pop that waits for several keys at any n
   }
 });
 
-test.serial('a client does not count as blocked while its first attempt runs', async (t) => {
+test('a client does not count as blocked while its first attempt runs', async (t) => {
   const [popper, observer] = [await connectionAt(t, nodes[0]), await connectionAt(t, nodes[0])];
   await untilBlocked(t, nodes[0], 0);
   const counts = new Set<string | undefined>();
@@ -43,7 +43,7 @@ test.serial('a client does not count as blocked while its first attempt runs', a
   t.deepEqual([...counts], ['0']);
 });
 
-test.serial('each blocking command wakes for each kind of write that gives its key elements', async (t) => {
+test('each blocking command wakes for each kind of write that gives its key elements', async (t) => {
   const writer = await connectionAt(t, nodes[0]);
   const script = ['EVAL', 'redis.call("zadd", KEYS[1], 1, "a", 2, "b")', '1', 'k'];
   for (const [line, writes, wanted] of [
@@ -62,7 +62,7 @@ test.serial('each blocking command wakes for each kind of write that gives its k
 });
 
 for (const database of [5, 25])
-  test.serial(`every end of a stream in database ${database} wakes the readers of its group`, async (t) => {
+  test(`every end of a stream in database ${database} wakes the readers of its group`, async (t) => {
     const [writer, reader] = await connectionsAt(t, nodes);
     const longDeletion = ['EVAL', 'for n = 1, 1e7 do end redis.call("del", KEYS[1])', '1', 's'];
     const lines = [
@@ -90,7 +90,7 @@ for (const database of [5, 25])
     }
   });
 
-test.serial('a pop waits only for its own database, and takes the first of its keys that has elements', async (t) => {
+test('a pop waits only for its own database, and takes the first of its keys that has elements', async (t) => {
   const [writer, waiter] = await connectionsAt(t, nodes);
   const reply = waiter.ask('SELECT 3', 'BLPOP numbered 0');
   await untilBlocked(t, nodes[1], 1);
@@ -99,7 +99,7 @@ test.serial('a pop waits only for its own database, and takes the first of its k
   t.deepEqual(await waiter.ask('RPUSH b 1', 'RPUSH c 2', 'BLPOP a b c 0'), ['b', '1']);
 });
 
-test.serial('a pop ends at its timeout, before the commands behind it, and never waits in a transaction', async (t) => {
+test('a pop ends at its timeout, before the commands behind it, and never waits in a transaction', async (t) => {
   const client = await connectionAt(t, nodes[2]);
   const startMs = performance.now();
   t.deepEqual(await client.pipeline('BLPOP late 0.05', 'RPUSH late a', 'LPOP late'), [null, 1, 'a']);
@@ -109,7 +109,7 @@ test.serial('a pop ends at its timeout, before the commands behind it, and never
   t.regex(`${await client.ask('SET text a', 'BLPOP text 0')}`, /^-WRONGTYPE/);
 });
 
-test.serial('the waiters of one node are served in the order in which they came', async (t) => {
+test('the waiters of one node are served in the order in which they came', async (t) => {
   const pusher = await connectionAt(t, nodes[0]);
   const waiters = [];
   for (let count = 1; count <= 4; count++) waiters.push(await block(t, nodes[1], 'BLPOP fair 0', count));
@@ -124,7 +124,7 @@ test.serial('the waiters of one node are served in the order in which they came'
   );
 });
 
-test.serial('workers at all nodes, whose waits keep timing out, get each job exactly once', async (t) => {
+test('workers at all nodes, whose waits keep timing out, get each job exactly once', async (t) => {
   const jobs = Array.from({ length: 40 }, (_, at) => `${at}`);
   const done: string[] = [];
   const workers = (await connectionsAt(t, [...nodes, ...nodes])).map(async (worker) => {
@@ -139,7 +139,7 @@ test.serial('workers at all nodes, whose waits keep timing out, get each job exa
   t.deepEqual(done.sort(), jobs.sort());
 });
 
-test.serial('nothing is popped for a client that has gone', async (t) => {
+test('nothing is popped for a client that has gone', async (t) => {
   const gone = await block(t, nodes[1], 'BLPOP left 0');
   const next = await block(t, nodes[1], 'BLPOP left 0', 2);
   gone.connection.raw.close();
@@ -149,22 +149,19 @@ test.serial('nothing is popped for a client that has gone', async (t) => {
   t.deepEqual(await next.reply, ['left', 'job']);
 });
 
-test.serial(
-  'a client that closes its side during a pop either gets the element, or leaves it in the list',
-  async (t) => {
-    const pusher = await connectionAt(t, nodes[0]);
-    for (const node of nodes) {
-      await pusher.ask('DEL half', 'RPUSH half job other');
-      const socket = connect(node.redisPort, '127.0.0.1');
-      socket.setEncoding('latin1').end(`AUTH ${PASSWORD}\r\nBLPOP half 0\r\n`);
-      let said = '';
-      for await (const chunk of socket) said += chunk;
-      t.deepEqual(await pusher.ask('LRANGE half 0 -1'), said.includes('job') ? ['other'] : ['job', 'other']);
-    }
-  },
-);
+test('a client that closes its side during a pop either gets the element, or leaves it in the list', async (t) => {
+  const pusher = await connectionAt(t, nodes[0]);
+  for (const node of nodes) {
+    await pusher.ask('DEL half', 'RPUSH half job other');
+    const socket = connect(node.redisPort, '127.0.0.1');
+    socket.setEncoding('latin1').end(`AUTH ${PASSWORD}\r\nBLPOP half 0\r\n`);
+    let said = '';
+    for await (const chunk of socket) said += chunk;
+    t.deepEqual(await pusher.ask('LRANGE half 0 -1'), said.includes('job') ? ['other'] : ['job', 'other']);
+  }
+});
 
-test.serial('a client that closes its side while it waits is disconnected without a reply', async (t) => {
+test('a client that closes its side while it waits is disconnected without a reply', async (t) => {
   for (const line of ['BZPOPMIN quiet 0', 'XREAD BLOCK 0 STREAMS quiet $']) {
     const socket = connect(nodes[0].redisPort, '127.0.0.1');
     socket.setEncoding('latin1').write(`AUTH ${PASSWORD}\r\n${line}\r\nPING\r\n`);
@@ -175,28 +172,25 @@ test.serial('a client that closes its side while it waits is disconnected withou
   }
 });
 
-test.serial(
-  'CLIENT UNBLOCK ends a wait at another node with nil or an error, and the connection goes on',
-  async (t) => {
-    const [other, waiter] = await connectionsAt(t, nodes);
-    const id = await waiter.ask('CLIENT ID');
-    for (const [line, reason, wanted] of [
-      ['BLPOP idle 0', '', null],
-      ['XREAD BLOCK 0 STREAMS idle $', ' timeout', null],
-      ['BZPOPMIN idle 0', ' ERROR', '-UNBLOCKED client unblocked via CLIENT UNBLOCK'],
-    ] as const) {
-      const replies = waiter.pipeline(line, 'PING');
-      await untilBlocked(t, nodes[1], 1);
-      t.is(await other.ask(`CLIENT UNBLOCK ${id}${reason}`), 1);
-      t.deepEqual(await replies, [wanted, '+PONG']);
-    }
-    t.is(await other.ask(`CLIENT UNBLOCK ${id}`), 0);
-    t.regex(`${await other.ask(`CLIENT UNBLOCK ${id} NOW`)}`, /TIMEOUT or ERROR/);
-    t.regex(`${await other.ask('CLIENT UNBLOCK it')}`, /not an integer/);
-  },
-);
+test('CLIENT UNBLOCK ends a wait at another node with nil or an error, and the connection goes on', async (t) => {
+  const [other, waiter] = await connectionsAt(t, nodes);
+  const id = await waiter.ask('CLIENT ID');
+  for (const [line, reason, wanted] of [
+    ['BLPOP idle 0', '', null],
+    ['XREAD BLOCK 0 STREAMS idle $', ' timeout', null],
+    ['BZPOPMIN idle 0', ' ERROR', '-UNBLOCKED client unblocked via CLIENT UNBLOCK'],
+  ] as const) {
+    const replies = waiter.pipeline(line, 'PING');
+    await untilBlocked(t, nodes[1], 1);
+    t.is(await other.ask(`CLIENT UNBLOCK ${id}${reason}`), 1);
+    t.deepEqual(await replies, [wanted, '+PONG']);
+  }
+  t.is(await other.ask(`CLIENT UNBLOCK ${id}`), 0);
+  t.regex(`${await other.ask(`CLIENT UNBLOCK ${id} NOW`)}`, /TIMEOUT or ERROR/);
+  t.regex(`${await other.ask('CLIENT UNBLOCK it')}`, /not an integer/);
+});
 
-test.serial('a node that stops ends its waits, and the waiters of the others go on', async (t) => {
+test('a node that stops ends its waits, and the waiters of the others go on', async (t) => {
   const keys = Array.from({ length: 12 }, (_, at) => `last${at}`);
   const waiters = [];
   for (const [at, key] of keys.entries()) waiters.push(await block(t, nodes[1], `BLPOP ${key} 0`, at + 1));

@@ -17,7 +17,7 @@ async function untilBlocked(t: ExecutionContext, node: number, count: number): P
   await (await connectionAt(t, nodes[node])).askUntil('INFO clients', new RegExp(`blocked_clients:${count}\\r`));
 }
 
-test.serial('databases 16 to 255 keep their keys apart, and other databases do not list them', async (t) => {
+test('databases 16 to 255 keep their keys apart, and other databases do not list them', async (t) => {
   const [one, other] = await connectionsAt(t, nodes);
   await one.ask('SELECT 254', 'SET k a', 'SELECT 255', 'RPUSH k b');
   t.deepEqual(await other.ask('KEYS *'), []);
@@ -30,7 +30,7 @@ test.serial('databases 16 to 255 keep their keys apart, and other databases do n
   t.is(await other.ask('FLUSHALL', 'DBSIZE'), 0);
 });
 
-test.serial('commands on several keys work in an atomic database, and elsewhere their error names it', async (t) => {
+test('commands on several keys work in an atomic database, and elsewhere their error names it', async (t) => {
   const [atomic] = await connections(t);
   const plain = await connectionAt(t, nodes[0]);
   await atomic.ask('RPUSH list 3 1 2', 'SADD one a b', 'SADD two b c', 'ZADD scores 5 b', 'MSET w1 z w2 y');
@@ -57,7 +57,7 @@ test.serial('commands on several keys work in an atomic database, and elsewhere 
   t.regex(`${await atomic.ask('COPY a b DB 0')}`, /cannot enter or leave/);
 });
 
-test.serial('MOVE takes a key to another of the databases 0 to 15, unless that has it', async (t) => {
+test('MOVE takes a key to another of the databases 0 to 15, unless that has it', async (t) => {
   const plain = await connectionAt(t, nodes[0]);
   await plain.ask(
     'SELECT 2',
@@ -75,7 +75,7 @@ test.serial('MOVE takes a key to another of the databases 0 to 15, unless that h
   t.deepEqual(moved.slice(1, -1), [0, 99999999999, 'theirs']);
 });
 
-test.serial('a scan meets a key that is replaced meanwhile, by a stored result or by a long string', async (t) => {
+test('a scan meets a key that is replaced meanwhile, by a stored result or by a long string', async (t) => {
   const [one] = await connections(t);
   await one.ask('SADD set a', 'RPUSH list a', 'SET string a', 'SADD source 1');
   const [cursor, first] = (await one.ask('SCAN 0 COUNT 1')) as [string, string[]];
@@ -84,7 +84,7 @@ test.serial('a scan meets a key that is replaced meanwhile, by a stored result o
   t.deepEqual([end, first.length, [...first, ...rest].sort()], ['0', 1, ['list', 'set', 'source', 'string']]);
 });
 
-test.serial('a paged string is a string to every command, and its copy stays as it was', async (t) => {
+test('a paged string is a string to every command, and its copy stays as it was', async (t) => {
   const [one, other] = await connections(t);
   const text = `${'\0'.repeat(100_000)}end`;
   await one.ask(
@@ -104,7 +104,7 @@ test.serial('a paged string is a string to every command, and its copy stays as 
   t.deepEqual(await other.pipeline(['SET', 'copy', '1', 'IFEQ', text], 'INCR copy'), ['+OK', 2]);
 });
 
-test.serial('a script uses keys that it does not declare, lists keys, and keeps its writes if it fails', async (t) => {
+test('a script uses keys that it does not declare, lists keys, and keeps its writes if it fails', async (t) => {
   const [one, other] = await connections(t);
   await one.ask('MSET group:1 a group:2 b kept c');
   const flush = `local found = redis.call('scan', 0, 'match', 'group:*', 'count', 100)[2]
@@ -114,7 +114,7 @@ test.serial('a script uses keys that it does not declare, lists keys, and keeps 
   t.is(await other.ask('GET half'), '1');
 });
 
-test.serial('a transaction that watches several keys runs only if none of them was written', async (t) => {
+test('a transaction that watches several keys runs only if none of them was written', async (t) => {
   const [one, other] = await connections(t);
   await one.ask('MSET a 1 b 2');
   for (const [write, wanted] of [
@@ -130,13 +130,13 @@ test.serial('a transaction that watches several keys runs only if none of them w
   t.deepEqual(await one.ask('WATCH a', 'MULTI', 'EXEC'), []);
 });
 
-test.serial('a pipelined WATCH waits for the transaction before it', async (t) => {
+test('a pipelined WATCH waits for the transaction before it', async (t) => {
   const [connection] = await connections(t);
   const transaction = ['WATCH a', 'MULTI', 'INCR a', 'EXEC'];
   t.deepEqual(await connection.ask(...transaction, ...transaction), [2]);
 });
 
-test.serial('a scan meets each key once, while others are deleted and created', async (t) => {
+test('a scan meets each key once, while others are deleted and created', async (t) => {
   const [connection] = await connections(t);
   const names = Array.from({ length: 500 }, (_, index) => `key${index}`);
   await connection.ask(['MSET', ...names.flatMap((name) => [name, name])]);
@@ -151,7 +151,7 @@ test.serial('a scan meets each key once, while others are deleted and created', 
   t.deepEqual(met.sort(), names.sort());
 });
 
-test.serial('a key expires for every kind of read, and keeps its expiry when it is renamed', async (t) => {
+test('a key expires for every kind of read, and keeps its expiry when it is renamed', async (t) => {
   const [one, other] = await connections(t);
   await one.ask('SET kept 1', 'RPUSH list a', 'PEXPIRE list 100000', 'RENAME list renamed', 'SET brief 1 PX 30');
   await other.askUntil('TYPE brief', /none/);
@@ -159,7 +159,7 @@ test.serial('a key expires for every kind of read, and keeps its expiry when it 
   t.true(((await one.ask('PTTL renamed')) as number) > 50_000);
 });
 
-test.serial('a script at another node wakes BLMOVE, whose move wakes the next client', async (t) => {
+test('a script at another node wakes BLMOVE, whose move wakes the next client', async (t) => {
   const [writer, mover, popper] = await connections(t);
   const [moved, popped] = [mover.ask('BLMOVE wait active RIGHT LEFT 0'), popper.ask('BLPOP none active 0')];
   await Promise.all([untilBlocked(t, 1, 1), untilBlocked(t, 2, 1)]);
@@ -167,7 +167,7 @@ test.serial('a script at another node wakes BLMOVE, whose move wakes the next cl
   t.deepEqual([await moved, await popped, await writer.ask('DBSIZE')], ['job', ['active', 'job'], 0]);
 });
 
-test.serial('XADD wakes every XREAD that waits for its stream, in any database', async (t) => {
+test('XADD wakes every XREAD that waits for its stream, in any database', async (t) => {
   for (const database of [0, 200]) {
     const [writer, ...readers] = await Promise.all([0, 1, 1].map((node) => connectionAt(t, nodes[node])));
     await writer.ask(`SELECT ${database}`, 'XADD events 1-1 old 1');

@@ -8,7 +8,7 @@ const evalOf = (source: string, ...keys: string[]): string[] => ['EVAL', source,
 const messagesOn = (channel: string, payloads: readonly string[]) =>
   payloads.map((payload) => ['message', channel, payload]);
 
-test.serial('a confirmed subscription at any node hears the next message from any node', async (t) => {
+test('a confirmed subscription at any node hears the next message from any node', async (t) => {
   const [publishers, subscribers] = [await connectionsAt(t, nodes), await connectionsAt(t, nodes)];
   for (const [from, publisher] of publishers.entries()) {
     for (const [at, subscriber] of subscribers.entries()) {
@@ -20,7 +20,7 @@ test.serial('a confirmed subscription at any node hears the next message from an
   }
 });
 
-test.serial('all subscribers get the messages of a connection in order, whatever their databases', async (t) => {
+test('all subscribers get the messages of a connection in order, whatever their databases', async (t) => {
   const subscribers = await connectionsAt(t, nodes);
   for (const [at, subscriber] of subscribers.entries()) await subscriber.ask(`SELECT ${at}`, 'SUBSCRIBE ordered');
   const payloads = Array.from({ length: 500 }, (_, at) => `${at}`);
@@ -30,7 +30,7 @@ test.serial('all subscribers get the messages of a connection in order, whatever
   for (const subscriber of subscribers) t.deepEqual(await subscriber.receive(500), messagesOn('ordered', payloads));
 });
 
-test.serial('only a pattern that begins with __key hears keyspace events', async (t) => {
+test('only a pattern that begins with __key hears keyspace events', async (t) => {
   const [wide, narrow, client] = await connectionsAt(t, nodes);
   for (const pattern of ['*', '_*', '__ke*', '?_key*', '*:heard']) await wide.ask(`PSUBSCRIBE ${pattern}`);
   await narrow.ask('PSUBSCRIBE __key*:heard');
@@ -40,7 +40,7 @@ test.serial('only a pattern that begins with __key hears keyspace events', async
   t.deepEqual(await wide.receive(1), [['pmessage', '*', 'last', 'word']]);
 });
 
-test.serial('patterns hear channels, sharded channels are apart, and PUBSUB counts the whole cluster', async (t) => {
+test('patterns hear channels, sharded channels are apart, and PUBSUB counts the whole cluster', async (t) => {
   const [plain, patterned, sharded] = await connectionsAt(t, nodes);
   const [client, second] = await connectionsAt(t, nodes);
   await plain.ask('SUBSCRIBE news.1');
@@ -64,7 +64,7 @@ test.serial('patterns hear channels, sharded channels are apart, and PUBSUB coun
   await client.askUntil('PUBLISH news.1 fewer', /^1$/);
 });
 
-test.serial('a subscriber may send other commands only in RESP3', async (t) => {
+test('a subscriber may send other commands only in RESP3', async (t) => {
   const [older, newer, publisher] = await connectionsAt(t, nodes);
   t.regex(`${await older.ask('SUBSCRIBE mixed', 'HLEN none')}`, /only \(P\|S\)SUBSCRIBE/);
   t.is(await newer.ask('HELLO 3', 'SUBSCRIBE mixed', 'HLEN none'), 0);
@@ -72,7 +72,7 @@ test.serial('a subscriber may send other commands only in RESP3', async (t) => {
   t.deepEqual(await newer.raw.receive(1), ['>3\r\n$7\r\nmessage\r\n$5\r\nmixed\r\n$1\r\na\r\n']);
 });
 
-test.serial('a message follows the writes of its pipeline, transaction or script', async (t) => {
+test('a message follows the writes of its pipeline, transaction or script', async (t) => {
   const [publisher, subscriber, reader] = await connectionsAt(t, nodes);
   await subscriber.ask('SUBSCRIBE written');
   const push = 'redis.call("publish", "written", "now") redis.call("rpush", KEYS[1], "a")';
@@ -95,7 +95,7 @@ test.serial('a message follows the writes of its pipeline, transaction or script
   t.deepEqual(await subscriber.receive(1), messagesOn('written', ['last']), 'each was sent once');
 });
 
-test.serial('a transaction that does not commit publishes nothing', async (t) => {
+test('a transaction that does not commit publishes nothing', async (t) => {
   const [publisher, subscriber, other] = await connectionsAt(t, nodes);
   await subscriber.ask('SUBSCRIBE never');
   const script = evalOf('redis.call("publish", "never", "script")', 'watched');
@@ -108,7 +108,7 @@ test.serial('a transaction that does not commit publishes nothing', async (t) =>
   t.deepEqual(await subscriber.receive(1), messagesOn('never', ['last']));
 });
 
-test.serial('a subscriber that does not read is cut off, and a message has the size of a value at most', async (t) => {
+test('a subscriber that does not read is cut off, and a message has the size of a value at most', async (t) => {
   const [publisher, subscriber] = await connectionsAt(t, nodes);
   await subscriber.ask('SUBSCRIBE flood');
   subscriber.raw.pause();
@@ -120,7 +120,7 @@ test.serial('a subscriber that does not read is cut off, and a message has the s
   t.true(nodes[1].log.some(({ fields }) => /does not read its messages/.test(`${fields.reason}`)));
 });
 
-test.serial('subscribers are closed when a node goes, and a node without a majority refuses messages', async (t) => {
+test('subscribers are closed when a node goes, and a node without a majority refuses messages', async (t) => {
   const [subscriber, publisher] = await connectionsAt(t, nodes);
   await subscriber.ask('SUBSCRIBE gap');
   await nodes[2].stop();
