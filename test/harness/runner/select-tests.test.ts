@@ -15,7 +15,11 @@ test('the runner selects a test file that is named by its source path or its com
 test('given a source file, the runner selects the tests named after it, or else all of its module', (t) => {
   t.deepEqual(quick('src/redis/endpoint/reply-order.ts'), ['test/redis/reply-order.test.ts']);
   t.true(quick('clients/typescript/src/request/retry.ts').includes('test/client/retry.test.ts'));
-  t.true(quick('src/cli/commands/export.ts').includes('test/system/e2e/export-import.test.ts'));
+  t.true(
+    selectTests(repository, 'src/cli/commands/export.ts', 'long').includes(
+      'test/system/e2e/export-import.long.test.ts',
+    ),
+  );
   t.deepEqual(quick('src/watch/member-logs.ts'), quick('test/watch'));
 });
 

@@ -102,7 +102,7 @@ test.serial('a failed sync ends the process, and after a restart everything ackn
     disk.punchZeros();
     memory.fill();
     program.signal('SIGCONT');
-    // How soon it ends is asserted on virtual time: test/storage/log-writer.failed-syncs.sim.test.ts.
+    // How soon it ends is asserted on virtual time: test/storage/log-writer.failed-syncs.sim.long.test.ts.
     const { code, stderr } = await program.ended;
     t.is(code, 70);
     const fatal = JSON.parse(stderr.split('\n').find((line) => line.includes('"event":"fatal"')) ?? '{}');
