@@ -17,7 +17,7 @@ const SHOP = {
 /** At each of three nodes, a connection of the key that may do everything, and one of a restricted key. */
 async function start(t: ExecutionContext): Promise<{ readonly apps: Connection[]; readonly shops: Connection[] }> {
   const keys = new KeyRing([{ ...TEST_KEYS.client, role: 'client' }, { ...TEST_KEYS.node, role: 'node' }, SHOP]);
-  const first = await freePorts(3);
+  const first = await freePorts(t, 3);
   const seeds = [0, 1, 2].map((at) => ({ host: '127.0.0.1', port: first + at }));
   const nodes = await Promise.all(seeds.map(({ port }) => RealNode.start({}, undefined, { port, seeds, keys })));
   for (const node of nodes) t.teardown(() => node.stop());

@@ -28,7 +28,7 @@ export async function startNode(t: Teardown): Promise<string> {
 
 /** A cluster in this process, without disks. */
 export async function startCluster(t: Teardown, size: number): Promise<RealNode[]> {
-  const first = await freePorts(size);
+  const first = await freePorts(t, size);
   const seeds = Array.from({ length: size }, (_, at) => ({ host: '127.0.0.1', port: first + at }));
   const nodes = await Promise.all(seeds.map(({ port }) => RealNode.start({}, new TcpTransport(), { port, seeds })));
   for (const node of nodes) t.teardown(() => node.stop());

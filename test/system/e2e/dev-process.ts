@@ -29,7 +29,7 @@ export async function startDev(
     readonly environment?: Readonly<Record<string, string>>;
   } = {},
 ): Promise<DevCluster> {
-  const port = options.port ?? (await freePorts(3));
+  const port = options.port ?? (await freePorts(t, 3));
   const program = startMemDb(
     t,
     ['dev', '--port', String(port), '--manager-port', String(port + 400), ...(options.words ?? [])],

@@ -21,7 +21,7 @@ async function isServed(url: string): Promise<boolean> {
 
 test('memdb dev prints the Redis URL, and runs a node without Redis while its Redis port is taken', async (t) => {
   const directory = temporaryDirectory(t);
-  const port = await freePorts(4);
+  const port = await freePorts(t, 4);
   const other = createServer((socket) => socket.destroy()).listen(port + 201, '127.0.0.1');
   t.teardown(() => other.close());
   await once(other, 'listening');

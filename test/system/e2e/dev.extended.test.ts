@@ -55,7 +55,7 @@ test.serial('npm start serves, and one Ctrl-C in its terminal shuts down every n
   const directory = temporaryDirectory(t);
   const data = join(directory, '.memdb');
   const npm = process.env.npm_execpath ?? join(dirname(process.execPath), '../lib/node_modules/npm/bin/npm-cli.js');
-  const words = ['start', '--', '--data', data, '--port', String(await freePorts(3))];
+  const words = ['start', '--', '--data', data, '--port', String(await freePorts(t, 3))];
   const program = new Program(t, npm, words, { directory: repository, group: true });
   await program.printed(/MemDB serves/);
   t.is((await runMemDb(t, ['set', 'k', 'v'], { directory })).code, 0);
@@ -152,7 +152,7 @@ test.serial('a killed memdb dev leaves no node running, and a new memdb dev can 
 test.serial('a stop while memdb dev waits for its manager leaves no cluster file behind', async (t) => {
   const directory = temporaryDirectory(t);
   const files = new DevFiles(directory);
-  const port = await freePorts(1);
+  const port = await freePorts(t, 1);
   // The only pause of the start is the wait for the manager.
   const io = { environment: withoutMemDb(process.env), pause: (): Promise<void> => cluster.stop(false) };
   const cluster: DevCluster = new DevCluster({

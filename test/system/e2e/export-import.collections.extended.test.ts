@@ -12,7 +12,7 @@ test('collections and atomic databases travel from Redis into a cluster, and on 
     t.pass();
     return;
   }
-  const port = await freePorts(1);
+  const port = await freePorts(t, 1);
   const [redis, { run }] = await Promise.all([startRedis(t, port, []), startNode(t)]);
   await redis.hset('hash', Buffer.of(255), '');
   await redis.sadd('set', '', 'ä');

@@ -18,7 +18,7 @@ import { linesOf, startNode } from './node-with-cli.js';
 import { startRedis } from './redis-process.js';
 
 async function sides(t: ExecutionContext, ...words: string[]) {
-  const port = await freePorts(2);
+  const port = await freePorts(t, 2);
   const [redis, { node, run }, link] = await Promise.all([
     startRedis(t, port, [...SOURCE_WORDS, ...words]),
     startNode(t),

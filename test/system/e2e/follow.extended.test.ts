@@ -83,7 +83,7 @@ test.serial(
   async (t) => {
     if (lacksRedis(t)) return;
     t.timeout(600_000);
-    const [port, directory] = [await freePorts(2), temporaryDirectory(t)];
+    const [port, directory] = [await freePorts(t, 2), temporaryDirectory(t)];
     const [redis, dev, link] = await Promise.all([
       startRedis(t, port, SOURCE_WORDS),
       startDev(t, directory),
@@ -162,7 +162,7 @@ test.serial(
   async (t) => {
     if (lacksRedis(t)) return;
     t.timeout(300_000);
-    const port = await freePorts(2);
+    const port = await freePorts(t, 2);
     const [primary, memdb, link] = await Promise.all([
       startRedis(t, port, SOURCE_WORDS),
       startNode(t),
@@ -216,7 +216,7 @@ test.serial(
   async (t) => {
     if (lacksRedis(t)) return;
     t.timeout(300_000);
-    const port = await freePorts(4);
+    const port = await freePorts(t, 4);
     const ports = [0, 1, 2, 3].map((offset) => port + offset);
     const words = (own: number) => [...SOURCE_WORDS, '--cluster-enabled', 'yes', '--cluster-port', `${own + 100}`];
     const [memdb, ...servers] = await Promise.all([
@@ -274,7 +274,7 @@ for (const way of ['with', 'without'])
   test.serial(`many keys of all types move under load ${way} PSYNC, while a node is killed`, async (t) => {
     if (lacksRedis(t)) return;
     t.timeout(3_000_000);
-    const [port, directory] = [await freePorts(1), temporaryDirectory(t)];
+    const [port, directory] = [await freePorts(t, 1), temporaryDirectory(t)];
     const [redis, dev] = await Promise.all([
       startRedis(t, port, [...SOURCE_WORDS, '--notify-keyspace-events', 'EA']),
       startDev(t, directory),

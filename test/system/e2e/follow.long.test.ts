@@ -15,7 +15,7 @@ import { startRedis } from './redis-process.js';
 for (const database of [0, 16]) {
   test(`a source is followed into database ${database} across a broken link, and its keys end only by its word`, async (t) => {
     if (lacksRedis(t)) return;
-    const port = await freePorts(1);
+    const port = await freePorts(t, 1);
     // One source sends its snapshot from a file, with a length.
     const words = [...SOURCE_WORDS, '--repl-diskless-sync', database === 0 ? 'no' : 'yes'];
     const [redis, { node, run }, link] = await Promise.all([
@@ -63,7 +63,7 @@ for (const database of [0, 16]) {
 
 test('a function that has moved to another library while the link was down is there after the new copy', async (t) => {
   if (lacksRedis(t)) return;
-  const port = await freePorts(1);
+  const port = await freePorts(t, 1);
   const [redis, { node, run }, link] = await Promise.all([
     startRedis(t, port, [...SOURCE_WORDS, '--repl-backlog-size', '16kb']),
     startNode(t),
@@ -85,7 +85,7 @@ test('a function that has moved to another library while the link was down is th
 
 test('following works with an ACL user and TLS, names missing rights, and fails if it ends without a link', async (t) => {
   if (lacksRedis(t) || lacksPrograms(t, 'openssl')) return;
-  const port = await freePorts(2);
+  const port = await freePorts(t, 2);
   const [redis, { node, run }, authority] = await Promise.all([
     startRedis(t, port, SOURCE_WORDS),
     startNode(t),

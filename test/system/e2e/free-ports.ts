@@ -1,31 +1,36 @@
 import { createServer } from 'node:net';
+import type { Teardown } from './teardown.js';
 
 /** Below the system's range of ephemeral ports. */
 const RANGE = { first: 12_000, end: 30_000 };
-/** Ports per test process. A process claims a block by listening on its last port. */
+/** A test process claims a block of this many ports by listening on its last port. */
 const BLOCK = 1500;
 const CLAIM = BLOCK - 1;
 /** Each part of a block has node ports at +0, REST ports at +100, Redis at +200, Sentinel at +300, the manager at +400, Redis Cluster at +450. */
 const PART = 500;
-/** Distance between clusters. Tests run concurrently, so a port is reused only after all others were used. */
+/** Distance between clusters. */
 const STRIDE = 10;
 const STARTS_IN_PART = 50 / STRIDE;
 const STARTS = (BLOCK / PART) * STARTS_IN_PART;
 
-let block: Promise<number> | undefined;
-let started = 0;
+/** The first ports of the clusters that no test of this process holds, the longest unused first. */
+const unheld: number[] = [];
+let claiming: Promise<void> | undefined;
 
 /**
  * The first of `nodes` (at most 10) consecutive free ports. Those at +100, +200, +300 and +450, and three at +400, are free too.
- * No other test process gets or probes them while this one lives.
+ * No other test gets or probes them until this one ends, even while it does not listen on them.
  */
-export async function freePorts(nodes: number): Promise<number> {
+export async function freePorts(t: Teardown, nodes: number): Promise<number> {
   if (nodes > STRIDE) throw new RangeError(`${nodes} ports in a row, at most ${STRIDE}`);
-  block ??= claim();
-  const base = await block;
   for (;;) {
-    const start = started++ % STARTS;
-    const first = base + PART * Math.floor(start / STARTS_IN_PART) + STRIDE * (start % STARTS_IN_PART);
+    const first = unheld.shift();
+    if (first === undefined) {
+      claiming ??= addBlock();
+      await claiming;
+      continue;
+    }
+    t.teardown(() => void unheld.push(first));
     const ports = Array.from({ length: nodes }, (_, offset) =>
       [0, 100, 200, 300, 450].map((above) => first + above + offset),
     );
@@ -34,6 +39,13 @@ export async function freePorts(nodes: number): Promise<number> {
     );
     if (free.every((yes) => yes)) return first;
   }
+}
+
+async function addBlock(): Promise<void> {
+  const base = await claim();
+  for (let start = 0; start < STARTS; start++)
+    unheld.push(base + PART * Math.floor(start / STARTS_IN_PART) + STRIDE * (start % STARTS_IN_PART));
+  claiming = undefined;
 }
 
 /** Claims a block by listening on its last port until this process exits. Returns its first port. */

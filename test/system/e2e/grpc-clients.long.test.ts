@@ -94,7 +94,7 @@ test('@grpc/grpc-js: the example in the gRPC manual runs', async (t) => {
 });
 
 test('memdb dev warns and runs without gRPC if the port is taken', async (t) => {
-  const port = await freePorts(1);
+  const port = await freePorts(t, 1);
   const other = createServer().listen(port + 401, '127.0.0.1');
   t.teardown(() => other.close());
   await once(other, 'listening');

@@ -26,7 +26,7 @@ test('import reads all masters of a Redis Cluster, and fails rather than import 
     t.pass();
     return;
   }
-  const port = await freePorts(3);
+  const port = await freePorts(t, 3);
   const [first, second, third] = await Promise.all(
     [port, port + 1, port + 2].map((own) =>
       startRedis(t, own, ['--cluster-enabled', 'yes', '--cluster-port', `${own + 100}`]),

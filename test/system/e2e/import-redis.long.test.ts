@@ -49,7 +49,7 @@ function withRedis(title: string, run: (t: ExecutionContext, redis: Redis, port:
       t.pass();
       return;
     }
-    const port = await freePorts(2);
+    const port = await freePorts(t, 2);
     const redis = await startRedis(t, port, ['--repl-diskless-sync-delay', '0', '--enable-debug-command', 'yes']);
     await redis.set('a', '1');
     await run(t, redis, port);

@@ -89,7 +89,7 @@ test('the keys of a running Redis are imported with their expiry', async (t) => 
   }
   const node = await prepare(t);
   await start(t, node);
-  const port = await freePorts(1);
+  const port = await freePorts(t, 1);
   const redis = await startRedis(t, port, ['--databases', '2'], 's p@ss');
   await redis.mset(Object.fromEntries(Array.from({ length: 2500 }, (_, index) => [`n:${index}`, `${index}`])));
   await redis.set('session', 'x', 'PX', 3_600_000);

@@ -48,7 +48,7 @@ export async function usePackage(t: ExecutionContext, directory: string): Promis
   const required = ['--input-type', 'commonjs', '--print', "typeof require('@memdb/client').connect"];
   t.is(run(t, directory, process.execPath, ...required), 'function\n');
 
-  const port = await freePorts(3);
+  const port = await freePorts(t, 3);
   const words = ['dev', '--port', `${port}`, '--manager-port', `${port + 400}`];
   const dev = new Program(t, join(directory, 'node_modules/.bin/memdb'), words, { directory });
   const [url = ''] = await dev.printed(/memdb:\/\/[^']+/);

@@ -14,7 +14,7 @@ import { startRedis } from './redis-process.js';
 import { prepare, start } from './single-node.js';
 
 async function startBoth(t: ExecutionContext) {
-  const port = await freePorts(2);
+  const port = await freePorts(t, 2);
   const [redis, memdb] = await Promise.all([startRedis(t, port, SOURCE_WORDS), startNode(t)]);
   const keysOf = async (database: number): Promise<string[]> =>
     linesOf((await memdb.run(['keys', '--database', `${database}`])).stdout).sort();
@@ -23,7 +23,7 @@ async function startBoth(t: ExecutionContext) {
 
 test('a dry run names what would not work, and an import into an older cluster names what it leaves out', async (t) => {
   if (lacksRedis(t)) return;
-  const [port, node] = [await freePorts(1), await prepare(t)];
+  const [port, node] = [await freePorts(t, 1), await prepare(t)];
   const [redis] = await Promise.all([
     startRedis(t, port, SOURCE_WORDS),
     start(t, node, ['--set', 'cluster.format=3', '--set', 'cluster.partitions=4', '--set', 'limits.max_value=1KiB']),
@@ -183,7 +183,7 @@ test('an RDB export keeps the counts of a stream, and names a library from which
   t.regex(stderr, /library "sums": left out/);
   const directory = temporaryDirectory(t);
   writeFileSync(join(directory, 'dump.rdb'), stdout);
-  const back = await startRedis(t, await freePorts(1), ['--dir', directory]);
+  const back = await startRedis(t, await freePorts(t, 1), ['--dir', directory]);
   const info = (await back.xinfo('STREAM', 'trimmed')) as unknown[];
   t.is(info[info.indexOf('entries-added') + 1], 3);
 });

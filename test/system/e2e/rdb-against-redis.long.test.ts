@@ -69,7 +69,7 @@ function withTwo(
       t.pass();
       return;
     }
-    const port = await freePorts(3);
+    const port = await freePorts(t, 3);
     const [from, to] = await Promise.all([startRedis(t, port, DEBUG), startRedis(t, port + 1, DEBUG)]);
     await fillWithEveryType(from);
     await run(t, from, to, port);

@@ -15,7 +15,7 @@ for (const database of [0, 16]) {
   test.serial(`every type passes through database ${database} by import, JSON, RDB, DUMP and RESTORE`, async (t) => {
     if (lacksRedis(t)) return;
     t.timeout(600_000);
-    const [port, directory] = [await freePorts(2), temporaryDirectory(t)];
+    const [port, directory] = [await freePorts(t, 2), temporaryDirectory(t)];
     const [source, dev] = await Promise.all([startRedis(t, port, SOURCE_WORDS), startDev(t, directory)]);
     const { clientUrl, redisUrl } = dev.cluster();
     const memdb = new Redis(new URL(`/${database}`, redisUrl ?? '').href).on('error', () => {});

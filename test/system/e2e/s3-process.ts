@@ -38,7 +38,7 @@ export interface S3Server {
 
 /** Starts SeaweedFS on loopback, with one bucket. It ends with the test. */
 export async function startS3(t: Teardown, bucket: string): Promise<S3Server> {
-  const [directory, port] = [temporaryDirectory(t), await freePorts(4)];
+  const [directory, port] = [temporaryDirectory(t), await freePorts(t, 4)];
   const credentials = [{ accessKey: CREDENTIALS.accessKeyId, secretKey: CREDENTIALS.secretAccessKey }];
   const identities = [{ name: 'tester', credentials, actions: ['Admin', 'Read', 'List', 'Write'] }];
   writeFileSync(join(directory, 's3.json'), JSON.stringify({ identities }));

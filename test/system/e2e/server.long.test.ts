@@ -128,7 +128,7 @@ test('SIGHUP applies limits and log level, names what needs a restart, and ignor
 test('a second process on the same data directory is refused and the first keeps serving', async (t) => {
   const node = await prepare(t);
   await start(t, node);
-  const port = await freePorts(1);
+  const port = await freePorts(t, 1);
   const words = ['server', '--config', node.configFile, '--listen', `127.0.0.1:${port}`, '--http', 'off'];
   const second = await runMemDb(t, words, { directory: node.directory });
   t.is(second.code, 1);
@@ -144,7 +144,7 @@ test('the error for a port in use names the flag that changes it', async (t) => 
     ['--listen', `127.0.0.1:${node.port}`],
     ['--http', `127.0.0.1:${node.port + 100}`],
   ]) {
-    const other = await freePorts(1);
+    const other = await freePorts(t, 1);
     const free = flag === '--listen' ? ['--http', `127.0.0.1:${other}`] : ['--listen', `127.0.0.1:${other}`];
     const words = ['server', '--config', node.configFile, '--data', join(node.directory, 'other'), ...free];
     const second = await runMemDb(t, words, { directory: node.directory });
@@ -157,7 +157,7 @@ test('the error for a port in use names the flag that changes it', async (t) => 
     '--http',
     'off',
     '--listen',
-    `127.0.0.1:${await freePorts(1)}`,
+    `127.0.0.1:${await freePorts(t, 1)}`,
   ];
   const taken = `redis.listen=127.0.0.1:${node.port}`;
   const second = await runMemDb(t, ['server', '--config', node.configFile, ...words, '--set', taken], node);

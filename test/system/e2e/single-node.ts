@@ -22,7 +22,7 @@ export async function makeKey(t: Teardown, role: string, id: string): Promise<{ 
 /** A directory with a configuration and keys for one node, which is not started. */
 export async function prepare(t: Teardown): Promise<SingleNode> {
   const directory = temporaryDirectory(t);
-  const port = await freePorts(4);
+  const port = await freePorts(t, 4);
   const keysFile = join(directory, 'keys.toml');
   const configFile = join(directory, 'memdb.toml');
   const client = await makeKey(t, 'client', 'app');

@@ -91,7 +91,7 @@ async function prepared(t: ExecutionContext): Promise<SecureNodes | undefined> {
     t.pass();
     return undefined;
   }
-  const nodes = new SecureNodes(temporaryDirectory(t), await freePorts(3), authority);
+  const nodes = new SecureNodes(temporaryDirectory(t), await freePorts(t, 3), authority);
   await nodes.prepare(t);
   return nodes;
 }

@@ -8,7 +8,7 @@ import { RealCluster } from './real-cluster.js';
 /** Starts one more process with the configuration of a node, on another directory and port. */
 async function another(t: ExecutionContext, cluster: RealCluster, index: number, dataDir: string): Promise<Program> {
   const { configFile } = cluster.node(index);
-  const address = `127.0.0.1:${await freePorts(1)}`;
+  const address = `127.0.0.1:${await freePorts(t, 1)}`;
   const words = ['server', '--config', configFile, '--data', dataDir, '--listen', address, '--set', 'redis.listen=off'];
   return startMemDb(t, words, { directory: '/' });
 }

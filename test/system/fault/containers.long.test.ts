@@ -20,7 +20,7 @@ test.serial(
     const startsOf = (): string => readFileSync(join(dataDir, 'identity.json'), 'utf8');
     const starts = startsOf();
 
-    const listen = `127.0.0.1:${await freePorts(1)}`;
+    const listen = `127.0.0.1:${await freePorts(t, 1)}`;
     const words = ['server', '--config', node.configFile, '--listen', listen];
     const second = await runMemDb(t, words, { directory: '/', through: CONTAINER });
     t.is(second.code, 1);

@@ -92,7 +92,7 @@ export class RealCluster {
   /** Resolves when every initial member serves. */
   static async start(t: Teardown, options: RealClusterOptions): Promise<RealCluster> {
     const directory = temporaryDirectory(t);
-    const port = await freePorts(options.nodes);
+    const port = await freePorts(t, options.nodes);
     const places = Array.from({ length: options.nodes }, (_, index) => options.place?.(index) ?? {});
     const addresses = places.map((place, index) => `${place.host ?? '127.0.0.1'}:${port + index}`);
     const keysFile = join(directory, 'keys.toml');

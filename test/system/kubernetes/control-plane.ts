@@ -61,7 +61,7 @@ export class ControlPlane {
   }
 
   static async start(t: Teardown): Promise<ControlPlane> {
-    const plane = new ControlPlane(temporaryDirectory(t), await freePorts(3));
+    const plane = new ControlPlane(temporaryDirectory(t), await freePorts(t, 3));
     await plane.#start(t);
     return plane;
   }
