@@ -36,7 +36,7 @@ function runAva(files: readonly string[], options: readonly string[]): number {
   const folder = mkdtempSync(join(ROOT, 'dist/test-groups/run-'));
   try {
     const modules = [...processesOf(files)].map(([name, members]) => {
-      if (members.length === 1) return compiled(members[0]);
+      if (name === members[0]) return compiled(name);
       // ava wants all tests declared in one tick, so one module imports all files statically.
       const imported = [ISOLATE, ...members.map((file) => pathToFileURL(join(ROOT, compiled(file))))];
       const module = join(folder, `${name}.test.js`);
