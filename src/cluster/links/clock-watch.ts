@@ -1,10 +1,12 @@
 import { FRAME_HEADER_BYTES, frameCorrelation, serverOf } from '@memdb/protocol';
 import type { MajorityClock, ReportedClock } from './majority-clock.js';
-import type { PeerLink, PeerLinkContext } from './peer-link.js';
+import { PEER_CLOCK_POLL_INTERVAL_MS, type PeerLink, type PeerLinkContext } from './peer-link.js';
 import { TICK_MS } from './timing.js';
 
 /** A gap between ticks longer than this means that the process was paused. */
 const PROCESS_PAUSE_THRESHOLD_MS: number = 3 * TICK_MS;
+/** Over a sound link, a reading is replaced before it is older than this. */
+const READING_DUE_MS: number = PEER_CLOCK_POLL_INTERVAL_MS + TICK_MS;
 const CLOCK_SKEW_WARNING =
   'The clock of this machine differs from those of most members. Values expire by theirs; see that all machines keep time (NTP).';
 
@@ -21,6 +23,8 @@ export interface ClockSkewMonitorOptions {
 /** Feeds the members' clock readings to `MajorityClock`, and warns while this machine's clock differs from them. */
 export class ClockSkewMonitor {
   readonly #options: ClockSkewMonitorOptions;
+  /** The age of each reading, as the sum of the ticks since it arrived. */
+  readonly #agesMs: WeakMap<ReportedClock, number> = new WeakMap();
   #isLocalClockSkewed = false;
   #lastTickMs = 0;
   /** Whether this process was paused before the last tick. Expiry then waits for fresh clock readings from members. */
@@ -49,6 +53,8 @@ export class ClockSkewMonitor {
   tick(nowMs: number): void {
     this.#wasProcessPaused = nowMs - this.#lastTickMs > PROCESS_PAUSE_THRESHOLD_MS;
     this.#lastTickMs = nowMs;
+    for (const link of this.#options.links)
+      if (link?.clock !== undefined) this.#agesMs.set(link.clock, (this.#agesMs.get(link.clock) ?? 0) + TICK_MS);
     if (!this.#wasProcessPaused) this.updateClock();
   }
 
@@ -60,7 +66,8 @@ export class ClockSkewMonitor {
       if (link?.isUp !== true || link.clock === undefined || link.peer === undefined) continue;
       const server = serverOf(link.peer.identity);
       if (server === serverOf(self) || clocks.get(server)?.isRecent === true) continue;
-      clocks.set(server, { ...link.clock, isRecent: link.clock.isRecent && reachable(link.number) });
+      const overdueMs = Math.max(0, (this.#agesMs.get(link.clock) ?? 0) - READING_DUE_MS);
+      clocks.set(server, { ...link.clock, overdueMs, isRecent: link.clock.isRecent && reachable(link.number) });
     }
     clock.update([...clocks.values()], context.turn.nowMs);
     const { aheadMs } = clock;

@@ -8,8 +8,10 @@ export interface ReportedClock {
   /** Local monotonic time at which the reading was requested. The member read its clock between this and `heardMs`. */
   readonly requestedMs: number;
   readonly heardMs: number;
-  /** True while the member is reachable, which means that this clock reading is fresh. */
+  /** True while the member is reachable. */
   readonly isRecent: boolean;
+  /** For how long the next reading has been overdue. Counted in ticks, so that no jump of a local clock adds to it. */
+  readonly overdueMs?: number;
 }
 
 /** Skew from the majority's clock up to which the local clock is used uncorrected. Allows for readings a second old. */
@@ -86,7 +88,8 @@ export class MajorityClock {
     const roundTripMs = ({ requestedMs, heardMs }: ReportedClock): number =>
       Math.min(heardMs - requestedMs, ROUND_TRIP_MS_MAX);
     // A recent reading is not extrapolated to now, because the local monotonic clock may jump.
-    const shownMs = ({ wallMs, heardMs, isRecent }: ReportedClock): number => wallMs + (isRecent ? 0 : nowMs - heardMs);
+    const shownMs = ({ wallMs, heardMs, isRecent, overdueMs = 0 }: ReportedClock): number =>
+      wallMs + (isRecent ? overdueMs : nowMs - heardMs);
     const earliest = readings.map(shownMs).sort((a, b) => b - a);
     const latest = readings.map((clock) => shownMs(clock) + roundTripMs(clock)).sort((a, b) => b - a);
     this.#expiryCorrection = {

@@ -73,7 +73,7 @@ const REDIAL_MS_MAX = 1000;
 /** A dial or handshake that takes longer is given up. */
 const CONNECT_AND_HANDSHAKE_TIMEOUT_MS = 3000;
 /** The peer is pinged for its clock at this interval, even when the link is busy. */
-const PEER_CLOCK_POLL_INTERVAL_MS = 1000;
+export const PEER_CLOCK_POLL_INTERVAL_MS = 1000;
 /** Body size of a `ping` between nodes. The request has zeros, and the answer has the peer's clock. */
 const PING_BYTES = 8;
 const NO_BODY: Uint8Array = new Uint8Array(0);

@@ -118,6 +118,14 @@ export const UPKEEP_MUTANTS: readonly Mutant[] = [
     replace: 'compareStamps(left.counter, left.node, right.counter, right.node) < 0',
   },
   {
+    name: 'overdue-readings-stand-still',
+    why: 'Values expire late while the readings of reachable clocks are overdue.',
+    file: 'dist/src/cluster/links/majority-clock.js',
+    find: 'isRecent ? overdueMs :',
+    replace: 'isRecent ? 0 :',
+    workload: 'atomic-clocks',
+  },
+  {
     name: 'over-by-one-of-two-clocks',
     why: 'Where only two nodes reach each other, values expire by the clock that is ahead.',
     file: 'dist/src/cluster/links/majority-clock.js',

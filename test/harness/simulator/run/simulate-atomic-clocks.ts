@@ -22,10 +22,11 @@ const READS: readonly (readonly [Words, string])[] = [
 
 /**
  * Wrong clocks around the expiry of a key in an atomic database. A key that was read as expired stays so when the clocks
- * go back, and one wrong clock of two expires no key. Random faults hardly ever hit those moments.
+ * go back, and one wrong clock of two expires no key. Right clocks expire a key in time, however old their readings of
+ * each other are. Random faults hardly ever hit those moments.
  */
 export function simulateAtomicClocks(options: SimulateOptions): Promise<RunReport> {
-  return new Run(options.seed).play(options, 'atomic-clocks', FIELD_INCIDENTS + READS.length + 1);
+  return new Run(options.seed).play(options, 'atomic-clocks', FIELD_INCIDENTS + READS.length + 2);
 }
 
 class Run extends ClientRun {
@@ -48,6 +49,7 @@ class Run extends ClientRun {
   protected async incident(): Promise<void> {
     const number = this.#database++ - 15 - FIELD_INCIDENTS;
     if (number < 0) return this.#turnClocksBackOnField();
+    if (number === READS.length) return this.#withholdReadings();
     const read = READS.at(number);
     await this.#expect(this.#cluster.names, ['SET', 'lasting', 'v'], '+OK\r\n');
     await (read === undefined ? this.#splitClocks() : this.#turnClocksBack(...read));
@@ -73,6 +75,29 @@ class Run extends ClientRun {
     for (const name of names) this.world.jumpWallClock(name, -1000);
     await this.#expect(names, ['HLEN', 'hash'], ':1\r\n');
     for (const name of names) this.world.jumpWallClock(name, 1000);
+  }
+
+  /** The nodes reach each other, but get no new readings of their clocks, as if those waited behind other messages. */
+  async #withholdReadings(): Promise<void> {
+    const { names } = this.#cluster;
+    this.begin('clocks-unread', 'at all nodes');
+    await this.pass(NOTICE_MS);
+    const links = names.flatMap(
+      (name) => this.#cluster.node(name).membership?.links.flatMap((link) => link ?? []) ?? [],
+    );
+    for (const link of links) {
+      const { clock, onPingReply } = link;
+      link.onPingReply = (...reply) => {
+        onPingReply.apply(link, reply);
+        link.clock = clock;
+      };
+    }
+    await this.#expect(names, ['SET', 'brief', 'v', 'PX', `${2 * NOTICE_MS}`], '+OK\r\n');
+    await this.pass(2 * NOTICE_MS - 100);
+    await this.#expect(names, ['EXISTS', 'brief'], ':1\r\n');
+    await this.pass(110);
+    await this.#expect(names, ['EXISTS', 'brief'], ':0\r\n');
+    for (const link of links) Reflect.deleteProperty(link, 'onPingReply');
   }
 
   async #splitClocks(): Promise<void> {
