@@ -182,7 +182,7 @@ export class PeerRecordAppender {
     if (heldSerial && run.source === 'transfer') this.#serial.mergePeerPaxosState(run, at, hash, true);
     else {
       onRefused(recordLsnLow(view, at), heldCounter, heldNode, heldSerial);
-      if (heldSerial) this.#serial.onNonPaxosWriteRefused(run, at, hash);
+      if (heldSerial) this.#serial.onNonPaxosWriteRefused(run, at, hash, run.source === 'relay');
     }
     return false;
   }

@@ -108,7 +108,7 @@ test('a key is marked for catch-up only while a local Paxos promise blocks a new
   t.is(lagging.size, 0, 'what is older is no news');
 });
 
-test('refusing a newer non-Paxos write marks a key for catch-up only if it has a promise but nothing accepted', (t) => {
+test('refusing a newer non-Paxos write marks a key for catch-up if it has only a promise, but not if it has a lasting value', (t) => {
   const [from, to] = [new StorageWorld(16, ONE), new StorageWorld(17, ONE)];
   const { lagging } = to.store;
   from.set('k', 'newer', 900, 2);
@@ -123,6 +123,23 @@ test('refusing a newer non-Paxos write marks a key for catch-up only if it has a
   );
   ship(to, from);
   t.is(from.store.lagging.size, 0);
+});
+
+test('a relayed plain write above the ballot marks a key whose state the other replicas may have purged', (t) => {
+  const [from, to] = [new StorageWorld(18, ONE), new StorageWorld(19, ONE)];
+  const deletion = { ...proposalOf(first, ''), content: SerialContent.tombstone };
+  const states = { deleted: deletion, expiring: { ...proposalOf(first, 'serial'), expiresAtMs: 1 }, older: deletion };
+  for (const [key, state] of Object.entries(states)) {
+    from.set(key, 'plain', key === 'older' ? 7 : 900, 2);
+    keepState(to, key, acceptProposal(readState(to, key), state));
+  }
+  ship(from, to, 'stream');
+  t.is(to.store.lagging.size, 0);
+  ship(from, to);
+  t.deepEqual(
+    [...to.store.lagging.all()].map(({ key }) => Buffer.from(key).toString()),
+    ['deleted', 'expiring'],
+  );
 });
 
 test('a joining replica stores a transferred Paxos state below its promise, but only an Accept counts as its vote', (t) => {

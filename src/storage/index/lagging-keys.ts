@@ -18,8 +18,8 @@ export interface LaggingKey {
   readonly key: Uint8Array;
   readonly hash: number;
   /**
-   * Identifies the newer state that was refused. If the key has only a Paxos promise, a placeholder for the Accept
-   * that never arrived.
+   * Identifies the newer state that was refused. If the key has only a Paxos promise, or a state that the other
+   * replicas have purged, a placeholder for the Accept that would end that.
    */
   readonly refused: VersionIdentity;
 }

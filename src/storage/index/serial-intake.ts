@@ -17,6 +17,7 @@ import {
   kindOf,
   namespaceOf,
   RECORD_HEADER_BYTES,
+  recordCounter,
   recordKeyLength,
   recordKindLength,
 } from '../../model/record.js';
@@ -165,13 +166,20 @@ export class IncomingPaxosStates {
   }
 
   /**
-   * Call when a plain (non-Paxos) write was refused because its key is managed by Paxos. If the key has only a promise
-   * and nothing accepted, notes it as lagging behind the other replicas.
+   * Call when a plain (non-Paxos) write was refused because its key is managed by Paxos. Notes the key as lagging if
+   * it has only a promise, or if the other replicas may have purged its deletion or expiring value.
    */
-  onNonPaxosWriteRefused(records: Records, at: number, hash: number): void {
+  onNonPaxosWriteRefused(records: Records, at: number, hash: number, isRelayed: boolean): void {
     const { key } = namespaceAndKeyAt(records, at);
     const own = this.#readLocalState(Namespace.key, hash, key);
     if (own.accepted.counter === 0) this.#markLaggingIfNewer(Namespace.key, hash, key, own, stateAt(records, at));
+    else if (isRelayed && (own.content !== SerialContent.value || own.expiresAtMs !== 0)) {
+      // A plain version above the ballot may follow a purge that this replica has missed. No later purge is agreed
+      // while the replicas differ, so it takes a round.
+      const counter = recordCounter(records.view, at);
+      const awaited = { ...FRESH_SERIAL_STATE, accepted: { ...FRESH_SERIAL_STATE.accepted, counter } };
+      if (isNewer(awaited, own)) this.lagging.markLagging(Namespace.key, key, hash, awaited);
+    }
   }
 
   /**

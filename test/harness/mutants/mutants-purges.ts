@@ -34,6 +34,14 @@ export const PURGE_MUTANTS: readonly Mutant[] = [
     replace: 'markIdsForgottenUpTo() { const forgotten = 0;',
   },
   {
+    name: 'missed-purge-never-settled',
+    why: 'A replica that has missed the purge of a serial key refuses its later plain versions for ever.',
+    workload: 'counterexamples',
+    file: 'dist/src/storage/index/serial-intake.js',
+    find: 'isNewer(awaited, own)',
+    replace: 'false',
+  },
+  {
     name: 'purged-state-adopted',
     why: 'A round starts from a state that one of its acceptors has purged.',
     workload: 'counterexamples',

@@ -34,7 +34,11 @@ const KEPT: Readonly<Record<string, readonly number[]>> = {
   // In 999000986 a backup lacked a key: compaction had dropped its old version, and the new one was not synced.
   // In 999001360 the scrub found a flipped bit amid the last checks, which ended the node that they asked.
   // In 999110992 operations of format 4 circled between two replicas, and then waited for their own earlier hops.
+  // In 999500998 a replica missed a purge, and refused the key's next plain write for ever, which blocked further purges.
+  // In 999502271 overdue readings of the peers' clocks held a right clock back, so that values expired late.
   any: [
+    999502271,
+    999500998,
     999110992,
     999001360,
     999000986,

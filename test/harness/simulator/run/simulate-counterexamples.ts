@@ -106,6 +106,20 @@ const COUNTEREXAMPLES: Readonly<Record<string, (seed: number) => void>> = {
     deepStrictEqual(stage.read(b).value, 'plain');
   },
 
+  'a replica that has missed a purge gets the plain write that follows it': (seed) => {
+    const stage = new SerialStage(seed, { hasAntiEntropy: true });
+    const [a, , c] = stage.replicas;
+    setAndDelete(stage, a);
+    stage.store(c).partitionVersions.purge = () => undefined;
+    ok(stage.purgeFor(200), 'the deletion is purged');
+    const resume = stage.stall(a, c);
+    deepStrictEqual(stage.replyTo(stage.set(a, 'plain')).error, undefined);
+    resume();
+    stage.restart(c);
+    stage.allowSettling(c);
+    stage.until('the replica has the write', () => Buffer.from(stage.stateAt(c).value).toString() === 'plain');
+  },
+
   'a deletion stays while a plain write that it replaced gathers its quorum': (seed) => {
     const stage = new SerialStage(seed, { purgeAgeMs: 400 });
     const [a, b, c] = stage.replicas;

@@ -163,6 +163,11 @@ export class SerialStage {
     return watermark() > before;
   }
 
+  /** Lets a replica settle the keys on which it lags. */
+  allowSettling(name: string): void {
+    Reflect.deleteProperty(this.store(name).lagging, 'all');
+  }
+
   #quieten(name: string): void {
     const { antiEntropy } = this.replication(name);
     this.cluster.node(name).reconfigurer?.stop();
