@@ -36,7 +36,9 @@ const KEPT: Readonly<Record<string, readonly number[]>> = {
   // In 999110992 operations of format 4 circled between two replicas, and then waited for their own earlier hops.
   // In 999500998 a replica missed a purge, and refused the key's next plain write for ever, which blocked further purges.
   // In 999502271 overdue readings of the peers' clocks held a right clock back, so that values expired late.
+  // In 999600348 a cache was handed over amid the check of its hottest key, and the heir knew no times of use.
   any: [
+    999600348,
     999502271,
     999500998,
     999110992,

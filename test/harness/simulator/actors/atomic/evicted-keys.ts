@@ -53,13 +53,25 @@ export class EvictedKeys extends Incidents {
 
   async judge(): Promise<void> {
     while (!this.#setPolicies()) await this.pause(200);
+    const release = this.#holdProposers();
     await this.pause(1000);
     await Promise.all([23, 24].map((database) => this.#judgeCache(this.useDatabase(database))));
+    release();
     const check = async ({ database, key }: { database: number; key: string }): Promise<void> => {
       if ((await this.readAtEnd(['MGET', key], database))[0] !== 'v')
         this.context.broken.add(`it was evicted under ${POLICIES.get(database)}`, key);
     };
     await Promise.all(this.#protected.map(check));
+  }
+
+  /** Only a proposer knows when its keys were used, so none hands a database over until the returned function is called. */
+  #holdProposers(): () => void {
+    const { cluster } = this.context;
+    const all = cluster.members.flatMap((name) => cluster.node(name).replication?.serial.spreader.handOvers ?? []);
+    for (const handOvers of all) handOvers.begin = () => {};
+    return () => {
+      for (const handOvers of all) Reflect.deleteProperty(handOvers, 'begin');
+    };
   }
 
   async #judgeCache(database: number): Promise<void> {
