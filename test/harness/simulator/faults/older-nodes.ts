@@ -21,10 +21,10 @@ export interface FormatLimits {
   readonly hasProcesses: boolean;
 }
 
-const UPGRADE_SHARE = 0.2;
-const OLDER_FORMAT_SHARE = 0.15;
+const UPGRADE_SHARE = 0.12;
+const OLDER_FORMAT_SHARE = 0.06;
 /** The formats to begin in. The last release's has most weight. */
-const OLDER_FORMATS: readonly number[] = [1, 1, 2, 3, 3, 4, 4, 4];
+const OLDER_FORMATS: readonly number[] = [1, 2, 3, 4, 5, 5, 5];
 const OLDER_NODE_SHARE = 0.5;
 
 const RELEASE_0_1: number = 511 | Feature.change;
@@ -38,6 +38,7 @@ const FEATURES: Readonly<Record<number, readonly number[]>> = {
   2: [BEFORE_COLLECTIONS],
   3: [RELEASE_0_3],
   4: [RELEASE_0_3],
+  5: [RELEASE_0_3],
 };
 
 export function drawFormats({ formatMin, isMixed }: FormatLimits, random: SimRandom): Formats {

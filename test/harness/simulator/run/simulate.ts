@@ -1,6 +1,6 @@
 import { formatOf, type ServerPart } from '@memdb/protocol';
 import { REPLAY_FUEL_MAX } from '../../../../src/collections/open-collections.js';
-import { FORMAT_FIRST, FORMAT_HIGHEST } from '../../../../src/model/cluster-format.js';
+import { FORMAT_FIRST, FORMAT_HIGHEST, FORMAT_WHOLE_REDIS } from '../../../../src/model/cluster-format.js';
 import { testUuid } from '../../support/test-keys.js';
 import { CounterLoad } from '../actors/counter-load.js';
 import { Mover } from '../actors/mover.js';
@@ -467,7 +467,7 @@ class Run {
     this.#isUpgradedAmidLoad = this.#formats.upgrades && this.#format === FORMAT_HIGHEST;
     this.faults.heal();
     // Below format 4 a proposer cannot tell the others to wait, so a slow thread is a fault, and heals with the rest.
-    this.#cluster.hasSlowThreads = this.#formats.upgrades || this.#format === FORMAT_HIGHEST;
+    this.#cluster.hasSlowThreads = this.#formats.upgrades || this.#format > FORMAT_WHOLE_REDIS;
     await world.play(world.nowMs + CALM_MS);
     const moreMax = world.network.zones === undefined ? CALM_MORE_MAX : CALM_MORE_IN_ZONES_MAX;
     // A load begins nothing in its silences.
