@@ -55,6 +55,8 @@ const FIRST_FORMATS = {
   databaseLimits: 5,
   /** A node announces its port for clients of Redis Cluster. */
   shardPorts: 5,
+  /** Two nodes prove another access key on an open connection. It is enough that both offer this format. */
+  rekeying: 6,
 } as const;
 
 export type Capabilities = Readonly<Record<keyof typeof FIRST_FORMATS, boolean>>;

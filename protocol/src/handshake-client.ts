@@ -79,6 +79,8 @@ type ClientState =
  * const step = handshake.onFrame(bytes, view, start, end, out);  // and send `out` after each call
  */
 export class ClientHandshake {
+  /** The hash of `hello` and `welcome`, which no other connection has. Empty until both are known. */
+  transcript: Uint8Array = new Uint8Array(0);
   readonly #options: ClientHandshakeOptions;
   #state: ClientState = { kind: 'new' };
 
@@ -170,8 +172,8 @@ export class ClientHandshake {
     if (shared === undefined) {
       return this.#fail(out, new MemDbError('authentication-failed', 'The other side sent a public key of low order.'));
     }
-    const transcript = transcriptHash(hello, body.subarray(0, WELCOME_BYTES_WITHOUT_PROOF));
-    const proofs = handshakeProofs(secret, shared, transcript);
+    this.transcript = transcriptHash(hello, body.subarray(0, WELCOME_BYTES_WITHOUT_PROOF));
+    const proofs = handshakeProofs(secret, shared, this.transcript);
     if (!sameProof(proofs.server, proof)) {
       return this.#fail(
         out,

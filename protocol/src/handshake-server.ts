@@ -92,6 +92,8 @@ const AUTHENTICATION_FAILED = 'Authentication failed. Check the key id, the secr
  * sends `out` and closes the connection.
  */
 export class ServerHandshake {
+  /** The hash of `hello` and `welcome`, which no other connection has. Empty until both are known. */
+  transcript: Uint8Array = new Uint8Array(0);
   readonly #options: ServerHandshakeOptions;
   #state: ServerState = { kind: 'awaiting-hello' };
 
@@ -203,7 +205,8 @@ export class ServerHandshake {
       publicKey: pair.publicKey,
       nonce,
     });
-    const proofs = handshakeProofs(secret, shared, transcriptHash(helloBody, welcome));
+    this.transcript = transcriptHash(helloBody, welcome);
+    const proofs = handshakeProofs(secret, shared, this.transcript);
     this.#state = {
       kind: 'awaiting-proof',
       proof: proofs.client,

@@ -92,6 +92,7 @@ export const Opcode = {
   proof: 0x72,
   ready: 0x73,
   goodbye: 0x74,
+  rekey: 0x75,
 } as const;
 export type Opcode = (typeof Opcode)[keyof typeof Opcode];
 

@@ -177,3 +177,6 @@ export const REDIS_READ_BYTES: number = 16 * 1024;
 
 /** A question about a part of a value of this length neither copies it nor checks it whole. */
 export const LONG_VALUE_BYTES: number = 16 * 1024;
+
+/** How long a connection between nodes stays open after its access key was removed, so that they can prove another. */
+export const PEER_KEY_REVOCATION_GRACE_MS = 3000;

@@ -34,6 +34,7 @@ export type HandlerComponent =
   | 'epochs'
   | 'transfers'
   | 'gossip'
+  | 'link-key'
   | 'session';
 
 export interface Operation {
@@ -136,6 +137,7 @@ const OPERATION_ROWS: Readonly<Record<keyof typeof Opcode, OperationTableRow>> =
   gossipRelay: ['node', 'gossip'],
   gossipExchange: ['node', 'gossip'],
   introduce: ['node', 'gossip'],
+  rekey: ['node', 'link-key'],
 
   message: ['nobody', 'messages'],
   heartbeat: ['nobody', 'session'],

@@ -7,8 +7,6 @@ import type {
 import { FEATURES_KNOWN, Feature, parseUuid, Role, roleName } from '@memdb/protocol';
 import { featuresOfFormat, formatOfFeatures } from '@memdb/protocol/internal';
 import { formatRefusal } from '../cluster/epochs/formats.js';
-import type { PeerLink } from '../cluster/links/peer-link.js';
-import { isSameSecret } from '../model/same-secret.js';
 import { formatAddress } from '../ports/address.js';
 import type { Identity } from './identity.js';
 import { highestAllowedFormatVersion, type NodeKeys, type NodeOptions } from './options.js';
@@ -31,26 +29,6 @@ export function outgoingHandshakeOptions(
     advertisedAddress: formatAddress(node.address),
     ...commonHandshakeOptions(node, identity, options),
   };
-}
-
-/** Pause between redials of peer links after a key rotation, so that one link is up again before the next goes down. */
-const REDIAL_PAUSE_MS = 200;
-/**
- * Limit on the total of all pauses between redials, so that they finish before peers close links with a removed key.
- */
-const REDIAL_PAUSES_TOTAL_MS_MAX = 2000;
-
-/** Redials the links whose authentication key was removed, one at a time, so that the node keeps its quorum. */
-export function redialWithCurrentKey(links: ReadonlySet<PeerLink>, options: NodeOptions): void {
-  const link = [...links].find(({ state, lastHandshakeOptions }) => {
-    if (lastHandshakeOptions === undefined || (state.kind !== 'up' && state.kind !== 'handshaking')) return false;
-    return !isSameSecret(options.keys.secret('node', lastHandshakeOptions.keyId), lastHandshakeOptions.secret);
-  });
-  if (link === undefined) return;
-  link.reset('its key was removed');
-  options.timers.start(Math.min(REDIAL_PAUSE_MS, REDIAL_PAUSES_TOTAL_MS_MAX / links.size), () =>
-    redialWithCurrentKey(links, options),
-  );
 }
 
 /** Handshake options for accepting a connection from a node or client. */

@@ -26,13 +26,9 @@ import { registerDatabaseGauges } from './database-reports.js';
 import { describeDeparture } from './departure.js';
 import { drainNode, SHUTTING_DOWN_ERROR } from './drain.js';
 import { EffectiveSettings } from './effective-settings.js';
-import {
-  incomingHandshakeOptions,
-  outgoingHandshakeOptions,
-  reasonToRefusePeer,
-  redialWithCurrentKey,
-} from './handshakes.js';
+import { incomingHandshakeOptions, outgoingHandshakeOptions, reasonToRefusePeer } from './handshakes.js';
 import { estimateClusterKeyspace, type KeyCounts } from './key-counts.js';
+import { KeyRotation } from './key-rotation.js';
 import { ListenFailure } from './listen-failure.js';
 import { highestAllowedFormatVersion, type NodeConfig, type NodeOptions } from './options.js';
 import { type NodeComponents, recoverComponents } from './recovery.js';
@@ -64,6 +60,7 @@ export class Node {
   readonly #turn: Turn;
   /** All outgoing connections: to members, seed nodes, and the initial members of a new cluster. */
   readonly #openLinks: Set<PeerLink> = new Set();
+  readonly #keyRotation: KeyRotation;
   #phase: Phase = 'new';
   /** The store, the Lamport clock and other local components; undefined until the data directory is recovered. */
   #components: NodeComponents | undefined;
@@ -90,6 +87,7 @@ export class Node {
 
   constructor(options: NodeOptions) {
     this.#options = options;
+    this.#keyRotation = new KeyRotation(this.#openLinks, options);
     this.#settings = new EffectiveSettings(options);
     this.#clock = new MajorityClock(options.clock);
     this.#turn = new Turn(options.timers, {
@@ -225,7 +223,7 @@ export class Node {
 
   /** Applies the authentication keys and the limits of a reloaded configuration. Other sections need a restart. */
   reloadKeysAndLimits({ limits }: NodeConfig): void {
-    redialWithCurrentKey(this.#openLinks, this.#options);
+    this.#keyRotation.onKeysReloaded();
     this.#settings.reload(limits);
   }
 

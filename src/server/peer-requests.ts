@@ -166,6 +166,13 @@ export class PeerRequests {
           new BodyReader('vitals', bytes, view, body, end),
         );
         return;
+      case 'link-key': {
+        const proof = session.rekey(new BodyReader('rekey', bytes, view, body, end));
+        if (proof === undefined) return;
+        session.inflight++;
+        replies.body(session, opcode, 0, correlation, proof);
+        return;
+      }
       case 'maintenance':
         this.#options.maintenance()?.onRebid(decodeSerialRead(bytes, view, body, end));
         return;

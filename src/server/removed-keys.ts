@@ -1,5 +1,5 @@
 import { Role, roleName, type ServerHandshakeOptions } from '@memdb/protocol';
-import { GOODBYE_WAIT_MS } from '../model/limits.js';
+import { GOODBYE_WAIT_MS, PEER_KEY_REVOCATION_GRACE_MS } from '../model/limits.js';
 import { isSameSecret } from '../model/same-secret.js';
 import type { Telemetry } from '../ports/telemetry.js';
 import { type Replies, type ReplyError, refusal } from '../requests/replies.js';
@@ -13,12 +13,6 @@ export const AUTH_KEY_REMOVED: ReplyError = refusal(
   'shutting-down',
   "the key of this connection was removed from the node's keys file, or changed; connect with a current key",
 );
-
-/**
- * How long a peer node's connection stays open after its authentication key was removed. This lets the peer redial its
- * links one at a time; closing them all at once would cost it its quorum for a moment in every key rotation.
- */
-const PEER_KEY_REVOCATION_GRACE_MS = 3000;
 
 /** Closes the connections whose authentication key was removed from the keys file, or got a new secret or role. */
 export class RevokedKeySweeper {
@@ -34,16 +28,20 @@ export class RevokedKeySweeper {
 
   sweep(sessions: Iterable<Session>, { keys, isOfOtherRole }: ServerHandshakeOptions, nowMs: number): void {
     for (const session of sessions) {
-      const { state, secret } = session;
+      const { state, keyId, secret } = session;
       if (state.kind !== 'open') continue;
-      const { role, keyId } = state.peer;
+      const { role } = state.peer;
+      const current = isOfOtherRole?.(role, keyId) === true ? undefined : keys(role, keyId);
+      if (!session.isRefused && isSameSecret(current, secret)) {
+        // A node may have changed to a current key since the last sweep.
+        this.#closesAtMs.delete(session);
+        continue;
+      }
       const closesAtMs = this.#closesAtMs.get(session);
       if (closesAtMs !== undefined) {
         if (nowMs >= closesAtMs) session.close('debug', 'session-ended', 'its key was removed');
         continue;
       }
-      const current = isOfOtherRole?.(role, keyId) === true ? undefined : keys(role, keyId);
-      if (isSameSecret(current, secret)) continue;
       const fields = { session: session.id, remote: session.remote, key: keyId, role: roleName(role) };
       this.#telemetry.log('info', 'key-removed', fields);
       this.#closesAtMs.set(session, nowMs + (role === Role.node ? PEER_KEY_REVOCATION_GRACE_MS : GOODBYE_WAIT_MS));

@@ -1,5 +1,6 @@
 import type { ErrorCodeName, ServerHandshakeOptions, ServerHandshakeResult } from '@memdb/protocol';
 import {
+  type BodyReader,
   beginsTls,
   Feature,
   FrameReader,
@@ -15,6 +16,7 @@ import {
   tlsUnknownFrame,
   VALUE_BYTES_HARD_MAX,
 } from '@memdb/protocol';
+import { acceptKeyOffer } from '../cluster/links/link-key.js';
 import { SESSION_OUTPUT_PAUSE_BYTES } from '../model/limits.js';
 import type { Rights } from '../model/rights.js';
 import type { LogLevel, Telemetry } from '../ports/telemetry.js';
@@ -101,7 +103,8 @@ export class Session implements ConnectionHandler, ReplyTarget {
   readonly trace: undefined = undefined;
   /** The replication stream that a peer node sends over this connection; undefined for clients. */
   stream: IncomingStream | undefined;
-  /** The shared secret with which the other side has to authenticate in the handshake. */
+  /** The id and the secret of the access key that authenticates the other side. */
+  keyId = '';
   secret: Uint8Array | undefined;
   rights: Rights | undefined = undefined;
   /** Set once the connection's authentication key was removed; all further requests are refused. */
@@ -128,6 +131,8 @@ export class Session implements ConnectionHandler, ReplyTarget {
    * between frames.
    */
   #keepAliveIntervalStartMs = 0;
+  /** The hash of the handshake, if the other side is a node. */
+  #transcript: Uint8Array | undefined;
   readonly #connection: Connection;
   readonly #context: SessionContext;
   readonly #reader: FrameReader;
@@ -140,6 +145,7 @@ export class Session implements ConnectionHandler, ReplyTarget {
     const handshake = new ServerHandshake({
       ...options,
       keys: (role, keyId) => {
+        this.keyId = keyId;
         this.secret = options.keys(role, keyId);
         return this.secret;
       },
@@ -154,6 +160,16 @@ export class Session implements ConnectionHandler, ReplyTarget {
       onFrameTooLarge: (view, start, frameBytes) => this.#onFrameTooLarge(view, start, frameBytes),
       skipFrameBytesMax: SKIPPED_FRAME_BYTES_MAX,
     });
+  }
+
+  /** Changes to the access key that a peer's `rekey` proves, and returns the reply; undefined if it proves none. */
+  rekey(request: BodyReader): Uint8Array | undefined {
+    const { keys } = this.#context.handshake();
+    const accepted = this.#transcript && acceptKeyOffer(request, this.#transcript, (id) => keys(Role.node, id));
+    if (accepted === undefined) return undefined;
+    this.keyId = accepted.key.id;
+    this.secret = accepted.key.secret;
+    return accepted.reply;
   }
 
   get state(): SessionState {
@@ -387,6 +403,7 @@ export class Session implements ConnectionHandler, ReplyTarget {
       case 'done':
         this.#reader.setMaxFrameBytes(this.#context.maxFrameBytes(step.result.role));
         this.#state = { kind: 'open', peer: step.result };
+        if (step.result.role === Role.node) this.#transcript = handshake.transcript;
         this.features = step.result.features;
         this.#context.onOpen(this, step.result);
         return;

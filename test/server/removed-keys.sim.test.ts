@@ -2,6 +2,7 @@ import { Role } from '@memdb/protocol';
 import test from 'ava';
 import { KeyRing, type SharedKey } from '../../src/config/key-ring.js';
 import { BareClient, type BareReply, LEVEL } from '../harness/simulator/actors/bare-client.js';
+import { simulateKeyRotations } from '../harness/simulator/run/simulate-key-rotations.js';
 import { SIM_PORT, SimCluster } from '../harness/simulator/world/sim-cluster.js';
 import { SimSession } from '../harness/simulator/world/sim-session.js';
 import { SimWorld } from '../harness/simulator/world/sim-world.js';
@@ -13,11 +14,11 @@ const OPS: SharedKey = { ...TEST_KEYS.admin, role: 'admin' };
 const OTHER_SECRET = new Uint8Array(32).fill(9);
 const NEW_PEERS: SharedKey = { id: 'new-peers', role: 'node', secret: OTHER_SECRET };
 
-function running(nodes: number, seed: number) {
+function running(nodes: number, seed: number, formats: ReadonlyMap<string, number> = new Map()) {
   const world = new SimWorld(seed);
   const rings = new Map<string, KeyRing>();
   const keysOf = (name: string): KeyRing => rings.set(name, rings.get(name) ?? testKeyRing()).get(name) as KeyRing;
-  const cluster = new SimCluster(world, { nodes, keysOf });
+  const cluster = new SimCluster(world, { nodes, keysOf, formats });
   cluster.start();
   cluster.awaitReady();
   /** Replaces the key rings and reloads. The secrets are copied, as they are when the file is read again. */
@@ -67,8 +68,8 @@ for (const [what, change] of Object.entries(CHANGES)) {
   });
 }
 
-test('rotating the authentication key between nodes fails no write, and leaves no connection with the old key', (t) => {
-  const { cluster, writeKeys, pass } = running(3, 2);
+test('rotating the node key beside a node of an older format fails no write, and leaves no connection with the old key', (t) => {
+  const { cluster, writeKeys, pass } = running(3, 2, new Map([['n3', 5]]));
   const session = new SimSession(cluster);
   const clients = cluster.names.map((name) => session.to(name));
   const outcomes: string[] = [];
@@ -88,10 +89,13 @@ test('rotating the authentication key between nodes fails no write, and leaves n
   pass(2500);
   t.deepEqual([outcomes.length, [...new Set(outcomes)]], [sent, ['ok']]);
   for (const name of cluster.names) {
-    const states = [...(cluster.node(name).server?.sessions ?? [])].map(({ state }) => state);
-    const keys = states.flatMap((state) => (state.kind === 'open' ? [state.peer.keyId] : []));
+    const keys = [...(cluster.node(name).server?.sessions ?? [])].map(({ keyId }) => keyId);
     t.deepEqual([...new Set(keys)].sort(), [APP.id, NEW_PEERS.id]);
   }
+});
+
+test('rotating the node key ends no link, between distant zones and while a node is down', async (t) => {
+  for (const seed of [1, 2, 3]) t.deepEqual((await simulateKeyRotations({ seed })).broken, []);
 });
 
 test('a node whose only authentication key was removed can neither query its peers nor receive their writes', (t) => {

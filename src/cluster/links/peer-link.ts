@@ -5,6 +5,7 @@ import {
   FrameReader,
   flushTo,
   frameCounter,
+  frameOpcode,
   HANDSHAKE_FRAME_BYTES_MAX,
   MemDbError,
   Opcode,
@@ -23,6 +24,7 @@ import type { Counter, Telemetry } from '../../ports/telemetry.js';
 import type { Timer, Timers } from '../../ports/timers.js';
 import type { Address, Connection, ConnectionHandler, Transport } from '../../ports/transport.js';
 import type { Turn } from '../../ports/turn.js';
+import { LinkKey } from './link-key.js';
 import type { ReportedClock } from './majority-clock.js';
 
 export type LinkState =
@@ -106,8 +108,8 @@ export class PeerLink implements ConnectionHandler {
    * (docs/design/membership.md#fencing-earlier-processes).
    */
   generation = 0;
-  /** The options that this node used in the last handshake. */
-  lastHandshakeOptions: ClientHandshakeOptions | undefined;
+  /** The access key of the connection; undefined while there is none. */
+  key: LinkKey | undefined;
   #state: LinkState = { kind: 'closed' };
   readonly #resolveAddress: () => Address;
   #address: Address | undefined;
@@ -299,8 +301,9 @@ export class PeerLink implements ConnectionHandler {
   onOpen(): void {
     if (this.#state.kind !== 'dialing') return;
     this.#state = { kind: 'handshaking' };
-    this.lastHandshakeOptions = this.#context.handshake();
-    this.#handshake = new ClientHandshake(this.lastHandshakeOptions);
+    const options = this.#context.handshake();
+    this.#handshake = new ClientHandshake(options);
+    this.key = new LinkKey({ id: options.keyId, secret: options.secret }, this.#handshake);
     this.#reader = new FrameReader({
       maxFrameBytes: HANDSHAKE_FRAME_BYTES_MAX,
       onFrame: (bytes, view, start, end) => this.#onFrame(bytes, view, start, end),
@@ -327,6 +330,7 @@ export class PeerLink implements ConnectionHandler {
     if (this.clock !== undefined) this.clock = { ...this.clock, isRecent: false };
     this.#connection = undefined;
     this.#reader = undefined;
+    this.key = undefined;
     this.out.clear();
     const previous = this.#state;
     if (previous.kind === 'closed') return;
@@ -351,7 +355,8 @@ export class PeerLink implements ConnectionHandler {
   #onFrame(bytes: Uint8Array, view: DataView, start: number, end: number): void {
     if (this.#state.kind === 'up') {
       this.#context.lamport.observe(frameCounter(view, start));
-      this.#events.onFrame(this, bytes, view, start, end);
+      if (frameOpcode(view, start) === Opcode.rekey) this.key?.onReply(bytes.subarray(start + FRAME_HEADER_BYTES, end));
+      else this.#events.onFrame(this, bytes, view, start, end);
       return;
     }
     if (this.#state.kind !== 'handshaking' || this.#handshake === undefined) return;

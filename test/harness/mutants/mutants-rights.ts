@@ -82,7 +82,25 @@ const PLANTED_IN_RANGES: readonly Mutant[] = [
   },
 ];
 
+const PLANTED_IN_ROTATIONS: readonly Mutant[] = [
+  {
+    name: 'rekey-reply-is-ignored',
+    why: 'The dialing node ends a link for its old key, although the peer has proved the new one.',
+    file: 'dist/src/cluster/links/link-key.js',
+    find: 'this.#offered = key;',
+    replace: '',
+  },
+  {
+    name: 'rekeyed-session-keeps-its-deadline',
+    why: 'A connection that has changed its key within the grace gets none in the next rotation.',
+    file: 'dist/src/server/removed-keys.js',
+    find: 'this.#closesAtMs.delete(session);',
+    replace: '',
+  },
+];
+
 export const RIGHTS_MUTANTS: readonly Mutant[] = [
   ...PLANTED.map((mutant) => ({ ...mutant, workload: 'rights' })),
   ...PLANTED_IN_RANGES.map((mutant) => ({ ...mutant, workload: 'ranges' })),
+  ...PLANTED_IN_ROTATIONS.map((mutant) => ({ ...mutant, workload: 'key-rotations' })),
 ];

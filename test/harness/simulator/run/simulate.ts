@@ -31,6 +31,7 @@ import { WatermarkWatch } from '../checks/watermark-watch.js';
 import { BitRot } from '../faults/bit-rot.js';
 import { FaultPlan } from '../faults/fault-plan.js';
 import { LateEpochs } from '../faults/late-epochs.js';
+import { NodeKeyFiles } from '../faults/node-key-files.js';
 import { drawFormats, type FormatLimits, type Formats, OlderNodes } from '../faults/older-nodes.js';
 import { SimCluster } from '../world/sim-cluster.js';
 import { SimWorld } from '../world/sim-world.js';
@@ -53,6 +54,7 @@ import { simulateHalfFailures } from './simulate-half-failures.js';
 import { simulateHedges } from './simulate-hedges.js';
 import { simulateInspection } from './simulate-inspection.js';
 import { simulateJoins } from './simulate-joins.js';
+import { simulateKeyRotations } from './simulate-key-rotations.js';
 import { simulateMemory } from './simulate-memory.js';
 import { simulateObsoleteRequests } from './simulate-obsolete-requests.js';
 import { simulateOverload } from './simulate-overload.js';
@@ -155,6 +157,7 @@ export const SCENARIOS: ReadonlyMap<string, Simulation> = new Map<string, Simula
   ['half-failures', simulateHalfFailures],
   ['spreading', simulateSpreading],
   ['hedges', simulateHedges],
+  ['key-rotations', simulateKeyRotations],
   ['resets', simulateResets],
   ['reconnects', simulateReconnects],
   ['pipelines', simulatePipelines],
@@ -247,6 +250,7 @@ class Run {
   readonly #epochMs: number;
   readonly #mover: Mover | undefined;
   readonly #late: LateEpochs;
+  readonly #keyFiles = new NodeKeyFiles();
   readonly #owed: OwedWatch;
   readonly #bitRot: BitRot;
   readonly #watchers: readonly WatchActor[];
@@ -312,6 +316,7 @@ class Run {
       awaits: collections !== undefined,
       watchLimits: profile.watch?.limits,
       purgePace: profile.purgePace,
+      keysOf: this.#keyFiles.keysOf,
       features: older.features,
       formats: older.formats,
       dropMs: hasProcesses ? () => drops.pick([0, 100, 600]) : undefined,
@@ -457,6 +462,8 @@ class Run {
     if (this.#epochMs !== 0) proposeSettings(this.#cluster, this.#journal, this.#epochMs, endMs);
     if (this.load.collections !== undefined) handOverAtRandom(this.#cluster, this.#journal, endMs);
     this.#mover?.run(endMs);
+    // A rotation resets the links to nodes of older formats.
+    if (this.faults.kinds.includes('reset')) this.#keyFiles.rotate(this.#cluster, this.#loadMs / 2);
     if (this.#mover !== undefined) this.#late.run(endMs);
     if (this.#mover !== undefined || this.#epochMs !== 0) this.load.custody.run(endMs + CALM_MS);
     this.#watermarks.run(endMs + CALM_MS);
@@ -640,6 +647,7 @@ class Run {
     checkConverged(cluster, this.#keys, broken);
     this.#counters.judge(this.#mover?.hasRemovedDead !== true);
     this.#watermarks.checkRisen();
+    for (const use of this.#keyFiles.usesOfRemovedKeys(cluster)) broken.add(use);
     const expiring = this.faults.movesClocks ? history.writes.filter(({ ttlMs }) => ttlMs > 0) : [];
     const final = readAll(cluster, this.#keys, new Set(expiring.map(({ key }) => key)), broken);
     readSerial(cluster, this.load.serial, broken);
