@@ -24,7 +24,8 @@ export interface BackUpResult extends BackupResult<BackupManifest | RestorePoint
 
 /**
  * Backs a cluster up: as a new restore point, or in place of the single backup of a directory that has none and is asked
- * for none. A single backup is never replaced by one with under half of its keys; both then become restore points.
+ * for none. A single backup is never replaced by one with under half of its keys, or by one that lacks a database;
+ * both then become restore points.
  */
 export async function backUp(options: BackUpOptions): Promise<BackUpResult> {
   const { client, target, keep, encryption, isFull, nowMs, onWarning } = options;
@@ -33,6 +34,7 @@ export async function backUp(options: BackUpOptions): Promise<BackUpResult> {
   const newest = await found.newestReadable();
   requireSameCluster(found.header?.cluster ?? newest?.cluster, topologyOf(client).clusterId, name);
   checkEncryption(options, newest);
+  for (const warning of found.warnings) onWarning(warning);
   const former = newest && { ...newest, keys: await keysOfPoint(found, newest, options.onRead) };
   const formerKeys = totalKeys(former?.keys ?? {});
   if (disk !== undefined && !found.hasRestorePoints && keep === undefined && encryption === undefined && !isFull) {

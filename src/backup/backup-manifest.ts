@@ -64,6 +64,8 @@ export interface BackupManifest {
   readonly completed?: string | undefined;
   /** As the nodes reported them when their snapshots were taken. */
   readonly keys?: KeysByDatabase | undefined;
+  /** The atomic databases that the backup lacks, because a restore had not finished them. Absent if there is none. */
+  readonly unfinished?: readonly number[] | undefined;
   readonly nodes: readonly BackupNode[];
   /** What the backup may lack. Set only by `memdb salvage`; other backups hold every acknowledged write. */
   readonly salvaged?: SalvageLosses | undefined;
@@ -83,6 +85,11 @@ export const MANIFEST_FILE = 'BACKUP.json';
 /** Name of a marker file that exists while a backup runs, and stays if the backup is interrupted. */
 export const INCOMPLETE_FILE = 'INCOMPLETE';
 
+/** The name of a manifest's second copy, which is read if the first is damaged or missing. */
+export function copyName(manifest: string): string {
+  return `${manifest}.copy`;
+}
+
 export function markIncomplete(disk: Disk, nowMs: number): void {
   disk.replace(INCOMPLETE_FILE, Buffer.from(`begun ${new Date(nowMs).toISOString()}\n`));
 }
@@ -96,7 +103,7 @@ export function manifestFormatOf(nodes: readonly BackupNode[], clusterFormat: nu
 
 /** Writes the manifest, which completes a backup. The caller syncs the directory afterwards. */
 export function writeManifest(disk: Disk, manifest: BackupManifest): void {
-  disk.replace(MANIFEST_FILE, encodeManifest(manifest, 2));
+  for (const name of [MANIFEST_FILE, copyName(MANIFEST_FILE)]) disk.replace(name, encodeManifest(manifest, 2));
   disk.remove(INCOMPLETE_FILE);
 }
 
@@ -122,18 +129,18 @@ export function decodeManifest<Manifest extends { readonly format: number }>(
   return manifest;
 }
 
-/** Decodes `BACKUP.json`. Throws `CliError` when it is damaged. */
-export function decodeTopManifest(bytes: Uint8Array, target: string): BackupManifest | HistoryHeader {
-  const manifest = decodeManifest<BackupManifest | HistoryHeader>(bytes, target);
-  return typeof manifest === 'string' ? damaged(target, manifest) : manifest;
-}
-
-/** The manifest of a directory's single backup; undefined when there is none. Throws `CliError` when it is damaged. */
+/** The manifest of a directory's single backup; undefined when there is none. Throws `CliError` when no copy is sound. */
 export function readManifest(disk: Disk, directory: string): BackupManifest | undefined {
-  if (!disk.exists(MANIFEST_FILE)) return undefined;
-  const manifest = decodeTopManifest(disk.read(MANIFEST_FILE), directory);
-  if ('restorePoints' in manifest) throw new Error(`invariant: ${directory} has restore points, and no single backup`);
-  return manifest;
+  let why: string | undefined;
+  for (const name of [MANIFEST_FILE, copyName(MANIFEST_FILE)].filter((one) => disk.exists(one))) {
+    const manifest = decodeManifest<BackupManifest | HistoryHeader>(disk.read(name), directory);
+    if (typeof manifest === 'string') why ??= manifest;
+    else if ('restorePoints' in manifest)
+      throw new Error(`invariant: ${directory} has restore points, and no single backup`);
+    else return manifest;
+  }
+  if (why !== undefined) throw damagedManifestError(directory, why);
+  return undefined;
 }
 
 /** Throws `CliError` if the logs of a backup may have records that this release does not know. */
@@ -196,9 +203,9 @@ function hex(value: number, digits: number): string {
   return value.toString(16).padStart(digits, '0');
 }
 
-function damaged(directory: string, why: string): never {
+export function damagedManifestError(directory: string, why: string): CliError {
   const message = `${directory}/${MANIFEST_FILE} is damaged: ${why}. Without it the backup cannot be trusted; take another one into an empty directory`;
-  throw new CliError('backup-damaged', ExitCode.failed, message);
+  return new CliError('backup-damaged', ExitCode.failed, message);
 }
 
 function laterVersionError(target: string, format: string): CliError {

@@ -8,7 +8,7 @@ import {
 import { inParallel } from '@memdb/client/tools';
 import { CliError, ExitCode, messageOf } from '../terminal/cli-error.js';
 import type { KeysByDatabase } from './backup-manifest.js';
-import { reportedKeys } from './reported-keys.js';
+import { readKeyReports, reportedKeys, unfinishedDatabases } from './reported-keys.js';
 
 export interface MissingNode {
   readonly node: number;
@@ -28,6 +28,8 @@ export interface ClusterSnapshot extends OpenedSnapshots {
   readonly topology: TopologyDescription;
   /** Undefined if no node has reported them. */
   readonly keys: KeysByDatabase | undefined;
+  /** The atomic databases that a restore was writing; undefined if there is none. */
+  readonly unfinished: readonly number[] | undefined;
 }
 
 /**
@@ -48,12 +50,15 @@ const CHUNK_BYTES: number = 256 * 1024;
  * moment after the start. A write acknowledged at quorum is durable on a majority of its replicas, and this fails unless
  * it has a majority of the replicas of every partition. So the logs hold every such write.
  *
- * When `store` returns, the backup must be complete, and the nodes are told so.
+ * When `store` returns, the backup must be complete, and the nodes are told so unless it lacks a database.
  */
 export async function withClusterSnapshot<Result>(
   { client, timeoutMs, pause, onWarning }: SnapshotOptions,
   store: (snapshot: ClusterSnapshot) => Promise<Result>,
 ): Promise<Result> {
+  // A restore that the snapshots catch may have ended when the nodes are asked again.
+  const members = topologyOf(client).nodes.map(({ number }) => number);
+  const earlier = unfinishedDatabases(await readKeyReports(client, members, timeoutMs));
   const opened = await openSnapshotsInOneEpoch(client, timeoutMs);
   const { topology, snapshots } = opened;
   let isOpen = true;
@@ -67,7 +72,11 @@ export async function withClusterSnapshot<Result>(
     checkMajorities(topology, opened);
     // Asked after the snapshots, so that no backup shows keys that a flush had taken before it.
     const numbers = snapshots.map(({ number }) => number);
-    const result = await store({ ...opened, keys: await reportedKeys(client, topology, numbers, timeoutMs) });
+    const reports = await readKeyReports(client, numbers, timeoutMs);
+    const lacking = [...new Set([...earlier, ...unfinishedDatabases(reports)])];
+    const unfinished = lacking.length === 0 ? undefined : lacking;
+    const result = await store({ ...opened, keys: reportedKeys(reports, topology), unfinished });
+    if (unfinished !== undefined) return result;
     await Promise.any(snapshots.map((snapshot) => snapshot.reportBackup())).catch(({ errors }: AggregateError) => {
       onWarning?.(
         `the backup is complete, but no node has noted that for its status and metrics: ${messageOf(errors[0])}`,

@@ -1,5 +1,5 @@
 import type { Client, TopologyDescription } from '@memdb/client';
-import type { AtomicDatabaseReport } from '@memdb/protocol';
+import { type AtomicDatabaseReport, newestAtomicDatabases } from '@memdb/protocol';
 import { PARTITIONED_DATABASES } from '../model/database-prefix.js';
 import type { KeysByDatabase } from './backup-manifest.js';
 
@@ -11,20 +11,33 @@ interface KeyReport {
   readonly atomicDatabases?: readonly AtomicDatabaseReport[];
 }
 
-/**
- * The keys of each database, as these nodes count them. A backup reads only what has changed, and so cannot count them
- * itself. Undefined if no node reports them.
- */
-export async function reportedKeys(
+/** The reports of those of these nodes that answer. */
+export async function readKeyReports(
   client: Client,
-  { owners }: TopologyDescription,
   nodes: readonly number[],
   timeoutMs: number,
-): Promise<KeysByDatabase | undefined> {
+): Promise<KeyReport[]> {
   const answers = await Promise.allSettled(nodes.map(async (node) => client.admin.status(node, { timeoutMs })));
-  const reports = answers
+  return answers
     .flatMap((answer) => (answer.status === 'fulfilled' ? [answer.value as unknown as KeyReport] : []))
     .filter(({ keyspace }) => keyspace !== undefined);
+}
+
+/** The atomic databases that a restore has begun and not finished. */
+export function unfinishedDatabases(reports: readonly KeyReport[]): number[] {
+  return newestAtomicDatabases(reports.flatMap(({ atomicDatabases = [] }) => atomicDatabases))
+    .filter(({ isRestoring }) => isRestoring)
+    .map(({ database }) => database);
+}
+
+/**
+ * The keys of each database, as the nodes count them. A backup reads only what has changed, and so cannot count them
+ * itself. Undefined if no node reports them.
+ */
+export function reportedKeys(
+  reports: readonly KeyReport[],
+  { owners }: TopologyDescription,
+): KeysByDatabase | undefined {
   if (reports.length === 0) return undefined;
   const shares = reports.map(({ number }) => owners.filter((replicas) => replicas.includes(number)).length);
   const keys: Record<number, number> = {};
@@ -38,6 +51,7 @@ export async function reportedKeys(
       .map(({ atomicDatabases }) => atomicDatabases?.find((one) => one.database === database)?.keys ?? 0);
     keys[database] = median(counts);
   }
+  for (const database of unfinishedDatabases(reports)) keys[database] = 0;
   return Object.fromEntries(Object.entries(keys).filter(([, count]) => count > 0));
 }
 

@@ -41,7 +41,7 @@ export interface BackupOptions extends SnapshotOptions {
   /** Path of the backup directory as the user typed it, for messages. */
   readonly directory: string;
   readonly nowMs: () => number;
-  /** If the cluster has fewer keys, nothing is changed, and `TooFewKeys` is thrown. */
+  /** If the cluster has fewer keys, or an unfinished database, nothing is changed, and `TooFewKeys` is thrown. */
   readonly keysMin?: number;
   /** Reports progress after each downloaded segment. */
   readonly onProgress: (doneBytes: number, allBytes: number) => void;
@@ -61,7 +61,8 @@ export async function takeBackup(options: BackupOptions): Promise<BackupResult> 
   const begunMs = nowMs();
   markIncomplete(disk, begunMs);
   return withClusterSnapshot(options, (snapshot) => {
-    if (snapshot.keys === undefined || totalKeys(snapshot.keys) >= keysMin)
+    const losesDatabase = keysMin > 0 && snapshot.unfinished !== undefined;
+    if (!losesDatabase && (snapshot.keys === undefined || totalKeys(snapshot.keys) >= keysMin))
       return replaceBackup(options, snapshot, before, begunMs);
     disk.remove(INCOMPLETE_FILE);
     throw new TooFewKeys();
@@ -70,7 +71,7 @@ export async function takeBackup(options: BackupOptions): Promise<BackupResult> 
 
 async function replaceBackup(
   options: BackupOptions,
-  { topology, snapshots, missing, keys }: ClusterSnapshot,
+  { topology, snapshots, missing, keys, unfinished }: ClusterSnapshot,
   before: BackupManifest | undefined,
   begunMs: number,
 ): Promise<BackupResult> {
@@ -94,6 +95,7 @@ async function replaceBackup(
     begun: new Date(begunMs).toISOString(),
     completed: new Date(options.nowMs()).toISOString(),
     keys,
+    unfinished,
     nodes,
   };
   for (const { node } of nodes) disk.syncDirectory(nodeDirectory(node));

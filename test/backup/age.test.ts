@@ -15,9 +15,26 @@ test('each recipient opens an object with its identity file, however that was sa
   const stored = await encrypt(CONTENT);
   t.regex(Buffer.from(stored).toString('latin1'), /^age-encryption.org\/v1\n/);
   const text = `\ufeff# created: today\r\n# public key: ${first}\r\n${one} \r\n\r\n`;
-  for (const file of [fileOf(text), fileOf(text, 'utf16le'), fileOf(`${stranger}\n${two}`)])
-    t.deepEqual(await (await decryptionWith(file))(stored), CONTENT);
-  t.is(await (await decryptionWith(fileOf(stranger)))(stored), undefined);
+  for (const file of [fileOf(text), fileOf(text, 'utf16le'), fileOf(`${stranger}\n${two}`)]) {
+    const content = new Uint8Array(CONTENT.length);
+    t.true(await (await decryptionWith(file))(stored, content));
+    t.deepEqual(content, CONTENT);
+  }
+  t.false(await (await decryptionWith(fileOf(stranger)))(stored, new Uint8Array(CONTENT.length)));
+});
+
+test('an object of any length is decrypted, and of a damaged one all chunks that authenticate', async (t) => {
+  const identity = await generateIdentity();
+  const { encrypt } = await encryptionTo([await identityToRecipient(identity)]);
+  const decrypt = await decryptionWith(fileOf(identity));
+  const opened = async (length: number, damage = (stored: Uint8Array) => stored): Promise<number> => {
+    const content = new Uint8Array(length);
+    await decrypt(damage(await encrypt(new Uint8Array(length).fill(7))), content);
+    return content.filter((byte) => byte === 7).length;
+  };
+  for (const length of [65_535, 65_536, 65_537, 131_072]) t.is(await opened(length), length);
+  t.is(await opened(140_000, (stored) => stored.with(70_000, ~stored[70_000])), 140_000 - 65_536);
+  t.is(await opened(140_000, (stored) => stored.subarray(0, 70_000)), 65_536);
 });
 
 test('an invalid recipient or identity is refused without quoting it', async (t) => {

@@ -4,7 +4,8 @@ import { type BackupManifest, encodeManifest, readManifest, writeManifest } from
 import type { Encryption } from '../../src/backup/history/age.js';
 import { History } from '../../src/backup/history/history.js';
 import { prune } from '../../src/backup/history/prune.js';
-import { manifestName, partsOf, type RestorePoint } from '../../src/backup/history/restore-point.js';
+import { manifestName, manifestNames, partsOf, type RestorePoint } from '../../src/backup/history/restore-point.js';
+import { RESTORE_MARKER } from '../../src/model/database-prefix.js';
 import { SNAPSHOT_IDLE_MS } from '../../src/storage/snapshot-sessions.js';
 import { BackupStage, stopAt } from './backup-stage.js';
 
@@ -240,7 +241,7 @@ test('pruning spares what a running backup has written, and a restore point that
   );
   t.is((await prune(stage.target(), { count: 1 }, stage.ports.clock.wallMs())).left, 2);
   await prune(stage.target(), { count: 1 }, stage.ports.clock.wallMs() + 25 * 3_600_000);
-  t.deepEqual(stage.bucket.names('points'), [manifestName(3)]);
+  t.deepEqual(stage.bucket.names('points'), manifestNames(3));
 });
 
 test('a restore that begins just as its restore point is pruned can read it, also after further pruning', async (t) => {
@@ -262,7 +263,7 @@ test('a restore that begins just as its restore point is pruned can read it, als
   reading.resume();
   t.is((await stage.settle(restore)).keys, 10);
   await prune(stage.target(), { count: 1 }, 0);
-  t.deepEqual([stage.bucket.names('points'), await leftovers(stage)], [[manifestName(2)], []]);
+  t.deepEqual([stage.bucket.names('points'), await leftovers(stage)], [manifestNames(2), []]);
 });
 
 test("a target with another cluster's backups is left as it is", async (t) => {
@@ -299,7 +300,7 @@ test('a damaged manifest is never passed over, and keeps the objects that it may
   await stage.backup({ isFull: true });
   const { objects } = stage.bucket;
   const sound = objects.get(manifestName(2)) as Uint8Array;
-  objects.set(manifestName(2), sound.subarray(1));
+  for (const name of manifestNames(2)) objects.set(name, sound.subarray(1));
   await t.throwsAsync(stage.restore({ client: undefined }), { message: /0002.json is damaged.*--at/ });
   await stage.backup({ keep: { count: 2 } });
   objects.set(manifestName(2), sound);
@@ -308,6 +309,54 @@ test('a damaged manifest is never passed over, and keeps the objects that it may
   const { manifest } = JSON.parse(`${Buffer.from(sound)}`);
   objects.set(manifestName(2), encodeManifest({ ...manifest, clusterFormat: 99 }));
   await t.throwsAsync(stage.restore({ at: { id: 2 } }), { message: /later version of memdb \(cluster format 99\)/ });
+});
+
+test('each manifest survives the damage or loss of one copy, and the next backup goes on', async (t) => {
+  for (const name of ['BACKUP.json', 'BACKUP.json.copy', ...manifestNames(1)]) {
+    for (const [isLost, keep] of [false, true].flatMap((one) => [[one], [one, { count: 2 }]] as const)) {
+      const stage = new BackupStage();
+      const { directory: target } = stage;
+      await stage.fill(0, 'k', 10);
+      await stage.backup({ target, keep });
+      const sound = await target.store.read(name);
+      if (sound === undefined) continue;
+      await stage.settle(isLost ? target.store.remove(name) : target.store.write(name, sound.with(90, sound[90] ^ 1)));
+      t.deepEqual(await stage.keysById(target), { 1: 10 });
+      const history = await History.read(target);
+      await history.verifyCopy((await history.choose(undefined)).id);
+      t.deepEqual([...history.damagedCopies.keys()], isLost && name.endsWith('.copy') ? [] : [name]);
+      await stage.fill(0, 'k', 11);
+      await stage.backup({ target, keep });
+      t.deepEqual(await stage.keysById(target), keep ? { 1: 10, 2: 11 } : { 1: 11 });
+      t.deepEqual((await History.read(target)).warnings, []);
+    }
+  }
+});
+
+test('the late second copy of a manifest does not revive a restore point that was pruned', async (t) => {
+  const stage = new BackupStage();
+  const { gate, reached, resume } = stopAt((_, name) => name === manifestNames(1)[1]);
+  const slow = stage.beginBackup({ target: stage.target(gate) });
+  await stage.settle(reached);
+  await stage.backup({ isFull: true, ...KEEP_ONE });
+  resume();
+  await stage.settle(slow);
+  t.deepEqual(stage.bucket.names('points'), manifestNames(2));
+});
+
+test('a backup names a database that a restore has not finished, displaces no whole one, and counts as none', async (t) => {
+  const stage = new BackupStage();
+  const { directory: target } = stage;
+  const lastBackupAtMs = async () => (await stage.settle(stage.db.admin.status(1))).lastBackupAtMs;
+  await stage.fill(0, 'k', 10);
+  await stage.fill(18, 'k', 2);
+  await stage.backup({ target });
+  const wholeAtMs = await lastBackupAtMs();
+  await stage.run(18, 'set', RESTORE_MARKER, '');
+  const { keys, unfinished } = (await stage.backup({ target })).manifest;
+  t.deepEqual([keys, unfinished], [{ 0: 10 }, [18]]);
+  for (let round = 0; round < 2; round++) await stage.backup({ target, ...KEEP_ONE });
+  t.deepEqual([(await History.read(target)).ids, await lastBackupAtMs()], [[1, 4], wholeAtMs]);
 });
 
 test('restore points share objects only if their recipients are equal, and none is taken in the clear by mistake', async (t) => {
@@ -322,10 +371,14 @@ test('restore points share objects only if their recipients are equal, and none 
   t.regex(stage.warnings.join(), /earlier backups .* are not encrypted/);
   await t.throwsAsync(stage.backup(), { code: 'encryption-needed' });
   await t.throwsAsync(stage.restore({ client: undefined }), { code: 'identity-needed' });
-  await t.throwsAsync(stage.restore({ client: undefined, decryption: async () => undefined }), {
+  await t.throwsAsync(stage.restore({ client: undefined, decryption: async () => false }), {
     code: 'wrong-identity',
   });
-  t.is((await stage.restore({ client: undefined, decryption: flipped })).keys, 10);
+  const decryption = async (stored: Uint8Array, content: Uint8Array): Promise<boolean> => {
+    content.set(await flipped(stored));
+    return true;
+  };
+  t.is((await stage.restore({ client: undefined, decryption })).keys, 10);
 });
 
 test('many small backups do not cut a segment into ever more objects', async (t) => {

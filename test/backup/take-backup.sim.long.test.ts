@@ -1,6 +1,12 @@
 import { type Client, createClient, MemDbError } from '@memdb/client';
 import test from 'ava';
-import { type BackupManifest, INCOMPLETE_FILE, MANIFEST_FILE, readManifest } from '../../src/backup/backup-manifest.js';
+import {
+  type BackupManifest,
+  copyName,
+  INCOMPLETE_FILE,
+  MANIFEST_FILE,
+  readManifest,
+} from '../../src/backup/backup-manifest.js';
 import { type RestoreResult, restoreBackup } from '../../src/backup/restore-backup.js';
 import type { ExistingKeysPolicy } from '../../src/backup/restore-counters.js';
 import { type BackupResult, takeBackup } from '../../src/backup/take-backup.js';
@@ -453,6 +459,6 @@ test('every flipped byte of a backup is found, with file and offset, and nothing
   await t.throwsAsync(other.settle(restore(other.db, disk)), { message: /damaged at offset/ });
   t.is((await other.settle(contents(other.db))).size, 0);
   const text = Buffer.from(disk.read(MANIFEST_FILE)).toString().replace('"epoch": 1', '"epoch": 2');
-  disk.replace(MANIFEST_FILE, Buffer.from(text));
+  for (const name of [MANIFEST_FILE, copyName(MANIFEST_FILE)]) disk.replace(name, Buffer.from(text));
   t.throws(() => readManifest(disk, 'B'), { message: /checksum is wrong/ });
 });

@@ -1,7 +1,8 @@
-import type { StoredObject } from '../../ports/object-store.js';
+import type { ObjectStore, StoredObject } from '../../ports/object-store.js';
 import { CliError, ExitCode } from '../../terminal/cli-error.js';
 import {
   BACKUP_FORMAT,
+  copyName,
   encodeManifest,
   type HistoryHeader,
   INCOMPLETE_FILE,
@@ -20,6 +21,7 @@ import {
   idOfObject,
   isSegmentFile,
   manifestName,
+  manifestNames,
   objectName,
   partsOf,
   type RestorePoint,
@@ -47,7 +49,7 @@ export interface RestorePointOptions extends SnapshotOptions {
  */
 export async function beginHistory(
   { client, onWarning }: RestorePointOptions,
-  { target, single, header }: History,
+  { target, single, header, damagedCopies }: History,
   first: RestorePoint | undefined,
 ): Promise<History> {
   const { store } = target;
@@ -56,7 +58,10 @@ export async function beginHistory(
   const wanted: HistoryHeader = header ?? { format: BACKUP_FORMAT, cluster, restorePoints: true, formerFolders };
   const bytes = encodeManifest(wanted, 2);
   if (single !== undefined && first !== undefined) {
-    await store.write(manifestName(first.id), encodeManifest(first));
+    for (const name of manifestNames(first.id)) await store.write(name, encodeManifest(first));
+    await store.write(MANIFEST_FILE, bytes);
+    await store.remove(copyName(MANIFEST_FILE));
+  } else if (damagedCopies.has(MANIFEST_FILE)) {
     await store.write(MANIFEST_FILE, bytes);
   } else if ((await store.create(MANIFEST_FILE, bytes)) && header !== undefined) {
     onWarning(`${target.name} does not honour conditional writes, so let no two backups write there at once`);
@@ -105,7 +110,7 @@ export async function addRestorePoint(
     throw error;
   };
   const begun = new Date(nowMs()).toISOString();
-  return withClusterSnapshot(options, async ({ topology, snapshots, keys, missing }) => {
+  return withClusterSnapshot(options, async ({ topology, snapshots, keys, unfinished, missing }) => {
     const storage = { earlier: base?.nodes ?? [], isIntact: presenceIn(objects), storePart, onProgress };
     const nodes = await storeLogs(snapshots, storage).catch(giveUp);
     const point: RestorePoint = {
@@ -117,6 +122,7 @@ export async function addRestorePoint(
       begun,
       completed: new Date(nowMs()).toISOString(),
       keys,
+      unfinished,
       recipients,
       nodes,
     };
@@ -127,6 +133,7 @@ export async function addRestorePoint(
       await prune(target, undefined, nowMs()).catch(() => {});
       throw new CliError('backup-overtaken', ExitCode.failed, message);
     }
+    await writeSecondCopy(store, point);
     const parts = partsOf(point);
     return {
       manifest: point,
@@ -153,6 +160,13 @@ async function commit(history: History, point: RestorePoint): Promise<boolean> {
   if (partsOf(point).every(presenceIn(await history.objects()))) return true;
   await store.remove(name);
   return false;
+}
+
+/** Writes the second copy of a manifest, and takes it back if the restore point has been pruned meanwhile. */
+async function writeSecondCopy(store: ObjectStore, point: RestorePoint): Promise<void> {
+  const [first, second] = manifestNames(point.id);
+  await store.write(second, encodeManifest(point));
+  if ((await store.read(first)) === undefined) await store.remove(second);
 }
 
 const NO_BYTES = new Uint8Array(0);

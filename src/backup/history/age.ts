@@ -1,4 +1,5 @@
 import { CliError, ExitCode } from '../../terminal/cli-error.js';
+import { decryptFile } from './age-payload.js';
 
 /** Encryption in the format of age. No message quotes a recipient or an identity that is invalid: it may be a secret. */
 
@@ -8,8 +9,8 @@ export interface Encryption {
   encrypt(bytes: Uint8Array): Promise<Uint8Array>;
 }
 
-/** Returns undefined if no identity opens the object. */
-export type Decryption = (bytes: Uint8Array) => Promise<Uint8Array | undefined>;
+/** Decrypts an object into `content`, which has its length, and leaves out damaged chunks. False if no identity opens it. */
+export type Decryption = (stored: Uint8Array, content: Uint8Array) => Promise<boolean>;
 
 export interface IdentityFile {
   readonly path: string;
@@ -66,7 +67,7 @@ export async function decryptionWith(files: readonly IdentityFile[]): Promise<De
       }
     }
   }
-  return (bytes) => decrypter.decrypt(bytes).catch(() => undefined);
+  return (stored, content) => decryptFile(stored, content, (header) => decrypter.decryptHeader(header));
 }
 
 /** PowerShell's `>` writes UTF-16. */

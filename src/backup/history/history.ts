@@ -1,20 +1,24 @@
 import { inParallel } from '@memdb/client/tools';
-import type { Disk } from '../../ports/disk.js';
+import { type Disk, DiskError } from '../../ports/disk.js';
 import type { ObjectStore, StoredObject } from '../../ports/object-store.js';
 import { CliError, ExitCode } from '../../terminal/cli-error.js';
 import { shellWord } from '../../terminal/text-table.js';
 import {
+  BACKUP_FORMAT,
   type BackupManifest,
+  copyName,
+  damagedManifestError,
   decodeManifest,
-  decodeTopManifest,
   type HistoryHeader,
   MANIFEST_FILE,
   noBackupError,
+  nodeDirectory,
 } from '../backup-manifest.js';
 import {
   DATA_FOLDER,
   idOfManifest,
   manifestName,
+  manifestNames,
   POINTS_FOLDER,
   pointOfSingleBackup,
   type RestorePoint,
@@ -41,6 +45,8 @@ export type PointChoice = { readonly id: number } | { readonly atMs: number } | 
 /** Requests for small objects that are in flight at once. */
 export const SMALL_REQUESTS_IN_FLIGHT = 8;
 
+const MISSING = 'it is missing';
+
 /** What a target held at one moment. */
 export class History {
   readonly target: Target;
@@ -49,6 +55,8 @@ export class History {
   readonly header: HistoryHeader | undefined;
   /** In rising order. */
   readonly ids: readonly number[];
+  /** Why each copy of a manifest that was passed over so far cannot be used, by its name. */
+  readonly damagedCopies: Map<string, string> = new Map();
 
   private constructor(target: Target, top: BackupManifest | HistoryHeader | undefined, ids: readonly number[]) {
     this.target = target;
@@ -58,8 +66,28 @@ export class History {
   }
 
   static async read(target: Target): Promise<History> {
-    const top = await target.store.read(MANIFEST_FILE);
-    return new History(target, top && decodeTopManifest(top, target.name), await listIds(target.store));
+    const top = await readCopy<BackupManifest | HistoryHeader>(target, MANIFEST_FILE);
+    const ids = await listIds(target.store);
+    if (typeof top === 'object') return new History(target, top, ids);
+    // An older release leaves the copy of a single backup's manifest when it adds restore points.
+    const mayBeSingle = target.disk !== undefined && ids.every((id) => id === 1);
+    const copy = mayBeSingle ? await readCopy<BackupManifest>(target, copyName(MANIFEST_FILE)) : undefined;
+    const standIn = typeof copy === 'object' ? copy : await new History(target, undefined, ids).#headerOfPoints();
+    if (standIn === undefined && top !== undefined) throw damagedManifestError(target.name, top);
+    const history = new History(target, standIn, ids);
+    if (standIn !== undefined) history.damagedCopies.set(MANIFEST_FILE, top ?? MISSING);
+    return history;
+  }
+
+  /** The header as the restore points imply it. The oldest one shares the most with a former single backup. */
+  async #headerOfPoints(): Promise<HistoryHeader | undefined> {
+    for (const id of this.ids) {
+      const point = await this.point(id);
+      if (point === undefined || 'damage' in point) continue;
+      const formerFolders = point.nodes.map(({ node }) => nodeDirectory(node));
+      return { format: BACKUP_FORMAT, cluster: point.cluster, restorePoints: true, formerFolders };
+    }
+    return undefined;
   }
 
   /** Like `read`, but throws `CliError` if the target has no backup. */
@@ -76,12 +104,30 @@ export class History {
   /** Undefined if it has been pruned meanwhile. */
   async point(id: number): Promise<RestorePoint | DamagedPoint | undefined> {
     if (this.single !== undefined) return pointOfSingleBackup(this.single);
-    const { store, name } = this.target;
-    const bytes = await store.read(manifestName(id));
-    const point = bytes && decodeManifest<RestorePoint>(bytes, name);
-    if (typeof point !== 'string' && (point === undefined || point.id === id)) return point;
-    const why = typeof point === 'string' ? point : `it is the manifest of restore point ${point.id}`;
-    return { id, damage: `${name}/${manifestName(id)} is damaged: ${why}` };
+    let why: string | undefined;
+    for (const name of manifestNames(id)) {
+      const point = await readCopy<RestorePoint>(this.target, name);
+      if (typeof point === 'object' && point.id === id) {
+        if (name !== manifestName(id)) this.damagedCopies.set(manifestName(id), why ?? MISSING);
+        return point;
+      }
+      why ??= typeof point === 'object' ? `it is the manifest of restore point ${point.id}` : point;
+    }
+    return why === undefined ? undefined : { id, damage: `${this.target.name}/${manifestName(id)} is damaged: ${why}` };
+  }
+
+  /** Adds the second copy of a manifest to `damagedCopies` if it is damaged. Releases before 0.6.0 wrote none. */
+  async verifyCopy(id: number): Promise<void> {
+    const name = copyName(this.single === undefined ? manifestName(id) : MANIFEST_FILE);
+    const copy = await readCopy(this.target, name);
+    if (typeof copy === 'string') this.damagedCopies.set(name, copy);
+  }
+
+  /** A sentence for each of `damagedCopies`. */
+  get warnings(): string[] {
+    return [...this.damagedCopies].map(
+      ([name, why]) => `${this.target.name}/${name} is damaged: ${why}. The target has its content a second time`,
+    );
   }
 
   /** The oldest first. */
@@ -136,5 +182,26 @@ export class History {
 /** The ids of the restore points in a store, in rising order. */
 export async function listIds(store: ObjectStore): Promise<number[]> {
   const ids = (await store.list(POINTS_FOLDER)).flatMap(({ name }) => idOfManifest(name) ?? []);
-  return ids.sort((one, other) => one - other);
+  return [...new Set(ids)].sort((one, other) => one - other);
+}
+
+/** One copy of a manifest, or why it is damaged; undefined if it is missing. */
+async function readCopy<Manifest extends { readonly format: number }>(
+  target: Target,
+  name: string,
+): Promise<Manifest | string | undefined> {
+  try {
+    const bytes = await target.store.read(name);
+    return bytes && decodeManifest<Manifest>(bytes, target.name);
+  } catch (error) {
+    // A bad sector is damage, and a lack of rights is not.
+    if (error instanceof DiskError && (error.cause as { code?: string } | undefined)?.code === 'EIO')
+      return error.message;
+    throw error;
+  }
+}
+
+/** Removes both copies of a manifest. The second goes last, so a backup that writes it late notices the removal. */
+export async function removeManifest(store: ObjectStore, id: number): Promise<void> {
+  for (const name of manifestNames(id)) await store.remove(name);
 }

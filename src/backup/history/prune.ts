@@ -1,7 +1,7 @@
 import { inParallel } from '@memdb/client/tools';
 import type { ObjectStore } from '../../ports/object-store.js';
-import { History, listIds, SMALL_REQUESTS_IN_FLIGHT, type Target } from './history.js';
-import { holdOf, idOfObject, manifestName, POINTS_FOLDER, partsOf, type RestorePoint } from './restore-point.js';
+import { History, listIds, removeManifest, SMALL_REQUESTS_IN_FLIGHT, type Target } from './history.js';
+import { holdOf, idOfObject, POINTS_FOLDER, partsOf, type RestorePoint } from './restore-point.js';
 
 /** Which restore points stay: so many of the newest, or those completed within a time. */
 export type Retention = { readonly count: number } | { readonly ageMs: number };
@@ -29,14 +29,18 @@ export async function prune(target: Target, keep: Retention | undefined, nowMs: 
   if (newest === undefined || history.single !== undefined) return { removed: [], left: all.length };
   // Once an id is no longer the highest it may be pruned, and written again by a run that is about to be dropped.
   if ((await listIds(store)).at(-1) !== history.ids.at(-1)) return prune(target, keep, nowMs);
-  const covered = points.filter((point, at) => point === newest || covers(keep, point, points.length - at, nowMs));
+  const coveredOf = (some: readonly RestorePoint[]): RestorePoint[] =>
+    some.filter((point, at) => point === some.at(-1) || covers(keep, point, some.length - at, nowMs));
+  // A restore point that lacks a database displaces none that is whole.
+  const staying = new Set([...coveredOf(points), ...coveredOf(points.filter(({ unfinished }) => !unfinished))]);
+  const covered = points.filter((point) => staying.has(point));
   const held = await heldIds(store, nowMs);
   // A damaged manifest has no time, and so goes when it is older than all that stay.
   const outdated = all.filter((point) =>
     'damage' in point ? keep !== undefined && point.id < covered[0].id : !covered.includes(point),
   );
   const removed = outdated.map(({ id }) => id).filter((id) => !held.has(id));
-  await removeAll(store, removed.map(manifestName));
+  await inParallel(removed, SMALL_REQUESTS_IN_FLIGHT, (id) => removeManifest(store, id));
 
   const needed = new Set<string>();
   // Without its manifest, a restore point may need any object up to its id. That is so for a damaged one, and for one

@@ -11,7 +11,6 @@ import {
   bytesOfParts,
   holdName,
   isSegmentFile,
-  manifestName,
   partsOf,
   type RestorePoint,
   type SegmentPart,
@@ -88,13 +87,13 @@ export function verifyObjects(history: History, point: RestorePoint, options: Re
 }
 
 async function whileHeld<Result>(
-  { target, single }: History,
+  history: History,
   { id }: RestorePoint,
   { run, nowMs, onWarning }: ReadOptions,
   work: () => Promise<Result>,
 ): Promise<Result> {
-  if (single !== undefined) return work();
-  const { store } = target;
+  if (history.single !== undefined) return work();
+  const { store } = history.target;
   const hold = holdName(id, nowMs() + HOLD_MS, run);
   // Whoever may only read the target can still restore.
   await store.write(hold, new Uint8Array(0)).catch((error: unknown) => {
@@ -103,7 +102,7 @@ async function whileHeld<Result>(
     );
   });
   try {
-    if ((await store.read(manifestName(id))) === undefined)
+    if ((await history.point(id)) === undefined)
       throw new CliError('no-restore-point', ExitCode.failed, `restore point ${id} has just been pruned`);
     return await work();
   } finally {
@@ -127,7 +126,7 @@ async function fetchSegments(
     const ranges: LocalRange[] = [];
     for (const part of parts) {
       const stored = await reader.read(part);
-      if (stored !== undefined) ranges.push({ object: part.object, content: await reader.decrypt(stored) });
+      if (stored !== undefined) ranges.push({ object: part.object, content: await reader.decrypt(stored, part.bytes) });
     }
     if (ranges.length < parts.length) return;
     const file = segmentFile(node, id, generation);
@@ -167,10 +166,11 @@ class PartReader {
     return undefined;
   }
 
-  async decrypt(stored: Uint8Array): Promise<Uint8Array> {
+  async decrypt(stored: Uint8Array, bytes: number): Promise<Uint8Array> {
     const { id, recipients } = this.#point;
-    const content = recipients.length === 0 ? stored : await this.#options.decryption?.(stored);
-    if (content !== undefined) return content;
+    if (recipients.length === 0) return stored;
+    const content = new Uint8Array(bytes);
+    if (await this.#options.decryption?.(stored, content)) return content;
     const message = `the identity does not open restore point ${id}, which is encrypted to ${recipients.join(', ')}. \`age-keygen -y FILE\` prints the recipient of an identity`;
     throw new CliError('wrong-identity', ExitCode.failed, message);
   }

@@ -1,4 +1,4 @@
-import { BACKUP_FORMAT, type BackupManifest, type BackupNode } from '../backup-manifest.js';
+import { BACKUP_FORMAT, type BackupManifest, type BackupNode, copyName } from '../backup-manifest.js';
 
 /** The manifests and names of restore points (docs/backup-format.md#restore-points). */
 
@@ -40,8 +40,14 @@ export function manifestName(id: number): string {
   return `${POINTS_FOLDER}/${padded(id)}.json`;
 }
 
+/** Both copies of a manifest, in the order in which they are written, read and removed. */
+export function manifestNames(id: number): string[] {
+  return [manifestName(id), copyName(manifestName(id))];
+}
+
+/** The id of either copy of a manifest. */
 export function idOfManifest(name: string): number | undefined {
-  const id = /^points\/(\d{10})\.json$/.exec(name)?.[1];
+  const id = /^points\/(\d{10})\.json(\.copy)?$/.exec(name)?.[1];
   return id === undefined ? undefined : Number(id);
 }
 

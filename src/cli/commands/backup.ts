@@ -63,6 +63,12 @@ export function registerBackup(program: Command, context: CliContext): void {
       );
       for (const { node, error } of result.missing)
         report.note(`memdb: node ${node} is not in it (a majority of the replicas of each key is): ${error.message}`);
+      for (const database of result.manifest.unfinished ?? []) {
+        onWarning(
+          `this backup lacks database ${database}, because a restore has not finished it. If that restore was interrupted, go on with \`memdb restore --merge --at ID\`, or empty the database with FLUSHDB. Then back up again`,
+        );
+        context.exitCode = ExitCode.failed;
+      }
       if (result.pruneFailure !== undefined) {
         onWarning(`the backup is complete, but pruning has failed: ${result.pruneFailure}`);
         context.exitCode = ExitCode.failed;
@@ -80,6 +86,7 @@ function backupResultJson(directory: string, result: BackUpResult, warnings: rea
     begun: manifest.begun,
     completed: manifest.completed,
     keys: manifest.keys ?? null,
+    unfinished: manifest.unfinished ?? [],
     pruned: pruned?.removed ?? [],
     nodes: manifest.nodes.map(({ node, number, lastLsn, segments }) => ({
       number,

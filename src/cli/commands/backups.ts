@@ -58,16 +58,17 @@ async function list(history: History, { at }: BackupsOptions, context: CliContex
     );
     for (const { object, storedBytes } of partsOf(point)) sizes.set(object, storedBytes);
   }
-  const rows = points.map(({ id, completed, bytes, newBytes, recipients, keys }) => [
+  const rows = points.map(({ id, completed, bytes, newBytes, recipients, keys, unfinished }) => [
     `${id}`,
     completed.replace(/\.\d+Z$/, 'Z'),
     formatBytesCompact(bytes),
     formatBytesCompact(newBytes),
     recipients.length > 0 ? 'yes' : 'no',
     keys === null ? 'unknown' : `${totalKeys(keys)}`,
-    keysText(keys ?? {}),
+    [keysText(keys ?? {}), ...unfinished.map((database) => `db${database}=LOADING`)].join(' ').trim(),
   ]);
   for (const { damage } of damaged) context.report.note(`memdb: ${damage}`);
+  for (const warning of history.warnings) context.report.note(`memdb: warning: ${warning}`);
   if (damaged.length > 0) context.exitCode = ExitCode.failed;
   const storedBytes = [...sizes.values()].reduce((sum, bytes) => sum + bytes, 0);
   context.report.result(
@@ -83,13 +84,13 @@ async function list(history: History, { at }: BackupsOptions, context: CliContex
 
 /** `earlier` has the objects of the restore points before it. */
 function pointJson(point: RestorePoint, keys: KeysByDatabase | undefined, earlier: ReadonlyMap<string, number>) {
-  const { id, cluster, begun, completed, recipients } = point;
+  const { id, cluster, begun, completed, recipients, unfinished = [] } = point;
   let [bytes, newBytes] = [0, 0];
   for (const { object, storedBytes } of partsOf(point)) {
     bytes += storedBytes;
     if (!earlier.has(object)) newBytes += storedBytes;
   }
-  return { id, cluster, begun, completed, bytes, newBytes, recipients, keys: keys ?? null };
+  return { id, cluster, begun, completed, bytes, newBytes, recipients, keys: keys ?? null, unfinished };
 }
 
 function keysText(keys: KeysByDatabase): string {
@@ -102,12 +103,16 @@ async function verify(history: History, options: BackupsOptions, context: CliCon
   const { report } = context;
   const reading = await readOptionsOf(options.identity, context);
   const point = await history.choose(options.at);
+  await history.verifyCopy(point.id);
+  for (const warning of history.warnings) report.note(`memdb: ${warning}`);
+  const hasSoundManifest = history.damagedCopies.size === 0;
+  if (!hasSoundManifest) context.exitCode = ExitCode.failed;
   const document = { target: history.target.name, restorePoint: point.id };
   const head = `${history.target.name}: restore point ${point.id}`;
   if (point.recipients.length > 0 && reading.decryption === undefined) {
     await verifyObjects(history, point, reading);
     const text = `${head} has all its objects, and none has changed. With --identity they are also decrypted and read.\n`;
-    report.result({ ...document, valid: true, decrypted: false }, text);
+    report.result({ ...document, valid: hasSoundManifest, decrypted: false }, text);
     return;
   }
   const onTorn = (key: Uint8Array): void => report.note(`memdb: in a restore, ${describeTorn(key)}`);
@@ -117,7 +122,14 @@ async function verify(history: History, options: BackupsOptions, context: CliCon
   if (torn > 0) context.exitCode = ExitCode.failed;
   const counts = `${keys} keys${keys === 0 ? '' : ` (${keysText(databases)})`} and ${counters} counters`;
   report.result(
-    { ...document, valid: torn === 0, decrypted: point.recipients.length > 0, keys: databases, counters, torn },
+    {
+      ...document,
+      valid: hasSoundManifest && torn === 0,
+      decrypted: point.recipients.length > 0,
+      keys: databases,
+      counters,
+      torn,
+    },
     `${head} is ${torn === 0 ? 'sound' : 'not whole'}: ${counts}\n`,
   );
 }

@@ -51,6 +51,7 @@ async function runRestore(options: RestoreOptions, context: CliContext): Promise
   const point = await history.choose(options.at);
   const { id, begun, completed, salvaged } = point;
   if (history.hasRestorePoints && !report.json) report.note(`memdb: restore point ${id}, completed ${completed}`);
+  for (const warning of history.warnings) reading.onWarning(warning);
   if (salvaged !== undefined) report.note(describeSalvageLosses(salvaged).join('\n'));
   const showProgress = makeProgressPrinter(context);
   const existing: ExistingKeysPolicy = options.overwrite ? 'overwrite' : options.merge ? 'merge' : 'refuse';

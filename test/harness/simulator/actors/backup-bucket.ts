@@ -1,6 +1,11 @@
 import { decodeManifest } from '../../../../src/backup/backup-manifest.js';
 import type { Target } from '../../../../src/backup/history/history.js';
-import { idOfManifest, partsOf, type RestorePoint } from '../../../../src/backup/history/restore-point.js';
+import {
+  idOfManifest,
+  manifestName,
+  partsOf,
+  type RestorePoint,
+} from '../../../../src/backup/history/restore-point.js';
 import { ObjectStoreError } from '../../../../src/ports/object-store.js';
 import { MemoryBucket } from '../../support/memory-store.js';
 import type { SimRandom } from '../world/sim-random.js';
@@ -42,7 +47,7 @@ export class BackupBucket {
 
   #onWrite(name: string, bytes: Uint8Array): void {
     const id = idOfManifest(name);
-    if (id === undefined) return;
+    if (id === undefined || name !== manifestName(id)) return;
     if (this.#bucket.objects.has(name)) this.#onBroken(`restore point ${id} is overwritten`);
     // A run that has stood still may write an id that was pruned. It must then withdraw it, or find it whole.
     if (id < Math.max(...this.#points.keys())) return;
