@@ -1,6 +1,17 @@
 import { CollectionType } from '@memdb/protocol';
 import { waitersOf } from '@memdb/protocol/internal';
 import { FLUSH } from '../model/key-events.js';
+import {
+  type AbsenceHistory,
+  absentSince,
+  digestOf,
+  newAbsenceHistory,
+  noteCreation,
+  noteDeletion,
+  noteFlush,
+  noteWatch,
+  type RandomBelow,
+} from './absence-history.js';
 import type { ThreadJournal } from './buckets/borrowed-keys.js';
 import { BucketKeys } from './buckets/bucket-keys.js';
 import type { Collection, DatabaseFacts, JournalledCollection } from './collection.js';
@@ -29,16 +40,14 @@ import {
 const NO_ENTRY: Entry = Entry.absent();
 /** How many draws may find no key, before a random key is found by a scan. */
 const DRAWS_MAX = 32;
-const WATCHED_ABSENT_KEYS_MAX = 100_000;
 /** For how long after a `WATCH` of an absent key an empty database keeps its root. */
 const EMPTY_ROOT_MS = 60_000;
 
-/**
- * The absent keys that connections watch, each with the version that stands for its absence until it is written. They
- * are known only to this proposer, so another one aborts those transactions.
- */
+/** What a proposer keeps for the watches of absent keys. Another proposer lacks it, and aborts those transactions. */
 export interface WatchedAbsences {
-  readonly versions: Map<string, number>;
+  /** Undefined until the first such watch. */
+  history: AbsenceHistory | undefined;
+  /** Until when an empty database keeps its root. */
   untilMs: number;
 }
 
@@ -55,7 +64,7 @@ export class AtomicDatabase extends WorkingSet {
   version = 1;
   /** Whether WATCH has read `version`. It would miss a further write of this operation. */
   hasShownNewVersion = false;
-  absences: WatchedAbsences = { versions: new Map(), untilMs: 0 };
+  absences: WatchedAbsences = { history: undefined, untilMs: 0 };
   /** The keys that have got something for which a blocked client may be waiting. */
   readonly readyKeys: Set<string> = new Set();
   /** Undefined unless somebody listens to the events of this operation. */
@@ -188,17 +197,13 @@ export class AtomicDatabase extends WorkingSet {
     if (!entry.exists) this.undecided.onDeleted(name);
     else if (!this.isPeeking) keys.use(name, this.nowMs);
     this.events?.onWrite(name, before, entry, this.mark);
-    if (this.absences.versions.size !== 0) this.#endAbsence(name);
+    const { history } = this.absences;
+    if (history !== undefined) {
+      if (!entry.exists) noteDeletion(history, digestOf(history, name), this.version, this.undoLog);
+      else if (before === undefined) noteCreation(history, digestOf(history, name), this.undoLog);
+    }
     const wakes = mayWakeWaiters(entry.type, entry.type !== before?.type, waitersOf(before?.type) === 'read');
     if (wakes && !this.isDelivering) this.readyKeys.add(name);
-  }
-
-  #endAbsence(name: string): void {
-    const { versions } = this.absences;
-    const version = versions.get(name);
-    if (version === undefined) return;
-    versions.delete(name);
-    this.undoLog.addClosure(() => versions.set(name, version));
   }
 
   override onJournalled(run: RecordRun, page: string, offset: number): void {
@@ -232,7 +237,7 @@ export class AtomicDatabase extends WorkingSet {
 
   override *replay(stored: JournalledCollection, names: readonly string[]): Sliced<void> {
     // Another proposer may have written them.
-    this.absences.versions.clear();
+    this.absences.history = undefined;
     yield* super.replay(stored, names);
     this.keys.setCounts(stored.facts, stored.bytes);
   }
@@ -260,6 +265,7 @@ export class AtomicDatabase extends WorkingSet {
     });
     this.keys = keys.emptied(this.generation);
     this.undecided.onAllChanged();
+    if (this.absences.history !== undefined) noteFlush(this.absences.history, this.version);
     // All waiters listen to the root key.
     this.readyKeys.add('');
     this.journal?.byte(DatabaseRecord.flush);
@@ -312,29 +318,68 @@ export class AtomicDatabase extends WorkingSet {
     this.endRecord(this.beginRecord(), 0);
   }
 
-  /** The version that WATCH reads. For an absent key it is negative if `draw` is given, and otherwise 0. */
-  versionToWatch(name: string, draw: (() => number) | undefined): number {
+  /** The version of the database before this operation, without a round in flight. Every later write gets a higher one. */
+  get settledVersion(): number {
+    const { undecided, version } = this;
+    return undecided.isReading ? Math.min(undecided.decidedVersion, version - 1) : version - 1;
+  }
+
+  /** Has the deletions from now on remembered. */
+  beginHistory(randomBelow: RandomBelow): AbsenceHistory {
+    this.absences.history ??= newAbsenceHistory(this.mark === 0 ? this.version - 1 : this.version, randomBelow);
+    return this.absences.history;
+  }
+
+  /**
+   * The version that WATCH reads. For an absent key it is -1 minus a version of the database in which the key was absent, or 0
+   * without `randomBelow`.
+   */
+  versionToWatch(name: string, randomBelow: RandomBelow | undefined): number {
     const entry = this.get(name);
     this.hasShownNewVersion ||= entry?.version === this.version;
-    if (entry !== undefined || draw === undefined) return entry?.version ?? 0;
+    if (entry !== undefined || randomBelow === undefined) return entry?.version ?? 0;
+    const history = this.beginHistory(randomBelow);
+    const digest = digestOf(history, name);
+    const isJustDeleted = this.mark !== 0 && absentSince(history, digest) >= this.version;
+    const version = isJustDeleted ? this.version : this.settledVersion;
+    this.hasShownNewVersion ||= isJustDeleted;
+    if (!this.undecided.isSeen) noteWatch(history, digest, version);
+    this.#keepEmptyRoot();
+    return -1 - version;
+  }
+
+  /** A root that is purged would take the watches with it. */
+  #keepEmptyRoot(): void {
     const { absences, nowMs } = this;
-    const { versions } = absences;
-    // A root that is purged would take the watches with it.
     if (this.keys.count === 0 && absences.untilMs < nowMs + EMPTY_ROOT_MS / 2) {
       const { untilMs } = absences;
       this.undoLog.addClosure(() => Object.assign(absences, { untilMs }));
       this.touch();
     }
     absences.untilMs = Math.floor(nowMs) + EMPTY_ROOT_MS;
-    const version = versions.get(name) ?? -1 - draw();
-    versions.delete(name);
-    versions.set(name, version);
-    if (versions.size > WATCHED_ABSENT_KEYS_MAX) versions.delete(versions.keys().next().value as string);
-    return version;
   }
 
+  /** Whether a key is as it was when `versionToWatch` returned this. */
   hasVersion(name: string, version: number): boolean {
-    return (this.get(name)?.version ?? (version < 0 ? this.absences.versions.get(name) : 0)) === version;
+    const entry = this.get(name);
+    if (version >= 0) return (entry?.version ?? 0) === version;
+    // A key that has expired stays stored while the disks are full.
+    const stored = this.keys.find(name);
+    if (stored.exists) return entry === undefined && stored.version <= -1 - version;
+    return this.#isAbsentSince(name, -1 - version);
+  }
+
+  /** Whether a key is known to be as it was in that version of the database. */
+  isUnchangedSince(name: string, version: number): boolean {
+    const entry = this.get(name);
+    if (entry !== undefined) return entry.version <= version;
+    return !this.keys.find(name).exists && this.#isAbsentSince(name, version);
+  }
+
+  #isAbsentSince(name: string, version: number): boolean {
+    const { history } = this.absences;
+    // A proposer of release 0.5.0 gives out random numbers.
+    return history !== undefined && version <= this.version && absentSince(history, digestOf(history, name)) <= version;
   }
 
   /** The number of keys. As in Redis, it falls gradually when very many expire together. */

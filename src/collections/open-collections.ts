@@ -1,6 +1,7 @@
 import { CollectionType } from '@memdb/protocol';
 import type { CollectionSummary } from '../model/page.js';
 import type { Span } from '../model/span.js';
+import { trimHistories } from './absence-history.js';
 import { AtomicDatabase } from './atomic-database.js';
 import type { ThreadJournal } from './buckets/borrowed-keys.js';
 import { writeBase } from './buckets/directory.js';
@@ -331,18 +332,20 @@ export class OpenCollections {
   ): void {
     const { replayFuelMax } = this.#options;
     const isShort = this.#options.isShortOfMemory();
-    let [heldBytes, replayFuel, databases] = [0, 0, 0];
+    let [heldBytes, replayFuel] = [0, 0];
+    const databases: AtomicDatabase[] = [];
     for (const [hash, { key, open }] of this.#slots) {
       if (open?.isClosed || open?.keys.isChanged || !isProposer(key, hash)) this.#slots.delete(hash);
       else if (open !== undefined) {
         heldBytes += open.keys.heldBytes;
         replayFuel += open.journalling?.replayFuel ?? 0;
-        if (open.keys instanceof AtomicDatabase) databases++;
+        if (open.keys instanceof AtomicDatabase) databases.push(open.keys);
       }
     }
     this.heldBytes = heldBytes;
+    trimHistories(databases.flatMap(({ absences }) => absences.history ?? []));
     const cachedBytesMax = Math.min(CACHED_BYTES_PER_REPLAY_FUEL * replayFuelMax, memoryBytesMax / 16 || Infinity);
-    this.#cachedBytesMaxOfEach = cachedBytesMax / Math.max(1, databases);
+    this.#cachedBytesMaxOfEach = cachedBytesMax / Math.max(1, databases.length);
     const fairFuel = replayFuel > JOURNALS_AT_LIMIT_MAX * replayFuelMax ? replayFuel / this.count : Infinity;
     const nowMs = this.#options.nowMs();
     for (const [hash, { key, open }] of this.#slots) {

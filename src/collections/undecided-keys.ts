@@ -35,6 +35,15 @@ export class UndecidedKeys {
     return this.#decidedVersion !== -1;
   }
 
+  get decidedVersion(): number {
+    return this.#decidedVersion;
+  }
+
+  /** Whether the read has seen something undecided, so that its reply will be dropped. */
+  get isSeen(): boolean {
+    return this.#isSeen;
+  }
+
   beginRead(decidedVersion: number): void {
     this.#decidedVersion = decidedVersion;
   }

@@ -21,3 +21,5 @@ export const FORMAT_COLLECTIONS = 3;
 export const FORMAT_WHOLE_REDIS = 4;
 /** The format version in which every atomic database can have a limit, and evict. */
 export const FORMAT_DATABASE_LIMITS = 5;
+/** The format version in which a long transaction of a client can read from a snapshot. */
+export const FORMAT_SNAPSHOT_READS = 6;

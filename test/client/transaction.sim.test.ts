@@ -165,3 +165,23 @@ for (const isCommitted of [true, false]) {
       t.is(await commandIn(db, 16, 'exists', 'copy'), `:${Number(isCommitted)}\r\n`);
     }));
 }
+
+test('a long transaction does not send its earlier reads again, and still sees one state', (t) =>
+  withClient({}, async (db) => {
+    const bank = db.database(16);
+    const rows = Array.from({ length: 24 }, (_, row) => `row${row}`);
+    await bank.setMany(['kept', 'changed', 'deleted'].map((key) => [key, 'old']));
+    /** Changes a key that the transaction has read, so that any guard fails. Returns what it reads then, and in which run. */
+    const readAfter = (key: string, change?: () => Promise<void>): Promise<unknown> => {
+      let runs = 0;
+      return bank.transaction(async (tx) => {
+        for (const row of rows) await tx.get(row);
+        if (++runs === 1) await bank.set(rows[0], key).then(change);
+        return [await tx.get(key), runs];
+      });
+    };
+    t.deepEqual(await readAfter('kept'), ['old', 1]);
+    t.deepEqual(await readAfter('absent'), [undefined, 1]);
+    t.deepEqual(await readAfter('changed', () => bank.set('changed', 'new')), ['new', 2]);
+    t.deepEqual(await readAfter('deleted', () => bank.delete('deleted')), [undefined, 2]);
+  }));

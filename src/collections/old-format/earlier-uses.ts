@@ -1,13 +1,25 @@
+import { NameHash, SEED_BYTES } from '../buckets/name-hash.js';
+
 const GENERATION_SIZE = 8192;
+/** The memory of an entry in a `Map`, with its number. */
+const ENTRY_BYTES = 48;
+/** Names that collide share a time of use, which only makes eviction less exact. */
+const HASH = new NameHash('\0'.repeat(SEED_BYTES));
 
 /** When keys of a tree that are no longer open were last used. It remembers the latest 8,192 at least, and twice as many at most. */
 export class EarlierUses {
-  #newer: Map<string, number> = new Map();
-  #older: Map<string, number> = new Map();
+  /** By the hash of the name, so that long names take no more memory. */
+  #newer: Map<number, number> = new Map();
+  #older: Map<number, number> = new Map();
+
+  get bytes(): number {
+    return ENTRY_BYTES * (this.#newer.size + this.#older.size);
+  }
 
   /** Unix milliseconds; 0 if the key is unknown. */
   get(name: string): number {
-    return this.#newer.get(name) ?? this.#older.get(name) ?? 0;
+    const hash = HASH.of(name);
+    return this.#newer.get(hash) ?? this.#older.get(hash) ?? 0;
   }
 
   set(name: string, usedMs: number): void {
@@ -15,6 +27,6 @@ export class EarlierUses {
       this.#older = this.#newer;
       this.#newer = new Map();
     }
-    this.#newer.set(name, usedMs);
+    this.#newer.set(HASH.of(name), usedMs);
   }
 }

@@ -56,7 +56,7 @@ const ABSENT: Entry = Entry.absent();
  * lately. A cluster keeps writing these until all its nodes can read buckets.
  */
 export class TreeKeys extends StoredKeys {
-  heldBytes = 0;
+  #openBytes = 0;
   /** The latest `usedMs` of the keys that were closed. */
   #closedUsedMs = 0;
   #earlierUses: EarlierUses = new EarlierUses();
@@ -94,6 +94,10 @@ export class TreeKeys extends StoredKeys {
 
   emptied(generation: number): TreeKeys {
     return TreeKeys.empty(this.#pages, generation);
+  }
+
+  get heldBytes(): number {
+    return this.#openBytes + this.#earlierUses.bytes;
   }
 
   get layout(): StoredKeys['layout'] {
@@ -163,7 +167,7 @@ export class TreeKeys extends StoredKeys {
   #add(name: string, entry: Entry, storedPosition: number): OpenKey {
     const key = new OpenKey(name, entry, storedPosition);
     this.#open.set(name, key);
-    this.heldBytes += ENTRY_OVERHEAD_BYTES + name.length + heldBytesOf(entry);
+    this.#openBytes += ENTRY_OVERHEAD_BYTES + name.length + heldBytesOf(entry);
     return key;
   }
 
@@ -173,7 +177,7 @@ export class TreeKeys extends StoredKeys {
     this.#rememberUse(key);
     this.#closedUsedMs = Math.max(this.#closedUsedMs, key.usedMs);
     this.#lastFound = undefined;
-    this.heldBytes -= ENTRY_OVERHEAD_BYTES + name.length + heldBytesOf(entry);
+    this.#openBytes -= ENTRY_OVERHEAD_BYTES + name.length + heldBytesOf(entry);
   }
 
   protected store(name: string, entry: Entry, last: Entry, undo: UndoLog): boolean {
@@ -213,13 +217,13 @@ export class TreeKeys extends StoredKeys {
   }
 
   #place(key: OpenKey, entry: Entry): void {
-    this.heldBytes += heldBytesOf(entry) - heldBytesOf(key.entry);
+    this.#openBytes += heldBytesOf(entry) - heldBytesOf(key.entry);
     key.entry = entry;
   }
 
   trim(bytesMax: number, most: number): void {
     const oldest = (this.#frozen ?? this.#changes).generation;
-    for (let left = most; left > 0 && this.heldBytes > bytesMax; left--) {
+    for (let left = most; left > 0 && this.#openBytes > bytesMax; left--) {
       this.#oldestFirst ??= this.#open.values();
       const { done, value } = this.#oldestFirst.next();
       if (done) {

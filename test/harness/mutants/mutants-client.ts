@@ -105,8 +105,16 @@ export const CLIENT_MUTANTS: readonly Mutant[] = [
     why: 'A later read of a transaction does not check its earlier ones.',
     workload: 'transactions',
     file: `${CLIENT}/databases/transaction.js`,
-    find: "[...this.#guard(), ['memdb.versions'",
-    replace: "[['memdb.versions'",
+    find: 'this.#query(this.#guard(), names)',
+    replace: 'this.#query([], names)',
+  },
+  {
+    name: 'snapshot-misses-deletions',
+    why: 'A long transaction takes a key that was deleted after its snapshot for one that was absent in it.',
+    workload: 'transactions',
+    file: 'dist/src/collections/absence-history.js',
+    find: 'putVersion(deleted, digest, version);',
+    replace: '',
   },
   {
     name: 'transaction-commits-unguarded',

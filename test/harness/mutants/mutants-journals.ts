@@ -84,7 +84,7 @@ const PLANTED: readonly Mutant[] = [
     name: 'absent-key-stays-watched',
     why: 'EXEC runs although a watched key of an atomic database was created and deleted.',
     file: DATABASE,
-    find: 'this.#endAbsence(name);',
+    find: 'noteDeletion(history, digestOf(history, name), this.version, this.undoLog);',
     replace: ';',
   },
   {

@@ -118,6 +118,7 @@ export async function checkEachCommand(t: ExecutionContext, kind: Kind, database
       ...casesOf(
         [
           ['memdb.versions', 'R'],
+          ['memdb.since', '0', 'R'],
           ['memdb.unchanged', 'R', '0'],
         ],
         kind,

@@ -31,6 +31,19 @@ interface Read {
   readonly reject: (error: unknown) => void;
 }
 
+/** What one request has read. */
+interface Fetched {
+  readonly values: readonly RespValue[];
+  readonly versions: readonly number[];
+  /** The version of the database; undefined if it was not asked for, or the cluster's format is below 6. */
+  readonly snapshot: number | undefined;
+  /** Whether the keys are as they were in the run's snapshot. */
+  readonly isInSnapshot: boolean;
+}
+
+/** A run that has read up to this many keys checks them with each further read, and so finds a conflict early. */
+const ALWAYS_GUARDED_KEYS_MAX = 16;
+
 /** Each write has four arguments: its key, `set`, `px`, `pxat` or `del`, its value, and its expiry. */
 const COMMIT_SCRIPT = `for at = 1, #ARGV, 4 do
   local key, verb = ARGV[at], ARGV[at + 1]
@@ -43,8 +56,8 @@ return 1`;
 /**
  * One run of a transaction's function (docs/design/transactions-and-locks.md#transactions).
  *
- * Invariant: **each read is answered in a step in which all earlier reads still hold**. So the function sees one state,
- * and a run without writes needs no commit.
+ * Invariant: **all reads hold in the step of the last guarded one**. So the function sees one state, and a run without writes needs
+ * no commit.
  */
 export class TransactionRun implements Transaction {
   /** Whether a key that this run has read was found changed. The run then counts for nothing. */
@@ -56,6 +69,8 @@ export class TransactionRun implements Transaction {
   readonly #writes: Map<string, Write> = new Map();
   /** The keys that were read, each followed by its version. */
   readonly #versions: Value[] = [];
+  /** The version of the database at the last guarded read, if that is known. */
+  #snapshot: number | undefined;
   #unsent: Read[] = [];
   #isReading = false;
   #isEnded = false;
@@ -171,13 +186,28 @@ export class TransactionRun implements Transaction {
 
   async #fetch(names: readonly Uint8Array[]): Promise<readonly RespValue[]> {
     if (this.hasConflict) throw conflictError();
-    const commands = [...this.#guard(), ['memdb.versions', ...names], ...names.map((name) => ['get', name])];
-    const [versions, ...replies] = (await this.#root.query(commands, this.#optionsOfRead())).replies;
+    const isGuardLong = this.#snapshot !== undefined && this.#versions.length > 2 * names.length;
+    let fetched = isGuardLong ? await this.#query([], names) : undefined;
+    if (fetched?.isInSnapshot !== true) {
+      fetched = await this.#query(this.#guard(), names);
+      this.#snapshot = fetched.snapshot;
+    }
+    for (const [at, version] of fetched.versions.entries()) this.#versions.push(names[at] as Uint8Array, `${version}`);
+    return fetched.values;
+  }
+
+  /** Throws MemDbError if the guard does not hold. */
+  async #query(guard: readonly Words[], names: readonly Uint8Array[]): Promise<Fetched> {
+    const commands = [...guard, ['memdb.versions', ...names], ...names.map((name) => ['get', name])];
+    // After a guard only the database's version matters.
+    if (this.#versions.length > 2 * ALWAYS_GUARDED_KEYS_MAX)
+      commands.push(['memdb.since', `${this.#snapshot ?? 0}`, ...(guard.length === 0 ? names : names.slice(0, 1))]);
+    const [versions, ...values] = (await this.#root.query(commands, this.#optionsOfRead())).replies;
     this.hasConflict = versions === undefined;
     if (this.hasConflict) throw conflictError();
-    for (const [at, version] of arrayOf(readNumber)(checkedReply(versions)).entries())
-      this.#versions.push(names[at] as Uint8Array, `${version}`);
-    return replies;
+    const [since] = values.splice(names.length);
+    const [snapshot, isUnchanged] = Array.isArray(since) ? since.map(readNumber) : [];
+    return { values, versions: arrayOf(readNumber)(checkedReply(versions)), snapshot, isInSnapshot: isUnchanged === 1 };
   }
 }
 

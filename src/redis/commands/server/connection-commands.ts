@@ -1,6 +1,6 @@
 import { capabilitiesOf } from '@memdb/protocol';
-import { FORMAT_WHOLE_REDIS } from '../../../model/cluster-format.js';
-import { integerOf } from '../core/arguments.js';
+import { FORMAT_SNAPSHOT_READS, FORMAT_WHOLE_REDIS } from '../../../model/cluster-format.js';
+import { integerOf, numberOf } from '../core/arguments.js';
 import type { RowOptions } from '../core/command.js';
 import { ALL_ARGUMENTS, type Command, command, commandsOf, described } from '../core/command.js';
 import type { Group } from '../core/command-facts.js';
@@ -25,10 +25,16 @@ const missingToSelect: Command['missingRight'] = ([word], granted) => {
 /** `memdb.versions key…`: the version of each key of an atomic database. WATCH reads them, and EXEC compares. */
 const versions: Command['run'] = (keys, names) => {
   const database = atomicOf(keys);
-  const draw = (): number => keys.randomBelow(2 ** 24) * 2 ** 24 + keys.randomBelow(2 ** 24);
-  return names.map((name) =>
-    database.versionToWatch(name, !capabilitiesOf(keys.format).watchedAbsences ? undefined : draw),
-  );
+  const randomBelow = (bound: number): number => keys.randomBelow(bound);
+  const { watchedAbsences } = capabilitiesOf(keys.format);
+  return names.map((name) => database.versionToWatch(name, watchedAbsences ? randomBelow : undefined));
+};
+
+/** `memdb.since version key…`: the version of an atomic database, and 1 if the keys are as they were in the given version. */
+const since: Command['run'] = (keys, [given, ...names]) => {
+  const [database, version] = [atomicOf(keys), numberOf(given)];
+  database.beginHistory((bound) => keys.randomBelow(bound));
+  return [database.settledVersion, Number(names.every((name) => database.isUnchangedSince(name, version)))];
 };
 
 /** `memdb.tracked token` ends a step of a tracking connection. It replies with the keys that scripts have read. */
@@ -89,4 +95,5 @@ export const CONNECTION_COMMANDS: readonly Command[] = described(USAGE, [
     run: ({ scriptReads = [] }) => [...scriptReads],
   }),
   commandsOf('internal').read('memdb.versions', -2, versions, { keys: ALL_ARGUMENTS }),
+  commandsOf('internal', FORMAT_SNAPSHOT_READS).read('memdb.since', -3, since, { keys: [2, -1, 1] }),
 ]);

@@ -10,6 +10,8 @@ const PROGRAMS = 4;
 const NAMES = Array.from({ length: ACCOUNTS }, (_, account) => `account${account}`);
 /** Accounts without a ledger, so that transfers between different ones do not conflict. */
 const PURSES = Array.from({ length: 6 }, (_, purse) => `purse${purse}`);
+/** Keys that never exist. After so many reads, a transaction reads from a snapshot. */
+const BLANKS = Array.from({ length: 17 }, (_, blank) => `blank${blank}`);
 const YEAR_MS = 365 * 86_400_000;
 
 /** What the function of a transaction throws when it changes its mind. */
@@ -53,6 +55,7 @@ export class LibraryTransactions extends Incidents {
   async #readSlowly(program: Program, tx: Transaction, names: readonly string[]): Promise<number[]> {
     const { random } = this;
     const reads: Promise<string | undefined>[] = [];
+    if (random.chance(0.25)) await Promise.all(BLANKS.map((name) => tx.get(name)));
     for (const name of names) {
       reads.push(tx.get(name));
       if (random.chance(0.15)) await reads.at(-1);
