@@ -36,6 +36,7 @@ import { verifyRecord } from '../storage/log/verify-record.js';
 import type { Store } from '../storage/store.js';
 import { ConflictLog } from './conflict-log.js';
 import { OvertakenWrites } from './overtaken-writes.js';
+import { RecentWriters } from './recent-writers.js';
 
 export interface KeyWritesOptions extends WriteQueuesOptions {
   readonly zones: Zones;
@@ -64,8 +65,9 @@ export class KeyWrites extends WriteQueues {
    * Reusable request object, for rebuilding a queued write that gets a new timestamp or is resubmitted through Paxos.
    */
   readonly #rebuiltRequest: Request = new Request();
-  /** Log of recent conflicts: writes that replaced a version which their client had not seen. */
+  /** Log of recent conflicts: writes that replaced a version which their client had neither seen nor written. */
   readonly conflicts: ConflictLog;
+  readonly #writers: RecentWriters = new RecentWriters();
   readonly #conflictsMetric: Counter;
   readonly #retriesWithNewTimestampMetric: Counter;
   protected override readonly timeouts: Counter;
@@ -179,7 +181,9 @@ export class KeyWrites extends WriteQueues {
       replies.error(target, opcode, correlation, CLOCK_LEASE_EXHAUSTED);
       return;
     }
-    if (known && request.token < currentCounter) {
+    this.#writers.note(target.session, counter);
+    const isUnseen = known && request.token < currentCounter;
+    if (isUnseen && !(store.found.node === self && this.#writers.hasWritten(target.session, currentCounter))) {
       this.#conflictsMetric.value++;
       if (this.conflicts.isWithinRateLimit()) {
         store.found.verify();
@@ -328,6 +332,7 @@ export class KeyWrites extends WriteQueues {
       return;
     }
     this.#retriesWithNewTimestampMetric.value++;
+    this.#writers.note(target.session, counter);
     // The time at which the value expires was fixed once; another stamp does not move it.
     const lsn = store.append(
       opcode === Opcode.delete ? RecordKind.tombstone : RecordKind.value,
