@@ -16,6 +16,8 @@ interface LockOptions extends DataOptions {
 
 /** Others take a lost lock over a fifth of its lease later. Its command is killed after half of that. */
 const GRACE_SHARE = 0.1;
+/** While the lock is held there is no hurry, so what an interrupted command leaves behind gets a lease, or this long. */
+const ORPHAN_GRACE_MS_MIN = 10_000;
 
 /** `memdb lock NAME -- COMMAND`. */
 export function registerLock(program: Command, context: CliContext): void {
@@ -41,6 +43,7 @@ export function registerLock(program: Command, context: CliContext): void {
         divertsOutput: context.report.json,
         stop: lock.signal,
         graceMs: options.lease * GRACE_SHARE,
+        orphanGraceMs: Math.max(options.lease, ORPHAN_GRACE_MS_MIN),
       });
       if (!lock.isHeld()) throw lostError(lock, 'the command was ended, and may not have finished');
       context.report.result({ lock: name, token: lock.token, exitCode }, '');

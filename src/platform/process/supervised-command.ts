@@ -1,13 +1,12 @@
 import { spawn } from 'node:child_process';
+import { once } from 'node:events';
 import { constants } from 'node:os';
-import type { Writable } from 'node:stream';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { ProcessFamily } from './process-family.js';
 
 const FORWARDED: readonly NodeJS.Signals[] = ['SIGINT', 'SIGTERM', 'SIGHUP', 'SIGQUIT'];
-/**
- * Leaves a watchdog in the process group, and then becomes the command. The watchdog kills the group if descriptor 3 ends
- * without a line, which it does when this process dies.
- */
-const LAUNCHER = `(trap '' INT TERM HUP QUIT; (read line || kill -s KILL 0) <&3 >/dev/null 2>&1 &); exec "$@" 3<&-`;
+/** Only a parent is told of the end of a process, so the others are looked for at this interval. */
+const POLL_MS = 50;
 
 export interface SupervisedOptions {
   readonly environment: Readonly<Record<string, string | undefined>>;
@@ -16,51 +15,57 @@ export interface SupervisedOptions {
   /** Ends the command and what it has started: with SIGTERM, and after `graceMs` with SIGKILL. */
   readonly stop: AbortSignal;
   readonly graceMs: number;
+  /** The time until SIGKILL for the processes that outlive a command which has ended after a signal. */
+  readonly orphanGraceMs: number;
 }
 
 /**
- * Runs a command in a process group of its own, which gets the signals of this process, and is killed with it. Resolves with
- * the exit code as a shell reports it.
+ * Runs a command in a session of its own. All its processes get the signals of this process, and are killed with it.
+ * Resolves with the exit code as a shell reports it: after any signal, only when all of them have ended.
  */
 export async function runSupervised(words: readonly string[], options: SupervisedOptions): Promise<number> {
-  const { environment, divertsOutput, stop, graceMs } = options;
-  const send = (signal: NodeJS.Signals): void => signalGroup(child.pid, signal);
-  let timer: NodeJS.Timeout | undefined;
-  const terminate = (): void => {
-    send('SIGTERM');
-    timer = setTimeout(send, graceMs, 'SIGKILL');
+  const { environment, divertsOutput, stop, graceMs, orphanGraceMs } = options;
+  const family = new ProcessFamily((error) => {
+    family.signal('SIGKILL');
+    child.emit('error', error);
+  });
+  const sent = new Set<NodeJS.Signals>();
+  const timers: NodeJS.Timeout[] = [];
+  const send = (signal: NodeJS.Signals): void => {
+    sent.add(signal);
+    family.signal(signal);
   };
+  const endWithin = (ms: number): void => {
+    // Many programs take a second SIGTERM as an order to skip their cleanup.
+    if (!sent.has('SIGTERM')) send('SIGTERM');
+    timers.push(setTimeout(send, ms, 'SIGKILL'));
+  };
+  const onStop = (): void => endWithin(graceMs);
   for (const signal of FORWARDED) process.on(signal, send);
   // Ctrl-Z would stop only this process, and leave the command running.
   process.on('SIGTSTP', ignore);
-  const child = spawn('/bin/sh', ['-c', LAUNCHER, 'memdb', ...words], {
-    env: environment,
+  const child = spawn('/bin/sh', ['-c', 'exec "$@"', 'memdb', ...words], {
+    env: { ...environment, [family.mark]: '1' },
     detached: true,
-    stdio: [0, divertsOutput ? 2 : 1, 2, 'pipe'],
+    stdio: [0, divertsOutput ? 2 : 1, 2],
   });
-  // The watchdog may have been killed with its group.
-  const watchdog = (child.stdio[3] as Writable).on('error', ignore);
-  stop.addEventListener('abort', terminate);
+  if (child.pid !== undefined) family.setLeader(child.pid);
+  stop.addEventListener('abort', onStop);
   try {
-    return await new Promise((resolve, reject) => {
-      child.once('error', reject);
-      child.once('exit', (code, signal) => resolve(code ?? 128 + constants.signals[signal as NodeJS.Signals]));
-    });
+    const [code, signal] = (await once(child, 'exit')) as [number | null, NodeJS.Signals];
+    if (code !== null && sent.size === 0) return code;
+    endWithin(orphanGraceMs);
+    while (family.isAlive) {
+      if (sent.has('SIGKILL')) send('SIGKILL');
+      await sleep(POLL_MS);
+    }
+    return code ?? 128 + constants.signals[signal];
   } finally {
-    if (timer !== undefined) send('SIGKILL');
-    clearTimeout(timer);
-    stop.removeEventListener('abort', terminate);
+    for (const timer of timers) clearTimeout(timer);
+    stop.removeEventListener('abort', onStop);
     process.off('SIGTSTP', ignore);
     for (const signal of FORWARDED) process.off(signal, send);
-    watchdog.end('\n');
-  }
-}
-
-function signalGroup(leader: number | undefined, signal: NodeJS.Signals): void {
-  try {
-    if (leader !== undefined) process.kill(-leader, signal);
-  } catch (error) {
-    if ((error as NodeJS.ErrnoException).code !== 'ESRCH') throw error;
+    family.dismissWatchdog();
   }
 }
 

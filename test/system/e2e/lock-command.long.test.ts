@@ -1,9 +1,27 @@
+import { writeFile } from 'node:fs/promises';
+import { join } from 'node:path';
 import test from 'ava';
 import { startMemDb } from './memdb-process.js';
 import { startNode } from './node-with-cli.js';
 
-/** A shell whose child keeps standard output open, and ignores SIGTERM. So its end shows that the whole group was killed. */
-const STUBBORN = ['sh', '-c', 'trap "" TERM; sleep 120 & echo "runs $MEMDB_LOCK_TOKEN"; wait'];
+/**
+ * A shell with children in its own group, in another group without its environment, and in another session. They ignore
+ * SIGTERM, and keep standard output open. So the end of the output shows that all were killed.
+ */
+const STUBBORN = [
+  'sh',
+  '-c',
+  `for way in env 'env -i timeout 900' setsid; do
+     $way sh -c 'trap "" TERM; echo "runs $0"; exec sleep 900' $MEMDB_LOCK_TOKEN &
+   done; wait`,
+];
+const ALL_RUN = /(?:runs (\d+)\n){3}/;
+/** A script whose worker, in another group, goes on after SIGTERM until the file `finish` exists. */
+const SLOW_TO_STOP = [
+  'sh',
+  '-c',
+  `timeout 900 sh -c 'trap "echo stops" TERM; echo runs; until [ -f finish ]; do sleep 0.1; done'; echo wrong`,
+];
 
 test('memdb lock runs a command under a lock, passes on its exit code and signals, and ends it with the lock', async (t) => {
   const { node, run } = await startNode(t);
@@ -34,17 +52,33 @@ test('memdb lock runs a command under a lock, passes on its exit code and signal
   };
   const endsWhenLost = async (): Promise<void> => {
     const holder = start('c', '--lease', '3s', '--', ...STUBBORN);
-    await holder.printed(/runs/);
+    await holder.printed(ALL_RUN);
     await run(['delete', 'c']);
     t.is((await holder.ended).code, 1);
     t.regex(holder.stderr, /the command was ended.*The lock is lost/);
   };
   const endsWhenKilled = async (): Promise<void> => {
     const holder = start('d', '--lease', '2s', '--', ...STUBBORN);
-    const [, token] = await holder.printed(/runs (\d+)/);
+    const [, token] = await holder.printed(ALL_RUN);
     holder.signal('SIGKILL');
     await holder.ended;
     t.true(Number((await lock(['d', '--', 'printenv', 'MEMDB_LOCK_TOKEN'])).stdout) > Number(token));
   };
-  await Promise.all([passesThrough(), excludes(), endsWhenLost(), endsWhenKilled()]);
+  const awaitsWorkers = async (): Promise<void> => {
+    const holder = start('e', '--lease', '5m', '--', ...SLOW_TO_STOP);
+    await holder.printed(/runs/);
+    holder.signal('SIGTERM');
+    await holder.printed(/stops/);
+    t.like(await lock(['e', '--try', '--', 'true']), { code: 3 });
+    await writeFile(join(node.directory, 'finish'), '');
+    t.is((await holder.ended).code, 143);
+    t.like(await run(['contains', 'e']), { code: 3 });
+  };
+  const killsOrphans = async (): Promise<void> => {
+    const holder = start('f', '--', ...STUBBORN);
+    await holder.printed(ALL_RUN);
+    holder.signal('SIGINT');
+    t.is((await holder.ended).code, 130);
+  };
+  await Promise.all([killsOrphans(), awaitsWorkers(), passesThrough(), excludes(), endsWhenLost(), endsWhenKilled()]);
 });
