@@ -16,7 +16,15 @@ import {
   type ScanReply,
 } from '@memdb/protocol';
 import { Admin } from './calls/admin.js';
-import { checkedPrefixBytes, encodeRequiredReplies, typeErrorOf } from './calls/arguments.js';
+import {
+  checkComparison,
+  checkedKeys,
+  checkedOptions,
+  checkedPairs,
+  encodeRequiredReplies,
+  prefixOf,
+  typeErrorOf,
+} from './calls/arguments.js';
 import { Calls } from './calls/calls.js';
 import {
   type Change,
@@ -138,6 +146,7 @@ export class Client {
       session: this.session,
       ports,
     });
+    this.#calls.ignored.warnOf('connect', options);
     this.#locks = new Locks(this.#calls, ports);
     this.admin = new Admin(this.#calls, () => this.topology);
     const identity = new Uint8Array(16);
@@ -261,9 +270,11 @@ export class Client {
    */
   async compareAndSet(
     key: Key,
-    { expected, next }: { readonly expected?: Value | undefined; readonly next?: Value | undefined },
+    comparison: { readonly expected?: Value | undefined; readonly next?: Value | undefined },
     options?: CasOptions,
   ): Promise<CompareAndSetResult> {
+    checkComparison(comparison);
+    const { expected, next } = comparison;
     const reply = await this.#calls.runSerialWrite(Opcode.cas, key, { expected, next }, options, decodeCasReply);
     const { applied, actual: actualBytes, stamp } = reply;
     const actual = actualBytes === undefined ? undefined : textOf(actualBytes);
@@ -280,6 +291,7 @@ export class Client {
    * @example const { before } = await db.change('job', { then: 'delete' });
    */
   async change(key: Key, change: Change, options?: OperationOptions): Promise<ChangeResult> {
+    this.#calls.ignored.warnOf('change', options);
     return this.#calls.serial(changeOperation(key, change), options, changeReplyDecoder(change));
   }
 
@@ -325,6 +337,7 @@ export class Client {
    * @example const { value, agreed, responses } = await db.quorumGet('user:1', { replies: 'all' });
    */
   async quorumGet(key: Key, options: QuorumGetOptions = {}): Promise<QuorumGetResult> {
+    if (options.replies === undefined) this.#calls.ignored.warnOf('quorumGet', options);
     return this.#calls.quorumGet(key, encodeRequiredReplies(options.replies ?? 'quorum'), options);
   }
 
@@ -336,6 +349,7 @@ export class Client {
    * @example console.log((await db.explain('user:1')).why);
    */
   async explain(key: Key, options: OperationOptions = {}): Promise<KeyExplanation> {
+    checkedOptions(options);
     await this.#ready;
     const problem = typeErrorOf(key);
     if (problem !== undefined) throw problem;
@@ -351,29 +365,31 @@ export class Client {
   }
 
   /**
-   * Reads many keys as text. Returns a value or an error for each, in the order of `keys`; it never rejects.
+   * Reads many keys as text. Returns a value or an error for each, in the order of `keys`. It rejects only if `keys`
+   * is no list.
    *
    * @example for (const { key, value, error } of await db.getMany(['a', 'b'])) …
    */
-  getMany(keys: Iterable<Key>, options?: ReadOptions): Promise<ManyResult<string | undefined>[]> {
-    return this.#calls.runBatch('text', [...keys], [], options);
+  async getMany(keys: Iterable<Key>, options?: ReadOptions): Promise<ManyResult<string | undefined>[]> {
+    return this.#calls.runBatch('text', checkedKeys(keys), [], options);
   }
 
   /** Like `getMany`, but returns the values as bytes. */
-  getManyBytes(keys: Iterable<Key>, options?: ReadOptions): Promise<ManyResult<Uint8Array | undefined>[]> {
-    return this.#calls.runBatch('bytes', [...keys], [], options);
+  async getManyBytes(keys: Iterable<Key>, options?: ReadOptions): Promise<ManyResult<Uint8Array | undefined>[]> {
+    return this.#calls.runBatch('bytes', checkedKeys(keys), [], options);
   }
 
   /**
-   * Stores many values. Returns a result for each, in the order of `entries`; it never rejects, so check each `error`.
-   * The writes are not atomic, and different keys are written in no particular order. An expiry applies to all of them.
+   * Stores many values. Returns a result for each, in the order of `entries`, so check each `error`. It rejects only if
+   * they are no pairs. The writes are not atomic, and different keys are written in no particular order.
+   * An expiry applies to all of them.
    *
    * @example const failed = (await db.setMany([['a', '1'], ['b', '2']])).filter(({ error }) => error);
    */
-  setMany(entries: Iterable<readonly [Key, Value]>, options?: SetOptions): Promise<ManyResult<undefined>[]> {
+  async setMany(entries: Iterable<readonly [Key, Value]>, options?: SetOptions): Promise<ManyResult<undefined>[]> {
     const keys: Key[] = [];
     const values: Value[] = [];
-    for (const [key, value] of entries) {
+    for (const [key, value] of checkedPairs(entries)) {
       keys.push(key);
       values.push(value);
     }
@@ -419,7 +435,8 @@ export class Client {
    * @example const { keys, next } = await db.keysPage(undefined, { prefix: 'user:' });
    */
   async keysPage(place?: ScanPlace, options?: KeysOptions): Promise<ScanReply> {
-    const prefix = checkedPrefixBytes(options?.prefix ?? '');
+    this.#calls.ignored.warnOf('a listing', options);
+    const prefix = prefixOf(options);
     return this.#calls.prepared(scanRequest(Opcode.scan, place ?? SCAN_START, prefix), options);
   }
 
@@ -522,12 +539,13 @@ export class Client {
    * @example const term = await db.election('billing').campaign('10.0.0.7:8080');
    */
   election(name: Key, options: Pick<LockOptions, 'leaseMs'> = {}): Election {
+    this.#calls.ignored.warnOf('db.election', options);
     return new Election(this.#locks, name, options);
   }
 
   /** Returns a counter's value from a majority of its replicas, regardless of the client's default consistency. */
   async getQuorumCounter(name: Key, options?: OperationOptions): Promise<bigint> {
-    return this.counter(name).get({ ...options, consistency: 'quorum' });
+    return this.counter(name).get({ ...checkedOptions(options ?? {}), consistency: 'quorum' });
   }
 
   /**
@@ -613,7 +631,8 @@ export class Client {
   }
 
   #scan<Read>(opcode: Opcode, options: KeysOptions | undefined, read: (bytes: Uint8Array) => Read): KeyScan<Read> {
-    const prefix = checkedPrefixBytes(options?.prefix ?? '');
+    this.#calls.ignored.warnOf('a listing', options);
+    const prefix = prefixOf(options);
     const ask = this.#calls.createSeriesSender(options);
     return new KeyScan((place) => ask(scanRequest(opcode, place, prefix)), read);
   }

@@ -1,4 +1,5 @@
 import { parseUrl } from '@memdb/protocol';
+import { checkedOptions } from './calls/arguments.js';
 import { checkTarget } from './calls/settings.js';
 import { type Client, createClient } from './client.js';
 import type { ClientOptions, ConnectOptions } from './options.js';
@@ -22,7 +23,12 @@ export async function connect(
   target: string | ConnectOptions | undefined,
   options: ClientOptions = {},
 ): Promise<Client> {
-  const merged = typeof target === 'string' ? optionsOf(target, options) : { ...checkTarget(target), ...options };
+  // An option without a value must not override the target's: `tls: undefined` would turn TLS off.
+  const given = Object.entries(checkedOptions(options ?? {})).filter(([, value]) => value !== undefined);
+  const merged: ConnectOptions = {
+    ...(typeof target === 'string' ? optionsOf(target) : checkTarget(target)),
+    ...Object.fromEntries(given),
+  };
   const { tls } = merged;
   const ports = createNodePorts(tls === true ? {} : tls === false ? undefined : tls);
   const client = createClient({ ...merged, ports });
@@ -30,8 +36,8 @@ export async function connect(
   return client;
 }
 
-/** Parses a connection URL into connect options. Explicit `options` override those in the URL. */
-function optionsOf(url: string, options: ClientOptions): ConnectOptions {
+/** Parses a connection URL into connect options. */
+function optionsOf(url: string): ConnectOptions {
   const { keyId, secret, seeds, timeoutMs, consistency, zone, tls, caFile } = parseUrl(url);
   return {
     seeds,
@@ -39,7 +45,6 @@ function optionsOf(url: string, options: ClientOptions): ConnectOptions {
     ...(timeoutMs === undefined ? {} : { timeoutMs }),
     ...(consistency === undefined ? {} : { consistency }),
     ...(tls === undefined ? {} : { tls: caFile === undefined ? tls : { caFile } }),
-    ...options,
-    zone: options.zone ?? zone,
+    zone,
   };
 }

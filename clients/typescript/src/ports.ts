@@ -80,4 +80,6 @@ export interface ClientPorts {
   readonly timers: Timers;
   readonly random: Random;
   readonly transport: Transport;
+  /** Tells the programmer of a likely mistake. */
+  warn?(message: string): void;
 }

@@ -21,6 +21,7 @@ import type { KillOptions, OperationOptions } from '../options.js';
 import { nodeRequest, readNothing, type Target } from '../request/prepared-request.js';
 import type { Stamp } from '../request/quorum-result.js';
 import { bytesOf, readText } from '../request/text.js';
+import { checkedOptions } from './arguments.js';
 import type { Calls } from './calls.js';
 
 /**
@@ -144,11 +145,12 @@ export class Admin {
    * @example await db.admin.kill(3);                       // as SIGKILL
    * @example await db.admin.kill(3, { graceful: true });   // as SIGTERM
    */
-  async kill(node: number, { graceful = false, ...options }: KillOptions = {}): Promise<void> {
+  async kill(node: number, options: KillOptions = {}): Promise<void> {
+    const { graceful = false, ...others } = checkedOptions(options);
     const known = this.#topology()?.nodes.find(({ number }) => number === node);
     if (known === undefined) throw new MemDbError('bad-request', `The cluster has no node ${node}.`);
     const body = encodeKill({ node: known.id, isGraceful: graceful });
-    await this.#calls.prepared({ ...nodeRequest(node, Opcode.kill, body, readNothing), hasEffect: true }, options);
+    await this.#calls.prepared({ ...nodeRequest(node, Opcode.kill, body, readNothing), hasEffect: true }, others);
   }
 
   /**
@@ -157,10 +159,11 @@ export class Admin {
    *
    * @example await db.admin.change({ kind: 'remove', node: 3 });
    */
-  async change(change: ClusterChange, { node, ...options }: ChangeOptions = {}): Promise<void> {
+  async change(change: ClusterChange, options: ChangeOptions = {}): Promise<void> {
+    const { node, ...others } = checkedOptions(options);
     // The request names nodes by number, and after a cluster reset those numbers mean other nodes.
     const request = nodeRequest(node, Opcode.epochChange, encodeRequest(change), readNothing);
-    await this.#calls.prepared({ ...request, hasEffect: true, era: this.#calls.era }, options);
+    await this.#calls.prepared({ ...request, hasEffect: true, era: this.#calls.era }, others);
   }
 
   /** Describes what data a reconfiguration would move, as a JSON object. Changes nothing. */

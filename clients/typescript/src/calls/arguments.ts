@@ -78,7 +78,62 @@ export function checkedPrefixBytes(prefix: Key): Uint8Array {
   return typeof prefix === 'string' ? new TextEncoder().encode(prefix) : Uint8Array.from(prefix);
 }
 
-type OptionName = keyof (ConnectOptions &
+/** Returns the prefix of a listing or a watch. Throws MemDbError for the name of a `key`, which would select all keys. */
+export function prefixOf(options: Pick<WatchOptions, 'prefix'> | undefined): Uint8Array {
+  const { prefix, key }: { readonly prefix?: Key | undefined; readonly key?: unknown } = options ?? {};
+  if (prefix === undefined && (typeof key === 'string' || key instanceof Uint8Array))
+    throw badArgument('keys are selected by prefix, not by key: pass { prefix }, and skip the longer keys.');
+  return checkedPrefixBytes(prefix ?? '');
+}
+
+export function isIterableObject(given: unknown): given is Iterable<unknown> {
+  return typeof given === 'object' && given !== null && Symbol.iterator in given;
+}
+
+/** The keys of a `getMany`. Throws MemDbError for a single key, whose characters would be taken for keys. */
+export function checkedKeys(keys: Iterable<Key>): Key[] {
+  if (isIterableObject(keys) && !(keys instanceof Uint8Array)) return [...keys];
+  throw badArgument("keys are an array or another iterable, such as ['a', 'b'].");
+}
+
+/** The pairs of an array, a `Map` or another iterable. Throws MemDbError for other entries. The caller checks their parts. */
+export function checkedPairs<Second>(pairs: Iterable<readonly [Value, Second]>): (readonly [Value, Second])[] {
+  const all = isIterableObject(pairs) ? [...pairs] : undefined;
+  if (all?.every((pair) => Array.isArray(pair) && pair.length <= 2)) return all;
+  throw badArgument('entries are a Map or an array of pairs; convert an object with Object.entries.');
+}
+
+/** The fields of an argument that have a value, and are not among the `known` ones. */
+export function otherFieldsOf(given: object, known: readonly string[]): string[] {
+  return Object.keys(given).filter((name) => !known.includes(name) && given[name as never] !== undefined);
+}
+
+/**
+ * Throws MemDbError unless the argument of `compareAndSet` means what it says. A missing field stands for no value, so a
+ * misspelt one would delete the key. Beside both fields, others do no harm unless they are meant as options.
+ */
+export function checkComparison(comparison: object): void {
+  const usage = 'compareAndSet takes (key, { expected, next }, options)';
+  if (!hasNamedFields(comparison)) throw badArgument(`${usage}; cas takes (key, expected, next).`);
+  const isComplete = 'expected' in comparison && 'next' in comparison;
+  for (const name of otherFieldsOf(comparison, ['expected', 'next']))
+    if (!isComplete || /^(ttl|expir|lease|timeout|signal|[ep]x$)/i.test(name))
+      throw badArgument(`${usage}, and a comparison has no ${name}.`);
+}
+
+function hasNamedFields(given: unknown): boolean {
+  if (typeof given !== 'object' || given === null) return false;
+  return !(Symbol.iterator in given || given instanceof Date || given instanceof Promise);
+}
+
+/** Returns the options, to be taken apart or copied. Throws MemDbError if they are something else, such as a number. */
+export function checkedOptions<Options extends object>(options: Options): Options {
+  if (hasNamedFields(options)) return options;
+  const shown = typeof options === 'string' ? JSON.stringify(options) : String(options);
+  throw badArgument(`options are an object, such as { ttlMs: 60_000 }, not ${shown}.`);
+}
+
+export type OptionName = keyof (ConnectOptions &
   ReadOptions &
   SetOptions &
   CasOptions &
@@ -121,10 +176,7 @@ const KNOWN_OPTION_NAMES: Readonly<Record<OptionName | 'ports', true>> = {
  * whose value is undefined is allowed. Hot path.
  */
 export function checkOptionNames(options: object): void {
-  if (typeof options !== 'object') {
-    throw badArgument(`options are an object, such as { ttlMs: 60_000 }, not ${JSON.stringify(options)}.`);
-  }
-  for (const name in options) {
+  for (const name in checkedOptions(options)) {
     if (!(name in KNOWN_OPTION_NAMES) && options[name as never] !== undefined) throwUnknownOption(name);
   }
 }

@@ -10,6 +10,7 @@ import { Form, type Operation } from '../request/operation.js';
 import type { PreparedRequest, ReadBody } from '../request/prepared-request.js';
 import type { QuorumGetResult } from '../request/quorum-result.js';
 import { checkedBytes, checkOptionNames, checkSignal, sizeErrorOf, typeErrorOf } from './arguments.js';
+import { IgnoredOptions } from './ignored-options.js';
 import { SerialCall, type SerialContext } from './serial-call.js';
 import {
   OperationIds,
@@ -40,6 +41,7 @@ export interface SerialValues {
 export class Calls {
   /** The client's default consistency level, encoded as in the wire protocol. */
   readonly level: number;
+  readonly ignored: IgnoredOptions;
   readonly #dispatcher: Dispatcher;
   readonly #statistics: Statistics;
   readonly #settings: Settings;
@@ -55,6 +57,7 @@ export class Calls {
 
   constructor({ dispatcher, statistics, settings, session, ports }: CallsContext) {
     this.level = encodeConsistency(settings.consistency);
+    this.ignored = new IgnoredOptions((message) => ports.warn?.(message));
     this.#dispatcher = dispatcher;
     this.#statistics = statistics;
     this.#settings = settings;
@@ -85,6 +88,7 @@ export class Calls {
     value: Value,
     options: ReadOptions | undefined,
   ): Promise<Result> {
+    this.ignored.warnOf(form === Form.nothing ? 'a write' : 'a read', options);
     let operation: Operation;
     try {
       operation = this.#operationFromOptions(options, opcode === Opcode.set);
@@ -177,6 +181,7 @@ export class Calls {
     options: CasOptions | undefined,
     read: ReadBody<Result>,
   ): Promise<Result> {
+    this.ignored.warnOf('a write', options);
     const ask = serialKeyOperation(opcode, key, {
       expected: expected === undefined ? undefined : checkedBytes(expected),
       value: next === undefined ? undefined : checkedBytes(next),
@@ -211,6 +216,7 @@ export class Calls {
     values: readonly Value[],
     options: ReadOptions | undefined,
   ): Promise<ManyResult<Result>[]> {
+    this.ignored.warnOf(kind === 'set' ? 'a write' : 'a read', options);
     if (keys.length === 0) return [];
     const { operations } = this.#dispatcher;
     this.#statistics.operations += keys.length;

@@ -12,7 +12,7 @@ import {
 import type { Key, Value } from '../options.js';
 import { badArgument } from '../request/failures.js';
 import { textOf } from '../request/text.js';
-import { checkedBytes } from './arguments.js';
+import { checkedBytes, otherFieldsOf } from './arguments.js';
 import { type SerialOperation, serialKeyOperation } from './serial-operation.js';
 import { checkTtlMs } from './settings.js';
 
@@ -74,6 +74,12 @@ export function changeOperation(name: Key, change: Change): SerialOperation {
       `a change is { if, then, expiry }, such as { if: 'absent', then: { set: 'v' } }, and has no ${unknown}.`,
     );
   }
+  checkFields('if', change.if, [['value'], ['not'], ['stamp']]);
+  checkFields('then', change.then, [['set'], ['append'], ['add', 'min', 'max']]);
+  checkFields('expiry', change.expiry, [
+    ['ttlMs', 'unlessSet'],
+    ['at', 'unlessSet'],
+  ]);
   const effect = effectOf(change.then);
   const { expiry = effect.kind === 'put' ? 'never' : 'keep' } = change;
   const ttlMs = typeof expiry === 'object' && 'ttlMs' in expiry ? checkTtlMs(expiry.ttlMs) : 0;
@@ -113,13 +119,23 @@ export function changeReplyDecoder(change: Change) {
   };
 }
 
+/** Throws MemDbError if a part of a change has a field that its form would ignore. The first field names a form. */
+function checkFields(part: keyof Change, given: unknown, forms: readonly (readonly [string, ...string[]])[]): void {
+  if (typeof given !== 'object' || given === null) return;
+  const form = forms.find(([first]) => first in given);
+  const [other] = form === undefined ? [] : otherFieldsOf(given, form);
+  if (other !== undefined)
+    throw badArgument(`${part}: { ${form?.join(', ')} } has no ${other}; a change is { if, then, expiry }.`);
+}
+
 function conditionOf(condition: Change['if']): ChangeCondition {
   if (condition === undefined) return { kind: 'none' };
   if (condition === 'absent' || condition === 'present') return { kind: condition };
   if (typeof condition === 'object' && condition !== null) {
     if ('value' in condition) return { kind: 'value', value: checkedBytes(condition.value) };
     if ('not' in condition) return { kind: 'otherValue', value: checkedBytes(condition.not) };
-    if (typeof condition.stamp?.counter === 'number') return { kind: 'stamp', stamp: condition.stamp };
+    if (typeof condition.stamp?.counter === 'number' && typeof condition.stamp.node === 'number')
+      return { kind: 'stamp', stamp: condition.stamp };
   }
   throw badArgument(
     `if is 'absent', 'present', { value }, { not: value } or { stamp }, not ${JSON.stringify(condition)}.`,
@@ -151,7 +167,8 @@ function effectOf(effect: Change['then']): ChangeEffect {
 function expiryOf(expiry: NonNullable<Change['expiry']>): ChangeExpiry {
   if (expiry === 'keep' || expiry === 'never') return { kind: expiry };
   if (typeof expiry === 'object' && expiry !== null) {
-    const unlessSet = expiry.unlessSet === true;
+    const { unlessSet = false } = expiry;
+    if (typeof unlessSet !== 'boolean') throw badArgument('unlessSet is true or false.');
     // The node that receives the change turns the time to live into an absolute expiry.
     if ('ttlMs' in expiry) return { kind: 'at', ms: 0, unlessSet };
     const ms = expiry.at instanceof Date ? expiry.at.getTime() : Number.NaN;

@@ -39,6 +39,7 @@ export class Counter {
   add(amount: bigint, options?: AddOptions): Promise<bigint | undefined>;
   async add(amount: bigint, options?: AddOptions): Promise<bigint | undefined> {
     if (typeof amount !== 'bigint') throw badArgument(`an amount is a bigint, not ${typeof amount}: write 1n, not 1.`);
+    this.#calls.ignored.warnOf('an add to a counter', options);
     if (options?.consistency === 'serial') {
       return this.#calls.serial(serialAddOperation(this.#checkedName(), amount), options, readSerialAddSum);
     }
@@ -64,6 +65,7 @@ export class Counter {
    * @example const hits = await db.counter('hits').get();
    */
   async get(options?: ReadOptions): Promise<bigint> {
+    this.#calls.ignored.warnOf('a read', options);
     const level = options?.consistency === undefined ? this.#calls.level : encodeConsistency(options.consistency);
     const body = encodeCounterGet(level, this.#checkedName());
     return this.#calls.prepared(this.#request(Opcode.counterGet, body, readValue), options);

@@ -15,7 +15,7 @@ import type { ClientPorts } from '../ports.js';
 import { abortedBeforeStartError, badArgument } from '../request/failures.js';
 import type { PreparedRequest } from '../request/prepared-request.js';
 import { backoffMs, pause } from '../request/retry.js';
-import { checkedPrefixBytes, checkOptionNames, checkSignal } from './arguments.js';
+import { checkOptionNames, checkSignal, prefixOf } from './arguments.js';
 import type { Calls } from './calls.js';
 import { checkTimeoutMs } from './settings.js';
 import { type CollectionEvent, toWatchEvent, type WatchEvent } from './watch-event.js';
@@ -64,7 +64,7 @@ export class KeyWatch<Event extends WatchEvent | CollectionEvent = WatchEvent>
     if (typeof counters !== 'boolean') throw badArgument('counters is true or false.');
     if (typeof collections !== 'boolean') throw badArgument('collections is true or false.');
     if (signal !== undefined) checkSignal(signal);
-    const prefix = checkedPrefixBytes(options.prefix ?? '');
+    const prefix = prefixOf(options);
     this.#calls = calls;
     this.#ports = ports;
     this.#state = new WatchState(counters ? Namespace.counter : Namespace.key, prefix, from ?? undefined, collections);

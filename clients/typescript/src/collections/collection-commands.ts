@@ -34,6 +34,7 @@ export class CollectionCommands {
   }
 
   async query<Result>(command: Command, read: ReadReply<Result>, options?: OperationOptions): Promise<Result> {
+    this.#calls.ignored.warnOf('a read', options);
     const request = queryRequest(this.#key, [this.#wordsOf(command)], answerReader(read));
     return resultOf(await this.#calls.prepared(request, options));
   }
@@ -42,12 +43,14 @@ export class CollectionCommands {
     if (options?.ttlMs !== undefined || options?.expiresAt !== undefined) {
       throw badArgument('a collection expires as a whole: call expire({ ttlMs }) after the write.');
     }
+    this.#calls.ignored.warnOf('a write', options);
     const operation = executeOperation(this.#key, [this.#wordsOf(command)]);
     return resultOf(await this.#calls.serial(operation, options, answerReader(read)));
   }
 
   /** Returns a function for the pages of one scan. They fail if the cluster is reset after the first. */
   createSeries(options: OperationOptions | undefined): Query {
+    this.#calls.ignored.warnOf('a read', options);
     const send = this.#calls.createSeriesSender(options);
     return async (command, read) =>
       resultOf(await send(queryRequest(this.#key, [this.#wordsOf(command)], answerReader(read))));

@@ -1,8 +1,9 @@
 import type { RespValue } from '@memdb/protocol';
+import { checkedPairs } from '../calls/arguments.js';
 import type { OperationOptions, Value } from '../options.js';
 import { Collection, type CollectionScan } from './collection.js';
 import { arrayOf, optional, pairsOf, readBigInt, readBoolean, readBytes } from './replies.js';
-import { amountWord, checkedPairs, type Values, valueWords } from './words.js';
+import { amountWord, type Values, valueWords } from './words.js';
 
 /** A map from fields to values, stored under one key; get one with `db.hash(key)`. */
 export class Hash<Element = string> extends Collection<Element> {
@@ -42,7 +43,7 @@ export class Hash<Element = string> extends Collection<Element> {
 
   /** Stores several values in one step, and returns how many fields are new. Takes pairs or a `Map`. */
   async setMany(entries: Iterable<readonly [Value, Value]>, options?: OperationOptions): Promise<number> {
-    return this.executeUnlessEmpty(['hset', ...checkedPairs(entries).flat()], options);
+    return this.executeUnlessEmpty(['hset', ...checkedPairs(entries).flatMap((pair) => [pair[0], pair[1]])], options);
   }
 
   /** Stores a value unless the field exists, and returns whether it did. */

@@ -1,8 +1,9 @@
+import { checkedOptions, checkedPairs } from '../calls/arguments.js';
 import type { OperationOptions, Value } from '../options.js';
 import { Collection, type CollectionScan } from './collection.js';
 import type { Command } from './collection-commands.js';
 import { optional, pairsOf, type ReadReply, readBoolean, readBytes, readNumber, readScore } from './replies.js';
-import { checkedPairs, countWord, indexWord, scoreWord, type Values, valueWords } from './words.js';
+import { countWord, indexWord, scoreWord, type Values, valueWords } from './words.js';
 
 export interface ScoredMember<Element = string> {
   readonly member: Element;
@@ -65,8 +66,9 @@ export class SortedSet<Element = string> extends Collection<Element> {
   }
 
   /** Returns the position of a member, from 0; undefined if it is absent. */
-  async rank(member: Value, { reverse, ...options }: RankOptions = {}): Promise<number | undefined> {
-    return this.commands.query([reverse ? 'zrevrank' : 'zrank', member], optional(readNumber), options);
+  async rank(member: Value, options: RankOptions = {}): Promise<number | undefined> {
+    const { reverse, ...others } = checkedOptions(options);
+    return this.commands.query([reverse ? 'zrevrank' : 'zrank', member], optional(readNumber), others);
   }
 
   /** Returns how many members have a score from `min` to `max`. */
@@ -75,13 +77,10 @@ export class SortedSet<Element = string> extends Collection<Element> {
   }
 
   /** Returns the members at the positions from `first` to `last`. Negative ones count from the end, which is -1. */
-  async range(
-    first: number,
-    last: number,
-    { reverse, ...options }: RankOptions = {},
-  ): Promise<ScoredMember<Element>[]> {
+  async range(first: number, last: number, options: RankOptions = {}): Promise<ScoredMember<Element>[]> {
+    const { reverse, ...others } = checkedOptions(options);
     const bounds = [indexWord('first', first), indexWord('last', last)];
-    return this.commands.query([reverse ? 'zrevrange' : 'zrange', ...bounds, 'withscores'], this.#readMembers, options);
+    return this.commands.query([reverse ? 'zrevrange' : 'zrange', ...bounds, 'withscores'], this.#readMembers, others);
   }
 
   /**
@@ -89,15 +88,12 @@ export class SortedSet<Element = string> extends Collection<Element> {
    *
    * @example const due = await db.sortedSet('timers').rangeByScore(-Infinity, Date.now(), { limit: 100 });
    */
-  async rangeByScore(
-    min: number,
-    max: number,
-    { reverse, offset = 0, limit, ...options }: ScoreRangeOptions = {},
-  ): Promise<ScoredMember<Element>[]> {
+  async rangeByScore(min: number, max: number, options: ScoreRangeOptions = {}): Promise<ScoredMember<Element>[]> {
+    const { reverse, offset = 0, limit, ...others } = checkedOptions(options);
     const [low, high] = boundWords(min, max);
     const range: Command = reverse ? ['zrevrangebyscore', high, low] : ['zrangebyscore', low, high];
     const window = [countWord('offset', offset), limit === undefined ? '-1' : countWord('limit', limit)];
-    return this.commands.query([...range, 'withscores', 'limit', ...window], this.#readMembers, options);
+    return this.commands.query([...range, 'withscores', 'limit', ...window], this.#readMembers, others);
   }
 
   /** Removes the member with the lowest score and returns it; undefined if the set is empty. */

@@ -1,3 +1,4 @@
+import { isIterableObject } from '../calls/arguments.js';
 import type { Value } from '../options.js';
 import { badArgument } from '../request/failures.js';
 
@@ -8,17 +9,6 @@ export type Values = Value | Iterable<Value>;
 
 export function valueWords(values: Values): Value[] {
   return values instanceof Uint8Array || !isIterableObject(values) ? [values] : [...values];
-}
-
-/** The pairs of an array, a `Map` or another iterable. */
-export function checkedPairs<Second>(pairs: Iterable<readonly [Value, Second]>): (readonly [Value, Second])[] {
-  const all = isIterableObject(pairs) ? [...pairs] : undefined;
-  if (all?.every((pair) => Array.isArray(pair) && pair.length === 2)) return all;
-  throw badArgument('entries are a Map or an array of pairs; convert an object with Object.entries.');
-}
-
-function isIterableObject(given: unknown): given is Iterable<unknown> {
-  return typeof given === 'object' && given !== null && Symbol.iterator in given;
 }
 
 export function indexWord(name: string, index: number): string {

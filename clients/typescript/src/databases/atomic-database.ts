@@ -1,5 +1,12 @@
 import { byteText, MemDbError, type RespValue, textBytes, type WireStamp } from '@memdb/protocol';
-import { checkedBytes, checkedKeyBytes, checkedPrefixBytes } from '../calls/arguments.js';
+import {
+  checkComparison,
+  checkedBytes,
+  checkedKeyBytes,
+  checkedKeys,
+  checkedPairs,
+  prefixOf,
+} from '../calls/arguments.js';
 import type { Calls } from '../calls/calls.js';
 import type { StepReply } from '../calls/commands.js';
 import { Scan } from '../calls/scan.js';
@@ -90,8 +97,8 @@ export class AtomicDatabase implements Database {
     checkedReply((await this.#step([setCommand(key, value, options)], true, options)).replies[0]);
   }
 
-  setMany(entries: Iterable<readonly [Key, Value]>, options?: SetOptions): Promise<ManyResult<undefined>[]> {
-    const pairs = [...entries];
+  async setMany(entries: Iterable<readonly [Key, Value]>, options?: SetOptions): Promise<ManyResult<undefined>[]> {
+    const pairs = checkedPairs(entries);
     return forManyKeys(
       pairs.map(([key]) => key),
       (key, index) => setCommand(key, pairs[index]?.[1] as Value, options),
@@ -109,6 +116,8 @@ export class AtomicDatabase implements Database {
 
   async compareAndSet(key: Key, comparison: Comparison, options?: CasOptions): Promise<CompareAndSetResult> {
     const name = checkedKeyBytes(key);
+    checkComparison(comparison);
+    this.#root.calls.ignored.warnOf('a write', options);
     const write = conditionalWrite(name, comparison, options);
     const reads = ['get', 'memdb.versions'].map((command) => [command, name]);
     const { replies, stamp } = await (write === undefined
@@ -161,6 +170,7 @@ export class AtomicDatabase implements Database {
     work: (tx: Transaction) => Result | Promise<Result>,
     options?: OperationOptions,
   ): Promise<Result> {
+    this.#root.calls.ignored.warnOf('a transaction', options);
     return new TransactionCall(this.#transactions, options).run(work);
   }
 
@@ -171,6 +181,7 @@ export class AtomicDatabase implements Database {
   #step(commands: readonly Words[], isWrite: boolean, options: ReadOptions | undefined): Promise<StepReply> {
     if (options?.consistency === 'all')
       throw this.#refusal("decides each call at a majority, and cannot wait for 'all'. Leave consistency out.");
+    this.#root.calls.ignored.warnOf(isWrite ? 'a write' : 'a read', options);
     return isWrite ? this.#root.execute(commands, options) : this.#root.query(commands, options);
   }
 
@@ -178,9 +189,13 @@ export class AtomicDatabase implements Database {
     return read(checkedReply((await this.#step([[command, checkedKeyBytes(key)]], false, options)).replies[0]));
   }
 
-  #getMany<Result>(keys: Iterable<Key>, read: ReadReply<Result>, options?: ReadOptions): Promise<ManyResult<Result>[]> {
+  async #getMany<Result>(
+    keys: Iterable<Key>,
+    read: ReadReply<Result>,
+    options?: ReadOptions,
+  ): Promise<ManyResult<Result>[]> {
     return forManyKeys(
-      [...keys],
+      checkedKeys(keys),
       (key) => ['get', checkedKeyBytes(key)],
       (commands) => this.#runMany(commands, false, read, options),
     );
@@ -217,7 +232,8 @@ export class AtomicDatabase implements Database {
   }
 
   #scan<Read>(options: KeysOptions | undefined, read: ReadReply<Read>): Scan<Read, string> {
-    const prefix = checkedPrefixBytes(options?.prefix ?? '');
+    this.#root.calls.ignored.warnOf('a listing', options);
+    const prefix = prefixOf(options);
     // A node limits the length of a pattern, so only the start of a prefix is sent.
     const pattern = textBytes(`${byteText(prefix.subarray(0, 1024)).replace(/[\\*?[\]]/g, '\\$&')}*`);
     const hasPrefix = (name: Uint8Array): boolean => prefix.every((byte, at) => name[at] === byte);

@@ -1,6 +1,6 @@
 import { Buffer } from 'node:buffer';
 import { databaseKeyPrefix, databaseOfBytes, MemDbError, Opcode, PARTITIONED_DATABASES } from '@memdb/protocol';
-import { checkedKeyBytes, checkedPrefixBytes } from '../calls/arguments.js';
+import { checkedKeyBytes, checkedKeys, checkedPairs, prefixOf } from '../calls/arguments.js';
 import type { Calls } from '../calls/calls.js';
 import type { Change, ChangeResult } from '../calls/change.js';
 import { KeyScan } from '../calls/key-scan.js';
@@ -52,12 +52,12 @@ export class PartitionedDatabase implements Database {
     return this.#client.getVersion(this.#stored(key), options);
   }
 
-  getMany(keys: Iterable<Key>, options?: ReadOptions): Promise<ManyResult<string | undefined>[]> {
-    return forManyKeys([...keys], this.#stored, (stored) => this.#client.getMany(stored, options));
+  async getMany(keys: Iterable<Key>, options?: ReadOptions): Promise<ManyResult<string | undefined>[]> {
+    return forManyKeys(checkedKeys(keys), this.#stored, (stored) => this.#client.getMany(stored, options));
   }
 
-  getManyBytes(keys: Iterable<Key>, options?: ReadOptions): Promise<ManyResult<Uint8Array | undefined>[]> {
-    return forManyKeys([...keys], this.#stored, (stored) => this.#client.getManyBytes(stored, options));
+  async getManyBytes(keys: Iterable<Key>, options?: ReadOptions): Promise<ManyResult<Uint8Array | undefined>[]> {
+    return forManyKeys(checkedKeys(keys), this.#stored, (stored) => this.#client.getManyBytes(stored, options));
   }
 
   async contains(key: Key, options?: ReadOptions): Promise<boolean> {
@@ -68,8 +68,8 @@ export class PartitionedDatabase implements Database {
     return this.#client.set(this.#stored(key), value, options);
   }
 
-  setMany(entries: Iterable<readonly [Key, Value]>, options?: SetOptions): Promise<ManyResult<undefined>[]> {
-    const pairs = [...entries];
+  async setMany(entries: Iterable<readonly [Key, Value]>, options?: SetOptions): Promise<ManyResult<undefined>[]> {
+    const pairs = checkedPairs(entries);
     return forManyKeys(
       pairs.map(([key]) => key),
       (key, index) => [this.#stored(key), pairs[index]?.[1] as Value] as const,
@@ -131,7 +131,8 @@ export class PartitionedDatabase implements Database {
   readonly #stored = (key: Key): Uint8Array => Buffer.concat([this.#prefix, checkedKeyBytes(key)]);
 
   #scan<Read>(options: KeysOptions | undefined, read: (bytes: Uint8Array) => Read): KeyScan<Read> {
-    const prefix = Buffer.concat([this.#prefix, checkedPrefixBytes(options?.prefix ?? '')]);
+    this.#calls.ignored.warnOf('a listing', options);
+    const prefix = Buffer.concat([this.#prefix, prefixOf(options)]);
     const ask = this.#calls.createSeriesSender(options);
     return new KeyScan(
       async (place) => {

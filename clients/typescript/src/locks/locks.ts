@@ -67,6 +67,7 @@ export class Locks {
 
   #limitsOf(options: LockOptions, isBrief: boolean): WaitLimits {
     if (this.#isClosed) throw closedError();
+    this.#calls.ignored.warnOf('a lock', options);
     const timeoutMs = this.#calls.timeoutOf(options as OperationOptions);
     const { signal } = options;
     return { timeoutMs: options.timeoutMs ?? NEVER, retriesMs: isBrief ? timeoutMs : NEVER, signal };

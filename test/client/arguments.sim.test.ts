@@ -1,0 +1,71 @@
+import { connect } from '@memdb/client';
+import test from 'ava';
+import { libraryClient } from '../harness/simulator/actors/connections.js';
+import { all, failureOf, withClient } from './support/client-stage.js';
+
+/** An argument that only JavaScript lets through. */
+const slip = (argument: unknown): never => argument as never;
+
+test('malformed arguments are refused in every kind of database, and change nothing', (t) =>
+  withClient({}, async (client) => {
+    const refuses = async (pattern: RegExp, call: () => unknown): Promise<void> => {
+      const failure = await failureOf(Promise.resolve().then(call));
+      t.regex(failure, new RegExp(`^bad-request not-applied.*${pattern.source}`), `${call}`);
+    };
+    for (const db of [client, client.database(1), client.database(16)]) {
+      await db.set('k', 'old');
+      await refuses(/has no value/, () => db.compareAndSet('k', slip({ expected: 'old', value: 'new' })));
+      await refuses(/has no expect/, () => db.compareAndSet('n', slip({ expect: 'old', next: 'new' })));
+      await refuses(/has no ttlMs/, () => db.compareAndSet('k', slip({ expected: 'old', next: 'new', ttlMs: 9 })));
+      await refuses(/cas takes/, () => db.compareAndSet('k', slip('old')));
+      for (const entries of [['name', 'Ada'], { name: 'Ada' }, [['name', 'Ada', { ttlMs: 9 }]]])
+        await refuses(/array of pairs/, () => db.setMany(slip(entries)));
+      await refuses(/keys are an array/, () => db.getMany('ab'));
+      await refuses(/keys are an array/, () => db.getManyBytes(slip(Uint8Array.of(1))));
+      await refuses(/by prefix/, () => db.keys(slip({ key: 'k' })));
+      await refuses(/options are an object/, () => db.set('k', 'new', slip(new Date(5))));
+      await refuses(/options are an object/, () => db.sortedSet('z').range(0, 1, slip(true)));
+      await refuses(/not undefined/, () => db.hash('h').setMany(slip([['a'], ['b']])));
+      t.deepEqual(await all(db.keys({ prefix: 'n' })), []);
+      t.true((await db.compareAndSet('k', slip({ key: 'k', expected: 'old', next: 'new' }))).applied);
+      t.true((await db.compareAndSet('k', { expected: 'new' })).applied);
+    }
+    for (const change of [
+      '{ "then": { "set": "v", "ttlMs": 9 } }',
+      '{ "then": { "add": 1, "maximum": 0 } }',
+      '{ "if": { "value": "a", "not": "b" } }',
+      '{ "expiry": { "ttlMs": 9, "unlessset": true } }',
+    ])
+      await refuses(/has no/, () => client.change('k', JSON.parse(change)));
+    await refuses(/by prefix/, () => client.watch(slip({ key: 'k' })));
+    await refuses(/options are an object/, () => client.admin.kill(1, slip(true)));
+    await refuses(/options are an object/, () => connect('', slip(5000)));
+  }));
+
+test('an option of another call is accepted, with one warning where it could mislead', (t) =>
+  withClient({}, async (_db, cluster) => {
+    const warnings: string[] = [];
+    const ports = {
+      ...cluster.world.createPorts('warned'),
+      warn: (text: string) => warnings.push(text.split('. ')[0]),
+    };
+    const db = libraryClient(cluster, ports, slip({ prefix: 'app:' }));
+    const shared = { timeoutMs: 900, ttlMs: 60_000, prefix: undefined, connectTimeoutMs: 900 };
+    for (let round = 0; round < 2; round++) {
+      await Promise.all([db.set('k', 'v', shared), db.get('k', shared), db.delete('k', shared)]);
+      await db.change('k', {}, shared);
+      await db.counter('c').add(1n, shared);
+      await db.delete('k', slip({ prefix: 'app:' }));
+      await db.database(16).set('k', 'v', slip({ token: 7 }));
+      db.election('e', slip({ timeoutMs: 900 }));
+    }
+    t.deepEqual(warnings, [
+      'The option prefix has no effect on connect',
+      'The option ttlMs has no effect on change',
+      'The option ttlMs has no effect on an add to a counter',
+      'The option prefix has no effect on a write',
+      'The option token has no effect on a write',
+      'The option timeoutMs has no effect on db.election',
+    ]);
+    await db.close();
+  }));
