@@ -6,7 +6,7 @@ import type { CasOptions, Key, OperationOptions, ReadOptions, SetOptions, Settin
 import type { ClientPorts } from '../ports.js';
 import { Batch, type BatchKind, BatchPart, type ManyResult } from '../request/batch.js';
 import { abortedBeforeStartError, closedError, tooManyWatchesError } from '../request/failures.js';
-import { Form, type Operation } from '../request/operation.js';
+import { Form, LANE, type LaneOption, type Operation } from '../request/operation.js';
 import type { PreparedRequest, ReadBody } from '../request/prepared-request.js';
 import type { QuorumGetResult } from '../request/quorum-result.js';
 import { checkedBytes, checkOptionNames, checkSignal, sizeErrorOf, typeErrorOf } from './arguments.js';
@@ -86,7 +86,7 @@ export class Calls {
     form: Form,
     key: Key,
     value: Value,
-    options: ReadOptions | undefined,
+    options: (ReadOptions & LaneOption) | undefined,
   ): Promise<Result> {
     this.ignored.warnOf(form === Form.nothing ? 'a write' : 'a read', options);
     let operation: Operation;
@@ -151,7 +151,7 @@ export class Calls {
   /** Sends a long poll for a watch; `isNew` marks the watch's first. Aborting `stopper` or closing cancels it. */
   async sendLongPoll<Result>(
     request: PreparedRequest<Result>,
-    timeoutMs: number,
+    options: OperationOptions & LaneOption,
     stopper: AbortController,
     isNew: boolean,
   ): Promise<Result> {
@@ -160,7 +160,7 @@ export class Calls {
     if (isNew && this.#longPolls.size >= most) throw tooManyWatchesError(most);
     this.#longPolls.add(stopper);
     try {
-      return await this.prepared(request, { timeoutMs, signal: stopper.signal });
+      return await this.prepared(request, { ...options, signal: stopper.signal });
     } catch (error) {
       throw this.#isClosed ? closedError() : error;
     } finally {
@@ -193,7 +193,7 @@ export class Calls {
   /** Runs a serial (Paxos) operation, with retries. Resolves with the reply as decoded by `read`. */
   async serial<Result>(
     ask: SerialOperation,
-    options: ReadOptions | undefined,
+    options: (ReadOptions & LaneOption) | undefined,
     read: ReadBody<Result>,
   ): Promise<Result> {
     if (this.#isClosed) throw closedError();
@@ -202,7 +202,8 @@ export class Calls {
     this.#serialsInFlight++;
     try {
       return await new Promise((resolve, reject) => {
-        new SerialCall(this.#serialContext, { ask, read, timeoutMs, signal: options?.signal, resolve, reject }).start();
+        const { signal, [LANE]: lane } = options ?? {};
+        new SerialCall(this.#serialContext, { ask, read, timeoutMs, signal, lane, resolve, reject }).start();
       });
     } finally {
       if (--this.#serialsInFlight === 0) this.#whenSerialsEnd();
@@ -244,7 +245,7 @@ export class Calls {
   }
 
   /** Validates a call's options (throws MemDbError), then returns a pooled operation that is set up with them. */
-  #operationFromOptions(options: SetOptions | undefined, stores = false): Operation {
+  #operationFromOptions(options: (SetOptions & LaneOption) | undefined, stores = false): Operation {
     if (this.#isClosed) throw closedError();
     const timeoutMs = this.timeoutOf(options);
     const level = options?.consistency === undefined ? this.level : encodeConsistency(options.consistency);
@@ -258,6 +259,7 @@ export class Calls {
     operation.level = level;
     operation.timeoutMs = timeoutMs;
     operation.signal = options?.signal;
+    operation.lane = options?.[LANE];
     return operation;
   }
 

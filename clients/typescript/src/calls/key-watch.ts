@@ -13,6 +13,7 @@ import {
 import type { WatchOptions } from '../options.js';
 import type { ClientPorts } from '../ports.js';
 import { abortedBeforeStartError, badArgument } from '../request/failures.js';
+import { LANE, type Lane } from '../request/operation.js';
 import type { PreparedRequest } from '../request/prepared-request.js';
 import { backoffMs, pause } from '../request/retry.js';
 import { checkOptionNames, checkSignal, prefixOf } from './arguments.js';
@@ -40,6 +41,7 @@ export class KeyWatch<Event extends WatchEvent | CollectionEvent = WatchEvent>
   readonly #ports: ClientPorts;
   readonly #state: WatchState;
   readonly #signal: AbortSignal | undefined;
+  readonly #lane: Lane | undefined;
   readonly #timeoutMs: number;
   /**
    * Selects the node to poll. It starts as a hash of the prefix, so that watches of one prefix share a node, which
@@ -58,7 +60,7 @@ export class KeyWatch<Event extends WatchEvent | CollectionEvent = WatchEvent>
   #lastNextCall: Promise<unknown> = Promise.resolve();
 
   /** Creates a watch without contacting the cluster. Throws MemDbError for invalid options. */
-  constructor(calls: Calls, ports: ClientPorts, options: WatchOptions) {
+  constructor(calls: Calls, ports: ClientPorts, options: WatchOptions, lane?: Lane) {
     checkOptionNames(options);
     const { from, counters = false, collections = false, signal, timeoutMs } = options;
     if (typeof counters !== 'boolean') throw badArgument('counters is true or false.');
@@ -69,6 +71,7 @@ export class KeyWatch<Event extends WatchEvent | CollectionEvent = WatchEvent>
     this.#ports = ports;
     this.#state = new WatchState(counters ? Namespace.counter : Namespace.key, prefix, from ?? undefined, collections);
     this.#token = this.#state.token;
+    this.#lane = lane;
     this.#signal = signal;
     this.#timeoutMs = timeoutMs === undefined ? Number.POSITIVE_INFINITY : checkTimeoutMs(timeoutMs);
     this.#partition = keyHash(prefix, new DataView(prefix.buffer, prefix.byteOffset), 0, prefix.length, 0);
@@ -165,7 +168,7 @@ export class KeyWatch<Event extends WatchEvent | CollectionEvent = WatchEvent>
       try {
         const reply = await this.#calls.sendLongPoll(
           this.#buildPollRequest(request),
-          timeoutMs,
+          { timeoutMs, [LANE]: this.#lane },
           this.#stopper,
           !this.#isAnswered,
         );

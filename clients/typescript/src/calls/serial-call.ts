@@ -4,7 +4,7 @@ import type { Dispatcher } from '../dispatch/dispatcher.js';
 import type { Statistics } from '../dispatch/statistics.js';
 import type { ClientPorts } from '../ports.js';
 import { abortedBeforeStartError } from '../request/failures.js';
-import { Form, type Operation, State } from '../request/operation.js';
+import { Form, type Lane, type Operation, State } from '../request/operation.js';
 import type { ReadBody } from '../request/prepared-request.js';
 import { backoffMs, RETRY_FIRST_MS, RETRY_MAX_MS } from '../request/retry.js';
 import type { AnsweredIds, TrackedId } from './answered-ids.js';
@@ -28,6 +28,7 @@ export interface SerialCallOptions<Result> {
   readonly read: ReadBody<Result>;
   readonly timeoutMs: number;
   readonly signal: AbortSignal | undefined;
+  readonly lane: Lane | undefined;
   readonly resolve: (result: Result) => void;
   readonly reject: (error: MemDbError) => void;
 }
@@ -125,6 +126,7 @@ export class SerialCall<Result> {
     operation.prepared = { opcode: ask.opcode, hasEffect: true, hasId: true, era: this.#era, body, target, read };
     operation.timeoutMs = timeoutMs;
     operation.signal = signal;
+    operation.lane = this.#options.lane;
     operation.resolve = (result: Result): void => later((isOvertaken) => this.#onResult(result, isOvertaken));
     operation.reject = (error): void => later((isOvertaken) => this.#onError(error, isOvertaken));
     this.#openAttempts.add(attempt);

@@ -130,6 +130,7 @@ export class Link implements ConnectionHandler, OperationLink {
   /** A frame header object that is reused for every request, to avoid allocations. */
   readonly #header: FrameHeader = { opcode: 0, flags: 0, correlation: 0, deadlineMs: 0, counter: 0, epoch: 0 };
   owner: LinkOwner;
+  readonly main: Link;
   /** The identity and features of the node at the other end; undefined until the handshake completes. */
   peer: ClientHandshakeResult | undefined = undefined;
   /** The number of socket reads on this connection. While it does not grow, the node is sending nothing. */
@@ -164,7 +165,8 @@ export class Link implements ConnectionHandler, OperationLink {
   /** The new cluster id, if the handshake showed that the client's diskless cluster has restarted under another id. */
   #restartedClusterId: Uint8Array | undefined = undefined;
 
-  constructor(context: LinkContext, address: Address, owner: LinkOwner) {
+  constructor(context: LinkContext, address: Address, owner: LinkOwner, main?: Link) {
+    this.main = main ?? this;
     this.#context = context;
     this.#session = context.session;
     this.#scratch = context.scratch;
@@ -205,6 +207,11 @@ export class Link implements ConnectionHandler, OperationLink {
     return this.window.isEmpty && this.queue.length === 0;
   }
 
+  /** Whether a request would be sent at once, with little before it. */
+  get isNearlyIdle(): boolean {
+    return this.hasCapacity && this.window.isNearlyEmpty && this.queue.length === 0;
+  }
+
   /** Whether a ping can be sent. Unlike other requests, it is also sent to an overloaded node. */
   get canPing(): boolean {
     return this.#state === 'ready' && !this.#isCongested && this.pending.inFlight < this.#maxInFlight;
@@ -216,6 +223,11 @@ export class Link implements ConnectionHandler, OperationLink {
    */
   get pushedBytes(): number {
     return this.#connection.retainedBytes() === 0 ? 0 : this.#connection.takenBytes();
+  }
+
+  /** Opens another connection to the same address, which drains when this one ends. */
+  openSide(owner: LinkOwner): Link {
+    return new Link(this.#context, this.address, owner, this);
   }
 
   /** Sends a request. Requires `hasCapacity` and, for a single-key operation, that `KeyScratch` holds its key. */
@@ -309,7 +321,7 @@ export class Link implements ConnectionHandler, OperationLink {
     }
     if (this.#state !== 'ready') return;
     this.#state = 'draining';
-    this.owner.onDraining(this);
+    this.#onDraining();
     this.#endWhenIdle();
   }
 
@@ -342,6 +354,7 @@ export class Link implements ConnectionHandler, OperationLink {
   onData(bytes: Uint8Array, view: DataView, start: number, end: number): void {
     this.chunks++;
     this.isSilent = false;
+    this.main.isSilent = false;
     try {
       this.#reader.push(bytes, view, start, end);
     } catch (error) {
@@ -478,6 +491,11 @@ export class Link implements ConnectionHandler, OperationLink {
     this.#context.dispatcher.turn.scheduleFlush(this);
   }
 
+  #onDraining(): void {
+    this.owner.onDraining(this);
+    for (const link of this.#context.links) if (link !== this && link.main === this) link.drain();
+  }
+
   #endWhenIdle(): void {
     if (this.pending.inFlight > 0 || this.#closeTimer.isRunning) return;
     this.flush();
@@ -493,7 +511,7 @@ export class Link implements ConnectionHandler, OperationLink {
     this.#handshake = undefined;
     this.#reader.stop();
     this.#dialTimer.stop();
-    this.owner.onDraining(this);
+    this.#onDraining();
     const sent: Operation[] = [];
     if (this.#replying !== undefined) sent.push(this.#replying);
     this.#replying = undefined;

@@ -4,6 +4,8 @@ const INITIAL_WINDOW_BYTES: number = 1024 * 1024;
 const WINDOW_BYTES_MAX: number = 4 * 1024 * 1024;
 /** The smallest window. It allows one request at a time. */
 const WINDOW_BYTES_MIN = 1;
+/** So few bytes delay no other request, even on a slow link. */
+const FEW_BYTES = 4096;
 /** Overhead counted for each request, in addition to its bytes and those of its answer. */
 const REQUEST_OVERHEAD_BYTES = 256;
 /** Initial value of the moving average of the size of read replies. */
@@ -45,6 +47,10 @@ export class SendWindow {
   /** Whether every request that was charged is answered. */
   get isEmpty(): boolean {
     return this.#unanswered === 0;
+  }
+
+  get isNearlyEmpty(): boolean {
+    return this.#unanswered < FEW_BYTES;
   }
 
   /** Charges a sent request to the send window. Returns the bytes charged, which `onAnswer` later releases. */

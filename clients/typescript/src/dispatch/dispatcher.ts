@@ -221,8 +221,8 @@ export class Dispatcher implements OperationHandler {
       return;
     }
     if (error.code === 'overloaded' && operation.prepared === undefined) link.onOverloaded();
-    if (error.code === 'unavailable') link.isUnavailable = true;
-    if (error.code === 'shutting-down') link.drain();
+    if (error.code === 'unavailable') link.main.isUnavailable = true;
+    if (error.code === 'shutting-down') link.main.drain();
     if (error.code === 'wrong-epoch' || error.code === 'not-replica') this.#context.onStaleTopology(link);
     const delayMs = retryDelayMs(operation, error, this.routes?.replicas ?? 1, this.#random);
     if (delayMs === undefined) this.operations.fail(operation, error);
@@ -267,8 +267,9 @@ export class Dispatcher implements OperationHandler {
     const isQueued = state === State.queued;
     // Queued operations and long polls expect no reply now, so they rely on other requests to detect a silent node.
     const reliesOnOthers = isQueued || (state === State.sent && operation.prepared?.isLongPoll === true);
-    if (reliesOnOthers ? !link.isSilent : state !== State.sent || link.chunks !== operation.chunksAtSend) return;
+    if (reliesOnOthers ? !link.main.isSilent : state !== State.sent || link.chunks !== operation.chunksAtSend) return;
     link.isSilent = true;
+    link.main.isSilent = true;
     if (operation.hasEffect || operation.form === Form.own) return;
     // The node that it has left was alive, so this read is slow, and would be abandoned at each node in turn.
     if (!reliesOnOthers && operation.leftLink?.isSilent === false) return;

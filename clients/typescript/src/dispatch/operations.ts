@@ -1,4 +1,5 @@
 import type { MemDbError } from '@memdb/protocol';
+import { Lanes } from '../connection/lanes.js';
 import type { Link } from '../connection/link.js';
 import { Turn } from '../connection/turn.js';
 import type { Settings } from '../options.js';
@@ -32,6 +33,7 @@ export class Operations {
   readonly turn: Turn;
   readonly pool: OperationPool;
   readonly order: WriteOrder = new WriteOrder();
+  readonly lanes: Lanes;
   readonly #signals: SignalWatch;
   readonly #scratch: KeyScratch;
   readonly #statistics: Statistics;
@@ -51,6 +53,7 @@ export class Operations {
   ) {
     this.turn = new Turn(ports.clock, ports.timers);
     this.pool = new OperationPool(this.turn, ports.timers, onDue);
+    this.lanes = new Lanes(ports.clock, (link) => this.pump(link));
     this.#signals = new SignalWatch(onAbort);
     this.#scratch = scratch;
     this.#statistics = statistics;
@@ -96,8 +99,10 @@ export class Operations {
     return fork;
   }
 
-  /** Sends an operation, or queues it while `link` is full. A single key must be in `KeyScratch` already. Hot path. */
-  sendOrQueue(operation: Operation, link: Link): void {
+  /** Sends an operation, or queues it while its link is full. A single key must be in `KeyScratch` already. Hot path. */
+  sendOrQueue(operation: Operation, main: Link): void {
+    const { lane } = operation;
+    const link = lane === undefined ? main : this.lanes.pick(main, lane, operation.hasEffect);
     operation.link = link;
     if (link.hasCapacity && link.queue.length === 0) {
       operation.state = State.sent;
@@ -212,8 +217,9 @@ export class Operations {
     const { queue, window } = link;
     if (queue.length === 0) window.onFirstQueued();
     const isCrowded = window.waitMs(queue.length) > operation.timeoutMs / 2;
-    if (operation.attempts > 0 || operation.prepared !== undefined || !isCrowded) {
-      this.#enqueue(operation, queue, operation.attempts > 0);
+    const passesOthers = operation.attempts > 0 || (operation.lane !== undefined && link === link.main);
+    if (passesOthers || operation.prepared !== undefined || !isCrowded) {
+      this.#enqueue(operation, queue, passesOthers);
     } else if (operation.lastError !== undefined) {
       this.fail(operation, operation.lastError);
     } else {
@@ -225,7 +231,7 @@ export class Operations {
   }
 
   #enqueue(operation: Operation, list: OperationList, isFirst = false): void {
-    if (this.#queued >= this.#maxQueued) {
+    if (this.#queued >= this.#maxQueued && operation.lane === undefined) {
       this.fail(operation, queueFullError(this.#maxQueued));
       return;
     }

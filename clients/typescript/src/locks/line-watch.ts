@@ -23,7 +23,8 @@ export async function watchLine(
   watcher: LineWatcher,
 ): Promise<void> {
   const watchUntilGap = async (): Promise<boolean> => {
-    for await (const events of new KeyWatch(calls, ports, { prefix: key, from: 'now', signal }).batches()) {
+    const watch = new KeyWatch(calls, ports, { prefix: key, from: 'now', signal }, 'lock-watches');
+    for await (const events of watch.batches()) {
       for (const { kind, keyBytes, bytes, stamp } of events) {
         if (kind === 'gap') return true;
         if (keyBytes !== undefined && Buffer.compare(keyBytes, key) !== 0) continue;

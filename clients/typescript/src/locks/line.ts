@@ -5,7 +5,7 @@ import { TIMER_DELAY_MS_MAX } from '../calls/settings.js';
 import { checkedReply, optional, readBytes } from '../collections/replies.js';
 import { Alarm } from '../connection/alarm.js';
 import type { ClientPorts } from '../ports.js';
-import { Form } from '../request/operation.js';
+import { Form, LANE } from '../request/operation.js';
 import type { Version } from '../request/quorum-result.js';
 import { backoffMs, RETRY_FIRST_MS, RETRY_MAX_MS } from '../request/retry.js';
 import { LineView, type Sighting } from './line-view.js';
@@ -144,12 +144,16 @@ export class Line {
   }
 
   #read(timeoutMs: number): Promise<Version> {
-    return this.#calls.runKeyOperation(Opcode.get, Form.version, this.#key, '', { consistency: 'serial', timeoutMs });
+    return this.#calls.runKeyOperation(Opcode.get, Form.version, this.#key, '', {
+      consistency: 'serial',
+      timeoutMs,
+      [LANE]: 'locks',
+    });
   }
 
   async #edit(edits: readonly Edit[], timeoutMs: number): Promise<Pick<Version, 'bytes' | 'stamp'>> {
     const operation = executeOperation(this.#key, [editCommand(this.#key, edits)]);
-    const { replies, stamp } = await this.#calls.serial(operation, { timeoutMs }, readStepReply);
+    const { replies, stamp } = await this.#calls.serial(operation, { timeoutMs, [LANE]: 'locks' }, readStepReply);
     return { bytes: optional(readBytes)(checkedReply(replies[0])), stamp };
   }
 

@@ -24,6 +24,16 @@ export type Form = (typeof Form)[keyof typeof Form];
 export const State = { idle: 0, queued: 1, sent: 2, backingOff: 3 } as const;
 export type State = (typeof State)[keyof typeof State];
 
+/** The kinds of requests that have connections of their own (`Lanes`). The reply to a watch may be long, so it has another. */
+export type Lane = 'locks' | 'lock-watches';
+
+/** The option by which the client's own calls choose a lane. */
+export const LANE: unique symbol = Symbol('lane');
+
+export interface LaneOption {
+  readonly [LANE]?: Lane | undefined;
+}
+
 /** The connection that an operation was sent on or is queued for, reduced to the members that operations need. */
 export interface OperationLink {
   /** The node's number, or its address while the number is unknown. */
@@ -33,6 +43,8 @@ export interface OperationLink {
   readonly chunks: number;
   /** True if the node has sent nothing for a while although a reply is due. */
   isSilent: boolean;
+  /** The connection by which routes know this one's node: itself, unless it is that of a lane. */
+  readonly main: OperationLink;
   /** Stops waiting for the reply to this operation. */
   abandon(operation: Operation): void;
 }
@@ -64,6 +76,7 @@ export class Operation {
   resolve: (value: never) => void = ignore;
   reject: (error: MemDbError) => void = ignore;
   signal: AbortSignal | undefined = undefined;
+  lane: Lane | undefined = undefined;
   deadlineAt = 0;
   timeoutMs = 0;
   hash = 0;
@@ -108,6 +121,7 @@ export class Operation {
     this.resolve = ignore;
     this.reject = ignore;
     this.signal = undefined;
+    this.lane = undefined;
     this.sequence = 0;
     this.link = undefined;
     this.leftLink = undefined;
