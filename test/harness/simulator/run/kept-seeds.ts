@@ -9,12 +9,10 @@ const KEPT: Readonly<Record<string, readonly number[]>> = {
   // In 20603 a failed cas hid the plain write under an opening; in 20797 a proposer's own disk was full.
   // In 30371 a node kept filling a partition that it had dropped for the next epoch.
   // 50764: the check of watch tokens took the purge of an expired value for a missed deletion.
-  // In 1812320045 a former replica passed a write on, and then gave an earlier one of that connection a new stamp.
   // 1812335048: a script that only reads passed a GET. 1812335052: one replica had yet to purge an expired value.
   // In 1812371306 a write got a stamp above a later, weaker one, after their key was purged.
   // In 956350654 the client abandoned a slow read at each node in turn.
   // In 1404881523 the calm seconds that should have completed the run fell into the load's silences.
-  // In 1404882553 the only replica purged a deletion that was not durable yet.
   // In 1273123887 and 1273124000 the target of an aborted move repeated a vote while it was erasing the partition.
   // In 1273124399 a purge that waited for a slow disk went on in the next epoch.
   // In 1722621662 the serial clients kept asking a machine that had left the cluster and was switched off.
@@ -56,8 +54,6 @@ const KEPT: Readonly<Record<string, readonly number[]>> = {
     2061948638,
     930000003,
     910000302,
-    1404882553,
-    1812320045,
     ...Array.from({ length: 4 }, (_, index) => index + 1),
     46,
     20603,

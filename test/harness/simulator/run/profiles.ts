@@ -1,280 +1,41 @@
-import { SERIAL_OPERATIONS_MAX } from '@memdb/protocol';
 import {
   FORMAT_COLLECTIONS,
   FORMAT_DATABASE_LIMITS,
   FORMAT_WHOLE_REDIS,
 } from '../../../../src/model/cluster-format.js';
-import { type PurgeTiming, WATCH_LIMITS, type WatchLimits } from '../../../../src/model/limits.js';
 import { SERIAL_REMEMBERED_IDS } from '../../../../src/serial/limits.js';
 import { CachedKeys } from '../actors/atomic/cached-keys.js';
 import { ConsumerGroups } from '../actors/atomic/consumer-groups.js';
 import { EvictedKeys } from '../actors/atomic/evicted-keys.js';
 import { HeardEvents } from '../actors/atomic/heard-events.js';
+import { LargeRounds } from '../actors/atomic/large-rounds.js';
 import { LimitedDatabases } from '../actors/atomic/limited-databases.js';
 import { ReadKeys } from '../actors/atomic/read-keys.js';
 import { SharedConnections } from '../actors/atomic/shared-connections.js';
+import { TinyDatabases } from '../actors/atomic/tiny-databases.js';
 import { LibraryLocks } from '../actors/client/library-locks.js';
 import { LibraryTransactions } from '../actors/client/library-transactions.js';
-import type { CollectionMix } from '../actors/collections/collection-load.js';
 import { EndlessScripts } from '../actors/collections/endless-scripts.js';
 import { ExpiringFields } from '../actors/collections/expiring-fields.js';
 import { Functions } from '../actors/collections/functions.js';
 import type { FaultKind } from '../faults/fault-plan.js';
-import type { SimRandom } from '../world/sim-random.js';
-import type { Membership, Setup } from './topologies.js';
-import type { ClientMix } from './workload.js';
-
-/** The settings, clients and faults of one run, drawn from its seed. Its topology and formats are drawn apart. */
-export interface Profile extends ClientMix {
-  readonly nodes: number;
-  /** The initial replication factor. */
-  readonly replicationFactor: number;
-  /** Number of operations that a serial key remembers at most. */
-  readonly serialOperationsMax: number;
-  readonly keys: number;
-  /** Length of most keys; 0: as short as possible. */
-  readonly keyBytes: number;
-  readonly segmentBytes: number;
-  /** Expected number of operations in the load phase. */
-  readonly operations: number;
-  /** Virtual duration of the load phase. */
-  readonly loadMs: number;
-  /** Fault kinds that every run has, and whether more are drawn. Undefined: all kinds are drawn. */
-  readonly faults?: { readonly always: readonly FaultKind[]; readonly others: boolean };
-  /** Mean time between two faults. */
-  readonly faultMs: number;
-  /** Longest duration of a sync. A slow disk leaves more for a power cut to lose. */
-  readonly syncMsMax: number;
-  /** Power cuts with durability `interval`: acknowledged writes may be lost, so some checks are skipped. */
-  readonly forgets: boolean;
-  readonly partitions: number;
-  readonly compression: boolean;
-  /** Bounds on what a node holds; 0: none. */
-  readonly memoryBytesMax: number;
-  readonly entriesMax: number;
-  readonly eviction: 'reject' | 'lru' | 'allkeys-lru';
-  /** The timing of purges; undefined: as in a real node. */
-  readonly purgePace?: PurgeTiming | undefined;
-  /** Mean time between two epochs that change only a setting; 0: there are none. */
-  readonly epochMs: number;
-  /** Number of counters, and the mean time between two requests to them. */
-  readonly counters: number;
-  readonly counterMs: number;
-  /** The lowest cluster format in which the clients can do their work; undefined: any. */
-  readonly formatMin?: number;
-  /** For a load that is about one kind of membership; undefined: it is drawn. */
-  readonly membership?: Membership;
-  /** What replaces the usual choices in the topology `moves`. */
-  readonly whileMoving?: Partial<Setup>;
-  /** For a load of megabytes: the slow values of `transfer.rate`, at which a move must still end within the checks' time. */
-  readonly slowRates?: readonly string[];
-  /** The nodes have Sentinel on, and clients follow it. */
-  readonly sentinel?: boolean;
-  /** Number of programs that follow the change feed, and the nodes' limits for it; undefined: none. */
-  readonly watch?: { readonly programs: number; readonly limits: WatchLimits };
-}
-
-type ProfileMaker = (random: SimRandom) => Profile;
-
-/** Default duration of the load phase. */
-const LOAD_MS = 6000;
-
-const mixed: ProfileMaker = (random) => {
-  const valueBytesMax = random.pick([4096, 16_384, 65_536]);
-  return {
-    valueBytesMax,
-    // Small segments fill up, and a full disk has no space for the next one.
-    segmentBytes: random.pick([8, 16, 32]) * Math.max(16_384, valueBytesMax),
-    nodes: random.chance(0.35) ? 5 : 3,
-    replicationFactor: 3,
-    bareClients: 1 + random.below(4),
-    realClients: 1 + random.below(3),
-    serialClients: 0,
-    redisClients: 0,
-    serialTtlShare: 0,
-    serialKeys: 3,
-    areShortLived: false,
-    serialKeyOperations: 50,
-    serialOperationsMax: SERIAL_OPERATIONS_MAX,
-    serialStrayShare: 0,
-    keys: random.pick([3, 12, 60, 200]),
-    keyBytes: 0,
-    largeShare: random.pick([0, 0.02, 0.05]),
-    batchShare: 0.03,
-    ttlShare: random.pick([0, 0, 0.1]),
-    deleteShare: random.pick([0.1, 0.2, 0.4]),
-    scanShare: 0.005,
-    operations: 2600,
-    loadMs: LOAD_MS,
-    silenceMs: 0,
-    faultMs: random.pick([200, 500, 1200]),
-    syncMsMax: random.pick([3, 3, 15, 40]),
-    forgets: false,
-    partitions: 16,
-    compression: false,
-    memoryBytesMax: 0,
-    entriesMax: 0,
-    eviction: 'reject',
-    backupMs: 0,
-    epochMs: 0,
-    counters: 2,
-    counterMs: 60,
-  };
-};
-
-/** Segments fill up quickly, and most of their records are soon overwritten. */
-const churn: ProfileMaker = (random) => ({
-  ...mixed(random),
-  keys: random.pick([12, 60]),
-  largeShare: 0.4,
-  deleteShare: 0.5,
-  valueBytesMax: 4096,
-  segmentBytes: 131_072,
-  compression: random.chance(0.5),
-});
-
-const serial: ProfileMaker = (random) => ({
-  ...mixed(random),
-  keys: 12,
-  bareClients: 1,
-  realClients: 0,
-  serialClients: 2 + random.below(6),
-  largeShare: 0,
-  ttlShare: 0,
-  scanShare: 0,
-  operations: 2000,
-  faultMs: random.pick([200, 500]),
-});
-
-/** `serial`, with links so slow that news arrives through other nodes first. */
-const serialDetours: ProfileMaker = (random) => ({
-  ...serial(random),
-  faults: { always: ['detour'], others: random.chance(0.5) },
-});
-
-/** `serial`, with frequent new epochs. */
-const serialEpochs: ProfileMaker = (random) => ({ ...serial(random), epochMs: random.pick([50, 200, 800]) });
-
-/** Clients of the Redis endpoint, beside one bare client. */
-const redis: ProfileMaker = (random) => ({
-  ...serial(random),
-  serialClients: 0,
-  redisClients: 3 + random.below(4),
-  operations: 1800,
-  epochMs: random.pick([0, 0, 0, 800]),
-  faultMs: random.pick([300, 800]),
-});
-
-/** Makes the serial keys of a profile come and go. Purges follow within moments, and overtake writes and rounds. */
-function shortLived(profile: Profile, random: SimRandom): Profile {
-  const [intervalMs, remembersMs] = [random.pick([10, 40, 150]), random.pick([0, 30, 300])];
-  const ageMs = random.pick([0, 0, 20, 100]);
-  return {
-    ...profile,
-    areShortLived: true,
-    serialKeys: random.pick([3, 8, 20]),
-    serialKeyOperations: 30,
-    serialTtlShare: random.pick([0, 0.5, 0.8]),
-    serialStrayShare: random.pick([0, 0, 0.1]),
-    partitions: random.pick([1, 2, 4]),
-    faultMs: random.pick([300, 800, 2000]),
-    purgePace: {
-      tickMs: 10,
-      intervalMs,
-      intervalShortMs: intervalMs,
-      ageMs,
-      remembersMs,
-      remembersShortMs: remembersMs,
-    },
-  };
-}
-
-/**
- * Backups while partitions with few replicas move. In the silences the replicas purge and compact deleted keys, while
- * former replicas, which write little, keep the deleted values in their logs. Few clients write and disks are fast,
- * because an older version that arrives late keeps a tombstone in the log.
- */
-const BACKUP_OF_MOVED: Partial<Setup> = {
-  spares: 2,
-  replicationFactor: 2,
-  replicationFactors: [2],
-  partitions: 2,
-  moveMs: 2500,
-  bareClients: 1,
-  keys: 60,
-  largeShare: 1,
-  valueBytesMax: 8192,
-  operations: 1500,
-  loadMs: 25_000,
-  silenceMs: 2000,
-  faultMs: 3000,
-  syncMsMax: 3,
-  backupMs: 1500,
-};
-
-/** Adds clients of collections to a load of serial keys, in place of its serial clients. Segments fill up quickly. */
-function withCollections(profile: Profile, random: SimRandom, hasRedis: boolean): Profile {
-  return {
-    ...profile,
-    serialClients: 0,
-    formatMin: FORMAT_COLLECTIONS,
-    collections: { clients: 4 + random.below(4), hasRedis, endShare: random.pick([0.01, 0.04, 0.15]) },
-    valueBytesMax: 16_384,
-    segmentBytes: random.pick([262_144, 262_144, 1_048_576]),
-    // No bit can be flipped in a compressed file.
-    compression: random.chance(0.2) && profile.faults?.always.includes('bit-rot') !== true,
-    operations: 1500,
-    counterMs: 500,
-  };
-}
-
-/** The circumstances in which collections are tried. */
-const AROUND_COLLECTIONS: readonly ProfileMaker[] = [
-  serial,
+import {
+  AROUND_COLLECTIONS,
+  BACKUP_OF_MOVED,
+  churn,
+  LOAD_MS,
+  mixed,
+  redis,
   serial,
   serialDetours,
   serialEpochs,
-  serial,
-  (random) => shortLived(serial(random), random),
-  (random) => ({
-    ...serial(random),
-    syncMsMax: 40,
-    faults: { always: ['power-loss', 'all-lose-power'], others: true },
-  }),
-  (random) => ({ ...serial(random), loadMs: 15_000, faults: { always: ['cut-off'], others: random.chance(0.5) } }),
-  (random) => ({ ...serial(random), faults: { always: ['disk-full'], others: random.chance(0.5) } }),
-  (random) => ({
-    ...serial(random),
-    loadMs: 10_000,
-    faults: { always: ['bit-rot', 'reset', 'slow-disk'], others: false },
-  }),
-];
-
-function withIncidents(only: NonNullable<CollectionMix['only']>, random: SimRandom): Profile {
-  return {
-    ...withCollections(random.pick(AROUND_COLLECTIONS)(random), random, true),
-    collections: { clients: 1, hasRedis: true, only, endShare: 0.04 },
-    formatMin: FORMAT_WHOLE_REDIS,
-    operations: 800,
-  };
-}
-
-function serialWithWrongClocks(random: SimRandom): Profile {
-  return {
-    ...serial(random),
-    faults: { always: ['clock-jump', 'clock-drift', 'cut-off'], others: random.chance(0.5) },
-  };
-}
-
-/** Adds programs that follow the change feed to a profile. */
-function watched(profile: Profile, random: SimRandom): Profile {
-  const limits = {
-    walkRecords: random.pick([4, 40, WATCH_LIMITS.walkRecords]),
-    stepKeys: random.pick([4, 40, WATCH_LIMITS.stepKeys]),
-    deletionsKeptMs: random.pick([0, 0, 3000, WATCH_LIMITS.deletionsKeptMs]),
-  };
-  return { ...profile, backupMs: 0, watch: { programs: 2 + random.below(4), limits } };
-}
+  serialWithWrongClocks,
+  shortLived,
+  watched,
+  withCollections,
+  withIncidents,
+} from './base-profiles.js';
+import type { Profile, ProfileMaker } from './profile.js';
 
 /** The loads that `watch` draws from. */
 const WATCHED: readonly string[] = [
@@ -581,6 +342,19 @@ export const PROFILES: Readonly<Record<string, ProfileMaker>> = {
   locks: (random) => ({ ...withIncidents(LibraryLocks, random), formatMin: FORMAT_COLLECTIONS }),
   /** Reads and scans of an atomic database whose keys come and go. */
   'atomic-reads': (random) => withIncidents(ReadKeys, random),
+  /** Atomic databases with no key or hardly any, on disks so slow that a power cut loses the rounds in flight. */
+  'tiny-databases': (random) => ({
+    ...withIncidents(TinyDatabases, random),
+    syncMsMax: random.pick([15, 40]),
+    faults: { always: ['all-lose-power'], others: random.chance(0.5) },
+  }),
+  /** Values, names and replies of which one round would fill several of the smallest segments. */
+  'large-rounds': (random) => ({
+    ...withIncidents(LargeRounds, random),
+    segmentBytes: 262_144,
+    hasUsualFuel: true,
+    slowRates: ['2MiB', '8MiB'],
+  }),
   /** Connections to an atomic database that send while they wait. */
   'shared-connections': (random) => withIncidents(SharedConnections, random),
   /** Subscribers of the keyspace notifications of atomic databases. */
@@ -625,120 +399,4 @@ export const PROFILES: Readonly<Record<string, ProfileMaker>> = {
     const profile = watched({ ...PROFILES.sediment(random), keys: 60, deleteShare: 0.5 }, random);
     return { ...profile, watch: { programs: 5, limits: { walkRecords: 40, stepKeys: 4, deletionsKeptMs: 0 } } };
   },
-};
-
-/** The loads that are drawn when none is named. A repeated name has more weight. */
-const DRAWN: readonly string[] = [
-  ...Array.from({ length: 8 }, () => 'default'),
-  ...['hot', 'hot', 'wide', 'wide', 'large', 'client', 'client', 'bare', 'expiry', 'scans'],
-  ...['churn', 'deaths', 'full', 'slow', 'losses', 'forgetful', 'purge', 'sediment', 'lru', 'reject', 'rot', 'backup'],
-  ...['epochs', 'epochs', 'serial', 'serial-detours', 'serial-epochs', 'serial'],
-  ...['counters', 'counters', 'moves', 'atomic'],
-];
-
-/** Variants of a drawn load. A separate generator picks one, so that adding variants changes no other seed. */
-const VARIANTS: Readonly<Record<string, readonly string[]>> = {
-  client: ['client', 'watch'],
-  expiry: ['expiry', 'clocks'],
-  serial: ['serial', 'serial-expiry', 'serial-forgetting'],
-  'serial-epochs': ['serial-epochs', 'short-lived'],
-  atomic: ['atomic', 'redis-collections', 'watch'],
-  epochs: ['epochs', 'epochs', 'short-lived', 'short-lived'],
-  wide: ['wide', 'short-lived-redis'],
-  bare: ['bare', 'atomic', 'expiring-fields'],
-  deaths: ['deaths', 'deaths', 'sentinel', 'locks'],
-  hot: ['hot', 'quick-purges', 'groups'],
-  scans: ['scans', 'scans', 'notifications', 'tracking'],
-  reject: ['reject', 'atomic-reads', 'atomic-eviction', 'atomic-limits'],
-  lru: ['lru', 'lru', 'allkeys-lru'],
-  slow: ['slow', 'shared-connections'],
-  'serial-detours': ['serial-detours', 'collections'],
-  backup: ['backup', 'backup', 'backup-collections'],
-  counters: ['collections', 'redis-collections', 'counters', 'counters'],
-  large: ['large', 'large', 'large', 'redis-databases', 'functions', 'endless-scripts', 'transactions'],
-  default: ['default', 'default', 'default', 'default', 'default', 'redis', 'redis', 'redis-cuts'],
-};
-
-export function profileNameOf(name: string | undefined, random: SimRandom): string {
-  if (name !== undefined) return name;
-  const drawn = random.pick(DRAWN);
-  const variants = VARIANTS[drawn];
-  return variants === undefined ? drawn : random.fork('variant').pick(variants);
-}
-
-/** By load or suffix: metrics that must rise in some of its runs, as proof that it does its job. */
-export const MUST_RISE: Readonly<Record<string, readonly string[]>> = {
-  default: ['writes_restamped_total', 'reads_written_back_total', 'audit_repaired_total'],
-  churn: ['compaction_groups_total', 'audit_purged_total'],
-  scans: ['scan_pages_total'],
-  full: ['streams_refused_total'],
-  losses: ['audit_repaired_total'],
-  clocks: ['audit_purged_total'],
-  purge: ['audit_purged_total'],
-  sediment: ['audit_purged_total', 'compaction_groups_total'],
-  lru: ['evictions_total', 'compaction_groups_total'],
-  'allkeys-lru': ['evictions_total', 'serial_operations_total'],
-  reject: ['compaction_groups_total'],
-  rot: ['scrub_corrupt_total where=file', 'audit_repaired_total'],
-  backup: ['backups', 'transfer_partitions_dropped_total'],
-  epochs: ['epochs_entered_total'],
-  counters: ['counters_written_back_total', 'audit_repaired_total'],
-  moves: [
-    'transfer_partitions_total',
-    'transfer_bytes_total',
-    'transfer_partitions_dropped_total',
-    'audit_purged_total',
-  ],
-  'process-moves': ['serial_operations_total', 'transfer_partitions_total', 'transfer_partitions_dropped_total'],
-  serial: ['serial_operations_total'],
-  'serial-expiry': ['serial_operations_total'],
-  'serial-forgetting': ['serial_operations_total'],
-  'serial-detours': ['serial_operations_total', 'audit_repaired_total'],
-  'short-lived': ['serial_keys_purged', 'serial_openings_decided', 'serial_openings_repeated'],
-  'short-lived-redis': ['serial_keys_purged', 'serial_openings_decided'],
-  'quick-purges': ['audit_purged_total'],
-  redis: ['serial_operations_total', 'redis_transactions', 'redis_locks_expired'],
-  'redis-cuts': ['redis_locks_expired'],
-  sentinel: ['sentinel_switches'],
-  collections: [
-    'collection_pages_pulled_total',
-    'deep_trees',
-    'compaction_groups_total',
-    'transfer_partitions_total',
-    'serial_keys_purged',
-  ],
-  groups: ['entries_delivered'],
-  'backup-collections': ['collections_restored'],
-  'expiring-fields': ['fields_seen_expiring'],
-  'redis-collections': ['collection_pages_pulled_total', 'blocking_pops', 'renames', 'messages_heard'],
-  atomic: [
-    'deep_trees',
-    'transfers',
-    'transfers_aborted',
-    'transfers_heard',
-    'jobs_moved',
-    'entries_followed',
-    'keys_seen_expiring',
-    'long_strings_patched',
-    'database_hand_overs_total',
-  ],
-  watch: ['watch_reads_total', 'watch_gaps_total'],
-  transactions: ['transactions_committed', 'transactions_repeated', 'transactions_resolved', 'transactions_refused'],
-  locks: ['locks_granted', 'locks_lost', 'locks_tried', 'leaders_read'],
-  functions: ['functions_called'],
-  'endless-scripts': ['scripts_killed'],
-  'watch-cuts': ['watch_reads_total'],
-  notifications: ['expiries_heard', 'subscribers_kept'],
-  tracking: ['invalidations_heard', 'cached_values_judged'],
-  'atomic-eviction': ['atomic_keys_evicted'],
-  'atomic-limits': ['writes_beyond_limits'],
-  'shared-connections': ['shared_connections_judged'],
-  'atomic-reads': ['atomic_reads_judged', 'atomic_scans_judged', 'serial_roundless_reads_total'],
-  'watch-purge': ['watch_gaps_total', 'audit_purged_total', 'compaction_groups_total'],
-  shrinking: ['members_lost', 'transfer_partitions_total'],
-  processes: ['transfer_partitions_total', 'transfer_partitions_dropped_total'],
-  zones: ['cross_zone_bytes_total from=a to=b'],
-  upgrade1: ['upgraded_amid_load'],
-  upgrade2: ['upgraded_amid_load'],
-  upgrade3: ['upgraded_amid_load'],
 };

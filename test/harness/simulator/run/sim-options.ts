@@ -2,7 +2,7 @@ import { availableParallelism } from 'node:os';
 import { parseArgs } from 'node:util';
 import { PROFILES } from './profiles.js';
 import { askedBy } from './run-names.js';
-import { SCENARIOS } from './simulate.js';
+import { SCENARIOS } from './scenarios.js';
 import { MEMBERSHIPS } from './topologies.js';
 
 export const WORKLOADS: readonly string[] = [...Object.keys(PROFILES), ...SCENARIOS.keys()];

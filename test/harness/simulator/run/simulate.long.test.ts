@@ -13,6 +13,9 @@ for (const workload of [
   'atomic-reads',
   'shared-connections-format5',
   'batons',
+  'contest',
+  'pipelines',
+  'smallest-settings',
   'transactions',
   'locks',
 ]) {

@@ -1,5 +1,5 @@
 import { FAULTS, type FaultKind } from '../faults/fault-plan.js';
-import { MUST_RISE } from './profiles.js';
+import { MUST_RISE } from './must-rise.js';
 import type { RunReport } from './simulate.js';
 
 const MS_PER_HOUR = 3_600_000;

@@ -1,5 +1,5 @@
 import type { SimRandom } from '../world/sim-random.js';
-import type { Profile } from './profiles.js';
+import type { Profile } from './profile.js';
 
 /**
  * What happens to the members during a run.

@@ -24,6 +24,11 @@ export interface SimClusterOptions {
   readonly replicationFactor?: number;
   readonly partitions?: number;
   readonly durability?: 'sync' | 'interval' | 'none';
+  readonly syncIntervalMs?: number | undefined;
+  readonly connectionsMax?: number;
+  readonly inflightMax?: number;
+  readonly requestTimeoutMs?: number;
+  readonly weight?: number;
   readonly segmentBytes?: number;
   readonly keyBytesMax?: number;
   readonly valueBytesMax?: number;
@@ -334,7 +339,7 @@ export class SimCluster {
         http: undefined,
         zone: this.world.network.zones?.zoneOf(name) ?? '',
         host: name,
-        weight: 1,
+        weight: options.weight ?? 1,
       },
       cluster: {
         name: options.name ?? 'sim',
@@ -346,7 +351,7 @@ export class SimCluster {
       },
       storage: {
         durability: this.durability,
-        syncIntervalMs: 100,
+        syncIntervalMs: options.syncIntervalMs ?? 100,
         segmentBytes: options.segmentBytes ?? 1024 * 1024,
         memoryBytesMax: options.memoryBytesMax ?? 0,
         entriesMax: options.entriesMax ?? 0,
@@ -356,9 +361,9 @@ export class SimCluster {
       limits: {
         keyBytesMax: options.keyBytesMax ?? 4096,
         valueBytesMax: options.valueBytesMax ?? 256 * 1024,
-        connectionsMax: 1000,
-        inflightMax: 8192,
-        requestTimeoutMs: 2000,
+        connectionsMax: options.connectionsMax ?? 1000,
+        inflightMax: options.inflightMax ?? 8192,
+        requestTimeoutMs: options.requestTimeoutMs ?? 2000,
         ...(options.serialOperationsMax === undefined ? {} : { serialOperationsMax: options.serialOperationsMax }),
         ...(options.replayFuelMax === undefined ? {} : { replayFuelMax: options.replayFuelMax }),
         ...(options.watchLimits === undefined ? {} : { watch: options.watchLimits }),

@@ -1,0 +1,75 @@
+import type { RunReport, SimulateOptions } from './simulate.js';
+import { simulateAtomicClocks } from './simulate-atomic-clocks.js';
+import { simulateBatons } from './simulate-batons.js';
+import { simulateBursts } from './simulate-bursts.js';
+import { simulateContest } from './simulate-contest.js';
+import { simulateCounterexamples } from './simulate-counterexamples.js';
+import { simulateDistantWrites } from './simulate-distant-writes.js';
+import { simulateDuels } from './simulate-duels.js';
+import { simulateFollow } from './simulate-follow.js';
+import { simulateFormerSelves } from './simulate-former-selves.js';
+import { simulateFullDisks } from './simulate-full-disks.js';
+import { simulateGossip } from './simulate-gossip.js';
+import { simulateHalfFailures } from './simulate-half-failures.js';
+import { simulateHedges } from './simulate-hedges.js';
+import { simulateInspection } from './simulate-inspection.js';
+import { simulateJoins } from './simulate-joins.js';
+import { simulateKeyRotations } from './simulate-key-rotations.js';
+import { simulateMemory } from './simulate-memory.js';
+import { simulateObsoleteRequests } from './simulate-obsolete-requests.js';
+import { simulateOverload } from './simulate-overload.js';
+import { simulatePipelines } from './simulate-pipelines.js';
+import { simulateQuestions } from './simulate-questions.js';
+import { simulateRanges } from './simulate-ranges.js';
+import { simulateReconnects } from './simulate-reconnects.js';
+import { simulateResets } from './simulate-resets.js';
+import { simulateRestarts } from './simulate-restarts.js';
+import { simulateRights } from './simulate-rights.js';
+import { simulateRoundlessReads } from './simulate-roundless-reads.js';
+import { simulateSentinel } from './simulate-sentinel.js';
+import { simulateServers } from './simulate-servers.js';
+import { simulateSmallestSettings } from './simulate-smallest-settings.js';
+import { simulateSpreading } from './simulate-spreading.js';
+import { simulateStarts } from './simulate-starts.js';
+import { simulateTurns } from './simulate-turns.js';
+import { simulateWakeUps } from './simulate-wake-ups.js';
+
+type Simulation = (options: SimulateOptions) => RunReport | Promise<RunReport>;
+
+/** Loads with a script and checks of their own. */
+export const SCENARIOS: ReadonlyMap<string, Simulation> = new Map<string, Simulation>([
+  ['gossip', simulateGossip],
+  ['contest', simulateContest],
+  ['starts', simulateStarts],
+  ['wishes', simulateObsoleteRequests],
+  ['joins', simulateJoins],
+  ['former-selves', simulateFormerSelves],
+  ['servers', simulateServers],
+  ['overload', simulateOverload],
+  ['bursts', simulateBursts],
+  ['duels', simulateDuels],
+  ['half-failures', simulateHalfFailures],
+  ['spreading', simulateSpreading],
+  ['hedges', simulateHedges],
+  ['key-rotations', simulateKeyRotations],
+  ['resets', simulateResets],
+  ['reconnects', simulateReconnects],
+  ['pipelines', simulatePipelines],
+  ['memory', simulateMemory],
+  ['inspection', simulateInspection],
+  ['turns', simulateTurns],
+  ['wake-ups', simulateWakeUps],
+  ['questions', simulateQuestions],
+  ['restarts', simulateRestarts],
+  ['full-disks', simulateFullDisks],
+  ['rights', simulateRights],
+  ['ranges', simulateRanges],
+  ['follow', simulateFollow],
+  ['atomic-clocks', simulateAtomicClocks],
+  ['roundless-reads', simulateRoundlessReads],
+  ['batons', simulateBatons],
+  ['sentinel-incidents', simulateSentinel],
+  ['counterexamples', simulateCounterexamples],
+  ['distant-writes', simulateDistantWrites],
+  ['smallest-settings', simulateSmallestSettings],
+]);
