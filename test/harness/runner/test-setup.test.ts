@@ -28,7 +28,7 @@ test('tests take their random choices from the fixed seed', (t) => {
 });
 
 test('no test skips itself silently: every skip is logged where CI can see it', (t) => {
-  t.deepEqual(testFilesWith(/t\.pass\(.skip|test(\.serial)?\.skip\(/), []);
+  t.deepEqual(testFilesWith(/t\.pass\(.skip|test(\.serial)?\.skip\b/), []);
 });
 
 test('CI fails if a test is skipped that is not on the list of allowed skips', (t) => {
