@@ -180,7 +180,9 @@ test('the table of expected replies covers every key command that does not block
   const named = [...TABLE, ...COMMAND_EXAMPLES].flatMap(([lines]) =>
     lines.split(', ').map((line) => line.split(' ')[0].toLowerCase()),
   );
-  const onKeys = COMMANDS.filter((one) => (one.isListing ? one.phases : one.keys[0] > 0 || one.order === 'alone'));
+  const onKeys = COMMANDS.filter((one) =>
+    one.isListing ? one.phases : (one.keys[0] > 0 && one.group !== 'transaction') || one.order === 'alone',
+  );
   t.deepEqual(
     onKeys.filter(({ name, flags }) => !named.includes(name) && !flags.includes('blocking')).map(({ name }) => name),
     [],

@@ -239,7 +239,11 @@ function storeCommand(
     store(keys, args[0], type, combineKeys(keys, operator, isSorted, parse(args.slice(1))));
   const usedKeys: Command['usedKeys'] = (args) => ({ written: [args[0]], read: parse(args.slice(1)).keys });
   return isSorted
-    ? sortedSets.write(name, -4, run, { usedKeys, replay: operator === 'diff' ? undefined : 'summed' })
+    ? sortedSets.write(name, -4, run, {
+        usedKeys,
+        hasMovableKeys: true,
+        replay: operator === 'diff' ? undefined : 'summed',
+      })
     : sets.write(name, -3, run, { keys: ALL_ARGUMENTS, usedKeys });
 }
 

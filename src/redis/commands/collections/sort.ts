@@ -146,7 +146,11 @@ export const SORT_COMMANDS: readonly Command[] = described(USAGE, [
   write('sort', -2, (keys, args) => runSort(keys, args, true), {
     event: 'sortstore',
     replay: 'never',
+    hasMovableKeys: true,
     usedKeys: (args) => keysOfSort(args, true),
   }),
-  read('sort_ro', -2, (keys, args) => runSort(keys, args, false), { usedKeys: (args) => keysOfSort(args, false) }),
+  read('sort_ro', -2, (keys, args) => runSort(keys, args, false), {
+    hasMovableKeys: true,
+    usedKeys: (args) => keysOfSort(args, false),
+  }),
 ]);

@@ -60,6 +60,10 @@ export interface DeclaredFacts {
   readonly keys: readonly [first: number, last: number, step: number];
   /** For a command whose `keys` and `flags` do not tell which keys it reads and writes. */
   readonly usedKeys: ((args: Arguments, selected: number) => UsedKeys) | undefined;
+  /** Whether only `usedKeys` finds all its keys, so that a cluster client must ask for them. Default: whether `keys` names none of them. */
+  readonly hasMovableKeys: boolean;
+  /** Positions of sharded channels. Cluster clients route by them, so `COMMAND` reports them in place of `keys`. */
+  readonly shardChannels: DeclaredFacts['keys'] | undefined;
   /** Whether it lists keys, and leaves out those that the sender may not read. */
   readonly isListing: boolean;
   /** Whether it looks at keys without using them, so that they are evicted as soon as before. */

@@ -79,6 +79,7 @@ function isOneOperationOnSeveralKeys({
 export function command(row: Pick<Row, 'name' | 'arity' | 'flags' | 'group'> & RowOptions): Command {
   const { name, arity, flags, group, keys = NO_KEYS, usedKeys, run, script } = row;
   const isWrite = flags.includes('write');
+  const hasMovableKeys = row.hasMovableKeys ?? (keys[0] === 0 && usedKeys !== undefined);
   return {
     name,
     arity,
@@ -87,6 +88,8 @@ export function command(row: Pick<Row, 'name' | 'arity' | 'flags' | 'group'> & R
     format: row.format ?? FORMAT_FIRST,
     keys,
     usedKeys,
+    hasMovableKeys,
+    shardChannels: row.shardChannels,
     isListing: row.isListing ?? false,
     isPeek: row.isPeek ?? row.isListing ?? false,
     usage: [],
@@ -133,12 +136,9 @@ export function commandsOf(
   format: number = FORMAT_FIRST,
 ): { readonly read: Define; readonly write: Define } {
   const definer =
-    (usual: readonly string[]): Define =>
-    (name, arity, run, options = {}) => {
-      const { keys = [1, 1, 1], usedKeys } = options;
-      const flags = keys[0] === 0 && usedKeys !== undefined ? [...usual, 'movablekeys'] : usual;
-      return command({ name, arity, flags, group, format, keys, run, ...options });
-    };
+    (flags: readonly string[]): Define =>
+    (name, arity, run, options = {}) =>
+      command({ name, arity, flags, group, format, keys: [1, 1, 1], run, ...options });
   return { read: definer(['readonly', 'fast']), write: definer(['write', 'denyoom', 'fast']) };
 }
 

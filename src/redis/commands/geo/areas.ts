@@ -12,8 +12,9 @@ export interface Area {
   /** Distances are measured from here. */
   readonly centre: Point;
   readonly bounds: Bounds;
-  /** The distance of its farthest point. */
+  /** About the distance of its farthest point, and a distance that no point of it exceeds. */
   readonly reach: number;
+  readonly reachMax: number;
   /** The fuel that `distanceTo` takes. */
   readonly cost: number;
   /** Undefined for a point outside. */
@@ -34,6 +35,18 @@ export function distanceBetween(one: Point, other: Point): number {
   return 2 * EARTH_RADIUS * Math.asin(Math.min(1, Math.sqrt(haversine)));
 }
 
+/** No point within the bounds is nearer to `from` than the first distance, or farther than the second. */
+export function distancesTo(bounds: Bounds, from: Point): readonly [number, number] {
+  // The places on the northern and eastern edges lie in cells beyond the map.
+  const { longitude: west, latitude: south } = clamped({ longitude: bounds.west, latitude: bounds.south });
+  const { longitude: east, latitude: north } = clamped({ longitude: bounds.east, latitude: bounds.north });
+  const middle = { longitude: (west + east) / 2, latitude: (south + north) / 2 };
+  // The way along the middle's parallel and then along a meridian, and a metre for rounding.
+  const radius = (EARTH_RADIUS * DEGREE * ((east - west) * Math.cos(middle.latitude * DEGREE) + north - south)) / 2 + 1;
+  const distance = distanceBetween(from, middle);
+  return [distance - radius, distance + radius];
+}
+
 /** A degree of longitude is shortest at the edge that is nearer to the pole. */
 function boundsAround({ longitude, latitude }: Point, halfWidth: number, halfHeight: number): Bounds {
   const up = halfHeight / EARTH_RADIUS / DEGREE;
@@ -46,7 +59,14 @@ export function circle(centre: Point, radius: number): Area {
     const distance = distanceBetween(centre, point);
     return distance > radius ? undefined : distance;
   };
-  return { centre, bounds: boundsAround(centre, radius, radius), reach: radius, cost: DISTANCE_COST, distanceTo };
+  return {
+    centre,
+    bounds: boundsAround(centre, radius, radius),
+    reach: radius,
+    reachMax: radius,
+    cost: DISTANCE_COST,
+    distanceTo,
+  };
 }
 
 /** Its width is measured at the latitude of each point. */
@@ -57,7 +77,14 @@ export function box(centre: Point, width: number, height: number): Area {
       ? undefined
       : distanceBetween(centre, point);
   const bounds = boundsAround(centre, width / 2, height / 2);
-  return { centre, bounds, reach: Math.hypot(width / 2, height / 2), cost: 2 * DISTANCE_COST, distanceTo };
+  return {
+    centre,
+    bounds,
+    reach: Math.hypot(width / 2, height / 2),
+    reachMax: (width + height) / 2,
+    cost: 2 * DISTANCE_COST,
+    distanceTo,
+  };
 }
 
 /** Its edges are straight on a flat map, and its centre is the mean of its vertices in space. */
@@ -77,6 +104,7 @@ export function polygon(vertices: readonly Point[]): Area {
     centre,
     bounds: { west, east, south, north },
     reach: Math.max(...corners.map((corner) => distanceBetween(centre, corner))),
+    reachMax: distancesTo({ west, east, south, north }, centre)[1],
     cost: DISTANCE_COST + EDGE_COST * vertices.length,
     distanceTo: (point) => (isInside(vertices, point) ? distanceBetween(centre, point) : undefined),
   };

@@ -43,6 +43,12 @@ export function boundsOfCell({ column, row, depth }: Cell): Bounds {
   };
 }
 
+/** The four parts of a cell, in the order of their scores. The smallest cells have none, nor have those beyond the map's edge. */
+export function quartersOf({ column, row, depth }: Cell): Cell[] {
+  if (depth === DEPTH_MAX || Math.max(column, row) >= 2 ** depth) return [];
+  return [0, 1, 2, 3].map((at) => ({ column: 2 * column + (at >>> 1), row: 2 * row + (at & 1), depth: depth + 1 }));
+}
+
 /** Puts a zero before each of the lowest 16 bits. */
 function spread(number: number): number {
   let bits = number & 0xffff;

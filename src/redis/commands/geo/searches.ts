@@ -6,24 +6,14 @@ import { type Command, commandsOf, described, type RowOptions } from '../core/co
 import type { KeySpace } from '../core/key-space.js';
 import { RedisError, type Reply } from '../core/reply.js';
 import { SortedSet } from '../sorted-sets/sorted-set.js';
-import { type Area, cellsAround } from './areas.js';
-import { type Point, pointOfScore, scoresOfCell } from './geohash.js';
+import { type Point, pointOfScore } from './geohash.js';
+import { type Found, PlaceFinder } from './place-finder.js';
 import { distanceReply, POINT_COST, placesOf, pointReply } from './places.js';
 import { DETAILS, parseRadiusSearch, parseSearch, type Search } from './search-options.js';
 
 /** The geo commands that find the places in an area. */
 
 const { read, write } = commandsOf('geo', FORMAT_WHOLE_REDIS);
-
-/** The fuel for sorting one place. */
-const SORTING_COST = 100;
-
-interface Found {
-  readonly member: string;
-  readonly score: number;
-  /** In the unit of the search. */
-  readonly distance: number;
-}
 
 function centreOf({ origin }: Search, places: SortedSet): Point {
   if (typeof origin !== 'string') return origin;
@@ -32,29 +22,13 @@ function centreOf({ origin }: Search, places: SortedSet): Point {
   return pointOfScore(score);
 }
 
-function placesIn(keys: KeySpace, places: SortedSet, area: Area, unit: number, most: number): Found[] {
-  const found: Found[] = [];
-  const visit = (member: string, score: number): boolean => {
-    keys.spend(area.cost);
-    const distance = area.distanceTo(pointOfScore(score));
-    if (distance !== undefined) found.push({ member, score, distance: distance / unit });
-    return found.length < most;
-  };
-  for (const [from, to] of new Map(cellsAround(area).map(scoresOfCell)))
-    if (found.length < most) places.eachWhile(places.rankOf(from, ''), places.rankOf(to, ''), visit);
-  return found;
-}
-
 function find(keys: KeySpace, search: Search): Found[] {
   const { source, shape, order, count, flags } = search;
   const places = placesOf(keys, source);
   if (places.count === 0) return [];
   const area = shape.around(centreOf(search, places));
-  const found = placesIn(keys, places, area, shape.unit, flags.has('ANY') ? count : Number.POSITIVE_INFINITY);
-  if (order === undefined) return found;
-  keys.spend(found.length * SORTING_COST);
-  const sign = order === 'ASC' ? 1 : -1;
-  return found.sort((one, other) => sign * (one.distance - other.distance)).slice(0, count);
+  const finder = new PlaceFinder(keys, places, { area, unit: shape.unit, count, order });
+  return flags.has('ANY') || count >= places.count ? finder.findAny() : finder.findBest();
 }
 
 function listPlaces(keys: KeySpace, found: readonly Found[], { flags }: Search): Reply {
@@ -101,7 +75,8 @@ function searchCommand(name: string, arity: number, parse: (args: Arguments) => 
 function radiusCommands(name: string, arity: number, isByMember: boolean): Command[] {
   return [
     searchCommand(name, arity, (args) => parseRadiusSearch(name, args, isByMember, true), {
-      flags: ['write', 'denyoom', 'movablekeys'],
+      flags: ['write', 'denyoom'],
+      hasMovableKeys: true,
       event: 'georadiusstore',
     }),
     searchCommand(`${name}_ro`, arity, (args) => parseRadiusSearch(name, args, isByMember, false)),

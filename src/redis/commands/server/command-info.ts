@@ -82,7 +82,9 @@ function aclCategoriesOf(command: Command): string[] {
 }
 
 function describeCommand(command: Command): Reply {
-  const { name, arity, flags, keys } = command;
+  const { name, arity, hasMovableKeys } = command;
+  const flags = hasMovableKeys ? [...command.flags, 'movablekeys'] : command.flags;
+  const keys = command.shardChannels ?? command.keys;
   const categories = aclCategoriesOf(command).map((category) => new Status(`@${category}`));
   return [name, arity, flags.map((flag) => new Status(flag)), ...keys, categories, [], [], []];
 }

@@ -21,6 +21,7 @@ function publishCommand(name: string, isSharded: boolean): Command {
   });
   return keylessCommand(name, 3, 'pubsub', {
     flags: ['pubsub', 'fast'],
+    shardChannels: isSharded ? [1, 1, 1] : undefined,
     format: FORMAT_COLLECTIONS,
     // A message must not announce a write that its subscribers cannot read yet.
     order: 'after',

@@ -88,7 +88,7 @@ xread; [COUNT count] [BLOCK milliseconds] STREAMS key ... id ...; Reads the entr
 export const STREAM_READ_COMMANDS: readonly Command[] = described(USAGE, [
   commandsOf('stream', FORMAT_COLLECTIONS).read('xread', -4, runRead, {
     keys: NO_KEYS,
-    flags: ['readonly', 'blocking', 'movablekeys'],
+    flags: ['readonly', 'blocking'],
     usedKeys: (args) => ({ read: parseRead(args).reads.map(({ key }) => key) }),
     wait: waitOf,
   }),

@@ -174,7 +174,7 @@ function setAllWithExpiry(keys: KeySpace, args: Arguments): Reply {
 }
 
 const SET_ALL_WITH_EXPIRY: Command = write('msetex', -4, setAllWithExpiry, {
-  flags: ['write', 'denyoom', 'movablekeys'],
+  flags: ['write', 'denyoom'],
   keys: NO_KEYS,
   needsDatabase: 'atomic',
   usedKeys: (args) => ({ written: namesOf(pairsAndOptions(args)[0]) }),

@@ -42,3 +42,21 @@ test("a command that has no meaning here names MemDB's way, and repeats no argum
   t.regex(unknownCommandError('acl', ['SETUSER', 'a', '>secret']).message, /^[^>]*memdb keygen$/);
   t.throws(() => subcommandOf('config', ['REWRITE']), { message: /memdb setting$/ });
 });
+
+test('COMMAND tells a cluster client where the keys and sharded channels are, or that it must ask', (t) => {
+  const placeOf = (name: string): string => {
+    const [[, , flags, ...rest]] = describeCommands(['INFO', name], COMMANDS) as [
+      [string, number, Status[], ...number[]],
+    ];
+    return `${rest.slice(0, 3)}${flags.some(({ text }) => text === 'movablekeys') ? ' movable' : ''}`;
+  };
+  const expected = {
+    '1,-1,1': 'watch ssubscribe sunsubscribe',
+    '1,1,1': 'spublish get',
+    '0,0,0 movable': 'lmpop blmpop zmpop bzmpop eval fcall xread xreadgroup msetex zunion sintercard',
+    '1,1,1 movable': 'sort sort_ro zunionstore zinterstore zdiffstore georadius',
+  };
+  for (const [place, names] of Object.entries(expected))
+    for (const name of names.split(' ')) t.is(placeOf(name), place, name);
+  for (const { name, usage } of COMMANDS) if (/\bkey(?!-)\b/.test(usage[0] ?? '')) t.not(placeOf(name), '0,0,0', name);
+});

@@ -151,7 +151,7 @@ export const GROUP_READ_COMMANDS: readonly Command[] = described(USAGE, [
   write('xreadgroup', -7, (keys, args) => readGroup(keys, args, false), {
     group: 'stream',
     event: UNNAMED,
-    flags: ['write', 'blocking', 'movablekeys'],
+    flags: ['write', 'blocking'],
     keys: NO_KEYS,
     usedKeys,
     wait: waitOf,
