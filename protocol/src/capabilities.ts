@@ -57,6 +57,8 @@ const FIRST_FORMATS = {
   shardPorts: 5,
   /** Two nodes prove another access key on an open connection. It is enough that both offer this format. */
   rekeying: 6,
+  /** A forwarded operation names its long scripts, whose sources cross each connection once. */
+  sharedScripts: 6,
 } as const;
 
 export type Capabilities = Readonly<Record<keyof typeof FIRST_FORMATS, boolean>>;

@@ -84,6 +84,7 @@ export const Opcode = {
   rebid: 0x6b,
   relay: 0x6c,
   pageRoots: 0x6d,
+  scripts: 0x6e,
   /** Asks an acceptor which ballot it has promised for a key. The answer waits for no sync. */
   serialPromise: 0x4e,
 

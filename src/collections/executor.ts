@@ -1,6 +1,7 @@
 import type { WireStamp } from '@memdb/protocol';
 import type { KeyEvent } from '../model/key-events.js';
 import type { Page, PageNameGenerator } from '../model/page.js';
+import type { ScriptSources } from '../model/script-sources.js';
 import type { Span } from '../model/span.js';
 import type { WatchedAbsences } from './atomic-database.js';
 import type { Batons } from './batons.js';
@@ -49,6 +50,7 @@ export interface ProposerServices {
 export interface CommandsCall {
   /** The encoded commands, or a frame of them (PROTOCOL.md, "Commands"). */
   readonly commands: Span;
+  readonly scripts?: ScriptSources | undefined;
   readonly facts: CallFacts;
   readonly hash: number;
   /** Undefined if the key of an atomic database holds something else. */
@@ -70,6 +72,7 @@ export interface StoredContent {
 
 export interface LongCall {
   readonly commands: Uint8Array;
+  readonly scripts?: ScriptSources | undefined;
   readonly facts: CallFacts;
   readonly content: StoredContent;
   /** The memory that the writes of scripts may take; by default any. */

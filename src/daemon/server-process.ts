@@ -4,6 +4,7 @@ import type { ConfiguredLogLevel, MemDbConfig } from '../config/config.js';
 import type { KeyRing, SharedKey } from '../config/key-ring.js';
 import type { LoadedConfig } from '../config/load-config.js';
 import { advertisedRedisPorts } from '../config/redis-ports.js';
+import type { LoadedSource } from '../model/script-sources.js';
 import type { Departure } from '../node/departure.js';
 import { ListenFailure } from '../node/listen-failure.js';
 import { createNode, type Node } from '../node/node.js';
@@ -58,7 +59,7 @@ export interface ServerProcessOptions {
     readonly part: ServerPart;
     readonly listenRedis: Readonly<Record<SharedPort, ListenTcp>>;
     readonly isRedisPortOpen: () => boolean;
-    readonly shareScript: (source: Uint8Array) => Promise<void>;
+    readonly shareScript: (script: LoadedSource) => Promise<void>;
     /** Drains the whole server. */
     readonly drain: () => void;
   };
@@ -193,8 +194,8 @@ export class ServerProcess {
     return this.#telemetry.metricsText();
   }
 
-  addScript(source: Uint8Array): void {
-    this.#node.redis?.addScript(source);
+  addScript(script: LoadedSource): void {
+    this.#node.redis?.addScript(script);
   }
 
   /** Resolves once connections are accepted; the cluster may form later. Rejects with advice for the operator. */

@@ -31,6 +31,7 @@ export type HandlerComponent =
   | 'pressure'
   | 'sentinel'
   | 'traces'
+  | 'scripts'
   | 'epochs'
   | 'transfers'
   | 'gossip'
@@ -124,6 +125,7 @@ const OPERATION_ROWS: Readonly<Record<keyof typeof Opcode, OperationTableRow>> =
   logNames: ['node', 'log'],
   memoryPressure: ['node', 'pressure'],
   redisPorts: ['node', 'sentinel'],
+  scripts: ['node', 'scripts'],
   trace: ['node', 'traces'],
   pledge: ['node', 'epochs'],
   announceEpoch: ['node', 'epochs'],

@@ -5,6 +5,7 @@ import type { KeyRole } from '../config/key-ring.js';
 import { FORMAT_HIGHEST } from '../model/cluster-format.js';
 import type { PurgeTiming, WatchLimits } from '../model/limits.js';
 import type { Rights } from '../model/rights.js';
+import type { LoadedSource } from '../model/script-sources.js';
 import type { Clock } from '../ports/clock.js';
 import type { Disk } from '../ports/disk.js';
 import type { HostProcess } from '../ports/host-process.js';
@@ -78,7 +79,7 @@ export interface RedisOptions {
   readonly transport: Transport;
   readonly clientKeys: () => readonly { readonly id: string; readonly secret: Uint8Array }[];
   /** Sends a Lua script that a client has loaded to the server's other processes; resolves once they have it. */
-  readonly shareScript?: ((source: Uint8Array) => Promise<void>) | undefined;
+  readonly shareScript?: ((script: LoadedSource) => Promise<void>) | undefined;
   /** Undefined turns Sentinel off. */
   readonly sentinel?: SentinelOptions | undefined;
   /** Undefined turns the port for clients of Redis Cluster off. */

@@ -23,9 +23,11 @@ import { IntrusiveHashTable } from '../model/hash-chains.js';
 import { PENDING_PAXOS_VALUE_BYTES_MAX, REPLY_PART_BYTES_MAX, SWEEP_INTERVAL_MS } from '../model/limits.js';
 import { isRead } from '../model/operation-table.js';
 import { Queue } from '../model/queue.js';
+import type { ScriptSources } from '../model/script-sources.js';
 import { Span } from '../model/span.js';
 import type { Turn } from '../ports/turn.js';
 import { isPatient, type RequestDeadlines, timeoutOnWire } from './deadlines.js';
+import { SentScripts } from './link-scripts.js';
 import type { LongKeys } from './long-keys.js';
 import { ArrivingReply, type LongReplies } from './long-replies.js';
 import {
@@ -64,6 +66,7 @@ export interface ForwardableSerialOperation extends Omit<ReplyContext, 'target'>
   readonly isWrite: boolean;
   /** Whether an earlier attempt may have applied the operation, so that no error may report it as `not-applied`. */
   readonly isRepeated: boolean;
+  readonly scripts?: ScriptSources | undefined;
 }
 
 /**
@@ -193,8 +196,10 @@ export class Forwarder<Operation extends ForwardableSerialOperation = Forwardabl
   /** Total bytes of the bodies of the unanswered serial (Paxos) operations that were forwarded. */
   #pendingPaxosRequestBytes = 0;
   readonly #encodingBuffer: OutgoingBuffer = new OutgoingBuffer();
+  readonly #sentScripts: SentScripts;
 
   constructor(options: ForwarderOptions) {
+    this.#sentScripts = new SentScripts(options.links);
     this.#options = options;
   }
 
@@ -617,6 +622,8 @@ export class Forwarder<Operation extends ForwardableSerialOperation = Forwardabl
     // Older releases ignore these bits.
     const hops = Math.min(hopsOf(forwarded.target), EARLIER_HOPS_MAX);
     const correlation = ((forwarded.use << 16) | forwarded.slot) >>> 0;
+    const scripts = forwarded.operation?.scripts;
+    if (scripts !== undefined) this.#sentScripts.announce(link, scripts);
     const trace = forwarded.target?.trace;
     if (trace !== undefined) {
       trace.markStage(`sent to node ${member}`);

@@ -8,6 +8,7 @@ import {
   viewOf,
 } from '@memdb/protocol';
 import { Change, Condition, Effect, Expiry, Returns } from '../model/change.js';
+import type { ScriptSources } from '../model/script-sources.js';
 import { Span } from '../model/span.js';
 import type { ReplyTarget } from '../requests/replies.js';
 import type { ReplyContext } from '../requests/request.js';
@@ -61,6 +62,7 @@ export class SerialOperation {
   /** Size limit in bytes for the value that results from this operation. */
   valueBytesMax: number = Number.POSITIVE_INFINITY;
   amount = 0n;
+  scripts: ScriptSources | undefined = undefined;
 
   /** The connection that receives the reply; undefined for maintenance operations that the node starts itself. */
   target: ReplyTarget | undefined = undefined;
@@ -131,6 +133,7 @@ export class SerialOperation {
     this.answeredUpTo = 0;
     this.isRepeated = false;
     this.senderPromise = undefined;
+    this.scripts = undefined;
     return this;
   }
 
@@ -203,6 +206,7 @@ export class SerialOperation {
     this.hash = other.hash;
     this.valueBytesMax = other.valueBytesMax;
     this.amount = other.amount;
+    this.scripts = other.scripts;
     this.target = other.target;
     this.opcode = other.opcode;
     this.correlation = other.correlation;
@@ -234,6 +238,7 @@ export class SerialOperation {
   /** Drops large buffers and references to other objects, before the operation returns to the pool. */
   clear(): void {
     this.target = undefined;
+    this.scripts = undefined;
     this.proposed = undefined;
     this.long?.cancel?.();
     this.long = undefined;

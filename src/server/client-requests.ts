@@ -33,6 +33,7 @@ import {
 import type { LamportClock } from '../model/lamport-clock.js';
 import { operationOf } from '../model/operation-table.js';
 import { isValidExpiry } from '../model/record.js';
+import type { ScriptSources } from '../model/script-sources.js';
 import { patient } from '../requests/deadlines.js';
 import type { Replies, ReplyError, ReplyTarget } from '../requests/replies.js';
 import { EARLIER_HOPS_MAX, EARLIER_HOPS_SHIFT, RelayedTarget, Request } from '../requests/request.js';
@@ -89,13 +90,23 @@ export class ClientRequests {
   readonly #request: Request = new Request();
   readonly #reusedSerialOperation: SerialOperation = new SerialOperation();
   readonly #batchMemory: BatchMemoryUsage = { bytes: 0 };
+  /** The scripts that a node has announced for the request that is being decoded. */
+  #scripts: ScriptSources | undefined = undefined;
 
   constructor(options: ClientRequestsOptions) {
     this.#options = options;
   }
 
   /** Decodes and dispatches one request frame. Throws `ProtocolError` when it is malformed. Hot path. */
-  onRequest(target: ReplyTarget, bytes: Uint8Array, view: DataView, start: number, end: number): void {
+  onRequest(
+    target: ReplyTarget,
+    bytes: Uint8Array,
+    view: DataView,
+    start: number,
+    end: number,
+    scripts?: ScriptSources,
+  ): void {
+    this.#scripts = scripts;
     const request = this.#initRequestFromHeader(target, view, start);
     let refusal = this.#reasonToRefuseAnyRequest(request);
     if (request.isForwarded && target.identity !== undefined) {
@@ -257,6 +268,7 @@ export class ClientRequests {
     end: number,
   ): ReplyError | undefined {
     readOperation(this.#reusedSerialOperation, request, bytes, view, body, end);
+    this.#reusedSerialOperation.scripts = this.#scripts;
     return this.#validateAndRunPaxosOperation(request, this.#reusedSerialOperation);
   }
 

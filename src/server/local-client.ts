@@ -34,6 +34,7 @@ import { LeanBuffer } from '../model/lean-buffer.js';
 import { COLLECTION_VALUE, readSummary } from '../model/page.js';
 import { EXPIRY_BYTES, readExpiry } from '../model/record.js';
 import type { Rights } from '../model/rights.js';
+import type { ScriptSources } from '../model/script-sources.js';
 import type { Span } from '../model/span.js';
 import { splitReplies } from '../requests/long-replies.js';
 import type { LongReply, ReplyError, ReplyTarget } from '../requests/replies.js';
@@ -170,6 +171,7 @@ export class LocalClient implements ReplyTarget {
     decode: ReplyDecoder<Result>,
     receiver: ResultReceiver<Result>,
     isCounted = false,
+    scripts?: ScriptSources,
   ): void {
     const call = this.#beginCall(isWrite ? Opcode.execute : Opcode.query, decode, receiver);
     call.isCounted = isCounted;
@@ -180,6 +182,7 @@ export class LocalClient implements ReplyTarget {
     if (typeof commands === 'function') value.point(bytes, view, key.length, end - key.length);
     else value.pointToSame(commands);
     SCRATCH_OPERATION.key.point(bytes, view, 0, key.length);
+    SCRATCH_OPERATION.scripts = scripts;
     this.#operations.runSerially(request, SCRATCH_OPERATION);
     KEY_AND_VALUE_BUFFER.clearAndShrink();
   }

@@ -44,6 +44,7 @@ import type { AntiEntropyResponder } from '../replicas/anti-entropy/responder.js
 import { IncomingStream } from '../replicas/incoming-stream.js';
 import type { Purger } from '../replicas/purge/purger.js';
 import type { HeldReplies } from '../requests/held-replies.js';
+import { ReceivedScripts } from '../requests/link-scripts.js';
 import { type LongKeys, WORKING_BYTES } from '../requests/long-keys.js';
 import { type Replies, refusal } from '../requests/replies.js';
 import type { Traces } from '../requests/traces.js';
@@ -204,6 +205,10 @@ export class PeerRequests {
       case 'traces':
         this.#onTraceAnnouncement(session, decodeTrace(bytes, view, body, end));
         return;
+      case 'scripts':
+        session.scripts ??= new ReceivedScripts();
+        session.scripts.onAnnouncement(new BodyReader('scripts', bytes, view, body, end));
+        return;
       case 'pressure':
         if (end - body !== PRESSURE_BYTES) throw new ProtocolError('bad-request', body, 'memoryPressure is cut');
         this.#options.onPressure(pressureNode(view, body), pressureKeys(view, body));
@@ -245,7 +250,7 @@ export class PeerRequests {
           this.#options.operations.metrics.traceNextOperationAs(this.#announcedTrace.trace);
           this.#announcedTrace = undefined;
         }
-        this.#options.clientRequests.onRequest(session, bytes, view, start, end);
+        this.#options.clientRequests.onRequest(session, bytes, view, start, end, session.scripts?.take());
     }
   }
 

@@ -23,6 +23,7 @@ import type { LogLevel, Telemetry } from '../ports/telemetry.js';
 import type { Connection, ConnectionHandler } from '../ports/transport.js';
 import type { Turn } from '../ports/turn.js';
 import type { IncomingStream } from '../replicas/incoming-stream.js';
+import type { ReceivedScripts } from '../requests/link-scripts.js';
 import { type ReplyError, type ReplyTarget, TARGET_SATURATED } from '../requests/replies.js';
 import type { HandshakeQueue } from './handshake-queue.js';
 import {
@@ -103,6 +104,8 @@ export class Session implements ConnectionHandler, ReplyTarget {
   readonly trace: undefined = undefined;
   /** The replication stream that a peer node sends over this connection; undefined for clients. */
   stream: IncomingStream | undefined;
+  /** Undefined until a peer node has sent a script. */
+  scripts: ReceivedScripts | undefined = undefined;
   /** The id and the secret of the access key that authenticates the other side. */
   keyId = '';
   secret: Uint8Array | undefined;

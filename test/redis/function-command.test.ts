@@ -3,6 +3,9 @@ import test from 'ava';
 import { FORMAT_HIGHEST } from '../../src/model/cluster-format.js';
 import { LIBRARIES_KEY } from '../../src/model/libraries-key.js';
 import { Rights } from '../../src/model/rights.js';
+import type { Database } from '../../src/redis/commands/core/command-context.js';
+import { Libraries, NO_LIBRARIES } from '../../src/redis/commands/functions/libraries.js';
+import { StoredLibraries } from '../../src/redis/commands/functions/stored-libraries.js';
 import { RealNode, until } from '../harness/support/real-node.js';
 import { type Kind, nativeClientOf, redisClientOf } from '../harness/support/restricted-keys.js';
 import { httpEntryPoint } from './support/entry-points.js';
@@ -72,4 +75,24 @@ test('FUNCTION KILL ends a function without effect, if the key may', async (t) =
   t.regex(`${await run(full, 'script kill')}`, /^-NOTBUSY/);
   t.deepEqual(await run(same, 'function kill', 'get shop:n'), ['+OK', '1']);
   t.deepEqual(await spinning, ['-ERR Script killed by user with FUNCTION KILL, and nothing was changed']);
+});
+
+test('connections that find the libraries changed fetch their code once for all', async (t) => {
+  const code = '#!lua name=l';
+  const { version } = new Libraries([{ name: 'l', code, functions: [] }]);
+  const sent: string[] = [];
+  const database: Pick<Database, 'execute' | 'pause'> = {
+    pause: () => new Promise(() => {}),
+    execute: async (_key, [[name]]) => {
+      sent.push(name);
+      return {
+        replies: [name === 'hget' ? Buffer.from(version) : [Buffer.from('l'), Buffer.from(`[]\n${code}`)]],
+        messages: [],
+      };
+    },
+  };
+  const cache = { libraries: NO_LIBRARIES };
+  const read = await Promise.all([1, 2, 3].map(() => new StoredLibraries(database, cache).read()));
+  t.true(read.every((libraries) => libraries.version === version));
+  t.deepEqual(sent, ['hget', 'hget', 'hget', 'hgetall']);
 });

@@ -2,6 +2,7 @@ import type { ServerPart } from '@memdb/protocol';
 import { formatAddress } from '../../config/address.js';
 import type { MemDbConfig } from '../../config/config.js';
 import { addressOfProcess } from '../../config/processes.js';
+import type { LoadedSource } from '../../model/script-sources.js';
 import type { NodeReport } from '../../platform/process/parent-channel.js';
 import type { TransferredSocket } from '../../platform/process/remote-calls.js';
 import type { SharedPort } from '../node-transports.js';
@@ -32,7 +33,7 @@ export interface SupervisorCalls {
   /** Resolves once the supervisor accepts Redis connections. */
   whenRedisPortOpens(nothing: undefined): Promise<void>;
   /** Passes a Lua script to the server's other processes. Resolves when they all have it. */
-  shareScript(source: Uint8Array): Promise<void>;
+  shareScript(script: LoadedSource): Promise<void>;
 }
 
 /** The calls that a supervisor makes to a process. */
@@ -40,7 +41,7 @@ export interface ProcessCalls {
   reload(assignment: ProcessAssignment): void;
   health(nothing: undefined): ProcessHealth;
   metrics(nothing: undefined): Promise<string>;
-  addScript(source: Uint8Array): void;
+  addScript(script: LoadedSource): void;
   /** Resolves when the process has answered and closed all its Redis connections. */
   finishRedis(nothing: undefined): Promise<void>;
   /** Hands over the connection of a Redis client. */

@@ -19,7 +19,7 @@ export async function runProcess(context: ProcessContext): Promise<ExitCode> {
     },
     health: () => server?.health ?? { reason: 'the node is starting', isJoining: false },
     metrics: async () => (await server?.metricsText()) ?? '',
-    addScript: (source) => server?.addScript(source),
+    addScript: (script) => server?.addScript(script),
     finishRedis: async () => await server?.finishRedis(),
     accept: (port, socket) => ports[port].acceptTransferredSocket(socket),
   };
@@ -47,7 +47,7 @@ export async function runProcess(context: ProcessContext): Promise<ExitCode> {
         part: first.part,
         listenRedis: { redis: ports.redis.listen, cluster: ports.cluster.listen },
         isRedisPortOpen: () => isRedisPortOpen,
-        shareScript: async (source) => await supervisor.call('shareScript', source),
+        shareScript: async (script) => await supervisor.call('shareScript', script),
         drain: () => void supervisor.call('drain', undefined),
       },
     });

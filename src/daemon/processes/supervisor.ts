@@ -194,9 +194,9 @@ export class Supervisor {
         this.#stop.request();
       },
       whenRedisPortOpens: () => this.#redisPortOpened,
-      shareScript: async (source) => {
+      shareScript: async (script) => {
         const others = this.#runningProcesses().filter((each) => each !== launched);
-        await Promise.all(others.map(({ calls }) => withTimeout(calls.call('addScript', source))));
+        await Promise.all(others.map(({ calls }) => withTimeout(calls.call('addScript', script))));
       },
       onLine: (line) => this.#telemetry.forwardLogLine(line),
       onServing: () => this.#announceServing(),

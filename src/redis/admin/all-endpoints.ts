@@ -28,7 +28,7 @@ export interface Endpoint {
   /** The connection with this id, or all connections. */
   readonly clients: (id?: number) => readonly ClientInfo[];
   readonly slowLog: SlowLog;
-  readonly scripts: Pick<Scripts, 'add' | 'forgetAll'>;
+  readonly scripts: Pick<Scripts, 'add' | 'keep' | 'forgetAll'>;
   /** The address of its port for clients of Redis Cluster; undefined if that is off. */
   readonly shardAddress: () => string | undefined;
   readonly atomicDatabases: () => readonly AtomicFacts[];

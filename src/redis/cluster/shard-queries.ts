@@ -1,5 +1,6 @@
 import { channelSpaceOf, spaceOfName } from '../../model/channel-space.js';
 import { type AllEndpoints, type Caller, type ClusterQuery, QUESTION_BYTES_MAX } from '../admin/all-endpoints.js';
+import { ownerOfScripts } from '../commands/core/scripts.js';
 import type { SubscriptionCounts } from '../endpoint/subscriptions.js';
 
 /** What only the connections of a shard's port ask the other nodes. */
@@ -7,9 +8,9 @@ import type { SubscriptionCounts } from '../endpoint/subscriptions.js';
 /** With a script's source it caches that script, and without arguments it empties the cache. */
 export const CHANGE_SCRIPTS: ClusterQuery<null> = {
   name: 'script',
-  answer({ scripts }, _caller, [source]) {
+  answer({ scripts }, { key }, [source]) {
     if (source === undefined) scripts.forgetAll();
-    else scripts.add(source);
+    else scripts.keep(scripts.add(source), ownerOfScripts(key.rights));
     return null;
   },
 };

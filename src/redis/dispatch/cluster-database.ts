@@ -14,7 +14,7 @@ import {
 import type { KeyContent } from '../../model/apply-change.js';
 import { DATABASE_PREFIX_BYTES, isAtomicDatabase } from '../../model/database-prefix.js';
 import type { Words } from '../commands/core/arguments.js';
-import type { Database, Executed, KeyPage } from '../commands/core/command-context.js';
+import type { BySha, Database, Executed, KeyPage } from '../commands/core/command-context.js';
 import { databaseOfKey, ROOT_KEY } from '../commands/core/database-prefix.js';
 import { EncodedReply, ErrorAfterWrite, plainReply, RedisError } from '../commands/core/reply.js';
 
@@ -46,7 +46,7 @@ export abstract class ClusterDatabase implements Database {
     key: string,
     commands: readonly Words[],
     isWrite: boolean,
-    bySha?: readonly Words[],
+    bySha?: BySha,
   ): Promise<CommandsReply>;
 
   peek<Answer>(key: string, ask: (content: KeyContent) => Answer, mayBeStale?: boolean): Promise<Answer> {
@@ -57,12 +57,7 @@ export abstract class ClusterDatabase implements Database {
     return false;
   }
 
-  async execute(
-    key: string,
-    commands: readonly Words[],
-    isWrite: boolean,
-    bySha?: readonly Words[],
-  ): Promise<Executed> {
+  async execute(key: string, commands: readonly Words[], isWrite: boolean, bySha?: BySha): Promise<Executed> {
     const { prefix = NO_BYTES } = this;
     const isAtomic = prefix.length !== 0 && isAtomicDatabase(prefix[DATABASE_PREFIX_BYTES - 1]);
     const { applied, replies, messages } = await this.sendCommands(isAtomic ? ROOT_KEY : key, commands, isWrite, bySha);

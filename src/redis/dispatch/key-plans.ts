@@ -164,19 +164,23 @@ function planAtProposer(
     publishMessages(executed, context);
   if (!capabilitiesOf(format).stringsKeepReplies && takesCompareAndSet(calls, context))
     return { hasPhases: true, run: () => runByCompareAndSet(key, commands, isWrite, context).then(finish) };
-  if (isAtomicDatabase(selected)) {
-    const bySha = scripts.some(Boolean) ? [...head, ...withSources(calls, scripts, new Set(scripts))] : commands;
-    return { hasPhases: false, run: () => database.execute(key, commands, isWrite, bySha).then(finish) };
-  }
+  const bySha = scripts.some(Boolean)
+    ? {
+        commands: [...head, ...withSources(calls, scripts, new Set(scripts))],
+        scripts: [...new Set(scripts)].flatMap((script) => script ?? []),
+      }
+    : undefined;
+  const execute = (mayWrite: boolean): Promise<Executed> => database.execute(key, commands, mayWrite, bySha);
   const [script] = scripts;
-  if (!capabilitiesOf(format).stringsKeepReplies || commands.length > 1 || !isWrite || script?.hasWritten !== false)
-    return { hasPhases: false, run: () => database.execute(key, commands, isWrite).then(finish) };
+  const mayTryAsRead = !isAtomicDatabase(selected) && capabilitiesOf(format).stringsKeepReplies;
+  if (!mayTryAsRead || commands.length > 1 || !isWrite || script?.hasWritten !== false)
+    return { hasPhases: false, run: () => execute(isWrite).then(finish) };
   // A script that only reads must not make its key serial.
   const run = async (): Promise<readonly Reply[]> => {
-    const read = await database.execute(key, commands, false);
+    const read = await execute(false);
     if (!isError(read.replies[0], SCRIPT_WRITES_ERROR)) return finish(read);
     script.hasWritten = true;
-    return finish(await database.execute(key, commands, true));
+    return finish(await execute(true));
   };
   return { hasPhases: true, run };
 }

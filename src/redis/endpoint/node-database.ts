@@ -21,12 +21,14 @@ import { DATABASE_PREFIX_BYTES, isAtomicDatabase } from '../../model/database-pr
 import type { LamportClock } from '../../model/lamport-clock.js';
 import { LONG_VALUE_BYTES, SWEEP_INTERVAL_MS } from '../../model/limits.js';
 import { RecordKind } from '../../model/record.js';
+import { areWorthSharing, type ScriptSources } from '../../model/script-sources.js';
 import type { Timers } from '../../ports/timers.js';
 import type { Turn } from '../../ports/turn.js';
 import { LocalClient, type LocalSession, type ResultReceiver } from '../../server/local-client.js';
 import type { Operations } from '../../server/operations.js';
 import type { Store } from '../../storage/store.js';
 import type { Words } from '../commands/core/arguments.js';
+import type { BySha } from '../commands/core/command-context.js';
 import { ROOT_KEY } from '../commands/core/database-prefix.js';
 import { ClusterDatabase } from '../dispatch/cluster-database.js';
 import type { ReadTracker } from '../events/read-tracker.js';
@@ -237,14 +239,21 @@ export class NodeDatabase extends ClusterDatabase {
     key: string,
     commands: readonly Words[],
     isWrite: boolean,
-    bySha: readonly Words[] = commands,
+    bySha?: BySha,
   ): Promise<CommandsReply> {
-    const { prefix } = this.#selection;
+    const { prefix, version = 2 } = this.#selection;
     const database = prefix?.length === DATABASE_PREFIX_BYTES ? prefix[DATABASE_PREFIX_BYTES - 1] : 0;
+    const short = bySha?.commands ?? commands;
+    if (
+      bySha !== undefined &&
+      !isAtomicDatabase(database) &&
+      areWorthSharing(bySha.scripts, this.#options.operations.format)
+    )
+      return this.#execute(key, (out) => appendCommands(out, short, version), isWrite, false, bySha.scripts);
     const tracker = isAtomicDatabase(database) ? this.tracking?.tracker : undefined;
-    if (tracker === undefined) return this.#send(database, key, commands, isWrite, bySha);
+    if (tracker === undefined) return this.#send(database, key, commands, isWrite, short);
     return tracker.sendTransaction(database, isWrite, (last) =>
-      this.#send(database, key, [...commands, ...last], isWrite, [...bySha, ...last]),
+      this.#send(database, key, [...commands, ...last], isWrite, [...short, ...last]),
     );
   }
 
@@ -267,11 +276,17 @@ export class NodeDatabase extends ClusterDatabase {
   }
 
   /** Without `encode` it sends the oldest transaction. */
-  #execute(key: string, encode: Encode | undefined, isWrite: boolean, isCounted = false): Promise<CommandsReply> {
+  #execute(
+    key: string,
+    encode: Encode | undefined,
+    isWrite: boolean,
+    isCounted = false,
+    scripts?: ScriptSources,
+  ): Promise<CommandsReply> {
     const stored = this.withDatabasePrefix(key);
     return called((receiver) => {
       const commands = encode ?? (this.#transactions as TransactionSender).oldestTransaction;
-      this.#client.execute(stored, commands, isWrite, decodeCommandsReply, receiver, isCounted);
+      this.#client.execute(stored, commands, isWrite, decodeCommandsReply, receiver, isCounted, scripts);
     });
   }
 

@@ -1,6 +1,6 @@
-import { byteText } from '@memdb/protocol';
 import type { PeerQuestions } from '../../messages/peer-questions.js';
 import { PARTITIONED_DATABASES } from '../../model/database-prefix.js';
+import type { LoadedSource } from '../../model/script-sources.js';
 import type { Clock } from '../../ports/clock.js';
 import type { Counter } from '../../ports/telemetry.js';
 import type { Address, Connection, Listener, Transport } from '../../ports/transport.js';
@@ -188,8 +188,9 @@ export class RedisServer {
   }
 
   /** Caches a Lua script that a client loaded into a sibling process of this server, so that EVALSHA works here too. */
-  addScript(source: Uint8Array): void {
-    this.#context.local.scripts.add(byteText(source));
+  addScript({ source, owner }: LoadedSource): void {
+    const { scripts } = this.#context.local;
+    scripts.keep(scripts.add(source), owner);
   }
 
   /** Libraries swallow that error. */

@@ -17,6 +17,7 @@ import {
 } from '@memdb/protocol';
 import { isAtomicDatabase } from '../../model/database-prefix.js';
 import type { KeyValue } from '../../model/key-value.js';
+import { areWorthSharing, type ScriptSources } from '../../model/script-sources.js';
 import type { ReplyTarget } from '../../requests/replies.js';
 import { Request } from '../../requests/request.js';
 import { SerialOperation } from '../../serial/operation.js';
@@ -175,8 +176,9 @@ export class FastPath {
     const { runner, state } = this.#connection;
     const script = scriptOfRequest(known, command, local.scripts, operations.format);
     if (script?.hasWritten !== true || positiveIntegerAt(command, 2) !== 1 || runner.holdsKeys) return false;
-    appendRequest(ENCODED_COMMAND, command, state.version, ['eval', script.source]);
-    this.#sendEncodedCommand(ENCODED_COMMAND, command, 3, true, this.#begin(known.name));
+    const shared = areWorthSharing([script], operations.format) ? [script] : undefined;
+    appendRequest(ENCODED_COMMAND, command, state.version, shared ? ['evalsha', script.sha] : ['eval', script.source]);
+    this.#sendEncodedCommand(ENCODED_COMMAND, command, 3, true, this.#begin(known.name), shared);
     return true;
   }
 
@@ -211,10 +213,12 @@ export class FastPath {
     keyAt: number,
     isWrite: boolean,
     number: number,
+    scripts?: ScriptSources,
   ): void {
     const { operations } = this.#context;
     const operation = REUSED_OPERATION.reset(isWrite ? 'execute' : 'query', Namespace.key);
     operation.change.value.point(out.bytes, out.view, 0, out.end);
+    operation.scripts = scripts;
     this.#pointToKey(operation, command, keyAt);
     const request = this.#prepareRequest(isWrite ? Opcode.execute : Opcode.query, number, 0);
     operations.runSerially(request, operation);

@@ -1,18 +1,19 @@
 import { createHash } from 'node:crypto';
 import { textBytes } from '@memdb/protocol';
 import { TOO_LONG, type Work } from '../../collections/work.js';
+import type { LoadedSource } from '../../model/script-sources.js';
 import type { Random } from '../../ports/random.js';
 import type { LogLevel } from '../../ports/telemetry.js';
 import { RedisError, type Reply } from '../commands/core/reply.js';
 import type { CallFromScript, Script, ScriptCall, Scripts } from '../commands/core/scripts.js';
 import { FUEL_UNLIMITED } from './fuel.js';
+import { bytesOfScript, LOADED_BYTES_MAX, LoadedScripts } from './loaded-scripts.js';
 import { compileLua } from './lua-program.js';
 import type { CompiledScript, ScriptResult } from './script.js';
 import { ScriptMachine } from './script-machine.js';
 
-/** Limit for all cached scripts together: their source, and `ENTRY_OVERHEAD_BYTES` for each. */
+/** Limit for the recently used scripts together. */
 const CACHE_BYTES_MAX: number = 16 * 1024 * 1024;
-const ENTRY_OVERHEAD_BYTES = 256;
 /** Limit for all compiled scripts together. A short one takes 40 kB. */
 const COMPILED_BYTES_MAX: number = 16 * 1024 * 1024;
 /** Maps the level (0 to 3) that a script passes to `redis.log` to MemDB's log level. */
@@ -27,7 +28,7 @@ export interface LibraryOptions {
   readonly machine: () => ScriptMachine;
   readonly random: Pick<Random, 'uint32'>;
   readonly log: (level: LogLevel, fields: { readonly script: string; readonly message: string }) => void;
-  readonly share?: ((source: string) => Promise<void>) | undefined;
+  readonly share?: ((script: LoadedSource) => Promise<void>) | undefined;
   /** Returns the source of a script that is not cached here. */
   readonly findElsewhere?: (sha: string) => string | undefined;
 }
@@ -43,7 +44,7 @@ export function mainThreadMachine(lua: { read(): Uint8Array }): ScriptMachine {
   return sharedMachine;
 }
 
-/** A thread's cache of scripts: clients send a script once, and then its SHA-1. Evicts the least recently used. */
+/** A thread's cache of scripts: clients send a script once, and then its SHA-1. It has the loaded and the recently used ones. */
 export class ScriptLibrary implements Scripts {
   /** How often `find` has found nothing. */
   misses = 0;
@@ -55,6 +56,7 @@ export class ScriptLibrary implements Scripts {
   /** By SHA-1, oldest first. */
   readonly #compiled: Map<string, CompiledScript> = new Map();
   readonly #called: WeakSet<Script> = new WeakSet();
+  #loaded: LoadedScripts = new LoadedScripts();
   #lastUsed: Script | undefined;
   #cachedBytes = 0;
   #compiledBytes = 0;
@@ -64,7 +66,7 @@ export class ScriptLibrary implements Scripts {
   }
 
   get size(): number {
-    return this.#cache.size;
+    return this.#cache.size + new Set(this.#loaded.shas.filter((sha) => !this.#cache.has(sha))).size;
   }
 
   /** Hot path. */
@@ -74,8 +76,10 @@ export class ScriptLibrary implements Scripts {
     if (recent?.source === source && recent.isLibrary === isLibrary) return this.#markUsed(recent);
     const sha = (isLibrary ? LIBRARY_MARK : '') + createHash('sha1').update(source, 'latin1').digest('hex');
     const known = this.#cache.get(sha);
-    const script = this.#markUsed(known ?? { source, sha, isLibrary, isValid: false, hasWritten: false });
-    if (known === undefined) this.#cachedBytes += source.length + ENTRY_OVERHEAD_BYTES;
+    const script = this.#markUsed(
+      known ?? this.#loaded.find(sha) ?? { source, sha, isLibrary, isValid: false, hasWritten: false },
+    );
+    if (known === undefined) this.#cachedBytes += bytesOfScript(script);
     this.#recent[slot] = script;
     for (const oldest of this.#cache.values()) {
       if (this.#cachedBytes <= CACHE_BYTES_MAX) break;
@@ -88,26 +92,36 @@ export class ScriptLibrary implements Scripts {
   find(sha: string): Script | undefined {
     const script = this.#cache.get(sha) ?? this.#cache.get(sha.toLowerCase());
     if (script !== undefined) return this.#markUsed(script);
-    const source = this.#options.findElsewhere?.(sha);
+    const source = this.#loaded.find(sha.toLowerCase())?.source ?? this.#options.findElsewhere?.(sha);
     if (source === undefined) this.misses++;
     return source === undefined ? undefined : this.add(source, sha.startsWith(LIBRARY_MARK));
   }
 
-  forget({ sha, source }: Script): void {
+  keep(script: Script, owner: string): void {
+    this.#loaded.add(script, owner, ({ sha }, loser) => {
+      const who = loser === '' ? 'the unrestricted access keys have' : `the access key ${loser} has`;
+      const message = `this script may get NOSCRIPT from now on: loaded scripts exceed ${LOADED_BYTES_MAX / 2 ** 20} MiB, and ${who} loaded most. Pass values as arguments, and not in a script's text`;
+      this.#options.log('warn', { script: sha, message });
+    });
+  }
+
+  forget(script: Script): void {
+    const { sha, source } = script;
     if (!this.#cache.delete(sha)) return;
-    this.#cachedBytes -= source.length + ENTRY_OVERHEAD_BYTES;
+    this.#cachedBytes -= bytesOfScript(script);
     this.#recent[source.length % RECENT_SLOTS] = undefined;
     this.#lastUsed = undefined;
   }
 
   forgetAll(): void {
     for (const script of this.#cache.values()) this.forget(script);
+    this.#loaded = new LoadedScripts();
     this.#compiled.clear();
     this.#compiledBytes = 0;
   }
 
-  async share({ source }: Script): Promise<void> {
-    await this.#options.share?.(source);
+  async share({ source }: Script, owner: string): Promise<void> {
+    await this.#options.share?.({ source, owner });
   }
 
   /** Hot path. */

@@ -1,5 +1,6 @@
 import { ownCopy } from '@memdb/protocol';
 import type { LongCall, LongOutcome } from '../../collections/executor.js';
+import { sourceIn } from '../../model/script-sources.js';
 import { Span } from '../../model/span.js';
 import type { Random } from '../../ports/random.js';
 import type { Counter, Telemetry } from '../../ports/telemetry.js';
@@ -105,7 +106,7 @@ export class CommandThreads {
 
   #start(job: Job): void {
     const { random, timers, mainThreadFuel } = this.#options;
-    const { store, ...call } = job.call;
+    const { store, scripts: _askedForLater, ...call } = job.call;
     try {
       const worker = [...this.#workers].find((one) => one.job === undefined) ?? this.#startWorker();
       this.#setTimer(worker, undefined);
@@ -161,7 +162,7 @@ export class CommandThreads {
       case 'names':
         return store?.names.reserve(query.count);
       case 'source':
-        return scripts.find(query.sha)?.source;
+        return sourceIn(job.call.scripts, query.sha) ?? scripts.find(query.sha)?.source;
       case 'log':
         telemetry.log(query.level, query.event, query.fields);
         return undefined;

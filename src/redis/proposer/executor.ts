@@ -3,7 +3,6 @@ import {
   capabilitiesOf,
   decodeCommandsReply,
   OutgoingBuffer,
-  textBytes,
   viewOf,
 } from '@memdb/protocol';
 import { AtomicDatabase } from '../../collections/atomic-database.js';
@@ -23,6 +22,8 @@ import { TOO_LONG } from '../../collections/work.js';
 import type { WorkingSet } from '../../collections/working-set.js';
 import type { KeyContent } from '../../model/apply-change.js';
 import { latin1Of } from '../../model/page.js';
+import type { LoadedSource } from '../../model/script-sources.js';
+import { type ScriptSources, sourceIn } from '../../model/script-sources.js';
 import { Span } from '../../model/span.js';
 import {
   BatonMark,
@@ -74,7 +75,7 @@ export interface ExecutorOptions extends Pick<CommandThreadsOptions, 'lua' | 'sc
   /** Undefined at the manager and the command line, which are no proposers. */
   readonly seals?: RootSeals;
   readonly peers?: Peers;
-  readonly shareScript?: ((source: Uint8Array) => Promise<void>) | undefined;
+  readonly shareScript?: ((script: LoadedSource) => Promise<void>) | undefined;
 }
 
 /** Runs Redis commands in this process: those that reach a key's proposer, and those that a door runs itself. */
@@ -90,6 +91,8 @@ export class RedisExecutor implements CommandExecutor, LocalCommands, Transactio
   /** Counts the fuel of the commands that doors run. */
   readonly #noPages: PageReader = new PageReader(NO_PAGES);
   #pausedUntil: Promise<void> | undefined;
+  /** The scripts of the call that is running in this thread. */
+  #scriptsOfCall: ScriptSources | undefined = undefined;
 
   constructor(options: ExecutorOptions) {
     const { lua, random, telemetry, shareScript } = options;
@@ -98,7 +101,8 @@ export class RedisExecutor implements CommandExecutor, LocalCommands, Transactio
       machine: () => mainThreadMachine(lua),
       random,
       log: (level, fields) => telemetry.log(level, 'script', fields),
-      share: shareScript && ((source) => shareScript(textBytes(source))),
+      share: shareScript,
+      findElsewhere: (sha) => sourceIn(this.#scriptsOfCall, sha),
     });
     this.#threads = new CommandThreads({
       mainThreadFuel: () => this.fuelMax,
@@ -123,6 +127,13 @@ export class RedisExecutor implements CommandExecutor, LocalCommands, Transactio
   };
 
   runNow(call: CommandsCall): Span | WriteRefusal | Postponed {
+    this.#scriptsOfCall = call.scripts;
+    const outcome = this.#runCall(call);
+    this.#scriptsOfCall = undefined;
+    return outcome;
+  }
+
+  #runCall(call: CommandsCall): Span | WriteRefusal | Postponed {
     const { commands, keys, facts, services } = call;
     if (keys === undefined) return this.failAll(commands, new RedisError(OCCUPIED_KEY_ERROR));
     const runner = new TransactionRunner(keys, facts, this, true);

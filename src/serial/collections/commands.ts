@@ -215,7 +215,14 @@ export class ProposalCommandRunner {
     this.#hash = hash;
     this.#adopted = undefined;
     const commands = operation.change.value;
-    const reply = executor.runNow({ commands, facts, hash, keys, services: this.#services });
+    const reply = executor.runNow({
+      commands,
+      scripts: operation.scripts,
+      facts,
+      hash,
+      keys,
+      services: this.#services,
+    });
     const hasWritten = keys !== undefined && keys.mark !== 0;
     if (hasWritten && !isInRound) {
       keys.undo(0);

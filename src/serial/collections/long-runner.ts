@@ -102,6 +102,7 @@ export class LongRunner {
     const call = {
       // The run is cancelled before the operation gives up its buffer.
       commands: change.value.subarray(),
+      scripts: operation.scripts,
       facts,
       content,
       roomBytes: commands.roomOfLongWrite(facts.database),

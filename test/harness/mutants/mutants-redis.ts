@@ -79,6 +79,14 @@ export const REDIS_MUTANTS: readonly Mutant[] = [
     replace: 'content.value === undefined',
   },
   {
+    name: 'script-is-not-announced',
+    why: 'A forwarded call names its script by SHA-1, and the proposer has it only by chance.',
+    workload: 'functions',
+    file: 'dist/src/requests/forwarder.js',
+    find: 'this.#sentScripts.announce(link, scripts);',
+    replace: ';',
+  },
+  {
     name: 'libraries-read-once',
     why: 'A read of the libraries also serves the calls that have arrived after it began.',
     workload: 'functions',

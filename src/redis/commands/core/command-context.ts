@@ -1,6 +1,7 @@
 import type { ChangeReply, KeyChange, Message } from '@memdb/protocol';
 import type { KeyContent } from '../../../model/apply-change.js';
 import type { DatabaseRange } from '../../../model/database-range.js';
+import type { ScriptSources } from '../../../model/script-sources.js';
 import type { Libraries } from '../functions/libraries.js';
 import type { LibraryReads } from '../functions/library-reads.js';
 import type { Arguments, Words } from './arguments.js';
@@ -26,6 +27,12 @@ export interface Executed {
   readonly messages: readonly Message[];
 }
 
+/** Commands in which each script is named by its SHA-1, and those scripts. */
+export interface BySha {
+  readonly commands: readonly Words[];
+  readonly scripts: ScriptSources;
+}
+
 /** The operations on the keys of the selected database. Failures are `MemDbError`s. */
 export interface Database {
   /** How long a command may be that the door makes up itself. */
@@ -46,9 +53,9 @@ export interface Database {
   change(key: string, change: KeyChange): Promise<ChangeReply>;
   /**
    * Runs commands at the key's proposer in one step. In an atomic database they may use any key, and of the methods on
-   * keys only this one works. `bySha` are the same commands for a proposer that has their scripts.
+   * keys only this one works. `bySha` is a shorter form of the same commands, which may be sent instead.
    */
-  execute(key: string, commands: readonly Words[], isWrite: boolean, bySha?: readonly Words[]): Promise<Executed>;
+  execute(key: string, commands: readonly Words[], isWrite: boolean, bySha?: BySha): Promise<Executed>;
   /** Returns the number of subscriptions that the message was sent to. */
   publish(message: Message): number | Promise<number>;
   /** A page of the keys that begin with `prefix`, from `cursor` on; 0 is the beginning. The next may repeat a key. */

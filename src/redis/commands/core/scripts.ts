@@ -52,6 +52,9 @@ export interface ScriptCall {
 /** Runs what a script passes to `redis.call`. A failure is returned as a RedisError. */
 export type CallFromScript = (words: Words, isReadOnly: boolean) => Reply;
 
+/** Whose share of the memory a loaded script takes. The unrestricted access keys have one together. */
+export const ownerOfScripts = (rights: Rights | undefined): string => rights?.keyId ?? '';
+
 /** Caches and runs the scripts of one thread. */
 export interface Scripts {
   /** The number of cached scripts. */
@@ -60,10 +63,12 @@ export interface Scripts {
   add(source: string, isLibrary?: boolean): Script;
   /** Looks up a cached script by its hexadecimal SHA-1, ignoring case. */
   find(sha: string): Script | undefined;
+  /** Keeps a valid script that was loaded, however many others are used. `owner` is from `ownerOfScripts`. */
+  keep(script: Script, owner: string): void;
   forget(script: Script): void;
   forgetAll(): void;
   /** Sends a loaded script to the server's other processes, since the client's next connection may reach any of them. */
-  share(script: Script): Promise<void>;
+  share(script: Script, owner: string): Promise<void>;
   /** Runs a script, or without a `call` only compiles it; a library then describes its functions. Throws `TOO_LONG` if it needs more than `work` allows. */
   run(script: Script, call: ScriptCall | undefined, onCall: CallFromScript, work: Work): Reply;
 }

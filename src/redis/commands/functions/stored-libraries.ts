@@ -13,6 +13,13 @@ const VERSION_FIELD = '#version';
 /** Each node reads them whole after a change. */
 const LIBRARIES_BYTES_MAX: number = 16 * 1024 * 1024;
 const ATTEMPTS_MAX = 100;
+/** A read waits this long for that of another connection, which gets no answer if that connection closes. */
+const SHARED_FETCH_MS = 1000;
+
+type LibraryDatabase = Pick<Database, 'execute'> & Partial<Pick<Database, 'pause'>>;
+
+/** For each cache, the fetch that is about to fill it. After a change, all connections of a node find their cache outdated at once. */
+const fetches: WeakMap<object, Promise<unknown>> = new WeakMap();
 
 const encodeLibrary = ({ functions, code }: Library): string => `${JSON.stringify(functions)}\n${code}`;
 
@@ -34,11 +41,11 @@ export function decodeLibraries(fields: readonly Words[]): Libraries {
 
 /** Reads and changes the libraries of a cluster, linearizably. Its methods reject with RedisError or MemDbError. */
 export class StoredLibraries {
-  readonly #database: Pick<Database, 'execute'>;
+  readonly #database: LibraryDatabase;
   readonly #cache: Pick<LocalCommands, 'libraries'>;
 
   /** `database` spans all databases. */
-  constructor(database: Pick<Database, 'execute'>, cache: Pick<LocalCommands, 'libraries'>) {
+  constructor(database: LibraryDatabase, cache: Pick<LocalCommands, 'libraries'>) {
     this.#database = database;
     this.#cache = cache;
   }
@@ -46,7 +53,20 @@ export class StoredLibraries {
   async read(): Promise<Libraries> {
     const version = (await this.#run('hget', [VERSION_FIELD], false)) as Uint8Array | null;
     if (version === null) return NO_LIBRARIES;
-    if (byteText(version) === this.#cache.libraries.version) return this.#cache.libraries;
+    const cache = this.#cache;
+    const isCached = (): boolean => byteText(version) === cache.libraries.version;
+    if (!isCached() && fetches.has(cache))
+      await Promise.race([fetches.get(cache), this.#database.pause?.(SHARED_FETCH_MS)]);
+    if (isCached()) return cache.libraries;
+    const fetching = this.#fetch();
+    fetches.set(
+      cache,
+      Promise.allSettled([fetching]).then(() => fetches.delete(cache)),
+    );
+    return fetching;
+  }
+
+  async #fetch(): Promise<Libraries> {
     const words = ((await this.#run('hgetall', [], false)) as Uint8Array[]).map(byteText);
     this.#cache.libraries = decodeLibraries(words.flatMap((word, at) => (at % 2 === 0 ? [[word, words[at + 1]]] : [])));
     return this.#cache.libraries;

@@ -3,7 +3,7 @@ import { type Command, command, described, type RowOptions } from '../core/comma
 import type { CommandContext } from '../core/command-context.js';
 import { crossSlotError } from '../core/command-facts.js';
 import { OK, plainReply, RedisError, type Reply } from '../core/reply.js';
-import type { Script, Scripts } from '../core/scripts.js';
+import { ownerOfScripts, type Script, type Scripts } from '../core/scripts.js';
 import { helpOf, subcommandOf } from '../core/subcommands.js';
 import { checkFlushMode } from '../keys/all-keys.js';
 
@@ -25,7 +25,7 @@ export function evalCommand(
   return command({
     name,
     arity: -3,
-    flags: ['noscript', 'movablekeys', ...(isReadOnly ? ['readonly'] : [])],
+    flags: ['noscript', ...(isReadOnly ? ['readonly'] : [])],
     group: 'scripting',
     // Each `redis.call` is checked when the script makes it.
     usedKeys: (args) => ({ read: args.slice(2, endOfKeys(args)) }),
@@ -84,7 +84,10 @@ async function runScriptSubcommand(args: Arguments, context: CommandContext): Pr
       const script = scripts.add(first);
       const error = await compile(script, context);
       if (error !== undefined) throw error;
-      await Promise.all([scripts.share(script), context.shardPort?.changeScripts(first)]);
+      const owner = ownerOfScripts(context.rights?.granted);
+      // A SCRIPT FLUSH may have followed meanwhile.
+      if (scripts.find(script.sha) !== undefined) scripts.keep(script, owner);
+      await Promise.all([scripts.share(script, owner), context.shardPort?.changeScripts(first)]);
       return script.sha;
     }
     case 'EXISTS': {

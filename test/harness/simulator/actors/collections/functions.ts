@@ -54,6 +54,7 @@ export class Functions extends Incidents {
   async #change(library: Library, version: string): Promise<void> {
     const { name, replies } = library;
     const code = `#!lua name=${name}
+--${'long enough to travel by its SHA-1 '.repeat(8)}
       redis.register_function('${name}', function(keys) redis.call('incr', keys[1]) return '${version}' end)`;
     const deletes = replies[0] !== NOT_FOUND && this.random.chance(0.25);
     const answer = await this.askAny(deletes ? ['FUNCTION', 'DELETE', name] : ['FUNCTION', 'LOAD', 'REPLACE', code]);

@@ -8,14 +8,14 @@ const SHORT_WORD = /^[\w.]+~(\d+)/;
 /** Errors after which a command had no effect (docs/redis.md#errors). */
 const NOT_APPLIED = /^-(NOREPLICAS|CLUSTERDOWN|TRYAGAIN|LOADING|OOM|.* needs? cluster format)/;
 
-/** Runs the commands in its arguments, each of which is its number of words and then those words. */
+/** Runs the commands in its arguments, each of which is its number of words and then those words. It is long enough to travel by its SHA-1. */
 const SCRIPT = `local replies, at = {}, 1
 while at <= #ARGV do
   local last = at + tonumber(ARGV[at])
   replies[#replies + 1] = redis.pcall(ARGV[at + 1], KEYS[1], unpack(ARGV, at + 2, last))
   at = last + 1
 end
-return replies`;
+return replies`.padEnd(300);
 
 export function padded(word: string): string {
   return word.padEnd(Number(SHORT_WORD.exec(word)?.[1] ?? 0), 'x');
