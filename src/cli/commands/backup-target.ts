@@ -63,7 +63,7 @@ function parsePointChoice(text: string): PointChoice {
 }
 
 /** Opens a directory, or a prefix of a bucket. Only the latter loads the library for S3. */
-export async function openTarget(text: string, options: TargetOptions, { io }: CliContext): Promise<Target> {
+export async function openTarget(text: string, options: TargetOptions, { io, report }: CliContext): Promise<Target> {
   const [, scheme, bucket = '', path = ''] = /^\s*([a-z][a-z0-9+]+):\/{1,2}([^/]*)\/*(.*?)[/\s]*$/is.exec(text) ?? [];
   const isS3 = scheme?.toLowerCase() === 's3';
   if (!isS3 && text.trim() !== '' && !text.includes('://')) {
@@ -82,6 +82,7 @@ export async function openTarget(text: string, options: TargetOptions, { io }: C
     bucket: bucket.trim(),
     prefix,
     usesInstanceMetadata: options.instanceMetadata === true,
+    onWarning: (warning) => report.note(`memdb: warning: ${warning}`),
   });
   return { name: `s3://${bucket.trim()}/${path}`.replace(/\/$/, ''), store };
 }

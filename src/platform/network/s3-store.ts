@@ -10,6 +10,8 @@ import {
   type S3ClientConfig,
 } from '@aws-sdk/client-s3';
 import { type ObjectStore, ObjectStoreError, type StoredObject } from '../../ports/object-store.js';
+import { httpsAgentFor } from './https-agent.js';
+import { type RequestError, S3Retries } from './s3-retries.js';
 
 export interface S3Options {
   readonly bucket: string;
@@ -17,22 +19,11 @@ export interface S3Options {
   readonly prefix: string;
   /** Whether an instance's metadata service may be asked for credentials and the region. */
   readonly usesInstanceMetadata: boolean;
+  readonly onWarning?: (text: string) => void;
 }
 
-/** What the library's errors may have. */
-interface RequestError extends Error {
-  readonly code?: string;
-  readonly input?: string;
-  readonly $metadata?: { readonly httpStatusCode?: number };
-}
-
-/** The library repeats a request after a timeout, a lost connection, throttling or a status 5xx, with growing pauses. */
-const ATTEMPTS = 8;
 const CONNECT_TIMEOUT_MS = 10_000;
 const SILENCE_TIMEOUT_MS = 30_000;
-/** For what the library does not repeat: a download that breaks off, and a conditional write that meets another. */
-const OWN_ATTEMPTS = 4;
-const OWN_PAUSE_MS = 200;
 /** Not a URL, so that a profile whose `credential_source` is the metadata service fails before it connects. */
 const NO_METADATA_ENDPOINT = 'no-instance-metadata';
 const SECRET_VARIABLES = ['AWS_SECRET_ACCESS_KEY', 'AWS_SESSION_TOKEN', 'AWS_CONTAINER_AUTHORIZATION_TOKEN'];
@@ -63,21 +54,27 @@ export async function openS3Store(options: S3Options): Promise<ObjectStore> {
 }
 
 function clientConfig(region: string, hasEndpoint: boolean): S3ClientConfig {
-  const { AWS_CA_BUNDLE, AWS_MAX_ATTEMPTS } = process.env;
+  const { AWS_CA_BUNDLE, AWS_S3_ADDRESSING_STYLE = 'auto' } = process.env;
+  const style = AWS_S3_ADDRESSING_STYLE.trim().toLowerCase();
+  if (!['auto', 'path', 'virtual'].includes(style))
+    throw new Error('AWS_S3_ADDRESSING_STYLE must be virtual, path or auto');
+  // Given options in place of an agent, the library would send large objects without them.
+  const httpsAgent = httpsAgentFor(process.env, AWS_CA_BUNDLE ? readFileSync(AWS_CA_BUNDLE) : undefined);
   return {
     region,
     defaultsMode: 'standard',
     followRegionRedirects: true,
     // Few compatible stores have a host name for each bucket.
-    forcePathStyle: hasEndpoint,
-    ...(!AWS_MAX_ATTEMPTS && { maxAttempts: ATTEMPTS }),
+    forcePathStyle: style === 'auto' ? hasEndpoint : style === 'path',
+    // The library counts attempts and not time, and repeats no download that breaks off. `S3Retries` does.
+    maxAttempts: 1,
     // Many of them refuse the newer checksums. Each write has its MD5, and each manifest the SHA-256 of its objects.
     requestChecksumCalculation: 'WHEN_REQUIRED',
     responseChecksumValidation: 'WHEN_REQUIRED',
     requestHandler: {
       connectionTimeout: CONNECT_TIMEOUT_MS,
       socketTimeout: SILENCE_TIMEOUT_MS,
-      ...(AWS_CA_BUNDLE && { httpsAgent: { ca: readFileSync(AWS_CA_BUNDLE) } }),
+      ...(httpsAgent && { httpsAgent }),
     },
   };
 }
@@ -87,8 +84,18 @@ class S3Store implements ObjectStore {
   readonly #client: S3Client;
   readonly #bucket: string;
   readonly #prefix: string;
+  readonly #retries: S3Retries;
 
-  constructor(client: S3Client, { bucket, prefix }: S3Options) {
+  constructor(client: S3Client, { bucket, prefix, onWarning }: S3Options) {
+    const { AWS_MAX_ATTEMPTS } = process.env;
+    const attemptsMax = AWS_MAX_ATTEMPTS === undefined ? undefined : Number.parseInt(AWS_MAX_ATTEMPTS, 10);
+    if (Number.isNaN(attemptsMax)) throw new Error('AWS_MAX_ATTEMPTS must be a number');
+    this.#retries = new S3Retries({
+      monotonicMs: () => performance.now(),
+      pause,
+      attemptsMax,
+      onOutage: (error) => onWarning?.(withoutSecrets(`waiting for s3://${bucket}: ${reasonOf(error)}`)),
+    });
     this.#client = client;
     this.#bucket = bucket;
     this.#prefix = prefix;
@@ -101,7 +108,9 @@ class S3Store implements ObjectStore {
       let token: string | undefined;
       // A page may be short, or empty, and yet not be the last.
       do {
-        const page = await this.#client.send(new ListObjectsV2Command({ ...range, ContinuationToken: token }));
+        const page = await this.#retries.run(() =>
+          this.#client.send(new ListObjectsV2Command({ ...range, ContinuationToken: token })),
+        );
         for (const { Key = '', Size = 0 } of page.Contents ?? [])
           objects.push({ name: `${folder}/${Key.slice(Key.lastIndexOf('/') + 1)}`, bytes: Size });
         token = page.IsTruncated ? page.NextContinuationToken : undefined;
@@ -113,19 +122,9 @@ class S3Store implements ObjectStore {
   }
 
   read(name: string): Promise<Uint8Array | undefined> {
-    return this.#explained('read', name, async () => {
-      for (let attempt = 1; ; attempt++) {
-        const reply = await this.#client.send(new GetObjectCommand(this.#place(name))).catch((error: Error) => {
-          if (error.name !== 'NoSuchKey') throw error;
-        });
-        try {
-          return await reply?.Body?.transformToByteArray();
-        } catch (error) {
-          if (attempt === OWN_ATTEMPTS) throw error;
-          await pause(attempt * OWN_PAUSE_MS);
-        }
-      }
-    });
+    const download = async () =>
+      (await this.#client.send(new GetObjectCommand(this.#place(name)))).Body?.transformToByteArray();
+    return this.#explained('read', name, () => this.#retries.run(download).catch(unlessMissing));
   }
 
   write(name: string, bytes: Uint8Array): Promise<void> {
@@ -135,33 +134,30 @@ class S3Store implements ObjectStore {
   /** A store without conditional writes overwrites the object. Creating one twice reveals that. */
   create(name: string, bytes: Uint8Array): Promise<boolean> {
     return this.#explained('write', name, async () => {
-      for (let attempt = 1; ; attempt++) {
-        try {
-          await this.#put(name, bytes, '*');
-          return true;
-        } catch (error) {
-          const status = (error as RequestError).$metadata?.httpStatusCode;
-          if (status === 412) return false;
-          if (status === 501) return this.#put(name, bytes).then(() => true);
-          if (status !== 409 || attempt === OWN_ATTEMPTS) throw error;
-          await pause(attempt * OWN_PAUSE_MS);
-        }
+      try {
+        await this.#put(name, bytes, '*');
+        return true;
+      } catch (error) {
+        const status = (error as RequestError).$metadata?.httpStatusCode;
+        if (status === 412) return false;
+        if (status === 501) return this.#put(name, bytes).then(() => true);
+        throw error;
       }
     });
   }
 
   remove(name: string): Promise<void> {
     return this.#explained('remove', name, async () => {
-      await this.#client.send(new DeleteObjectCommand(this.#place(name))).catch((error: Error) => {
-        if (error.name !== 'NoSuchKey') throw error;
-      });
+      await this.#retries.run(() => this.#client.send(new DeleteObjectCommand(this.#place(name)))).catch(unlessMissing);
     });
   }
 
   async #put(name: string, bytes: Uint8Array, ifNoneMatch?: '*'): Promise<void> {
     const ContentMD5 = createHash('md5').update(bytes).digest('base64');
-    await this.#client.send(
-      new PutObjectCommand({ ...this.#place(name), Body: bytes, ContentMD5, IfNoneMatch: ifNoneMatch }),
+    await this.#retries.run(() =>
+      this.#client.send(
+        new PutObjectCommand({ ...this.#place(name), Body: bytes, ContentMD5, IfNoneMatch: ifNoneMatch }),
+      ),
     );
   }
 
@@ -179,6 +175,10 @@ class S3Store implements ObjectStore {
   }
 }
 
+function unlessMissing(error: Error): undefined {
+  if (error.name !== 'NoSuchKey') throw error;
+}
+
 const CHECK_CREDENTIALS = 'Check AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY';
 const ADVICE: Readonly<Record<string, string>> = {
   NoSuchBucket: 'Create the bucket first',
@@ -194,6 +194,8 @@ function reasonOf({ name, message, code, input, $metadata }: RequestError): stri
   if (code === 'ERR_INVALID_URL') return 'the endpoint is no URL. AWS_ENDPOINT_URL must begin with https:// or http://';
   const status = $metadata?.httpStatusCode;
   const text = (message || code || name).replace(/\.$/, '');
+  if (/^(UNABLE_TO_|.*SELF_SIGNED)/.test(code ?? ''))
+    return `${text}. Name the file of the store's CA in AWS_CA_BUNDLE`;
   if (status === undefined)
     return code === undefined ? text : `${text}. Check the network, AWS_ENDPOINT_URL and AWS_REGION`;
   return [`${text} (${status} ${name})`, ...(name in ADVICE ? [ADVICE[name]] : [])].join('. ');

@@ -15,7 +15,7 @@ const CREDENTIALS = { accessKeyId: 'tester', secretAccessKey: 'secret-of-the-tes
  * has no credentials.
  */
 export function loopbackEnvironment(endpoint: string): Record<string, string> {
-  const inherited = Object.keys(process.env).filter((name) => name.startsWith('AWS_'));
+  const inherited = Object.keys(process.env).filter((name) => /^AWS_|_proxy$/i.test(name));
   return {
     ...Object.fromEntries(inherited.map((name) => [name, ''])),
     AWS_ENDPOINT_URL: endpoint,
