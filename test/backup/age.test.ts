@@ -1,4 +1,4 @@
-import { generateIdentity, identityToRecipient } from 'age-encryption';
+import { generateHybridIdentity, generateIdentity, identityToRecipient } from 'age-encryption';
 import test from 'ava';
 import { decryptionWith, encryptionTo } from '../../src/backup/history/age.js';
 
@@ -8,7 +8,7 @@ const fileOf = (text: string, encoding: BufferEncoding = 'utf8') => [
 ];
 
 test('each recipient opens an object with its identity file, however that was saved, and no other does', async (t) => {
-  const [one, two, stranger] = await Promise.all([generateIdentity(), generateIdentity(), generateIdentity()]);
+  const [one, two, stranger] = await Promise.all([generateIdentity(), generateHybridIdentity(), generateIdentity()]);
   const [first, second] = await Promise.all([one, two].map((identity) => identityToRecipient(identity)));
   const { recipients, encrypt } = await encryptionTo([` ${second}, ${first}\n`, second]);
   t.deepEqual(recipients, [first, second].sort());
@@ -43,6 +43,9 @@ test('an invalid recipient or identity is refused without quoting it', async (t)
   for (const [attempt, message] of [
     [() => encryptionTo([identity]), /was given an identity/],
     [() => encryptionTo([recipient.slice(0, -1)]), /takes a recipient/],
+    [() => encryptionTo([recipient, 'age1tag1qqqq']), /hardware key/],
+    [() => encryptionTo(['age1tagpq1qqqq']), /hardware key/],
+    [() => decryptionWith(fileOf('AGE-PLUGIN-TPM-1QQQQ')), /identity of a plugin/],
     [() => encryptionTo(['']), /takes a recipient/],
     [() => decryptionWith(fileOf(`# key\n${identity.slice(0, -1)}`)), /line 2 of key.txt/],
     [() => decryptionWith(fileOf(recipient)), /has no identity/],

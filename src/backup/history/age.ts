@@ -18,6 +18,8 @@ export interface IdentityFile {
 }
 
 const IDENTITY_PREFIX = /AGE-SECRET-KEY-/i;
+/** A type other than X25519 and the post-quantum one. The library encrypts to some of those, and decrypts none. */
+const FOREIGN_RECIPIENT = /^(ssh-|age1(?!pq1)[a-z0-9-]{1,24}1)/;
 
 export function looksLikeIdentity(text: string): boolean {
   return IDENTITY_PREFIX.test(text);
@@ -36,6 +38,11 @@ export async function encryptionTo(texts: readonly string[]): Promise<Encryption
       ),
     ),
   ].sort();
+  if (recipients.some((recipient) => FOREIGN_RECIPIENT.test(recipient))) {
+    const message =
+      '--encrypt-to was given the recipient of a hardware key, a plugin or SSH, whose backups `memdb restore` could not open. Make an identity with age-keygen, and give its recipient; you can encrypt that identity to your other key';
+    throw new CliError('bad-recipient', ExitCode.usage, message);
+  }
   try {
     for (const recipient of recipients) encrypter.addRecipient(recipient);
   } catch {
@@ -54,6 +61,10 @@ export async function decryptionWith(files: readonly IdentityFile[]): Promise<De
     const lines = textOf(bytes)
       .split(/\r\n?|\n/)
       .map((line) => line.trim());
+    if (!lines.some(looksLikeIdentity) && lines.some((line) => /^AGE-PLUGIN-/i.test(line))) {
+      const message = `${path} has the identity of a plugin of age, and memdb runs none. Give an identity that age-keygen wrote`;
+      throw new CliError('bad-identity', ExitCode.failed, message);
+    }
     if (!lines.some(looksLikeIdentity)) {
       const message = `${path} has no identity. Give a file that age-keygen wrote, with a line that begins with AGE-SECRET-KEY-; if it has a passphrase, decrypt it first`;
       throw new CliError('bad-identity', ExitCode.failed, message);
