@@ -1,5 +1,5 @@
 import { spawnSync } from 'node:child_process';
-import { existsSync, mkdirSync, mkdtempSync, rmSync, statSync, symlinkSync, writeFileSync } from 'node:fs';
+import { chownSync, existsSync, mkdirSync, mkdtempSync, rmSync, statSync, symlinkSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import test, { type ExecutionContext } from 'ava';
@@ -129,4 +129,23 @@ test('an idle background thread does not keep the process alive, nor does one th
   const run = spawnSync(process.execPath, ['--input-type=module', '--eval', program], { timeout: 30_000 });
   t.is(run.status, 0, String(run.stderr));
   t.is(String(run.stdout), 'made\n');
+});
+
+test("what root creates in another user's directory belongs to that user", async (t) => {
+  if (process.geteuid?.() !== 0) {
+    t.log('skipped: needs root');
+    t.pass();
+    return;
+  }
+  const { directory } = diskOf(t);
+  chownSync(directory, 1234, 5678);
+  const disk = new FileDisk(join(directory, 'new'));
+  disk.lock();
+  disk.makeDirectory('a/b');
+  disk.replace('a/b/now', Uint8Array.of(1));
+  await new Promise((resolve) => disk.replaceLater('later', Uint8Array.of(1), resolve));
+  await preallocate(disk, 'segment', 4096);
+  for (const name of ['.', 'LOCK', 'a', 'a/b', 'a/b/now', 'later', 'segment'])
+    t.like({ ...statSync(join(disk.directory, name)) }, { uid: 1234, gid: 5678 }, name);
+  await disk.close();
 });

@@ -14,7 +14,7 @@ import { DiskError } from '../../ports/disk.js';
 import { blockFor } from '../process/system-time.js';
 import { isDirectoryUsed, isOnLocalFileSystem } from './directory-use.js';
 import { systemErrorCode, toDiskError } from './disk-error.js';
-import { readTextFileOrEmpty } from './file-calls.js';
+import { inheritOwner, readTextFileOrEmpty } from './file-calls.js';
 import { takeKernelLock } from './kernel-lock.js';
 import {
   describeLockHolder,
@@ -64,6 +64,7 @@ export class DirectoryLock {
           throw this.#directoryInUseError(parseLockHolder(readTextFileOrEmpty(this.#path)));
         // The previous holder, on another machine, may have removed the file after it was opened here.
         if (!this.#isCurrentLockFile(file)) continue;
+        inheritOwner(this.#path);
         this.#removeLegacyLockFiles();
         return unsure && `a second container or machine that used ${this.#directory} would go unnoticed: ${unsure}`;
       }

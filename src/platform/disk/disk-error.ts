@@ -44,7 +44,8 @@ function diskErrorKindOf(code: string): DiskErrorKind {
 
 function operatorAdviceFor(kind: DiskErrorKind, code: string): string {
   if (kind === 'full') return 'the disk (or its quota) is full, free some space: ';
-  if (code === 'EACCES') return 'the directory must belong to the user that runs memdb: ';
+  if (code === 'EACCES')
+    return 'the directory must belong to the user that runs memdb, with all files in it (chown -R): ';
   if (kind === 'no-descriptor') return 'too many open files, raise the limit (ulimit -n): ';
   return '';
 }

@@ -3,6 +3,7 @@ import {
   createReadStream,
   existsSync,
   fsyncSync,
+  lchownSync,
   mkdirSync,
   openSync,
   readdirSync,
@@ -29,11 +30,27 @@ export function withFile<Result>(path: string, flags: string, use: (descriptor: 
   }
 }
 
+/**
+ * Gives what root has just created to the owner of its directory. Files are private, so a command that root runs by hand
+ * would otherwise lock a service out of its own backups or log. It follows no link, which that owner may have placed.
+ */
+export function inheritOwner(path: string): void {
+  if (process.geteuid?.() !== 0) return;
+  const { uid, gid } = statSync(dirname(path));
+  try {
+    if (uid !== 0) lchownSync(path, uid, gid);
+  } catch (error) {
+    // Some file systems assign the owners themselves, and a container may lack the right or the user.
+    if (!['EPERM', 'EACCES', 'EINVAL', 'ENOTSUP', 'ENOSYS'].includes(systemErrorCode(error))) throw error;
+  }
+}
+
 /** Creates or replaces a file atomically and durably: temporary file, sync, rename, sync of the directory. */
 export function createFile(path: string, write: (descriptor: number) => void): void {
   const temporary = path + TEMPORARY_SUFFIX;
   try {
     withFile(temporary, 'w', (descriptor) => {
+      inheritOwner(temporary);
       write(descriptor);
       fsyncSync(descriptor);
     });
@@ -61,6 +78,7 @@ export function readTextFileOrEmpty(path: string): string {
 export function makeDirectories(path: string, mode: number): void {
   try {
     mkdirSync(path, { mode });
+    inheritOwner(path);
   } catch (error) {
     const code = systemErrorCode(error);
     if (code === 'EEXIST' && statSync(path, { throwIfNoEntry: false })?.isDirectory() === true) return;

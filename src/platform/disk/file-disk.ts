@@ -22,7 +22,7 @@ import { DirectorySync } from './directory-sync.js';
 import { systemErrorCode, toDiskError, withDiskErrors } from './disk-error.js';
 import { DiskReserve, RESERVE_BYTES, RESERVE_FILE_NAME } from './disk-reserve.js';
 import { expandFile } from './expand-file.js';
-import { createFile, FILE_MODE, makeDirectories, TEMPORARY_SUFFIX, withFile } from './file-calls.js';
+import { createFile, FILE_MODE, inheritOwner, makeDirectories, TEMPORARY_SUFFIX, withFile } from './file-calls.js';
 import { FileDiskFile } from './file-disk-file.js';
 import { LOCK_FILE_NAME } from './lock-holder.js';
 import { listFilesExceptOtherProcesses } from './process-directories.js';
@@ -237,6 +237,7 @@ async function writeAndRename(absolute: string, bytes: Uint8Array): Promise<void
   try {
     const file = await openAsync(temporary, 'w', FILE_MODE);
     try {
+      inheritOwner(temporary);
       for (let at = 0; at < bytes.length; ) {
         at += (await writeAsync(file, bytes, at, bytes.length - at, at)).bytesWritten;
       }
