@@ -166,12 +166,19 @@ async function openSnapshots(
 
 /** Requires a majority of the replicas of every partition, so that it overlaps with every write quorum. */
 function checkMajorities(topology: TopologyDescription, { snapshots, missing }: OpenedSnapshots): void {
-  const taken = new Set(snapshots.map(({ number }) => number));
-  const short = topology.owners.some(
-    (replicas) => replicas.filter((replica) => taken.has(replica)).length * 2 <= replicas.length,
-  );
+  const isEnough = (nodes: readonly number[]): boolean =>
+    topology.owners.every((replicas) => replicas.filter((one) => nodes.includes(one)).length * 2 > replicas.length);
+  const taken = snapshots.map(({ number }) => number);
+  const short = !isEnough(taken);
   if (!short) return;
+  const failedWith = (isMeant: (code: string) => boolean): number[] =>
+    missing.filter(({ error }) => error instanceof MemDbError && isMeant(error.code)).map(({ node }) => node);
+  const advice = isEnough([...taken, ...failedWith((code) => code === 'overloaded')])
+    ? 'Enough nodes run, but they are busy: try again later'
+    : isEnough([...taken, ...failedWith((code) => code !== 'unavailable')])
+      ? '`memdb status` shows the state of the nodes'
+      : 'Bring them back; if they are gone for good, stop the others and save what is left: memdb salvage --from DATA_DIR --to DIR';
   const reasons = missing.map(({ node, error }) => `node ${node}: ${error.message.replace(/\.$/, '')}`).join('; ');
-  const message = `too few nodes can be read for a backup that holds every acknowledged write: a majority of the replicas of each key is needed. ${reasons}. Bring them back; if they are gone for good, stop the others and save what is left: memdb salvage --from DATA_DIR --to DIR`;
+  const message = `too few nodes can be read for a backup that holds every acknowledged write: a majority of the replicas of each key is needed. ${reasons}. ${advice}`;
   throw new CliError('nodes-missing', ExitCode.unreachable, message);
 }

@@ -40,6 +40,7 @@ export class BackupRequests {
         return;
       case Opcode.backupRead: {
         const { session, id, generation, offset, length } = decodeChunkRequest(bytes, view, body, end);
+        this.#sessions.noteReader(session, target);
         if (length === 0) {
           if (this.#sessions.unpin(session, id, generation))
             this.#replies.sendUnlessOutputFull(target, opcode, correlation, NO_BYTES);
@@ -63,13 +64,17 @@ export class BackupRequests {
   }
 
   #openSnapshot(target: ReplyTarget, correlation: number): void {
+    this.#sessions.makeRoom();
     if (this.#sessions.full) {
       this.#replies.error(target, Opcode.backupOpen, correlation, TOO_MANY_BACKUPS);
       return;
     }
     this.#sessions.open((session) => {
       if (session === undefined) this.#replies.error(target, Opcode.backupOpen, correlation, LOG_BUSY_ERROR);
-      else this.#replies.body(target, Opcode.backupOpen, 0, correlation, encodeSnapshot(this.#toWireSnapshot(session)));
+      else {
+        this.#sessions.noteReader(session.id, target);
+        this.#replies.body(target, Opcode.backupOpen, 0, correlation, encodeSnapshot(this.#toWireSnapshot(session)));
+      }
     });
   }
 
@@ -105,5 +110,5 @@ const LOG_FULL_ERROR: ReplyError = refusal(
 );
 const UNKNOWN_SNAPSHOT_ERROR: ReplyError = refusal(
   'bad-request',
-  'this node does not hold that snapshot any more (it restarted, or nothing was asked for 30 s); open another',
+  'this node does not hold that snapshot any more (it restarted, the connection was lost, or nothing was asked for 30 s); open another',
 );

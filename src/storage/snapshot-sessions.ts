@@ -18,6 +18,8 @@ export interface SnapshotSession {
 interface OpenSnapshot {
   readonly snapshot: LogSnapshot;
   timer: Timer;
+  /** The connection of its last request. */
+  reader?: { readonly closed: boolean };
 }
 
 /** Delay between attempts to take a snapshot while compaction prevents one. The attempts end after two seconds. */
@@ -52,6 +54,16 @@ export class SnapshotSessions {
 
   get count(): number {
     return this.#open.size;
+  }
+
+  noteReader(id: number, reader: { readonly closed: boolean }): void {
+    const open = this.#open.get(id);
+    if (open !== undefined) open.reader = reader;
+  }
+
+  /** Makes room by ending a session whose connection has closed. While there is room, its reader may dial again and go on. */
+  makeRoom(): void {
+    for (const [id, { reader }] of this.#open) if (this.full && reader?.closed === true) this.close(id);
   }
 
   /** Syncs the log and takes a snapshot. `done` gets undefined if none could be taken. */
