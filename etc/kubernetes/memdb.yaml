@@ -124,6 +124,8 @@ spec:
         seccompProfile:
           type: RuntimeDefault
       volumes:
+        - name: tmp
+          emptyDir: {}
         - name: keys
           secret:
             secretName: "memdb-keys"
@@ -168,6 +170,7 @@ spec:
               cpu: 100m
               memory: 256Mi
           volumeMounts:
+            - { name: tmp, mountPath: /tmp }
             - { name: keys, mountPath: /etc/memdb-keys, readOnly: true }
 ---
 apiVersion: apps/v1
@@ -205,6 +208,8 @@ spec:
         seccompProfile:
           type: RuntimeDefault
       volumes:
+        - name: tmp
+          emptyDir: {}
         - name: keys
           secret:
             secretName: "memdb-keys"
@@ -340,6 +345,7 @@ spec:
               cpu: "1"
           volumeMounts:
             - { name: data, mountPath: /var/lib/memdb }
+            - { name: tmp, mountPath: /tmp }
             - { name: keys, mountPath: /etc/memdb-keys, readOnly: true }
   # The volume of a pod that is scaled away stays, so that a scale-down without a handover can be undone.
   volumeClaimTemplates:

@@ -122,9 +122,15 @@ groups:
         for: 1h
         labels: { severity: warning }
         annotations: { summary: "the certificate of {{ $labels.instance }} expires in {{ $value | humanizeDuration }}" }
-      # Of a whole cluster, since a node that was down has missed a backup. A cluster that never had one is not judged.
+      # Of a whole cluster, since a node that was down has missed a backup.
       - alert: MemDbBackupOld
         expr: time() - max by (job, cluster) (memdb_last_backup_timestamp_seconds > 0) > 26 * 3600
         for: 10m
         labels: { severity: warning }
         annotations: { summary: "the last complete backup is {{ $value | humanizeDuration }} old" }
+      # A schedule that has never succeeded looks like none, so silence `backup="never"` for a cluster that needs no backups.
+      - alert: MemDbBackupOld
+        expr: max by (job, cluster) (memdb_last_backup_timestamp_seconds) == 0
+        for: 26h
+        labels: { severity: warning, backup: never }
+        annotations: { summary: "no backup of this cluster has ever been completed. If it was restored, its schedule needs a new target" }

@@ -28,6 +28,10 @@ test('nodes and manager of the manifest load their settings without a warning, a
     const machine = { hostName: 'memdb-0', memoryLimitBytes };
     const { config, warnings } = loadConfig({ environment: environmentOf(pod, container), machine });
     t.deepEqual(warnings, []);
+    t.true(
+      container.volumeMounts.some(({ mountPath }: Document) => mountPath === '/tmp'),
+      'restores need it',
+    );
     t.is(config.cluster.seeds[0].host, 'memdb-0.memdb.shop.svc.cluster.local');
     const { node, redis, manager } = config;
     const listeners =
@@ -55,4 +59,9 @@ test('a node takes any name of a Kubernetes node as its host', (t) => {
     loadConfig({ environment: { MEMDB_NODE_HOST: name }, machine: { hostName: 'h' } }).config.node.host;
   t.is(hostOf('h'.repeat(253)).length, 253);
   t.throws(() => hostOf('h'.repeat(254)), { message: /1 to 253 letters/ });
+});
+
+test('the timer and the CronJob end a hung backup after the same time', (t) => {
+  const hours = /^TimeoutStartSec=(\d+)h$/m.exec(read('etc/memdb/memdb-backup.service'))?.[1];
+  t.is(parse(read('etc/helm/memdb/values.yaml')).backup.deadlineSeconds, Number(hours) * 3600);
 });

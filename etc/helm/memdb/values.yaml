@@ -84,6 +84,8 @@ backup:
   # s3://BUCKET/PREFIX, or /backup with existingClaim.
   target: ""
   schedule: "0 * * * *"
+  # A run is ended after this time, since a hung one would keep all later ones from starting.
+  deadlineSeconds: 10800
   # A number of restore points, or a time such as 14d.
   keep: 48
   # Recipients of age: [age1...]
@@ -92,6 +94,8 @@ backup:
   env: {}
   # A secret whose entries become environment variables, such as AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY.
   existingSecret: ""
+  # A secret whose entry ca.crt has the CA of the store's certificate.
+  caSecret: ""
   # A service account that has a role at AWS, through web identity.
   serviceAccountName: ""
   # Whether the metadata service of the machine may be asked for credentials.
@@ -102,6 +106,12 @@ backup:
     requests:
       cpu: 100m
       memory: 512Mi
+
+# The pod NAME-restore, in which you run `memdb restore` and `memdb backups`. It has the credentials and the volume of `backup`.
+restore:
+  enabled: false
+  # A secret whose entries appear in /etc/memdb-identity, for --identity.
+  identitySecret: ""
 
 # Both need the Prometheus operator.
 monitoring:

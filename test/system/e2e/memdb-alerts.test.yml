@@ -224,12 +224,14 @@ tests:
       - { series: 'memdb_last_backup_timestamp_seconds{job="memdb",cluster="b",instance="b2"}', values: "0+60x1700" }
       - { series: 'memdb_last_backup_timestamp_seconds{job="memdb",cluster="c",instance="c1"}', values: "0x1700" }
     alert_rule_test:
-      - { alertname: MemDbBackupOld, eval_time: 27h, exp_alerts: [] }
+      - { alertname: MemDbBackupOld, eval_time: 25h, exp_alerts: [] }
       - alertname: MemDbBackupOld
         eval_time: 28h
         exp_alerts:
           - exp_labels: { severity: warning, job: memdb, cluster: a }
             exp_annotations: { summary: "the last complete backup is 1d 3h 0m 0s old" }
+          - exp_labels: { severity: warning, job: memdb, cluster: c, backup: never }
+            exp_annotations: { summary: "no backup of this cluster has ever been completed. If it was restored, its schedule needs a new target" }
 
   - name: Redis clients get refusals at three nodes, and somebody mistypes a password at a fourth
     interval: 1m

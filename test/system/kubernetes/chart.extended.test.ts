@@ -147,6 +147,27 @@ test('a target creates the CronJob of backups, whose pods may reach the nodes', 
   t.true(peers.podSelector.matchExpressions[0].values.includes(metadata.labels.app));
   const [daily] = ofKind(render(t, { backup: { target: 's3://b', keep: '14d' } }), 'CronJob');
   t.true(daily.spec.jobTemplate.spec.template.spec.containers[0].args.includes('--keep=14d'));
+  t.is(daily.spec.jobTemplate.spec.activeDeadlineSeconds, 10_800);
+});
+
+test('the pod for restores has what a backup has, and alone has the identity', (t) => {
+  if (!hasPrograms(t, ['helm'])) return;
+  t.deepEqual(ofKind(render(t, {}), 'Pod'), []);
+  const objects = render(t, {
+    backup: { target: '/backup', existingClaim: 'saved', existingSecret: 's3', caSecret: 'ca' },
+    restore: { enabled: true, identitySecret: 'age' },
+  });
+  const [{ metadata, spec }] = ofKind(objects, 'Pod');
+  const backup = ofKind(objects, 'CronJob')[0].spec.jobTemplate.spec.template;
+  const { env, envFrom } = backup.spec.containers[0];
+  t.deepEqual(metadata.labels, backup.metadata.labels);
+  t.like(spec.containers[0], { env, envFrom });
+  t.deepEqual(spec.volumes.slice(0, -1), backup.spec.volumes);
+  for (const named of [spec.volumes, spec.containers[0].volumeMounts])
+    t.deepEqual(
+      named.map(({ name }: Document) => name),
+      ['tmp', 'keys', 'backup', 'store-ca', 'identity'],
+    );
 });
 
 test('the pod monitors name the jobs that the alert rules expect', (t) => {

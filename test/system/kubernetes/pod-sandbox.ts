@@ -53,7 +53,6 @@ export class PodSandbox {
     const image = folderOf(container.image);
     const system = new Set(['/usr', '/bin', '/lib', '/lib64', dirname(process.execPath), repository, image]);
     const mounts = [
-      ...[...system].map((path) => [path, path, 'ro']),
       ['/dev/null', '/dev/null', 'rw'],
       [hostsFile, '/etc/hosts', 'ro'],
       ...container.volumeMounts.map(({ name, mountPath, readOnly }: Document) => [
@@ -61,6 +60,8 @@ export class PodSandbox {
         mountPath,
         readOnly ? 'ro' : 'rw',
       ]),
+      // These come last, since a checkout may lie in /tmp.
+      ...[...system].map((path) => [path, path, 'ro']),
     ];
     const environment = Object.entries({ PATH: '/usr/bin:/bin', ...environmentOf(pod, container) });
     const through = [

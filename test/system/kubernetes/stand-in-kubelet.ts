@@ -144,8 +144,10 @@ export class StandInKubelet {
   async #makeVolumes({ metadata, spec }: Document): Promise<Map<string, string>> {
     const { fsGroup } = spec.securityContext;
     const volumes = new Map<string, string>();
-    for (const { name, secret, persistentVolumeClaim: claim } of spec.volumes) {
+    for (const { name, secret, emptyDir, persistentVolumeClaim: claim } of spec.volumes) {
       if (claim !== undefined) volumes.set(name, makeVolume(join(this.#directory, claim.claimName), fsGroup));
+      if (emptyDir !== undefined)
+        volumes.set(name, makeVolume(join(this.#directory, `${metadata.uid}-${name}`), fsGroup));
       if (secret === undefined) continue;
       const { data } = await this.#plane.call('GET', this.#path(`secrets/${secret.secretName}`));
       const items: Document[] = secret.items ?? Object.keys(data).map((key) => ({ key, path: key }));

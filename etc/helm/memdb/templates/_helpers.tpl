@@ -72,6 +72,8 @@ securityContext:
 {{- end }}
 {{- end }}
 volumes:
+  - name: tmp
+    emptyDir: {}
   - name: keys
     secret:
       secretName: {{ include "memdb.keysSecret" . | quote }}
@@ -93,7 +95,9 @@ securityContext:
   {{- toYaml .Values.securityContext | nindent 2 }}
 {{- end }}
 
-{{- define "memdb.secretMounts" -}}
+{{/* What all containers mount. The root is read-only, and restores and imports need temporary files. */}}
+{{- define "memdb.mounts" -}}
+- { name: tmp, mountPath: /tmp }
 - { name: keys, mountPath: /etc/memdb-keys, readOnly: true }
 {{- if .Values.tls.enabled }}
 - { name: tls, mountPath: /etc/memdb-tls, readOnly: true }

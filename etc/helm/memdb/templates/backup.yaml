@@ -17,22 +17,15 @@ spec:
   jobTemplate:
     spec:
       backoffLimit: 2
+      activeDeadlineSeconds: {{ $backup.deadlineSeconds | default 10800 | int64 }}
       template:
         metadata:
           {{- include "memdb.podMetadata" (list . "backup") | nindent 10 }}
         spec:
-          {{- include "memdb.podSpec" . | nindent 10 }}
-            {{- with $backup.existingClaim }}
-            - name: backup
-              persistentVolumeClaim: { claimName: {{ quote . }} }
-            {{- end }}
-          {{- with $backup.serviceAccountName }}
-          serviceAccountName: {{ quote . }}
-          {{- end }}
-          restartPolicy: Never
+          {{- include "memdb.backupPodSpec" . | nindent 10 }}
           containers:
             - name: backup
-              {{- include "memdb.container" . | nindent 14 }}
+              {{- include "memdb.backupContainer" . | nindent 14 }}
               args:
                 - backup
                 - {{ print "--to=" $backup.target | quote }}
@@ -44,23 +37,5 @@ spec:
                 {{- end }}
                 {{- if $backup.instanceMetadata }}
                 - --instance-metadata
-                {{- end }}
-              env:
-                {{- include "memdb.clusterEnvironment" . | nindent 16 }}
-                {{- range $name, $value := $backup.env }}
-                - { name: {{ quote $name }}, value: {{ quote $value }} }
-                {{- end }}
-              {{- with $backup.existingSecret }}
-              envFrom:
-                - secretRef: { name: {{ quote . }} }
-              {{- end }}
-              {{- with $backup.resources }}
-              resources:
-                {{- toYaml . | nindent 16 }}
-              {{- end }}
-              volumeMounts:
-                {{- include "memdb.secretMounts" . | nindent 16 }}
-                {{- if $backup.existingClaim }}
-                - { name: backup, mountPath: /backup }
                 {{- end }}
 {{- end }}

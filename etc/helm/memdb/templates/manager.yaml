@@ -61,5 +61,5 @@ spec:
           resources:
             {{- toYaml .Values.manager.resources | nindent 12 }}
           volumeMounts:
-            {{- include "memdb.secretMounts" . | nindent 12 }}
+            {{- include "memdb.mounts" . | nindent 12 }}
 {{- end }}

@@ -148,7 +148,7 @@ spec:
             {{- toYaml .Values.resources | nindent 12 }}
           volumeMounts:
             - { name: data, mountPath: /var/lib/memdb }
-            {{- include "memdb.secretMounts" . | nindent 12 }}
+            {{- include "memdb.mounts" . | nindent 12 }}
   # The volume of a pod that is scaled away stays, so that a scale-down without a handover can be undone.
   volumeClaimTemplates:
     - metadata: { name: data }
