@@ -1,4 +1,4 @@
-import { readdirSync, readFileSync, statSync } from 'node:fs';
+import { readdirSync, readFileSync, rmSync, statSync } from 'node:fs';
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -12,35 +12,73 @@ import { keyText, randomOrder, sequentialOrder, valueText } from '../generators/
 import { redisPassword } from '../generators/redis-opening.js';
 import { commandFor, type MemdbPeer, withMemdb } from '../peers/memdb.js';
 
-const CHOICES = { databases: ['0', '16'] };
+const CHOICES = { loads: ['time', 'growth'], databases: ['0', '16'] };
 const THREE_NODES = { durability: 'sync', nodes: 3, profileDirectory: undefined } as const;
 const [CONNECTIONS, DEPTH] = [6, 500];
 /** Checkpoints and compaction go on for a while after the last write. */
 const SETTLE_MS = 15_000;
 
+/** The load `growth` compares restores of these multiples of the keys. */
+const GROWTH = [0.4, 4];
+/** The unit of CPU times in /proc. */
+const TICKS_PER_SECOND = 100;
+
+interface Timing {
+  readonly seconds: number;
+  readonly cpuSeconds: number;
+  readonly text: string;
+}
+
 export const backups: Part = {
-  about: 'an encrypted backup, the next after 1 % has changed, and a restore',
+  about:
+    'an encrypted backup, the next after 1 % has changed, and a restore; growth has 0.4 and 4 times the keys in database 0',
   choices: CHOICES,
+  takesOther: true,
   async measure(context) {
-    for (const database of chosen(context.options.choices, CHOICES, 'databases'))
-      await attempt(context, `backup of database ${database}`, () => measureDatabase(context, Number(database)));
+    const { choices, keys = 5_000_000 } = context.options;
+    const loads = chosen(choices, CHOICES, 'loads');
+    for (const database of loads.includes('time') ? chosen(choices, CHOICES, 'databases') : [])
+      await attempt(context, `backup of database ${database}`, () => measureTime(context, Number(database), keys));
+    if (loads.includes('growth')) await attempt(context, 'growth of a restore', () => measureGrowth(context, keys));
   },
 };
 
-async function measureDatabase(context: Context, database: number): Promise<void> {
+async function measureTime(context: Context, database: number, keys: number): Promise<void> {
+  const { otherCheckout } = context.options;
+  const own = await measureDatabase(context, database, keys);
+  if (otherCheckout === undefined) return;
+  const other = await measureDatabase(context, database, keys, otherCheckout);
+  const ratio = (figure: 'seconds' | 'cpuSeconds'): string => (own[figure] / other[figure]).toFixed(2);
+  context.notes.push(
+    `the restore of database ${database} takes ${ratio('seconds')} × the time of the other MemDB, and its command ${ratio('cpuSeconds')} × the CPU time`,
+  );
+}
+
+async function measureGrowth(context: Context, usualKeys: number): Promise<void> {
+  const sizes = GROWTH.map((factor) => Math.ceil(factor * usualKeys));
+  const micros: number[] = [];
+  for (const keys of sizes) micros.push((1e6 * (await measureDatabase(context, 0, keys)).cpuSeconds) / keys);
+  const [few, many] = sizes.map((keys, at) => `${micros[at].toFixed(1)} µs at ${keys} keys`);
+  context.notes.push(
+    `the CPU time of a restore for a key is ${few} and ${many}: ${(micros[1] / micros[0]).toFixed(2)} ×`,
+  );
+}
+
+/** Returns the figures of the restore. Nodes and commands are those of `checkout`, or else of this one. */
+async function measureDatabase(context: Context, database: number, keys: number, checkout?: string): Promise<Timing> {
   const { children, progress } = context;
-  const { keys = 5_000_000 } = context.options;
+  const nodes = { ...THREE_NODES, checkout };
   const directory = children.makeDirectory('backup');
   const [target, identityFile] = [join(directory, 'target'), join(directory, 'key.txt')];
   const identity = await generateIdentity();
   await writeFile(identityFile, identity);
   const backup = ['backup', '--to', target, '--keep', '2', '--encrypt-to', await identityToRecipient(identity)];
   const note = (title: string, text: string): void => {
-    const line = `${keys} keys in database ${database}, ${title}: ${text}`;
+    const line = `${checkout === undefined ? '' : 'the other MemDB, '}${keys} keys in database ${database}, ${title}: ${text}`;
     progress(line);
     context.notes.push(line);
   };
-  await withMemdb(children, THREE_NODES, async (memdb) => {
+  await withMemdb(children, nodes, async (memdb) => {
     let stored = 0;
     for (const [title, order, shift] of [
       ['first backup', sequentialOrder(0, keys), 0],
@@ -51,15 +89,18 @@ async function measureDatabase(context: Context, database: number): Promise<void
       const stop = await startBystander(doorsOf(memdb));
       await sleep(3000);
       const idleMs = (await stop()).p99Ms;
-      const figures = await timed(context, memdb, backup);
+      const figures = await timed(context, memdb, checkout, backup);
       const added = bytesIn(target) - stored;
       stored += added;
-      note(title, `${figures} (${idleMs.toFixed(1)} ms before), ${(added / 2 ** 20).toFixed(1)} MiB stored`);
+      note(title, `${figures.text} (${idleMs.toFixed(1)} ms before), ${(added / 2 ** 20).toFixed(1)} MiB stored`);
     }
   });
-  await withMemdb(children, THREE_NODES, async (memdb) => {
+  return withMemdb(children, nodes, async (memdb) => {
     const restore = ['restore', '--from', target, '--identity', identityFile, '--database', `${database}`];
-    note('restore', await timed(context, memdb, restore, `${keys} keys restored`));
+    const figures = await timed(context, memdb, checkout, restore, `${keys} keys restored`);
+    note('restore', figures.text);
+    rmSync(target, { recursive: true });
+    return figures;
   });
 }
 
@@ -86,21 +127,30 @@ async function setKeys(doors: Doors, database: number, order: Uint32Array, shift
 }
 
 /** Runs a command beside a light client. Describes its time and peak memory, and what the client felt. */
-async function timed({ children }: Context, memdb: MemdbPeer, words: readonly string[], says = ''): Promise<string> {
+async function timed(
+  { children }: Context,
+  memdb: MemdbPeer,
+  checkout: string | undefined,
+  words: readonly string[],
+  says = '',
+): Promise<Timing> {
   const stop = await startBystander(doorsOf(memdb));
-  const [command, ...first] = commandFor(undefined);
+  const [command, ...first] = commandFor(undefined, checkout);
   const startMs = performance.now();
   const child = children.start(words[0], command, [...first, ...words], { env: { MEMDB_URL: memdb.url } });
-  let peakKiB = 0;
+  let [peakKiB, cpuSeconds] = [0, 0];
   const sampling = setInterval(() => {
     peakKiB = Number(/VmHWM:\s*(\d+)/.exec(readFileSync(`/proc/${child.pid}/status`, 'utf8'))?.[1] ?? peakKiB);
+    const [user, system] = readFileSync(`/proc/${child.pid}/stat`, 'utf8').split(') ')[1].split(' ').slice(11);
+    cpuSeconds = (Number(user) + Number(system)) / TICKS_PER_SECOND;
   }, 20);
   await child.ended;
   clearInterval(sampling);
   const seconds = (performance.now() - startMs) / 1000;
   const { p99Ms, errors } = await stop();
   if (child.process.exitCode !== 0 || !logTail(child).includes(says)) throw new Error(logTail(child));
-  return `${seconds.toFixed(1)} s, ${Math.round(peakKiB / 1024)} MiB at the peak, a client had ${errors} errors and a p99 of ${p99Ms.toFixed(1)} ms`;
+  const text = `${seconds.toFixed(1)} s, ${cpuSeconds.toFixed(1)} s of CPU, ${Math.round(peakKiB / 1024)} MiB at the peak, a client had ${errors} errors and a p99 of ${p99Ms.toFixed(1)} ms`;
+  return { seconds, cpuSeconds, text };
 }
 
 function bytesIn(directory: string): number {

@@ -1,5 +1,7 @@
+import type { ScratchFile } from '../ports/scratch-file.js';
 import { CliError, ExitCode, messageOf } from '../terminal/cli-error.js';
 import { shellWord } from '../terminal/text-table.js';
+import { BackupContents } from './backup-contents.js';
 import type { ReadProgress } from './backup-logs.js';
 import { type BackupManifest, type KeysByDatabase, requireSameCluster, totalKeys } from './backup-manifest.js';
 import { topologyOf } from './cluster-snapshot.js';
@@ -7,13 +9,16 @@ import { addRestorePoint, beginHistory, type RestorePointOptions } from './histo
 import { History } from './history/history.js';
 import { type Pruned, prune, type Retention } from './history/prune.js';
 import type { RestorePoint } from './history/restore-point.js';
-import { countBackup } from './restore-backup.js';
+import { withSpool } from './spool.js';
 import { type BackupResult, TooFewKeys, takeBackup } from './take-backup.js';
+import { verifyFiles } from './verify-backup.js';
 
 export interface BackUpOptions extends RestorePointOptions {
   readonly keep?: Retention | undefined;
   /** Reports progress while the keys of an older release's backup are counted. */
   readonly onRead?: ReadProgress;
+  /** Opens the temporary file for that count. */
+  readonly openSpool: () => ScratchFile;
 }
 
 export interface BackUpResult extends BackupResult<BackupManifest | RestorePoint> {
@@ -35,7 +40,7 @@ export async function backUp(options: BackUpOptions): Promise<BackUpResult> {
   requireSameCluster(found.header?.cluster ?? newest?.cluster, topologyOf(client).clusterId, name);
   checkEncryption(options, newest);
   for (const warning of found.warnings) onWarning(warning);
-  const former = newest && { ...newest, keys: await keysOfPoint(found, newest, options.onRead) };
+  const former = newest && { ...newest, keys: await keysOfPoint(found, newest, options) };
   const formerKeys = totalKeys(former?.keys ?? {});
   if (disk !== undefined && !found.hasRestorePoints && keep === undefined && encryption === undefined && !isFull) {
     try {
@@ -64,11 +69,12 @@ export async function backUp(options: BackUpOptions): Promise<BackUpResult> {
 export async function keysOfPoint(
   { single, target }: History,
   point: RestorePoint,
-  onRead?: ReadProgress,
+  { onRead, openSpool }: Pick<BackUpOptions, 'onRead' | 'openSpool'>,
 ): Promise<KeysByDatabase | undefined> {
   if (point.keys !== undefined || single === undefined || target.disk === undefined) return point.keys;
-  const backup = { disk: target.disk, directory: target.name, manifest: single };
-  return (await countBackup(backup, Date.parse(single.begun), { onRead })).databases;
+  const backup = { disk: target.disk, directory: target.name, manifest: verifyFiles(target.disk, single) };
+  const options = { nowMs: () => Date.parse(single.begun), progressOf: onRead && (() => onRead) };
+  return withSpool(openSpool, (spool) => new BackupContents({ ...backup, spool }, options).counts.databases);
 }
 
 function checkEncryption({ target, encryption, onWarning }: BackUpOptions, newest: RestorePoint | undefined): void {

@@ -1,93 +1,129 @@
+import { byteText, decodeTopology, partitionOfHash, viewOf, type WireTopology } from '@memdb/protocol';
+import { EPOCH_META } from '../cluster/epochs/epoch-roles.js';
+import { RecordKind, recordCounter } from '../model/record.js';
+import { decodePlacement, PLACEMENT_META } from '../storage/index/placement.js';
 import type { DescribedRecord } from '../storage/recovery/log-inspect.js';
-import { dumpSegment } from '../storage/recovery/log-inspect.js';
 import { CliError, ExitCode } from '../terminal/cli-error.js';
-import type { BackupManifest, BackupSegment } from './backup-manifest.js';
 import { BackupPages } from './backup-pages.js';
 import { DroppedPartitions } from './dropped-partitions.js';
+import type { LocalBackup, LocalSegment } from './local-backup.js';
+import { LogDamage } from './log-damage.js';
 import { LogPurges } from './log-purges.js';
 import { highestCounterOf } from './raise-stamps.js';
-import type { SegmentFiles } from './segment-files.js';
-import { readSegment } from './verify-backup.js';
-
-/** A backup whose segments can be read at random. */
-export interface LocalBackup {
-  readonly disk: SegmentFiles;
-  /** Where the backup is, as the user typed it, for messages. */
-  readonly directory: string;
-  readonly manifest: BackupManifest;
-}
+import { SegmentRecords } from './segment-records.js';
+import { readFile } from './verify-backup.js';
 
 /** A segment file of a backup, with the number of its log and the state from that log's meta records. */
-export interface LogFile {
-  readonly segment: BackupSegment;
+interface LogFile {
+  readonly segment: LocalSegment;
   readonly log: number;
+  readonly isOfDamagedLog: boolean;
   readonly dropped: DroppedPartitions;
   readonly purges: LogPurges;
+  records: number;
 }
 
-/** Called after each file of a pass over all of them. */
+/** Called again and again during a pass over all logs. */
 export type ReadProgress = (doneBytes: number, allBytes: number) => void;
 
-/** The logs of a backup, with what a restore must know before its first write. */
+/** The logs of a backup, with what their meta records and pages say. */
 export class BackupLogs {
   readonly files: readonly LogFile[];
+  readonly bytes: number;
   readonly pages: BackupPages;
+  /** Undefined if all logs are whole. */
+  readonly damage: LogDamage | undefined;
+  /** The epoch of the backup, or else the last one before it that a log has. */
+  topology: WireTopology | undefined;
+  hashSeed = 0;
   highestCounter = 0;
-  /** The lengths of the longest key and value of a record. */
-  keyBytes = 0;
-  valueBytes = 0;
-  hasCounters = false;
+  /** The length of the longest page or root. */
+  pageBytes = 0;
+  #partitions = 1;
   readonly #backup: LocalBackup;
-  readonly #onRead: ReadProgress | undefined;
 
-  /** Reads and verifies every file. Throws `CliError` if one is damaged. */
-  constructor(backup: LocalBackup, onRead?: ReadProgress) {
+  /** Reads one log after the other. `visit` gets the records of keys and counters, with the index of their file. */
+  constructor(backup: LocalBackup, visit: (record: SegmentRecords, file: number) => void, onRead?: ReadProgress) {
     this.#backup = backup;
-    this.#onRead = onRead;
     this.pages = new BackupPages(backup.disk);
     const serialWatermarks = new Map<number, number>();
     this.files = backup.manifest.nodes.flatMap(({ segments }, log) => {
       const [dropped, purges] = [new DroppedPartitions(), new LogPurges(serialWatermarks)];
-      return segments.map((segment): LogFile => ({ segment, log, dropped, purges }));
+      const isOfDamagedLog = segments.some(({ damage }) => damage !== undefined);
+      return segments.map((segment): LogFile => ({ segment, log, isOfDamagedLog, dropped, purges, records: 0 }));
     });
-    this.eachRecord((record, { segment, log, dropped, purges }) => {
-      this.highestCounter = Math.max(this.highestCounter, highestCounterOf(record));
-      this.keyBytes = Math.max(this.keyBytes, record.key.length);
-      this.valueBytes = Math.max(this.valueBytes, record.value.length);
-      this.hasCounters ||= record.kind === 'counterEntry' || record.kind === 'register';
-      if (record.kind === 'page') this.pages.add(log, segment, record);
-      else if (record.kind === 'meta') {
-        dropped.applyMetaRecord(record);
-        purges.applyMetaRecord(record);
-      }
-    });
-  }
-
-  /** Visits all records, one log after the other. `index` is that of the file in `files`. */
-  eachRecord(visit: (record: DescribedRecord, file: LogFile, index: number) => void): void {
-    const allBytes = this.files.reduce((sum, { segment }) => sum + segment.bytes, 0);
-    let doneBytes = 0;
+    this.bytes = this.files.reduce((sum, { segment }) => sum + segment.bytes, 0);
+    let [doneBytes, lsn] = [0, 0];
     for (const [index, file] of this.files.entries()) {
-      let end = 0;
-      for (const record of dumpSegment(this.read(index))) {
-        visit(record, file, index);
-        end = record.offset + record.bytes;
-      }
+      const record = this.open(index, file.log === this.files[index - 1]?.log ? lsn : 0);
+      while (record.next()) if (this.#note(record, file)) visit(record, index);
       // The file has its checksum, so the record is as its node wrote it.
-      if (end < file.segment.bytes) {
-        const message = `${this.#backup.directory}/${file.segment.file} has a record at offset ${end} that this version of memdb cannot read; use that of the cluster`;
+      if (file.segment.damage === undefined && record.end < file.segment.bytes) {
+        const message = `${backup.directory}/${file.segment.file} has a record at offset ${record.end} that this version of memdb cannot read; use that of the cluster`;
         throw new CliError('unsupported-format', ExitCode.failed, message);
       }
+      file.records = record.ordinal + 1;
+      if (file.records > 0) lsn = record.lsn;
       doneBytes += file.segment.bytes;
-      this.#onRead?.(doneBytes, allBytes);
+      onRead?.(doneBytes, this.bytes);
     }
+    if (this.files.some(({ isOfDamagedLog }) => isOfDamagedLog)) this.damage = new LogDamage(backup, this.topology);
   }
 
-  read(index: number): Uint8Array {
-    const { disk, directory } = this.#backup;
-    const content = readSegment(disk, this.files[index].segment);
-    if (content instanceof Uint8Array) return content;
-    const message = `${directory}/${content.file} is damaged at offset ${content.offset}: ${content.reason}. Nothing of it is restored; use another backup`;
-    throw new CliError('backup-damaged', ExitCode.failed, message);
+  open(file: number, earlierLsn = 0): SegmentRecords {
+    const { file: path, bytes, generation, damage } = this.files[file].segment;
+    const { disk } = this.#backup;
+    const content = damage === undefined ? disk.read(path) : readFile(disk, path);
+    return new SegmentRecords(
+      typeof content === 'string' ? new Uint8Array(0) : content.subarray(0, bytes),
+      generation,
+      damage !== undefined,
+      earlierLsn,
+    );
+  }
+
+  partitionOf(hash: number): number {
+    return partitionOfHash(hash, this.#partitions);
+  }
+
+  /**
+   * Whether a restore ignores what a file has of a partition. The hole in a damaged log may have held a deletion that the
+   * other nodes have purged, so the rest of that log would revive the key. Hot path.
+   */
+  isLeftOut(file: number, partition: number): boolean {
+    return this.files[file].isOfDamagedLog && this.damage?.isAtRisk(partition) === false;
+  }
+
+  /** Returns whether the record is one of a key or a counter. Hot path. */
+  #note(record: SegmentRecords, file: LogFile): boolean {
+    const { kind } = record;
+    if (kind === RecordKind.batchHeader) return false;
+    if (kind === RecordKind.counterEntry || kind === RecordKind.register) return true;
+    if (kind === RecordKind.value || kind === RecordKind.tombstone) {
+      this.highestCounter = Math.max(this.highestCounter, recordCounter(record.view, record.offset));
+      return true;
+    }
+    const described = record.describe();
+    this.highestCounter = Math.max(this.highestCounter, highestCounterOf(described));
+    if (kind === RecordKind.page || described.serial?.hasRoot)
+      this.pageBytes = Math.max(this.pageBytes, described.value.length);
+    if (kind === RecordKind.page) this.pages.add(file.log, file.segment, described);
+    if (kind === RecordKind.meta) this.#noteMeta(described, file);
+    return kind === RecordKind.serial;
+  }
+
+  #noteMeta(record: DescribedRecord, { dropped, purges }: LogFile): void {
+    dropped.applyMetaRecord(record);
+    purges.applyMetaRecord(record);
+    const [name, value] = [byteText(record.key), record.value.slice()];
+    const topology = name === EPOCH_META ? decodeTopology(value, viewOf(value), 0, value.length) : undefined;
+    const placement = name === PLACEMENT_META ? decodePlacement(value) : topology;
+    if (placement !== undefined) [this.hashSeed, this.#partitions] = [placement.hashSeed, placement.partitions];
+    if (
+      topology !== undefined &&
+      topology.epoch <= this.#backup.manifest.epoch &&
+      topology.epoch > (this.topology?.epoch ?? 0)
+    )
+      this.topology = topology;
   }
 }

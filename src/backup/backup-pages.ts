@@ -5,14 +5,16 @@ import { lengthOf, paddedRecordBytes, RECORD_HEADER_BYTES, recordKindLength } fr
 import { PageTable } from '../storage/index/page-table.js';
 import { isValidRecordAt } from '../storage/log/verify-record.js';
 import type { DescribedRecord } from '../storage/recovery/log-inspect.js';
-import { CliError, ExitCode } from '../terminal/cli-error.js';
 import type { BackupSegment } from './backup-manifest.js';
 import type { SegmentFiles } from './segment-files.js';
+import { changedFileError } from './verify-backup.js';
+
+type PageSegment = Pick<BackupSegment, 'file' | 'generation'>;
 
 /** Finds the pages of collections in the files of a backup. Only their places are kept in memory. */
 export class BackupPages {
   readonly #disk: SegmentFiles;
-  readonly #segments: BackupSegment[] = [];
+  readonly #segments: PageSegment[] = [];
   /** By the number of the log. A page's `location` is 1 + the index of its segment, and its `state` is its offset. */
   readonly #tables: Map<number, PageTable> = new Map();
 
@@ -21,7 +23,7 @@ export class BackupPages {
   }
 
   /** Notes where the record of a page lies. */
-  add(log: number, segment: BackupSegment, { key, offset }: DescribedRecord): void {
+  add(log: number, segment: PageSegment, { key, offset }: DescribedRecord): void {
     const table = this.#tables.get(log) ?? new PageTable();
     this.#tables.set(log, table);
     const name = viewOf(key);
@@ -46,7 +48,7 @@ export class BackupPages {
     };
   }
 
-  #readBody({ file: path, generation }: BackupSegment, offset: number): string {
+  #readBody({ file: path, generation }: PageSegment, offset: number): string {
     const file = this.#disk.open(path, true);
     try {
       const header = Buffer.alloc(RECORD_HEADER_BYTES);
@@ -59,7 +61,6 @@ export class BackupPages {
     } finally {
       file.close();
     }
-    const message = `${path} of the backup has changed at offset ${offset} since it was verified; let no backup write there during a restore`;
-    throw new CliError('backup-damaged', ExitCode.failed, message);
+    throw changedFileError(path, offset);
   }
 }

@@ -1,98 +1,81 @@
-import { compareStamps, keyHash, viewOf } from '@memdb/protocol';
-import { ENTRY_ID_BYTES } from '../model/record.js';
-import type { DescribedRecord } from '../storage/recovery/log-inspect.js';
-import { latin1 } from '../terminal/value-text.js';
-import { HASH_RANGE_END } from './newest-index.js';
+import { byteText, compareStamps, keyHash, Namespace, textBytes, viewOf, type WireStamp } from '@memdb/protocol';
+import { ENTRY_ID_BYTES, nameHash, RecordKind } from '../model/record.js';
+import { type DescribedRecord, describeRecord } from '../storage/recovery/log-inspect.js';
+import type { BackupLogs } from './backup-logs.js';
+import type { HashGroups } from './hash-groups.js';
 import type { RestorePart } from './restore-part.js';
+import type { SegmentRecords } from './segment-records.js';
 
-/** One summand of a counter's value: the newest state of one counter entry, or of the counter's Paxos register. */
-interface CounterSummand {
-  counter: number;
-  node: number;
-  amount: bigint;
+export interface CounterValue {
+  readonly name: Uint8Array;
+  readonly value: bigint;
 }
 
-/** Estimated bytes of memory for one summand of a counter: its name as text twice, the object, and its map entry. */
-const SUMMAND_MEMORY_BYTES = 200;
-/** The reserved entry id under which a counter's Paxos register is stored among the counter's other summands. */
-const REGISTER_ENTRY_ID = '';
+/** One summand of a counter's value: a state of one counter entry, or of the counter's Paxos register. */
+interface Summand extends WireStamp {
+  readonly amount: bigint;
+}
 
-/**
- * Adds up the counters of a backup from the newest state of each entry and register on any node. Like `NewestIndex`, it
- * covers a range of name hashes that shrinks when memory runs out.
- */
+/** Each record is kept whole, behind the index of its file. */
+const FILE_INDEX_BYTES = 4;
+
+/** Adds up the counters of a backup from the newest state of each entry and register on any node. */
 export class CounterTotals {
-  readonly low: number;
-  /** Exclusive upper end of the hash range of this pass. Counters with higher name hashes are left to a later pass. */
-  high: number = HASH_RANGE_END;
-  readonly #bytesMax: number;
-  readonly #chosen: Pick<RestorePart, 'hasCounter'>;
-  /** The summands of each counter, keyed by counter name (as Latin-1 text) and then by entry id. */
-  readonly #parts: Map<string, Map<string, CounterSummand>> = new Map();
-  #bytes = 0;
+  readonly #records: HashGroups;
+  readonly #part: RestorePart;
 
-  constructor(low: number, bytesMax: number, chosen: Pick<RestorePart, 'hasCounter'>) {
-    this.#chosen = chosen;
-    this.low = low;
-    this.#bytesMax = bytesMax;
+  constructor(records: HashGroups, part: RestorePart) {
+    this.#records = records;
+    this.#part = part;
   }
 
-  /** Includes a log record in the totals if it is a counter entry or a counter's Paxos register; ignores all others. */
-  add({ kind, key, value, counter, node, serial }: DescribedRecord): void {
-    if (kind === 'counterEntry') {
-      const name = key.subarray(0, key.length - ENTRY_ID_BYTES);
-      const view = viewOf(value);
-      const amount = view.getBigUint64(0, true) - view.getBigUint64(8, true);
-      this.#recordSummand(name, latin1(key.subarray(name.length)), counter, node, amount);
-    } else if (kind === 'register' && serial?.hasValue === true) {
-      const { accepted } = serial;
-      if (accepted.counter === 0) return;
-      this.#recordSummand(key, REGISTER_ENTRY_ID, accepted.counter, accepted.node, viewOf(value).getBigInt64(0, true));
-    }
+  /** Adds a counter entry or a register. */
+  add({ bytes, view, kind, offset, end, keyStart, keyLength }: SegmentRecords, file: number): void {
+    const nameLength = keyLength - (kind === RecordKind.counterEntry ? ENTRY_ID_BYTES : 0);
+    if (!this.#part.hasCounter(bytes.subarray(keyStart, keyStart + nameLength))) return;
+    const at = this.#records.reserve(keyHash(bytes, view, keyStart, nameLength, 0), FILE_INDEX_BYTES + end - offset);
+    this.#records.view.setUint32(at, file);
+    this.#records.copy(view, offset, end - offset, at + FILE_INDEX_BYTES);
   }
 
   /** Yields every counter whose value is not 0. */
-  *values(): Generator<{ readonly name: Uint8Array; readonly value: bigint }> {
-    for (const [name, parts] of this.#parts) {
-      let value = 0n;
-      for (const { amount } of parts.values()) value += amount;
-      if (value !== 0n) yield { name: latin1Bytes(name), value };
-    }
-  }
-
-  #recordSummand(bytes: Uint8Array, id: string, counter: number, node: number, amount: bigint): void {
-    const hash = hashOf(bytes);
-    if (hash < this.low || hash >= this.high || !this.#chosen.hasCounter(bytes)) return;
-    const name = latin1(bytes);
-    let parts = this.#parts.get(name);
-    if (parts === undefined) {
-      parts = new Map();
-      this.#parts.set(name, parts);
-    }
-    const known = parts.get(id);
-    if (known === undefined) {
-      parts.set(id, { counter, node, amount });
-      this.#bytes += SUMMAND_MEMORY_BYTES + name.length;
-    } else if (compareStamps(counter, node, known.counter, known.node) > 0) {
-      Object.assign(known, { counter, node, amount });
-    }
-    while (this.#bytes > this.#bytesMax && this.high - this.low > 1) this.#halveHashRange();
-  }
-
-  #halveHashRange(): void {
-    this.high = this.low + Math.ceil((this.high - this.low) / 2);
-    for (const [name, parts] of this.#parts) {
-      if (hashOf(latin1Bytes(name)) < this.high) continue;
-      this.#parts.delete(name);
-      this.#bytes -= parts.size * (SUMMAND_MEMORY_BYTES + name.length);
+  *values(logs: BackupLogs): Generator<CounterValue, void> {
+    for (const chunks of this.#records.groups()) {
+      const counters = new Map<string, Map<string, Summand>>();
+      for (const chunk of chunks) addSummands(chunk, logs, counters);
+      for (const [name, summands] of counters) {
+        let value = 0n;
+        for (const { amount } of summands.values()) value += amount;
+        if (value !== 0n) yield { name: textBytes(name), value };
+      }
     }
   }
 }
 
-function hashOf(name: Uint8Array): number {
-  return keyHash(name, viewOf(name), 0, name.length, 0);
+/** Keeps the newest summands in `counters`, by the counter's name and the entry's id. The id of a register is empty. */
+function addSummands(chunk: Uint8Array, logs: BackupLogs, counters: Map<string, Map<string, Summand>>): void {
+  const view = viewOf(chunk);
+  for (let at = 0; at < chunk.length; ) {
+    const [file, record] = [view.getUint32(at), describeRecord(chunk, view, at + FILE_INDEX_BYTES, 0)];
+    at += FILE_INDEX_BYTES + record.bytes;
+    const name = record.kind === 'register' ? record.key : record.key.subarray(0, -ENTRY_ID_BYTES);
+    const summand = summandOf(record);
+    const partition = logs.partitionOf(nameHash(Namespace.counter, name, logs.hashSeed));
+    if (summand === undefined || logs.isLeftOut(file, partition)) continue;
+    const [text, id] = [byteText(name), byteText(record.key.subarray(name.length))];
+    const summands = counters.get(text) ?? new Map<string, Summand>();
+    counters.set(text, summands);
+    const known = summands.get(id);
+    if (known === undefined || compareStamps(summand.counter, summand.node, known.counter, known.node) > 0)
+      summands.set(id, summand);
+  }
 }
 
-function latin1Bytes(name: string): Uint8Array {
-  return Uint8Array.from(Buffer.from(name, 'latin1'));
+/** Undefined for a register that has accepted no value. */
+function summandOf({ value, counter, node, serial }: DescribedRecord): Summand | undefined {
+  const view = viewOf(value);
+  if (serial === undefined) return { counter, node, amount: view.getBigUint64(0, true) - view.getBigUint64(8, true) };
+  return serial.hasValue && serial.accepted.counter !== 0
+    ? { ...serial.accepted, amount: view.getBigInt64(0, true) }
+    : undefined;
 }

@@ -1,6 +1,4 @@
-import { keyHash, partitionOfHash, viewOf } from '@memdb/protocol';
 import { decodeDroppedLsn, partitionOfDropMeta } from '../storage/index/partition-drop.js';
-import { decodePlacement, PLACEMENT_META, type Placement } from '../storage/index/placement.js';
 import type { DescribedRecord } from '../storage/recovery/log-inspect.js';
 
 /**
@@ -9,7 +7,6 @@ import type { DescribedRecord } from '../storage/recovery/log-inspect.js';
  * does in recovery.
  */
 export class DroppedPartitions {
-  #placement: Placement | undefined;
   /** For each dropped partition, the LSN up to which its records are ignored. */
   readonly #lsns: Map<number, number> = new Map();
 
@@ -17,17 +14,13 @@ export class DroppedPartitions {
   applyMetaRecord({ key, value }: DescribedRecord): void {
     const name = Buffer.from(key).toString();
     const partition = partitionOfDropMeta(name);
-    if (name === PLACEMENT_META) this.#placement = decodePlacement(value);
-    else if (partition !== undefined) {
+    if (partition !== undefined) {
       this.#lsns.set(partition, Math.max(decodeDroppedLsn(value), this.#lsns.get(partition) ?? 0));
     }
   }
 
   /** Whether a record must be ignored, because its node dropped the key's partition after logging it. */
-  isRecordDropped({ key, lsn }: DescribedRecord): boolean {
-    if (this.#placement === undefined || this.#lsns.size === 0) return false;
-    const { partitions, hashSeed } = this.#placement;
-    const hash = keyHash(key, viewOf(key), 0, key.length, hashSeed);
-    return lsn <= (this.#lsns.get(partitionOfHash(hash, partitions)) ?? 0);
+  isRecordDropped(partition: number, lsn: number): boolean {
+    return lsn <= (this.#lsns.get(partition) ?? 0);
   }
 }

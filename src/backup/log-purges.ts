@@ -1,5 +1,3 @@
-import { keyHash, partitionOfHash, viewOf } from '@memdb/protocol';
-import { decodePlacement, PLACEMENT_META, type Placement } from '../storage/index/placement.js';
 import { decodeWatermark, partitionOfWatermarkMeta, SERIAL_PURGES_META } from '../storage/index/watermarks.js';
 import type { DescribedRecord } from '../storage/recovery/log-inspect.js';
 
@@ -7,7 +5,6 @@ import type { DescribedRecord } from '../storage/recovery/log-inspect.js';
 export class LogPurges {
   /** The LSN after which the log's node may have purged deleted serial (Paxos) keys; infinite if it never did. */
   fromLsn: number = Number.POSITIVE_INFINITY;
-  #placement: Placement | undefined;
   readonly #watermarks: Map<number, number>;
 
   /**
@@ -22,8 +19,7 @@ export class LogPurges {
   applyMetaRecord({ key, value, lsn }: DescribedRecord): void {
     const name = Buffer.from(key).toString();
     const partition = partitionOfWatermarkMeta(name);
-    if (name === PLACEMENT_META) this.#placement = decodePlacement(value);
-    else if (name === SERIAL_PURGES_META) this.fromLsn = Math.min(this.fromLsn, lsn);
+    if (name === SERIAL_PURGES_META) this.fromLsn = Math.min(this.fromLsn, lsn);
     else if (partition !== undefined) {
       const { serial } = decodeWatermark(value);
       if (serial !== undefined)
@@ -32,12 +28,10 @@ export class LogPurges {
   }
 
   /**
-   * The purge watermark of the key's partition: the Lamport counter below which some node has purged deleted serial
+   * The purge watermark of a partition: the Lamport counter below which some node has purged deleted serial
    * (Paxos) keys; 0 if none has.
    */
-  purgeWatermarkOf(key: Uint8Array): number {
-    if (this.#placement === undefined) return 0;
-    const { partitions, hashSeed } = this.#placement;
-    return this.#watermarks.get(partitionOfHash(keyHash(key, viewOf(key), 0, key.length, hashSeed), partitions)) ?? 0;
+  purgeWatermarkOf(partition: number): number {
+    return this.#watermarks.get(partition) ?? 0;
   }
 }

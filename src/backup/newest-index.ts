@@ -1,177 +1,139 @@
-import { keyHash, SerialContent, viewOf } from '@memdb/protocol';
-import { sameBytes } from '../model/same-bytes.js';
-import {
-  type BackupVersion,
-  beatsVersionInOtherLog,
-  replacesVersionInSameLog,
-  VERSION_BYTES,
-  VersionList,
-} from './backup-version.js';
+import { keyHash, NO_BALLOT, SerialContent, viewOf, type WireStamp } from '@memdb/protocol';
+import { latin1Of } from '../model/page.js';
+import { paddedRecordBytes, RecordKind, recordCounter, recordNode } from '../model/record.js';
+import type { BackupLogs, ReadProgress } from './backup-logs.js';
+import { type BackupVersion, beatsVersionInOtherLog, replacesVersionInSameLog } from './backup-version.js';
+import type { HashGroups } from './hash-groups.js';
+import type { SegmentRecords } from './segment-records.js';
 
-/** Where the newest version of a key is stored. */
-export type NewestEntry = Pick<BackupVersion, 'file' | 'offset'>;
+/** The offsets in an entry. Only that of a serial state has the last three. The key follows, padded to whole words. */
+const AT = {
+  file: 0,
+  ordinal: 4,
+  lsn: 8,
+  stamp: 16,
+  keyLength: 26,
+  hasValue: 28,
+  isSerial: 29,
+  hasBase: 30,
+  accepted: 32,
+  baseStamp: 42,
+  baseContent: 52,
+} as const;
+const PLAIN_BYTES = 32;
+const SERIAL_BYTES = 56;
 
-const INITIAL_SLOTS = 1024;
-const LOAD_FACTOR_MAX = 0.7;
-/** Bytes per entry without its key: slot 4 / 0.7, key position 10, hash 4, log 2, and two versions. */
-const ENTRY_BYTES: number = 22 + 2 * VERSION_BYTES;
-export const HASH_RANGE_END: number = 2 ** 32;
+/** The newest version of a key in the last log that had it, and in all logs before that one. */
+interface Candidates {
+  inLog: BackupVersion;
+  before: BackupVersion | undefined;
+}
 
-/**
- * Finds the newest version of each key whose hash lies in a range: first in each log, then among the logs. The range
- * shrinks when memory runs out, and the rest is left to another pass. Whole keys are stored, so hash collisions do no
- * harm.
- */
+/** Finds the newest version of each key: first in each log, then among the logs. */
 export class NewestIndex {
-  readonly low: number;
-  /** Exclusive upper end of the hash range of this pass. Keys with higher hashes are left to a later pass. */
-  high: number = HASH_RANGE_END;
-  readonly #bytesMax: number;
-  #entries: VersionHashTable = new VersionHashTable();
+  readonly #entries: HashGroups;
 
-  constructor(low: number, bytesMax: number) {
-    this.low = low;
-    this.#bytesMax = bytesMax;
+  constructor(entries: HashGroups) {
+    this.#entries = entries;
   }
 
-  get count(): number {
-    return this.#entries.count;
+  /** Adds a value, tombstone or serial state. Logs must be added one after another, each in log order. Hot path. */
+  add(record: SegmentRecords, file: number): void {
+    const { keyStart, keyLength, kind, offset } = record;
+    const entries = this.#entries;
+    const headBytes = kind === RecordKind.serial ? SERIAL_BYTES : PLAIN_BYTES;
+    const hash = keyHash(record.bytes, record.view, keyStart, keyLength, 0);
+    const at = entries.reserve(hash, headBytes + paddedRecordBytes(keyLength));
+    const { view } = entries;
+    entries.copy(record.view, keyStart, keyLength, at + headBytes);
+    view.setUint32(at + AT.file, file);
+    view.setUint32(at + AT.ordinal, record.ordinal);
+    view.setFloat64(at + AT.lsn, record.lsn);
+    view.setUint16(at + AT.keyLength, keyLength);
+    const state = kind === RecordKind.serial ? record.describe() : undefined;
+    const serial = state?.serial;
+    view.setUint8(at + AT.isSerial, serial === undefined ? 0 : 1);
+    view.setUint8(at + AT.hasValue, (serial?.hasValue ?? kind === RecordKind.value) ? 1 : 0);
+    view.setUint8(at + AT.hasBase, serial?.base === undefined ? 0 : 1);
+    writeStamp(
+      view,
+      at + AT.stamp,
+      state ?? { counter: recordCounter(record.view, offset), node: recordNode(record.view, offset) },
+    );
+    if (serial !== undefined) writeStamp(view, at + AT.accepted, serial.accepted);
+    if (serial?.base === undefined) return;
+    writeStamp(view, at + AT.baseStamp, serial.base.stamp);
+    view.setUint8(at + AT.baseContent, serial.base.content);
   }
 
-  /** Adds a version from the log with the number `log`. Logs must be added one after another, each in log order. */
-  add(key: Uint8Array, log: number, version: BackupVersion): void {
-    const hash = keyHash(key, viewOf(key), 0, key.length, 0);
-    if (hash < this.low || hash >= this.high) return;
-    this.#entries.put(hash, key, log, version);
-    while (this.#entries.bytes > this.#bytesMax && this.high - this.low > 1) this.#halveHashRange();
-  }
-
-  /** The locations of the newest versions of all keys that are not deleted, sorted by file and offset. */
-  values(): NewestEntry[] {
-    return this.#entries.values();
-  }
-
-  #halveHashRange(): void {
-    this.high = this.low + Math.ceil((this.high - this.low) / 2);
-    this.#entries = this.#entries.copyWithHashesBelow(this.high);
+  /** Visits the newest version of each key. All of `logs` must have been read, since ranks depend on its meta records. */
+  eachNewest(logs: BackupLogs, visit: (version: BackupVersion) => void, onProgress?: ReadProgress): void {
+    const groups = this.#entries.groups();
+    for (const [done, chunks] of groups.entries()) {
+      const keys = new Map<string, Candidates>();
+      for (const chunk of chunks) rankChunk(chunk, logs, keys);
+      for (const candidates of keys.values()) visit(newestOf(candidates));
+      onProgress?.(Math.round((logs.bytes * (done + 1)) / groups.length), logs.bytes);
+    }
   }
 }
 
-/** A hash table of the newest versions. It keeps one typed array per field, which is smaller than objects. */
-class VersionHashTable {
-  count = 0;
-  #slots: Int32Array = new Int32Array(INITIAL_SLOTS).fill(-1);
-  #hashes: Uint32Array = new Uint32Array(INITIAL_SLOTS);
-  /**
-   * For each entry, the number of the last log that contained its key. The next two fields hold the key's newest
-   * version in that log so far, and its newest version in all earlier logs.
-   */
-  #logs: Uint16Array = new Uint16Array(INITIAL_SLOTS);
-  readonly #inLog: VersionList = new VersionList();
-  readonly #before: VersionList = new VersionList();
-  #keyStarts: Float64Array = new Float64Array(INITIAL_SLOTS);
-  #keyLengths: Uint16Array = new Uint16Array(INITIAL_SLOTS);
-  #keys: Uint8Array = new Uint8Array(INITIAL_SLOTS * 16);
-  #keysView: DataView = viewOf(this.#keys);
-  #keyBytes = 0;
-
-  get bytes(): number {
-    return this.count * ENTRY_BYTES + this.#keyBytes;
-  }
-
-  put(hash: number, key: Uint8Array, log: number, version: BackupVersion): void {
-    const slot = this.#findSlot(hash, key);
-    let entry = this.#slots[slot];
-    if (entry === -1) {
-      entry = this.#appendEntry(hash, key);
-      this.#slots[slot] = entry;
-      if (this.count > this.#slots.length * LOAD_FACTOR_MAX) this.#rehash();
-    } else if (this.#logs[entry] !== log) this.#before.set(entry, this.#newestVersionOf(entry));
-    else if (!replacesVersionInSameLog(version, this.#inLog.at(entry))) return;
-    this.#logs[entry] = log;
-    this.#inLog.set(entry, version);
-  }
-
-  #newestVersionOf(entry: number): BackupVersion {
-    const last = this.#inLog.at(entry);
-    if (!this.#before.has(entry)) return last;
-    const before = this.#before.at(entry);
-    return beatsVersionInOtherLog(last, before) ? last : before;
-  }
-
-  values(): NewestEntry[] {
-    const found: NewestEntry[] = [];
-    for (let entry = 0; entry < this.count; entry++) {
-      const { content, file, offset } = this.#newestVersionOf(entry);
-      if (content === SerialContent.value) found.push({ file, offset });
-    }
-    return found.sort((left, right) => left.file - right.file || left.offset - right.offset);
-  }
-
-  copyWithHashesBelow(high: number): VersionHashTable {
-    const rest = new VersionHashTable();
-    for (let entry = 0; entry < this.count; entry++) {
-      const hash = this.#hashes[entry];
-      if (hash >= high) continue;
-      const start = this.#keyStarts[entry];
-      const key = this.#keys.subarray(start, start + this.#keyLengths[entry]);
-      if (this.#before.has(entry)) rest.#before.set(rest.count, this.#before.at(entry));
-      rest.put(hash, key, this.#logs[entry], this.#inLog.at(entry));
-    }
-    return rest;
-  }
-
-  /** Returns the hash table slot that holds the key, or the empty slot where it would be inserted. */
-  #findSlot(hash: number, key: Uint8Array): number {
-    const slots = this.#slots;
-    const view = viewOf(key);
-    let slot = hash & (slots.length - 1);
-    for (; slots[slot] !== -1; slot = (slot + 1) & (slots.length - 1)) {
-      const entry = slots[slot];
-      if (this.#hashes[entry] !== hash || this.#keyLengths[entry] !== key.length) continue;
-      if (sameBytes(this.#keysView, this.#keyStarts[entry], view, 0, key.length)) break;
-    }
-    return slot;
-  }
-
-  #appendEntry(hash: number, key: Uint8Array): number {
-    const entry = this.count++;
-    if (entry === this.#hashes.length) this.#growFieldArrays();
-    if (this.#keyBytes + key.length > this.#keys.length) {
-      this.#keys = growArray(this.#keys, Math.max(this.#keys.length * 2, this.#keyBytes + key.length));
-      this.#keysView = viewOf(this.#keys);
-    }
-    this.#keys.set(key, this.#keyBytes);
-    this.#hashes[entry] = hash;
-    this.#keyStarts[entry] = this.#keyBytes;
-    this.#keyLengths[entry] = key.length;
-    this.#keyBytes += key.length;
-    return entry;
-  }
-
-  #growFieldArrays(): void {
-    const length = this.#hashes.length * 2;
-    this.#hashes = growArray(this.#hashes, length);
-    this.#logs = growArray(this.#logs, length);
-    this.#keyStarts = growArray(this.#keyStarts, length);
-    this.#keyLengths = growArray(this.#keyLengths, length);
-  }
-
-  #rehash(): void {
-    const slots = new Int32Array(this.#slots.length * 2).fill(-1);
-    for (let entry = 0; entry < this.count; entry++) {
-      let slot = this.#hashes[entry] & (slots.length - 1);
-      while (slots[slot] !== -1) slot = (slot + 1) & (slots.length - 1);
-      slots[slot] = entry;
-    }
-    this.#slots = slots;
+/** Hot path. */
+function rankChunk(chunk: Uint8Array, logs: BackupLogs, keys: Map<string, Candidates>): void {
+  const view = viewOf(chunk);
+  const text = latin1Of(chunk, 0, chunk.length);
+  for (let at = 0; at < chunk.length; ) {
+    const start = at + (view.getUint8(at + AT.isSerial) === 1 ? SERIAL_BYTES : PLAIN_BYTES);
+    const length = view.getUint16(at + AT.keyLength);
+    const version = versionAt(view, at, logs, logs.partitionOf(keyHash(chunk, view, start, length, logs.hashSeed)));
+    at = start + paddedRecordBytes(length);
+    if (version === undefined) continue;
+    const key = text.slice(start, start + length);
+    const known = keys.get(key);
+    if (known === undefined) keys.set(key, { inLog: version, before: undefined });
+    else if (logs.files[known.inLog.file].log !== logs.files[version.file].log) {
+      known.before = newestOf(known);
+      known.inLog = version;
+    } else if (replacesVersionInSameLog(version, known.inLog)) known.inLog = version;
   }
 }
 
-type NumberArray = Uint8Array | Uint16Array | Uint32Array | Float64Array;
+function newestOf({ inLog, before }: Candidates): BackupVersion {
+  return before === undefined || beatsVersionInOtherLog(inLog, before) ? inLog : before;
+}
 
-function growArray<List extends NumberArray>(list: List, length: number): List {
-  const copy = new (list.constructor as new (length: number) => List)(length);
-  copy.set(list as never);
-  return copy;
+/** Undefined for a version that a restore ignores. */
+function versionAt(view: DataView, at: number, logs: BackupLogs, partition: number): BackupVersion | undefined {
+  const file = view.getUint32(at + AT.file);
+  const lsn = view.getFloat64(at + AT.lsn);
+  const { dropped, purges } = logs.files[file];
+  if (logs.isLeftOut(file, partition) || dropped.isRecordDropped(partition, lsn)) return undefined;
+  const isSerial = view.getUint8(at + AT.isSerial) === 1;
+  const stamp = readStamp(view, at + AT.stamp);
+  const accepted = isSerial ? { ...readStamp(view, at + AT.accepted), generation: 0 } : NO_BALLOT;
+  const base =
+    view.getUint8(at + AT.hasBase) === 1
+      ? { stamp: readStamp(view, at + AT.baseStamp), content: view.getUint8(at + AT.baseContent) }
+      : undefined;
+  return {
+    accepted,
+    stamp: base?.stamp ?? stamp,
+    content: view.getUint8(at + AT.hasValue) === 1 ? SerialContent.value : SerialContent.tombstone,
+    base,
+    file,
+    ordinal: view.getUint32(at + AT.ordinal),
+    isSerial,
+    followsPurge: lsn > purges.fromLsn,
+    isBelowWatermark:
+      accepted.counter !== 0 && Math.max(accepted.counter, stamp.counter) < purges.purgeWatermarkOf(partition),
+  };
+}
+
+function writeStamp(view: DataView, at: number, { counter, node }: WireStamp): void {
+  view.setFloat64(at, counter);
+  view.setUint16(at + 8, node);
+}
+
+function readStamp(view: DataView, at: number): WireStamp {
+  return { counter: view.getFloat64(at), node: view.getUint16(at + 8) };
 }

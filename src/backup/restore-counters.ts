@@ -1,7 +1,8 @@
 import type { Client } from '@memdb/client';
 import { counterValue, setCounter } from '../migrate/target/set-counter.js';
 import { CliError, ExitCode } from '../terminal/cli-error.js';
-import type { CounterTotals } from './counter-totals.js';
+import { showValue } from '../terminal/value-text.js';
+import type { CounterValue } from './counter-totals.js';
 
 /** How many counters are restored concurrently. */
 const COUNTERS_IN_FLIGHT = 64;
@@ -9,11 +10,19 @@ const COUNTERS_IN_FLIGHT = 64;
 /** `refuse`: the cluster must be empty. `merge`: existing keys are kept. `overwrite`: the backup wins. */
 export type ExistingKeysPolicy = 'refuse' | 'merge' | 'overwrite';
 
-/** How many counters of a backup were found, written and left unchanged. */
+/** How many counters of a backup were written, and how many were left unchanged. */
 export interface CounterCounts {
-  counters: number;
-  countersWritten: number;
-  countersKept: number;
+  readonly countersWritten: number;
+  readonly countersKept: number;
+  /** How many of the kept ones have another value than in the backup. */
+  readonly countersDiffering: number;
+}
+
+interface CounterOptions {
+  readonly client: Client;
+  readonly existing: ExistingKeysPolicy;
+  readonly timeoutMs: number;
+  readonly onWarning: (text: string) => void;
 }
 
 /**
@@ -21,37 +30,36 @@ export interface CounterCounts {
  * or changed. Assumes that no other program changes the counters meanwhile.
  */
 export async function restoreCounters(
-  client: Client | undefined,
-  totals: CounterTotals,
-  existing: ExistingKeysPolicy,
-  timeoutMs: number,
-  into: CounterCounts,
-): Promise<void> {
-  await forEachCounter(totals, async (name, value) => {
-    into.counters++;
-    if (client === undefined) return;
-    if (existing === 'refuse' && (await counterValue(client, name, timeoutMs)) !== 0n) throwCounterExists(name);
-    const outcome = await setCounter(client, name, value, existing === 'merge', timeoutMs);
-    if (outcome === 'written') into.countersWritten++;
-    else into.countersKept++;
+  counters: Generator<CounterValue>,
+  { client, existing, timeoutMs, onWarning }: CounterOptions,
+): Promise<CounterCounts> {
+  const counts = { countersWritten: 0, countersKept: 0, countersDiffering: 0 };
+  await forEachCounter(counters, async (name, value) => {
+    const outcome = await setCounter(client, name, value, existing !== 'overwrite', timeoutMs);
+    if (outcome === 'kept' && existing === 'refuse') throwCounterExists(name);
+    counts[outcome === 'written' ? 'countersWritten' : 'countersKept']++;
+    const held = outcome === 'kept' ? await counterValue(client, name, timeoutMs) : value;
+    if (held === value) return;
+    counts.countersDiffering++;
+    onWarning(`the counter ${showValue(name)} stays at ${held}, and the backup has ${value}`);
   });
+  return counts;
 }
 
 /** Throws `CliError` when one of these counters has a value in the cluster. */
-export function requireNoCounters(client: Client, totals: CounterTotals, timeoutMs: number): Promise<void> {
-  return forEachCounter(totals, async (name) => {
+export function requireNoCounters(client: Client, counters: Generator<CounterValue>, timeoutMs: number): Promise<void> {
+  return forEachCounter(counters, async (name) => {
     if ((await counterValue(client, name, timeoutMs)) !== 0n) throwCounterExists(name);
   });
 }
 
 /** Calls `act` for every counter, `COUNTERS_IN_FLIGHT` at a time. */
 async function forEachCounter(
-  totals: CounterTotals,
+  counters: Generator<CounterValue>,
   act: (name: Uint8Array, value: bigint) => Promise<void>,
 ): Promise<void> {
-  const values = totals.values();
   const work = async (): Promise<void> => {
-    for (const { name, value } of values) await act(name, value);
+    for (const { name, value } of counters) await act(name, value);
   };
   await Promise.all(Array.from({ length: COUNTERS_IN_FLIGHT }, work));
 }

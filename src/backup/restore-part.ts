@@ -1,7 +1,7 @@
 import { byteText } from '@memdb/protocol';
 import type { KeyEntry } from '../migrate/entry.js';
 import { addressIn, placeOf } from '../migrate/key-address.js';
-import { isAtomicDatabase, PARTITIONED_DATABASES } from '../model/database-prefix.js';
+import { databaseOfBytes, isAtomicDatabase, PARTITIONED_DATABASES } from '../model/database-prefix.js';
 import { isLibrariesKey } from '../model/libraries-key.js';
 import { CliError, ExitCode } from '../terminal/cli-error.js';
 import { showValue } from '../terminal/value-text.js';
@@ -46,12 +46,16 @@ export class RestorePart {
     this.#prefixText = byteText(this.#prefixBytes);
   }
 
-  /** Whether a key of the log is in the part. The root of an atomic database is if some of its keys may be. */
-  hasStoredKey(key: Uint8Array): boolean {
+  /** Whether a key of the log is in the part. The root of an atomic database is if some of its keys may be. Hot path. */
+  hasStoredKey(bytes: Uint8Array, start: number, length: number): boolean {
     if (this.isWhole) return true;
-    if (isLibrariesKey(key)) return false;
-    const { database, name } = placeOf({ key });
-    return (this.database ?? database) === database && (isAtomicDatabase(database) || this.#begins(name));
+    const database = databaseOfBytes(bytes, start, length);
+    if ((this.database ?? database) !== database || isLibrariesKey(bytes, start, length)) return false;
+    return (
+      this.prefix === '' ||
+      isAtomicDatabase(database) ||
+      this.#begins(placeOf({ key: bytes.subarray(start, start + length) }).name)
+    );
   }
 
   /** For a name in an atomic database, with one character for each byte. */

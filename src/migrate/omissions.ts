@@ -23,6 +23,7 @@ export class Omissions {
   readonly #refusals: { place: string; reason: string }[] = [];
   readonly #otherTypes: Map<string, number> = new Map();
   readonly #omitted: Map<Feature, { count: number; places: string[] }> = new Map();
+  readonly #losses: string[] = [];
   refused = 0;
 
   /** `note` gets a line for each of the first ones. */
@@ -41,6 +42,11 @@ export class Omissions {
 
   onLibraryOmitted(code: string): void {
     this.#omit('libraries', 1, describeLibrary(code));
+  }
+
+  /** Notes that the cluster has not kept all that was stored. */
+  onLoss(clause: string): void {
+    this.#losses.push(clause);
   }
 
   onOtherType(type: string): void {
@@ -62,7 +68,7 @@ export class Omissions {
 
   /** Whether every key was stored. */
   hasAllKeys(skipsOtherTypes: boolean): boolean {
-    return this.refused === 0 && (this.#otherTypes.size === 0 || skipsOtherTypes);
+    return this.refused === 0 && this.#losses.length === 0 && (this.#otherTypes.size === 0 || skipsOtherTypes);
   }
 
   get document(): JsonObject {
@@ -71,7 +77,13 @@ export class Omissions {
       count,
     ]);
     const otherTypes = Object.fromEntries(this.#otherTypes);
-    return { refused: this.refused, refusals: this.#refusals, otherTypes, ...Object.fromEntries(counts) };
+    return {
+      refused: this.refused,
+      refusals: this.#refusals,
+      otherTypes,
+      ...(this.#losses.length > 0 && { losses: this.#losses }),
+      ...Object.fromEntries(counts),
+    };
   }
 
   /** The clauses of a summary. */
@@ -84,6 +96,7 @@ export class Omissions {
         ([omission, { count }]) =>
           `${countWithNoun(count, ...NOUNS[omission])} left out, since ${whyLacking(omission)}`,
       ),
+      ...this.#losses,
     ];
   }
 }

@@ -69,6 +69,7 @@ export function nodeStatus(node: NodeState): object {
     atomicDatabases: node.atomicDatabases,
     databases: reportDatabases(node),
     limits: node.checks?.limits.report() ?? [],
+    evictions: replication && { 0: replication.evictions, ...replication.budgets.evictions },
     sizeLimits: {
       keyBytes: node.config.limits.keyBytesMax,
       valueBytes: node.config.limits.valueBytesMax,

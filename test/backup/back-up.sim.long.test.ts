@@ -7,6 +7,7 @@ import { prune } from '../../src/backup/history/prune.js';
 import { manifestName, manifestNames, partsOf, type RestorePoint } from '../../src/backup/history/restore-point.js';
 import { RESTORE_MARKER } from '../../src/model/database-prefix.js';
 import { SNAPSHOT_IDLE_MS } from '../../src/storage/snapshot-sessions.js';
+import { memoryScratchFile } from '../harness/support/memory-store.js';
 import { BackupStage, stopAt } from './backup-stage.js';
 
 const KEEP_ONE = { keep: { count: 1 } };
@@ -94,7 +95,7 @@ test('a directory has one backup until one has under half of its keys, and from 
   const { keys, completed, clusterFormat, ...older } = readManifest(ports.disk, 'B') as BackupManifest;
   writeManifest(ports.disk, { ...older, format: 3 });
   const history = await History.read(target);
-  t.deepEqual(await keysOfPoint(history, await history.choose(undefined)), { 0: 10 });
+  t.deepEqual(await keysOfPoint(history, await history.choose(undefined), { openSpool: memoryScratchFile }), { 0: 10 });
   await deleteFrom(4);
   await stage.backup({ target });
   t.regex(stage.warnings.join(), /has 4 keys, and the one before had 10.*--from B --at 1$/);
@@ -234,6 +235,7 @@ test('pruning spares what a running backup has written, and a restore point that
   await t.throwsAsync(
     stage.restore({
       at: { id: 2 },
+      client: undefined,
       target: stage.target(
         (request, name) => (request === 'remove' || name.startsWith('data/')) && Promise.reject(new Error('killed')),
       ),
@@ -308,7 +310,9 @@ test('a damaged manifest is never passed over, and keeps the objects that it may
 
   const { manifest } = JSON.parse(`${Buffer.from(sound)}`);
   objects.set(manifestName(2), encodeManifest({ ...manifest, clusterFormat: 99 }));
-  await t.throwsAsync(stage.restore({ at: { id: 2 } }), { message: /later version of memdb \(cluster format 99\)/ });
+  await t.throwsAsync(stage.restore({ at: { id: 2 }, client: undefined }), {
+    message: /later version of memdb \(cluster format 99\)/,
+  });
 });
 
 test('each manifest survives the damage or loss of one copy, and the next backup goes on', async (t) => {

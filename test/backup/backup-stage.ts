@@ -63,6 +63,19 @@ export class BackupStage {
     return client;
   }
 
+  async admin(): Promise<Client> {
+    const seeds = this.cluster.names.map((host) => ({ host, port: SIM_PORT }));
+    const client = createClient({
+      ports: this.ports,
+      seeds,
+      key: TEST_KEYS.admin,
+      role: 'admin',
+      timeoutMs: TIMEOUT_MS,
+    });
+    await this.settle(client.ready());
+    return client;
+  }
+
   settle<Result>(promise: Promise<Result>): Promise<Result> {
     return this.world.settle(promise, this.world.nowMs + 600_000);
   }
@@ -127,19 +140,17 @@ export class BackupStage {
     await this.db.ready();
     const history = await History.require(target);
     const shared = this.#shared();
-    return withLocalBackup(
-      history,
-      await history.choose(at),
-      { ...shared, decryption, openSpool: memoryScratchFile },
-      (backup) =>
-        restoreBackup({
-          ...shared,
-          ...backup,
-          client: this.db,
-          existing: 'refuse',
-          indexBytesMax: 2 ** 20,
-          ...options,
-        }),
+    const point = await history.choose(at);
+    return restoreBackup(
+      { manifest: point, open: (work) => withLocalBackup(history, point, { ...shared, decryption }, work) },
+      {
+        ...shared,
+        client: this.db,
+        existing: 'refuse',
+        indexBytesMax: 2 ** 20,
+        pause: (ms) => this.pause(ms),
+        ...options,
+      },
     );
   }
 
@@ -163,6 +174,7 @@ export class BackupStage {
       timeoutMs: TIMEOUT_MS,
       onProgress: () => {},
       onWarning,
+      openSpool: memoryScratchFile,
     };
   }
 

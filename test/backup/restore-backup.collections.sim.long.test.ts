@@ -2,7 +2,6 @@ import { type Client, createClient, MemDbError } from '@memdb/client';
 import { byteText, decodeResp, type RespValue, textBytes } from '@memdb/protocol';
 import test from 'ava';
 import { type BackupManifest, readManifest } from '../../src/backup/backup-manifest.js';
-import { type RestoreOptions, restoreBackup } from '../../src/backup/restore-backup.js';
 import { takeBackup } from '../../src/backup/take-backup.js';
 import { partsOf } from '../../src/migrate/collection-part.js';
 import { addressIn } from '../../src/migrate/key-address.js';
@@ -18,6 +17,7 @@ import { ClientDatabase } from '../../src/remote-redis/client-database.js';
 import { SIM_PORT, SimCluster, type SimClusterOptions } from '../harness/simulator/world/sim-cluster.js';
 import { SimWorld } from '../harness/simulator/world/sim-world.js';
 import { TEST_KEYS } from '../harness/support/test-keys.js';
+import { restoreSingle, type SingleRestore } from './single-backup.js';
 
 const FAR_MS = 4102444800000;
 const READS = {
@@ -75,11 +75,11 @@ async function running(seed: number, options: Partial<SimClusterOptions> = {}) {
     contents: (database = 0) => settle(contents(database)),
     backup: async () =>
       (await settle(takeBackup({ ...shared, client: db, disk: ports.disk, nowMs: () => 0 }))).manifest,
-    restore: (disk: Disk, changes: Partial<RestoreOptions> = {}) => {
+    restore: (disk: Disk, changes: Partial<SingleRestore> = {}) => {
       const manifest = readManifest(disk, 'B') as BackupManifest;
       const limits = { indexBytesMax: 2 ** 20, nowMs: () => ports.clock.wallMs() };
       return settle(
-        restoreBackup({ ...shared, ...limits, client: db, disk, manifest, existing: 'refuse', ...changes }),
+        restoreSingle({ ...shared, ...limits, client: db, disk, manifest, existing: 'refuse', ...changes }),
       );
     },
   };
@@ -209,9 +209,9 @@ test('an atomic database refuses its clients until a restore has written all its
   };
   await interruptedAfter(4);
   await to.backup();
-  const torn: Uint8Array[] = [];
-  t.like(await to.restore(to.disk, { client: undefined, onTorn: (key) => torn.push(key) }), { keys: 0, torn: 1 });
-  t.deepEqual([...torn[0]], [...databaseKeyPrefix(16)]);
+  const { keys, torn, shortfalls } = await to.restore(to.disk, { client: undefined });
+  t.deepEqual([keys, torn], [0, 1]);
+  t.regex(shortfalls.join(), /^atomic database 16 is left out/);
   t.like(await to.restore(from.disk, { ...later, existing: 'merge' }), { keys: 6, written: 6, expired: 1 });
   t.deepEqual(await to.contents(16), whole);
 

@@ -1,14 +1,15 @@
 import { type Client, createClient, type NodeSnapshot } from '@memdb/client';
 import { clientOperationId, Namespace, Opcode } from '@memdb/protocol';
 import test from 'ava';
+import { BackupContents } from '../../src/backup/backup-contents.js';
 import { RESTORE_STAMP_MARGIN } from '../../src/backup/raise-stamps.js';
-import { restoreBackup } from '../../src/backup/restore-backup.js';
 import { takeBackup } from '../../src/backup/take-backup.js';
 import { LEVEL } from '../harness/simulator/actors/bare-client.js';
 import { SIM_PORT, SimCluster } from '../harness/simulator/world/sim-cluster.js';
 import { SimSession } from '../harness/simulator/world/sim-session.js';
 import { SimWorld } from '../harness/simulator/world/sim-world.js';
 import { TEST_KEYS } from '../harness/support/test-keys.js';
+import { localBackupOf, restoreSingle } from './single-backup.js';
 
 const QUICK = { tickMs: 10, intervalMs: 20, intervalShortMs: 20, ageMs: 0, remembersMs: 0, remembersShortMs: 0 };
 
@@ -53,21 +54,16 @@ async function running() {
     restored: async (...early: NodeSnapshot[]) => {
       const { disk, clock } = ports;
       const written: Record<string, string> = {};
-      const set = async (key: Uint8Array, value: Uint8Array) => {
-        written[`${Buffer.from(key)}`] = `${Buffer.from(value)}`;
-      };
       const client = {
         topology: db.topology,
         openSnapshot: async (node: number) => early.find(({ number }) => number === node) ?? db.openSnapshot(node),
-        set,
-        setMany: (entries: [Uint8Array, Uint8Array][]) =>
-          Promise.all(entries.map(([key, value]) => set(key, value).then(() => ({ key })))),
       } as unknown as Client;
       const shared = { client, disk, directory: 'B', timeoutMs: 5000, onProgress: () => {} };
       const { manifest, missing } = await settle(takeBackup({ ...shared, nowMs: () => 0 }));
       if (missing.length > 0) throw missing[0].error;
       const nowMs = () => clock.wallMs();
-      await settle(restoreBackup({ ...shared, manifest, existing: 'overwrite', indexBytesMax: 1000, nowMs }));
+      for (const entry of new BackupContents(localBackupOf(disk, manifest), { indexBytesMax: 1000, nowMs }).entries())
+        if (entry.kind === 'key') written[`${Buffer.from(entry.key)}`] = `${Buffer.from(entry.value)}`;
       return written;
     },
   };
@@ -164,7 +160,7 @@ test('the stamps of a restored cluster pass those of its backup, also with no ke
   };
   const { manifest } = await old.settle(takeBackup({ ...shared, client: old.db, nowMs: () => 0 }));
   await fresh.settle(
-    restoreBackup({
+    restoreSingle({
       ...shared,
       client: fresh.db,
       manifest: { ...manifest, cluster: 'another' },

@@ -1,7 +1,6 @@
-import type { Client } from '@memdb/client';
-import { byteText } from '@memdb/protocol';
 import test from 'ava';
 import { type PartOptions, RestorePart } from '../../src/backup/restore-part.js';
+import { intercepted } from '../harness/support/intercepted-client.js';
 import { BackupStage } from './backup-stage.js';
 
 const part = (options: PartOptions) => ({ part: new RestorePart(options) });
@@ -21,20 +20,6 @@ async function backedUp(...databases: number[]): Promise<BackupStage> {
   return stage;
 }
 
-/** A client that calls `before` ahead of each step of commands, with their names. */
-function intercepted(client: Client, before: (names: string[]) => unknown): Client {
-  const relayCommands: Client['relayCommands'] = async (key, commands, ...rest) => {
-    await before(commands.map(([name]) => byteText(name)));
-    return client.relayCommands(key, commands, ...rest);
-  };
-  return new Proxy(client, {
-    get: (real, name) => {
-      const member = name === 'relayCommands' ? relayCommands : Reflect.get(real, name);
-      return typeof member === 'function' ? member.bind(real) : member;
-    },
-  });
-}
-
 for (const [database, as] of [
   [0, 5],
   [3, 0],
@@ -45,7 +30,7 @@ for (const [database, as] of [
     await stage.run(database, 'set', 'mail0', 'later');
     await stage.run(7, 'del', 'mail0');
     await stage.run(30, 'flushdb');
-    const options = { ...part({ database, as }), client: await stage.restricted({ databases: [as] }) };
+    const options = { ...part({ database, as }), client: await stage.restricted({ databases: [as], flush: false }) };
     t.like(await stage.restore(options), { keys: 4, written: 4, databases: { [database]: 4 } });
     const found = [
       await stage.contents(as),

@@ -1,11 +1,11 @@
 import { encodeTopology } from '@memdb/protocol';
 import test from 'ava';
-import { restoreBackup } from '../../src/backup/restore-backup.js';
 import { salvageLogs } from '../../src/backup/salvage-logs.js';
 import { EPOCH_META } from '../../src/cluster/epochs/epoch-roles.js';
 import { composeFirstEpoch } from '../../src/cluster/epochs/first-epoch.js';
 import { IDENTITY_FILE } from '../../src/storage/recovery/identity-file.js';
 import { StorageWorld } from '../harness/support/storage-world.js';
+import { restoreSingle } from './single-backup.js';
 
 const UUIDS = [1, 2, 3].map((number) => `00000000-0000-4000-8000-00000000000${number}`);
 const KEYS = 2000;
@@ -46,5 +46,5 @@ test('salvage saves a compacted and compressed log completely, and reports no da
   );
   const restore = { client: undefined, disk: target, directory: 'left', manifest, existing: 'refuse' as const };
   const bounds = { indexBytesMax: 2 ** 24, nowMs: () => 0, timeoutMs: 1000, onProgress: () => {} };
-  t.like(await restoreBackup({ ...restore, ...bounds }), { keys: KEYS - 1, deleted: 1 });
+  t.like(await restoreSingle({ ...restore, ...bounds }), { keys: KEYS - 1, deleted: 1 });
 });

@@ -7,15 +7,16 @@ import {
   MANIFEST_FILE,
   readManifest,
 } from '../../src/backup/backup-manifest.js';
-import { type RestoreResult, restoreBackup } from '../../src/backup/restore-backup.js';
+import type { RestoreResult } from '../../src/backup/restore-backup.js';
 import type { ExistingKeysPolicy } from '../../src/backup/restore-counters.js';
 import { type BackupResult, takeBackup } from '../../src/backup/take-backup.js';
-import { readSegment, verifyBackup } from '../../src/backup/verify-backup.js';
+import { damageIn, readSegment, verifyFiles } from '../../src/backup/verify-backup.js';
 import type { Disk } from '../../src/ports/disk.js';
 import { hashedKey } from '../harness/simulator/checks/hashed-key.js';
 import { SIM_PORT, SimCluster, type SimClusterOptions } from '../harness/simulator/world/sim-cluster.js';
 import { SimWorld } from '../harness/simulator/world/sim-world.js';
 import { TEST_KEYS } from '../harness/support/test-keys.js';
+import { restoreSingle } from './single-backup.js';
 
 const SEGMENT_BYTES: number = 128 * 1024;
 const INDEX_BYTES: number = 1024 * 1024;
@@ -67,7 +68,7 @@ function restore(
 ): Promise<RestoreResult> {
   const manifest = manifestOf(disk);
   const options = { client, disk, directory: 'B', manifest, existing, indexBytesMax, nowMs, timeoutMs: 5000 };
-  return restoreBackup({ ...options, onProgress: () => {} });
+  return restoreSingle({ ...options, onProgress: () => {} });
 }
 
 /** Every key with its value, as the cluster answers at quorum. */
@@ -102,7 +103,7 @@ test('values that grow a segment file survive full backup, incremental backup an
   await settle(db.set('second', large('2')));
   const { manifest, incremental } = await settle(backup(db, disk));
   t.true(incremental);
-  t.deepEqual(verifyBackup(disk, manifest).damage, []);
+  t.deepEqual(damageIn(verifyFiles(disk, manifest)), []);
   const segments = manifest.nodes.flatMap((node) => node.segments);
   t.true(segments.some(({ bytes }) => bytes > 1024 * 1024));
   for (const { file, capacity } of segments) t.is(disk.read(file).length, capacity);
@@ -142,7 +143,7 @@ test('a backup under load restores every earlier acknowledged write, into any cl
     await settle(Promise.all(writers));
     t.false(result.incremental);
     t.is(result.bytes, result.freshBytes);
-    t.deepEqual(verifyBackup(disk, manifestOf(disk)).damage, []);
+    t.deepEqual(damageIn(verifyFiles(disk, manifestOf(disk))), []);
 
     const other = await running(seed + 100, { nodes, replicationFactor: Math.min(nodes, 3) });
     const restored = await other.settle(restore(other.db, disk));
@@ -186,10 +187,9 @@ test('full and incremental backups restore exact counter values into a cluster o
   for (const nodes of [1, 4]) {
     const other = await running(121 + nodes, { nodes, replicationFactor: Math.min(nodes, 3) });
     const values = (): Promise<bigint[]> => Promise.all(names.map((name) => other.db.getQuorumCounter(name)));
-    // So little memory that several passes are needed.
+    // So little memory that the counters go through the temporary file.
     const result = await other.settle(restore(other.db, disk, 'refuse', 4096));
     t.like(result, { keys: 1, counters: 40, countersWritten: 40, countersKept: 0 });
-    t.true(result.passes > 1);
     t.deepEqual(await other.settle(values()), wanted);
     t.is(await other.settle(other.db.get('counter:1')), 'a key of that name');
     t.like(await other.settle(restore(other.db, disk, 'merge')), { countersWritten: 0, countersKept: 40 });
@@ -217,7 +217,7 @@ test('an incremental backup adds new keys, and does not resurrect purged deletio
   t.true(second.freshBytes <= second.bytes && first.bytes > 0);
   const third = await settle(backup(db, disk));
   t.true(third.freshBytes < third.bytes / 10, `${third.freshBytes} of ${third.bytes} bytes are new`);
-  t.deepEqual(verifyBackup(disk, manifestOf(disk)).damage, []);
+  t.deepEqual(damageIn(verifyFiles(disk, manifestOf(disk))), []);
   const other = await running(104, { nodes: 2, replicationFactor: 2 });
   await other.settle(restore(other.db, disk));
   const found = await other.settle(contents(other.db));
@@ -336,13 +336,13 @@ test('an interrupted backup leaves the previous one intact, is reported, and res
   await t.throwsAsync(settle(backup(stopping, disk)), { code: 'connection-lost' });
   t.true(disk.exists(INCOMPLETE_FILE));
   t.deepEqual(manifestOf(disk), before);
-  t.deepEqual(verifyBackup(disk, before).damage, []);
+  t.deepEqual(damageIn(verifyFiles(disk, before)), []);
   const other = await running(105, { nodes: 1, replicationFactor: 1 });
   t.is((await other.settle(restore(other.db, disk))).written, 500);
   const again = await settle(backup(db, disk));
   t.false(disk.exists(INCOMPLETE_FILE));
   t.true(again.freshBytes < again.bytes - 4 * 1024, 'what the interrupted run read is not read again');
-  t.deepEqual(verifyBackup(disk, manifestOf(disk)).damage, []);
+  t.deepEqual(damageIn(verifyFiles(disk, manifestOf(disk))), []);
   t.is((await settle(restore(undefined, disk))).keys, 1300);
 });
 
@@ -392,13 +392,12 @@ test('a restore fails before any write if one of its counters exists in the clus
   await settle(backup(db, disk));
   const other = await running(114);
   await other.settle(other.db.counter('c19').add(7n));
-  // So little memory that not all counters are checked in one pass.
   await t.throwsAsync(other.settle(restore(other.db, disk, 'refuse', 2048)), { message: /counter c19 has a value/ });
   t.is((await other.settle(contents(other.db))).size, 0);
   t.is(await other.settle(other.db.getQuorumCounter('c0')), 0n);
 });
 
-test('a restore with little memory takes more passes and gives the same result', async (t) => {
+test('a restore with little memory gives the same result', async (t) => {
   const { world, db, settle } = await running(8);
   const disk = world.createPorts('backup').disk;
   await settle(put(db, rows('k', 1500, 'v')));
@@ -406,9 +405,7 @@ test('a restore with little memory takes more passes and gives the same result',
   await settle(backup(db, disk));
   const whole = await settle(restore(undefined, disk));
   const parts = await settle(restore(undefined, disk, 'refuse', 8 * 1024));
-  t.is(whole.passes, 1);
-  t.true(parts.passes > 4);
-  t.deepEqual({ ...parts, passes: 1 }, whole);
+  t.deepEqual(parts, whole);
   t.deepEqual([whole.keys, whole.deleted], [1400, 100]);
 });
 
@@ -446,7 +443,7 @@ test('every flipped byte of a backup is found, with file and offset, and nothing
   for (let at = 0; at < segment.bytes; at += 7) {
     const file = disk.open(segment.file);
     file.write(Uint8Array.of(sound[at] ^ 0x10), 0, 1, at);
-    const [damage] = verifyBackup(disk, manifest).damage;
+    const [damage] = damageIn(verifyFiles(disk, manifest));
     t.is(damage?.file, segment.file);
     t.true(damage.offset <= at && at - damage.offset < 200, `flipped ${at}, found at ${damage.offset}`);
     file.write(sound, at, 1, at);

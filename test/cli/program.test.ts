@@ -805,10 +805,25 @@ test('the shell uses one connection, continues after errors, and exits with the 
   t.deepEqual([documents[0].value, documents[1].error.code, json.code], ['hello', 'usage', 2]);
 });
 
+/** One node without limits. */
+const ROOMY = {
+  admin: {
+    status: async () => ({ number: 1 }),
+    topology: async () => ({
+      nodes: [{ number: 1 }],
+      partitions: 1,
+      replicas: 1,
+      owners: [1],
+      hashSeed: 0,
+      settings: [],
+    }),
+  },
+};
+
 test('an import that fails midway does not say that nothing was stored', async (t) => {
   const setMany = async () => [{}, { error: new MemDbError('memory-full', 'full', { retryable: false }) }];
   const input = Buffer.from('{"key":"a","value":"1"}\n{"key":"b","value":"2"}\n');
-  const { text, code } = await run(['import', '-', '--json'], { client: { setMany }, input });
+  const { text, code } = await run(['import', '-', '--json'], { client: { ...ROOMY, setMany }, input });
   t.like(JSON.parse(text).error, { code: 'memory-full', outcome: 'unknown' });
   t.regex(JSON.parse(text).error.hint, /^some keys may be stored already/);
   t.is(code, 1);
@@ -826,7 +841,7 @@ test('a long import reports progress on standard error, except with --json', asy
     return pairs.map(() => ({}));
   };
   const input = Buffer.from(Array.from({ length: 1000 }, (_, index) => `{"key":"k${index}","value":"v"}\n`).join(''));
-  const options = { client: { setMany }, input, nowMs: () => nowMs };
+  const options = { client: { ...ROOMY, setMany }, input, nowMs: () => nowMs };
   const { text, errors } = await run(['import', '-'], options);
   t.is(text, '1000 keys stored\n');
   t.regex(errors, /^(memdb: \d+ so far\n){2,4}$/);
@@ -842,7 +857,7 @@ test("import sends expiresAt as an absolute time, and ttl as a TTL for the nodes
   const input = Buffer.from(
     `{"key":"a","value":"","expiresAt":"${at.toISOString()}"}\n{"key":"b","value":"","ttl":"1m"}`,
   );
-  t.is((await run(['import', '-'], { client: { set, setMany: async () => [] }, input })).code, 0);
+  t.is((await run(['import', '-'], { client: { ...ROOMY, set, setMany: async () => [] }, input })).code, 0);
   t.deepEqual(sent, [at, 60_000]);
 });
 

@@ -1,12 +1,13 @@
 import type { Disk } from '../../ports/disk.js';
-import type { ScratchFile } from '../../ports/scratch-file.js';
-import { CliError, ExitCode, messageOf } from '../../terminal/cli-error.js';
 import type { SegmentFile, SegmentFiles } from '../segment-files.js';
+import type { Spool } from '../spool.js';
 
-/** The verified and decrypted content of an object. */
+/** The decrypted content of an object. */
 export interface LocalRange {
   readonly object: string;
   readonly content: Uint8Array;
+  /** The length of the range. What a damaged object lacks of it is read as zeros. */
+  readonly bytes: number;
 }
 
 /** Where a range of a segment lies: at the start of its object's file, or at `position` in the spool. */
@@ -14,35 +15,35 @@ interface Extent {
   readonly object: string;
   readonly position: number;
   readonly bytes: number;
+  readonly heldBytes: number;
 }
 
 /** The segments of a restore point as whole files. They are read from a spool if there is one, and else in place. */
 export class LocalSegments implements SegmentFiles {
   readonly #disk: Disk | undefined;
-  readonly #spool: ScratchFile | undefined;
+  readonly #spool: Spool | undefined;
   readonly #extents: Map<string, readonly Extent[]> = new Map();
-  #spooledBytes = 0;
 
-  constructor(disk: Disk | undefined, spool: ScratchFile | undefined) {
+  constructor(disk: Disk | undefined, spool: Spool | undefined) {
     this.#disk = disk;
     this.#spool = spool;
   }
 
   add(path: string, ranges: readonly LocalRange[]): void {
-    const extents = ranges.map(({ object, content }) => ({
+    const extents = ranges.map(({ object, content, bytes }) => ({
       object,
-      position: this.#append(content),
-      bytes: content.length,
+      position: this.#spool?.append(content) ?? 0,
+      bytes,
+      heldBytes: content.length,
     }));
     this.#extents.set(path, extents);
   }
 
-  exists(path: string): boolean {
-    return this.#extents.has(path);
-  }
-
   read(path: string): Uint8Array {
-    const content = Buffer.allocUnsafeSlow(this.#extents.get(path)?.reduce((sum, { bytes }) => sum + bytes, 0) ?? 0);
+    const extents = this.#extents.get(path) ?? [];
+    if (this.#spool !== undefined && extents.length === 1)
+      return this.#spool.read(extents[0].position, extents[0].heldBytes);
+    const content = Buffer.allocUnsafeSlow(extents.reduce((sum, { bytes }) => sum + bytes, 0));
     return content.subarray(0, this.open(path).read(content, 0, content.length, 0));
   }
 
@@ -52,24 +53,17 @@ export class LocalSegments implements SegmentFiles {
       let [done, skipped] = [0, position];
       for (const extent of extents) {
         const wanted = Math.min(extent.bytes - skipped, length - done);
-        if (wanted > 0)
-          done += this.#readExtent(extent, skipped, target.subarray(offset + done, offset + done + wanted));
+        if (wanted > 0) {
+          const into = target.subarray(offset + done, offset + done + wanted);
+          const held = extent.heldBytes - skipped;
+          into.fill(0, held > 0 ? this.#readExtent(extent, skipped, into.subarray(0, held)) : 0);
+          done += wanted;
+        }
         skipped = Math.max(0, skipped - extent.bytes);
       }
       return done;
     };
     return { read, close: () => {} };
-  }
-
-  #append(content: Uint8Array): number {
-    try {
-      this.#spool?.append(content);
-    } catch (error) {
-      const message = `the restore point cannot be copied to the directory for temporary files: ${messageOf(error)}. Set TMPDIR to one with room for the size that \`memdb backups\` shows`;
-      throw new CliError('spool-failed', ExitCode.failed, message, error);
-    }
-    this.#spooledBytes += content.length;
-    return this.#spooledBytes - content.length;
   }
 
   #readExtent({ object, position }: Extent, from: number, into: Uint8Array): number {

@@ -1,11 +1,14 @@
 import { inParallel } from '@memdb/client/tools';
+import { DiskError } from '../../ports/disk.js';
+import { ObjectStoreError } from '../../ports/object-store.js';
 import type { ScratchFile } from '../../ports/scratch-file.js';
 import { CliError, ExitCode, messageOf } from '../../terminal/cli-error.js';
-import type { LocalBackup } from '../backup-logs.js';
-import { type BackupSegment, requireKnownRecords, segmentChecksum, segmentFile } from '../backup-manifest.js';
-import type { BackupDamage } from '../verify-backup.js';
+import { requireKnownRecords, segmentChecksum, segmentFile } from '../backup-manifest.js';
+import type { BackupDamage, LocalBackup, LocalSegment } from '../local-backup.js';
+import { type Spool, withSpool } from '../spool.js';
+import { verifyFiles } from '../verify-backup.js';
 import type { Decryption } from './age.js';
-import type { History, Target } from './history.js';
+import type { History } from './history.js';
 import { type LocalRange, LocalSegments } from './local-segments.js';
 import {
   bytesOfParts,
@@ -20,7 +23,7 @@ import { SEGMENTS_IN_FLIGHT } from './store-logs.js';
 
 export interface ReadOptions {
   readonly decryption?: Decryption | undefined;
-  /** Opens the file for segments that cannot be read in place. It gets them decrypted, and must encrypt them itself. */
+  /** Opens the file for the index, and for segments that cannot be read in place. It gets them decrypted, and must encrypt them itself. */
   readonly openSpool: () => ScratchFile;
   /** Random hexadecimal digits. */
   readonly run: string;
@@ -31,28 +34,13 @@ export interface ReadOptions {
 
 /** For how long a reader that was killed keeps its restore point from being pruned. */
 const HOLD_MS: number = 24 * 3_600_000;
-const DAMAGE_NAMED_MAX = 10;
+/** If a target fails to give more objects than this, the fault is taken to be the target's. */
+const UNREADABLE_MAX = 8;
 
-/** Objects of a restore point are missing or changed. */
-export class DamagedObjects extends CliError {
-  readonly damage: readonly BackupDamage[];
-
-  constructor(target: Target, { id }: RestorePoint, damage: readonly BackupDamage[]) {
-    const lines = damage.slice(0, DAMAGE_NAMED_MAX).map(({ file, reason }) => `${target.name}/${file} ${reason}`);
-    if (damage.length > lines.length) lines.push(`and ${damage.length - lines.length} more`);
-    const advice =
-      'Nothing of it is restored. Choose another with --at; `memdb backup --full` takes one that shares no object';
-    super('backup-damaged', ExitCode.failed, [`restore point ${id} is damaged:`, ...lines, advice].join('\n'));
-    this.damage = damage;
-  }
-}
-
-/** Whether `withLocalBackup` copies the restore point to this machine. */
-export function needsSpool({ disk }: Target, { recipients }: RestorePoint): boolean {
-  return disk === undefined || recipients.length > 0;
-}
-
-/** Verifies every object of a restore point, and then runs `work` on its segments. Pruning spares it meanwhile. */
+/**
+ * Verifies every object of a restore point, and then runs `work` on its segments, of which some may be damaged. Pruning
+ * spares it meanwhile.
+ */
 export async function withLocalBackup<Result>(
   history: History,
   point: RestorePoint,
@@ -60,29 +48,26 @@ export async function withLocalBackup<Result>(
   work: (backup: LocalBackup) => Promise<Result>,
 ): Promise<Result> {
   const { target, single } = history;
-  requireKnownRecords(point, target.name);
-  if (single !== undefined && target.disk !== undefined)
-    return work({ disk: target.disk, directory: target.name, manifest: single });
+  const { disk, name: directory } = target;
+  requireKnownRecords(point, directory);
   if (point.recipients.length > 0 && options.decryption === undefined) {
     const message = `restore point ${point.id} is encrypted to ${point.recipients.join(', ')}; give the file with the identity as --identity FILE`;
     throw new CliError('identity-needed', ExitCode.failed, message);
   }
-  return whileHeld(history, point, options, async () => {
-    const spool = needsSpool(target, point) ? options.openSpool() : undefined;
-    try {
-      return await work(await fetchSegments(target, point, spool, options));
-    } finally {
-      spool?.close();
-    }
+  return withSpool(options.openSpool, (spool) => {
+    if (single !== undefined && disk !== undefined)
+      return work({ disk, directory, manifest: verifyFiles(disk, single), spool });
+    return whileHeld(history, point, options, async () => work(await fetchSegments(history, point, spool, options)));
   });
 }
 
-/** Compares every object of a restore point with its checksum, which needs no identity. Throws `DamagedObjects`. */
-export function verifyObjects(history: History, point: RestorePoint, options: ReadOptions): Promise<void> {
+/** Compares every object of a restore point with its checksum, which needs no identity. */
+export function verifyObjects(history: History, point: RestorePoint, options: ReadOptions): Promise<BackupDamage[]> {
   return whileHeld(history, point, options, async () => {
-    const reader = new PartReader(history.target, point, options);
-    await inParallel(partsOf(point), SEGMENTS_IN_FLIGHT, async (part) => void (await reader.read(part)));
-    reader.requireNoDamage();
+    const reader = new PartReader(history, point, options);
+    return (
+      await inParallel(partsOf(point), SEGMENTS_IN_FLIGHT, async (part) => (await reader.read(part)).damage)
+    ).flat();
   });
 }
 
@@ -112,71 +97,92 @@ async function whileHeld<Result>(
 }
 
 async function fetchSegments(
-  target: Target,
+  history: History,
   point: RestorePoint,
-  spool: ScratchFile | undefined,
+  spool: Spool,
   options: ReadOptions,
 ): Promise<LocalBackup> {
-  const reader = new PartReader(target, point, options);
-  const local = new LocalSegments(target.disk, spool);
-  const fetched = new Map<StoredSegment, BackupSegment>();
+  const { disk, name } = history.target;
+  const reader = new PartReader(history, point, options);
+  const isReadInPlace = disk !== undefined && point.recipients.length === 0;
+  const local = new LocalSegments(disk, isReadInPlace ? undefined : spool);
+  const fetched = new Map<StoredSegment, LocalSegment>();
   const all = point.nodes.flatMap(({ node, segments }) => segments.map((segment) => ({ node, segment })));
-  await inParallel(all, SEGMENTS_IN_FLIGHT, async ({ node, segment }) => {
+  await inParallel(all, disk === undefined ? SEGMENTS_IN_FLIGHT : 1, async ({ node, segment }) => {
     const { id, generation, parts } = segment;
     const ranges: LocalRange[] = [];
+    const damage: BackupDamage[] = [];
     for (const part of parts) {
-      const stored = await reader.read(part);
-      if (stored !== undefined) ranges.push({ object: part.object, content: await reader.decrypt(stored, part.bytes) });
+      const found = await reader.read(part);
+      damage.push(...found.damage);
+      ranges.push({ ...part, content: await reader.decrypt(found, part.bytes) });
     }
-    if (ranges.length < parts.length) return;
     const file = segmentFile(node, id, generation);
     local.add(file, ranges);
-    const bytes = bytesOfParts(parts);
-    const checksum = segmentChecksum(...ranges.map(({ content }) => content));
-    fetched.set(segment, { file, id, generation, bytes, capacity: bytes, checksum });
+    fetched.set(segment, {
+      file,
+      generation,
+      bytes: bytesOfParts(parts),
+      damage: damage.length > 0 ? damage : undefined,
+    });
   });
-  reader.requireNoDamage();
   const nodes = point.nodes.map((log) => ({ ...log, segments: log.segments.flatMap((one) => fetched.get(one) ?? []) }));
-  return { disk: local, directory: `${target.name} (restore point ${point.id})`, manifest: { ...point, nodes } };
+  return { disk: local, directory: name, manifest: { ...point, nodes }, spool };
 }
 
-/** Reads objects, and collects those that are missing or changed. */
+/** What a target has of an object. */
+interface FoundObject {
+  readonly stored: Uint8Array;
+  /** Empty if the object is sound. */
+  readonly damage: readonly BackupDamage[];
+}
+
+/** Reads, verifies and decrypts the objects of a restore point. */
 class PartReader {
-  readonly #target: Target;
+  readonly #history: History;
   readonly #point: RestorePoint;
   readonly #options: ReadOptions;
-  readonly #damage: BackupDamage[] = [];
   readonly #allBytes: number;
   #doneBytes = 0;
+  #unreadable = 0;
 
-  constructor(target: Target, point: RestorePoint, options: ReadOptions) {
-    this.#target = target;
+  constructor(history: History, point: RestorePoint, options: ReadOptions) {
+    this.#history = history;
     this.#point = point;
     this.#options = options;
     this.#allBytes = bytesOfParts(partsOf(point));
   }
 
-  async read({ object, bytes, storedBytes, checksum }: SegmentPart): Promise<Uint8Array | undefined> {
-    const whole = await this.#target.store.read(object);
-    const stored = isSegmentFile(object) ? whole?.subarray(0, storedBytes) : whole;
+  async read({ object, bytes, storedBytes, checksum }: SegmentPart): Promise<FoundObject> {
+    const whole = await this.#fetch(object);
     this.#doneBytes += bytes;
     this.#options.onProgress(this.#doneBytes, this.#allBytes);
-    if (stored !== undefined && segmentChecksum(stored) === checksum) return stored;
-    this.#damage.push({ file: object, offset: 0, reason: stored === undefined ? 'is missing' : 'has changed' });
-    return undefined;
+    if (typeof whole === 'string')
+      return { stored: new Uint8Array(0), damage: [{ file: object, offset: 0, reason: whole }] };
+    const stored = whole.subarray(0, storedBytes);
+    const isSound = segmentChecksum(isSegmentFile(object) ? stored : whole) === checksum;
+    return { stored, damage: isSound ? [] : [{ file: object, offset: 0, reason: 'has changed' }] };
   }
 
-  async decrypt(stored: Uint8Array, bytes: number): Promise<Uint8Array> {
+  async decrypt({ stored, damage }: FoundObject, bytes: number): Promise<Uint8Array> {
     const { id, recipients } = this.#point;
     if (recipients.length === 0) return stored;
     const content = new Uint8Array(bytes);
-    if (await this.#options.decryption?.(stored, content)) return content;
+    if ((await this.#options.decryption?.(stored, content)) || damage.length > 0) return content;
     const message = `the identity does not open restore point ${id}, which is encrypted to ${recipients.join(', ')}. \`age-keygen -y FILE\` prints the recipient of an identity`;
     throw new CliError('wrong-identity', ExitCode.failed, message);
   }
 
-  requireNoDamage(): void {
-    const damage = this.#damage.sort((one, other) => one.file.localeCompare(other.file));
-    if (damage.length > 0) throw new DamagedObjects(this.#target, this.#point, damage);
+  /** An object, or why it cannot be had. Disks and stores that notice damage themselves answer with an error. */
+  async #fetch(object: string): Promise<Uint8Array | string> {
+    try {
+      return (await this.#history.target.store.read(object)) ?? 'is missing';
+    } catch (error) {
+      if (!(error instanceof DiskError || error instanceof ObjectStoreError) || ++this.#unreadable > UNREADABLE_MAX)
+        throw error;
+      // This throws if the whole target is away.
+      await this.#history.point(this.#point.id);
+      return `cannot be read: ${error.message}`;
+    }
   }
 }

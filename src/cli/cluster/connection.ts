@@ -51,11 +51,16 @@ type ClientTask<Result> = (client: Client) => Promise<Result>;
 
 /**
  * Runs `work` with a connected client and always closes it. The URL does not say whether its key has role client or
- * admin, so both are tried.
+ * admin, so both are tried. A development cluster has keys of both roles, of which `devRole` chooses one.
  */
-export async function withClient(context: CliContext, options: DataOptions, work: ClientTask<void>): Promise<void> {
+export async function withClient(
+  context: CliContext,
+  options: DataOptions,
+  work: ClientTask<void>,
+  devRole: Role = 'client',
+): Promise<void> {
   const target = await findCluster(options.url, context.io);
-  const [first, second] = target.roles;
+  const [first, second] = target.origin === 'dev' && devRole === 'admin' ? [devRole] : target.roles;
   let client: Client;
   try {
     client = await connectAs(first, target, context, options);

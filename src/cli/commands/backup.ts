@@ -2,6 +2,7 @@ import type { Command } from 'commander';
 import { type BackUpResult, backUp } from '../../backup/back-up.js';
 import { encryptionTo } from '../../backup/history/age.js';
 import type { Retention } from '../../backup/history/prune.js';
+import { openEncryptedScratchFile } from '../../platform/disk/encrypted-scratch-file.js';
 import { ExitCode } from '../../terminal/cli-error.js';
 import type { JsonValue } from '../../terminal/json-value.js';
 import { showBytes } from '../../terminal/text-table.js';
@@ -57,6 +58,7 @@ export function registerBackup(program: Command, context: CliContext): void {
           nowMs: () => io.nowMs(),
           pause: (milliseconds) => io.pause(milliseconds),
           timeoutMs: options.timeout ?? TIMEOUT_MS,
+          openSpool: openEncryptedScratchFile,
           onRead: byteProgress(context, 'counting the keys of the backup before: read'),
           onProgress: byteProgress(context, 'copied'),
         }),

@@ -1,13 +1,15 @@
 import { type Command, Option } from 'commander';
 import { keysOfPoint } from '../../backup/back-up.js';
+import { BackupContents } from '../../backup/backup-contents.js';
 import { type KeysByDatabase, totalKeys } from '../../backup/backup-manifest.js';
 import { type DamagedPoint, History } from '../../backup/history/history.js';
 import { prune, type Retention } from '../../backup/history/prune.js';
 import { verifyObjects, withLocalBackup } from '../../backup/history/read-restore-point.js';
 import { partsOf, type RestorePoint } from '../../backup/history/restore-point.js';
-import { countBackup } from '../../backup/restore-backup.js';
 import { describeTorn } from '../../backup/salvaged-text.js';
-import { ExitCode } from '../../terminal/cli-error.js';
+import { describeDamage } from '../../backup/verify-backup.js';
+import { openEncryptedScratchFile } from '../../platform/disk/encrypted-scratch-file.js';
+import { CliError, ExitCode } from '../../terminal/cli-error.js';
 import { formatBytesCompact, textTable } from '../../terminal/text-table.js';
 import type { CliContext } from '../context/cli-context.js';
 import {
@@ -49,13 +51,12 @@ export function registerBackups(program: Command, context: CliContext): void {
 async function list(history: History, { at }: BackupsOptions, context: CliContext): Promise<void> {
   const all = at === undefined ? await history.points() : [await history.choose(at)];
   const damaged = all.filter((point): point is DamagedPoint => 'damage' in point);
+  const counting = { onRead: byteProgress(context, 'counting keys: read'), openSpool: openEncryptedScratchFile };
   const sizes = new Map<string, number>();
   const points: ReturnType<typeof pointJson>[] = [];
   for (const point of all) {
     if ('damage' in point) continue;
-    points.push(
-      pointJson(point, await keysOfPoint(history, point, byteProgress(context, 'counting keys: read')), sizes),
-    );
+    points.push(pointJson(point, await keysOfPoint(history, point, counting), sizes));
     for (const { object, storedBytes } of partsOf(point)) sizes.set(object, storedBytes);
   }
   const rows = points.map(({ id, completed, bytes, newBytes, recipients, keys, unfinished }) => [
@@ -110,15 +111,36 @@ async function verify(history: History, options: BackupsOptions, context: CliCon
   const document = { target: history.target.name, restorePoint: point.id };
   const head = `${history.target.name}: restore point ${point.id}`;
   if (point.recipients.length > 0 && reading.decryption === undefined) {
-    await verifyObjects(history, point, reading);
+    const lines = describeDamage(history.target.name, await verifyObjects(history, point, reading));
+    if (lines.length > 0)
+      throw damagedError(point, lines, 'With --identity, this command says what a restore would lose');
     const text = `${head} has all its objects, and none has changed. With --identity they are also decrypted and read.\n`;
     report.result({ ...document, valid: hasSoundManifest, decrypted: false }, text);
     return;
   }
-  const onTorn = (key: Uint8Array): void => report.note(`memdb: in a restore, ${describeTorn(key)}`);
-  const { keys, databases, counters, torn } = await withLocalBackup(history, point, reading, (backup) =>
-    countBackup(backup, Date.parse(point.begun), { onTorn, onRead: byteProgress(context, 'read') }),
+  const counting = {
+    nowMs: () => Date.parse(point.begun),
+    progressOf: (doing: string) => byteProgress(context, doing),
+  };
+  const contents = await withLocalBackup(
+    history,
+    point,
+    reading,
+    async (backup) => new BackupContents(backup, counting),
   );
+  const { keys, databases, counters, torn } = contents.counts;
+  for (const key of contents.torn) report.note(`memdb: in a restore, ${describeTorn(key)}`);
+  const { damage } = contents.logs;
+  if (damage !== undefined) {
+    const loss = damage.lossIn(undefined);
+    throw damagedError(
+      point,
+      damage.lines,
+      loss === undefined
+        ? 'A restore still gets every write that was acknowledged at quorum, from the other logs'
+        : `A restore needs --allow-loss, since ${loss}`,
+    );
+  }
   if (torn > 0) context.exitCode = ExitCode.failed;
   const counts = `${keys} keys${keys === 0 ? '' : ` (${keysText(databases)})`} and ${counters} counters`;
   report.result(
@@ -131,5 +153,14 @@ async function verify(history: History, options: BackupsOptions, context: CliCon
       torn,
     },
     `${head} is ${torn === 0 ? 'sound' : 'not whole'}: ${counts}\n`,
+  );
+}
+
+function damagedError({ id }: RestorePoint, lines: readonly string[], outlook: string): CliError {
+  const advice = `${outlook}. \`memdb backup --full\` takes a restore point that shares no object`;
+  return new CliError(
+    'backup-damaged',
+    ExitCode.failed,
+    [`restore point ${id} is damaged:`, ...lines, advice].join('\n'),
   );
 }

@@ -2,6 +2,7 @@ import type { Client } from '@memdb/client';
 import { Follower, type FollowerStatus } from '../../migrate/follow/follower.js';
 import { countWithNoun, type Omissions } from '../../migrate/omissions.js';
 import { RedisSource, type RedisSourceOptions } from '../../migrate/source/redis-source.js';
+import type { ImportRoom } from '../../migrate/target/import-room.js';
 import { showBytes } from '../../model/byte-text.js';
 import { openScratchFile } from '../../platform/disk/scratch-file.js';
 import { CliError, ExitCode } from '../../terminal/cli-error.js';
@@ -18,6 +19,7 @@ export async function runFollow(
   context: CliContext,
   client: Client,
   redis: RedisSourceOptions,
+  room: ImportRoom,
   omissions: Omissions,
   options: SourceOptions & { readonly mirror?: true; readonly psync: boolean },
 ): Promise<void> {
@@ -59,6 +61,7 @@ export async function runFollow(
   const { keys, writes, recopied, removed, isInStep } = await Promise.race([follower.run(), aborted]).finally(() =>
     stop.close(),
   );
+  for (const loss of await room.losses(redis.selection.targets)) omissions.onLoss(loss);
   const clauses = [
     `${countWithNoun(keys, 'key')} copied and ${countWithNoun(writes, 'write')} applied`,
     ...(recopied === 0 ? [] : [`${recopied} copied anew`]),

@@ -6,8 +6,10 @@ import { readFile } from '../../migrate/files/read-file.js';
 import { checkRdbFile } from '../../migrate/files/read-rdb-file.js';
 import { countWithNoun, Omissions } from '../../migrate/omissions.js';
 import { Selection } from '../../migrate/selection.js';
+import { SourceError } from '../../migrate/source/redis-connection.js';
 import { RedisSource, type RedisSourceOptions } from '../../migrate/source/redis-source.js';
 import { type ImportResult, importEntries } from '../../migrate/target/import-entries.js';
+import { ImportRoom } from '../../migrate/target/import-room.js';
 import { scanSelection } from '../../migrate/target/scan-database.js';
 import { CliError, ExitCode } from '../../terminal/cli-error.js';
 import { addDataOptions, withClient } from '../cluster/connection.js';
@@ -30,6 +32,7 @@ interface ImportOptions extends SourceOptions {
   readonly follow?: true;
   readonly psync: boolean;
   readonly mirror?: true;
+  readonly skipSizeCheck?: true;
   readonly yes?: true;
 }
 
@@ -51,6 +54,7 @@ export function registerImport(program: Command, context: CliContext): void {
     .addOption(
       new Option('--if-absent', 'keys and counters that have a value stay as they are').conflicts(['follow', 'mirror']),
     )
+    .option('--skip-size-check', 'write even if the data does not seem to fit the nodes')
     .option('--encoding <name>', 'of a file that is not UTF-8, such as windows-1252');
   addDataOptions(addSourceOptions(command), { timeout: '10s' }).action(
     async (file: string | undefined, options: ImportOptions) => {
@@ -92,20 +96,42 @@ export function registerImport(program: Command, context: CliContext): void {
         };
         const omissions = new Omissions((text) => (report.json ? undefined : report.note(`memdb: ${text}`)));
         if (redis !== undefined) await warn();
+        const room = await ImportRoom.open({
+          ...{ client, timeoutMs },
+          nowMs: () => io.nowMs(),
+          pause: (milliseconds) => io.pause(milliseconds),
+          keepsExisting: options.ifAbsent === true,
+          skipsSizeCheck: options.skipSizeCheck === true,
+        });
+        const checkRdb = async (): Promise<void> => {
+          if (io.isFile(path)) await checkRdbFile(io.readChunks(path), path, selection);
+        };
+        if (room.wantsSize && redis !== undefined) await requireRoom(room, redis);
+        else if (room.wantsSize && io.isFile(path)) await room.requireForFile(entriesOfFile(selection, checkRdb));
         context.partlyDone = 'some keys may be stored already, and the same import can be repeated';
         if (redis !== undefined && options.follow) {
           const { runFollow } = await import('./import-follow.js');
-          return runFollow(context, client, redis, omissions, options);
+          return runFollow(context, client, redis, room, omissions, options);
         }
         const beforeRdb = async (): Promise<void> => {
-          if (io.isFile(path)) await checkRdbFile(io.readChunks(path), path, selection);
+          if (!room.wantsSize) await checkRdb();
           await warn();
         };
         const lines = redis === undefined ? entriesOfFile(selection, beforeRdb) : entriesOf(redis);
-        await copy(context, client, lines, selection, omissions, options);
+        await copy(context, client, lines, selection, room, omissions, options);
       });
     },
   );
+}
+
+/** A source may allow replicas, and refuse the commands that a sample needs. */
+async function requireRoom(room: ImportRoom, redis: RedisSourceOptions): Promise<void> {
+  // The copy opens the source again, and gives its notes then.
+  const source = await RedisSource.open({ ...redis, onNote: () => {} });
+  await room.requireForServer(source, redis.selection).catch((error: unknown) => {
+    if (!(error instanceof SourceError)) throw error;
+    redis.onNote(`warning: whether the data fits is not known before the copy: ${error.message}`);
+  });
 }
 
 async function* entriesOf(redis: RedisSourceOptions): AsyncGenerator<EntryOrRejection, void, undefined> {
@@ -137,6 +163,7 @@ async function copy(
   client: Client,
   lines: AsyncIterable<EntryOrRejection>,
   selection: Selection,
+  room: ImportRoom,
   omissions: Omissions,
   options: ImportOptions,
 ): Promise<void> {
@@ -149,6 +176,7 @@ async function copy(
     source: mirror?.changes(lines) ?? lines,
     keepsExisting: options.ifAbsent === true,
     call: callOfCluster(client, context),
+    room,
     omissions,
     onProgress: (stored) => showProgress(`${stored} so far`),
   });

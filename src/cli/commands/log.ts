@@ -2,8 +2,9 @@ import { collectionTypeName, viewOf } from '@memdb/protocol';
 import type { Command } from 'commander';
 import { INCOMPLETE_FILE } from '../../backup/backup-manifest.js';
 import { History } from '../../backup/history/history.js';
-import { DamagedObjects, withLocalBackup } from '../../backup/history/read-restore-point.js';
-import { type BackupCheck, verifyBackup } from '../../backup/verify-backup.js';
+import { withLocalBackup } from '../../backup/history/read-restore-point.js';
+import { segmentsOf } from '../../backup/local-backup.js';
+import { damageIn } from '../../backup/verify-backup.js';
 import { CHILD_COUNT_BYTES, contentsOffset, PAGE_NAME_BYTES, readSummary } from '../../model/page.js';
 import { isCompressedImage } from '../../platform/disk/compressed-image.js';
 import { expandFile } from '../../platform/disk/expand-file.js';
@@ -63,11 +64,17 @@ async function verifyDirectory(directory: string, context: CliContext): Promise<
     throw new CliError('identity-needed', ExitCode.failed, message);
   }
   const interrupted = history.target.disk?.exists(INCOMPLETE_FILE) === true;
-  const check = await withLocalBackup(history, manifest, await readOptionsOf(undefined, context), async (backup) =>
-    verifyBackup(backup.disk, backup.manifest),
-  ).catch((error: unknown): BackupCheck => {
-    if (!(error instanceof DamagedObjects)) throw error;
-    return { segments: 0, bytes: 0, records: 0, damage: error.damage };
+  const check = await withLocalBackup(history, manifest, await readOptionsOf(undefined, context), async (backup) => {
+    const all = segmentsOf(backup);
+    let [bytes, records] = [0, 0];
+    for (const segment of all) {
+      bytes += segment.bytes;
+      if (segment.damage === undefined)
+        records += verifySegment(backup.disk.read(segment.file).subarray(0, segment.bytes)).records;
+    }
+    await history.verifyCopy(manifest.id);
+    const copies = [...history.damagedCopies].map(([file, reason]) => ({ file, offset: 0, reason }));
+    return { segments: all.length, bytes, records, damage: [...damageIn(backup.manifest), ...copies] };
   });
   const lines = check.damage.map(
     ({ file, offset, reason }) => `  DAMAGED: ${directory}/${file}, offset ${offset}: ${reason}`,

@@ -1,12 +1,12 @@
 import type { Client } from '@memdb/client';
 import { type Command, Option } from 'commander';
 import { History } from '../../backup/history/history.js';
-import { needsSpool, withLocalBackup } from '../../backup/history/read-restore-point.js';
-import { requireEmpty } from '../../backup/require-empty.js';
-import { INDEX_BYTES_MAX, type RestoreResult, restoreBackup } from '../../backup/restore-backup.js';
+import { withLocalBackup } from '../../backup/history/read-restore-point.js';
+import { type BackupSource, type RestoreResult, restoreBackup } from '../../backup/restore-backup.js';
 import type { ExistingKeysPolicy } from '../../backup/restore-counters.js';
 import { type PartOptions, RestorePart } from '../../backup/restore-part.js';
-import { describeSalvageLosses, describeTorn } from '../../backup/salvaged-text.js';
+import { settingCommands } from '../../backup/restore-settings.js';
+import { describeSalvageLosses } from '../../backup/salvaged-text.js';
 import { Omissions } from '../../migrate/omissions.js';
 import { readSizeLimits } from '../../migrate/target/size-limits.js';
 import { CliError, ExitCode } from '../../terminal/cli-error.js';
@@ -20,6 +20,8 @@ interface RestoreOptions extends DataOptions, SourceOptions, PartOptions {
   readonly merge?: true;
   readonly overwrite?: true;
   readonly dryRun?: true;
+  readonly allowLoss?: true;
+  readonly skipSizeCheck?: true;
 }
 
 /** Request timeout of a restore. It is longer than the client's default, because bulk writes wait for the disks. */
@@ -38,6 +40,8 @@ export function registerRestore(program: Command, context: CliContext): void {
     .addOption(
       new Option('--overwrite', 'the values of the backup replace those of keys that exist').conflicts('merge'),
     )
+    .option('--allow-loss', 'restore what is left of a damaged backup, even if acknowledged writes may be lost')
+    .option('--skip-size-check', 'write even if the data does not seem to fit the nodes')
     .option('--dry-run', 'only count, without a cluster');
   addDataOptions(command, { timeout: '10s' }).action((options: RestoreOptions) => runRestore(options, context));
 }
@@ -64,58 +68,63 @@ async function runRestore(options: RestoreOptions, context: CliContext): Promise
   const omissions = new Omissions((text) => report.note(`memdb: ${text}`));
   const restore = async (client: Client | undefined): Promise<void> => {
     const limits = client && (await readSizeLimits(client, timeoutMs));
-    // A refusal should not wait for the download.
-    if (client !== undefined && existing === 'refuse' && needsSpool(target, point))
-      await requireEmpty(client, part, timeoutMs);
-    const result = await withLocalBackup(history, point, reading, (backup) => {
-      const resumeWith = existing === 'overwrite' ? 'the same command' : '--merge';
-      const samePoint = history.hasRestorePoints ? ` and --at ${id}` : '';
-      if (!dryRun) context.partlyDone = `some keys may be restored already; go on with ${resumeWith}${samePoint}`;
-      return restoreBackup({
-        ...{ ...backup, client, part, existing, timeoutMs, limits },
-        indexBytesMax: INDEX_BYTES_MAX,
-        nowMs: () => io.nowMs(),
-        onOmitted: omissions.onOmitted,
-        onRead: byteProgress(context, 'read'),
-        onProgress: (restored) => showProgress(`${restored} keys`),
-        onTorn: (key) => {
-          report.note(`memdb: ${describeTorn(key)}`);
-          context.exitCode = ExitCode.failed;
-        },
-      });
+    const source: BackupSource = { manifest: point, open: (work) => withLocalBackup(history, point, reading, work) };
+    const result = await restoreBackup(source, {
+      ...{ client, part, existing, timeoutMs, limits },
+      allowsLoss: options.allowLoss,
+      skipsSizeCheck: options.skipSizeCheck,
+      nowMs: () => io.nowMs(),
+      pause: (milliseconds) => io.pause(milliseconds),
+      onOmitted: omissions.onOmitted,
+      onWarning: reading.onWarning,
+      progressOf: (doing) => byteProgress(context, doing),
+      onProgress: (restored) => showProgress(`${restored} keys`),
+      onChecked: (checked) => showProgress(`checked ${checked} keys`),
+      onWriting: () => {
+        const resumeWith = existing === 'overwrite' ? 'the same command' : '--merge';
+        const samePoint = history.hasRestorePoints ? ` and --at ${id}` : '';
+        context.partlyDone = `some keys may be restored already; go on with ${resumeWith}${samePoint}`;
+      },
     });
+    const shortfalls = [...result.shortfalls, ...omissions.clauses];
+    for (const shortfall of shortfalls) report.note(`memdb: ${shortfall}`);
+    if (shortfalls.length > 0) context.exitCode = ExitCode.failed;
+    if (dryRun && !report.json && result.settings.length > 0)
+      report.note(`memdb: the backup has these settings:${settingCommands(result.settings)}`);
     if (!part.isWhole && !dryRun && result.keys + result.counters + result.torn + result.expired === 0) {
       const message = `restore point ${id} has no ${part.describe(part.database)}. Choose another with --at; \`memdb backups --from ${shellWord(target.name)}\` shows the keys of each`;
       throw new CliError('nothing-to-restore', ExitCode.failed, message);
     }
     if (part.isMoved && part.database === 0) report.note('memdb: counters belong to database 0, so --as restores none');
+    const settings = result.settings.map((setting) => ({ ...setting }));
     report.result(
-      { directory: target.name, dryRun, restorePoint: id, begun, ...result },
-      restoreResultText(target.name, dryRun, result, omissions.clauses),
+      { directory: target.name, dryRun, restorePoint: id, begun, ...result, settings, shortfalls, passes: 1 },
+      restoreResultText(target.name, dryRun, { ...result, shortfalls }),
     );
   };
   context.mayWrite = !dryRun;
-  await (dryRun ? restore(undefined) : withClient(context, options, restore));
+  await (dryRun ? restore(undefined) : withClient(context, options, restore, 'admin'));
 }
 
-function restoreResultText(
-  directory: string,
-  dryRun: boolean,
-  result: RestoreResult,
-  omitted: readonly string[],
-): string {
+function restoreResultText(directory: string, dryRun: boolean, result: RestoreResult): string {
   const { keys, written, kept, deleted, expired, torn, counters, countersWritten, countersKept } = result;
+  const { missing, differing, countersDiffering, settingsWritten, shortfalls } = result;
   const left = [
     ...(deleted === 0 ? [] : [`${deleted} deleted keys stay deleted`]),
     ...(expired === 0 ? [] : [`${expired} values have expired`]),
     ...(torn === 0 ? [] : [`collections left out because they lack a page: ${torn}`]),
     ...(kept === 0 ? [] : [`${kept} keys existed and stay as they are`]),
-    ...result.databasesKept.map(
-      (number) =>
-        `atomic database ${number} has keys and stays as it is, without those of the backup (--database ${number} --merge adds them)`,
+    ...result.databasesKept.map((number) =>
+      result.databasesDone.includes(number)
+        ? `atomic database ${number} was complete before the interruption`
+        : `atomic database ${number} has keys and stays as it is`,
     ),
+    ...(differing === 0 ? [] : [`${differing} keys differ from the backup`]),
     ...(countersKept === 0 ? [] : [`${countersKept} counters had a value and stay as they are`]),
-    ...omitted,
+    ...(countersDiffering === 0 ? [] : [`${countersDiffering} counters differ from the backup`]),
+    ...(settingsWritten === 0 ? [] : [`${settingsWritten} settings are back`]),
+    ...(missing === 0 ? [] : [`${missing} keys are missing`]),
+    ...(shortfalls.length === 0 ? [] : ['NOT COMPLETE']),
   ];
   const rest = left.length === 0 ? '' : `; ${left.join('; ')}`;
   const counted = dryRun ? counters : countersWritten;

@@ -1,9 +1,11 @@
 import type { Command } from 'commander';
-import { countBackup } from '../../backup/restore-backup.js';
+import { BackupContents } from '../../backup/backup-contents.js';
 import { type SalvageResult, type SalvageSource, salvageLogs } from '../../backup/salvage-logs.js';
 import { describeSalvageLosses } from '../../backup/salvaged-text.js';
+import { withSpool } from '../../backup/spool.js';
 import { atomicDatabaseOfRoot } from '../../migrate/key-address.js';
 import { systemErrorCode } from '../../platform/disk/disk-error.js';
+import { openEncryptedScratchFile } from '../../platform/disk/encrypted-scratch-file.js';
 import { extraProcessNumbers, processDirectory } from '../../platform/disk/process-directories.js';
 import { DiskError } from '../../ports/disk.js';
 import { CliError, ExitCode } from '../../terminal/cli-error.js';
@@ -38,9 +40,11 @@ export function registerSalvage(program: Command, context: CliContext): void {
         const onProgress = (bytes: number): void => showProgress(`${showBytes(bytes)} saved`);
         const result = salvageLogs({ sources, disk, directory: to, nowMs: io.nowMs(), onProgress });
         for (const place of result.damage) report.note(`memdb: damaged: ${place}`);
-        const torn: Uint8Array[] = [];
-        const onTorn = (key: Uint8Array): void => void torn.push(Uint8Array.from(key));
-        await countBackup({ disk, directory: to, manifest: result.manifest }, io.nowMs(), { onTorn });
+        const backup = { disk, directory: to, manifest: result.manifest };
+        const { torn } = await withSpool(
+          openEncryptedScratchFile,
+          (spool) => new BackupContents({ ...backup, spool }, { nowMs: () => io.nowMs() }),
+        );
         for (const key of torn) report.note(`memdb: damaged: ${tornText(key)}`);
         const document = { ...salvageResultJson(to, result), torn: torn.map((key) => bytesField('key', key)) };
         report.result(document, salvageResultText(to, result, torn.length));

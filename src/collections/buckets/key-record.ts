@@ -8,7 +8,7 @@ import { CHILDLESS_PAGE_PREFIX, PageBodyBuilder, PageBodyParser, type TreeNode, 
 
 /** The record of one key, as buckets and journals have it (docs/log-format.md#buckets). Hot path. */
 
-const KEY_RECORD_HEAD_BYTES = 28;
+export const KEY_RECORD_HEAD_BYTES = 28;
 /** The offsets of the fields after the checksum. The upper bits of the two numbers hold the kind and the value's length. */
 const [HASH, NAME_LENGTH, VERSION, DUE] = [4, 8, 12, 20];
 const HIGH_BITS = 21;

@@ -7,11 +7,11 @@ import { type ImportOptions, storeLibrary } from '../target/import-entries.js';
 
 /** Keeps the libraries that came from a source as it has them. Others stay. */
 export class LibrariesOfSource {
-  readonly #options: Omit<ImportOptions, 'source' | 'onProgress'>;
+  readonly #options: Omit<ImportOptions, 'source' | 'room' | 'onProgress'>;
   /** By name, what each came from last. */
   readonly #origins: Map<string, object> = new Map();
 
-  constructor(options: Omit<ImportOptions, 'source' | 'onProgress'>) {
+  constructor(options: Omit<ImportOptions, 'source' | 'room' | 'onProgress'>) {
     this.#options = options;
   }
 

@@ -10,7 +10,7 @@ import { announcesAll, NOTIFICATION_SETTING, NotificationAudit } from './notific
 import type { LinkOptions } from './source-link.js';
 import { SourceLink } from './source-link.js';
 
-/** A source sends one kind of channel, or both. */
+/** A source sends one kind of channel, or both, and may change that at any time. */
 const [BY_KEY, BY_EVENT] = ['__keyspace@*__:*', '__keyevent@*__:*'];
 const CHANNEL = /^__key(space|event)@(\d+)__:/;
 
@@ -79,30 +79,29 @@ export class NotificationLink extends SourceLink {
   }
 
   async #subscribe(subscriber: RedisConnection, subscription: Subscription): Promise<void> {
-    let hearsBoth = true;
+    /** The last notification, if it came by key. A source that sends both kinds repeats it by event right away. */
+    let byKey: string | undefined;
     subscriber.onMessage = (channel, payload) => {
       const [head = '', kind, database] = CHANNEL.exec(textOf(channel)) ?? [];
       if (head === '') return;
       const rest = channel.subarray(head.length);
       const [key, event] = kind === 'space' ? [rest, payload] : [payload, rest];
-      if (hearsBoth) {
-        hearsBoth = false;
-        // A failure of the connection shows at the next poll.
-        subscriber.attempt(['punsubscribe', kind === 'space' ? BY_EVENT : BY_KEY]).catch(() => {});
-      }
+      const notification = `${database} ${textOf(event)} ${textOf(key)}`;
+      const isRepeated = kind === 'event' && notification === byKey;
+      byKey = kind === 'space' ? notification : undefined;
       // Reading an absent key would announce it again.
       if (textOf(event) === 'keymiss') return;
-      subscription.audit.onEvent(textOf(event));
+      if (!isRepeated) subscription.audit.onEvent(textOf(event));
       const place = this.#selection.addressOf(Number(database), key);
       if (typeof place !== 'object') return;
-      subscription.writes++;
+      if (!isRepeated) subscription.writes++;
       subscription.onChanged(idOf(place));
       this.options.wake();
     };
     const replies = await subscriber.pipeline([['psubscribe', BY_KEY], ['psubscribe', BY_EVENT], ['ping']]);
     const error = replies.map(errorOf).find(isUnavailable);
     if (error !== undefined) {
-      const rule = `ACL SETUSER ${subscriber.address.username ?? 'default'} &* +psubscribe +punsubscribe +ping`;
+      const rule = `ACL SETUSER ${subscriber.address.username ?? 'default'} &* +psubscribe +ping`;
       throw this.#unfollowable(`refuses a subscription (${error}). Allow it with ${rule}`);
     }
     for (const reply of replies) subscriber.orThrow(reply);

@@ -16,6 +16,8 @@ export interface CommandUse {
   readonly isAdmin: boolean;
 }
 
+type Sampler = Pick<Survey, 'add' | 'scaled'>;
+
 /** The keys that are examined of each database of each server. A scan finds them in a random order. */
 const SAMPLED_KEYS = 20_000;
 const SCAN_KEYS = 1000;
@@ -40,7 +42,7 @@ export async function readCommandUse(source: RedisSource): Promise<CommandUse[] 
 }
 
 /** Adds the libraries and a sample of the keys to the survey. */
-export async function sampleKeys(source: RedisSource, selection: Selection, survey: Survey): Promise<void> {
+export async function sampleKeys(source: RedisSource, selection: Selection, survey: Sampler): Promise<void> {
   for (const line of await source.libraries()) survey.add(line);
   for (const shard of source.shards) {
     await source.with(shard, async (redis) => {
@@ -56,7 +58,7 @@ async function sampleDatabase(
   redis: RedisConnection,
   database: number,
   selection: Selection,
-  survey: Survey,
+  survey: Sampler,
 ): Promise<number> {
   const reader = source.readerOf(redis, database, true);
   let [cursor, scanned, taken] = ['0', 0, 0];

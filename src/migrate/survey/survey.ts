@@ -1,16 +1,9 @@
-import { isAtomicDatabase } from '../../model/database-prefix.js';
 import type { SizeLimits } from '../../model/long-commands.js';
-import { TYPE_CODECS } from '../codecs/type-codecs.js';
-import { bytesOfEntry, describeKey, type EntryOrRejection, type KeyEntry } from '../entry.js';
+import { describeKey, type EntryOrRejection, type KeyEntry } from '../entry.js';
 import { placeOf } from '../key-address.js';
 import type { Feature } from '../known-commands.js';
+import { sizeOf } from '../target/demand.js';
 import { exceededLimit } from '../target/size-limits.js';
-
-/** What MemDB needs beside the bytes of keys and values, as the metrics of live records and the index show it. */
-const KEY_OVERHEAD_BYTES = 60;
-/** This includes the proposer's index, and the journal (docs/sizing.md). */
-const ATOMIC_KEY_OVERHEAD_BYTES = 130;
-const COLLECTION_OVERHEAD_BYTES = 120;
 
 const OVERSIZED_LISTED_MAX = 10;
 
@@ -63,24 +56,17 @@ export class Survey {
   }
 
   #addKey(entry: KeyEntry, elementCount: number | undefined): void {
-    const { database, name } = placeOf(entry);
+    const { name } = placeOf(entry);
     const isFirst = entry.kind === 'key' || entry.number === 1;
     if (isFirst) {
       this.#count();
       increment(this.types, entry.kind === 'key' ? 'string' : entry.type);
-      this.memoryBytes += name.length + (isAtomicDatabase(database) ? ATOMIC_KEY_OVERHEAD_BYTES : KEY_OVERHEAD_BYTES);
     }
     const problem = exceededLimit(entry, this.#limits) ?? this.#longElement(entry);
     if (problem !== undefined && !this.#isRefused) this.#refuse(describeKey(name), problem);
-    const bytes = bytesOfEntry(entry) - entry.key.length;
-    if (entry.kind === 'key') {
-      this.memoryBytes += bytes;
-      return;
-    }
+    this.memoryBytes += sizeOf(entry, elementCount).memoryBytes;
+    if (entry.kind === 'key') return;
     const { type, elements, groups = [] } = entry;
-    const stored = TYPE_CODECS[type].copies * bytes + TYPE_CODECS[type].overheadBytes * elements.length;
-    const share = elementCount === undefined ? 1 : elementCount / Math.max(1, elements.length);
-    this.memoryBytes += Math.round(stored * share) + (isFirst ? COLLECTION_OVERHEAD_BYTES : 0);
     this.features.consumerGroups += groups.length;
     if (type === 'hash') this.features.fieldExpiries += elements.filter((field) => field.length > 2).length;
   }

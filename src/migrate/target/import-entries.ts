@@ -4,12 +4,14 @@ import { loadLibrary } from '../libraries.js';
 import type { Omissions } from '../omissions.js';
 import type { ServerCall } from '../replies.js';
 import { CounterWriter } from './counter-writer.js';
+import type { ImportRoom } from './import-room.js';
 import { CollectionError } from './key-commands.js';
 import { KeyWriter } from './key-writer.js';
 import type { WriteOptions } from './write-options.js';
 
 export interface ImportOptions extends Omit<WriteOptions, 'onRefused' | 'onOmitted'> {
   readonly source: AsyncIterable<EntryOrRejection>;
+  readonly room: Pick<ImportRoom, 'admit' | 'losses'>;
   /** Loads libraries. */
   readonly call: ServerCall;
   readonly omissions: Omissions;
@@ -25,45 +27,49 @@ export interface ImportResult {
   readonly expired: number;
 }
 
-/** The number of entries between two reports of progress. */
-const PROGRESS_ENTRIES = 64;
-
 /**
  * Stores all entries of a source. An interrupted run can be repeated: keys are written again, and counters are set to
  * the value of the source, never added to twice.
  */
 export async function importEntries(options: ImportOptions): Promise<ImportResult> {
-  const { source, nowMs, onProgress, omissions } = options;
+  const { source, room, nowMs, onProgress, omissions } = options;
   const writing = { ...options, onRefused: omissions.onRefused, onOmitted: omissions.onOmitted };
   const keys = new KeyWriter(writing);
   const counters = new CounterWriter(writing);
   const libraries = { written: 0, kept: 0, omitted: 0 };
-  let [expired, lines] = [0, 0];
+  let expired = 0;
   let isExpired = false;
-  for await (const line of source) {
-    const { place } = line;
-    if ('reason' in line) omissions.onRefused(place, line.reason);
-    else if ('otherType' in line) omissions.onOtherType(line.otherType);
-    else if (line.entry.kind === 'counter') await counters.add(line.entry.name, line.entry.value, place);
-    else if (line.entry.kind === 'library') libraries[await storeLibrary(options, line.entry.code, place)]++;
-    else {
-      const { entry } = line;
-      const isFirst = entry.kind === 'key' || entry.number === 1;
-      // The first part decides for the whole collection.
-      isExpired = (isFirst || isExpired) && entry.expiresAtMs !== undefined && entry.expiresAtMs <= nowMs();
-      if (!isExpired) await keys.add(entry, place);
-      else if (isFirst) expired++;
+  const flush = async (): Promise<void> => {
+    await keys.flush();
+    await counters.finish();
+  };
+  for await (const batch of room.admit(source, flush)) {
+    for (const line of batch) {
+      const { place } = line;
+      if ('reason' in line) omissions.onRefused(place, line.reason);
+      else if ('otherType' in line) omissions.onOtherType(line.otherType);
+      else if (line.entry.kind === 'counter') await counters.add(line.entry.name, line.entry.value, place);
+      else if (line.entry.kind === 'library') libraries[await storeLibrary(options, line.entry.code, place)]++;
+      else {
+        const { entry } = line;
+        const isFirst = entry.kind === 'key' || entry.number === 1;
+        // The first part decides for the whole collection.
+        isExpired = (isFirst || isExpired) && entry.expiresAtMs !== undefined && entry.expiresAtMs <= nowMs();
+        if (!isExpired) await keys.add(entry, place);
+        else if (isFirst) expired++;
+      }
     }
-    if (++lines % PROGRESS_ENTRIES === 0) onProgress(keys.written + keys.kept + counters.written + counters.kept);
+    onProgress(keys.written + keys.kept + counters.written + counters.kept);
   }
   await keys.finish();
   await counters.finish();
+  for (const loss of await room.losses()) omissions.onLoss(loss);
   const kept = keys.kept + counters.kept + libraries.kept;
   return { keys: keys.written, counters: counters.written, libraries: libraries.written, kept, expired };
 }
 
 export async function storeLibrary(
-  { client, features, call, keepsExisting, omissions }: Omit<ImportOptions, 'source' | 'onProgress'>,
+  { client, features, call, keepsExisting, omissions }: Omit<ImportOptions, 'source' | 'room' | 'onProgress'>,
   code: string,
   place: string,
   mayDelete: (library: string) => boolean = () => false,

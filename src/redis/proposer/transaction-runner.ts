@@ -114,7 +114,9 @@ export class TransactionRunner {
     try {
       const command = this.#runtime.find(name);
       if (command === undefined) return this.#runOtherCommand(sent, isAlone);
-      if (isLockedOut && command.name !== 'flushdb') return new RedisError(RESTORING_ERROR);
+      // The marker tells the next restore how far an interrupted one has come.
+      if (isLockedOut && command.name !== 'flushdb' && !(command.name === 'get' && args[0] === RESTORE_MARKER))
+        return new RedisError(RESTORING_ERROR);
       // The door sends a message. Only a script's goes through here.
       if (command.run === undefined || command.group === 'pubsub')
         return new RedisError(`ERR '${command.name}' is no command on a key`);

@@ -27,7 +27,7 @@ interface EvictingDatabase extends RootKey {
 }
 
 /** The share of the memory that other data leaves. The rest is for checkpoints, and for what compaction has yet to free. */
-const BUDGET_SHARE = 0.5;
+export const BUDGET_SHARE = 0.5;
 /** About the memory for each byte of the elements of a collection. */
 const PAGED_BYTES_PER_BYTE = 1.25;
 const REPORT_MS = 250;
@@ -63,6 +63,11 @@ export class EvictionBudgets {
   budgetOf(database: number): number | undefined {
     const bytes = this.evictorOf(database)?.budgetBytes ?? this.limitOf(database).bytesMax;
     return Number.isFinite(bytes) ? bytes : undefined;
+  }
+
+  /** The keys that this node has evicted from each database that evicts. */
+  get evictions(): Record<number, number> {
+    return Object.fromEntries([...this.#databases].map(([database, { evictor }]) => [database, evictor.evictions]));
   }
 
   /** Undefined if the database evicts nothing. Hot path. */

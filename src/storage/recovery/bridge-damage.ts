@@ -58,7 +58,12 @@ export function overwriteDamagedRecords(
 }
 
 /** The offset of the first valid record after the damage at `start`. */
-function nextValidRecordOffset(view: DataView, start: number, end: number, generation: number): number | undefined {
+export function nextValidRecordOffset(
+  view: DataView,
+  start: number,
+  end: number,
+  generation: number,
+): number | undefined {
   for (let at = start + RECORD_HEADER_BYTES; at + RECORD_HEADER_BYTES <= end; at += 4) {
     const kind = kindOf(recordKindLength(view, at));
     // Saves a hash at nearly every place where no record begins.

@@ -140,15 +140,6 @@ export function* dumpSegment(bytes: Uint8Array): Generator<DescribedRecord, void
   if (typeof header === 'object') yield* walkValidRecords(bytes, view, header);
 }
 
-/** Describes a record that `dumpSegment` found at `offset`; undefined if it no longer verifies. */
-export function describeRecordAt(bytes: Uint8Array, offset: number): DescribedRecord | undefined {
-  const view = viewOf(bytes);
-  const header = parseHeaderOrExplain(view);
-  if (typeof header !== 'object') return undefined;
-  const lsn = header.firstLsn + ((recordLsnLow(view, offset) - header.firstLsn) >>> 0);
-  return decodeRecord(bytes, view, header, offset, lsn);
-}
-
 /** Parses a segment file's header. Returns `unused` if it is all zeros, or a message that says why it is invalid. */
 function parseHeaderOrExplain(view: DataView): SegmentHeader | string {
   if (view.byteLength < SEGMENT_HEADER_BYTES) return 'the file ends inside the header';
@@ -189,12 +180,23 @@ function decodeRecord(
   nextLsn: number,
 ): DescribedRecord | undefined {
   const lsn = validLsnAt(view, header, offset, nextLsn);
-  const kindLength = recordKindLength(view, offset);
   if (lsn === undefined || !isValidRecordAt(view, offset, bytes.length, header.generation, offset)) return undefined;
+  return isKnownRecord(view, offset) ? describeRecord(bytes, view, offset, lsn) : undefined;
+}
+
+/** Whether this release can read a record whose checksum is right. */
+export function isKnownRecord(view: DataView, offset: number): boolean {
+  const kindLength = recordKindLength(view, offset);
+  const holdsKey = RECORD_HEADER_BYTES + recordKeyLength(view, offset) <= lengthOf(kindLength);
+  return holdsKey && KIND_NAMES[kindOf(kindLength)] !== undefined && isSupportedRecord(view, offset);
+}
+
+/** Decodes a record for which `isKnownRecord` holds. */
+export function describeRecord(bytes: Uint8Array, view: DataView, offset: number, lsn: number): DescribedRecord {
+  const kindLength = recordKindLength(view, offset);
   const length = lengthOf(kindLength);
-  const kind = KIND_NAMES[kindOf(kindLength)];
+  const kind = KIND_NAMES[kindOf(kindLength)] as DescribedRecord['kind'];
   const keyEnd = offset + RECORD_HEADER_BYTES + recordKeyLength(view, offset);
-  if (keyEnd > offset + length || kind === undefined || !isSupportedRecord(view, offset)) return undefined;
   const expiresAtMs = recordExpiresAtMs(view, offset);
   const described = {
     offset,

@@ -53,5 +53,5 @@ test('the dry run counts the index and the journal for a key of an atomic databa
     survey.add({ place: '', entry: { kind: 'key', ...address, value: Buffer.alloc(100), expiresAtMs: undefined } });
     return survey.memoryBytes;
   };
-  t.deepEqual([bytesIn(15), bytesIn(16)], [176, 246]);
+  t.deepEqual([bytesIn(15), bytesIn(16)], [160, 246]);
 });

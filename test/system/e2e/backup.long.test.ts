@@ -88,8 +88,8 @@ test.serial(
     t.true(damage.file.endsWith(readdirSync(node)[0]));
     t.true(damage.offset <= 4242 && 4242 - damage.offset < 1000);
     const spoilt = await runMemDb(t, ['restore', '--from', backup, '--dry-run'], here);
-    t.is(spoilt.code, 1);
-    t.regex(spoilt.stderr, /damaged at offset \d+/);
+    t.is(spoilt.code, 0);
+    t.regex(spoilt.stderr, /damaged at offset \d+.*is left out/s);
     t.is((await runMemDb(t, ['log', 'verify', other], here)).code, 1);
   },
 );

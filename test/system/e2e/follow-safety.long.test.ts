@@ -122,6 +122,18 @@ test.serial(
   },
 );
 
+test.serial('the import goes on following a source that changes to the other kind of channel', async (t) => {
+  if (lacksRedis(t)) return;
+  const { redis, run, link, follow, finish } = await sides(t, '--notify-keyspace-events', 'KA');
+  const follower = await follow(link.url, '--no-psync');
+  for (const setting of ['KA', 'EA']) {
+    await redis.config('SET', 'notify-keyspace-events', setting);
+    await redis.set(setting, '1');
+    await eventually(async () => (await run(['redis', 'exists', setting])).stdout === '1\n');
+  }
+  await finish(follower);
+});
+
 test.serial('small writes fetch no whole key', async (t) => {
   if (lacksRedis(t)) return;
   const { redis, link, follow, finish } = await sides(t);

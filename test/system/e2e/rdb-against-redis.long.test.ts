@@ -54,6 +54,12 @@ async function targetAt(t: ExecutionContext, port: number, hasExpiries: boolean)
     ...{ client: { relayCommands } as unknown as Client, call: connection.attempt, timeoutMs: 60_000, nowMs: Date.now },
     features: { consumerGroups: true, fieldExpiries: hasExpiries, libraries: true },
     omissions: new Omissions(() => {}),
+    room: {
+      async *admit(lines: AsyncIterable<EntryOrRejection>) {
+        for await (const line of lines) yield [line];
+      },
+      losses: async () => [],
+    },
     keepsExisting: false,
     onProgress: () => {},
   };

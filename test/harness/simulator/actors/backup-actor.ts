@@ -1,11 +1,14 @@
 import { type Client, MemDbError } from '@memdb/client';
 import { backUp } from '../../../../src/backup/back-up.js';
-import type { LocalBackup } from '../../../../src/backup/backup-logs.js';
+import { BackupContents } from '../../../../src/backup/backup-contents.js';
 import { DirectoryStore } from '../../../../src/backup/history/directory-store.js';
 import { History, type Target } from '../../../../src/backup/history/history.js';
 import { withLocalBackup } from '../../../../src/backup/history/read-restore-point.js';
-import { restoreBackup } from '../../../../src/backup/restore-backup.js';
-import { verifyBackup } from '../../../../src/backup/verify-backup.js';
+import { manifestName, partsOf, type RestorePoint } from '../../../../src/backup/history/restore-point.js';
+import type { LocalBackup } from '../../../../src/backup/local-backup.js';
+import { RestorePart } from '../../../../src/backup/restore-part.js';
+import { damageIn } from '../../../../src/backup/verify-backup.js';
+import { KeyWriter } from '../../../../src/migrate/target/key-writer.js';
 import { ObjectStoreError } from '../../../../src/ports/object-store.js';
 import { CliError } from '../../../../src/terminal/cli-error.js';
 import { memoryScratchFile } from '../../support/memory-store.js';
@@ -17,6 +20,7 @@ import type { SimPorts } from '../world/sim-world.js';
 import { BackupBucket } from './backup-bucket.js';
 import { RestoredCollections } from './collections/restored-collections.js';
 import { libraryClient } from './connections.js';
+import { RestoreActor } from './restore-actor.js';
 
 const DIRECTORY = 'backup';
 const RUNS_AT_ONCE = 4;
@@ -28,7 +32,8 @@ const ORDINARY: readonly string[] = ['nodes-missing', 'owners-changed', 'backup-
 /**
  * Takes backups over and over, while clients write and nodes die: into a directory, or several at once into a bucket that
  * keeps few restore points. Each successful backup is checked at once: it is undamaged, and each key counts as a quorum
- * read that lasted as long as the backup. Its collections are whole.
+ * read that lasted as long as the backup. Its collections are whole. The same holds after damage to some of its objects,
+ * unless a restore says that writes may be lost.
  */
 export class BackupActor {
   /** Backups that succeeded. */
@@ -40,6 +45,7 @@ export class BackupActor {
   #client: Client | undefined;
   /** Undefined if the backups go into a directory. */
   readonly #bucket: BackupBucket | undefined;
+  #restores: RestoreActor | undefined;
   #running = 0;
   #runs = 0;
 
@@ -56,6 +62,10 @@ export class BackupActor {
   /** Takes backups until the virtual time `untilMs`. */
   run(untilMs: number): void {
     const { world } = this.#context;
+    if (this.#restores === undefined) {
+      this.#restores = new RestoreActor(this.#context, untilMs);
+      void this.#restores.run();
+    }
     const atMs = world.nowMs + this.#intervalMs * this.#random.between(0.5, 1.5);
     if (atMs > untilMs) return;
     world.at(atMs, () => {
@@ -65,7 +75,7 @@ export class BackupActor {
   }
 
   unanswered(): string[] {
-    return this.#running > 0 ? ['a backup did not end'] : [];
+    return this.#running > 0 || this.#restores?.isRunning ? ['a backup or restore did not end'] : [];
   }
 
   #take(): void {
@@ -96,7 +106,13 @@ export class BackupActor {
     this.#client ??= libraryClient(cluster, this.#ports, { timeoutMs: TIMEOUT_MS });
     const client = this.#client;
     await client.ready();
-    const shared = { nowMs: () => clock.wallMs(), onProgress: () => {}, onWarning: () => {}, run: `${++this.#runs}` };
+    const shared = {
+      nowMs: () => clock.wallMs(),
+      onProgress: () => {},
+      onWarning: () => {},
+      run: `${++this.#runs}`,
+      openSpool: memoryScratchFile,
+    };
     const directory: Target = { name: DIRECTORY, store: new DirectoryStore(disk), disk };
     const { manifest, bytes, freshBytes } = await backUp({
       ...shared,
@@ -110,28 +126,58 @@ export class BackupActor {
     journal.note(undefined, () => `a backup of ${bytes} bytes, ${freshBytes} of them fresh, is done`);
     const history = await History.require(this.#bucket?.target(false) ?? directory);
     const point = await history.choose('id' in manifest ? { id: manifest.id } : undefined);
-    await withLocalBackup(history, point, { ...shared, openSpool: memoryScratchFile }, (backup) =>
+    await withLocalBackup(history, point, shared, (backup) => {
+      for (const { file, offset, reason } of damageIn(backup.manifest))
+        this.#context.broken.add(`a backup is damaged: ${file} at ${offset}: ${reason}`);
+      return this.#judge(client, backup, begun);
+    });
+    if (!history.hasRestorePoints) return;
+    const damaged = await History.require(this.#withDamage(history.target, point));
+    await withLocalBackup(damaged, await damaged.choose({ id: point.id }), shared, (backup) =>
       this.#judge(client, backup, begun),
     );
   }
 
+  /** The target as it would be with one or two objects changed or lost, and without the first copy of the manifest. */
+  #withDamage({ name, store }: Target, point: RestorePoint): Target {
+    const random = this.#random;
+    const objects = Array.from({ length: 1 + random.below(2) }, () => random.pick(partsOf(point)).object);
+    const read = async (object: string): Promise<Uint8Array | undefined> => {
+      const bytes = object === manifestName(point.id) ? undefined : await store.read(object);
+      if (bytes === undefined || !objects.includes(object)) return bytes;
+      const at = random.below(bytes.length);
+      return random.pick([undefined, bytes.subarray(0, at), bytes.with(at, bytes[at] ^ 1)]);
+    };
+    const [list, write, create, remove] = [
+      store.list.bind(store),
+      store.write.bind(store),
+      store.create.bind(store),
+      store.remove.bind(store),
+    ];
+    return { name, store: { read, list, write, create, remove } };
+  }
+
   async #judge(client: Client, backup: LocalBackup, begun: Begun): Promise<void> {
     const { broken, options, workload } = this.#context;
-    const { clock } = this.#ports;
-    for (const { file, offset, reason } of verifyBackup(backup.disk, backup.manifest).damage) {
-      broken.add(`a backup is damaged: ${file} at ${offset}: ${reason}`);
-    }
+    const nowMs = (): number => this.#ports.clock.wallMs();
+    // The other databases are those of `RestoreActor`.
+    const contents = new BackupContents(backup, {
+      part: new RestorePart({ database: 0 }),
+      indexBytesMax: INDEX_BYTES,
+      nowMs,
+    });
+    if (contents.logs.damage?.lossIn(0) !== undefined) return;
+    for (const key of contents.torn) broken.add('a backup lacks a page of it', `${Buffer.from(key)}`);
     const restored = new Map<string, string>();
     const collections = new RestoredCollections();
-    await restoreBackup({
+    const writer = new KeyWriter({
       client: collector(client, restored, collections),
-      ...backup,
-      existing: 'overwrite',
-      indexBytesMax: INDEX_BYTES,
-      nowMs: () => clock.wallMs(),
+      keepsExisting: false,
+      nowMs,
       timeoutMs: TIMEOUT_MS,
-      onProgress: () => {},
     });
+    for (const entry of contents.entries()) await writer.add(entry);
+    await writer.finish();
     workload.collections?.judgeBackup(collections.contents, new Set(restored.keys()), begun.ms);
     const written = new Set([...options.keys, ...(workload.collections?.keys ?? [])]);
     for (const key of [...restored.keys(), ...collections.contents.keys()]) {
@@ -156,13 +202,10 @@ function collector(client: Client, into: Map<string, string>, { relayCommands }:
     for (const [key, value] of all) await set(key, value);
     return all.map(([key]) => ({ key, error: undefined }));
   };
-  // The counters of a backup are not checked here.
-  const counter = (): object => ({ get: () => Promise.resolve(0n), add: (amount: bigint) => Promise.resolve(amount) });
   const methods = {
     topology: { value: client.topology },
     set: { value: set },
     setMany: { value: setMany },
-    counter: { value: counter },
     relayCommands: { value: relayCommands },
   };
   return Object.create(client, methods) as Client;

@@ -1,5 +1,6 @@
 import type { BrokenPromises } from './broken-promise.js';
 import { byKey, endOf, type History, isQuorumWrite, type ScanEvent, type WriteEvent } from './history.js';
+import { isRestoredKey } from './restored-keys.js';
 
 /**
  * A scan returns every key that exists throughout the scan, and none that is surely absent throughout
@@ -25,7 +26,8 @@ export function checkScans(
       }
     }
     for (const key of scan.keys) {
-      if (!writes.has(key) && !isSerial(key)) broken.add('a scan names it although nobody wrote it', key);
+      if (!writes.has(key) && !isSerial(key) && !isRestoredKey(key))
+        broken.add('a scan names it although nobody wrote it', key);
       if (!key.startsWith(scan.prefix)) broken.add(`a scan of "${scan.prefix}" names it`, key);
     }
   }

@@ -17,6 +17,7 @@ import type { BrokenPromises } from './broken-promise.js';
 import { type History, orderOf, stampText, valueText, type WriteEvent } from './history.js';
 import type { OwedWatch } from './owed-watch.js';
 import { type HeldVersion, replicasOf } from './replica-versions.js';
+import { isRestoredKey } from './restored-keys.js';
 
 /** Whether all replicas of each key hold the same version. */
 export function isConverged(cluster: SimCluster, keys: readonly string[]): boolean {
@@ -95,8 +96,8 @@ export function checkLogs(
         contents.set(version, content);
         if (cursor.kind !== RecordKind.value || value === '') continue;
         const write = writes.get(`${key} ${value}`);
-        // The clients of serial keys keep their own history.
-        if (write === undefined && isSerial(key)) continue;
+        // The clients of serial keys keep their own history, and so do restores.
+        if (write === undefined && (isSerial(key) || isRestoredKey(key))) continue;
         if (write === undefined) broken.add(`${name} logged ${valueText(value)}, which nobody wrote`, key);
         else if (write.outcome === 'not-applied') {
           broken.add(`${name} logged write ${write.id}, which was answered not-applied`, key);

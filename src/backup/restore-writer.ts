@@ -1,0 +1,222 @@
+import type { WireSetting } from '@memdb/protocol';
+import { EXPIRY_TOLERANCE_MS } from '../migrate/codecs/differences.js';
+import type { KeyEntry } from '../migrate/entry.js';
+import type { Demand } from '../migrate/target/demand.js';
+import { CollectionError } from '../migrate/target/key-commands.js';
+import { KeyWriter } from '../migrate/target/key-writer.js';
+import type { Room, RoomOptions } from '../migrate/target/room.js';
+import type { WriteOptions } from '../migrate/target/write-options.js';
+import { isAtomicDatabase } from '../model/database-prefix.js';
+import type { BackupContents } from './backup-contents.js';
+import type { DatabaseSnapshot } from './database-snapshot.js';
+import { KeyTally } from './key-tally.js';
+import { RestoreCheck } from './restore-check.js';
+import { type CounterCounts, type ExistingKeysPolicy, restoreCounters } from './restore-counters.js';
+import { restoreLibraries } from './restore-libraries.js';
+import { inDatabase, type RestoreMarkers } from './restore-markers.js';
+import type { RestorePart } from './restore-part.js';
+import { applySettings, settingCommands } from './restore-settings.js';
+
+/** Up to so many keys are read back one by one, which spares a scan of the whole cluster. */
+const READ_BACK_KEYS_MAX = 1000;
+/** The number of strings between two reports of progress. */
+const PROGRESS_STRINGS = 64;
+
+export interface WriterOptions extends RoomOptions, Pick<WriteOptions, 'onOmitted'> {
+  readonly part: RestorePart;
+  readonly existing: ExistingKeysPolicy;
+  readonly onProgress: (restored: number) => void;
+  /** Reports how many keys have been read back. */
+  readonly onChecked?: (keys: number) => void;
+  readonly onWarning: (text: string) => void;
+}
+
+/** What a restore has found out before its first write. */
+export interface RestorePlan {
+  readonly contents: BackupContents;
+  readonly markers: RestoreMarkers;
+  readonly room: Room;
+  readonly demand: Demand;
+  /** The settings to set, and those for which the cluster keeps a value of its own. */
+  readonly settings: readonly WireSetting[];
+  readonly settingsKept: readonly WireSetting[];
+}
+
+export interface Written extends CounterCounts {
+  /** Number of keys that this restore wrote to the cluster. */
+  readonly written: number;
+  /** Number of keys that already existed in the cluster and were left unchanged (`--merge`). */
+  readonly kept: number;
+  /** The atomic databases that had keys in the cluster, and were left unchanged as a whole (`--merge`). */
+  readonly databasesKept: readonly number[];
+  /** Those of them that an interrupted restore of this backup had completed. */
+  readonly databasesDone: readonly number[];
+  /** The numbers of the backup's keys that were absent at the end, and that were found with another value. */
+  readonly missing: number;
+  readonly differing: number;
+  readonly settingsWritten: number;
+  /** A sentence for each reason why not all data is there. */
+  readonly shortfalls: readonly string[];
+}
+
+export const NOTHING_WRITTEN: Written = {
+  written: 0,
+  kept: 0,
+  countersWritten: 0,
+  countersKept: 0,
+  countersDiffering: 0,
+  databasesKept: [],
+  databasesDone: [],
+  missing: 0,
+  differing: 0,
+  settingsWritten: 0,
+  shortfalls: [],
+};
+
+/** Writes the contents of a backup, and then finds out what the cluster has of them. */
+export class RestoreWriter {
+  readonly #plan: RestorePlan;
+  readonly #options: WriterOptions & WriteOptions;
+  readonly #check: RestoreCheck;
+  readonly #shortfalls: string[] = [];
+  #written = 0;
+  #kept = 0;
+
+  constructor(plan: RestorePlan, options: WriterOptions) {
+    const { part, existing } = options;
+    this.#plan = plan;
+    this.#options = {
+      ...options,
+      keepsExisting: existing === 'merge',
+      stagingPrefix: part.isWhole ? undefined : part.prefix,
+    };
+    this.#check = new RestoreCheck(options);
+  }
+
+  async run(): Promise<Written> {
+    const { contents, markers, room, demand } = this.#plan;
+    const treated = (...treatments: ReturnType<RestoreMarkers['treatmentOf']>[]): DatabaseSnapshot[] =>
+      contents.atomicDatabases.filter(({ target }) => treatments.includes(markers.treatmentOf(target)));
+    const numbersOf = (snapshots: DatabaseSnapshot[]): number[] => snapshots.map(({ target }) => target);
+    const last = treated('replace').at(-1)?.target;
+    await markers.begin(numbersOf(treated('replace')));
+    // Counters go first, since one add of a client keeps a counter from being restored.
+    const counters = await restoreCounters(contents.counters(), this.#options);
+    if (contents.libraries.length > 0) await restoreLibraries(contents.libraries, this.#options);
+    const tally = new KeyTally(contents.counts.keys);
+    const partitioned = await this.#write(contents.entries(), new KeyWriter(this.#options), tally);
+    for (const snapshot of treated('replace', 'add')) {
+      const { target } = snapshot;
+      await inDatabase(target, () => this.#writeDatabase(snapshot));
+      if (last !== undefined && target !== last) await markers.complete(target, last);
+    }
+    const settingsWritten = await this.#writeSettings();
+    this.#shortfalls.push(...(await room.losses(demand.extended, demand.replaced)));
+    await this.#checkPartitioned(partitioned, tally);
+    for (const snapshot of treated('keep', 'add'))
+      await inDatabase(snapshot.target, () => this.#checkOpenDatabase(snapshot));
+    if (last !== undefined) await markers.complete(last, last);
+    return {
+      ...counters,
+      written: this.#written,
+      kept: this.#kept,
+      databasesKept: numbersOf(treated('keep', 'done')),
+      databasesDone: numbersOf(treated('done')),
+      missing: this.#check.missing,
+      differing: this.#check.differing,
+      settingsWritten,
+      shortfalls: this.#shortfalls,
+    };
+  }
+
+  async #write(entries: Iterable<KeyEntry>, writer: KeyWriter, tally?: KeyTally): Promise<KeyWriter> {
+    let strings = 0;
+    for (const entry of entries) {
+      if (entry.kind === 'key' || entry.number === 1) tally?.add(entry.key);
+      await writer.add(entry);
+      if (entry.kind !== 'key' || ++strings % PROGRESS_STRINGS === 0)
+        this.#options.onProgress(this.#written + this.#kept + writer.written + writer.kept);
+    }
+    await writer.finish();
+    this.#written += writer.written;
+    this.#kept += writer.kept;
+    return writer;
+  }
+
+  /** Behind a marker no client adds a key, so there the number of keys shows whether all have arrived. */
+  async #writeDatabase(snapshot: DatabaseSnapshot): Promise<void> {
+    const { markers } = this.#plan;
+    const { existing, nowMs } = this.#options;
+    const version = markers.versionOf(snapshot.target);
+    const keepsExisting = version === undefined && existing !== 'overwrite';
+    const onRefused = (_place: string, reason: string): never => {
+      throw new CollectionError(reason);
+    };
+    const writer = new KeyWriter({ ...this.#options, keepsExisting, onRefused }, version);
+    const { written } = await this.#write(snapshot.entries(nowMs()), writer);
+    const found = version === undefined ? written : await markers.countKeys(snapshot.target);
+    const expected = found === written ? found : snapshot.count(nowMs() + EXPIRY_TOLERANCE_MS).keys;
+    if (found >= expected) return;
+    this.#check.missing += expected - found;
+    this.#shortfalls.push(
+      `database ${snapshot.target} has ${found} of ${expected} keys. Are the clocks of the nodes ahead, so that the others have expired?`,
+    );
+  }
+
+  /** Returns how many it has set. They come after the data, so that no limit of a database gets in its way. */
+  async #writeSettings(): Promise<number> {
+    const { settings, settingsKept } = this.#plan;
+    const { onWarning } = this.#options;
+    if (settingsKept.length > 0)
+      onWarning(
+        `the cluster keeps its own value of some settings. For those of the backup, run:${settingCommands(settingsKept)}`,
+      );
+    const { left, error } = await applySettings(settings, this.#options);
+    if (error?.code === 'not-permitted')
+      onWarning(`the settings of the backup are not restored. With an admin key, run:${settingCommands(left)}`);
+    else if (error !== undefined)
+      this.#shortfalls.push(
+        `some settings are not restored (${error.message}). Mend that, and run:${settingCommands(left)}`,
+      );
+    return settings.length - left.length;
+  }
+
+  /** If keys were kept, all are compared. Otherwise a scan shows which ones have to be. */
+  async #checkPartitioned({ written, kept }: KeyWriter, tally: KeyTally): Promise<void> {
+    const { contents } = this.#plan;
+    const { client, part, timeoutMs, onChecked } = this.#options;
+    const isScanned = kept === 0 && written > READ_BACK_KEYS_MAX;
+    if (isScanned) {
+      const targets = Object.keys(contents.counts.databases).map((database) => part.targetOf(Number(database)));
+      await tally.subtractStored(
+        client,
+        part,
+        targets.filter((database) => !isAtomicDatabase(database)),
+        timeoutMs,
+        onChecked,
+      );
+      if (tally.isEven) return;
+    }
+    function* inDoubt(): Generator<KeyEntry, void> {
+      for (const entry of contents.entries()) if (!isScanned || tally.isInDoubt(entry.key)) yield entry;
+    }
+    const missing = await this.#check.compare(inDoubt());
+    if (missing > 0)
+      this.#shortfalls.push(
+        `${missing} of ${written + kept} keys are missing in databases 0 to 15: the nodes have evicted them, or a client has deleted them. A restore with --merge adds them`,
+      );
+  }
+
+  /** Where keys were added amid clients, those may have deleted some since, as a worker does with its jobs. That is no shortfall. */
+  async #checkOpenDatabase(snapshot: DatabaseSnapshot): Promise<void> {
+    const { target } = snapshot;
+    const missing = await this.#check.compare(snapshot.entries(this.#options.nowMs()));
+    if (missing === 0) return;
+    if (this.#plan.markers.treatmentOf(target) === 'add')
+      this.#options.onWarning(`${missing} keys of database ${target} were restored, and have been removed since`);
+    else
+      this.#shortfalls.push(
+        `database ${target} is not restored, because it has keys, and it lacks ${missing} of the backup. A restore with --database ${target} --merge adds them, and one with --database ${target} --overwrite replaces the database`,
+      );
+  }
+}
