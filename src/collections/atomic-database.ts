@@ -69,7 +69,7 @@ export class AtomicDatabase extends WorkingSet {
   readonly readyKeys: Set<string> = new Set();
   /** Undefined unless somebody listens to the events of this operation. */
   events: EventRecorder | undefined = undefined;
-  readonly undecided: UndecidedKeys = new UndecidedKeys();
+  undecided: UndecidedKeys = new UndecidedKeys();
   /** Whether a key that is read or written now stays as idle as it was. */
   isPeeking = false;
   /** The Unix milliseconds of the first operation on these open keys. */
@@ -238,6 +238,7 @@ export class AtomicDatabase extends WorkingSet {
   override *replay(stored: JournalledCollection, names: readonly string[]): Sliced<void> {
     // Another proposer may have written them.
     this.absences.history = undefined;
+    this.undecided = new UndecidedKeys();
     yield* super.replay(stored, names);
     this.keys.setCounts(stored.facts, stored.bytes);
   }

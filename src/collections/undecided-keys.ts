@@ -13,8 +13,9 @@ export class UndecidedKeys {
   /** A deleted key has no version, so its name is kept: for the round being built, and for the last one. */
   #deleted: Set<string> = new Set();
   #lastDeleted: ReadonlySet<string> = NONE;
-  #areAllChanged = false;
-  #wereAllChanged = false;
+  /** Open keys may be made amid a round, or after its proposal. They do not know what that round has deleted before. */
+  #areAllChanged = true;
+  #wereAllChanged = true;
 
   onDeleted(name: string): void {
     this.#deleted.add(name);

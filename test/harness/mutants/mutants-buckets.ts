@@ -6,6 +6,14 @@ const READS = 'dist/src/serial/collections/roundless-reads.js';
 /** Planted in the buckets of atomic databases, and in their reads without a round (docs/design/atomic-databases.md). */
 export const BUCKET_MUTANTS: readonly Mutant[] = [
   {
+    name: 'new-open-keys-count-as-decided',
+    why: 'A read without a round sees the deletions of a round that has emptied the database and written it again.',
+    workload: 'tiny-databases',
+    file: 'dist/src/collections/undecided-keys.js',
+    find: '#areAllChanged = true; #wereAllChanged = true;',
+    replace: '#areAllChanged = false; #wereAllChanged = false;',
+  },
+  {
     name: 'read-skips-the-check-for-rivals',
     why: 'A proposer answers reads from its open keys without asking what the other replicas have promised.',
     workload: 'roundless-reads',

@@ -1,0 +1,18 @@
+import test from 'ava';
+import { Entry } from '../../src/collections/entry.js';
+import { UndecidedKeys } from '../../src/collections/undecided-keys.js';
+
+test('new open keys take no absence for decided until they have seen a whole round', (t) => {
+  const keys = new UndecidedKeys();
+  const isUndecided = (decidedVersion: number) => {
+    keys.beginRead(decidedVersion);
+    keys.onRead('deleted before the keys were opened', Entry.absent());
+    return keys.endRead();
+  };
+  t.true(isUndecided(7), 'they were opened on the root of a thread');
+  keys.onProposed();
+  t.true(isUndecided(7), 'they were opened amid the round');
+  t.false(isUndecided(Number.POSITIVE_INFINITY), 'no round is in flight');
+  keys.onProposed();
+  t.false(isUndecided(8));
+});
