@@ -40,6 +40,7 @@ import {
 const NO_ENTRY: Entry = Entry.absent();
 /** How many draws may find no key, before a random key is found by a scan. */
 const DRAWS_MAX = 32;
+const EXPIRED_AT_ONCE = 128;
 /** For how long after a `WATCH` of an absent key an empty database keeps its root. */
 const EMPTY_ROOT_MS = 60_000;
 
@@ -191,6 +192,7 @@ export class AtomicDatabase extends WorkingSet {
     // An inner node of a tree may hold two names.
     if (before === undefined && 2 * name.length > this.pageBytesMax) throw new PageTooLongError();
     const { keys, journal } = this;
+    this.pages.work.spent += name.length;
     entry.version = this.version;
     if (!keys.write(name, entry, this.undoLog, journal) && journal !== undefined)
       appendRecord(journal, name, entry, before, write);
@@ -302,13 +304,19 @@ export class AtomicDatabase extends WorkingSet {
     this.storedKeys.trim(bytesMax, most, this.journal === undefined);
   }
 
-  /** Removes up to `most` keys that have expired, and about as many fields. No `undo` may take that back. Hot path. */
-  removeExpired(most: number): void {
+  /** Removes up to `most` keys that have expired, and about as many fields, for about `fuel`. No `undo` may take that back. Hot path. */
+  removeExpired(most: number, fuel: number): void {
     const keys = this.storedKeys;
+    const { work } = this.pages;
+    const end = work.spent + fuel;
     let fields = most;
     this.isPeeking = true;
-    if (keys.expiring !== 0 && keys.dueMs <= this.nowMs)
-      keys.eachDue(this.nowMs, most, (name) => {
+    for (
+      let left = most;
+      left > 0 && work.spent <= end && keys.expiring !== 0 && keys.dueMs <= this.nowMs;
+      left -= EXPIRED_AT_ONCE
+    )
+      keys.eachDue(this.nowMs, Math.min(left, EXPIRED_AT_ONCE), (name) => {
         if (this.get(name)?.fieldTimes !== undefined) fields -= this.removeExpiredFields(name, Math.max(1, fields));
       });
     this.keepChanges();

@@ -17,10 +17,7 @@ export const WORK_COSTS = {
   writtenPage: 1200,
 } as const;
 
-/**
- * The fuel of an edit that stores `bytes`. A byte takes at least one, so that the pages of a round fit into the space
- * that the log keeps ready. Otherwise the round fails halfway, and each further attempt uses up that space again.
- */
+/** The fuel of an edit that stores `bytes`. A byte takes at least one, so that the fuel of a round bounds its pages. */
 export function fuelToStore(bytes: number): number {
   return Math.max(bytes, WORK_COSTS.edit + bytes * WORK_COSTS.copiedByte);
 }

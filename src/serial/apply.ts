@@ -80,8 +80,9 @@ function applyRedisCommands(draft: ProposalDraft, operation: SerialOperation, co
       : rememberFailedRetry(draft, operation);
   commands.claims.onStamped(draft);
   const { bytes, start, length } = result.value;
-  if (index !== -1 && result.hasValue && length <= valueBytesMax)
-    draft.remembered.setReply(index, latin1Of(bytes, start, start + length));
+  if (index === -1 || !result.hasValue || length > valueBytesMax) return true;
+  draft.remembered.setReply(index, latin1Of(bytes, start, start + length));
+  commands.pages.work.spent += length;
   return true;
 }
 

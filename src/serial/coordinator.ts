@@ -107,7 +107,7 @@ export class SerialCoordinator extends QuorumRequests<RoundDriver> implements Se
     this.#retention = new OperationIdRetention(options.operationsMax);
     this.#gathered = new GatheredRounds(options, (driver) => this.schedule(driver));
     this.proposer = new Proposer(options, this.#retention);
-    this.longRunner = new LongRunner(options, (...page) => this.proposer.logPage(...page));
+    this.longRunner = new LongRunner(options, this.proposer);
     this.streamed = new StreamedProposals(options);
     this.roundless = new RoundlessReads(this);
     const { telemetry } = options;

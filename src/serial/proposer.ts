@@ -1,10 +1,11 @@
+import { strict as assert } from 'node:assert';
 import { type Ballot, capabilitiesOf, Namespace, SerialContent, type SerialState } from '@memdb/protocol';
 import { NO_BASE } from '@memdb/protocol/internal';
 import type { ReplicaSet, ReplicaSets } from '../cluster/epochs/replica-sets.js';
 import { mayWakeWaiters } from '../collections/atomic-database.js';
 import type { LamportClock } from '../model/lamport-clock.js';
-import type { Page } from '../model/page.js';
-import { RECORD_HEADER_BYTES, RecordKind } from '../model/record.js';
+import { PAGE_KEY_BYTES, type Page } from '../model/page.js';
+import { paddedRecordBytes, RECORD_HEADER_BYTES, RecordKind } from '../model/record.js';
 import type { Span } from '../model/span.js';
 import type { Turn } from '../ports/turn.js';
 import type { OutgoingStream } from '../replicas/outgoing-stream.js';
@@ -20,6 +21,9 @@ import type { Round } from './round.js';
 
 /** Operations in one Paxos round. Building a full proposal takes 0.2 ms. */
 const OPERATIONS_PER_PAXOS_ROUND_MAX = 1024;
+
+/** The room that a write leaves in its record for the ids of later operations. */
+const ROOM_FOR_IDS_BYTES: number = 32 * 1024;
 
 export interface ProposerOptions {
   readonly self: number;
@@ -198,7 +202,8 @@ export class Proposer {
     if (draft.endMs !== 0) deleteValueIfExpired(draft, options.turn.wallMs, options);
     if (tokenOf(draft) !== 0) putPassingFirst(waiting);
     let ids = 0;
-    while (batch.size < OPERATIONS_PER_PAXOS_ROUND_MAX && ids < OPERATION_IDS_PER_PAXOS_ROUND_MAX) {
+    const sizeMax = round.isOneByOne ? 1 : OPERATIONS_PER_PAXOS_ROUND_MAX;
+    while (batch.size < sizeMax && ids < OPERATION_IDS_PER_PAXOS_ROUND_MAX) {
       const operation = waiting.shift();
       if (operation === undefined) break;
       operation.since ||= since;
@@ -208,7 +213,6 @@ export class Proposer {
         break;
       }
       batch.push(operation);
-      operation.isSent = true;
       if (operation.sequence !== 0) ids++;
     }
     // The key may have had versions that are purged, so its absence needs a stamp above theirs.
@@ -236,6 +240,7 @@ export class Proposer {
     const { head } = this.draft;
     this.draft.keepsRepliesOfStrings = capabilitiesOf(this.#options.sets.format).stringsKeepReplies;
     this.draft.finish();
+    assert(ballot !== 0, 'a round has run out of stamps');
     head.acceptedCounter = ballot;
     head.acceptedNode = head.promisedNode = self;
     head.acceptedGeneration = head.promisedGeneration = generation;
@@ -243,6 +248,16 @@ export class Proposer {
     lamport.observe(head.promisedCounter);
     round.isOpening = head.baseContent !== NO_BASE;
   }
+
+  /** Whether the built proposal writes a record that no segment of the log can hold. */
+  isTooLong({ key }: Round): boolean {
+    const { head, value, pages, isWritten } = this.draft;
+    const bytes = RECORD_HEADER_BYTES + key.length + head.bytes + ROOM_FOR_IDS_BYTES + value.length;
+    return isWritten && (bytes > this.#options.store.recordBytesMax || !pages.every(this.fitsSegment));
+  }
+
+  readonly fitsSegment = ({ body }: Page): boolean =>
+    paddedRecordBytes(RECORD_HEADER_BYTES + PAGE_KEY_BYTES + body.length) <= this.#options.store.recordBytesMax;
 
   /**
    * Accepts the built proposal locally by appending it to the log, and queues the record on the replication streams.

@@ -1,3 +1,4 @@
+import { strict as assert } from 'node:assert';
 import type { WireStamp } from '@memdb/protocol';
 import {
   type Ballot,
@@ -15,6 +16,7 @@ import type { Timer } from '../ports/timers.js';
 import { isPatient } from '../requests/deadlines.js';
 import type { ReplyError } from '../requests/replies.js';
 import { hopsOf } from '../requests/replies.js';
+import { RECORD_TOO_LONG_ERROR } from '../requests/serial-errors.js';
 import type { Trace } from '../requests/traces.js';
 import { ERROR_BY_STORE_ADMISSION_RESULT, REPLICAS_HANG, unavailable } from '../requests/write-errors.js';
 import { isReplyError, type OnAnswer } from './acceptor.js';
@@ -32,6 +34,7 @@ import {
 import { LostProposals } from './lost-proposals.js';
 import type { SerialOperation } from './operation.js';
 import { areAllReads, hasOperationOfSession, includesReadOnlyCommands, isRead } from './operation-kinds.js';
+import { stagePages } from './page-staging.js';
 import { Polls } from './polls.js';
 import { type AcceptorStateReply, chooseProposalBase, decidedStateOfQuorum } from './quorum-states.js';
 import { SerialResult } from './result.js';
@@ -120,6 +123,7 @@ export class RoundDriver extends Round {
     this.#displaced = displaced;
     this.#attempts = mustBid ? 1 : 0;
     this.#preemptedBy = 0;
+    this.isOneByOne = false;
     this.#timeoutMs = SERIAL_PHASE_TIMEOUT_MS;
     this.#findReplicas();
   }
@@ -460,6 +464,7 @@ export class RoundDriver extends Round {
       } else if (rival === 0) this.waiting.push(operation);
       else {
         if (!operation.isWrite) this.reads--;
+        assert(!operation.isSent, 'an operation that may have had an effect is passed on');
         context.handOver(operation, rival);
       }
     }
@@ -622,6 +627,12 @@ export class RoundDriver extends Round {
   #sendProposal(alive: number): void {
     const context = this.#context;
     const { proposer, options } = context;
+    assert(this.list === undefined, 'a key has two proposals in flight');
+    if (proposer.isTooLong(this)) {
+      this.#refuseProposal();
+      return;
+    }
+    for (let operation = this.batch.first; operation !== undefined; operation = operation.next) operation.isSent = true;
     this.#enterPhase('accepting');
     this.clear();
     this.refused = 0;
@@ -635,15 +646,42 @@ export class RoundDriver extends Round {
       if (this.#traces !== undefined) for (const trace of this.#traces) options.traces.traceWrite(trace, this.set);
       context.onStreamed(this);
     } else if (this.isOpening) this.#retryInHigherBallot();
-    else {
-      const { namespace, hash } = this;
-      const [key, proposal] = [this.key.copy(), proposer.draft.toState()];
-      // If the local acceptor cannot store the proposal, its record still promises the ballot that is now used up.
-      options.ballots.doubt(hash, options.store.lastLsn);
-      for (const member of this.set.members) options.pulls.push(member, hash, proposer.draft.pages);
+    else this.#sendAccept(alive);
+  }
+
+  /** Drops the proposal just built. An operation that was alone in it can never fit. */
+  #refuseProposal(): void {
+    const only = this.batch.size === 1 ? this.batch.first : undefined;
+    this.isOneByOne = only === undefined;
+    this.#mustPrepare = true;
+    this.#requeueBatchedOperations();
+    this.#failQueuedOperations((operation) => operation === only, RECORD_TOO_LONG_ERROR);
+    this.#scheduleAttemptOrGoIdle();
+  }
+
+  /** Sends the proposal just built as a request. If its pages have used up the prepared log files, it first waits for further ones. */
+  #sendAccept(alive: number): void {
+    const context = this.#context;
+    const { proposer, options } = context;
+    const { store, pulls, ballots, acceptor } = options;
+    const { namespace, hash } = this;
+    const [key, proposal, pages] = [this.key.copy(), proposer.draft.toState(), [...proposer.draft.pages]];
+    const unlogged = pages.filter(({ name }) => !store.pages.has(name));
+    const send = (outcome?: string): void => {
+      if (outcome !== 'staged') for (const member of this.set.members) pulls.push(member, hash, pages);
       this.#sendToAcceptors(alive, Opcode.serialAccept, encodeSerialAccept({ namespace, key, proposal }), (answer) =>
-        options.acceptor.accept(namespace, hash, key, proposal, answer),
+        acceptor.accept(namespace, hash, key, proposal, answer),
       );
+    };
+    // If the local acceptor cannot store the proposal, its record still promises the ballot that is now used up.
+    ballots.doubt(hash, store.lastLsn);
+    if (unlogged.length === 0 || unlogged.length === pages.length) send();
+    else {
+      context.begin(this);
+      const { id } = this;
+      this.queried = alive;
+      const isWanted = (): boolean => id === this.id;
+      stagePages(options, proposer, { hash, runs: [() => unlogged], awaitsMajority: true, isWanted, done: send });
     }
   }
 
@@ -656,6 +694,11 @@ export class RoundDriver extends Round {
   }
 
   override onDecided(holders: number): void {
+    assert(this.#phase === 'accepting', 'a result would be answered without a proposal');
+    assert(
+      this.isOpening ? holders === this.set.currentMask : this.isQuorum(holders),
+      'too few replicas have accepted',
+    );
     this.answered = holders;
     this.#rival = this.#displaced = 0;
     this.#polls = undefined;

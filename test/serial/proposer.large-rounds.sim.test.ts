@@ -9,3 +9,31 @@ test('a script that stores more than the log has ready is logged once, and not a
   const logged = stage.cluster.ports('n1').telemetry.metric('log_written_bytes_total');
   t.true(Number(logged) < 1.2 * 120 * 100_000, `${logged} bytes`);
 });
+
+const SMALL_SEGMENTS = { hasUsualFuel: true, segmentBytes: 2 ** 18, valueBytesMax: 2 ** 17 - 4096 };
+const pairs = (length: number, pair: (at: number) => string[]) => Array.from({ length }, (_, at) => pair(at)).flat();
+
+for (const [what, nodes, database, words] of [
+  ['values', 1, '16', ['MSET', ...pairs(40, (at) => [`k${at}`, 'v'.repeat(50_000)])]],
+  ['names', 3, '16', ['MSET', ...pairs(500, (at) => [`${at}`.padEnd(4000, 'k'), 'v'])]],
+  ['fields', 3, '0', ['HSET', 'first', ...pairs(40, (at) => [`k${at}`, 'v'.repeat(50_000)])]],
+] as const)
+  test(`a command whose ${what} fill eight segments takes a few phases`, async (t) => {
+    const stage = new RedisStage({ nodes, ...SMALL_SEGMENTS });
+    await stage.call('n1', ['SELECT', database], ['HSET', 'first', 'f', '1']);
+    const phases = () => Number(stage.cluster.ports('n1').telemetry.metric('serial_rounds_total'));
+    const before = phases();
+    t.regex(`${await stage.call('n1', words)}`, /^(\+OK|:40)/);
+    t.true(phases() - before <= 4, `${phases() - before} phases`);
+  });
+
+test('a write whose root fits into no segment is refused with the setting, and its neighbours in the round succeed', async (t) => {
+  const stage = new RedisStage({ nodes: 3, ...SMALL_SEGMENTS });
+  const key = 'k'.repeat(4000);
+  const add = (member: string) => ['SADD', key, member.repeat(SMALL_SEGMENTS.valueBytesMax)];
+  const replies = await stage.call('n1', add('a'), add('b'), add('c'), ['SCARD', key]);
+  const refused = replies.filter((reply) => reply?.[0] === '-');
+  t.not(refused.length, 0);
+  for (const reply of refused) t.regex(`${reply}`, /^-ERR .*nothing was changed.*storage\.segment_size/);
+  t.deepEqual([replies[0], replies[3]], [':1\r\n', `:${3 - refused.length}\r\n`]);
+});

@@ -19,7 +19,7 @@ import type {
 import { OneKey } from '../../collections/one-key.js';
 import { NO_PAGES, PageReader } from '../../collections/page-reader.js';
 import { TOO_LONG } from '../../collections/work.js';
-import type { WorkingSet } from '../../collections/working-set.js';
+import { PageTooLongError, type WorkingSet } from '../../collections/working-set.js';
 import type { KeyContent } from '../../model/apply-change.js';
 import { latin1Of } from '../../model/page.js';
 import type { LoadedSource } from '../../model/script-sources.js';
@@ -38,7 +38,7 @@ import type { Timers } from '../../ports/timers.js';
 import type { Words } from '../commands/core/arguments.js';
 import type { Command } from '../commands/core/command.js';
 import type { CommandContext, LocalCommands, LocalRun } from '../commands/core/command-context.js';
-import { NEEDS_PROPOSER } from '../commands/core/key-space.js';
+import { NEEDS_PROPOSER, PAGE_TOO_LONG_ERROR } from '../commands/core/key-space.js';
 import { EncodedReply, RedisError, type Reply } from '../commands/core/reply.js';
 import { type Libraries, NO_LIBRARIES } from '../commands/functions/libraries.js';
 import type { RootSeals } from '../commands/keys/root-seals.js';
@@ -272,7 +272,8 @@ export class RedisExecutor implements CommandExecutor, LocalCommands, Transactio
       endTransactionReply(out, beginTransactionReply(out, TransactionStatus.alone));
       return this.#replyInOut();
     }
-    const reply = error instanceof RedisError ? error : this.onFailure(error);
+    const known = error instanceof PageTooLongError ? new RedisError(PAGE_TOO_LONG_ERROR) : error;
+    const reply = known instanceof RedisError ? known : this.onFailure(error);
     return this.#encode(new Array<Reply>(countReplies(commands)).fill(reply), undefined, commands);
   }
 

@@ -1,3 +1,4 @@
+import { strict as assert } from 'node:assert';
 import { briefCopy, CollectionType, capabilitiesOf, SerialContent, textBytes, type WireStamp } from '@memdb/protocol';
 import type { ReplicaSets } from '../../cluster/epochs/replica-sets.js';
 import { AtomicDatabase } from '../../collections/atomic-database.js';
@@ -145,9 +146,16 @@ export class ProposalCommandRunner {
     };
   }
 
-  /** Whether commands have had their share of this turn. Further ones wait for the next. */
+  /**
+   * Whether commands have had their share of this turn, so that further ones wait for the next. Each byte that they store takes a
+   * unit of fuel, so this also bounds what a round holds (docs/design/overload.md#the-size-of-a-round).
+   */
   get isTurnOver(): boolean {
-    return this.pages.work.spent - this.#turnBeganAt > this.#options.executor.fuelMax / 3;
+    return this.pages.work.spent - this.#turnBeganAt > this.#roundFuel;
+  }
+
+  get #roundFuel(): number {
+    return Math.min(this.#options.executor.fuelMax / 3, this.writer.pageBytesMax);
   }
 
   onTurnEnded(): void {
@@ -250,6 +258,7 @@ export class ProposalCommandRunner {
     undecided.beginRead(decidedVersion);
     const progress = this.apply(draft, operation, 'read');
     const isSeen = undecided.endRead();
+    assert(!open.keys.isChanged, 'a read without a round has written');
     if (operation.long !== undefined) operation.long.content ??= draft.snapshot(open.keys.absences);
     return progress === 'done' && !isSeen;
   }
@@ -306,7 +315,7 @@ export class ProposalCommandRunner {
   #keepChanges(draft: ProposalDraft, open: OpenCollection, typeBefore: number | undefined, expiredMax: number): void {
     const { keys } = open;
     if (keys instanceof AtomicDatabase) {
-      keys.removeExpired(expiredMax);
+      keys.removeExpired(expiredMax, this.#roundFuel);
       this.#evictor?.evict(keys, EVICTION_FUEL_MAX);
       if (keys.expirations !== 0) this.expirations.add(this.#databaseNumber, keys.expirations);
       keys.expirations = 0;

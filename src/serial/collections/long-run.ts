@@ -21,7 +21,7 @@ export class LongRun {
   cancel: (() => void) | undefined = undefined;
   hasEnded = false;
   outcome: LongOutcome | undefined = undefined;
-  /** What has ended a replay. */
+  /** What has ended it without an outcome. */
   failure: unknown = undefined;
 
   constructor(kind: LongRun['kind'], earlier: LongRun | undefined) {

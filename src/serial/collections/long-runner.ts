@@ -1,52 +1,40 @@
 import { capabilitiesOf } from '@memdb/protocol';
-import type { ReplicaSet, ReplicaSets } from '../../cluster/epochs/replica-sets.js';
 import { AtomicDatabase } from '../../collections/atomic-database.js';
 import { BucketKeys } from '../../collections/buckets/bucket-keys.js';
 import { KeyLender } from '../../collections/buckets/key-lender.js';
 import { decodeRoot } from '../../collections/collection.js';
 import type { CommandExecutor, LongCallStore, LongOutcome } from '../../collections/executor.js';
 import { AbsentPageError } from '../../collections/page-reader.js';
-import { LENDER, type Page, PageNameGenerator } from '../../model/page.js';
-import { RECORD_HEADER_BYTES, RecordKind } from '../../model/record.js';
+import { PageTooLongError } from '../../collections/working-set.js';
+import { LENDER, PageNameGenerator } from '../../model/page.js';
 import { Span } from '../../model/span.js';
-import type { Timer, Timers } from '../../ports/timers.js';
-import type { Turn } from '../../ports/turn.js';
-import type { OutgoingStream } from '../../replicas/outgoing-stream.js';
+import type { Timer } from '../../ports/timers.js';
 import { type LongKeys, WORKING_NOTICE_MS } from '../../requests/long-keys.js';
 import { StorageError } from '../../storage/log/storage-error.js';
-import type { Store } from '../../storage/store.js';
 import type { SerialOperation } from '../operation.js';
+import { type PageStagingOptions, stagePages } from '../page-staging.js';
+import type { Proposer } from '../proposer.js';
 import type { ProposalCommandRunner } from './commands.js';
 import type { LongRun, Snapshot } from './long-run.js';
 
-export interface LongRunnerOptions {
-  readonly self: number;
-  readonly sets: ReplicaSets;
-  readonly store: Store;
-  readonly turn: Turn;
-  readonly timers: Timers;
+export interface LongRunnerOptions extends PageStagingOptions {
   readonly executor: CommandExecutor;
   readonly commands: ProposalCommandRunner;
   readonly longKeys: LongKeys;
-  readonly streams: readonly (OutgoingStream | undefined)[];
 }
 
 /** An operation whose key keeps changing under it gets its deadline back after this many runs. */
 const REPEATS_WITHOUT_DEADLINE_MAX = 8;
-const STAGING_POLL_MS = 1;
-/** Pages are given up if log or replicas have taken none for this long. */
-const STAGING_PATIENCE_MS = 5000;
 
 /** Carries out a `LongRun` while its key's rounds pause. */
 export class LongRunner {
   readonly #options: LongRunnerOptions;
   readonly #lentNames: PageNameGenerator = new PageNameGenerator(LENDER, 0);
-  readonly #logPage: (set: ReplicaSet, hash: number, page: Page) => boolean;
+  readonly #proposer: Proposer;
 
-  /** `logPage` appends a page to the log and the streams, and returns false if there is no room. */
-  constructor(options: LongRunnerOptions, logPage: (set: ReplicaSet, hash: number, page: Page) => boolean) {
+  constructor(options: LongRunnerOptions, proposer: Proposer) {
     this.#options = options;
-    this.#logPage = logPage;
+    this.#proposer = proposer;
   }
 
   /** Begins the run, unless it has begun. Calls `done` later, unless the run is cancelled. */
@@ -122,7 +110,17 @@ export class LongRunner {
       else if (outcome.kind === 'refused' && outcome.refusal === 'memory-full')
         finish({ kind: 'refused', refusal: commands.refusalOfRoom(call.roomBytes, facts.database) });
       else if (outcome.kind !== 'done') finish(outcome);
-      else this.#stage(hash, run, outcome.pageRuns, (isStaged) => finish(isStaged ? outcome : { kind: 'stale' }));
+      else
+        stagePages(this.#options, this.#proposer, {
+          hash,
+          runs: outcome.pageRuns,
+          awaitsMajority: false,
+          isWanted: () => !run.hasEnded,
+          done: (staged) => {
+            if (staged === 'too-long') run.failure = new PageTooLongError();
+            finish(staged === 'staged' ? outcome : { kind: 'stale' });
+          },
+        });
     });
   }
 
@@ -144,46 +142,5 @@ export class LongRunner {
         }
       },
     };
-  }
-
-  /**
-   * Sends pages ahead of their root, a run at a time, and each only when a majority has the one before the last. So the
-   * other keys, which share the log and the streams, wait for little.
-   */
-  #stage(
-    hash: number,
-    run: LongRun,
-    runs: readonly (() => readonly Page[])[],
-    done: (isStaged: boolean) => void,
-  ): void {
-    const { timers, turn, store, sets } = this.#options;
-    const lsns = [0, 0];
-    let [next, pages, at, progressMs] = [0, [] as readonly Page[], 0, turn.nowMs];
-    const goOn = (): void => {
-      if (run.hasEnded) return;
-      const set = sets.ofHash(hash);
-      store.pages.renewPagePins(hash);
-      if (at === pages.length && next < runs.length && this.#isAtMajority(set, lsns[next]))
-        [pages, at] = [runs[next++](), 0];
-      const first = at;
-      while (at < pages.length && this.#logPage(set, hash, pages[at])) at++;
-      if (at !== first) progressMs = turn.nowMs;
-      lsns[next + 1] = store.lastLsn;
-      turn.wake();
-      const isHopeless =
-        at < pages.length && store.admission(RECORD_HEADER_BYTES, RecordKind.tombstone) === 'disk-full';
-      if (at === pages.length && next === runs.length) done(true);
-      else if (isHopeless || turn.nowMs - progressMs > STAGING_PATIENCE_MS) done(false);
-      else timers.start(STAGING_POLL_MS, goOn);
-    };
-    goOn();
-  }
-
-  #isAtMajority({ members }: ReplicaSet, lsn: number): boolean {
-    const { self, store, streams } = this.#options;
-    const holders = members.filter(
-      (member) => (member === self ? store.durableLsn : (streams[member]?.acknowledgedLsn ?? 0)) >= lsn,
-    );
-    return 2 * holders.length > members.length;
   }
 }

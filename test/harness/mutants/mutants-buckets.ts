@@ -6,6 +6,14 @@ const READS = 'dist/src/serial/collections/roundless-reads.js';
 /** Planted in the buckets of atomic databases, and in their reads without a round (docs/design/atomic-databases.md). */
 export const BUCKET_MUTANTS: readonly Mutant[] = [
   {
+    name: 'large-round-waits-for-no-log-file',
+    why: 'A round whose pages use up the prepared log files is built again, for ever.',
+    workload: 'large-rounds',
+    file: 'dist/src/serial/round-driver.js',
+    find: 'if (unlogged.length === 0 || unlogged.length === pages.length)',
+    replace: 'if (true)',
+  },
+  {
     name: 'new-open-keys-count-as-decided',
     why: 'A read without a round sees the deletions of a round that has emptied the database and written it again.',
     workload: 'tiny-databases',

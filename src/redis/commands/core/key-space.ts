@@ -40,7 +40,7 @@ const MESSAGE_OVERHEAD_BYTES = 128;
 const NOT_FROM_SCRIPT_ERROR = 'ERR This Redis command is not allowed from script';
 const COMMAND_COST = 100;
 
-const PAGE_TOO_LONG_ERROR =
+export const PAGE_TOO_LONG_ERROR =
   'ERR an element or name is too long for a log segment, and nothing was changed; shorten it, or raise storage.segment_size';
 
 /** What a key space needs of a command's row. */
