@@ -305,7 +305,7 @@ export class AtomicDatabase extends WorkingSet {
   }
 
   /** Removes up to `most` keys that have expired, and about as many fields, for about `fuel`. No `undo` may take that back. Hot path. */
-  removeExpired(most: number, fuel: number): void {
+  removeExpired(most: number, fuel: number = Number.POSITIVE_INFINITY): void {
     const keys = this.storedKeys;
     const { work } = this.pages;
     const end = work.spent + fuel;

@@ -33,13 +33,19 @@ export interface CallFacts {
   readonly pageBytesMax: number;
 }
 
+/** The transaction that has made a write. */
+export interface Writer {
+  /** Whether it has begun by removing, moving or expiring data. */
+  readonly isDraining?: boolean;
+}
+
 /** What only the main thread of a proposer offers to commands. */
 export interface ProposerServices {
   readonly batons: Batons;
   /** Whether the turn has had its share of commands, so that the rest of a frame waits. */
   readonly isTurnOver: () => boolean;
   /** Judges a write that has made the keys larger by `bytes`. `isNew`: it has made the serial key exist. */
-  readonly refusalOfGrowth: (bytes: number, isNew: boolean) => WriteRefusal | undefined;
+  readonly refusalOfGrowth: (bytes: number, isNew: boolean, writer: Writer) => WriteRefusal | undefined;
   /**
    * Makes a collection of the key with `sourceHash` this key's. False if this node lacks some of its pages, which it
    * then begins to pull.
@@ -107,6 +113,7 @@ export type LongOutcome =
       readonly kind: 'done';
       /** The commands were ended from outside. They must not run again, even if the key has changed meanwhile. */
       readonly isStopped?: true;
+      readonly isDraining?: boolean;
       /** As from `CommandExecutor.runNow`. */
       readonly reply: Uint8Array;
       /** Undefined if nothing was written. With `journal`, a root that stands only for the size and the new pages. */

@@ -247,7 +247,7 @@ export class ReplicationComponents {
     this.#expiry = new Expiry({ ...shared, remover, isPurgeBlocked: () => this.purger.isBlocked });
     const evictor = eviction && new Evictor({ ...shared, remover, expiry: this.#expiry, limits: eviction });
     this.#evictor = evictor;
-    shared.commands.canEvictFor = evictor?.canFreeMemoryFor.bind(evictor);
+    shared.commands.growth.canEvictFor = evictor?.canFreeMemoryFor.bind(evictor);
     const localReads = new LocalReads(options);
     this.keys = new KeyRouter({
       ...shared,

@@ -147,7 +147,7 @@ export class RedisExecutor implements CommandExecutor, LocalCommands, Transactio
     const refusal =
       keys.mark === 0 || keys.plainEntry?.exists === false
         ? undefined
-        : services.refusalOfGrowth(keys.bytes - bytes - runner.space.deliveryBytes, !existed);
+        : services.refusalOfGrowth(keys.bytes - bytes - runner.space.deliveryBytes, !existed, runner.space);
     if (refusal === undefined) return this.#encode(replies, runner, commands);
     keys.undo(0);
     return refusal;
@@ -211,7 +211,11 @@ export class RedisExecutor implements CommandExecutor, LocalCommands, Transactio
     else if (isUndecided || (status === 'written' && keys.undecided.isReading)) status = 'needs-round';
     else if (status === 'written' && keys.plainEntry === undefined)
       status =
-        services.refusalOfGrowth(keys.bytes - before - runner.space.deliveryBytes, plainEntry !== undefined) ?? status;
+        services.refusalOfGrowth(
+          keys.bytes - before - runner.space.deliveryBytes,
+          plainEntry !== undefined,
+          runner.space,
+        ) ?? status;
     beginTransactionReply(out, TransactionStatus[status]);
     if (status !== 'written' && status !== 'unchanged') keys.undo(mark);
     else writeReplies(out, replies as readonly Reply[], runner.space, versionAt(commands.bytes, from));
@@ -237,6 +241,7 @@ export class RedisExecutor implements CommandExecutor, LocalCommands, Transactio
   ): readonly Reply[] | 'long' {
     const { mark, pages } = keys;
     const { work } = pages;
+    runner.space.firstWrite = undefined;
     work.limit = work.spent + this.fuelMax;
     try {
       return runner.run(Array.isArray(commands) ? commands : decodeCommands(commands, work));

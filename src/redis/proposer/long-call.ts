@@ -44,6 +44,7 @@ export type LongResult =
   | { readonly kind: 'refused'; readonly refusal: WriteRefusal }
   | {
       readonly kind: 'done';
+      readonly isDraining?: boolean;
       readonly reply: Uint8Array;
       readonly next: StoredContent | undefined;
       readonly journal?: ThreadJournal | undefined;
@@ -240,7 +241,15 @@ function runLongCall(
     absences: database.absences,
     expirations: database.expirations,
   };
-  const done = { kind: 'done', reply, traces, readyKeys: [...(database?.readyKeys ?? [])], pageRuns: [] } as const;
+  const { isDraining } = runner.space;
+  const done = {
+    kind: 'done',
+    isDraining,
+    reply,
+    traces,
+    readyKeys: [...(database?.readyKeys ?? [])],
+    pageRuns: [],
+  } as const;
   if (!keys.isChanged) return { ...done, next: undefined };
   keys.keepChanges();
   const { plainEntry, expiresAtMs } = keys;

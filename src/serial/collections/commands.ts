@@ -6,7 +6,7 @@ import { Batons } from '../../collections/batons.js';
 import type { ThreadJournal } from '../../collections/buckets/borrowed-keys.js';
 import { BucketKeys } from '../../collections/buckets/bucket-keys.js';
 import { SEED_BYTES } from '../../collections/buckets/name-hash.js';
-import { type Collection, decodeRoot, encodeRoot, NO_FACTS } from '../../collections/collection.js';
+import { type Collection, decodeRoot, encodeRoot } from '../../collections/collection.js';
 import { BorrowedString, Entry } from '../../collections/entry.js';
 import { EventRecorder } from '../../collections/event-recorder.js';
 import type {
@@ -16,7 +16,6 @@ import type {
   ProposerServices,
   StoredContent,
   Traces,
-  WriteRefusal,
 } from '../../collections/executor.js';
 import type { KeyEvictor } from '../../collections/key-evictor.js';
 import { OneKey } from '../../collections/one-key.js';
@@ -26,7 +25,6 @@ import { PageWriter } from '../../collections/page-writer.js';
 import { WORK_COSTS } from '../../collections/work.js';
 import { Expirations } from '../../keys/expirations.js';
 import { databaseAt, isAtomicDatabase } from '../../model/database-prefix.js';
-import { type DatabaseLimit, isBeyond, NO_DATABASE_LIMIT } from '../../model/eviction-policy.js';
 import { LONG_VALUE_BYTES } from '../../model/limits.js';
 import type { Notices } from '../../model/notices.js';
 import { latin1Of, PAGE_KEY_BYTES, PageNameGenerator } from '../../model/page.js';
@@ -42,6 +40,7 @@ import type { SerialOperation } from '../operation.js';
 import { PER_RESULT_VALUE_COPY_BYTES_MAX } from '../result.js';
 import { Claims, isClaimCommand } from './claims.js';
 import { EvictionBudgets } from './eviction-budgets.js';
+import { GrowthLimits } from './growth-limits.js';
 import { LongRun } from './long-run.js';
 import type { MissingPageFetcher } from './page-pulls.js';
 import { RoundAnnouncer } from './round-announcer.js';
@@ -67,9 +66,6 @@ export type Progress = 'done' | 'later' | 'round';
 const [EXPIRED_PER_WRITE, EXPIRED_PER_MAINTENANCE] = [64, 1024];
 /** The fuel for which one operation evicts. The rest is left to the next. */
 const EVICTION_FUEL_MAX = 2_000_000;
-const FREED_BYTES_MAX = 4096;
-/** In a thread a small key takes up to so many times what counts against the limit of its database. */
-const THREAD_BYTES_PER_LIVE_BYTE = 8;
 
 /** Runs the Redis commands of `query` and `execute` on the proposal being built (docs/design/commands.md). Hot path. */
 export class ProposalCommandRunner {
@@ -82,22 +78,16 @@ export class ProposalCommandRunner {
   readonly budgets: EvictionBudgets;
   readonly expirations: Expirations;
   readonly batons: Batons = new Batons();
-  /** Whether eviction will make room for a write of `bytes`. Undefined on a node that evicts nothing. */
-  canEvictFor: ((bytes: number) => boolean) | undefined;
+  readonly growth: GrowthLimits;
   readonly #options: CommandRunnerOptions;
   readonly #services: ProposerServices;
   /** The fuel that had been spent when this turn began. */
   #turnBeganAt = 0;
-  /** By how many bytes this turn's commands have made their keys larger. The store counts them once they are logged. */
-  #grownBytes = 0;
-  /** What commands have removed, and others may use at once. The store gets it back only after a checkpoint. */
-  #freedBytes = 0;
   #hash = 0;
-  /** The operation's atomic database, with its evictor and its limit. */
+  /** The operation's atomic database, with its evictor. */
   #database: AtomicDatabase | undefined;
   #databaseNumber = 0;
   #evictor: KeyEvictor | undefined;
-  #limit: DatabaseLimit = NO_DATABASE_LIMIT;
   #adopted: { readonly collection: Collection; readonly expiresAtMs: number } | undefined;
 
   constructor(options: CommandRunnerOptions) {
@@ -107,6 +97,7 @@ export class ProposalCommandRunner {
     this.announcer = new RoundAnnouncer(options.notices);
     this.pages = new PageReader(store.pages);
     this.budgets = new EvictionBudgets(options, this.pages);
+    this.growth = new GrowthLimits(store, this.budgets);
     this.expirations = new Expirations(options);
     this.names = new PageNameGenerator(options.self, options.generation);
     const pageBytesMax = store.recordBytesMax - RECORD_HEADER_BYTES - PAGE_KEY_BYTES - 64;
@@ -133,10 +124,8 @@ export class ProposalCommandRunner {
     this.#services = {
       batons: this.batons,
       isTurnOver: () => this.isTurnOver,
-      refusalOfGrowth: (bytes, isNew) =>
-        bytes > 0 && this.#database !== undefined && isBeyond(this.#limit, this.#database)
-          ? 'database-full'
-          : this.#refusalOfGrowth(bytes, isNew, this.#evictor),
+      refusalOfGrowth: (bytes, isNew, writer) =>
+        this.growth.refusalOf(bytes, isNew, writer, this.#databaseNumber, this.#database),
       adopt: (collection, expiresAtMs, sourceHash) => {
         const root = textBytes(encodeRoot({ collection, replies: [] }));
         if (!options.pulls.ensurePagesForKeyCopy(this.#hash, root, sourceHash)) return false;
@@ -161,7 +150,7 @@ export class ProposalCommandRunner {
   onTurnEnded(): void {
     this.#turnBeganAt = this.pages.work.spent;
     this.#database = undefined;
-    this.#grownBytes = 0;
+    this.growth.onTurnEnded();
   }
 
   factsOf({ isWrite, key, valueBytesMax }: SerialOperation, stamp: WireStamp): CallFacts {
@@ -209,6 +198,7 @@ export class ProposalCommandRunner {
     const keys = open?.keys;
     const typeBefore = draft.collection?.type;
     this.#evictor = this.#database = undefined;
+    this.#databaseNumber = facts.database;
     if (keys !== undefined) {
       keys.nowMs = facts.expiryMs;
       keys.removesExpired = attempt !== 'poll';
@@ -267,7 +257,7 @@ export class ProposalCommandRunner {
   #observe(keys: AtomicDatabase, database: number, draft: ProposalDraft): void {
     keys.events = draft.events && new EventRecorder();
     keys.openedMs ||= keys.nowMs;
-    this.#limit = this.budgets.limitOf(database);
+    this.growth.observe(database, keys);
     this.#database = keys;
     this.#databaseNumber = database;
     this.#evictor = this.budgets.evictorOf(database);
@@ -330,61 +320,6 @@ export class ProposalCommandRunner {
     else if (plainEntry instanceof BorrowedString) draft.head.expiresAtMs = plainEntry.expiresAtMs;
     else draft.setString(plainEntry.exists ? plainEntry.text : undefined, plainEntry.expiresAtMs);
     keys.hasNews = false;
-  }
-
-  /**
-   * A write that does not grow its key is exempt from the memory limit, so that a queue can still be drained when memory
-   * is full. So is a write for which eviction will make room: it was admitted while there was some, and later ones wait.
-   */
-  #refusalOfGrowth(bytes: number, isNew: boolean, evictor: KeyEvictor | undefined): WriteRefusal | undefined {
-    const { store } = this.#options;
-    if (isNew && store.isFull && (this.canEvictFor === undefined || store.candidates.keys === 0))
-      return 'too-many-keys';
-    if (bytes <= 0) {
-      this.#freedBytes = Math.min(this.#freedBytes - bytes, FREED_BYTES_MAX);
-      return undefined;
-    }
-    if (evictor?.refuses(bytes)) return 'database-full';
-    const isFull = store.wouldExceedMemoryLimit(RECORD_HEADER_BYTES + this.#grownBytes + bytes);
-    const getsRoom = bytes <= this.#freedBytes || (evictor !== undefined && this.budgets.expectsRoom);
-    if (isFull && !getsRoom && this.canEvictFor?.(bytes) !== true) return 'memory-full';
-    this.#grownBytes += bytes;
-    this.#freedBytes = Math.max(0, this.#freedBytes - bytes);
-    return undefined;
-  }
-
-  /** By how much a long command may grow its keys before it is stopped. Eviction could free everything else. */
-  roomOfLongWrite(database: number): number {
-    const { bounds, accountedBytes } = this.#options.store;
-    const mayEvict = this.canEvictFor !== undefined || this.budgets.evictorOf(database) !== undefined;
-    const room = (bounds.memoryBytesMax || Number.POSITIVE_INFINITY) - (mayEvict ? 0 : accountedBytes);
-    return Math.max(0, Math.min(room, this.#roomWithinLimit(database)));
-  }
-
-  #roomWithinLimit(database: number): number {
-    return THREAD_BYTES_PER_LIVE_BYTE * this.budgets.limitOf(database).bytesMax;
-  }
-
-  /** Why a long command was stopped that had this room. */
-  refusalOfRoom(roomBytes: number, database: number): WriteRefusal {
-    return roomBytes === this.#roomWithinLimit(database) ? 'database-full' : 'memory-full';
-  }
-
-  refusalOfLongWrite(
-    before: StoredContent,
-    next: StoredContent | undefined,
-    database: number,
-  ): WriteRefusal | undefined {
-    if (next?.value === undefined) return undefined;
-    const grownBytes = bytesOf(next) - bytesOf(before);
-    const limit = this.budgets.limitOf(database);
-    const collection = limit !== NO_DATABASE_LIMIT && next.isRoot ? decodeRoot(next.value).collection : undefined;
-    if (grownBytes > 0 && collection !== undefined) {
-      // The pages of a tree have not been stored yet, so its keys are not counted.
-      const { keys: count, isRestoring } = collection.top === undefined ? collection.facts : NO_FACTS;
-      if (isBeyond(limit, { bytes: collection.bytes, count, isRestoring })) return 'database-full';
-    }
-    return this.#refusalOfGrowth(grownBytes, before.value === undefined, this.budgets.evictorOf(database));
   }
 
   #keepTraces(open: OpenCollection | undefined, { used, absences }: Traces, hasWritten: boolean): void {
@@ -523,8 +458,4 @@ function setReply({ result }: SerialOperation, reply: Span, hasWritten: boolean)
   const isShared = length > PER_RESULT_VALUE_COPY_BYTES_MAX;
   result.kind = hasWritten ? 'applied' : 'unmet';
   result.setValue(isShared ? new Span().pointToWholeArray(briefCopy(bytes, start, start + length)) : reply, 0);
-}
-
-function bytesOf({ value, isRoot }: StoredContent): number {
-  return (isRoot ? decodeRoot(value as string).collection?.bytes : value?.length) ?? 0;
 }

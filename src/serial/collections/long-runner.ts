@@ -93,22 +93,21 @@ export class LongRunner {
       scripts: operation.scripts,
       facts,
       content,
-      roomBytes: commands.roomOfLongWrite(facts.database),
+      roomBytes: commands.growth.roomOfLongWrite(facts.database),
       hasListeners: commands.announcer.hasListeners(facts.database),
       countsUses: commands.budgets.evictorOf(facts.database) !== undefined,
       hashSeed: content.value === undefined ? commands.collections.drawSeed() : '',
       store: this.#storeFor(hash, content),
     };
     return executor.runLong(call, (outcome) => {
-      const refusal =
-        outcome.kind === 'done' ? commands.refusalOfLongWrite(content, outcome.next, facts.database) : undefined;
+      const refusal = commands.growth.refusalOfLongWrite(content, outcome, facts.database);
       const finish = (last: LongOutcome): void => {
         run.outcome = last;
         end();
       };
       if (refusal !== undefined) finish({ kind: 'refused', refusal });
       else if (outcome.kind === 'refused' && outcome.refusal === 'memory-full')
-        finish({ kind: 'refused', refusal: commands.refusalOfRoom(call.roomBytes, facts.database) });
+        finish({ kind: 'refused', refusal: commands.growth.refusalOfRoom(call.roomBytes, facts.database) });
       else if (outcome.kind !== 'done') finish(outcome);
       else
         stagePages(this.#options, this.#proposer, {

@@ -6,6 +6,14 @@ const READS = 'dist/src/serial/collections/roundless-reads.js';
 /** Planted in the buckets of atomic databases, and in their reads without a round (docs/design/atomic-databases.md). */
 export const BUCKET_MUTANTS: readonly Mutant[] = [
   {
+    name: 'excess-grows-with-the-database',
+    why: 'Each transaction that drains gets the excess anew.',
+    workload: 'atomic-limits',
+    file: 'dist/src/serial/collections/growth-limits.js',
+    find: 'liveBytes > earlier ? highest : Math.min(earlier, highest)',
+    replace: 'highest',
+  },
+  {
     name: 'large-round-waits-for-no-log-file',
     why: 'A round whose pages use up the prepared log files is built again, for ever.',
     workload: 'large-rounds',

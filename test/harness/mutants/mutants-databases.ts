@@ -61,9 +61,9 @@ export const DATABASE_MUTANTS: readonly Mutant[] = [
     name: 'long-script-passes-the-limit',
     why: 'A script that runs in a thread may grow its database beyond the limit.',
     workload: 'atomic-limits',
-    file: 'dist/src/serial/collections/commands.js',
-    find: 'if (grownBytes > 0 && collection !== undefined) {',
-    replace: 'if (false) {',
+    file: 'dist/src/serial/collections/growth-limits.js',
+    find: 'outcome, database, size);',
+    replace: 'outcome, database, undefined);',
   },
   {
     name: 'cache-ignores-its-limit',

@@ -133,7 +133,7 @@ export const OPENING_MUTANTS: readonly Mutant[] = [
     why: 'A proposer whose disk is full makes two proposals in the same ballot.',
     workload: 'full',
     file: 'dist/src/serial/round-driver.js',
-    find: 'options.ballots.doubt(hash, options.store.lastLsn);',
+    find: 'ballots.doubt(hash, store.lastLsn);',
     replace: '',
   },
 ];

@@ -25,6 +25,7 @@ import {
   withClusterNumbers,
 } from './command-facts.js';
 import { type CommandRights, isRefusal } from './command-rights.js';
+import { DRAINING_COMMANDS } from './draining-commands.js';
 import { otherWayOf } from './other-ways.js';
 import { RedisError, type Reply, STRING_TOO_LONG, WRONG_TYPE_ERROR } from './reply.js';
 import type { ScriptMemory } from './script-memory.js';
@@ -79,6 +80,8 @@ export class KeySpace {
   isExpiryAbsolute = false;
   /** By how much `editDeliveries` has grown the keys in this transaction. The memory limit spares that, so a full queue drains. */
   deliveryBytes = 0;
+  /** The name of the first command of this transaction that has written, also within a script. */
+  firstWrite: string | undefined = undefined;
   /** What scripts have published. It goes out after the commit. */
   readonly messages: Message[] = [];
   /** The keys that the scripts of this transaction have read; undefined unless its sender tracks them. */
@@ -121,6 +124,10 @@ export class KeySpace {
     return this.#keys.nowMs;
   }
 
+  get isDraining(): boolean {
+    return DRAINING_COMMANDS.has(this.firstWrite ?? '');
+  }
+
   get isReadOnly(): boolean {
     return this.#facts.isReadOnly;
   }
@@ -138,6 +145,7 @@ export class KeySpace {
       this.#namedFields = command.namesItsFields ? args : undefined;
       this.#hasEdited = false;
       const reply = (command.run as NonNullable<RunnableCommand['run']>)(this, args);
+      if (command.isWrite && keys.mark !== mark) this.firstWrite ??= command.name;
       if (keys instanceof AtomicDatabase) keys.events?.endCommand(command.event, this.#hasEdited, keys.mark);
       return reply;
     } catch (error) {

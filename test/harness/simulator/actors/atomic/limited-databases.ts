@@ -11,6 +11,7 @@ const SETTINGS: readonly { readonly name: string; readonly value: string }[] = [
 const VALUE_BYTES = 9000;
 const VALUE = `v~${VALUE_BYTES}`;
 const KEYS_MAX = Math.floor(LIMIT_BYTES / VALUE_BYTES);
+const DOUBLE = "redis.call('DEL', KEYS[1]) return redis.call('MSET', KEYS[1], ARGV[1], KEYS[1] .. '+', ARGV[1])";
 /** It runs in a thread. */
 const LONG_SET = "for n = 1, 3e5 do end return redis.call('SET', ARGV[1], ARGV[2])";
 
@@ -63,6 +64,15 @@ export class LimitedDatabases extends Incidents {
     connection.close();
   }
 
+  /** Scripts that begin with a deletion may exceed the limit, by at most 64 KiB. */
+  async #judgeDraining(keys: readonly unknown[]): Promise<void> {
+    let taken = 0;
+    for (const key of keys)
+      if (typeof (await this.askAny(['EVAL', DOUBLE, '1', `${key}`, VALUE], REFUSING)) === 'object') taken++;
+    if (taken !== Math.floor(65_536 / VALUE_BYTES))
+      this.context.broken.add(`a full database has taken ${taken} scripts that drain`);
+  }
+
   async judge(): Promise<void> {
     const { broken } = this.context;
     while (!this.#hasLimits()) await this.pause(200);
@@ -80,6 +90,7 @@ export class LimitedDatabases extends Incidents {
       if (keys.length !== expected || (refused !== 0) !== (database === REFUSING))
         broken.add(`database ${database} has refused ${refused} writes, and has ${keys.length} keys, not ${expected}`);
       this.#refused += refused;
+      if (database === REFUSING) await this.#judgeDraining(keys.slice(1));
       if (typeof (await this.askAny(['DEL', `${keys[0]}`], database)) !== 'object')
         broken.add(`database ${database} refuses a deletion`);
     }
