@@ -1,5 +1,6 @@
 import type { RunReport, SimulateOptions } from '../simulator/run/simulate.js';
 import { WorkerPool } from '../simulator/run/worker-pool.js';
+import { readCatchingSeeds, seedsToTry } from './catching-seeds.js';
 import { mutantOf } from './mutants.js';
 
 export interface Caught {
@@ -34,24 +35,26 @@ export class BaselineRuns {
   }
 }
 
-/** Runs the mutant's load with seeds from 1 on, until one fails with the mutant and passes without it. */
+/** Runs the mutant's load until a seed fails with the mutant and passes without it, or until `isTimeUp`. */
 export async function huntMutant(
   name: string,
   seedsMax: number,
   processes: number,
   sound: BaselineRuns,
+  isTimeUp: () => boolean = () => false,
 ): Promise<Hunt> {
   const { workload } = mutantOf(name);
   const pool = new WorkerPool(processes, name);
   const unsound: string[] = [];
   let caught: Caught | undefined;
-  let next = 1;
+  const left = seedsToTry(readCatchingSeeds()[name], seedsMax);
+  const isOver = (): boolean => left.length === 0 || isTimeUp();
   let seeds = 0;
   try {
-    while (caught === undefined && next <= seedsMax) {
+    while (caught === undefined && !isOver()) {
       const suspects: RunReport[] = [];
       const give = (): SimulateOptions | undefined =>
-        suspects.length > 0 || next > seedsMax ? undefined : { seed: next++, workload };
+        suspects.length > 0 || isOver() ? undefined : { seed: left.shift() as number, workload };
       await pool.run(give, (report) => {
         seeds++;
         if (report.broken.length > 0) suspects.push(report);

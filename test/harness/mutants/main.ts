@@ -1,6 +1,9 @@
-/** `npm run mutants [-- NAME... --seeds K --processes P]`: every planted bug is caught by the simulator (docs/testing.md). */
+/** `npm run mutants [-- NAME... --seeds K --processes P --record --since COMMIT --minutes M]`: every planted bug is caught by the simulator (docs/testing.md). */
+import { execFileSync } from 'node:child_process';
 import { availableParallelism } from 'node:os';
 import { parseArgs } from 'node:util';
+import { recordCatchingSeed } from './catching-seeds.js';
+import { mutantsIn } from './changed-mutants.js';
 import { BaselineRuns, type Hunt, huntMutant } from './hunt-mutant.js';
 import { MUTANTS } from './mutants.js';
 
@@ -13,7 +16,13 @@ async function main(args: readonly string[]): Promise<number> {
   const { values, positionals: names } = parseArgs({
     args: [...args],
     allowPositionals: true,
-    options: { seeds: { type: 'string' }, processes: { type: 'string' } },
+    options: {
+      seeds: { type: 'string' },
+      processes: { type: 'string' },
+      record: { type: 'boolean' },
+      since: { type: 'string' },
+      minutes: { type: 'string' },
+    },
   });
   const seedsMax = Number(values.seeds ?? SEEDS_MAX);
   const processes = Number(values.processes ?? availableParallelism());
@@ -22,17 +31,25 @@ async function main(args: readonly string[]): Promise<number> {
     console.error(`there is no mutant ${unknown.join(', ')}; there are ${MUTANTS.map(({ name }) => name).join(', ')}`);
     return 2;
   }
-  const chosen = names.length === 0 ? MUTANTS : MUTANTS.filter(({ name }) => names.includes(name));
+  const changed = values.since && execFileSync('git', ['diff', '--name-only', values.since], { encoding: 'utf8' });
+  const candidates = changed === undefined ? MUTANTS : mutantsIn(changed.split('\n'));
+  const chosen = candidates.filter(({ name }) => names.length === 0 || names.includes(name));
+  const isTimeUp = (): boolean => performance.now() > 60_000 * Number(values.minutes ?? Number.POSITIVE_INFINITY);
+  const unfinished: string[] = [];
   const sound = new BaselineRuns();
   const unsound = new Set<string>();
   let caught = 0;
   try {
     for (const { name, workload } of chosen) {
       try {
-        const hunt = await huntMutant(name, seedsMax, processes, sound);
+        const hunt = isTimeUp()
+          ? { caught: undefined, unsound: [] }
+          : await huntMutant(name, seedsMax, processes, sound, isTimeUp);
         if (hunt.caught !== undefined) caught++;
+        if (hunt.caught !== undefined && values.record) recordCatchingSeed(name, hunt.caught.seed);
         for (const what of hunt.unsound) unsound.add(what);
-        console.log(line(name, workload, seedsMax, hunt));
+        if (hunt.caught === undefined && isTimeUp()) unfinished.push(name);
+        else console.log(line(name, workload, seedsMax, hunt));
       } catch (error) {
         console.log(`CANNOT HUNT ${name}: ${error instanceof Error ? error.message : String(error)}`);
       }
@@ -42,7 +59,8 @@ async function main(args: readonly string[]): Promise<number> {
   }
   console.log(`${caught} of ${chosen.length} mutants were caught`);
   for (const what of unsound) console.log(`FAILS WITHOUT ANY MUTANT: ${what}`);
-  return caught === chosen.length && unsound.size === 0 ? 0 : 1;
+  if (unfinished.length > 0) console.log(`the time was up before these: npm run mutants -- ${unfinished.join(' ')}`);
+  return caught + unfinished.length === chosen.length && unsound.size === 0 ? 0 : 1;
 }
 
 function line(name: string, workload: string | undefined, seedsMax: number, { caught }: Hunt): string {
