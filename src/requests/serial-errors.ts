@@ -75,8 +75,3 @@ export const APPLIED_BUT_RESULT_LOST_ERROR: ReplyError = {
   message:
     'the change was applied once, but its answer was lost, and the key no longer has the value to return; read the key to see what it holds now',
 };
-
-export const RECORD_TOO_LONG_ERROR: ReplyError = refusal(
-  'batch-too-large',
-  'this write needs a record that is too long for a log segment, and nothing was changed; write less at a time, or raise storage.segment_size',
-);

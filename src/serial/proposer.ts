@@ -22,9 +22,6 @@ import type { Round } from './round.js';
 /** Operations in one Paxos round. Building a full proposal takes 0.2 ms. */
 const OPERATIONS_PER_PAXOS_ROUND_MAX = 1024;
 
-/** The room that a write leaves in its record for the ids of later operations. */
-const ROOM_FOR_IDS_BYTES: number = 32 * 1024;
-
 export interface ProposerOptions {
   readonly self: number;
   /** Restart count of the data directory: part of every ballot. */
@@ -202,8 +199,7 @@ export class Proposer {
     if (draft.endMs !== 0) deleteValueIfExpired(draft, options.turn.wallMs, options);
     if (tokenOf(draft) !== 0) putPassingFirst(waiting);
     let ids = 0;
-    const sizeMax = round.isOneByOne ? 1 : OPERATIONS_PER_PAXOS_ROUND_MAX;
-    while (batch.size < sizeMax && ids < OPERATION_IDS_PER_PAXOS_ROUND_MAX) {
+    while (batch.size < OPERATIONS_PER_PAXOS_ROUND_MAX && ids < OPERATION_IDS_PER_PAXOS_ROUND_MAX) {
       const operation = waiting.shift();
       if (operation === undefined) break;
       operation.since ||= since;
@@ -213,6 +209,7 @@ export class Proposer {
         break;
       }
       batch.push(operation);
+      operation.isSent = true;
       if (operation.sequence !== 0) ids++;
     }
     // The key may have had versions that are purged, so its absence needs a stamp above theirs.
@@ -247,13 +244,6 @@ export class Proposer {
     head.promisedCounter = head.nextCounter;
     lamport.observe(head.promisedCounter);
     round.isOpening = head.baseContent !== NO_BASE;
-  }
-
-  /** Whether the built proposal writes a record that no segment of the log can hold. */
-  isTooLong({ key }: Round): boolean {
-    const { head, value, pages, isWritten } = this.draft;
-    const bytes = RECORD_HEADER_BYTES + key.length + head.bytes + ROOM_FOR_IDS_BYTES + value.length;
-    return isWritten && (bytes > this.#options.store.recordBytesMax || !pages.every(this.fitsSegment));
   }
 
   readonly fitsSegment = ({ body }: Page): boolean =>

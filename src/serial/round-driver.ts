@@ -16,7 +16,6 @@ import type { Timer } from '../ports/timers.js';
 import { isPatient } from '../requests/deadlines.js';
 import type { ReplyError } from '../requests/replies.js';
 import { hopsOf } from '../requests/replies.js';
-import { RECORD_TOO_LONG_ERROR } from '../requests/serial-errors.js';
 import type { Trace } from '../requests/traces.js';
 import { ERROR_BY_STORE_ADMISSION_RESULT, REPLICAS_HANG, unavailable } from '../requests/write-errors.js';
 import { isReplyError, type OnAnswer } from './acceptor.js';
@@ -123,7 +122,6 @@ export class RoundDriver extends Round {
     this.#displaced = displaced;
     this.#attempts = mustBid ? 1 : 0;
     this.#preemptedBy = 0;
-    this.isOneByOne = false;
     this.#timeoutMs = SERIAL_PHASE_TIMEOUT_MS;
     this.#findReplicas();
   }
@@ -628,11 +626,6 @@ export class RoundDriver extends Round {
     const context = this.#context;
     const { proposer, options } = context;
     assert(this.list === undefined, 'a key has two proposals in flight');
-    if (proposer.isTooLong(this)) {
-      this.#refuseProposal();
-      return;
-    }
-    for (let operation = this.batch.first; operation !== undefined; operation = operation.next) operation.isSent = true;
     this.#enterPhase('accepting');
     this.clear();
     this.refused = 0;
@@ -647,16 +640,6 @@ export class RoundDriver extends Round {
       context.onStreamed(this);
     } else if (this.isOpening) this.#retryInHigherBallot();
     else this.#sendAccept(alive);
-  }
-
-  /** Drops the proposal just built. An operation that was alone in it can never fit. */
-  #refuseProposal(): void {
-    const only = this.batch.size === 1 ? this.batch.first : undefined;
-    this.isOneByOne = only === undefined;
-    this.#mustPrepare = true;
-    this.#requeueBatchedOperations();
-    this.#failQueuedOperations((operation) => operation === only, RECORD_TOO_LONG_ERROR);
-    this.#scheduleAttemptOrGoIdle();
   }
 
   /** Sends the proposal just built as a request. If its pages have used up the prepared log files, it first waits for further ones. */

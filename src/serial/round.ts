@@ -18,8 +18,6 @@ export abstract class Round extends QuorumRequest {
   /** The Lamport counter of the last version that the current proposal writes; 0 if it writes none. */
   stampCounter = 0;
   isOpening = false;
-  /** Whether a proposal was too long for the log. Each then gets one operation, until the cause is found. */
-  isOneByOne = false;
   /** The counter of the decided state that the current proposal continues without a Prepare; otherwise -1. */
   decidedCounter = -1;
   /** The counter of the version that the last proposal has left claimed; otherwise 0. */

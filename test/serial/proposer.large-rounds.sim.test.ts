@@ -27,11 +27,16 @@ for (const [what, nodes, database, words] of [
     t.true(phases() - before <= 4, `${phases() - before} phases`);
   });
 
-test('a write whose root fits into no segment is refused with the setting, and its neighbours in the round succeed', async (t) => {
-  const stage = new RedisStage({ nodes: 3, ...SMALL_SEGMENTS });
+test('a write is refused with the setting if the top of its tree would not fit into a segment beside its key', async (t) => {
+  const stage = new RedisStage({ nodes: 1, hasUsualFuel: true, segmentBytes: 2 ** 19, valueBytesMax: 300_000 });
   const key = 'k'.repeat(4000);
-  const add = (member: string) => ['ZADD', key, '1', member];
-  const replies = await stage.call('n1', ['DEL', key], add('b'.repeat(SMALL_SEGMENTS.valueBytesMax)), ['ZCARD', key]);
-  t.regex(`${replies[1]}`, /^-ERR .*nothing was changed.*storage\.segment_size/);
-  t.deepEqual([replies[2], ...(await stage.call('n1', add('c')))], [':0\r\n', ':1\r\n']);
+  const members = pairs(4, (at) => ['1', `${'m'.repeat(261_000)}${at}`]);
+  const [refused, ...later] = await stage.call(
+    'n1',
+    ['ZADD', key, ...members],
+    ['ZADD', key, '1', 'short'],
+    ['ZCARD', key],
+  );
+  t.regex(`${refused}`, /^-ERR .*nothing was changed.*storage\.segment_size/);
+  t.deepEqual(later, [':1\r\n', ':1\r\n']);
 });

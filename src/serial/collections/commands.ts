@@ -66,6 +66,8 @@ export type Progress = 'done' | 'later' | 'round';
 const [EXPIRED_PER_WRITE, EXPIRED_PER_MAINTENANCE] = [64, 1024];
 /** The fuel for which one operation evicts. The rest is left to the next. */
 const EVICTION_FUEL_MAX = 2_000_000;
+/** The most that the ids and the short replies of operations add to a root. */
+const ROOT_OVERHEAD_BYTES: number = 64 * 1024;
 
 /** Runs the Redis commands of `query` and `execute` on the proposal being built (docs/design/commands.md). Hot path. */
 export class ProposalCommandRunner {
@@ -164,7 +166,8 @@ export class ProposalCommandRunner {
       nowMs: turn.beginMs,
       expiryMs: turn.wallMs,
       valueBytesMax,
-      pageBytesMax: this.writer.pageBytesMax,
+      // Any node of a tree may become its top, and then shares a record with the key.
+      pageBytesMax: this.writer.pageBytesMax - key.length - ROOT_OVERHEAD_BYTES,
     };
   }
 
