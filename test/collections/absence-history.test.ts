@@ -71,7 +71,7 @@ test('the watch of an absent key ends exactly when that key is written, among fl
 
 test('a watch beside a round in flight names the decided version, since a rival may use the next ones', (t) => {
   const proposer = new DatabaseProposer(new Replica(), REPLAY_FUEL_MAX);
-  proposer.round((keys) => keys.setString('other', '', 0));
+  for (const name of ['one', 'other']) proposer.round((keys) => keys.setString(name, '', 0));
   const keys = Object.assign(proposer.database, { version: 90 });
   keys.undecided.beginRead(7);
   t.deepEqual([keys.settledVersion, keys.versionToWatch('k', below), keys.hasVersion('k', -8)], [7, -8, true]);
