@@ -59,6 +59,8 @@ const FIRST_FORMATS = {
   rekeying: 6,
   /** A forwarded operation names its long scripts, whose sources cross each connection once. */
   sharedScripts: 6,
+  /** Nodes time the tickets of locks, and pass on which waiters live. */
+  timedLocks: 6,
 } as const;
 
 export type Capabilities = Readonly<Record<keyof typeof FIRST_FORMATS, boolean>>;

@@ -92,6 +92,7 @@ export * from './key-change.js';
 export { counterHash, counterSeed, keyHash, partitionOfHash } from './key-hash.js';
 export * from './key-request.js';
 export * from './limits.js';
+export * from './lock-line.js';
 export * from './log-names.js';
 export { nearest } from './nearest.js';
 export {

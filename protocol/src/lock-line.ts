@@ -1,0 +1,121 @@
+import { byteText, textBytes, viewOf } from './bytes.js';
+import type { CommandWords } from './commands.js';
+import { ProtocolError } from './errors.js';
+import { keyHash } from './key-hash.js';
+
+// The value of a lock's key, and the script that edits it (docs/design/transactions-and-locks.md#locks).
+
+/** Whoever outwaits a lease adds a fifth, so its clock may run that much faster than the holder's. */
+export const LOCK_MARGIN = 1.2;
+export const LOCK_LEASE_MS_MIN = 100;
+const HOLDER_BYTES = 21;
+/** So many fit into a frame at the smallest limits of a node. */
+const WAITERS_MAX = 1024;
+const [ENCODER, DECODER] = [new TextEncoder(), new TextDecoder()];
+
+/** A place in the line of a lock. The first ticket is the holder's. */
+export interface LockTicket {
+  /** Names the call that waits, or holds the lock. */
+  readonly holder: string;
+  /** Each renewal changes it. */
+  readonly nonce: string;
+  readonly leaseMs: number;
+  /** When it was written, by its holder's wall clock. Only a hint whether it is worth outwaiting; it ends no lease. */
+  readonly at?: number | undefined;
+  /** What a candidate of an election publishes. */
+  readonly value?: string | undefined;
+  /** The `lockTag` of its key, if its client reports it while it waits. Clients of release 0.5.0 do not. */
+  readonly tag?: number | undefined;
+}
+
+/**
+ * `join` adds a ticket at the end, and `take` adds it only to an empty line; both leave it alone if it is there. `renew`
+ * replaces the ticket of its holder. `leave` removes that, and `evict` removes it unless it has another nonce by now.
+ */
+export interface LockEdit {
+  readonly verb: 'join' | 'take' | 'renew' | 'leave' | 'evict';
+  readonly ticket: LockTicket;
+}
+
+/** Returns the key's value after the edits. It leaves a value alone that is no lock. */
+const EDIT_SCRIPT = `local text, line = redis.call('get', KEYS[1]), {}
+if text then
+  local isJson, first = pcall(cjson.decode, text)
+  if not (isJson and type(first) == 'table' and first.holder and first.nonce and first.leaseMs) then return text end
+  line, first.waiters = first.waiters or {}, nil
+  table.insert(line, 1, first)
+end
+local places, count, isChanged = {}, #line, false
+for at, ticket in ipairs(line) do places[ticket.holder] = at end
+for _, edit in ipairs(cjson.decode(ARGV[1])) do
+  local verb, ticket = edit.verb, edit.ticket
+  local at = places[ticket.holder]
+  if not at then
+    if verb == 'join' or (verb == 'take' and count == 0) then
+      line[#line + 1], places[ticket.holder], count, isChanged = ticket, #line + 1, count + 1, true
+    end
+  elseif verb == 'renew' then line[at], isChanged = ticket, true
+  elseif verb == 'leave' or (verb == 'evict' and line[at].nonce == ticket.nonce) then
+    line[at], places[ticket.holder], count, isChanged = false, nil, count - 1, true
+  end
+end
+if not isChanged then return text end
+local first, waiters = nil, {}
+for _, ticket in ipairs(line) do
+  if ticket and first then waiters[#waiters + 1] = ticket elseif ticket then first = ticket end
+end
+if not first then redis.call('del', KEYS[1]) return false end
+if #waiters > 0 then first.waiters = waiters end
+text = cjson.encode(first)
+redis.call('set', KEYS[1], text)
+return text`;
+const [EVAL, SCRIPT, ONE] = [ENCODER.encode('eval'), ENCODER.encode(EDIT_SCRIPT), ENCODER.encode('1')];
+
+export function lockEditCommand(key: Uint8Array, edits: readonly LockEdit[]): CommandWords {
+  // A ticket that was refused for its value must still be able to leave.
+  const sent = edits.map(({ verb, ticket }) => ({
+    verb,
+    ticket: verb === 'leave' || verb === 'evict' ? { holder: ticket.holder, nonce: ticket.nonce } : ticket,
+  }));
+  return [EVAL, SCRIPT, ONE, key, ENCODER.encode(JSON.stringify(sent))];
+}
+
+/** The line that a key's value holds; undefined if the value is no lock. */
+export function decodeLockLine(value: Uint8Array): LockTicket[] | undefined {
+  try {
+    const { waiters = [], ...first } = JSON.parse(DECODER.decode(value));
+    const tickets = [first, ...waiters];
+    return tickets.every(isTicket) ? tickets : undefined;
+  } catch {
+    return undefined;
+  }
+}
+
+function isTicket({ holder, nonce, leaseMs }: Partial<LockTicket>): boolean {
+  return typeof holder === 'string' && typeof nonce === 'string' && typeof leaseMs === 'number';
+}
+
+export function lockTag(key: Uint8Array): number {
+  return keyHash(key, viewOf(key), 0, key.length, 0) >>> 0;
+}
+
+/** The bodies of the `lockWaiters` requests that name these holders. */
+export function encodeLockWaiters(holders: readonly string[]): Uint8Array[] {
+  const bodies: Uint8Array[] = [];
+  for (let at = 0; at < holders.length; at += WAITERS_MAX)
+    bodies.push(textBytes(holders.slice(at, at + WAITERS_MAX).join('')));
+  return bodies;
+}
+
+/** Throws `ProtocolError`. */
+export function decodeLockWaiters(body: Uint8Array): string[] {
+  const count = body.length / HOLDER_BYTES;
+  if (!Number.isInteger(count) || count > WAITERS_MAX)
+    throw new ProtocolError(
+      'bad-request',
+      0,
+      `lockWaiters names up to ${WAITERS_MAX} holders of ${HOLDER_BYTES} bytes`,
+    );
+  const text = byteText(body);
+  return Array.from({ length: count }, (_, at) => text.slice(at * HOLDER_BYTES, (at + 1) * HOLDER_BYTES));
+}
