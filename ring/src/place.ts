@@ -1,14 +1,13 @@
-import { emptyAssignment, formerLoads, formerOwners } from './assignment.js';
+import { type Assignment, emptyAssignment, formerLoads } from './assignment.js';
 import { meetQuotasByAugmentingPaths } from './augment.js';
-import { failureDomains } from './failure-domains.js';
-import { waterFillShares } from './fair-share.js';
 import { keepFormerOwners } from './keep.js';
 import { minimizeMovement } from './minimize-movement.js';
 import { balancePreference } from './preference-order.js';
+import { type Problem, problemOf } from './problem.js';
 import { slotQuotas } from './quotas.js';
 import { walkRing } from './ring-walk.js';
 import { tokenRing } from './token-ring.js';
-import { checkInput, type Placement, type PlacementInput } from './topology.js';
+import type { Placement, PlacementInput } from './topology.js';
 
 /**
  * Computes the placement table. A pure function: the same on every machine and for every order of nodes.
@@ -34,23 +33,20 @@ import { checkInput, type Placement, type PlacementInput } from './topology.js';
  * movement(before, ids, after, [...ids, 'd']); // { moved: 192, necessary: 192 }
  */
 export function place(input: PlacementInput): Placement {
-  checkInput(input);
-  const { partitions, previous } = input;
-  const replicas = Math.min(input.replicas, input.nodes.length);
-  // Everything below works on nodes sorted by id; `given` maps back to the caller's order.
-  const given = [...input.nodes.keys()].sort((a, b) => (input.nodes[a].id < input.nodes[b].id ? -1 : 1));
-  const nodes = given.map((index) => input.nodes[index]);
-  const ids = nodes.map((node) => node.id);
+  const problem = problemOf(input);
+  const { partitions, replicas, given } = problem;
+  const assignment = assignSlots(problem);
+  balancePreference(assignment);
+  return { partitions, replicas, owners: Uint16Array.from(assignment.owners, (node) => given[node]) };
+}
 
-  const domains = failureDomains(nodes, replicas);
-  const former = previous === undefined ? new Int32Array(0) : formerOwners(previous, ids);
-  const shares = waterFillShares(nodes, domains, replicas);
+/** Gives each node its share of the slots, and moves as few as possible. The owners are in no balanced order yet. */
+export function assignSlots({ nodes, partitions, replicas, domains, shares, former }: Problem): Assignment {
   const quotas = slotQuotas(shares, formerLoads(former, nodes.length), partitions, replicas, domains);
   const assignment = emptyAssignment(partitions, replicas, domains, quotas, former);
   keepFormerOwners(assignment);
   walkRing(assignment, tokenRing(nodes));
   meetQuotasByAugmentingPaths(assignment);
   minimizeMovement(assignment);
-  balancePreference(assignment);
-  return { partitions, replicas, owners: Uint16Array.from(assignment.owners, (node) => given[node]) };
+  return assignment;
 }

@@ -1,4 +1,21 @@
-import type { Assignment } from './assignment.js';
+import { type Assignment, formerLoads } from './assignment.js';
+import type { Placement } from './topology.js';
+
+type Table = Pick<Assignment, 'partitions' | 'replicas' | 'nodes' | 'load' | 'owners'>;
+
+/**
+ * Makes a table of each partition's owners, in which every node is first, second, and so on equally often. As far as
+ * that allows, the owners in `before` keep their order, and come before new ones.
+ */
+export function orderOwners(rows: readonly (readonly number[])[], before: readonly (readonly number[])[]): Placement {
+  const owners = Int32Array.from(
+    rows.flatMap((row, partition) => [...new Set([...before[partition].filter((node) => row.includes(node)), ...row])]),
+  );
+  const nodes = 1 + owners.reduce((highest, node) => Math.max(highest, node));
+  const size = { partitions: rows.length, replicas: rows[0].length };
+  balancePreference({ ...size, nodes, owners, load: formerLoads(owners, nodes) });
+  return { ...size, owners: Uint16Array.from(owners) };
+}
 
 /**
  * Orders each preference list so that every node is first, second, and so on equally often among the slots it holds.
@@ -9,7 +26,7 @@ import type { Assignment } from './assignment.js';
  * integral one exists, and chains of exchanges within partitions reach it. Exchanges copy no data. The existing order
  * is kept where possible.
  */
-export function balancePreference(assignment: Assignment): void {
+export function balancePreference(assignment: Table): void {
   const { replicas, nodes, load } = assignment;
   const open = load.slice(0, nodes);
   for (let rank = 0; rank < replicas - 1; rank++) {
@@ -24,7 +41,7 @@ export function balancePreference(assignment: Assignment): void {
   }
 }
 
-function countNodesAtRank(assignment: Assignment, rank: number): Int32Array {
+function countNodesAtRank(assignment: Table, rank: number): Int32Array {
   const held = new Int32Array(assignment.nodes);
   for (let partition = 0; partition < assignment.partitions; partition++) {
     held[assignment.owners[partition * assignment.replicas + rank]]++;
@@ -37,7 +54,7 @@ function countNodesAtRank(assignment: Assignment, rank: number): Int32Array {
  * rank more often than `wanted` swaps places with the later replica that is furthest below its own `wanted` count.
  * This leaves only a handful of swap chains to search for, instead of one per slot.
  */
-function balanceRankGreedily(assignment: Assignment, rank: number, held: Int32Array, wanted: Int32Array): void {
+function balanceRankGreedily(assignment: Table, rank: number, held: Int32Array, wanted: Int32Array): void {
   const { owners, partitions, replicas } = assignment;
   for (let partition = 0; partition < partitions; partition++) {
     const first = partition * replicas + rank;
@@ -56,7 +73,7 @@ function balanceRankGreedily(assignment: Assignment, rank: number, held: Int32Ar
 }
 
 /** Swaps two nodes in a partition's preference list, and updates `held`, each node's count of the earlier position. */
-function swapInPreferenceList(assignment: Assignment, held: Int32Array, first: number, slot: number): void {
+function swapInPreferenceList(assignment: Table, held: Int32Array, first: number, slot: number): void {
   const { owners } = assignment;
   held[owners[first]]--;
   held[owners[slot]]++;
@@ -71,7 +88,7 @@ function swapInPreferenceList(assignment: Assignment, held: Int32Array, first: n
  * @returns false when every node is within bounds
  */
 function rebalanceRank(
-  assignment: Assignment,
+  assignment: Table,
   rank: number,
   held: Int32Array,
   least: Int32Array,
@@ -97,7 +114,7 @@ interface PreferenceSwap {
 }
 
 function findSwapChain(
-  assignment: Assignment,
+  assignment: Table,
   rank: number,
   gives: (node: number) => boolean,
   takes: (node: number) => boolean,

@@ -60,7 +60,7 @@ export function partitionStarts(ring: TokenRing, partitions: number): Uint32Arra
  * A 32-bit FNV-1a hash of a name, over both bytes of every UTF-16 unit, finished with {@link murmurFinalize}:
  * FNV alone leaves names that differ in the last character close together on the ring.
  */
-function hashName(name: string, seed: number): number {
+export function hashName(name: string, seed: number): number {
   let hash = (0x811c9dc5 ^ seed) | 0;
   for (let index = 0; index < name.length; index++) {
     const unit = name.charCodeAt(index);

@@ -1,6 +1,6 @@
 import test from 'ava';
 import fc from 'fast-check';
-import { place, type RingNode } from 'hash-ring-ts';
+import { fairShares, place, placeInCopysets, type RingNode } from 'hash-ring-ts';
 import {
   arbitraryNodes,
   arbitraryPartitions,
@@ -62,6 +62,32 @@ test('the placement rules hold after a reconfiguration from any topology to any 
         return checkSpread(nodes, replicas, ownersOf(place({ nodes, partitions: 64, replicas, previous }), nodes));
       },
     ),
+  );
+  t.pass();
+});
+
+test('copysets keep the placement rules and the fair shares, from any topology to any other, in any order of nodes', (t) => {
+  const many = arbitraryNodes({ ...crowded, hostsMax: 16 }, 6);
+  fc.assert(
+    fc.property(many, many, arbitraryPartitions, arbitraryReplicas, (before, fresh, partitions, replicas) => {
+      const placement = placeInCopysets({ nodes: before, partitions, replicas: 3 });
+      const rest = { partitions, replicas, previous: { ids: idsOf(before), placement } };
+      const nodes = changedNodes(before, fresh);
+      const rows = ownersOf(placeInCopysets({ ...rest, nodes }), nodes);
+      const reversed = nodes.toReversed();
+      const shares = fairShares(nodes, replicas);
+      const excessOf = (node: RingNode, at: number): number =>
+        rows.filter((row) => row.includes(node)).length - shares[at] * partitions;
+      return (
+        checkSpread(before, 3, ownersOf(placement, before)) &&
+        checkSpread(nodes, replicas, rows) &&
+        nodes.every((node, at) => Math.abs(excessOf(node, at)) < 3) &&
+        ownersOf(placeInCopysets({ ...rest, nodes: reversed }), reversed)
+          .map(idsOf)
+          .join() === rows.map(idsOf).join()
+      );
+    }),
+    { numRuns: 60 },
   );
   t.pass();
 });
