@@ -55,6 +55,8 @@ const FIRST_FORMATS = {
   databaseLimits: 5,
   /** A node announces its port for clients of Redis Cluster. */
   shardPorts: 5,
+  /** The epoch records that partitions are placed in copysets, and move in steps. */
+  copysets: 6,
   /** Two nodes prove another access key on an open connection. It is enough that both offer this format. */
   rekeying: 6,
   /** A forwarded operation names its long scripts, whose sources cross each connection once. */

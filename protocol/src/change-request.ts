@@ -22,6 +22,8 @@ export type WireRequest =
   | { readonly kind: 'weigh'; readonly node: number; readonly weight: number }
   | { readonly kind: 'move'; readonly node: number; readonly zone: string; readonly host: string }
   | { readonly kind: 'replicate'; readonly replicationFactor: number }
+  /** Moves the partitions into copysets. Only from format 6 on. */
+  | { readonly kind: 'rebalance' }
   /** Sets a cluster-wide setting. Without a value it is removed, and each node's own configuration applies again. */
   | { readonly kind: 'set'; readonly name: string; readonly value: string | undefined }
   | { readonly kind: 'pause' | 'resume' | 'abort' };
@@ -38,6 +40,7 @@ const REQUEST_KINDS: readonly WireRequest['kind'][] = [
   'pause',
   'resume',
   'abort',
+  'rebalance',
 ];
 const STRING_FIELDS_MAX = 4;
 
@@ -103,6 +106,7 @@ export function decodeRequest(bytes: Uint8Array, view: DataView, start: number, 
     case 'pause':
     case 'resume':
     case 'abort':
+    case 'rebalance':
       wanted(0);
       return { kind };
   }

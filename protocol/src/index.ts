@@ -163,12 +163,14 @@ export {
   writeStreamAckHeader,
   writeStreamRunHeader,
 } from './peer-messages.js';
+export { copysetsOf, isRebalancing, type PlacementKind, pendingChangesOf, placementOf } from './placement.js';
 export {
   decodeQuorumGetReply,
   type QuorumGetReply,
   type QuorumGetResponse,
   writeQuorumGetReply,
 } from './quorum-get-reply.js';
+export { peakMemoryRefusal, rebalanceRefusal } from './rebalance-refusals.js';
 export * from './released.js';
 export * from './reply.js';
 export * from './request-expiry.js';

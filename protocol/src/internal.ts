@@ -6,6 +6,7 @@ export { readWireWatermark, writeWireWatermark } from './audit-messages.js';
 export { featuresOfFormat, formatOfFeatures } from './opcodes.js';
 export { highestRemembered } from './operation-ids.js';
 export { HELD_SERIAL } from './peer-messages.js';
+export { PLACEMENT_SETTING, peerCountOf, STEPS_SETTING } from './placement.js';
 export { decodeRedisPorts, encodeRedisPorts, type RedisPorts } from './redis-ports.js';
 export { NO_BASE, SerialHead, serialHasRoot } from './serial-head.js';
 export { ANSWERED_BYTES } from './serial-request.js';

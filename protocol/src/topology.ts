@@ -1,4 +1,6 @@
 import type { WireRequest } from './change-request.js';
+import { placementOf } from './placement.js';
+
 /**
  * A node's membership state. A `member` votes on topology changes. A `joining` node is being added. A `departing` node
  * has left: it is no replica and has no vote, but still hands over the data that it holds.
@@ -125,6 +127,8 @@ export function isTakenUp(topology: WireTopology, request: WireRequest): boolean
       const factor = changed?.kind === 'replicate' ? changed.replicationFactor : topology.replicationFactor;
       return factor === request.replicationFactor;
     }
+    case 'rebalance':
+      return pending === undefined ? placementOf(topology) === 'copysets' : placementOf(topology) !== 'scattered';
     case 'set':
       return topology.settings.find(({ name }) => name === request.name)?.value === request.value;
     case 'pause':

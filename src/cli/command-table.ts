@@ -43,6 +43,7 @@ const commands: ReadonlyMap<string, () => Promise<RegisterCommand>> = new Map([
   ['weigh', async () => (await import('./commands/adjustments.js')).registerWeighCommand],
   ['move', async () => (await import('./commands/adjustments.js')).registerMoveCommand],
   ['replicate', async () => (await import('./commands/adjustments.js')).registerReplicateCommand],
+  ['rebalance', async () => (await import('./commands/rebalance.js')).registerRebalance],
   ['setting', async () => (await import('./commands/setting.js')).registerSetting],
   ['change', async () => (await import('./commands/change.js')).registerChangeCommand],
   ['export', async () => (await import('./commands/export.js')).registerExport],

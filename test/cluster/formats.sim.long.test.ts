@@ -56,7 +56,15 @@ test('a new cluster starts with the highest format version that all initial memb
     t.is(topology?.epoch, 1);
     const offered = older.includes('n1') ? FORMAT_FIRST : FORMAT_HIGHEST;
     t.like(cluster.node('n1').status(), { formats: { known: FORMAT_HIGHEST, offered } });
-    t.deepEqual(topology?.settings, older.length === 0 ? [{ name: 'format', value: String(FORMAT_HIGHEST) }] : []);
+    t.deepEqual(
+      topology?.settings,
+      older.length === 0
+        ? [
+            { name: 'format', value: String(FORMAT_HIGHEST) },
+            { name: 'placement', value: 'copysets' },
+          ]
+        : [],
+    );
   }
 });
 

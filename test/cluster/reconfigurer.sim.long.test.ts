@@ -138,15 +138,14 @@ test('a node that starts with an empty directory joins by itself, receives its p
 });
 
 test('new nodes that start at the same time join in a single reconfiguration', (t) => {
-  const world = new SimWorld(5);
-  const cluster = new SimCluster(world, { nodes: 6, initialMembers: 3 });
-  cluster.start();
+  const { cluster } = running(5);
+  cluster.start(['n4', 'n5', 'n6']);
   t.true(
     shows(cluster, cluster.names, (name) => isSettled(cluster, name, 6), 120_000),
     cluster.log(),
   );
   t.deepEqual(shares(cluster, cluster.names), [8, 8, 8, 8, 8, 8]);
-  t.true((cluster.node('n1').topology?.epoch ?? 0) <= 7);
+  t.is(cluster.node('n1').topology?.epoch, 4, 'the first, a connecting, a pending and a committed epoch');
 });
 
 test('a leaving node hands over its data, and its process ends cleanly', (t) => {

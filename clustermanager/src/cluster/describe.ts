@@ -1,5 +1,5 @@
 import type { ClusterTopology } from '@memdb/client';
-import { formatOf, formatUuid, tightestLimit } from '@memdb/protocol';
+import { copysetsOf, formatOf, formatUuid, pendingChangesOf, placementOf, tightestLimit } from '@memdb/protocol';
 import type { z } from 'zod';
 import type { clusterSchema, nodeSchema, ringSchema } from '../requests/schemas.js';
 import { healthOf, isServing, limitsOf } from './health.js';
@@ -80,13 +80,13 @@ function counterTotal({ metrics }: NodeView, name: string): number {
 
 function describePending({ topology, nodes }: Watcher): Cluster['pending'] {
   if (topology?.pending === undefined) return null;
-  const { begun, isPaused, changes } = topology.pending;
+  const { begun, isPaused } = topology.pending;
   const sum = (field: 'partitions' | 'filled' | 'bytesTaken'): number =>
     nodes.reduce((total, { status }) => total + (status?.transfer?.[field] ?? 0), 0);
   return {
     begunInEpoch: begun,
     isPaused,
-    changes: changes.map(reconfigurationText),
+    changes: pendingChangesOf(topology).map(reconfigurationText),
     partitionsMoving: partitionsMoving(topology),
     copies: sum('partitions'),
     copiesDone: sum('filled'),
@@ -162,6 +162,8 @@ export function describeRing({ topology, nodes }: Watcher): Ring | undefined {
     replicas,
     owners: preferenceLists(owners, replicas),
     nextOwners: pending === undefined ? null : preferenceLists(pending.owners, pending.replicas),
+    placement: placementOf(topology),
+    copysets: copysetsOf(topology),
     nodes: nodes.map(({ number, zone, host, state }) => ({
       number,
       zone,

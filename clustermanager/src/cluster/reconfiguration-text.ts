@@ -1,8 +1,8 @@
 import type { ClusterTopology } from '@memdb/client';
-import { isTakenUp } from '@memdb/protocol';
+import { isTakenUp, pendingChangesOf } from '@memdb/protocol';
 import type { Severity } from '../events/event-log.js';
 
-type ReconfigurationStep = NonNullable<ClusterTopology['pending']>['changes'][number];
+type ReconfigurationStep = ReturnType<typeof pendingChangesOf>[number];
 
 /** Describes what changed between two topology versions (epochs), as a message for the event feed. */
 export function describeEpochTransition(
@@ -12,12 +12,15 @@ export function describeEpochTransition(
   const epoch = `Epoch ${after.epoch}`;
   const { pending } = after;
   if (pending !== undefined) {
-    const what = pending.changes.map((change) => reconfigurationText(change)).join(', ') || 'replicas change';
+    const what =
+      pendingChangesOf(after)
+        .map((change) => reconfigurationText(change))
+        .join(', ') || 'replicas change';
     if (pending.isPaused) return { kind: 'change-paused', severity: 'warning', message: `${epoch}: paused: ${what}.` };
     const resumedPrefix = before.pending?.begun === pending.begun ? 'it goes on: ' : '';
     return { kind: 'change-pending', severity: 'info', message: `${epoch}: ${resumedPrefix}${what}.` };
   }
-  const changes = before.pending?.changes ?? inferStepsFromMembers(before, after);
+  const changes = before.pending === undefined ? inferStepsFromMembers(before, after) : pendingChangesOf(before);
   if (before.pending === undefined && changes.length === 0) {
     return { kind: 'epoch', severity: 'info', message: `${epoch} is in force.` };
   }
@@ -61,6 +64,8 @@ export function reconfigurationText(change: ReconfigurationStep): string {
       return `node ${change.node} moves to ${formatZoneAndHost(change)}`;
     case 'replicate':
       return `each key gets ${change.replicationFactor} replicas`;
+    case 'rebalance':
+      return 'the data moves into copysets';
   }
 }
 
@@ -79,6 +84,8 @@ function completedStepText(change: ReconfigurationStep): string {
       return `node ${change.node} has moved to ${formatZoneAndHost(change)}`;
     case 'replicate':
       return `each key has ${change.replicationFactor} replicas`;
+    case 'rebalance':
+      return 'the data is in copysets';
   }
 }
 

@@ -200,6 +200,10 @@ export const ringSchema = z
     replicas: z.number().int(),
     owners: z.array(z.array(z.number().int())).describe('by partition: its preference list'),
     nextOwners: z.array(z.array(z.number().int())).nullable().describe('as they will be after the pending change'),
+    placement: z
+      .enum(['scattered', 'adopting', 'partial', 'copysets'])
+      .describe('`copysets` once a rebalance has nothing to do'),
+    copysets: z.array(z.array(z.number().int())).describe('groups of nodes that share no partition with other nodes'),
     nodes: z.array(
       z.object({ number: z.number().int(), zone: z.string(), host: z.string(), state: z.string(), share: z.number() }),
     ),
@@ -218,10 +222,12 @@ export const previewSchema = z
         address: z.string(),
         partitionsBefore: z.number().int(),
         partitionsAfter: z.number().int(),
+        partitionsPeak: z.number().int().optional().describe('the most that it would hold at once'),
         taken: z.number().int().describe('partitions that it would take'),
         bytesTaken: z.number(),
       }),
     ),
+    steps: z.number().int().optional().describe('in which the data would move'),
     replicas: z.number().int().describe('replicas that each partition would have'),
     replicationFactor: z.number().int().describe('replicas that each is to have, once there are enough nodes'),
     withoutQuorum: z
@@ -466,7 +472,7 @@ export const reconfigurationAcceptedSchema = z
   .openapi('Asked');
 
 export const previewQuery = strictObjectSchema({
-  kind: z.enum(['leave', 'remove', 'replace', 'weigh', 'replicate']),
+  kind: z.enum(['leave', 'remove', 'replace', 'weigh', 'replicate', 'rebalance']),
   node: z.string().optional().describe('number or UUID'),
   weight: z.coerce.number().min(0).max(655).optional(),
   replicas: z.coerce.number().int().min(1).max(7).optional(),

@@ -1,16 +1,16 @@
 import type { ClusterChange, ClusterTopology } from '@memdb/client';
-import { isTakenUp } from '@memdb/protocol';
+import { isTakenUp, pendingChangesOf, placementOf } from '@memdb/protocol';
 import { type Command, InvalidArgumentError } from 'commander';
-import type { ReconfigurationPreview } from '../../cluster/reconfiguration/preview.js';
 import { CliError, ExitCode } from '../../terminal/cli-error.js';
 import type { JsonValue } from '../../terminal/json-value.js';
-import { formatBytesCompact, textTable } from '../../terminal/text-table.js';
 import { addDataOptions, type DataOptions, withAdmin } from '../cluster/connection.js';
 import { findNode } from '../cluster/nodes.js';
 import type { CliContext } from '../context/cli-context.js';
+import { fetchPreview, previewText } from '../reconfiguration/preview.js';
 import { cancelQueuedReconfigurations } from '../reconfiguration/queued-requests.js';
 import {
   addReconfigurationOptions,
+  FINISHED_STEPS_STAY,
   type ReconfigurationOptions,
   type ReconfigurationPlan,
   runReconfiguration,
@@ -32,7 +32,7 @@ export function registerChangeCommand(program: Command, context: CliContext): vo
   const preview = change
     .command('preview')
     .description(
-      'what would move: join | leave NODE | remove NODE | replace NODE | weigh NODE W | move NODE | replicate N',
+      'what would move: join | leave NODE | remove NODE | replace NODE | weigh NODE W | move NODE | replicate N | rebalance',
     )
     .argument('<kind>')
     .argument('[node]', 'for replicate: the replication factor')
@@ -45,8 +45,8 @@ export function registerChangeCommand(program: Command, context: CliContext): vo
       await withAdmin(context, options, async (client) => {
         const named = (): NamedNode => findNode(node ?? '', client.topology);
         const request = parsePreviewRequest(kind, named, node, weight, options);
-        const result = await client.admin.preview(request);
-        context.report.result(result as JsonValue, previewText(result as unknown as ReconfigurationPreview));
+        const result = await fetchPreview(client, request);
+        context.report.result(result as unknown as JsonValue, previewText(result));
       });
     },
   );
@@ -54,10 +54,13 @@ export function registerChangeCommand(program: Command, context: CliContext): vo
     const command = change.command(kind).description(`${kind} the reconfiguration in progress`);
     addReconfigurationOptions(command).action(async (options: ReconfigurationOptions) => {
       if (kind === 'abort' && (await tryCancelQueued(context, options))) return;
-      await runReconfiguration(context, options, (_client, { pending }): ReconfigurationPlan => {
+      await runReconfiguration(context, options, (_client, before): ReconfigurationPlan => {
+        const { pending } = before;
         if (pending === undefined)
           throw new CliError('no-change', ExitCode.failed, 'no reconfiguration is in progress');
         const said = { pause: 'paused', resume: 'resumed', abort: 'aborted' }[kind];
+        const keepsSteps = kind === 'abort' && placementOf(before) === 'partial';
+        const done = `the change is ${said}${keepsSteps ? `; ${FINISHED_STEPS_STAY}` : ''}`;
         return {
           request: { kind },
           question:
@@ -65,13 +68,11 @@ export function registerChangeCommand(program: Command, context: CliContext): vo
           isDone: () => true,
           tooLate: (topology) => {
             const isOver =
-              kind === 'abort'
-                ? isDone(topology, pending)
-                : kind === 'pause' && topology.pending?.begun !== pending.begun;
+              kind === 'abort' ? isDone(topology, before) : kind === 'pause' && topology.pending === undefined;
             return isOver ? `the change was over before it could be ${said}: look at memdb status` : undefined;
           },
-          done: `the change is ${said}`,
-          begun: `the change is ${said}`,
+          done,
+          begun: done,
         };
       });
     });
@@ -94,9 +95,10 @@ function tryCancelQueued(context: CliContext, options: ReconfigurationOptions): 
  * Whether a reconfiguration that has ended was completed rather than aborted, judged by whether the topology reflects
  * each of its requested changes.
  */
-function isDone(topology: ClusterTopology, { changes }: NonNullable<ClusterTopology['pending']>): boolean {
+function isDone(topology: ClusterTopology, before: ClusterTopology): boolean {
+  if (placementOf(topology) === 'partial') return false;
   const now = { ...topology, pending: undefined };
-  return changes.every((part) =>
+  return pendingChangesOf(before).every((part) =>
     part.kind === 'join' ? now.nodes.some(({ number }) => number === part.node) : isTakenUp(now, part),
   );
 }
@@ -126,13 +128,14 @@ export function parsePreviewRequest(
       return { kind, node: named().number, weight: requireNumber(weight, 'a weight') };
     case 'replicate':
       return { kind, replicationFactor: requireNumber(node, 'the number of replicas') };
+    case 'rebalance':
     case 'pause':
     case 'resume':
     case 'abort':
       return { kind };
     default:
       throw new InvalidArgumentError(
-        `"${kind}" is not a kind of change: join, leave, remove, replace, weigh, move or replicate.`,
+        `"${kind}" is not a kind of change: join, leave, remove, replace, weigh, move, replicate or rebalance.`,
       );
   }
 }
@@ -141,25 +144,4 @@ function requireNumber(text: string | undefined, what: string): number {
   const value = Number(text);
   if (text === undefined || !Number.isFinite(value)) throw new InvalidArgumentError(`Give ${what}.`);
   return value;
-}
-
-function previewText(preview: ReconfigurationPreview): string {
-  const { waits, copies, bytes, replicas, replicationFactor, nodes, withoutQuorum } = preview;
-  const rows = nodes.map((node) => [
-    String(node.node),
-    node.address,
-    `${node.partitionsBefore} → ${node.partitionsAfter}`,
-    node.taken === 0 ? '-' : `${node.taken} partitions, ${formatBytesCompact(node.bytesTaken)}`,
-  ]);
-  const notes = [
-    `${copies} partition replicas would move, about ${formatBytesCompact(bytes)}`,
-    ...(waits ? ['another reconfiguration is in progress: this one begins when that is done'] : []),
-    ...(replicas < replicationFactor
-      ? [`each key would have ${replicas} replicas, fewer than the ${replicationFactor} wanted`]
-      : []),
-    withoutQuorum.count === 0
-      ? 'every partition keeps its quorum'
-      : `${withoutQuorum.count} partitions would be without a quorum: too many of their replicas cannot be reached`,
-  ];
-  return `${textTable([['node', 'address', 'partitions', 'takes'], ...rows])}\n${notes.join('\n')}\n`;
 }

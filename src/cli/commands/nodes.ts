@@ -1,5 +1,6 @@
 import type { ClusterTopology } from '@memdb/client';
-import { formatOf, processOf, serversOf, type WireNode } from '@memdb/protocol';
+import { copysetsOf, formatOf, placementOf, processOf, serversOf, type WireNode } from '@memdb/protocol';
+import { peerCountOf } from '@memdb/protocol/internal';
 import type { Command } from 'commander';
 import { formatBytesCompact, textTable } from '../../terminal/text-table.js';
 import { addDataOptions, type DataOptions, withClient } from '../cluster/connection.js';
@@ -17,6 +18,7 @@ export function registerNodesCommand(program: Command, context: CliContext): voi
       const topology = await client.admin.topology();
       const reports = await fetchNodeReports(client, topology, options.timeout);
       const servers = serversOf(topology.nodes);
+      const copysets = copysetsOf(topology);
       const nodes = topology.nodes.map((node) => {
         const report = reports.get(node.number);
         return {
@@ -32,6 +34,8 @@ export function registerNodesCommand(program: Command, context: CliContext): voi
           standing: node.standing,
           reachable: report !== undefined,
           partitions: partitionCountOf(topology, node.number),
+          copyset: copysetNumberOf(copysets, node) ?? null,
+          peers: peerCountOf(topology, node.number),
           ready: report?.ready ?? false,
           release: report?.release ?? null,
           keys: report?.keys ?? null,
@@ -39,6 +43,8 @@ export function registerNodesCommand(program: Command, context: CliContext): voi
           lagRecords: report?.lagRecords ?? null,
         };
       });
+      const placement = placementOf(topology);
+      const hasCopysets = placement !== 'scattered';
       const head = [
         'node',
         'address',
@@ -52,10 +58,22 @@ export function registerNodesCommand(program: Command, context: CliContext): voi
         'id',
         'version',
         'format',
+        ...(hasCopysets ? ['copyset'] : []),
       ];
       const lines = options.processes === true ? servers.flat().map((node) => [node]) : servers;
-      const rows = lines.map((line) => serverTableRow(line, topology, reports));
-      context.report.result({ epoch: topology.epoch, format: formatOf(topology), nodes }, textTable([head, ...rows]));
+      const rows = lines.map((line) => [
+        ...serverTableRow(line, topology, reports),
+        ...(hasCopysets ? [copysetsText(copysets, line)] : []),
+      ]);
+      context.report.result(
+        { epoch: topology.epoch, format: formatOf(topology), placement, copysets, nodes },
+        textTable([head, ...rows]),
+      );
+      const couldGain =
+        placement === 'partial' ||
+        (placement === 'scattered' && nodes.length >= 2 * topology.replicas && topology.replicas > 1);
+      if (couldGain && topology.pending === undefined)
+        context.report.note('The data is not in copysets; memdb rebalance shows what it would copy to get there.');
     }),
   );
 }
@@ -81,6 +99,15 @@ function serverTableRow(nodes: readonly WireNode[], topology: ClusterTopology, r
     [...new Set(answered.map(({ release }) => release ?? '?'))].join(',') || '?',
     String(formatOf(topology)),
   ];
+}
+
+/** Copysets are numbered from 1. A node without partitions is in none. */
+function copysetNumberOf(copysets: readonly number[][], { number }: WireNode): number | undefined {
+  return copysets.findIndex((members) => members.includes(number)) + 1 || undefined;
+}
+
+function copysetsText(copysets: readonly number[][], nodes: readonly WireNode[]): string {
+  return [...new Set(nodes.flatMap((node) => copysetNumberOf(copysets, node) ?? []))].join(',') || '-';
 }
 
 /** Summarizes the states of a server's nodes for display: `['up', 'down', 'up']` becomes "2 up, 1 down". */

@@ -1,6 +1,13 @@
 import type { ClusterTopology } from '@memdb/client';
-import { type ClusterHealth, clusterHealth, formatOf, type NodeHealth, newestAtomicDatabases } from '@memdb/protocol';
-import { FORMAT_SETTING } from '@memdb/protocol/internal';
+import {
+  type ClusterHealth,
+  clusterHealth,
+  formatOf,
+  type NodeHealth,
+  newestAtomicDatabases,
+  pendingChangesOf,
+} from '@memdb/protocol';
+import { FORMAT_SETTING, PLACEMENT_SETTING, STEPS_SETTING } from '@memdb/protocol/internal';
 import type { Command } from 'commander';
 import { ExitCode } from '../../terminal/cli-error.js';
 import { formatBytesCompact, textTable } from '../../terminal/text-table.js';
@@ -52,7 +59,9 @@ function statusOf(topology: ClusterTopology, reports: NodeReports) {
   const unready = [...reports].flatMap(([node, report]) =>
     typeof report?.ready === 'string' ? [`node ${node} does not serve: ${report.ready}`] : [],
   );
-  const settings = topology.settings.filter(({ name }) => name !== FORMAT_SETTING);
+  const settings = topology.settings.filter(
+    ({ name }) => ![FORMAT_SETTING, PLACEMENT_SETTING, STEPS_SETTING].includes(name),
+  );
   const databases = newestAtomicDatabases([...reports.values()].flatMap((report) => report?.atomicDatabases ?? []));
   const backupMs = Math.max(0, ...[...reports.values()].map((report) => report?.lastBackupAtMs ?? 0));
   return {
@@ -91,10 +100,11 @@ function healthOf(topology: ClusterTopology, reports: NodeReports): ClusterHealt
   return clusterHealth(topology, nodes);
 }
 
-function pendingReconfigurationJson({ pending }: ClusterTopology, reports: NodeReports) {
+function pendingReconfigurationJson(topology: ClusterTopology, reports: NodeReports) {
+  const { pending } = topology;
   if (pending === undefined) return null;
   const { partitions: copies, filled, bytesTaken } = totalTransferProgress(reports);
-  const changes = pending.changes.map(reconfigurationName);
+  const changes = pendingChangesOf(topology).map(reconfigurationName);
   return { begun: pending.begun, paused: pending.isPaused, changes, copies, filled, bytesTaken };
 }
 

@@ -1,6 +1,7 @@
 import type { Client, ClusterChange, ClusterTopology } from '@memdb/client';
-import { isTakenUp, MemDbError, serversOf, unwrapText } from '@memdb/protocol';
+import { isTakenUp, MemDbError, placementOf, serversOf, unwrapText } from '@memdb/protocol';
 import type { Command } from 'commander';
+import { finishedStepsOf } from '../../cluster/reconfiguration/steps.js';
 import { awaitedNodesOf, blockingNodesText } from '../../model/away-text.js';
 import { CliError, ExitCode } from '../../terminal/cli-error.js';
 import { formatBytesCompact } from '../../terminal/text-table.js';
@@ -43,6 +44,8 @@ export interface ReconfigurationPlan {
 
 /** Time between polls. Each poll repeats the request until the topology shows the reconfiguration. */
 const POLL_MS = 500;
+
+export const FINISHED_STEPS_STAY = 'its finished steps stay, and memdb rebalance evens the data out';
 
 /** Adds the options of all commands that reconfigure the cluster. */
 export function addReconfigurationOptions(command: Command): Command {
@@ -182,8 +185,10 @@ class ReconfigurationFollower {
       return;
     const { filled, partitions, bytesTaken } = totalTransferProgress(reports);
     if (topology.pending !== undefined) {
+      const step = stepText(topology);
+      if (step !== '' && partitions === 0) return;
       this.#print(
-        `${filled} of ${partitions} partition replicas are transferred, ${formatBytesCompact(bytesTaken)} moved`,
+        `${step}${filled} of ${partitions} partition replicas are transferred, ${formatBytesCompact(bytesTaken)} moved`,
       );
     } else this.#print('the new replicas serve all partitions; the remaining data is being handed over');
   }
@@ -209,17 +214,24 @@ class ReconfigurationFollower {
   }
 }
 
+/** Names the pending step, if the reconfiguration has several. */
+function stepText(topology: ClusterTopology): string {
+  const finished = finishedStepsOf(topology);
+  if (finished !== undefined) return `step ${finished + 1}: `;
+  return placementOf(topology) === 'partial' ? 'last step: ' : '';
+}
+
 function isAborted(taken: ClusterTopology, topology: ClusterTopology, request: ClusterChange): boolean {
   if (taken.pending === undefined) return false;
   return topology.pending?.begun !== taken.pending.begun && !isTakenUp(topology, request);
 }
 
 /** A removal ends early if it is aborted or if its node comes back. */
-function abortedText({ nodes }: ClusterTopology, request: ClusterChange): string {
+function abortedText(topology: ClusterTopology, request: ClusterChange): string {
   const stays = /^(remove|replace)$/.test(request.kind) && 'node' in request ? request.node : 0;
-  return nodes.some(({ number }) => number === stays)
+  return topology.nodes.some(({ number }) => number === stays)
     ? `node ${stays} stays: it is back, or the change was aborted`
-    : 'the change was aborted; everything is as it was';
+    : `the change was aborted; ${placementOf(topology) === 'partial' ? FINISHED_STEPS_STAY : 'everything is as it was'}`;
 }
 
 function isPauseResumeOrAbort({ kind }: ClusterChange): boolean {

@@ -31,7 +31,7 @@ import {
 } from './bootstrap-messages.js';
 import { decodeEpochTopology, EPOCH_META } from './epoch-roles.js';
 import { composeFirstEpoch } from './first-epoch.js';
-import { formatRefusal, highestCommonFormat, withFormatVersion } from './formats.js';
+import { formatRefusal, highestCommonFormat } from './formats.js';
 import type { PlacementSettings } from './place-nodes.js';
 
 export interface BootstrapOptions {
@@ -354,8 +354,7 @@ export class Bootstrap {
     const { store, placing, link } = this.#options;
     const initialMembers = pledge.initialMembers.flatMap((name) => pledged.get(name) ?? []);
     if (initialMembers.length !== pledge.initialMembers.length) throw new Error('epoch 1 composed without all pledges');
-    const first = composeFirstEpoch(pledge.clusterId, initialMembers, placing, link.random.uint32());
-    const topology = withFormatVersion(first, format);
+    const topology = composeFirstEpoch(pledge.clusterId, initialMembers, placing, link.random.uint32(), format);
     const encoded = encodeTopology(topology);
     // A member that was asked twice pledges twice: its second answer must not make a second epoch 1.
     this.#state = { kind: 'composed' };

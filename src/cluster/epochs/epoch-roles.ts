@@ -27,13 +27,27 @@ export function preferenceListOf(owners: Uint16Array, replicas: number, partitio
   return owners.subarray(partition * replicas, (partition + 1) * replicas);
 }
 
+export type ReplicaTable = Pick<WireTopology, 'replicas' | 'owners'>;
+
+/** The preference list of each partition. */
+export function preferenceListsOf({ owners, replicas }: ReplicaTable): number[][] {
+  return Array.from({ length: owners.length / replicas }, (_, at) => [...preferenceListOf(owners, replicas, at)]);
+}
+
+/** Copies the topology with a new value of one setting; undefined unsets it. */
+export function withSettingValue(topology: WireTopology, name: string, value: string | undefined): WireTopology {
+  const others = topology.settings.filter((setting) => setting.name !== name);
+  const settings = value === undefined ? others : [...others, { name, value }];
+  return { ...topology, settings: settings.sort((a, b) => (a.name < b.name ? -1 : 1)) };
+}
+
 /** Whether two preference lists name the same nodes, in whatever order. */
 export function hasSameReplicas(one: Uint16Array, other: Uint16Array): boolean {
   return one.length === other.length && one.every((node) => other.includes(node));
 }
 
 /** Whether every partition keeps the same replicas, in whatever order. */
-export function keepsAllReplicaSets(topology: WireTopology, next: Pick<WireTopology, 'owners' | 'replicas'>): boolean {
+export function keepsAllReplicaSets(topology: WireTopology, next: ReplicaTable): boolean {
   for (let partition = 0; partition < topology.partitions; partition++) {
     const now = preferenceListOf(topology.owners, topology.replicas, partition);
     if (!hasSameReplicas(preferenceListOf(next.owners, next.replicas, partition), now)) return false;
@@ -47,7 +61,7 @@ export function joiningNodesOf({ nodes }: WireTopology): number[] {
 
 /**
  * Whether the pending reconfiguration moves nothing yet, while the nodes connect to the joining ones
- * (docs/design/membership.md#connecting-first). Any other that moves nothing is committed at once.
+ * (docs/design/membership.md#connecting-first), or prepare its next step. Any other that moves nothing is committed at once.
  */
 export function isConnecting(topology: WireTopology): boolean {
   return topology.pending !== undefined && keepsAllReplicaSets(topology, topology.pending);

@@ -1,6 +1,9 @@
-import type { WireNode, WireTopology } from '@memdb/protocol';
+import { capabilitiesOf, type WireNode, type WireTopology } from '@memdb/protocol';
+import { PLACEMENT_SETTING } from '@memdb/protocol/internal';
+import { FORMAT_FIRST } from '../../model/cluster-format.js';
 import type { NodeRecord } from './bootstrap-messages.js';
-import { type PlacementSettings, placeNodes } from './place-nodes.js';
+import { withFormatVersion } from './formats.js';
+import { type PlacementSettings, placeNodes, placeNodesInCopysets } from './place-nodes.js';
 
 /** Builds a new cluster's first topology (epoch 1), with the initial members numbered from 1 in seed order. */
 export function composeFirstEpoch(
@@ -8,22 +11,25 @@ export function composeFirstEpoch(
   initialMembers: readonly NodeRecord[],
   placing: PlacementSettings,
   hashSeed: number,
+  format: number = FORMAT_FIRST,
 ): WireTopology {
   const nodes = initialMembers.map(
     (initialMember, index): WireNode => ({ number: index + 1, standing: 'member', ...initialMember }),
   );
-  return {
+  const { copysets } = capabilitiesOf(format);
+  const first: WireTopology = {
     epoch: 1,
     clusterId,
     hashSeed,
     partitions: placing.partitions,
     nodes,
-    ...placeNodes(nodes, placing),
+    ...(copysets ? placeNodesInCopysets : placeNodes)(nodes, placing),
     pending: undefined,
     replicationFactor: placing.replicationFactor,
     highestNumber: nodes.length,
-    settings: [],
+    settings: copysets ? [{ name: PLACEMENT_SETTING, value: 'copysets' }] : [],
     removed: [],
     former: [],
   };
+  return withFormatVersion(first, format);
 }

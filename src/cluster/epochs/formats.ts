@@ -2,6 +2,7 @@ import { formatOf, type WireTopology } from '@memdb/protocol';
 import { FORMAT_SETTING, formatOfFeatures } from '@memdb/protocol/internal';
 import { FORMAT_FIRST } from '../../model/cluster-format.js';
 import type { PeerLink } from '../links/peer-link.js';
+import { withSettingValue } from './epoch-roles.js';
 
 /** Negotiation of the cluster-wide format version for rolling upgrades (docs/design/membership.md#formats). */
 
@@ -15,9 +16,7 @@ export function highestCommonFormat(offered: number, links: readonly (PeerLink |
 
 /** Copies the topology with its format version set. The oldest version is stored as no setting, as in release 0.1.0. */
 export function withFormatVersion(topology: WireTopology, format: number): WireTopology {
-  const settings = topology.settings.filter(({ name }) => name !== FORMAT_SETTING);
-  if (format > FORMAT_FIRST) settings.push({ name: FORMAT_SETTING, value: String(format) });
-  return { ...topology, settings: settings.sort((a, b) => (a.name < b.name ? -1 : 1)) };
+  return withSettingValue(topology, FORMAT_SETTING, format > FORMAT_FIRST ? String(format) : undefined);
 }
 
 /** An error message if the topology's format version exceeds `offered`, the newest a node supports; else undefined. */

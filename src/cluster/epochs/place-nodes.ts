@@ -1,6 +1,7 @@
-import { serverOf, serversOf, type WireNode, type WireTopology } from '@memdb/protocol';
-import { type NamedPlacement, place } from 'hash-ring-ts';
-import { preferenceListOf } from './epoch-roles.js';
+import { placementOf, serverOf, serversOf, type WireNode, type WireTopology } from '@memdb/protocol';
+import { type NamedPlacement, orderOwners, place, placeInCopysets, type RingNode } from 'hash-ring-ts';
+import { preferenceListOf, preferenceListsOf, type ReplicaTable } from './epoch-roles.js';
+import { pairProcesses } from './pair-processes.js';
 
 /** The cluster's settings that placement depends on. */
 export interface PlacementSettings {
@@ -16,7 +17,7 @@ export interface PreviousPlacement {
 }
 
 /**
- * Assigns partitions to nodes (docs/design/membership.md#servers). The ring places servers, and each server divides its
+ * Scatters partitions over the nodes (docs/design/placement.md). The ring places servers, and each server divides its
  * replicas among its nodes.
  *
  * Invariants: no server holds two replicas of a partition; which servers hold it does not depend on how many nodes they
@@ -26,10 +27,10 @@ export function placeNodes(
   nodes: readonly WireNode[],
   { partitions, replicationFactor }: PlacementSettings,
   before?: PreviousPlacement,
-): Pick<WireTopology, 'replicas' | 'owners'> {
+): ReplicaTable {
   const servers = serversOf(nodes);
   const placement = place({
-    nodes: servers.map(([{ uuid, weight, zone, host }]) => ({ id: uuid, weight, zone, host })),
+    nodes: servers.map(ringNodeOf),
     partitions,
     replicas: replicationFactor,
     ...(before === undefined ? {} : { previous: previousPlacementByServer(before, servers) }),
@@ -50,6 +51,60 @@ export function placeNodes(
       for (const { at } of held) owners[at] = node;
   }
   return { replicas, owners };
+}
+
+/** Like `placeNodes`, but so that a node shares partitions with few others (docs/design/placement.md#copysets). */
+export function placeNodesInCopysets(
+  nodes: readonly WireNode[],
+  { partitions, replicationFactor }: PlacementSettings,
+  before?: PreviousPlacement,
+): ReplicaTable {
+  const servers = serversOf(nodes);
+  const holders =
+    before === undefined ? Array.from({ length: partitions }, (): number[] => []) : preferenceListsOf(before.topology);
+  const table =
+    (before && unchangedServerTable(before, servers, replicationFactor)) ??
+    placeInCopysets({
+      nodes: servers.map(ringNodeOf),
+      partitions,
+      replicas: replicationFactor,
+      labels: holders.map((row) => row.toSorted((a, b) => a - b).join()),
+      ...(before && { previous: previousPlacementByServer(before, servers) }),
+    });
+  const processes = servers.map((server) => server.map(({ number }) => number));
+  const rows = preferenceListsOf(table).map((row) => row.map((server) => processes[server]));
+  const { replicas, owners } = orderOwners(pairProcesses(rows, holders), holders);
+  return { replicas, owners };
+}
+
+/**
+ * The current copysets as indexes into `servers`, if no server has changed in a way that matters to them. So new processes
+ * and a replacement move nothing between other servers.
+ */
+function unchangedServerTable(
+  before: PreviousPlacement,
+  servers: readonly WireNode[][],
+  replicationFactor: number,
+): ReplicaTable | undefined {
+  const { topology } = before;
+  if (placementOf(topology) !== 'copysets' || topology.replicationFactor !== replicationFactor) return undefined;
+  const { ids, placement } = previousPlacementByServer(before, servers);
+  const indexes = ids.map((id) => servers.findIndex(([{ uuid }]) => uuid === id));
+  const members = serversOf(topology.nodes).flatMap((server, at) =>
+    server.some(({ standing }) => standing === 'member') ? [{ server, index: indexes[at] }] : [],
+  );
+  if (members.length !== servers.length || members.some(({ index }) => index < 0)) return undefined;
+  const shapeOf = (list: readonly WireNode[][]): string => {
+    const hosts = list.map(([{ host, uuid }]) => host || uuid);
+    return JSON.stringify(list.map(([{ weight, zone }], at) => [weight, zone, hosts.indexOf(hosts[at])]));
+  };
+  if (shapeOf(members.map(({ server }) => server)) !== shapeOf(members.map(({ index }) => servers[index])))
+    return undefined;
+  return { replicas: placement.replicas, owners: placement.owners.map((at) => indexes[at]) };
+}
+
+function ringNodeOf([{ uuid, weight, zone, host }]: readonly WireNode[]): RingNode {
+  return { id: uuid, weight, zone, host };
 }
 
 const NO_REPLICAS: Uint16Array = new Uint16Array(0);

@@ -109,8 +109,8 @@ export class PartitionReceiver {
   }
 
   onEpoch(topology: WireTopology): void {
-    const begins =
-      topology.pending !== undefined && topology.pending.begun !== this.begun && !isConnecting(this.#topology);
+    const goesOn = isConnecting(this.#topology) || (this.begun !== 0 && isConnecting(topology));
+    const begins = topology.pending !== undefined && topology.pending.begun !== this.begun && !goesOn;
     if (begins) this.#receivedBytesAtReconfigurationStart = this.#receivedBytesMetric.value;
     this.#topology = topology;
     if ((topology.pending?.begun ?? 0) !== this.#reconfigurationStartEpoch) {

@@ -3,6 +3,7 @@ import {
   encodeHoldings,
   encodeTransferProgress,
   Opcode,
+  placementOf,
   type TransferProgress,
   type WireFormerOwner,
   type WireTopology,
@@ -12,7 +13,7 @@ import type { Telemetry } from '../../ports/telemetry.js';
 import type { Timer, Timers } from '../../ports/timers.js';
 import type { Turn } from '../../ports/turn.js';
 import type { Store } from '../../storage/store.js';
-import { isConnecting, joiningNodesOf } from '../epochs/epoch-roles.js';
+import { isConnecting, joiningNodesOf, preferenceListOf } from '../epochs/epoch-roles.js';
 import type { PeerLink } from '../links/peer-link.js';
 import type { PeerRequest } from '../links/peer-request.js';
 import type { ByteBudget } from './byte-budget.js';
@@ -97,7 +98,8 @@ export class Transfers {
     const { partitions, filled, bytesTaken } = this.#receiver;
     const { reachable, isWarmingUp } = this.#options;
     const isUnprepared =
-      isConnecting(this.#topology) && (isWarmingUp() || !joiningNodesOf(this.#topology).every(reachable));
+      isConnecting(this.#topology) &&
+      (this.isMakingRoom || isWarmingUp() || !joiningNodesOf(this.#topology).every(reachable));
     return { partitions, filled, bytesTaken, isDrained: this.isDrained, ...(isUnprepared && { isConnecting: true }) };
   }
 
@@ -107,6 +109,17 @@ export class Transfers {
    */
   get isComplete(): boolean {
     return this.#receiver.filled === this.#receiver.partitions;
+  }
+
+  /**
+   * Whether this node is still dropping partitions, ahead of a further step that needs their memory. A handover to an
+   * unreachable replica does not count, since that step may be the one that removes it.
+   */
+  get isMakingRoom(): boolean {
+    const { owners, replicas } = this.#topology;
+    const canEnd = (partition: number): boolean =>
+      preferenceListOf(owners, replicas, partition).every((node) => this.#options.reachable(node));
+    return placementOf(this.#topology) === 'partial' && this.holdings.some(canEnd);
   }
 
   /** Whether this node has completely copied the partition for the pending reconfiguration. */

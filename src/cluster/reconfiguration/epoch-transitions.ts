@@ -1,8 +1,28 @@
 import type { WireChange, WireFormerOwner, WireNode, WireRequest, WireTopology } from '@memdb/protocol';
-import { NODES_MAX, REPLICAS_MAX, serverOf, serversOf, siblingsOf, withCopiesNoted } from '@memdb/protocol';
+import {
+  isRebalancing,
+  NODES_MAX,
+  type PlacementKind,
+  placementOf,
+  REPLICAS_MAX,
+  rebalanceRefusal,
+  serverOf,
+  serversOf,
+  siblingsOf,
+  withCopiesNoted,
+} from '@memdb/protocol';
+import { PLACEMENT_SETTING, STEPS_SETTING } from '@memdb/protocol/internal';
 import type { NodeRecord } from '../epochs/bootstrap-messages.js';
-import { keepsAllReplicaSets, nodeOf, preferenceListOf, votersOf } from '../epochs/epoch-roles.js';
-import { placeNodes } from '../epochs/place-nodes.js';
+import {
+  isConnecting,
+  keepsAllReplicaSets,
+  nodeOf,
+  preferenceListOf,
+  votersOf,
+  withSettingValue,
+} from '../epochs/epoch-roles.js';
+import { placeNodes, placeNodesInCopysets } from '../epochs/place-nodes.js';
+import { finishedStepsOf, nextStep } from './steps.js';
 
 /** A request that changes partition ownership. It comes from an operator, or from a node about itself. */
 export type ReconfigurationRequest = Exclude<WireRequest, { readonly kind: 'set' | 'pause' | 'resume' | 'abort' }>;
@@ -21,6 +41,8 @@ export function refusalOf(topology: WireTopology, request: ReconfigurationReques
       if (topology.nodes.length >= NODES_MAX) return `a cluster has at most ${NODES_MAX} nodes`;
       return invalidWeightMessage(weight);
     }
+    case 'rebalance':
+      return rebalanceRefusal(topology);
     case 'replicate':
       if (request.replicationFactor >= 1 && request.replicationFactor <= REPLICAS_MAX) return undefined;
       return `the replication factor is 1 to ${REPLICAS_MAX}`;
@@ -64,7 +86,8 @@ export function beginReconfiguration(
   requests: readonly ReconfigurationRequest[],
 ): WireTopology {
   if (topology.pending !== undefined) throw new RangeError('a change is pending already');
-  return buildReconfiguredTopology(topology, [], requests);
+  const adopts = placementOf(topology) === 'scattered' && requests.some(({ kind }) => kind === 'rebalance');
+  return buildReconfiguredTopology(adopts ? withPlacement(topology, 'adopting') : topology, [], requests);
 }
 
 /** Builds the next topology from new requests plus `before`, the changes kept from a pending reconfiguration. */
@@ -96,15 +119,21 @@ function buildReconfiguredTopology(
       .flatMap((request) => (request.kind === 'replace' ? [request.node] : []))
       .map((node, index) => [node, joiners[index]?.uuid]),
   );
-  const table = placeNodes(next, { partitions: topology.partitions, replicationFactor }, { topology, replaced });
+  const isScattered = placementOf(topology) === 'scattered';
+  const place = isScattered ? placeNodes : placeNodesInCopysets;
+  const goal = place(next, { partitions: topology.partitions, replicationFactor }, { topology, replaced });
+  const table = isScattered ? goal : nextStep(topology, goal);
   const pending = { begun: begun.epoch, isPaused: false, changes: steps, ...table };
-  const reconfigured = { ...begun, pending };
+  const reconfigured = withFinishedSteps(
+    { ...begun, pending },
+    table === goal ? undefined : (finishedStepsOf(topology) ?? 0),
+  );
   return keepsAllReplicaSets(topology, table) ? applyPendingReconfiguration(reconfigured) : reconfigured;
 }
 
 /**
  * Builds the next topology, in which the pending reconfiguration consists of the changes in `kept` plus the new
- * requests. Joining nodes keep joining. If both lists are empty, the reconfiguration is aborted.
+ * requests. Joining nodes keep joining. If that leaves nothing to do, the reconfiguration is aborted.
  */
 export function amendReconfiguration(
   topology: WireTopology,
@@ -113,24 +142,48 @@ export function amendReconfiguration(
 ): WireTopology {
   const { pending } = topology;
   if (pending === undefined) throw new RangeError('no change is pending');
-  if (kept.length + requests.length === 0) return abortReconfiguration(topology);
+  if (kept.length + requests.length === 0 && !isRebalancing(topology)) return abortReconfiguration(topology);
   const next = buildReconfiguredTopology({ ...topology, pending: undefined }, kept, requests);
   return next.pending === undefined ? next : { ...next, pending: { ...next.pending, isPaused: pending.isPaused } };
 }
 
 /**
- * Builds the next topology, which commits the pending reconfiguration. The caller has checked that every new replica
+ * Builds the next topology, which commits the pending reconfiguration, or its pending step. The caller has checked that every new replica
  * has copied its data.
  */
 export function commitReconfiguration(topology: WireTopology): WireTopology {
-  return applyPendingReconfiguration({ ...topology, epoch: topology.epoch + 1 });
+  const next = { ...topology, epoch: topology.epoch + 1 };
+  const { pending } = topology;
+  const finished = finishedStepsOf(topology);
+  if (pending === undefined || finished === undefined) return applyPendingReconfiguration(next);
+  // Only members may be replicas, so joins take effect with the first step. All other changes wait for the last.
+  const stepped = applyPendingReconfiguration({ ...next, pending: { ...pending, changes: [] } });
+  const changes = pending.changes.filter(({ kind }) => kind !== 'join');
+  const connecting = { ...stepped, pending: { ...pending, begun: next.epoch, changes } };
+  return withFinishedSteps(withPlacement(connecting, 'partial'), finished + 1);
 }
 
-/** Builds the next topology, which undoes the pending reconfiguration. Joining nodes are removed for good. */
+/** Builds the next topology for when all nodes are done with a pending one: data begins to move, or is committed. */
+export function advanceReconfiguration(topology: WireTopology): WireTopology {
+  return isConnecting(topology)
+    ? amendReconfiguration(topology, topology.pending?.changes ?? [], [])
+    : commitReconfiguration(topology);
+}
+
+function withPlacement(topology: WireTopology, kind: PlacementKind): WireTopology {
+  return withSettingValue(topology, PLACEMENT_SETTING, kind === 'scattered' ? undefined : kind);
+}
+
+function withFinishedSteps(topology: WireTopology, count: number | undefined): WireTopology {
+  return withSettingValue(topology, STEPS_SETTING, count?.toString());
+}
+
+/** Builds the next topology, which undoes the pending reconfiguration, except its finished steps. Joining nodes are removed for good. */
 export function abortReconfiguration(topology: WireTopology): WireTopology {
   const joiners = topology.nodes.filter(({ standing }) => standing === 'joining');
+  const restored = placementOf(topology) === 'adopting' ? withPlacement(topology, 'scattered') : topology;
   return {
-    ...topology,
+    ...withFinishedSteps(restored, undefined),
     epoch: topology.epoch + 1,
     nodes: topology.nodes.filter(({ standing }) => standing !== 'joining'),
     removed: [...topology.removed, ...joiners.map(({ number, uuid }) => ({ number, uuid }))],
@@ -153,10 +206,7 @@ export function removeDepartedNodes(topology: WireTopology, numbers: readonly nu
 
 /** Builds the next topology, in which a cluster-wide setting has a new value; undefined unsets it. */
 export function withSetting(topology: WireTopology, name: string, value: string | undefined): WireTopology {
-  const others = topology.settings.filter((setting) => setting.name !== name);
-  const settings = value === undefined ? others : [...others, { name, value }];
-  settings.sort((a, b) => (a.name < b.name ? -1 : 1));
-  return { ...topology, epoch: topology.epoch + 1, settings };
+  return withSettingValue({ ...topology, epoch: topology.epoch + 1 }, name, value);
 }
 
 function applyPendingReconfiguration(topology: WireTopology): WireTopology {
@@ -172,7 +222,7 @@ function applyPendingReconfiguration(topology: WireTopology): WireTopology {
     return { ...nodeWithUpdatedAttributes(topology, node, changes), standing };
   });
   const next: WireTopology = {
-    ...topology,
+    ...(isRebalancing(topology) ? withPlacement(topology, 'copysets') : topology),
     nodes,
     owners,
     replicas,
@@ -233,6 +283,7 @@ function topologyChangesFromRequests(
   for (const request of requests) {
     switch (request.kind) {
       case 'join':
+      case 'rebalance':
         break;
       case 'leave':
       case 'remove':

@@ -4,9 +4,9 @@ import { withFormatVersion } from '../epochs/formats.js';
 import { connectingFirstIfNeeded } from './connecting.js';
 import {
   abortReconfiguration,
+  advanceReconfiguration,
   amendReconfiguration,
   beginReconfiguration,
-  commitReconfiguration,
   pauseReconfiguration,
   type ReconfigurationRequest,
   refusalOf,
@@ -64,8 +64,7 @@ export function nextEpoch(topology: WireTopology, facts: NextEpochInputs): WireT
     if (kept.length < pending.changes.length) return amend(amendReconfiguration(topology, kept, []));
     const amended = addRemovalsToPendingReconfiguration(topology, requests, facts);
     if (amended !== undefined) return amend(amended);
-    if (facts.isComplete && !pending.isPaused)
-      return isConnecting(topology) ? amendReconfiguration(topology, kept, []) : commitReconfiguration(topology);
+    if (facts.isComplete && !pending.isPaused) return advanceReconfiguration(topology);
   }
   const gone = topology.nodes.filter(({ number, standing }) => standing === 'departing' && facts.drained.has(number));
   if (gone.length > 0) {
@@ -107,7 +106,7 @@ function addRemovalsToPendingReconfiguration(
   requests: readonly WireRequest[],
   { reachable }: NextEpochInputs,
 ): WireTopology | undefined {
-  const replicas = replicaNodesAfterReconfiguration(topology);
+  const replicas = [...(topology.pending?.owners ?? [])];
   const removals = requests
     .filter(isReconfiguration)
     .filter((request) => request.kind === 'remove' && replicas.includes(request.node));

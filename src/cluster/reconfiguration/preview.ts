@@ -1,9 +1,9 @@
 import type { WireNode, WireRequest, WireTopology } from '@memdb/protocol';
 import { holdsForMajority } from '../../model/majority.js';
-import { nodeOf, preferenceListOf } from '../epochs/epoch-roles.js';
+import { isConnecting, nodeOf, preferenceListsOf } from '../epochs/epoch-roles.js';
 import {
+  advanceReconfiguration,
   beginReconfiguration,
-  commitReconfiguration,
   type ReconfigurationRequest,
   replicationFactorOf,
 } from './epoch-transitions.js';
@@ -26,6 +26,8 @@ export interface PreviewOfNode {
   readonly address: string;
   readonly partitionsBefore: number;
   readonly partitionsAfter: number;
+  /** The most partitions that the node holds at once. Nodes before version 0.6.0 leave it out. */
+  readonly partitionsPeak?: number;
   /** Number of partitions that the node receives, and their bytes. */
   readonly taken: number;
   readonly bytesTaken: number;
@@ -41,6 +43,8 @@ export interface ReconfigurationPreview {
   readonly copies: number;
   readonly bytes: number;
   readonly nodes: readonly PreviewOfNode[];
+  /** In how many steps the data moves. Nodes before version 0.6.0 leave it out. */
+  readonly steps?: number;
   /** Replicas per partition after the reconfiguration; fewer than `replicationFactor` if there are too few servers. */
   readonly replicas: number;
   readonly replicationFactor: number;
@@ -58,29 +62,25 @@ export function previewReconfiguration(
   facts: PreviewInputs,
 ): ReconfigurationPreview {
   const waits = topology.pending !== undefined && isReconfiguration(request);
-  const before = waits ? commitReconfiguration(topology) : topology;
+  const before = (waits ? stepsUntilDone(topology).at(-1) : undefined) ?? topology;
   const after = isReconfiguration(request)
     ? topologyAfterRequest(before, request, facts)
     : unchangedTopologyIfRequestIsValid(before, request);
   const { pending } = after;
-  const next = pending ?? after;
-  const rows = Array.from({ length: before.partitions }, (_, partition) => ({
-    now: [...preferenceListOf(before.owners, before.replicas, partition)],
-    next: [...preferenceListOf(next.owners, next.replicas, partition)],
-    bytes: facts.bytesOf(partition),
-  }));
-  const nodes = after.nodes.map((node) => previewOfNode(node, rows));
+  const tables = [after, ...stepsUntilDone(after)].map(preferenceListsOf);
+  const nodes = after.nodes.map((node) => previewOfNode(node, tables, facts));
   const isNew = new Set(after.nodes.filter(({ standing }) => standing === 'joining').map(({ number }) => number));
   const isAlive = (node: number): boolean => isNew.has(node) || facts.reachable(node);
   const lacks = (row: readonly number[]): boolean => !holdsForMajority(row, isAlive);
-  const without = rows.flatMap(({ now, next: later }, partition) => (lacks(now) || lacks(later) ? [partition] : []));
+  const without = [...tables[0].keys()].filter((partition) => tables.some((rows) => lacks(rows[partition])));
   return {
     epoch: topology.epoch,
     waits,
     copies: nodes.reduce((sum, { taken }) => sum + taken, 0),
     bytes: nodes.reduce((sum, { bytesTaken }) => sum + bytesTaken, 0),
     nodes: nodes.filter(({ partitionsBefore, partitionsAfter }) => partitionsBefore + partitionsAfter > 0),
-    replicas: next.replicas,
+    steps: tables.length - 1,
+    replicas: (pending ?? after).replicas,
     replicationFactor: replicationFactorOf(after, pending?.changes ?? []),
     withoutQuorum: { count: without.length, partitions: without.slice(0, LISTED_PARTITIONS_MAX) },
   };
@@ -111,20 +111,33 @@ function unchangedTopologyIfRequestIsValid(topology: WireTopology, request: Wire
   return topology;
 }
 
-interface PartitionReplicasBeforeAndAfter {
-  readonly now: readonly number[];
-  readonly next: readonly number[];
-  readonly bytes: number;
+/** The topology after each further step of the pending reconfiguration. */
+function stepsUntilDone(topology: WireTopology): WireTopology[] {
+  const steps: WireTopology[] = [];
+  for (let next = topology; next.pending !== undefined; ) {
+    const movesData = !isConnecting(next);
+    next = advanceReconfiguration(next);
+    if (movesData || next.pending === undefined) steps.push(next);
+  }
+  return steps;
 }
 
-function previewOfNode({ number, address }: WireNode, rows: readonly PartitionReplicasBeforeAndAfter[]): PreviewOfNode {
-  const taken = rows.filter(({ now, next }) => next.includes(number) && !now.includes(number));
+/** `tables` has the preference lists of now, and after each step. */
+function previewOfNode(
+  { number, address }: WireNode,
+  tables: readonly number[][][],
+  facts: PreviewInputs,
+): PreviewOfNode {
+  const held = tables.map((rows) => [...rows.keys()].filter((partition) => rows[partition].includes(number)));
+  const takenByStep = tables.map((rows, step) => (held[step + 1] ?? []).filter((at) => !rows[at].includes(number)));
+  const taken = takenByStep.flat();
   return {
     node: number,
     address,
-    partitionsBefore: rows.filter(({ now }) => now.includes(number)).length,
-    partitionsAfter: rows.filter(({ next }) => next.includes(number)).length,
+    partitionsBefore: held[0].length,
+    partitionsAfter: held[held.length - 1].length,
+    partitionsPeak: Math.max(...held.map(({ length }, step) => length + takenByStep[step].length)),
     taken: taken.length,
-    bytesTaken: taken.reduce((sum, { bytes }) => sum + bytes, 0),
+    bytesTaken: taken.reduce((sum, partition) => sum + facts.bytesOf(partition), 0),
   };
 }

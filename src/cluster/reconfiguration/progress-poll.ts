@@ -84,7 +84,10 @@ export class ProgressPoll {
 
 /** The nodes that own partitions after the pending reconfiguration; empty if none is pending. */
 export function replicaNodesAfterReconfiguration({ pending }: WireTopology): number[] {
-  return pending === undefined ? [] : [...new Set(pending.owners)];
+  if (pending === undefined) return [];
+  // A node that goes keeps some partitions until the last step, but fetches none.
+  const going = pending.changes.flatMap((step) => (step.kind === 'leave' || step.kind === 'remove' ? [step.node] : []));
+  return [...new Set(pending.owners)].filter((node) => !going.includes(node));
 }
 
 export function departingNodesOf({ nodes }: WireTopology): number[] {

@@ -1,4 +1,4 @@
-import { formatOf, isTakenUp, type WireRequest, type WireTopology } from '@memdb/protocol';
+import { formatOf, isTakenUp, placementOf, type WireRequest, type WireTopology } from '@memdb/protocol';
 
 /** Maximum number of reconfiguration requests queued at one node; far above what operators and joining nodes send. */
 export const QUEUED_REQUESTS_MAX = 256;
@@ -82,7 +82,7 @@ export class RequestQueue {
       // The joining node may lack the new format. If it supports it, it repeats its request.
       const isStale = request.kind === 'join' && format !== formatOf(topology);
       const isOver = isPauseResumeOrAbort(request)
-        ? begun !== (topology.pending?.begun ?? 0)
+        ? begun !== (topology.pending?.begun ?? 0) && !isInLaterStep(topology)
         : targetsRemovedNode(topology, request);
       const keptUntilMs = isFromOperator
         ? Math.max(untilMs, this.#reconfigurationLastPendingMs + OPERATOR_REQUEST_TTL_MS)
@@ -99,6 +99,11 @@ export function isPauseResumeOrAbort({ kind }: WireRequest): boolean {
 /** Whether this is an operator's request to change replicas, which has to wait for the pending reconfiguration. */
 function isOperatorReconfiguration(request: WireRequest): boolean {
   return request.kind !== 'join' && request.kind !== 'set' && !isPauseResumeOrAbort(request);
+}
+
+/** Whether the pending reconfiguration has finished a step. Each step has a new first epoch. */
+function isInLaterStep(topology: WireTopology): boolean {
+  return topology.pending !== undefined && placementOf(topology) === 'partial';
 }
 
 /** Whether the request names a node that is no longer in the topology. */
@@ -124,6 +129,7 @@ function deduplicationKeyOf(request: WireRequest): string {
     case 'move':
       return `${request.kind} ${request.node}`;
     case 'replicate':
+    case 'rebalance':
       return request.kind;
     case 'set':
       return `set ${request.name}`;

@@ -33,9 +33,28 @@ export function RingCard({ ring, states }: RingCardProps) {
           <RingPicture ring={ring} states={states} />
           <Legend nodes={ring.nodes} states={states} />
           <Marks />
+          <Copysets ring={ring} />
         </>
       )}
     </section>
+  );
+}
+
+/** Lists the groups of nodes that hold their partitions among themselves. */
+function Copysets({ ring: { copysets, placement, nextOwners } }: { readonly ring: Ring }) {
+  return (
+    <ul class="hint ring-key" aria-label="Copysets">
+      {copysets.map((members, index) => (
+        <li key={members[0]}>
+          Copyset {index + 1}: {members.length === 1 ? 'node' : 'nodes'} {members.join(', ')}
+        </li>
+      ))}
+      {placement === 'copysets' || nextOwners !== null ? null : (
+        <li>
+          <code>memdb rebalance</code> makes copysets as small as possible
+        </li>
+      )}
+    </ul>
   );
 }
 

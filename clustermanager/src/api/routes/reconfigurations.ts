@@ -1,5 +1,6 @@
 import type { z } from '@hono/zod-openapi';
 import type { Client, ClusterChange } from '@memdb/client';
+import { peakMemoryRefusal, rebalanceRefusal } from '@memdb/protocol';
 import { listConflicts } from '../../cluster/conflicts.js';
 import type { NodeView } from '../../cluster/node-view.js';
 import type { ManagerContext } from '../../context.js';
@@ -30,12 +31,12 @@ export function registerReconfigurations(api: Api, context: ManagerContext): voi
   for (const kind of ['leave', 'remove', 'replace'] as const)
     registerNodeReconfiguration(api, context, 'post', `/${kind}`, kind);
   registerNodeReconfiguration(api, context, 'delete', '', 'leave');
-  for (const kind of ['pause', 'resume', 'abort'] as const) {
+  for (const kind of ['pause', 'resume', 'abort', 'rebalance'] as const) {
     const controlRoute = route({
       method: 'post',
       path: `/topology/${kind}`,
-      operationId: `${kind}Change`,
-      summary: `The change that is pending: ${kind}`,
+      operationId: kind === 'rebalance' ? kind : `${kind}Change`,
+      summary: kind === 'rebalance' ? 'Move the data into copysets' : `The change that is pending: ${kind}`,
       middleware: noBody,
       request: { query: noQuery, headers: idempotencyHeader },
       responses: responses(reconfigurationAcceptedSchema, 'it was asked for'),
@@ -43,7 +44,7 @@ export function registerReconfigurations(api: Api, context: ManagerContext): voi
     api.openapi(controlRoute, async (request) => {
       return (await runAction(request, context, {
         name: kind,
-        act: () => requestReconfiguration(context, { kind }),
+        act: () => (kind === 'rebalance' ? rebalance(context) : requestReconfiguration(context, { kind })),
       })) as never;
     });
   }
@@ -93,9 +94,26 @@ function registerPreview(api: Api, context: ManagerContext): void {
   });
   api.openapi(previewRoute, async (request) => {
     const change = reconfigurationOf(request.req.valid('query'), context);
-    // Passed on unchanged, since the nodes may be newer than this manager.
-    return request.json((await context.link.open.admin.preview(change)) as z.infer<typeof previewSchema>, 200);
+    return request.json(await previewOf(context.link.open, change), 200);
   });
+}
+
+async function previewOf({ admin }: Client, change: ClusterChange): Promise<z.infer<typeof previewSchema>> {
+  const refusal = change.kind === 'rebalance' ? rebalanceRefusal(await admin.topology()) : undefined;
+  if (refusal !== undefined) throw badRequest(refusal);
+  // Passed on unchanged, since the nodes may be newer than this manager.
+  return (await admin.preview(change)) as z.infer<typeof previewSchema>;
+}
+
+async function rebalance(context: ManagerContext): Promise<object> {
+  const { link, watcher } = context;
+  const { nodes } = await previewOf(link.open, { kind: 'rebalance' });
+  const refusal = peakMemoryRefusal(
+    nodes,
+    (node) => watcher.nodes.find(({ number }) => number === node)?.status?.limits,
+  );
+  if (refusal !== undefined) throw new ApiError(409, 'memory-full', refusal);
+  return await requestReconfiguration(context, { kind: 'rebalance' });
 }
 
 function registerConflictList(api: Api, { link, watcher }: ManagerContext): void {
@@ -136,6 +154,8 @@ function reconfigurationOf(query: z.infer<typeof previewQuery>, context: Manager
     case 'remove':
     case 'replace':
       return { kind: query.kind, node: node() };
+    case 'rebalance':
+      return { kind: 'rebalance' };
     case 'weigh':
       if (query.weight === undefined) throw badRequest('kind=weigh needs weight=');
       return { kind: 'weigh', node: node(), weight: query.weight };

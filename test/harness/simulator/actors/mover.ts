@@ -1,9 +1,11 @@
-import type { WireTopology } from '@memdb/protocol';
+import { placementOf, type WireTopology } from '@memdb/protocol';
+import { PLACEMENT_SETTING } from '@memdb/protocol/internal';
+import { withSettingValue } from '../../../../src/cluster/epochs/epoch-roles.js';
 import type { Epochs } from '../../../../src/cluster/epochs/epochs.js';
 import {
   abortReconfiguration,
+  advanceReconfiguration,
   beginReconfiguration,
-  commitReconfiguration,
   pauseReconfiguration,
   type ReconfigurationRequest,
   refusalOf,
@@ -11,6 +13,7 @@ import {
   withoutReleasedReplicas,
   withSetting,
 } from '../../../../src/cluster/reconfiguration/epoch-transitions.js';
+import { replicaNodesAfterReconfiguration } from '../../../../src/cluster/reconfiguration/progress-poll.js';
 import type { Journal } from '../checks/journal.js';
 import type { SimCluster } from '../world/sim-cluster.js';
 import type { SimRandom } from '../world/sim-random.js';
@@ -47,6 +50,8 @@ export interface MoverOptions {
   readonly servers?: number | undefined;
   /** The cluster shrinks to this many members, and nodes that have gone never return. Undefined: they return as new. */
   readonly shrinksTo?: number | undefined;
+  /** Prefers what changes copysets: departures, and rebalances, for which it scatters the partitions now and then. */
+  readonly regroups?: boolean;
   /** Whether a node may be killed now; default: always. */
   readonly mayKill?: (name: string) => boolean;
   /** Called when the disk of a removed node was wiped. */
@@ -163,8 +168,12 @@ export class Mover {
       if (name !== proposer.name && this.#random.chance(0.8)) this.#kill(name);
     }
     try {
+      const scatters = this.#options.regroups === true && this.#random.chance(0.25);
       const base = withoutReleasedReplicas(current, (entry) => transfers?.isReleased(entry) === true);
-      this.#propose(proposer, beginReconfiguration(base, requests));
+      this.#propose(
+        proposer,
+        beginReconfiguration(scatters ? withSettingValue(base, PLACEMENT_SETTING, undefined) : base, requests),
+      );
     } catch (error) {
       if (!(error instanceof RangeError)) throw error;
       this.#journal.note(undefined, () => `refused: ${error.message}`);
@@ -174,10 +183,13 @@ export class Mover {
   /** Draws the requests for one reconfiguration, if any is possible now. Adds the node to remove to `doomed`. */
   #draw(topology: WireTopology, doomed: string[], going: number): ReconfigurationRequest[] {
     const random = this.#random;
+    const rebalance = { kind: 'rebalance' } as const;
+    const mayRebalance = placementOf(topology) !== 'copysets' && refusalOf(topology, rebalance) === undefined;
+    if (mayRebalance && random.chance(0.6)) return [rebalance];
     const members = topology.nodes.filter(({ standing }) => standing === 'member');
     const node = random.pick(members).number;
     const spare = this.#spares(topology);
-    const { servers, shrinksTo } = this.#options;
+    const { servers, shrinksTo, regroups } = this.#options;
     const staying = members.length - going;
     const mayGo = servers === undefined ? staying > (shrinksTo ?? MEMBERS_MIN) : node > servers;
     // With a single server no other replica exists, so none of its processes may die.
@@ -194,7 +206,7 @@ export class Mover {
     if (mayGo && mayDie) candidates.push([{ kind: 'remove', node }]);
     if (join !== undefined && doomed.length === 0 && mayDie) candidates.push([{ kind: 'replace', node }, join]);
     const departures = candidates.filter(([{ kind }]) => kind === 'leave' || kind === 'remove');
-    if (shrinksTo !== undefined) candidates.push(...departures, ...departures);
+    if (shrinksTo !== undefined || regroups === true) candidates.push(...departures, ...departures);
     const chosen = random.pick(candidates).filter((request) => refusalOf(topology, request) === undefined);
     for (const request of chosen) {
       if (request.kind !== 'remove' && request.kind !== 'replace') continue;
@@ -218,7 +230,7 @@ export class Mover {
     const random = this.#random;
     if (pending !== undefined) {
       if (this.#isComplete(current)) {
-        this.#propose(proposer, commitReconfiguration(current));
+        this.#propose(proposer, advanceReconfiguration(current));
         if (random.chance(0.2)) this.#killFormer(current);
         this.#rest();
       }
@@ -235,8 +247,9 @@ export class Mover {
   }
 
   /** Whether every next replica is in this epoch and has received all its partitions. */
-  #isComplete({ pending, epoch, nodes }: WireTopology): boolean {
-    const replicas = new Set(pending?.owners);
+  #isComplete(current: WireTopology): boolean {
+    const { epoch, nodes } = current;
+    const replicas = new Set(replicaNodesAfterReconfiguration(current));
     return nodes.every(({ number, uuid }) => {
       if (!replicas.has(number)) return true;
       const name = this.#nameOf(uuid);

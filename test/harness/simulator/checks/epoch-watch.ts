@@ -2,6 +2,7 @@ import { decodeTopology, encodeTopology, viewOf, type WirePending, type WireTopo
 import type { Node } from '../../../../src/node/node.js';
 import type { SimCluster } from '../world/sim-cluster.js';
 import type { BrokenPromises } from './broken-promise.js';
+import { StepWatch } from './step-watch.js';
 
 /**
  * Records the decided epochs, and checks that each has one value over all nodes and restarts
@@ -14,11 +15,13 @@ export class EpochWatch {
   readonly #entered: Map<number, number> = new Map();
   /** Called when a node enters an epoch. `from` is its highest epoch before, or 0. */
   onEntered: (name: string, from: number) => void = () => {};
+  readonly steps: StepWatch;
   readonly #broken: BrokenPromises;
   #newest: WireTopology | undefined;
 
   constructor(broken: BrokenPromises) {
     this.#broken = broken;
+    this.steps = new StepWatch(broken);
   }
 
   /** The number of the highest epoch that any node knows to be decided. */
@@ -81,13 +84,15 @@ export class EpochWatch {
     if (known === undefined) {
       this.#values.set(epoch, value);
       this.#topologies.set(epoch, topology);
-      if (epoch > this.highest) this.#newest = topology;
+      if (epoch < this.highest) return;
+      this.#newest = topology;
+      this.steps.onEpoch(topology);
     } else if (Buffer.compare(known, value) !== 0) {
       this.#broken.add(`epoch ${epoch} has another value at ${name} than elsewhere`);
     }
   }
 }
 
-function isCommitOf({ owners }: WirePending, { pending, owners: now }: WireTopology): boolean {
-  return pending === undefined && owners.length === now.length && owners.every((replica, at) => replica === now[at]);
+function isCommitOf({ owners }: WirePending, { owners: now }: WireTopology): boolean {
+  return owners.length === now.length && owners.every((replica, at) => replica === now[at]);
 }

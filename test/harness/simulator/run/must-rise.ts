@@ -70,6 +70,7 @@ export const MUST_RISE: Readonly<Record<string, readonly string[]>> = {
   'large-rounds': ['large_writes_judged'],
   'watch-purge': ['watch_gaps_total', 'audit_purged_total', 'compaction_groups_total'],
   shrinking: ['members_lost', 'transfer_partitions_total'],
+  copysets: ['copysets_split', 'copysets_merged', 'rebalances', 'further_steps', 'whole_rows_moved'],
   processes: ['transfer_partitions_total', 'transfer_partitions_dropped_total'],
   zones: ['cross_zone_bytes_total from=a to=b'],
   upgrade1: ['upgraded_amid_load'],

@@ -64,6 +64,7 @@ export class Stage {
   readonly mover: Mover | undefined;
   readonly late: LateEpochs;
   readonly keyFiles: NodeKeyFiles = new NodeKeyFiles();
+  readonly #epochs: EpochWatch;
   readonly #owed: OwedWatch;
   readonly bitRot: BitRot;
   readonly watchers: readonly WatchActor[];
@@ -102,6 +103,7 @@ export class Stage {
     ]);
     const recovery = new RecoveryWatch(this.keys, this.forgets, broken);
     const epochs = new EpochWatch(broken);
+    this.#epochs = epochs;
     const { nodes, replicationFactor, spares, valueBytesMax, segmentBytes, partitions, compression } = profile;
     const { memoryBytesMax, entriesMax, eviction, serialOperationsMax } = profile;
     const names = Array.from({ length: nodes + spares }, (_, index) => `n${index + 1}`);
@@ -208,6 +210,7 @@ export class Stage {
         intervalMs: profile.moveMs,
         servers: hasProcesses ? nodes : undefined,
         shrinksTo: profile.membership === 'shrinking' ? profile.membersMin : undefined,
+        regroups: profile.membership === 'copysets',
         mayKill: (name) => !bitRot.hasDamagedFile(name),
         onWiped,
       });
@@ -255,6 +258,7 @@ export class Stage {
       ...this.#activity.total(this.cluster),
       ...this.load.redis.activity,
       ...this.load.collections?.activity,
+      ...this.#epochs.steps.activity,
       members_lost: Math.max(0, this.#initialMembers - this.cluster.members.length),
       upgraded_amid_load: Number(this.isUpgradedAmidLoad),
       deep_trees: Number((this.pages?.depth ?? 0) >= 3),

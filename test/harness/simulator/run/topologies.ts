@@ -8,8 +8,9 @@ import type { Profile } from './profile.js';
  * - `moves`: nodes join, leave, are removed or replaced; weights and the replication factor change.
  * - `shrinking`: nodes leave or are removed for good, until one to three are left.
  * - `processes`: partitions move between the processes of one server, which has the only replica, or of three servers.
+ * - `copysets`: as `moves`, with six to twelve nodes, whose copysets split, merge and are rebalanced.
  */
-export const MEMBERSHIPS = ['fixed', 'moves', 'shrinking', 'processes'] as const;
+export const MEMBERSHIPS = ['fixed', 'moves', 'shrinking', 'processes', 'copysets'] as const;
 export type Membership = (typeof MEMBERSHIPS)[number];
 
 /** The shape of a run's cluster. Every load meets every topology, without doing anything for it. */
@@ -34,7 +35,8 @@ export interface Setup extends Omit<Profile, 'membership'>, Topology {
 }
 
 const DRAWN: readonly Membership[] = [
-  ...Array.from({ length: 9 }, (): Membership => 'fixed'),
+  ...Array.from({ length: 7 }, (): Membership => 'fixed'),
+  ...Array.from({ length: 2 }, (): Membership => 'copysets'),
   ...Array.from({ length: 5 }, (): Membership => 'moves'),
   ...Array.from({ length: 3 }, (): Membership[] => ['shrinking', 'processes']).flat(),
 ];
@@ -66,6 +68,11 @@ function withMoves(fixed: Setup, random: SimRandom): Setup {
   if (fixed.membership === 'moves') return { ...moving, ...fixed.whileMoving };
   if (fixed.membership === 'processes') {
     return { ...moving, nodes: random.pick([1, 3]), spares: 2 + random.below(2), partitions: 16 };
+  }
+  if (fixed.membership === 'copysets') {
+    const all = random.pick([6, 7, 9, 12]);
+    const spares = random.below(4);
+    return { ...moving, ...fixed.whileMoving, nodes: all - spares, spares, partitions: random.pick([16, 32]) };
   }
   const membersMin = random.pick([1, 2, 3, 3]);
   return { ...moving, nodes: 4 + random.below(4), spares: 0, moveMs: random.pick([400, 1500]), membersMin };

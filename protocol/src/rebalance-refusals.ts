@@ -1,0 +1,31 @@
+import { capabilitiesOf } from './capabilities.js';
+import type { LimitReport } from './health.js';
+import { formatOf, type WireTopology } from './topology.js';
+
+/** Why a cluster's format allows no rebalance; undefined if it does. Older nodes cannot even read the request. */
+export function rebalanceRefusal(topology: Pick<WireTopology, 'settings'>): string | undefined {
+  if (capabilitiesOf(formatOf(topology)).copysets) return undefined;
+  return 'a rebalance needs cluster format 6; upgrade all nodes (memdb nodes), and leave cluster.format at "auto"';
+}
+
+/** One node in the preview of a reconfiguration. */
+interface NodePeak {
+  readonly node: number;
+  readonly partitionsBefore: number;
+  readonly partitionsPeak?: number | undefined;
+}
+
+/** Names a node that would refuse writes at its peak in a previewed rebalance; undefined if all have room, or evict. */
+export function peakMemoryRefusal(
+  nodes: readonly NodePeak[],
+  limitsOf: (node: number) => readonly Pick<LimitReport, 'name' | 'used' | 'max' | 'evicts'>[] | undefined,
+): string | undefined {
+  for (const { node, partitionsBefore, partitionsPeak = 0 } of nodes) {
+    const limit = limitsOf(node)?.find(({ name, evicts }) => name === 'max_memory' && !evicts);
+    if (limit === undefined || partitionsBefore === 0 || partitionsPeak <= partitionsBefore) continue;
+    const percent = Math.ceil((100 * limit.used * partitionsPeak) / partitionsBefore / limit.max);
+    if (percent > 100)
+      return `node ${node} would need ${percent} % of its storage.max_memory during the rebalance: first raise that limit, add nodes, or delete keys`;
+  }
+  return undefined;
+}

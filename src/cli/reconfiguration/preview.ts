@@ -1,0 +1,41 @@
+import type { Client, ClusterChange } from '@memdb/client';
+import { rebalanceRefusal } from '@memdb/protocol';
+import type { PreviewOfNode, ReconfigurationPreview } from '../../cluster/reconfiguration/preview.js';
+import { CliError, ExitCode } from '../../terminal/cli-error.js';
+import { formatBytesCompact, textTable } from '../../terminal/text-table.js';
+
+/** Asks a node what a reconfiguration would move. */
+export async function fetchPreview(client: Client, request: ClusterChange): Promise<ReconfigurationPreview> {
+  const refusal = request.kind === 'rebalance' ? rebalanceRefusal(await client.admin.topology()) : undefined;
+  if (refusal !== undefined) throw new CliError('unsupported-version', ExitCode.failed, refusal);
+  return (await client.admin.preview(request)) as unknown as ReconfigurationPreview;
+}
+
+export function previewText(preview: ReconfigurationPreview): string {
+  const { waits, copies, bytes, replicas, replicationFactor, nodes, withoutQuorum, steps = 1 } = preview;
+  const rows = nodes.map((node) => [
+    String(node.node),
+    node.address,
+    partitionsText(node),
+    node.taken === 0 ? '-' : `${node.taken} partitions, ${formatBytesCompact(node.bytesTaken)}`,
+  ]);
+  const notes = [
+    `${copies} partition replicas would move, about ${formatBytesCompact(bytes)}${steps > 1 ? `, in ${steps} steps` : ''}`,
+    ...(waits ? ['another reconfiguration is in progress: this one begins when that is done'] : []),
+    ...(replicas < replicationFactor
+      ? [`each key would have ${replicas} replicas, fewer than the ${replicationFactor} wanted`]
+      : []),
+    withoutQuorum.count === 0
+      ? 'every partition keeps its quorum'
+      : `${withoutQuorum.count} partitions would be without a quorum: too many of their replicas cannot be reached`,
+  ];
+  return `${textTable([['node', 'address', 'partitions', 'takes'], ...rows])}\n${notes.join('\n')}\n`;
+}
+
+function partitionsText({
+  partitionsBefore: before,
+  partitionsAfter: after,
+  partitionsPeak: peak = 0,
+}: PreviewOfNode): string {
+  return `${before} → ${after}${peak > Math.max(before, after) ? `, at most ${peak}` : ''}`;
+}
