@@ -87,6 +87,16 @@ export class FrameReader {
     return this.#incompleteFrameBytesTotal;
   }
 
+  /** How much of a partial frame has arrived. */
+  get partialBytes(): number {
+    return this.#partialBytes;
+  }
+
+  /** The whole length of that frame; 0 until it is known. */
+  get partialFrameBytes(): number {
+    return this.#partialBytes < 4 ? 0 : this.#partialView.getUint32(0, true) + 4;
+  }
+
   /** Bytes of memory held for a partial frame. */
   get heldBytes(): number {
     return this.#partial.length;

@@ -31,6 +31,8 @@ export function makeRedisServer(node: NodeState, wiring: RedisServerDependencies
     transport: redis.transport,
     clientKeys: redis.clientKeys,
     local: executor,
+    inputs: serving.server.inputs,
+    memory: serving.server.memory,
     clock: ports.clock,
     store,
     broker,

@@ -181,6 +181,7 @@ export function makeServer(node: NodeState, options: ServingOptions): ServingCom
     handshake,
     rightsOf: (keyId) => ports.keys.rights(keyId),
     limits,
+    storageBytesMax: () => store.bounds.memoryBytesMax,
     segmentBytes: node.config.storage.segmentBytes,
     replies,
     clientRequests,

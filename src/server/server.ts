@@ -21,6 +21,8 @@ import type { Address, Connection, Listener, Transport } from '../ports/transpor
 import type { Turn } from '../ports/turn.js';
 import type { Replies } from '../requests/replies.js';
 import type { AdminRequests } from './admin-requests.js';
+import { ClientMemory, type ClientMemoryOptions } from './admission/client-memory.js';
+import { InputBudgets } from './admission/long-input.js';
 import type { ClientRequests } from './client-requests.js';
 import { HandshakeQueue } from './handshake-queue.js';
 import { InspectedSession } from './inspected-session.js';
@@ -39,7 +41,7 @@ import { OutputBufferPool, Session } from './session.js';
  */
 export const SESSIONS_UNAUTHENTICATED_MIN = 1024;
 
-export interface ServerOptions {
+export interface ServerOptions extends Pick<ClientMemoryOptions, 'storageBytesMax'> {
   readonly transport: Transport;
   readonly timers: Timers;
   readonly turn: Turn;
@@ -61,6 +63,9 @@ export interface ServerOptions {
 
 /** Accepts connections and keeps their sessions. */
 export class Server {
+  /** The Redis ports share these two. */
+  readonly inputs: InputBudgets;
+  readonly memory: ClientMemory;
   readonly #options: ServerOptions;
   readonly #sessions = new Set<Session>();
   /** Connections that have not authenticated yet. */
@@ -79,6 +84,8 @@ export class Server {
   constructor(options: ServerOptions) {
     this.#options = options;
     const { telemetry, timers } = options;
+    this.inputs = new InputBudgets(options.turn, timers, telemetry);
+    this.memory = new ClientMemory(options);
     this.#handshakes = new HandshakeQueue(timers);
     this.#revokedKeySweeper = new RevokedKeySweeper(options.replies, telemetry);
     this.#acceptedConnectionsMetric = telemetry.counter('connections_accepted_total', 'Connections accepted.');
@@ -152,6 +159,8 @@ export class Server {
       telemetry,
       handshake: () => ({ ...handshake(), refusesClients: this.#errorIfClientLimitReached }),
       buffers: this.#buffers,
+      inputs: this.inputs,
+      memory: this.memory,
       handshakes: this.#handshakes,
       maxFrameBytes: (role) => this.#maxFrameBytesForRole(role),
       onRequest: (session, bytes, view, start, end) => {

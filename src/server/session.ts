@@ -25,6 +25,8 @@ import type { Turn } from '../ports/turn.js';
 import type { IncomingStream } from '../replicas/incoming-stream.js';
 import type { ReceivedScripts } from '../requests/link-scripts.js';
 import { type ReplyError, type ReplyTarget, TARGET_SATURATED } from '../requests/replies.js';
+import { type ClientMemory, Holding, UNCOUNTED_BYTES } from './admission/client-memory.js';
+import { type InputBudgets, LongInput } from './admission/long-input.js';
 import type { HandshakeQueue } from './handshake-queue.js';
 import {
   HANDSHAKE_TIMEOUT_MS,
@@ -52,6 +54,8 @@ export type SessionState =
 export interface SessionContext {
   readonly turn: Turn;
   readonly buffers: OutputBufferPool;
+  readonly inputs: InputBudgets;
+  readonly memory: ClientMemory;
   readonly handshakes: HandshakeQueue;
   readonly telemetry: Telemetry;
   readonly handshake: () => ServerHandshakeOptions;
@@ -123,6 +127,13 @@ export class Session implements ConnectionHandler, ReplyTarget {
   #hasReceivedHello = false;
   #out: OutgoingBuffer | undefined;
   #isBackedUp = false;
+  /** Whether the rest of a client's long frame must wait for memory. */
+  #awaitsTurn = false;
+  #isReceiving = true;
+  readonly #longInput: LongInput;
+  readonly #holding: Holding = new Holding((reason) =>
+    this.close('warn', 'client-evicted', `${reason}, in a half-sent request`),
+  );
   /**
    * The connection's byte count at the last periodic check. If it stays the same for too many checks, the connection
    * has stalled.
@@ -144,6 +155,7 @@ export class Session implements ConnectionHandler, ReplyTarget {
     this.id = id;
     this.#connection = connection;
     this.#context = context;
+    this.#longInput = new LongInput(context.inputs, () => this.#pauseOrResumeReading());
     const options = context.handshake();
     const handshake = new ServerHandshake({
       ...options,
@@ -251,6 +263,22 @@ export class Session implements ConnectionHandler, ReplyTarget {
     }
     if (!this.#reader.midFrame) this.#keepAliveIntervalStartMs = 0;
     else if (this.role === Role.node) this.#sendKeepAliveIfDue();
+    this.#pauseOrResumeReading();
+  }
+
+  /** A peer's connection is never paused, since votes share it with the work that the peer forwards. Hot path. */
+  #pauseOrResumeReading(): void {
+    if (this.closed || this.role === Role.node) return;
+    const [input, bytes] = [this.#longInput, this.#reader.partialBytes];
+    const isArriving = bytes > UNCOUNTED_BYTES && !this.#isBackedUp;
+    if (!isArriving) input.release();
+    this.#awaitsTurn = isArriving && !input.mayRead(0, bytes, this.#reader.partialFrameBytes);
+    this.#context.memory.resize(this.#holding, input.hasShare ? 0 : bytes);
+    const receives = !this.#isBackedUp && !this.#awaitsTurn;
+    if (receives === this.#isReceiving) return;
+    this.#isReceiving = receives;
+    if (receives) this.#connection.resume();
+    else this.#connection.pause();
   }
 
   /**
@@ -269,7 +297,7 @@ export class Session implements ConnectionHandler, ReplyTarget {
     if (!this.#isBackedUp || this.closed) return;
     this.#isBackedUp = false;
     this.#checksWithoutProgress = 0;
-    this.#connection.resume();
+    this.#pauseOrResumeReading();
   }
 
   onClose(error?: Error): void {
@@ -286,8 +314,7 @@ export class Session implements ConnectionHandler, ReplyTarget {
     if (this.#connection.retainedBytes() > SESSION_OUTPUT_PAUSE_BYTES && !this.#isBackedUp) {
       this.#isBackedUp = true;
       this.#checksWithoutProgress = 0;
-      // Votes share a peer's connection with the work that it forwards.
-      if (this.role !== Role.node) this.#connection.pause();
+      this.#pauseOrResumeReading();
     }
   }
 
@@ -305,7 +332,7 @@ export class Session implements ConnectionHandler, ReplyTarget {
     } else if (this.#isBackedUp) {
       if (!this.#checkForStall(this.#connection.takenBytes())) return;
       this.close('warn', 'session-stalled', `took no replies for ${SESSION_STALL_MS} ms`);
-    } else if (this.#reader.midFrame) {
+    } else if (this.#reader.midFrame && !this.#awaitsTurn) {
       if (!this.#checkForStall(this.#reader.cutBytes)) return;
       this.close('warn', 'session-stalled', `sent no more of a frame that it had begun for ${SESSION_STALL_MS} ms`);
     } else this.#checksWithoutProgress = 0;
@@ -340,6 +367,8 @@ export class Session implements ConnectionHandler, ReplyTarget {
 
   #markClosed(level: LogLevel, event: string, reason: string): void {
     this.closed = true;
+    this.#longInput.release();
+    this.#context.memory.resize(this.#holding, 0);
     this.#reader.stop();
     this.#context.telemetry.log(level, event, { session: this.id, remote: this.remote, reason });
     this.#state = { kind: 'closed' };

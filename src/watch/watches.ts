@@ -14,6 +14,8 @@ import { Watcher } from './watcher.js';
 
 /** Memory for the watch requests that wait at a node: 60,000 of them, or fewer with long prefixes. */
 const WATCHERS_BYTES_MAX: number = 64 * 1024 * 1024;
+/** A connection may have this much even then, so that one with very many watches shuts out no other. */
+const ASSURED_BYTES: number = 64 * 1024;
 
 export interface WatchesOptions
   extends LogPagesOptions,
@@ -45,6 +47,7 @@ export class Watches {
   readonly #loops: readonly WatchLoop[];
   /** Estimated memory of the waiting watchers: recounted periodically, and raised for each new watcher. */
   #bytes = 0;
+  readonly #bytesOfSessions: Map<object, number> = new Map();
   #timer: Timer | undefined;
 
   constructor(options: WatchesOptions) {
@@ -79,7 +82,7 @@ export class Watches {
     }
     watcher.untilMs = turn.nowMs + request.waitMs;
     watcher.deadlineMs = deadlineMs;
-    this.#bytes += estimatedMemoryOf(watcher);
+    this.#count(watcher);
     this.#assignWatcherToLoop(watcher);
     this.#timer ??= timers.start(WATCH_SWEEP_MS, this.#sweep);
   }
@@ -109,10 +112,20 @@ export class Watches {
     this.#loops[2 * watcher.request.namespace + Number(watcher.isListing)].add(watcher);
   }
 
-  #refusalOf({ request }: Watcher): ReplyError | undefined {
+  #count(watcher: Watcher): void {
+    this.#bytes += estimatedMemoryOf(watcher);
+    this.#bytesOfSessions.set(watcher.target.session, this.#bytesOfSessionWith(watcher));
+  }
+
+  #bytesOfSessionWith(watcher: Watcher): number {
+    return (this.#bytesOfSessions.get(watcher.target.session) ?? 0) + estimatedMemoryOf(watcher);
+  }
+
+  #refusalOf(watcher: Watcher): ReplyError | undefined {
+    const { request } = watcher;
     if (request.token.length !== 0 && !isToken(request.token)) return BAD_TOKEN;
     if (request.prefix.length > KEY_BYTES_HARD_MAX) return PREFIX_TOO_LONG;
-    if (this.#bytes > WATCHERS_BYTES_MAX) return TOO_MANY_WATCHES;
+    if (this.#bytes > WATCHERS_BYTES_MAX && this.#bytesOfSessionWith(watcher) > ASSURED_BYTES) return TOO_MANY_WATCHES;
     const older = this.logs.memberWithoutWatchSupport;
     if (older === undefined) return undefined;
     return refusal(
@@ -124,9 +137,10 @@ export class Watches {
   readonly #sweep = (): void => {
     const { turn, timers } = this.#options;
     this.#bytes = 0;
+    this.#bytesOfSessions.clear();
     for (const loop of this.#loops) {
       loop.sweep(turn.nowMs);
-      for (const watcher of loop.waiting) this.#bytes += estimatedMemoryOf(watcher);
+      for (const watcher of loop.waiting) this.#count(watcher);
     }
     this.#timer = this.waiting === 0 ? undefined : timers.start(WATCH_SWEEP_MS, this.#sweep);
   };

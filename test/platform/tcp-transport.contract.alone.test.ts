@@ -89,18 +89,20 @@ for (const [name, make] of CONTRACT_WORLDS) {
     },
   );
 
-  promise('takenBytes reports the progress of a partly sent large write', async (world, t) => {
+  promise('takenBytes and retainedBytes report the progress of a partly sent large write', async (world, t) => {
     const { client, server, listener } = await connectPair(world);
     server.onBytes = () => server.connection?.pause();
     t.false(client.send(pattern(32 * MIB)));
     const taken = (): number => client.connection?.takenBytes() ?? 0;
-    const before = taken();
+    const retained = (): number => client.connection?.retainedBytes() ?? 0;
+    const [before, retainedBefore] = [taken(), retained()];
     t.true(before < 32 * MIB);
     while (taken() === before) {
       const received = server.receivedBytes;
       server.connection?.resume();
       await world.until(() => server.receivedBytes > received || taken() > before);
     }
+    t.is(retainedBefore - retained(), taken() - before);
     t.is(client.drains, 0);
     server.onBytes = undefined;
     server.connection?.resume();

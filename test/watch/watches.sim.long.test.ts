@@ -423,3 +423,13 @@ test('many watchers of a busy key get fewer events than there are writes, and al
   const most = Math.max(...(await settle(Promise.all(counts))));
   t.true(most <= 30, `${most} events`);
 });
+
+test("a client that fills a node with watches shuts out no other client's", async (t) => {
+  const { db, connect, settle, pass, total } = running(1, { nodes: 1 });
+  for (let at = 0; at < 2040; at++)
+    take(db.watch({ prefix: `${at}:`.padEnd(16_384, 'k'), from: 'now' }), 9).catch(() => {});
+  await pass(1000);
+  const waiting = total('watchers');
+  t.true(waiting > 1900 && waiting < 2040, `${waiting}`);
+  t.deepEqual(said(await settle(untilSynced(connect('other').watch({ prefix: 'k' })), 500)), ['gap', 'synced']);
+});

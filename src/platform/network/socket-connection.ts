@@ -33,6 +33,10 @@ export class SocketConnection implements Connection, ReceiveSink {
   #descriptor = -1;
   /** Bytes written directly, bypassing the stream. */
   #directBytes = 0;
+  /** Bytes given to the stream, how many of them it had reported as sent at the last look, and `takenBytes` when that last changed. */
+  #streamedBytes = 0;
+  #reportedBytes = -1;
+  #takenAtReport = 0;
   #isPaused = false;
   #fullReadsOfTurn = 0;
 
@@ -95,6 +99,7 @@ export class SocketConnection implements Connection, ReceiveSink {
     if (socket === undefined || this.#ended || end === start) return true;
     const from = start + this.#writeToDescriptor(socket, bytes, start, end);
     if (from === end) return true;
+    this.#streamedBytes += end - from;
     socket.write(Buffer.from(bytes.buffer, bytes.byteOffset + from, end - from), onSent);
     // A stream that has nothing to write handed it all to the kernel before `write` returned.
     if (socket.writableLength === 0) return true;
@@ -102,8 +107,16 @@ export class SocketConnection implements Connection, ReceiveSink {
     return false;
   }
 
+  /** The stream joins all waiting writes into one, and counts that until all of it is sent. So what the kernel has taken since is subtracted. */
   retainedBytes(): number {
-    return this.#socket === undefined || this.#socket.destroyed ? 0 : this.#socket.writableLength;
+    const waiting = this.#socket === undefined || this.#socket.destroyed ? 0 : this.#socket.writableLength;
+    if (waiting === 0) return 0;
+    const taken = this.takenBytes();
+    if (this.#streamedBytes - waiting !== this.#reportedBytes) {
+      this.#reportedBytes = this.#streamedBytes - waiting;
+      this.#takenAtReport = taken;
+    }
+    return Math.max(1, waiting - (taken - this.#takenAtReport));
   }
 
   /**

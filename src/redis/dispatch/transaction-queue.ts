@@ -30,7 +30,12 @@ export class TransactionQueue {
 
   /** Hot path. */
   get bytes(): number {
-    return this.#queued === undefined ? 0 : this.#queuedBytes;
+    return this.#queued === undefined || this.#hasFailed ? 0 : this.#queuedBytes;
+  }
+
+  /** Hot path. */
+  get watchedBytes(): number {
+    return this.#watch?.bytes ?? 0;
   }
 
   /** The number and size of the commands queued since MULTI; undefined outside a transaction. */
@@ -55,14 +60,17 @@ export class TransactionQueue {
       (sum, { length }) => sum + length + ARGUMENT_OVERHEAD_BYTES,
       COMMAND_OVERHEAD_BYTES,
     );
-    if (this.#queuedBytes > QUEUED_BYTES_MAX) throw new RedisError('ERR this transaction is too long');
-    this.#queued?.push({ command, args });
+    if (this.#queuedBytes > QUEUED_BYTES_MAX) {
+      throw new RedisError(`ERR this transaction is too long: MULTI queues at most ${QUEUED_BYTES_MAX / 2 ** 20} MiB`);
+    }
+    if (!this.#hasFailed) this.#queued?.push({ command, args });
     return QUEUED;
   }
 
   /** Returns the reply for a refused command. EXEC then runs nothing, and a refused EXEC ends the transaction. */
   onRefused(command: Command | undefined, error: RedisError): RedisError {
     this.#hasFailed = true;
+    this.#queued &&= [];
     if (command?.name !== 'exec' || !this.isOpen) return error;
     this.close();
     return new RedisError(`EXECABORT Transaction discarded because of: ${error.message.replace(/^ERR /, '')}`);

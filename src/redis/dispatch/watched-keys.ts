@@ -15,12 +15,17 @@ const NO_CHANGE: KeyChange = {
   tells: 'nothing',
 };
 
+/** The memory of a watched key beside its name. */
+const KEY_OVERHEAD_BYTES = 128;
+
 /** The keys that a connection watches, each with its version at its first WATCH. */
 export class WatchedKeys implements Watch {
   readonly database: number;
   readonly key: string;
   hasFailed = false;
+  bytes = 0;
   readonly #versions: Map<string, number> = new Map();
+  /** Resolves with the start of the guard, once all versions have been read. */
   #read: Promise<Words> | undefined;
 
   constructor(database: number, first: string) {
@@ -29,13 +34,16 @@ export class WatchedKeys implements Watch {
   }
 
   get guard(): Promise<Words | undefined> {
-    return (this.#read as Promise<Words>).catch(() => undefined);
+    return (this.#read as Promise<Words>).then(
+      (start) => [...start, ...[...this.#versions].flatMap(([name, version]) => [name, `${version}`])],
+      () => undefined,
+    );
   }
 
   /** Throws RedisError for a second key outside an atomic database. Rejects if the versions cannot be read. */
   add(database: Database, keys: Arguments): Promise<unknown> {
     if (isAtomicDatabase(this.database))
-      this.#read = Promise.all([this.#readVersions(database, keys), this.#read]).then(([guard]) => guard);
+      this.#read = Promise.all([this.#readVersions(database, keys), this.#read]).then(() => [UNCHANGED]);
     else if (keys.some((key) => key !== this.key)) throw transactionError();
     this.#read ??= guardOfKey(database, this.key);
     return this.#read.catch((error: unknown) => {
@@ -44,12 +52,15 @@ export class WatchedKeys implements Watch {
     });
   }
 
-  async #readVersions(database: Database, keys: Arguments): Promise<Words> {
+  async #readVersions(database: Database, keys: Arguments): Promise<void> {
     const versions = decodedReply(
       await executeOne(database, ROOT_KEY, ['memdb.versions', ...keys], false),
     ) as readonly number[];
-    for (const [at, key] of keys.entries()) if (!this.#versions.has(key)) this.#versions.set(key, versions[at]);
-    return [UNCHANGED, ...[...this.#versions].flatMap(([name, version]) => [name, `${version}`])];
+    for (const [at, key] of keys.entries()) {
+      if (this.#versions.has(key)) continue;
+      this.#versions.set(key, versions[at]);
+      this.bytes += key.length + KEY_OVERHEAD_BYTES;
+    }
   }
 }
 

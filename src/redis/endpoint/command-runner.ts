@@ -4,6 +4,7 @@ import { TopicKind } from '../../messages/interests.js';
 import { isAtomicDatabase } from '../../model/database-prefix.js';
 import { type Rights, rangeOf } from '../../model/rights.js';
 import type { Telemetry } from '../../ports/telemetry.js';
+import type { ClientMemory } from '../../server/admission/client-memory.js';
 import type { LocalSession } from '../../server/local-client.js';
 import type { AllEndpoints } from '../admin/all-endpoints.js';
 import { DESCRIBE_DATABASES, withAtomicDatabases } from '../admin/atomic-info.js';
@@ -50,6 +51,7 @@ export interface RunnerContext
   /** Whether INFO in this database needs no other node. */
   readonly knowsAtomicFacts: (database: number) => boolean;
   readonly telemetry: Telemetry;
+  readonly memory: ClientMemory;
   readonly broker: Broker;
   readonly notifications: AtomicNotifications;
   readonly blocked: BlockedClients;
@@ -66,6 +68,8 @@ export const RETRY_LATER: unique symbol = Symbol('later');
 export const HTTP_REQUEST_DETECTED: unique symbol = Symbol('http');
 export type RunResult = typeof RETRY_LATER | typeof HTTP_REQUEST_DETECTED | Reply | Promise<Reply>;
 
+/** The memory of a key that a blocking command waits for, beside three copies of its name. */
+const WAITED_KEY_BYTES = 1536;
 const HTTP_REQUEST_MARKERS: ReadonlySet<string> = new Set(['post', 'host:']);
 
 /** The door of one connection: it checks a command, and begins it when `CommandOrder` allows. */
@@ -83,6 +87,7 @@ export class CommandRunner {
   #gatheredBytes = 0;
   /** The blocking pop in flight. */
   #blocked: BlockedClient | undefined;
+  #waitedBytes = 0;
   #isClientGone = false;
   readonly #subscriber: Subscriber;
   #endMonitor: (() => void) | undefined;
@@ -130,6 +135,19 @@ export class CommandRunner {
   /** The size of the commands since MULTI. Hot path. */
   get queuedBytes(): number {
     return this.#queue.bytes;
+  }
+
+  /** The memory of the channels, keys and names that the node keeps for the connection. Hot path. */
+  get keptBytes(): number {
+    const keyBytes = this.#queue.watchedBytes + this.#waitedBytes + (this.tracking.tracker?.options.prefixBytes ?? 0);
+    return this.#subscriptions.bytes + keyBytes + this.#state.nameBytes;
+  }
+
+  /** Frees all of `keptBytes` and `queuedBytes`. */
+  onEvicted(): void {
+    this.onClientGone();
+    this.#queue.close();
+    this.#state.forgetNames();
   }
 
   get isQueueing(): boolean {
@@ -380,9 +398,11 @@ export class CommandRunner {
       onAsleep: this.onAsleep,
       onEnd: () => {
         this.#blocked = undefined;
+        this.#waitedBytes = 0;
       },
     });
     this.#blocked = blocked;
+    this.#waitedBytes = wait.keys.reduce((sum, { length }) => sum + WAITED_KEY_BYTES + 3 * length, 0);
     if (this.#isClientGone) this.onClientGone();
     return blocked;
   };

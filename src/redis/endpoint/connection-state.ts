@@ -64,6 +64,15 @@ export class ConnectionState {
     return this.#id();
   }
 
+  /** The size of the names that the client has given itself. Hot path. */
+  get nameBytes(): number {
+    return this.name.length + this.library.length + this.libraryVersion.length;
+  }
+
+  forgetNames(): void {
+    this.name = this.library = this.libraryVersion = '';
+  }
+
   /** Only for an authenticated connection. */
   asCaller(): Caller {
     return { id: this.id, key: this.#key as ClientKey, range: this.#range, shardAddress: this.shard?.address };

@@ -4,6 +4,8 @@ import type { LoadedSource } from '../../model/script-sources.js';
 import type { Clock } from '../../ports/clock.js';
 import type { Counter } from '../../ports/telemetry.js';
 import type { Address, Connection, Listener, Transport } from '../../ports/transport.js';
+import type { ClientMemory } from '../../server/admission/client-memory.js';
+import type { InputBudgets } from '../../server/admission/long-input.js';
 import type { Store } from '../../storage/store.js';
 import { AllEndpoints, type ClusterQuery, type Endpoint } from '../admin/all-endpoints.js';
 import { DESCRIBE_DATABASES } from '../admin/atomic-info.js';
@@ -37,6 +39,7 @@ export interface RedisServerOptions
   readonly clientKeys: () => readonly ClientKey[];
   readonly transport: Transport;
   readonly clock: Clock;
+  readonly inputs: InputBudgets;
   readonly store: Store;
   readonly peers: PeerQuestions;
   readonly atomicDatabases: Endpoint['atomicDatabases'];
@@ -109,7 +112,7 @@ export class RedisServer {
     };
     const endpoints = new AllEndpoints({ ...options, own, questions: QUESTIONS });
     const feeds = new Feeds(options);
-    this.tracking = new TrackingTable(feeds);
+    this.tracking = new TrackingTable(feeds, options.memory);
     const lanes: FrameLane[] = [];
     this.#context = {
       ...options,
@@ -133,6 +136,10 @@ export class RedisServer {
         if (this.#sessions.size === 0) for (const done of this.#onFinished.splice(0)) done();
       },
     };
+  }
+
+  get memory(): ClientMemory {
+    return this.#options.memory;
   }
 
   get cachedScripts(): number {

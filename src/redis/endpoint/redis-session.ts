@@ -7,7 +7,9 @@ import type { Rights } from '../../model/rights.js';
 import type { LogLevel } from '../../ports/telemetry.js';
 import type { Connection, ConnectionHandler } from '../../ports/transport.js';
 import { splitReplies } from '../../requests/long-replies.js';
-import { type LongReply, type ReplyError, type ReplyTarget, TARGET_SATURATED } from '../../requests/replies.js';
+import { type LongReply, type ReplyError, type ReplyTarget, refusal } from '../../requests/replies.js';
+import { Holding } from '../../server/admission/client-memory.js';
+import { type InputBudgets, LongInput } from '../../server/admission/long-input.js';
 import { StorageError } from '../../storage/log/storage-error.js';
 import type { Store } from '../../storage/store.js';
 import type { ClientInfo } from '../admin/client-info.js';
@@ -16,8 +18,8 @@ import { InspectedRedisSession } from '../admin/inspected-session.js';
 import { MonitoredCommands } from '../admin/monitored-commands.js';
 import { type Traffic, UNKNOWN_COMMAND } from '../admin/traffic.js';
 import type { Admission } from '../admission/admission.js';
-import type { Admitted } from '../admission/connection-shares.js';
-import { ConnectionShares } from '../admission/connection-shares.js';
+import { UnreadOutput } from '../admission/unread-output.js';
+import { type Admitted, WorkShare } from '../admission/work-share.js';
 import { UnblockedError } from '../blocking/blocked-client.js';
 import type { ShardPort } from '../cluster/shard-port.js';
 import { isAboutConnection } from '../commands/core/command.js';
@@ -42,6 +44,7 @@ export interface RedisSessionContext extends RunnerContext, ConnectionContext {
   /** Maximum number of unanswered requests per connection. */
   readonly inflightMax: () => number;
   readonly admission: Admission;
+  readonly inputs: InputBudgets;
   readonly traffic: Traffic;
   readonly store: Store;
   readonly onCrossSlot: (client: ClientInfo) => void;
@@ -56,8 +59,18 @@ const GREETING_COMMANDS = 8;
 /** A subscriber with more unread output is disconnected, as by Redis's default. */
 const SUBSCRIBER_BEHIND_BYTES_MAX: number = 32 * MiB;
 
-/** Limit for buffered input while a client reads no replies. It is high since redis-py sends a whole pipeline first. */
+/** The most input that waits behind unread replies or a blocking command. It is high since redis-py sends a whole pipeline first. */
 const PIPELINE_BYTES_MAX: number = LIMITS.requestBytesMax;
+/** While a client is behind, output goes to its socket in pieces of this size, since each piece keeps a whole buffer. */
+const UNREAD_PIECE_BYTES: number = 48 * 1024;
+const TOO_MANY_REPLIES: ReplyError = refusal(
+  'overloaded',
+  `the pending replies of this connection exceed ${REPLY_BYTES_MAX / MiB} MiB; ask for less at a time`,
+);
+const REPLY_TOO_LONG: ReplyError = refusal(
+  'batch-too-large',
+  `the reply would exceed ${REPLY_BYTES_MAX / MiB} MiB; ask for fewer keys at a time`,
+);
 
 /**
  * One connection that speaks the Redis protocol. Common commands take its `FastPath`, and all others go through a
@@ -84,7 +97,12 @@ export class RedisSession implements ConnectionHandler, ReplyTarget, NumberedRep
   readonly #inspected: InspectedRedisSession;
   readonly #traffic: ConnectionTraffic;
   readonly #monitored: MonitoredCommands;
-  readonly #shares: ConnectionShares;
+  readonly #work: WorkShare;
+  readonly #longInput: LongInput;
+  readonly #unread: UnreadOutput;
+  readonly #holding: Holding = new Holding((reason) =>
+    this.#evict(`${reason}; send shorter pipelines and transactions, and use fewer channels and watched keys`),
+  );
   readonly #costs: CommandCost;
   /** The cost of the commands since MULTI, which EXEC pays. */
   #queuedCost = 0;
@@ -95,6 +113,10 @@ export class RedisSession implements ConnectionHandler, ReplyTarget, NumberedRep
   #isFlushDue = false;
   /** True while output is unsent because the client is not reading it. No new commands start meanwhile. */
   #isPaused = false;
+  /** True while commands start although output is unsent. */
+  #runsAhead = false;
+  /** Set once the connection has made the node keep too much. */
+  #evictionError: RedisError | undefined;
   /** The next command has arrived completely, but cannot begin yet. */
   #isWaiting = false;
   /** Whether the last command took the slow path, where one may run for a millisecond. */
@@ -110,7 +132,9 @@ export class RedisSession implements ConnectionHandler, ReplyTarget, NumberedRep
 
   constructor(id: () => number, connection: Connection, context: RedisSessionContext, salt: number, shard?: ShardPort) {
     this.salt = salt;
-    this.#shares = new ConnectionShares(context.admission, this);
+    this.#work = new WorkShare(context.admission, this);
+    this.#longInput = new LongInput(context.inputs, () => this.resume());
+    this.#unread = new UnreadOutput(context.admission.outputChecks, this);
     this.#costs = new CommandCost(context.store);
     this.#connection = connection;
     this.#context = context;
@@ -171,16 +195,12 @@ export class RedisSession implements ConnectionHandler, ReplyTarget, NumberedRep
     return this.#state.range;
   }
 
-  get receivedBytes(): number {
-    return this.#reader.receivedBytes;
-  }
-
   get takenBytes(): number {
     return this.#connection.takenBytes();
   }
 
   get isBackedUp(): boolean {
-    return !this.closed && this.#connection.retainedBytes() > SESSION_OUTPUT_PAUSE_BYTES;
+    return !this.closed && !this.#runsAhead && this.#connection.retainedBytes() > SESSION_OUTPUT_PAUSE_BYTES;
   }
 
   get input(): RespReader {
@@ -220,7 +240,8 @@ export class RedisSession implements ConnectionHandler, ReplyTarget, NumberedRep
   }
 
   get saturation(): ReplyError | undefined {
-    return this.#unsentReplyBytes > REPLY_BYTES_MAX ? TARGET_SATURATED : undefined;
+    if (this.#unsentReplyBytes <= REPLY_BYTES_MAX) return undefined;
+    return this.#order.pending === 1 && !this.#isPaused && !this.#runsAhead ? REPLY_TOO_LONG : TOO_MANY_REPLIES;
   }
 
   get #unsentReplyBytes(): number {
@@ -234,18 +255,29 @@ export class RedisSession implements ConnectionHandler, ReplyTarget, NumberedRep
     this.#lastInputMs = this.#context.turn.nowMs;
     this.#parseInput(() => this.#reader.push(bytes, view, start, end));
     this.#traffic.onReceived(end - start);
+    if (this.#isPaused) this.resume();
   }
 
   onDrain(): void {
+    if (this.#order.out.end !== 0) this.#flushSoon();
     this.resume();
   }
 
   onEnd(): void {
-    this.onClose();
+    this.#onInputEnded(undefined);
   }
 
-  /** Records that the client has closed the connection. Commands that have already arrived still run, as in Redis. */
+  /** Commands that have waited for a client which is now gone are dropped. Run so late, they could overwrite what others have written since. */
   onClose(error?: Error): void {
+    if (this.#unread.isStalled) {
+      this.#reader.stop();
+      this.#isWaiting = false;
+    }
+    this.#onInputEnded(error);
+  }
+
+  /** Commands that have already arrived still run, as in Redis. */
+  #onInputEnded(error: Error | undefined): void {
     this.#inputEndReason ??= error?.message ?? 'closed by the client';
     this.#runner.onClientGone();
     this.#context.turn.wake();
@@ -275,7 +307,7 @@ export class RedisSession implements ConnectionHandler, ReplyTarget, NumberedRep
   /** Sends the replies that are ready, and closes. */
   end(reason: string): void {
     if (this.closed) return;
-    this.#sendReadyReplies();
+    this.#sendReadyReplies(true);
     this.#markClosed('debug', reason);
     this.#connection.end();
   }
@@ -332,7 +364,7 @@ export class RedisSession implements ConnectionHandler, ReplyTarget, NumberedRep
 
   /** Sends the replies that are ready, and resumes waiting commands. Called at the end of an event loop iteration. */
   flush(): void {
-    this.#sendReadyReplies();
+    this.#sendReadyReplies(false);
     if (this.closed) return;
     if (this.#isEnding && this.#order.pending === 0) {
       this.end('the client said goodbye');
@@ -344,7 +376,7 @@ export class RedisSession implements ConnectionHandler, ReplyTarget, NumberedRep
   }
 
   /** Translates the reply frames of the fast path, and sends all replies that are next in order. */
-  #sendReadyReplies(): void {
+  #sendReadyReplies(isLast: boolean): void {
     const { out } = this;
     const { bytes, view, end } = out;
     for (let at = 0; at < end; at += frameBytes(view, at))
@@ -352,6 +384,8 @@ export class RedisSession implements ConnectionHandler, ReplyTarget, NumberedRep
     out.clearAndShrink();
     this.#runner.tracking.tracker?.held.release();
     if (this.closed || this.#long.isInReply) return;
+    const isBehind = (this.#isPaused || this.#runsAhead) && this.#connection.retainedBytes() !== 0;
+    if (isBehind && !isLast && this.#order.out.end < UNREAD_PIECE_BYTES) return;
     this.#sentBytes += this.#order.out.end;
     this.write(this.#order.out);
     this.#costs.onReplies(this.#order.begun - this.#order.pending, this.#sentBytes + this.#long.sentBytes);
@@ -364,35 +398,64 @@ export class RedisSession implements ConnectionHandler, ReplyTarget, NumberedRep
 
   resume(): void {
     if (this.closed) return;
-    const unsentBytes = this.#connection.retainedBytes();
-    this.#isPaused = unsentBytes > REDIS_READ_BYTES;
-    this.#shares.onReplies(
-      this.#runner.isAsleep ? 0 : this.#order.pending,
-      this.#isPaused ? unsentBytes + this.#long.bytes : 0,
-    );
+    const isBehind = this.#unread.update(this.#connection.retainedBytes());
+    this.#runsAhead =
+      isBehind &&
+      this.isAuthenticated &&
+      this.#unread.mayRunAhead(this.#context.memory.isTightWith(this.#holding, this.#inputBytes));
+    this.#isPaused = isBehind && !this.#runsAhead;
+    this.#work.onReplies(this.#runner.isAsleep ? 0 : this.#order.pending, this.#isPaused);
     if (this.#pushWaiters.length !== 0 && !this.isBackedUp)
       for (const resolve of this.#pushWaiters.splice(0)) resolve();
     if (this.#reader.bufferedBytes !== 0) this.#parseInput(() => this.#reader.resume());
     else this.#pauseOrResumeReading();
   }
 
+  /** The commands that have arrived, in part or whole, and have not begun. */
+  get #inputBytes(): number {
+    return this.#reader.bufferedBytes + this.#runner.queuedBytes;
+  }
+
   #mayReceive(): boolean {
-    const { bufferedBytes, expectedBytes } = this.#reader;
-    const { isAsleep, queuedBytes } = this.#runner;
-    const isShort = bufferedBytes + queuedBytes < REDIS_READ_BYTES;
+    const [bytes, input] = [this.#inputBytes, this.#longInput];
+    if (bytes < REDIS_READ_BYTES) {
+      input.release();
+      return true;
+    }
+    const { isAsleep, isQueueing, queuedBytes } = this.#runner;
+    // Queued commands count twice. They lie in the heap, whose garbage grows with what is alive in it.
+    if (!this.#isWaiting)
+      return input.mayRead(this.database, bytes + queuedBytes, isQueueing ? undefined : this.#reader.expectedBytes);
+    if (!isAsleep && !this.#isPaused) {
+      input.hold();
+      return false;
+    }
+    input.release();
     // Only reading shows that a waiter has hung up, and a client may read nothing until it has sent its whole pipeline.
-    const awaitsClient = this.#isWaiting && (isAsleep || (this.#shares.isOutputStalled && this.isAuthenticated));
-    if (!isShort && !this.#isWaiting) return this.#shares.mayBuffer(expectedBytes + queuedBytes);
-    this.#shares.keepInput(isShort || awaitsClient ? 0 : bufferedBytes + queuedBytes);
-    return isShort || (awaitsClient && bufferedBytes <= PIPELINE_BYTES_MAX);
+    if (bytes <= PIPELINE_BYTES_MAX) return isAsleep || (this.#unread.isStalled && this.isAuthenticated);
+    if (!isAsleep && !this.#unread.isStuck) return false;
+    const obstacle = isAsleep ? 'a blocking command' : 'replies that the client does not read';
+    this.#evict(`over ${PIPELINE_BYTES_MAX / MiB} MiB of a pipeline wait behind ${obstacle}; send shorter pipelines`);
+    return true;
+  }
+
+  /** Frees what the connection keeps, answers the commands that have begun, and closes with an error. Further input is read and dropped. */
+  #evict(reason: string): void {
+    const { remote, key } = this.#state;
+    this.#context.telemetry.log('warn', 'client-evicted', { session: this.id, remote, key: key?.id, reason });
+    this.#evictionError = new RedisError(
+      `ERR the connection is closed, and its further commands have not run: ${reason}`,
+    );
+    this.#runner.onEvicted();
+    this.#replyAndClose(this.#evictionError);
   }
 
   #pauseOrResumeReading(): void {
     if (this.closed) return;
     const receives = this.#mayReceive();
-    if (!receives && this.#isWaiting && this.#runner.isAsleep)
-      this.close('warn', `over ${PIPELINE_BYTES_MAX / MiB} MiB wait behind a blocking command`);
-    if (this.closed || receives === this.#isReceiving) return;
+    const keptBytes = this.#runner.keptBytes + (this.#longInput.hasShare ? 0 : this.#inputBytes);
+    this.#context.memory.resize(this.#holding, this.#evictionError === undefined ? keptBytes : 0);
+    if (receives === this.#isReceiving) return;
     this.#isReceiving = receives;
     if (receives) this.#connection.resume();
     else this.#connection.pause();
@@ -405,7 +468,7 @@ export class RedisSession implements ConnectionHandler, ReplyTarget, NumberedRep
       if (!(error instanceof RespError)) throw error;
       this.#replyAndClose(new RedisError(`ERR Protocol error: ${error.message}`));
     }
-    this.#shares.endTurn();
+    this.#work.endTurn();
     this.#pauseOrResumeReading();
   }
 
@@ -421,8 +484,8 @@ export class RedisSession implements ConnectionHandler, ReplyTarget, NumberedRep
   /** Starts a parsed request on the fast or slow path. Returns false if it must wait and be offered again later. */
   #onRequest(request: RespRequest): boolean {
     if (this.#isEnding) return true;
-    const [shares, runner, reader] = [this.#shares, this.#runner, this.#reader];
-    if (shares.mustWait || this.#isPaused || runner.mustWait || this.#long.bytes !== 0) return false;
+    const [work, runner, reader] = [this.#work, this.#runner, this.#reader];
+    if (work.mustWait || this.#isPaused || runner.mustWait || this.#long.bytes !== 0) return false;
     if (Math.max(this.#order.pending, this.inflight) >= this.#context.inflightMax()) return false;
     if (this.out.end + this.#order.outOfOrderBytes > SESSION_OUTPUT_PAUSE_BYTES) return false;
     const own = this.#costs.of(request, this.#state);
@@ -432,10 +495,10 @@ export class RedisSession implements ConnectionHandler, ReplyTarget, NumberedRep
       isQueued || !this.isAuthenticated || (this.#order.begun < GREETING_COMMANDS && isAboutItself(request))
         ? 0
         : own + this.#queuedCost;
-    if (!shares.admits(cost, reader.receivedBytes - reader.parsedBytes) || !this.#begin(request)) return false;
-    if (!this.closed) shares.onBegun(cost);
+    if (!work.admits(cost, reader.receivedBytes - reader.parsedBytes) || !this.#begin(request)) return false;
+    if (!this.closed) work.onBegun(cost);
     this.#queuedCost = runner.isQueueing ? this.#queuedCost + own : 0;
-    if (this.#wasSlow && this.#context.admission.isTurnOver) shares.endTurn();
+    if (this.#wasSlow && this.#context.admission.isTurnOver) work.endTurn();
     return true;
   }
 
@@ -488,7 +551,8 @@ export class RedisSession implements ConnectionHandler, ReplyTarget, NumberedRep
   #fail(number: number, name: string, error: unknown): void {
     // As in Redis, a wait that ends with its connection gets no reply: libraries would report an error, and not retry.
     if (error instanceof UnblockedError) {
-      this.end(this.#inputEndReason ?? 'closed during a blocking command');
+      if (this.#evictionError !== undefined) this.#queueReply(number, this.#evictionError);
+      else this.end(this.#inputEndReason ?? 'closed during a blocking command');
       return;
     }
     if (!(error instanceof StorageError)) {
@@ -535,7 +599,10 @@ export class RedisSession implements ConnectionHandler, ReplyTarget, NumberedRep
     this.closed = true;
     this.#runner.onClientGone();
     this.#order.close();
-    this.#shares.close();
+    this.#work.onReplies(0, false);
+    this.#longInput.release();
+    this.#unread.update(0);
+    this.#context.memory.resize(this.#holding, 0);
     for (const resolve of this.#pushWaiters.splice(0)) resolve();
     this.#reader.stop();
     this.#context.telemetry.log(level, 'redis-session-ended', { session: this.id, remote: this.#state.remote, reason });

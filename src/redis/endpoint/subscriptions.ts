@@ -10,6 +10,7 @@ import {
 } from '../../model/channel-space.js';
 import { FORMAT_WHOLE_REDIS } from '../../model/cluster-format.js';
 import type { Rights } from '../../model/rights.js';
+import type { ClientMemory } from '../../server/admission/client-memory.js';
 import type { Operations } from '../../server/operations.js';
 import type { ClientInfo } from '../admin/client-info.js';
 import { type Arguments, wrongArity } from '../commands/core/arguments.js';
@@ -31,6 +32,7 @@ export type SubscriptionKind = (typeof TopicKind)['channel' | 'pattern' | 'shard
 export interface SubscriptionsOptions extends NotificationRoute {
   readonly subscriber: Subscriber;
   readonly broker: Broker;
+  readonly memory: ClientMemory;
   readonly operations: Operations;
   readonly notifications: AtomicNotifications;
 }
@@ -50,8 +52,13 @@ const KEYSPACE_SUBSCRIPTIONS_MAX = 1024;
 const WORD_PREFIXES: Readonly<Record<SubscriptionKind, string>> = { c: '', p: 'p', s: 's' };
 const NO_REPLY = new Pushes([]);
 
+/** The memory of a subscription, here and in the broker. */
+const bytesOf = (name: string): number => 512 + 2 * name.length;
+
 /** The channels and patterns that one connection has subscribed to. */
 export class Subscriptions implements Listener {
+  /** The memory of the confirmed subscriptions. */
+  bytes = 0;
   readonly #options: SubscriptionsOptions;
   /** The confirmed subscriptions, by topic. */
   readonly #confirmed: Map<string, Subscription> = new Map();
@@ -75,7 +82,11 @@ export class Subscriptions implements Listener {
 
   /** Confirms the subscriptions only once they are active, so that the client hears all that comes later. */
   async subscribe(kind: SubscriptionKind, names: Arguments): Promise<Reply> {
-    const { broker, subscriber, notifications } = this.#options;
+    const { broker, subscriber, notifications, memory } = this.#options;
+    if (names.reduce((sum, name) => sum + bytesOf(name), this.bytes) > memory.bytesMax)
+      throw new RedisError(
+        `ERR subscriptions may take ${Math.floor(memory.bytesMax / 2 ** 20)} MiB of this node's memory; a pattern covers many channels`,
+      );
     const wanted = names.map((name) => this.#subscriptionOf(kind, name));
     const watches = wanted.flatMap(({ watch }) => watch ?? []);
     if (this.#keyspaceCount + watches.length > KEYSPACE_SUBSCRIPTIONS_MAX) {
@@ -139,6 +150,7 @@ export class Subscriptions implements Listener {
     if (!this.#confirmed.has(topic)) {
       this.#confirmed.set(topic, subscription);
       this.#counts[kind]++;
+      this.bytes += bytesOf(name);
       if (keyspace !== undefined && watch !== undefined) {
         this.#keyspaceCount++;
         void forwardNotifications(keyspace, watch, this.#options);
@@ -177,6 +189,7 @@ export class Subscriptions implements Listener {
     const subscription = this.#confirmed.get(topic);
     if (subscription === undefined) return;
     this.#confirmed.delete(topic);
+    this.bytes -= bytesOf(subscription.name);
     this.#counts[topic[0] as SubscriptionKind]--;
     const { keyspace, watch } = subscription;
     if (watch !== undefined) this.#keyspaceCount--;

@@ -3,10 +3,12 @@ import type { KeyEvent } from '../../model/key-events.js';
 import type { LamportClock } from '../../model/lamport-clock.js';
 import type { Timers } from '../../ports/timers.js';
 import type { Turn } from '../../ports/turn.js';
+import type { ClientMemory } from '../../server/admission/client-memory.js';
 import type { Operations } from '../../server/operations.js';
 
 export interface FeedOptions {
   readonly operations: Operations;
+  readonly memory: ClientMemory;
   readonly broker: Broker;
   readonly lamport: LamportClock;
   readonly timers: Timers;

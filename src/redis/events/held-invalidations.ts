@@ -13,7 +13,11 @@ export interface HeldInvalidationsOptions {
 }
 
 const BLOCKED_CHECK_MS = 20;
-const HELD_KEYS_MAX = 100_000;
+const HELD_BYTES_MAX: number = 8 * 1024 * 1024;
+const KEY_OVERHEAD_BYTES = 64;
+
+const bytesOf = (keys: Invalidation): number =>
+  keys?.reduce((sum, { length }) => sum + length + KEY_OVERHEAD_BYTES, 0) ?? KEY_OVERHEAD_BYTES;
 
 /**
  * An invalidation follows the replies to all commands that had begun when it arose. One of them may have read the old
@@ -22,7 +26,7 @@ const HELD_KEYS_MAX = 100_000;
 export class HeldInvalidations {
   readonly #options: HeldInvalidationsOptions;
   #held: { readonly begun: number; readonly keys: Invalidation }[] = [];
-  #keys = 0;
+  #bytes = 0;
   #hasTimer = false;
 
   constructor(options: HeldInvalidationsOptions) {
@@ -33,8 +37,8 @@ export class HeldInvalidations {
   add(keys: Invalidation, isInCommand: boolean): void {
     const begun = this.#options.replies.begun + Number(isInCommand);
     this.#held.push({ begun, keys });
-    this.#keys += keys?.length ?? 1;
-    if (this.#keys > HELD_KEYS_MAX) [this.#held, this.#keys] = [[{ begun, keys: null }], 1];
+    this.#bytes += bytesOf(keys);
+    if (this.#bytes > HELD_BYTES_MAX) [this.#held, this.#bytes] = [[{ begun, keys: null }], bytesOf(null)];
     this.release();
     this.#checkLater();
   }
@@ -44,13 +48,13 @@ export class HeldInvalidations {
     const { replies, send } = this.#options;
     const waiting = this.#held.findIndex(({ begun }) => begun > replies.begun - unanswered);
     for (const { keys } of this.#held.splice(0, waiting === -1 ? this.#held.length : waiting)) {
-      this.#keys -= keys?.length ?? 1;
+      this.#bytes -= bytesOf(keys);
       send(keys);
     }
   }
 
   clear(): void {
-    [this.#held, this.#keys] = [[], 0];
+    [this.#held, this.#bytes] = [[], 0];
   }
 
   #checkLater(): void {

@@ -1,5 +1,5 @@
 import type { WireStamp } from '@memdb/protocol';
-import type { KeyEvent, RoundEvents } from '../../model/key-events.js';
+import { bytesOfEvent, EVENT_BYTES_MAX, type KeyEvent, type RoundEvents } from '../../model/key-events.js';
 
 /** A decided state of a root key. The counter is 0 if the key has no record: it was never written, or is purged. */
 export interface RootState {
@@ -13,10 +13,11 @@ export interface ChainReceiver {
   onGap(): void;
 }
 
-/** No more rounds, or events, wait for a missing round. */
-const [WAITING_ROUNDS_MAX, WAITING_EVENTS_MAX] = [1024, 1_000_000];
+/** No more rounds, or bytes of events, wait for a missing round. */
+const [WAITING_ROUNDS_MAX, WAITING_BYTES_MAX] = [1024, 2 * EVENT_BYTES_MAX];
 const NO_RECORD: RootState = { stamp: { counter: 0, node: 0 }, isEmpty: true };
 
+const bytesOf = (events: readonly KeyEvent[] = []): number => events.reduce((sum, one) => sum + bytesOfEvent(one), 0);
 const idOf = ({ counter, node }: WireStamp): string => `${counter}.${node}`;
 
 /**
@@ -28,7 +29,7 @@ export class RoundChain {
   readonly #receiver: ChainReceiver;
   /** By the stamp that they lead to. */
   readonly #waiting: Map<string, RoundEvents> = new Map();
-  #waitingEvents = 0;
+  #waitingBytes = 0;
   /** Undefined until `begin`. It may lie within a round, as the stamp of a read does. */
   #passed: RootState | undefined;
   #latest: RootState = NO_RECORD;
@@ -60,10 +61,10 @@ export class RoundChain {
     const { from, to, isEmpty, events } = round;
     if (to.counter > Math.max(from.counter, this.position) && !this.#waiting.has(idOf(to))) {
       this.#waiting.set(idOf(to), round);
-      this.#waitingEvents += events?.length ?? 0;
+      this.#waitingBytes += bytesOf(events);
     }
     this.#onDecided(isDecided ? { stamp: to, isEmpty } : this.#latest);
-    if (this.#waiting.size > WAITING_ROUNDS_MAX || this.#waitingEvents > WAITING_EVENTS_MAX) {
+    if (this.#waiting.size > WAITING_ROUNDS_MAX || this.#waitingBytes > WAITING_BYTES_MAX) {
       this.#forgetUpTo(Number.POSITIVE_INFINITY);
       if (this.isBehind) this.skip();
     }
@@ -115,7 +116,7 @@ export class RoundChain {
     for (const [id, { to, events }] of this.#waiting) {
       if (to.counter > counter) continue;
       this.#waiting.delete(id);
-      this.#waitingEvents -= events?.length ?? 0;
+      this.#waitingBytes -= bytesOf(events);
     }
   }
 }

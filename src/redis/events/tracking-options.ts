@@ -16,6 +16,7 @@ export interface TrackingOptions {
   readonly skipsOwnWrites: boolean;
   /** Empty unless the mode is `bcast`. None begins with another. */
   readonly prefixes: readonly string[];
+  readonly prefixBytes: number;
 }
 
 export const NO_SUCH_REDIRECT = 'ERR The client ID you want redirect to does not exist';
@@ -44,7 +45,8 @@ export function parseTrackingOptions(
     throw new RedisError('ERR PREFIX option requires BCAST mode to be enabled');
   const mode = modeOf(flags, current?.mode);
   const prefixes = mode === 'bcast' ? withPrefixes(current?.prefixes ?? [], added) : [];
-  return { mode, redirect, skipsOwnWrites: flags.has('NOLOOP'), prefixes };
+  const prefixBytes = prefixes.reduce((sum, { length }) => sum + length, 0);
+  return { mode, redirect, skipsOwnWrites: flags.has('NOLOOP'), prefixes, prefixBytes };
 }
 
 function modeOf(flags: ReadonlySet<string>, current: TrackingOptions['mode'] | undefined): TrackingOptions['mode'] {

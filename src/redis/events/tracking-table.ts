@@ -1,5 +1,6 @@
 import { RESTORE_MARKER } from '../../model/database-prefix.js';
 import { FLUSH, type KeyEvent } from '../../model/key-events.js';
+import { type ClientMemory, Holding } from '../../server/admission/client-memory.js';
 import type { Fields } from '../commands/core/command-context.js';
 import type { Feed, FeedListener } from './feed.js';
 import type { Feeds } from './feeds.js';
@@ -110,9 +111,12 @@ export class TrackingTable {
   readonly trackers: Set<Tracker> = new Set();
   readonly #feeds: Feeds;
   readonly #databases: Map<number, TrackedDatabase> = new Map();
+  readonly #memory: ClientMemory;
+  readonly #holding: Holding = new Holding(() => this.#dropLargestCache());
   #bytes = 0;
 
-  constructor(feeds: Feeds) {
+  constructor(feeds: Feeds, memory: ClientMemory) {
+    this.#memory = memory;
     this.#feeds = feeds;
   }
 
@@ -154,10 +158,14 @@ export class TrackingTable {
   count(tracker: Tracker, bytes: number): void {
     tracker.trackedBytes += bytes;
     this.#bytes += bytes;
+    this.#memory.resize(this.#holding, this.#bytes);
   }
 
   keepWithinLimit(): void {
-    if (this.#bytes > TRACKED_BYTES_MAX)
-      [...this.trackers].reduce((most, one) => (one.trackedBytes > most.trackedBytes ? one : most)).invalidateAll();
+    if (this.#bytes > TRACKED_BYTES_MAX) this.#dropLargestCache();
+  }
+
+  #dropLargestCache(): void {
+    [...this.trackers].reduce((most, one) => (one.trackedBytes > most.trackedBytes ? one : most)).invalidateAll();
   }
 }

@@ -5,6 +5,7 @@ import { databaseKeyPrefix } from '../../model/database-prefix.js';
 import { UNNAMED } from '../../model/key-events.js';
 import { LIBRARIES_KEY } from '../../model/libraries-key.js';
 import { eventsTopic } from '../../model/notices.js';
+import { Holding } from '../../server/admission/client-memory.js';
 import { LocalClient, type ResultReceiver } from '../../server/local-client.js';
 import { databaseOfKey } from '../commands/core/database-prefix.js';
 import type { Feed, FeedListener, FeedOptions, Gap } from './feed.js';
@@ -27,6 +28,7 @@ export class WatchedFeed implements Feed, Listener {
   readonly #expiries: Map<string, number> = new Map();
   #deadlines: Deadlines = new Deadlines();
   #expiryBytes = 0;
+  readonly #holding: Holding = new Holding(() => this.#forgetExpiries());
   #checksExpiries = false;
 
   constructor(database: number, options: FeedOptions) {
@@ -105,6 +107,12 @@ export class WatchedFeed implements Feed, Listener {
     if (!this.#checksExpiries) this.#checkExpiries();
   }
 
+  #forgetExpiries(): void {
+    [this.#deadlines, this.#expiryBytes] = [new Deadlines(), 0];
+    this.#expiries.clear();
+    this.#report('missed');
+  }
+
   readonly #checkExpiries = (): void => {
     const { timers, turn } = this.#options;
     const due: string[] = [];
@@ -114,12 +122,9 @@ export class WatchedFeed implements Feed, Listener {
       if (this.#expiries.delete(key)) due.push(key);
     }
     this.#reportKeys(due);
-    if (this.#expiryBytes > EXPIRY_BYTES_MAX) {
-      [this.#deadlines, this.#expiryBytes] = [new Deadlines(), 0];
-      this.#expiries.clear();
-      this.#report('missed');
-    }
+    if (this.#expiryBytes > EXPIRY_BYTES_MAX) this.#forgetExpiries();
     this.#checksExpiries = this.#expiryBytes !== 0 && !this.#session.closed;
+    this.#options.memory.resize(this.#holding, this.#checksExpiries ? this.#expiryBytes : 0);
     if (this.#checksExpiries) timers.start(EXPIRY_CHECK_MS, this.#checkExpiries);
   };
 }

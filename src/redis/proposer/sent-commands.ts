@@ -5,6 +5,7 @@ import { LONG_COMMANDS } from '../../model/long-commands.js';
 import { latin1Of } from '../../model/page.js';
 import { Rights } from '../../model/rights.js';
 import type { Span } from '../../model/span.js';
+import { TwoGenerations } from '../../model/two-generations.js';
 import type { Words } from '../commands/core/arguments.js';
 import { textReply } from '../commands/core/reply.js';
 import { appendLatin1 } from '../commands/core/resp-writer.js';
@@ -26,8 +27,10 @@ export const LONG: string = byteText(LONG_COMMANDS);
 const RIGHTS = 'memdb.rights';
 
 /** The rights that have arrived lately, by their encoding. */
-const decodedRights: Map<string, Rights> = new Map();
-const DECODED_RIGHTS_MAX = 256;
+const decodedRights: TwoGenerations<string, { readonly rights: Rights; readonly bytes: number }> = new TwoGenerations(
+  2 * 1024 * 1024,
+  ({ bytes }) => 1024 + bytes,
+);
 const HEAD_WORDS = 1024;
 const WORD_COST = 25;
 
@@ -134,7 +137,7 @@ export function takeRights(commands: SentCommand[]): Rights | undefined {
   if (first?.name !== RIGHTS || first.args.length !== 1) return undefined;
   const [encoded] = first.args;
   commands.shift();
-  let rights = decodedRights.get(encoded);
+  let rights = decodedRights.get(encoded)?.rights;
   if (rights !== undefined) return rights;
   try {
     const [keyId, grants] = JSON.parse(Buffer.from(encoded, 'latin1').toString());
@@ -144,7 +147,6 @@ export function takeRights(commands: SentCommand[]): Rights | undefined {
     commands.splice(0, commands.length, ...MALFORMED);
     return undefined;
   }
-  if (decodedRights.size === DECODED_RIGHTS_MAX) decodedRights.clear();
-  decodedRights.set(encoded, rights);
+  decodedRights.set(encoded, { rights, bytes: encoded.length });
   return rights;
 }

@@ -36,8 +36,8 @@ const OF_WAITERS: readonly Mutant[] = [
     name: 'hang-up-is-not-read',
     why: 'A node stops reading behind a blocking pop, and pops for a client that has gone.',
     file: 'dist/src/redis/endpoint/redis-session.js',
-    find: 'const { isAsleep, queuedBytes } = this.#runner;',
-    replace: 'const isAsleep = false, { queuedBytes } = this.#runner;',
+    find: 'const { isAsleep, isQueueing, queuedBytes } = this.#runner;',
+    replace: 'const isAsleep = false, { isQueueing, queuedBytes } = this.#runner;',
   },
   {
     name: 'empty-keys-are-tried',

@@ -1,3 +1,4 @@
+import { capabilitiesOf } from '@memdb/protocol';
 import type { Words } from '../../../../redis/support/raw-redis.js';
 import { ACCOUNTS, type BankEvent, checkLedger, type Transfer } from '../../checks/check-ledger.js';
 import type { Value } from '../../checks/collection-model.js';
@@ -16,6 +17,7 @@ interface Subscription {
 export const BANK_DATABASE = 16;
 /** Each account's receipts lie beside it, so the accounts are on different pages. */
 const NAMES = Array.from({ length: ACCOUNTS }, (_, account) => `account${account}`);
+const BRIEF_SCRIPT = "redis.call('set', KEYS[1], 1) return redis.call('del', KEYS[1])";
 const READS: readonly Words[] = [
   ['LLEN', 'ledger'],
   ['MGET', ...NAMES],
@@ -59,6 +61,7 @@ export class Transfers extends Incidents {
     const connection = await this.connect(random, this.useDatabase(BANK_DATABASE));
     if (this.#subscriptions.filter((one) => !one.connection.isClosed).length < 2) return this.#subscribe(connection);
     if (random.chance(0.35)) await this.#transferWatched(connection);
+    else if (random.chance(0.1)) await this.#watchBriefKey(connection);
     else await Promise.all(Array.from({ length: random.pick([1, 1, 3, 6]) }, () => this.#sendAny(connection)));
     connection.close();
   }
@@ -110,6 +113,25 @@ export class Transfers extends Incidents {
     await this.pause(this.random.pick([0, 10, 100]));
     const { amount } = transfer;
     await this.#commit(connection, transfer, ['SET', from, `${left - amount}`], ['SET', to, `${got + amount}`]);
+  }
+
+  /** The key is absent at WATCH and at EXEC, and existed in between. */
+  async #watchBriefKey(connection: RedisConnection): Promise<void> {
+    const { cluster } = this.context;
+    if (
+      cluster.members.some((name) => !capabilitiesOf(cluster.node(name).replication?.sets.format ?? 0).watchedAbsences)
+    )
+      return;
+    const key = `brief${++this.#moments}`;
+    for (const words of [
+      ['WATCH', key],
+      ['EVAL', BRIEF_SCRIPT, '1', key],
+      ['WATCH', key],
+    ])
+      if (typeof (await this.ask(connection, words)) === 'string') return;
+    const answer = await this.#transact(connection, [['EXISTS', key]]);
+    if (typeof answer !== 'string')
+      this.context.broken.add('EXEC ran, although its watched key was set and deleted', key);
   }
 
   async #commit(connection: RedisConnection, transfer: Transfer, ...writes: Words[]): Promise<void> {

@@ -1,5 +1,5 @@
 import test from 'ava';
-import { Budget, Share } from '../../src/redis/admission/budget.js';
+import { Budget, Share } from '../../src/server/admission/budget.js';
 
 test('an oversized share goes alone, others follow in turn, and another lane is not held up', (t) => {
   const budget = new Budget({ bytes: 100, turn: { nowMs: 0, wake: () => {} } });

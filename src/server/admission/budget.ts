@@ -8,6 +8,8 @@ export class Share {
   /** When it began to wait; undefined while it does not. */
   waitsSinceMs: number | undefined = undefined;
   hasTurn = false;
+  /** Whether its bytes will be freed only after it has been allowed to grow. */
+  isParked = false;
   readonly onTurn: () => void;
 
   constructor(onTurn: () => void) {
@@ -18,6 +20,8 @@ export class Share {
 export interface Lane {
   readonly number: number;
   bytes: number;
+  /** The part of `bytes` that parked shares hold. */
+  parkedBytes: number;
   readonly line: Queue<Share>;
 }
 
@@ -48,8 +52,18 @@ export class Budget {
     return this.#awaited.size !== 0;
   }
 
-  hasRoom(lane: number): boolean {
-    return this.#lane(lane).bytes * this.#lanesInUse < this.#options.bytes && this.#options.isHeldUp?.(lane) !== true;
+  isFull(lane: number): boolean {
+    return this.#lane(lane).bytes * this.#lanesInUse >= this.#options.bytes;
+  }
+
+  parkedBytesOf(lane: number): number {
+    return this.#lane(lane).parkedBytes;
+  }
+
+  /** If all shares of a full lane are parked, one of them must go on. */
+  #hasRoom(number: number): boolean {
+    const { bytes, parkedBytes } = this.#lane(number);
+    return (bytes === parkedBytes || !this.isFull(number)) && this.#options.isHeldUp?.(number) !== true;
   }
 
   /** Whether a share may grow now. If not, it gets in line, and `onTurn` asks again. */
@@ -58,7 +72,7 @@ export class Budget {
     if (share.waitsSinceMs !== undefined) return false;
     const lane = this.#lane(number);
     if (lane.line.size === 0) {
-      if (this.hasRoom(number)) return true;
+      if (this.#hasRoom(number)) return true;
       this.#awaited.push(lane);
     }
     lane.line.push(share);
@@ -67,12 +81,13 @@ export class Budget {
     return false;
   }
 
-  resize(share: Share, number: number, bytes: number): void {
+  resize(share: Share, number: number, bytes: number, isParked = false): void {
     if (bytes === 0 && share.bytes === 0) return;
     const lane = this.#lane(number);
-    if (bytes < share.bytes || lane !== share.lane) this.#options.turn.wake();
-    if (share.lane !== undefined) this.#add(share.lane, -share.bytes);
-    this.#add(lane, bytes);
+    if (bytes < share.bytes || lane !== share.lane || isParked !== share.isParked) this.#options.turn.wake();
+    if (share.lane !== undefined) this.#add(share.lane, -share.bytes, share.isParked);
+    this.#add(lane, bytes, isParked);
+    share.isParked = isParked;
     share.lane = lane;
     share.bytes = bytes;
   }
@@ -83,7 +98,7 @@ export class Budget {
     let given = 0;
     for (let passed = 0; passed < awaited.size && given < most; ) {
       const lane = awaited.shift() as Lane;
-      const share = this.hasRoom(lane.number) ? lane.line.shift() : undefined;
+      const share = this.#hasRoom(lane.number) ? lane.line.shift() : undefined;
       if (lane.line.size !== 0) awaited.push(lane);
       passed = share === undefined ? passed + 1 : 0;
       if (share === undefined) continue;
@@ -97,14 +112,15 @@ export class Budget {
     return given;
   }
 
-  #add(lane: Lane, bytes: number): void {
+  #add(lane: Lane, bytes: number, isParked: boolean): void {
+    if (isParked) lane.parkedBytes += bytes;
     if (lane.bytes === 0) this.#lanesInUse++;
     lane.bytes += bytes;
     if (lane.bytes === 0) this.#lanesInUse--;
   }
 
   #lane(number: number): Lane {
-    this.#lanes[number] ??= { number, bytes: 0, line: new Queue() };
+    this.#lanes[number] ??= { number, bytes: 0, parkedBytes: 0, line: new Queue() };
     return this.#lanes[number];
   }
 }
