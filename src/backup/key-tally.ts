@@ -1,11 +1,21 @@
 import type { Client } from '@memdb/client';
-import { storedKeyOf } from '@memdb/client/tools';
-import { databaseOfBytes, keyHash, type ScanPlace, viewOf } from '@memdb/protocol';
+import { inParallel, storedKeyOf } from '@memdb/client/tools';
+import { databaseOfBytes, partitionOfHash, type ScanPlace } from '@memdb/protocol';
+import { KeyHasher } from '../migrate/key-hasher.js';
 import { withRetries } from '../migrate/target/attempt.js';
+import type { Placement } from '../storage/index/placement.js';
 import type { RestorePart } from './restore-part.js';
 
 const SLOTS_MAX: number = 2 ** 23;
-const SUM_SEED = 0x5bd1e995;
+/** So many ranges of partitions are scanned at once. A node coordinates up to six scans. */
+const RANGES = 4;
+
+interface ScanOptions {
+  readonly client: Client;
+  readonly part: RestorePart;
+  readonly timeoutMs: number;
+  readonly onChecked?: (keys: number) => void;
+}
 
 /**
  * Finds the written keys of databases 0 to 15 that may be missing, without keeping their names. Each key adds a hash of
@@ -14,9 +24,13 @@ const SUM_SEED = 0x5bd1e995;
  */
 export class KeyTally {
   readonly #sums: Int32Array;
+  readonly #placement: Placement;
+  readonly #hasher: KeyHasher = new KeyHasher();
+  #listed = 0;
 
-  constructor(keys: number) {
+  constructor(keys: number, placement: Placement) {
     this.#sums = new Int32Array(Math.min(SLOTS_MAX, 4 * keys + 1));
+    this.#placement = placement;
   }
 
   add(key: Uint8Array): void {
@@ -24,26 +38,18 @@ export class KeyTally {
   }
 
   /** Subtracts the keys of the part that the cluster has in these databases. */
-  async subtractStored(
-    client: Client,
-    part: RestorePart,
-    databases: readonly number[],
-    timeoutMs: number,
-    onListed?: (keys: number) => void,
-  ): Promise<void> {
-    let listed = 0;
+  async subtractStored(databases: readonly number[], options: ScanOptions): Promise<void> {
+    const { part } = options;
+    const { partitions } = this.#placement;
+    const ranges = Math.min(RANGES, partitions);
+    const firsts = Array.from({ length: ranges }, (_, at) => (at * partitions) / ranges);
     // Without a prefix, the scan of database 0 lists the keys of all.
     for (const database of part.isWhole ? [0] : databases) {
       const prefix = storedKeyOf({ database, name: Buffer.from(part.prefix) });
       const scanned = part.isWhole ? databases : [database];
-      let place: ScanPlace | undefined;
-      do {
-        const { keys, next } = await withRetries(() => client.keysPage(place, { prefix, timeoutMs }));
-        for (const key of keys) if (scanned.includes(databaseOfBytes(key, 0, key.length))) this.#change(key, -1);
-        listed += keys.length;
-        onListed?.(listed);
-        place = next;
-      } while (place !== undefined);
+      await inParallel(firsts, ranges, (first) =>
+        this.#subtractRange(first, first + partitions / ranges, prefix, scanned, options),
+      );
     }
   }
 
@@ -55,11 +61,33 @@ export class KeyTally {
     return this.#change(key, 0) !== 0;
   }
 
+  async #subtractRange(
+    first: number,
+    end: number,
+    prefix: Uint8Array,
+    databases: readonly number[],
+    { client, timeoutMs, onChecked }: ScanOptions,
+  ): Promise<void> {
+    const { partitions, hashSeed } = this.#placement;
+    let place: ScanPlace | undefined = { partition: first, position: 0, after: new Uint8Array(0) };
+    while (place !== undefined && place.partition < end) {
+      const { keys, next } = await withRetries(() => client.keysPage(place, { prefix, timeoutMs }));
+      for (const key of keys) {
+        // The last page may reach into the next range.
+        if (partitionOfHash(this.#hasher.hash(key, hashSeed), partitions) >= end) continue;
+        if (databases.includes(databaseOfBytes(key, 0, key.length))) this.#change(key, -1);
+        this.#listed++;
+      }
+      onChecked?.(this.#listed);
+      place = next;
+    }
+  }
+
   /** Returns the new sum of the key's slot. Hot path. */
   #change(key: Uint8Array, sign: number): number {
-    const view = viewOf(key);
-    const slot = (keyHash(key, view, 0, key.length, 0) >>> 2) % this.#sums.length;
-    this.#sums[slot] += sign * (keyHash(key, view, 0, key.length, SUM_SEED) || 1);
+    const { hashSeed } = this.#placement;
+    const slot = (this.#hasher.hash(key, hashSeed) >>> 2) % this.#sums.length;
+    this.#sums[slot] += sign * (this.#hasher.hash(key, ~hashSeed) || 1);
     return this.#sums[slot];
   }
 }

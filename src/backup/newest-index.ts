@@ -1,6 +1,6 @@
 import { keyHash, NO_BALLOT, SerialContent, viewOf, type WireStamp } from '@memdb/protocol';
-import { latin1Of } from '../model/page.js';
 import { paddedRecordBytes, RecordKind, recordCounter, recordNode } from '../model/record.js';
+import { sameBytes } from '../model/same-bytes.js';
 import type { BackupLogs, ReadProgress } from './backup-logs.js';
 import { type BackupVersion, beatsVersionInOtherLog, replacesVersionInSameLog } from './backup-version.js';
 import type { HashGroups } from './hash-groups.js';
@@ -27,6 +27,10 @@ const SERIAL_BYTES = 56;
 interface Candidates {
   inLog: BackupVersion;
   before: BackupVersion | undefined;
+  /** Where the key is. */
+  readonly view: DataView;
+  readonly start: number;
+  readonly length: number;
 }
 
 /** Finds the newest version of each key: first in each log, then among the logs. */
@@ -70,7 +74,7 @@ export class NewestIndex {
   eachNewest(logs: BackupLogs, visit: (version: BackupVersion) => void, onProgress?: ReadProgress): void {
     const groups = this.#entries.groups();
     for (const [done, chunks] of groups.entries()) {
-      const keys = new Map<string, Candidates>();
+      const keys = new Map<number, Candidates>();
       for (const chunk of chunks) rankChunk(chunk, logs, keys);
       for (const candidates of keys.values()) visit(newestOf(candidates));
       onProgress?.(Math.round((logs.bytes * (done + 1)) / groups.length), logs.bytes);
@@ -78,19 +82,21 @@ export class NewestIndex {
   }
 }
 
-/** Hot path. */
-function rankChunk(chunk: Uint8Array, logs: BackupLogs, keys: Map<string, Candidates>): void {
+/** `keys` has each key under its hash, or under the next free number. Hot path. */
+function rankChunk(chunk: Uint8Array, logs: BackupLogs, keys: Map<number, Candidates>): void {
   const view = viewOf(chunk);
-  const text = latin1Of(chunk, 0, chunk.length);
   for (let at = 0; at < chunk.length; ) {
     const start = at + (view.getUint8(at + AT.isSerial) === 1 ? SERIAL_BYTES : PLAIN_BYTES);
     const length = view.getUint16(at + AT.keyLength);
-    const version = versionAt(view, at, logs, logs.partitionOf(keyHash(chunk, view, start, length, logs.hashSeed)));
+    const hash = keyHash(chunk, view, start, length, logs.hashSeed);
+    const version = versionAt(view, at, logs, logs.partitionOf(hash));
     at = start + paddedRecordBytes(length);
     if (version === undefined) continue;
-    const key = text.slice(start, start + length);
-    const known = keys.get(key);
-    if (known === undefined) keys.set(key, { inLog: version, before: undefined });
+    let slot = hash >>> 2;
+    let known = keys.get(slot);
+    while (known !== undefined && !(known.length === length && sameBytes(known.view, known.start, view, start, length)))
+      known = keys.get(++slot);
+    if (known === undefined) keys.set(slot, { inLog: version, before: undefined, view, start, length });
     else if (logs.files[known.inLog.file].log !== logs.files[version.file].log) {
       known.before = newestOf(known);
       known.inLog = version;

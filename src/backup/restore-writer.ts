@@ -103,7 +103,7 @@ export class RestoreWriter {
     // Counters go first, since one add of a client keeps a counter from being restored.
     const counters = await restoreCounters(contents.counters(), this.#options);
     if (contents.libraries.length > 0) await restoreLibraries(contents.libraries, this.#options);
-    const tally = new KeyTally(contents.counts.keys);
+    const tally = new KeyTally(contents.counts.keys, room.topology);
     const partitioned = await this.#write(contents.entries(), new KeyWriter(this.#options), tally);
     for (const snapshot of treated('replace', 'add')) {
       const { target } = snapshot;
@@ -184,16 +184,13 @@ export class RestoreWriter {
   /** If keys were kept, all are compared. Otherwise a scan shows which ones have to be. */
   async #checkPartitioned({ written, kept }: KeyWriter, tally: KeyTally): Promise<void> {
     const { contents } = this.#plan;
-    const { client, part, timeoutMs, onChecked } = this.#options;
+    const { part } = this.#options;
     const isScanned = kept === 0 && written > READ_BACK_KEYS_MAX;
     if (isScanned) {
       const targets = Object.keys(contents.counts.databases).map((database) => part.targetOf(Number(database)));
       await tally.subtractStored(
-        client,
-        part,
         targets.filter((database) => !isAtomicDatabase(database)),
-        timeoutMs,
-        onChecked,
+        this.#options,
       );
       if (tally.isEven) return;
     }

@@ -1,4 +1,4 @@
-import { byteText, viewOf } from '@memdb/protocol';
+import { byteText, keyHash, viewOf } from '@memdb/protocol';
 import test from 'ava';
 import fc from 'fast-check';
 import { BackupContents } from '../../src/backup/backup-contents.js';
@@ -110,6 +110,19 @@ test('a restore finds the newest version of each key once, and reads no log more
     }),
     { numRuns: 60 },
   );
+});
+
+test('a restore tells apart keys with the same hash', (t) => {
+  const seen = new Map<number, string>();
+  const keys: string[] = [];
+  for (let at = 1e9; keys.length === 0; at++) {
+    const bytes = Buffer.from(`${at}`);
+    const hash = keyHash(bytes, viewOf(bytes), 0, bytes.length, 0) >>> 2;
+    if (seen.has(hash)) keys.push(`${seen.get(hash)}`, `${at}`);
+    seen.set(hash, `${at}`);
+  }
+  const versions = [...keys, ...keys].map((key, at) => ({ key, counter: at + 1, node: 1, isDeleted: false }));
+  t.deepEqual(restored([segmentOf(firstSegmentHeader(), versions)], 1000).found, [`${keys[0]} 3/1`, `${keys[1]} 4/1`]);
 });
 
 test('a restore says so if its temporary file is full or has changed, and a small index needs none', (t) => {

@@ -1,12 +1,12 @@
-import { Namespace, partitionOfHash } from '@memdb/protocol';
+import { counterSeed, partitionOfHash } from '@memdb/protocol';
 import { KEY_RECORD_HEAD_BYTES } from '../../collections/buckets/key-record.js';
 import { databaseKeyPrefix } from '../../model/database-prefix.js';
 import { liveBytesOf } from '../../model/eviction-policy.js';
-import { nameHash } from '../../model/record.js';
 import type { Placement } from '../../storage/index/placement.js';
 import { TYPE_CODECS } from '../codecs/type-codecs.js';
 import { bytesOfEntry, type KeyEntry } from '../entry.js';
 import type { KeyAddress } from '../key-address.js';
+import { KeyHasher } from '../key-hasher.js';
 
 /** What a node needs beside the bytes of keys and values, as the metrics of live records and the index show it. */
 const KEY_OVERHEAD_BYTES = 40;
@@ -78,6 +78,7 @@ export class Demand {
   readonly databases: Map<number, DatabaseDemand> = new Map();
   /** The live bytes of each atomic database that is emptied first. */
   readonly replaced: Map<number, number> = new Map();
+  readonly #hasher: KeyHasher = new KeyHasher();
   readonly #placement: Placement;
 
   constructor(placement: Placement) {
@@ -97,7 +98,7 @@ export class Demand {
   addSize(size: EntrySize, weight: number): void {
     const { key, database, keys, bytes, memoryBytes } = size;
     const demand = this.#of(database ?? 0);
-    const partition = this.#partitionOf(Namespace.key, database === undefined ? key : databaseKeyPrefix(database));
+    const partition = this.#partitionOf(database === undefined ? key : databaseKeyPrefix(database));
     demand.memoryBytes[partition] += weight * memoryBytes;
     if (database === undefined) demand.keys[partition] += weight * keys;
     else demand.liveBytes += weight * liveBytesOf(bytes + keys * KEY_RECORD_HEAD_BYTES, keys);
@@ -105,13 +106,14 @@ export class Demand {
   }
 
   addCounter(name: Uint8Array): void {
-    this.#of(0).memoryBytes[this.#partitionOf(Namespace.counter, name)] += name.length + COUNTER_OVERHEAD_BYTES;
+    this.#of(0).memoryBytes[this.#partitionOf(name, counterSeed(this.#placement.hashSeed))] +=
+      name.length + COUNTER_OVERHEAD_BYTES;
   }
 
   /** Adds a whole atomic database, with the bytes that its root counts. */
   replace(database: number, { keys, bytes }: { readonly keys: number; readonly bytes: number }): void {
     const demand = this.#of(database);
-    demand.memoryBytes[this.#partitionOf(Namespace.key, databaseKeyPrefix(database))] =
+    demand.memoryBytes[this.#partitionOf(databaseKeyPrefix(database))] =
       bytes + keys * (ATOMIC_KEY_OVERHEAD_BYTES - KEY_RECORD_HEAD_BYTES);
     demand.liveBytes = liveBytesOf(bytes, keys);
     this.replaced.set(database, demand.liveBytes);
@@ -126,7 +128,7 @@ export class Demand {
     return demand;
   }
 
-  #partitionOf(namespace: number, name: Uint8Array): number {
-    return partitionOfHash(nameHash(namespace, name, this.#placement.hashSeed), this.#placement.partitions);
+  #partitionOf(name: Uint8Array, seed: number = this.#placement.hashSeed): number {
+    return partitionOfHash(this.#hasher.hash(name, seed), this.#placement.partitions);
   }
 }

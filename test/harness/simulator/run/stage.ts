@@ -131,7 +131,7 @@ export class Stage {
       replayFuelMax: random.fork('journals').pick([2000, 10_000, 60_000, REPLAY_FUEL_MAX]),
       redis: profile.redisClients > 0 || collections?.hasRedis === true,
       sentinel: profile.sentinel,
-      awaits: collections !== undefined,
+      awaits: collections !== undefined || profile.backupMs > 0,
       watchLimits: profile.watch?.limits,
       purgePace: profile.purgePace,
       keysOf: this.keyFiles.keysOf,
