@@ -154,6 +154,13 @@ module.exports = {
     ...[...layers, ...Object.keys(packageImports)].map(layerRule),
     ...innerLayers.flatMap(innerRules),
     {
+      name: 'paxos-knows-no-collections',
+      comment: 'Paxos reaches collections and Redis only through src/serial/state-machine.ts',
+      severity: 'error',
+      from: { path: '^src/serial/', pathNot: '^src/serial/collections/' },
+      to: { path: '^src/(serial/collections|collections|redis)/' },
+    },
+    {
       name: 'only-processes-start-here',
       comment: 'what stands in src/ itself is started, not imported; every other source stands in a layer',
       severity: 'error',

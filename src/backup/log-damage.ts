@@ -2,7 +2,7 @@ import { partitionOfHash, type WireTopology } from '@memdb/protocol';
 import { preferenceListOf } from '../cluster/epochs/epoch-roles.js';
 import { isAtomicDatabase } from '../model/database-prefix.js';
 import { majorityOf } from '../model/majority.js';
-import { rootKeyOf } from '../serial/collections/root-keys.js';
+import { rootKeyOf } from '../serial/spreading/root-keys.js';
 import type { LocalBackup } from './local-backup.js';
 import { describeDamage } from './verify-backup.js';
 

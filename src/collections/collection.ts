@@ -70,7 +70,7 @@ export function withFieldTimes(collection: Collection, fieldTimes: FieldTimes | 
 }
 
 /** The reply to an operation, stored with the key so that a retry gets the same one; empty if none was stored. */
-export type ReplyKeptForRetry = LeafValue;
+type ReplyKeptForRetry = LeafValue;
 
 export interface Root {
   /** Undefined once the key is deleted. */

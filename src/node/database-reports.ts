@@ -5,7 +5,7 @@ import { storedDatabaseRoot } from '../collections/stored-database.js';
 import { DATABASES, isAtomicDatabase, PARTITIONED_DATABASES } from '../model/database-prefix.js';
 import { liveBytesOf, NO_DATABASE_LIMIT } from '../model/eviction-policy.js';
 import type { Telemetry } from '../ports/telemetry.js';
-import { rootKeyOf } from '../serial/collections/root-keys.js';
+import { rootKeyOf } from '../serial/spreading/root-keys.js';
 import type { ReplicationComponents } from '../server/replication-components.js';
 import type { Store } from '../storage/store.js';
 import type { KeyCounts } from './key-counts.js';

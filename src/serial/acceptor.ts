@@ -41,8 +41,8 @@ import { type Replies, type ReplyError, type ReplyTarget, refusal } from '../req
 import { ERROR_BY_STORE_ADMISSION_RESULT } from '../requests/write-errors.js';
 import type { Store } from '../storage/store.js';
 import type { Ballots } from './ballots.js';
-import type { MissingPageFetcher } from './collections/page-pulls.js';
 import { decodeExpiryQuestion, type ExpiryQuestion } from './full-disk-read.js';
+import type { StatePages } from './state-machine.js';
 
 /** Receives the Paxos acceptor's answer, once the state that it reports is on disk, or else an error. */
 export type OnAnswer = (answer: SerialAnswer | ReplyError) => void;
@@ -59,7 +59,7 @@ export interface SerialAcceptorOptions extends RestartCounts {
   readonly ballots: Ballots;
   readonly sets: ReplicaSets;
   readonly lamport: LamportClock;
-  readonly pulls: MissingPageFetcher;
+  readonly pulls: StatePages;
 }
 
 const EXPIRY_NOT_CONFIRMED: ReplyError = refusal('unavailable', 'this replica cannot confirm the expiry yet');

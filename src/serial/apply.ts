@@ -3,15 +3,14 @@ import { SerialHead } from '@memdb/protocol/internal';
 import type { ReplicaSets } from '../cluster/epochs/replica-sets.js';
 import { applyChangeInPlace } from '../model/apply-change.js';
 import { Effect, NUMBER_MAX, NUMBER_MIN, Returns } from '../model/change.js';
-import { FLUSH } from '../model/key-events.js';
 import type { LamportClock } from '../model/lamport-clock.js';
 import { latin1Of } from '../model/page.js';
 import { Span } from '../model/span.js';
 import { isPatient } from '../requests/deadlines.js';
-import type { ProposalCommandRunner } from './collections/commands.js';
 import type { ProposalDraft } from './draft.js';
 import type { SerialOperation } from './operation.js';
 import type { ResultKind } from './result.js';
+import type { StateMachine } from './state-machine.js';
 
 /**
  * The node number and Lamport clock that timestamp new versions. The caller ensures that the clock is ahead of the
@@ -23,7 +22,7 @@ export interface TimestampSource {
 }
 
 export interface ApplyContext extends TimestampSource {
-  readonly commands: ProposalCommandRunner;
+  readonly machine: StateMachine;
   readonly sets: Pick<ReplicaSets, 'format'>;
 }
 
@@ -34,7 +33,7 @@ export function deleteValueIfExpired(draft: ProposalDraft, wallMs: number, { sel
   head.content = SerialContent.tombstone;
   head.expiresAtMs = 0;
   draft.value.length = 0;
-  draft.events = undefined;
+  draft.onReplaced('expiry');
   draft.setStamp(lamport.next(0), self);
 }
 
@@ -48,7 +47,7 @@ export function applyOperation(draft: ProposalDraft, operation: SerialOperation,
   if (operation.proposed !== undefined && reuseProposedResult(draft, operation)) return true;
   if (operation.isWrite && (operation.sequence !== 0 || operation.isRepeated) && answerIfDuplicate(draft, operation))
     return true;
-  if (operation.isWrite && stamper.commands.claims.holdsBack(draft, operation)) return false;
+  if (operation.isWrite && stamper.machine.holdsBack(operation)) return false;
   result.set('applied', head.stampCounter, head.stampNode);
   if (task === 'change') change(draft, operation, stamper);
   else if (task === 'read') draft.copyValueToResult(result);
@@ -56,20 +55,18 @@ export function applyOperation(draft: ProposalDraft, operation: SerialOperation,
   else if (task === 'sum') result.number = draft.number + operation.amount;
   else if (operation.asksForVersion) resolveVersion(draft, operation);
   else if (task === 'resolve') resolveOperationOutcome(draft, operation);
-  else if (task !== 'settle') return applyRedisCommands(draft, operation, stamper);
+  else if (task !== 'settle') return applyCommands(draft, operation, stamper);
   return true;
 }
 
 /**
- * Runs an operation's Redis commands on the Paxos proposal being built; false if they must wait for the next round. A
+ * Runs an operation's commands on the Paxos proposal being built; false if they must wait for the next round. A
  * write's reply is stored with its operation id, since it could not be recomputed for a retry.
  */
-function applyRedisCommands(draft: ProposalDraft, operation: SerialOperation, context: ApplyContext): boolean {
+function applyCommands(draft: ProposalDraft, operation: SerialOperation, context: ApplyContext): boolean {
   const { result, isWrite, valueBytesMax } = operation;
-  const { commands } = context;
-  const progress =
-    operation.task === 'maintain' ? commands.maintain(draft, operation) : commands.apply(draft, operation, 'round');
-  if (progress !== 'done') return false;
+  const { machine } = context;
+  if (machine.apply(operation, 'round') !== 'done') return false;
   if (!isWrite) {
     if (result.kind === 'applied') draft.setStamp(context.lamport.next(0), context.self);
     return true;
@@ -78,16 +75,15 @@ function applyRedisCommands(draft: ProposalDraft, operation: SerialOperation, co
     result.kind === 'applied'
       ? stampAndRememberWrite(draft, operation, context)
       : rememberFailedRetry(draft, operation);
-  commands.claims.onStamped(draft);
   const { bytes, start, length } = result.value;
-  if (index === -1 || !result.hasValue || length > valueBytesMax) return true;
-  draft.remembered.setReply(index, latin1Of(bytes, start, start + length));
-  commands.pages.work.spent += length;
+  const isKept = index !== -1 && result.hasValue && length <= valueBytesMax;
+  if (isKept) draft.remembered.setReply(index, latin1Of(bytes, start, start + length));
+  machine.onStamped(isKept ? length : 0);
   return true;
 }
 
 /**
- * Answers a retry of Redis commands with the reply stored for their first run. If that reply was not kept, the result
+ * Answers a retry of commands with the reply stored for their first run. If that reply was not kept, the result
  * is `otherwise`.
  */
 function setResultFromStoredReply(
@@ -204,7 +200,7 @@ function change(draft: ProposalDraft, operation: SerialOperation, stamper: Apply
   let index = -1;
   if (result.kind === 'applied') index = stampAndRememberWrite(draft, operation, stamper);
   else rememberFailedRetry(draft, operation);
-  if (result.kind === 'applied') draft.events?.push({ event: FLUSH, key: '', origin: '' });
+  if (result.kind === 'applied') draft.onReplaced('change');
   if (returns === Returns.after || (returns === Returns.refused && result.kind === 'unmet'))
     draft.copyValueToResult(result);
   // A Redis client cannot ask again, and needs no expiry.

@@ -11,7 +11,7 @@ import {
   partitionOfHash,
 } from '@memdb/protocol';
 import { type Quorum, quorumOf } from '../cluster/epochs/quorum.js';
-import type { ReplicaSet } from '../cluster/epochs/replica-sets.js';
+import type { ReplicaSet, ReplicaSets } from '../cluster/epochs/replica-sets.js';
 import type { PeerLink } from '../cluster/links/peer-link.js';
 import { IntrusiveHashTable } from '../model/hash-chains.js';
 import { PENDING_PAXOS_VALUE_BYTES_MAX } from '../model/limits.js';
@@ -30,9 +30,6 @@ import {
 } from '../requests/serial-errors.js';
 import { ERROR_BY_STORE_ADMISSION_RESULT, MAX_ENTRIES_REACHED } from '../requests/write-errors.js';
 import { writeOperationReply } from './answer.js';
-import { GatheredRounds } from './collections/gathered-rounds.js';
-import { LongRunner, type LongRunnerOptions } from './collections/long-runner.js';
-import { RoundlessReads } from './collections/roundless-reads.js';
 import { FullDisks } from './full-disks.js';
 import { OperationIdRetention } from './id-retention.js';
 import { POOLED_PAXOS_OBJECTS_MAX } from './limits.js';
@@ -52,9 +49,9 @@ const SERIAL_WAITING_MAX = 8192;
 /** Buckets in the hash table of keys with operations in flight; a power of two. */
 const IN_FLIGHT_TABLE_BUCKETS = 4096;
 
-const NO_HOLDERS = { holders: [] };
+const majoritiesOf = ({ sets }: ReplicaSets): Quorum[] => sets.map((set) => quorumOf(set, Consistency.quorum));
 
-export interface SerialCoordinatorOptions extends RoundOptions, LongRunnerOptions, QuorumRequestsOptions {
+export interface SerialCoordinatorOptions extends RoundOptions, QuorumRequestsOptions {
   readonly longReplies: LongReplies;
   /** The most operation ids that a key keeps for deduplicating retries. */
   readonly operationsMax: number;
@@ -69,9 +66,7 @@ export interface SerialCoordinatorOptions extends RoundOptions, LongRunnerOption
 export class SerialCoordinator extends QuorumRequests<RoundDriver> implements SerialContext<RoundDriver> {
   readonly options: SerialCoordinatorOptions;
   readonly proposer: Proposer;
-  readonly longRunner: LongRunner;
   readonly streamed: StreamedProposals;
-  readonly roundless: RoundlessReads;
   readonly pool: OperationPool = new OperationPool();
   /** The round drivers of all keys and counters that have operations in flight, by hash. */
   readonly inFlight: IntrusiveHashTable<RoundDriver> = new IntrusiveHashTable(IN_FLIGHT_TABLE_BUCKETS);
@@ -81,7 +76,6 @@ export class SerialCoordinator extends QuorumRequests<RoundDriver> implements Se
   router!: Forwarding;
   readonly fullDisks: FullDisks = new FullDisks();
   readonly databaseUse: DatabaseUse = new DatabaseUse();
-  readonly #gathered: GatheredRounds;
   readonly #retention: OperationIdRetention;
   readonly #idleDrivers: RoundDriver[] = [];
   /**
@@ -93,7 +87,7 @@ export class SerialCoordinator extends QuorumRequests<RoundDriver> implements Se
   /** The key hash of the last operation that was queued. */
   #lastHash = -1;
   /** The majority quorum of each replica set, indexed by `ReplicaSet.index`. */
-  #majorities: Quorum[] = [];
+  #majorities: Quorum[];
   /** Bytes of the values in the operations in flight. */
   #heldBytes = 0;
   /** Whether a Paxos proposal was appended to the log since the last `flush()`. */
@@ -105,39 +99,19 @@ export class SerialCoordinator extends QuorumRequests<RoundDriver> implements Se
     super(options);
     this.options = options;
     this.#retention = new OperationIdRetention(options.operationsMax);
-    this.#gathered = new GatheredRounds(options, (driver) => this.schedule(driver));
     this.proposer = new Proposer(options, this.#retention);
-    this.longRunner = new LongRunner(options, this.proposer);
     this.streamed = new StreamedProposals(options);
-    this.roundless = new RoundlessReads(this);
     const { telemetry } = options;
     this.#rounds = telemetry.counter(
       'serial_rounds_total',
       'Paxos phases (read, Prepare, Accept) sent to the acceptors of a serial key.',
     );
     this.#operations = telemetry.counter('serial_operations_total', 'Serial operations that were answered.');
-    this.onEpoch();
+    this.#majorities = majoritiesOf(options.sets);
   }
 
   /** Queues an operation for the next Paxos round of its key, which this node replicates. Hot path. */
   add(operation: SerialOperation): void {
-    if (operation.task === 'query' && this.roundless.take(operation)) this.pending++;
-    else this.#addToDriver(operation);
-  }
-
-  onRoundlessRead(operation: SerialOperation, hasResult: boolean): void {
-    this.pending--;
-    if (!hasResult || operation.target === undefined) {
-      this.#addToDriver(operation);
-      return;
-    }
-    this.#operations.value++;
-    this.databaseUse.onAnswered(operation);
-    writeOperationReply(this.options, operation.target, operation, NO_HOLDERS);
-    this.pool.release(operation);
-  }
-
-  #addToDriver(operation: SerialOperation): void {
     if (operation.isRepeated) this.expectRetries();
     let driver = this.roundDriverOf(operation);
     const refusal = this.#refusalForLoad(operation, driver) ?? this.#capacityError(operation);
@@ -154,7 +128,6 @@ export class SerialCoordinator extends QuorumRequests<RoundDriver> implements Se
     this.pending++;
     const { hash } = operation;
     const isAlone = driver.set.members.length === 1 && this.options.store.durability === 'none';
-    this.#gathered.onSent(operation);
     driver.add(operation);
     // Without a disk or a peer to wait for, batching gains only if operations on one key follow each other.
     if (isAlone && this.#scheduledCount === 1 && hash !== this.#lastHash) this.#startScheduledAttempts();
@@ -206,7 +179,6 @@ export class SerialCoordinator extends QuorumRequests<RoundDriver> implements Se
    * which kinds of operation count. Hot path.
    */
   isInFlight(session: object, hash: number, reads: boolean, writes: boolean): boolean {
-    if (reads && this.roundless.has(session, hash)) return true;
     for (let driver = this.inFlight.first(hash); driver !== undefined; driver = driver.following) {
       if (driver.hash === hash && driver.isInFlight(session, reads, writes)) return true;
     }
@@ -230,27 +202,28 @@ export class SerialCoordinator extends QuorumRequests<RoundDriver> implements Se
   flush(): void {
     const { store } = this.options;
     if (this.#scheduledCount !== 0) this.#startScheduledAttempts();
-    this.roundless.flush();
     // In mode `sync` the commit at the end of the turn syncs anyway.
     if (this.#isAppended && store.durability === 'interval') store.syncNow(this.#onSynced);
     this.#isAppended = false;
-    this.options.commands.onTurnEnded();
   }
 
   #startScheduledAttempts(): void {
-    const { commands, turn } = this.options;
+    const { turn } = this.options;
     const drivers = this.#scheduledDrivers;
     let begun = 0;
     // The list may grow meanwhile.
-    while (begun < this.#scheduledCount && !commands.isTurnOver) {
-      const driver = drivers[begun++];
-      if (!this.#gathered.holds(driver)) driver.startScheduledAttempt();
-    }
+    while (begun < this.#scheduledCount && this.startAttempt(drivers[begun])) begun++;
     if (begun < this.#scheduledCount) {
       drivers.copyWithin(0, begun, this.#scheduledCount);
       turn.wake();
     }
     this.#scheduledCount -= begun;
+  }
+
+  /** Returns false if this driver and the later ones must wait for the next turn. */
+  protected startAttempt(driver: RoundDriver): boolean {
+    driver.startScheduledAttempt();
+    return true;
   }
 
   readonly #onSynced = (): void => {
@@ -287,21 +260,18 @@ export class SerialCoordinator extends QuorumRequests<RoundDriver> implements Se
   onEpoch(): void {
     const { sets, store, ballots } = this.options;
     ballots.requirePrepareForAllKeys(store.lastLsn);
-    this.#majorities = sets.sets.map((set) => quorumOf(set, Consistency.quorum));
+    this.#majorities = majoritiesOf(sets);
     this.streamed.onEpoch();
     for (const driver of this.inFlight.all()) driver.onEpoch();
-    this.roundless.giveUpAll();
   }
 
   /** Fails all operations, because this node is no longer a member. */
   failAllOperations(why: ReplyError): void {
-    this.roundless.giveUpAll();
     for (const driver of this.inFlight.all()) driver.failAllOperations(why);
   }
 
   override onLost(member: number): void {
     this.expectRetries();
-    this.roundless.onLost(member);
     for (const driver of this.inFlight.all()) {
       const at = driver.set.members.indexOf(member);
       if (at !== -1) driver.onAcceptorFailed(at);
@@ -310,7 +280,6 @@ export class SerialCoordinator extends QuorumRequests<RoundDriver> implements Se
 
   sweep(nowMs: number): void {
     this.#retention.sweep(nowMs, this.options.lamport.current);
-    this.roundless.sweep(nowMs);
     for (const driver of this.inFlight.all()) driver.sweep(nowMs);
   }
 
@@ -355,10 +324,9 @@ export class SerialCoordinator extends QuorumRequests<RoundDriver> implements Se
     this.streamed.add(driver);
   }
 
-  answer(operation: SerialOperation, driver: RoundDriver): void {
+  answer(operation: SerialOperation, driver: Pick<RoundDriver, 'holders'>): void {
     if (operation.target === undefined) return;
     this.#operations.value++;
-    this.#gathered.onAnswered(operation, driver);
     this.databaseUse.onAnswered(operation);
     writeOperationReply(this.options, operation.target, operation, driver);
   }

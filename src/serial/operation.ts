@@ -12,7 +12,6 @@ import type { ScriptSources } from '../model/script-sources.js';
 import { Span } from '../model/span.js';
 import type { ReplyTarget } from '../requests/replies.js';
 import type { ReplyContext } from '../requests/request.js';
-import type { LongRun } from './collections/long-run.js';
 import { POOLED_OPERATION_BUFFER_BYTES_MAX, POOLED_PAXOS_OBJECTS_MAX } from './limits.js';
 import { type ResultInEarlierProposal, SerialResult } from './result.js';
 
@@ -20,11 +19,11 @@ import { type ResultInEarlierProposal, SerialResult } from './result.js';
  * The kind of a serial operation.
  *
  * - `change` is every write of a key, and `add` adds `amount` to the register of a counter.
- * - `query` and `execute` run the Redis commands in `change.value`. Those of a `query` only read.
+ * - `query` and `execute` have the state machine run the commands in `change.value`. Those of a `query` only read.
  * - `sum` reads a counter: the value of its register plus `amount`, the sum of its entries.
  * - `resolve` asks whether the operation with this id was applied, and cancels it if not.
  * - `settle` is maintenance by the node itself: it completes an undecided round and deletes an expired value.
- * - `maintain` is too: it goes on with a checkpoint, and removes the expired keys of an atomic database.
+ * - `maintain` is too: it gives the state machine a round for its own upkeep.
  */
 export type SerialOperationKind =
   | 'read'
@@ -108,7 +107,8 @@ export class SerialOperation {
    */
   readonly result: SerialResult = new SerialResult();
   proposed: ResultInEarlierProposal[] | undefined = undefined;
-  long: LongRun | undefined = undefined;
+  /** What the state machine does for the operation between two rounds. */
+  long: { readonly cancel: (() => void) | undefined } | undefined = undefined;
   /** The holder of the key when the operation was routed. If it runs here, this node may bid against that one. */
   displaced = 0;
   /** Whether it takes the key from that holder even if it only reads. */

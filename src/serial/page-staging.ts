@@ -1,11 +1,10 @@
 import type { ReplicaSet, ReplicaSets } from '../cluster/epochs/replica-sets.js';
-import type { Page } from '../model/page.js';
-import { RECORD_HEADER_BYTES, RecordKind } from '../model/record.js';
+import { PAGE_KEY_BYTES, type Page } from '../model/page.js';
+import { paddedRecordBytes, RECORD_HEADER_BYTES, RecordKind } from '../model/record.js';
 import type { Timers } from '../ports/timers.js';
 import type { Turn } from '../ports/turn.js';
 import type { OutgoingStream } from '../replicas/outgoing-stream.js';
 import type { Store } from '../storage/store.js';
-import type { Proposer } from './proposer.js';
 
 export interface PageStagingOptions {
   readonly self: number;
@@ -34,7 +33,7 @@ const PATIENCE_MS = 5000;
  * Logs and streams pages ahead of their root, as fast as the log prepares its files. A run begins only when a majority has the
  * one before the last. So the other keys, which share the log and the streams, wait for little.
  */
-export function stagePages(options: PageStagingOptions, proposer: Proposer, staged: PagesToStage): void {
+export function stagePages(options: PageStagingOptions, staged: PagesToStage): void {
   const { timers, turn, store, sets } = options;
   const { hash, runs, awaitsMajority, isWanted, done } = staged;
   const lsns = [0, 0];
@@ -45,18 +44,34 @@ export function stagePages(options: PageStagingOptions, proposer: Proposer, stag
     store.pages.renewPagePins(hash);
     if (at === pages.length && next < runs.length && isAtMajority(options, set, lsns[next]))
       [pages, at] = [runs[next++](), 0];
-    for (; at < pages.length && proposer.logPage(set, hash, pages[at]); at++)
+    for (; at < pages.length && logPage(options, set, hash, pages[at]); at++)
       [progressMs, lsns[next + 1]] = [turn.nowMs, store.lastLsn];
     turn.wake();
     const isLogged = at === pages.length;
     const isDiskFull = !isLogged && store.admission(RECORD_HEADER_BYTES, RecordKind.tombstone) === 'disk-full';
     if (isLogged && next === runs.length && (!awaitsMajority || isAtMajority(options, set, lsns[next + 1])))
       done('staged');
-    else if (!isLogged && !proposer.fitsSegment(pages[at])) done('too-long');
+    else if (!isLogged && recordBytesOf(pages[at]) > store.recordBytesMax) done('too-long');
     else if (isDiskFull || turn.nowMs - progressMs > PATIENCE_MS) done('stuck');
     else timers.start(POLL_MS, goOn);
   };
   goOn();
+}
+
+const recordBytesOf = ({ body }: Page): number => paddedRecordBytes(RECORD_HEADER_BYTES + PAGE_KEY_BYTES + body.length);
+
+/** Appends a page to the log and to the streams. Returns false if there is no room. */
+export function logPage(options: PageStagingOptions, set: ReplicaSet, hash: number, page: Page): boolean {
+  if (options.store.appendPage(hash, page) === 0) return false;
+  streamLastRecord(options, set);
+  return true;
+}
+
+/** Hot path. */
+export function streamLastRecord({ self, store, streams }: PageStagingOptions, { members }: ReplicaSet): void {
+  const { appended, lastLsn } = store;
+  for (let at = 0; at < members.length; at++)
+    if (members[at] !== self) streams[members[at]]?.enqueue(appended.segment, appended.offset, appended.bytes, lastLsn);
 }
 
 function isAtMajority({ self, store, streams }: PageStagingOptions, { members }: ReplicaSet, lsn: number): boolean {

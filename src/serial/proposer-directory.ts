@@ -11,12 +11,12 @@ import type { Store } from '../storage/store.js';
 import type { Ballots } from './ballots.js';
 import type { Choice } from './choose-proposer.js';
 import { chooseProposer, HOPS_MAX } from './choose-proposer.js';
-import type { MissingPageFetcher } from './collections/page-pulls.js';
 import type { SerialCoordinator } from './coordinator.js';
 import type { KeyUse } from './key-use.js';
 import type { SerialOperation } from './operation.js';
 import type { ProposerRule } from './proposer-rule.js';
 import type { Spreader } from './spreading/spreader.js';
+import type { StatePages } from './state-machine.js';
 
 export interface ProposerDirectoryOptions {
   readonly self: number;
@@ -29,7 +29,7 @@ export interface ProposerDirectoryOptions {
   readonly reach: Reach;
   readonly forwarder: Forwarder<SerialOperation>;
   readonly coordinator: SerialCoordinator;
-  readonly pulls: MissingPageFetcher;
+  readonly pulls: StatePages;
   readonly longKeys: LongKeys;
   readonly links: readonly (PeerLink | undefined)[];
   readonly keyUse: KeyUse;

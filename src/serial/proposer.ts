@@ -1,39 +1,27 @@
 import { strict as assert } from 'node:assert';
 import { type Ballot, capabilitiesOf, Namespace, SerialContent, type SerialState } from '@memdb/protocol';
 import { NO_BASE } from '@memdb/protocol/internal';
-import type { ReplicaSet, ReplicaSets } from '../cluster/epochs/replica-sets.js';
-import { mayWakeWaiters } from '../collections/atomic-database.js';
 import type { LamportClock } from '../model/lamport-clock.js';
-import { PAGE_KEY_BYTES, type Page } from '../model/page.js';
-import { paddedRecordBytes, RECORD_HEADER_BYTES, RecordKind } from '../model/record.js';
+import { RECORD_HEADER_BYTES, RecordKind } from '../model/record.js';
 import type { Span } from '../model/span.js';
-import type { Turn } from '../ports/turn.js';
-import type { OutgoingStream } from '../replicas/outgoing-stream.js';
-import type { Store } from '../storage/store.js';
 import { applyOperation, deleteValueIfExpired } from './apply.js';
 import type { Ballots } from './ballots.js';
-import { putPassingFirst, tokenOf } from './collections/claims.js';
-import type { ProposalCommandRunner } from './collections/commands.js';
-import { ProposalDraft } from './draft.js';
+import type { ProposalDraft } from './draft.js';
 import type { OperationIdRetention } from './id-retention.js';
 import { OPERATION_IDS_PER_PAXOS_ROUND_MAX } from './limits.js';
+import { logPage, type PageStagingOptions, streamLastRecord } from './page-staging.js';
 import type { Round } from './round.js';
+import type { StateMachine } from './state-machine.js';
 
 /** Operations in one Paxos round. Building a full proposal takes 0.2 ms. */
 const OPERATIONS_PER_PAXOS_ROUND_MAX = 1024;
 
-export interface ProposerOptions {
-  readonly self: number;
+export interface ProposerOptions extends PageStagingOptions {
   /** Restart count of the data directory: part of every ballot. */
   readonly generation: number;
-  readonly sets: ReplicaSets;
-  readonly store: Store;
   readonly lamport: LamportClock;
-  readonly turn: Turn;
   readonly ballots: Ballots;
-  readonly commands: ProposalCommandRunner;
-  /** The outgoing replication stream to each peer, indexed by member number. */
-  readonly streams: readonly (OutgoingStream | undefined)[];
+  readonly machine: StateMachine;
 }
 
 /**
@@ -64,7 +52,7 @@ export class Proposer {
 
   constructor(options: ProposerOptions, retention: OperationIdRetention) {
     this.#options = options;
-    this.draft = new ProposalDraft(options.commands.writer);
+    this.draft = options.machine.draft;
     this.#retention = retention;
   }
 
@@ -164,8 +152,6 @@ export class Proposer {
     const { self, store } = this.#options;
     round.decidedCounter = -1;
     draft.loadState(round.namespace, base);
-    // The proposer of that state may have been lost before it could wake anybody.
-    draft.wasEmpty = true;
     if (head.acceptedCounter === 0 || head.baseContent !== NO_BASE) draft.markIdsForgottenUpTo(forgotten);
     draft.convertFirstProposalToOrdinaryState();
     // The node that wrote this version may still need to know whether it became part of the history.
@@ -194,10 +180,8 @@ export class Proposer {
     const most = this.#retention.maxIdsToKeep(waiting.size, remembered.count);
     head.isCompact = isCompact;
     this.#canAcceptLocally = canAcceptLocally;
-    const isOfDatabase = options.commands.announcer.begin(round, draft, since);
-    if (isOfDatabase && round.decidedCounter === -1) options.commands.batons.dropAll();
+    options.machine.begin(round, since);
     if (draft.endMs !== 0) deleteValueIfExpired(draft, options.turn.wallMs, options);
-    if (tokenOf(draft) !== 0) putPassingFirst(waiting);
     let ids = 0;
     while (batch.size < OPERATIONS_PER_PAXOS_ROUND_MAX && ids < OPERATION_IDS_PER_PAXOS_ROUND_MAX) {
       const operation = waiting.shift();
@@ -218,25 +202,18 @@ export class Proposer {
       draft.setStamp(options.lamport.next(0), options.self);
     }
     if (remembered.count !== 0) remembered.dropOldestIds(head, most, this.#retention.oldCounter, batch.size);
-    round.claimedCounter = tokenOf(draft) === 0 ? 0 : head.stampCounter;
     round.stampCounter = draft.isWritten ? head.stampCounter : 0;
     this.#finishProposal(
       round,
       ballot === BALLOT_TO_BE_CHOSEN ? round.stampCounter || options.lamport.next(0) : ballot,
     );
-    round.wakesWaiters =
-      (draft.wasEmpty || draft.hasNews) && mayWakeWaiters(draft.collection?.type, draft.wasEmpty, draft.wasStream);
-    round.readyKeys = draft.readyKeys.length === 0 ? undefined : new Set(draft.readyKeys);
-    if (isOfDatabase) options.commands.announcer.finish(round, draft);
-    const long = waiting.first?.long;
-    if (long !== undefined) long.content ??= draft.snapshot(options.commands.absencesOf(round.hash, draft));
+    options.machine.finish(round);
   }
 
   #finishProposal(round: Round, ballot: number): void {
     const { self, generation, lamport } = this.#options;
     const { head } = this.draft;
-    this.draft.keepsRepliesOfStrings = capabilitiesOf(this.#options.sets.format).stringsKeepReplies;
-    this.draft.finish();
+    this.draft.finish(this.#options.sets.format);
     assert(ballot !== 0, 'a round has run out of stamps');
     head.acceptedCounter = ballot;
     head.acceptedNode = head.promisedNode = self;
@@ -245,9 +222,6 @@ export class Proposer {
     lamport.observe(head.promisedCounter);
     round.isOpening = head.baseContent !== NO_BASE;
   }
-
-  readonly fitsSegment = ({ body }: Page): boolean =>
-    paddedRecordBytes(RECORD_HEADER_BYTES + PAGE_KEY_BYTES + body.length) <= this.#options.store.recordBytesMax;
 
   /**
    * Accepts the built proposal locally by appending it to the log, and queues the record on the replication streams.
@@ -258,30 +232,14 @@ export class Proposer {
     const { head, remembered, value, pages } = this.draft;
     const { members } = set;
     if (!this.#canAcceptLocally || !(this.#supportsStreamedProposals || members.length === 1)) return 0;
-    for (let at = 0; at < pages.length; at++) if (!this.logPage(set, hash, pages[at])) return 0;
+    for (let at = 0; at < pages.length; at++) if (!logPage(this.#options, set, hash, pages[at])) return 0;
     const operations = remembered.span;
     const bytes = RECORD_HEADER_BYTES + key.length + head.bytes + operations.length + value.length;
     // Like a repair, consensus may exceed the memory limit.
     if (store.admission(bytes, RecordKind.tombstone) !== 'ok') return 0;
     const lsn = store.appender.appendPaxosState(namespace, hash, key, head, operations, value);
-    this.#replicateAppendedRecord(set);
+    streamLastRecord(this.#options, set);
     return lsn;
-  }
-
-  /** Appends a page to the log and to the streams. Returns false if there is no room. */
-  logPage(set: ReplicaSet, hash: number, page: Page): boolean {
-    if (this.#options.store.appendPage(hash, page) === 0) return false;
-    this.#replicateAppendedRecord(set);
-    return true;
-  }
-
-  #replicateAppendedRecord({ members }: ReplicaSet): void {
-    const { self, store, streams } = this.#options;
-    const { appended, lastLsn } = store;
-    for (let at = 0; at < members.length; at++) {
-      if (members[at] !== self)
-        streams[members[at]]?.enqueue(appended.segment, appended.offset, appended.bytes, lastLsn);
-    }
   }
 
   get #supportsStreamedProposals(): boolean {

@@ -5,14 +5,10 @@ import {
   SERIAL_OPERATIONS_MAX,
   SERIAL_OPERATIONS_MIN,
   SerialVerdict,
-  textBytes,
   viewOf,
   writeCounter,
 } from '@memdb/protocol';
 import type { SerialHead } from '@memdb/protocol/internal';
-import type { ReplyKeptForRetry } from '../collections/collection.js';
-import { CHILDLESS_PAGE_PREFIX, PageBodyParser, sized } from '../collections/tree-node.js';
-import { latin1Of } from '../model/page.js';
 import { Span } from '../model/span.js';
 import { OPERATION_IDS_PER_PAXOS_ROUND_MAX } from './limits.js';
 import type { SerialOperation } from './operation.js';
@@ -28,9 +24,8 @@ const IDS_DROPPED_PER_OPERATION_MAX = 4;
  */
 const CAPACITY: number = SERIAL_OPERATIONS_MAX + OPERATION_IDS_PER_PAXOS_ROUND_MAX + 3;
 
-/** A key with a string keeps this many bytes of replies, since each round writes them all again. */
-const REPLIES_OF_STRING_BYTES_MAX: number = 16 * 1024;
-const NO_BYTES = new Uint8Array(0);
+/** A reply, or the page that holds a long one. */
+type ReplyKeptForRetry = string | { readonly name: string; readonly length: number };
 
 const ENTRY_BYTES = APPLIED_OPERATION_BYTES;
 const SESSION_LOW_OFFSET = 8;
@@ -51,7 +46,7 @@ export class DeduplicationList {
    */
   readonly numbers: BigInt64Array = new BigInt64Array(CAPACITY);
   /**
-   * The stored reply of each operation in the list, for answering retries of Redis commands; empty for other
+   * The stored reply of each operation in the list, for answering retries of commands; empty for other
    * operations. Undefined if the key stores no replies.
    */
   replies: ReplyKeptForRetry[] | undefined = undefined;
@@ -103,25 +98,6 @@ export class DeduplicationList {
   setReply(index: number, reply: string): void {
     this.replies ??= new Array<ReplyKeptForRetry>(this.count).fill('');
     this.replies[index] = reply;
-  }
-
-  /** The replies for the head of a string's state: the newest that fit. Empty if there are none. */
-  encodeShortReplies(): Uint8Array {
-    let text = '';
-    let bytes = 0;
-    for (let index = this.count - 1; index >= 0; index--) {
-      const reply = this.replies?.[index];
-      const fits = typeof reply === 'string' && bytes + reply.length <= REPLIES_OF_STRING_BYTES_MAX;
-      if (fits) bytes += reply.length;
-      text = sized(fits ? reply : '') + text;
-    }
-    return bytes === 0 ? NO_BYTES : textBytes(text);
-  }
-
-  decodeReplies(bytes: Uint8Array): void {
-    const body = new PageBodyParser(CHILDLESS_PAGE_PREFIX + latin1Of(bytes, 0, bytes.length));
-    this.replies = [];
-    while (this.replies.length < this.count) this.replies.push(body.isAtEnd ? '' : body.sized());
   }
 
   /** The outcome (a `SerialVerdict`) of the remembered operation at `index`. */

@@ -1,9 +1,7 @@
 import type { Quorum } from '../cluster/epochs/quorum.js';
 import type { ReplicaSet } from '../cluster/epochs/replica-sets.js';
 import type { RestartCounts } from '../cluster/links/restart-sum.js';
-import type { Span } from '../model/span.js';
 import type { Random } from '../ports/random.js';
-import type { Timers } from '../ports/timers.js';
 import type { Reach } from '../replicas/reach.js';
 import type { Zones } from '../replicas/zones.js';
 import type { RequestDeadlines } from '../requests/deadlines.js';
@@ -11,35 +9,27 @@ import type { LongKeys } from '../requests/long-keys.js';
 import type { ReplyError } from '../requests/replies.js';
 import type { Traces } from '../requests/traces.js';
 import type { SerialAcceptor } from './acceptor.js';
-import type { LongRunner } from './collections/long-runner.js';
-import type { MissingPageFetcher } from './collections/page-pulls.js';
 import type { FullDisks } from './full-disks.js';
 import type { SerialOperation } from './operation.js';
 import type { Proposer, ProposerOptions } from './proposer.js';
 import type { ProposerRule } from './proposer-rule.js';
+import type { StatePages } from './state-machine.js';
 
 export interface RoundOptions extends ProposerOptions, RestartCounts {
   readonly zones: Zones;
-  readonly timers: Timers;
   readonly random: Random;
   readonly traces: Traces;
   readonly acceptor: SerialAcceptor;
-  readonly pulls: MissingPageFetcher;
+  readonly pulls: StatePages;
   readonly longKeys: LongKeys;
   readonly deadlines: RequestDeadlines;
   readonly reach: Reach;
-  /**
-   * Called to wake the clients that wait for elements of a key, or of the key `name` in the atomic database with that
-   * root key. `key` is valid during the call only.
-   */
-  readonly onElements: (key: Span, name: string) => void;
 }
 
 /** The services that the `SerialCoordinator` provides to each `RoundDriver`, which runs the Paxos rounds of one key. */
 export interface SerialContext<Driver> {
   readonly options: RoundOptions;
   readonly proposer: Proposer;
-  readonly longRunner: LongRunner;
   readonly fullDisks: FullDisks;
   majorityOf(set: ReplicaSet): Quorum;
   /** The reachable replicas, as a bit mask. */

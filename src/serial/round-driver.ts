@@ -21,8 +21,6 @@ import { ERROR_BY_STORE_ADMISSION_RESULT, REPLICAS_HANG, unavailable } from '../
 import { isReplyError, type OnAnswer } from './acceptor.js';
 import { applyOperation } from './apply.js';
 import { HOPS_MAX } from './choose-proposer.js';
-import { passesClaim } from './collections/claims.js';
-import type { Progress } from './collections/commands.js';
 import { encodeExpiryQuestion } from './full-disk-read.js';
 import {
   SERIAL_BACKOFF_MS_MAX,
@@ -40,6 +38,7 @@ import { SerialResult } from './result.js';
 import { Round } from './round.js';
 import type { SerialContext } from './round-context.js';
 import { SessionCounts } from './session-counts.js';
+import type { Progress } from './state-machine.js';
 
 /** A phase has at least this many round trips to the acceptors before it times out. */
 const PHASE_TIMEOUT_ROUND_TRIPS = 4;
@@ -48,18 +47,16 @@ const PHASE_TIMEOUT_ROUND_TRIPS = 4;
  * otherwise be ahead again when the Prepare arrives.
  */
 const [BALLOT_LEAD, BALLOT_LEAD_ON_LONG_LINKS] = [2048, 65_536];
-/** How often writes that wait for a claim look whether it has ended. */
-const CLAIM_POLL_MS = 10;
 const LOG_FILE_POLL_MS = 2;
 /** More operations are not searched for those of a session. */
 const SEARCHED_OPERATIONS_MAX = 64;
 
 /**
  * The phase of the current Paxos attempt on a key. `due` means scheduled to start, `waiting` means backing off,
- * `running` that the first operation's `LongRun` is under way, and `polling` a read of all replicas, whose disks are too full for a round.
+ * `paused` that the state machine holds the key, and `polling` a read of all replicas, whose disks are too full for a round.
  * While `yielding` the driver asks a rival about its proposals.
  */
-type Phase = 'idle' | 'due' | 'reading' | 'polling' | 'preparing' | 'accepting' | 'waiting' | 'running' | 'yielding';
+type Phase = 'idle' | 'due' | 'reading' | 'polling' | 'preparing' | 'accepting' | 'waiting' | 'paused' | 'yielding';
 
 /**
  * Runs the Paxos rounds for the operations on one key or counter. The waiting operations go into one round together
@@ -205,7 +202,7 @@ export class RoundDriver extends Round {
     if (!operation.isWrite) this.reads++;
     const trace = operation.target?.trace;
     if (trace !== undefined) this.#traces = [...(this.#traces ?? []), trace];
-    if (this.claimedCounter !== 0 && this.#phase === 'waiting' && passesClaim(operation)) this.#abortAttempt();
+    if (this.#phase === 'paused' && this.#context.options.machine.endsPause(operation)) this.#phase = 'idle';
     if (this.#phase === 'idle') this.#scheduleAttemptOrGoIdle();
   }
 
@@ -284,7 +281,7 @@ export class RoundDriver extends Round {
     if (this.size === 0) {
       this.#abortAttempt();
       this.#scheduleAttemptOrGoIdle();
-    } else if (this.#phase === 'running') this.#scheduleAttemptOrGoIdle();
+    } else if (this.#phase === 'paused') this.#scheduleAttemptOrGoIdle();
     else if (!this.#isAwaitingReplies) return;
     // Too few acceptors remain for a quorum, so waiting cannot help.
     else if (!this.isQuorum(this.#answeredOrPendingMask)) this.#retryInHigherBallot();
@@ -358,14 +355,8 @@ export class RoundDriver extends Round {
   #scheduleAttemptOrGoIdle(): void {
     const context = this.#context;
     const { first } = this.waiting;
-    if (this.claimedCounter !== 0 && context.options.commands.claims.isRoundInVain(this)) {
-      this.#wait(CLAIM_POLL_MS);
-      return;
-    }
-    this.claimedCounter = 0;
-    if (first?.long?.content !== undefined && !first.long.hasEnded) {
-      this.#phase = 'running';
-      context.longRunner.start(first, first.long, first.long.content, this.#onLongRunEnded);
+    if (context.options.machine.pauses(this, this.#resume)) {
+      this.#phase = 'paused';
       return;
     }
     if (first !== undefined) {
@@ -381,8 +372,8 @@ export class RoundDriver extends Round {
     context.done(this);
   }
 
-  readonly #onLongRunEnded = (): void => {
-    if (this.#phase === 'running') this.#scheduleAttemptOrGoIdle();
+  readonly #resume = (): void => {
+    if (this.#phase === 'paused') this.#scheduleAttemptOrGoIdle();
   };
 
   /** Starts the scheduled attempt: a quorum read if all queued operations are reads, otherwise a Paxos round. */
@@ -537,19 +528,15 @@ export class RoundDriver extends Round {
   /** Answers the batch from a decided state, up to the first read that cannot be answered at once. */
   #answerReads(state: SerialState): Progress {
     const context = this.#context;
-    const { commands } = context.options;
+    const { machine } = context.options;
     const { draft } = context.proposer;
     draft.loadState(this.namespace, state);
     for (let operation = this.batch.first; operation !== undefined; operation = this.batch.first) {
       if (operation.task !== 'query') applyOperation(draft, operation, context.options);
       else {
         operation.result.set('applied', state.stamp.counter, state.stamp.node);
-        const progress = commands.apply(draft, operation, this.#phase === 'polling' ? 'poll' : 'read');
-        if (progress !== 'done') {
-          if (operation.long !== undefined)
-            operation.long.content ??= draft.snapshot(commands.absencesOf(this.hash, draft));
-          return progress;
-        }
+        const progress = machine.apply(operation, this.#phase === 'polling' ? 'poll' : 'read');
+        if (progress !== 'done') return progress;
       }
       context.answer(operation, this);
       this.#releaseOperation(this.batch.shift() as SerialOperation);
@@ -664,7 +651,7 @@ export class RoundDriver extends Round {
       const { id } = this;
       this.queried = alive;
       const isWanted = (): boolean => id === this.id;
-      stagePages(options, proposer, { hash, runs: [() => unlogged], awaitsMajority: true, isWanted, done: send });
+      stagePages(options, { hash, runs: [() => unlogged], awaitsMajority: true, isWanted, done: send });
     }
   }
 
@@ -695,15 +682,8 @@ export class RoundDriver extends Round {
     ) {
       this.#timeoutMs /= 2;
     }
-    this.#context.options.commands.announcer.announce(this, true);
-    this.#wakeWaiters();
+    this.#context.options.machine.onEnded(this, true);
     this.#replyToBatchedOperations();
-  }
-
-  #wakeWaiters(): void {
-    const { onElements } = this.#context.options;
-    if (this.wakesWaiters) onElements(this.key, '');
-    if (this.readyKeys !== undefined) for (const name of this.readyKeys) onElements(this.key, name);
   }
 
   #replyToBatchedOperations(): void {
@@ -760,7 +740,6 @@ export class RoundDriver extends Round {
   }
 
   #abortAttempt(): void {
-    this.claimedCounter = 0;
     this.#mustPrepare ||= this.#phase === 'preparing' || this.#phase === 'accepting';
     if (this.#phase === 'accepting') {
       const { self: node } = this.#context.options;
@@ -770,9 +749,7 @@ export class RoundDriver extends Round {
         if (earlier.counter !== 0) operation.proposed = [...(operation.proposed ?? []), earlier];
       }
       this.#context.expectRetries();
-      this.#context.options.commands.announcer.announce(this, false);
-      // The proposal may yet be decided, so wake the blocking pops: their next round completes it.
-      if (this.size !== 0) this.#wakeWaiters();
+      this.#context.options.machine.onEnded(this, false);
     }
     this.#requeueBatchedOperations();
   }

@@ -1,6 +1,5 @@
 import type { WireStamp } from '@memdb/protocol';
 import { Namespace } from '@memdb/protocol';
-import type { RoundEvents } from '../model/key-events.js';
 import { Span } from '../model/span.js';
 import { QuorumRequest } from '../replicas/quorum-requests.js';
 import { OperationList } from './operation.js';
@@ -20,14 +19,6 @@ export abstract class Round extends QuorumRequest {
   isOpening = false;
   /** The counter of the decided state that the current proposal continues without a Prepare; otherwise -1. */
   decidedCounter = -1;
-  /** The counter of the version that the last proposal has left claimed; otherwise 0. */
-  claimedCounter = 0;
-  /** Whether a blocked client may be waiting for what the current proposal leaves in its key. */
-  wakesWaiters = false;
-  /** The keys of an atomic database for which the same holds; undefined if there are none. */
-  readyKeys: ReadonlySet<string> | undefined = undefined;
-  /** What the current proposal does in an atomic database, until that is announced. */
-  events: RoundEvents | undefined = undefined;
 
   /**
    * The LSN of the proposal's log record, if it is sent on the replication streams. `refused` is the bit mask of the

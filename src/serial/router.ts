@@ -1,3 +1,4 @@
+import type { Ballot } from '@memdb/protocol';
 import { capabilitiesOf, Namespace, Opcode, type OperationId } from '@memdb/protocol';
 import type { LamportClock } from '../model/lamport-clock.js';
 import type { PaxosForwardingCallbacks } from '../requests/forwarder.js';
@@ -14,6 +15,8 @@ import type { ProposerRule } from './proposer-rule.js';
 
 export interface SerialRouterOptions extends Omit<ProposerDirectoryOptions, 'keyUse'> {
   readonly lamport: LamportClock;
+  /** This replica's promise for the key of a read that it forwards, if that spares the proposer a request. */
+  readonly promiseFor: (operation: SerialOperation) => Ballot | undefined;
   readonly vitals: Vitals;
 }
 
@@ -108,7 +111,7 @@ export class SerialRouter implements PaxosForwardingCallbacks<SerialOperation> {
   }
 
   readonly write: PaxosForwardingCallbacks<SerialOperation>['write'] = (operation, out) =>
-    writeOperation(operation, out, this.#options.coordinator.roundless.promiseFor(operation));
+    writeOperation(operation, out, this.#options.promiseFor(operation));
 
   onEnded(operation: SerialOperation, isAnswered: boolean): void {
     if (operation.hasIdFromHere)

@@ -46,11 +46,12 @@ import { Vitals } from '../requests/vitals.js';
 import { NODE_REMOVED } from '../requests/write-errors.js';
 import { SerialAcceptor } from '../serial/acceptor.js';
 import { Ballots } from '../serial/ballots.js';
+import { CollectionCoordinator } from '../serial/collections/collection-coordinator.js';
+import { CollectionMachine } from '../serial/collections/collection-machine.js';
 import { CollectionMaintenance } from '../serial/collections/collection-maintenance.js';
 import { ProposalCommandRunner } from '../serial/collections/commands.js';
 import type { EvictionBudgets } from '../serial/collections/eviction-budgets.js';
 import { MissingPageFetcher } from '../serial/collections/page-pulls.js';
-import { SerialCoordinator } from '../serial/coordinator.js';
 import type { SerialOperation } from '../serial/operation.js';
 import { SerialRouter } from '../serial/router.js';
 import { SerialMaintenance } from '../serial/serial-maintenance.js';
@@ -111,7 +112,7 @@ export class ReplicationComponents {
   readonly counters: { readonly adds: CounterAdds; readonly reads: CounterReads; readonly replica: CounterReplica };
   readonly serial: {
     readonly acceptor: SerialAcceptor;
-    readonly coordinator: SerialCoordinator;
+    readonly coordinator: CollectionCoordinator;
     readonly router: SerialRouter;
     readonly pulls: MissingPageFetcher;
     readonly spreader: Spreader;
@@ -215,9 +216,10 @@ export class ReplicationComponents {
     this.budgets = shared.commands.budgets;
     this.budgets.onEpoch(this.#options.databaseLimitsOf(topology.settings), topology.hashSeed);
     const acceptor = new SerialAcceptor(shared);
-    const coordinator = new SerialCoordinator({ ...shared, acceptor });
+    const coordinator = new CollectionCoordinator({ ...shared, acceptor, machine: new CollectionMachine(shared) });
     const spreader = new Spreader({ ...shared, coordinator });
-    const router = new SerialRouter({ ...shared, coordinator, spreader });
+    const promiseFor = coordinator.roundless.promiseFor.bind(coordinator.roundless);
+    const router = new SerialRouter({ ...shared, coordinator, spreader, promiseFor });
     this.serial = { acceptor, coordinator, router, pulls, spreader };
     this.serialMaintenance = new SerialMaintenance({ ...shared, coordinator, router });
     this.#collectionMaintenance = new CollectionMaintenance({

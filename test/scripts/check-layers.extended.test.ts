@@ -105,3 +105,12 @@ test('the layer check fails if it finds no sources', (t) => {
 test('a source that cannot be read as TypeScript fails the check', (t) => {
   t.like(check(t, { ...sound, 'src/model/torn.ts': 'export const = ;\n' }), { status: 1 });
 });
+
+test('Paxos may not import collections, though they may import Paxos', (t) => {
+  const { text } = check(t, {
+    'src/collections/tree.ts': 'export const tree = 1;\n',
+    'src/serial/round.ts': "export { tree } from '../collections/tree.js';\n",
+    'src/serial/collections/machine.ts': "export { tree } from '../round.js';\n",
+  });
+  t.regex(text, /1 findings.*src\/serial\/round\.ts → .*paxos-knows-no-collections/s);
+});

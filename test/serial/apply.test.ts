@@ -7,18 +7,18 @@ import { Condition, Effect, Expiry, Returns } from '../../src/model/change.js';
 import type { LamportClock } from '../../src/model/lamport-clock.js';
 import { RecordKind } from '../../src/model/record.js';
 import { type ApplyContext, applyOperation } from '../../src/serial/apply.js';
-import { ProposalDraft } from '../../src/serial/draft.js';
+import { CollectionDraft } from '../../src/serial/collections/collection-draft.js';
 import { SerialOperation } from '../../src/serial/operation.js';
 import type { FoundRecord } from '../../src/storage/index/found-record.js';
 
 const STAMPER = {
-  commands: { claims: { holdsBack: () => false } },
+  machine: { holdsBack: () => false },
   self: 1,
   lamport: { next: () => 100 } as unknown as LamportClock,
 } as unknown as ApplyContext;
 
 /** An opening on the plain value that node 2 has stamped 50. */
-function opening(): ProposalDraft {
+function opening(): CollectionDraft {
   const bytes = Buffer.from('base');
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
   const found = {
@@ -31,13 +31,13 @@ function opening(): ProposalDraft {
     valueStart: 0,
     valueLength: 4,
   };
-  const draft = new ProposalDraft(new PageWriter(new PageReader(NO_PAGES), () => '', 0));
+  const draft = new CollectionDraft(new PageWriter(new PageReader(NO_PAGES), () => '', 0));
   draft.loadPlainVersion(true, found as unknown as FoundRecord, 1);
   return draft;
 }
 
 /** Whether a plain delete with this stamp deletes the value when it is resubmitted as a serial operation. */
-function deletes(draft: ProposalDraft, sequence: number, node: number): boolean {
+function deletes(draft: CollectionDraft, sequence: number, node: number): boolean {
   const id = { sequence, sessionLow: node, sessionHigh: 0, isRepeated: true, isElsewhere: true, opcode: Opcode.delete };
   applyOperation(draft, Object.assign(new SerialOperation().resetToSetOrDelete(Opcode.delete, 0), id), STAMPER);
   return draft.head.content !== SerialContent.value;

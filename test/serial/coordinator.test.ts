@@ -29,7 +29,7 @@ test('a failed serial read reports "not applied", even for an error that gives a
   const outcomes: string[] = [];
   const coordinator = new SerialCoordinator({
     sets: { sets: [] },
-    commands: { writer: { pages: [] } },
+    machine: {},
     store: { lastLsn: 0 },
     ballots: { requirePrepareForAllKeys: () => {} },
     telemetry: { counter: () => ({ value: 0 }) },

@@ -44,6 +44,7 @@ class DriverFixture {
           onOwnPrepare: () => {},
           msUntilRivalHasFinished: () => 0,
         },
+        machine: { pauses: () => false },
         zones: { longLinkMs: 0 },
         deadlines: { hasPassed: () => false, isHung: () => false, presentIn: () => this.alive },
         reach: { pathsTo: () => ({ firstHops: [] }) },

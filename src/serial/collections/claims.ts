@@ -5,9 +5,10 @@ import { latin1Of } from '../../model/page.js';
 import { Span } from '../../model/span.js';
 import type { Turn } from '../../ports/turn.js';
 import type { Store } from '../../storage/store.js';
-import type { ProposalDraft } from '../draft.js';
 import type { OperationList, SerialOperation } from '../operation.js';
 import type { Round } from '../round.js';
+import type { Attempt, Progress } from '../state-machine.js';
+import type { CollectionDraft } from './collection-draft.js';
 
 const TIMED_CLAIMS_MAX = 4096;
 /** Where the name of an operation's first command begins, behind the RESP version and two lengths. */
@@ -33,12 +34,12 @@ export class Claims {
   }
 
   /** Whether a write must wait for the end of a claim. Hot path. */
-  holdsBack(draft: ProposalDraft, operation: SerialOperation): boolean {
+  holdsBack(draft: CollectionDraft, operation: SerialOperation): boolean {
     return tokenOf(draft) !== 0 && !passesClaim(operation) && this.#isInForce(draft, operation.hash);
   }
 
   /** The time of a new claim begins when it is decided. */
-  #isInForce({ isWritten, head }: ProposalDraft, hash: number): boolean {
+  #isInForce({ isWritten, head }: CollectionDraft, hash: number): boolean {
     return isWritten || this.#hasTimeLeft(hash, head.stampCounter);
   }
 
@@ -52,8 +53,8 @@ export class Claims {
   }
 
   /** Whether another round would only find the claim that the last has left. Its end may have had another proposer. */
-  isRoundInVain(round: Round): boolean {
-    const { hash, waiting, claimedCounter } = round;
+  isRoundInVain(round: Round, claimedCounter: number): boolean {
+    const { hash, waiting } = round;
     if (waiting.first?.isWrite !== true) return false;
     for (let one: SerialOperation | undefined = waiting.first; one !== undefined; one = one.next)
       if (passesClaim(one)) return false;
@@ -63,11 +64,7 @@ export class Claims {
   }
 
   /** Runs a `memdb.claim` that nothing holds back. Returns what `ProposalCommandRunner.apply` does. */
-  run(
-    draft: ProposalDraft,
-    operation: SerialOperation,
-    attempt: 'round' | 'read' | 'poll',
-  ): 'done' | 'later' | 'round' {
+  run(draft: CollectionDraft, operation: SerialOperation, attempt: Attempt): Progress {
     const [, , verb, word] = lastCommandOf(operation);
     const [token, held] = [Number(word), tokenOf(draft)];
     if (verb === 'ask') {
@@ -93,7 +90,7 @@ export class Claims {
   }
 
   /** Call when commands have written a version, and it has its stamp. Hot path. */
-  onStamped({ head, remembered }: ProposalDraft): void {
+  onStamped({ head, remembered }: CollectionDraft): void {
     if (this.#taken === 0) return;
     remembered.addClaim(this.#taken, head.stampCounter, head.stampNode);
     this.#taken = 0;
@@ -101,7 +98,7 @@ export class Claims {
 }
 
 /** The token of the claim on the draft's version; 0 if there is none. Hot path. */
-export function tokenOf({ head, remembered }: ProposalDraft): number {
+export function tokenOf({ head, remembered }: CollectionDraft): number {
   return remembered.claimOn(head.stampCounter, head.stampNode);
 }
 

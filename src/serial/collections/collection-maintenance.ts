@@ -9,9 +9,9 @@ import type { Store } from '../../storage/store.js';
 import type { SerialCoordinator } from '../coordinator.js';
 import { SerialOperation } from '../operation.js';
 import type { SerialMaintenance } from '../serial-maintenance.js';
+import { allRootKeys, type RootKey } from '../spreading/root-keys.js';
 import type { ProposalCommandRunner } from './commands.js';
 import type { MissingPageFetcher } from './page-pulls.js';
-import { allRootKeys, type RootKey } from './root-keys.js';
 
 export interface CollectionMaintenanceOptions {
   readonly self: number;

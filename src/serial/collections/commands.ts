@@ -35,15 +35,15 @@ import type { Telemetry } from '../../ports/telemetry.js';
 import type { Turn } from '../../ports/turn.js';
 import { StorageError } from '../../storage/log/storage-error.js';
 import type { Store } from '../../storage/store.js';
-import type { ProposalDraft } from '../draft.js';
 import type { SerialOperation } from '../operation.js';
 import { PER_RESULT_VALUE_COPY_BYTES_MAX } from '../result.js';
+import type { Attempt, Progress } from '../state-machine.js';
 import { Claims, isClaimCommand } from './claims.js';
+import { CollectionDraft } from './collection-draft.js';
 import { EvictionBudgets } from './eviction-budgets.js';
 import { GrowthLimits } from './growth-limits.js';
 import { LongRun } from './long-run.js';
 import type { MissingPageFetcher } from './page-pulls.js';
-import { RoundAnnouncer } from './round-announcer.js';
 
 export interface CommandRunnerOptions {
   readonly self: number;
@@ -59,9 +59,6 @@ export interface CommandRunnerOptions {
   readonly random: Random;
 }
 
-/** `later`: the operation waits for the next attempt, or for its `long` run. `round`: a read has to write. */
-export type Progress = 'done' | 'later' | 'round';
-
 /** How many expired keys of an atomic database a write removes beside those that it uses, and how many a `maintain`. */
 const [EXPIRED_PER_WRITE, EXPIRED_PER_MAINTENANCE] = [64, 1024];
 /** The fuel for which one operation evicts. The rest is left to the next. */
@@ -76,7 +73,7 @@ export class ProposalCommandRunner {
   readonly writer: PageWriter;
   readonly claims: Claims;
   readonly collections: OpenCollections;
-  readonly announcer: RoundAnnouncer;
+  readonly draft: CollectionDraft;
   readonly budgets: EvictionBudgets;
   readonly expirations: Expirations;
   readonly batons: Batons = new Batons();
@@ -96,7 +93,6 @@ export class ProposalCommandRunner {
     const { store, sets, turn, replayFuelMax } = options;
     this.#options = options;
     this.claims = new Claims(store, turn);
-    this.announcer = new RoundAnnouncer(options.notices);
     this.pages = new PageReader(store.pages);
     this.budgets = new EvictionBudgets(options, this.pages);
     this.growth = new GrowthLimits(store, this.budgets);
@@ -104,6 +100,7 @@ export class ProposalCommandRunner {
     this.names = new PageNameGenerator(options.self, options.generation);
     const pageBytesMax = store.recordBytesMax - RECORD_HEADER_BYTES - PAGE_KEY_BYTES - 64;
     this.writer = new PageWriter(this.pages, () => this.names.next(), pageBytesMax);
+    this.draft = new CollectionDraft(this.writer);
     const replays = options.telemetry.counter(
       'journal_replays_total',
       'Journals that this node has begun to replay from their start.',
@@ -176,9 +173,10 @@ export class ProposalCommandRunner {
    * nothing has changed. A `query` writes too if it meets an expired field, or key of an atomic database, except in a
    * `poll` of replicas whose disks are full.
    */
-  apply(draft: ProposalDraft, operation: SerialOperation, attempt: 'round' | 'read' | 'poll'): Progress {
+  apply(draft: CollectionDraft, operation: SerialOperation, attempt: Attempt): Progress {
     if (isClaimCommand(operation)) return this.claims.run(draft, operation, attempt);
-    const { result, long, hash } = operation;
+    const { result, hash } = operation;
+    const long = LongRun.of(operation);
     const { executor } = this.#options;
     const isInRound = attempt === 'round';
     const isStopped = long?.outcome?.kind === 'done' && long.outcome.isStopped;
@@ -244,7 +242,7 @@ export class ProposalCommandRunner {
    * Runs a `query` of an atomic database whose open keys may be ahead of `decidedVersion`. Returns false if it needs a round after
    * all. A frame leaves out the transactions that do.
    */
-  readWithoutRound(draft: ProposalDraft, operation: SerialOperation, decidedVersion: number): boolean {
+  readWithoutRound(draft: CollectionDraft, operation: SerialOperation, decidedVersion: number): boolean {
     const open = this.#peek(draft, operation.hash);
     if (!(open?.keys instanceof AtomicDatabase) || open.isLagging) return false;
     const { undecided } = open.keys;
@@ -252,12 +250,12 @@ export class ProposalCommandRunner {
     const progress = this.apply(draft, operation, 'read');
     const isSeen = undecided.endRead();
     assert(!open.keys.isChanged, 'a read without a round has written');
-    if (operation.long !== undefined) operation.long.content ??= draft.snapshot(open.keys.absences);
+    this.prepareLongRun(operation);
     return progress === 'done' && !isSeen;
   }
 
   /** Has an operation record its events and its uses of keys, as far as those are wanted. */
-  #observe(keys: AtomicDatabase, database: number, draft: ProposalDraft): void {
+  #observe(keys: AtomicDatabase, database: number, draft: CollectionDraft): void {
     keys.events = draft.events && new EventRecorder();
     keys.openedMs ||= keys.nowMs;
     this.growth.observe(database, keys);
@@ -267,7 +265,7 @@ export class ProposalCommandRunner {
     this.#evictor?.attach(keys);
   }
 
-  #takeAdopted(draft: ProposalDraft): void {
+  #takeAdopted(draft: CollectionDraft): void {
     if (this.#adopted !== undefined) draft.setCollection(this.#adopted.collection, this.#adopted.expiresAtMs, true);
   }
 
@@ -278,7 +276,7 @@ export class ProposalCommandRunner {
 
   /** Returns what must be done first if that is long, and undefined if the key of an atomic database holds no database. */
   #open(
-    draft: ProposalDraft,
+    draft: CollectionDraft,
     operation: SerialOperation,
     isAtomic: boolean,
   ): OpenCollection | LongRun['kind'] | undefined {
@@ -305,7 +303,7 @@ export class ProposalCommandRunner {
     return open;
   }
 
-  #keepChanges(draft: ProposalDraft, open: OpenCollection, typeBefore: number | undefined, expiredMax: number): void {
+  #keepChanges(draft: CollectionDraft, open: OpenCollection, typeBefore: number | undefined, expiredMax: number): void {
     const { keys } = open;
     if (keys instanceof AtomicDatabase) {
       keys.removeExpired(expiredMax, this.#roundFuel);
@@ -335,12 +333,12 @@ export class ProposalCommandRunner {
   }
 
   /** The draft's collection, if it is open here already. */
-  #peek({ collection }: ProposalDraft, hash: number): OpenCollection | undefined {
+  #peek({ collection }: CollectionDraft, hash: number): OpenCollection | undefined {
     return collection instanceof OpenCollection ? collection : this.collections.peek(hash, collection);
   }
 
   /** Returns false if the keys on which the thread has worked are no longer open. */
-  #appendJournal(draft: ProposalDraft, operation: SerialOperation, journal: ThreadJournal): boolean {
+  #appendJournal(draft: CollectionDraft, operation: SerialOperation, journal: ThreadJournal): boolean {
     const { seed } = journal.facts;
     const open = draft.hasValue
       ? this.#peek(draft, operation.hash)
@@ -353,7 +351,7 @@ export class ProposalCommandRunner {
   }
 
   /** Returns false if the root cannot take the place of the draft's. */
-  #replaceRoot(draft: ProposalDraft, operation: SerialOperation, { value, expiresAtMs }: StoredContent): boolean {
+  #replaceRoot(draft: CollectionDraft, operation: SerialOperation, { value, expiresAtMs }: StoredContent): boolean {
     const { collection: current } = draft;
     // The database may have got buckets meanwhile, and scans may have their cursors.
     const facts = current instanceof OpenCollection ? current.keys.facts : current?.top ? undefined : current?.facts;
@@ -368,7 +366,7 @@ export class ProposalCommandRunner {
 
   /** Returns undefined if the commands must run again. */
   #applyLongOutcome(
-    draft: ProposalDraft,
+    draft: CollectionDraft,
     operation: SerialOperation,
     outcome: LongOutcome,
     isInRound: boolean,
@@ -402,8 +400,9 @@ export class ProposalCommandRunner {
    * Lets the round go on with the key's checkpoint, and removes expired fields, and keys of an atomic database. The
    * result is `applied` if that has written.
    */
-  maintain(draft: ProposalDraft, operation: SerialOperation): Progress {
-    const { key, result, long } = operation;
+  maintain(draft: CollectionDraft, operation: SerialOperation): Progress {
+    const { key, result } = operation;
+    const long = LongRun.of(operation);
     const { turn } = this.#options;
     const database = databaseAt(key.view, key.start, key.length);
     const isAtomic = isAtomicDatabase(database);
@@ -444,15 +443,17 @@ export class ProposalCommandRunner {
     return 'done';
   }
 
-  /** What a long run of the key with this hash must know beside the draft's value. */
-  absencesOf(hash: number, draft: ProposalDraft): StoredContent['absences'] {
-    const open = this.#peek(draft, hash);
-    return open?.keys instanceof AtomicDatabase ? open.keys.absences : undefined;
+  /** Gives the operation's long run, if it has one, the draft's content to work on. */
+  prepareLongRun(operation: SerialOperation): void {
+    const long = LongRun.of(operation);
+    if (long === undefined) return;
+    const keys = this.#peek(this.draft, operation.hash)?.keys;
+    long.content ??= this.draft.snapshot(keys instanceof AtomicDatabase ? keys.absences : undefined);
   }
 }
 
 function postpone(operation: SerialOperation, kind: LongRun['kind']): Progress {
-  operation.long = new LongRun(kind, operation.long);
+  operation.long = new LongRun(kind, LongRun.of(operation));
   return 'later';
 }
 

@@ -10,7 +10,7 @@ import { BUDGETS_TOPIC, type Notices } from '../../model/notices.js';
 import type { Span } from '../../model/span.js';
 import type { Turn } from '../../ports/turn.js';
 import type { Store } from '../../storage/store.js';
-import { type RootKey, rootKeyOf } from './root-keys.js';
+import { type RootKey, rootKeyOf } from '../spreading/root-keys.js';
 
 export interface EvictionBudgetsOptions {
   readonly self: number;

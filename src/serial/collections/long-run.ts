@@ -24,6 +24,10 @@ export class LongRun {
   /** What has ended it without an outcome. */
   failure: unknown = undefined;
 
+  static of({ long }: { readonly long: unknown }): LongRun | undefined {
+    return long instanceof LongRun ? long : undefined;
+  }
+
   constructor(kind: LongRun['kind'], earlier: LongRun | undefined) {
     this.kind = kind;
     this.repeats = earlier === undefined ? 0 : earlier.repeats + 1;

@@ -6,6 +6,8 @@ import { decodeRoot } from '../../collections/collection.js';
 import type { CommandExecutor, LongCallStore, LongOutcome } from '../../collections/executor.js';
 import { AbsentPageError } from '../../collections/page-reader.js';
 import { PageTooLongError } from '../../collections/working-set.js';
+import { isAtomicDatabase } from '../../model/database-prefix.js';
+import { eventsTopic, type Notices } from '../../model/notices.js';
 import { LENDER, PageNameGenerator } from '../../model/page.js';
 import { Span } from '../../model/span.js';
 import type { Timer } from '../../ports/timers.js';
@@ -13,13 +15,13 @@ import { type LongKeys, WORKING_NOTICE_MS } from '../../requests/long-keys.js';
 import { StorageError } from '../../storage/log/storage-error.js';
 import type { SerialOperation } from '../operation.js';
 import { type PageStagingOptions, stagePages } from '../page-staging.js';
-import type { Proposer } from '../proposer.js';
 import type { ProposalCommandRunner } from './commands.js';
 import type { LongRun, Snapshot } from './long-run.js';
 
 export interface LongRunnerOptions extends PageStagingOptions {
   readonly executor: CommandExecutor;
   readonly commands: ProposalCommandRunner;
+  readonly notices: Notices;
   readonly longKeys: LongKeys;
 }
 
@@ -30,11 +32,9 @@ const REPEATS_WITHOUT_DEADLINE_MAX = 8;
 export class LongRunner {
   readonly #options: LongRunnerOptions;
   readonly #lentNames: PageNameGenerator = new PageNameGenerator(LENDER, 0);
-  readonly #proposer: Proposer;
 
-  constructor(options: LongRunnerOptions, proposer: Proposer) {
+  constructor(options: LongRunnerOptions) {
     this.#options = options;
-    this.#proposer = proposer;
   }
 
   /** Begins the run, unless it has begun. Calls `done` later, unless the run is cancelled. */
@@ -84,7 +84,7 @@ export class LongRunner {
   }
 
   #runCommands(operation: SerialOperation, run: LongRun, content: Snapshot, end: () => void): () => void {
-    const { executor, commands } = this.#options;
+    const { executor, commands, notices } = this.#options;
     const { hash, change } = operation;
     const facts = commands.factsOf(operation, content.stamp);
     const call = {
@@ -94,7 +94,7 @@ export class LongRunner {
       facts,
       content,
       roomBytes: commands.growth.roomOfLongWrite(facts.database),
-      hasListeners: commands.announcer.hasListeners(facts.database),
+      hasListeners: isAtomicDatabase(facts.database) && notices.hasListeners(eventsTopic(facts.database)),
       countsUses: commands.budgets.evictorOf(facts.database) !== undefined,
       hashSeed: content.value === undefined ? commands.collections.drawSeed() : '',
       store: this.#storeFor(hash, content),
@@ -110,7 +110,7 @@ export class LongRunner {
         finish({ kind: 'refused', refusal: commands.growth.refusalOfRoom(call.roomBytes, facts.database) });
       else if (outcome.kind !== 'done') finish(outcome);
       else
-        stagePages(this.#options, this.#proposer, {
+        stagePages(this.#options, {
           hash,
           runs: outcome.pageRuns,
           awaitsMajority: false,

@@ -18,13 +18,15 @@ import { SERIAL_PHASE_TIMEOUT_MS } from '../limits.js';
 import type { SerialOperation } from '../operation.js';
 import type { RoundOptions, SerialContext } from '../round-context.js';
 import type { RoundDriver } from '../round-driver.js';
+import type { ProposalCommandRunner } from './commands.js';
 
 /** With more reads than this waiting here, further ones go to their key's driver, which bounds them. */
 const WAITING_MAX = 4096;
 
 /** What the reads need of the `SerialCoordinator`. */
 interface Coordinator extends Pick<SerialContext<RoundDriver>, 'proposer' | 'majorityOf' | 'reachable'> {
-  readonly options: RoundOptions & QuorumRequestsOptions & { readonly telemetry: Telemetry };
+  readonly options: RoundOptions &
+    QuorumRequestsOptions & { readonly telemetry: Telemetry; readonly commands: ProposalCommandRunner };
   roundDriverOf(operation: SerialOperation): RoundDriver | undefined;
   isInFlight(session: object, hash: number, reads: boolean, writes: boolean): boolean;
   /** Answers the operation if it has its result, and otherwise gives it to its key's driver. */
@@ -189,11 +191,11 @@ export class RoundlessReads extends QuorumRequests<Check> {
 
   /** Returns whether the operation has its result. */
   #read(operation: SerialOperation, check: Check): boolean {
-    const { options, proposer } = this.#coordinator;
+    const { options } = this.#coordinator;
     const { found } = options.store;
     const decidedVersion = this.#decidedVersion(operation);
     if (decidedVersion === undefined || !this.#hasNoRival(check)) return false;
-    const { draft } = proposer;
+    const { draft } = options.commands;
     found.verify();
     draft.loadRecord(Namespace.key, found);
     operation.result.set('applied', draft.head.stampCounter, draft.head.stampNode);

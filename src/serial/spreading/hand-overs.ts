@@ -4,9 +4,9 @@ import type { Counter, Telemetry } from '../../ports/telemetry.js';
 import type { Turn } from '../../ports/turn.js';
 import type { Store } from '../../storage/store.js';
 import type { Ballots } from '../ballots.js';
-import type { RootKey } from '../collections/root-keys.js';
 import type { SerialCoordinator } from '../coordinator.js';
 import { SerialOperation } from '../operation.js';
+import type { RootKey } from './root-keys.js';
 
 export interface HandOversOptions {
   readonly store: Store;

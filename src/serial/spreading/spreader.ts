@@ -6,11 +6,11 @@ import type { OutgoingStream } from '../../replicas/outgoing-stream.js';
 import type { Reach } from '../../replicas/reach.js';
 import type { LongKeys } from '../../requests/long-keys.js';
 import type { Vitals } from '../../requests/vitals.js';
-import type { MissingPageFetcher } from '../collections/page-pulls.js';
-import { allRootKeys, type RootKey } from '../collections/root-keys.js';
+import type { StatePages } from '../state-machine.js';
 import { HandOvers, type HandOversOptions } from './hand-overs.js';
 import { type Placed, planHandOvers } from './plan-hand-overs.js';
 import { Probations } from './probations.js';
+import { allRootKeys, type RootKey } from './root-keys.js';
 
 export interface SpreaderOptions extends HandOversOptions {
   readonly self: number;
@@ -18,7 +18,7 @@ export interface SpreaderOptions extends HandOversOptions {
   readonly sets: ReplicaSets;
   readonly vitals: Vitals;
   readonly reach: Reach;
-  readonly pulls: MissingPageFetcher;
+  readonly pulls: StatePages;
   readonly longKeys: LongKeys;
   readonly streams: readonly (OutgoingStream | undefined)[];
   /** Whether this node has what it has missed while it was away. */

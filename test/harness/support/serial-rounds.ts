@@ -1,7 +1,10 @@
 import { Namespace, type OperationId, SERIAL_OPERATIONS_MIN, type SerialState } from '@memdb/protocol';
+import { NO_PAGES, PageReader } from '../../../src/collections/page-reader.js';
+import { PageWriter } from '../../../src/collections/page-writer.js';
 import { Condition, Effect, Expiry, Returns } from '../../../src/model/change.js';
 import { FORMAT_WITH_STREAMED_PROPOSALS } from '../../../src/model/cluster-format.js';
 import { LamportClock } from '../../../src/model/lamport-clock.js';
+import { CollectionDraft } from '../../../src/serial/collections/collection-draft.js';
 import { OperationIdRetention } from '../../../src/serial/id-retention.js';
 import { OperationList, SerialOperation, type SerialOperationKind } from '../../../src/serial/operation.js';
 import { setOperationId } from '../../../src/serial/operation-codec.js';
@@ -43,10 +46,11 @@ export class LoneProposer {
       store: { found: { head: {} } },
       lamport: this.#lamport,
       turn: { wallMs: 0 },
-      commands: {
-        writer: { pages: [] },
-        claims: { holdsBack: () => false },
-        announcer: { begin: () => {}, finish: () => {} },
+      machine: {
+        draft: new CollectionDraft(new PageWriter(new PageReader(NO_PAGES), () => '', 0)),
+        begin: () => {},
+        holdsBack: () => false,
+        finish: () => {},
       },
     };
     this.#lamport.extendLease();

@@ -1,0 +1,73 @@
+import type { ReplyError } from '../../requests/replies.js';
+import { SerialCoordinator, type SerialCoordinatorOptions } from '../coordinator.js';
+import type { SerialOperation } from '../operation.js';
+import type { RoundDriver } from '../round-driver.js';
+import type { ProposalCommandRunner } from './commands.js';
+import { GatheredRounds } from './gathered-rounds.js';
+import { RoundlessReads } from './roundless-reads.js';
+
+const NO_HOLDERS = { holders: [] };
+
+/** A coordinator that gathers the frames of atomic databases, answers their reads without a round, and shares each turn among commands. Hot path. */
+export class CollectionCoordinator extends SerialCoordinator {
+  declare readonly options: SerialCoordinatorOptions & { readonly commands: ProposalCommandRunner };
+  readonly roundless: RoundlessReads = new RoundlessReads(this);
+  readonly #gathered: GatheredRounds = new GatheredRounds(this.options, (driver) => this.schedule(driver));
+
+  override add(operation: SerialOperation): void {
+    if (operation.task === 'query' && this.roundless.take(operation)) this.pending++;
+    else this.#addToDriver(operation);
+  }
+
+  #addToDriver(operation: SerialOperation): void {
+    this.#gathered.onSent(operation);
+    super.add(operation);
+  }
+
+  onRoundlessRead(operation: SerialOperation, hasResult: boolean): void {
+    this.pending--;
+    if (hasResult) {
+      super.answer(operation, NO_HOLDERS);
+      this.pool.release(operation);
+    } else this.#addToDriver(operation);
+  }
+
+  override answer(operation: SerialOperation, driver: RoundDriver): void {
+    if (operation.target !== undefined) this.#gathered.onAnswered(operation, driver);
+    super.answer(operation, driver);
+  }
+
+  override isInFlight(session: object, hash: number, reads: boolean, writes: boolean): boolean {
+    return (reads && this.roundless.has(session, hash)) || super.isInFlight(session, hash, reads, writes);
+  }
+
+  protected override startAttempt(driver: RoundDriver): boolean {
+    return !this.options.commands.isTurnOver && (this.#gathered.holds(driver) || super.startAttempt(driver));
+  }
+
+  override flush(): void {
+    super.flush();
+    this.roundless.flush();
+    this.options.commands.onTurnEnded();
+  }
+
+  override onEpoch(): void {
+    super.onEpoch();
+    this.roundless.giveUpAll();
+  }
+
+  override failAllOperations(why: ReplyError): void {
+    this.roundless.giveUpAll();
+    super.failAllOperations(why);
+  }
+
+  override onLost(member: number): void {
+    this.roundless.onLost(member);
+    super.onLost(member);
+  }
+
+  override sweep(nowMs: number): void {
+    this.roundless.sweep(nowMs);
+    super.sweep(nowMs);
+  }
+}
