@@ -22,12 +22,7 @@ import { isPatient } from '../requests/deadlines.js';
 import type { LongReplies } from '../requests/long-replies.js';
 import type { Replies, ReplyError } from '../requests/replies.js';
 import { withOutcome } from '../requests/replies.js';
-import {
-  KEY_QUEUE_FULL_ERROR,
-  SERIAL_TIMEOUT_NOT_APPLIED,
-  SERIAL_TIMEOUT_OUTCOME_UNKNOWN,
-  TOO_MANY_QUEUED_BYTES_ERROR,
-} from '../requests/serial-errors.js';
+import { KEY_QUEUE_FULL_ERROR, TOO_MANY_QUEUED_BYTES_ERROR } from '../requests/serial-errors.js';
 import { ERROR_BY_STORE_ADMISSION_RESULT, MAX_ENTRIES_REACHED } from '../requests/write-errors.js';
 import { writeOperationReply } from './answer.js';
 import { FullDisks } from './full-disks.js';
@@ -36,7 +31,7 @@ import { POOLED_PAXOS_OBJECTS_MAX } from './limits.js';
 import { OperationPool, type SerialOperation } from './operation.js';
 import { Proposer } from './proposer.js';
 import type { Forwarding, RoundOptions, SerialContext } from './round-context.js';
-import { ALREADY_ANSWERED_SENTINEL, RoundDriver } from './round-driver.js';
+import { RoundDriver } from './round-driver.js';
 import { DatabaseUse } from './spreading/database-use.js';
 import { StreamedProposals } from './streamed-proposals.js';
 
@@ -332,18 +327,12 @@ export class SerialCoordinator extends QuorumRequests<RoundDriver> implements Se
   }
 
   fail(operation: SerialOperation, error: ReplyError): void {
-    const { target, opcode, correlation, isWrite, isSent, isRepeated } = operation;
+    const { target, opcode, correlation, mayBeApplied } = operation;
     operation.target = undefined;
-    operation.deadlineMs = ALREADY_ANSWERED_SENTINEL;
+    operation.hasFailed = true;
     if (target === undefined) return;
-    // This attempt had no effect, but an earlier one may have had.
-    const outcome = isWrite && (isSent || isRepeated) ? 'unknown' : 'not-applied';
+    const outcome = mayBeApplied ? 'unknown' : 'not-applied';
     this.options.replies.error(target, opcode, correlation, withOutcome(error, outcome));
-  }
-
-  expire(operation: SerialOperation): void {
-    const isUnknown = operation.isWrite && (operation.isSent || operation.isRepeated);
-    this.fail(operation, isUnknown ? SERIAL_TIMEOUT_OUTCOME_UNKNOWN : SERIAL_TIMEOUT_NOT_APPLIED);
   }
 
   release(operation: SerialOperation): void {

@@ -68,6 +68,8 @@ export class SerialOperation {
   opcode = 0;
   correlation = 0;
   deadlineMs = 0;
+  /** Whether it has been answered with an error. Its round may still go on. */
+  hasFailed = false;
 
   /**
    * The sequence number of the operation's id; 0 if it has no id. The rest of the id is a 64-bit session, stored in
@@ -160,17 +162,22 @@ export class SerialOperation {
     return this.task === 'change' || this.task === 'execute' || this.task === 'add';
   }
 
+  /** Whether it may have had an effect, in this attempt or an earlier one. A failure then has an unknown outcome. */
+  get mayBeApplied(): boolean {
+    return this.isWrite && (this.isSent || this.isRepeated);
+  }
+
   /** Whether the operation's id was chosen by a client rather than by a node. */
   get isFromClient(): boolean {
     return this.sequence !== 0 && this.sessionHigh < 0;
   }
 
-  /** A serial quorumGet has no encoding for that, and another node would read the entries of a sum again. */
+  /** Whether another node may run this operation. A serial quorumGet has no encoding for that, and another node would read the entries of a sum again. */
   get isForwardable(): boolean {
     return this.target === undefined || (this.opcode !== Opcode.quorumGet && this.task !== 'sum');
   }
 
-  /** Whether it is a `resolve` that asks for a version, and not for a client's operation (`LostProposals`). */
+  /** Whether it is a `resolve` that asks for a version, and not for a client's operation (`Yielding`). */
   get asksForVersion(): boolean {
     return this.task === 'resolve' && this.sessionHigh === 0;
   }
@@ -224,6 +231,7 @@ export class SerialOperation {
     this.displaced = 0;
     this.mustBid = false;
     this.hasIdFromHere = false;
+    this.hasFailed = false;
     const { change } = this;
     change.pointToSame(other.change);
     const length = other.key.length + other.heldBytes;
@@ -321,6 +329,12 @@ export class OperationList {
     this.first = first.next;
     if (--this.size === 0) this.#last = undefined;
     return first;
+  }
+
+  some(matches: (operation: SerialOperation) => boolean): boolean {
+    let operation = this.first;
+    while (operation !== undefined && !matches(operation)) operation = operation.next;
+    return operation !== undefined;
   }
 
   toArray(): SerialOperation[] {

@@ -8,7 +8,7 @@ import type { RequestDeadlines } from '../requests/deadlines.js';
 import type { LongKeys } from '../requests/long-keys.js';
 import type { ReplyError } from '../requests/replies.js';
 import type { Traces } from '../requests/traces.js';
-import type { SerialAcceptor } from './acceptor.js';
+import type { OnAnswer, SerialAcceptor } from './acceptor.js';
 import type { FullDisks } from './full-disks.js';
 import type { SerialOperation } from './operation.js';
 import type { Proposer, ProposerOptions } from './proposer.js';
@@ -24,6 +24,13 @@ export interface RoundOptions extends ProposerOptions, RestartCounts {
   readonly longKeys: LongKeys;
   readonly deadlines: RequestDeadlines;
   readonly reach: Reach;
+}
+
+/** A request to the acceptors of a key: as a frame, and as a call of this node's own. */
+export interface AcceptorRequest {
+  readonly opcode: number;
+  readonly body: Uint8Array;
+  readonly askSelf: (answer: OnAnswer) => void;
 }
 
 /** The services that the `SerialCoordinator` provides to each `RoundDriver`, which runs the Paxos rounds of one key. */
@@ -50,13 +57,9 @@ export interface SerialContext<Driver> {
    * turn share one Paxos round.
    */
   schedule(driver: Driver): void;
-  /**
-   * Replies to an operation with its result. `fail` and `expire` reply with an error or a timeout instead, whose
-   * outcome is unknown if the operation was part of a Paxos Accept.
-   */
+  /** Replies to an operation with its result. `fail` replies with an error instead. */
   answer(operation: SerialOperation, driver: Driver): void;
   fail(operation: SerialOperation, error: ReplyError): void;
-  expire(operation: SerialOperation): void;
   /** Returns an answered operation to the pool. The driver must no longer refer to it. */
   release(operation: SerialOperation): void;
   readonly router: Forwarding;

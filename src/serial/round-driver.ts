@@ -5,7 +5,6 @@ import {
   capabilitiesOf,
   encodeSerialAccept,
   encodeSerialPrepare,
-  encodeSerialRead,
   NO_BALLOT,
   Opcode,
   type SerialAnswer,
@@ -15,30 +14,24 @@ import { SWEEP_INTERVAL_MS } from '../model/limits.js';
 import type { Timer } from '../ports/timers.js';
 import { isPatient } from '../requests/deadlines.js';
 import type { ReplyError } from '../requests/replies.js';
-import { hopsOf } from '../requests/replies.js';
 import type { Trace } from '../requests/traces.js';
 import { ERROR_BY_STORE_ADMISSION_RESULT, REPLICAS_HANG, unavailable } from '../requests/write-errors.js';
-import { isReplyError, type OnAnswer } from './acceptor.js';
-import { applyOperation } from './apply.js';
-import { HOPS_MAX } from './choose-proposer.js';
-import { encodeExpiryQuestion } from './full-disk-read.js';
+import { isReplyError } from './acceptor.js';
+import { KeyQueue } from './key-queue.js';
 import {
   SERIAL_BACKOFF_MS_MAX,
   SERIAL_BACKOFF_MS_MIN,
   SERIAL_PHASE_TIMEOUT_MS,
   SERIAL_PHASE_TIMEOUT_MS_MAX,
 } from './limits.js';
-import { LostProposals } from './lost-proposals.js';
 import type { SerialOperation } from './operation.js';
-import { areAllReads, hasOperationOfSession, includesReadOnlyCommands, isRead } from './operation-kinds.js';
 import { stagePages } from './page-staging.js';
-import { Polls } from './polls.js';
-import { type AcceptorStateReply, chooseProposalBase, decidedStateOfQuorum } from './quorum-states.js';
+import { type AcceptorStateReply, chooseProposalBase } from './quorum-states.js';
 import { SerialResult } from './result.js';
-import { Round } from './round.js';
-import type { SerialContext } from './round-context.js';
-import { SessionCounts } from './session-counts.js';
+import type { AcceptorRequest } from './round-context.js';
+import { needsRound, SerialReads } from './serial-reads.js';
 import type { Progress } from './state-machine.js';
+import { mayYield, Yielding } from './yielding.js';
 
 /** A phase has at least this many round trips to the acceptors before it times out. */
 const PHASE_TIMEOUT_ROUND_TRIPS = 4;
@@ -48,15 +41,12 @@ const PHASE_TIMEOUT_ROUND_TRIPS = 4;
  */
 const [BALLOT_LEAD, BALLOT_LEAD_ON_LONG_LINKS] = [2048, 65_536];
 const LOG_FILE_POLL_MS = 2;
-/** More operations are not searched for those of a session. */
-const SEARCHED_OPERATIONS_MAX = 64;
 
 /**
- * The phase of the current Paxos attempt on a key. `due` means scheduled to start, `waiting` means backing off,
- * `paused` that the state machine holds the key, and `polling` a read of all replicas, whose disks are too full for a round.
- * While `yielding` the driver asks a rival about its proposals.
+ * What a key's driver does. An attempt is `due` at the end of the turn, and then `reading`, `preparing` or `accepting`. Between attempts
+ * the driver is `waiting` after a failure, `paused` by the state machine, or `yielding` to another proposer.
  */
-type Phase = 'idle' | 'due' | 'reading' | 'polling' | 'preparing' | 'accepting' | 'waiting' | 'paused' | 'yielding';
+type Phase = 'idle' | 'due' | 'reading' | 'preparing' | 'accepting' | 'waiting' | 'paused' | 'yielding';
 
 /**
  * Runs the Paxos rounds for the operations on one key or counter. The waiting operations go into one round together
@@ -65,20 +55,17 @@ type Phase = 'idle' | 'due' | 'reading' | 'polling' | 'preparing' | 'accepting' 
  *
  * Invariant: a result is answered only once its proposal is decided, and one proposal is in flight at a time.
  */
-export class RoundDriver extends Round {
+export class RoundDriver extends KeyQueue {
   /** The next driver in the same bucket of the coordinator's hash table (`IntrusiveHashTable`). */
   following: RoundDriver | undefined = undefined;
   preceding: RoundDriver | undefined = undefined;
   bucket = -1;
-  /** How many of this driver's queued and in-flight operations are not writes. */
-  reads = 0;
-  readonly #context: SerialContext<RoundDriver>;
+  readonly #reads: SerialReads = new SerialReads(this);
   #phase: Phase = 'idle';
   /** The ballot of the last Prepare that this driver sent. */
   #ballot: Ballot = NO_BALLOT;
-  #answers: AcceptorStateReply[] = [];
-  /** The member number of the acceptor that sent each reply in `#answers`. */
-  #answeringMembers: number[] = [];
+  /** The states that the acceptors have reported, by their index in the replica set. */
+  readonly #answers: Map<number, AcceptorStateReply> = new Map();
   /**
    * Whether the next attempt must begin with Prepare: after a failed attempt, the local record may show a promise that
    * no quorum has given.
@@ -93,24 +80,16 @@ export class RoundDriver extends Round {
   #rival = 0;
   /** The holder from which this driver takes the key; 0 once it has. */
   #displaced = 0;
-  #lost: LostProposals | undefined = undefined;
-  #sessions: SessionCounts | undefined = undefined;
+  #yielding: Yielding | undefined = undefined;
   #attempts = 0;
   /**
    * Timeout of one Paxos phase. It doubles after each timeout, so that replicas with slow disks eventually answer in
    * time.
    */
   #timeoutMs: number = SERIAL_PHASE_TIMEOUT_MS;
-  /** The polls of this epoch, once there has been one. */
-  #polls: Polls | undefined = undefined;
   /** Traces of the sampled operations on this key. */
   #traces: Trace[] | undefined = undefined;
   #timer: Timer | undefined = undefined;
-
-  constructor(context: SerialContext<RoundDriver>) {
-    super();
-    this.#context = context;
-  }
 
   /** Binds this reusable driver to the key of the given operation, and resets its retry state. */
   start({ namespace, hash, displaced, mustBid }: SerialOperation): void {
@@ -124,22 +103,9 @@ export class RoundDriver extends Round {
   }
 
   #findReplicas(): void {
-    this.#polls = undefined;
-    this.set = this.#context.options.sets.ofHash(this.hash);
-    this.quorum = this.#context.majorityOf(this.set);
-  }
-
-  /** Whether `session` has an unanswered operation on this key. `reads` and `writes` select which kinds count. */
-  isInFlight(session: object, reads: boolean, writes: boolean): boolean {
-    if (!writes && (!reads || this.reads === 0)) return false;
-    if (this.size > SEARCHED_OPERATIONS_MAX) {
-      this.#sessions ??= new SessionCounts([...this.batch.toArray(), ...this.waiting.toArray()]);
-      return this.#sessions.has(session, reads, writes);
-    }
-    return (
-      hasOperationOfSession(this.waiting.first, session, reads, writes) ||
-      hasOperationOfSession(this.batch.first, session, reads, writes)
-    );
+    this.#reads.lastPoll = undefined;
+    this.set = this.context.options.sets.ofHash(this.hash);
+    this.quorum = this.context.majorityOf(this.set);
   }
 
   /**
@@ -162,15 +128,6 @@ export class RoundDriver extends Round {
     return this.#phase === 'due' && !this.#mustPrepare && this.waiting.first?.long === undefined;
   }
 
-  /** Whether an operation is here that no client waits for. */
-  get hasOwnOperation(): boolean {
-    return [this.batch, this.waiting].some(({ first }) => {
-      let operation = first;
-      while (operation?.target !== undefined) operation = operation.next;
-      return operation !== undefined;
-    });
-  }
-
   /**
    * A lower bound on the Lamport counters that this driver has used for ballots and versions of its pending operations;
    * infinity if it has used none.
@@ -181,28 +138,15 @@ export class RoundDriver extends Round {
     return Math.min(prepared || Number.POSITIVE_INFINITY, since || Number.POSITIVE_INFINITY);
   }
 
-  /**
-   * The member numbers of the acceptors that answered this driver's last request. Valid only while replies are being
-   * sent.
-   */
-  get holders(): readonly number[] {
-    return this.set.members.filter((_, at) => (this.answered & (1 << at)) !== 0);
-  }
-
-  add(operation: SerialOperation): void {
-    const { first } = this.waiting;
-    // The key soon forgets the version. An operation that has been in a round keeps its place, for `oldestCounter`.
-    if (operation.asksForVersion && first?.since === 0 && first.long === undefined) this.waiting.unshift(operation);
-    else this.waiting.push(operation);
-    this.#sessions?.add(operation, 1);
+  override add(operation: SerialOperation): void {
+    super.add(operation);
     if (this.isYielding && operation.target !== undefined) {
       this.#displaced = operation.displaced;
       this.#abortAttempt();
     }
-    if (!operation.isWrite) this.reads++;
     const trace = operation.target?.trace;
     if (trace !== undefined) this.#traces = [...(this.#traces ?? []), trace];
-    if (this.#phase === 'paused' && this.#context.options.machine.endsPause(operation)) this.#phase = 'idle';
+    if (this.#phase === 'paused' && this.context.options.machine.endsPause(operation)) this.#phase = 'idle';
     if (this.#phase === 'idle') this.#scheduleAttemptOrGoIdle();
   }
 
@@ -220,7 +164,7 @@ export class RoundDriver extends Round {
   /** Aborts the current Paxos attempt, and fails all operations on this key with `error`. */
   failAllOperations(error: ReplyError): void {
     this.#abortAttempt();
-    this.#failQueuedOperations(() => true, error);
+    this.failWaiting(() => true, error);
     this.#scheduleAttemptOrGoIdle();
   }
 
@@ -234,17 +178,16 @@ export class RoundDriver extends Round {
     this.answered |= 1 << at;
     this.failed &= ~(1 << at);
     this.#recordStageInTraces(`node ${this.set.members[at]}`);
-    if (answer.kind === 'state') this.#answeringMembers[this.#answers.push(answer) - 1] = this.set.members[at];
+    if (answer.kind === 'state') this.#answers.set(at, answer);
     if (!this.isQuorum(this.answered)) return;
-    if (this.#phase === 'polling') this.#advancePoll();
-    else if (this.#phase === 'reading') this.#onReadQuorum();
+    if (this.#phase === 'reading') this.#onReadQuorum();
     else if (this.#phase === 'preparing') this.#onPrepareQuorum();
     else this.onDecided(this.answered);
   }
 
   override onRefused(at: number, { counter, node }: WireStamp): void {
     this.#preemptedBy = Math.max(this.#preemptedBy, counter);
-    const highestNode = this.#rival || this.#context.options.self;
+    const highestNode = this.#rival || this.context.options.self;
     if (counter > this.#highestCounter || (counter === this.#highestCounter && node > highestNode)) {
       this.#highestCounter = counter;
       this.#rival = node;
@@ -257,27 +200,15 @@ export class RoundDriver extends Round {
     if (!this.#isAwaitingReplies || (this.answered & (1 << at)) !== 0) return;
     this.failed |= 1 << at;
     if (!this.isQuorum(this.#answeredOrPendingMask)) this.#retryInHigherBallot();
-    else if (this.#phase === 'polling') this.#advancePoll();
+    else if (this.#phase === 'reading' && this.isQuorum(this.answered)) this.#onReadQuorum();
   }
 
   /** Fails operations that are past their deadline, and begins another attempt if acceptors do not answer. */
   sweep(nowMs: number): void {
-    const context = this.#context;
-    const isOverdue = this.#isOverdue;
+    const { context } = this;
     if (context.options.deadlines.isHung(this.set) && this.#isAwaitingReplies)
-      this.#failQueuedOperations(
-        ({ isWrite, isSent, deadlineMs }) => isWrite && !isSent && isPatient(deadlineMs),
-        REPLICAS_HANG,
-      );
-    for (let operation = this.batch.first; operation !== undefined; operation = operation.next) {
-      // The operation stays in the round, but its result is discarded.
-      if (!isOverdue(operation)) continue;
-      this.#sessions?.add(operation, -1);
-      context.expire(operation);
-    }
-    let due = this.waiting.first;
-    while (due !== undefined && !isOverdue(due)) due = due.next;
-    if (due !== undefined) this.#failQueuedOperations(isOverdue);
+      this.failWaiting(({ isWrite, isSent, deadlineMs }) => isWrite && !isSent && isPatient(deadlineMs), REPLICAS_HANG);
+    this.expire(this.#isOverdue);
     if (this.size === 0) {
       this.#abortAttempt();
       this.#scheduleAttemptOrGoIdle();
@@ -297,17 +228,17 @@ export class RoundDriver extends Round {
   }
 
   readonly #isOverdue = ({ deadlineMs }: SerialOperation): boolean => {
-    const { deadlines, longKeys } = this.#context.options;
+    const { deadlines, longKeys } = this.context.options;
     if (!deadlines.hasPassed(deadlineMs) || longKeys.has(this.hash)) return false;
     if (this.isYielding) return !isPatient(deadlineMs);
     // Full disks make no progress.
-    return this.#polls !== undefined || deadlines.isOverdue(deadlineMs, this.set);
+    return this.#reads.lastPoll !== undefined || deadlines.isOverdue(deadlineMs, this.set);
   };
 
   /** Whether so many replicas refuse this node's streams that the proposal on them cannot be decided. */
   get #isStreamedInVain(): boolean {
     if (this.#phase !== 'accepting' || this.lsn === 0) return false;
-    const { streams } = this.#context.options;
+    const { streams } = this.context.options;
     const open = this.set.members.reduce(
       (mask, member, at) => (streams[member]?.isRefused ? mask : mask | (1 << at)),
       0,
@@ -316,12 +247,7 @@ export class RoundDriver extends Round {
   }
 
   get #isAwaitingReplies(): boolean {
-    return (
-      this.#phase === 'reading' ||
-      this.#phase === 'polling' ||
-      this.#phase === 'preparing' ||
-      this.#phase === 'accepting'
-    );
+    return this.#phase === 'reading' || this.#phase === 'preparing' || this.#phase === 'accepting';
   }
 
   /** Bit mask of the replicas that have answered the current request, or still may. */
@@ -329,31 +255,11 @@ export class RoundDriver extends Round {
     return this.queried & ~(this.failed & ~this.answered);
   }
 
-  /** Fails the waiting operations that match `matches`, with `error` or else with a timeout. */
-  #failQueuedOperations(matches: (operation: SerialOperation) => boolean, error?: ReplyError): void {
-    for (const operation of this.waiting.drain()) {
-      if (!matches(operation)) {
-        this.waiting.push(operation);
-        continue;
-      }
-      this.#sessions?.add(operation, -1);
-      if (error === undefined) this.#context.expire(operation);
-      else this.#context.fail(operation, error);
-      this.#releaseOperation(operation);
-    }
-  }
-
-  #releaseOperation(operation: SerialOperation): void {
-    if (!operation.isWrite) this.reads--;
-    this.#sessions?.add(operation, -1);
-    this.#context.release(operation);
-  }
-
   /**
    * Schedules the next Paxos attempt or, if no operation is queued, returns this driver to the coordinator for reuse.
    */
   #scheduleAttemptOrGoIdle(): void {
-    const context = this.#context;
+    const { context } = this;
     const { first } = this.waiting;
     if (context.options.machine.pauses(this, this.#resume)) {
       this.#phase = 'paused';
@@ -367,7 +273,6 @@ export class RoundDriver extends Round {
     if (this.#mustPrepare) context.options.ballots.doubt(this.hash, context.options.store.lastLsn);
     this.#mustPrepare = false;
     this.#phase = 'idle';
-    this.#sessions = undefined;
     this.#traces = undefined;
     context.done(this);
   }
@@ -379,14 +284,14 @@ export class RoundDriver extends Round {
   /** Starts the scheduled attempt: a quorum read if all queued operations are reads, otherwise a Paxos round. */
   startScheduledAttempt(): void {
     if (this.#phase !== 'due') return;
-    const context = this.#context;
+    const { context } = this;
     const alive = context.reachable(this.set);
     const { self, reach, store } = context.options;
     if (reach.pathsTo(this.set).firstHops[self] !== self && this.#yields()) return;
     if (!this.isQuorum(alive)) this.#failOrAwaitReplicas(alive);
     else if (this.#isOutOfDisk(alive)) this.#failWritesAndPoll(alive);
-    else if (this.#attempts === 0 && this.reads === this.size && areAllReads(this.waiting.first)) {
-      if (!this.#yields()) this.#sendQuorumRead(alive, 'reading');
+    else if (this.#attempts === 0 && this.reads === this.size && !this.waiting.some(needsRound)) {
+      if (!this.#yields()) this.#sendQuorumRead(alive, 'read');
     } else if (store.awaitsLogFile && !reach.isDiskHung(self)) this.#wait(LOG_FILE_POLL_MS);
     else if (!this.#mustPrepare && context.proposer.buildProposalWithoutPrepare(this, this.#attempts === 0)) {
       this.#ballot = NO_BALLOT;
@@ -398,8 +303,8 @@ export class RoundDriver extends Round {
 
   /** An operation that may have been accepted somewhere waits for its deadline, and a patient one for silent replicas. */
   #failOrAwaitReplicas(alive: number): void {
-    const mayAnswer = this.isQuorum(this.#context.options.deadlines.presentIn(this.set));
-    this.#failQueuedOperations(
+    const mayAnswer = this.isQuorum(this.context.options.deadlines.presentIn(this.set));
+    this.failWaiting(
       ({ isSent, deadlineMs }) => !isSent && !(mayAnswer && isPatient(deadlineMs)),
       unavailable(alive, this.quorum, this.set),
     );
@@ -409,159 +314,84 @@ export class RoundDriver extends Round {
 
   /** Leaves the key to the node that should propose, if that is another (docs/design/proposers.md#yielding). */
   #yields(): boolean {
-    const { router, options } = this.#context;
     const rival = this.#currentRival;
     // Whoever settles a key has proposed its newest state, or cannot ask the one that has.
     if (rival === 0 || (this.waiting.first?.task === 'settle' && this.#attempts === 0)) return false;
-    const operations = this.waiting.toArray().filter(({ target }) => target !== undefined);
-    const mayAsk = capabilitiesOf(options.sets.format).relays;
-    // The last hop must not end where the pages are missing: a full disk never gets them.
-    const hopsMax = HOPS_MAX + (options.pulls.pageSourceOf(this.hash) === rival ? 1 : 0);
-    if (operations.some((one) => !one.isForwardable || hopsOf(one.target) >= hopsMax || (one.isSent && !mayAsk)))
-      return false;
-    const lost = new LostProposals(operations);
-    const questions = lost.questions(operations[0], options.self, options.turn.nowMs, (isKnown) => {
-      this.#lost = undefined;
-      if (isKnown) this.#handOver(lost);
-      else {
-        this.#attempts++;
-        this.#backOff();
-      }
+    if (!mayYield(this, rival)) return false;
+    this.#enterPhase('yielding');
+    this.#yielding = new Yielding(this, (isKnown) => {
+      if (isKnown) this.#yielding?.passOn(this.#currentRival);
+      this.#yielding = undefined;
+      if (isKnown) this.#scheduleAttemptOrGoIdle();
+      else this.#backOff(++this.#attempts);
     });
-    if (questions.length === 0) this.#handOver(lost);
-    else {
-      this.#lost = lost;
-      this.#enterPhase('yielding');
-      for (const question of questions) router.ask(question, rival);
-    }
+    this.#yielding.ask(rival);
     return true;
   }
 
   get #currentRival(): number {
     const { first } = this.waiting;
-    return first === undefined ? 0 : this.#context.router.rule.rivalOf(first, this.#displaced);
-  }
-
-  #handOver(lost: LostProposals): void {
-    const context = this.#context;
-    const rival = this.#currentRival;
-    this.#sessions = undefined;
-    for (const operation of this.waiting.drain()) {
-      if (operation.target === undefined || lost.settle(operation)) {
-        context.answer(operation, this);
-        this.#releaseOperation(operation);
-      } else if (rival === 0) this.waiting.push(operation);
-      else {
-        if (!operation.isWrite) this.reads--;
-        assert(!operation.isSent, 'an operation that may have had an effect is passed on');
-        context.handOver(operation, rival);
-      }
-    }
-    this.#scheduleAttemptOrGoIdle();
+    return first === undefined ? 0 : this.context.router.rule.rivalOf(first, this.#displaced);
   }
 
   #enterPhase(phase: Phase): void {
     this.#phase = phase;
     if (this.#traces !== undefined) this.#recordStageInTraces(phase);
-    this.beganMs = this.#context.options.turn.nowMs;
+    this.beganMs = this.context.options.turn.nowMs;
   }
 
-  #sendQuorumRead(alive: number, phase: 'reading' | 'polling'): void {
-    const { namespace, hash } = this;
-    const key = this.key.copy();
-    // Reads that arrive later wait for the next attempt, since a write may have been acknowledged in between.
-    for (const operation of this.waiting.drain()) this.batch.push(operation);
-    this.#enterPhase(phase);
-    this.#sendToAcceptors(alive, Opcode.serialRead, encodeSerialRead({ namespace, key }), (answer) =>
-      this.#context.options.acceptor.read(namespace, hash, key, answer),
-    );
+  #sendQuorumRead(alive: number, attempt: 'read' | 'poll'): void {
+    this.#enterPhase('reading');
+    this.#sendToAcceptors(alive, this.#reads.begin(attempt));
   }
 
   #onReadQuorum(): void {
-    this.#answerReadsOrRequeue(decidedStateOfQuorum(this.#answers, this.#context.options.turn.wallMs));
+    const verdict = this.#reads.judge(this.#answers);
+    if (verdict === 'wait') return;
+    if (typeof verdict === 'string') this.#endRead(verdict);
+    else if ('askSelf' in verdict) this.#sendToAcceptors(this.answered, verdict);
+    else if (!this.batch.some(({ task }) => task === 'query') || this.#ensurePagesOrAbortAttempt(verdict))
+      this.#endRead(this.#reads.answer(verdict));
+  }
+
+  #endRead(progress: Progress | 'retry'): void {
+    if (progress === 'retry') this.#retryInHigherBallot();
+    else {
+      this.#abortAttempt();
+      this.#attempts = progress === 'round' ? 1 : 0;
+      this.#scheduleAttemptOrGoIdle();
+    }
   }
 
   /** Whether full disks rule out a round with these replicas. Hot path. */
   #isOutOfDisk(alive: number): boolean {
-    const { fullDisks, proposer, options } = this.#context;
+    const { fullDisks, proposer, options } = this.context;
     const full = fullDisks.maskOf(this.set, options.turn.nowMs);
     // A node that has started on a full disk cannot log that it takes ballots.
     return full !== 0 && (!this.isQuorum(alive & ~full) || (options.store.isDiskFull && !proposer.hasStamps(0)));
   }
 
   #failWritesAndPoll(alive: number): void {
-    this.#failQueuedOperations((operation) => !isRead(operation), ERROR_BY_STORE_ADMISSION_RESULT['disk-full']);
-    this.#polls?.beginAnew();
+    this.failWaiting(needsRound, ERROR_BY_STORE_ADMISSION_RESULT['disk-full']);
     if (this.waiting.size === 0) this.#scheduleAttemptOrGoIdle();
-    else this.#sendQuorumRead(alive, 'polling');
-  }
-
-  /** Answers the reads as soon as the replicas' answers prove a state, and tries again later if all of them do not. */
-  #advancePoll(): void {
-    const { options } = this.#context;
-    const states = this.set.members.map((member) => this.#answers[this.#answeringMembers.indexOf(member)]?.state);
-    this.#polls ??= new Polls(this, options);
-    const verdict = this.#polls.judge(states);
-    if (verdict === 'wait') return;
-    if (verdict === 'retry') this.#retryInHigherBallot();
-    else if ('restartSum' in verdict)
-      this.#sendToAcceptors(this.answered, Opcode.serialExpiry, encodeExpiryQuestion(verdict), (answer) =>
-        options.acceptor.confirmExpiry(this.hash, verdict, answer),
-      );
-    else this.#answerReadsOrRequeue(verdict);
-  }
-
-  /** Answers the batch from a decided state. Without one, or if a read needs a round, the next attempt is a round. */
-  #answerReadsOrRequeue(state: SerialState | undefined): void {
-    if (state !== undefined && includesReadOnlyCommands(this.batch.first) && !this.#ensurePagesOrAbortAttempt(state))
-      return;
-    const progress = state === undefined ? 'round' : this.#answerReads(state);
-    if (progress === 'round' && this.#phase === 'polling') {
-      this.#retryInHigherBallot();
-      return;
-    }
-    this.#requeueBatchedOperations();
-    this.#attempts = progress === 'round' ? 1 : 0;
-    this.#scheduleAttemptOrGoIdle();
-  }
-
-  /** Answers the batch from a decided state, up to the first read that cannot be answered at once. */
-  #answerReads(state: SerialState): Progress {
-    const context = this.#context;
-    const { machine } = context.options;
-    const { draft } = context.proposer;
-    draft.loadState(this.namespace, state);
-    for (let operation = this.batch.first; operation !== undefined; operation = this.batch.first) {
-      if (operation.task !== 'query') applyOperation(draft, operation, context.options);
-      else {
-        operation.result.set('applied', state.stamp.counter, state.stamp.node);
-        const progress = machine.apply(operation, this.#phase === 'polling' ? 'poll' : 'read');
-        if (progress !== 'done') return progress;
-      }
-      context.answer(operation, this);
-      this.#releaseOperation(this.batch.shift() as SerialOperation);
-    }
-    return 'done';
+    else this.#sendQuorumRead(alive, 'poll');
   }
 
   /**
-   * Whether this node has all collection pages of the state that an acceptor reported. If not, starts fetching them and
+   * Whether this node has all pages of the state that an acceptor reported. If not, starts fetching them and
    * aborts the Paxos attempt.
    */
   #ensurePagesOrAbortAttempt(state: SerialState): boolean {
-    const context = this.#context;
-    const member = this.#answeringMembers[this.#answers.findIndex((answer) => answer.state === state)];
+    const { context } = this;
+    const member = this.set.members.find((_, at) => this.#answers.get(at)?.state === state) ?? 0;
     if (context.options.pulls.ensurePagesOfState(this.hash, state, member)) return true;
     this.#abortAttempt();
-    if (!this.#yields()) {
-      this.#attempts++;
-      this.#backOff();
-    }
+    if (!this.#yields()) this.#backOff(++this.#attempts);
     return false;
   }
 
   #sendPrepare(alive: number): void {
-    const { self, generation, lamport, acceptor, ballots, sets, zones, turn } = this.#context.options;
+    const { self, generation, lamport, acceptor, ballots, sets, zones, turn } = this.context.options;
     const order = capabilitiesOf(sets.format).agreedBidder ? sets.preferenceListOfHash(this.hash) : undefined;
     const rivalMs = ballots.msUntilRivalHasFinished(this.hash, self, turn.nowMs, order);
     if (rivalMs > 0) {
@@ -572,7 +402,7 @@ export class RoundDriver extends Round {
     const outbid = this.#preemptedBy === 0 ? 0 : Math.max(this.#preemptedBy, lamport.current) + lead;
     const ballot = { counter: lamport.next(outbid), node: self, generation };
     if (ballot.counter === 0) {
-      if (this.#context.options.store.isDiskFull) this.#context.fullDisks.onRefusal(self, turn.nowMs);
+      if (this.context.options.store.isDiskFull) this.context.fullDisks.onRefusal(self, turn.nowMs);
       this.#retryInHigherBallot();
       return;
     }
@@ -582,15 +412,17 @@ export class RoundDriver extends Round {
     this.#highestCounter = ballot.counter;
     ballots.onOwnPrepare(hash);
     this.#enterPhase('preparing');
-    this.#sendToAcceptors(alive, Opcode.serialPrepare, encodeSerialPrepare({ namespace, ballot, key }), (answer) =>
-      acceptor.prepare(namespace, hash, key, ballot, answer),
-    );
+    this.#sendToAcceptors(alive, {
+      opcode: Opcode.serialPrepare,
+      body: encodeSerialPrepare({ namespace, ballot, key }),
+      askSelf: (answer) => acceptor.prepare(namespace, hash, key, ballot, answer),
+    });
   }
 
   #onPrepareQuorum(): void {
-    const context = this.#context;
+    const { context } = this;
     const alive = context.reachable(this.set);
-    const { state, forgotten } = chooseProposalBase(this.#answers);
+    const { state, forgotten } = chooseProposalBase([...this.#answers.values()]);
     this.#displaced = 0;
     // With too few acceptors the proposal could not be decided, and its outcome would be unknown.
     if (!this.isQuorum(alive) || !context.proposer.hasStamps(state.stamp.counter)) {
@@ -610,7 +442,7 @@ export class RoundDriver extends Round {
    * it, otherwise as separate Accept requests.
    */
   #sendProposal(alive: number): void {
-    const context = this.#context;
+    const { context } = this;
     const { proposer, options } = context;
     assert(this.list === undefined, 'a key has two proposals in flight');
     this.#enterPhase('accepting');
@@ -631,7 +463,7 @@ export class RoundDriver extends Round {
 
   /** Sends the proposal just built as a request. If its pages have used up the prepared log files, it first waits for further ones. */
   #sendAccept(alive: number): void {
-    const context = this.#context;
+    const { context } = this;
     const { proposer, options } = context;
     const { store, pulls, ballots, acceptor } = options;
     const { namespace, hash } = this;
@@ -639,9 +471,11 @@ export class RoundDriver extends Round {
     const unlogged = pages.filter(({ name }) => !store.pages.has(name));
     const send = (outcome?: string): void => {
       if (outcome !== 'staged') for (const member of this.set.members) pulls.push(member, hash, pages);
-      this.#sendToAcceptors(alive, Opcode.serialAccept, encodeSerialAccept({ namespace, key, proposal }), (answer) =>
-        acceptor.accept(namespace, hash, key, proposal, answer),
-      );
+      this.#sendToAcceptors(alive, {
+        opcode: Opcode.serialAccept,
+        body: encodeSerialAccept({ namespace, key, proposal }),
+        askSelf: (answer) => acceptor.accept(namespace, hash, key, proposal, answer),
+      });
     };
     // If the local acceptor cannot store the proposal, its record still promises the ballot that is now used up.
     ballots.doubt(hash, store.lastLsn);
@@ -656,7 +490,7 @@ export class RoundDriver extends Round {
   }
 
   override onFirstProposalReachedMajority(): void {
-    const context = this.#context;
+    const { context } = this;
     // The missing replica may have an opening of its own, and will ask what became of it.
     context.expectRetries();
     if (context.proposer.rebuildFirstProposalAsOrdinary(this)) this.#sendProposal(context.reachable(this.set));
@@ -671,37 +505,28 @@ export class RoundDriver extends Round {
     );
     this.answered = holders;
     this.#rival = this.#displaced = 0;
-    this.#polls = undefined;
+    this.#reads.lastPoll = undefined;
     this.#mustPrepare = false;
     this.#attempts = 0;
     this.#preemptedBy = 0;
     // The timeout shrinks step by step, or slow disks would time out again after each quick round.
     if (
       this.#timeoutMs > SERIAL_PHASE_TIMEOUT_MS &&
-      4 * (this.#context.options.turn.nowMs - this.beganMs) < this.#timeoutMs
+      4 * (this.context.options.turn.nowMs - this.beganMs) < this.#timeoutMs
     ) {
       this.#timeoutMs /= 2;
     }
-    this.#context.options.machine.onEnded(this, true);
-    this.#replyToBatchedOperations();
-  }
-
-  #replyToBatchedOperations(): void {
-    const context = this.#context;
-    context.forget(this);
-    for (let operation = this.batch.shift(); operation !== undefined; operation = this.batch.shift()) {
-      context.answer(operation, this);
-      this.#releaseOperation(operation);
-    }
+    this.context.options.machine.onEnded(this, true);
+    this.context.forget(this);
+    for (let one = this.batch.shift(); one !== undefined; one = this.batch.shift()) this.answer(one);
     this.#scheduleAttemptOrGoIdle();
   }
 
   /** Sends a request to the other replicas, and calls the local acceptor through `askSelf`. */
-  #sendToAcceptors(alive: number, opcode: number, body: Uint8Array, askSelf: (answer: OnAnswer) => void): void {
-    const context = this.#context;
+  #sendToAcceptors(alive: number, { opcode, body, askSelf }: AcceptorRequest): void {
+    const { context } = this;
     const { members, selfIndex } = this.set;
-    this.#answers = [];
-    this.#answeringMembers = [];
+    this.#answers.clear();
     context.begin(this);
     const { id } = this;
     for (const [at, member] of members.entries()) {
@@ -729,7 +554,7 @@ export class RoundDriver extends Round {
 
   /** Retries the operations of a failed attempt in a higher ballot, after a backoff. */
   #retryInHigherBallot(): void {
-    const { ballots, turn, store } = this.#context.options;
+    const { ballots, turn, store } = this.context.options;
     if (this.#rival !== 0) ballots.onOutbid(this.hash, this.#rival, store.lastLsn);
     this.#rival = 0;
     this.#abortAttempt();
@@ -742,40 +567,30 @@ export class RoundDriver extends Round {
   #abortAttempt(): void {
     this.#mustPrepare ||= this.#phase === 'preparing' || this.#phase === 'accepting';
     if (this.#phase === 'accepting') {
-      const { self: node } = this.#context.options;
+      const { self: node } = this.context.options;
       for (let operation = this.batch.first; operation !== undefined; operation = operation.next) {
         operation.isRepeated = true;
         const earlier = { counter: this.stampCounter, node, result: new SerialResult().copyFrom(operation.result) };
         if (earlier.counter !== 0) operation.proposed = [...(operation.proposed ?? []), earlier];
       }
-      this.#context.expectRetries();
-      this.#context.options.machine.onEnded(this, false);
+      this.context.expectRetries();
+      this.context.options.machine.onEnded(this, false);
     }
-    this.#requeueBatchedOperations();
-  }
-
-  /**
-   * Ends the current attempt, and puts its operations back at the front of the queue, except those that have timed out.
-   */
-  #requeueBatchedOperations(): void {
     this.stop();
-    for (const operation of [...this.batch.drain(), ...this.waiting.drain()]) {
-      if (operation.deadlineMs === ALREADY_ANSWERED_SENTINEL) this.#releaseOperation(operation);
-      else this.waiting.push(operation);
-    }
+    this.requeueBatch();
     this.#phase = 'idle';
   }
 
   /** Randomized exponential backoff, so that competing proposers on one key stop preempting each other. */
-  #backOff(): void {
-    const { random } = this.#context.options;
-    const span = Math.min(SERIAL_BACKOFF_MS_MAX, SERIAL_BACKOFF_MS_MIN * 2 ** Math.min(this.#attempts, 10));
+  #backOff(attempts: number = this.#attempts): void {
+    const { random } = this.context.options;
+    const span = Math.min(SERIAL_BACKOFF_MS_MAX, SERIAL_BACKOFF_MS_MIN * 2 ** Math.min(attempts, 10));
     this.#wait(span * (0.1 + random.uint32() / 2 ** 32));
   }
 
   #wait(ms: number): void {
     this.#phase = 'waiting';
-    this.#timer = this.#context.options.timers.start(ms, () => {
+    this.#timer = this.context.options.timers.start(ms, () => {
       this.#timer = undefined;
       this.#scheduleAttemptOrGoIdle();
     });
@@ -788,16 +603,11 @@ export class RoundDriver extends Round {
   }
 
   stop(): void {
-    if (this.#timer !== undefined) this.#context.options.timers.stop(this.#timer);
+    if (this.#timer !== undefined) this.context.options.timers.stop(this.#timer);
     this.#timer = undefined;
-    if (this.#lost !== undefined) this.#lost.closed = true;
-    this.#lost = undefined;
+    if (this.#yielding !== undefined) this.#yielding.closed = true;
+    this.#yielding = undefined;
     this.list?.remove(this);
-    this.#context.forget(this);
+    this.context.forget(this);
   }
 }
-
-/**
- * Sentinel value for `deadlineMs`: the operation was already answered with an error, though its Paxos round continues.
- */
-export const ALREADY_ANSWERED_SENTINEL: number = Number.POSITIVE_INFINITY;

@@ -72,6 +72,7 @@ class DriverFixture {
       },
       majorityOf: () => quorumOf(SET, Consistency.quorum),
       schedule: (driver: RoundDriver) => driver.startScheduledAttempt(),
+      answer: () => {},
       release: () => {},
       done: () => {},
       fail: (_: unknown, error: ReplyError) => this.failed.push(error),

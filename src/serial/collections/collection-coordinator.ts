@@ -12,7 +12,7 @@ const NO_HOLDERS = { holders: [] };
 export class CollectionCoordinator extends SerialCoordinator {
   declare readonly options: SerialCoordinatorOptions & { readonly commands: ProposalCommandRunner };
   readonly roundless: RoundlessReads = new RoundlessReads(this);
-  readonly #gathered: GatheredRounds = new GatheredRounds(this.options, (driver) => this.schedule(driver));
+  readonly #gathered: GatheredRounds = new GatheredRounds(this);
 
   override add(operation: SerialOperation): void {
     if (operation.task === 'query' && this.roundless.take(operation)) this.pending++;

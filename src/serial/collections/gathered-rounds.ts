@@ -1,6 +1,6 @@
 import { isFrame } from '../../model/transaction-frames.js';
 import type { SerialOperation } from '../operation.js';
-import type { RoundOptions } from '../round-context.js';
+import type { RoundOptions, SerialContext } from '../round-context.js';
 import type { RoundDriver } from '../round-driver.js';
 import { Gathering, SenderHistory } from './gathering.js';
 
@@ -21,9 +21,9 @@ export class GatheredRounds {
   /** By the hash of the root key. */
   readonly #databases: Map<number, Database> = new Map();
 
-  constructor(options: RoundOptions, schedule: (driver: RoundDriver) => void) {
-    this.#options = options;
-    this.#schedule = schedule;
+  constructor(context: SerialContext<RoundDriver>) {
+    this.#options = context.options;
+    this.#schedule = (driver) => context.schedule(driver);
   }
 
   /** Whether a driver that is due must wait. It is then scheduled again. */

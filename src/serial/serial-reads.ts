@@ -1,0 +1,108 @@
+import type { SerialState } from '@memdb/protocol';
+import { capabilitiesOf, encodeSerialRead, Opcode } from '@memdb/protocol';
+import { restartSumOf } from '../cluster/links/restart-sum.js';
+import { applyOperation } from './apply.js';
+import {
+  EXPIRY_CONFIRMATIONS,
+  encodeExpiryQuestion,
+  lastExpiryMsOf,
+  provenStateOf,
+  type ReplicaStates,
+  withoutValue,
+} from './full-disk-read.js';
+import type { KeyQueue } from './key-queue.js';
+import type { SerialOperation } from './operation.js';
+import { type AcceptorStateReply, decidedStateOfQuorum } from './quorum-states.js';
+import type { AcceptorRequest, RoundOptions } from './round-context.js';
+import type { Progress } from './state-machine.js';
+
+/** A decided state, the next request to the replicas that have answered, or what to do without either. */
+type Verdict = SerialState | AcceptorRequest | 'wait' | 'retry' | 'round';
+
+export const needsRound = ({ task }: SerialOperation): boolean => task !== 'read' && task !== 'query' && task !== 'sum';
+
+/**
+ * Reads one key's decided state without a round (docs/design/serial-keys.md#serial-reads): from a majority that agrees, or by a
+ * poll of all replicas when their disks are too full for a round.
+ */
+export class SerialReads {
+  #attempt: 'read' | 'poll' = 'read';
+  readonly #round: KeyQueue;
+  readonly #options: RoundOptions;
+  /** The expiry time that the replicas are asked to confirm, and how often they were asked. */
+  #expiry: { readonly expiresAtMs: number; readonly confirmations: number } | undefined;
+  /** The answers to the last poll that proved nothing. Undefined unless the key was polled since its last round, in this epoch. */
+  lastPoll: ReplicaStates | undefined;
+
+  constructor(round: KeyQueue) {
+    this.#round = round;
+    this.#options = round.context.options;
+  }
+
+  /** Moves the waiting reads into the batch. Later ones wait, since a write may be acknowledged in between. */
+  begin(attempt: 'read' | 'poll'): AcceptorRequest {
+    const { namespace, hash, waiting, batch } = this.#round;
+    const key = this.#round.key.copy();
+    this.#attempt = attempt;
+    this.#expiry = undefined;
+    for (const operation of waiting.drain()) batch.push(operation);
+    const body = encodeSerialRead({ namespace, key });
+    return {
+      opcode: Opcode.serialRead,
+      body,
+      askSelf: (answer) => this.#options.acceptor.read(namespace, hash, key, answer),
+    };
+  }
+
+  /** Answers the batch from a decided state, up to the first read that cannot be answered at once. */
+  answer(state: SerialState): Progress | 'retry' {
+    const { namespace, batch } = this.#round;
+    const { machine } = this.#options;
+    machine.draft.loadState(namespace, state);
+    for (let operation = batch.first; operation !== undefined; operation = batch.first) {
+      if (operation.task !== 'query') applyOperation(machine.draft, operation, this.#options);
+      else {
+        operation.result.set('applied', state.stamp.counter, state.stamp.node);
+        const progress = machine.apply(operation, this.#attempt);
+        if (progress !== 'done') return progress === 'round' && this.#attempt === 'poll' ? 'retry' : progress;
+      }
+      this.#round.answer(batch.shift() as SerialOperation);
+    }
+    return 'done';
+  }
+
+  /** Call when a majority has answered. `answers` are by the index of their replicas. */
+  judge(answers: ReadonlyMap<number, AcceptorStateReply>): Verdict {
+    const round = this.#round;
+    const { wallMs } = this.#options.turn;
+    if (this.#attempt === 'read') return decidedStateOfQuorum([...answers.values()], wallMs) ?? 'round';
+    const states = round.set.members.map((_, at) => answers.get(at)?.state);
+    this.lastPoll ??= [];
+    const state = provenStateOf(states, this.lastPoll, round);
+    if (state !== undefined && (state.expiresAtMs === 0 || state.expiresAtMs > wallMs)) return state;
+    if ((round.queried & ~round.answered & ~round.failed) !== 0) return 'wait';
+    // The acceptors themselves report a plain value as expired, once their clocks have come so far.
+    const isSerial = state !== undefined && state.accepted.counter !== 0;
+    const expiresAtMs = isSerial ? lastExpiryMsOf(state, states, round) : Number.POSITIVE_INFINITY;
+    if (isSerial && expiresAtMs <= wallMs) return this.#confirmExpiry(state, expiresAtMs);
+    this.lastPoll = states;
+    return 'retry';
+  }
+
+  #confirmExpiry(state: SerialState, expiresAtMs: number): Verdict {
+    const { namespace, key, set, hash } = this.#round;
+    const confirmations = this.#expiry?.expiresAtMs === expiresAtMs ? this.#expiry.confirmations : 0;
+    if (confirmations === EXPIRY_CONFIRMATIONS) return withoutValue(state);
+    const restartSum = restartSumOf(set.members, this.#options);
+    const isUnderstood = set.members.length === 1 || capabilitiesOf(this.#options.sets.format).fullDiskPolls;
+    if (restartSum === undefined || !isUnderstood) return 'retry';
+    this.#expiry = { expiresAtMs, confirmations: confirmations + 1 };
+    const question = { namespace, key: key.copy(), expiresAtMs, restartSum };
+    const body = encodeExpiryQuestion(question);
+    return {
+      opcode: Opcode.serialExpiry,
+      body,
+      askSelf: (answer) => this.#options.acceptor.confirmExpiry(hash, question, answer),
+    };
+  }
+}
