@@ -83,7 +83,7 @@ function readKeyAndOperationId(
   const isRead = opcode === Opcode.get || opcode === Opcode.contains;
   const task = isRead ? 'read' : operationKindOfOpcode(opcode);
   operation.reset(task, (options & RequestOption.counter) === 0 ? Namespace.key : Namespace.counter);
-  operation.isRepeated = (options & RequestOption.repeated) !== 0;
+  if ((options & RequestOption.repeated) !== 0) operation.onTriedElsewhere();
   at += operation.key.point(bytes, view, at, view.getUint16(start + 2, true)).length;
   const hasId = (options & RequestOption.operation) !== 0;
   const hasRange = hasId && operation.isWrite && (options & RequestOption.answered) !== 0;

@@ -85,13 +85,9 @@ export class SerialOperation {
    */
   answeredAbove = 0;
   answeredUpTo = 0;
-  /** Whether this operation is a retry, so that an earlier attempt may have been applied. */
-  isRepeated = false;
-  /**
-   * Whether an earlier attempt of this operation may have gone to another node. That attempt may have been applied at
-   * any time since the client chose the id, or may still arrive.
-   */
-  isElsewhere = false;
+  #isElsewhere = false;
+  /** How far this node has come with the operation. `abandoned`: one of its proposals was given up, and may yet be decided. */
+  #progress: 'queued' | 'proposed' | 'abandoned' = 'queued';
 
   /** Of a read: what the node that has forwarded it had promised then, and in which epoch. */
   senderPromise: { readonly ballot: Ballot; readonly epoch: number } | undefined = undefined;
@@ -101,8 +97,6 @@ export class SerialOperation {
    * this node has proposed for the operation has a higher counter.
    */
   since = 0;
-  /** Whether a Paxos Accept that includes this operation was sent. If so, a failure has an unknown outcome. */
-  isSent = false;
   /**
    * The operation's result if the Paxos proposal in flight is chosen. `proposed` has its results in this node's earlier
    * proposals, which may still be chosen.
@@ -133,7 +127,7 @@ export class SerialOperation {
     this.sequence = 0;
     this.answeredAbove = 0;
     this.answeredUpTo = 0;
-    this.isRepeated = false;
+    this.#isElsewhere = false;
     this.senderPromise = undefined;
     this.scripts = undefined;
     return this;
@@ -164,7 +158,7 @@ export class SerialOperation {
 
   /** Whether it may have had an effect, in this attempt or an earlier one. A failure then has an unknown outcome. */
   get mayBeApplied(): boolean {
-    return this.isWrite && (this.isSent || this.isRepeated);
+    return this.isWrite && (this.isSent || this.#isElsewhere);
   }
 
   /** Whether the operation's id was chosen by a client rather than by a node. */
@@ -182,10 +176,39 @@ export class SerialOperation {
     return this.task === 'resolve' && this.sessionHigh === 0;
   }
 
+  /** Whether an attempt may have gone to another node. It may have been applied at any time since the id was chosen, or may still arrive. */
+  get isElsewhere(): boolean {
+    return this.#isElsewhere;
+  }
+
+  /** Whether it has been part of a proposal of this node. */
+  get isSent(): boolean {
+    return this.#progress !== 'queued';
+  }
+
+  /** Whether an earlier attempt, here or elsewhere, may have been applied. */
+  get isRepeated(): boolean {
+    return this.#isElsewhere || this.#progress === 'abandoned';
+  }
+
+  onTriedElsewhere(): void {
+    this.#isElsewhere = true;
+  }
+
+  onProposed(): void {
+    if (this.#progress === 'queued') this.#progress = 'proposed';
+  }
+
+  /** `counter` and `node` are the stamp of the proposal's last version; the counter is 0 if it wrote none. */
+  onAbandoned(counter: number, node: number): void {
+    this.#progress = 'abandoned';
+    const result = new SerialResult().copyFrom(this.result);
+    if (counter !== 0) this.proposed = [...(this.proposed ?? []), { counter, node, result }];
+  }
+
   /** None of this node's proposals with the operation has had an effect, or will. */
   forgetRounds(): void {
-    this.isRepeated = this.isElsewhere;
-    this.isSent = false;
+    this.#progress = 'queued';
     this.since = 0;
     this.proposed = undefined;
     this.long?.cancel?.();
@@ -223,11 +246,10 @@ export class SerialOperation {
     this.sessionHigh = other.sessionHigh;
     this.answeredAbove = other.answeredAbove;
     this.answeredUpTo = other.answeredUpTo;
-    this.isRepeated = other.isRepeated;
-    this.isElsewhere = other.isRepeated;
+    this.#isElsewhere = other.isRepeated;
     this.senderPromise = other.senderPromise;
     this.since = 0;
-    this.isSent = false;
+    this.#progress = 'queued';
     this.displaced = 0;
     this.mustBid = false;
     this.hasIdFromHere = false;

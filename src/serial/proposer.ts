@@ -193,7 +193,7 @@ export class Proposer {
         break;
       }
       batch.push(operation);
-      operation.isSent = true;
+      operation.onProposed();
       if (operation.sequence !== 0) ids++;
     }
     // The key may have had versions that are purged, so its absence needs a stamp above theirs.

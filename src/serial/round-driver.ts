@@ -27,7 +27,6 @@ import {
 import type { SerialOperation } from './operation.js';
 import { stagePages } from './page-staging.js';
 import { type AcceptorStateReply, chooseProposalBase } from './quorum-states.js';
-import { SerialResult } from './result.js';
 import type { AcceptorRequest } from './round-context.js';
 import { needsRound, SerialReads } from './serial-reads.js';
 import type { Progress } from './state-machine.js';
@@ -567,12 +566,7 @@ export class RoundDriver extends KeyQueue {
   #abortAttempt(): void {
     this.#mustPrepare ||= this.#phase === 'preparing' || this.#phase === 'accepting';
     if (this.#phase === 'accepting') {
-      const { self: node } = this.context.options;
-      for (let operation = this.batch.first; operation !== undefined; operation = operation.next) {
-        operation.isRepeated = true;
-        const earlier = { counter: this.stampCounter, node, result: new SerialResult().copyFrom(operation.result) };
-        if (earlier.counter !== 0) operation.proposed = [...(operation.proposed ?? []), earlier];
-      }
+      for (const operation of this.batch.toArray()) operation.onAbandoned(this.stampCounter, this.context.options.self);
       this.context.expectRetries();
       this.context.options.machine.onEnded(this, false);
     }

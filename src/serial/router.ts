@@ -121,8 +121,7 @@ export class SerialRouter implements PaxosForwardingCallbacks<SerialOperation> {
 
   onLost(operation: SerialOperation, next: number, wasSent: boolean): void {
     if (operation.hasIdFromHere) this.#answered.onOperationEnded(operation.sequence, false);
-    operation.isRepeated ||= wasSent;
-    operation.isElsewhere ||= wasSent;
+    if (wasSent) operation.onTriedElsewhere();
     this.submit(operation, next);
   }
 
@@ -156,8 +155,7 @@ export class SerialRouter implements PaxosForwardingCallbacks<SerialOperation> {
     const operation = this.createOperationFromRequest(request);
     if (id !== undefined) {
       setOperationId(operation, id);
-      operation.isRepeated = true;
-      operation.isElsewhere = true;
+      operation.onTriedElsewhere();
       // This node may not know the key's current proposer yet.
       this.#options.ballots.markContended(operation.hash, this.#options.turn.nowMs);
     }

@@ -309,7 +309,7 @@ export class ClientRequests {
       const operation = this.#reusedSerialOperation.reset('add', Namespace.counter);
       operation.key.pointToWholeArray(name);
       operation.amount = amount;
-      operation.isRepeated = isRepeated;
+      if (isRepeated) operation.onTriedElsewhere();
       if (id !== undefined) setOperationId(operation, id);
       return this.#validateAndRunPaxosOperation(request, operation);
     }

@@ -38,8 +38,10 @@ function opening(): CollectionDraft {
 
 /** Whether a plain delete with this stamp deletes the value when it is resubmitted as a serial operation. */
 function deletes(draft: CollectionDraft, sequence: number, node: number): boolean {
-  const id = { sequence, sessionLow: node, sessionHigh: 0, isRepeated: true, isElsewhere: true, opcode: Opcode.delete };
-  applyOperation(draft, Object.assign(new SerialOperation().resetToSetOrDelete(Opcode.delete, 0), id), STAMPER);
+  const id = { sequence, sessionLow: node, sessionHigh: 0, opcode: Opcode.delete };
+  const operation = Object.assign(new SerialOperation().resetToSetOrDelete(Opcode.delete, 0), id);
+  operation.onTriedElsewhere();
+  applyOperation(draft, operation, STAMPER);
   return draft.head.content !== SerialContent.value;
 }
 
@@ -64,9 +66,9 @@ test('a non-Paxos write that a Paxos round built on is not reapplied on retry, e
   const failed = Object.assign(new SerialOperation().reset('change', Namespace.key), {
     sequence: 7,
     sessionHigh: -1,
-    isElsewhere: true,
   });
   failed.change.reset(Condition.absent, Effect.remove, Expiry.keep, Returns.nothing);
+  failed.onTriedElsewhere();
   applyOperation(draft, failed, STAMPER);
   draft.convertFirstProposalToOrdinaryState();
   t.deepEqual([draft.remembered.count, draft.head.baseContent, deletes(draft, 50, 2)], [2, NO_BASE, false]);

@@ -38,7 +38,10 @@ test('a failed serial read reports "not applied", even for an error that gives a
         outcomes.push(outcome),
     },
   } as unknown as SerialCoordinatorOptions);
-  for (const task of ['sum', 'add'] as const)
-    coordinator.fail(Object.assign(operationOf(task), { target: {}, isSent: true }), NODE_REMOVED);
+  for (const task of ['sum', 'add'] as const) {
+    const operation = Object.assign(operationOf(task), { target: {} });
+    operation.onProposed();
+    coordinator.fail(operation, NODE_REMOVED);
+  }
   t.deepEqual(outcomes, ['not-applied', 'unknown']);
 });

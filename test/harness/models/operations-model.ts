@@ -201,7 +201,7 @@ interface Decided {
 
 /** A round that carries one operation. */
 function decide(rules: OperationsRules, base: SerialState, operation: SerialOperation, isRepeated: boolean): Decided {
-  operation.isRepeated = operation.isElsewhere = isRepeated;
+  if (isRepeated) operation.onTriedElsewhere();
   const isPurged = base.accepted.counter === 0;
   const found = isPurged ? { ...base, forgotten: 0 } : base;
   const state = PROPOSERS[rules.format].propose(found, operation, isPurged ? base.forgotten : 0);
