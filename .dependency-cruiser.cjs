@@ -29,6 +29,7 @@ const layers = [
   'src/cluster/reconfiguration',
   'src/cluster/epochs',
   'src/cluster/gossip',
+  'src/cluster/health',
   'src/cluster/links',
   'src/storage',
   'src/rdb',

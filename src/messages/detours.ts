@@ -1,10 +1,9 @@
 import { Opcode, viewOf } from '@memdb/protocol';
+import type { Health } from '../cluster/health/health.js';
 import type { PeerLink } from '../cluster/links/peer-link.js';
 import type { Random } from '../ports/random.js';
 import type { Telemetry } from '../ports/telemetry.js';
 import type { Timer, Timers } from '../ports/timers.js';
-import type { Replies } from '../requests/replies.js';
-import type { Vitals } from '../requests/vitals.js';
 import type { Broker } from './broker.js';
 import type { Packet } from './detour-ends.js';
 import { decodePacket, PacketKind, PublisherEnd, SubscriberEnd } from './detour-ends.js';
@@ -15,8 +14,7 @@ export interface DetoursOptions {
   readonly broker: Broker;
   readonly links: readonly (PeerLink | undefined)[];
   readonly reachable: (member: number) => boolean;
-  readonly vitals: Pick<Vitals, 'callerOf'>;
-  readonly replies: Replies;
+  readonly health: Pick<Health, 'callerOf'>;
   readonly timers: Timers;
   readonly random: Random;
   readonly telemetry: Telemetry;
@@ -122,22 +120,18 @@ export class Detours {
   }
 
   readonly #transmit = (member: number, packet: Uint8Array): void => {
-    const { links, reachable, vitals, replies } = this.#options;
-    const caller = vitals.callerOf(member);
+    const { links, reachable, health } = this.#options;
     if (reachable(member)) links[member]?.send(Opcode.relay, packet);
-    else if (caller !== undefined) {
-      caller.inflight++;
-      replies.body(caller, Opcode.relay, 0, 0, packet);
-    }
+    else health.callerOf(member)?.send(Opcode.relay, packet);
   };
 
   /** Keeps a detour alive, or tries the next neighbour. */
   #probe(to: number): void {
-    const { self, links, reachable, vitals, random } = this.#options;
+    const { self, links, reachable, health, random } = this.#options;
     let end = this.#subscribing.get(to);
     if (end === undefined || ++end.silentTicks > (end.answers === 0 ? UNANSWERED_TICKS_MAX : SILENT_TICKS_MAX)) {
       const neighbours = links.flatMap((link) => (link !== undefined && reachable(link.number) ? link.number : []));
-      if (vitals.callerOf(to) !== undefined) neighbours.push(to);
+      if (health.callerOf(to) !== undefined) neighbours.push(to);
       const via = neighbours[(neighbours.indexOf(end?.route.via ?? 0) + 1) % neighbours.length] ?? to;
       this.#close(to);
       end = new SubscriberEnd({ from: self, to, via, detour: random.uint32() }, this.#transmit);

@@ -133,7 +133,7 @@ export function joinCluster(options: ClusterOptions): ClusterComponents {
         if (questions.onReply(peer, bytes, view, start, end)) return;
         if (reconfigurer.onReply(peer, bytes, view, start, end)) return;
         if (catchUp.onReply(peer, bytes, view, start, end)) return;
-        if (frameOpcode(view, start) === Opcode.goodbye) replication.onGoodbye(peer);
+        if (frameOpcode(view, start) === Opcode.goodbye) replication.health.onGoodbye(peer);
         else if (frameOpcode(view, start) === Opcode.relay)
           detours.onPacket(peer.number, bytes.subarray(start + FRAME_HEADER_BYTES, end));
         else if (frameOpcode(view, start) === Opcode.logNames) watches.logs.onReply(peer, bytes, view, start, end);
@@ -179,6 +179,7 @@ export function joinCluster(options: ClusterOptions): ClusterComponents {
     replies,
     held,
     replica,
+    peers: membership.peers,
     clock: ports.clock,
     operationLog: components.operationLog,
     eviction: config.storage.eviction === 'reject' ? undefined : store.bounds,
@@ -197,8 +198,7 @@ export function joinCluster(options: ClusterOptions): ClusterComponents {
     ...common,
     generation: identity.generation,
     broker,
-    replies,
-    vitals: replication.vitals,
+    health: replication.health,
     uuidOf: (member) => nodeOf(epochs.current, member)?.uuid ?? '',
     isEnabled: () => membership.admitted && capabilitiesOf(replication.sets.format).relays,
   });

@@ -1,6 +1,7 @@
 import type { WireTopology } from '@memdb/protocol';
 import { votersOf } from '../cluster/epochs/epoch-roles.js';
 import type { Membership } from '../cluster/gossip/membership.js';
+import { THRESHOLDS } from '../cluster/health/thresholds.js';
 import { lostMajorityText } from '../model/away-text.js';
 import { holdsForMajority } from '../model/majority.js';
 import type { ReplicationComponents } from '../server/replication-components.js';
@@ -9,18 +10,16 @@ import type { ReplicationComponents } from '../server/replication-components.js'
 export interface ReadinessFacts {
   readonly topology: WireTopology | undefined;
   readonly membership: Membership | undefined;
-  readonly replication: Pick<ReplicationComponents, 'vitals' | 'reach'> | undefined;
+  readonly replication: Pick<ReplicationComponents, 'health' | 'reach'> | undefined;
   readonly catchUp: { readonly problem: string | undefined } | undefined;
   /** Returns the reason why the node does not serve; undefined if it does. */
   notReadyReason(): string | undefined;
 }
 
-const HUNG_SYNC_MS = 5000;
-
 /** Undefined unless a sync has taken so long that operators should know. */
 export function hungSyncSecondsOf({ replication }: ReadinessFacts): number | undefined {
-  const ms = replication?.vitals.syncMs ?? 0;
-  return ms < HUNG_SYNC_MS ? undefined : Math.floor(ms / 1000);
+  const ms = replication?.health.syncMs ?? 0;
+  return ms < THRESHOLDS.unreadyAfterMs ? undefined : Math.floor(ms / 1000);
 }
 
 /** A hung disk sends clients away only if the other nodes can do without it. Otherwise they can still read here. */
@@ -29,7 +28,7 @@ export function diskProblem(node: ReadinessFacts): string | undefined {
   const seconds = hungSyncSecondsOf(node);
   if (seconds === undefined || topology === undefined) return undefined;
   const works = (voter: number): boolean =>
-    membership?.reachable(voter) === true && replication?.reach.isDiskHung(voter) === false;
+    membership?.reachable(voter) === true && replication?.health.isDiskHung(voter) === false;
   return holdsForMajority(votersOf(topology), works)
     ? `the disk of this node has not finished a sync for ${seconds} s`
     : undefined;
@@ -38,7 +37,7 @@ export function diskProblem(node: ReadinessFacts): string | undefined {
 /** Whether a member has said for a while that it reaches no majority. It cannot take back what it has announced before. */
 export function isCutOffMember({ topology, replication }: ReadinessFacts, member: number): boolean {
   if (topology === undefined || replication?.reach.troubles.isLasting(member) !== true) return false;
-  return !holdsForMajority(votersOf(topology), (voter) => replication.reach.reaches(member, voter));
+  return !holdsForMajority(votersOf(topology), (voter) => replication.health.reaches(member, voter));
 }
 
 /** Whether this node reaches a majority of the voters. Without one, its clients are better off at another node. */

@@ -125,7 +125,7 @@ export function registerGauges(node: NodeState, telemetry: Telemetry): void {
   telemetry.gauge(
     'log_sync_running_seconds',
     'For how long the running sync of the log has taken.',
-    () => (node.replication?.vitals.syncMs ?? 0) / 1000,
+    () => (node.replication?.health.syncMs ?? 0) / 1000,
   );
   telemetry.gauge(
     'last_backup_timestamp_seconds',

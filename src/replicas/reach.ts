@@ -1,9 +1,9 @@
 import { Consistency, capabilitiesOf } from '@memdb/protocol';
 import { isQuorum, quorumOf } from '../cluster/epochs/quorum.js';
 import type { ReplicaSet, ReplicaSets } from '../cluster/epochs/replica-sets.js';
+import type { Health } from '../cluster/health/health.js';
 import type { PeerLink } from '../cluster/links/peer-link.js';
-import { DiskState, type Vitals } from '../requests/vitals.js';
-import type { Network, Paths } from './paths.js';
+import type { Paths } from './paths.js';
 import { findPaths } from './paths.js';
 import type { Pair } from './troubles.js';
 import { Troubles } from './troubles.js';
@@ -13,15 +13,15 @@ export interface ReachOptions {
   readonly generation: number;
   readonly sets: ReplicaSets;
   readonly links: readonly (PeerLink | undefined)[];
-  readonly vitals: Vitals;
+  readonly health: Health;
 }
 
 /** Until this has faded, the streams have not shown a restarted node what it has missed. */
 const TROUBLE_OF_RESTART_MS = 400;
 const DIALLING_MS = 1000;
 
-/** What follows from the vitals: the paths to each replica set, and which members have trouble with their links. */
-export class Reach implements Network {
+/** What follows from the health: the paths to each replica set, and which members have trouble with their links. */
+export class Reach {
   readonly #options: ReachOptions;
   #paths: (Paths | undefined)[] = [];
   #version = -1;
@@ -38,14 +38,6 @@ export class Reach implements Network {
     if (options.generation > 1) this.troubles.pass(TROUBLE_OF_RESTART_MS, [[options.self, options.self]]);
   }
 
-  reaches(from: number, to: number): boolean {
-    return this.#options.vitals.reaches(from, to);
-  }
-
-  isDiskHung(member: number): boolean {
-    return this.#options.vitals.diskOf(member) === DiskState.hung;
-  }
-
   /** Hot path. */
   pathsTo(set: ReplicaSet): Paths {
     this.#forgetIfOutdated();
@@ -59,16 +51,16 @@ export class Reach implements Network {
       this.#options.self,
       members.filter((_, at) => (currentMask & (1 << at)) !== 0),
       (counts) => isMajority(set, counts),
-      this,
+      this.#options.health,
     );
     this.#paths[set.index] = paths;
     return paths;
   }
 
   #forgetIfOutdated(): void {
-    const { vitals, sets } = this.#options;
-    if (vitals.version === this.#version && sets.epoch === this.#epoch) return;
-    this.#version = vitals.version;
+    const { health, sets } = this.#options;
+    if (health.version === this.#version && sets.epoch === this.#epoch) return;
+    this.#version = health.version;
     this.#epoch = sets.epoch;
     this.#paths = [];
     this.#troubled = undefined;
@@ -79,7 +71,7 @@ export class Reach implements Network {
     const { fit, firstHops } = this.pathsTo(set);
     const { self, sets } = this.#options;
     if (firstHops[self] === self || fit.includes(self) || !capabilitiesOf(sets.format).relays) return false;
-    for (const member of fit) if (this.reaches(self, member)) return true;
+    for (const member of fit) if (this.#options.health.reaches(self, member)) return true;
     return false;
   }
 
@@ -87,7 +79,9 @@ export class Reach implements Network {
   coordinatorsAmong(replicas: Uint16Array, set: ReplicaSet): Uint16Array {
     const { fit } = this.pathsTo(set);
     if (fit.length === replicas.length) return replicas;
-    const reached = replicas.filter((member) => fit.includes(member) && this.reaches(this.#options.self, member));
+    const reached = replicas.filter(
+      (member) => fit.includes(member) && this.#options.health.reaches(this.#options.self, member),
+    );
     return reached.length === 0 ? replicas : reached;
   }
 
@@ -98,17 +92,17 @@ export class Reach implements Network {
 
   /** Counts a link that has failed since the last sweep, too. Hot path. */
   isSuspect(member: number): boolean {
-    if (this.#troubled === undefined || this.#options.vitals.version !== this.#version) this.sweep();
+    if (this.#troubled === undefined || this.#options.health.version !== this.#version) this.sweep();
     return this.troubles.isSuspect(member);
   }
 
   /** Whether enough replicas answer this node, whatever their disks do. */
   hearsMajorityOf(set: ReplicaSet): boolean {
-    return isMajority(set, (member) => this.reaches(this.#options.self, member));
+    return isMajority(set, (member) => this.#options.health.reaches(this.#options.self, member));
   }
 
   sweep(): void {
-    const { ranMs } = this.#options.vitals;
+    const ranMs = this.#options.health.clock.nowMs;
     const passedMs = ranMs - this.#sweptMs;
     this.#sweptMs = ranMs;
     this.#forgetIfOutdated();
@@ -117,27 +111,31 @@ export class Reach implements Network {
   }
 
   #noteProcessOf(member: number): void {
-    const { vitals } = this.#options;
-    const generation = vitals.reportOf(member)?.generation;
+    const { health } = this.#options;
+    const generation = health.reportOf(member)?.generation;
     if (generation !== undefined && generation !== this.#processes[member]?.generation)
-      this.#processes[member] = { generation, heardMs: vitals.ranMs };
+      this.#processes[member] = { generation, heardMs: health.clock.nowMs };
   }
 
   readonly #isNew = (member: number): boolean => {
-    const { ranMs } = this.#options.vitals;
+    const ranMs = this.#options.health.clock.nowMs;
     return ranMs - (this.#processes[member]?.heardMs ?? ranMs) < DIALLING_MS;
   };
 
   #findTroubled(): Pair[] {
-    const { self, links, vitals } = this.#options;
+    const { self, links, health } = this.#options;
     const members = [self, ...links.flatMap((link) => link?.number ?? [])];
-    const heard = members.filter((member) => vitals.reportOf(member) !== undefined);
+    const heard = members.filter((member) => health.reportOf(member) !== undefined);
     for (const member of heard) this.#noteProcessOf(member);
-    const living = new Set(members.filter((member) => heard.some((other) => this.reaches(other, member))));
-    const troubled = heard.filter((member) => this.isDiskHung(member)).map((member): Pair => [member, member]);
+    const living = new Set(
+      members.filter((member) => heard.some((other) => this.#options.health.reaches(other, member))),
+    );
+    const troubled = heard
+      .filter((member) => this.#options.health.isDiskHung(member))
+      .map((member): Pair => [member, member]);
     if (2 * living.size <= members.length) troubled.push([self, self]);
     for (const from of heard)
-      for (const to of vitals.reportOf(from)?.unreached ?? []) if (living.has(to)) troubled.push([from, to]);
+      for (const to of health.reportOf(from)?.unreached ?? []) if (living.has(to)) troubled.push([from, to]);
     return troubled;
   }
 }

@@ -18,9 +18,10 @@ import {
   TraceAbout,
   viewOf,
 } from '@memdb/protocol';
+import type { Health } from '../cluster/health/health.js';
 import type { PeerLink } from '../cluster/links/peer-link.js';
 import { IntrusiveHashTable } from '../model/hash-chains.js';
-import { PENDING_PAXOS_VALUE_BYTES_MAX, REPLY_PART_BYTES_MAX, SWEEP_INTERVAL_MS } from '../model/limits.js';
+import { PENDING_PAXOS_VALUE_BYTES_MAX, REPLY_PART_BYTES_MAX } from '../model/limits.js';
 import { isRead } from '../model/operation-table.js';
 import { Queue } from '../model/queue.js';
 import type { ScriptSources } from '../model/script-sources.js';
@@ -44,19 +45,17 @@ import type { ReplyContext } from './request.js';
 import { EARLIER_HOPS_MAX, EARLIER_HOPS_SHIFT } from './request.js';
 import { SERIAL_TIMEOUT_OUTCOME_UNKNOWN } from './serial-errors.js';
 import type { Traces } from './traces.js';
-import type { Vitals } from './vitals.js';
 import { CLOCK_LEASE_EXHAUSTED } from './write-errors.js';
 
 export interface ForwarderOptions {
   readonly replies: Replies;
   readonly turn: Turn;
   readonly links: readonly (PeerLink | undefined)[];
-  readonly reachable: (member: number) => boolean;
   readonly traces: Traces;
   readonly longKeys: LongKeys;
   readonly longReplies: LongReplies;
   readonly deadlines: RequestDeadlines;
-  readonly vitals: Vitals;
+  readonly health: Health;
 }
 
 /** The fields of a serial (Paxos) operation that are needed to forward it to another node. */
@@ -129,28 +128,11 @@ interface Ticket<Operation> {
 
 /** Most requests forwarded at once: a slot number is the low half of the correlation id. */
 const FORWARDED_REQUESTS_MAX = 65_536;
-const SILENT_MS = 500;
-/**
- * Number of periodic checks (half a second) after which a replica that owes an answer and has sent nothing counts as
- * silent; clients use the same rule. Checks are counted, not time, so that a pause of this node is not blamed on it.
- */
-const CHECKS_UNTIL_REPLICA_IS_UNRESPONSIVE: number = SILENT_MS / SWEEP_INTERVAL_MS;
-/** A replica whose answers are long in coming shows by a ping that it is only busy. */
-const CHECKS_UNTIL_PING = 3;
-/** A replica that has said that it is busy may be silent for longer. Its successor would only have more to do. */
-const BUSY_SILENCE_MS_MAX = 1800;
 /** A node has at most this many patient operations on their way to one key, so that the key remembers them all for a retry. */
 const WINDOW_OF_KEY = 384;
 const WINDOW_SLOTS = 4096;
 /** Reads that a busy replica has refused are sent again one for each answer, and this many at each periodic check. */
 const RESENT_PER_CHECK = 4;
-/** A distant replica has at least this many round trips to answer: a forwarded operation may need three of them. */
-const ROUND_TRIPS_UNTIL_REPLICA_IS_UNRESPONSIVE = 4;
-/**
- * A replica with this many bytes of unanswered requests is not considered silent, since a slow link may explain the
- * delay.
- */
-const SLOW_LINK_BACKLOG_BYTES: number = 256 * 1024;
 const NO_REPLICAS = new Uint16Array(0);
 const NO_REST = new Span();
 /** Number of buckets in the hash table of forwarded requests; must be a power of two. */
@@ -186,12 +168,8 @@ export class Forwarder<Operation extends ForwardableSerialOperation = Forwardabl
   readonly #windows: Uint32Array = new Uint32Array(WINDOW_SLOTS);
   readonly #held: Map<number, Queue<Ticket<Operation>>> = new Map();
   readonly #refused: Queue<Ticket<Operation>> = new Queue();
-  /** The version of the vitals by which the requests were last checked. */
+  /** The version of the health by which the requests were last checked. */
   #checkedVersion = 0;
-  /** For each member: when it last sent anything, and for how many periodic checks since then it has owed an answer. */
-  readonly #silenceByMember: ({ readonly heardMs: number; readonly sweeps: number } | undefined)[] = [];
-  /** For each member: the connection, identified by its handshake, on which it has said that it stops. */
-  readonly #goodbyeByMember: (object | undefined)[] = [];
   #lastSequenceNumber = 0;
   /** Total bytes of the bodies of the unanswered serial (Paxos) operations that were forwarded. */
   #pendingPaxosRequestBytes = 0;
@@ -223,7 +201,7 @@ export class Forwarder<Operation extends ForwardableSerialOperation = Forwardabl
   /** Forwards a request, on a key with this hash, to the first of `replicas` that can be reached. */
   forward(replyTo: ReplyContext, replicas: Uint16Array, hash: number, body: OutgoingBuffer): void {
     const { target, opcode, correlation } = replyTo;
-    const member = this.chooseReplica(replicas);
+    const member = this.#options.health.bestOf(replicas);
     const forwarded = member === 0 ? undefined : this.#allocateSlot(replyTo, target, hash, body.end);
     if (forwarded === undefined) {
       this.#replyWithError(
@@ -407,7 +385,9 @@ export class Forwarder<Operation extends ForwardableSerialOperation = Forwardabl
     for (const forwarded of this.#unansweredRequestsTo(member)) {
       const { opcode, operation, replicas = NO_REPLICAS } = forwarded;
       const next =
-        operation === undefined ? this.chooseReplica(replicas, member) : this.sender.nextReplica(operation, member);
+        operation === undefined
+          ? this.#options.health.bestOf(replicas, member)
+          : this.sender.nextReplica(operation, member);
       if (this.#retryAtOtherReplica(forwarded, next)) continue;
       this.#failRequest(
         forwarded,
@@ -423,7 +403,7 @@ export class Forwarder<Operation extends ForwardableSerialOperation = Forwardabl
   /** Fails the requests that are past their deadline. Retryable requests at a silent replica fail over to another. */
   sweep(): void {
     if (this.inFlight.size === 0) return;
-    const { deadlines, longKeys, vitals, links } = this.#options;
+    const { deadlines, longKeys, health } = this.#options;
     this.#resendRefused(RESENT_PER_CHECK);
     /** By member: the bytes of its unanswered requests. */
     const awaited = new Map<number, number>();
@@ -443,26 +423,22 @@ export class Forwarder<Operation extends ForwardableSerialOperation = Forwardabl
               : FORWARDED_WRITE_TIMEOUT_ERROR,
         );
     }
-    for (const [member, bytes] of awaited) {
-      const heardMs = this.#options.links[member]?.heardMs ?? 0;
-      const before = this.#silenceByMember[member];
-      const isCounted = before?.heardMs === heardMs && bytes < SLOW_LINK_BACKLOG_BYTES;
-      this.#silenceByMember[member] = { heardMs, sweeps: isCounted ? before.sweeps + 1 : 0 };
-      if (isCounted && before.sweeps === CHECKS_UNTIL_PING && links[member]?.isUp === true) links[member].ping();
-    }
-    vitals.refresh();
+    for (const [member, bytes] of awaited) health.onAwaited(member, bytes);
+    health.refresh();
     for (const member of awaited.keys()) {
-      const isAnswering = this.#isAnswering(member);
-      if (isAnswering && vitals.version === this.#checkedVersion && !this.sender.isSuspect(member)) continue;
+      const isAnswering = health.isAnswering(member);
+      if (isAnswering && health.version === this.#checkedVersion && !this.sender.isSuspect(member)) continue;
       for (const forwarded of this.#unansweredRequestsTo(member)) {
         const { operation, replicas = NO_REPLICAS } = forwarded;
         if (isAnswering && (operation === undefined || this.sender.isWorthAwaiting(operation, member))) continue;
         const next =
-          operation === undefined ? this.chooseReplica(replicas, member) : this.sender.nextReplica(operation, member);
-        if (!this.#hasStoppedAnswering(next)) this.#retryAtOtherReplica(forwarded, next);
+          operation === undefined
+            ? this.#options.health.bestOf(replicas, member)
+            : this.sender.nextReplica(operation, member);
+        if (!health.hasStoppedAnswering(next)) this.#retryAtOtherReplica(forwarded, next);
       }
     }
-    this.#checkedVersion = vitals.version;
+    this.#checkedVersion = health.version;
   }
 
   /** The unanswered requests to a member, in their order. */
@@ -543,62 +519,6 @@ export class Forwarder<Operation extends ForwardableSerialOperation = Forwardabl
       if (isRead(earlier.opcode) ? awaitsReads : !(isSameRoute && (isWrite || isSerial))) return true;
     }
     return false;
-  }
-
-  /** Called when a member says that it stops. It answers what it was sent, and new requests go to other replicas. */
-  onGoodbye(link: PeerLink): void {
-    this.#goodbyeByMember[link.number] = link.peer;
-  }
-
-  /** Whether the member is reachable, has not stopped answering forwarded requests, and is not about to stop. */
-  isResponsive(member: number): boolean {
-    return this.#isAnswering(member) && !this.#isStopping(member);
-  }
-
-  #isAnswering(member: number): boolean {
-    const { vitals, links, turn } = this.#options;
-    const link = links[member];
-    if (
-      vitals.isBusy(member) &&
-      link?.isUp === true &&
-      link.generation !== 0 &&
-      turn.nowMs - link.heardMs < BUSY_SILENCE_MS_MAX
-    )
-      return true;
-    return this.#options.reachable(member) && !this.#hasStoppedAnswering(member);
-  }
-
-  #isStopping(member: number): boolean {
-    const connection = this.#goodbyeByMember[member];
-    return connection !== undefined && connection === this.#options.links[member]?.peer;
-  }
-
-  /** Picks the first responsive replica other than `except`, or else the first reachable one; 0 if there is none. */
-  chooseReplica(replicas: Uint16Array, except = 0): number {
-    for (const member of replicas) if (member !== except && this.isResponsive(member)) return member;
-    for (const member of replicas) if (member !== except && this.#options.reachable(member)) return member;
-    return 0;
-  }
-
-  #hasStoppedAnswering(member: number): boolean {
-    const silence = this.#silenceByMember[member];
-    const { links, turn, vitals } = this.#options;
-    const link = links[member];
-    // A relay need not wait again for as long as the node that sends through it has waited.
-    if (link !== undefined && link.unansweredPingSinceMs !== 0 && turn.nowMs - link.heardMs >= SILENT_MS) {
-      const pingMs = turn.nowMs - link.unansweredPingSinceMs;
-      if (
-        pingMs > SILENT_MS / 4 + ROUND_TRIPS_UNTIL_REPLICA_IS_UNRESPONSIVE * link.roundTrip.ms &&
-        vitals.isMissed(member)
-      )
-        return true;
-    }
-    return (
-      silence !== undefined &&
-      silence.sweeps >= CHECKS_UNTIL_REPLICA_IS_UNRESPONSIVE &&
-      silence.heardMs === link?.heardMs &&
-      silence.sweeps * SWEEP_INTERVAL_MS >= ROUND_TRIPS_UNTIL_REPLICA_IS_UNRESPONSIVE * link.roundTrip.ms
-    );
   }
 
   #sendToReplica(

@@ -25,7 +25,6 @@ import { withOutcome } from '../requests/replies.js';
 import { KEY_QUEUE_FULL_ERROR, TOO_MANY_QUEUED_BYTES_ERROR } from '../requests/serial-errors.js';
 import { ERROR_BY_STORE_ADMISSION_RESULT, MAX_ENTRIES_REACHED } from '../requests/write-errors.js';
 import { writeOperationReply } from './answer.js';
-import { FullDisks } from './full-disks.js';
 import { OperationIdRetention } from './id-retention.js';
 import { POOLED_PAXOS_OBJECTS_MAX } from './limits.js';
 import { OperationPool, type SerialOperation } from './operation.js';
@@ -69,7 +68,6 @@ export class SerialCoordinator extends QuorumRequests<RoundDriver> implements Se
   pending = 0;
   /** Set by the router. */
   router!: Forwarding;
-  readonly fullDisks: FullDisks = new FullDisks();
   readonly databaseUse: DatabaseUse = new DatabaseUse();
   readonly #retention: OperationIdRetention;
   readonly #idleDrivers: RoundDriver[] = [];
@@ -240,7 +238,7 @@ export class SerialCoordinator extends QuorumRequests<RoundDriver> implements Se
 
   protected override onRefused(driver: RoundDriver, at: number, view: DataView, body: number, end: number): void {
     const isFull = end - body >= 2 && view.getUint16(body, true) === ErrorCode['storage-full'];
-    if (isFull) this.fullDisks.onRefusal(driver.set.members[at], this.options.turn.nowMs);
+    if (isFull) this.options.health.onDiskFull(driver.set.members[at]);
     driver.onAcceptorFailed(at);
   }
 

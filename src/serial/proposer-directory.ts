@@ -1,10 +1,10 @@
 import { Namespace } from '@memdb/protocol';
 import type { ReplicaSets } from '../cluster/epochs/replica-sets.js';
+import type { Health } from '../cluster/health/health.js';
 import type { PeerLink } from '../cluster/links/peer-link.js';
 import type { Turn } from '../ports/turn.js';
 import type { Reach } from '../replicas/reach.js';
 import type { Zones } from '../replicas/zones.js';
-import type { Forwarder } from '../requests/forwarder.js';
 import type { LongKeys } from '../requests/long-keys.js';
 import { hopsOf } from '../requests/replies.js';
 import type { Store } from '../storage/store.js';
@@ -27,7 +27,7 @@ export interface ProposerDirectoryOptions {
   readonly turn: Turn;
   readonly ballots: Ballots;
   readonly reach: Reach;
-  readonly forwarder: Forwarder<SerialOperation>;
+  readonly health: Health;
   readonly coordinator: SerialCoordinator;
   readonly pulls: StatePages;
   readonly longKeys: LongKeys;
@@ -49,7 +49,7 @@ export class ProposerDirectory implements ProposerRule {
 
   /** Hot path. */
   choose(operation: SerialOperation, _isForwarded: boolean, hasJustCome: boolean): number {
-    const { self, sets, zones, coordinator, pulls, forwarder, spreader, links } = this.#options;
+    const { self, sets, zones, coordinator, pulls, health, spreader, links } = this.#options;
     const { hash, target } = operation;
     const set = sets.ofHash(hash);
     if (!set.coordinates) {
@@ -57,7 +57,7 @@ export class ProposerDirectory implements ProposerRule {
       const proposer = spreader.proposerOf(hash);
       const choice = this.#choiceOf(hash, links[proposer]?.isLong === false ? proposer : 0, hopsOf(target));
       choice.replicas = replicas;
-      const next = chooseProposer(choice) || forwarder.chooseReplica(replicas);
+      const next = chooseProposer(choice) || health.bestOf(replicas);
       return choice.paths.firstHops[this.#relieverOf(hash, next, choice)] ?? next;
     }
     if (set.members.length === 1 || !operation.isForwardable) return self;
@@ -110,7 +110,7 @@ export class ProposerDirectory implements ProposerRule {
     const next = chooseProposer(choice);
     if (next !== 0) return next;
     const { self, holder, hops, replicas } = choice;
-    return hops === 0 && Array.from(replicas).includes(holder) && this.#options.reach.reaches(self, holder)
+    return hops === 0 && Array.from(replicas).includes(holder) && this.#options.health.reaches(self, holder)
       ? holder
       : self;
   }
@@ -141,8 +141,8 @@ export class ProposerDirectory implements ProposerRule {
 
   /** One that has seen what became of a key while this node was away. */
   #otherReplicaOf(hash: number): number {
-    const { self, sets, reach } = this.#options;
-    return sets.preferenceListOfHash(hash).find((member) => member !== self && reach.reaches(self, member)) ?? self;
+    const { self, sets, health } = this.#options;
+    return sets.preferenceListOfHash(hash).find((member) => member !== self && health.reaches(self, member)) ?? self;
   }
 
   /** A move would waste a long command, or follow another move at once. */

@@ -1,5 +1,6 @@
 import type { Quorum } from '../cluster/epochs/quorum.js';
 import type { ReplicaSet } from '../cluster/epochs/replica-sets.js';
+import type { Health } from '../cluster/health/health.js';
 import type { RestartCounts } from '../cluster/links/restart-sum.js';
 import type { Random } from '../ports/random.js';
 import type { Reach } from '../replicas/reach.js';
@@ -9,7 +10,6 @@ import type { LongKeys } from '../requests/long-keys.js';
 import type { ReplyError } from '../requests/replies.js';
 import type { Traces } from '../requests/traces.js';
 import type { OnAnswer, SerialAcceptor } from './acceptor.js';
-import type { FullDisks } from './full-disks.js';
 import type { SerialOperation } from './operation.js';
 import type { Proposer, ProposerOptions } from './proposer.js';
 import type { ProposerRule } from './proposer-rule.js';
@@ -24,6 +24,7 @@ export interface RoundOptions extends ProposerOptions, RestartCounts {
   readonly longKeys: LongKeys;
   readonly deadlines: RequestDeadlines;
   readonly reach: Reach;
+  readonly health: Health;
 }
 
 /** A request to the acceptors of a key: as a frame, and as a call of this node's own. */
@@ -37,7 +38,6 @@ export interface AcceptorRequest {
 export interface SerialContext<Driver> {
   readonly options: RoundOptions;
   readonly proposer: Proposer;
-  readonly fullDisks: FullDisks;
   majorityOf(set: ReplicaSet): Quorum;
   /** The reachable replicas, as a bit mask. */
   reachable(set: ReplicaSet): number;

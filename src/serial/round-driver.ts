@@ -285,13 +285,13 @@ export class RoundDriver extends KeyQueue {
     if (this.#phase !== 'due') return;
     const { context } = this;
     const alive = context.reachable(this.set);
-    const { self, reach, store } = context.options;
+    const { self, reach, health, store } = context.options;
     if (reach.pathsTo(this.set).firstHops[self] !== self && this.#yields()) return;
     if (!this.isQuorum(alive)) this.#failOrAwaitReplicas(alive);
     else if (this.#isOutOfDisk(alive)) this.#failWritesAndPoll(alive);
     else if (this.#attempts === 0 && this.reads === this.size && !this.waiting.some(needsRound)) {
       if (!this.#yields()) this.#sendQuorumRead(alive, 'read');
-    } else if (store.awaitsLogFile && !reach.isDiskHung(self)) this.#wait(LOG_FILE_POLL_MS);
+    } else if (store.awaitsLogFile && !health.isDiskHung(self)) this.#wait(LOG_FILE_POLL_MS);
     else if (!this.#mustPrepare && context.proposer.buildProposalWithoutPrepare(this, this.#attempts === 0)) {
       this.#ballot = NO_BALLOT;
       this.#sendProposal(alive);
@@ -364,8 +364,8 @@ export class RoundDriver extends KeyQueue {
 
   /** Whether full disks rule out a round with these replicas. Hot path. */
   #isOutOfDisk(alive: number): boolean {
-    const { fullDisks, proposer, options } = this.context;
-    const full = fullDisks.maskOf(this.set, options.turn.nowMs);
+    const { proposer, options } = this.context;
+    const full = options.health.fullDisksAmong(this.set.members);
     // A node that has started on a full disk cannot log that it takes ballots.
     return full !== 0 && (!this.isQuorum(alive & ~full) || (options.store.isDiskFull && !proposer.hasStamps(0)));
   }
@@ -401,7 +401,7 @@ export class RoundDriver extends KeyQueue {
     const outbid = this.#preemptedBy === 0 ? 0 : Math.max(this.#preemptedBy, lamport.current) + lead;
     const ballot = { counter: lamport.next(outbid), node: self, generation };
     if (ballot.counter === 0) {
-      if (this.context.options.store.isDiskFull) this.context.fullDisks.onRefusal(self, turn.nowMs);
+      if (this.context.options.store.isDiskFull) this.context.options.health.onDiskFull(self);
       this.#retryInHigherBallot();
       return;
     }
@@ -536,8 +536,7 @@ export class RoundDriver extends KeyQueue {
     if (selfIndex === -1) return;
     this.queried |= 1 << selfIndex;
     askSelf((answer) => {
-      if (isReplyError(answer) && answer.code === 'storage-full')
-        context.fullDisks.onRefusal(members[selfIndex], context.options.turn.nowMs);
+      if (isReplyError(answer) && answer.code === 'storage-full') context.options.health.onDiskFull(members[selfIndex]);
       if (id === this.id && isReplyError(answer)) this.onAcceptorFailed(selfIndex);
       else if (id === this.id && !isReplyError(answer)) this.onAnswer(selfIndex, answer);
       context.options.turn.wake();

@@ -1,9 +1,8 @@
 import type { Ballot } from '@memdb/protocol';
 import { capabilitiesOf, Namespace, Opcode, type OperationId } from '@memdb/protocol';
 import type { LamportClock } from '../model/lamport-clock.js';
-import type { PaxosForwardingCallbacks } from '../requests/forwarder.js';
+import type { Forwarder, PaxosForwardingCallbacks } from '../requests/forwarder.js';
 import type { ReplyContext, Request } from '../requests/request.js';
-import type { Vitals } from '../requests/vitals.js';
 import { AnsweredIds } from './answered-ids.js';
 import { KeyUse } from './key-use.js';
 import { UnrelayedRule } from './old-format/unrelayed-rule.js';
@@ -17,7 +16,7 @@ export interface SerialRouterOptions extends Omit<ProposerDirectoryOptions, 'key
   readonly lamport: LamportClock;
   /** This replica's promise for the key of a read that it forwards, if that spares the proposer a request. */
   readonly promiseFor: (operation: SerialOperation) => Ballot | undefined;
-  readonly vitals: Vitals;
+  readonly forwarder: Forwarder<SerialOperation>;
 }
 
 /**
@@ -96,11 +95,11 @@ export class SerialRouter implements PaxosForwardingCallbacks<SerialOperation> {
   }
 
   isWorthAwaiting(operation: SerialOperation, member: number): boolean {
-    const { sets, reach, vitals } = this.#options;
+    const { sets, reach, health } = this.#options;
     const { hash } = operation;
     const set = sets.ofHash(hash);
     // One that has lost the partition, or stops, still answers what it was sent.
-    if (!sets.preferenceListOfHash(hash).includes(member) || vitals.reportOf(member) === undefined) return true;
+    if (!sets.preferenceListOfHash(hash).includes(member) || health.reportOf(member) === undefined) return true;
     if (reach.isSuspect(member) && this.rule.choose(operation, false, false) !== member) return false;
     const { useful, firstHops } = reach.pathsTo(set);
     return useful.includes(member) || firstHops.every((hop) => hop === undefined);

@@ -10,6 +10,7 @@ import {
   writeCounter,
 } from '@memdb/protocol';
 import type { ReplicaSet, ReplicaSets } from '../cluster/epochs/replica-sets.js';
+import type { Health } from '../cluster/health/health.js';
 import type { Evictor } from '../keys/evictor.js';
 import type { LocalReads } from '../keys/local-reads.js';
 import type { KeyReads } from '../keys/reads.js';
@@ -54,6 +55,7 @@ export interface KeyRouterOptions {
   readonly longKeys: LongKeys;
   readonly deadlines: RequestDeadlines;
   readonly reach: Reach;
+  readonly health: Health;
 }
 
 /** An operation that is queued behind an earlier one on the same key, or until eviction has freed memory. */
@@ -245,7 +247,7 @@ export class KeyRouter {
    */
   #tryBeginRequest(request: Request): boolean {
     const { opcode, consistency, isForwarded, keyValue } = request;
-    const { self, sets, forwarder, router, coordinator } = this.#options;
+    const { self, sets, health, router, coordinator } = this.#options;
     const { hash } = keyValue;
     const { session } = request.target;
     const isWrite = opcode === Opcode.set || opcode === Opcode.delete;
@@ -253,7 +255,7 @@ export class KeyRouter {
       const set = sets.ofHash(hash);
       if (!set.coordinates && isForwarded && request.epoch > sets.epoch) return false;
       const isHere = this.#coordinates(request, set);
-      const member = isHere ? self : forwarder.chooseReplica(this.#coordinatorsOf(hash));
+      const member = isHere ? self : health.bestOf(this.#coordinatorsOf(hash));
       if (this.#canBeginWithoutReordering(session, hash, isWrite, false, member, isForwarded)) {
         if (
           isHere

@@ -28,7 +28,7 @@ export function routePeerReply(
       else parts.serial.coordinator.onReply(link, bytes, view, start, end);
       return true;
     case 'vitals':
-      parts.vitals.onReport(link.number, new BodyReader('vitals', bytes, view, start + FRAME_HEADER_BYTES, end));
+      parts.health.onReport(link.number, new BodyReader('vitals', bytes, view, start + FRAME_HEADER_BYTES, end));
       return true;
     case 'pages':
       parts.serial.pulls.onReply(bytes, view, start, end);

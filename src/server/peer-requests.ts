@@ -28,6 +28,7 @@ import type { Bootstrap } from '../cluster/epochs/bootstrap.js';
 import type { Epochs } from '../cluster/epochs/epochs.js';
 import type { Membership } from '../cluster/gossip/membership.js';
 import type { PeerRedisPorts } from '../cluster/gossip/peer-redis-ports.js';
+import type { Health } from '../cluster/health/health.js';
 import type { PeerRequest } from '../cluster/links/peer-request.js';
 import type { Transfers } from '../cluster/rebalance/transfers.js';
 import type { CounterReplica } from '../counters/replica.js';
@@ -48,7 +49,6 @@ import { ReceivedScripts } from '../requests/link-scripts.js';
 import { type LongKeys, WORKING_BYTES } from '../requests/long-keys.js';
 import { type Replies, refusal } from '../requests/replies.js';
 import type { Traces } from '../requests/traces.js';
-import type { Vitals } from '../requests/vitals.js';
 import type { SerialAcceptor } from '../serial/acceptor.js';
 import type { MissingPageFetcher } from '../serial/collections/page-pulls.js';
 import type { SerialMaintenance } from '../serial/serial-maintenance.js';
@@ -86,7 +86,7 @@ export interface PeerRequestsOptions {
   readonly detours: () => Detours | undefined;
   readonly questions: PeerQuestions;
   readonly longKeys: () => LongKeys | undefined;
-  readonly vitals: () => Vitals | undefined;
+  readonly health: () => Health | undefined;
   readonly maintenance: () => SerialMaintenance | undefined;
   readonly redisPorts: PeerRedisPorts;
   readonly antiEntropy: AntiEntropyResponder;
@@ -254,12 +254,16 @@ export class PeerRequests {
     }
   }
 
-  /** Notes that a connection is alive. Returns the vitals if it is that of a member. */
-  #heardFrom(session: Session): Vitals | undefined {
+  /** Notes that a connection is alive. Returns the health if it is that of a member. */
+  #heardFrom(session: Session): Health | undefined {
     const member = this.#options.numberOf(session.identity ?? '');
-    const vitals = member === 0 ? undefined : this.#options.vitals();
-    vitals?.onPing(member, session);
-    return vitals;
+    const health = member === 0 ? undefined : this.#options.health();
+    const send = (opcode: number, body: Uint8Array): void => {
+      session.inflight++;
+      this.#options.replies.body(session, opcode, 0, 0, body);
+    };
+    health?.onPing(member, { session, send });
+    return health;
   }
 
   /** Builds the reply to a `ping`: an echo of its body, or this node's wall clock if the body is eight zero bytes. */

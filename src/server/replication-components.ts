@@ -1,6 +1,7 @@
 import type { WireTopology } from '@memdb/protocol';
 import { nodeOf } from '../cluster/epochs/epoch-roles.js';
 import { ReplicaSets } from '../cluster/epochs/replica-sets.js';
+import { Health } from '../cluster/health/health.js';
 import type { PeerLink } from '../cluster/links/peer-link.js';
 import type { CommandExecutor } from '../collections/executor.js';
 import { CounterAdds } from '../counters/adds.js';
@@ -42,7 +43,6 @@ import { LongReplies } from '../requests/long-replies.js';
 import type { OperationLog } from '../requests/operation-log.js';
 import type { Replies } from '../requests/replies.js';
 import { Traces } from '../requests/traces.js';
-import { Vitals } from '../requests/vitals.js';
 import { NODE_REMOVED } from '../requests/write-errors.js';
 import { SerialAcceptor } from '../serial/acceptor.js';
 import { Ballots } from '../serial/ballots.js';
@@ -87,6 +87,7 @@ export interface ReplicationComponentsOptions {
   /** Wakes the clients that wait for elements of a key, or of the key `name` in the atomic database with that root key. */
   readonly onElements: (key: Span, name: string) => void;
   readonly notices: Notices;
+  readonly peers: Health['peers'];
   /** The connection to each peer, indexed by member number. */
   readonly links: readonly (PeerLink | undefined)[];
   readonly reachable: (member: number) => boolean;
@@ -121,7 +122,7 @@ export class ReplicationComponents {
   readonly #collectionMaintenance: CollectionMaintenance;
   readonly keys: KeyRouter;
   readonly longKeys: LongKeys;
-  readonly vitals: Vitals;
+  readonly health: Health;
   readonly reach: Reach;
   readonly #deadlines: RequestDeadlines;
   readonly budgets: EvictionBudgets;
@@ -175,19 +176,19 @@ export class ReplicationComponents {
     const traces = new Traces({ ...options, log: options.operationLog });
     const longKeys = new LongKeys(options);
     const longReplies = new LongReplies({ ...options, format: () => sets.format });
-    const vitals = new Vitals({ ...options, sets, isResponsive: (member) => this.forwarder.isResponsive(member) });
-    const deadlines = new RequestDeadlines({ ...options, streams, vitals });
+    const health = new Health({ ...options, sets, streams });
+    const deadlines = new RequestDeadlines({ ...options, health });
     const forwarder = new Forwarder<SerialOperation>({
       ...options,
       traces,
       longKeys,
       longReplies,
-      vitals,
+      health,
       deadlines,
     });
-    this.vitals = vitals;
+    this.health = health;
     this.#deadlines = deadlines;
-    this.reach = new Reach({ ...options, sets, vitals });
+    this.reach = new Reach({ ...options, sets, health });
     this.longKeys = longKeys;
     this.traces = traces;
     this.forwarder = forwarder;
@@ -208,7 +209,7 @@ export class ReplicationComponents {
       ballots,
       deadlines,
       reach: this.reach,
-      vitals,
+      health,
       onOwnWritesRecovered,
     };
 
@@ -306,7 +307,7 @@ export class ReplicationComponents {
       this.serial.coordinator.failAllOperations(NODE_REMOVED);
     }
     this.outgoing.setMembers(isMember ? topology.nodes : []);
-    this.#onLinksChanged();
+    this.health.refresh();
     this.writes.onEpoch();
     this.#streamPositions.onEpoch(topology.epoch, this.streams);
     this.reads.onEpoch();
@@ -390,17 +391,6 @@ export class ReplicationComponents {
     for (const stream of this.streams) stream?.close();
   }
 
-  #onLinksChanged(): void {
-    this.vitals.refresh();
-    this.#deadlines.sweep();
-  }
-
-  /** A member has said that it stops. */
-  onGoodbye(link: PeerLink): void {
-    this.forwarder.onGoodbye(link);
-    this.#onLinksChanged();
-  }
-
   onUp(link: PeerLink): void {
     this.streams[link.number]?.open(link);
     this.antiEntropy.onUp(link);
@@ -413,9 +403,9 @@ export class ReplicationComponents {
     this.serial.coordinator.onLost(link.number);
   }
 
-  /** Called when the failure detector finds a member reachable again, or suspects that it is down. */
+  /** Called when the failure detector finds a member reachable again, or unreachable. */
   onLiveness(member: number, reachable: boolean): void {
-    this.#onLinksChanged();
+    this.health.refresh();
     this.writes.onLiveness();
     this.counters.adds.onLiveness();
     this.#evictor?.onLivenessChanged();
@@ -424,7 +414,7 @@ export class ReplicationComponents {
     this.counters.reads.onLost(member);
     this.scans.onLost(member);
     this.serial.coordinator.onLost(member);
-    // A suspect member may still answer. The forwarder notices by itself if it does not.
+    // A silent member may still answer. The forwarder notices by itself if it does not.
     if (this.#options.links[member]?.isUp !== true) this.forwarder.onLost(member);
   }
 
@@ -483,9 +473,8 @@ export class ReplicationComponents {
     this.#options.lamport.coverObserved();
     this.zones.sweep(nowMs);
     this.longKeys.sweep(nowMs);
-    this.vitals.sweep(nowMs);
+    this.health.sweep(nowMs);
     this.reach.sweep();
-    this.#deadlines.sweep();
     this.writes.expire();
     this.#options.held.expire(nowMs, (deadlineMs) => this.#deadlines.isOverdueAt(deadlineMs, this.self));
     this.reads.sweep(nowMs);

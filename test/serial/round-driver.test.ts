@@ -3,7 +3,6 @@ import test from 'ava';
 import { quorumOf } from '../../src/cluster/epochs/quorum.js';
 import type { QuorumRequest } from '../../src/replicas/quorum-requests.js';
 import type { ReplyError } from '../../src/requests/replies.js';
-import { FullDisks } from '../../src/serial/full-disks.js';
 import type { SerialContext } from '../../src/serial/round-context.js';
 import { RoundDriver } from '../../src/serial/round-driver.js';
 import { writeOf } from '../harness/support/serial-rounds.js';
@@ -45,6 +44,7 @@ class DriverFixture {
           msUntilRivalHasFinished: () => 0,
         },
         machine: { pauses: () => false },
+        health: { fullDisksAmong: () => 0 },
         zones: { longLinkMs: 0 },
         deadlines: { hasPassed: () => false, isHung: () => false, presentIn: () => this.alive },
         reach: { pathsTo: () => ({ firstHops: [] }) },
@@ -57,7 +57,6 @@ class DriverFixture {
         },
       },
       router: { rule: { rivalOf: () => 0, mayBid: () => true } },
-      fullDisks: new FullDisks(),
       reachable: () => this.alive,
       roundTripMsOf: () => this.roundTripMs,
       begin: (quorumRequest: QuorumRequest) => {

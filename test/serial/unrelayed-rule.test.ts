@@ -9,7 +9,7 @@ test('below format 5 a replica sends an operation to the source of its pages, un
     sets: { ofHash: () => ({ coordinates: true, members: [1, 2, 3], currentMask: 0b111 }) },
     pulls: { pageSourceOf: () => 2 },
     links: [undefined, undefined, { isUp: true }],
-    forwarder: { isResponsive: () => true },
+    health: { isResponsive: () => true },
     coordinator: { roundDriverOf: () => undefined },
   } as never);
   const after = (hops: number): number =>

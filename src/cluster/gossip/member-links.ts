@@ -1,7 +1,8 @@
 import type { ClientHandshakeResult, MemDbError } from '@memdb/protocol';
 import { formatAddress, parseAddress } from '../../ports/address.js';
 import type { Address } from '../../ports/transport.js';
-import { UnresponsiveLinkDetector } from '../links/link-watch.js';
+import { UnresponsiveLinkDetector } from '../health/link-watch.js';
+import type { PeerRecords } from '../health/peer-record.js';
 import { compareRuns, type Member } from '../links/member.js';
 import { PeerLink, type PeerLinkContext, type PeerLinkEvents } from '../links/peer-link.js';
 
@@ -38,6 +39,7 @@ export class MemberLinks {
   readonly links: (PeerLink | undefined)[] = [];
   readonly #options: MemberLinksOptions;
   readonly #silenceDetector: UnresponsiveLinkDetector = new UnresponsiveLinkDetector();
+  readonly peers: PeerRecords = this.#silenceDetector.peers;
   readonly #members: Map<number, TopologyMember> = new Map();
   readonly #memberNumberByUuid: Map<string, number> = new Map();
   readonly #reachable: boolean[] = [];
@@ -140,7 +142,7 @@ export class MemberLinks {
     if (link.generation !== 0 || compareRuns(held, peer) !== 0) return;
     link.generation = peer.generation;
     this.#options.events.onUp(link, peer);
-    this.#setReachable(number, !this.#silenceDetector.isSilent(link));
+    this.#setReachable(number, !this.peers.of(number).isSilent);
   }
 
   /** Pings idle links, and marks the members that do not answer as unreachable. Called every `TICK_MS`. */
@@ -161,7 +163,7 @@ export class MemberLinks {
         this.enableLinkIfPeerAdmitted(number);
       },
       onDown: (link, reason) => {
-        this.#silenceDetector.forget(link);
+        this.peers.of(number).isSilent = false;
         if (link.generation !== 0) {
           link.generation = 0;
           events.onDown(link, reason);
@@ -196,7 +198,7 @@ export class MemberLinks {
   #onLinkResponsivenessChanged(link: PeerLink, nowMs: number): void {
     const { telemetry } = this.#options.context;
     if (link.generation === 0) return;
-    const isSilent = this.#silenceDetector.isSilent(link);
+    const { isSilent } = this.peers.of(link.number);
     if (isSilent) {
       telemetry.log('warn', 'member-silent', { member: link.number, silentMs: Math.round(nowMs - link.heardMs) });
     } else telemetry.log('info', 'member-answers-again', { member: link.number });

@@ -76,6 +76,7 @@ export class Membership {
   readonly #gossip: Gossip;
   readonly #admissionClient: AdmissionClient;
   readonly #admissionServer: AdmissionServer;
+  readonly peers: MemberLinks['peers'];
   readonly #temporaryLinks: Contacts;
   readonly #memberLinks: MemberLinks;
   readonly #clockWatch: ClockSkewMonitor;
@@ -145,6 +146,7 @@ export class Membership {
       onLiveness: options.onLiveness,
     });
     this.links = this.#memberLinks.links;
+    this.peers = this.#memberLinks.peers;
     this.#clockWatch = new ClockSkewMonitor({
       self: uuid,
       clock: options.clock,

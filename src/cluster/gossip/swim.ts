@@ -1,4 +1,5 @@
 import type { Random } from '../../ports/random.js';
+import { PauseAwareClock } from '../health/pause-aware-clock.js';
 import { compareRuns, isAliveOrSuspect, type Member, mergeMembers, type Profile } from '../links/member.js';
 import {
   CONCURRENT_PROBES,
@@ -12,7 +13,6 @@ import {
 import { MEMBERS_MAX, RUMORS_PER_MESSAGE_MAX } from './limits.js';
 import { LocalHealth } from './local-health.js';
 import type { SwimAction, SwimMessage } from './message.js';
-import { PauseAwareClock } from './pause-aware-clock.js';
 import { ProbeOrder, randomBelow } from './probe-order.js';
 import { Prober } from './prober.js';
 import { Rumors } from './rumors.js';

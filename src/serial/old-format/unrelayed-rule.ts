@@ -30,10 +30,10 @@ export class UnrelayedRule implements ProposerRule {
    * already routed to this node. Hot path.
    */
   choose(operation: SerialOperation, isChosen: boolean): number {
-    const { self, sets, store, turn, ballots, forwarder, coordinator } = this.#options;
+    const { self, sets, store, turn, ballots, health, coordinator } = this.#options;
     const { hash, key } = operation;
     const set = sets.ofHash(hash);
-    if (!set.coordinates) return forwarder.chooseReplica(this.#replicasToForwardTo(hash));
+    if (!set.coordinates) return health.bestOf(this.#replicasToForwardTo(hash));
     // A serial quorumGet has no encoding in which it could be forwarded.
     if (set.members.length === 1 || operation.opcode === Opcode.quorumGet) return self;
     // Two replicas may each expect the key's pages from the other.
@@ -58,8 +58,8 @@ export class UnrelayedRule implements ProposerRule {
   }
 
   afterLoss({ hash, key }: SerialOperation, lost: number): number {
-    const { self, sets, forwarder } = this.#options;
-    if (!sets.ofHash(hash).coordinates) return forwarder.chooseReplica(this.#replicasToForwardTo(hash), lost);
+    const { self, sets, health } = this.#options;
+    if (!sets.ofHash(hash).coordinates) return health.bestOf(this.#replicasToForwardTo(hash), lost);
     // Rivals for an atomic database would each replay its journal, and again after the other's round.
     return isAtomicDatabase(databaseAt(key.view, key.start, key.length)) ? this.#preferredReplica(hash, lost) : self;
   }
@@ -155,7 +155,7 @@ export class UnrelayedRule implements ProposerRule {
   }
 
   #isLive(member: number): boolean {
-    const { self, links, forwarder } = this.#options;
-    return member === self || (links[member]?.isUp === true && forwarder.isResponsive(member));
+    const { self, links, health } = this.#options;
+    return member === self || (links[member]?.isUp === true && health.isResponsive(member));
   }
 }

@@ -1,22 +1,21 @@
 import { capabilitiesOf, viewOf } from '@memdb/protocol';
 import type { ReplicaSets } from '../../cluster/epochs/replica-sets.js';
+import type { Health } from '../../cluster/health/health.js';
 import { databaseAt, PARTITIONED_DATABASES } from '../../model/database-prefix.js';
 import type { Span } from '../../model/span.js';
 import type { OutgoingStream } from '../../replicas/outgoing-stream.js';
 import type { Reach } from '../../replicas/reach.js';
 import type { LongKeys } from '../../requests/long-keys.js';
-import type { Vitals } from '../../requests/vitals.js';
 import type { StatePages } from '../state-machine.js';
 import { HandOvers, type HandOversOptions } from './hand-overs.js';
 import { type Placed, planHandOvers } from './plan-hand-overs.js';
-import { Probations } from './probations.js';
 import { allRootKeys, type RootKey } from './root-keys.js';
 
 export interface SpreaderOptions extends HandOversOptions {
   readonly self: number;
   readonly hashSeed: number;
   readonly sets: ReplicaSets;
-  readonly vitals: Vitals;
+  readonly health: Health;
   readonly reach: Reach;
   readonly pulls: StatePages;
   readonly longKeys: LongKeys;
@@ -37,7 +36,6 @@ export class Spreader {
   readonly handOvers: HandOvers;
   readonly #options: SpreaderOptions;
   readonly #roots: readonly RootKey[];
-  readonly #probations: Probations = new Probations();
   /** By member: the busy databases for which it proposes, as of the last tick. */
   #lists: ReadonlyMap<number, readonly number[]> = new Map();
   /** The same by the hash of the root key. */
@@ -80,16 +78,16 @@ export class Spreader {
   }
 
   sweep(nowMs: number): void {
-    const { self, sets, links, vitals, coordinator, reach, store, isCaughtUp } = this.#options;
+    const { self, sets, links, health, coordinator, reach, store, isCaughtUp } = this.#options;
     if (nowMs - this.#tickMs < TICK_MS) return;
     this.#tickMs = nowMs;
     const peers = links.flatMap((link) => link?.number ?? []);
-    const lists = new Map(peers.map((member) => [member, vitals.reportOf(member)?.databases ?? []]));
+    const lists = new Map(peers.map((member) => [member, health.reportOf(member)?.databases ?? []]));
     coordinator.databaseUse.tick(nowMs, new Set([...lists.values()].flat()));
     if (!capabilitiesOf(sets.format).handOvers) return;
     const own = isCaughtUp() ? this.#held((database) => coordinator.databaseUse.busySince(database) !== 0) : [];
     const databases = own.map(({ database }) => database);
-    vitals.setDatabases(databases, isCaughtUp() && reach.isSteady && !store.isDiskFull && !this.#isLeaving);
+    health.setDatabases(databases, isCaughtUp() && reach.isSteady && !store.isDiskFull && !this.#isLeaving);
     const isSettled = this.#observe(lists.set(self, databases), nowMs);
     this.#unsettledTicks = isSettled ? 0 : (this.#unsettledTicks + 1) % UNSETTLED_TICKS_MAX;
     if (this.#unsettledTicks === 0 && own.length > 1 && this.handOvers.size === 0) this.#spread(nowMs);
@@ -101,17 +99,18 @@ export class Spreader {
 
   /** Returns whether all members say the same as at the last tick. */
   #observe(lists: ReadonlyMap<number, readonly number[]>, nowMs: number): boolean {
+    const { peers } = this.#options.health;
     let isSettled = true;
     this.#proposers.clear();
     for (const [member, databases] of lists) {
       isSettled &&= databases.join() === (this.#lists.get(member) ?? []).join();
-      this.#probations.observe(member, nowMs, this.#isSound(member), databases.length < this.#countOf(member));
+      peers.of(member).damping.observe(nowMs, this.#isSound(member), databases.length < this.#countOf(member));
       for (const database of databases) this.#proposers.set(this.#rootOf(database).hash, member);
     }
     for (const [database, { heir, atMs }] of this.#given) {
       const root = this.#rootOf(database);
       const isBack = this.handOvers.size === 0 && this.caretakerOf(root) === this.#options.self;
-      if (isBack && this.#options.longKeys.workerOf(root.hash) === 0) this.#probations.onLost(heir, nowMs);
+      if (isBack && this.#options.longKeys.workerOf(root.hash) === 0) peers.of(heir).damping.onDatabaseLost(nowMs);
       if (isBack || nowMs - atMs > RETURN_MS) this.#given.delete(database);
     }
     this.#lists = lists;
@@ -123,15 +122,15 @@ export class Spreader {
   }
 
   #isSound(member: number): boolean {
-    const { self, vitals, reach } = this.#options;
+    const { self, health, reach } = this.#options;
     return (
-      vitals.reportOf(member)?.takesDatabases === true && reach.reaches(self, member) && !reach.troubles.has(member)
+      health.reportOf(member)?.takesDatabases === true && health.reaches(self, member) && !reach.troubles.has(member)
     );
   }
 
   /** Makes the plan for all sound nodes that no long link parts from this one, and begins this node's part of it. */
   #spread(nowMs: number): void {
-    const { self, links, coordinator, longKeys, sets } = this.#options;
+    const { self, links, coordinator, longKeys, sets, health } = this.#options;
     const { databaseUse } = coordinator;
     const isNear = (member: number): boolean => this.#isSound(member) && links[member]?.isLong !== true;
     const placed: Placed[] = [];
@@ -140,7 +139,9 @@ export class Spreader {
         const { hash } = this.#rootOf(database);
         const mayMove = isNear(proposer) && longKeys.workerOf(hash) === 0 && sets.ofHash(hash).nextMask === 0;
         const heirs = mayMove
-          ? this.#replicasThatMayPropose(hash).filter((one) => isNear(one) && this.#probations.isOver(one, nowMs))
+          ? this.#replicasThatMayPropose(hash).filter(
+              (one) => isNear(one) && health.peers.of(one).damping.mayGetDatabases(nowMs),
+            )
           : [];
         placed.push({ database, proposer, heirs });
       }
@@ -167,10 +168,10 @@ export class Spreader {
 
   /** Hands over every database that is in use, because this node is about to stop. They are gone when `handOvers` is empty. */
   leave(): void {
-    const { self, sets, links, vitals, coordinator } = this.#options;
+    const { self, sets, links, health, coordinator } = this.#options;
     if (!capabilitiesOf(sets.format).handOvers) return;
     this.#isLeaving = true;
-    vitals.setDatabases(this.#lists.get(self) ?? [], false);
+    health.setDatabases(this.#lists.get(self) ?? [], false);
     const counts = new Map([...this.#lists].map(([member, { length }]) => [member, length]));
     const isFar = (member: number): number => Number(links[member]?.isLong);
     for (const root of this.#held((database) => coordinator.databaseUse.isUsed(database))) {

@@ -1,0 +1,41 @@
+import { type BodyReader, BodyWriter, isAtomicDatabase } from '@memdb/protocol';
+
+export const DiskState = {
+  working: 0,
+  /** The log has run out of prepared files, and makes the next one. */
+  preparing: 1,
+  hung: 2,
+} as const;
+
+/** What a node says of itself, in the frame `vitals`. */
+export interface HealthReport {
+  readonly generation: number;
+  readonly number: number;
+  readonly disk: number;
+  /** Whether its event loop has stood still again and again lately, as when it is short of CPU. */
+  readonly isBusy: boolean;
+  /** The members that it cannot dial, or that do not answer it. */
+  readonly unreached: readonly number[];
+  /** The busy atomic databases for which it proposes, and whether it would take further ones. */
+  readonly databases: readonly number[];
+  readonly takesDatabases: boolean;
+}
+
+export function encodeReport({ generation, number, disk, isBusy, ...report }: HealthReport): Uint8Array {
+  const body = new BodyWriter().u32(generation).u32(number).u8(disk).flag(isBusy).u16(report.unreached.length);
+  for (const member of report.unreached) body.u16(member);
+  body.flag(report.takesDatabases).u8(report.databases.length);
+  for (const database of report.databases) body.u8(database);
+  return body.finish();
+}
+
+/** Throws `ProtocolError`. */
+export function decodeReport(body: BodyReader): HealthReport {
+  const [generation, number, disk] = [body.u32('generation'), body.u32('number'), body.u8('disk')];
+  const isBusy = body.flag('busy');
+  const unreached = Array.from({ length: body.u16('count') }, () => body.u16('member'));
+  const takesDatabases = body.flag('takes databases');
+  const databases = Array.from({ length: body.u8('count') }, () => body.u8('database'));
+  if (!databases.every(isAtomicDatabase)) body.fail('a database that is not atomic');
+  return { generation, number, disk, isBusy, unreached, databases, takesDatabases };
+}

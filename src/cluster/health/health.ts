@@ -1,0 +1,227 @@
+import { type BodyReader, capabilitiesOf, Opcode } from '@memdb/protocol';
+import { SWEEP_INTERVAL_MS } from '../../model/limits.js';
+import type { Turn } from '../../ports/turn.js';
+import type { Store } from '../../storage/store.js';
+import type { PeerLink } from '../links/peer-link.js';
+import { DiskState, decodeReport, encodeReport, type HealthReport } from './health-report.js';
+import { PauseAwareClock } from './pause-aware-clock.js';
+import { type Caller, Mark, type PeerRecords, Progress } from './peer-record.js';
+import { THRESHOLDS } from './thresholds.js';
+
+type Stream = { readonly idle: boolean; readonly isRefused: boolean; readonly acknowledgedLsn: number };
+
+export interface HealthOptions {
+  readonly self: number;
+  readonly generation: number;
+  readonly peers: PeerRecords;
+  readonly links: readonly (PeerLink | undefined)[];
+  readonly streams: readonly (Stream | undefined)[];
+  readonly sets: { readonly format: number };
+  readonly store: Pick<Store, 'syncBeganMs' | 'awaitsLogFile' | 'lastLsn' | 'durableLsn' | 'isDiskFull'>;
+  readonly turn: Turn;
+  readonly reachable: (member: number) => boolean;
+  readonly requestTimeoutMs: () => number;
+}
+
+/** Each report goes to all members, so large clusters report less often: 100 nodes once a second. */
+const [REPORT_MS_PER_PAIR, REPORT_MS_MAX] = [0.1, 5000];
+
+/**
+ * The one place that judges members (docs/design/proposers.md#health). Other parts report what they have seen, and read verdicts.
+ * It also exchanges health reports, in both directions of every connection.
+ */
+export class Health {
+  /** Grows whenever a report, or who is heard, has changed. */
+  version = 0;
+  /** Whether all members make progress. */
+  doAllWork = true;
+  /** For how long the running sync of the log has taken; 0 without one. */
+  syncMs = 0;
+  readonly peers: PeerRecords;
+  readonly clock: PauseAwareClock = new PauseAwareClock(SWEEP_INTERVAL_MS);
+  readonly #options: HealthOptions;
+  #own: HealthReport;
+  /** By connection. */
+  readonly #sent: WeakMap<object, HealthReport> = new WeakMap();
+  #nextSendMs = 0;
+  readonly #sync: Mark = new Mark();
+  readonly #logFile: Mark = new Mark();
+  #lastPausesMs: readonly number[] = [-THRESHOLDS.busyForMs, -THRESHOLDS.busyForMs];
+
+  constructor(options: HealthOptions) {
+    const { generation, peers } = options;
+    this.#options = options;
+    this.peers = peers;
+    const nothing = { unreached: [], databases: [], takesDatabases: false };
+    this.#own = { generation, number: 0, disk: DiskState.working, isBusy: false, ...nothing };
+  }
+
+  /** Undefined unless this node hears the member. */
+  reportOf(member: number): HealthReport | undefined {
+    if (member === this.#options.self) return this.#own;
+    return this.#own.unreached.includes(member) && !this.callerOf(member) ? undefined : this.peers.of(member).report;
+  }
+
+  callerOf(member: number): Caller | undefined {
+    const { caller } = this.peers.of(member);
+    return caller?.session.closed === false ? caller : undefined;
+  }
+
+  /** Whether `from` gets answers from `to`. A member that is not heard is taken to reach those that reach it. */
+  reaches(from: number, to: number): boolean {
+    return !(this.reportOf(from)?.unreached.includes(to) ?? this.reportOf(to)?.unreached.includes(from));
+  }
+
+  isDiskHung(member: number): boolean {
+    return this.reportOf(member)?.disk === DiskState.hung;
+  }
+
+  /** Those of `members` that have lately refused something for lack of space, as bits. Hot path. */
+  fullDisksAmong(members: readonly number[]): number {
+    let mask = 0;
+    for (let at = 0; at < members.length; at++)
+      if (this.peers.of(members[at]).diskFullUntilMs > this.clock.nowMs) mask |= 1 << at;
+    return mask;
+  }
+
+  /** Whether a peer should get new requests: it answers, and is not about to stop. Hot path. */
+  isResponsive(member: number): boolean {
+    return this.isAnswering(member) && this.peers.of(member).goodbye !== this.#options.links[member]?.peer;
+  }
+
+  isAnswering(member: number): boolean {
+    const { links, turn, reachable } = this.#options;
+    const link = links[member];
+    const isBusy = this.peers.of(member).report?.isBusy === true && link !== undefined && link.generation !== 0;
+    if (isBusy && turn.nowMs - link.heardMs < THRESHOLDS.busyUnresponsiveAfterMs) return true;
+    return reachable(member) && !this.hasStoppedAnswering(member);
+  }
+
+  hasStoppedAnswering(member: number): boolean {
+    const { links, turn } = this.#options;
+    const { unresponsiveAfterMs, roundTrips } = THRESHOLDS;
+    const link = links[member];
+    if (link === undefined || turn.nowMs - link.heardMs < unresponsiveAfterMs) return false;
+    const { owingMs, owingHeardMs } = this.peers.of(member);
+    const travelMs = roundTrips * link.roundTrip.ms;
+    if (owingHeardMs === link.heardMs && owingMs >= Math.max(unresponsiveAfterMs, travelMs)) return true;
+    // A relay need not wait again for as long as the node that sends through it has waited.
+    const isLate = turn.nowMs - (link.unansweredPingSinceMs || turn.nowMs) > unresponsiveAfterMs / 4 + travelMs;
+    return isLate && links.some((other) => other && this.reportOf(other.number)?.unreached.includes(member));
+  }
+
+  /** The first responsive member other than `except`, or else the first reachable one; 0 if there is none. */
+  bestOf(members: Uint16Array, except = 0): number {
+    const { self, reachable } = this.#options;
+    for (const member of members)
+      if (member !== except && (member === self || this.isResponsive(member))) return member;
+    return members.find((member) => member !== except && reachable(member)) ?? 0;
+  }
+
+  /** Call at each sweep for a peer that owes the answers to so many bytes of requests. */
+  onAwaited(member: number, bytes: number): void {
+    const [link, peer] = [this.#options.links[member], this.peers.of(member)];
+    const isCounted = peer.owingHeardMs === link?.heardMs && bytes < THRESHOLDS.backlogBytes;
+    peer.owingMs = isCounted ? peer.owingMs + SWEEP_INTERVAL_MS : 0;
+    peer.owingHeardMs = link?.heardMs ?? 0;
+    if (peer.owingMs === THRESHOLDS.pingOwingAfterMs && link?.isUp === true) link.ping();
+  }
+
+  onDiskFull(member: number): void {
+    this.peers.of(member).diskFullUntilMs = this.clock.nowMs + THRESHOLDS.fullForMs;
+  }
+
+  /** A peer says that it stops. It still answers what it was sent. */
+  onGoodbye(link: PeerLink): void {
+    this.peers.of(link.number).goodbye = link.peer;
+    this.refresh();
+  }
+
+  onPing(member: number, caller: Caller): void {
+    const peer = this.peers.of(member);
+    if (peer.caller?.session !== caller.session) this.version++;
+    peer.caller = { ...caller, heardMs: this.clock.nowMs };
+  }
+
+  /** Throws `ProtocolError`. */
+  onReport(member: number, body: BodyReader): void {
+    const [peer, report] = [this.peers.of(member), decodeReport(body)];
+    if (peer.report && (report.generation - peer.report.generation || report.number - peer.report.number) <= 0) return;
+    peer.report = report;
+    this.version++;
+  }
+
+  setDatabases(databases: readonly number[], takesDatabases: boolean): void {
+    if (takesDatabases !== this.#own.takesDatabases || `${databases}` !== `${this.#own.databases}`)
+      this.#own = { ...this.#own, number: this.#own.number + 1, databases, takesDatabases };
+    this.refresh();
+  }
+
+  sweep(monotonicMs: number): void {
+    const { clock } = this;
+    const before = clock.nowMs;
+    const pausedMs = clock.tick(monotonicMs);
+    if (pausedMs + clock.nowMs - before > THRESHOLDS.pauseMs) this.#lastPausesMs = [this.#lastPausesMs[1], clock.nowMs];
+    this.refresh();
+  }
+
+  /** Judges all members anew. Call when a link has changed, before anything is sent another way because of that. */
+  refresh(): void {
+    const { self, links, store, sets, turn, requestTimeoutMs } = this.#options;
+    const [{ nowMs }, timeoutMs, record] = [this.clock, requestTimeoutMs(), this.peers.of(self)];
+    this.syncMs = this.#sync.stillMs(store.syncBeganMs || undefined, nowMs);
+    const storedMs = record.stored.stillMs(store.durableLsn < store.lastLsn ? store.durableLsn : undefined, nowMs);
+    this.doAllWork = Math.max(this.syncMs, storedMs) < timeoutMs;
+    record.progress = this.doAllWork ? Progress.works : store.isDiskFull ? Progress.refuses : Progress.hangs;
+    const unreached: number[] = [];
+    for (const link of links) {
+      if (link !== undefined) this.#judge(link, timeoutMs);
+      if (link !== undefined && !(link.isUp && this.isResponsive(link.number))) unreached.push(link.number);
+    }
+    const isPreparing = this.#logFile.stillMs(store.awaitsLogFile ? 0 : undefined, nowMs) > THRESHOLDS.preparingAfterMs;
+    const disk = DiskState[this.syncMs > THRESHOLDS.hungAfterMs ? 'hung' : isPreparing ? 'preparing' : 'working'];
+    const [own, isBusy] = [this.#own, nowMs - this.#lastPausesMs[0] < THRESHOLDS.busyForMs];
+    if (disk !== own.disk || isBusy !== own.isBusy || `${unreached}` !== `${own.unreached}`) {
+      this.#own = { ...own, number: own.number + 1, disk, isBusy, unreached };
+      this.version++;
+    }
+    if (turn.nowMs < this.#nextSendMs || !capabilitiesOf(sets.format).relays) return;
+    for (const link of links) {
+      const caller = link && this.callerOf(link.number);
+      if (link?.peer !== undefined) this.#send(link.peer, link);
+      if (caller !== undefined) this.#send(caller.session, caller);
+    }
+  }
+
+  #judge(link: PeerLink, timeoutMs: number): void {
+    const { streams, reachable } = this.#options;
+    const { number } = link;
+    const { nowMs } = this.clock;
+    const stream = streams[number];
+    const peer = this.peers.of(number);
+    if (peer.caller && (peer.caller.session.closed || nowMs - peer.caller.heardMs >= THRESHOLDS.callerGoneAfterMs)) {
+      peer.caller = undefined;
+      this.version++;
+    }
+    const isLinked = link.isUp && link.generation !== 0;
+    const disk = this.reportOf(number)?.disk ?? DiskState.working;
+    const owes = isLinked && (disk === DiskState.hung || (disk === DiskState.working && stream?.idle === false));
+    // A long record on a slow link is acknowledged only at its end. What is sent again after a refusal is no progress.
+    const isOnItsWay = link.retainedBytes !== 0 && stream?.isRefused !== true;
+    const position = (stream?.acknowledgedLsn ?? 0) + (isOnItsWay ? link.takenBytes : 0);
+    const owedMs = peer.stored.stillMs(owes ? position : undefined, nowMs);
+    const silentMs = peer.heard.stillMs(link.heardMs, nowMs);
+    if (!isLinked || (silentMs >= timeoutMs && !reachable(number))) peer.progress = Progress.gone;
+    else if (owedMs < timeoutMs) peer.progress = Progress.works;
+    else peer.progress = stream?.isRefused === true && disk !== DiskState.hung ? Progress.refuses : Progress.hangs;
+    this.doAllWork &&= peer.progress === Progress.works;
+  }
+
+  #send(connection: object, way: Pick<Caller, 'send'>): void {
+    if (this.#sent.get(connection) === this.#own) return;
+    const { links, turn } = this.#options;
+    this.#sent.set(connection, this.#own);
+    way.send(Opcode.vitals, encodeReport(this.#own));
+    this.#nextSendMs = turn.nowMs + Math.min(REPORT_MS_PER_PAIR * links.filter(Boolean).length ** 2, REPORT_MS_MAX);
+  }
+}

@@ -1,0 +1,53 @@
+import { FlapDamping } from './flap-damping.js';
+import type { HealthReport } from './health-report.js';
+
+/** What a member has done for a whole `limits.request_timeout`. Each is worse than the one before. */
+export const Progress = { works: 0, refuses: 1, hangs: 2, gone: 3 } as const;
+
+/** A connection that a peer has dialled. */
+export interface Caller {
+  readonly session: { readonly closed: boolean };
+  readonly send: (opcode: number, body: Uint8Array) => void;
+}
+
+/** Tells for how long a number has not changed. */
+export class Mark {
+  #value: number | undefined;
+  #sinceMs = 0;
+
+  /** With undefined nothing is awaited. */
+  stillMs(value: number | undefined, nowMs: number): number {
+    if (value === undefined || value !== this.#value) this.#sinceMs = nowMs;
+    this.#value = value;
+    return nowMs - this.#sinceMs;
+  }
+}
+
+/** All that this node knows of the health of one member, which may be itself. */
+export class PeerRecord {
+  report: HealthReport | undefined;
+  /** The connection that it has dialled, while pings come over it. */
+  caller: (Caller & { readonly heardMs: number }) | undefined;
+  /** The handshake of the connection on which it has said that it stops. */
+  goodbye: object | undefined;
+  /** Whether it has left a ping unanswered for too long. */
+  isSilent = false;
+  /** For how long it has owed an answer and sent nothing, since it was heard at `owingHeardMs`. */
+  owingMs = 0;
+  owingHeardMs = 0;
+  progress: number = Progress.gone;
+  readonly heard: Mark = new Mark();
+  readonly stored: Mark = new Mark();
+  diskFullUntilMs = 0;
+  readonly damping: FlapDamping = new FlapDamping();
+}
+
+export class PeerRecords {
+  readonly #byMember: PeerRecord[] = [];
+
+  /** Hot path. */
+  of(member: number): PeerRecord {
+    this.#byMember[member] ??= new PeerRecord();
+    return this.#byMember[member];
+  }
+}

@@ -1,0 +1,42 @@
+/**
+ * Every threshold by which a node judges its peers and its own disk, each group from the quickest on (docs/design/proposers.md#health).
+ * Times leave out the node's own pauses. Requests give up after `limits.request_timeout`, and gossip has its own timing.
+ */
+export const THRESHOLDS = {
+  // The silence of a peer. Routing gives up on it before requests do.
+  /** It is pinged, when it owes an answer and when it does not. */
+  pingOwingAfterMs: 80,
+  pingIdleAfterMs: 300,
+  /** It owes an answer, and gets no further operations. A distant peer has at least `roundTrips`. */
+  unresponsiveAfterMs: 500,
+  roundTrips: 4,
+  /** So many bytes on their way explain a delay. */
+  backlogBytes: 262_144,
+  /** It has not answered a ping, and quorums do without it. */
+  silentAfterMs: 800,
+  /** It has said that it is busy, and gets no further operations either. Its successor will only have more to do. */
+  busyUnresponsiveAfterMs: 1800,
+  /** The connection that it has dialled no longer counts. */
+  callerGoneAfterMs: 2000,
+  /** It is dialled again. It may have restarted unnoticed, and TCP needs 15 minutes to give up. */
+  redialAfterMs: 4500,
+
+  // A node is busy from its second pause of this length within that time. One alone may have been a freeze.
+  pauseMs: 120,
+  busyForMs: 15_000,
+
+  // A disk.
+  /** A refusal for lack of space counts for so long. Afterwards a round finds out whether there is space again. */
+  fullForMs: 500,
+  /** The log has had no prepared file. */
+  preparingAfterMs: 500,
+  /** A sync runs: the node proposes no longer, and then it is not ready. */
+  hungAfterMs: 1500,
+  unreadyAfterMs: 5000,
+
+  // Flap damping.
+  /** A member gets atomic databases when it has been sound for so long. That doubles if it loses them again before it is forgiven. */
+  holdDownMsMin: 4000,
+  forgivenAfterMs: 120_000,
+  holdDownMsMax: 600_000,
+} as const;
