@@ -280,7 +280,7 @@ export class KeyRouter {
   }
 
   #mustWaitToForward(deadlineMs: number, isForwarded: boolean): boolean {
-    return isPatient(deadlineMs) && !isForwarded && this.#options.forwarder.isNearlyFull;
+    return isPatient(deadlineMs) && !isForwarded && this.#options.forwarder.requests.isNearlyFull;
   }
 
   #coordinatorsOf(hash: number): Uint16Array {
@@ -324,7 +324,7 @@ export class KeyRouter {
     return (
       this.#queues.isBucketEmpty(place) &&
       coordinator.inFlight.isBucketEmpty(hash) &&
-      forwarder.inFlight.isBucketEmpty(place) &&
+      forwarder.requests.inFlight.isBucketEmpty(place) &&
       reads.inFlight.isBucketEmpty(place)
     );
   }
@@ -352,7 +352,7 @@ export class KeyRouter {
   ): boolean {
     const { self, writes, reads, coordinator, forwarder } = this.#options;
     const isHere = member === self;
-    if (forwarder.hasConflictingRequest(session, hash, isWrite, isSerial, member, isWrite && !isForwarded))
+    if (forwarder.requests.hasConflictingRequest(session, hash, isWrite, isSerial, member, isWrite && !isForwarded))
       return false;
     if (!(isHere && isSerial) && coordinator.isInFlight(session, hash, isWrite, true)) return false;
     // After a move, an earlier write may still get a new stamp here.

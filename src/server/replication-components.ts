@@ -353,7 +353,7 @@ export class ReplicationComponents {
   /** Number of client requests that are not answered yet. */
   get pending(): number {
     const { writes, reads, counters, forwarder, scans, serial, keys } = this;
-    const parts = [writes, reads, counters.adds, counters.reads, forwarder, scans, serial.coordinator, keys];
+    const parts = [writes, reads, counters.adds, counters.reads, forwarder.requests, scans, serial.coordinator, keys];
     return parts.reduce((sum, { pending }) => sum + pending, 0);
   }
 
