@@ -57,6 +57,8 @@ const FIRST_FORMATS = {
   shardPorts: 5,
   /** The epoch records that partitions are placed in copysets, and move in steps. */
   copysets: 6,
+  /** A forwarded operation says whether its sender gives the key up, and which ballots. */
+  namedTransfers: 6,
   /** Two nodes prove another access key on an open connection. It is enough that both offer this format. */
   rekeying: 6,
   /** A forwarded operation names its long scripts, whose sources cross each connection once. */

@@ -10,7 +10,7 @@ import type { ReplicationComponents } from '../server/replication-components.js'
 export interface ReadinessFacts {
   readonly topology: WireTopology | undefined;
   readonly membership: Membership | undefined;
-  readonly replication: Pick<ReplicationComponents, 'health' | 'reach'> | undefined;
+  readonly replication: Pick<ReplicationComponents, 'health'> | undefined;
   readonly catchUp: { readonly problem: string | undefined } | undefined;
   /** Returns the reason why the node does not serve; undefined if it does. */
   notReadyReason(): string | undefined;
@@ -36,7 +36,7 @@ export function diskProblem(node: ReadinessFacts): string | undefined {
 
 /** Whether a member has said for a while that it reaches no majority. It cannot take back what it has announced before. */
 export function isCutOffMember({ topology, replication }: ReadinessFacts, member: number): boolean {
-  if (topology === undefined || replication?.reach.troubles.isLasting(member) !== true) return false;
+  if (topology === undefined || replication?.health.hasLastingFault(member) !== true) return false;
   return !holdsForMajority(votersOf(topology), (voter) => replication.health.reaches(member, voter));
 }
 

@@ -1,8 +1,12 @@
+import { THRESHOLDS } from '../cluster/health/thresholds.js';
+
 /** What a node knows of the links and disks of the cluster. */
 export interface Network {
   /** Whether `from` can dial `to`, and gets its answers. */
   reaches(from: number, to: number): boolean;
   isDiskHung(member: number): boolean;
+  /** Infinite if one of the two is dead. `isWary`: stalls that have just ended count too. */
+  roundTripMs(one: number, other: number, isWary: boolean): number;
 }
 
 /** How one node gets to the replicas of one replica set. */
@@ -13,6 +17,8 @@ export interface Paths {
   readonly useful: readonly number[];
   /** By member number: the first hop towards each replica that may propose. That of the node itself is itself. */
   readonly firstHops: readonly (number | undefined)[];
+  /** By member number: the replicas that may propose, and at which an operation would be much quicker. */
+  readonly quicker: readonly (readonly number[] | undefined)[];
 }
 
 /**
@@ -35,7 +41,20 @@ export function findPaths(
   const firstHops: (number | undefined)[] = [];
   for (const one of fit)
     if (fit.every((other) => !getsTo(one, other) || getsTo(other, one))) firstHops[one] = own.get(one);
-  return { fit, firstHops, useful: replicas.filter((one) => fit.some((other) => getsTo(one, other))) };
+  // An operation travels from any living replica to the proposer, and then waits for its nearest majority.
+  const operationMsAt = (proposer: number, isWary: boolean): number => {
+    const msTo = (other: number): number => network.roundTripMs(proposer, other, isWary);
+    const all = replicas.map(msTo).filter((ms) => ms !== Number.POSITIVE_INFINITY);
+    const majorityMs = Math.min(...all.filter((ms) => isMajority((other) => msTo(other) <= ms)));
+    return majorityMs + all.reduce((sum, ms) => sum + ms, 0) / all.length;
+  };
+  const quicker: number[][] = [];
+  for (const holder of fit) {
+    const limitMs = THRESHOLDS.quickerShare * operationMsAt(holder, false);
+    const others = limitMs > 0 ? fit.filter((one) => firstHops[one] && operationMsAt(one, true) < limitMs) : [];
+    if (others.length !== 0) quicker[holder] = others;
+  }
+  return { fit, firstHops, quicker, useful: replicas.filter((one) => fit.some((other) => getsTo(one, other))) };
 }
 
 /** The first hop of a shortest path to each of `members` that `origin` can get to through them. */

@@ -31,7 +31,7 @@ import type { LongKeys } from './long-keys.js';
 import { ArrivingReply, type LongReplies } from './long-replies.js';
 import { hopsOf, type Replies, type ReplyError, type ReplyTarget, withOutcome } from './replies.js';
 import type { ReplyContext } from './request.js';
-import { EARLIER_HOPS_MAX, EARLIER_HOPS_SHIFT } from './request.js';
+import { EARLIER_HOPS_MAX, EARLIER_HOPS_SHIFT, GIVES_KEY_UP } from './request.js';
 import { SERIAL_TIMEOUT_OUTCOME_UNKNOWN } from './serial-errors.js';
 import type { Traces } from './traces.js';
 import { CLOCK_LEASE_EXHAUSTED } from './write-errors.js';
@@ -54,6 +54,8 @@ export interface ForwardableSerialOperation extends Omit<ReplyContext, 'target'>
   readonly isWrite: boolean;
   readonly isRepeated: boolean;
   readonly mayBeApplied: boolean;
+  /** Whether this node holds the key, and gives it up by sending the operation away. */
+  readonly givesKeyUp: boolean;
   readonly scripts?: ScriptSources | undefined;
 }
 
@@ -64,11 +66,9 @@ export interface ForwardableSerialOperation extends Omit<ReplyContext, 'target'>
 export interface PaxosForwardingCallbacks<Operation> {
   /** Gives a write its id, unless it has one. False while the clock has no stamp. */
   identify(operation: Operation): boolean;
-  /** Whether the member has had the most bad links lately. Each sweep then asks again whether it is worth awaiting. */
-  isSuspect(member: number): boolean;
   /**
    * Whether the member can get the operation to a replica that reaches a majority, or else nobody can. False also if the member is
-   * suspect, and the operation now belongs elsewhere.
+   * slow, and the operation now belongs elsewhere.
    */
   isWorthAwaiting(operation: Operation, member: number): boolean;
   /** Appends the beginning of the operation's request body to `out`, and returns the rest, which may be long. */
@@ -287,7 +287,7 @@ export class Forwarder<Operation extends ForwardableSerialOperation = Forwardabl
     health.refresh();
     for (const member of awaited.keys()) {
       const isAnswering = health.isAnswering(member);
-      if (isAnswering && health.version === this.#checkedVersion && !this.sender.isSuspect(member)) continue;
+      if (isAnswering && health.version === this.#checkedVersion && health.isSteady(member)) continue;
       for (const forwarded of this.requests.to(member)) {
         const { operation } = forwarded;
         if (isAnswering && (operation === undefined || this.sender.isWorthAwaiting(operation, member))) continue;
@@ -338,7 +338,7 @@ export class Forwarder<Operation extends ForwardableSerialOperation = Forwardabl
     }
     const at = link.begin(
       forwarded.opcode,
-      Flag.forwarded | (hops << EARLIER_HOPS_SHIFT),
+      Flag.forwarded | (forwarded.operation?.givesKeyUp ? GIVES_KEY_UP : 0) | (hops << EARLIER_HOPS_SHIFT),
       correlation,
       remainingMs,
       forwarded.bytes,

@@ -36,6 +36,8 @@ export interface ReplyTarget {
   readonly rights?: Rights | undefined;
   /** How often its requests have been forwarded, if more than once. */
   readonly hops?: number | undefined;
+  /** The peer has given up its ballots for this request's key, up to this counter. */
+  readonly givenUpCounter?: number | undefined;
   /** The UUID of the node at the other end; undefined for a client. */
   readonly identity?: string | undefined;
   /** The operation's trace, if it was sampled for tracing. */

@@ -60,11 +60,13 @@ export type ReplyContext = Pick<Request, 'target' | 'opcode' | 'correlation' | '
 export class PerRequestReplyTarget implements ReplyTarget {
   readonly returnsExpiry: boolean;
   readonly trace: Trace | undefined;
+  givenUpCounter: number | undefined;
   readonly #target: ReplyTarget;
   readonly #onAnswer: (() => void) | undefined;
 
   constructor(target: ReplyTarget, returnsExpiry: boolean, trace?: Trace, onAnswer?: () => void) {
     this.#target = target;
+    this.givenUpCounter = target.givenUpCounter;
     this.returnsExpiry = returnsExpiry;
     this.trace = trace;
     this.#onAnswer = onAnswer;
@@ -128,6 +130,8 @@ export class PerRequestReplyTarget implements ReplyTarget {
 /** In the flags of a forwarded request, the bits from this one on say how often it was forwarded before. */
 export const EARLIER_HOPS_SHIFT = 4;
 export const EARLIER_HOPS_MAX = 7;
+/** A flag of a forwarded operation: its sender gives up its ballots for the key, up to the frame's Lamport counter. */
+export const GIVES_KEY_UP = 128;
 
 /**
  * A peer's connection, for its requests that have been forwarded equally often. Those are a session of their own: otherwise two

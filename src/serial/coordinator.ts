@@ -43,6 +43,8 @@ const SERIAL_WAITING_MAX = 8192;
 /** Buckets in the hash table of keys with operations in flight; a power of two. */
 const IN_FLIGHT_TABLE_BUCKETS = 4096;
 
+const MOVES_METRIC = ['proposer_moves_total', 'Serial keys that this node has taken from another proposer.'] as const;
+
 const majoritiesOf = ({ sets }: ReplicaSets): Quorum[] => sets.map((set) => quorumOf(set, Consistency.quorum));
 
 export interface SerialCoordinatorOptions extends RoundOptions, QuorumRequestsOptions {
@@ -99,6 +101,7 @@ export class SerialCoordinator extends QuorumRequests<RoundDriver> implements Se
       'serial_rounds_total',
       'Paxos phases (read, Prepare, Accept) sent to the acceptors of a serial key.',
     );
+    telemetry.counter(...MOVES_METRIC, { reason: 'unfit' });
     this.#operations = telemetry.counter('serial_operations_total', 'Serial operations that were answered.');
     this.#majorities = majoritiesOf(options.sets);
   }
@@ -287,6 +290,13 @@ export class SerialCoordinator extends QuorumRequests<RoundDriver> implements Se
 
   majorityOf({ index }: ReplicaSet): Quorum {
     return this.#majorities[index];
+  }
+
+  onTakenOver(operation: SerialOperation | undefined): void {
+    const reason = operation?.choice?.reason ?? (operation?.task === 'settle' ? 'given-up' : 'unfit');
+    this.options.telemetry.counter(...MOVES_METRIC, { reason }).value++;
+    // The former proposer may ask about its last proposal, and its clients may send retries.
+    this.expectRetries();
   }
 
   expectRetries(): void {

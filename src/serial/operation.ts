@@ -12,6 +12,7 @@ import type { ScriptSources } from '../model/script-sources.js';
 import { Span } from '../model/span.js';
 import type { ReplyTarget } from '../requests/replies.js';
 import type { ReplyContext } from '../requests/request.js';
+import type { Choice } from './choose-proposer.js';
 import { POOLED_OPERATION_BUFFER_BYTES_MAX, POOLED_PAXOS_OBJECTS_MAX } from './limits.js';
 import { type ResultInEarlierProposal, SerialResult } from './result.js';
 
@@ -105,10 +106,9 @@ export class SerialOperation {
   proposed: ResultInEarlierProposal[] | undefined = undefined;
   /** What the state machine does for the operation between two rounds. */
   long: { readonly cancel: (() => void) | undefined } | undefined = undefined;
-  /** The holder of the key when the operation was routed. If it runs here, this node may bid against that one. */
-  displaced = 0;
-  /** Whether it takes the key from that holder even if it only reads. */
-  mustBid = false;
+  /** Who was to propose when the operation was last routed. If it runs here, this node may bid against the holder of that time. */
+  choice: Choice | undefined = undefined;
+  givesKeyUp = false;
   /** Whether this node has made its id. A copy that comes back from another node has not. */
   hasIdFromHere = false;
   /** The next operation in the same `OperationList`, or in the pool's free list. */
@@ -159,6 +159,16 @@ export class SerialOperation {
   /** Whether it may have had an effect, in this attempt or an earlier one. A failure then has an unknown outcome. */
   get mayBeApplied(): boolean {
     return this.isWrite && (this.isSent || this.#isElsewhere);
+  }
+
+  /** The holder that works, and from which the operation takes its key; or 0. */
+  get displaced(): number {
+    return this.choice?.reason === undefined || this.choice.reason === 'unfit' ? 0 : this.choice.holder;
+  }
+
+  /** Whether it takes the key even if it only reads. */
+  get mustBid(): boolean {
+    return this.choice?.reason === 'slow';
   }
 
   /** Whether the operation's id was chosen by a client rather than by a node. */
@@ -250,8 +260,7 @@ export class SerialOperation {
     this.senderPromise = other.senderPromise;
     this.since = 0;
     this.#progress = 'queued';
-    this.displaced = 0;
-    this.mustBid = false;
+    this.choice = undefined;
     this.hasIdFromHere = false;
     this.hasFailed = false;
     const { change } = this;

@@ -3,10 +3,10 @@ import type { SerialOperation } from './operation.js';
 /** Says where a key's operations go. Each answer is a member's number, which may be that of this node. */
 export interface ProposerRule {
   /**
-   * 0 if no replica can be reached. Any operation may take its key from a holder with bad links; from a sound one, only an
-   * operation that `hasJustCome`.
+   * Returns the next hop, or 0 if no replica can be reached, and notes the `choice` in the operation. Any operation may take its
+   * key from a slow holder; from another, only one that `hasJustCome`.
    */
-  choose(operation: SerialOperation, isForwarded: boolean, hasJustCome: boolean): number;
+  route(operation: SerialOperation, isForwarded: boolean, hasJustCome: boolean): number;
   /** Where to retry an operation that was forwarded to `lost`; 0 for nowhere. */
   afterLoss(operation: SerialOperation, lost: number): number;
   /** Where a driver must send its operations instead of bidding; 0 if it goes on. It may bid against `displaced`. */

@@ -50,6 +50,8 @@ export interface SerialContext<Driver> {
   send(driver: Driver, member: number, opcode: number, body: Uint8Array): boolean;
   /** Starts counting the replicas' acknowledgements of a proposal that the driver has just appended to the log. */
   onStreamed(driver: Driver): void;
+  /** This node has taken a key from another proposer, for this operation. */
+  onTakenOver(operation: SerialOperation | undefined): void;
   /** Signals that retries are likely soon, so that for a while keys keep as many ids for deduplication as they can. */
   expectRetries(): void;
   /**

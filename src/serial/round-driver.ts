@@ -429,8 +429,8 @@ export class RoundDriver extends KeyQueue {
       return;
     }
     if (!this.#ensurePagesOrAbortAttempt(state)) return;
-    // If another node drove this key before, it may ask about its last proposal, and its clients may send retries.
-    if (state.accepted.counter !== 0 && state.accepted.node !== context.options.self) context.expectRetries();
+    if (state.accepted.counter !== 0 && state.accepted.node !== context.options.self)
+      context.onTakenOver(this.waiting.first);
     context.forget(this);
     context.proposer.buildProposalAfterPrepare(this, this.#ballot, state, forgotten);
     this.#sendProposal(alive);

@@ -35,7 +35,7 @@ export class SerialRouter implements PaxosForwardingCallbacks<SerialOperation> {
    */
   readonly #connectionNumbers: WeakMap<object, number> = new WeakMap();
   #lastNumber = 0;
-  readonly #directory: ProposerRule;
+  readonly #directory: ProposerDirectory;
   readonly #unrelayed: ProposerRule;
 
   constructor(options: SerialRouterOptions) {
@@ -58,7 +58,9 @@ export class SerialRouter implements PaxosForwardingCallbacks<SerialOperation> {
 
   /** Queues an operation for a local round if `member`, its chosen proposer, is this node, or else forwards it. Hot path. */
   submit(operation: SerialOperation, member: number): void {
-    const { self, coordinator } = this.#options;
+    const { self, sets, coordinator } = this.#options;
+    operation.givesKeyUp =
+      member !== self && capabilitiesOf(sets.format).namedTransfers && this.#directory.holds(operation);
     if (this.#options.zones.areSeveral && operation.isWrite) this.#noteWriter(operation);
     if (member === self) coordinator.add(operation);
     else if (operation.target === undefined) coordinator.pool.release(operation);
@@ -90,18 +92,16 @@ export class SerialRouter implements PaxosForwardingCallbacks<SerialOperation> {
     return true;
   }
 
-  isSuspect(member: number): boolean {
-    return this.#options.reach.isSuspect(member);
-  }
-
   isWorthAwaiting(operation: SerialOperation, member: number): boolean {
     const { sets, reach, health } = this.#options;
     const { hash } = operation;
     const set = sets.ofHash(hash);
     // One that has lost the partition, or stops, still answers what it was sent.
     if (!sets.preferenceListOfHash(hash).includes(member) || health.reportOf(member) === undefined) return true;
-    if (reach.isSuspect(member) && this.rule.choose(operation, false, false) !== member) return false;
-    const { useful, firstHops } = reach.pathsTo(set);
+    const { useful, firstHops, quicker } = reach.pathsTo(set);
+    // Over a link that is merely long, the answer comes sooner than that of a retry.
+    if (quicker[member] && !health.isSteady(member) && this.rule.route(operation, false, false) !== member)
+      return false;
     return useful.includes(member) || firstHops.every((hop) => hop === undefined);
   }
 
@@ -158,7 +158,7 @@ export class SerialRouter implements PaxosForwardingCallbacks<SerialOperation> {
       // This node may not know the key's current proposer yet.
       this.#options.ballots.markContended(operation.hash, this.#options.turn.nowMs);
     }
-    this.submit(operation, this.rule.choose(operation, false, true));
+    this.submit(operation, this.rule.route(operation, false, true));
   }
 
   /**
@@ -169,7 +169,7 @@ export class SerialRouter implements PaxosForwardingCallbacks<SerialOperation> {
     const operation = this.createReadOperation(replyTo, Namespace.counter, key, hash);
     operation.amount = entries;
     // It stays here, because another node would read the entries again.
-    this.submit(operation, this.rule.choose(operation, true, true));
+    this.submit(operation, this.rule.route(operation, true, true));
   }
 
   #connectionNumberOf(session: object): number {

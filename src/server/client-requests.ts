@@ -36,7 +36,14 @@ import { isValidExpiry } from '../model/record.js';
 import type { ScriptSources } from '../model/script-sources.js';
 import { patient } from '../requests/deadlines.js';
 import type { Replies, ReplyError, ReplyTarget } from '../requests/replies.js';
-import { EARLIER_HOPS_MAX, EARLIER_HOPS_SHIFT, RelayedTarget, Request } from '../requests/request.js';
+import {
+  EARLIER_HOPS_MAX,
+  EARLIER_HOPS_SHIFT,
+  GIVES_KEY_UP,
+  PerRequestReplyTarget,
+  RelayedTarget,
+  Request,
+} from '../requests/request.js';
 import { SerialOperation } from '../serial/operation.js';
 import { readOperation, setOperationId } from '../serial/operation-codec.js';
 import type { BackupRequests } from './backup-requests.js';
@@ -112,6 +119,10 @@ export class ClientRequests {
     if (request.isForwarded && target.identity !== undefined) {
       const earlierHops = (frameFlags(view, start) >>> EARLIER_HOPS_SHIFT) & EARLIER_HOPS_MAX;
       if (earlierHops !== 0) request.target = RelayedTarget.of(target, earlierHops + 1);
+      if ((frameFlags(view, start) & GIVES_KEY_UP) !== 0) {
+        const givenUpCounter = frameCounter(view, start);
+        request.target = Object.assign(new PerRequestReplyTarget(request.target, false), { givenUpCounter });
+      }
       if (frameDeadlineMs(view, start) === 0) request.deadlineMs = patient(request.deadlineMs);
     }
     refusal ??= this.#dispatchRequest(request, bytes, view, start, end);

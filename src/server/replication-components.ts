@@ -474,7 +474,6 @@ export class ReplicationComponents {
     this.zones.sweep(nowMs);
     this.longKeys.sweep(nowMs);
     this.health.sweep(nowMs);
-    this.reach.sweep();
     this.writes.expire();
     this.#options.held.expire(nowMs, (deadlineMs) => this.#deadlines.isOverdueAt(deadlineMs, this.self));
     this.reads.sweep(nowMs);

@@ -11,7 +11,7 @@ test('a collection stays with its proposer after a Prepare, since the preferred 
   cluster.shutDown(proposer);
   cluster.start([proposer]);
   cluster.awaitReady();
-  await stage.until(() => cluster.node(proposer).replication?.reach.isSteady === true);
+  await stage.until(() => cluster.node(proposer).replication?.health.isSteady(cluster.node(proposer).number) === true);
   // After a restart, a proposer begins with a Prepare.
   t.deepEqual(await stage.call(proposer, ['LPUSH', key, 'b']), [':2\r\n']);
   t.deepEqual(await stage.call(other, ['LPUSH', key, 'c']), [':3\r\n']);

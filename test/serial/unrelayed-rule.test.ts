@@ -13,6 +13,6 @@ test('below format 5 a replica sends an operation to the source of its pages, un
     coordinator: { roundDriverOf: () => undefined },
   } as never);
   const after = (hops: number): number =>
-    rule.choose(Object.assign(new SerialOperation(), { target: { identity: 'n2', hops } }), true);
+    rule.route(Object.assign(new SerialOperation(), { target: { identity: 'n2', hops } }), true);
   t.deepEqual([1, HOPS_MAX - 1, HOPS_MAX].map(after), [2, 2, 1]);
 });

@@ -2,11 +2,18 @@ import { THRESHOLDS } from './thresholds.js';
 
 /** Keeps a fault that comes and goes from moving keys to one member and away again (docs/design/proposers.md#flap-damping). */
 export class FlapDamping {
+  /** While this is above 0, the member takes no key from a proposer that works. */
+  penaltyMs = 0;
   #soundSinceMs: number = Number.POSITIVE_INFINITY;
   #holdDownMs: number = THRESHOLDS.holdDownMsMin;
   /** Whether its hold-down has ended since it last lost a database. */
   #wasReleased = false;
   #lostAtMs: number = Number.NEGATIVE_INFINITY;
+
+  pass(ms: number, hasFault: boolean): void {
+    const penaltyMs = this.penaltyMs + (hasFault ? ms : -ms / THRESHOLDS.fadingFactor);
+    this.penaltyMs = Math.max(0, Math.min(THRESHOLDS.penaltyMsMax, penaltyMs));
+  }
 
   /** `hasFewer`: it proposes for fewer busy databases than at the last call. */
   observe(nowMs: number, isSound: boolean, hasFewer: boolean): void {

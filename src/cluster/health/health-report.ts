@@ -19,13 +19,23 @@ export interface HealthReport {
   /** The busy atomic databases for which it proposes, and whether it would take further ones. */
   readonly databases: readonly number[];
   readonly takesDatabases: boolean;
+  /** The members to which its link is long or stalls, with the round trip. Release 0.5.0 neither sends nor reads them. */
+  readonly roundTrips: readonly (readonly [member: number, ms: number])[] | undefined;
 }
 
-export function encodeReport({ generation, number, disk, isBusy, ...report }: HealthReport): Uint8Array {
+export function encodeReport({
+  generation,
+  number,
+  disk,
+  isBusy,
+  roundTrips = [],
+  ...report
+}: HealthReport): Uint8Array {
   const body = new BodyWriter().u32(generation).u32(number).u8(disk).flag(isBusy).u16(report.unreached.length);
   for (const member of report.unreached) body.u16(member);
   body.flag(report.takesDatabases).u8(report.databases.length);
   for (const database of report.databases) body.u8(database);
+  for (const field of [roundTrips.length, ...roundTrips.flat()]) body.u16(field);
   return body.finish();
 }
 
@@ -37,5 +47,7 @@ export function decodeReport(body: BodyReader): HealthReport {
   const takesDatabases = body.flag('takes databases');
   const databases = Array.from({ length: body.u8('count') }, () => body.u8('database'));
   if (!databases.every(isAtomicDatabase)) body.fail('a database that is not atomic');
-  return { generation, number, disk, isBusy, unreached, databases, takesDatabases };
+  const roundTrip = () => [body.u16('member'), body.u16('round trip')] as const;
+  const roundTrips = body.at === body.end ? undefined : Array.from({ length: body.u16('count') }, roundTrip);
+  return { generation, number, disk, isBusy, unreached, databases, takesDatabases, roundTrips };
 }

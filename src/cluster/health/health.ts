@@ -10,6 +10,16 @@ import { THRESHOLDS } from './thresholds.js';
 
 type Stream = { readonly idle: boolean; readonly isRefused: boolean; readonly acknowledgedLsn: number };
 
+/** What follows from all reports at one `version`. */
+interface Faults {
+  readonly version: number;
+  /** The members that somebody reaches, and those with a bad link or disk. */
+  readonly living: ReadonlySet<number>;
+  readonly faulty: ReadonlySet<number>;
+  /** The links that stall, each as both of its pairs. */
+  readonly stalling: readonly (readonly number[])[];
+}
+
 export interface HealthOptions {
   readonly self: number;
   readonly generation: number;
@@ -44,6 +54,7 @@ export class Health {
   /** By connection. */
   readonly #sent: WeakMap<object, HealthReport> = new WeakMap();
   #nextSendMs = 0;
+  #faults: Faults | undefined;
   readonly #sync: Mark = new Mark();
   readonly #logFile: Mark = new Mark();
   #lastPausesMs: readonly number[] = [-THRESHOLDS.busyForMs, -THRESHOLDS.busyForMs];
@@ -52,7 +63,8 @@ export class Health {
     const { generation, peers } = options;
     this.#options = options;
     this.peers = peers;
-    const nothing = { unreached: [], databases: [], takesDatabases: false };
+    const nothing = { unreached: [], databases: [], takesDatabases: false, roundTrips: [] };
+    if (generation > 1) peers.of(options.self).damping.pass(THRESHOLDS.restartPenaltyMs, true);
     this.#own = { generation, number: 0, disk: DiskState.working, isBusy: false, ...nothing };
   }
 
@@ -74,6 +86,58 @@ export class Health {
 
   isDiskHung(member: number): boolean {
     return this.reportOf(member)?.disk === DiskState.hung;
+  }
+
+  /** Whether a member has had no bad link or disk lately. Hot path. */
+  isSteady(member: number): boolean {
+    return this.peers.of(member).damping.penaltyMs === 0;
+  }
+
+  hasLastingFault(member: number): boolean {
+    return this.peers.of(member).damping.penaltyMs > THRESHOLDS.lastingAfterMs;
+  }
+
+  /** Infinite if one of the two is dead, and NaN if it reports no round trips. `isWary`: stalls that have just ended count too. */
+  roundTripMs(one: number, other: number, isWary: boolean): number {
+    const { living, stalling } = this.#currentFaults;
+    if (!living.has(one) || !living.has(other)) return Number.POSITIVE_INFINITY;
+    const isStalling = stalling.some(([from, to]) => from === one && to === other);
+    if (isStalling || (isWary && this.peers.of(one).stalledMs.has(other))) return THRESHOLDS.stalledRoundTripMs;
+    const reported = [this.#reportedMs(one, other), this.#reportedMs(other, one)];
+    return Math.max(0, ...reported.filter((ms) => ms !== THRESHOLDS.stalledRoundTripMs));
+  }
+
+  #reportedMs(from: number, to: number): number {
+    const roundTrips = (this.reportOf(from) ?? this.peers.of(from).report)?.roundTrips;
+    return roundTrips === undefined ? Number.NaN : (roundTrips.find(([member]) => member === to)?.[1] ?? 0);
+  }
+
+  /** A node that is short of CPU seems to stall to others, but not they to it. So both ends must say so, unless the link is cut. */
+  #stalls(from: number, to: number): boolean {
+    const says = (one: number, other: number): boolean =>
+      this.#reportedMs(one, other) === THRESHOLDS.stalledRoundTripMs;
+    const areBusy = this.reportOf(from)?.isBusy && this.reportOf(to)?.isBusy;
+    return says(from, to) && (!this.reaches(from, to) || (says(to, from) && !areBusy));
+  }
+
+  get #currentFaults(): Faults {
+    if (this.#faults?.version === this.version) return this.#faults;
+    const { self, links } = this.#options;
+    const members = [self, ...links.flatMap((link) => link?.number ?? [])];
+    const heard = members.filter((member) => this.reportOf(member) !== undefined);
+    const living = new Set(members.filter((member) => heard.some((other) => this.reaches(other, member))));
+    const faulty = heard.filter(
+      (member) => this.isDiskHung(member) || (member === self && 2 * living.size <= members.length),
+    );
+    const stalling: number[][] = [];
+    for (const from of heard) {
+      const { unreached, roundTrips = [] } = this.reportOf(from) as HealthReport;
+      for (const to of unreached) if (living.has(to)) faulty.push(from, to);
+      for (const [to] of roundTrips)
+        if (living.has(to) && this.#stalls(from, to)) stalling.push([from, to], [to, from]);
+    }
+    this.#faults = { version: this.version, living, stalling, faulty: new Set([...faulty, ...stalling.flat()]) };
+    return this.#faults;
   }
 
   /** Those of `members` that have lately refused something for lack of space, as bits. Hot path. */
@@ -163,6 +227,13 @@ export class Health {
     const pausedMs = clock.tick(monotonicMs);
     if (pausedMs + clock.nowMs - before > THRESHOLDS.pauseMs) this.#lastPausesMs = [this.#lastPausesMs[1], clock.nowMs];
     this.refresh();
+    const { faulty, stalling } = this.#currentFaults;
+    for (const [from, to] of stalling) this.peers.of(from).stalledMs.set(to, clock.nowMs);
+    this.peers.all.forEach(({ damping, stalledMs }, member) => {
+      damping.pass(clock.nowMs - before, faulty.has(member));
+      for (const [other, ms] of stalledMs)
+        if (clock.nowMs - ms > THRESHOLDS.distrustForMs && stalledMs.delete(other)) this.version++;
+    });
   }
 
   /** Judges all members anew. Call when a link has changed, before anything is sent another way because of that. */
@@ -174,15 +245,24 @@ export class Health {
     this.doAllWork = Math.max(this.syncMs, storedMs) < timeoutMs;
     record.progress = this.doAllWork ? Progress.works : store.isDiskFull ? Progress.refuses : Progress.hangs;
     const unreached: number[] = [];
+    const roundTrips: [number, number][] = [];
     for (const link of links) {
-      if (link !== undefined) this.#judge(link, timeoutMs);
-      if (link !== undefined && !(link.isUp && this.isResponsive(link.number))) unreached.push(link.number);
+      if (link === undefined) continue;
+      const isReached = link.isUp && this.isResponsive(link.number);
+      const ms = this.#measure(link, isReached);
+      this.#judge(link, timeoutMs);
+      if (!isReached) unreached.push(link.number);
+      if (ms !== 0) roundTrips.push([link.number, ms]);
     }
     const isPreparing = this.#logFile.stillMs(store.awaitsLogFile ? 0 : undefined, nowMs) > THRESHOLDS.preparingAfterMs;
     const disk = DiskState[this.syncMs > THRESHOLDS.hungAfterMs ? 'hung' : isPreparing ? 'preparing' : 'working'];
     const [own, isBusy] = [this.#own, nowMs - this.#lastPausesMs[0] < THRESHOLDS.busyForMs];
-    if (disk !== own.disk || isBusy !== own.isBusy || `${unreached}` !== `${own.unreached}`) {
-      this.#own = { ...own, number: own.number + 1, disk, isBusy, unreached };
+    if (
+      disk !== own.disk ||
+      isBusy !== own.isBusy ||
+      `${unreached} ${roundTrips}` !== `${own.unreached} ${own.roundTrips}`
+    ) {
+      this.#own = { ...own, number: own.number + 1, disk, isBusy, unreached, roundTrips };
       this.version++;
     }
     if (turn.nowMs < this.#nextSendMs || !capabilitiesOf(sets.format).relays) return;
@@ -191,6 +271,15 @@ export class Health {
       if (link?.peer !== undefined) this.#send(link.peer, link);
       if (caller !== undefined) this.#send(caller.session, caller);
     }
+  }
+
+  #measure(link: PeerLink, isReached: boolean): number {
+    const { stalledRoundTripMs, lastingAfterMs } = THRESHOLDS;
+    const { cut, probe } = this.peers.of(link.number);
+    const { nowMs } = this.clock;
+    const isCut = !isReached && this.#currentFaults.living.has(link.number);
+    if (cut.stillMs(isCut ? 0 : undefined, nowMs) > lastingAfterMs) return stalledRoundTripMs;
+    return probe.measure(link, nowMs, this.#reportedMs(link.number, this.#options.self) === stalledRoundTripMs);
   }
 
   #judge(link: PeerLink, timeoutMs: number): void {

@@ -1,5 +1,6 @@
 import { FlapDamping } from './flap-damping.js';
 import type { HealthReport } from './health-report.js';
+import { LinkProbe } from './link-probe.js';
 
 /** What a member has done for a whole `limits.request_timeout`. Each is worse than the one before. */
 export const Progress = { works: 0, refuses: 1, hangs: 2, gone: 3 } as const;
@@ -38,16 +39,20 @@ export class PeerRecord {
   progress: number = Progress.gone;
   readonly heard: Mark = new Mark();
   readonly stored: Mark = new Mark();
+  readonly cut: Mark = new Mark();
+  readonly probe: LinkProbe = new LinkProbe();
+  /** By other member: when the link between the two last counted as stalling. */
+  readonly stalledMs: Map<number, number> = new Map();
   diskFullUntilMs = 0;
   readonly damping: FlapDamping = new FlapDamping();
 }
 
 export class PeerRecords {
-  readonly #byMember: PeerRecord[] = [];
+  readonly all: PeerRecord[] = [];
 
   /** Hot path. */
   of(member: number): PeerRecord {
-    this.#byMember[member] ??= new PeerRecord();
-    return this.#byMember[member];
+    this.all[member] ??= new PeerRecord();
+    return this.all[member];
   }
 }

@@ -21,6 +21,20 @@ export const THRESHOLDS = {
   /** It is dialled again. It may have restarted unnoticed, and TCP needs 15 minutes to give up. */
   redialAfterMs: 4500,
 
+  // A slow link.
+  /** A link in use is probed this often. A probe stalls if it takes so much longer than two round trips, as after a lost packet. */
+  probeEveryMs: 100,
+  stallAfterMs: 150,
+  /** A link counts as stalling when it has been cut for so long, or for a while after the second of two stalls. */
+  lastingAfterMs: 1500,
+  stallingForMs: 2500,
+  stallsWithinMs: 5000,
+  /** It is then taken to have this round trip. That counts against a replica that would take keys for longer. */
+  stalledRoundTripMs: 1000,
+  distrustForMs: 10_000,
+  /** A holder loses its keys to a replica at which an operation takes less than this share of the time. */
+  quickerShare: 0.33,
+
   // A node is busy from its second pause of this length within that time. One alone may have been a freeze.
   pauseMs: 120,
   busyForMs: 15_000,
@@ -35,6 +49,10 @@ export const THRESHOLDS = {
   unreadyAfterMs: 5000,
 
   // Flap damping.
+  /** A member's penalty grows while it has a bad link or disk, and fades so many times more slowly. A restart counts too. */
+  restartPenaltyMs: 400,
+  penaltyMsMax: 2500,
+  fadingFactor: 8,
   /** A member gets atomic databases when it has been sound for so long. That doubles if it loses them again before it is forgiven. */
   holdDownMsMin: 4000,
   forgivenAfterMs: 120_000,

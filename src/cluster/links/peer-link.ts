@@ -252,13 +252,13 @@ export class PeerLink implements ConnectionHandler {
    * proves that the peer is still alive, since other bytes may arrive after it has died. Call only while the link is
    * up.
    */
-  ping(): number {
+  ping(readsClock = true): number {
     const { nowMs } = this.#context.turn;
     const ping = ++this.#lastPingNumber;
     const at = this.begin(Opcode.ping, 0, ping, 0, PING_BYTES);
     writeCounter(this.out.view, at, 0);
     if (this.unansweredPingSinceMs === 0) this.unansweredPingSinceMs = nowMs;
-    this.#pendingClockReadingPing ??= { ping, atMs: nowMs };
+    if (readsClock) this.#pendingClockReadingPing ??= { ping, atMs: nowMs };
     return ping;
   }
 

@@ -29,7 +29,7 @@ export class UnrelayedRule implements ProposerRule {
    * Chooses the member that should act as Paxos proposer for an operation. `isChosen` is true if the operation was
    * already routed to this node. Hot path.
    */
-  choose(operation: SerialOperation, isChosen: boolean): number {
+  route(operation: SerialOperation, isChosen: boolean): number {
     const { self, sets, store, turn, ballots, health, coordinator } = this.#options;
     const { hash, key } = operation;
     const set = sets.ofHash(hash);

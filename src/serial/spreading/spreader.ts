@@ -78,7 +78,7 @@ export class Spreader {
   }
 
   sweep(nowMs: number): void {
-    const { self, sets, links, health, coordinator, reach, store, isCaughtUp } = this.#options;
+    const { self, sets, links, health, coordinator, store, isCaughtUp } = this.#options;
     if (nowMs - this.#tickMs < TICK_MS) return;
     this.#tickMs = nowMs;
     const peers = links.flatMap((link) => link?.number ?? []);
@@ -87,7 +87,7 @@ export class Spreader {
     if (!capabilitiesOf(sets.format).handOvers) return;
     const own = isCaughtUp() ? this.#held((database) => coordinator.databaseUse.busySince(database) !== 0) : [];
     const databases = own.map(({ database }) => database);
-    health.setDatabases(databases, isCaughtUp() && reach.isSteady && !store.isDiskFull && !this.#isLeaving);
+    health.setDatabases(databases, isCaughtUp() && health.isSteady(self) && !store.isDiskFull && !this.#isLeaving);
     const isSettled = this.#observe(lists.set(self, databases), nowMs);
     this.#unsettledTicks = isSettled ? 0 : (this.#unsettledTicks + 1) % UNSETTLED_TICKS_MAX;
     if (this.#unsettledTicks === 0 && own.length > 1 && this.handOvers.size === 0) this.#spread(nowMs);
@@ -122,10 +122,8 @@ export class Spreader {
   }
 
   #isSound(member: number): boolean {
-    const { self, health, reach } = this.#options;
-    return (
-      health.reportOf(member)?.takesDatabases === true && health.reaches(self, member) && !reach.troubles.has(member)
-    );
+    const { self, health } = this.#options;
+    return health.reportOf(member)?.takesDatabases === true && health.reaches(self, member) && health.isSteady(member);
   }
 
   /** Makes the plan for all sound nodes that no long link parts from this one, and begins this node's part of it. */

@@ -15,7 +15,7 @@ const PLANTED: readonly Mutant[] = [
     name: 'hash-ends-with-its-first-field',
     why: 'The record of a hash expires with its first field, and takes the others with it.',
     workload: 'expiring-fields',
-    file: 'dist/src/serial/draft.js',
+    file: 'dist/src/serial/collections/collection-draft.js',
     find: 'fieldTimes?.lastMs',
     replace: 'fieldTimes?.firstMs',
   },

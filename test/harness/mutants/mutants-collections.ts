@@ -99,7 +99,7 @@ const OF_PAGES_AND_REPLIES: readonly Mutant[] = [
   {
     name: 'reply-goes-with-the-last-element',
     why: 'A deleted key keeps no root, so the retry of the pop that emptied it has no reply.',
-    file: 'dist/src/serial/draft.js',
+    file: 'dist/src/serial/collections/collection-draft.js',
     find: 'head.hasRoot = collection !== undefined || replies.length !== 0;',
     replace: 'head.hasRoot = collection !== undefined;',
   },

@@ -20,7 +20,7 @@ const PLANTED: readonly Mutant[] = [
     name: 'delivery-hides-an-entry',
     why: 'A delivery takes the wake-up away from an XADD in the same round.',
     workload: 'wake-ups',
-    file: 'dist/src/serial/draft.js',
+    file: 'dist/src/serial/collections/collection-draft.js',
     find: 'this.hasNews ||= isNews;',
     replace: 'this.hasNews = isNews;',
   },

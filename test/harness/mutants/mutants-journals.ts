@@ -120,8 +120,8 @@ const PLANTED: readonly Mutant[] = [
     name: 'baton-outlives-its-round',
     why: 'A proposer keeps the baton of a frame whose round was lost.',
     workload: 'batons',
-    file: 'dist/src/serial/proposer.js',
-    find: 'options.commands.batons.dropAll();',
+    file: 'dist/src/serial/collections/collection-machine.js',
+    find: 'commands.batons.dropAll();',
     replace: ';',
   },
   {

@@ -70,9 +70,9 @@ export const SERIAL_MUTANTS: readonly Mutant[] = [
     name: 'operation-id-dropped-on-re-proposal',
     why: 'An operation whose round was outbid is proposed again as a new one.',
     workload: 'serial',
-    file: KEY,
-    find: 'operation.isRepeated = true;',
-    replace: 'operation.sequence = 0; continue;',
+    file: 'dist/src/serial/operation.js',
+    find: "this.#progress = 'abandoned';",
+    replace: 'this.sequence = 0; return;',
   },
   {
     name: 'repair-ignores-the-promise',
@@ -119,7 +119,7 @@ export const SERIAL_MUTANTS: readonly Mutant[] = [
     why: 'A node that refuses a retry reports it as not applied, although an earlier attempt may have been.',
     workload: 'serial',
     file: COORDINATOR,
-    find: "isWrite && (isSent || isRepeated) ? 'unknown' : 'not-applied'",
+    find: "mayBeApplied ? 'unknown' : 'not-applied'",
     replace: "'not-applied'",
   },
   {
@@ -153,7 +153,7 @@ export const SERIAL_MUTANTS: readonly Mutant[] = [
     file: KEY,
     find: '{ counter: lamport.next(outbid), node: self, generation }',
     replace:
-      '{ counter: this.#context.counted = Math.max(this.#context.counted ?? 0, this.#preemptedBy) + 1, node: self, generation: 0 }',
+      '{ counter: this.context.counted = Math.max(this.context.counted ?? 0, this.#preemptedBy) + 1, node: self, generation: 0 }',
     also: [
       {
         file: 'dist/src/serial/proposer.js',
@@ -216,8 +216,8 @@ export const SERIAL_MUTANTS: readonly Mutant[] = [
     name: 'refusal-after-a-proposal-is-definite',
     why: 'An operation that fails after it was proposed is answered as not applied.',
     file: 'dist/src/serial/coordinator.js',
-    find: 'isWrite && (isSent || isRepeated)',
-    replace: 'isWrite && isRepeated',
+    find: "mayBeApplied ? 'unknown'",
+    replace: "operation.isWrite && operation.isRepeated ? 'unknown'",
     workload: 'serial',
   },
 ];

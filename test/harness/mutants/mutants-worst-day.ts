@@ -2,6 +2,22 @@ import type { Mutant } from './mutants.js';
 
 export const WORST_DAY_MUTANTS: readonly Mutant[] = [
   {
+    name: 'slow-holder-keeps-its-keys',
+    why: 'A proposer that is far from the majority, or loses packets, goes on proposing.',
+    workload: 'slow-holders',
+    file: 'dist/src/replicas/paths.js',
+    find: 'quicker[holder] = others;',
+    replace: ';',
+  },
+  {
+    name: 'one-end-proves-a-stall',
+    why: 'A proposer that is short of CPU loses its keys, and its load follows them.',
+    workload: 'slow-holders',
+    file: 'dist/src/cluster/health/health.js',
+    find: '(says(to, from) && !areBusy)',
+    replace: 'true',
+  },
+  {
     name: 'door-admits-everything',
     why: 'A node begins all that its clients have sent.',
     workload: 'bursts',
@@ -29,8 +45,8 @@ export const WORST_DAY_MUTANTS: readonly Mutant[] = [
     name: 'answering-counts-as-fit',
     why: 'A node keeps its keys although it reaches no majority.',
     workload: 'half-failures',
-    file: 'dist/src/requests/vitals.js',
-    find: 'this.#reports[member] = { generation, number, disk, isBusy, unreached, databases, takesDatabases };',
+    file: 'dist/src/cluster/health/health.js',
+    find: 'peer.report = report;',
     replace: '',
   },
   {
@@ -45,7 +61,7 @@ export const WORST_DAY_MUTANTS: readonly Mutant[] = [
     name: 'yielded-proposal-runs-again',
     why: 'A proposer hands on an operation that its rival has adopted already.',
     workload: 'redis-cuts-fixed-format5',
-    file: 'dist/src/serial/lost-proposals.js',
+    file: 'dist/src/serial/yielding.js',
     find: 'const adopted = having(Resolution.applied);',
     replace: 'const adopted = undefined;',
   },

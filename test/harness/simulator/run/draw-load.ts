@@ -22,6 +22,7 @@ const HIGHER_WEIGHTS: Readonly<Record<string, number>> = {
   'tiny-databases': 6,
   'large-rounds': 4,
   'shared-connections': 4,
+  'slow-holders': 4,
   'half-failures': 3,
   'smallest-settings': 3,
 };

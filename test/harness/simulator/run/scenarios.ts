@@ -28,6 +28,7 @@ import { simulateRights } from './simulate-rights.js';
 import { simulateRoundlessReads } from './simulate-roundless-reads.js';
 import { simulateSentinel } from './simulate-sentinel.js';
 import { simulateServers } from './simulate-servers.js';
+import { simulateSlowHolders } from './simulate-slow-holders.js';
 import { simulateSmallestSettings } from './simulate-smallest-settings.js';
 import { simulateSpreading } from './simulate-spreading.js';
 import { simulateStarts } from './simulate-starts.js';
@@ -46,6 +47,7 @@ export const SCENARIOS: ReadonlyMap<string, Simulation> = new Map<string, Simula
   ['former-selves', simulateFormerSelves],
   ['servers', simulateServers],
   ['overload', simulateOverload],
+  ['slow-holders', simulateSlowHolders],
   ['bursts', simulateBursts],
   ['duels', simulateDuels],
   ['half-failures', simulateHalfFailures],
