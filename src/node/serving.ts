@@ -159,7 +159,7 @@ export function makeServer(node: NodeState, options: ServingOptions): ServingCom
     pulls: () => admitted()?.replication.serial.pulls,
     longKeys: () => admitted()?.replication.longKeys,
     detours: () => cluster()?.detours,
-    vitals: () => cluster()?.replication.vitals,
+    health: () => cluster()?.replication.health,
     maintenance: () => admitted()?.replication.serialMaintenance,
     broker,
     questions,

@@ -39,7 +39,7 @@ test('a forwarded operation waits at a new replica with an outdated configuratio
   client.counter = 1;
   client.serial(Opcode.set, write, (reply) => replies.push(reply), 5 * STALL_MS);
   world.run(world.nowMs + STALL_MS / 2);
-  const forwarded = cluster.names.map((name) => cluster.node(name).replication?.forwarder.pending);
+  const forwarded = cluster.names.map((name) => cluster.node(name).replication?.forwarder.requests.pending);
   t.deepEqual(forwarded, [0, 0, 2, 0]);
   t.deepEqual(replies, []);
   t.true(world.runUntil(() => replies.length === 2, world.nowMs + 5 * STALL_MS));

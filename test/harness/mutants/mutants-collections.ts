@@ -187,7 +187,7 @@ const OF_WAITS_AND_MESSAGES: readonly Mutant[] = [
     file: 'dist/src/serial/collections/claims.js',
     find: "verb !== 'take' && held !== token",
     replace: 'false',
-    also: [{ file: APPLY, find: 'stamper.commands.claims.holdsBack(draft, operation)', replace: 'false' }],
+    also: [{ file: APPLY, find: 'stamper.machine.holdsBack(operation)', replace: 'false' }],
   },
   {
     name: 'gap-is-not-reported',

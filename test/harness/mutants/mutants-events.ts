@@ -16,9 +16,9 @@ export const EVENT_MUTANTS: readonly Mutant[] = [
     name: 'events-before-the-decision',
     why: 'The events of a proposal that was given up count as decided.',
     workload: 'notifications',
-    file: 'dist/src/serial/collections/round-announcer.js',
-    find: 'encodeRoundEvents(events, isDecided)',
-    replace: 'encodeRoundEvents(events, true)',
+    file: 'dist/src/serial/collections/collection-machine.js',
+    find: 'encodeRoundEvents(effects.events, isDecided)',
+    replace: 'encodeRoundEvents(effects.events, true)',
   },
   {
     name: 'invalidation-overtakes-reply',

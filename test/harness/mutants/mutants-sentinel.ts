@@ -33,10 +33,16 @@ export const SENTINEL_MUTANTS: readonly Mutant[] = [
     name: 'stopping-node-refuses-forwarded',
     why: 'Nodes keep forwarding to a node that stops, which refuses.',
     workload,
-    file: 'dist/src/cluster/health/health.js',
-    find: 'this.peers.of(link.number).goodbye = link.peer;',
+    file: 'dist/src/server/client-requests.js',
+    find: '&& target.isPeerThatHeedsGoodbye !== true',
     replace: '',
-    also: [{ file: 'dist/src/requests/forwarder.js', find: '&& !this.#isStopping(member)', replace: '' }],
+    also: [
+      {
+        file: 'dist/src/cluster/health/health.js',
+        find: 'this.peers.of(link.number).goodbye = link.peer;',
+        replace: '',
+      },
+    ],
   },
   {
     name: 'leaving-node-keeps-clients',

@@ -27,6 +27,8 @@ class Run extends RedisRun {
   }
 
   protected async prepare(): Promise<void> {
+    // Until the first health reports have come, the node would pass its writes on.
+    await this.pass(100);
     for (const database of [0, ATOMIC]) await this.call(SICK, database, ['INCR', 'count']);
   }
 
