@@ -23,7 +23,7 @@ function nodeBehind() {
     deadlines: { isOverdue: () => true },
     reach: { needsRelay: () => false },
     router: {
-      rule: { choose: () => state.proposer },
+      rule: { route: () => state.proposer },
       submit: (_: SerialOperation, to: number) => state.sentTo.push(to),
     },
     coordinator: {
@@ -32,7 +32,7 @@ function nodeBehind() {
       refuse: (_: SerialOperation, { code }: ReplyError) => state.refused.push(code),
     },
     writes: { isInFlight: () => state.isPlainWriteHere },
-    forwarder: { hasConflictingRequest: () => state.isEarlierOneAtNode2 && state.proposer !== 2 },
+    forwarder: { requests: { hasConflictingRequest: () => state.isEarlierOneAtNode2 && state.proposer !== 2 } },
   } as unknown as KeyRouterOptions);
   const request = { target: { session: {} }, isForwarded: true, epoch: 2 } as Request;
   const send = (count: number, value = new Uint8Array(2 ** 20)): void => {
