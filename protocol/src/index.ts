@@ -163,7 +163,7 @@ export {
   writeStreamAckHeader,
   writeStreamRunHeader,
 } from './peer-messages.js';
-export { copysetsOf, isRebalancing, type PlacementKind, pendingChangesOf, placementOf } from './placement.js';
+export { copysetsOf, isRebalancing, pendingChangesOf } from './placement.js';
 export {
   decodeQuorumGetReply,
   type QuorumGetReply,
@@ -228,6 +228,8 @@ export {
   formatOf,
   isTakenUp,
   type NodeStanding,
+  type PlacementKind,
+  placementOf,
   type WireChange,
   type WireFormerOwner,
   type WireNode,

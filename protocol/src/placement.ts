@@ -1,23 +1,4 @@
-import type { WireChange, WireTopology } from './topology.js';
-
-/** The setting that records the kind of placement. Operators cannot set it. */
-export const PLACEMENT_SETTING = 'placement';
-
-/** The setting that counts the finished steps of the pending reconfiguration. It is absent from the last step on. */
-export const STEPS_SETTING = 'placement.steps';
-
-/**
- * How a cluster assigns partitions to nodes (docs/design/placement.md).
- *
- * - `scattered`: any nodes may share a partition. This is stored as no setting.
- * - `adopting`: scattered, and the first step of a rebalance is pending.
- * - `partial`: copysets, but the last step of a reconfiguration is still to come, or was aborted.
- */
-export type PlacementKind = 'scattered' | 'adopting' | 'partial' | 'copysets';
-
-export function placementOf({ settings }: Pick<WireTopology, 'settings'>): PlacementKind {
-  return (settings.find(({ name }) => name === PLACEMENT_SETTING)?.value ?? 'scattered') as PlacementKind;
-}
+import { placementOf, type WireChange, type WireTopology } from './topology.js';
 
 /** Whether the partitions are on their way into copysets. */
 export function isRebalancing(topology: Pick<WireTopology, 'settings'>): boolean {

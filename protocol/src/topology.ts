@@ -1,5 +1,4 @@
 import type { WireRequest } from './change-request.js';
-import { placementOf } from './placement.js';
 
 /**
  * A node's membership state. A `member` votes on topology changes. A `joining` node is being added. A `departing` node
@@ -181,4 +180,23 @@ export const FORMAT_SETTING = 'format';
 /** The cluster's format version, from 1. It determines which messages and log records its nodes may use. */
 export function formatOf({ settings }: Pick<WireTopology, 'settings'>): number {
   return Number(settings.find(({ name }) => name === FORMAT_SETTING)?.value ?? 1);
+}
+
+/** The setting that records the kind of placement. Operators cannot set it. */
+export const PLACEMENT_SETTING = 'placement';
+
+/** The setting that counts the finished steps of the pending reconfiguration. It is absent from the last step on. */
+export const STEPS_SETTING = 'placement.steps';
+
+/**
+ * How a cluster assigns partitions to nodes (docs/design/placement.md).
+ *
+ * - `scattered`: any nodes may share a partition. This is stored as no setting.
+ * - `adopting`: scattered, and the first step of a rebalance is pending.
+ * - `partial`: copysets, but the last step of a reconfiguration is still to come, or was aborted.
+ */
+export type PlacementKind = 'scattered' | 'adopting' | 'partial' | 'copysets';
+
+export function placementOf({ settings }: Pick<WireTopology, 'settings'>): PlacementKind {
+  return (settings.find(({ name }) => name === PLACEMENT_SETTING)?.value ?? 'scattered') as PlacementKind;
 }
