@@ -7,8 +7,8 @@ import { chooseCopysets } from './choose-copysets.js';
 import { dealPartitions } from './deal-partitions.js';
 import type { Copyset } from './unplaced-shares.js';
 
-/** Copysets are chosen greedily. Other choices are tried while a table copies more than this × what balance needs. */
-const CHEAP_ENOUGH = 2.25;
+/** Copysets are chosen greedily. Other choices are tried while a table copies more than this × a node's share, or what balance needs. */
+const CHEAP_ENOUGH = 2.75;
 const ATTEMPTS_MAX = 16;
 /** Bounds the time for a large cluster. */
 const NODES_IN_ALL_ATTEMPTS_MAX = 400;
@@ -56,9 +56,10 @@ export function placeInCopysets(input: CopysetInput): Placement {
     (sum, share, node) => sum + Math.max(0, share * problem.partitions - held[node]),
     0,
   );
+  const meanShare = (problem.partitions * problem.replicas) / problem.nodes.length;
   const attempts = Math.min(ATTEMPTS_MAX, NODES_IN_ALL_ATTEMPTS_MAX / problem.nodes.length);
   let cheapest = attempt(0);
-  for (let number = 1; number < attempts && cheapest.copies > CHEAP_ENOUGH * necessary; number++) {
+  for (let number = 1; number < attempts && cheapest.copies > CHEAP_ENOUGH * Math.max(necessary, meanShare); number++) {
     const other = attempt(number);
     if (other.copies < cheapest.copies) cheapest = other;
   }
