@@ -22,10 +22,12 @@ test('no read or write fails while nodes join together, or one node becomes two'
     t.deepEqual(simulateJoins({ seed }).broken, [], `npm run sim -- --workload joins --seed ${seed}`);
 });
 
-test('a join has a connecting epoch only if a quorum would need the new nodes, and only from format 4 on', (t) => {
-  t.false(joining({ nodes: 4, initialMembers: 3 }).connects());
-  t.true(joining({ nodes: 6, initialMembers: 3 }).connects());
-  t.true(joining({ nodes: 2, initialMembers: 1 }).connects());
+test('a join has a connecting epoch; in formats 4 and 5 only if a quorum would need the new nodes', (t) => {
+  const formats = new Map([['n1', 5]]);
+  t.true(joining({ nodes: 4, initialMembers: 3 }).connects());
+  t.false(joining({ nodes: 4, initialMembers: 3, formats }).connects());
+  t.true(joining({ nodes: 6, initialMembers: 3, formats }).connects());
+  t.true(joining({ nodes: 2, initialMembers: 1, formats }).connects());
   t.false(joining({ nodes: 2, initialMembers: 1, formats: new Map([['n1', 3]]) }).connects());
 });
 

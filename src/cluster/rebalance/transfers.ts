@@ -99,7 +99,7 @@ export class Transfers {
     const { reachable, isWarmingUp } = this.#options;
     const isUnprepared =
       isConnecting(this.#topology) &&
-      (this.isMakingRoom || isWarmingUp() || !joiningNodesOf(this.#topology).every(reachable));
+      (this.#isMakingRoom || isWarmingUp() || !joiningNodesOf(this.#topology).every(reachable));
     return { partitions, filled, bytesTaken, isDrained: this.isDrained, ...(isUnprepared && { isConnecting: true }) };
   }
 
@@ -115,7 +115,7 @@ export class Transfers {
    * Whether this node is still dropping partitions, ahead of a further step that needs their memory. A handover to an
    * unreachable replica does not count, since that step may be the one that removes it.
    */
-  get isMakingRoom(): boolean {
+  get #isMakingRoom(): boolean {
     const { owners, replicas } = this.#topology;
     const canEnd = (partition: number): boolean =>
       preferenceListOf(owners, replicas, partition).every((node) => this.#options.reachable(node));

@@ -11,7 +11,10 @@ export function connectingFirstIfNeeded(next: WireTopology, reachable: (node: nu
   // An earlier release would commit a connecting epoch as it is.
   if (pending === undefined || !capabilitiesOf(formatOf(next)).connectingEpochs) return next;
   const joiners = joiningNodesOf(next);
-  const { warmUps } = capabilitiesOf(formatOf(next));
+  const { warmUps, copysets } = capabilitiesOf(formatOf(next));
+  const connecting = { ...next, pending: { ...pending, owners, replicas } };
+  // A quorum needs even a single joining node as soon as a member dies. The replacement of a dead member does not wait for that.
+  if (copysets && joiners.length > 0 && pending.changes.every(({ kind }) => kind !== 'remove')) return connecting;
   for (let partition = 0; partition < partitions; partition++) {
     const now = preferenceListOf(owners, replicas, partition);
     const then = preferenceListOf(pending.owners, pending.replicas, partition);
@@ -19,8 +22,7 @@ export function connectingFirstIfNeeded(next: WireTopology, reachable: (node: nu
     const isNew = (node: number): boolean => (warmUps ? !now.includes(node) : joiners.includes(node));
     const hasQuorum = (list: Uint16Array): boolean =>
       holdsForMajority([...list], (node) => !isNew(node) && reachable(node));
-    if (!hasQuorum(then) && then.some(isNew) && hasQuorum(now))
-      return { ...next, pending: { ...pending, owners, replicas } };
+    if (!hasQuorum(then) && then.some(isNew) && hasQuorum(now)) return connecting;
   }
   return next;
 }
