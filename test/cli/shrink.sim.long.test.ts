@@ -1,59 +1,6 @@
-import type { Client, ClusterTopology } from '@memdb/client';
 import test from 'ava';
-import { commandsFor } from '../../src/cli/command-table.js';
-import { runCli } from '../../src/cli/program.js';
 import { isConnecting } from '../../src/cluster/epochs/epoch-roles.js';
-import type { CliIo } from '../../src/terminal/cli-io.js';
-import { libraryClient } from '../harness/simulator/actors/connections.js';
-import { SimCluster, type SimClusterOptions } from '../harness/simulator/world/sim-cluster.js';
-import { SimSession } from '../harness/simulator/world/sim-session.js';
-import { SimWorld } from '../harness/simulator/world/sim-world.js';
-import { TEST_KEYS } from '../harness/support/test-keys.js';
-
-const KEYS = Array.from({ length: 30 }, (_, index) => `key-${index}`);
-
-/** A cluster with data, and the command line on it. With `arePods`, it sees the node n1 as the pod memdb-0, and so on. */
-function running(options: SimClusterOptions, arePods = true) {
-  const world = new SimWorld(1);
-  const cluster = new SimCluster(world, options);
-  cluster.start();
-  cluster.awaitReady(cluster.names);
-  const session = new SimSession(cluster);
-  for (const key of KEYS) session.set('n1', key, 'value');
-  const ports = world.createPorts('operator');
-  const asPod = (address: string): string =>
-    address.replace(/^n(\d+)/, (_, number) => `memdb-${Number(number) - 1}.memdb.shop.svc.cluster.local`);
-  const connect = async (): Promise<Client> => {
-    const admin = { key: TEST_KEYS.admin, role: 'admin' } as const;
-    const client = libraryClient(cluster, ports, admin);
-    const topology = client.admin.topology.bind(client.admin);
-    await topology();
-    if (!arePods) return client;
-    client.admin.topology = async (): Promise<ClusterTopology> => {
-      const real = await topology();
-      return { ...real, nodes: real.nodes.map((node) => ({ ...node, address: asPod(node.address) })) };
-    };
-    return client;
-  };
-  const memdb = async (...words: string[]): Promise<{ code: number; text: string }> => {
-    let text = '';
-    const write = (data: string | Uint8Array): void => {
-      text += Buffer.from(data).toString();
-    };
-    const io = {
-      environment: { MEMDB_URL: `memdb://app:${'A'.repeat(43)}@n1:10000` },
-      writeOutput: write,
-      writeError: write,
-      nowMs: () => world.nowMs,
-      pause: (ms: number) => new Promise<void>((resolve) => ports.timers.start(ms, resolve)),
-    } as Partial<CliIo> as CliIo;
-    const commands = await commandsFor(words);
-    const ended = runCli({ arguments: words, version: '0', io, commandsFor: async () => commands, connect });
-    return { code: await world.settle(ended, world.nowMs + 60_000), text };
-  };
-  const lostKeys = (): string[] => KEYS.filter((key) => session.get('n1', key).value !== 'value');
-  return { world, cluster, session, memdb, lostKeys };
-}
+import { running } from './simulated-cli.js';
 
 test('memdb shrink lets the last pods leave in one reconfiguration, and can be repeated', async (t) => {
   const begun = new Set<number | undefined>();

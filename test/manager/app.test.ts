@@ -330,3 +330,18 @@ test('failed logins are rate-limited for a while, and logins are audited', async
   t.is(reported[0], 'warning: A login was refused: wrong-key.');
   t.is(reported.at(-1), 'info: ops logged in.');
 });
+
+test('a rebalance is previewed and requested, but never sent to a cluster whose nodes could not read it', async (t) => {
+  const asked: object[] = [];
+  let value = '5';
+  const note = async (change: object): Promise<object> => ({ copies: asked.push(change), nodes: [] });
+  const topology = async (): Promise<object> => ({ settings: [{ name: 'format', value }] });
+  const app = managerApp({ admin: { topology, change: note, preview: note } });
+  const statuses = async (): Promise<number[]> => [
+    (await app.call('GET', '/topology/preview?kind=rebalance')).status,
+    (await app.call('POST', '/topology/rebalance')).status,
+  ];
+  t.deepEqual([await statuses(), asked], [[400, 400], []]);
+  value = '6';
+  t.deepEqual([await statuses(), asked], [[200, 200], new Array(3).fill({ kind: 'rebalance' })]);
+});

@@ -33,7 +33,13 @@ function encode(settings: readonly WireSetting[]): Uint8Array {
 const decode = (bytes: Uint8Array) => decodeTopology(bytes, viewOf(bytes), 0, bytes.length).settings;
 
 test('all 240 databases have the longest limit and a policy, beside every other setting', (t) => {
-  const others = [...clusterSettingNames().map(({ name }) => name), 'format', 'copies.before']
+  const others = [
+    ...clusterSettingNames().map(({ name }) => name),
+    'format',
+    'copies.before',
+    'placement',
+    'placement.steps',
+  ]
     .filter((name) => !name.startsWith('database.'))
     .map((name) => ({ name, value: '1' }));
   const own = Array.from({ length: 240 }, (_, at) => [

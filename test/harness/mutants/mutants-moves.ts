@@ -9,6 +9,22 @@ const PURGER = 'dist/src/replicas/purge/purger.js';
 /** Planted in partition moves: joint quorums, transfers, handover, and purges during a move. */
 export const MOVE_MUTANTS: readonly Mutant[] = [
   {
+    name: 'copyset-changed-at-once',
+    why: 'A node fetches all partitions of its new copyset before it drops those of the old one.',
+    workload: 'moves-copysets-format6',
+    file: 'dist/src/cluster/reconfiguration/steps.js',
+    find: 'if (moved === moves.length)',
+    replace: 'if (true)',
+  },
+  {
+    name: 'step-forgets-former-replicas',
+    why: 'After a step the old replicas drop their partitions without handing them over.',
+    workload: 'moves-copysets-format6',
+    file: 'dist/src/cluster/reconfiguration/epoch-transitions.js',
+    find: 'const connecting = { ...stepped,',
+    replace: 'const connecting = { ...stepped, former: [],',
+  },
+  {
     name: 'stream-from-one-owner',
     why: 'A new replica counts as filled after a transfer from only one old replica.',
     workload: 'moves',

@@ -1,0 +1,58 @@
+import { placementOf } from '@memdb/protocol';
+import test from 'ava';
+import { running } from './simulated-cli.js';
+
+test('an upgraded cluster keeps its placement until memdb rebalance, which goes on after an abort', async (t) => {
+  const formats = new Map([['n6', 5]]);
+  const { world, cluster, memdb, lostKeys } = running({ nodes: 6, partitions: 32, formats }, false);
+  const before = cluster.topology?.owners;
+  t.regex((await memdb('rebalance', '--yes')).text, /needs cluster format 6/);
+  formats.clear();
+  cluster.crash('n6', {});
+  cluster.start(['n6']);
+  cluster.awaitReady();
+  world.runUntil(() => cluster.names.every((name) => cluster.node(name).topology?.epoch === 2), world.nowMs + 20_000);
+  t.regex((await memdb('nodes')).text, /not in copysets; memdb rebalance/);
+  const unconfirmed = await memdb('rebalance');
+  t.is(unconfirmed.code, 2);
+  t.regex(unconfirmed.text, /16 → 16, at most 18 .* partition replicas would move, about \S+, in \d steps/s);
+  t.deepEqual(cluster.topology?.owners, before);
+
+  t.like(await memdb('rebalance', '--yes', '--no-wait'), { code: 0 });
+  t.regex((await memdb('status')).text, /change +rebalance: /);
+  const isPartial = (name: string): boolean =>
+    placementOf(cluster.node(name).topology ?? { settings: [] }) === 'partial';
+  t.true(world.runUntil(() => cluster.names.every(isPartial), world.nowMs + 20_000));
+  t.regex((await memdb('change', 'abort', '--yes')).text, /aborted; its finished steps stay/);
+  t.regex((await memdb('rebalance', '--yes')).text, /the data is in copysets; /);
+  t.regex((await memdb('rebalance')).text, /already; nothing moves/);
+  t.is((await memdb('nodes')).text.match(/\w+$/gm)?.sort().join(), '1,1,1,2,2,2,copyset');
+  t.deepEqual(lostKeys(), []);
+});
+
+test('a node that takes the place of a dead one in another copyset drops partitions before it fetches more', async (t) => {
+  let peak = 0;
+  const { cluster, session, memdb, lostKeys } = running({ nodes: 7, dropMs: () => 1500 }, false);
+  for (let key = 0; key < 100; key++) session.set('n1', `more-${key}`, 'value');
+  const { copysets }: { copysets: number[][] } = JSON.parse((await memdb('nodes', '--json')).text);
+  const dead = copysets.find(({ length }) => length === 3)?.at(-1);
+  cluster.crash(`n${dead}`, {});
+  const { world } = cluster;
+  const alive = cluster.names.filter((name) => world.isRunning(name));
+  world.runUntil(
+    () => alive.every((name) => !cluster.node(name).membership?.reachable(dead ?? 0)),
+    world.nowMs + 20_000,
+  );
+  const measure = (): void => {
+    for (const { store } of alive.map((name) => cluster.node(name))) {
+      const counts = Array.from({ length: 16 }, (_, partition) => store?.partitionVersions.keyCountOf(partition));
+      peak = Math.max(peak, counts.filter(Boolean).length);
+    }
+    world.at(world.nowMs + 50, measure);
+  };
+  measure();
+  const { code, text } = await memdb('remove', `${dead}`, '--yes');
+  t.is(code, 0, text);
+  t.is(peak, 9, 'an eighth more than its final eight partitions');
+  t.deepEqual(lostKeys(), []);
+});
