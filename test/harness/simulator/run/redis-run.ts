@@ -18,14 +18,15 @@ export abstract class RedisRun extends ClientRun {
 
   constructor(seed: number, label: string, options: (random: SimRandom, world: SimWorld) => SimClusterOptions) {
     super(seed, label);
+    const drawn = options(this.random, this.world);
     this.cluster = new SimCluster(this.world, {
       redis: true,
       hasUsualFuel: true,
       onLine: (name, line) => this.noteLine(name, line),
-      ...options(this.random, this.world),
+      ...drawn,
     });
     this.cluster.hasSlowThreads = false;
-    this.cluster.start();
+    this.cluster.start(this.cluster.names.slice(0, drawn.initialMembers));
     this.cluster.awaitReady();
     this.world.chains++;
   }

@@ -10,6 +10,7 @@ import { simulateFollow } from './simulate-follow.js';
 import { simulateFormerSelves } from './simulate-former-selves.js';
 import { simulateFullDisks } from './simulate-full-disks.js';
 import { simulateGossip } from './simulate-gossip.js';
+import { simulateGrowth } from './simulate-growth.js';
 import { simulateHalfFailures } from './simulate-half-failures.js';
 import { simulateHedges } from './simulate-hedges.js';
 import { simulateInspection } from './simulate-inspection.js';
@@ -44,6 +45,7 @@ export const SCENARIOS: ReadonlyMap<string, Simulation> = new Map<string, Simula
   ['starts', simulateStarts],
   ['wishes', simulateObsoleteRequests],
   ['joins', simulateJoins],
+  ['growth', simulateGrowth],
   ['former-selves', simulateFormerSelves],
   ['servers', simulateServers],
   ['overload', simulateOverload],
