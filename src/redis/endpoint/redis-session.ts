@@ -68,8 +68,8 @@ const TOO_MANY_REPLIES: ReplyError = refusal(
   `the pending replies of this connection exceed ${REPLY_BYTES_MAX / MiB} MiB; ask for less at a time`,
 );
 const REPLY_TOO_LONG: ReplyError = refusal(
-  'batch-too-large',
-  `the reply would exceed ${REPLY_BYTES_MAX / MiB} MiB; ask for fewer keys at a time`,
+  'overloaded',
+  `the reply would exceed ${REPLY_BYTES_MAX / MiB} MiB; ask for fewer keys`,
 );
 
 /**
