@@ -17,6 +17,7 @@ export const Opcode = {
   backupClose: 0x1a,
   watch: 0x1b,
   backupDone: 0x1c,
+  lockWaiters: 0x1d,
 
   heartbeat: 0x20,
   streamOpen: 0x21,

@@ -11,6 +11,7 @@ export type HandlerComponent =
   | 'serial'
   | 'counters'
   | 'watches'
+  | 'locks'
   | 'backups'
   | 'reconfiguration'
   | 'self'
@@ -74,6 +75,7 @@ const OPERATION_ROWS: Readonly<Record<keyof typeof Opcode, OperationTableRow>> =
   counterScan: ['client', 'scans', 'reads'],
   // It waits on purpose, so it is not timed.
   watch: ['client', 'watches'],
+  lockWaiters: ['client', 'locks'],
   // Clients inspect the state of a key with it.
   serialRead: ['client', 'acceptor'],
 

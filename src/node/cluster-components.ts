@@ -25,6 +25,7 @@ import { Detours } from '../messages/detours.js';
 import type { PeerQuestions } from '../messages/peer-questions.js';
 import { showBytes } from '../model/byte-text.js';
 import { PURGE_TIMING, WATCH_LIMITS } from '../model/limits.js';
+import { LockKeeper } from '../server/locks/lock-keeper.js';
 import type { Operations } from '../server/operations.js';
 import { OperationsForWatches } from '../server/operations-for-watches.js';
 import { routePeerReply } from '../server/peer-replies.js';
@@ -43,6 +44,7 @@ export interface ClusterComponents {
   readonly membership: Membership;
   readonly replication: ReplicationComponents;
   readonly watches: Watches;
+  readonly locks: LockKeeper;
   readonly reconfigurer: Reconfigurer;
   readonly transfers: Transfers;
   readonly catchUp: CatchUp;
@@ -214,6 +216,12 @@ export function joinCluster(options: ClusterOptions): ClusterComponents {
       return broker.lsnsAtEnd.get(uuid) ?? (known?.claim.state === 'left' ? known.profile.logEnd : undefined);
     },
   });
+  const locks = new LockKeeper({
+    ...common,
+    operations: options.operations,
+    clock: ports.clock,
+    isEnabled: () => capabilitiesOf(replication.sets.format).timedLocks,
+  });
   const epochs = new Epochs({
     ...common,
     generation: identity.generation,
@@ -237,6 +245,7 @@ export function joinCluster(options: ClusterOptions): ClusterComponents {
       warmUps.onEpoch(next);
       share?.recomputeLimits();
       reconfigurer.onEpoch();
+      locks.sendRequests();
     },
   });
   const { pulls } = replication.serial;
@@ -297,6 +306,7 @@ export function joinCluster(options: ClusterOptions): ClusterComponents {
     membership,
     replication,
     watches,
+    locks,
     reconfigurer,
     transfers,
     catchUp,

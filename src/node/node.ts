@@ -271,6 +271,7 @@ export class Node {
     this.#flushNetworkAndDiskOutput();
     this.#clusterComponents?.replication.stop();
     this.#clusterComponents?.watches.stop();
+    this.#clusterComponents?.locks.stop();
     this.#servingComponents?.snapshots.stop();
     this.#selfChecks?.stop();
     this.#bootstrap?.stop();

@@ -131,6 +131,7 @@ export function makeServer(node: NodeState, options: ServingOptions): ServingCom
     limits,
     closing,
     status: () => ({ ...nodeStatus(node), keysFile: ports.keys.report() }),
+    onLockWaiters: (body) => cluster()?.locks.onWaiters(body, true),
     backups: new BackupRequests(snapshots, replies, identity.uuid, () => noteBackup(store, clock.wallMs())),
     reconfigurer: new ReconfigurationRequests({
       replies,
@@ -169,6 +170,7 @@ export function makeServer(node: NodeState, options: ServingOptions): ServingCom
     purger: () => cluster()?.replication.purger,
     scanPages: () => cluster()?.replication.scanPages,
     logPages: () => cluster()?.watches.pages,
+    onLockWaiters: (body) => cluster()?.locks.onWaiters(body, false),
     onPressure: (member, keys) => cluster()?.replication.onPressure(member, keys),
     clock,
     traces: () => cluster()?.replication.traces,

@@ -82,6 +82,7 @@ export interface ClientRequestsOptions {
   /** Returns the error for clients' requests while the node is shutting down; undefined while it serves. */
   readonly closing: () => ReplyError | undefined;
   readonly status: () => object;
+  readonly onLockWaiters: (body: Uint8Array) => void;
   readonly backups: BackupRequests;
   readonly reconfigurer: ReconfigurationRequests;
 }
@@ -209,6 +210,11 @@ export class ClientRequests {
           : unknownOpcode(opcode);
       case 'watches':
         this.#options.operations.watch(request, decodeWatchRequest(bytes, view, body, end));
+        return undefined;
+      // It needs no right, since only a reader of a lock knows the random names of its waiters.
+      case 'locks':
+        this.#options.onLockWaiters(bytes.subarray(body, end));
+        replies.body(target, opcode, 0, correlation, bytes.subarray(end, end));
         return undefined;
       case 'acceptor': {
         const replication = this.#options.replication();

@@ -94,6 +94,7 @@ export interface PeerRequestsOptions {
   readonly logPages: () => LogPages | undefined;
   /** Called when a member reports memory pressure: the number of keys by which it exceeds its storage limits. */
   readonly onPressure: (member: number, keys: number) => void;
+  readonly onLockWaiters: (body: Uint8Array) => void;
   readonly clock: Clock;
   readonly turn: Turn;
   readonly purger: () => Purger | undefined;
@@ -174,6 +175,9 @@ export class PeerRequests {
         replies.body(session, opcode, 0, correlation, proof);
         return;
       }
+      case 'locks':
+        this.#options.onLockWaiters(bytes.subarray(body, end));
+        return;
       case 'maintenance':
         this.#options.maintenance()?.onRebid(decodeSerialRead(bytes, view, body, end));
         return;

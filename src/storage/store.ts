@@ -3,6 +3,7 @@ import { allowedKeyCountOvershoot, EVICTION_CEILING_START_FRACTION } from '../mo
 import { PAGE_KEY_BYTES, type Page } from '../model/page.js';
 import { paddedRecordBytes, RECORD_HEADER_BYTES, RecordKind } from '../model/record.js';
 import { Compactor } from './compaction/compactor.js';
+import type { ChangedLocks } from './index/changed-locks.js';
 import { rebuildPageReferenceCounts } from './index/count-roots.js';
 import { CounterEntries } from './index/counter-entries.js';
 import { EvictionCandidates } from './index/eviction-candidates.js';
@@ -496,6 +497,10 @@ export class Store {
 
   get census(): DatabaseKeyCounts {
     return this.#directory.census;
+  }
+
+  get changedLocks(): ChangedLocks {
+    return this.#directory.changedLocks;
   }
 
   stats(): StoreStats {

@@ -24,7 +24,7 @@ test('the candidates of an election lead in turn, and an observer hears of each,
     t.is(await first.leader(), 'second');
     cluster.world.crash('other');
     await pass(cluster, 1500);
-    t.is(await third.leader(), undefined, 'a dead leader is none, although nobody has evicted it');
+    t.is(await third.leader(), undefined, 'a dead leader is none');
     await first.campaign('back');
     await pass(cluster, 50);
     await observer.close();

@@ -3,6 +3,8 @@ import test from 'ava';
 import type { SimCluster } from '../harness/simulator/world/sim-cluster.js';
 import { clientOn, cutOff, failureOf, pass, proposerOf, withClient } from './support/client-stage.js';
 
+/** A cluster whose nodes do not time the tickets. */
+const FORMAT_5 = { formats: new Map(['n1', 'n2', 'n3'].map((node) => [node, 5])) };
 const LEASE = { leaseMs: 1000 };
 
 function clientsOn(cluster: SimCluster, count: number): Promise<Client[]> {
@@ -75,8 +77,8 @@ test('contenders for a lock get equal turns, and none fails when its proposer is
     t.true(tokens.every((token, at) => at === 0 || token > tokens[at - 1]));
   }));
 
-test('a dead holder and each dead waiter cost a lease and the margin, whoever comes and goes', (t) =>
-  withClient({}, async (db, cluster) => {
+test('in cluster format 5 a dead holder and each dead waiter cost a lease and the margin, whoever comes and goes', (t) =>
+  withClient(FORMAT_5, async (db, cluster) => {
     const [holder, waiter, visitor] = await clientsOn(cluster, 3);
     await holder.lock('a', LEASE);
     void waiter.lock('a', { leaseMs: 500 });
@@ -129,8 +131,8 @@ test('a waiter that was evicted joins again, and one that hears no answers does 
     t.true((await waiting).isHeld());
   }));
 
-test("tryLock takes a dead holder's lock after its lease, whatever the wall clocks say", (t) =>
-  withClient({}, async (db, cluster) => {
+test("in cluster format 5 tryLock takes a dead holder's lock after its lease, whatever the wall clocks say", (t) =>
+  withClient(FORMAT_5, async (db, cluster) => {
     const { world } = cluster;
     const [dead, ahead, behind] = await clientsOn(cluster, 3);
     world.jumpWallClock('c1', 3_600_000);

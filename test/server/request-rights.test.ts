@@ -119,6 +119,7 @@ const ROWS: readonly Row[] = [
   ['epochChange', 'admin', () => encodeRequest({ kind: 'pause' })],
   ['epochChange', 'admin', () => encodeRequest({ kind: 'set', name: 'database.16.max_memory', value: '0' })],
   ['epochPreview', 'admin', () => encodeRequest({ kind: 'pause' })],
+  ['lockWaiters', 'anything', () => NO_BYTES],
   ['ping', 'state', () => new Uint8Array(16)],
   ['topology', 'state', () => NO_BYTES],
   ['status', 'state', () => NO_BYTES],

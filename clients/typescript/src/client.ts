@@ -147,7 +147,7 @@ export class Client {
       ports,
     });
     this.#calls.ignored.warnOf('connect', options);
-    this.#locks = new Locks(this.#calls, ports);
+    this.#locks = new Locks(this.#calls, this.#dispatcher, ports);
     this.admin = new Admin(this.#calls, () => this.topology);
     const identity = new Uint8Array(16);
     ports.random.fill(identity);

@@ -27,6 +27,7 @@ import {
 import type { Segment } from '../log/segment.js';
 import type { SegmentTable } from '../log/segment-table.js';
 import { headerIsPlausible, verifyRecord } from '../log/verify-record.js';
+import { ChangedLocks } from './changed-locks.js';
 import { KeyIndex } from './hash-table.js';
 import { DatabaseKeyCounts } from './key-census.js';
 import { MetaRecords } from './meta-records.js';
@@ -59,6 +60,7 @@ export class KeyDirectory {
   readonly versions: PartitionDigests = new PartitionDigests();
   readonly watermarks: Watermarks = new Watermarks();
   readonly census: DatabaseKeyCounts = new DatabaseKeyCounts(this);
+  readonly changedLocks: ChangedLocks = new ChangedLocks();
   /** For each partition, the LSN up to which its records were discarded by dropping it; 0 if it was never dropped. */
   dropped: Float64Array = new Float64Array(0);
   /** Hears of a value with an expiry, past or not, that is purged or gives way to a record without that expiry. Hot path. */
@@ -206,6 +208,7 @@ export class KeyDirectory {
       }
     }
     segment.markLive(offset, bytes);
+    this.changedLocks.note(kind, view, offset);
   }
 
   /**
@@ -476,6 +479,7 @@ export class KeyDirectory {
     const kind = segment.kindAt(offset);
     this.versions.remove(partition, hash, kind, view, offset);
     this.#adjustKeyCounts(kind, view, offset, -1);
+    this.changedLocks.note(kind, view, offset);
     const root = kind === RecordKind.serial && this.pages.isCountingReferences ? collectionRootOffset(view, offset) : 0;
     if (root !== 0) {
       // A flipped bit in the name of a page would free another one.

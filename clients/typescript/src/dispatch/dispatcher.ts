@@ -24,7 +24,7 @@ import {
   unreachableError,
 } from '../request/failures.js';
 import { isValidKeyLength, type KeyScratch } from '../request/key-scratch.js';
-import { Form, type Operation, State } from '../request/operation.js';
+import { Form, type Lane, type Operation, State } from '../request/operation.js';
 import type { PreparedRequest } from '../request/prepared-request.js';
 import { readReply } from '../request/reply-reader.js';
 import { retryDelayMs } from '../request/retry.js';
@@ -86,13 +86,14 @@ export class Dispatcher implements OperationHandler {
     this.#armTimerAndDispatch(operation);
   }
 
-  /** Sends an internal request (topology, ping) on the given connection. It is not retried. */
+  /** Sends an internal request (topology, ping) on the given connection, or in a lane beside it. It is not retried. */
   sendInternalRequest(
     link: Link,
     request: PreparedRequest,
     timeoutMs: number,
     resolve: (value: unknown) => void,
     reject: (error: MemDbError) => void,
+    lane?: Lane,
   ): void {
     const operation = this.operations.pool.take();
     operation.form = Form.own;
@@ -103,6 +104,11 @@ export class Dispatcher implements OperationHandler {
     operation.resolve = resolve;
     operation.reject = reject;
     this.operations.begin(operation);
+    operation.lane = lane;
+    if (lane !== undefined) {
+      this.operations.sendOrQueue(operation, link);
+      return;
+    }
     operation.link = link;
     operation.state = State.sent;
     link.request(operation, this.turn.nowMs());

@@ -1,4 +1,5 @@
 import {
+  capabilitiesOf,
   counterHash,
   formatOf,
   keyHash,
@@ -63,6 +64,8 @@ export class Routes {
   readonly replicas: number;
   /** Whether serial writes may carry a range of answered ids. Every node of a cluster of format 3 reads it. */
   readonly takesAnsweredIds: boolean;
+  /** Whether the nodes time the tickets of locks, and so want to hear of waiters. */
+  readonly timesLocks: boolean;
   readonly #partitions: number;
   readonly #preferenceLists: Uint16Array;
   /** The preference lists with the replicas of nearer zones first. */
@@ -78,6 +81,7 @@ export class Routes {
     this.#nearestNodes = nodes;
     this.replicas = topology.replicas;
     this.takesAnsweredIds = formatOf(topology) >= 3;
+    this.timesLocks = capabilitiesOf(formatOf(topology)).timedLocks;
     this.#partitions = topology.partitions;
     const positions = new Map(nodes.map((node, position) => [node.number, position]));
     this.#preferenceLists = new Uint16Array(topology.owners.length);

@@ -15,7 +15,7 @@ export class Lease {
     const { clock, random } = host.ports;
     this.#host = host;
     this.#fromMs = clock.monotonicMs();
-    this.ticket = this.#dated({ holder: randomId(random, 3), nonce: '', leaseMs, value });
+    this.ticket = this.#dated({ holder: randomId(random, 3), nonce: '', leaseMs, value, tag: host.tag });
   }
 
   /** When this share of the lease has passed. */
@@ -41,7 +41,6 @@ export class Lease {
 
   #dated(ticket: Ticket): Ticket {
     const { clock, random } = this.#host.ports;
-    const wallMs = clock.wallMs?.();
-    return { ...ticket, nonce: randomId(random, 2), at: wallMs && Math.floor(wallMs) };
+    return { ...ticket, nonce: randomId(random, 2), at: Math.floor(clock.wallMs?.() ?? 0) };
   }
 }

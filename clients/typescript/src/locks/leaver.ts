@@ -1,5 +1,4 @@
-import type { MemDbError } from '@memdb/protocol';
-import { MARGIN } from './line-view.js';
+import { LOCK_MARGIN, type MemDbError } from '@memdb/protocol';
 import type { Host, Party, Plan } from './plan.js';
 import type { Ticket } from './tickets.js';
 
@@ -9,7 +8,7 @@ import type { Ticket } from './tickets.js';
  */
 export function leave(host: Host, ticket: Ticket): Promise<void> {
   return new Promise((resolve) => {
-    const endMs = host.ports.clock.monotonicMs() + ticket.leaseMs * MARGIN;
+    const endMs = host.ports.clock.monotonicMs() + ticket.leaseMs * LOCK_MARGIN;
     const end = (): void => {
       host.remove(leaver);
       resolve();

@@ -1,8 +1,6 @@
+import { LOCK_MARGIN } from '@memdb/protocol';
 import type { Clock } from '../ports.js';
 import type { Ticket } from './tickets.js';
-
-/** Whoever outwaits a lease adds a fifth, so its clock may run that much faster than the holder's. */
-export const MARGIN = 1.2;
 
 /** The first ticket of a line, and a moment after this client first saw it there. */
 export interface Sighting {
@@ -47,7 +45,7 @@ export class LineView {
 
 /** From then on, the holder of a ticket that was not renewed knows that its lease has ended. */
 export function lapseMsOf({ ticket, ms }: Sighting): number {
-  return ms + ticket.leaseMs * MARGIN;
+  return ms + ticket.leaseMs * LOCK_MARGIN;
 }
 
 /**

@@ -1,4 +1,4 @@
-import { type MemDbError, Opcode } from '@memdb/protocol';
+import { decodeLockLine, lockEditCommand, type MemDbError, Opcode } from '@memdb/protocol';
 import type { Calls } from '../calls/calls.js';
 import { executeOperation, readStepReply } from '../calls/commands.js';
 import { TIMER_DELAY_MS_MAX } from '../calls/settings.js';
@@ -11,7 +11,7 @@ import { backoffMs, RETRY_FIRST_MS, RETRY_MAX_MS } from '../request/retry.js';
 import { LineView, type Sighting } from './line-view.js';
 import { watchLine } from './line-watch.js';
 import { type Party, Plan, type Wish } from './plan.js';
-import { type Edit, editCommand, noLockError, type Ticket, ticketsOf } from './tickets.js';
+import { type Edit, noLockError, type Ticket } from './tickets.js';
 
 /** A watch stays for this long after its last waiter, since a program that has had its turn often asks again. */
 const WATCH_LINGER_MS = 1000;
@@ -138,7 +138,7 @@ export class Line {
     const { bytes, stamp } = await (edits.length === 0 ? this.#read(timeoutMs) : this.#edit(edits, timeoutMs)).catch(
       (error: MemDbError) => Promise.reject(error.code === 'wrong-type' ? noLockError(key) : error),
     );
-    const tickets = bytes === undefined ? [] : ticketsOf(bytes);
+    const tickets = bytes === undefined ? [] : decodeLockLine(bytes);
     if (tickets === undefined) throw noLockError(key);
     return { tickets, counter: stamp.counter };
   }
@@ -152,7 +152,7 @@ export class Line {
   }
 
   async #edit(edits: readonly Edit[], timeoutMs: number): Promise<Pick<Version, 'bytes' | 'stamp'>> {
-    const operation = executeOperation(this.#key, [editCommand(this.#key, edits)]);
+    const operation = executeOperation(this.#key, [lockEditCommand(this.#key, edits)]);
     const { replies, stamp } = await this.#calls.serial(operation, { timeoutMs, [LANE]: 'locks' }, readStepReply);
     return { bytes: optional(readBytes)(checkedReply(replies[0])), stamp };
   }
@@ -174,7 +174,7 @@ export class Line {
         const { view } = this;
         // An empty view may have a purge watermark as its stamp.
         if (counter < view.counter && view.first !== undefined) return;
-        const tickets = counter < view.counter ? undefined : ticketsOf(value);
+        const tickets = counter < view.counter ? undefined : decodeLockLine(value);
         if (tickets === undefined) return onDoubt();
         view.show(tickets, counter);
         this.#watchedCounter = counter;

@@ -1,7 +1,8 @@
-import { byteText } from '@memdb/protocol';
+import { byteText, LOCK_LEASE_MS_MIN, lockTag } from '@memdb/protocol';
 import { checkedKeyBytes } from '../calls/arguments.js';
 import type { Calls } from '../calls/calls.js';
 import { integerOptionInRange } from '../calls/settings.js';
+import type { Dispatcher } from '../dispatch/dispatcher.js';
 import type { CasOptions, Key, LockOptions, OperationOptions } from '../options.js';
 import type { ClientPorts } from '../ports.js';
 import { badArgument, closedError } from '../request/failures.js';
@@ -12,8 +13,9 @@ import { type LeaderListener, Observer } from './observer.js';
 import type { WaitLimits } from './patience.js';
 import type { Host } from './plan.js';
 import { Waiter } from './waiter.js';
+import { WaiterReports } from './waiter-reports.js';
 
-const [LEASE_MS_DEFAULT, LEASE_MS_MIN, LEASE_MS_MAX] = [10_000, 100, 1_000_000_000];
+const [LEASE_MS_DEFAULT, LEASE_MS_MAX] = [10_000, 1_000_000_000];
 const SIGHTINGS_MAX = 1024;
 const NEVER = Number.POSITIVE_INFINITY;
 
@@ -21,12 +23,14 @@ const NEVER = Number.POSITIVE_INFINITY;
 export class Locks {
   readonly #calls: Calls;
   readonly #ports: ClientPorts;
+  readonly #reports: WaiterReports;
   readonly #lines: Map<string, Line> = new Map();
   /** The holders last seen of locks that have no line, the oldest first. So repeated tries outwait a dead one. */
   readonly #sightings: Map<string, Sighting> = new Map();
   #isClosed = false;
 
-  constructor(calls: Calls, ports: ClientPorts) {
+  constructor(calls: Calls, dispatcher: Dispatcher, ports: ClientPorts) {
+    this.#reports = new WaiterReports(dispatcher, ports);
     this.#calls = calls;
     this.#ports = ports;
   }
@@ -81,6 +85,8 @@ export class Locks {
     const ports = this.#ports;
     return {
       ports,
+      reports: this.#reports,
+      tag: lockTag(key),
       get view(): LineView {
         return lines.get(text)?.view ?? new LineView(ports.clock, undefined);
       },
@@ -110,5 +116,5 @@ export class Locks {
 export function leaseMsOf(options: LockOptions & Pick<CasOptions, 'ttlMs' | 'expiresAt'>): number {
   if (options.ttlMs !== undefined || options.expiresAt !== undefined)
     throw badArgument('a lock has no expiry, but a lease that renews itself: pass leaseMs.');
-  return integerOptionInRange('leaseMs', options.leaseMs, LEASE_MS_DEFAULT, LEASE_MS_MIN, LEASE_MS_MAX);
+  return integerOptionInRange('leaseMs', options.leaseMs, LEASE_MS_DEFAULT, LOCK_LEASE_MS_MIN, LEASE_MS_MAX);
 }

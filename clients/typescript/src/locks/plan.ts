@@ -2,6 +2,7 @@ import type { MemDbError } from '@memdb/protocol';
 import type { ClientPorts } from '../ports.js';
 import { type LineView, lapseMsOf } from './line-view.js';
 import type { Edit } from './tickets.js';
+import type { WaiterReports } from './waiter-reports.js';
 
 /** A call of this client that concerns a lock: it waits, holds, leaves or observes. */
 export interface Party {
@@ -16,6 +17,9 @@ export interface Party {
 export interface Host {
   readonly ports: ClientPorts;
   readonly view: LineView;
+  readonly reports: WaiterReports;
+  /** The `lockTag` of the key. */
+  readonly tag: number;
   /** Adds a party unless it is there, and has all parties reviewed at the end of this turn. */
   add(party: Party): void;
   remove(party: Party): void;
@@ -69,7 +73,7 @@ export class Plan {
     this.distance = Math.min(this.distance, distance);
   }
 
-  /** Watches the key, and evicts the first ticket once it has lapsed. */
+  /** Watches the key, and evicts the first ticket once it has lapsed. Nodes that time the lock are often faster. */
   outwait(party: Party, distance: number): void {
     const { first } = this.#view;
     this.watch(party, distance);

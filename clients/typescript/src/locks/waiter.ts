@@ -7,6 +7,7 @@ import { SignsOfLife } from './line-view.js';
 import type { Lock } from './lock.js';
 import { Patience, type WaitLimits } from './patience.js';
 import type { Host, Party, Plan } from './plan.js';
+import type { Ticket } from './tickets.js';
 
 /** A waiter whose turn comes within this share of its lease needs no renewal first. */
 const FRESH_SHARE: number = 1 / 2;
@@ -18,7 +19,7 @@ export interface Claim extends WaitLimits {
   readonly queues: boolean;
 }
 
-/** A call of `lock`, `tryLock` or `campaign` that has no result yet. It sends nothing while others are before it. */
+/** A call of `lock`, `tryLock` or `campaign` that has no result yet. It writes nothing while others are before it. */
 export class Waiter implements Party {
   readonly #host: Host;
   readonly #claim: Claim;
@@ -45,6 +46,11 @@ export class Waiter implements Party {
     this.#patience = new Patience(host.ports.clock, claim, (error) => this.#giveUp(error));
     this.#signs = new SignsOfLife(host.ports.clock);
     this.#lease = new Lease(host, claim.leaseMs, claim.value);
+    if (claim.queues) host.reports.add(this);
+  }
+
+  get ticket(): Ticket {
+    return this.#lease.ticket;
   }
 
   review(plan: Plan): void {
@@ -105,6 +111,7 @@ export class Waiter implements Party {
     if (this.#state === 'ended') return false;
     this.#state = 'ended';
     this.#patience.end();
+    this.#host.reports.remove(this);
     this.#host.remove(this);
     return true;
   }

@@ -1,4 +1,5 @@
 import { type Lock, MemDbError } from '@memdb/client';
+import { capabilitiesOf, decodeLockLine, formatOf } from '@memdb/protocol';
 import type { WorkloadContext } from '../../run/workload.js';
 import { Incidents } from '../collections/incidents.js';
 import { Program } from './program.js';
@@ -11,6 +12,9 @@ const LEASES_MS = [200, 400, 1000];
 const WALL_ERRORS_MS = [0, 0, -3_600_000, 3_600_000];
 /** The most calls that wait for one lock, so that each has its turn. */
 const WAITERS_MAX = 5;
+/** The lease of the checks that depend on time. Slow disks and distant zones must take only a small part of it. */
+const JUDGED_LEASE_MS = 4000;
+const OLDER_SHARE = 0.3;
 /** The errors of a call that waits in vain, or finds the cluster in trouble. */
 const EXCUSED: readonly string[] = ['aborted', 'not-supported', 'operation-forgotten', 'connection-lost'];
 
@@ -23,16 +27,21 @@ interface Grant {
 /**
  * Locks and elections of the client library. When a lock is granted, no earlier holder believes that it holds it, the
  * signals of those that run have fired, and its token is the highest. A leader reads its own value, and in the end all
- * observers know the last.
+ * observers know the last. Programs of release 0.5.0 take part, and others die with many calls under way. Once the faults
+ * are healed, the dead are gone within two leases, and the living keep their places.
  */
 export class LibraryLocks extends Incidents {
-  readonly activity = { locks_granted: 0, locks_lost: 0, locks_tried: 0, leaders_read: 0 };
+  readonly activity = { locks_granted: 0, locks_lost: 0, locks_tried: 0, leaders_read: 0, lock_deaths_judged: 0 };
   readonly #programs: Program[];
   readonly #grants: Map<string, Grant[]> = new Map();
   readonly #waiters: Map<string, number> = new Map();
   readonly #running: Set<Promise<unknown>> = new Set();
   readonly #observer: Program;
   readonly #observed: Map<string, string | undefined> = new Map();
+  /** The locks that the living use. */
+  readonly #used: string[];
+  /** A lock that only programs use which die amid the faults. */
+  readonly #deserted: string;
   #names = 0;
 
   constructor(context: WorkloadContext) {
@@ -40,12 +49,14 @@ export class LibraryLocks extends Incidents {
     this.#programs = Array.from({ length: PROGRAMS }, () => this.#newProgram());
     this.#observer = this.#newProgram();
     for (let count = 0; count < LOCKS; count++) this.#grants.set(this.newKey(), []);
+    this.#used = [...this.keys];
+    this.#deserted = this.newKey();
     void this.#observe(this.keys[0]);
   }
 
-  #newProgram(): Program {
+  #newProgram(isOlder: boolean = this.random.chance(OLDER_SHARE)): Program {
     const { world } = this.context;
-    const program = new Program(this.context, `locker-${this.#names++}`);
+    const program = new Program(this.context, `${isOlder ? 'older-' : ''}locker-${this.#names++}`, isOlder);
     world.clock(program.name).setRate(this.random.pick(RATES));
     world.clock(program.name).jumpWall(this.random.pick(WALL_ERRORS_MS));
     return program;
@@ -72,7 +83,9 @@ export class LibraryLocks extends Incidents {
     const { random } = this;
     const at = random.below(PROGRAMS);
     const program = this.#programs[at];
-    const name = random.pick(this.keys);
+    const name = random.pick(this.#used);
+    if (this.#areLocksTimed && random.chance(0.02))
+      void this.#dieWithManyCalls(random.pick([name, this.#deserted]), random.pick(LEASES_MS));
     if (random.chance(0.03)) program.disturb();
     if (random.chance(0.01)) this.#observer.disturb();
     if (random.chance(0.01)) {
@@ -86,6 +99,22 @@ export class LibraryLocks extends Incidents {
       this.#running.delete(running);
       this.#waiters.set(name, (this.#waiters.get(name) ?? 0) - 1);
     }
+  }
+
+  get #areLocksTimed(): boolean {
+    const { topology } = this.context.cluster;
+    return topology !== undefined && capabilitiesOf(formatOf(topology)).timedLocks;
+  }
+
+  async #dieWithManyCalls(name: string, leaseMs: number): Promise<void> {
+    const program = this.#newProgram(false);
+    for (let calls = this.random.pick([1, 5, 20]); calls > 0; calls--)
+      program.db.lock(name, { leaseMs }).then(
+        (lock) => program.isDead || this.#onGrant(name, program, lock),
+        (error) => this.#excuse(error, name),
+      );
+    await this.pause(this.random.pick([20, 200, 900]));
+    program.kill();
   }
 
   async #useLock(program: Program, name: string): Promise<void> {
@@ -136,7 +165,8 @@ export class LibraryLocks extends Incidents {
 
   #onGrant(name: string, program: Program, lock: Lock): void {
     const { broken, world } = this.context;
-    const grants = this.#grants.get(name) as Grant[];
+    const grants = this.#grants.get(name) ?? [];
+    this.#grants.set(name, grants);
     program.note(name, `holds it with the token ${lock.token}`);
     this.activity.locks_granted++;
     for (const earlier of grants) {
@@ -153,10 +183,50 @@ export class LibraryLocks extends Incidents {
   }
 
   async judge(): Promise<void> {
+    this.context.cluster.hasSlowThreads = false;
+    await Promise.all([
+      this.#judgeLeaders(),
+      ...(this.#areLocksTimed ? [this.#judgeDeaths(), this.#judgePlaces()] : []),
+    ]);
+  }
+
+  /** The holders of the tickets of a lock. */
+  async #lineOf({ db }: Program, name: string): Promise<string[]> {
+    const value = await db.getBytes(name, { consistency: 'serial', timeoutMs: 10_000 });
+    return ((value && decodeLockLine(value)) ?? []).map(({ holder }) => holder);
+  }
+
+  /** Nobody waits for these locks, so only the nodes can free them. */
+  async #judgeDeaths(): Promise<void> {
+    const [name, reader] = [this.newKey(), this.#newProgram()];
+    await Promise.all([1, 2, 3].map(() => this.#dieWithManyCalls(name, JUDGED_LEASE_MS)));
+    await this.pause(2 * JUDGED_LEASE_MS);
+    for (const key of [name, this.#deserted]) {
+      const { length } = await this.#lineOf(reader, key);
+      if (length !== 0) this.context.broken.add(`${length} tickets have outlived their programs by two leases`, key);
+    }
+    this.activity.lock_deaths_judged++;
+    await reader.db.close();
+  }
+
+  async #judgePlaces(): Promise<void> {
+    const name = this.newKey();
+    const programs = [false, false, true].map((isOlder) => this.#newProgram(isOlder));
+    const calls = Promise.allSettled(programs.map(({ db }) => db.lock(name, { leaseMs: JUDGED_LEASE_MS })));
+    let before: string[] = [];
+    for (; before.length < programs.length; await this.pause(100)) before = await this.#lineOf(programs[0], name);
+    await this.pause(2 * JUDGED_LEASE_MS);
+    const after = await this.#lineOf(programs[0], name);
+    if (`${after}` !== `${before}`)
+      this.context.broken.add(`living programs lost their places: ${before} became ${after}`, name);
+    await Promise.all([calls, ...programs.map(({ db }) => db.close())]);
+  }
+
+  async #judgeLeaders(): Promise<void> {
     await Promise.all(this.#running);
     const program = this.#newProgram();
     await Promise.all(
-      this.keys.map(async (name) => this.#onGrant(name, program, await program.db.election(name).campaign('last'))),
+      this.#used.map(async (name) => this.#onGrant(name, program, await program.db.election(name).campaign('last'))),
     );
     await program.sleep(2000);
     for (const [name, value] of this.#observed)

@@ -3,6 +3,7 @@ import type { WorkloadContext } from '../../run/workload.js';
 import type { SimRandom } from '../../world/sim-random.js';
 import type { SimPorts } from '../../world/sim-world.js';
 import { libraryClient } from '../connections.js';
+import { withUntaggedTickets } from './untagged-tickets.js';
 
 const LENGTHS_MS = [30, 200, 700, 2000];
 
@@ -20,11 +21,13 @@ export class Program {
   readonly #random: SimRandom;
   #die: () => void = () => {};
 
-  constructor(context: WorkloadContext, name: string) {
+  /** With `hasOlderLocks` its locks are those of release 0.5.0. */
+  constructor(context: WorkloadContext, name: string, hasOlderLocks = false) {
     this.name = name;
     this.#context = context;
     this.#random = context.world.random.fork(name);
-    this.#ports = context.world.createPorts(name, true);
+    const ports = context.world.createPorts(name, true);
+    this.#ports = hasOlderLocks ? withUntaggedTickets(ports) : ports;
     const timeoutMs = this.#random.pick([400, 800, 2000]);
     this.db = libraryClient(context.cluster, this.#ports, { timeoutMs, connectTimeoutMs: 600_000 });
     this.death = new Promise((resolve) => {

@@ -1,0 +1,60 @@
+import { serialValueOffset } from '@memdb/protocol';
+import { RECORD_HEADER_BYTES, RecordKind, recordEnd, recordKeyLength } from '../../model/record.js';
+import { expiryOfString, serialStateOffset } from '../../model/serial-record.js';
+import { databaseOfRecord } from './key-census.js';
+
+/** The script of a lock writes the fields in the order of Lua's tables: `at` first, and then one of these. */
+const FIRST_FIELD: number = wordOf('{"at');
+const SECOND_FIELDS: readonly number[] = ['nonce', 'leaseMs', 'waiters'].map(wordOf);
+/** No line is shorter, and its second field begins in the first half of that. */
+const LINE_BYTES_MIN = 64;
+const COMMA = 0x2c;
+const BYTES_MAX: number = 4 * 1024 * 1024;
+const BYTES_PER_KEY = 64;
+
+/**
+ * The keys whose value looks like the line of a lock, and has entered or left the index since the last `take`. The index is
+ * the one place that sees every lock, whether it came by a round, recovery, a transfer or a restore.
+ */
+export class ChangedLocks {
+  /** Called for the first change after a `take`. It must not use the store. */
+  onChange: () => void = () => {};
+  /** How many changes were not noted, for lack of room. */
+  missed = 0;
+  #keys: Set<string> = new Set();
+  #bytes = 0;
+
+  /** Hot path. */
+  note(kind: number, view: DataView, offset: number): void {
+    if (!looksLikeLock(kind, view, offset)) return;
+    const keyAt = view.byteOffset + offset + RECORD_HEADER_BYTES;
+    const key = Buffer.from(view.buffer, keyAt, recordKeyLength(view, offset)).toString('latin1');
+    if (this.#keys.has(key)) return;
+    this.#bytes += BYTES_PER_KEY + key.length;
+    if (this.#bytes > BYTES_MAX) this.missed++;
+    else if (this.#keys.add(key).size === 1) this.onChange();
+  }
+
+  /** The keys, with one character for each byte. */
+  take(): ReadonlySet<string> {
+    const keys = this.#keys;
+    this.#keys = new Set();
+    this.#bytes = 0;
+    return keys;
+  }
+}
+
+function looksLikeLock(kind: number, view: DataView, offset: number): boolean {
+  if (expiryOfString(kind, view, offset) !== 0) return false;
+  let start = offset + RECORD_HEADER_BYTES + recordKeyLength(view, offset);
+  if (kind === RecordKind.serial) start += serialValueOffset(view, serialStateOffset(view, offset));
+  const end = Math.min(recordEnd(view, offset), view.byteLength);
+  if (start + LINE_BYTES_MIN > end || view.getUint32(start) !== FIRST_FIELD) return false;
+  let comma = start;
+  while (comma < start + LINE_BYTES_MIN / 2 && view.getUint8(comma) !== COMMA) comma++;
+  return SECOND_FIELDS.includes(view.getUint32(comma + 2)) && databaseOfRecord(view, offset) === 0;
+}
+
+function wordOf(text: string): number {
+  return Buffer.from(text).readUInt32BE(0);
+}
