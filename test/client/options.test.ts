@@ -1,4 +1,6 @@
-import { MemDbError } from '@memdb/client';
+import { once } from 'node:events';
+import { type AddressInfo, createServer } from 'node:net';
+import { connect, MemDbError } from '@memdb/client';
 import test from 'ava';
 import { FakeWorld } from '../harness/support/fake-world.js';
 
@@ -44,4 +46,12 @@ test('an unknown connect option is refused with a suggestion', (t) => {
   t.throws(() => fake.create({ timeout: 1 } as object), {
     message: /there is no option timeout; did you mean timeoutMs\?/,
   });
+});
+
+test('an undefined option of connect leaves the setting of the URL in force', async (t) => {
+  const server = createServer((socket) => socket.on('error', () => {}).end('this is no TLS')).listen(0, '127.0.0.1');
+  t.teardown(() => server.close());
+  await once(server, 'listening');
+  const url = `memdb://id:${'A'.repeat(43)}@127.0.0.1:${(server.address() as AddressInfo).port}/?tls=true`;
+  await t.throwsAsync(connect(url, { tls: undefined, connectTimeoutMs: 60_000 } as object), { code: 'tls-failed' });
 });
