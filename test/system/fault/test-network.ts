@@ -113,7 +113,7 @@ export class TestNetwork {
     const outer = `${this.#prefix}${end}`;
     const inner = space === undefined ? `${this.#prefix}own` : 'eth0';
     const at = space === undefined ? [] : ['-n', space];
-    const target = space === undefined ? ['netns', '1'] : ['netns', space];
+    const target = space === undefined ? ['netns', `${process.pid}`] : ['netns', space];
     run('ip', '-n', bridge, 'link', 'add', outer, 'type', 'veth', 'peer', 'name', inner, ...target);
     run('ip', '-n', bridge, 'link', 'set', outer, 'master', 'bridge', 'up');
     const added = address.includes(':') ? [`${address}/64`, 'nodad'] : [`${address}/24`];
