@@ -1,4 +1,4 @@
-import { Flag, FRAME_HEADER_BYTES, frameCorrelation, frameEpoch, frameFlags } from '@memdb/protocol';
+import { ErrorCode, Flag, FRAME_HEADER_BYTES, frameCorrelation, frameEpoch, frameFlags } from '@memdb/protocol';
 import { isQuorum, type Quorum } from '../cluster/epochs/quorum.js';
 import type { ReplicaSet, ReplicaSets } from '../cluster/epochs/replica-sets.js';
 import type { PeerLink } from '../cluster/links/peer-link.js';
@@ -170,7 +170,10 @@ export abstract class QuorumRequests<Q extends QuorumRequest> {
       return undefined;
     }
     if ((frameFlags(view, start) & Flag.error) === 0) return request;
-    this.onRefused(request, at, view, start + FRAME_HEADER_BYTES, end);
+    const body = start + FRAME_HEADER_BYTES;
+    // A node that is logging the next step of a reconfiguration refuses requests while it still has this epoch.
+    if (end - body >= 2 && view.getUint16(body, true) === ErrorCode['wrong-epoch']) request.postpone(at);
+    else this.onRefused(request, at, view, body, end);
     return undefined;
   }
 

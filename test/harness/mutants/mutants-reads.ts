@@ -6,6 +6,14 @@ const READS = 'dist/src/replicas/quorum-reads.js';
 /** Planted in the read path. */
 export const READ_MUTANTS: readonly Mutant[] = [
   {
+    name: 'read-fails-between-steps',
+    why: 'A replica that is logging the next step of a reconfiguration counts as failed, and is not asked again.',
+    workload: 'growth',
+    file: 'dist/src/replicas/quorum-requests.js',
+    find: "=== ErrorCode['wrong-epoch']",
+    replace: '=== -1',
+  },
+  {
     name: 'write-back-skipped',
     why: 'A quorum read returns a version that only one replica may hold.',
     file: READS,
