@@ -1,6 +1,7 @@
 import type { Client, ClusterChange, ClusterTopology } from '@memdb/client';
 import { isTakenUp, MemDbError, placementOf, serversOf, unwrapText } from '@memdb/protocol';
 import type { Command } from 'commander';
+import { isConnecting } from '../../cluster/epochs/epoch-roles.js';
 import { finishedStepsOf } from '../../cluster/reconfiguration/steps.js';
 import { awaitedNodesOf, blockingNodesText } from '../../model/away-text.js';
 import { CliError, ExitCode } from '../../terminal/cli-error.js';
@@ -186,7 +187,7 @@ class ReconfigurationFollower {
     const { filled, partitions, bytesTaken } = totalTransferProgress(reports);
     if (topology.pending !== undefined) {
       const step = stepText(topology);
-      if (step !== '' && partitions === 0) return;
+      if (step !== '' && isConnecting(topology)) return;
       this.#print(
         `${step}${filled} of ${partitions} partition replicas are transferred, ${formatBytesCompact(bytesTaken)} moved`,
       );

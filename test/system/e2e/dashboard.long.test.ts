@@ -410,6 +410,7 @@ async function showsZones(t: ExecutionContext, browser: Browser, url: string, ad
   await row(page, 6, 'up').waitFor();
   await page.locator('.legend-zone').first().waitFor();
   t.deepEqual(await page.locator('.legend-zone strong').allTextContents(), ['zone-a', 'zone-b', 'zone-c']);
+  t.is(await page.getByRole('list', { name: 'Copysets' }).textContent(), 'Copyset 1: nodes 1, 2, 3');
   const legend = await page.locator('.legend-zone .legend').allTextContents();
   for (const [at, text] of legend.entries()) t.regex(text, new RegExp(`node ${at + 1}.*node ${at + 4}`));
   const colors = (selector: string): Promise<string[]> =>
