@@ -104,7 +104,9 @@ export class RestoreWriter {
     const counters = await restoreCounters(contents.counters(), this.#options);
     if (contents.libraries.length > 0) await restoreLibraries(contents.libraries, this.#options);
     const tally = new KeyTally(contents.counts.keys, room.topology);
-    const partitioned = await this.#write(contents.entries(), new KeyWriter(this.#options), tally);
+    // A key that is kept counts twice, so it stays in doubt, and is compared.
+    const writer = new KeyWriter({ ...this.#options, onKept: ({ key }) => tally.add(key) });
+    const partitioned = await this.#write(contents.entries(), writer, tally);
     for (const snapshot of treated('replace', 'add')) {
       const { target } = snapshot;
       await inDatabase(target, () => this.#writeDatabase(snapshot));
@@ -181,11 +183,11 @@ export class RestoreWriter {
     return settings.length - left.length;
   }
 
-  /** If keys were kept, all are compared. Otherwise a scan shows which ones have to be. */
+  /** Compares the keys that were kept, and those that a scan leaves in doubt. */
   async #checkPartitioned({ written, kept }: KeyWriter, tally: KeyTally): Promise<void> {
     const { contents } = this.#plan;
     const { part } = this.#options;
-    const isScanned = kept === 0 && written > READ_BACK_KEYS_MAX;
+    const isScanned = written > READ_BACK_KEYS_MAX;
     if (isScanned) {
       const targets = Object.keys(contents.counts.databases).map((database) => part.targetOf(Number(database)));
       await tally.subtractStored(

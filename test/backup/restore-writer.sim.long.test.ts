@@ -84,8 +84,13 @@ test('a restore names a key that is gone at its end, although new keys make up f
   t.like(await to.restore({ target: from.target(), client }), { written: 1102, missing: 1, shortfalls: { length: 1 } });
   t.deepEqual(to.warnings, ['the key "k7" of database 0 is missing']);
   const checked: number[] = [];
-  await new BackupStage(3).restore({ target: from.target(), onChecked: (keys) => checked.push(keys) });
-  t.true(checked.length < 10, 'where all keys are there, a few pages of a scan show it');
+  const other = new BackupStage(3);
+  await other.run(0, 'set', 'k9', 'its own');
+  t.like(await other.restore({ target: from.target(), existing: 'merge', onChecked: (keys) => checked.push(keys) }), {
+    differing: 1,
+    missing: 0,
+  });
+  t.true(checked.length < 20, 'a few pages of a scan spare reading the other keys');
 });
 
 test('a merge names the keys and counters that it keeps with another value, and no others', async (t) => {

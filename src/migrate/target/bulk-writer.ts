@@ -1,6 +1,7 @@
 import { MemDbError } from '@memdb/client';
 import { latin1Of } from '../../model/page.js';
 import type { KeyEntry } from '../entry.js';
+import type { KeyAddress } from '../key-address.js';
 import { ATTEMPTS_MAX } from './attempt.js';
 import type { BatchStore } from './batch-stores.js';
 import { isPassing } from './settled-relay.js';
@@ -69,6 +70,11 @@ export class BulkWriter<Item extends KeyEntry> {
     if (this.#failure !== undefined) throw this.#failure;
   }
 
+  #keep(address: KeyAddress): void {
+    this.kept++;
+    this.#options.onKept?.(address);
+  }
+
   #sendBatch(): void {
     const batch = this.#batch;
     this.#batch = [];
@@ -110,7 +116,7 @@ export class BulkWriter<Item extends KeyEntry> {
     const refused = new Set<string>();
     const exists = this.#options.keepsExisting ? await this.#store.exist(batch.map(({ entry }) => entry)) : [];
     let left = batch.filter((_, index) => exists[index] !== true);
-    this.kept += batch.length - left.length;
+    for (const [index, isThere] of exists.entries()) if (isThere) this.#keep(batch[index].entry);
     for (let attempt = 1; left.length > 0; attempt++) {
       const { beforeRetry } = this.#options;
       const errors = await this.#store
@@ -121,7 +127,7 @@ export class BulkWriter<Item extends KeyEntry> {
       left = left.filter((item, at) => {
         const error = errors[at];
         if (error === undefined) this.written++;
-        else if (error === 'kept') this.kept++;
+        else if (error === 'kept') this.#keep(item.entry);
         else if (isPassing(error) && (beforeRetry !== undefined || attempt < ATTEMPTS_MAX)) return true;
         else if (!isItemError(error)) throw error;
         else {

@@ -1,5 +1,6 @@
 import { latin1 } from '../../terminal/value-text.js';
 import { type CollectionPart, follows } from '../collection-part.js';
+import type { KeyAddress } from '../key-address.js';
 import { ATTEMPTS_MAX, withRetries } from './attempt.js';
 import { isTooLarge, type KeyCommands } from './key-commands.js';
 import { isPassing, ReplyLost } from './settled-relay.js';
@@ -97,7 +98,7 @@ export class CollectionWriter {
   async #begin(part: CollectionPart, place: string): Promise<void> {
     const open: OpenCollection = { last: part, place, staged: undefined };
     try {
-      if (await this.#isKept(part.key)) this.kept++;
+      if (await this.#isKept(part.key)) this.#keep(part);
       else if (isOneTransaction(part) && (await this.#writeInOneTransaction(part))) this.written++;
       else open.staged = new StagedCollection(this.#commands, part, this.#options);
     } catch (error) {
@@ -111,7 +112,7 @@ export class CollectionWriter {
     try {
       const isStored = await open.staged?.add(open.last, !this.#options.keepsExisting);
       if (isStored === true) this.written++;
-      if (isStored === false) this.kept++;
+      if (isStored === false) this.#keep(open.last);
     } catch (error) {
       open.staged = undefined;
       this.#refuseOrThrow(open, error);
@@ -135,6 +136,11 @@ export class CollectionWriter {
       if (isPassing(error) && attempt < ATTEMPTS_MAX) return this.#writeInOneTransaction(part, attempt + 1);
       throw error;
     }
+  }
+
+  #keep(address: KeyAddress): void {
+    this.kept++;
+    this.#options.onKept?.(address);
   }
 
   #refuseOrThrow({ last, place }: OpenCollection, error: unknown): void {
