@@ -59,7 +59,7 @@ export function acceptProposal(state: SerialState, proposal: SerialState, waterm
  * version `base` (docs/design/serial-keys.md#openings). It must have promised nothing, and hold no newer version.
  * `state` comes from `stateWithExpiryApplied`, so an expired value counts as a newer deletion.
  */
-export function canAcceptFirstProposal(state: SerialState, base: SerialBase): boolean {
+export function canAcceptOpening(state: SerialState, base: SerialBase): boolean {
   if (state.promised.counter !== 0) return false;
   // The key is absent on both sides, so their purge watermarks do not matter.
   if (state.content === SerialContent.never && base.content !== SerialContent.value) return true;

@@ -58,6 +58,7 @@ export interface SerialCoordinatorOptions extends RoundOptions, QuorumRequestsOp
 /**
  * Runs this node's Paxos rounds: keeps a `RoundDriver` for each key with waiting operations, and replies to the
  * operations (docs/design/serial-keys.md#rounds). Any replica may propose; `SerialRouter` picks one per key at a time.
+ * A node runs the subclass `CollectionCoordinator`, which differs only for commands.
  */
 export class SerialCoordinator extends QuorumRequests<RoundDriver> implements SerialContext<RoundDriver> {
   readonly options: SerialCoordinatorOptions;
@@ -130,7 +131,7 @@ export class SerialCoordinator extends QuorumRequests<RoundDriver> implements Se
     this.#lastHash = hash;
   }
 
-  /** The doors have bounded the patient operations. Hot path. */
+  /** Why there is no room for an operation. Patient ones were bounded by the Redis endpoint. Hot path. */
   #refusalForLoad({ deadlineMs, heldBytes }: SerialOperation, driver: RoundDriver | undefined): ReplyError | undefined {
     if (isPatient(deadlineMs)) return undefined;
     if ((driver?.size ?? 0) >= SERIAL_WAITING_MAX) return KEY_QUEUE_FULL_ERROR;

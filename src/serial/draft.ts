@@ -62,7 +62,7 @@ export abstract class ProposalDraft {
   }
 
   /**
-   * Initializes the draft for a key's first Paxos proposal, from its plain (non-Paxos) version in `found`, or as absent
+   * Initializes the draft for a key's opening, from its plain (non-Paxos) version in `found`, or as absent
    * if `has` is false. A value that has expired at `wallMs` is loaded as a deletion with the same timestamp, which is
    * how acceptors report it.
    */
@@ -117,11 +117,11 @@ export abstract class ProposalDraft {
   }
 
   /**
-   * Turns an opening (a key's first proposal, made without Prepare) into an ordinary Paxos state. The plain write on
+   * Turns an opening (a key's first proposal, made without Prepare) into a firm state. The plain write on
    * which the opening was based joins the deduplication list; otherwise a retry could apply that write a second time
    * (docs/design/serial-keys.md#a-promise-refuses-plain-writes).
    */
-  convertFirstProposalToOrdinaryState(): void {
+  makeFirm(): void {
     const { head } = this;
     if (head.baseContent > SerialContent.never) this.remembered.addPlainWrite(head.baseCounter, head.baseNode);
     head.baseContent = NO_BASE;

@@ -10,7 +10,7 @@ const SEARCHED_OPERATIONS_MAX = 64;
 
 /** The operations of one key at its proposer, from their arrival to their answer. Each is answered once. Hot path. */
 export abstract class KeyQueue extends Round {
-  /** How many of them are not writes. */
+  /** How many of the operations are not writes. */
   reads = 0;
   readonly context: SerialContext<KeyQueue>;
   #sessions: SessionCounts | undefined = undefined;

@@ -19,7 +19,7 @@ import { type ResultInEarlierProposal, SerialResult } from './result.js';
 /**
  * The kind of a serial operation.
  *
- * - `change` is every write of a key, and `add` adds `amount` to the register of a counter.
+ * - `change` is every write of a key, also a `cas`, and `add` adds `amount` to the register of a counter.
  * - `query` and `execute` have the state machine run the commands in `change.value`. Those of a `query` only read.
  * - `sum` reads a counter: the value of its register plus `amount`, the sum of its entries.
  * - `resolve` asks whether the operation with this id was applied, and cancels it if not.
@@ -108,6 +108,7 @@ export class SerialOperation {
   long: { readonly cancel: (() => void) | undefined } | undefined = undefined;
   /** Who was to propose when the operation was last routed. If it runs here, this node may bid against the holder of that time. */
   choice: Choice | undefined = undefined;
+  /** Whether this node holds the key, and gives it up by forwarding the operation. */
   givesKeyUp = false;
   /** Whether this node has made its id. A copy that comes back from another node has not. */
   hasIdFromHere = false;

@@ -37,7 +37,7 @@ const BALLOT_TO_BE_CHOSEN = 0;
 
 /**
  * Builds the Paxos proposals of all rounds of this node (docs/design/serial-keys.md#rounds). Each `buildProposal…`
- * moves waiting operations into the round's batch and leaves the proposal in `draft`, which the caller sends at once.
+ * moves waiting operations into the round's batch and leaves the proposal in `draft`, which the `RoundDriver` sends at once.
  * It returns false, and changes nothing, if its preconditions do not hold. Hot path.
  */
 export class Proposer {
@@ -68,7 +68,7 @@ export class Proposer {
 
   /**
    * Builds a proposal that skips the Prepare phase: either in the ballot already promised to this node or, if
-   * `mayOpen`, as the first Paxos proposal of a key. Returns false if a Prepare is needed.
+   * `mayOpen`, as the key's opening. Returns false if a Prepare is needed.
    */
   buildProposalWithoutPrepare(round: Round, mayOpen: boolean): boolean {
     const { store, turn } = this.#options;
@@ -97,7 +97,7 @@ export class Proposer {
       return false;
     if (isPromised) round.decidedCounter = head.stampCounter;
     this.draft.loadRecord(round.namespace, store.found);
-    this.draft.convertFirstProposalToOrdinaryState();
+    this.draft.makeFirm();
     this.#buildProposal(round, isAlone ? BALLOT_TO_BE_CHOSEN : head.promisedCounter, true);
     return true;
   }
@@ -125,17 +125,17 @@ export class Proposer {
   }
 
   /**
-   * Proposes a key's first proposal (an "opening") again as an ordinary Paxos state, with the same operations. Needed
+   * Proposes an opening again as a firm state, with the same operations. Needed
    * when only a majority accepted the opening, which takes all replicas to decide. Returns false if another proposer
    * has intervened.
    */
-  rebuildFirstProposalAsOrdinary(round: Round): boolean {
+  repeatOpeningAsFirm(round: Round): boolean {
     const { store } = this.#options;
     const { found } = store;
     if (!this.#lookupKey(round) || !found.serial || found.lsn !== round.lsn || !this.hasStamps(0)) return false;
     found.verify();
     this.draft.loadRecord(round.namespace, found);
-    this.draft.convertFirstProposalToOrdinaryState();
+    this.draft.makeFirm();
     this.#canAcceptLocally = true;
     this.#finishProposal(round, found.head.promisedCounter);
     return true;
@@ -153,7 +153,7 @@ export class Proposer {
     round.decidedCounter = -1;
     draft.loadState(round.namespace, base);
     if (head.acceptedCounter === 0 || head.baseContent !== NO_BASE) draft.markIdsForgottenUpTo(forgotten);
-    draft.convertFirstProposalToOrdinaryState();
+    draft.makeFirm();
     // The node that wrote this version may still need to know whether it became part of the history.
     if (head.content !== SerialContent.never) {
       if (head.acceptedCounter === 0) draft.remembered.addPlainWrite(head.stampCounter, head.stampNode);

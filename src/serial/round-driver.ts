@@ -488,21 +488,18 @@ export class RoundDriver extends KeyQueue {
     }
   }
 
-  override onFirstProposalReachedMajority(): void {
+  override onOpeningAtMajority(): void {
     const { context } = this;
     // The missing replica may have an opening of its own, and will ask what became of it.
     context.expectRetries();
-    if (context.proposer.rebuildFirstProposalAsOrdinary(this)) this.#sendProposal(context.reachable(this.set));
+    if (context.proposer.repeatOpeningAsFirm(this)) this.#sendProposal(context.reachable(this.set));
     else this.#retryInHigherBallot();
   }
 
-  override onDecided(holders: number): void {
+  override onDecided(voters: number): void {
     assert(this.#phase === 'accepting', 'a result would be answered without a proposal');
-    assert(
-      this.isOpening ? holders === this.set.currentMask : this.isQuorum(holders),
-      'too few replicas have accepted',
-    );
-    this.answered = holders;
+    assert(this.isOpening ? voters === this.set.currentMask : this.isQuorum(voters), 'too few replicas have accepted');
+    this.answered = voters;
     this.#rival = this.#displaced = 0;
     this.#reads.lastPoll = undefined;
     this.#mustPrepare = false;

@@ -6,7 +6,7 @@ import { OperationList } from './operation.js';
 
 const NO_KEY = new Span();
 
-/** The state of one key's or counter's Paxos round: its pending operations, and the proposal that carries them. */
+/** A key's pending operations and their proposal: what others see of a `RoundDriver`, which extends this through `KeyQueue`. */
 export abstract class Round extends QuorumRequest {
   /** Whether the round is on a key or on a counter, as a `Namespace` value. */
   namespace: number = Namespace.key;
@@ -27,7 +27,7 @@ export abstract class Round extends QuorumRequest {
   lsn = 0;
   refused = 0;
   /**
-   * When the current Paxos phase began. `dueMs` is when a key's first proposal, once accepted by a majority, stops
+   * When the current Paxos phase began. `dueMs` is when an opening, once accepted by a majority, stops
    * waiting for the remaining replicas.
    */
   beganMs = 0;
@@ -46,17 +46,16 @@ export abstract class Round extends QuorumRequest {
     return this.waiting.size + this.batch.size;
   }
 
-  /** Called when the proposal is decided. `holders` is the bit mask of the replicas that have it on disk. */
-  abstract onDecided(holders: number): void;
+  /** Called when the proposal is decided. `voters` is the bit mask of the replicas that have it on disk. */
+  abstract onDecided(voters: number): void;
 
   /**
    * Called when an opening (a key's first proposal, which needs all replicas to be decided) is on disk at a majority,
    * and the remaining replicas are not worth waiting for.
    */
-  abstract onFirstProposalReachedMajority(): void;
+  abstract onOpeningAtMajority(): void;
 
-  /**
-   * Called when the replica at index `at` refuses the proposal, because it has promised the ballot `promised`. */
+  /** Called when the replica at index `at` refuses the proposal, because it has promised the ballot `promised`. */
   abstract onRefused(at: number, promised: WireStamp): void;
 }
 

@@ -47,7 +47,7 @@ export class SerialRouter implements PaxosForwardingCallbacks<SerialOperation> {
     this.#unrelayed = new UnrelayedRule({ ...options, keyUse: this.#keyUse });
   }
 
-  /** Hot path. */
+  /** Says who proposes. A caller asks it first, and passes the answer to `submit`. Hot path. */
   get rule(): ProposerRule {
     return capabilitiesOf(this.#options.sets.format).relays ? this.#directory : this.#unrelayed;
   }

@@ -7,11 +7,8 @@ import type { OutgoingStream } from '../replicas/outgoing-stream.js';
 import type { Store } from '../storage/store.js';
 import { type Round, RoundList } from './round.js';
 
-/**
- * How long a key's first Paxos proposal, which needs all replicas, waits at least for the rest once a majority has
- * accepted it: a few syncs of a busy disk.
- */
-const SERIAL_FIRST_PROPOSAL_WAIT_MS = 8;
+/** The least time for which an opening at a majority waits for the other replicas: a few syncs of a busy disk. */
+const OPENING_WAIT_MS = 8;
 
 export interface StreamedProposalsOptions {
   readonly sets: ReplicaSets;
@@ -28,7 +25,7 @@ export interface StreamedProposalsOptions {
 interface ReplicaSetProposals {
   readonly set: ReplicaSet;
   /**
-   * The proposals that still wait for a majority. `established` has the keys' first proposals that reached a majority,
+   * The proposals that still wait for a majority. `established` has the openings that reached a majority,
    * but need all replicas to be decided.
    */
   readonly proposed: RoundList;
@@ -120,13 +117,13 @@ export class StreamedProposals {
       const { later } = round;
       const reached = this.#acknowledgingReplicasMask(set, round.lsn);
       if (!round.isQuorum(reached)) return;
-      const holders = reached & ~round.refused;
-      if (round.isQuorum(holders)) {
+      const voters = reached & ~round.refused;
+      if (round.isQuorum(voters)) {
         proposed.remove(round);
-        if (!round.isOpening || holders === set.currentMask) round.onDecided(holders);
-        else if (this.#areReplicasWorthAwaiting(round, set.currentMask & ~holders))
+        if (!round.isOpening || voters === set.currentMask) round.onDecided(voters);
+        else if (this.#areReplicasWorthAwaiting(round, set.currentMask & ~voters))
           this.#awaitRemainingReplicas(established, round);
-        else round.onFirstProposalReachedMajority();
+        else round.onOpeningAtMajority();
       }
       round = later;
     }
@@ -137,7 +134,7 @@ export class StreamedProposals {
       if (this.#acknowledgingReplicasMask(set, round.lsn) !== set.currentMask) return;
       established.remove(round);
       if (round.refused === 0) round.onDecided(set.currentMask);
-      else round.onFirstProposalReachedMajority();
+      else round.onOpeningAtMajority();
     }
   }
 
@@ -168,19 +165,19 @@ export class StreamedProposals {
   }
 
   /**
-   * Until when a key's first proposal, which a majority has just accepted, may wait for the remaining replicas. It waits
+   * Until when an opening, which a majority has just accepted, may wait for the remaining replicas. It waits
    * about as long as the majority took, since the alternative, proposing again, would take at least that long.
    */
   #endOfWaitMs({ beganMs }: Round): number {
     const { nowMs } = this.#options.turn;
-    return nowMs + Math.max(SERIAL_FIRST_PROPOSAL_WAIT_MS, nowMs - beganMs);
+    return nowMs + Math.max(OPENING_WAIT_MS, nowMs - beganMs);
   }
 
   #awaitRemainingReplicas(established: RoundList, round: Round): void {
     const { timers } = this.#options;
     round.dueMs = this.#endOfWaitMs(round);
     established.push(round);
-    this.#timer ??= timers.start(SERIAL_FIRST_PROPOSAL_WAIT_MS, this.#onTimer);
+    this.#timer ??= timers.start(OPENING_WAIT_MS, this.#onTimer);
   }
 
   readonly #onTimer = (): void => {
@@ -193,9 +190,9 @@ export class StreamedProposals {
           if ((reached & (1 << at)) === 0) this.#missedLsns[member] = round.lsn;
         }
         established.remove(round);
-        round.onFirstProposalReachedMajority();
+        round.onOpeningAtMajority();
       }
-      if (established.first !== undefined) this.#timer ??= timers.start(SERIAL_FIRST_PROPOSAL_WAIT_MS, this.#onTimer);
+      if (established.first !== undefined) this.#timer ??= timers.start(OPENING_WAIT_MS, this.#onTimer);
     }
   };
 

@@ -4,7 +4,7 @@ import test from 'ava';
 import {
   acceptProposal,
   acceptStateFromRepair,
-  canAcceptFirstProposal,
+  canAcceptOpening,
   outranks,
   promiseBallot,
 } from '../../src/model/acceptor-rules.js';
@@ -43,7 +43,7 @@ test("a key's first proposal outranks the version it replaces, but not newer wri
 test('a replica accepts a first proposal without Prepare unless it has a newer version or a promise', (t) => {
   const held = [FRESH_SERIAL_STATE, plain(20), plain(21), { ...plain(20), promised: ballot(1) }];
   t.deepEqual(
-    held.map((state) => canAcceptFirstProposal(state, OPENING.base ?? t.fail())),
+    held.map((state) => canAcceptOpening(state, OPENING.base ?? t.fail())),
     [true, true, false, false],
   );
 });

@@ -54,7 +54,7 @@ test('a write resubmitted through Paxos does not overwrite a later write of the 
       [49, 3],
     ].map(([counter, node]) => {
       const draft = opening();
-      if (isFirm) draft.convertFirstProposalToOrdinaryState();
+      if (isFirm) draft.makeFirm();
       return deletes(draft, counter, node);
     });
     t.deepEqual(outcomes, [false, false, true, true]);
@@ -70,6 +70,6 @@ test('a non-Paxos write that a Paxos round built on is not reapplied on retry, e
   failed.change.reset(Condition.absent, Effect.remove, Expiry.keep, Returns.nothing);
   failed.onTriedElsewhere();
   applyOperation(draft, failed, STAMPER);
-  draft.convertFirstProposalToOrdinaryState();
+  draft.makeFirm();
   t.deepEqual([draft.remembered.count, draft.head.baseContent, deletes(draft, 50, 2)], [2, NO_BASE, false]);
 });

@@ -3,7 +3,7 @@ import { NO_BASE, SerialHead } from '@memdb/protocol/internal';
 import {
   acceptProposal,
   acceptStateFromRepair,
-  canAcceptFirstProposal,
+  canAcceptOpening,
   handleDuplicateAccept,
   hasAccepted,
   isNewer,
@@ -95,7 +95,7 @@ export class IncomingPaxosStates {
     const watermark = this.#states.watermarkOf(namespace, hash).serial?.counter ?? 0;
     const isAgain = hasAccepted(own, proposal.accepted);
     const isBarred =
-      proposal.base !== undefined && !canAcceptFirstProposal(stateWithExpiryApplied(own, wallMs), proposal.base);
+      proposal.base !== undefined && !canAcceptOpening(stateWithExpiryApplied(own, wallMs), proposal.base);
     const next = isAgain
       ? handleDuplicateAccept(own, proposal)
       : isBarred

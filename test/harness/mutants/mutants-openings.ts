@@ -36,7 +36,7 @@ export const OPENING_MUTANTS: readonly Mutant[] = [
     why: 'An opening counts as decided once a majority has it, instead of all replicas.',
     workload: 'short-lived',
     file: STREAMED,
-    find: 'if (!round.isOpening || holders === set.currentMask)',
+    find: 'if (!round.isOpening || voters === set.currentMask)',
     replace: 'if (true)',
   },
   {
@@ -76,8 +76,8 @@ export const OPENING_MUTANTS: readonly Mutant[] = [
     why: 'A stream acknowledgement counts as a vote although the replica refused the proposal.',
     workload: 'short-lived',
     file: STREAMED,
-    find: 'const holders = reached & ~round.refused;',
-    replace: 'const holders = reached;',
+    find: 'const voters = reached & ~round.refused;',
+    replace: 'const voters = reached;',
     also: [{ file: STREAMED, find: 'round.onRefused(at, promised);', replace: '' }],
   },
   {
