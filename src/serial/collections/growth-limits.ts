@@ -65,8 +65,10 @@ export class GrowthLimits {
     if (isNew && store.isFull && (this.canEvictFor === undefined || store.candidates.keys === 0))
       return 'too-many-keys';
     if (bytes <= 0) {
-      this.#freedBytes = Math.min(this.#freedBytes - bytes, FREED_BYTES_MAX);
-      this.#excessBytes = Math.max(0, this.#excessBytes + bytes);
+      // Each removed byte makes room once, or a full node would grow without end.
+      const freed = Math.min(-bytes, FREED_BYTES_MAX - this.#freedBytes);
+      this.#freedBytes += freed;
+      this.#excessBytes = Math.max(0, this.#excessBytes + bytes + freed);
       return undefined;
     }
     const evictor = budgets.evictorOf(database);
@@ -76,8 +78,9 @@ export class GrowthLimits {
     const getsRoom = bytes <= this.#freedBytes || (evictor !== undefined && budgets.expectsRoom);
     if (!store.wouldExceedMemoryLimit(RECORD_HEADER_BYTES + this.#grownBytes + bytes)) this.#excessBytes = 0;
     else if (!getsRoom && this.canEvictFor?.(bytes) !== true) {
-      if (!writer.isDraining || this.#excessBytes + bytes > NODE_EXCESS_BYTES) return 'memory-full';
-      this.#excessBytes += bytes;
+      const excessBytes = this.#excessBytes + bytes - this.#freedBytes;
+      if (!writer.isDraining || excessBytes > NODE_EXCESS_BYTES) return 'memory-full';
+      this.#excessBytes = excessBytes;
     }
     this.#grownBytes += bytes;
     this.#freedBytes = Math.max(0, this.#freedBytes - bytes);

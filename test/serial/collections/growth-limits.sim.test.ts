@@ -1,6 +1,7 @@
 import test from 'ava';
 import { DRAINING_COMMANDS } from '../../../src/redis/commands/core/draining-commands.js';
 import { findSentCommand } from '../../../src/redis/commands/table.js';
+import { GrowthLimits } from '../../../src/serial/collections/growth-limits.js';
 import { RedisStage } from '../../harness/simulator/world/redis-stage.js';
 
 const reserve = (bytes: number, first = '') => [
@@ -16,6 +17,7 @@ async function fullDatabase(settings: Record<string, string>, fillBytes: number)
     'n1',
     ['SELECT', '16'],
     ['RPUSH', 'jobs', ...jobs],
+    ['MSET', 'lock1', 'me', 'lock2', 'me'],
     ['SADD', 's', 'm', 'n'],
     ['HSET', 'h', 'f', '1'],
   );
@@ -52,4 +54,31 @@ test('each command that drains is a write of the table', (t) => {
     [...DRAINING_COMMANDS].filter((name) => findSentCommand(name)?.isWrite !== true),
     [],
   );
+});
+
+test('a script drains if it begins with a conditional deletion', async (t) => {
+  const stage = await fullDatabase({ max_memory: '100KiB' }, 102_400);
+  t.is(`${await stage.call('n1', reserve(100, "redis.call('delifeq', 'lock1', 'me')"))}`, ':1\r\n');
+  t.is(`${await stage.call('n1', reserve(100, "redis.call('delex', 'lock2')"))}`, ':1\r\n');
+});
+
+/** Returns a function that gives the bytes by which a write has grown a node that stays full. */
+function fullNode(): (bytes: number, isDraining: boolean) => number {
+  const parts = [{ wouldExceedMemoryLimit: () => true }, { evictorOf: () => undefined }];
+  const limits = new GrowthLimits(...(parts as unknown as ConstructorParameters<typeof GrowthLimits>));
+  return (bytes, isDraining) => (limits.refusalOf(bytes, false, { isDraining }, 0, undefined) ? 0 : bytes);
+}
+
+test('a full node grows by its excess only, although producers use what workers free', (t) => {
+  const write = fullNode();
+  let grown = 0;
+  for (let job = 0; job < 5000; job++) grown += write(1024, true) + write(-1024, true) + write(1024, false);
+  t.is(grown, 1024 * 1024);
+});
+
+test('a worker that frees what it has reserved never runs out of excess', (t) => {
+  const write = fullNode();
+  let grown = 0;
+  for (let job = 0; job < 5000; job++) grown += write(10_000, true) + write(-10_000, true);
+  t.is(grown, 0);
 });

@@ -4,7 +4,7 @@
  */
 export const DRAINING_COMMANDS: ReadonlySet<string> = new Set(
   [
-    'del unlink getdel getex rename renamenx expire pexpire expireat pexpireat',
+    'del delex delifeq unlink getdel getex rename renamenx expire pexpire expireat pexpireat',
     'hdel hgetdel hgetex hexpire hpexpire hexpireat hpexpireat',
     'lpop rpop blpop brpop lmpop blmpop lmove blmove rpoplpush brpoplpush lrem ltrim',
     'spop srem smove',
