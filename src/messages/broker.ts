@@ -380,18 +380,15 @@ export class Broker implements Notices {
     link.send(Opcode.interest);
   }
 
-  /**
-   * Handles a peer's pub/sub message, or its acknowledgement of subscriptions. Returns false for any other frame.
-   * Throws `ProtocolError` if it is malformed.
-   */
-  onReply(link: PublisherLink, bytes: Uint8Array, view: DataView, start: number, end: number): boolean {
+  /** Handles a peer's pub/sub message, or its acknowledgement of subscriptions. Throws `ProtocolError` if it is malformed. */
+  onReply(link: PublisherLink, bytes: Uint8Array, view: DataView, start: number, end: number): void {
     const [opcode, correlation, body] = [
       frameOpcode(view, start),
       frameCorrelation(view, start),
       start + FRAME_HEADER_BYTES,
     ];
     if (opcode === Opcode.interest) this.#onSubscriptionsAcknowledged(link, correlation - 1, bytes.subarray(body, end));
-    else if (opcode !== Opcode.message) return false;
+    else if (opcode !== Opcode.message) return;
     else if (correlation === END_KIND) this.#onEnd(link, new BodyReader('end of messages', bytes, view, body, end));
     else if (correlation === KEY_READY_KIND) this.#wakeLocalBlockingPops(bytes.subarray(body, end));
     else {
@@ -399,7 +396,6 @@ export class Broker implements Notices {
       const topic = correlation === NOTICE_KIND ? byteText(message.channel) : channelTopicOf(message);
       this.#deliverToLocalListeners(topic, message);
     }
-    return true;
   }
 
   #onSubscriptionsAcknowledged(link: PublisherLink, changeBits: number, [inAnyRun, inThisRun]: Uint8Array): void {

@@ -1,4 +1,5 @@
-import { Flag, FRAME_HEADER_BYTES, frameCorrelation, frameFlags, frameOpcode, Opcode, ownCopy } from '@memdb/protocol';
+import { Opcode, ownCopy } from '@memdb/protocol';
+import { WHILE_CONNECTED } from '../cluster/links/outgoing-requests.js';
 import type { PeerLink } from '../cluster/links/peer-link.js';
 import type { Counter, Telemetry } from '../ports/telemetry.js';
 import type { Timers } from '../ports/timers.js';
@@ -16,9 +17,6 @@ export interface PeerQuestionsOptions {
 const ANSWER_WAIT_MS = 500;
 const NO_ANSWER = new Uint8Array(0);
 
-/** Gets a peer's answer; undefined if it has refused, or was lost. */
-type OnAnswer = (answer: Uint8Array | undefined) => void;
-
 /**
  * Asks all reachable peers one question, and gathers the answers that come in time. A question is never repeated, so
  * a peer acts on it at most once.
@@ -29,8 +27,6 @@ export class PeerQuestions {
   /** Comes before `answerer`, for the questions that need no Redis endpoint. Returns undefined for the others. */
   nodeAnswerer: (question: Uint8Array) => Uint8Array | undefined = () => undefined;
   readonly #options: PeerQuestionsOptions;
-  /** The awaited answers of each peer, by correlation id. */
-  readonly #awaited: Map<PeerLink, Map<number, OnAnswer>> = new Map();
   /** Peers that have let a question time out. They are asked, but not awaited, until they answer one. */
   readonly #late: WeakSet<PeerLink> = new WeakSet();
   readonly #unanswered: Counter;
@@ -48,7 +44,6 @@ export class PeerQuestions {
     const { peers, timers } = this.#options;
     const links = peers();
     const answers: (Uint8Array | undefined)[] = links.map(() => undefined);
-    const correlations = links.map((link) => link.nextCorrelation());
     const missing = new Set(links.filter((link) => !this.#late.has(link)));
     let isOver = false;
     const finish = (): void => {
@@ -56,7 +51,6 @@ export class PeerQuestions {
       isOver = true;
       timers.stop(timer);
       for (const link of missing) this.#late.add(link);
-      for (const [at, link] of links.entries()) this.#awaited.get(link)?.delete(correlations[at]);
       const given = answers.filter((answer) => answer !== undefined);
       this.#unanswered.value += links.length - given.length;
       done(given.filter(({ length }) => length !== 0));
@@ -65,14 +59,12 @@ export class PeerQuestions {
     // If this process was the slow one, the answers are waiting to be read.
     const timer = timers.start(waitMs, () => timers.endOfTurn(finish));
     for (const [at, link] of links.entries()) {
-      const awaited = this.#awaited.get(link) ?? new Map<number, OnAnswer>();
-      this.#awaited.set(link, awaited);
-      awaited.set(correlations[at], (answer) => {
-        answers[at] = answer;
+      link.requests.ask(Opcode.question, question, WHILE_CONNECTED, (answer) => {
+        this.#late.delete(link);
+        answers[at] = answer && ownCopy(answer.bytes, answer.start, answer.end);
         missing.delete(link);
         if (missing.size === 0) finish();
       });
-      link.send(Opcode.question, question, correlations[at]);
     }
     if (missing.size === 0) finish();
   }
@@ -81,22 +73,5 @@ export class PeerQuestions {
     const answer = this.nodeAnswerer(question) ?? this.answerer(question);
     session.inflight++;
     this.#options.replies.sendUnlessOutputFull(session, Opcode.question, correlation, answer);
-  }
-
-  /** Handles a peer's answer. Returns false for any other frame. */
-  onReply(link: PeerLink, bytes: Uint8Array, view: DataView, start: number, end: number): boolean {
-    if (frameOpcode(view, start) !== Opcode.question) return false;
-    this.#late.delete(link);
-    const isRefusal = (frameFlags(view, start) & Flag.error) !== 0;
-    const onAnswer = this.#awaited.get(link)?.get(frameCorrelation(view, start));
-    onAnswer?.(isRefusal ? undefined : ownCopy(bytes, start + FRAME_HEADER_BYTES, end));
-    return true;
-  }
-
-  onDown(link: PeerLink): void {
-    const awaited = [...(this.#awaited.get(link)?.values() ?? [])];
-    this.#awaited.delete(link);
-    this.#late.delete(link);
-    for (const onAnswer of awaited) onAnswer(undefined);
   }
 }

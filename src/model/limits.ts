@@ -62,9 +62,6 @@ export const SWEEP_INTERVAL_MS = 20;
  */
 export const ANTI_ENTROPY_VERSIONS_PER_FETCH_MAX = 2048;
 
-/** Timeout of an anti-entropy request. */
-export const ANTI_ENTROPY_TIMEOUT_MS = 5000;
-
 /** Default rate at which a node receives transfers: 128 pages a second, an eighth of a core. */
 export const TRANSFER_BYTES_PER_SECOND: number = 32 * 1024 * 1024;
 

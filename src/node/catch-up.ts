@@ -1,5 +1,6 @@
-import { Flag, FRAME_HEADER_BYTES, frameFlags, frameOpcode, Opcode, ProtocolError } from '@memdb/protocol';
+import { Opcode, ProtocolError } from '@memdb/protocol';
 import type { Membership } from '../cluster/gossip/membership.js';
+import { type PeerAnswer, WHILE_CONNECTED } from '../cluster/links/outgoing-requests.js';
 import type { PeerLink } from '../cluster/links/peer-link.js';
 import { TICK_MS } from '../cluster/links/timing.js';
 import type { Timer, Timers } from '../ports/timers.js';
@@ -68,18 +69,16 @@ export class CatchUp {
     return `the node is catching up: node ${peer.number} ${what}`;
   }
 
-  /** Handles a peer's reply; false if it is no status. Throws `ProtocolError` when it is malformed. */
-  onReply({ number }: PeerLink, bytes: Uint8Array, view: DataView, start: number, end: number): boolean {
-    if (frameOpcode(view, start) !== Opcode.status) return false;
+  /** Throws `ProtocolError` when the status is malformed. */
+  #onStatus(number: number, answer: PeerAnswer | undefined): void {
     const known = this.#backlogs.get(number);
-    if ((frameFlags(view, start) & Flag.error) !== 0 || known?.isDone === true) return true;
-    const { lastLsn, stream, records } = readStream(bytes, start + FRAME_HEADER_BYTES, end, this.#options.self);
+    if (answer === undefined || known?.isDone === true) return;
+    const { lastLsn, stream, records } = readStream(answer, this.#options.self);
     const endLsn = known?.endLsn ?? (stream === 'live' ? lastLsn : undefined);
     const refusals = (known?.refusals ?? 0) + (stream === 'refused' ? 1 : 0);
     const isDone = refusals === REFUSALS_MAX || (endLsn !== undefined && lastLsn - records >= endLsn);
     this.#backlogs.set(number, { stream, records, endLsn, refusals, isDone });
     this.#endUnlessAwaiting();
-    return true;
   }
 
   #endUnlessAwaiting(): void {
@@ -108,14 +107,15 @@ export class CatchUp {
       for (const link of membership.links) if (link?.isUp === true) this.#linkedTicks.set(link.number, this.#ticks);
       const awaited = this.#awaitedPeers();
       this.#endUnlessAwaiting();
-      for (const link of awaited.filter(({ isUp }) => isUp).slice(0, PEERS_ASKED_MAX)) link.send(Opcode.status);
+      for (const link of awaited.filter(({ isUp }) => isUp).slice(0, PEERS_ASKED_MAX))
+        link.requests.ask(Opcode.status, undefined, WHILE_CONNECTED, (answer) => this.#onStatus(link.number, answer));
     }
     this.#timer = this.#isDone ? undefined : timers.start(TICK_MS, this.#tick);
   };
 }
 
 /** Reads from a peer's status how far its stream to the node `self` is. */
-function readStream(bytes: Uint8Array, start: number, end: number, self: number) {
+function readStream({ bytes, start, end }: PeerAnswer, self: number) {
   try {
     const { lastLsn, members }: PeerStatus = JSON.parse(Buffer.from(bytes.subarray(start, end)).toString());
     const member = members.find(({ number }) => number === self);

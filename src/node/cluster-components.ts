@@ -1,12 +1,4 @@
-import {
-  capabilitiesOf,
-  FRAME_HEADER_BYTES,
-  frameEpoch,
-  frameOpcode,
-  Opcode,
-  SERIAL_OPERATIONS_MAX,
-  type WireTopology,
-} from '@memdb/protocol';
+import { capabilitiesOf, frameEpoch, SERIAL_OPERATIONS_MAX, type WireTopology } from '@memdb/protocol';
 import { isConnecting, nodeOf, votersOf } from '../cluster/epochs/epoch-roles.js';
 import { Epochs } from '../cluster/epochs/epochs.js';
 import { MemberRecords } from '../cluster/gossip/member-records.js';
@@ -22,13 +14,12 @@ import { databaseLimitsOf, settingErrorIn } from '../config/cluster-settings.js'
 import { Replica } from '../keys/replica.js';
 import type { Broker } from '../messages/broker.js';
 import { Detours } from '../messages/detours.js';
-import type { PeerQuestions } from '../messages/peer-questions.js';
 import { showBytes } from '../model/byte-text.js';
 import { PURGE_TIMING, WATCH_LIMITS } from '../model/limits.js';
 import { LockKeeper } from '../server/locks/lock-keeper.js';
 import type { Operations } from '../server/operations.js';
 import { OperationsForWatches } from '../server/operations-for-watches.js';
-import { routePeerReply } from '../server/peer-replies.js';
+import { type ReplyReceivers, routePeerReply } from '../server/peer-replies.js';
 import { ReplicationComponents } from '../server/replication-components.js';
 import { Watches } from '../watch/watches.js';
 import { CatchUp } from './catch-up.js';
@@ -70,7 +61,6 @@ export interface ClusterOptions {
   readonly link: PeerLinkContext;
   readonly operations: Operations;
   readonly broker: Broker;
-  readonly questions: PeerQuestions;
   readonly executor: CommandExecutor;
   /** Called when a new topology epoch takes effect, before the cluster components are notified of it. */
   readonly onEpoch: (topology: WireTopology) => void;
@@ -98,7 +88,7 @@ function peersThatMayRun({ nodes }: WireTopology, { swim, links }: Membership, s
 
 /** Builds and wires the cluster components for `options.topology`, and starts to dial the other members. */
 export function joinCluster(options: ClusterOptions): ClusterComponents {
-  const { ports, components, topology, number: self, link, broker, questions } = options;
+  const { ports, components, topology, number: self, link, broker } = options;
   const { timers, random, telemetry, config, part } = ports;
   const { turn } = link;
   const { store, lamport, replies, held, identity } = components;
@@ -121,25 +111,11 @@ export function joinCluster(options: ClusterOptions): ClusterComponents {
         replication.onDown(peer);
         broker.onDown(peer);
         detours.onLinkChanged(peer);
-        questions.onDown(peer);
-        watches.logs.onLost(peer.number);
       },
-      onUnlinked: (peer) => transfers.onDown(peer),
       onFrame: (peer, bytes, view, start, end) => {
         const epoch = frameEpoch(view, start);
         if (epoch !== epochs.current.epoch) epochs.onPeerEpoch(peer.number, epoch);
-        if (frameOpcode(view, start) === Opcode.pageRoots) return warmUps.onReply(peer, bytes, view, start, end);
-        if (transfers.onReply(peer, bytes, view, start, end)) return;
-        if (routePeerReply(replication, peer, bytes, view, start, end)) return;
-        if (broker.onReply(peer, bytes, view, start, end)) return;
-        if (questions.onReply(peer, bytes, view, start, end)) return;
-        if (reconfigurer.onReply(peer, bytes, view, start, end)) return;
-        if (catchUp.onReply(peer, bytes, view, start, end)) return;
-        if (frameOpcode(view, start) === Opcode.goodbye) replication.health.onGoodbye(peer);
-        else if (frameOpcode(view, start) === Opcode.relay)
-          detours.onPacket(peer.number, bytes.subarray(start + FRAME_HEADER_BYTES, end));
-        else if (frameOpcode(view, start) === Opcode.logNames) watches.logs.onReply(peer, bytes, view, start, end);
-        else if (!epochs.onReply(peer, bytes, view, start, end)) membership.onReply(peer, bytes, view, start, end);
+        routePeerReply(receivers, peer, bytes, view, start, end);
       },
     },
     self: {
@@ -164,7 +140,6 @@ export function joinCluster(options: ClusterOptions): ClusterComponents {
     onLiveness: (number, reachable) => {
       replication.onLiveness(number, reachable);
       if (reachable) reconfigurer.onReachable();
-      else watches.logs.onLost(number);
     },
     onNewRun: options.onNewRun,
     onAdmitted: () => {
@@ -296,6 +271,7 @@ export function joinCluster(options: ClusterOptions): ClusterComponents {
   };
   const isLinked = (member: number): boolean => member === self || (membership.links[member]?.generation ?? 0) !== 0;
   const catchUp = new CatchUp({ self, generation: identity.generation, membership, timers, warmUps });
+  const receivers: ReplyReceivers = { replication, epochs, membership, broker, detours };
   // An earlier run may have said that its messages have ended for good.
   if (nodeOf(topology, self)?.standing === 'departing') broker.end(true);
   membership.start(topology.nodes);

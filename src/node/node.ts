@@ -421,7 +421,7 @@ export class Node {
     return { address, http: http === undefined ? '' : formatAddress(http), zone, host, weight };
   }
 
-  #onBootstrapped(topology: WireTopology, { operations, broker, questions, executor }: ServingComponents): void {
+  #onBootstrapped(topology: WireTopology, { operations, broker, executor }: ServingComponents): void {
     const { telemetry } = this.#options;
     const components = this.#requireRecoveredComponents();
     const self = topology.nodes.find((node) => node.uuid === this.uuid);
@@ -443,7 +443,6 @@ export class Node {
       }),
       operations,
       broker,
-      questions,
       executor,
       link: this.#createPeerLinkContext(),
       onEpoch: (next) => this.#onEpoch(next),

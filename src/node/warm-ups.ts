@@ -1,16 +1,14 @@
 import type { WireTopology } from '@memdb/protocol';
-import { BodyReader, capabilitiesOf, Flag, FRAME_HEADER_BYTES, frameFlags, partitionOfHash } from '@memdb/protocol';
+import { capabilitiesOf, partitionOfHash } from '@memdb/protocol';
 import { isConnecting, preferenceListOf, votersOf } from '../cluster/epochs/epoch-roles.js';
 import type { ReplicaSets } from '../cluster/epochs/replica-sets.js';
-import type { PeerLink } from '../cluster/links/peer-link.js';
 import { amendReconfiguration } from '../cluster/reconfiguration/epoch-transitions.js';
 import { holdsForMajority } from '../model/majority.js';
 import type { Timer, Timers } from '../ports/timers.js';
-import { decodeLargeRoots } from '../serial/collections/large-roots.js';
 import type { WarmUpOptions } from '../serial/collections/warm-up.js';
 import { WarmUp } from '../serial/collections/warm-up.js';
 
-export interface WarmUpsOptions extends Omit<WarmUpOptions, 'isWanted'> {
+export interface WarmUpsOptions extends Omit<WarmUpOptions, 'isWanted' | 'onAnswer'> {
   readonly self: number;
   readonly sets: ReplicaSets;
   readonly timers: Timers;
@@ -50,7 +48,7 @@ export class WarmUps {
   catchUp(): void {
     const { sets } = this.#options;
     if (!capabilitiesOf(sets.format).warmUps) return;
-    this.#ofRestart = new WarmUp({ ...this.#options, isWanted: (hash) => sets.ofHash(hash).coordinates });
+    this.#ofRestart = this.#newWarmUp((hash) => sets.ofHash(hash).coordinates);
     this.#tick();
   }
 
@@ -66,21 +64,17 @@ export class WarmUps {
       preferenceListOf(next.owners, next.replicas, partition).includes(self);
     const gainsAny = Array.from({ length: partitions }, (_, partition) => partition).some(gains);
     this.#begun = pending.begun;
-    this.#ofMove = gainsAny
-      ? new WarmUp({ ...this.#options, isWanted: (hash) => gains(partitionOfHash(hash, partitions)) })
-      : undefined;
+    this.#ofMove = gainsAny ? this.#newWarmUp((hash) => gains(partitionOfHash(hash, partitions))) : undefined;
     this.#topology = topology;
     this.#timer ??= timers.start(0, this.#tick);
   }
 
-  /** Throws `ProtocolError`. */
-  onReply(link: PeerLink, bytes: Uint8Array, view: DataView, start: number, end: number): void {
-    const isError = (frameFlags(view, start) & Flag.error) !== 0;
-    const roots = isError
-      ? []
-      : decodeLargeRoots(new BodyReader('roots', bytes, view, start + FRAME_HEADER_BYTES, end));
-    this.#ofRestart?.onRoots(link, roots);
-    this.#ofMove?.onRoots(link, roots);
+  #newWarmUp(isWanted: WarmUpOptions['isWanted']): WarmUp {
+    const onAnswer = (): void => {
+      if (warmUp === this.#ofRestart || warmUp === this.#ofMove) warmUp.advance();
+    };
+    const warmUp = new WarmUp({ ...this.#options, isWanted, onAnswer });
+    return warmUp;
   }
 
   stop(): void {

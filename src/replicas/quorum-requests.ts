@@ -1,8 +1,8 @@
 import { ErrorCode, Flag, FRAME_HEADER_BYTES, frameCorrelation, frameEpoch, frameFlags } from '@memdb/protocol';
 import { isQuorum, type Quorum } from '../cluster/epochs/quorum.js';
 import type { ReplicaSet, ReplicaSets } from '../cluster/epochs/replica-sets.js';
+import { HANDOVER_CORRELATION_ID_SUFFIX } from '../cluster/links/outgoing-requests.js';
 import type { PeerLink } from '../cluster/links/peer-link.js';
-import { HANDOVER_CORRELATION_ID_SUFFIX } from '../cluster/rebalance/outgoing-requests.js';
 
 const NO_REPLICAS: ReplicaSet = {
   index: 0,

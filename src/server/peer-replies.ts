@@ -1,58 +1,77 @@
-import { BodyReader, FRAME_HEADER_BYTES, frameOpcode, Opcode } from '@memdb/protocol';
+import { BodyReader, FRAME_HEADER_BYTES, frameCorrelation, frameOpcode, Opcode } from '@memdb/protocol';
+import type { Epochs } from '../cluster/epochs/epochs.js';
+import type { Membership } from '../cluster/gossip/membership.js';
+import { HANDOVER_CORRELATION_ID_SUFFIX } from '../cluster/links/outgoing-requests.js';
 import type { PeerLink } from '../cluster/links/peer-link.js';
+import type { Broker } from '../messages/broker.js';
+import type { Detours } from '../messages/detours.js';
 import { operationOf } from '../model/operation-table.js';
 import type { ReplicationComponents } from './replication-components.js';
 
-/**
- * Passes a peer's reply to the component that sent the request; returns false if it is for none of these components.
- */
+export interface ReplyReceivers {
+  readonly replication: ReplicationComponents;
+  readonly epochs: Epochs;
+  readonly membership: Membership;
+  readonly broker: Broker;
+  readonly detours: Detours;
+}
+
+/** Passes a frame from a link to the part that its operation names. Throws `ProtocolError` when it is malformed. Hot path. */
 export function routePeerReply(
-  parts: ReplicationComponents,
+  { replication: parts, epochs, membership, broker, detours }: ReplyReceivers,
   link: PeerLink,
   bytes: Uint8Array,
   view: DataView,
   start: number,
   end: number,
-): boolean {
+): void {
   const opcode = frameOpcode(view, start);
   switch (operationOf(opcode)?.part) {
     case 'streams':
       parts.outgoing.onReply(link, view, start, end);
-      return true;
-    case 'replica':
-      if (opcode === Opcode.readVersion) parts.reads.onReply(link, bytes, view, start, end);
-      else parts.reads.onReadRepairAcknowledged(link, view, start, end);
-      return true;
-    case 'acceptor':
-      if (opcode === Opcode.serialPromise) parts.serial.coordinator.roundless.onReply(link, bytes, view, start, end);
-      else parts.serial.coordinator.onReply(link, bytes, view, start, end);
-      return true;
-    case 'vitals':
-      parts.health.onReport(link.number, new BodyReader('vitals', bytes, view, start + FRAME_HEADER_BYTES, end));
-      return true;
-    case 'pages':
-      parts.serial.pulls.onReply(bytes, view, start, end);
-      return true;
-    case 'entries':
-      if (opcode === Opcode.counterEntries) parts.counters.reads.onReply(link, bytes, view, start, end);
-      else parts.counters.reads.onReadRepairAcknowledged(link, view, start, end);
-      return true;
-    case 'scans':
-      parts.scans.onReply(link, bytes, view, start, end);
-      return true;
-    case 'anti-entropy':
-      parts.antiEntropy.onReply(link, bytes, view, start, end);
-      return true;
-    case 'purge':
-      parts.purger.onReply(link, bytes, view, start, end);
-      return true;
+      break;
     // Replies to forwarded requests.
     case 'keys':
     case 'serial':
     case 'counters':
       parts.forwarder.onReply(bytes, view, start, end);
-      return true;
+      break;
+    case 'replica':
+      if (opcode === Opcode.readVersion) parts.reads.onReply(link, bytes, view, start, end);
+      else if ((frameCorrelation(view, start) & 0xffff) === HANDOVER_CORRELATION_ID_SUFFIX)
+        link.requests.onReply(bytes, view, start, end);
+      else parts.reads.onReadRepairAcknowledged(link, view, start, end);
+      break;
+    case 'acceptor':
+      if (opcode === Opcode.serialPromise) parts.serial.coordinator.roundless.onReply(link, bytes, view, start, end);
+      else parts.serial.coordinator.onReply(link, bytes, view, start, end);
+      break;
+    case 'entries':
+      if (opcode === Opcode.counterEntries) parts.counters.reads.onReply(link, bytes, view, start, end);
+      else parts.counters.reads.onReadRepairAcknowledged(link, view, start, end);
+      break;
+    case 'scans':
+      parts.scans.onReply(link, bytes, view, start, end);
+      break;
+    case 'messages':
+      if (opcode === Opcode.relay) detours.onPacket(link.number, bytes.subarray(start + FRAME_HEADER_BYTES, end));
+      else broker.onReply(link, bytes, view, start, end);
+      break;
+    case 'vitals':
+      parts.health.onReport(link.number, new BodyReader('vitals', bytes, view, start + FRAME_HEADER_BYTES, end));
+      break;
+    case 'session':
+      if (opcode === Opcode.goodbye) parts.health.onGoodbye(link);
+      break;
+    case 'gossip':
+      membership.onReply(link, bytes, view, start, end);
+      break;
+    case 'epochs':
+      epochs.onReply(link, bytes, view, start, end);
+      break;
     default:
-      return false;
+      if (opcode === Opcode.ping) membership.onReply(link, bytes, view, start, end);
+      else if (opcode === Opcode.topology) epochs.onReply(link, bytes, view, start, end);
+      else link.requests.onReply(bytes, view, start, end);
   }
 }

@@ -399,7 +399,6 @@ export class ReplicationComponents {
   onDown(link: PeerLink): void {
     this.streams[link.number]?.close();
     this.antiEntropy.onDown(link);
-    this.purger.onDown(link.number);
     this.serial.coordinator.onLost(link.number);
   }
 
@@ -486,7 +485,7 @@ export class ReplicationComponents {
     this.serial.coordinator.sweep(nowMs);
     this.serial.router.sweep();
     this.serial.spreader.sweep(nowMs);
-    this.serial.pulls.sweep(nowMs);
+    this.serial.pulls.sweep();
     this.serialMaintenance.tick(nowMs);
     this.#collectionMaintenance.tick(nowMs);
     this.keys.sweep();

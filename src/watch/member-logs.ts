@@ -2,17 +2,13 @@ import {
   decodeLogNames,
   encodeLogNamesRequest,
   Feature,
-  Flag,
-  FRAME_HEADER_BYTES,
-  frameCorrelation,
-  frameEpoch,
-  frameFlags,
   type LogNames,
   type LogNamesRequest,
   Opcode,
   viewOf,
 } from '@memdb/protocol';
 import type { ReplicaSets } from '../cluster/epochs/replica-sets.js';
+import { WHILE_REACHABLE } from '../cluster/links/outgoing-requests.js';
 import type { PeerLink } from '../cluster/links/peer-link.js';
 import type { Timers } from '../ports/timers.js';
 import type { LogPages } from './log-pages.js';
@@ -40,21 +36,11 @@ export interface LogsRequest extends Pick<LogNamesRequest, 'namespace' | 'prefix
   readonly after: readonly number[];
 }
 
-/** An unanswered request to one member. `done` gets undefined if the member refused, or was lost. */
-interface PendingRequest {
-  readonly member: number;
-  readonly waits: boolean;
-  readonly done: (page: LogNames | undefined) => void;
-}
-
 /** Queries the logs of all members, including this node, for the keys that have new records. */
 export class MemberLogs {
   readonly #options: MemberLogsOptions;
-  /** Unanswered log queries to other members, by correlation id. */
-  readonly #pending: Map<number, PendingRequest> = new Map();
   /** Members whose answer to a log query is overdue. They are not queried again until that answer arrives. */
   readonly #late: Set<number> = new Set();
-  #correlation = 0;
 
   constructor(options: MemberLogsOptions) {
     this.#options = options;
@@ -109,28 +95,9 @@ export class MemberLogs {
     }
   }
 
-  /** Handles a peer's reply to a query for changed keys. Throws `ProtocolError` when it is malformed. */
-  onReply(link: PeerLink, bytes: Uint8Array, view: DataView, start: number, end: number): void {
-    const correlation = frameCorrelation(view, start);
-    const pending = this.#pending.get(correlation);
-    if (pending?.member !== link.number) return;
-    const counts = (frameFlags(view, start) & Flag.error) === 0 && frameEpoch(view, start) === this.#options.sets.epoch;
-    const page = counts && !pending.waits ? decodeLogNames(bytes, view, start + FRAME_HEADER_BYTES, end) : undefined;
-    this.#pending.delete(correlation);
-    // A refused wait wakes nothing, since the member would refuse the next request at once too.
-    if (counts || !pending.waits) pending.done(page);
-  }
-
-  /** Abandons the pending log queries to a member that has disconnected or is suspected down. */
-  onLost(member: number): void {
-    const lost = [...this.#pending].filter(([, pending]) => pending.member === member);
-    for (const [correlation] of lost) this.#pending.delete(correlation);
-    for (const [, { waits, done }] of lost) if (!waits) done(undefined);
-  }
-
-  /** Queries one member's log for changed keys; returns false if the member cannot be queried now. */
-  #query(member: number, request: LogNamesRequest, done: PendingRequest['done']): boolean {
-    const { self, pages, links, reachable } = this.#options;
+  /** Queries one member's log for changed keys; false if it cannot be asked now. `done` gets no page after a failure. */
+  #query(member: number, request: LogNamesRequest, done: (page: LogNames | undefined) => void): boolean {
+    const { self, sets, pages, links, reachable } = this.#options;
     const { waits } = request;
     if (this.#late.has(member)) return false;
     if (member === self) {
@@ -141,10 +108,11 @@ export class MemberLogs {
     }
     const link = links[member];
     if (link?.isUp !== true || !reachable(member) || (link.features & Feature.watch) === 0) return false;
-    this.#correlation = (this.#correlation + 1) >>> 0;
-    this.#pending.set(this.#correlation, { member, waits, done });
-    const body = encodeLogNamesRequest(request);
-    link.send(Opcode.logNames, body, this.#correlation);
-    return true;
+    return link.requests.ask(Opcode.logNames, encodeLogNamesRequest(request), WHILE_REACHABLE, (answer) => {
+      const counts = answer?.epoch === sets.epoch;
+      if (!waits) done(counts ? decodeLogNames(answer.bytes, answer.view, answer.start, answer.end) : undefined);
+      // A refused wait wakes nothing, since the member would refuse the next request at once too.
+      else if (counts) done(undefined);
+    });
   }
 }

@@ -27,8 +27,8 @@ test('a former replica does not purge tombstones based on an anti-entropy reply 
   for (let key = 0; key < 50; key++) session.delete('n1', `key-${key}`);
   world.run(world.nowMs + 3000);
   const node = cluster.node('n2');
-  const { store, replication, epochs } = node;
-  if (store === undefined || replication === undefined || epochs === undefined) throw new Error('n2 is in no cluster');
+  const { store, epochs } = node;
+  if (store === undefined || epochs === undefined) throw new Error('n2 is in no cluster');
   const purged: number[] = [];
   const purge = store.partitionVersions.purge.bind(store.partitionVersions);
   store.partitionVersions.purge = (partition, ...rest) => {
@@ -37,16 +37,16 @@ test('a former replica does not purge tombstones based on an anti-entropy reply 
     return purge(partition, ...rest);
   };
   const committed = encodeTopology(commitReconfiguration(epochs.current));
-  const { antiEntropy } = replication;
-  const onReply = antiEntropy.onReply.bind(antiEntropy);
+  const { requests } = node.membership?.links.find((link) => link !== undefined) ?? t.fail();
+  const onReply = requests.onReply.bind(requests);
   let answers = 0;
-  antiEntropy.onReply = (link, bytes, view, start, end) => {
+  requests.onReply = (bytes, view, start, end) => {
     if (frameOpcode(view, start) === Opcode.auditRoots && answers++ === 0) {
       epochs.learnDecidedEpoch(committed);
       // Keeps the others from taking over this node's partitions for now.
       for (const name of ['n1', 'n3', 'n4']) world.pause(name);
     }
-    onReply(link, bytes, view, start, end);
+    onReply(bytes, view, start, end);
   };
   t.true(world.runUntil(() => node.topology?.pending === undefined, world.nowMs + 20_000));
   world.run(world.nowMs + 500);

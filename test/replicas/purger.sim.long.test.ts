@@ -1,4 +1,4 @@
-import { keyHash, viewOf } from '@memdb/protocol';
+import { keyHash, Opcode, viewOf } from '@memdb/protocol';
 import test from 'ava';
 import { RecordKind } from '../../src/model/record.js';
 import { LEVEL } from '../harness/simulator/actors/bare-client.js';
@@ -250,4 +250,19 @@ test('under steady deletions in all partitions, replicas purge each less often t
   const perSecond = (1000 * purges) / (world.nowMs - startMs);
   t.true(perSecond > 20 && perSecond < 50, `${perSecond} purges a second`);
   t.true(world.runUntil(() => tombstones(cluster) === 0, world.nowMs + 10_000));
+});
+
+test('a purge whose survey finds a link down is begun again', (t) => {
+  const run = running(1);
+  const { cluster, session, world } = run;
+  const [first, second] = replicasOf(run, 'key');
+  const link = cluster.node(first).membership?.links[cluster.node(second).number] ?? t.fail();
+  const ask = link.requests.ask.bind(link.requests);
+  let surveys = 0;
+  // A link can end between two surveys of one purge.
+  link.requests.ask = (opcode, ...rest) => (opcode !== Opcode.purgeSurvey || ++surveys > 1) && ask(opcode, ...rest);
+  session.set(first, 'key', 'value');
+  session.delete(first, 'key');
+  t.true(runUntilQuiet(world, () => tombstones(cluster) === 0, PURGED_WITHIN_MS));
+  t.true(surveys > 1);
 });

@@ -1,24 +1,37 @@
+import { viewOf } from '@memdb/protocol';
 import test from 'ava';
+import type { OnPeerAnswer } from '../../src/cluster/links/outgoing-requests.js';
 import type { PeerLink } from '../../src/cluster/links/peer-link.js';
 import { WarmUp, type WarmUpOptions } from '../../src/serial/collections/warm-up.js';
 
 function warmUpWith(links: readonly (PeerLink | undefined)[], reachable: () => boolean): WarmUp {
-  return new WarmUp({ store: {}, pulls: { fetchedBytes: 0 }, links, reachable } as unknown as WarmUpOptions);
+  return new WarmUp({
+    store: {},
+    pulls: { fetchedBytes: 0 },
+    links,
+    reachable,
+    onAnswer: () => {},
+  } as unknown as WarmUpOptions);
 }
 
-const newLink = (): PeerLink => ({ number: 2, isUp: true, peer: {}, send: () => {} }) as unknown as PeerLink;
+function newLink(asked: OnPeerAnswer[] = []): PeerLink {
+  const ask: PeerLink['requests']['ask'] = (_opcode, _body, _terms, done) => asked.push(done) !== 0;
+  return { number: 2, requests: { ask } } as unknown as PeerLink;
+}
 
 test('a warm-up asks again if its only peer was too busy to answer', (t) => {
-  const link = newLink();
-  let isReachable = false;
-  const warmUp = warmUpWith([undefined, undefined, link], () => isReachable);
+  const asked: OnPeerAnswer[] = [];
+  const warmUp = warmUpWith([undefined, undefined, newLink(asked)], () => true);
 
+  warmUp.advance();
+  asked[0](undefined);
   warmUp.advance();
   t.false(warmUp.isDone);
 
-  isReachable = true;
   warmUp.advance();
-  warmUp.onRoots(link, []);
+  const noRoots = new Uint8Array(4);
+  asked[1]({ bytes: noRoots, view: viewOf(noRoots), start: 0, end: noRoots.length, epoch: 1 });
+  warmUp.advance();
   t.true(warmUp.isDone);
 });
 

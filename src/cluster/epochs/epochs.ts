@@ -271,29 +271,15 @@ export class Epochs {
     }
   }
 
-  /** Handles a peer's reply; false if it is not about epochs. Throws `ProtocolError` when it is malformed. */
-  onReply(link: PeerLink, bytes: Uint8Array, view: DataView, start: number, end: number): boolean {
-    const opcode = frameOpcode(view, start);
-    const isError = (frameFlags(view, start) & Flag.error) !== 0;
+  /** Handles a peer's reply about epochs. Throws `ProtocolError` when it is malformed. */
+  onReply(link: PeerLink, bytes: Uint8Array, view: DataView, start: number, end: number): void {
+    if ((frameFlags(view, start) & Flag.error) !== 0) return;
+    const [opcode, attempt] = [frameOpcode(view, start), frameCorrelation(view, start)];
     const body = start + FRAME_HEADER_BYTES;
-    switch (opcode) {
-      case Opcode.epochPrepare:
-        if (!isError) this.#onPromise(link, frameCorrelation(view, start), decodeEpochPromise(bytes, view, body, end));
-        return true;
-      case Opcode.epochAccept: {
-        if (isError) return true;
-        const answer = decodeEpochAcceptance(bytes, view, body, end);
-        this.#proposer.onAcceptance(link.number, frameCorrelation(view, start), answer);
-        return true;
-      }
-      case Opcode.topology:
-        if (!isError) this.learnDecidedEpoch(bytes.slice(body, end));
-        return true;
-      case Opcode.announceEpoch:
-        return true;
-      default:
-        return false;
-    }
+    if (opcode === Opcode.topology) this.learnDecidedEpoch(bytes.slice(body, end));
+    else if (opcode === Opcode.epochPrepare) this.#onPromise(link, attempt, decodeEpochPromise(bytes, view, body, end));
+    else if (opcode === Opcode.epochAccept)
+      this.#proposer.onAcceptance(link.number, attempt, decodeEpochAcceptance(bytes, view, body, end));
   }
 
   #onPromise(

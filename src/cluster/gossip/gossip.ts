@@ -157,13 +157,13 @@ export class Gossip {
     this.#currentRequest = undefined;
   }
 
-  /** Handles a peer's reply; false if it is not gossip. Throws `ProtocolError` when it is malformed. */
-  onReply(link: PeerLink, bytes: Uint8Array, view: DataView, start: number, end: number): boolean {
+  /** Handles a peer's reply, if it is gossip. Throws `ProtocolError` when it is malformed. */
+  onReply(link: PeerLink, bytes: Uint8Array, view: DataView, start: number, end: number): void {
     const opcode = frameOpcode(view, start);
-    if (opcode !== Opcode.gossipPing && opcode !== Opcode.gossipExchange && opcode !== Opcode.gossipRelay) return false;
+    if (opcode !== Opcode.gossipPing && opcode !== Opcode.gossipExchange && opcode !== Opcode.gossipRelay) return;
     this.#countReceivedMessage(end - start);
     const from = link.peer?.identity;
-    if ((frameFlags(view, start) & Flag.error) !== 0 || from === undefined || !this.isActive) return true;
+    if ((frameFlags(view, start) & Flag.error) !== 0 || from === undefined || !this.isActive) return;
     const sequence = frameCorrelation(view, start);
     const body = start + FRAME_HEADER_BYTES;
     if (opcode === Opcode.gossipRelay) {
@@ -176,7 +176,6 @@ export class Gossip {
       else this.swim.receive(from, { kind: 'exchanged', members });
     }
     this.#performSwimActions();
-    return true;
   }
 
   #performSwimActions(): void {

@@ -145,9 +145,10 @@ export class MemberLinks {
     this.#setReachable(number, !this.peers.of(number).isSilent);
   }
 
-  /** Pings idle links, and marks the members that do not answer as unreachable. Called every `TICK_MS`. */
+  /** Pings idle links, marks the members that do not answer as unreachable, and times requests out. Called every `TICK_MS`. */
   tick(nowMs: number): void {
     this.#silenceDetector.tick(nowMs, this.links, (link) => this.#onLinkResponsivenessChanged(link, nowMs));
+    for (const link of this.links) link?.requests.expire(nowMs, this.reachable(link.number));
   }
 
   #createLink(number: number): void {
@@ -169,6 +170,7 @@ export class MemberLinks {
           events.onDown(link, reason);
           this.#setReachable(number, false);
         }
+        link.requests.onDown();
         onLost(link, this.#members.get(number)?.uuid);
       },
       onRefused,

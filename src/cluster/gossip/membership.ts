@@ -30,8 +30,6 @@ export interface MembershipOptions {
   readonly events: PeerLinkEvents & {
     /** Called when a link's handshake is done. `onUp` follows once the peer is known to be admitted to the cluster. */
     onLinked(link: PeerLink): void;
-    /** Called when any authenticated link goes down, after `onDown` if the link was carrying data. */
-    onUnlinked(link: PeerLink): void;
   };
   readonly self: NodeProcessIdentity & { readonly number: number };
   readonly describe: () => OwnProfileFields;
@@ -139,7 +137,6 @@ export class Membership {
       },
       onLost: (link, member) => {
         this.#admissionClient.onDown(link);
-        options.events.onUnlinked(link);
         if (member !== undefined) this.swim.onConnectionLost(member);
       },
       onRefused,
@@ -268,19 +265,13 @@ export class Membership {
     });
   }
 
-  /** Handles a peer's reply; false if it is not about membership. Throws `ProtocolError` when it is malformed. */
-  onReply(link: PeerLink, bytes: Uint8Array, view: DataView, start: number, end: number): boolean {
-    switch (frameOpcode(view, start)) {
-      case Opcode.ping:
-        // The ping is sent before `introduce`, so this node has a member's clock before that member's vote to admit it.
-        this.#clockWatch.onAnswer(link, view, start, end);
-        return true;
-      case Opcode.introduce:
-        this.#admissionClient.onReply(link, this.#options.context.turn.nowMs, bytes, view, start, end);
-        return true;
-      default:
-        return this.#gossip.onReply(link, bytes, view, start, end);
-    }
+  /** Handles a peer's reply about membership. Throws `ProtocolError` when it is malformed. */
+  onReply(link: PeerLink, bytes: Uint8Array, view: DataView, start: number, end: number): void {
+    const opcode = frameOpcode(view, start);
+    // The ping is sent before `introduce`, so this node has a member's clock before that member's vote to admit it.
+    if (opcode === Opcode.ping) this.#clockWatch.onAnswer(link, view, start, end);
+    else if (opcode !== Opcode.introduce) this.#gossip.onReply(link, bytes, view, start, end);
+    else this.#admissionClient.onReply(link, this.#options.context.turn.nowMs, bytes, view, start, end);
   }
 
   #gossipEntryOf(uuid: string): Member | undefined {

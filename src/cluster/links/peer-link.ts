@@ -26,6 +26,7 @@ import type { Address, Connection, ConnectionHandler, Transport } from '../../po
 import type { Turn } from '../../ports/turn.js';
 import { LinkKey } from './link-key.js';
 import type { ReportedClock } from './majority-clock.js';
+import { OutgoingRequests } from './outgoing-requests.js';
 
 export type LinkState =
   | { readonly kind: 'waiting'; readonly timer: Timer }
@@ -83,6 +84,7 @@ const NO_BODY: Uint8Array = new Uint8Array(0);
 /** One authenticated outgoing connection to a peer, kept up for ever: it dials again whenever it ends. */
 export class PeerLink implements ConnectionHandler {
   readonly out: OutgoingBuffer = new OutgoingBuffer();
+  readonly requests: OutgoingRequests;
   /** When bytes last arrived, in monotonic milliseconds. */
   heardMs = 0;
   /** Number of the last ping that was answered; 0 for none. */
@@ -119,7 +121,6 @@ export class PeerLink implements ConnectionHandler {
   #handshake: ClientHandshake | undefined;
   #connectTimeoutTimer: Timer | undefined;
   #redialBackoffMs = REDIAL_MS_MIN;
-  #lastCorrelationId = 0;
   readonly #context: PeerLinkContext;
   readonly #events: PeerLinkEvents;
 
@@ -128,6 +129,7 @@ export class PeerLink implements ConnectionHandler {
     this.#resolveAddress = address;
     this.#context = context;
     this.#events = events;
+    this.requests = new OutgoingRequests(this, context);
   }
 
   get state(): LinkState {
@@ -202,12 +204,6 @@ export class PeerLink implements ConnectionHandler {
     this.#context.telemetry.log('warn', 'peer-link-reset', { peer: this.number, reason });
     this.#reader?.stop();
     this.#connection.destroy();
-  }
-
-  /** A correlation id for a request whose reply is matched by the caller. */
-  nextCorrelation(): number {
-    this.#lastCorrelationId = (this.#lastCorrelationId + 1) >>> 0;
-    return this.#lastCorrelationId;
   }
 
   /**

@@ -23,15 +23,16 @@ import { missingVersions } from '../../storage/index/missing-versions.js';
 import { ANTI_ENTROPY_TABLE_WORDS } from '../../storage/index/partition-digests.js';
 import type { Segment } from '../../storage/log/segment.js';
 import type { Store } from '../../storage/store.js';
+import type { PeerAnswer } from '../links/outgoing-requests.js';
 import { TRANSFER_WAIT_MS } from './limits.js';
-import type { OutgoingRequests, PeerAnswer } from './outgoing-requests.js';
+import type { AskReplica } from './partition-fill.js';
 
 /** The most records in flight from a former replica to a current one that lacks them: 64 × 1 MiB at worst. */
 const HANDOVER_RECORDS_IN_FLIGHT_MAX = 64;
 
 export interface HandoverOptions {
   readonly store: Store;
-  readonly requests: OutgoingRequests;
+  readonly ask: AskReplica;
   /** LSN in this node's log up to which a member has acknowledged the write stream. */
   readonly cursorOf: (member: number) => number;
   /** Whether this node still coordinates an unanswered write to the partition. */
@@ -136,10 +137,10 @@ export class Handover {
   }
 
   #request(replica: number, opcode: number, body: Uint8Array, nowMs: number, done: (answer: PeerAnswer) => void): void {
-    const isSent = this.#options.requests.request(replica, opcode, body, nowMs, (answer) => {
-      this.#requestsInFlight--;
+    const isSent = this.#options.ask(replica, opcode, body, (answer) => {
       if (answer === undefined) this.#hasRequestFailed = true;
       else done(answer);
+      this.#requestsInFlight--;
       this.#moveToNextReplicaIfFailed(nowMs);
     });
     if (isSent) this.#requestsInFlight++;

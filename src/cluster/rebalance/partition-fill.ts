@@ -18,9 +18,13 @@ import { ANTI_ENTROPY_TABLE_WORDS, differingBuckets, hasNoBucket } from '../../s
 import { NO_WATERMARK } from '../../storage/index/watermarks.js';
 import { ingestRecords } from '../../storage/ingest-records.js';
 import type { Store } from '../../storage/store.js';
+import type { OnPeerAnswer, PeerAnswer } from '../links/outgoing-requests.js';
+import type { PeerLink } from '../links/peer-link.js';
 import { TRANSFER_PAGE_BYTES, TRANSFER_WAIT_MS } from './limits.js';
-import type { OutgoingRequests, PeerAnswer } from './outgoing-requests.js';
 import type { PartitionCopyPlan } from './transfer-plan.js';
+
+/** Sends a request of a transfer. Returns false, and never calls `done`, if the link is down. */
+export type AskReplica = (member: number, opcode: number, body: Uint8Array, done: OnPeerAnswer) => boolean;
 
 /**
  * How many times a partition transfer polls for versions in flight before it lists the partition again: 2 seconds in
@@ -30,7 +34,8 @@ const TRANSFER_POLLS_MAX = 20;
 
 export interface PartitionCopyTaskOptions {
   readonly store: Store;
-  readonly requests: OutgoingRequests;
+  readonly ask: AskReplica;
+  readonly links: readonly (PeerLink | undefined)[];
   /** Called with each batch of records that was stored. */
   readonly onRecordsStored: (view: DataView, start: number, end: number) => void;
 }
@@ -166,7 +171,7 @@ export class PartitionCopyTask {
         // An older release cannot send promises alone, but its whole records have them too.
         const request = {
           ...step.place,
-          isPromises: this.#options.requests.hasFeature(this.#sourceReplica, Feature.promises),
+          isPromises: ((this.#options.links[this.#sourceReplica]?.features ?? 0) & Feature.promises) !== 0,
         };
         this.#sendRequestToSource(Opcode.transferPage, encodeTransferPageRequest(request), nowMs, (answer) =>
           this.#onPaxosPromisesPage(answer, nowMs),
@@ -187,7 +192,7 @@ export class PartitionCopyTask {
     const source = this.#sourceReplica;
     const droppedLsn = (): number => this.#options.store.droppedLsn(this.plan.partition);
     this.#droppedLsn ??= droppedLsn();
-    this.#isAwaitingReply = this.#options.requests.request(source, opcode, body, nowMs, (answer) => {
+    this.#isAwaitingReply = this.#options.ask(source, opcode, body, (answer) => {
       this.#isAwaitingReply = false;
       // A node drops the partition before it enters an epoch that aborts the reconfiguration. It must not adopt a purge
       // watermark after that.

@@ -15,19 +15,17 @@ import type { Store } from '../../storage/store.js';
 import { isConnecting } from '../epochs/epoch-roles.js';
 import { ByteBudget } from './byte-budget.js';
 import { CopiedPartitionsLedger } from './fill-ledger.js';
-import type { OutgoingRequests } from './outgoing-requests.js';
-import { PartitionCopyTask } from './partition-fill.js';
+import { PartitionCopyTask, type PartitionCopyTaskOptions } from './partition-fill.js';
 import { type PartitionCopyPlan, planPartitionCopies } from './transfer-plan.js';
 
 /** Partitions that a node receives at once: one waits for its source's disk while another one's page is in flight. */
 const INCOMING_TRANSFERS_MAX = 4;
 
-export interface PartitionReceiverOptions {
+export interface PartitionReceiverOptions extends Pick<PartitionCopyTaskOptions, 'ask' | 'links'> {
   readonly self: number;
   readonly store: Store;
   readonly lamport: LamportClock;
   readonly telemetry: Telemetry;
-  readonly requests: OutgoingRequests;
   readonly reachable: (member: number) => boolean;
   /** Called when fetched records include writes that this node coordinated and then lost in a crash. */
   readonly onOwnWritesRecovered: () => void;
@@ -132,13 +130,12 @@ export class PartitionReceiver {
   }
 
   #planPartitionCopies(topology: WireTopology): void {
-    const { self, store, requests } = this.#options;
+    const { self, store } = this.#options;
     const { partitionVersions } = store;
     this.#reconfigurationStartEpoch = topology.pending?.begun ?? 0;
 
     const options = {
-      store,
-      requests,
+      ...this.#options,
       onRecordsStored: (view: DataView, start: number, end: number) => this.#onRecordsStored(view, start, end),
     };
     this.#copyTasksByPartition = new Map(

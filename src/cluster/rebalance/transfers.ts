@@ -14,10 +14,11 @@ import type { Timer, Timers } from '../../ports/timers.js';
 import type { Turn } from '../../ports/turn.js';
 import type { Store } from '../../storage/store.js';
 import { isConnecting, joiningNodesOf, preferenceListOf } from '../epochs/epoch-roles.js';
+import { WITHIN_EPOCH } from '../links/outgoing-requests.js';
 import type { PeerLink } from '../links/peer-link.js';
 import type { PeerRequest } from '../links/peer-request.js';
 import type { ByteBudget } from './byte-budget.js';
-import { OutgoingRequests } from './outgoing-requests.js';
+import type { AskReplica } from './partition-fill.js';
 import { PartitionReceiver } from './partition-receiver.js';
 import { PartitionReleaser } from './partition-releaser.js';
 import { TransferSource } from './transfer-source.js';
@@ -63,7 +64,6 @@ export interface TransfersOptions {
  */
 export class Transfers {
   readonly #options: TransfersOptions;
-  readonly #requests: OutgoingRequests;
   readonly #source: TransferSource;
   readonly #receiver: PartitionReceiver;
   readonly #releaser: PartitionReleaser;
@@ -86,10 +86,9 @@ export class Transfers {
     this.#options = options;
     const { topology } = options;
     this.#topology = topology;
-    this.#requests = new OutgoingRequests(options.links, () => this.#topology.epoch);
     this.#source = new TransferSource(options, topology);
-    this.#receiver = new PartitionReceiver({ ...options, requests: this.#requests }, topology);
-    this.#releaser = new PartitionReleaser({ ...options, requests: this.#requests }, topology, this.#receiver.begun);
+    this.#receiver = new PartitionReceiver({ ...options, ask: this.#ask }, topology);
+    this.#releaser = new PartitionReleaser({ ...options, ask: this.#ask }, topology, this.#receiver.begun);
     this.#tick();
   }
 
@@ -164,7 +163,6 @@ export class Transfers {
 
   onEpoch(topology: WireTopology): void {
     this.#topology = topology;
-    this.#requests.dropAllRequests();
     this.#heldPartitionsByFormerReplica.clear();
     this.#source.onEpoch(topology);
     this.#receiver.onEpoch(topology);
@@ -173,17 +171,13 @@ export class Transfers {
     this.#options.turn.wake();
   }
 
-  onDown(link: PeerLink): void {
-    this.#requests.onDown(link.number);
-  }
-
-  /** Handles a peer's reply; false if it is not about transfers. Throws `ProtocolError` when it is malformed. */
-  onReply(link: PeerLink, bytes: Uint8Array, view: DataView, start: number, end: number): boolean {
-    if (this.#options.isBetweenReconfigurations()) this.#requests.dropAllRequests();
-    if (!this.#requests.onReply(link, bytes, view, start, end)) return false;
-    this.#advanceTransfers();
-    return true;
-  }
+  readonly #ask: AskReplica = (member, opcode, body, done) =>
+    this.#options.links[member]?.requests.ask(opcode, body, WITHIN_EPOCH, (answer) => {
+      // The next epoch repeats the request.
+      if (this.#options.isBetweenReconfigurations()) return;
+      done(answer);
+      if (answer !== undefined) this.#advanceTransfers();
+    }) === true;
 
   /** Handles a member's request of the current epoch. Throws `ProtocolError` when it is malformed. */
   onRequest(request: PeerRequest, bytes: Uint8Array, view: DataView, start: number, end: number): void {
@@ -202,7 +196,6 @@ export class Transfers {
 
   stop(): void {
     if (this.#timer !== undefined) this.#options.timers.stop(this.#timer);
-    this.#requests.dropAllRequests();
     this.#source.stop();
   }
 
@@ -214,7 +207,6 @@ export class Transfers {
 
   readonly #tick = (): void => {
     const { timers, turn } = this.#options;
-    this.#requests.expire(turn.nowMs);
     this.#advanceTransfers();
     this.#reportPendingHandovers(turn.nowMs);
     this.#timer = timers.start(TRANSFER_TICK_MS, this.#tick);

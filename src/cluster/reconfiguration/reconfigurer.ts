@@ -1,12 +1,7 @@
 import {
   decodeTransferProgress,
   encodeRequest,
-  Flag,
-  FRAME_HEADER_BYTES,
   formatOf,
-  frameEpoch,
-  frameFlags,
-  frameOpcode,
   isTakenUp,
   Opcode,
   type TransferProgress,
@@ -25,6 +20,7 @@ import type { Turn } from '../../ports/turn.js';
 import { votersOf } from '../epochs/epoch-roles.js';
 import type { Epochs } from '../epochs/epochs.js';
 import { formatRefusal, highestCommonFormat } from '../epochs/formats.js';
+import { WHILE_CONNECTED } from '../links/outgoing-requests.js';
 import type { PeerLink } from '../links/peer-link.js';
 import { refusalOf, withoutReleasedReplicas } from './epoch-transitions.js';
 import { contestedAddresses, formerSelvesOf, withoutContestedJoins } from './former-selves.js';
@@ -111,7 +107,7 @@ export class Reconfigurer {
       self: options.self,
       reachable: options.reachable,
       own: options.progress,
-      requestProgress: (node) => options.links[node]?.send(Opcode.transferProgress),
+      requestProgress: (node) => this.#requestProgress(node),
     });
     this.onEpoch();
   }
@@ -201,16 +197,12 @@ export class Reconfigurer {
     this.#ensureTimerRunning();
   }
 
-  /** Handles a peer's reply; false if it is not about reconfiguration. Throws `ProtocolError` when it is malformed. */
-  onReply(link: PeerLink, bytes: Uint8Array, view: DataView, start: number, end: number): boolean {
-    const opcode = frameOpcode(view, start);
-    if (opcode === Opcode.epochChange) return true;
-    if (opcode !== Opcode.transferProgress) return false;
-    if ((frameFlags(view, start) & Flag.error) === 0) {
-      const progress = decodeTransferProgress(bytes, view, start + FRAME_HEADER_BYTES, end);
-      this.#progressPoll.onProgress(link.number, frameEpoch(view, start), progress);
-    }
-    return true;
+  #requestProgress(node: number): void {
+    this.#options.links[node]?.requests.ask(Opcode.transferProgress, undefined, WHILE_CONNECTED, (answer) => {
+      if (answer === undefined) return;
+      const { bytes, view, start, end, epoch } = answer;
+      this.#progressPoll.onProgress(node, epoch, decodeTransferProgress(bytes, view, start, end));
+    });
   }
 
   stop(): void {

@@ -1,4 +1,4 @@
-import { frameEpoch, type WireTopology } from '@memdb/protocol';
+import type { WireTopology } from '@memdb/protocol';
 import type { ReplicaSets } from '../../cluster/epochs/replica-sets.js';
 import type { PeerLink } from '../../cluster/links/peer-link.js';
 import type { Telemetry } from '../../ports/telemetry.js';
@@ -56,6 +56,7 @@ export class AntiEntropy {
       if (number === self) continue;
       const peer = new PeerAntiEntropy({
         store,
+        turn,
         counters: this.#counters,
         shared: shared.get(number) ?? [],
         self,
@@ -81,12 +82,6 @@ export class AntiEntropy {
 
   onDown(link: PeerLink): void {
     this.peers[link.number]?.close();
-  }
-
-  /** Handles a peer's reply to an anti-entropy request. */
-  onReply(link: PeerLink, bytes: Uint8Array, view: DataView, start: number, end: number): void {
-    if (frameEpoch(view, start) !== this.#options.sets.epoch) return;
-    this.peers[link.number]?.onReply(bytes, view, start, end, this.#options.turn.nowMs);
   }
 
   readonly #tick = (): void => {

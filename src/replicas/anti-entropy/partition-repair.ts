@@ -14,11 +14,8 @@ const ANTI_ENTROPY_BUSY_PARTITION_RECHECKS_MAX = 4;
 /** The state of the repair of one partition that differs from a peer's. */
 export class PartitionRepair {
   readonly partition: number;
-  /** When the partition's bucket digests are next compared with the peer's. */
+  /** When the partition's bucket digests are next compared with the peer's; infinite while a request is in flight. */
   dueMs: number;
-  /** Correlation id of the request in flight; 0 for none. */
-  correlation = 0;
-  requestedMs = 0;
   /** Differing hash buckets whose versions have yet to be listed by the peer, before digests are compared again. */
   buckets: number[] = [];
   /** Versions that the peer has and this node lacks, and that have yet to be fetched. */

@@ -10,15 +10,12 @@ import {
   encodeAuditListRequest,
   encodeAuditRoots,
   encodeAuditTableRequest,
-  Flag,
-  FRAME_HEADER_BYTES,
-  frameCorrelation,
-  frameFlags,
-  frameOpcode,
   Opcode,
 } from '@memdb/protocol';
+import { type PeerAnswer, WITHIN_EPOCH } from '../../cluster/links/outgoing-requests.js';
 import type { PeerLink } from '../../cluster/links/peer-link.js';
-import { ANTI_ENTROPY_TIMEOUT_MS, ANTI_ENTROPY_VERSIONS_PER_FETCH_MAX } from '../../model/limits.js';
+import { ANTI_ENTROPY_VERSIONS_PER_FETCH_MAX } from '../../model/limits.js';
+import type { Turn } from '../../ports/turn.js';
 import { missingVersions } from '../../storage/index/missing-versions.js';
 import { ANTI_ENTROPY_TABLE_WORDS } from '../../storage/index/partition-digests.js';
 import { ingestRecords } from '../../storage/ingest-records.js';
@@ -50,6 +47,7 @@ const ANTI_ENTROPY_DIGEST_REQUESTS_PER_TICK = 4;
 
 export interface PeerAntiEntropyOptions {
   readonly store: Store;
+  readonly turn: Turn;
   readonly counters: AntiEntropyMetrics;
   /** Partitions of which both this node and the peer are replicas. */
   readonly shared: readonly number[];
@@ -58,13 +56,6 @@ export interface PeerAntiEntropyOptions {
    */
   readonly onFetched: (returned: boolean) => void;
   readonly self: number;
-}
-
-/** An unanswered request to compare root digests (one per partition) with the peer. */
-interface RootDigestsRequest {
-  readonly correlation: number;
-  readonly partitions: readonly number[];
-  readonly requestedMs: number;
 }
 
 /**
@@ -81,7 +72,7 @@ export class PeerAntiEntropy {
   /** Partitions that differ and wait for their repair to begin, in order. */
   readonly #partitionsAwaitingRepair: Set<number> = new Set();
   #link: PeerLink | undefined;
-  #pendingRootDigestsRequest: RootDigestsRequest | undefined;
+  #isComparingRoots = false;
   #nextPartitionIndex = 0;
   #nextRootComparisonMs = 0;
 
@@ -101,60 +92,18 @@ export class PeerAntiEntropy {
 
   close(): void {
     this.#link = undefined;
-    this.#pendingRootDigestsRequest = undefined;
     this.#repairsByPartition.clear();
     this.#partitionsAwaitingRepair.clear();
   }
 
-  /** Sends the anti-entropy requests that are due, and abandons those that have timed out. */
+  /** Sends the anti-entropy requests that are due. */
   tick(nowMs: number): void {
     const link = this.#link;
     if (link === undefined || this.#options.shared.length === 0) return;
-    if (
-      this.#pendingRootDigestsRequest !== undefined &&
-      nowMs - this.#pendingRootDigestsRequest.requestedMs > ANTI_ENTROPY_TIMEOUT_MS
-    )
-      this.#pendingRootDigestsRequest = undefined;
-    if (this.#pendingRootDigestsRequest === undefined && nowMs >= this.#nextRootComparisonMs)
-      this.#requestRootDigests(link, nowMs);
+    if (!this.#isComparingRoots && nowMs >= this.#nextRootComparisonMs) this.#requestRootDigests(link, nowMs);
     let tables = 0;
-    for (const repair of this.#repairsByPartition.values()) {
-      if (repair.correlation !== 0) {
-        if (nowMs - repair.requestedMs > ANTI_ENTROPY_TIMEOUT_MS) this.#repairsByPartition.delete(repair.partition);
-      } else if (nowMs >= repair.dueMs && tables++ < ANTI_ENTROPY_DIGEST_REQUESTS_PER_TICK)
-        this.#requestBucketDigests(link, repair, nowMs);
-    }
-  }
-
-  /** Handles the peer's reply. Throws `ProtocolError` when it is malformed. */
-  onReply(bytes: Uint8Array, view: DataView, start: number, end: number, nowMs: number): void {
-    const body = start + FRAME_HEADER_BYTES;
-    const correlation = frameCorrelation(view, start);
-    const failed = (frameFlags(view, start) & Flag.error) !== 0;
-    const opcode = frameOpcode(view, start);
-    if (opcode === Opcode.auditRoots) {
-      const roots = this.#pendingRootDigestsRequest;
-      if (roots?.correlation !== correlation) return;
-      this.#pendingRootDigestsRequest = undefined;
-      if (!failed) this.#onRootDigestsCompared(roots, decodeAuditDiffering(view, body, end), nowMs);
-      return;
-    }
-    const repair = this.#findRepairByCorrelationId(correlation);
-    const link = this.#link;
-    if (repair === undefined || link === undefined) return;
-    repair.correlation = 0;
-    if (failed) {
-      this.#repairsByPartition.delete(repair.partition);
-      return;
-    }
-    if (opcode === Opcode.auditTable) this.#onBucketDigests(link, repair, view, start, end, nowMs);
-    else if (opcode === Opcode.auditList) this.#onBucketVersions(link, repair, view, body, end, nowMs);
-    else {
-      const { store } = this.#options;
-      const before = store.lastLsn;
-      const isStored = ingestRecords(store, bytes, view, body, end);
-      this.#onMissingVersionsFetched(link, repair, isStored, store.lastLsn - before, nowMs);
-    }
+    for (const repair of this.#repairsByPartition.values())
+      if (nowMs >= repair.dueMs && tables++ < ANTI_ENTROPY_DIGEST_REQUESTS_PER_TICK) this.#requestBucketDigests(repair);
   }
 
   #requestRootDigests(link: PeerLink, nowMs: number): void {
@@ -175,16 +124,19 @@ export class PeerAntiEntropy {
         ...partitionVersions.rootDigestOf(partition),
       };
     });
-    const correlation = this.#sendRequestToPeer(link, Opcode.auditRoots, encodeAuditRoots(roots));
-    this.#pendingRootDigestsRequest = { correlation, partitions, requestedMs: nowMs };
+    this.#isComparingRoots = link.requests.ask(Opcode.auditRoots, encodeAuditRoots(roots), WITHIN_EPOCH, (answer) => {
+      this.#isComparingRoots = false;
+      if (answer) this.#onRootDigestsCompared(partitions, decodeAuditDiffering(answer.view, answer.start, answer.end));
+    });
   }
 
-  #onRootDigestsCompared(roots: RootDigestsRequest, differing: readonly number[], nowMs: number): void {
+  #onRootDigestsCompared(partitions: readonly number[], differing: readonly number[]): void {
+    const { nowMs } = this.#options.turn;
     const different = new Set(differing);
-    const equal = roots.partitions.filter((partition) => !different.has(partition));
+    const equal = partitions.filter((partition) => !different.has(partition));
     for (const partition of equal) this.#partitionsAwaitingRepair.delete(partition);
     for (const partition of differing) {
-      if (roots.partitions.includes(partition) && !this.#repairsByPartition.has(partition))
+      if (partitions.includes(partition) && !this.#repairsByPartition.has(partition))
         this.#partitionsAwaitingRepair.add(partition);
     }
     for (const partition of this.#partitionsAwaitingRepair) {
@@ -194,26 +146,15 @@ export class PeerAntiEntropy {
     }
   }
 
-  #requestBucketDigests(link: PeerLink, repair: PartitionRepair, nowMs: number): void {
+  #requestBucketDigests(repair: PartitionRepair): void {
     const watermark = this.#options.store.partitionVersions.watermarkOf(repair.partition);
-    repair.requestedMs = nowMs;
-    repair.correlation = this.#sendRequestToPeer(
-      link,
-      Opcode.auditTable,
-      encodeAuditTableRequest(repair.partition, watermark),
-    );
+    const body = encodeAuditTableRequest(repair.partition, watermark);
+    this.#ask(repair, Opcode.auditTable, body, (answer) => this.#onBucketDigests(repair, answer));
   }
 
-  #onBucketDigests(
-    link: PeerLink,
-    repair: PartitionRepair,
-    view: DataView,
-    start: number,
-    end: number,
-    nowMs: number,
-  ): void {
+  #onBucketDigests(repair: PartitionRepair, { view, start, end }: PeerAnswer): void {
     const { store, counters } = this.#options;
-    const theirs = decodeAuditTable(view, start + FRAME_HEADER_BYTES, end, ANTI_ENTROPY_TABLE_WORDS);
+    const theirs = decodeAuditTable(view, start, end, ANTI_ENTROPY_TABLE_WORDS);
     const { partition } = repair;
     const differing = repair.compareBucketDigests(
       store.partitionVersions.digestTableOf(partition, theirs.floor),
@@ -224,78 +165,64 @@ export class PeerAntiEntropy {
       return;
     }
     counters.differingBuckets.value += differing;
-    if (repair.buckets.length === 0) repair.dueMs = nowMs + ANTI_ENTROPY_RECHECK_MS;
-    else this.#requestBucketVersions(link, repair, nowMs);
+    if (repair.buckets.length === 0) repair.dueMs = this.#options.turn.nowMs + ANTI_ENTROPY_RECHECK_MS;
+    else this.#requestBucketVersions(repair);
   }
 
-  #requestBucketVersions(link: PeerLink, repair: PartitionRepair, nowMs: number): void {
+  #requestBucketVersions(repair: PartitionRepair): void {
     const bucket = repair.buckets.pop();
     if (bucket === undefined) {
       // If nothing was fetched, it is the peer that lacks versions, and it fetches them itself.
       if (repair.fetched && repair.checks < ANTI_ENTROPY_PASSES_PER_PARTITION_MAX) {
-        repair.dueMs = nowMs + ANTI_ENTROPY_TICK_MS;
+        repair.dueMs = this.#options.turn.nowMs + ANTI_ENTROPY_TICK_MS;
         repair.fetched = false;
       } else this.#repairsByPartition.delete(repair.partition);
       return;
     }
-    repair.requestedMs = nowMs;
     const watermark = this.#options.store.partitionVersions.watermarkOf(repair.partition);
-    repair.correlation = this.#sendRequestToPeer(
-      link,
-      Opcode.auditList,
-      encodeAuditListRequest(repair.partition, watermark, bucket),
-    );
+    const body = encodeAuditListRequest(repair.partition, watermark, bucket);
+    this.#ask(repair, Opcode.auditList, body, (answer) => this.#onBucketVersions(repair, answer));
   }
 
-  #onBucketVersions(
-    link: PeerLink,
-    repair: PartitionRepair,
-    view: DataView,
-    body: number,
-    end: number,
-    nowMs: number,
-  ): void {
+  #onBucketVersions(repair: PartitionRepair, { view, start, end }: PeerAnswer): void {
     const { partitionVersions } = this.#options.store;
-    const { versions, bucket, floor } = decodeAuditList(view, body, end);
+    const { versions, bucket, floor } = decodeAuditList(view, start, end);
     const own = partitionVersions.listBucketVersions(repair.partition, bucket, AUDIT_LIST_MAX, floor);
     repair.missing = missingVersions(own, versions, partitionVersions.watermarkOf(repair.partition));
-    this.#fetchMissingVersions(link, repair, nowMs);
+    this.#fetchMissingVersions(repair);
   }
 
-  #fetchMissingVersions(link: PeerLink, repair: PartitionRepair, nowMs: number): void {
+  #fetchMissingVersions(repair: PartitionRepair): void {
     const wanted: AuditVersion[] = repair.missing.splice(0, ANTI_ENTROPY_VERSIONS_PER_FETCH_MAX);
     repair.includesOwnWrites = wanted.some(({ node }) => node === this.#options.self);
     if (wanted.length === 0) {
-      this.#requestBucketVersions(link, repair, nowMs);
+      this.#requestBucketVersions(repair);
       return;
     }
-    repair.requestedMs = nowMs;
-    repair.correlation = this.#sendRequestToPeer(link, Opcode.auditFetch, encodeAuditFetch(repair.partition, wanted));
+    const body = encodeAuditFetch(repair.partition, wanted);
+    this.#ask(repair, Opcode.auditFetch, body, (answer) => this.#onMissingVersionsFetched(repair, answer));
   }
 
-  #onMissingVersionsFetched(
-    link: PeerLink,
-    repair: PartitionRepair,
-    isStored: boolean,
-    records: number,
-    nowMs: number,
-  ): void {
+  #onMissingVersionsFetched(repair: PartitionRepair, { bytes, view, start, end }: PeerAnswer): void {
+    const { store } = this.#options;
+    const before = store.lastLsn;
+    const isStored = ingestRecords(store, bytes, view, start, end);
+    const records = store.lastLsn - before;
     this.#options.counters.repaired.value += records;
     repair.fetched ||= records !== 0;
     if (records !== 0) this.#options.onFetched(repair.includesOwnWrites);
     // If the store is full the partition stays different, and the next cycle tries again.
-    if (isStored) this.#fetchMissingVersions(link, repair, nowMs);
+    if (isStored) this.#fetchMissingVersions(repair);
     else this.#repairsByPartition.delete(repair.partition);
   }
 
-  #findRepairByCorrelationId(correlation: number): PartitionRepair | undefined {
-    for (const repair of this.#repairsByPartition.values()) if (repair.correlation === correlation) return repair;
-    return undefined;
-  }
-
-  #sendRequestToPeer(link: PeerLink, opcode: number, body: Uint8Array): number {
-    const correlation = link.nextCorrelation();
-    link.send(opcode, body, correlation);
-    return correlation;
+  /** Sends the next request of a repair. A failure ends the repair, and the next cycle begins another. */
+  #ask(repair: PartitionRepair, opcode: number, body: Uint8Array, done: (answer: PeerAnswer) => void): void {
+    const isSent = this.#link?.requests.ask(opcode, body, WITHIN_EPOCH, (answer) => {
+      if (this.#repairsByPartition.get(repair.partition) !== repair) return;
+      if (answer === undefined) this.#repairsByPartition.delete(repair.partition);
+      else done(answer);
+    });
+    if (isSent) repair.dueMs = Number.POSITIVE_INFINITY;
   }
 }

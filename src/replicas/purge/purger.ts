@@ -1,6 +1,5 @@
 import { capabilitiesOf, Opcode, ProtocolError, type WireTopology } from '@memdb/protocol';
-import type { PeerLink } from '../../cluster/links/peer-link.js';
-import { OutgoingRequests } from '../../cluster/rebalance/outgoing-requests.js';
+import { WITHIN_EPOCH } from '../../cluster/links/outgoing-requests.js';
 import type { Timer, Timers } from '../../ports/timers.js';
 import { type Replies, type ReplyTarget, refusal } from '../../requests/replies.js';
 import {
@@ -75,7 +74,6 @@ const MS_PER_SECOND = 1000;
 export class Purger {
   readonly #options: PurgerOptions;
   readonly #replica: PurgeReplica;
-  readonly #requests: OutgoingRequests;
   /** The partitions of which this node is a replica, in the order in which they get their next purge. */
   #purgeStateByPartition: Map<number, PartitionPurgeState> = new Map();
   readonly #activeRoundsByPartition: Map<number, PurgeRound> = new Map();
@@ -88,9 +86,8 @@ export class Purger {
 
   constructor(options: PurgerOptions) {
     this.#options = options;
-    const { links, sets, telemetry, turn } = options;
+    const { telemetry, turn } = options;
     this.#replica = new PurgeReplica(options);
-    this.#requests = new OutgoingRequests(links, () => sets.epoch);
     telemetry.gauge('purge_oldest_seconds', 'How long the partition that waits longest has not been purged.', () => {
       const oldestMs = [...this.#purgeStateByPartition.values()].reduce(
         (oldest, { cleanMs }) => Math.min(oldest, cleanMs),
@@ -105,7 +102,6 @@ export class Purger {
   /** Abandons all purges in progress when the topology epoch changes, since new replicas may hold no data yet. */
   onEpoch(topology: WireTopology): void {
     const { self, sets, turn, telemetry } = this.#options;
-    this.#requests.dropAllRequests();
     this.#activeRoundsByPartition.clear();
     this.#purgeStateByPartition = new Map();
     const { nowMs } = turn;
@@ -155,16 +151,7 @@ export class Purger {
 
   stop(): void {
     if (this.#timer !== undefined) this.#options.timers.stop(this.#timer);
-    this.#requests.dropAllRequests();
     this.#activeRoundsByPartition.clear();
-  }
-
-  onDown(member: number): void {
-    this.#requests.onDown(member);
-  }
-
-  onReply(link: PeerLink, bytes: Uint8Array, view: DataView, start: number, end: number): void {
-    this.#requests.onReply(link, bytes, view, start, end);
   }
 
   /**
@@ -206,7 +193,6 @@ export class Purger {
     const { nowMs } = turn;
     this.#timer = timers.start(purgePace.tickMs, this.#tick);
     this.#replica.history.sample(nowMs, lamport.current);
-    this.#requests.expire(nowMs);
     const earned =
       (store.isNearLimits ? PURGE_KEYS_PER_TICK_NEAR_LIMITS : PURGE_KEYS_PER_TICK) +
       PURGE_SCAN_KEYS_PER_TOMBSTONE * (this.#replica.erased - this.#erasedAtLastTick);
@@ -290,14 +276,12 @@ export class Purger {
       if (--awaited === 0) this.#onReplicaDigestsReceived(round, owned, replies);
     };
     round.isAwaitingReplies = true;
+    const body = encodePurgeSurveyRequest(request);
     for (const [at, member] of owned.others.entries()) {
-      this.#requests.request(
-        member,
-        Opcode.purgeSurvey,
-        encodePurgeSurveyRequest(request),
-        this.#options.turn.nowMs,
-        (answer) => onReply(at + 1, answer && decodePurgeSurveyReply(answer)),
+      const isSent = this.#options.links[member]?.requests.ask(Opcode.purgeSurvey, body, WITHIN_EPOCH, (answer) =>
+        onReply(at + 1, answer && decodePurgeSurveyReply(answer)),
       );
+      if (isSent !== true) onReply(at + 1, undefined);
     }
     // A read does not wait for the deletion of a purged key to be durable.
     this.#options.store.whenSynced(() => {

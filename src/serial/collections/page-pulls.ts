@@ -1,9 +1,7 @@
 import {
   Consistency,
-  Flag,
   FRAME_HEADER_BYTES,
   frameCorrelation,
-  frameFlags,
   frameOpcode,
   Namespace,
   Opcode,
@@ -14,6 +12,7 @@ import {
 } from '@memdb/protocol';
 import { isQuorum, quorumOf } from '../../cluster/epochs/quorum.js';
 import type { ReplicaSets } from '../../cluster/epochs/replica-sets.js';
+import { type PeerAnswer, type RequestTerms, WHILE_REACHABLE } from '../../cluster/links/outgoing-requests.js';
 import type { PeerLink } from '../../cluster/links/peer-link.js';
 import type { Page } from '../../model/page.js';
 import { RecordKind, recordBytes } from '../../model/record.js';
@@ -31,8 +30,8 @@ import { decodePageList, encodePageList } from './page-messages.js';
 const PAGES_PER_FETCH_MAX = 1024;
 const PAGE_FRAME_BYTES: number = 1024 * 1024;
 
-/** After this time another replica is tried in the place of a source that has fallen silent. */
-const PAGE_FETCH_TIMEOUT_MS = 2000;
+/** After this time another replica is tried in the place of a source that has fallen silent. One that is only slow will answer. */
+const FETCH_TERMS: RequestTerms = { ...WHILE_REACHABLE, timeoutMs: 2000 };
 
 /**
  * The most keys whose missing collection pages a node fetches at once; others are fetched when they are next needed.
@@ -70,15 +69,6 @@ interface IncompleteTree {
 interface KeyPagePull {
   readonly hash: number;
   wanted: IncompleteTree;
-  isFetching: boolean;
-}
-
-interface PageFetchRequest {
-  readonly pull: KeyPagePull;
-  readonly wanted: IncompleteTree;
-  readonly member: number;
-  readonly connection: unknown;
-  readonly dueMs: number;
 }
 
 /**
@@ -93,10 +83,9 @@ export class MissingPageFetcher {
   readonly #options: MissingPageFetcherOptions;
   /** The keys whose missing pages are being fetched, by key hash. */
   readonly #pulls: Map<number, KeyPagePull> = new Map();
-  /** The `pageFetch` requests in flight, by correlation id. */
-  readonly #fetches: Map<number, PageFetchRequest> = new Map();
+  /** The pulls that have a request in flight. */
+  readonly #fetching: Set<KeyPagePull> = new Set();
   readonly #pulled: Counter;
-  #correlation = 0;
   #hasPullsToAdvance = false;
 
   constructor(options: MissingPageFetcherOptions) {
@@ -179,7 +168,7 @@ export class MissingPageFetcher {
     const isAgain =
       pull !== undefined && pull.wanted.sources.length !== 0 && Buffer.compare(pull.wanted.root, wanted.root) === 0;
     if (pull !== undefined) pull.wanted = isAgain ? { ...wanted, sources: pull.wanted.sources } : wanted;
-    else if (this.#pulls.size < KEYS_FETCHING_PAGES_MAX) this.#pulls.set(hash, { hash, wanted, isFetching: false });
+    else if (this.#pulls.size < KEYS_FETCHING_PAGES_MAX) this.#pulls.set(hash, { hash, wanted });
     this.#hasPullsToAdvance = true;
     this.#options.turn.wake();
   }
@@ -192,13 +181,13 @@ export class MissingPageFetcher {
     if (!this.#hasPullsToAdvance) return;
     this.#hasPullsToAdvance = false;
     for (const pull of this.#pulls.values()) {
-      if (this.#fetches.size === PAGE_FETCHES_IN_FLIGHT_MAX) return;
-      if (!pull.isFetching && !this.#mustWait(pull.hash)) this.#requestMissingPagesOrFinish(pull);
+      if (this.#fetching.size === PAGE_FETCHES_IN_FLIGHT_MAX) return;
+      if (!this.#fetching.has(pull) && !this.#mustWait(pull.hash)) this.#requestMissingPagesOrFinish(pull);
     }
   }
 
   #requestMissingPagesOrFinish(pull: KeyPagePull): void {
-    const { store, links, turn } = this.#options;
+    const { store, links } = this.#options;
     const { hash, wanted } = pull;
     const absent: string[] = [];
     const isWhole = store.pages.hasAllDescendantPages(viewOf(wanted.root), 0, absent, PAGES_PER_FETCH_MAX);
@@ -209,17 +198,14 @@ export class MissingPageFetcher {
       return;
     }
     const [member] = wanted.sources;
-    this.#correlation = (this.#correlation + 1) >>> 0;
-    this.#fetches.set(this.#correlation, {
-      pull,
-      wanted,
-      member,
-      connection: links[member]?.peer,
-      dueMs: turn.nowMs + PAGE_FETCH_TIMEOUT_MS,
+    const body = encodePageList({ hash, pages: absent.map((name) => ({ name, body: '' })) });
+    this.#fetching.add(pull);
+    links[member]?.requests.ask(Opcode.pageFetch, body, FETCH_TERMS, (answer) => {
+      if (!this.#fetching.has(pull)) return;
+      const isSourceGood = answer !== undefined && this.#onPages(hash, answer);
+      this.#fetching.delete(pull);
+      if (!isSourceGood && wanted.sources[0] === member) wanted.sources.shift();
     });
-    pull.isFetching = true;
-    const pages = absent.map((name) => ({ name, body: '' }));
-    links[member]?.send(Opcode.pageFetch, encodePageList({ hash, pages }), this.#correlation);
   }
 
   #storeDeferredPaxosState(hash: number, { relayed }: IncompleteTree): void {
@@ -236,31 +222,20 @@ export class MissingPageFetcher {
     if (pull !== undefined) pull.wanted = { ...pull.wanted, relayed: undefined };
   }
 
-  /** Handles the reply to a `pageFetch`. Throws `ProtocolError` when it is malformed. */
-  onReply(bytes: Uint8Array, view: DataView, start: number, end: number): void {
-    const correlation = frameCorrelation(view, start);
-    const inFlight = this.#fetches.get(correlation);
-    if (inFlight === undefined) return;
-    const isError = (frameFlags(view, start) & Flag.error) !== 0;
-    const pages = isError ? [] : decodePageList(bytes, view, start + FRAME_HEADER_BYTES, end).pages;
+  /** Stores fetched pages, and returns whether the source had them all. Throws `ProtocolError` when they are malformed. */
+  #onPages(hash: number, { bytes, view, start, end }: PeerAnswer): boolean {
+    const { pages } = decodePageList(bytes, view, start, end);
     const sent = pages.filter(({ body }) => body !== '');
     this.#pulled.value += sent.length;
     this.fetchedBytes += end - start;
-    if (!this.#options.sets.ofHash(inFlight.pull.hash).coordinates) this.pace?.spend(end - start);
-    this.#endPageRequest(correlation, inFlight, !isError && sent.length === pages.length);
+    if (!this.#options.sets.ofHash(hash).coordinates) this.pace?.spend(end - start);
     // Without space in the log, the next sweep tries again.
-    this.#hasPullsToAdvance = this.#storePages(inFlight.pull.hash, sent);
-    if (this.#hasPullsToAdvance) return;
+    this.#hasPullsToAdvance = this.#storePages(hash, sent);
     // On a full disk the pull would never end, and would send the key's reads to its source all the while.
     const largest = sent.reduce((most, { name, body }) => Math.max(most, recordBytes(name.length, body.length)), 0);
-    if (this.#options.store.admission(largest, RecordKind.tombstone) === 'disk-full')
-      this.#pulls.delete(inFlight.pull.hash);
-  }
-
-  #endPageRequest(correlation: number, { pull, wanted, member }: PageFetchRequest, isSourceGood: boolean): void {
-    this.#fetches.delete(correlation);
-    pull.isFetching = false;
-    if (!isSourceGood && wanted.sources[0] === member) wanted.sources.shift();
+    if (!this.#hasPullsToAdvance && this.#options.store.admission(largest, RecordKind.tombstone) === 'disk-full')
+      this.#pulls.delete(hash);
+    return sent.length === pages.length;
   }
 
   #storePages(hash: number, pages: readonly Page[]): boolean {
@@ -318,17 +293,11 @@ export class MissingPageFetcher {
    */
   onEpoch(): void {
     this.#pulls.clear();
-    this.#fetches.clear();
+    this.#fetching.clear();
   }
 
-  sweep(nowMs: number): void {
-    const { store, turn, links, reachable } = this.#options;
-    for (const [correlation, inFlight] of this.#fetches) {
-      const { member, connection } = inFlight;
-      // A source that is only busy or on a slow link will answer.
-      if (links[member]?.peer !== connection || (inFlight.dueMs <= nowMs && !reachable(member)))
-        this.#endPageRequest(correlation, inFlight, false);
-    }
+  sweep(): void {
+    const { store, turn } = this.#options;
     for (const hash of this.#pulls.keys()) store.pages.renewPagePins(hash);
     if (store.pages.sweep() || this.#pulls.size !== 0) turn.wake();
     this.#hasPullsToAdvance = this.#pulls.size !== 0;

@@ -1,9 +1,10 @@
-import { Namespace, Opcode } from '@memdb/protocol';
+import { BodyReader, Namespace, Opcode } from '@memdb/protocol';
+import { type PeerAnswer, WHILE_REACHABLE } from '../../cluster/links/outgoing-requests.js';
 import type { PeerLink } from '../../cluster/links/peer-link.js';
 import { nameHash } from '../../model/record.js';
 import type { Store } from '../../storage/store.js';
 import type { LargeRoot } from './large-roots.js';
-import { acceptedCounterOf } from './large-roots.js';
+import { acceptedCounterOf, decodeLargeRoots } from './large-roots.js';
 import type { MissingPageFetcher } from './page-pulls.js';
 
 export interface WarmUpOptions {
@@ -12,6 +13,8 @@ export interface WarmUpOptions {
   readonly links: readonly (PeerLink | undefined)[];
   readonly reachable: (member: number) => boolean;
   readonly isWanted: (hash: number) => boolean;
+  /** Called when a peer has answered, so that `advance` may get further. */
+  readonly onAnswer: () => void;
 }
 
 /** So little can be fetched while a round waits. */
@@ -28,8 +31,8 @@ export class WarmUp {
   readonly #options: WarmUpOptions;
   /** The newest root of each key's hash. */
   readonly #roots: Map<number, LargeRoot & { readonly member: number }> = new Map();
-  /** The links that owe an answer, each with its connection. */
-  readonly #asked: Map<PeerLink, unknown> = new Map();
+  /** The links that owe an answer. */
+  readonly #asked: Set<PeerLink> = new Set();
   #phase: 'idle' | 'asking' | 'pulling' = 'idle';
   #passes = 0;
   /** Whether a peer has answered in this pass, or there is none. A busy peer may count as unreachable for a moment. */
@@ -57,11 +60,8 @@ export class WarmUp {
     if (this.#phase === 'idle') {
       this.#phase = 'asking';
       this.#isAnswered = links.every((link) => link === undefined);
-      for (const link of links) if (link?.isUp === true) this.#asked.set(link, link.peer);
-      for (const link of this.#asked.keys()) link.send(Opcode.pageRoots);
+      for (const link of links) if (link !== undefined && reachable(link.number)) this.#ask(link);
     }
-    for (const [link, connection] of this.#asked)
-      if (link.peer !== connection || !reachable(link.number)) this.#asked.delete(link);
     if (this.#phase === 'asking' && this.#asked.size === 0) {
       this.#phase = 'pulling';
       this.#bytesAtPass = pulls.fetchedBytes;
@@ -82,15 +82,22 @@ export class WarmUp {
     this.#phase = 'idle';
   }
 
-  onRoots(link: PeerLink, roots: readonly LargeRoot[]): void {
-    const { store, isWanted } = this.#options;
-    if (!this.#asked.delete(link)) return;
-    this.#isAnswered = true;
-    for (const root of roots) {
+  #ask(link: PeerLink): void {
+    const isSent = link.requests.ask(Opcode.pageRoots, undefined, WHILE_REACHABLE, (answer) => {
+      this.#asked.delete(link);
+      if (answer !== undefined) this.#onRoots(link, answer);
+    });
+    if (isSent) this.#asked.add(link);
+  }
+
+  #onRoots(link: PeerLink, { bytes, view, start, end }: PeerAnswer): void {
+    const { store, isWanted, onAnswer } = this.#options;
+    for (const root of decodeLargeRoots(new BodyReader('roots', bytes, view, start, end))) {
       const hash = nameHash(Namespace.key, root.key, store.hashSeed);
       if (isWanted(hash) && root.counter >= (this.#roots.get(hash)?.counter ?? 0))
         this.#roots.set(hash, { ...root, member: link.number });
     }
-    this.advance();
+    this.#isAnswered = true;
+    onAnswer();
   }
 }

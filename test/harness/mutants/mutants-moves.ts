@@ -41,8 +41,8 @@ export const MOVE_MUTANTS: readonly Mutant[] = [
     replace: 'if (replica() === undefined)',
     also: [
       {
-        file: `${TRANSFERS}/outgoing-requests.js`,
-        find: 'frameEpoch(view, start) === this.#epoch() &&',
+        file: 'dist/src/cluster/links/outgoing-requests.js',
+        find: '!isOfOtherEpoch &&',
         replace: '',
       },
       {
