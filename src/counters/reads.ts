@@ -87,7 +87,8 @@ export class CounterReads extends QuorumReads<CounterRead> {
   }
 
   /** Reads a counter's value from the local store alone. The request's key is the counter's name. */
-  readLocal({ target, correlation, deadlineMs, keyValue }: Request): void {
+  readLocal(request: Request): void {
+    const { target, correlation, keyValue } = request;
     const { store, replies, held } = this.#options;
     this.#scratchEntries.clear();
     store.entries.collectEntries(
@@ -106,13 +107,13 @@ export class CounterReads extends QuorumReads<CounterRead> {
     } else if (held.full) replies.error(target, Opcode.counterGet, correlation, TOO_MANY_REPLIES_AWAIT_DISK);
     else {
       const { lastLsn } = store;
-      const at = held.holdReply(lastLsn, deadlineMs, target, Opcode.counterGet, 0, correlation, COUNTER_VALUE_BYTES);
+      const at = held.holdReply(lastLsn, request, target, Opcode.counterGet, 0, correlation, COUNTER_VALUE_BYTES);
       this.#scratchSum.write(held.out.view, at);
     }
   }
 
   /** Reads a counter's value at consistency `quorum` or `all`. */
-  read({ target, opcode, correlation, consistency, deadlineMs, keyValue }: Request): void {
+  read({ target, opcode, correlation, consistency, deadlineMs, isPatient, keyValue }: Request): void {
     const { replies, sets } = this.#options;
     if (this.pending >= COUNTER_READS_MAX) {
       replies.error(target, Opcode.counterGet, correlation, TOO_MANY_READS);
@@ -125,6 +126,7 @@ export class CounterReads extends QuorumReads<CounterRead> {
     // `serial` is the same as `quorum` here: both read the register serially, and entries have no order.
     read.consistency = consistency === Consistency.serial ? Consistency.quorum : consistency;
     read.deadlineMs = deadlineMs;
+    read.isPatient = isPatient;
     read.hash = keyValue.hash;
     read.partition = partitionOfHash(keyValue.hash, sets.partitions);
     read.name = keyValue.copyKey();
@@ -201,14 +203,19 @@ export class CounterReads extends QuorumReads<CounterRead> {
   }
 
   protected override finish(read: CounterRead): void {
-    const { target, opcode, correlation, deadlineMs, name, hash, hasRegister } = read;
+    const { target, opcode, correlation, deadlineMs, isPatient, name, hash, hasRegister } = read;
     const { replies } = this.#options;
     this.#scratchSum.setToSumOf(read.merged.list);
     this.release(read);
     if (target === undefined) return;
     // One replica's register may be undecided, so this needs a serial read, which is linearizable.
     if (hasRegister) {
-      this.#options.onRegister({ target, opcode, correlation, deadlineMs }, name, hash, this.#scratchSum.value);
+      this.#options.onRegister(
+        { target, opcode, correlation, deadlineMs, isPatient },
+        name,
+        hash,
+        this.#scratchSum.value,
+      );
     } else if (!this.#scratchSum.isInRange)
       replies.error(target, Opcode.counterGet, correlation, COUNTER_OUT_OF_RANGE_ERROR);
     else if (target.closed) target.inflight--;

@@ -3,7 +3,6 @@ import { timesOfRoot } from '../model/field-times.js';
 import { collectionSummaryOfRoot } from '../model/page.js';
 import { expiryBytes, RecordKind, writeExpiry } from '../model/record.js';
 import type { Turn } from '../ports/turn.js';
-import { isPatient } from '../requests/deadlines.js';
 import type { HeldReplies } from '../requests/held-replies.js';
 import { TOO_MANY_REPLIES_AWAIT_DISK } from '../requests/read-errors.js';
 import { expiryToIncludeInReply, type Replies } from '../requests/replies.js';
@@ -27,7 +26,7 @@ export class LocalReads {
 
   /** Answers a `get` or `contains` request from the local store, without asking other replicas. Hot path. */
   read(request: Request): void {
-    const { target, opcode, correlation, deadlineMs, keyValue } = request;
+    const { target, opcode, correlation, isPatient, keyValue } = request;
     const { hash, view, keyStart, keyLength } = keyValue;
     const { store, replies, held } = this.#options;
     const has = store.lookup(hash, view, keyStart, keyLength);
@@ -58,13 +57,13 @@ export class LocalReads {
     const flags = absent ? Flag.absent : expiresAtMs === 0 ? 0 : Flag.expires;
     const bodyBytes = STAMP_BYTES + valueLength + expiryBytes(expiresAtMs);
     const { durable } = found;
-    if (!durable && held.full && (!isPatient(deadlineMs) || request.isForwarded)) {
+    if (!durable && held.full && (!isPatient || request.isForwarded)) {
       replies.error(target, opcode, correlation, TOO_MANY_REPLIES_AWAIT_DISK);
       return;
     }
     const at = durable
       ? replies.begin(target, opcode, flags, correlation, bodyBytes)
-      : held.holdReply(store.lastLsn, deadlineMs, target, opcode, flags, correlation, bodyBytes);
+      : held.holdReply(store.lastLsn, request, target, opcode, flags, correlation, bodyBytes);
     const out = durable ? target.out : held.out;
     writeStamp(out.view, at, found.counter, found.node);
     copyBytes(out.bytes, out.view, at + STAMP_BYTES, found.bytes, found.view, found.valueStart, valueLength);

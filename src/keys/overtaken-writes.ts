@@ -1,3 +1,4 @@
+import type { Deadline } from '../requests/deadlines.js';
 import type { Replies, ReplyError, ReplyTarget } from '../requests/replies.js';
 import { OVERWRITTEN_BY_LATER_WRITE_ERROR, WRITE_TIMEOUT } from '../requests/write-errors.js';
 
@@ -5,7 +6,7 @@ import { OVERWRITTEN_BY_LATER_WRITE_ERROR, WRITE_TIMEOUT } from '../requests/wri
  * A pending write that replicas refused as stale, and that a later write of this node to the same key has overwritten.
  * It is acknowledged when the later write is.
  */
-interface OvertakenWrite {
+interface OvertakenWrite extends Deadline {
   /**
    * LSN of the later write that this write waits for. It changes if the later write is logged again with a new
    * timestamp.
@@ -21,7 +22,6 @@ interface OvertakenWrite {
   readonly opcode: number;
   readonly correlation: number;
   readonly counter: number;
-  readonly deadlineMs: number;
 }
 
 /**
@@ -105,9 +105,9 @@ export class OvertakenWrites {
   }
 
   /** Fails the writes that are past their deadline, with an unknown outcome. */
-  failTimedOutWrites(isOverdue: (deadlineMs: number, hash: number) => boolean): void {
+  failTimedOutWrites(isOverdue: (deadline: Deadline, hash: number) => boolean): void {
     this.#writes = this.#writes.filter((write) => {
-      if (!isOverdue(write.deadlineMs, write.hash)) return true;
+      if (!isOverdue(write, write.hash)) return true;
       this.#replies.error(write.target, write.opcode, write.correlation, WRITE_TIMEOUT);
       return false;
     });

@@ -23,7 +23,6 @@ import { expiryBytes, RecordKind, writeExpiry } from '../model/record.js';
 import { isFirm } from '../model/serial-record.js';
 import type { Counter, Telemetry } from '../ports/telemetry.js';
 import { QuorumReads, type QuorumReadsOptions } from '../replicas/quorum-reads.js';
-import { isPatient } from '../requests/deadlines.js';
 import { TOO_MANY_READS } from '../requests/read-errors.js';
 import { saltedHash } from '../requests/replies.js';
 import type { ReplyContext, Request } from '../requests/request.js';
@@ -83,7 +82,7 @@ export class KeyReads extends QuorumReads<KeyRead> {
   /**
    * Starts a read that needs a quorum of replies. A `quorumGet` queries all replicas at once, and lists each answer.
    */
-  read({ target, opcode, correlation, consistency, deadlineMs, isForwarded, keyValue }: Request): void {
+  read({ target, opcode, correlation, consistency, deadlineMs, isPatient, isForwarded, keyValue }: Request): void {
     const { replies, sets } = this.#options;
     // Refuse early, before the value of every replica is copied.
     const saturation = opcode === Opcode.quorumGet ? target.saturation : undefined;
@@ -92,9 +91,9 @@ export class KeyReads extends QuorumReads<KeyRead> {
       return;
     }
     // The door has bounded this node's patient reads. Another node knows no sizes, and sends those again that are refused.
-    const bytesMax = isPatient(deadlineMs) ? FORWARDED_READ_VALUE_BYTES_MAX : IN_FLIGHT_READ_VALUE_BYTES_MAX;
+    const bytesMax = isPatient ? FORWARDED_READ_VALUE_BYTES_MAX : IN_FLIGHT_READ_VALUE_BYTES_MAX;
     const isFull = this.pending >= CONCURRENT_QUORUM_READS_MAX || this.#memory.bytes > bytesMax;
-    if (isFull && (isForwarded || !isPatient(deadlineMs))) {
+    if (isFull && (isForwarded || !isPatient)) {
       replies.error(target, opcode, correlation, TOO_MANY_READS);
       return;
     }
@@ -104,6 +103,7 @@ export class KeyReads extends QuorumReads<KeyRead> {
     read.correlation = correlation;
     read.consistency = consistency;
     read.deadlineMs = deadlineMs;
+    read.isPatient = isPatient;
     read.hash = keyValue.hash;
     read.localValue = opcode === Opcode.contains ? 'unwanted' : 'wanted';
     read.partition = partitionOfHash(keyValue.hash, sets.partitions);
@@ -286,7 +286,7 @@ export class KeyReads extends QuorumReads<KeyRead> {
   protected override onRefused(read: KeyRead, at: number, view: DataView, body: number, end: number): void {
     const code = end - body >= 2 ? view.getUint16(body, true) : 0;
     if (code === ErrorCode['serial-key']) this.#fallBackToPaxosRead(read);
-    else if (code === ErrorCode.overloaded && isPatient(read.deadlineMs)) read.postpone(at);
+    else if (code === ErrorCode.overloaded && read.isPatient) read.postpone(at);
     else this.onReplicaFailed(read, at);
   }
 
@@ -298,10 +298,11 @@ export class KeyReads extends QuorumReads<KeyRead> {
   }
 
   #fallBackToPaxosRead(read: KeyRead): void {
-    const { target, opcode, correlation, deadlineMs, hash, key } = read;
+    const { target, opcode, correlation, deadlineMs, isPatient, hash, key } = read;
     const name = key.bytes.slice(0, key.length);
     this.release(read);
-    if (target !== undefined) this.#options.onSerial({ target, opcode, correlation, deadlineMs }, name, hash);
+    if (target !== undefined)
+      this.#options.onSerial({ target, opcode, correlation, deadlineMs, isPatient }, name, hash);
   }
 
   protected override readRepair(read: KeyRead, replicas: number): void {
@@ -345,7 +346,7 @@ export class KeyReads extends QuorumReads<KeyRead> {
     version.expiresAtMs = read.expiresAtMs;
     const stored = replica.store(recordKindOf(read.kind), read.counter, read.node, version);
     if (stored === 'serial') this.#fallBackToPaxosRead(read);
-    else if (stored === 'full' && replica.wasBusy && isPatient(read.deadlineMs)) read.postpone(set.selfIndex);
+    else if (stored === 'full' && replica.wasBusy && read.isPatient) read.postpone(set.selfIndex);
     else if (stored === 'full') this.onReplicaFailed(read, set.selfIndex);
     else if (stored === 'durable' || store.lastLsn <= store.durableLsn) read.holders |= 1 << set.selfIndex;
     else {

@@ -36,6 +36,7 @@ import {
 } from '../model/record.js';
 import { isFirm } from '../model/serial-record.js';
 import { compareVersions } from '../model/version-order.js';
+import { NO_DEADLINE } from '../requests/deadlines.js';
 import type { HeldReplies } from '../requests/held-replies.js';
 import type { Replies, ReplyError, ReplyTarget } from '../requests/replies.js';
 import { KEY_IS_SERIAL_ERROR } from '../requests/serial-errors.js';
@@ -110,7 +111,7 @@ export class Replica {
       ? this.#replies.begin(target, Opcode.readVersion, 0, correlation, bodyBytes)
       : this.#repliesAwaitingDurability.holdReply(
           store.lastLsn,
-          Number.POSITIVE_INFINITY,
+          NO_DEADLINE,
           target,
           Opcode.readVersion,
           0,
@@ -195,7 +196,7 @@ export class Replica {
     } else
       this.#repliesAwaitingDurability.holdReply(
         this.#store.lastLsn,
-        Number.POSITIVE_INFINITY,
+        NO_DEADLINE,
         target,
         Opcode.repair,
         0,

@@ -19,7 +19,6 @@ import { Queue } from '../model/queue.js';
 import { nameHash } from '../model/record.js';
 import type { Counter, Telemetry } from '../ports/telemetry.js';
 import { QuorumRead, QuorumReads, type QuorumReadsOptions } from '../replicas/quorum-reads.js';
-import { isPatient } from '../requests/deadlines.js';
 import { type ReplyError, refusal } from '../requests/replies.js';
 import type { ReplyContext, Request } from '../requests/request.js';
 import type { Store } from '../storage/store.js';
@@ -132,9 +131,9 @@ export class Scans extends QuorumReads<Scan> {
     this.#startScan(replyTo, scan);
   }
 
-  #startScan({ target, opcode, correlation, deadlineMs }: ReplyContext, scan: Scan): void {
+  #startScan({ target, opcode, correlation, deadlineMs, isPatient }: ReplyContext, scan: Scan): void {
     const isFull = this.pending >= SCANS_MAX;
-    const error = isFull && !isPatient(deadlineMs) ? TOO_MANY_SCANS_ERROR : this.#reasonToRefuseScan(opcode, scan);
+    const error = isFull && !isPatient ? TOO_MANY_SCANS_ERROR : this.#reasonToRefuseScan(opcode, scan);
     if (error !== undefined) {
       this.#options.replies.error(target, opcode, correlation, error);
       return;
@@ -142,6 +141,7 @@ export class Scans extends QuorumReads<Scan> {
     scan.target = target;
     scan.correlation = correlation;
     scan.deadlineMs = deadlineMs;
+    scan.isPatient = isPatient;
     scan.partitionsMax = this.#maxPartitionsPerReply();
     if (isFull) this.#waiting.push(scan);
     else this.start(scan);
@@ -160,8 +160,7 @@ export class Scans extends QuorumReads<Scan> {
   }
 
   protected override fail(scan: Scan, error: ReplyError): void {
-    const { deadlineMs, set } = scan;
-    if (error === REPLICAS_BUSY_ERROR && isPatient(deadlineMs) && !this.#options.deadlines.isOverdue(deadlineMs, set)) {
+    if (error === REPLICAS_BUSY_ERROR && scan.isPatient && !this.#options.deadlines.isOverdue(scan, scan.set)) {
       this.forget(scan);
       scan.clear();
       this.#waiting.push(scan);

@@ -18,7 +18,6 @@ import type { PendingWrites } from '../replicas/pending-writes.js';
 import { WriteLoad } from '../replicas/write-load.js';
 import { QUEUED_CONSISTENCY_LEVELS, WriteQueues, type WriteQueuesOptions } from '../replicas/write-queues.js';
 import type { Zones } from '../replicas/zones.js';
-import { isPatient } from '../requests/deadlines.js';
 import type { ReplyError } from '../requests/replies.js';
 import { Request } from '../requests/request.js';
 import {
@@ -127,8 +126,8 @@ export class KeyWrites extends WriteQueues {
   }
 
   /** The door has bounded the patient writes. Hot path. */
-  #refusalForLoad({ target, deadlineMs, keyValue }: Request, set: ReplicaSet): ReplyError | undefined {
-    if (!isPatient(deadlineMs)) return this.load.refusal(target.inflight, keyValue.valueLength);
+  #refusalForLoad({ target, isPatient, keyValue }: Request, set: ReplicaSet): ReplyError | undefined {
+    if (!isPatient) return this.load.refusal(target.inflight, keyValue.valueLength);
     return this.#options.deadlines.isHung(set) ? REPLICAS_HANG : undefined;
   }
 
@@ -278,7 +277,7 @@ export class KeyWrites extends WriteQueues {
     const isBusy =
       store.admission(queue.recordBytes(slot), RecordKind.tombstone) === 'busy' ||
       !lamport.hasStamps(queue.supersedingCounter(slot), 1);
-    if (isBusy && isPatient(queue.deadlineMs(slot)) && !store.isDiskFull) return false;
+    if (isBusy && queue.isPatient(slot) && !store.isDiskFull) return false;
     this.#stampAgain(queue, slot, lane);
     return true;
   }
@@ -287,7 +286,7 @@ export class KeyWrites extends WriteQueues {
     const request = this.#rebuildRequest(queue, slot);
     if (request === undefined) return;
     const { store, lamport, replies, self } = this.#options;
-    const { target, opcode, correlation, deadlineMs, keyValue } = request;
+    const { target, opcode, correlation, deadlineMs, isPatient, keyValue } = request;
     const { hash, bytes, view, keyStart, keyLength, valueStart, valueLength, expiresAtMs } = keyValue;
     const oldLsn = queue.lsn(slot);
     store.lookup(hash, view, keyStart, keyLength);
@@ -311,6 +310,7 @@ export class KeyWrites extends WriteQueues {
         correlation,
         counter,
         deadlineMs,
+        isPatient,
       });
       queue.markAnswered(slot);
       return;
@@ -394,6 +394,7 @@ export class KeyWrites extends WriteQueues {
     request.opcode = queue.opcode(slot);
     request.correlation = queue.correlation(slot);
     request.deadlineMs = queue.deadlineMs(slot);
+    request.isPatient = queue.isPatient(slot);
     const { keyValue } = request;
     keyValue.bytes = bytes;
     keyValue.view = view;

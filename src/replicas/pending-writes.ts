@@ -15,6 +15,7 @@ const MAY_BE_ADOPTED = 1;
 const ABOVE_MAJORITY = 2;
 /** This node has since coordinated a write to the key that needs fewer replicas. */
 const FOLLOWED_BY_WEAKER = 4;
+const PATIENT = 8;
 
 /**
  * Writes waiting for their replicas, in LSN order: a ring buffer of parallel arrays, with no object per write. All
@@ -64,7 +65,7 @@ export class PendingWrites {
     this.#opcode[slot] = request.opcode;
     this.#refusingReplicasMask[slot] = 0;
     this.#supersedingCounter[slot] = 0;
-    this.#flags[slot] = 0;
+    this.#flags[slot] = request.isPatient ? PATIENT : 0;
     this.#recordSegment[slot] = record.segment;
     this.#recordOffset[slot] = record.offset;
     this.#recordBytes[slot] = record.bytes;
@@ -90,6 +91,9 @@ export class PendingWrites {
   }
   deadlineMs(slot: number): number {
     return this.#deadlineMs[slot];
+  }
+  isPatient(slot: number): boolean {
+    return (this.#flags[slot] & PATIENT) !== 0;
   }
   correlation(slot: number): number {
     return this.#correlation[slot];

@@ -3,7 +3,7 @@ import { type Quorum, quorumOf } from '../cluster/epochs/quorum.js';
 import type { ReplicaSet } from '../cluster/epochs/replica-sets.js';
 import type { PeerLink } from '../cluster/links/peer-link.js';
 import type { Turn } from '../ports/turn.js';
-import { isPatient, type RequestDeadlines, timeoutOnWire } from '../requests/deadlines.js';
+import { type RequestDeadlines, timeoutOnWire } from '../requests/deadlines.js';
 import { READ_TIMEOUT, READ_UNAVAILABLE } from '../requests/read-errors.js';
 import type { Replies, ReplyError, ReplyTarget } from '../requests/replies.js';
 import type { Traces } from '../requests/traces.js';
@@ -34,6 +34,7 @@ export class QuorumRead extends QuorumRequest {
   consistency = 0;
   partition = 0;
   deadlineMs = 0;
+  isPatient = false;
   requestedMs = 0;
   /**
    * Whether the read is in its second phase: a quorum has answered, and replicas that lack the result are being
@@ -163,8 +164,7 @@ export abstract class QuorumReads<R extends QuorumRead> extends QuorumRequests<R
     read.requestedMs = turn.nowMs;
     this.begin(read);
     let alive = this.reachable(set) & ~read.leftOut;
-    if (isPatient(read.deadlineMs) && !read.isQuorum(alive))
-      alive |= this.#options.deadlines.presentIn(set) & ~read.leftOut;
+    if (read.isPatient && !read.isQuorum(alive)) alive |= this.#options.deadlines.presentIn(set) & ~read.leftOut;
     const asksSelf = selfIndex !== -1 && (alive & (1 << selfIndex)) !== 0;
     if (!read.isQuorum(alive)) {
       this.fail(read, unavailable(alive, read.quorum, set));
@@ -228,8 +228,7 @@ export abstract class QuorumReads<R extends QuorumRead> extends QuorumRequests<R
   sweep(nowMs: number): void {
     for (const read of this.all()) {
       const lost = read.leftOut | (read.failed & ~read.done);
-      if (this.#options.deadlines.isOverdue(read.deadlineMs, read.set, lost) || read.target?.closed === true)
-        this.expire(read);
+      if (this.#options.deadlines.isOverdue(read, read.set, lost) || read.target?.closed === true) this.expire(read);
       else if (this.isLate(read, nowMs)) this.#contactRemainingReplicas(read);
     }
   }
@@ -280,7 +279,7 @@ export abstract class QuorumReads<R extends QuorumRead> extends QuorumRequests<R
 
   /** A patient read still waits for a replica that has only fallen silent. */
   protected override onReplicaLost(read: R, at: number): void {
-    const isAwaited = isPatient(read.deadlineMs) && (this.#options.deadlines.presentIn(read.set) & (1 << at)) !== 0;
+    const isAwaited = read.isPatient && (this.#options.deadlines.presentIn(read.set) & (1 << at)) !== 0;
     if (isAwaited) this.#contactRemainingReplicas(read);
     else this.onReplicaFailed(read, at);
   }
@@ -316,7 +315,7 @@ export abstract class QuorumReads<R extends QuorumRead> extends QuorumRequests<R
 
   /** Milliseconds left until the read's deadline, sent to replicas as the request's timeout. */
   protected remainingMs(read: R): number {
-    return timeoutOnWire(read.deadlineMs, this.#options.turn.nowMs);
+    return timeoutOnWire(read, this.#options.turn.nowMs);
   }
 
   #needsMoreReplicas(read: R): boolean {

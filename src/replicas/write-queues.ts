@@ -2,7 +2,7 @@ import { partitionOfHash } from '@memdb/protocol';
 import { isQuorum, type Quorum, quorumOf } from '../cluster/epochs/quorum.js';
 import type { ReplicaSet, ReplicaSets } from '../cluster/epochs/replica-sets.js';
 import type { Counter } from '../ports/telemetry.js';
-import type { RequestDeadlines } from '../requests/deadlines.js';
+import type { Deadline, RequestDeadlines } from '../requests/deadlines.js';
 import type { Replies, ReplyError } from '../requests/replies.js';
 import { unavailable } from '../requests/write-errors.js';
 import type { OutgoingStream } from './outgoing-stream.js';
@@ -246,16 +246,19 @@ export abstract class WriteQueues {
     this.timeouts.value += this.#failWrites(this.isOverdue, this.timeout);
   }
 
-  protected readonly isOverdue = (deadlineMs: number, hash: number): boolean =>
-    this.#options.deadlines.isOverdue(deadlineMs, this.#options.sets.ofHash(hash));
+  protected readonly isOverdue = (deadline: Deadline, hash: number): boolean =>
+    this.#options.deadlines.isOverdue(deadline, this.#options.sets.ofHash(hash));
 
-  #failWrites(isDue: (deadlineMs: number, hash: number) => boolean, error: ReplyError): number {
+  #failWrites(isDue: (deadline: Deadline, hash: number) => boolean, error: ReplyError): number {
+    const deadline = { deadlineMs: 0, isPatient: false };
     let answered = 0;
     for (const queue of this.queues) {
       for (let index = 0; index < queue.size; index++) {
         const slot = queue.slotAt(index);
         const target = queue.target(slot);
-        if (target === undefined || !isDue(queue.deadlineMs(slot), queue.hash(slot))) continue;
+        deadline.deadlineMs = queue.deadlineMs(slot);
+        deadline.isPatient = queue.isPatient(slot);
+        if (target === undefined || !isDue(deadline, queue.hash(slot))) continue;
         this.#options.replies.error(target, queue.opcode(slot), queue.correlation(slot), error);
         queue.markAnswered(slot);
         answered++;

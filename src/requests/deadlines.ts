@@ -4,22 +4,20 @@ import type { ReplicaSet } from '../cluster/epochs/replica-sets.js';
 import type { Health, HealthOptions } from '../cluster/health/health.js';
 import { Progress } from '../cluster/health/peer-record.js';
 
-/**
- * A deadline is a time on the monotonic clock. That of a **patient** request is negated: after that time the request fails only
- * if those whom it waits for make no progress (docs/design/overload.md#deadlines). Redis commands are patient. Hot path.
- */
-export function patient(deadlineMs: number): number {
-  return -deadlineMs;
+/** When a request times out. */
+export interface Deadline {
+  /** A time on the monotonic clock. */
+  readonly deadlineMs: number;
+  /** Whether the request fails after that time only if those whom it waits for make no progress (docs/design/overload.md#deadlines). */
+  readonly isPatient: boolean;
 }
 
-/** Hot path. */
-export function isPatient(deadlineMs: number): boolean {
-  return deadlineMs < 0;
-}
+/** For a request whose sender has a timeout of its own. */
+export const NO_DEADLINE: Deadline = { deadlineMs: Number.POSITIVE_INFINITY, isPatient: false };
 
 /** The timeout in the frame that passes a request on. 0 stands for a patient one. */
-export function timeoutOnWire(deadlineMs: number, nowMs: number): number {
-  return isPatient(deadlineMs) ? 0 : Math.max(1, Math.ceil(deadlineMs - nowMs));
+export function timeoutOnWire({ deadlineMs, isPatient }: Deadline, nowMs: number): number {
+  return isPatient ? 0 : Math.max(1, Math.ceil(deadlineMs - nowMs));
 }
 
 /** A patient request fails after this many timeouts in any case, so that no fault that goes unseen holds it for ever. */
@@ -48,31 +46,25 @@ export class RequestDeadlines {
   }
 
   /** Whether a request that waits for a majority of these replicas has timed out. Those in `lost`, as bits, have failed it. */
-  isOverdue(deadlineMs: number, set: ReplicaSet, lost = 0): boolean {
-    return (
-      this.hasPassed(deadlineMs) &&
-      (this.#isFinal(deadlineMs) || !this.#hasMajorityBetterThan(Progress.refuses, set, lost))
-    );
+  isOverdue(deadline: Deadline, set: ReplicaSet, lost = 0): boolean {
+    if (!this.hasPassed(deadline.deadlineMs)) return false;
+    return this.#isFinal(deadline) || !this.#hasMajorityBetterThan(Progress.refuses, set, lost);
   }
 
   /** Likewise for one that waits for this node's disk, or for the answer of another node, which watches the replicas. */
-  isOverdueAt(deadlineMs: number, member: number): boolean {
+  isOverdueAt(deadline: Deadline, member: number): boolean {
+    if (!this.hasPassed(deadline.deadlineMs)) return false;
     const limit = member === this.#options.self ? Progress.refuses : Progress.gone;
-    return (
-      this.hasPassed(deadlineMs) &&
-      (this.#isFinal(deadlineMs) || this.#options.health.peers.of(member).progress >= limit)
-    );
+    return this.#isFinal(deadline) || this.#options.health.peers.of(member).progress >= limit;
   }
 
   /** Whether a request has timed out that waits for nothing that makes progress. */
   hasPassed(deadlineMs: number): boolean {
-    return Math.abs(deadlineMs) <= this.#options.turn.nowMs;
+    return deadlineMs <= this.#options.turn.nowMs;
   }
 
-  #isFinal(deadlineMs: number): boolean {
-    return (
-      !isPatient(deadlineMs) || this.hasPassed(PATIENT_TIMEOUTS_MAX * this.#options.requestTimeoutMs() - deadlineMs)
-    );
+  #isFinal({ deadlineMs, isPatient }: Deadline): boolean {
+    return !isPatient || this.hasPassed(PATIENT_TIMEOUTS_MAX * this.#options.requestTimeoutMs() + deadlineMs);
   }
 
   #hasMajorityBetterThan(state: number, set: ReplicaSet, lost = 0): boolean {

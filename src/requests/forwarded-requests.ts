@@ -18,6 +18,7 @@ export class ForwardedRequest<Operation> {
   opcode = 0;
   correlation = 0;
   deadlineMs = 0;
+  isPatient = false;
   member = 0;
   hash = 0;
   /** Its neighbours in a bucket of `IntrusiveHashTable`. */
@@ -55,7 +56,7 @@ export class ForwardedRequests<Operation> {
 
   /** Records a forwarded request in a free slot; returns undefined if all slots are in use. */
   add(
-    { opcode, correlation, deadlineMs }: Omit<ReplyContext, 'target'>,
+    { opcode, correlation, deadlineMs, isPatient }: Omit<ReplyContext, 'target'>,
     target: ReplyTarget,
     hash: number,
     bytes: number,
@@ -69,6 +70,7 @@ export class ForwardedRequests<Operation> {
     forwarded.opcode = opcode;
     forwarded.correlation = correlation;
     forwarded.deadlineMs = deadlineMs;
+    forwarded.isPatient = isPatient;
     forwarded.bytes = bytes;
     forwarded.order = ++this.#lastSequenceNumber;
     this.inFlight.add(forwarded, saltedHash(target.session, hash));

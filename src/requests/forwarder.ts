@@ -23,7 +23,7 @@ import { Queue } from '../model/queue.js';
 import type { ScriptSources } from '../model/script-sources.js';
 import { Span } from '../model/span.js';
 import type { Turn } from '../ports/turn.js';
-import { isPatient, type RequestDeadlines, timeoutOnWire } from './deadlines.js';
+import { type RequestDeadlines, timeoutOnWire } from './deadlines.js';
 import { errorCodeOf, relayReply, unansweredError, unsentError } from './forwarded-replies.js';
 import { type ForwardedRequest, ForwardedRequests } from './forwarded-requests.js';
 import { SentScripts } from './link-scripts.js';
@@ -148,10 +148,9 @@ export class Forwarder<Operation extends ForwardableSerialOperation = Forwardabl
    * reachable. Hot path.
    */
   forwardPaxosOperation(operation: Operation, member: number): void {
-    const { target, opcode, correlation, hash, isWrite, isRepeated, deadlineMs } = operation;
+    const { target, opcode, correlation, hash, isWrite, isRepeated, isPatient } = operation;
     // Reads carry no value, and the door has bounded the patient writes.
-    const isTooMuch =
-      isWrite && !isPatient(deadlineMs) && this.#pendingPaxosRequestBytes > PENDING_PAXOS_VALUE_BYTES_MAX;
+    const isTooMuch = isWrite && !isPatient && this.#pendingPaxosRequestBytes > PENDING_PAXOS_VALUE_BYTES_MAX;
     const forwarded =
       target !== undefined && member !== 0 && !isTooMuch ? this.requests.add(operation, target, hash, 0) : undefined;
     if (forwarded === undefined) {
@@ -165,7 +164,7 @@ export class Forwarder<Operation extends ForwardableSerialOperation = Forwardabl
     forwarded.isHeld = true;
     const slot = hash & (WINDOW_SLOTS - 1);
     // Retries and questions go first, and what another node has sent is in that node's window.
-    const mayWait = isPatient(deadlineMs) && !isRepeated && opcode !== Opcode.resolve && target?.identity === undefined;
+    const mayWait = isPatient && !isRepeated && opcode !== Opcode.resolve && target?.identity === undefined;
     const queue = this.#held.size === 0 ? undefined : this.#held.get(slot);
     const isInLine = mayWait && (queue !== undefined || this.#windows[slot] >= WINDOW_OF_KEY);
     if (!isInLine && this.#sendOperation(forwarded, operation)) return;
@@ -228,7 +227,7 @@ export class Forwarder<Operation extends ForwardableSerialOperation = Forwardabl
     }
     const code = errorCodeOf(view, start, end);
     const isBusy = code === ErrorCode.overloaded;
-    if (isBusy && isPatient(forwarded.deadlineMs) && isRead(forwarded.opcode) && !target.closed) {
+    if (isBusy && forwarded.isPatient && isRead(forwarded.opcode) && !target.closed) {
       this.#refused.push({ forwarded, order: forwarded.order });
       return;
     }
@@ -277,9 +276,9 @@ export class Forwarder<Operation extends ForwardableSerialOperation = Forwardabl
     /** By member: the bytes of its unanswered requests. */
     const awaited = new Map<number, number>();
     for (const forwarded of this.requests.slots) {
-      const { target, deadlineMs, member, opcode, operation, bytes } = forwarded;
+      const { target, member, opcode, operation, bytes } = forwarded;
       if (target === undefined) continue;
-      if (!deadlines.isOverdueAt(deadlineMs, member) || longKeys.has(forwarded.hash))
+      if (!deadlines.isOverdueAt(forwarded, member) || longKeys.has(forwarded.hash))
         awaited.set(member, (awaited.get(member) ?? 0) + bytes);
       else this.#failRequest(forwarded, unansweredError(opcode, operation !== undefined, false));
     }
@@ -325,7 +324,7 @@ export class Forwarder<Operation extends ForwardableSerialOperation = Forwardabl
     }
     forwarded.use = (forwarded.use + 1) & 0xffff;
     forwarded.member = member;
-    const remainingMs = timeoutOnWire(forwarded.deadlineMs, this.#options.turn.nowMs);
+    const remainingMs = timeoutOnWire(forwarded, this.#options.turn.nowMs);
     // Older releases ignore these bits.
     const hops = Math.min(hopsOf(forwarded.target), EARLIER_HOPS_MAX);
     const correlation = ((forwarded.use << 16) | forwarded.slot) >>> 0;

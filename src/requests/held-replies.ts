@@ -1,4 +1,5 @@
 import { copyBytes, Opcode, OutgoingBuffer, STAMP_BYTES } from '@memdb/protocol';
+import type { Deadline } from './deadlines.js';
 import { type Replies, type ReplyError, type ReplyTarget, refusal } from './replies.js';
 
 /** Memory limit, across all connections, for replies held back until their record is durable: 64 replies of 1 MiB. */
@@ -24,6 +25,7 @@ export class HeldReplies {
   /** The destination of each held reply; undefined for a reply that has timed out. */
   readonly #targets: (ReplyTarget | undefined)[] = [];
   readonly #deadlines: number[] = [];
+  readonly #arePatient: boolean[] = [];
   /** The earliest deadline of a held reply. */
   #nextDeadlineMs: number = Number.POSITIVE_INFINITY;
   readonly #opcodes: number[] = [];
@@ -47,12 +49,12 @@ export class HeldReplies {
   }
 
   /**
-   * Holds a reply until `lsn` is durable, or until the monotonic `deadlineMs` (infinity if the requester has its own
-   * timeout). Returns the offset in `out` at which the caller must write the body at once.
+   * Holds a reply until `lsn` is durable, or until its deadline.
+   * Returns the offset in `out` at which the caller must write the body at once.
    */
   holdReply(
     lsn: number,
-    deadlineMs: number,
+    { deadlineMs, isPatient }: Deadline,
     target: ReplyTarget,
     opcode: number,
     flags: number,
@@ -63,7 +65,8 @@ export class HeldReplies {
     this.#lsns.push(lsn);
     this.#targets.push(target);
     this.#deadlines.push(deadlineMs);
-    this.#nextDeadlineMs = Math.min(this.#nextDeadlineMs, Math.abs(deadlineMs));
+    this.#arePatient.push(isPatient);
+    this.#nextDeadlineMs = Math.min(this.#nextDeadlineMs, deadlineMs);
     this.#opcodes.push(opcode);
     this.#flags.push(flags);
     this.#correlations.push(correlation);
@@ -107,14 +110,15 @@ export class HeldReplies {
   }
 
   /** Answers the replies that are past their deadline with a timeout. */
-  expire(nowMs: number, isOverdue: (deadlineMs: number) => boolean): void {
+  expire(nowMs: number, isOverdue: (deadline: Deadline) => boolean): void {
     if (this.#nextDeadlineMs > nowMs) return;
     this.#nextDeadlineMs = Number.POSITIVE_INFINITY;
     for (let index = this.#releasedReplyCount; index < this.#lsns.length; index++) {
       const target = this.#targets[index];
       const deadlineMs = this.#deadlines[index];
       if (target === undefined) continue;
-      if (!isOverdue(deadlineMs)) this.#nextDeadlineMs = Math.min(this.#nextDeadlineMs, Math.abs(deadlineMs));
+      if (deadlineMs > nowMs || !isOverdue({ deadlineMs, isPatient: this.#arePatient[index] }))
+        this.#nextDeadlineMs = Math.min(this.#nextDeadlineMs, deadlineMs);
       else {
         this.#targets[index] = undefined;
         this.#replies.error(target, this.#opcodes[index], this.#correlations[index], DURABILITY_TIMEOUT_ERROR);
@@ -137,7 +141,7 @@ export class HeldReplies {
       this.#bodyStartOffsets,
       this.#bodyEndOffsets,
     ];
-    for (const list of [this.#lsns, this.#targets, ...numbers]) {
+    for (const list of [this.#lsns, this.#targets, this.#arePatient, ...numbers]) {
       list.copyWithin(0, count);
       list.length = length - count;
     }

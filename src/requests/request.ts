@@ -16,8 +16,9 @@ export class Request {
   correlation = 0;
   /** The requested `Consistency` level; for a quorumGet, the number of replies to wait for. */
   consistency = 0;
-  /** The time by which the request must be answered, in milliseconds on the monotonic clock, or `patient`. */
+  /** These two are the request's `Deadline`. Redis commands are patient. */
   deadlineMs = 0;
+  isPatient = false;
   /** The client's session token: the highest Lamport counter among the versions that it may have seen. */
   token = 0;
   /** Whether another node forwarded the request here. It may be passed on again (`hopsOf`). */
@@ -43,6 +44,7 @@ export class Request {
     copy.correlation = this.correlation;
     copy.consistency = this.consistency;
     copy.deadlineMs = this.deadlineMs;
+    copy.isPatient = this.isPatient;
     copy.token = this.token;
     copy.isForwarded = this.isForwarded;
     copy.epoch = this.epoch;
@@ -54,7 +56,7 @@ export class Request {
 }
 
 /** The fields of a request that are needed to answer it. */
-export type ReplyContext = Pick<Request, 'target' | 'opcode' | 'correlation' | 'deadlineMs'>;
+export type ReplyContext = Pick<Request, 'target' | 'opcode' | 'correlation' | 'deadlineMs' | 'isPatient'>;
 
 /** Wraps the reply target for one request that is traced, or whose reply is to include the time of expiry. */
 export class PerRequestReplyTarget implements ReplyTarget {

@@ -12,7 +12,6 @@ import {
 } from '@memdb/protocol';
 import { COUNTER_OUT_OF_RANGE_ERROR, COUNTER_OVERFLOW_ERROR } from '../counters/errors.js';
 import { NUMBER_MAX, NUMBER_MIN } from '../model/change.js';
-import { isPatient } from '../requests/deadlines.js';
 import { type LongReplies, partBytesFor } from '../requests/long-replies.js';
 import { type Replies, type ReplyTarget, WRONG_TYPE } from '../requests/replies.js';
 import {
@@ -75,11 +74,11 @@ export function writeOperationReply(
 function writeChangeReply(
   replies: Replies,
   target: ReplyTarget,
-  { opcode, correlation, result, deadlineMs }: SerialOperation,
+  { opcode, correlation, result, isPatient }: SerialOperation,
 ): void {
   const isApplied = result.kind === 'applied';
   // A refusal may be replaced by an error if its connection is saturated. A client must learn of an applied change.
-  const saturation = isApplied || isPatient(deadlineMs) ? undefined : target.saturation;
+  const saturation = isApplied || isPatient ? undefined : target.saturation;
   if (target.closed) target.inflight--;
   else if (saturation !== undefined) replies.error(target, opcode, correlation, saturation);
   else {

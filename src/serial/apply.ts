@@ -6,7 +6,6 @@ import { Effect, NUMBER_MAX, NUMBER_MIN, Returns } from '../model/change.js';
 import type { LamportClock } from '../model/lamport-clock.js';
 import { latin1Of } from '../model/page.js';
 import { Span } from '../model/span.js';
-import { isPatient } from '../requests/deadlines.js';
 import type { ProposalDraft } from './draft.js';
 import type { SerialOperation } from './operation.js';
 import type { ResultKind } from './result.js';
@@ -203,9 +202,7 @@ function change(draft: ProposalDraft, operation: SerialOperation, stamper: Apply
   if (result.kind === 'applied') draft.onReplaced('change');
   if (returns === Returns.after || (returns === Returns.refused && result.kind === 'unmet'))
     draft.copyValueToResult(result);
-  // A Redis client cannot ask again, and needs no expiry.
-  const isKept =
-    index !== -1 && change.effect === Effect.add && returns === Returns.after && isPatient(operation.deadlineMs);
+  const isKept = index !== -1 && change.effect === Effect.add && returns === Returns.after && operation.keepsResult;
   if (!isKept || !capabilitiesOf(stamper.sets.format).changesKeepResults) return;
   const { bytes, start, length } = result.value;
   draft.remembered.setReply(index, latin1Of(bytes, start, start + length));

@@ -18,7 +18,6 @@ import { PENDING_PAXOS_VALUE_BYTES_MAX } from '../model/limits.js';
 import { RecordKind, recordBytes } from '../model/record.js';
 import type { Counter, Telemetry } from '../ports/telemetry.js';
 import { QuorumRequests, type QuorumRequestsOptions } from '../replicas/quorum-requests.js';
-import { isPatient } from '../requests/deadlines.js';
 import type { LongReplies } from '../requests/long-replies.js';
 import type { Replies, ReplyError } from '../requests/replies.js';
 import { withOutcome } from '../requests/replies.js';
@@ -132,8 +131,8 @@ export class SerialCoordinator extends QuorumRequests<RoundDriver> implements Se
   }
 
   /** Why there is no room for an operation. Patient ones were bounded by the Redis endpoint. Hot path. */
-  #refusalForLoad({ deadlineMs, heldBytes }: SerialOperation, driver: RoundDriver | undefined): ReplyError | undefined {
-    if (isPatient(deadlineMs)) return undefined;
+  #refusalForLoad({ isPatient, heldBytes }: SerialOperation, driver: RoundDriver | undefined): ReplyError | undefined {
+    if (isPatient) return undefined;
     if ((driver?.size ?? 0) >= SERIAL_WAITING_MAX) return KEY_QUEUE_FULL_ERROR;
     return this.#heldBytes > PENDING_PAXOS_VALUE_BYTES_MAX && heldBytes !== 0 ? TOO_MANY_QUEUED_BYTES_ERROR : undefined;
   }

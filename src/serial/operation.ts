@@ -69,6 +69,9 @@ export class SerialOperation {
   opcode = 0;
   correlation = 0;
   deadlineMs = 0;
+  isPatient = false;
+  /** Whether the key keeps the result of an increment for a retry. A Redis client cannot ask again, and needs no expiry. */
+  keepsResult = false;
   /** Whether it has been answered with an error. Its round may still go on. */
   hasFailed = false;
 
@@ -129,6 +132,7 @@ export class SerialOperation {
     this.answeredAbove = 0;
     this.answeredUpTo = 0;
     this.#isElsewhere = false;
+    this.keepsResult = false;
     this.senderPromise = undefined;
     this.scripts = undefined;
     return this;
@@ -144,11 +148,12 @@ export class SerialOperation {
     return this;
   }
 
-  setReplyContext({ target, opcode, correlation, deadlineMs }: ReplyContext): this {
+  setReplyContext({ target, opcode, correlation, deadlineMs, isPatient }: ReplyContext): this {
     this.target = target;
     this.opcode = opcode;
     this.correlation = correlation;
     this.deadlineMs = deadlineMs;
+    this.isPatient = isPatient;
     return this;
   }
 
@@ -252,6 +257,8 @@ export class SerialOperation {
     this.opcode = other.opcode;
     this.correlation = other.correlation;
     this.deadlineMs = other.deadlineMs;
+    this.isPatient = other.isPatient;
+    this.keepsResult = other.keepsResult;
     this.sequence = other.sequence;
     this.sessionLow = other.sessionLow;
     this.sessionHigh = other.sessionHigh;

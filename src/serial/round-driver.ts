@@ -12,7 +12,6 @@ import {
 } from '@memdb/protocol';
 import { SWEEP_INTERVAL_MS } from '../model/limits.js';
 import type { Timer } from '../ports/timers.js';
-import { isPatient } from '../requests/deadlines.js';
 import type { ReplyError } from '../requests/replies.js';
 import type { Trace } from '../requests/traces.js';
 import { ERROR_BY_STORE_ADMISSION_RESULT, REPLICAS_HANG, unavailable } from '../requests/write-errors.js';
@@ -206,7 +205,7 @@ export class RoundDriver extends KeyQueue {
   sweep(nowMs: number): void {
     const { context } = this;
     if (context.options.deadlines.isHung(this.set) && this.#isAwaitingReplies)
-      this.failWaiting(({ isWrite, isSent, deadlineMs }) => isWrite && !isSent && isPatient(deadlineMs), REPLICAS_HANG);
+      this.failWaiting(({ isWrite, isSent, isPatient }) => isWrite && !isSent && isPatient, REPLICAS_HANG);
     this.expire(this.#isOverdue);
     if (this.size === 0) {
       this.#abortAttempt();
@@ -226,12 +225,12 @@ export class RoundDriver extends KeyQueue {
     }
   }
 
-  readonly #isOverdue = ({ deadlineMs }: SerialOperation): boolean => {
+  readonly #isOverdue = (operation: SerialOperation): boolean => {
     const { deadlines, longKeys } = this.context.options;
-    if (!deadlines.hasPassed(deadlineMs) || longKeys.has(this.hash)) return false;
-    if (this.isYielding) return !isPatient(deadlineMs);
+    if (!deadlines.hasPassed(operation.deadlineMs) || longKeys.has(this.hash)) return false;
+    if (this.isYielding) return !operation.isPatient;
     // Full disks make no progress.
-    return this.#reads.lastPoll !== undefined || deadlines.isOverdue(deadlineMs, this.set);
+    return this.#reads.lastPoll !== undefined || deadlines.isOverdue(operation, this.set);
   };
 
   /** Whether so many replicas refuse this node's streams that the proposal on them cannot be decided. */
@@ -304,7 +303,7 @@ export class RoundDriver extends KeyQueue {
   #failOrAwaitReplicas(alive: number): void {
     const mayAnswer = this.isQuorum(this.context.options.deadlines.presentIn(this.set));
     this.failWaiting(
-      ({ isSent, deadlineMs }) => !isSent && !(mayAnswer && isPatient(deadlineMs)),
+      ({ isSent, isPatient }) => !isSent && !(mayAnswer && isPatient),
       unavailable(alive, this.quorum, this.set),
     );
     if (this.waiting.size === 0) this.#scheduleAttemptOrGoIdle();

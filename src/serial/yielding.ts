@@ -12,7 +12,6 @@ import {
   operationIdOfStamp,
   Resolution,
 } from '@memdb/protocol';
-import { patient } from '../requests/deadlines.js';
 import type { ReplyTarget } from '../requests/replies.js';
 import { hopsOf } from '../requests/replies.js';
 import { HOPS_MAX } from './choose-proposer.js';
@@ -67,7 +66,7 @@ export class Yielding implements ReplyTarget {
     if (this.inflight === 0) this.#done(true);
     for (const [correlation, counter] of this.#counters.entries()) {
       setOperationId(request, operationIdOfStamp({ counter, node }));
-      const replyTo = { target: this, opcode: Opcode.resolve, correlation, deadlineMs: patient(turn.nowMs) };
+      const replyTo = { target: this, opcode: Opcode.resolve, correlation, deadlineMs: turn.nowMs, isPatient: true };
       context.router.ask(request.setReplyContext(replyTo), rival);
     }
   }

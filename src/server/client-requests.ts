@@ -34,7 +34,6 @@ import type { LamportClock } from '../model/lamport-clock.js';
 import { operationOf } from '../model/operation-table.js';
 import { isValidExpiry } from '../model/record.js';
 import type { ScriptSources } from '../model/script-sources.js';
-import { patient } from '../requests/deadlines.js';
 import type { Replies, ReplyError, ReplyTarget } from '../requests/replies.js';
 import {
   EARLIER_HOPS_MAX,
@@ -124,7 +123,7 @@ export class ClientRequests {
         const givenUpCounter = frameCounter(view, start);
         request.target = Object.assign(new PerRequestReplyTarget(request.target, false), { givenUpCounter });
       }
-      if (frameDeadlineMs(view, start) === 0) request.deadlineMs = patient(request.deadlineMs);
+      request.isPatient = frameDeadlineMs(view, start) === 0;
     }
     refusal ??= this.#dispatchRequest(request, bytes, view, start, end);
     if (refusal !== undefined) this.#options.operations.refuse(request, refusal);
@@ -152,6 +151,7 @@ export class ClientRequests {
     request.opcode = frameOpcode(view, start);
     request.correlation = frameCorrelation(view, start);
     request.deadlineMs = this.#options.operations.deadlineOf(frameDeadlineMs(view, start));
+    request.isPatient = false;
     request.token = frameCounter(view, start);
     // A forwarded request may have any operation id, also one whose remembered reply belongs to another key.
     request.isForwarded = (frameFlags(view, start) & Flag.forwarded) !== 0 && target.rights === undefined;

@@ -21,7 +21,7 @@ import type { KeyValue } from '../model/key-value.js';
 import { Span } from '../model/span.js';
 import type { Reach } from '../replicas/reach.js';
 import type { Zones } from '../replicas/zones.js';
-import { isPatient, type RequestDeadlines } from '../requests/deadlines.js';
+import type { Deadline, RequestDeadlines } from '../requests/deadlines.js';
 import type { Forwarder } from '../requests/forwarder.js';
 import type { LongKeys } from '../requests/long-keys.js';
 import type { Replies, ReplyError, ReplyTarget } from '../requests/replies.js';
@@ -61,7 +61,7 @@ export interface KeyRouterOptions {
 /** An operation that is queued behind an earlier one on the same key, or until eviction has freed memory. */
 interface WaitingOperation {
   readonly target: ReplyTarget;
-  readonly deadlineMs: number;
+  readonly deadline: Deadline;
   /** Bytes of the operation's key and values. */
   readonly bytes: number;
   /** Tries to begin the operation; returns false if it must keep waiting. */
@@ -139,10 +139,7 @@ export class KeyRouter {
 
   /** Hot path. */
   #mustWriteWait(request: Request, set: ReplicaSet): boolean {
-    return (
-      (isPatient(request.deadlineMs) && this.#options.writes.mustWait(request, set)) ||
-      this.#mustWaitForEviction(request)
-    );
+    return (request.isPatient && this.#options.writes.mustWait(request, set)) || this.#mustWaitForEviction(request);
   }
 
   /** Whether the request is a set that must wait until eviction has freed memory. Hot path. */
@@ -168,16 +165,11 @@ export class KeyRouter {
     )
       return;
     const copy = request.copy();
-    const { target, opcode, correlation, deadlineMs, keyValue } = copy;
+    const { target, opcode, correlation, keyValue } = copy;
     const fail = (error: ReplyError): void => replies.error(target, opcode, correlation, error);
     const bytes = keyValue.bytes.length;
-    this.#enqueueOperation(keyValue.hash, {
-      target,
-      deadlineMs,
-      bytes,
-      begin: () => this.#tryBeginRequest(copy),
-      fail,
-    });
+    const begin = (): boolean => this.#tryBeginRequest(copy);
+    this.#enqueueOperation(keyValue.hash, { target, deadline: copy, bytes, begin, fail });
   }
 
   /**
@@ -205,7 +197,7 @@ export class KeyRouter {
     const { self, sets, router, evictor } = this.#options;
     const { key, hash, isWrite, task } = operation;
     const member = router.rule.route(operation, isForwarded, hasJustCome);
-    if (member !== self && this.#mustWaitToForward(operation.deadlineMs, isForwarded)) return false;
+    if (member !== self && this.#mustWaitToForward(operation.isPatient, isForwarded)) return false;
     if (member !== self && epoch > sets.epoch) return false;
     // The sender has chosen the way of its commands by the format of its own epoch.
     if (epoch > sets.epoch && sets.format < FORMAT_HIGHEST && (task === 'query' || task === 'execute')) return false;
@@ -226,10 +218,10 @@ export class KeyRouter {
     epoch: number,
     isFirst: boolean,
   ): void {
-    const { key, hash, deadlineMs, heldBytes } = operation;
+    const { key, hash, heldBytes } = operation;
     const begin = (): boolean => this.#tryBeginPaxosOperation(operation, target, isForwarded, epoch);
     const fail = (error: ReplyError): void => this.#options.coordinator.refuse(operation, error);
-    this.#enqueueOperation(hash, { target, deadlineMs, bytes: key.length + heldBytes, begin, fail }, isFirst);
+    this.#enqueueOperation(hash, { target, deadline: operation, bytes: key.length + heldBytes, begin, fail }, isFirst);
   }
 
   /**
@@ -260,7 +252,7 @@ export class KeyRouter {
         if (
           isHere
             ? isWrite && this.#mustWriteWait(request, set)
-            : this.#mustWaitToForward(request.deadlineMs, isForwarded)
+            : this.#mustWaitToForward(request.isPatient, isForwarded)
         )
           return false;
         if (isHere) this.#beginNonPaxosOperation(request, set);
@@ -279,8 +271,8 @@ export class KeyRouter {
     return isBegun;
   }
 
-  #mustWaitToForward(deadlineMs: number, isForwarded: boolean): boolean {
-    return isPatient(deadlineMs) && !isForwarded && this.#options.forwarder.requests.isNearlyFull;
+  #mustWaitToForward(isPatient: boolean, isForwarded: boolean): boolean {
+    return isPatient && !isForwarded && this.#options.forwarder.requests.isNearlyFull;
   }
 
   #coordinatorsOf(hash: number): Uint16Array {
@@ -364,7 +356,7 @@ export class KeyRouter {
 
   /** Queues an operation behind the others of its session on this hash, or with `isFirst` in front of them. */
   #enqueueOperation(hash: number, operation: WaitingOperation, isFirst = false): void {
-    if (this.#queuedOperationBytes > PER_KEY_ORDERING_QUEUE_BYTES_MAX && !isPatient(operation.deadlineMs)) {
+    if (this.#queuedOperationBytes > PER_KEY_ORDERING_QUEUE_BYTES_MAX && !operation.deadline.isPatient) {
       operation.fail(TOO_MANY_QUEUED_OPERATIONS_ERROR);
       return;
     }
@@ -401,8 +393,8 @@ export class KeyRouter {
       if (longKeys.has(queue.hash)) continue;
       const set = sets.ofHash(queue.hash);
       const relay = reach.needsRelay(set) ? this.#coordinatorsOf(queue.hash)[0] : self;
-      const isDue = ({ deadlineMs }: WaitingOperation): boolean =>
-        relay === self ? deadlines.isOverdue(deadlineMs, set) : deadlines.isOverdueAt(deadlineMs, relay);
+      const isDue = ({ deadline }: WaitingOperation): boolean =>
+        relay === self ? deadlines.isOverdue(deadline, set) : deadlines.isOverdueAt(deadline, relay);
       const due = queue.waiting.filter(isDue);
       if (due.length === 0) continue;
       queue.waiting = queue.waiting.filter((operation) => !isDue(operation));

@@ -207,7 +207,7 @@ export class LocalClient implements ReplyTarget {
   /** Polls the change feed. */
   watch(poll: WatchRequest, receiver: ResultReceiver<WatchReply>): void {
     const request = this.#beginCall(Opcode.watch, decodeWatchReply, receiver);
-    request.deadlineMs = this.#operations.deadlineOf(0) + poll.waitMs;
+    request.deadlineMs += poll.waitMs;
     this.#operations.watch(request, poll);
   }
 
@@ -237,7 +237,8 @@ export class LocalClient implements ReplyTarget {
     request.target = this;
     request.opcode = opcode;
     request.correlation = correlation;
-    request.deadlineMs = this.#isPatient ? this.#operations.patientDeadline : this.#operations.deadlineOf(0);
+    request.deadlineMs = this.#operations.deadlineOf(0);
+    request.isPatient = this.#isPatient;
     request.token = this.#getSessionToken();
     request.returnsExpiry = false;
     request.expiresAtMs = 0;

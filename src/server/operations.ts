@@ -27,7 +27,6 @@ import { isFrame } from '../model/transaction-frames.js';
 import type { Clock } from '../ports/clock.js';
 import type { Counter, Telemetry } from '../ports/telemetry.js';
 import type { Turn } from '../ports/turn.js';
-import { patient } from '../requests/deadlines.js';
 import type { OperationLog } from '../requests/operation-log.js';
 import type { Replies, ReplyError } from '../requests/replies.js';
 import { PerRequestReplyTarget, type Request } from '../requests/request.js';
@@ -108,11 +107,6 @@ export class Operations {
     const timeout =
       timeoutMs === 0 ? requestTimeoutMs : Math.min(timeoutMs, requestTimeoutMs * CLIENT_TIMEOUT_FACTOR_MAX);
     return this.#options.turn.nowMs + timeout;
-  }
-
-  /** The deadline of an operation of a Redis command. Hot path. */
-  get patientDeadline(): number {
-    return patient(this.deadlineOf(0));
   }
 
   /**
@@ -234,6 +228,8 @@ export class Operations {
     if (task === 'change' && change.expiry === Expiry.at && (ttlMs !== 0 || expiresAtMs !== 0)) {
       change.expiresAtMs = ttlMs === 0 ? expiresAtMs : expiryAfter(this.#options.turn.beginMs, ttlMs);
     }
+    // Only its patience shows that a forwarded operation is a Redis command.
+    operation.keepsResult = request.isPatient;
     operation.valueBytesMax = limits.valueBytesMax;
     const { bytes, view, start, length } = key;
     const { hashSeed } = replication;

@@ -44,6 +44,7 @@ import type { Turn } from '../ports/turn.js';
 import type { AntiEntropyResponder } from '../replicas/anti-entropy/responder.js';
 import { IncomingStream } from '../replicas/incoming-stream.js';
 import type { Purger } from '../replicas/purge/purger.js';
+import { NO_DEADLINE } from '../requests/deadlines.js';
 import type { HeldReplies } from '../requests/held-replies.js';
 import { ReceivedScripts } from '../requests/link-scripts.js';
 import { type LongKeys, WORKING_BYTES } from '../requests/long-keys.js';
@@ -415,15 +416,7 @@ export class PeerRequests {
     const onPage = (body: Uint8Array, lsn: number): void => {
       if (session.closed || lsn <= store.durableLsn) replies.body(session, opcode, 0, correlation, body);
       else {
-        const at = held.holdReply(
-          store.lastLsn,
-          Number.POSITIVE_INFINITY,
-          session,
-          opcode,
-          0,
-          correlation,
-          body.length,
-        );
+        const at = held.holdReply(store.lastLsn, NO_DEADLINE, session, opcode, 0, correlation, body.length);
         held.out.bytes.set(body, at);
       }
     };

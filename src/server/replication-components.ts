@@ -474,7 +474,7 @@ export class ReplicationComponents {
     this.longKeys.sweep(nowMs);
     this.health.sweep(nowMs);
     this.writes.expire();
-    this.#options.held.expire(nowMs, (deadlineMs) => this.#deadlines.isOverdueAt(deadlineMs, this.self));
+    this.#options.held.expire(nowMs, (deadline) => this.#deadlines.isOverdueAt(deadline, this.self));
     this.reads.sweep(nowMs);
     this.counters.adds.expire();
     this.counters.reads.sweep(nowMs);

@@ -64,7 +64,7 @@ class Reading {
       reachable: (member: number) => this.replicas[member - 2].isUp,
       replies: testReplies(),
       turn: this.turn,
-      deadlines: { isOverdue: (deadlineMs: number) => deadlineMs <= this.turn.nowMs },
+      deadlines: { isOverdue: ({ deadlineMs }: { deadlineMs: number }) => deadlineMs <= this.turn.nowMs },
       store: this.storage.store,
       telemetry: new NullTelemetry(),
       onOwnWritesRecovered: () => {},

@@ -1,5 +1,6 @@
 import test from 'ava';
 import fc from 'fast-check';
+import { NO_DEADLINE } from '../../src/requests/deadlines.js';
 import { HeldReplies } from '../../src/requests/held-replies.js';
 import { ReplySink, testReplies } from '../harness/support/reply-sink.js';
 
@@ -21,7 +22,7 @@ test('replies that wait for a log sync are sent intact and in order, as soon as 
         for (const [correlation, step] of steps.entries()) {
           lsn += step.step;
           sink.inflight++;
-          const at = held.holdReply(lsn, Number.POSITIVE_INFINITY, sink, 1, 0, correlation, step.bytes.length);
+          const at = held.holdReply(lsn, NO_DEADLINE, sink, 1, 0, correlation, step.bytes.length);
           held.out.bytes.set(step.bytes, at);
           expected.push({ correlation, lsn, body: step.bytes });
           durable = Math.min(lsn, durable + step.durable);
@@ -51,14 +52,14 @@ test('a reply that waits for a log sync past its deadline becomes one timeout er
   sink.inflight = 3;
   const deadlines = [Number.POSITIVE_INFINITY, 100, 200];
   for (const [correlation, deadlineMs] of deadlines.entries()) {
-    const at = held.holdReply(5, deadlineMs, sink, 1, 0, correlation, 1);
+    const at = held.holdReply(5, { deadlineMs, isPatient: false }, sink, 1, 0, correlation, 1);
     held.out.bytes[at] = 7;
   }
-  held.expire(99, (deadlineMs) => deadlineMs <= 99);
+  held.expire(99, ({ deadlineMs }) => deadlineMs <= 99);
   replies.flush();
   t.is(sink.received.length, 0);
-  held.expire(150, (deadlineMs) => deadlineMs <= 150);
-  held.expire(160, (deadlineMs) => deadlineMs <= 160);
+  held.expire(150, ({ deadlineMs }) => deadlineMs <= 150);
+  held.expire(160, ({ deadlineMs }) => deadlineMs <= 160);
   replies.flush();
   t.deepEqual(
     sink.received.map(({ correlation }) => correlation),
@@ -66,7 +67,7 @@ test('a reply that waits for a log sync past its deadline becomes one timeout er
   );
   t.regex(Buffer.from(sink.received[0].body).toString(), /did not become durable/);
   held.onDurable(5);
-  held.expire(1000, (deadlineMs) => deadlineMs <= 1000);
+  held.expire(1000, ({ deadlineMs }) => deadlineMs <= 1000);
   replies.flush();
   t.deepEqual(
     sink.received.map(({ correlation }) => correlation),
@@ -85,7 +86,7 @@ test('the buffer of held replies frees the space of sent ones, even if it holds 
   for (let lsn = 1; lsn <= 64; lsn++) {
     t.false(held.full, `${lsn - 1} have left`);
     sink.inflight++;
-    const at = held.holdReply(lsn, Number.POSITIVE_INFINITY, sink, 1, 0, lsn, bytes);
+    const at = held.holdReply(lsn, NO_DEADLINE, sink, 1, 0, lsn, bytes);
     held.out.bytes[at] = lsn;
     held.onDurable(lsn - 1);
     replies.flush();

@@ -261,7 +261,8 @@ export class FastPath {
     request.opcode = opcode;
     request.correlation = correlation;
     request.ttlMs = ttlMs;
-    request.deadlineMs = operations.patientDeadline;
+    request.deadlineMs = operations.deadlineOf(0);
+    request.isPatient = true;
     // Redis clients send no causal token, so assume that the client has seen every stamp that this node has.
     request.token = lamport.current;
     return request;

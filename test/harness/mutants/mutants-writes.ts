@@ -83,7 +83,7 @@ export const WRITE_MUTANTS: readonly Mutant[] = [
     why: 'A write that cannot be acknowledged waits for ever.',
     workload: 'deaths',
     file: QUEUES,
-    find: 'if (target === undefined || !isDue(queue.deadlineMs(slot), queue.hash(slot)))',
+    find: 'if (target === undefined || !isDue(deadline, queue.hash(slot)))',
     replace: 'if (true)',
   },
   {
