@@ -111,10 +111,8 @@ export class RedisSession implements ConnectionHandler, ReplyTarget, NumberedRep
   #lastInputMs: number;
   #sentBytes = 0;
   #isFlushDue = false;
-  /** True while output is unsent because the client is not reading it. No new commands start meanwhile. */
-  #isPaused = false;
-  /** True while commands start although output is unsent. */
-  #runsAhead = false;
+  /** While the client leaves output unread, new commands are `paused`, or run `ahead` all the same. */
+  #pace: 'in-step' | 'paused' | 'ahead' = 'in-step';
   /** Set once the connection has made the node keep too much. */
   #evictionError: RedisError | undefined;
   /** The next command has arrived completely, but cannot begin yet. */
@@ -122,9 +120,8 @@ export class RedisSession implements ConnectionHandler, ReplyTarget, NumberedRep
   /** Whether the last command took the slow path, where one may run for a millisecond. */
   #wasSlow = false;
   #isReceiving = true;
-  /** No more requests are accepted, and the connection closes once all replies are sent. */
-  #isEnding = false;
-  #isKeyRevoked = false;
+  /** Unless it is `open`, the connection takes no more requests, and closes once all replies are sent. `revoked`: its key is gone. */
+  #phase: 'open' | 'ending' | 'revoked' = 'open';
   /** Why the client's side of the connection has ended; undefined while it is open. */
   #inputEndReason: string | undefined;
   /** Callbacks that resume subscriptions once the client has read their earlier messages. */
@@ -200,7 +197,7 @@ export class RedisSession implements ConnectionHandler, ReplyTarget, NumberedRep
   }
 
   get isBackedUp(): boolean {
-    return !this.closed && !this.#runsAhead && this.#connection.retainedBytes() > SESSION_OUTPUT_PAUSE_BYTES;
+    return !this.closed && this.#pace !== 'ahead' && this.#connection.retainedBytes() > SESSION_OUTPUT_PAUSE_BYTES;
   }
 
   get input(): RespReader {
@@ -241,7 +238,7 @@ export class RedisSession implements ConnectionHandler, ReplyTarget, NumberedRep
 
   get saturation(): ReplyError | undefined {
     if (this.#unsentReplyBytes <= REPLY_BYTES_MAX) return undefined;
-    return this.#order.pending === 1 && !this.#isPaused && !this.#runsAhead ? REPLY_TOO_LONG : TOO_MANY_REPLIES;
+    return this.#order.pending === 1 && this.#pace === 'in-step' ? REPLY_TOO_LONG : TOO_MANY_REPLIES;
   }
 
   get #unsentReplyBytes(): number {
@@ -255,7 +252,7 @@ export class RedisSession implements ConnectionHandler, ReplyTarget, NumberedRep
     this.#lastInputMs = this.#context.turn.nowMs;
     this.#parseInput(() => this.#reader.push(bytes, view, start, end));
     this.#traffic.onReceived(end - start);
-    if (this.#isPaused) this.resume();
+    if (this.#pace === 'paused') this.resume();
   }
 
   onDrain(): void {
@@ -328,8 +325,7 @@ export class RedisSession implements ConnectionHandler, ReplyTarget, NumberedRep
 
   /** Begins no more commands, and closes when those that have begun are answered. */
   closeGracefully(): void {
-    this.#reader.stop();
-    this.#isEnding = true;
+    this.#stopRequests();
     this.#runner.unblock();
     this.#context.turn.wake();
     this.#flushSoon();
@@ -341,9 +337,9 @@ export class RedisSession implements ConnectionHandler, ReplyTarget, NumberedRep
    */
   closeIfKeyRevoked(keys: readonly ClientKey[]): void {
     const { key } = this.#state;
-    if (this.#isKeyRevoked) this.close('debug', 'its key was removed');
+    if (this.#phase === 'revoked') this.close('debug', 'its key was removed');
     else if (key !== undefined && !this.#state.followKey(keys)) {
-      this.#isKeyRevoked = true;
+      this.#phase = 'revoked';
       const fields = { session: this.id, remote: this.#state.remote, key: key.id, role: 'client', protocol: 'redis' };
       this.#context.telemetry.log('info', isKeyStillConfigured(key, keys) ? 'key-renumbered' : 'key-removed', fields);
       this.closeGracefully();
@@ -366,7 +362,7 @@ export class RedisSession implements ConnectionHandler, ReplyTarget, NumberedRep
   flush(): void {
     this.#sendReadyReplies(false);
     if (this.closed) return;
-    if (this.#isEnding && this.#order.pending === 0) {
+    if (this.#phase !== 'open' && this.#order.pending === 0) {
       this.end('the client said goodbye');
       return;
     }
@@ -384,7 +380,7 @@ export class RedisSession implements ConnectionHandler, ReplyTarget, NumberedRep
     out.clearAndShrink();
     this.#runner.tracking.tracker?.held.release();
     if (this.closed || this.#long.isInReply) return;
-    const isBehind = (this.#isPaused || this.#runsAhead) && this.#connection.retainedBytes() !== 0;
+    const isBehind = this.#pace !== 'in-step' && this.#connection.retainedBytes() !== 0;
     if (isBehind && !isLast && this.#order.out.end < UNREAD_PIECE_BYTES) return;
     this.#sentBytes += this.#order.out.end;
     this.write(this.#order.out);
@@ -399,12 +395,12 @@ export class RedisSession implements ConnectionHandler, ReplyTarget, NumberedRep
   resume(): void {
     if (this.closed) return;
     const isBehind = this.#unread.update(this.#connection.retainedBytes());
-    this.#runsAhead =
+    const runsAhead =
       isBehind &&
       this.isAuthenticated &&
       this.#unread.mayRunAhead(this.#context.memory.isTightWith(this.#holding, this.#inputBytes));
-    this.#isPaused = isBehind && !this.#runsAhead;
-    this.#work.onReplies(this.#runner.isAsleep ? 0 : this.#order.pending, this.#isPaused);
+    this.#pace = runsAhead ? 'ahead' : isBehind ? 'paused' : 'in-step';
+    this.#work.onReplies(this.#runner.isAsleep ? 0 : this.#order.pending, this.#pace === 'paused');
     if (this.#pushWaiters.length !== 0 && !this.isBackedUp)
       for (const resolve of this.#pushWaiters.splice(0)) resolve();
     if (this.#reader.bufferedBytes !== 0) this.#parseInput(() => this.#reader.resume());
@@ -426,7 +422,7 @@ export class RedisSession implements ConnectionHandler, ReplyTarget, NumberedRep
     // Queued commands count twice. They lie in the heap, whose garbage grows with what is alive in it.
     if (!this.#isWaiting)
       return input.mayRead(this.database, bytes + queuedBytes, isQueueing ? undefined : this.#reader.expectedBytes);
-    if (!isAsleep && !this.#isPaused) {
+    if (!isAsleep && this.#pace !== 'paused') {
       input.hold();
       return false;
     }
@@ -472,10 +468,14 @@ export class RedisSession implements ConnectionHandler, ReplyTarget, NumberedRep
     this.#pauseOrResumeReading();
   }
 
+  #stopRequests(): void {
+    this.#reader.stop();
+    if (this.#phase === 'open') this.#phase = 'ending';
+  }
+
   /** Sends a last reply and ignores all further input. */
   #replyAndClose(reply: RedisError): void {
-    this.#reader.stop();
-    this.#isEnding = true;
+    this.#stopRequests();
     const number = this.#order.assignRequestNumber(UNKNOWN_COMMAND);
     this.#traffic.onRefused(number);
     this.#queueReply(number, reply);
@@ -483,9 +483,9 @@ export class RedisSession implements ConnectionHandler, ReplyTarget, NumberedRep
 
   /** Starts a parsed request on the fast or slow path. Returns false if it must wait and be offered again later. */
   #onRequest(request: RespRequest): boolean {
-    if (this.#isEnding) return true;
+    if (this.#phase !== 'open') return true;
     const [work, runner, reader] = [this.#work, this.#runner, this.#reader];
-    if (work.mustWait || this.#isPaused || runner.mustWait || this.#long.bytes !== 0) return false;
+    if (work.mustWait || this.#pace === 'paused' || runner.mustWait || this.#long.bytes !== 0) return false;
     if (Math.max(this.#order.pending, this.inflight) >= this.#context.inflightMax()) return false;
     if (this.out.end + this.#order.outOfOrderBytes > SESSION_OUTPUT_PAUSE_BYTES) return false;
     const own = this.#costs.of(request, this.#state);
@@ -529,10 +529,7 @@ export class RedisSession implements ConnectionHandler, ReplyTarget, NumberedRep
       this.#monitored.onBegun(request, isQueueing ? running : undefined);
     const number = this.#order.assignRequestNumber(findCommand(name)?.name ?? UNKNOWN_COMMAND);
     if (this.#runner.wasRefused) this.#traffic.onRefused(number);
-    if (this.#state.isEnding) {
-      this.#reader.stop();
-      this.#isEnding = true;
-    }
+    if (this.#state.isEnding) this.#stopRequests();
     if (running instanceof Promise) {
       running.then(
         (reply) => {

@@ -82,12 +82,10 @@ export class TransactionSender implements TransactionSource {
   /** How many transactions it has in each of its frames in flight, oldest first. */
   readonly #counts: number[] = [];
   #writes = 0;
-  #isInLane = false;
-  /** Whether a transaction is in flight alone, or the client must first read its replies. */
-  #isPaused = false;
-  #mustGoAlone = false;
-  /** Whether the oldest transaction must come again in a frame that takes a round. */
-  #needsRound = false;
+  /** `in-lane`: it waits for the next frame. `paused`: a transaction is in flight alone, or the client must first read its replies. */
+  #state: 'free' | 'in-lane' | 'paused' = 'free';
+  /** How the oldest transaction must be sent again: by itself, or in a frame that takes a round. */
+  #retry: 'none' | 'alone' | 'round' = 'none';
   /** Whether the client has ever sent a transaction while another was in flight. */
   #sendsWhileWaiting = false;
   /** The baton that its newest frame in flight leaves; empty if no frame may follow. */
@@ -103,7 +101,7 @@ export class TransactionSender implements TransactionSource {
   }
 
   get mayWrite(): boolean {
-    return this.#writes !== 0 || this.#needsRound || this.#counts.length !== 0;
+    return this.#writes !== 0 || this.#retry === 'round' || this.#counts.length !== 0;
   }
 
   get leavesBaton(): boolean {
@@ -111,7 +109,7 @@ export class TransactionSender implements TransactionSource {
   }
 
   get hasFurtherFrame(): boolean {
-    return this.#isInLane || this.#counts.length > 1;
+    return this.#state === 'in-lane' || this.#counts.length > 1;
   }
 
   /** The commands of the transaction that is sent alone. */
@@ -156,7 +154,8 @@ export class TransactionSender implements TransactionSource {
     this.#sentMs = this.#options.turn.nowMs;
     const leavesBaton = this.#sendsWhileWaiting && this.#sentMs >= this.#batonsFromMs && this.mayWrite;
     this.#baton = leavesBaton ? (this.#lane as FrameLane).newBaton() : '';
-    this.#isInLane = this.#needsRound = false;
+    this.#state = 'free';
+    this.#retry = 'none';
     while (this.#sent < transactions.length && transactions[this.#sent].bytes <= TRANSACTION_BYTES_MAX)
       this.#sentEnd += transactions[this.#sent++].bytes;
     frame.appendRange(this.out.bytes, this.out.view, start, this.#sentEnd - start);
@@ -167,9 +166,9 @@ export class TransactionSender implements TransactionSource {
 
   onTransactionReply(bytes: Uint8Array, view: DataView, start: number, end: number): void {
     const status = bytes[start];
-    this.#needsRound ||= status === TransactionStatus['needs-round'];
-    if (this.#needsRound || this.#awaitsVoidFrames) return;
-    if (status === TransactionStatus.alone) this.#mustGoAlone = true;
+    if (this.#retry === 'none' && status === TransactionStatus['needs-round']) this.#retry = 'round';
+    if (this.#retry !== 'none' || this.#awaitsVoidFrames) return;
+    if (status === TransactionStatus.alone) this.#retry = 'alone';
     else if (status === TransactionStatus['database-full']) this.#failOldest(errorOfRefusal(DATABASE_FULL));
     else if (status > TransactionStatus.written) {
       const refusal =
@@ -190,8 +189,8 @@ export class TransactionSender implements TransactionSource {
   onFrameFailed(error: MemDbError): void {
     if (this.#awaitsVoidFrames) return;
     // By themselves, reads need no disk.
-    this.#mustGoAlone = error.code === 'storage-full' && error.outcome !== 'unknown';
-    if (this.#mustGoAlone) return;
+    if (error.code === 'storage-full' && error.outcome !== 'unknown') this.#retry = 'alone';
+    if (this.#retry === 'alone') return;
     const message = error.outcome === 'unknown' ? `${withoutOutcome(error.message)}; try again` : error.message;
     const harmless = new MemDbError(error.code, message, { outcome: 'not-applied', retryable: error.retryable });
     while (this.#first < this.#counts[0]) this.#failOldest(this.#transactions[this.#first].isWrite ? error : harmless);
@@ -206,12 +205,12 @@ export class TransactionSender implements TransactionSource {
   onFrameEnded(): void {
     const isCut = this.#first < (this.#counts.shift() as number);
     const isLast = this.#counts.length === 0;
-    if (isCut && !this.#needsRound && !this.#mustGoAlone) this.#batonsFromMs = this.#options.turn.nowMs + CUT_MS;
+    if (isCut && this.#retry === 'none') this.#batonsFromMs = this.#options.turn.nowMs + CUT_MS;
     this.#awaitsVoidFrames = isCut && !isLast;
     if (isCut || isLast) this.#baton = '';
-    if (isCut && this.#isInLane) {
+    if (isCut && this.#state === 'in-lane') {
       this.#lane?.remove(this);
-      this.#isInLane = false;
+      this.#state = 'free';
     }
     this.#dropAnswered();
   }
@@ -247,9 +246,9 @@ export class TransactionSender implements TransactionSource {
 
   #goOn(): void {
     const next = this.#transactions[this.#sent];
-    if (next === undefined || this.#isInLane || this.#isPaused) return;
+    if (next === undefined || this.#state !== 'free') return;
     const { replies, turn } = this.#options;
-    const fitsFrame = !this.#mustGoAlone && next.bytes <= TRANSACTION_BYTES_MAX;
+    const fitsFrame = this.#retry !== 'alone' && next.bytes <= TRANSACTION_BYTES_MAX;
     if (this.#counts.length !== 0) {
       // Reads that follow no write wait, and then need no round.
       const mayFollow = this.#baton !== '' && this.#writes !== 0 && turn.nowMs - this.#sentMs >= FOLLOWING_MS;
@@ -260,29 +259,29 @@ export class TransactionSender implements TransactionSource {
   }
 
   #enterLane(): void {
-    this.#isInLane = true;
+    this.#state = 'in-lane';
     this.#lane?.add(this);
   }
 
   async #awaitClient(): Promise<void> {
-    this.#isPaused = true;
+    this.#state = 'paused';
     await this.#options.replies.drained();
-    this.#isPaused = false;
+    this.#state = 'free';
     this.#goOn();
   }
 
   async #sendAlone({ bytes, isWrite, receiver }: Transaction): Promise<void> {
     const { sendAlone, replies } = this.#options;
     const encode = typeof receiver === 'number' ? undefined : receiver.encodeWhole;
-    this.#mustGoAlone = false;
-    this.#isPaused = true;
+    this.#retry = 'none';
+    this.#state = 'paused';
     const outcome = await sendAlone(encode, isWrite, bytes).catch((error: MemDbError) => error);
     const transaction = this.#takeOldest();
     if (!(outcome instanceof Error)) transaction.onEnded?.(undefined);
     if (outcome instanceof Error) this.#fail(transaction, outcome);
     else if (typeof receiver !== 'number') receiver.resolve(outcome);
     else replies.onOwnReply(receiver, outcome.replies[0]);
-    this.#isPaused = false;
+    this.#state = 'free';
     this.#dropAnswered();
   }
 }
