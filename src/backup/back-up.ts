@@ -1,9 +1,8 @@
 import type { ScratchFile } from '../ports/scratch-file.js';
 import { CliError, ExitCode, messageOf } from '../terminal/cli-error.js';
-import { shellWord } from '../terminal/text-table.js';
 import { BackupContents } from './backup-contents.js';
 import type { ReadProgress } from './backup-logs.js';
-import { type BackupManifest, type KeysByDatabase, requireSameCluster, totalKeys } from './backup-manifest.js';
+import { type BackupManifest, type KeysByDatabase, requireSameCluster } from './backup-manifest.js';
 import { topologyOf } from './cluster-snapshot.js';
 import { addRestorePoint, beginHistory, type RestorePointOptions } from './history/add-restore-point.js';
 import { History } from './history/history.js';
@@ -29,7 +28,7 @@ export interface BackUpResult extends BackupResult<BackupManifest | RestorePoint
 
 /**
  * Backs a cluster up: as a new restore point, or in place of the single backup of a directory that has none and is asked
- * for none. A single backup is never replaced by one with under half of its keys, or by one that lacks a database;
+ * for none. A single backup is never replaced by one with under half of a database's keys, or by one that lacks a database;
  * both then become restore points.
  */
 export async function backUp(options: BackUpOptions): Promise<BackUpResult> {
@@ -41,27 +40,18 @@ export async function backUp(options: BackUpOptions): Promise<BackUpResult> {
   checkEncryption(options, newest);
   for (const warning of found.warnings) onWarning(warning);
   const former = newest && { ...newest, keys: await keysOfPoint(found, newest, options) };
-  const formerKeys = totalKeys(former?.keys ?? {});
   if (disk !== undefined && !found.hasRestorePoints && keep === undefined && encryption === undefined && !isFull) {
     try {
-      return await takeBackup({ ...options, disk, directory: name, keysMin: formerKeys / 2 });
+      return await takeBackup({ ...options, disk, directory: name, formerKeys: former?.keys });
     } catch (error) {
       if (!(error instanceof TooFewKeys)) throw error;
     }
   }
   const result = await addRestorePoint(options, await beginHistory(options, found, former));
-  const pruning = await prune(target, keep, nowMs()).then(
+  const pruning = await prune(target, keep, nowMs(), onWarning).then(
     (pruned) => ({ pruned }),
     (error: unknown) => ({ pruneFailure: messageOf(error) }),
   );
-  const { keys } = result.manifest;
-  if (former !== undefined && keys !== undefined && totalKeys(keys) < formerKeys / 2) {
-    const isKept = !('pruned' in pruning && pruning.pruned.removed.includes(former.id));
-    const rescue = `That one is kept as restore point ${former.id}: memdb restore --from ${shellWord(name)} --at ${former.id}`;
-    onWarning(
-      `this backup has ${totalKeys(keys)} keys, and the one before had ${formerKeys}. ${isKept ? rescue : '--keep has removed that one'}`,
-    );
-  }
   return { ...result, ...pruning };
 }
 

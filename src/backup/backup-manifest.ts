@@ -66,6 +66,8 @@ export interface BackupManifest {
   readonly keys?: KeysByDatabase | undefined;
   /** The atomic databases that the backup lacks, because a restore had not finished them. Absent if there is none. */
   readonly unfinished?: readonly number[] | undefined;
+  /** The slice of the shared objects with which the next backup begins to verify them. */
+  readonly nextSlice?: number | undefined;
   readonly nodes: readonly BackupNode[];
   /** What the backup may lack. Set only by `memdb salvage`; other backups hold every acknowledged write. */
   readonly salvaged?: SalvageLosses | undefined;

@@ -2,7 +2,6 @@ import type { NodeSnapshot, SnapshotSegment } from '@memdb/client';
 import type { Disk, DiskFile } from '../ports/disk.js';
 import { verifySegment } from '../storage/recovery/log-inspect.js';
 import { CliError, ExitCode } from '../terminal/cli-error.js';
-import { shellWord } from '../terminal/text-table.js';
 import { type BackupSegment, segmentChecksum, segmentFile } from './backup-manifest.js';
 import { readChunks } from './cluster-snapshot.js';
 
@@ -12,13 +11,18 @@ export interface DownloadedSegment {
   readonly fresh: number;
 }
 
+interface Destination {
+  readonly disk: Disk;
+  readonly directory: string;
+  readonly onWarning?: (text: string) => void;
+}
+
 /**
  * Completes the file of one segment. Bytes from an earlier or interrupted backup are verified and kept; the rest is
  * read from the node, synced and verified.
  */
 export async function downloadSegment(
-  disk: Disk,
-  directory: string,
+  { disk, directory, onWarning }: Destination,
   snapshot: NodeSnapshot,
   wanted: SnapshotSegment,
   held: BackupSegment | undefined,
@@ -26,8 +30,10 @@ export async function downloadSegment(
   const { id, generation, bytes, capacity } = wanted;
   const path = segmentFile(snapshot.node, id, generation);
   if (held?.bytes === bytes) return { segment: held, fresh: 0 };
-  const have = held === undefined ? reusableBytes(disk, path, wanted) : verifyExistingFile(disk, directory, held);
-  if (!disk.exists(path)) disk.replace(path, new Uint8Array(0));
+  const have = held === undefined ? reusableBytes(disk, path, wanted) : soundBytes(disk, held);
+  if (have < (held?.bytes ?? 0))
+    onWarning?.(`${directory}/${path} is damaged, and this backup stores it anew: check that disk`);
+  if (have === 0) disk.replace(path, new Uint8Array(0));
   const file = disk.open(path);
   try {
     await readChunks(snapshot, wanted, have, (chunk, offset) => file.write(chunk, 0, chunk.length, offset));
@@ -67,12 +73,9 @@ function reusableBytes(disk: Disk, path: string, { id, generation, bytes }: Snap
   return Math.min(report.bytes, bytes);
 }
 
-/** Verifies the file of an earlier backup, so that nothing is appended to a damaged one. Returns its length. */
-function verifyExistingFile(disk: Disk, directory: string, held: BackupSegment): number {
-  const content = disk.exists(held.file) ? disk.read(held.file).subarray(0, held.bytes) : undefined;
-  if (content !== undefined && segmentChecksum(content) === held.checksum) return held.bytes;
-  const message = `${directory}/${held.file} of the backup before is damaged (\`memdb log verify ${shellWord(directory)}\` shows where); take another backup into an empty directory`;
-  throw new CliError('backup-damaged', ExitCode.failed, message);
+/** The length of the file of an earlier backup, or 0 if it is damaged, so that nothing is appended to it then. */
+function soundBytes(disk: Disk, { file, bytes, checksum }: BackupSegment): number {
+  return segmentChecksum(disk.read(file).subarray(0, bytes)) === checksum ? bytes : 0;
 }
 
 const ZERO_BYTE = new Uint8Array(1);

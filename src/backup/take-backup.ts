@@ -6,11 +6,13 @@ import {
   type BackupNode,
   type BackupSegment,
   INCOMPLETE_FILE,
+  type KeysByDatabase,
   manifestFormatOf,
   markIncomplete,
   nodeDirectory,
   readManifest,
   requireSameCluster,
+  segmentFile,
   totalKeys,
   writeManifest,
 } from './backup-manifest.js';
@@ -21,6 +23,10 @@ import {
   topologyOf,
   withClusterSnapshot,
 } from './cluster-snapshot.js';
+import { DirectoryStore } from './history/directory-store.js';
+import { losesKeys } from './history/key-losses.js';
+import { pointOfSingleBackup } from './history/restore-point.js';
+import { type SharedVerdict, verifyShared } from './history/verify-shared.js';
 import { type DownloadedSegment, downloadSegment } from './segment-writer.js';
 
 export interface BackupResult<Manifest = BackupManifest> {
@@ -41,8 +47,8 @@ export interface BackupOptions extends SnapshotOptions {
   /** Path of the backup directory as the user typed it, for messages. */
   readonly directory: string;
   readonly nowMs: () => number;
-  /** If the cluster has fewer keys, or an unfinished database, nothing is changed, and `TooFewKeys` is thrown. */
-  readonly keysMin?: number;
+  /** If a database has under half of these keys, or is unfinished, nothing is changed, and `TooFewKeys` is thrown. */
+  readonly formerKeys?: KeysByDatabase | undefined;
   /** Reports progress after each downloaded segment. */
   readonly onProgress: (doneBytes: number, allBytes: number) => void;
 }
@@ -52,18 +58,24 @@ export class TooFewKeys extends Error {}
 /**
  * Takes the single backup of a directory without restore points. Writing the manifest replaces the previous backup
  * atomically. The manifest lists each node's log as a whole, so keys whose deletion has been purged since do not come
- * back. Unchanged files are not read again.
+ * back. Unchanged files are not fetched again, unless they are damaged.
  */
 export async function takeBackup(options: BackupOptions): Promise<BackupResult> {
-  const { client, disk, directory, nowMs, keysMin = 0 } = options;
+  const { client, disk, directory, nowMs, formerKeys = {}, onWarning } = options;
   const before = readManifest(disk, directory);
   requireSameCluster(before?.cluster, topologyOf(client).clusterId, directory);
   const begunMs = nowMs();
+  const target = { name: directory, store: new DirectoryStore(disk) };
+  const verdict = await verifyShared(target, before && pointOfSingleBackup(before), {
+    isPresent: ({ object }) => disk.exists(object),
+    nowMs: begunMs,
+    onWarning,
+  });
   markIncomplete(disk, begunMs);
   return withClusterSnapshot(options, (snapshot) => {
-    const losesDatabase = keysMin > 0 && snapshot.unfinished !== undefined;
-    if (!losesDatabase && (snapshot.keys === undefined || totalKeys(snapshot.keys) >= keysMin))
-      return replaceBackup(options, snapshot, before, begunMs);
+    const losesDatabase = totalKeys(formerKeys) > 0 && snapshot.unfinished !== undefined;
+    if (!losesDatabase && !losesKeys(formerKeys, snapshot.keys))
+      return replaceBackup(options, snapshot, before, verdict, begunMs);
     disk.remove(INCOMPLETE_FILE);
     throw new TooFewKeys();
   });
@@ -73,6 +85,7 @@ async function replaceBackup(
   options: BackupOptions,
   { topology, snapshots, missing, keys, unfinished }: ClusterSnapshot,
   before: BackupManifest | undefined,
+  { unusable, nextSlice }: SharedVerdict,
   begunMs: number,
 ): Promise<BackupResult> {
   const { disk } = options;
@@ -85,7 +98,7 @@ async function replaceBackup(
     options.onProgress(doneBytes, bytes);
   };
   const nodes = await inParallel(snapshots, snapshots.length, (snapshot) =>
-    downloadLog(options, snapshot, before, onTaken),
+    downloadLog(options, snapshot, before, unusable, onTaken),
   );
   const manifest: BackupManifest = {
     format: manifestFormatOf(nodes, topology.format ?? 0),
@@ -96,6 +109,7 @@ async function replaceBackup(
     completed: new Date(options.nowMs()).toISOString(),
     keys,
     unfinished,
+    nextSlice,
     nodes,
   };
   for (const { node } of nodes) disk.syncDirectory(nodeDirectory(node));
@@ -107,22 +121,28 @@ async function replaceBackup(
 }
 
 async function downloadLog(
-  { disk, directory }: BackupOptions,
+  options: BackupOptions,
   snapshot: NodeSnapshot,
   before: BackupManifest | undefined,
+  unusable: ReadonlySet<string>,
   onTaken: (taken: DownloadedSegment) => void,
 ): Promise<BackupNode> {
   const { node, number, lastLsn } = snapshot;
+  const { disk } = options;
   disk.makeDirectory(nodeDirectory(node));
   const held = before?.nodes.find((earlier) => earlier.node === node)?.segments ?? [];
   const heldOf = (wanted: SnapshotSegment): BackupSegment | undefined =>
-    held.find(({ id, generation }) => id === wanted.id && generation === wanted.generation);
+    held.find(
+      ({ id, generation, file }) => id === wanted.id && generation === wanted.generation && !unusable.has(file),
+    );
   // Releases each segment on the node as early as possible, because the node's memory may be limited.
   const known = new Set(snapshot.segments.filter((wanted) => heldOf(wanted)?.bytes === wanted.bytes));
   for (const wanted of known) await snapshot.letGo(wanted);
   const segments: BackupSegment[] = [];
   for (const wanted of snapshot.segments) {
-    const taken = await downloadSegment(disk, directory, snapshot, wanted, heldOf(wanted));
+    const file = segmentFile(node, wanted.id, wanted.generation);
+    if (unusable.has(file)) disk.replace(file, new Uint8Array(0));
+    const taken = await downloadSegment(options, snapshot, wanted, heldOf(wanted));
     if (!known.has(wanted)) await snapshot.letGo(wanted);
     segments.push(taken.segment);
     onTaken(taken);

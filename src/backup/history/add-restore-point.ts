@@ -15,6 +15,7 @@ import { type SnapshotOptions, topologyOf, withClusterSnapshot } from '../cluste
 import type { BackupResult } from '../take-backup.js';
 import type { Encryption } from './age.js';
 import { History, listIds, type Target } from './history.js';
+import { keyLosses, lossText, warnerOf } from './key-losses.js';
 import { prune, removeAll } from './prune.js';
 import {
   bytesOfParts,
@@ -28,6 +29,7 @@ import {
   type SegmentPart,
 } from './restore-point.js';
 import { storeLogs } from './store-logs.js';
+import { verifyShared } from './verify-shared.js';
 
 export interface RestorePointOptions extends SnapshotOptions {
   readonly target: Target;
@@ -81,13 +83,14 @@ export async function addRestorePoint(
   options: RestorePointOptions,
   history: History,
 ): Promise<BackupResult<RestorePoint>> {
-  const { target, encryption, run, nowMs, onProgress } = options;
+  const { target, encryption, run, nowMs, onProgress, onWarning } = options;
   const { store } = target;
   const id = (history.ids.at(-1) ?? 0) + 1;
   const recipients = encryption?.recipients ?? [];
-  const newest = id === 1 || options.isFull ? undefined : await history.point(id - 1);
+  const earlier = (await history.points()).filter((point): point is RestorePoint => !('damage' in point));
+  const newest = earlier.at(-1);
   const base =
-    newest !== undefined && !('damage' in newest) && `${newest.recipients}` === `${recipients}` ? newest : undefined;
+    !options.isFull && newest?.id === id - 1 && `${newest.recipients}` === `${recipients}` ? newest : undefined;
   const objects = await history.objects();
   // What killed runs have left may be what fills the target.
   if (options.isAlone)
@@ -110,9 +113,22 @@ export async function addRestorePoint(
     throw error;
   };
   const begun = new Date(nowMs()).toISOString();
+  // This comes first, since the nodes keep overwritten values in memory while their snapshots are open.
+  const { unusable, nextSlice } = await verifyShared(target, base, {
+    isPresent: presenceIn(objects),
+    nowMs: nowMs(),
+    onWarning,
+  });
+  const isIntact = ({ object }: SegmentPart): boolean => !unusable.has(object);
   return withClusterSnapshot(options, async ({ topology, snapshots, keys, unfinished, missing }) => {
-    const storage = { earlier: base?.nodes ?? [], isIntact: presenceIn(objects), storePart, onProgress };
+    const storage = { earlier: base?.nodes ?? [], isIntact, storePart, onProgress };
     const nodes = await storeLogs(snapshots, storage).catch(giveUp);
+    // A warning is given before the manifest says so, in case this run is killed.
+    const losses = keyLosses([...earlier, { id, keys, unfinished }]).map((loss) => {
+      const warnedBy = warnerOf(loss, newest) ?? id;
+      if (warnedBy === id) onWarning(lossText(loss, id, target.name));
+      return { point: loss.point, database: loss.database, warnedBy };
+    });
     const point: RestorePoint = {
       format: BACKUP_FORMAT,
       id,
@@ -123,6 +139,8 @@ export async function addRestorePoint(
       completed: new Date(nowMs()).toISOString(),
       keys,
       unfinished,
+      nextSlice,
+      losses,
       recipients,
       nodes,
     };

@@ -1,6 +1,7 @@
 import { inParallel } from '@memdb/client/tools';
 import type { ObjectStore } from '../../ports/object-store.js';
 import { History, listIds, removeManifest, SMALL_REQUESTS_IN_FLIGHT, type Target } from './history.js';
+import { keyLosses, warnerOf } from './key-losses.js';
 import { holdOf, idOfObject, POINTS_FOLDER, partsOf, type RestorePoint } from './restore-point.js';
 
 /** Which restore points stay: so many of the newest, or those completed within a time. */
@@ -15,12 +16,18 @@ export interface Pruned {
 
 /**
  * Removes the restore points that `keep` does not cover, and then the objects that no restore point needs. Without
- * `keep` these are only what interrupted runs have left.
+ * `keep` these are only what interrupted runs have left. The last restore point with most of a database's keys
+ * stays unless a backup before the newest has warned of their loss.
  *
  * It needs no lock. A backup that can still complete builds only on the newest restore point, which always stays, and
  * writes its own objects under a higher id, which are left alone.
  */
-export async function prune(target: Target, keep: Retention | undefined, nowMs: number): Promise<Pruned> {
+export async function prune(
+  target: Target,
+  keep: Retention | undefined,
+  nowMs: number,
+  onWarning?: (text: string) => void,
+): Promise<Pruned> {
   const { store } = target;
   const history = await History.read(target);
   const all = await history.points();
@@ -28,18 +35,28 @@ export async function prune(target: Target, keep: Retention | undefined, nowMs: 
   const newest = points.at(-1);
   if (newest === undefined || history.single !== undefined) return { removed: [], left: all.length };
   // Once an id is no longer the highest it may be pruned, and written again by a run that is about to be dropped.
-  if ((await listIds(store)).at(-1) !== history.ids.at(-1)) return prune(target, keep, nowMs);
-  const coveredOf = (some: readonly RestorePoint[]): RestorePoint[] =>
-    some.filter((point, at) => point === some.at(-1) || covers(keep, point, some.length - at, nowMs));
+  if ((await listIds(store)).at(-1) !== history.ids.at(-1)) return prune(target, keep, nowMs, onWarning);
   // A restore point that lacks a database displaces none that is whole.
-  const staying = new Set([...coveredOf(points), ...coveredOf(points.filter(({ unfinished }) => !unfinished))]);
+  const whole = points.filter(({ unfinished }) => !unfinished);
+  const staying = new Set([...coveredBy(keep, points, nowMs), ...coveredBy(keep, whole, nowMs)]);
   const covered = points.filter((point) => staying.has(point));
   const held = await heldIds(store, nowMs);
   // A damaged manifest has no time, and so goes when it is older than all that stay.
   const outdated = all.filter((point) =>
     'damage' in point ? keep !== undefined && point.id < covered[0].id : !covered.includes(point),
   );
-  const removed = outdated.map(({ id }) => id).filter((id) => !held.has(id));
+  const unheld = outdated.map(({ id }) => id).filter((id) => !held.has(id));
+  const losses = keyLosses(points).filter(({ point }) => unheld.includes(point));
+  const spared = losses.filter((loss) => (warnerOf(loss, newest) ?? newest.id) === newest.id).map(({ point }) => point);
+  const removed = unheld.filter((id) => !spared.includes(id));
+  for (const { point, database, keys, keysLeft } of losses) {
+    const fate = spared.includes(point)
+      ? 'stays until a later backup prunes it'
+      : 'is pruned now, as an earlier backup has warned';
+    onWarning?.(
+      `restore point ${point} ${fate}: it has ${keys} keys in database ${database}, and the newest has ${keysLeft}`,
+    );
+  }
   await inParallel(removed, SMALL_REQUESTS_IN_FLIGHT, (id) => removeManifest(store, id));
 
   const needed = new Set<string>();
@@ -65,10 +82,24 @@ export async function prune(target: Target, keep: Retention | undefined, nowMs: 
   return { removed, left: all.length - removed.length };
 }
 
-/** `rank` is 1 for the newest restore point. */
-function covers(keep: Retention | undefined, { completed }: RestorePoint, rank: number, nowMs: number): boolean {
-  if (keep === undefined) return true;
-  return 'count' in keep ? rank <= keep.count : Date.parse(completed) >= nowMs - keep.ageMs;
+/**
+ * The restore points that `keep` covers, and always the newest. A time without backups counts as at most half of the
+ * retention, so neither a paused schedule nor a wrong clock ages all restore points at once.
+ */
+function coveredBy(
+  keep: Retention | undefined,
+  points: readonly RestorePoint[],
+  nowMs: number,
+): readonly RestorePoint[] {
+  if (keep === undefined) return points;
+  if ('count' in keep) return points.slice(-keep.count);
+  let [ageMs, laterMs] = [0, nowMs];
+  return points.toReversed().filter(({ completed }) => {
+    const atMs = Math.min(laterMs, Date.parse(completed));
+    ageMs += Math.min(laterMs - atMs, keep.ageMs / 2);
+    laterMs = atMs;
+    return ageMs < keep.ageMs || Date.parse(completed) >= nowMs - keep.ageMs;
+  });
 }
 
 /** The restore points that are being read. Removes the holds that have lapsed. */

@@ -22,12 +22,21 @@ export interface StoredLog extends Omit<BackupNode, 'segments'> {
   readonly segments: readonly StoredSegment[];
 }
 
+/** The note that a restore point has most of a database's keys, and later ones do not. */
+export interface LossWarning {
+  readonly point: number;
+  readonly database: number;
+  /** The restore point whose backup has warned of it. */
+  readonly warnedBy: number;
+}
+
 export interface RestorePoint extends Omit<BackupManifest, 'nodes'> {
   /** One above that of the restore point before it. */
   readonly id: number;
   readonly completed: string;
   /** To whom all its objects are encrypted, sorted; empty if they are not. */
   readonly recipients: readonly string[];
+  readonly losses?: readonly LossWarning[] | undefined;
   readonly nodes: readonly StoredLog[];
 }
 

@@ -17,7 +17,7 @@ const PARTS_MAX = 32;
 export interface LogStorage {
   /** The logs of the restore point before. */
   readonly earlier: readonly StoredLog[];
-  /** Whether the target still has the object of an earlier part. */
+  /** Whether the object of an earlier part can be shared. */
   readonly isIntact: (part: SegmentPart) => boolean;
   readonly storePart: (range: Uint8Array) => Promise<SegmentPart>;
   readonly onProgress: (doneBytes: number, allBytes: number) => void;

@@ -42,7 +42,10 @@ export function registerBackups(program: Command, context: CliContext): void {
       const history = await History.require(target);
       if (options.verify) return verify(history, options, context);
       if (options.prune === undefined) return list(history, options, context);
-      const { removed } = await whileLocked(target, context, () => prune(target, options.prune, context.io.nowMs()));
+      const warn = (text: string): void => context.report.note(`memdb: warning: ${text}`);
+      const { removed } = await whileLocked(target, context, () =>
+        prune(target, options.prune, context.io.nowMs(), warn),
+      );
       context.report.note(`memdb: restore points pruned: ${removed.length}`);
       return list(await History.read(target), options, context);
     });

@@ -18,6 +18,7 @@ import type { Begun, WorkloadContext } from '../run/workload.js';
 import type { SimRandom } from '../world/sim-random.js';
 import type { SimPorts } from '../world/sim-world.js';
 import { BackupBucket } from './backup-bucket.js';
+import { BackupSchedule } from './backup-schedule.js';
 import { RestoredCollections } from './collections/restored-collections.js';
 import { libraryClient } from './connections.js';
 import { RestoreActor } from './restore-actor.js';
@@ -45,6 +46,8 @@ export class BackupActor {
   #client: Client | undefined;
   /** Undefined if the backups go into a directory. */
   readonly #bucket: BackupBucket | undefined;
+  /** Takes turns with the backups into a directory. */
+  readonly #schedule: BackupSchedule | undefined;
   #restores: RestoreActor | undefined;
   #running = 0;
   #runs = 0;
@@ -55,8 +58,10 @@ export class BackupActor {
     this.#random = context.world.random.fork('backups');
     this.#ports = context.world.createPorts('backup', true);
     const pause = (ms: number): Promise<void> => new Promise((resolve) => this.#ports.timers.start(ms, resolve));
-    if (this.#random.chance(0.5))
-      this.#bucket = new BackupBucket(this.#random, pause, (text) => context.broken.add(text));
+    const onBroken = (text: string): void => context.broken.add(text);
+    const bucket = new BackupBucket(this.#random, pause, onBroken);
+    if (this.#random.chance(0.5)) this.#bucket = bucket;
+    else this.#schedule = new BackupSchedule(bucket, this.#random, onBroken);
   }
 
   /** Takes backups until the virtual time `untilMs`. */
@@ -113,6 +118,8 @@ export class BackupActor {
       run: `${++this.#runs}`,
       openSpool: memoryScratchFile,
     };
+    if (this.#schedule !== undefined && this.taken > 0 && this.#random.chance(0.6))
+      return this.#schedule.next((run) => backUp({ ...shared, ...run, client, timeoutMs: TIMEOUT_MS }));
     const directory: Target = { name: DIRECTORY, store: new DirectoryStore(disk), disk };
     const { manifest, bytes, freshBytes } = await backUp({
       ...shared,
