@@ -12,6 +12,8 @@ export interface DatabaseSummary {
   readonly limitBytes: number | null;
   /** Where it evicts or refuses writes now: at its limit, or earlier if its replicas have less room. */
   readonly budgetBytes: number | null;
+  /** Set if it refuses writes at its limit, or soon will. */
+  readonly limitState?: 'near' | 'reached';
   readonly eviction: string;
   readonly proposer: number | null;
   /** In the order of preference; empty unless the database is atomic. */
@@ -33,12 +35,14 @@ export function summarizeDatabases(reports: readonly DatabaseReport[]): Database
   for (const report of reports.toSorted((one, other) => one.database - other.database || other.version - one.version))
     byDatabase.set(report.database, [...(byDatabase.get(report.database) ?? []), report]);
   return [...byDatabase.values()].map((all) => {
-    const { version: _version, ...newest } = all[0];
+    const { version, ...newest } = all[0];
     const sum = (field: 'keys' | 'commandsPerSecond'): number =>
       all.reduce((total, one) => total + (one[field] ?? 0), 0);
     const isAtomic = isAtomicDatabase(newest.database);
+    const isFull = all.some((one) => one.version === version && one.limitState === 'reached');
     return {
       ...newest,
+      ...(isFull && { limitState: 'reached' }),
       isAtomic,
       // Each node estimates the keys of the whole cluster.
       keys: isAtomic ? newest.keys : Math.max(1, Math.round(sum('keys') / all.length)),

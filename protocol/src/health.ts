@@ -1,9 +1,10 @@
+import { type DatabaseReport, summarizeDatabases } from './database-summaries.js';
 import { copiesLost, formatOf, type WireTopology } from './topology.js';
 
 /** A node's usage of one resource limit, such as memory or disk, as listed in its `status` reply. */
 export interface LimitReport {
   /**
-   * Name of the limit: `max_memory`, `max_entries`, `log`, `disk`, `max_connections`, `container`, or a later addition.
+   * Name of the limit: `max_memory`, `max_entries`, `log`, `disk`, `max_connections`, `container`, `machine`, or a later addition.
    */
   readonly name: string;
   readonly unit: 'bytes' | 'keys' | 'connections';
@@ -40,6 +41,13 @@ export interface KeysReport {
   readonly hasRights: boolean;
 }
 
+/** What a node's `status` reply says about its certificate, its files and its clock, as sentences. */
+export interface NodeFindings {
+  /** What makes requests fail now. */
+  readonly problems: readonly string[];
+  readonly warnings: readonly string[];
+}
+
 /** The health that a reachable node reports about itself. */
 export interface NodeHealth {
   /** Whether the node serves requests; false while it is starting or joining the cluster. */
@@ -56,6 +64,8 @@ export interface NodeHealth {
   readonly hungSyncSeconds?: number | undefined;
   /** Undefined for a release that enforces no rights. */
   readonly keysFile?: KeysReport | undefined;
+  readonly findings?: NodeFindings | undefined;
+  readonly databases?: readonly DatabaseReport[] | undefined;
 }
 
 export interface ClusterHealth {
@@ -69,17 +79,35 @@ export interface ClusterHealth {
   readonly unwritable: number;
   /** How many replicas each key has lost because nodes left the cluster. */
   readonly copiesLost: number;
-  /** Messages about limits that are reached, and about nodes that answer but cannot reach each other. */
+  /** Why the cluster is degraded, besides nodes that do not answer. */
   readonly problems: readonly string[];
-  /** Warnings about nearly exhausted limits, blocked purges, an unfinished upgrade and different keys. They do not affect `level`. */
+  /** What will cause failures later, or concerns only one application. It does not affect `level`. */
   readonly warnings: readonly string[];
 }
 
 /** The most nodes that a health message lists by number; the rest appear as "and N more". */
 const LISTED_NODES_MAX = 5;
 
-/** The health of a cluster, for the command line and the manager. `nodes` has the nodes that answered, by number. */
-export function clusterHealth(topology: WireTopology, nodes: ReadonlyMap<number, NodeHealth>): ClusterHealth {
+/** Failures that are the cluster's fault. The others come from what a client asks for, or from a limit, which has its own report. */
+const FAULT_CODES: ReadonlySet<string> = new Set([
+  'unavailable',
+  'overloaded',
+  'timeout',
+  'connection-lost',
+  'clock-ahead',
+  'storage-failed',
+  'operation-forgotten',
+]);
+
+/**
+ * The health of a cluster, for the command line and the manager. `nodes` has the nodes that answered, by number, and
+ * `failures` their failed operations a second, by error code.
+ */
+export function clusterHealth(
+  topology: WireTopology,
+  nodes: ReadonlyMap<number, NodeHealth>,
+  failures: Readonly<Record<string, number>> = {},
+): ClusterHealth {
   const serves = (node: number): boolean => nodes.get(node)?.serves === true;
   const reaches = (from: number, to: number): boolean => nodes.has(to) && !nodes.get(from)?.missing.includes(to);
   const takesWrites = (node: number): boolean =>
@@ -100,10 +128,14 @@ export function clusterHealth(topology: WireTopology, nodes: ReadonlyMap<number,
     else if (!isMajority(owners, takesWrites)) unwritable++;
   }
   const lost = copiesLost(topology);
+  const faults = failureText(failures, (code) => FAULT_CODES.has(code));
+  const refusals = failureText(failures, (code) => !FAULT_CODES.has(code));
   const problems = [
     ...resourceLimitMessages(nodes, 'reached'),
     ...hungDiskMessages(nodes),
     ...unreachableNodeMessages(topology, nodes),
+    ...findingMessages(nodes, 'problems'),
+    ...(faults === undefined ? [] : [`${faults}: the nodes do not keep up, or cannot reach each other`]),
   ];
   // A member that is leaving owns nothing, and may still hold the only copy of a write. A joining one holds none.
   const isAnyDown = topology.nodes.some(({ number, standing }) => standing !== 'joining' && !serves(number));
@@ -114,20 +146,31 @@ export function clusterHealth(topology: WireTopology, nodes: ReadonlyMap<number,
     ...blockedTombstonePurgeWarnings(nodes),
     ...blockedUpgradeWarnings(topology, nodes),
     ...differentKeysWarnings(nodes),
+    ...findingMessages(nodes, 'warnings'),
+    ...databaseWarnings(nodes),
+    ...(refusals === undefined ? [] : [refusals]),
   ];
   return { level, underReplicated, unavailable, unwritable, copiesLost: lost, problems, warnings };
 }
 
 /**
  * Picks the most urgent resource limit: by state (`reached`, `near`, `ok`), then by the fraction used. Within a state,
- * storage and memory limits come before the connection limit.
+ * storage and memory limits come before the connection limit. Data fills memory and disk alike, so of those limits only
+ * the one with the fewest bytes left counts.
  */
 export function tightestLimit<Limit extends LimitReport>(limits: readonly Limit[]): Limit | undefined {
   const urgency = ({ state, unit, used, max }: LimitReport): number =>
     ['ok', 'near', 'reached'].indexOf(state) * 3 +
     Math.min(1, used / Math.max(1, max)) -
     (unit === 'connections' ? 1 : 0);
-  return limits.toSorted((a, b) => urgency(b) - urgency(a))[0];
+  const isOutlasting = (one: LimitReport, other: LimitReport): boolean =>
+    one.unit === 'bytes' &&
+    other.unit === 'bytes' &&
+    one.state === other.state &&
+    one.max - one.used > other.max - other.used;
+  return limits
+    .filter((one) => !limits.some((other) => isOutlasting(one, other)))
+    .sort((a, b) => urgency(b) - urgency(a))[0];
 }
 
 function replicasOf({ owners, replicas }: Pick<WireTopology, 'owners' | 'replicas'>, partition: number): number[] {
@@ -146,6 +189,40 @@ function resourceLimitMessages(nodes: ReadonlyMap<number, NodeHealth>, state: Li
   return [...new Set(found.map(({ limit }) => limit.name))].map((name) => {
     const same = found.filter(({ limit }) => limit.name === name);
     return `${formatNodeList(same.map(({ node }) => node))}: ${tightestLimit(same.map(({ limit }) => limit))?.message}`;
+  });
+}
+
+/** Undefined unless at least one operation a second fails with one of these codes. */
+function failureText(
+  failures: Readonly<Record<string, number>>,
+  isCounted: (code: string) => boolean,
+): string | undefined {
+  const counted = Object.entries(failures).filter(([code]) => isCounted(code));
+  const rate = counted.reduce((sum, [, one]) => sum + one, 0);
+  if (rate < 1) return undefined;
+  const codes = counted.sort(([, one], [, other]) => other - one).map(([code]) => code);
+  const count = Math.round(rate);
+  return `${count} ${count === 1 ? 'operation a second fails' : 'operations a second fail'} with ${codes.join(', ')}`;
+}
+
+/** Each finding once, with the nodes that report it. */
+function findingMessages(nodes: ReadonlyMap<number, NodeHealth>, kind: keyof NodeFindings): string[] {
+  const byText = new Map<string, number[]>();
+  for (const [node, { findings }] of nodes)
+    for (const text of findings?.[kind] ?? []) byText.set(text, [...(byText.get(text) ?? []), node]);
+  return [...byText].map(([text, numbers]) => `${formatNodeList(numbers)}: ${text}`);
+}
+
+/** Warnings about the atomic databases that refuse commands, or soon will. */
+function databaseWarnings(nodes: ReadonlyMap<number, NodeHealth>): string[] {
+  const summaries = summarizeDatabases([...nodes.values()].flatMap(({ databases = [] }) => databases));
+  return summaries.flatMap(({ database, limitState, isRestoring, memoryBytes, limitBytes, budgetBytes }) => {
+    if (isRestoring) return `database ${database} refuses commands until a restore has finished it`;
+    if (limitState === undefined) return [];
+    const percent = Math.floor((100 * (memoryBytes ?? 0)) / (budgetBytes || 1));
+    const state = `has reached ${limitState === 'near' ? `${percent} % of ` : ''}its limit, and refuses writes that do not fit`;
+    const setting = budgetBytes === limitBytes ? `database.${database}.max_memory` : 'storage.max_memory';
+    return `database ${database} ${state}: delete keys, raise ${setting}, or change database.${database}.eviction`;
   });
 }
 

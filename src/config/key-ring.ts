@@ -110,6 +110,13 @@ export function parseKeys(fileName: string, text: string): KeyRing {
   return new KeyRing(keys);
 }
 
+/** The access keys of a file that are valid by themselves, even if a node would refuse the file as a whole. */
+export function parseValidKeys(text: string): KeyRing {
+  const ignore = (): void => {};
+  const tables = text.split(/^(?=\s*\[)/m).flatMap((table) => parseKeyTables(table, ignore));
+  return new KeyRing(tables.flatMap((table) => readKey(table, '', ignore) ?? []));
+}
+
 /** Why two keys cannot both have their `atomic_from`. */
 function conflictOfRanges(key: SharedKey, other: SharedKey): string | undefined {
   const [own, others] = [rangeOf(key.rights), rangeOf(other.rights)];

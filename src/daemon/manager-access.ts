@@ -25,6 +25,8 @@ export interface ManagerCredentialFilesOptions {
 
 /** The keys and configured tokens of a manager. They are read again when one of their files changes, and on SIGHUP. */
 export class ManagerCredentialFiles {
+  /** Whether the last reload has refused a file. */
+  isRefused = false;
   readonly #options: ManagerCredentialFilesOptions;
   #config: MemDbConfig;
   #ring: KeyRing;
@@ -65,7 +67,7 @@ export class ManagerCredentialFiles {
 
   #reload(cause: string): void {
     const { load, io, telemetry } = this.#options;
-    tryReload(telemetry, cause, () => {
+    const { refusal } = tryReload(telemetry, cause, () => {
       const plan = planManagerReload(this.#config, load().config);
       const { config, applied } = plan;
       // A file without an admin key is applied too, or the last one could not be revoked.
@@ -82,6 +84,7 @@ export class ManagerCredentialFiles {
       telemetry.log('info', 'reloaded', { cause, applied: applied.join(', '), keys: ring.describe() });
       return plan;
     });
+    this.isRefused = refusal !== undefined;
   }
 
   #watchFiles({ auth, manager }: MemDbConfig): void {

@@ -50,14 +50,24 @@ export function planManagerReload(current: MemDbConfig, wanted: MemDbConfig): Re
   };
 }
 
+/** What the last reload has left undone. */
+export interface ReloadOutcome {
+  /** Why the files were refused. */
+  readonly refusal?: string | undefined;
+  /** The changed settings that wait for a restart. */
+  readonly needRestart: readonly string[];
+}
+
 /** Runs `reload` and logs the settings that need a restart. An error is logged, and the server goes on as it was. */
-export function tryReload(telemetry: Telemetry, cause: string, reload: () => ReloadPlan): void {
+export function tryReload(telemetry: Telemetry, cause: string, reload: () => ReloadPlan): ReloadOutcome {
   try {
-    const settings = reload().needRestart.join(', ');
-    if (settings === '') return;
+    const { needRestart } = reload();
+    const settings = needRestart.join(', ');
     const message = `changed, but only a restart applies it: ${settings}`;
-    telemetry.log('warn', 'reload-needs-restart', { message, settings });
+    if (settings !== '') telemetry.log('warn', 'reload-needs-restart', { message, settings });
+    return { needRestart };
   } catch (error) {
     telemetry.log('error', 'reload-failed', { cause, message: `nothing was changed: ${messageOf(error)}` });
+    return { refusal: messageOf(error), needRestart: [] };
   }
 }

@@ -14,9 +14,11 @@ import { ExitCode } from '../terminal/cli-error.js';
 import type { ProcessContext } from '../terminal/cli-io.js';
 import { describeFailure } from '../terminal/failure.js';
 import { StopRequest } from '../terminal/stop-request.js';
+import { CertificateWatch } from './certificate-watch.js';
 import { ManagerCredentialFiles } from './manager-access.js';
+import { registerCertificateExpiry } from './node-tls.js';
 import { isListenFailure, listenError } from './start-error.js';
-import { loadTls, reloadTlsOnFileChange, type TlsFiles } from './tls-files.js';
+import { loadTls, type TlsFiles } from './tls-files.js';
 
 export interface RunManagerOptions {
   readonly load: () => LoadedConfig;
@@ -32,14 +34,22 @@ export async function runManager({ load, withParent, context }: RunManagerOption
     const { config, warnings } = load();
     const telemetry = new JsonTelemetry({ level: config.log.level, format: config.log.format });
     for (const message of warnings) telemetry.log('warn', 'config-warning', { message });
-    const files: TlsFiles | undefined = config.manager.tls && { section: 'manager', ...config.manager.tls };
+    const files: TlsFiles | undefined = config.manager.tls && {
+      section: 'manager',
+      hosts: [config.manager.listen.host],
+      ...config.manager.tls,
+    };
     const credentials = files && loadTls(files, context.io);
     const accessFiles = new ManagerCredentialFiles({ config, load, io: context.io, telemetry });
     const manager = await start(config, accessFiles, credentials, telemetry, context, parent);
     accessFiles.follow((access) => manager.setAccess(access));
     credentials?.onReplaced((renewed) => manager.setTls(renewed));
-    if (files && credentials) reloadTlsOnFileChange(credentials, files, context.io, telemetry);
-    return await waitUntilManagerStops(manager, telemetry, parent);
+    const watch = files && credentials && new CertificateWatch(credentials, files, context.io, telemetry);
+    if (credentials) registerCertificateExpiry(telemetry, credentials, () => context.io.nowMs());
+    telemetry.gauge('reload_failed', '1 while the manager refuses a changed file.', () =>
+      Number(accessFiles.isRefused || watch?.refusal !== undefined),
+    );
+    return await waitUntilManagerStops(manager, telemetry, parent).finally(() => watch?.stop());
   } catch (error) {
     parent?.send({ kind: 'failed', message: describeFailure(error, context).message });
     parent?.close();

@@ -24,19 +24,20 @@ import { SystemClock, SystemTimers } from '../platform/process/system-time.js';
 import { createSystemLuaPort } from '../platform/script-thread.js';
 import { notifyReady } from '../platform/service-manager.js';
 import { JsonTelemetry } from '../platform/telemetry/json-telemetry.js';
+import type { FilesState } from '../ports/host-process.js';
 import type { LogLevel } from '../ports/telemetry.js';
 import { StorageError } from '../storage/log/storage-error.js';
 import { ExitCode } from '../terminal/cli-error.js';
 import type { CliIo } from '../terminal/cli-io.js';
+import { CertificateWatch } from './certificate-watch.js';
 import { markAsLeft } from './left-directory.js';
 import { loadKeys } from './load-keys.js';
-import { loadNodeTls, type NodeTls, unencryptedWarning } from './node-tls.js';
+import { faultsOfNodeCertificate, loadNodeTls, type NodeTls, unencryptedWarning } from './node-tls.js';
 import { makeTransports, type SharedPort } from './node-transports.js';
 import type { ProcessHealth } from './processes/assignment.js';
-import { planReload, tryReload } from './reload.js';
+import { planReload, type ReloadOutcome, tryReload } from './reload.js';
 import { onStopSignals, serveHealth } from './server-controls.js';
 import { damagedLogError, listenError } from './start-error.js';
-import { reloadTlsOnFileChange } from './tls-files.js';
 
 /** The interval at which a starting node is polled for readiness. */
 const readyPollMs = 10;
@@ -60,6 +61,8 @@ export interface ServerProcessOptions {
     readonly listenRedis: Readonly<Record<SharedPort, ListenTcp>>;
     readonly isRedisPortOpen: () => boolean;
     readonly shareScript: (script: LoadedSource) => Promise<void>;
+    /** Only the supervisor reads the configuration. */
+    readonly lastReload: () => ReloadOutcome;
     /** Drains the whole server. */
     readonly drain: () => void;
   };
@@ -78,6 +81,8 @@ export class ServerProcess {
   readonly #disk: FileDisk | undefined;
   readonly #tls: NodeTls | undefined;
   #config: MemDbConfig;
+  #certificateWatch: CertificateWatch | undefined;
+  #lastReload: ReloadOutcome = { needRestart: [] };
   #http: HttpHealth | undefined;
   #resolveEnded: (code: ExitCode) => void = () => {};
   #unwatchKeys: () => void = () => {};
@@ -170,6 +175,7 @@ export class ServerProcess {
         options.version,
         telemetry,
         supervised?.drain ?? (() => this.stop('an administrator asked')),
+        () => this.#filesState(),
       ),
     });
   }
@@ -204,12 +210,18 @@ export class ServerProcess {
     this.#options.parent?.onGone(() => this.stop('the parent process ended'));
     const warning = unencryptedWarning(this.#config, this.#tls);
     if (warning !== undefined) this.#warn('not-encrypted', warning);
+    const { io } = this.#options;
+    // The files may be renewed while the node reads its log.
+    this.#certificateWatch =
+      this.#tls && new CertificateWatch(this.#tls.credentials, this.#tls.files, io, this.#telemetry);
+    for (const fault of await faultsOfNodeCertificate(this.#config, this.#tls, io)) this.#warn('config-warning', fault);
     await this.#listenHttp();
     try {
       await new Promise<void>((resolve, reject) => {
         this.#node.start((error) => (error === undefined ? resolve() : reject(error)));
       });
     } catch (error) {
+      this.#certificateWatch?.stop();
       await this.#http?.close();
       this.#telemetry.flush();
       if (error instanceof StorageError && error.code === 'corrupt') throw damagedLogError(error, this.#config);
@@ -221,8 +233,6 @@ export class ServerProcess {
     notifyReady();
     if (!isPidOne()) this.#handleStopSignals();
     this.#watchKeysFile();
-    if (this.#tls !== undefined)
-      reloadTlsOnFileChange(this.#tls.credentials, this.#tls.files, this.#options.io, this.#telemetry);
     // The disk space reserve is allocated late, so that the log's files get their space first.
     this.#timers.start(diskReserveDelayMs, () => this.#disk?.createSpaceReserveFile());
     if (this.#isReloadPending) this.reload('SIGHUP');
@@ -259,7 +269,7 @@ export class ServerProcess {
       this.#isReloadPending = true;
       return;
     }
-    tryReload(this.#telemetry, cause, () => {
+    this.#lastReload = tryReload(this.#telemetry, cause, () => {
       const plan = planReload(this.#config, capConnectionsToDescriptorLimit(this.#options.load().config));
       const { config, applied } = plan;
       const keys = loadKeys(config.auth.keysFile, this.#options.io);
@@ -272,6 +282,16 @@ export class ServerProcess {
       this.#telemetry.log('info', 'reloaded', { cause, applied: applied.join(', '), keys: keys.ring.describe() });
       return plan;
     });
+  }
+
+  #filesState(): FilesState {
+    const ofConfiguration = this.#options.supervised?.lastReload() ?? this.#lastReload;
+    return {
+      reloadRefusal: ofConfiguration.refusal ?? this.#lastReload.refusal,
+      needRestart: ofConfiguration.needRestart,
+      certificateRefusal: this.#certificateWatch?.refusal,
+      certificateExpiresMs: this.#tls?.credentials.expiresMs,
+    };
   }
 
   /** Logs a warning about the configuration. All processes of a server share it, so only the first one logs. */

@@ -6,7 +6,7 @@ import type { ResourceLimitUsage } from './limit-readings.js';
 const BLOCKED_CHECKS_BEFORE_REPORT = 5;
 /** Memory growth is measured over at most this many checks. */
 const GROWTH_WINDOW_CHECKS = 60;
-const MEMORY_LIMIT_NAMES: readonly string[] = ['max_memory', 'log', 'container'];
+const MEMORY_LIMIT_NAMES: readonly string[] = ['max_memory', 'log', 'container', 'machine'];
 
 /** Estimates how long the memory lasts while deleted and expired keys cannot be purged. */
 export class BlockedPurgeForecast {

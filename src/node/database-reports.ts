@@ -5,10 +5,12 @@ import { storedDatabaseRoot } from '../collections/stored-database.js';
 import { DATABASES, isAtomicDatabase, PARTITIONED_DATABASES } from '../model/database-prefix.js';
 import { liveBytesOf, NO_DATABASE_LIMIT } from '../model/eviction-policy.js';
 import type { Telemetry } from '../ports/telemetry.js';
+import type { EvictionBudgets } from '../serial/collections/eviction-budgets.js';
 import { rootKeyOf } from '../serial/spreading/root-keys.js';
 import type { ReplicationComponents } from '../server/replication-components.js';
 import type { Store } from '../storage/store.js';
 import type { KeyCounts } from './key-counts.js';
+import { LIMIT_STATES, NEAR_LIMIT_WARNING_FRACTION } from './limit-watch.js';
 import type { NodeConfig } from './options.js';
 
 /** The components are undefined until they are opened. */
@@ -56,10 +58,13 @@ function reportAtomicDatabase({ store, replication }: NodeParts, database: numbe
   if (root === 'incomplete') return undefined;
   const { keys, isRestoring } = root ? factsOf(root.collection, serial.coordinator.options.commands.pages) : NO_FACTS;
   if (keys === 0 && !isOfNoteIfEmpty) return undefined;
+  const memoryBytes = liveBytesOf(root?.collection.bytes ?? 0, keys);
+  const limitState = limitStateOf(budgets, database, memoryBytes);
   return {
     database,
     keys: keys - Number(isRestoring),
-    memoryBytes: liveBytesOf(root?.collection.bytes ?? 0, keys),
+    memoryBytes,
+    ...(limitState && { limitState }),
     limitBytes: Number.isFinite(limit.bytesMax) ? limit.bytesMax : null,
     budgetBytes: budgets.budgetOf(database) ?? null,
     eviction: limit.policy,
@@ -69,6 +74,14 @@ function reportAtomicDatabase({ store, replication }: NodeParts, database: numbe
     isRestoring,
     version: root?.version ?? 0,
   };
+}
+
+/** A database that evicts is meant to be full. Only its proposer knows when it has nothing left to evict. */
+function limitStateOf(budgets: EvictionBudgets, database: number, memoryBytes: number): DatabaseReport['limitState'] {
+  const share = memoryBytes / (budgets.budgetOf(database) ?? Number.POSITIVE_INFINITY);
+  const evictor = budgets.evictorOf(database);
+  if (share > 1 && (evictor?.refuses(0) ?? true)) return 'reached';
+  return evictor === undefined && share >= NEAR_LIMIT_WARNING_FRACTION ? 'near' : undefined;
 }
 
 /** A database has its series only while it has keys, commands or a limit, so there are at most 256 of each. */
@@ -93,5 +106,9 @@ export function registerDatabaseGauges(node: NodeParts, telemetry: Telemetry, wa
       'Memory at which an atomic database evicts, or refuses writes.',
       () => report()?.budgetBytes,
     );
+    gauge('database_limit_state', '1: an atomic database will soon refuse writes at its limit; 2: it does.', () => {
+      const known = report();
+      return known && LIMIT_STATES.indexOf(known.limitState ?? 'ok');
+    });
   }
 }

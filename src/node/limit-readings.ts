@@ -47,6 +47,7 @@ export function readResourceLimitUsage(node: ComponentsWithLimits): ResourceLimi
     readLogSizeLimit(node),
     disk(node),
     readContainerMemoryLimit(node),
+    readMachineMemory(node),
     readConnectionLimit(node),
   ];
   return readings.filter((reading) => reading !== undefined);
@@ -126,6 +127,19 @@ function readContainerMemoryLimit({ process }: ComponentsWithLimits): ResourceLi
     ...{ name: 'container', unit: 'bytes', used: memory.usedBytes, max: memory.limitBytes, evicts: false },
     subject: `the memory limit of the container (${showBytes(memory.limitBytes)})`,
     remedy: 'the kernel ends the node there; raise it, or lower storage.max_memory',
+    isFull: false,
+  };
+}
+
+/** As with the disk, what other programs use is no part of the limit. */
+function readMachineMemory({ process }: ComponentsWithLimits): ResourceLimitUsage | undefined {
+  const available = process?.availableBytes();
+  if (process === undefined || available === undefined) return undefined;
+  const used = process.residentBytes();
+  return {
+    ...{ name: 'machine', unit: 'bytes', used, max: used + available, evicts: false },
+    subject: 'the memory of the machine',
+    remedy: 'the node is swapped out or ended there; add memory, or set a lower storage.max_memory',
     isFull: false,
   };
 }

@@ -10,13 +10,13 @@ type LimitState = LimitReport['state'];
  * A limit becomes `near` when this fraction of it is used, and stays so until usage falls below
  * `WARNING_CLEARED_FRACTION`.
  */
-const NEAR_LIMIT_WARNING_FRACTION = 0.8;
+export const NEAR_LIMIT_WARNING_FRACTION = 0.8;
 const WARNING_CLEARED_FRACTION = 0.75;
 /**
  * After a refused write a limit stays `reached` for this many checks (one per second), so that its state does not flap.
  */
 const REFUSED_WRITE_WINDOW_CHECKS = 10;
-const STATES: readonly LimitState[] = ['ok', 'near', 'reached'];
+export const LIMIT_STATES: readonly LimitState[] = ['ok', 'near', 'reached'];
 const LOG_LEVEL_BY_STATE = { ok: 'info', near: 'warn', reached: 'error' } as const;
 
 /** Reports which limits of a node are near or reached: in its status, its log and its metrics. */
@@ -89,7 +89,7 @@ export class ResourceLimitMonitor {
     const labels = { limit: name };
     const help =
       '0: far from the limit; 1: the limit is near; 2: the node refuses writes or connections because of it.';
-    this.#telemetry.gauge('limit_state', help, () => STATES.indexOf(checked().state), labels);
+    this.#telemetry.gauge('limit_state', help, () => LIMIT_STATES.indexOf(checked().state), labels);
     const ratio = (): number => checked().used / Math.max(1, checked().max);
     this.#telemetry.gauge('limit_used_ratio', 'The part of a limit that is used.', ratio, labels);
   }

@@ -327,7 +327,7 @@ export class Node {
     this.#servingComponents = serving;
     registerGauges(this, telemetry);
     registerDatabaseGauges(this, telemetry, () => this.#turn.wallMs);
-    this.#selfChecks = new SelfChecks(this, this.#options, this.#requireRecoveredComponents(), {
+    this.#selfChecks = new SelfChecks(this, this.#options, this.#clock, this.#requireRecoveredComponents(), {
       server: serving.server,
       redis: () => this.#redis,
       connectionsMax: () => this.#settings.limits.connectionsMax,

@@ -1,6 +1,10 @@
+import type { NodeFindings } from '@memdb/protocol';
+import type { MajorityClock } from '../cluster/links/majority-clock.js';
 import type { Timer, Timers } from '../ports/timers.js';
+import type { FailureCounts } from '../requests/failure-counts.js';
 import { AddressReachabilityCheck } from './address-watch.js';
 import { BlockedPurgeForecast } from './blocked-purge-forecast.js';
+import { findingsOf } from './findings.js';
 import { type ComponentsWithLimits, readResourceLimitUsage } from './limit-readings.js';
 import { ResourceLimitMonitor } from './limit-watch.js';
 import type { NodeOptions } from './options.js';
@@ -14,6 +18,8 @@ export class SelfChecks {
   readonly limits: ResourceLimitMonitor;
   readonly address: AddressReachabilityCheck;
   readonly purges: BlockedPurgeForecast;
+  readonly failures: FailureCounts;
+  readonly #clock: MajorityClock;
   readonly #node: NodeState;
   readonly #componentsWithLimits: ComponentsWithLimits;
   readonly #timers: Timers;
@@ -22,11 +28,14 @@ export class SelfChecks {
   constructor(
     node: NodeState,
     { timers, telemetry, disk, process, config }: NodeOptions,
+    clock: MajorityClock,
     { store, failures }: NodeComponents,
     ports: Pick<ComponentsWithLimits, 'server' | 'redis' | 'connectionsMax'>,
   ) {
     const evicts = config.storage.eviction !== 'reject';
     this.#node = node;
+    this.#clock = clock;
+    this.failures = failures;
     this.#componentsWithLimits = { ...ports, store, evicts, disk, process };
     this.limits = new ResourceLimitMonitor(this.#componentsWithLimits, failures, telemetry);
     this.purges = new BlockedPurgeForecast(telemetry);
@@ -35,11 +44,16 @@ export class SelfChecks {
     this.#runChecksAndReschedule();
   }
 
+  findings(): NodeFindings {
+    return findingsOf(this.#node.process?.files(), this.#clock.wallMs(), this.#clock.aheadMs);
+  }
+
   stop(): void {
     if (this.#timer !== undefined) this.#timers.stop(this.#timer);
   }
 
   #runChecksAndReschedule(): void {
+    this.failures.sample();
     this.limits.check();
     const isBlocked = this.#node.replication?.purger.isBlocked === true;
     this.purges.check(isBlocked, isBlocked ? readResourceLimitUsage(this.#componentsWithLimits) : []);

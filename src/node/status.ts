@@ -1,4 +1,11 @@
-import type { AtomicDatabaseReport, LimitReport, NodeFormats, PurgeBlock, WireTopology } from '@memdb/protocol';
+import type {
+  AtomicDatabaseReport,
+  LimitReport,
+  NodeFindings,
+  NodeFormats,
+  PurgeBlock,
+  WireTopology,
+} from '@memdb/protocol';
 import { preferenceListOf } from '../cluster/epochs/epoch-roles.js';
 import type { Transfers } from '../cluster/rebalance/transfers.js';
 import type { Reconfigurer } from '../cluster/reconfiguration/reconfigurer.js';
@@ -38,7 +45,12 @@ export interface NodeState extends ReadinessFacts {
   readonly keyspace: KeyCounts | undefined;
   readonly atomicDatabases: readonly AtomicDatabaseReport[];
   readonly checks:
-    | { readonly limits: { report(): LimitReport[] }; readonly purges: { readonly block: PurgeBlock | undefined } }
+    | {
+        readonly limits: { report(): LimitReport[] };
+        readonly purges: { readonly block: PurgeBlock | undefined };
+        readonly failures: { perSecond(): Record<string, number> };
+        findings(): NodeFindings;
+      }
     | undefined;
 }
 
@@ -75,6 +87,8 @@ export function nodeStatus(node: NodeState): object {
       valueBytes: node.config.limits.valueBytesMax,
       elementBytes: elementBytesMax(node.config.storage.segmentBytes),
     } satisfies SizeLimits,
+    findings: node.checks?.findings(),
+    failuresPerSecond: node.checks?.failures.perSecond(),
     purgeBlock: node.checks?.purges.block,
     hungSyncSeconds: hungSyncSecondsOf(node),
     lastBackupAtMs: store && lastBackupAtMs(store),
@@ -103,6 +117,14 @@ export function registerGauges(node: NodeState, telemetry: Telemetry): void {
   const { store } = node;
   if (store === undefined) return;
   telemetry.gauge('ready', '1 while /readyz answers 200.', () => (readinessProblem(node) === undefined ? 1 : 0));
+  telemetry.gauge(
+    'reload_failed',
+    '1 while the node refuses a changed configuration, keys file or certificate.',
+    () => {
+      const files = node.process?.files();
+      return Number((files?.reloadRefusal ?? files?.certificateRefusal) !== undefined);
+    },
+  );
   telemetry.gauge('epoch', 'Topology epoch; 0 before the cluster is formed.', () => node.topology?.epoch ?? 0);
   telemetry.gauge('keys', 'Stored keys with a value. An atomic database is one.', () => store.stats().keys);
   telemetry.gauge('tombstones', 'Keys whose newest version is a deletion.', () => store.stats().tombstones);

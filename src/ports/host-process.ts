@@ -15,6 +15,18 @@ export interface ContainerMemory {
   readonly usedBytes: number;
 }
 
+/** How the configuration, the keys file and the certificate on disk compare with those in force. */
+export interface FilesState {
+  /** Why the last reload of the configuration and the keys file has changed nothing. */
+  readonly reloadRefusal: string | undefined;
+  /** A sentence that says why the TLS files are not in use. */
+  readonly certificateRefusal: string | undefined;
+  /** The changed settings that wait for a restart. */
+  readonly needRestart: readonly string[];
+  /** When the certificate in use or one of its issuers expires, in Unix milliseconds; undefined without TLS. */
+  readonly certificateExpiresMs: number | undefined;
+}
+
 /** The process that a node runs in. */
 export interface HostProcess {
   readonly pid: number;
@@ -26,6 +38,10 @@ export interface HostProcess {
   residentBytes(): number;
   /** The memory limit and usage of this process's container (cgroup); undefined if there is no limit. */
   containerMemory(): ContainerMemory | undefined;
+  /** The memory that the machine can still give without swapping; undefined if its system does not tell. */
+  availableBytes(): number | undefined;
+  /** Undefined if the node was not configured by files. */
+  files(): FilesState | undefined;
   /** CPU time spent so far, in the process and in the kernel for it. */
   cpuSeconds(): { readonly user: number; readonly system: number };
   /** Longest time an event waited for the event loop in the last second or so. */

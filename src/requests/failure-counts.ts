@@ -5,6 +5,8 @@ import type { Counter, Telemetry } from '../ports/telemetry.js';
 /** Error codes that a well-formed request can get. */
 const COMMON_ERROR_CODES = ['unavailable', 'overloaded'];
 const WRITE_ERROR_CODES = ['storage-full', 'memory-full'];
+/** Rates are the mean of so many seconds, as in the manager. */
+const RATE_WINDOW_SECONDS = 10;
 
 interface Failure {
   readonly code: string;
@@ -17,6 +19,8 @@ export class FailureCounts {
   readonly #telemetry: Telemetry;
   readonly #counters: Map<string, Counter> = new Map();
   readonly #totalsByErrorCode: Map<string, number> = new Map();
+  /** The failures by error code in each of the last seconds, the running one first. */
+  readonly #recent: Map<string, number>[] = [new Map()];
 
   /**
    * Creates the series that alerts use with value 0, since Prometheus sees no increase in a series that begins at 1.
@@ -39,6 +43,7 @@ export class FailureCounts {
     // A read that finds a collection has its answer: MGET, an export and the key browser go on from there.
     if (operation === undefined || (code === 'wrong-type' && isRead(opcode))) return;
     this.#getOrCreateCounter(operation, code, outcome).value++;
+    this.#recent[0].set(code, (this.#recent[0].get(code) ?? 0) + 1);
     // A database at its own limit says nothing about the memory of this node.
     if (message !== DATABASE_FULL_MESSAGE) this.#totalsByErrorCode.set(code, this.total(code) + 1);
   }
@@ -46,6 +51,19 @@ export class FailureCounts {
   /** How many operations have failed with this code. */
   total(code: string): number {
     return this.#totalsByErrorCode.get(code) ?? 0;
+  }
+
+  /** Begins the next second of `perSecond`. */
+  sample(): void {
+    if (this.#recent.unshift(new Map()) > RATE_WINDOW_SECONDS) this.#recent.pop();
+  }
+
+  /** The recent failures a second, by error code. */
+  perSecond(): Record<string, number> {
+    const counts = new Map<string, number>();
+    for (const second of this.#recent)
+      for (const [code, count] of second) counts.set(code, (counts.get(code) ?? 0) + count);
+    return Object.fromEntries([...counts].map(([code, count]) => [code, count / RATE_WINDOW_SECONDS]));
   }
 
   #getOrCreateCounter(operation: string, code: string, outcome: string): Counter {

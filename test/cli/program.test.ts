@@ -679,6 +679,10 @@ test('memdb status lists limits that are reached or nearly reached, and nodes th
     limits: [{ name: 'disk', unit: 'bytes', used: 9, max: 9, state, message: 'free it' }],
   });
   t.regex(await shown(() => ({})), /^health +healthy\nepoch/);
+  t.regex(
+    await shown(() => ({ failuresPerSecond: { timeout: 0.7 } })),
+    /^health +degraded.*\nproblem +2 operations a second fail with timeout/,
+  );
   t.regex(await shown(() => at('near')), /^health +healthy\nwarning +nodes 1, 2, 3: free it\n/);
   t.regex(
     await shown((node) => (node === 2 ? at('reached') : {})),

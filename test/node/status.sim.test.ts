@@ -1,4 +1,4 @@
-import { type DatabaseReport, summarizeDatabases } from '@memdb/protocol';
+import { clusterHealth, type DatabaseReport, summarizeDatabases } from '@memdb/protocol';
 import test from 'ava';
 import type { Node } from '../../src/node/node.js';
 import { registerGauges } from '../../src/node/status.js';
@@ -7,7 +7,7 @@ import { SimCluster } from '../harness/simulator/world/sim-cluster.js';
 import { RecordingTelemetry } from '../harness/simulator/world/sim-telemetry.js';
 import { SimWorld } from '../harness/simulator/world/sim-world.js';
 
-type Status = { databases: DatabaseReport[] };
+type Status = { databases: DatabaseReport[]; failuresPerSecond: Record<string, number> };
 
 test('a node reports how many members are unreachable, and how many partitions lack a quorum', (t) => {
   const world = new SimWorld(1);
@@ -73,4 +73,36 @@ test('gauges and the status show the keys, memory, limit, proposer and load of e
     proposer: cluster.node(holders[1]).number,
   });
   t.is(Math.round(summary.commandsPerSecond ?? 0), 10);
+});
+
+test('health names the databases that refuse writes and the recent failures, but no cache that evicts', async (t) => {
+  const stage = new RedisStage({ nodes: 3 });
+  const { cluster, world } = stage;
+  const pass = (ms: number) => world.play(world.nowMs + ms);
+  const statusOf = (name: string) => cluster.node(name).status() as Status;
+  const warnings = (): string => {
+    const nodes = new Map(
+      cluster.names.map((name) => [
+        cluster.node(name).number,
+        { ...statusOf(name), serves: true, missing: [], limits: [] },
+      ]),
+    );
+    return `${cluster.topology && clusterHealth(cluster.topology, nodes, statusOf('n1').failuresPerSecond).warnings.join('\n')}`;
+  };
+  for (const [database, eviction] of Object.entries({ 16: 'allkeys-lru', 17: 'volatile-lru', 18: 'noeviction' })) {
+    for (const [name, value] of Object.entries({ eviction, max_memory: '65536' }))
+      cluster.node('n1').reconfigurer?.submit({ kind: 'set', name: `database.${database}.${name}`, value }, false);
+    await pass(1000);
+    await stage.call('n1', ['SELECT', database]);
+    for (let at = 0; at < 60; at++) await stage.call('n1', ['SET', `k${at}`, 'x'.repeat(2000)]);
+  }
+  t.regex(
+    warnings(),
+    /^database 17 has reached its limit.*\ndatabase 18 has reached .*database.18.max_memory.*\n\d operations a second fail with memory-full$/,
+  );
+  t.is(cluster.ports('n1').telemetry.metric('database_limit_state', { database: 16 }), 0);
+  t.true(Number(cluster.ports('n1').telemetry.metric('database_limit_state', { database: 18 })) > 0);
+  await stage.call('n1', ['FLUSHALL']);
+  await pass(11_000);
+  t.is(warnings(), '');
 });

@@ -1,5 +1,6 @@
 import { clusterHealth, type LimitReport, type NodeHealth, tightestLimit, type WireTopology } from '@memdb/protocol';
 import test from 'ava';
+import { findingsOf } from '../../src/node/findings.js';
 
 const WELL: NodeHealth = { serves: true, missing: [], limits: [] };
 
@@ -98,4 +99,31 @@ test('a warning names the nodes that block a format upgrade, and why', (t) => {
     `${still}; it switches once a node reaches all others`,
   ]);
   t.deepEqual(healthOf({ ...four, settings: [{ name: 'format', value: '2' }] }, upgraded, upgraded).warnings, []);
+});
+
+test('the tightest limit is the memory when it has fewer bytes left than a fuller disk', (t) => {
+  const limit = (name: string, used: number, max: number): LimitReport => ({
+    name,
+    used,
+    max,
+    unit: 'bytes',
+    state: 'ok',
+    evicts: false,
+    message: '',
+  });
+  t.is(tightestLimit([limit('disk', 25, 100), limit('log', 1, 16)])?.name, 'log');
+  t.is(tightestLimit([limit('disk', 1, 5), limit('log', 8, 16)])?.name, 'disk');
+});
+
+test('a certificate is a warning in its last two weeks and a problem after them, and a wrong clock is a warning', (t) => {
+  const files = { reloadRefusal: undefined, certificateRefusal: undefined, needRestart: [], certificateExpiresMs: 0 };
+  const onDay = (day: number, aheadMs = 0) =>
+    healthOf(topologyOf([1]), { findings: findingsOf(files, day * 86_400_000, aheadMs) });
+  t.deepEqual(onDay(-15).warnings, []);
+  t.like(onDay(-13), {
+    level: 'ok',
+    warnings: ['node 1: the certificate or its issuer expires at 1970-01-01T00:00:00Z: renew it'],
+  });
+  t.is(onDay(0).level, 'degraded');
+  t.regex(onDay(-15, -60_000).warnings.join(), /^node 1: the clock is 60 s behind/);
 });

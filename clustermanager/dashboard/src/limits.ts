@@ -1,7 +1,11 @@
 import type { Limit } from './documents.js';
 import { showBytes, showCount } from './format.js';
 
-const NAMES: Readonly<Record<string, string>> = { log: 'node capacity', container: 'container memory' };
+const NAMES: Readonly<Record<string, string>> = {
+  log: 'node capacity',
+  container: 'container memory',
+  machine: 'machine memory',
+};
 
 export const LIMIT_TONES = { ok: undefined, near: 'warning', reached: 'critical' } as const;
 

@@ -5,22 +5,11 @@ import { type NodeView, sentenceOf } from './node-view.js';
 
 const SEVERITIES = { ok: 'good', near: 'warning', reached: 'critical' } as const;
 
-/** Failures that are the cluster's fault. The others come from what a client asks for, or from a limit, which has its own report. */
-const FAULT_CODES: ReadonlySet<string> = new Set([
-  'unavailable',
-  'overloaded',
-  'timeout',
-  'connection-lost',
-  'clock-ahead',
-  'storage-failed',
-  'operation-forgotten',
-]);
-
 export interface Health {
   readonly health: 'ok' | 'degraded' | 'critical' | 'unknown';
   /** Why the health is not `ok`, worst first. */
   readonly reasons: readonly string[];
-  /** Warnings about resource limits that are almost reached, blocked tombstone purges, an unfinished upgrade and refused requests. */
+  /** What needs attention, but does not affect `health`. */
   readonly warnings: readonly string[];
   /** Number of partitions with at least one replica that does not answer. */
   readonly underReplicated: number;
@@ -48,7 +37,7 @@ export function healthOf(
     copiesLost: lost,
     problems,
     warnings,
-  } = clusterHealth(topology, answering);
+  } = clusterHealth(topology, answering, failures);
   const reasons: string[] = [];
   const of = (count: number): string => `${count} of ${topology.partitions} partitions`;
   if (unavailable > 0) reasons.push(`${of(unavailable)} have no quorum: reads and writes at quorum fail there.`);
@@ -56,7 +45,7 @@ export function healthOf(
   reasons.push(...problems.map(sentenceOf));
   for (const node of nodes) {
     // A joining node owns nothing yet.
-    if (!isServing(node) && node.standing !== 'joining')
+    if (node.state !== 'up' && node.standing !== 'joining')
       reasons.push(`Node ${node.number} (${node.address}) is ${node.state}: ${node.reason ?? ''}`);
   }
   if (underReplicated > 0) reasons.push(`${of(underReplicated)} have fewer than ${topology.replicas} live replicas.`);
@@ -66,30 +55,13 @@ export function healthOf(
       `Each key has ${replicas} of the ${replicas + lost} replicas that it had: start another node, or settle for ${replicas} replicas.`,
     );
   }
-  const faults = failureText(failures, (code) => FAULT_CODES.has(code));
-  const refusals = failureText(failures, (code) => !FAULT_CODES.has(code));
-  if (faults !== undefined) reasons.push(`${faults}: the nodes do not keep up, or cannot reach each other.`);
-  const advice = failures['memory-full'] === undefined ? '' : ' Databases shows which database is at its limit.';
   return {
-    health: level === 'ok' && faults !== undefined ? 'degraded' : level,
+    health: level,
     reasons,
-    warnings: [...warnings.map(sentenceOf), ...(refusals === undefined ? [] : [`${refusals}.${advice}`])],
+    warnings: warnings.map(sentenceOf),
     underReplicated,
     unavailable,
   };
-}
-
-/** Undefined unless at least one operation a second fails with one of these codes. */
-function failureText(
-  failures: Readonly<Record<string, number>>,
-  isCounted: (code: string) => boolean,
-): string | undefined {
-  const counted = Object.entries(failures).filter(([code]) => isCounted(code));
-  const rate = counted.reduce((sum, [, one]) => sum + one, 0);
-  if (rate < 1) return undefined;
-  const codes = counted.sort(([, one], [, other]) => other - one).map(([code]) => code);
-  const count = Math.round(rate);
-  return `${count} ${count === 1 ? 'operation a second fails' : 'operations a second fail'} with ${codes.join(', ')}`;
 }
 
 /** Whether the node serves client requests. */
@@ -121,15 +93,5 @@ function isAnswering(node: NodeView): boolean {
 
 function nodeHealthOf(node: NodeView): NodeHealth {
   const missing = (node.status?.members ?? []).filter(({ reachable }) => !reachable).map(({ number }) => number);
-  const { release, formats, purgeBlock, keysFile, hungSyncSeconds } = node.status ?? {};
-  return {
-    serves: isServing(node),
-    missing,
-    limits: limitsOf(node),
-    release,
-    formats,
-    purgeBlock,
-    keysFile,
-    hungSyncSeconds,
-  };
+  return { ...node.status, serves: node.state === 'up', missing, limits: limitsOf(node) };
 }

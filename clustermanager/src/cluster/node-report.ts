@@ -55,6 +55,7 @@ export const statusSchema = z.looseObject({
   formats: z.object({ known: z.number(), offered: z.number() }).optional(),
   purgeBlock: z.object({ limit: z.string().optional(), fullInSeconds: z.number().optional() }).optional(),
   keysFile: z.object({ digest: z.string(), hasRights: z.boolean() }).optional(),
+  findings: z.object({ problems: z.array(z.string()), warnings: z.array(z.string()) }).optional(),
   hungSyncSeconds: z.number().optional(),
   lastBackupAtMs: z.number().optional(),
   pid: z.number().optional(),

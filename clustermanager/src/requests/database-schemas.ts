@@ -10,6 +10,10 @@ export const databaseFields = {
     .number()
     .nullable()
     .describe('where it evicts or refuses writes now: at its limit, or earlier if its replicas have less room'),
+  limitState: z
+    .enum(['near', 'reached'])
+    .exactOptional()
+    .describe('set if it refuses writes at its limit, or soon will'),
   eviction: z.string().describe('its setting database.N.eviction; below 16, what storage.eviction says'),
   proposer: z.number().int().nullable().describe('the node that runs its commands; null below 16, and before a write'),
   replicas: z.array(z.number().int()).describe('the nodes that own it, in the order of preference; empty below 16'),

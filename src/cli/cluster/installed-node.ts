@@ -1,7 +1,8 @@
 import { formatUrl } from '@memdb/protocol';
 import { formatAddress, isWildcard } from '../../config/address.js';
 import type { MemDbConfig } from '../../config/config.js';
-import { type KeyRing, parseKeys } from '../../config/key-ring.js';
+import { ConfigError } from '../../config/config-error.js';
+import { type KeyRing, parseKeys, parseValidKeys } from '../../config/key-ring.js';
 import { loadConfig } from '../../config/load-config.js';
 import { systemErrorCode } from '../../platform/disk/disk-error.js';
 import { CliError, ExitCode } from '../../terminal/cli-error.js';
@@ -24,6 +25,7 @@ export function readInstalledNode(
   otherwise: string,
   configFile?: string,
   flags: readonly NamedFlag[] = [],
+  parse: typeof parseKeys = parseKeys,
 ): InstalledNode | undefined {
   try {
     const sources = configSources(configFile, [], flags, io);
@@ -31,7 +33,7 @@ export function readInstalledNode(
     const { keysFile } = config.auth;
     const isNamed = sources.file !== undefined || origins.has('auth.keys_file');
     const bytes = io.readFileIfExists(keysFile);
-    if (bytes !== undefined) return { config, keys: parseKeys(keysFile, asText(bytes) ?? '') };
+    if (bytes !== undefined) return { config, keys: parse(keysFile, asText(bytes) ?? '') };
     if (!isNamed) return undefined;
     const message = `there is no ${keysFile} (auth.keys_file): copy the keys file of a node there, or ${otherwise}`;
     throw new CliError('config-invalid', ExitCode.failed, message);
@@ -48,7 +50,7 @@ export function readInstalledNode(
  */
 export function installedCluster(io: CliIo): { readonly url: string; readonly role: 'client' | 'admin' } | undefined {
   const otherwise = 'name the cluster with --url or MEMDB_URL';
-  const installed = readInstalledNode(io, otherwise);
+  const installed = readInstalledNode(io, otherwise, undefined, [], (file, text) => parseKeysToConnect(file, text, io));
   if (installed === undefined) return undefined;
   const { node, cluster, tls, auth } = installed.config;
   const role = installed.keys.preferred('admin') === undefined ? 'client' : 'admin';
@@ -65,4 +67,17 @@ export function installedCluster(io: CliIo): { readonly url: string; readonly ro
   const seeds = [...new Map(addresses.map((address) => [formatAddress(address), address])).values()];
   const security = isEncrypted && { tls: true, ...(tls.caFile !== undefined && { caFile: tls.caFile }) };
   return { url: formatUrl({ keyId: key.id, secret: key.secret, seeds, ...security }), role };
+}
+
+/** A running node ignores a mistake in its keys file, and the operator then needs the commands most. */
+function parseKeysToConnect(file: string, text: string, io: CliIo): KeyRing {
+  try {
+    return parseKeys(file, text);
+  } catch (error) {
+    const valid = parseValidKeys(text);
+    if (!(error instanceof ConfigError) || (valid.preferred('admin') ?? valid.preferred('client')) === undefined)
+      throw error;
+    io.writeError(`memdb: warning: ${error.message}\n`);
+    return valid;
+  }
 }

@@ -4,6 +4,7 @@ import {
   type DatabaseReport,
   type KeysReport,
   type LimitReport,
+  type NodeFindings,
   type NodeFormats,
   type PurgeBlock,
   siblingsOf,
@@ -20,6 +21,8 @@ export interface NodeReport {
   readonly formats: NodeFormats | undefined;
   readonly purgeBlock: PurgeBlock | undefined;
   readonly keysFile?: KeysReport | undefined;
+  readonly findings?: NodeFindings | undefined;
+  readonly failuresPerSecond?: Readonly<Record<string, number>> | undefined;
   readonly hungSyncSeconds?: number | undefined;
   readonly lastBackupAtMs?: number | undefined;
   readonly keys: number;
@@ -55,11 +58,13 @@ export async function fetchNodeReports(
   client: Client,
   topology: ClusterTopology,
   timeoutMs: number = STATUS_TIMEOUT_MS,
+  onFailure?: (node: number, error: unknown) => void,
 ): Promise<NodeReports> {
   const requests = topology.nodes.map(async ({ number }): Promise<[number, NodeReport | undefined]> => {
     try {
       return [number, parseNodeStatus(await client.admin.status(number, { timeoutMs }))];
-    } catch {
+    } catch (error) {
+      onFailure?.(number, error);
       return [number, undefined];
     }
   });
@@ -92,6 +97,8 @@ function parseNodeStatus(status: Readonly<Record<string, unknown>>): NodeReport 
     formats: status.formats as NodeFormats | undefined,
     purgeBlock: status.purgeBlock as PurgeBlock | undefined,
     keysFile: status.keysFile as KeysReport | undefined,
+    findings: status.findings as NodeFindings | undefined,
+    failuresPerSecond: status.failuresPerSecond as Record<string, number> | undefined,
     hungSyncSeconds: status.hungSyncSeconds as number | undefined,
     lastBackupAtMs: status.lastBackupAtMs as number | undefined,
     keys: numberOrZero(storage.keys),

@@ -1,9 +1,10 @@
 import { type Command, Option } from 'commander';
+import { ConfigError } from '../../config/config-error.js';
 import { type ConfigSources, type LoadedConfig, loadConfig } from '../../config/load-config.js';
 import { printConfig } from '../../config/print-config.js';
 import { clearIfLeft } from '../../daemon/left-directory.js';
 import { loadKeys } from '../../daemon/load-keys.js';
-import { loadNodeTls } from '../../daemon/node-tls.js';
+import { faultsOfNodeCertificate, loadNodeTls } from '../../daemon/node-tls.js';
 import type { RunServerOptions } from '../../daemon/run-server.js';
 import { containerMemory } from '../../platform/process/container-memory.js';
 import type { ExitCode } from '../../terminal/cli-error.js';
@@ -66,7 +67,7 @@ function registerServer(program: Command, context: CliContext, run: RunServer): 
       if (options.printConfig === true) {
         const loaded = load();
         context.report.result(loaded.config as unknown as JsonValue, printConfig(loaded));
-      } else if (options.checkConfig === true) checkConfig(load(), context);
+      } else if (options.checkConfig === true) await checkConfig(load(), context);
       else if (options.clearIfLeft === true) clearDataDirectory(load().config.node.dataDir, context);
       else {
         const { parentChannel: withParent = false, supervised: isSupervised = false } = options;
@@ -75,10 +76,15 @@ function registerServer(program: Command, context: CliContext, run: RunServer): 
     });
 }
 
-function checkConfig(loaded: LoadedConfig, context: CliContext): void {
+async function checkConfig(loaded: LoadedConfig, context: CliContext): Promise<void> {
   const keys = loadKeys(loaded.config.auth.keysFile, context.io);
   const tls = loadNodeTls(loaded.config, context.io);
-  const warnings = [...loaded.warnings, ...keys.warnings, ...(tls?.warnings ?? [])];
+  const faults = await faultsOfNodeCertificate(loaded.config, tls, context.io);
+  // The Redis clients of a node that is alone may know it by another name, and trust an authority that it does not.
+  const isAlone = loaded.config.cluster.seeds.length === 0 && loaded.config.tls.caFile === undefined;
+  if (faults.length > 0 && !isAlone)
+    throw new ConfigError(faults.map((message) => ({ source: 'tls.cert', key: 'tls.cert', message })));
+  const warnings = [...loaded.warnings, ...keys.warnings, ...(tls?.warnings ?? []), ...faults];
   for (const warning of warnings) context.report.note(`memdb: warning: ${warning}`);
   context.report.result({ valid: true, warnings }, 'the configuration and the files that it names are valid\n');
 }

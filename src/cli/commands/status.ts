@@ -3,6 +3,7 @@ import {
   type ClusterHealth,
   clusterHealth,
   formatOf,
+  MemDbError,
   type NodeHealth,
   newestAtomicDatabases,
   pendingChangesOf,
@@ -18,6 +19,7 @@ import { absenceAdvice } from '../reconfiguration/absence-advice.js';
 import { queuedReconfigurations, reconfigurationName } from '../reconfiguration/queued-requests.js';
 
 const HEALTH_LABELS = { ok: 'healthy', degraded: 'degraded', critical: 'unavailable' } as const;
+const HANDSHAKE_FAILURES: readonly string[] = ['tls-failed', 'authentication-failed'];
 /** Grace period within which a node that has just started is expected to connect to all other nodes. */
 const CONNECT_GRACE_MS = 1000;
 
@@ -35,12 +37,15 @@ export function registerStatus(program: Command, context: CliContext): void {
     context.isCheck = options.check === true;
     return withClient(context, options, async (client) => {
       const topology = await client.admin.topology();
-      let reports = await fetchNodeReports(client, topology, options.timeout);
+      const errors = new Map<number, unknown>();
+      const fetchReports = (): Promise<NodeReports> =>
+        fetchNodeReports(client, topology, options.timeout, (node, error) => errors.set(node, error));
+      let reports = await fetchReports();
       if ([...reports.values()].some((report) => report?.missing.some((node) => reports.get(node) !== undefined))) {
         await context.io.pause(CONNECT_GRACE_MS);
-        reports = await fetchNodeReports(client, topology, options.timeout);
+        reports = await fetchReports();
       }
-      const status = statusOf(topology, reports);
+      const status = statusOf(topology, reports, errors);
       context.report.result(
         status,
         statusText(status, context.io.nowMs()) + status.advice.map((text) => `\n${text}\n`).join(''),
@@ -53,7 +58,7 @@ export function registerStatus(program: Command, context: CliContext): void {
 type Status = ReturnType<typeof statusOf>;
 
 /** Builds the JSON document that `memdb status --json` prints. */
-function statusOf(topology: ClusterTopology, reports: NodeReports) {
+function statusOf(topology: ClusterTopology, reports: NodeReports, errors: ReadonlyMap<number, unknown>) {
   const away = topology.nodes.map(({ number }) => number).filter((node) => reports.get(node) === undefined);
   const health = healthOf(topology, reports);
   const unready = [...reports].flatMap(([node, report]) =>
@@ -66,7 +71,11 @@ function statusOf(topology: ClusterTopology, reports: NodeReports) {
   const backupMs = Math.max(0, ...[...reports.values()].map((report) => report?.lastBackupAtMs ?? 0));
   return {
     health: HEALTH_LABELS[health.level],
-    problems: [...health.problems, ...unready],
+    problems: [
+      ...health.problems,
+      ...unready,
+      ...away.flatMap((node) => failedHandshakeText(node, errors.get(node)) ?? []),
+    ],
     warnings: health.warnings,
     advice: absenceAdvice(topology, reports),
     epoch: topology.epoch,
@@ -92,12 +101,23 @@ function statusOf(topology: ClusterTopology, reports: NodeReports) {
   };
 }
 
+/** Why a node that runs cannot be asked; undefined if it is merely silent. */
+function failedHandshakeText(node: number, error: unknown): string | undefined {
+  if (!(error instanceof MemDbError)) return undefined;
+  if (!HANDSHAKE_FAILURES.includes(error.code)) return failedHandshakeText(node, error.cause);
+  return `node ${node} runs, but cannot be used: ${error.message}`;
+}
+
 function healthOf(topology: ClusterTopology, reports: NodeReports): ClusterHealth {
   const nodes = new Map<number, NodeHealth>();
+  const failures: Record<string, number> = {};
   for (const [node, report] of reports) {
-    if (report !== undefined) nodes.set(node, { ...report, serves: report.ready === true });
+    if (report === undefined) continue;
+    nodes.set(node, { ...report, serves: report.ready === true });
+    for (const [code, rate] of Object.entries(report.failuresPerSecond ?? {}))
+      failures[code] = (failures[code] ?? 0) + rate;
   }
-  return clusterHealth(topology, nodes);
+  return clusterHealth(topology, nodes, failures);
 }
 
 function pendingReconfigurationJson(topology: ClusterTopology, reports: NodeReports) {

@@ -6,6 +6,7 @@ import type { LoadedSource } from '../../model/script-sources.js';
 import type { NodeReport } from '../../platform/process/parent-channel.js';
 import type { TransferredSocket } from '../../platform/process/remote-calls.js';
 import type { SharedPort } from '../node-transports.js';
+import type { ReloadOutcome } from '../reload.js';
 
 /** The messages between a supervisor and its processes. Only the supervisor reads the configuration. */
 
@@ -15,6 +16,7 @@ export interface ProcessAssignment {
   readonly part: ServerPart;
   /** Warnings about the configuration. */
   readonly warnings: readonly string[];
+  readonly lastReload: ReloadOutcome;
 }
 
 export interface ProcessHealth {

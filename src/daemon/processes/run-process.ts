@@ -15,7 +15,7 @@ export async function runProcess(context: ProcessContext): Promise<ExitCode> {
   const calls: ProcessCalls = {
     reload: (next) => {
       assignment = next;
-      server?.reload('SIGHUP');
+      if (next.lastReload.refusal === undefined) server?.reload('SIGHUP');
     },
     health: () => server?.health ?? { reason: 'the node is starting', isJoining: false },
     metrics: async () => (await server?.metricsText()) ?? '',
@@ -48,6 +48,7 @@ export async function runProcess(context: ProcessContext): Promise<ExitCode> {
         listenRedis: { redis: ports.redis.listen, cluster: ports.cluster.listen },
         isRedisPortOpen: () => isRedisPortOpen,
         shareScript: async (script) => await supervisor.call('shareScript', script),
+        lastReload: () => assignment.lastReload,
         drain: () => void supervisor.call('drain', undefined),
       },
     });

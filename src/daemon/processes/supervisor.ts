@@ -18,12 +18,12 @@ import { CliError, ExitCode, messageOf } from '../../terminal/cli-error.js';
 import type { CliIo } from '../../terminal/cli-io.js';
 import { RestartBackoff } from '../../terminal/restart-backoff.js';
 import type { StopRequest } from '../../terminal/stop-request.js';
+import { CertificateWatch } from '../certificate-watch.js';
 import { loadNodeTls } from '../node-tls.js';
 import type { SharedPort } from '../node-transports.js';
-import { planReload, tryReload } from '../reload.js';
+import { planReload, type ReloadOutcome, tryReload } from '../reload.js';
 import { onStopSignals, serveHealth } from '../server-controls.js';
 import { listenError } from '../start-error.js';
-import { reloadTlsOnFileChange } from '../tls-files.js';
 import { configOfProcess, type ProcessAssignment } from './assignment.js';
 import { serverHealth, withTimeout } from './server-health.js';
 import { SupervisedProcess } from './supervised-process.js';
@@ -65,6 +65,8 @@ export class Supervisor {
     this.#onRedisPortOpen = resolve;
   });
   #connections = 0;
+  #lastReload: ReloadOutcome = { needRestart: [] };
+  #certificateWatch: CertificateWatch | undefined;
   #hasServed = false;
 
   constructor(loaded: LoadedConfig, load: () => LoadedConfig, io: CliIo) {
@@ -94,6 +96,7 @@ export class Supervisor {
       throw error;
     } finally {
       await Promise.all(this.#supervisions);
+      this.#certificateWatch?.stop();
       this.#telemetry.flush();
     }
     const ends = [...this.#processes.values()];
@@ -208,7 +211,12 @@ export class Supervisor {
   #assignmentFor(process: number): ProcessAssignment {
     const config = this.#config;
     const part = { sibling: this.#siblingUuid, process, processes: config.node.processes };
-    return { config: configOfProcess(config, process, this.#processesWithData), part, warnings: this.#warnings };
+    return {
+      lastReload: this.#lastReload,
+      config: configOfProcess(config, process, this.#processesWithData),
+      part,
+      warnings: this.#warnings,
+    };
   }
 
   /**
@@ -248,13 +256,13 @@ export class Supervisor {
   }
 
   #reload(): void {
-    tryReload(this.#telemetry, 'SIGHUP', () => {
+    this.#lastReload = tryReload(this.#telemetry, 'SIGHUP', () => {
       const plan = planReload(this.#config, this.#load().config);
       this.#config = plan.config;
       this.#telemetry.setLevel(plan.config.log.level);
-      for (const { number, calls } of this.#memberProcesses()) void calls.call('reload', this.#assignmentFor(number));
       return plan;
     });
+    for (const { number, calls } of this.#memberProcesses()) void calls.call('reload', this.#assignmentFor(number));
   }
 
   #stopAllProcesses(cause: string): void {
@@ -280,7 +288,8 @@ export class Supervisor {
       isFresh: this.#processesWithData.length === 0,
     });
     const tls = loadNodeTls(this.#config, this.#io);
-    if (tls?.acceptsPlain === false) reloadTlsOnFileChange(tls.credentials, tls.files, this.#io, this.#telemetry);
+    if (tls?.acceptsPlain === false)
+      this.#certificateWatch = new CertificateWatch(tls.credentials, tls.files, this.#io, this.#telemetry);
     await serveHealth(http, health, tls, '--http');
   }
 

@@ -43,9 +43,9 @@ export class TlsCredentials {
     this.#current = parseCredentials(texts);
   }
 
-  /** Replaces the credentials for new connections. Throws like the constructor, and then changes nothing. */
-  replace(texts: TlsPemContents): void {
-    this.#current = parseCredentials(texts);
+  /** Takes over the certificate, key and authorities of `next`, for new connections. */
+  replaceWith(next: TlsCredentials): void {
+    this.#current = next.#current;
     for (const follow of this.#replacementListeners) follow(this.#current.server);
   }
 
@@ -58,7 +58,7 @@ export class TlsCredentials {
     return this.#current.dialing;
   }
 
-  /** The certificate's expiry in Unix milliseconds. */
+  /** When the certificate or one of its issuers expires, in Unix milliseconds. */
   get expiresMs(): number {
     return this.#current.expiresMs;
   }
@@ -70,24 +70,43 @@ export class TlsCredentials {
 }
 
 function parseCredentials({ cert, key, ca }: TlsPemContents): ParsedCredentials {
-  const certificate = readCertificate('cert', cert);
+  const [certificate, ...intermediates] = readCertificates('cert', cert);
   if (!certificate.checkPrivateKey(readKey(key))) {
     throw new TlsTextError('key', 'is not the private key of the first certificate in the file of certificates');
   }
   // Without any certificate the list would be empty, and no node trusted.
-  if (ca !== undefined) readCertificate('ca', ca);
+  const authorities = ca === undefined ? [] : readCertificates('ca', ca);
+  try {
+    createSecureContext({ cert, key });
+  } catch (error) {
+    throw new TlsTextError('cert', `is refused by OpenSSL: ${error instanceof Error ? error.message : error}`, error);
+  }
   return {
     server: { cert, key },
     dialing: createSecureContext(ca === undefined ? {} : { ca }),
-    expiresMs: Date.parse(certificate.validTo),
+    expiresMs: expiryOf(certificate, [...intermediates, ...authorities]),
   };
 }
 
-function readCertificate(part: 'cert' | 'ca', text: string): X509Certificate {
+/** The end of the longest-lived chain. An authority that has been renewed may be listed twice. */
+function expiryOf(certificate: X509Certificate, others: readonly X509Certificate[]): number {
+  const issuers = others.filter((other) => certificate.checkIssued(other) && certificate.verify(other.publicKey));
+  const rest = others.filter((other) => !issuers.includes(other));
+  const ownMs = Date.parse(certificate.validTo);
+  return issuers.length === 0 ? ownMs : Math.min(ownMs, Math.max(...issuers.map((one) => expiryOf(one, rest))));
+}
+
+function readCertificates(part: 'cert' | 'ca', text: string): X509Certificate[] {
+  const blocks = text.match(/^-----BEGIN [A-Z0-9 ]*CERTIFICATE-----[^-]+-----END [A-Z0-9 ]+-----/gm) ?? [];
   try {
-    return new X509Certificate(text);
+    // The first is read as OpenSSL reads it, which also allows a byte order mark.
+    return [text, ...blocks].map((block) => new X509Certificate(block));
   } catch (error) {
-    throw new TlsTextError(part, 'holds no certificate in PEM ("-----BEGIN CERTIFICATE-----")', error);
+    throw new TlsTextError(
+      part,
+      'holds no certificate in PEM ("-----BEGIN CERTIFICATE-----"), or a damaged one',
+      error,
+    );
   }
 }
 

@@ -1,4 +1,5 @@
-import type { ContainerMemory, HostProcess, MetricsReading } from '../../ports/host-process.js';
+import { freemem } from 'node:os';
+import type { ContainerMemory, FilesState, HostProcess, MetricsReading } from '../../ports/host-process.js';
 import type { JsonTelemetry } from '../telemetry/json-telemetry.js';
 import { containerMemory } from './container-memory.js';
 
@@ -11,11 +12,18 @@ export class OwnProcess implements HostProcess {
   readonly pid: number = process.pid;
   readonly release: string;
   readonly startedAtMs: number = Date.now() - Math.round(process.uptime() * 1000);
+  readonly files: () => FilesState | undefined;
   readonly #telemetry: JsonTelemetry;
   readonly #drain: () => void;
 
   /** `drain` starts a graceful shutdown, the same as on SIGTERM. */
-  constructor(release: string, telemetry: JsonTelemetry, drain: () => void) {
+  constructor(
+    release: string,
+    telemetry: JsonTelemetry,
+    drain: () => void,
+    files: HostProcess['files'] = () => undefined,
+  ) {
+    this.files = files;
     this.release = release;
     this.#telemetry = telemetry;
     this.#drain = drain;
@@ -27,6 +35,11 @@ export class OwnProcess implements HostProcess {
 
   containerMemory(): ContainerMemory | undefined {
     return containerMemory();
+  }
+
+  availableBytes(): number | undefined {
+    // Elsewhere the figure leaves out the caches that the system would give up.
+    return process.platform === 'linux' ? freemem() : undefined;
   }
 
   cpuSeconds(): { user: number; system: number } {

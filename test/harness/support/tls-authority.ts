@@ -10,6 +10,8 @@ const NEW_KEY = ['-newkey', 'ec', '-pkeyopt', 'ec_paramgen_curve:prime256v1', '-
 export interface CertificateOptions {
   /** The host that the certificate is valid for. Default: 127.0.0.1. */
   readonly subjectAltName?: string;
+  /** Further X.509 extensions, one a line. */
+  readonly extensions?: string;
   /** Validity; 0: already expired when it is read. Default: 2. */
   readonly days?: number;
 }
@@ -40,9 +42,17 @@ export class TlsAuthority {
     }
   }
 
+  /** An authority whose certificate this one has signed. */
+  async intermediate(name: string, days = 2): Promise<TlsAuthority> {
+    return new TlsAuthority(await this.issue(name, { days, extensions: 'basicConstraints=CA:TRUE' }));
+  }
+
   /** A certificate called `name`, with its key. */
-  async issue(name: string, { subjectAltName = 'IP:127.0.0.1', days = 2 }: CertificateOptions = {}): Promise<Pair> {
-    const files = { ca: this.cert, 'ca.key': this.#key, names: `subjectAltName=${subjectAltName}` };
+  async issue(
+    name: string,
+    { subjectAltName = 'IP:127.0.0.1', days = 2, extensions = '' }: CertificateOptions = {},
+  ): Promise<Pair> {
+    const files = { ca: this.cert, 'ca.key': this.#key, names: `subjectAltName=${subjectAltName}\n${extensions}` };
     return await withFiles(files, async (at) => {
       await openssl(['req', ...NEW_KEY, '-keyout', at('key'), '-out', at('request'), '-subj', `/CN=${name}`]);
       const signer = ['-CA', at('ca'), '-CAkey', at('ca.key'), '-set_serial', String(Date.now())];

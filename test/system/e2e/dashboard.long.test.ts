@@ -487,6 +487,7 @@ async function showsFullDatabase(
     Promise.allSettled(Array.from({ length: 20 }, (_, at) => db.database(18).set(`k${at}`, 'x'.repeat(10_000))));
   await repeatUntilShown(write, health(page, 'Requests fail'));
   await repeatUntilShown(write, page.getByText(/operations a second fail with memory-full/));
+  await page.getByText(/Database 18 has reached 9\d % of its limit/).waitFor();
   for (const width of [1920, 1400, 1200, 1024, 800, 400]) {
     await page.setViewportSize({ width, height: 900 });
     t.deepEqual(await page.evaluate(SCROLLING_TABLES), [], `at ${width} pixels`);
@@ -494,7 +495,7 @@ async function showsFullDatabase(
   await page.getByRole('link', { name: 'Databases', exact: true }).click();
   const cells = page.locator('tr', { has: page.getByRole('link', { name: 'Database 18' }) }).locator('td');
   await page.getByRole('heading', { name: 'Databases', exact: true }).waitFor();
-  await cells.first().waitFor();
+  await cells.locator('.bar.warning').waitFor();
   t.regex(
     (await cells.allTextContents()).join('|'),
     /^18\|6\|5[89]\.\d KiB\|64\.0 KiB\|noeviction\|node \d\|\d, \d, \d\|/,

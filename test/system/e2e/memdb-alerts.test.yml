@@ -258,3 +258,33 @@ tests:
           - exp_labels: { severity: warning, job: memdb, instance: a3, database: "32" }
             exp_annotations: { summary: database 32 answers OOM at a3 }
       - { alertname: MemDbCrossSlot, eval_time: 30m, exp_alerts: [] }
+
+  - name: a database fills beside a full cache, a node refuses its keys file, and a clock is behind
+    interval: 1m
+    input_series:
+      - { series: 'memdb_database_memory_bytes{instance="a1",database="32"}', values: "85x10" }
+      - { series: 'memdb_database_limit_bytes{instance="a1",database="32"}', values: "100x10" }
+      - { series: 'memdb_database_limit_state{instance="a1",database="32"}', values: "1x10" }
+      - { series: 'memdb_database_memory_bytes{instance="a1",database="33"}', values: "100x10" }
+      - { series: 'memdb_database_limit_bytes{instance="a1",database="33"}', values: "100x10" }
+      - { series: 'memdb_database_limit_state{instance="a1",database="33"}', values: "0x10" }
+      - { series: 'memdb_reload_failed{instance="a1"}', values: "0x10" }
+      - { series: 'memdb_reload_failed{instance="a2"}', values: "1x10" }
+      - { series: 'memdb_clock_ahead_seconds{instance="a1"}', values: "0x10" }
+      - { series: 'memdb_clock_ahead_seconds{instance="a3"}', values: "-60x10" }
+    alert_rule_test:
+      - alertname: MemDbDatabaseFilling
+        eval_time: 10m
+        exp_alerts:
+          - exp_labels: { severity: warning, instance: a1, database: "32" }
+            exp_annotations: { summary: "database 32 uses 85% of its limit at a1, and nothing is evicted" }
+      - alertname: MemDbReloadFailed
+        eval_time: 10m
+        exp_alerts:
+          - exp_labels: { severity: warning, instance: a2 }
+            exp_annotations: { summary: "a2 has refused its changed configuration, keys file or certificate: mend that before it restarts" }
+      - alertname: MemDbClockWrong
+        eval_time: 10m
+        exp_alerts:
+          - exp_labels: { severity: warning, instance: a3 }
+            exp_annotations: { summary: "the clock of a3 differs from those of most members by -60 s" }

@@ -7,7 +7,7 @@ import { registerTlsMetrics } from '../../../src/daemon/node-tls.js';
 import { joinMetrics } from '../../../src/platform/telemetry/join-metrics.js';
 import { JsonTelemetry } from '../../../src/platform/telemetry/json-telemetry.js';
 import { startDev, stopDev } from './dev-process.js';
-import { repository, temporaryDirectory } from './memdb-process.js';
+import { repository, runMemDb, temporaryDirectory } from './memdb-process.js';
 
 /** Labels that Prometheus adds when it scrapes, and that operators of several clusters add. */
 const ADDED = ['job', 'instance', 'cluster'];
@@ -118,6 +118,7 @@ test.serial('every Grafana query and every alert rule uses only metrics and labe
       .add(2n ** 62n, { consistency: 'serial' })
       .catch(() => {});
   await db.close();
+  await runMemDb(t, ['setting', 'database.16.max_memory', '1MiB'], { directory });
   for (const { http } of dev.cluster().nodes) {
     const response = await fetch(`http://${http}/metrics`);
     t.is(response.status, 200);

@@ -58,7 +58,7 @@ class SecureNodes {
   }
 
   /** `mode` is the node's stage in the migration to TLS. */
-  start(t: ExecutionContext, index: number, mode: 'none' | 'both' | 'only' = 'only'): Program {
+  start(t: ExecutionContext, index: number, mode: 'none' | 'both' | 'only' = 'only', ...words: string[]): Program {
     const at = join(this.directory, `node${index}`);
     const port = this.port + index;
     const tls = [`tls.cert=${at}/cert.pem`, `tls.key=${at}/key.pem`, `tls.ca=${this.caFile}`];
@@ -69,7 +69,9 @@ class SecureNodes {
       ...(mode === 'both' ? ['tls.plain=accepted'] : []),
     ].flatMap((setting) => ['--set', setting]);
     const where = ['--data', join(at, 'data'), '--listen', `127.0.0.1:${port}`, '--http', `127.0.0.1:${port + 100}`];
-    return startMemDb(t, ['server', ...where, '--seeds', this.seeds, ...settings], { directory: this.directory });
+    return startMemDb(t, ['server', ...where, '--seeds', this.seeds, ...settings, ...words], {
+      directory: this.directory,
+    });
   }
 
   /** The name on the certificate that a new connection is shown. */
@@ -155,7 +157,15 @@ test('nodes, clients, CLI and manager use TLS, and a certificate is renewed with
   nodes.install(0, { cert: renewed.cert, key: (await nodes.authority.issue('other')).key });
   const kept = await programs[0]?.logged('certificate-kept');
   t.regex(String(kept?.message), /key\.pem: is not the private key of the first certificate/);
+  const elsewhere = await nodes.authority.issue('elsewhere', { subjectAltName: 'IP:127.0.0.2' });
+  nodes.install(0, elsewhere);
+  await programs[0]?.logged('certificate-kept', 1);
   t.is(await nodes.shownBy(0), 'node-0');
+  const status = async (timeout = '30s'): Promise<string> =>
+    String((await runMemDb(t, ['status', '--timeout', timeout], at)).stdout);
+  const warned = await status();
+  t.regex(warned, /warning .*: the certificate in use stays, .*does not name 127.0.0.1/);
+  t.regex(warned, /warning +nodes 1, 2, 3: the certificate or its issuer expires at/);
   nodes.install(0, renewed);
   await programs[0]?.logged('certificate-reloaded');
   t.is(await nodes.shownBy(0), 'renewed');
@@ -166,7 +176,18 @@ test('nodes, clients, CLI and manager use TLS, and a certificate is renewed with
   // The others dial it again, and see the new one.
   programs[1]?.signal('SIGKILL');
   await programs[1]?.ended;
-  await nodes.start(t, 1).logged('serving');
+  nodes.install(1, elsewhere);
+  t.is((await nodes.start(t, 1, 'only', '--check-config').ended).code, 1);
+  const misnamed = nodes.start(t, 1);
+  t.regex(String((await misnamed.logged('config-warning')).message), /does not name 127.0.0.1/);
+  await programs[0]?.logged('peer-handshake-failed');
+  // The command waits for that node until its timeout, so it gets the shortest that this machine allows.
+  let report = '';
+  for (let seconds = 1; seconds <= 32 && !report.includes('cannot be used'); seconds *= 2)
+    report = await status(`${seconds}s`);
+  t.regex(report, /problem +node \d runs, but cannot be used: .* is for another name/);
+  nodes.install(1, renewed);
+  await misnamed.logged('certificate-reloaded');
   await untilAllTakePart(db);
 });
 

@@ -233,7 +233,7 @@ export class Connections implements DialerEvents, SeedSearchEvents, LinkOwner {
 
   onDown(node: NodeEntry, error: MemDbError, wasUp: boolean): void {
     if (this.#isClosed) return;
-    this.#dialError = error;
+    this.#dialError = node.lastError = error;
     if (wasUp) this.#statistics.connectionsLost++;
     if (wasUp && node.ready.length === 0) this.#emitNodeEvent(node, 'down', error);
     if (isPermanent(error)) this.#events.emit('error', error);

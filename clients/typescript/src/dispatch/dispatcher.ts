@@ -307,7 +307,7 @@ export class Dispatcher implements OperationHandler {
       return unreachableError(timeoutMs, this.#context.unreachableReason());
     }
     const entry = this.routes.nodes.find(({ number }) => number === target.node);
-    return nodeUnreachableError(target.node, entry?.address, timeoutMs);
+    return nodeUnreachableError(target.node, entry?.address, timeoutMs, entry?.lastError);
   }
 
   /** Ends an operation whose caller no longer waits for it. */

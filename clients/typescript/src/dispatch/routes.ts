@@ -1,3 +1,4 @@
+import type { MemDbError } from '@memdb/protocol';
 import {
   capabilitiesOf,
   counterHash,
@@ -21,6 +22,8 @@ export class NodeEntry {
   /** The node's zone in the newest topology. */
   zone = '';
   readonly ready: Link[] = [];
+  /** Why the last connection to the node has failed; undefined once another is up. */
+  lastError: MemDbError | undefined = undefined;
 
   constructor(number: number, address: Address) {
     this.number = number;
@@ -35,6 +38,7 @@ export class NodeEntry {
 
   add(link: Link): void {
     this.ready.push(link);
+    this.lastError = undefined;
   }
 
   remove(link: Link): void {

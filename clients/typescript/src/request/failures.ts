@@ -81,12 +81,18 @@ export function unreachableError(timeoutMs: number, reason: string): MemDbError 
 }
 
 /** The error for a request to a specific node that is unreachable or, if `address` is undefined, does not exist. */
-export function nodeUnreachableError(node: number, address: Address | undefined, timeoutMs: number): MemDbError {
+export function nodeUnreachableError(
+  node: number,
+  address: Address | undefined,
+  timeoutMs: number,
+  cause: MemDbError | undefined,
+): MemDbError {
+  const advice = isPermanent(cause) ? `. ${cause.message}` : ': see whether it runs.';
   const message =
     address === undefined
       ? `The cluster has no node ${node}.`
-      : `Node ${node} (${formatSeed(address)}) could not be reached within ${timeoutMs} ms: see whether it runs.`;
-  return new MemDbError('unavailable', message, { node });
+      : `Node ${node} (${formatSeed(address)}) could not be reached within ${timeoutMs} ms${advice}`;
+  return new MemDbError('unavailable', message, { node, cause });
 }
 
 /** The error for an operation that the node's release is too old to support. */

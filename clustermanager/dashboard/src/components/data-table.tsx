@@ -45,9 +45,9 @@ export function DataTable<Row>({ columns, rows, idOf }: DataTableProps<Row>) {
 }
 
 /** A bar for a share from 0 to 1. The figure stands beside it. */
-export function Bar({ share }: { readonly share: number }) {
+export function Bar({ share, tone = '' }: { readonly share: number; readonly tone?: string | undefined }) {
   return (
-    <span class="bar" aria-hidden="true">
+    <span class={`bar ${tone}`} aria-hidden="true">
       <span style={{ width: `${100 * share}%` }} />
     </span>
   );

@@ -1,5 +1,6 @@
 import type { Databases } from '../documents.js';
 import { showBytes, showCount, showRate } from '../format.js';
+import { LIMIT_TONES } from '../limits.js';
 import { useReport } from '../report.js';
 import { useIsAdmin } from '../role.js';
 import { addressOf } from '../route.js';
@@ -75,12 +76,14 @@ function DatabaseName({ database, isRestoring }: Database) {
   );
 }
 
-function Memory({ memoryBytes, budgetBytes }: Database) {
+function Memory({ memoryBytes, budgetBytes, limitState }: Database) {
   if (memoryBytes === null) return <>–</>;
   return (
     <>
       {showBytes(memoryBytes)}
-      {budgetBytes === null ? null : <Bar share={Math.min(1, memoryBytes / Math.max(1, budgetBytes))} />}
+      {budgetBytes === null ? null : (
+        <Bar share={Math.min(1, memoryBytes / Math.max(1, budgetBytes))} tone={LIMIT_TONES[limitState ?? 'ok']} />
+      )}
     </>
   );
 }

@@ -117,6 +117,21 @@ groups:
         for: 1m
         labels: { severity: warning }
         annotations: { summary: "database {{ $labels.database }} answers OOM at {{ $labels.instance }}" }
+      - alert: MemDbDatabaseFilling
+        expr: memdb_database_memory_bytes / memdb_database_limit_bytes and memdb_database_limit_state > 0
+        for: 1m
+        labels: { severity: warning }
+        annotations: { summary: "database {{ $labels.database }} uses {{ $value | humanizePercentage }} of its limit at {{ $labels.instance }}, and nothing is evicted" }
+      - alert: MemDbReloadFailed
+        expr: memdb_reload_failed == 1
+        for: 5m
+        labels: { severity: warning }
+        annotations: { summary: "{{ $labels.instance }} has refused its changed configuration, keys file or certificate: mend that before it restarts" }
+      - alert: MemDbClockWrong
+        expr: memdb_clock_ahead_seconds != 0
+        for: 5m
+        labels: { severity: warning }
+        annotations: { summary: "the clock of {{ $labels.instance }} differs from those of most members by {{ $value }} s" }
       - alert: MemDbCertificateExpires
         expr: memdb_tls_certificate_expires_seconds < 14 * 86400
         for: 1h
