@@ -236,7 +236,9 @@ export class ClientRequests {
         if (opcode === Opcode.ping) replies.body(target, opcode, 0, correlation, bytes.subarray(body, end));
         else if (opcode === Opcode.status) {
           const accessKey = rights && { id: rights.keyId, grants: rights.grants };
-          replies.sendUnlessOutputFull(target, opcode, correlation, encodeJson({ ...status(), accessKey }));
+          // A finding about the keys file may name the access keys of other applications.
+          const hidden = rights?.isViewer === false && { findings: undefined };
+          replies.sendUnlessOutputFull(target, opcode, correlation, encodeJson({ ...status(), ...hidden, accessKey }));
         } else return this.#sendTopology(request);
         return undefined;
       default:

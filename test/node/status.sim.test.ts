@@ -2,6 +2,7 @@ import { clusterHealth, type DatabaseReport, summarizeDatabases } from '@memdb/p
 import test from 'ava';
 import type { Node } from '../../src/node/node.js';
 import { registerGauges } from '../../src/node/status.js';
+import { BackupStage } from '../backup/backup-stage.js';
 import { RedisStage } from '../harness/simulator/world/redis-stage.js';
 import { SimCluster } from '../harness/simulator/world/sim-cluster.js';
 import { RecordingTelemetry } from '../harness/simulator/world/sim-telemetry.js';
@@ -105,4 +106,11 @@ test('health names the databases that refuse writes and the recent failures, but
   await stage.call('n1', ['FLUSHALL']);
   await pass(11_000);
   t.is(warnings(), '');
+});
+
+test("a restricted key is not told a node's findings, which may name other access keys", async (t) => {
+  const stage = new BackupStage();
+  const restricted = await stage.restricted({ read: ['a'] });
+  t.deepEqual((await stage.settle(stage.db.admin.status(1))).findings, { problems: [], warnings: [] });
+  t.is((await stage.settle(restricted.admin.status(1))).findings, undefined);
 });
