@@ -9,7 +9,7 @@ const CLAIM = BLOCK - 1;
 /** Each part of a block has node ports at +0, REST ports at +100, Redis at +200, Sentinel at +300, the manager at +400, Redis Cluster at +450. */
 const PART = 500;
 /** Distance between clusters. */
-const STRIDE = 10;
+export const STRIDE = 10;
 const STARTS_IN_PART = 50 / STRIDE;
 const STARTS = (BLOCK / PART) * STARTS_IN_PART;
 

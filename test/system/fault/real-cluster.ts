@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { type Client, connect } from '@memdb/client';
 import { formatAddress, parseAddress } from '../../../src/ports/address.js';
 import { redisPassword } from '../../../src/redis/endpoint/password.js';
-import { freePorts } from '../e2e/free-ports.js';
+import { freePorts, STRIDE } from '../e2e/free-ports.js';
 import { type Program, startMemDb, temporaryDirectory } from '../e2e/memdb-process.js';
 import type { Teardown } from '../e2e/teardown.js';
 
@@ -92,9 +92,14 @@ export class RealCluster {
   /** Resolves when every initial member serves. */
   static async start(t: Teardown, options: RealClusterOptions): Promise<RealCluster> {
     const directory = temporaryDirectory(t);
-    const port = await freePorts(t, options.nodes);
+    const ports: number[] = [];
+    while (ports.length < options.nodes) {
+      const length = Math.min(STRIDE, options.nodes - ports.length);
+      const first = await freePorts(t, length);
+      ports.push(...Array.from({ length }, (_, index) => first + index));
+    }
     const places = Array.from({ length: options.nodes }, (_, index) => options.place?.(index) ?? {});
-    const addresses = places.map((place, index) => `${place.host ?? '127.0.0.1'}:${port + index}`);
+    const addresses = places.map((place, index) => `${place.host ?? '127.0.0.1'}:${ports[index]}`);
     const keysFile = join(directory, 'keys.toml');
     const secret = { client: newSecret(), node: newSecret(), admin: newSecret() };
     const initialMembers = options.initialMembers ?? options.nodes;
