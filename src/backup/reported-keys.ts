@@ -8,6 +8,7 @@ interface KeyReport {
   readonly number: number;
   /** The node's estimate for the whole cluster: its own keys, scaled by its share of the partitions. */
   readonly keyspace?: { readonly databases: readonly { readonly keys: number }[] };
+  readonly storage?: { readonly tombstones: number };
   readonly atomicDatabases?: readonly AtomicDatabaseReport[];
 }
 

@@ -8,8 +8,10 @@ import type { Room, RoomOptions } from '../migrate/target/room.js';
 import type { WriteOptions } from '../migrate/target/write-options.js';
 import { isAtomicDatabase } from '../model/database-prefix.js';
 import type { BackupContents } from './backup-contents.js';
+import { topologyOf } from './cluster-snapshot.js';
 import type { DatabaseSnapshot } from './database-snapshot.js';
 import { KeyTally } from './key-tally.js';
+import { readKeyReports, reportedKeys } from './reported-keys.js';
 import { RestoreCheck } from './restore-check.js';
 import { type CounterCounts, type ExistingKeysPolicy, restoreCounters } from './restore-counters.js';
 import { restoreLibraries } from './restore-libraries.js';
@@ -186,14 +188,15 @@ export class RestoreWriter {
   /** Compares the keys that were kept, and those that a scan leaves in doubt. */
   async #checkPartitioned({ written, kept }: KeyWriter, tally: KeyTally): Promise<void> {
     const { contents } = this.#plan;
-    const { part } = this.#options;
+    const { part, existing } = this.#options;
     const isScanned = written > READ_BACK_KEYS_MAX;
     if (isScanned) {
-      const targets = Object.keys(contents.counts.databases).map((database) => part.targetOf(Number(database)));
-      await tally.subtractStored(
-        targets.filter((database) => !isAtomicDatabase(database)),
-        this.#options,
+      const saved = Object.entries(contents.counts.databases).filter(
+        ([database]) => !isAtomicDatabase(Number(database)),
       );
+      const expected = new Map(saved.map(([database, keys]) => [part.targetOf(Number(database)), keys]));
+      if (existing === 'refuse' && (await this.#nodesCount(expected))) return;
+      await tally.subtractStored([...expected.keys()], this.#options);
       if (tally.isEven) return;
     }
     function* inDoubt(): Generator<KeyEntry, void> {
@@ -204,6 +207,20 @@ export class RestoreWriter {
       this.#shortfalls.push(
         `${missing} of ${written + kept} keys are missing in databases 0 to 15: the nodes have evicted them, or a client has deleted them. A restore with --merge adds them`,
       );
+  }
+
+  /** Whether the nodes count exactly these keys by database, and hold no deletion for which a new key could have made up. */
+  async #nodesCount(expected: ReadonlyMap<number, number>): Promise<boolean> {
+    const { client, timeoutMs } = this.#options;
+    const topology = topologyOf(client);
+    const reports = await readKeyReports(
+      client,
+      topology.nodes.map(({ number }) => number),
+      timeoutMs,
+    );
+    const counted = reportedKeys(reports, topology);
+    const hasNoDeletion = reports.filter(({ storage }) => storage?.tombstones === 0).length === topology.nodes.length;
+    return hasNoDeletion && [...expected].every(([database, keys]) => counted?.[database] === keys);
   }
 
   /** Where keys were added amid clients, those may have deleted some since, as a worker does with its jobs. That is no shortfall. */

@@ -93,6 +93,17 @@ test('a restore names a key that is gone at its end, although new keys make up f
   t.true(checked.length < 20, 'a few pages of a scan spare reading the other keys');
 });
 
+test('a restore needs no scan if the counts of the nodes are right, unless they hold a deletion', async (t) => {
+  const from = await backedUp((stage) => setMany(stage, 'k', 1100, 'v').then(() => stage.fill(18, 'k', 1)));
+  await new BackupStage(2).restore({ target: from.target(), onChecked: () => t.fail('it has scanned') });
+  const to = new BackupStage(3, { nodes: 3 });
+  const client = intercepted(
+    to.db,
+    (names) => names.includes('dbsize') && Promise.all([to.db.delete('k7'), to.db.set('new', 'v')]),
+  );
+  t.like(await to.restore({ target: from.target(), client }), { missing: 1 });
+});
+
 test('a merge names the keys and counters that it keeps with another value, and no others', async (t) => {
   const stage = await backedUp(async (one) => {
     for (const name of ['same', 'changed']) {

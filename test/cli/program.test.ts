@@ -844,10 +844,10 @@ test('a long import reports progress on standard error, except with --json', asy
     nowMs += 3000;
     return pairs.map(() => ({}));
   };
-  const input = Buffer.from(Array.from({ length: 1000 }, (_, index) => `{"key":"k${index}","value":"v"}\n`).join(''));
+  const input = Buffer.from(Array.from({ length: 4000 }, (_, index) => `{"key":"k${index}","value":"v"}\n`).join(''));
   const options = { client: { ...ROOMY, setMany }, input, nowMs: () => nowMs };
   const { text, errors } = await run(['import', '-'], options);
-  t.is(text, '1000 keys stored\n');
+  t.is(text, '4000 keys stored\n');
   t.regex(errors, /^(memdb: \d+ so far\n){2,4}$/);
   t.regex(errors, /memdb: [1-9]/);
   t.is((await run(['import', '-', '--json'], options)).errors, '');

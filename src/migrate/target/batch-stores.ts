@@ -24,8 +24,8 @@ export interface BatchStore<Item extends KeyEntry> {
 
 /** The strings of the databases 0 to 15, as plain writes. */
 export class PlainStore implements BatchStore<StringEntry> {
-  readonly batchItems: number = 256;
-  readonly batchesInFlight: number = 8;
+  readonly batchItems: number = 1024;
+  readonly batchesInFlight: number = 4;
   readonly #options: WriteOptions;
 
   constructor(options: WriteOptions) {
@@ -74,6 +74,8 @@ export class PlainStore implements BatchStore<StringEntry> {
 
 /** The same strings as serial writes. That is slower, but a write of unknown outcome cannot take effect much later. */
 export class SerialStore extends PlainStore {
+  override readonly batchItems: number = 256;
+  override readonly batchesInFlight: number = 8;
   readonly #commands: KeyCommands;
   readonly #nowMs: () => number;
 

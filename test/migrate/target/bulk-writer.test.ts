@@ -8,6 +8,11 @@ import { BulkWriter } from '../../../src/migrate/target/bulk-writer.js';
 import { ReplyLost } from '../../../src/migrate/target/settled-relay.js';
 import type { WriteOptions } from '../../../src/migrate/target/write-options.js';
 
+class SmallBatches extends PlainStore {
+  override readonly batchItems: number = 256;
+  override readonly batchesInFlight: number = 8;
+}
+
 type Line = readonly [key: string, value: string];
 
 /** Writes the lines to a cluster that refuses the value "large", and that carries out later requests sooner. */
@@ -36,7 +41,7 @@ async function write(lines: readonly Line[], keepsExisting = false) {
     nowMs: () => 0,
     onRefused: (place) => refused.push(place),
   };
-  const writer = new BulkWriter(new PlainStore(options), options);
+  const writer = new BulkWriter(new SmallBatches(options), options);
   for (const [index, [key, value]] of lines.entries()) {
     await writer.add(
       { kind: 'key', key: Buffer.from(key), value: Buffer.from(value), expiresAtMs: undefined },
