@@ -1,4 +1,6 @@
 import test from 'ava';
+import type { CommandContext } from '../../src/redis/commands/core/command-context.js';
+import { SCRIPT_COMMANDS } from '../../src/redis/commands/server/script-commands.js';
 import { LOADED_BYTES_MAX } from '../../src/redis/lua/loaded-scripts.js';
 import { Connection } from './support/connection.js';
 import { localCommands } from './support/local-commands.js';
@@ -14,6 +16,17 @@ test('a loaded script outlasts any EVALs, until SCRIPT FLUSH', async (t) => {
   await redis.ask(...largeScripts(17).map((source) => ['eval', source, '2', 'k']));
   t.is(await redis.ask(`evalsha ${sha} 0`), 7);
   t.regex(`${await redis.ask('script flush', `evalsha ${sha} 0`)}`, /^-NOSCRIPT/);
+});
+
+test('a script that waits for its compilation outlasts the EVALs of that time, but no SCRIPT FLUSH', async (t) => {
+  const { scripts } = localCommands();
+  const command = SCRIPT_COMMANDS.find(({ name }) => name === 'script');
+  const isKept = async (source: string, meanwhile: () => unknown): Promise<boolean> => {
+    const context = { local: { scripts, runHere: async () => void meanwhile() } } as unknown as CommandContext;
+    return scripts.find(String(await command?.serve?.(['load', source], context))) !== undefined;
+  };
+  t.true(await isKept('return 1', () => largeScripts(17).map((source) => scripts.add(source))));
+  t.false(await isKept('return 2', () => scripts.forgetAll()));
 });
 
 test('an application that loads too many scripts loses only its own, and none that another has loaded too', (t) => {

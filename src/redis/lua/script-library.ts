@@ -48,6 +48,7 @@ export function mainThreadMachine(lua: { read(): Uint8Array }): ScriptMachine {
 export class ScriptLibrary implements Scripts {
   /** How often `find` has found nothing. */
   misses = 0;
+  flushes = 0;
   readonly #options: LibraryOptions;
   /** The cached scripts by SHA-1, least recently used first. */
   readonly #cache: Map<string, Script> = new Map();
@@ -114,6 +115,7 @@ export class ScriptLibrary implements Scripts {
   }
 
   forgetAll(): void {
+    this.flushes++;
     for (const script of this.#cache.values()) this.forget(script);
     this.#loaded = new LoadedScripts();
     this.#compiled.clear();

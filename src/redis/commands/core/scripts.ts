@@ -57,6 +57,8 @@ export const ownerOfScripts = (rights: Rights | undefined): string => rights?.ke
 
 /** Caches and runs the scripts of one thread. */
 export interface Scripts {
+  /** How often all scripts have been forgotten. */
+  readonly flushes: number;
   /** The number of cached scripts. */
   readonly size: number;
   /** Caches a script, so that it can be called by its SHA-1. */

@@ -82,11 +82,12 @@ async function runScriptSubcommand(args: Arguments, context: CommandContext): Pr
     case 'LOAD': {
       // Added before it is compiled, since the next command of the connection may already call it.
       const script = scripts.add(first);
+      const { flushes } = scripts;
       const error = await compile(script, context);
       if (error !== undefined) throw error;
       const owner = ownerOfScripts(context.rights?.granted);
       // A SCRIPT FLUSH may have followed meanwhile.
-      if (scripts.find(script.sha) !== undefined) scripts.keep(script, owner);
+      if (scripts.flushes === flushes) scripts.keep(script, owner);
       await Promise.all([scripts.share(script, owner), context.shardPort?.changeScripts(first)]);
       return script.sha;
     }
