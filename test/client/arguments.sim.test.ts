@@ -37,6 +37,9 @@ test('malformed arguments are refused in every kind of database, and change noth
       '{ "expiry": { "ttlMs": 9, "unlessset": true } }',
     ])
       await refuses(/has no/, () => client.change('k', JSON.parse(change)));
+    await refuses(/one key/, () => client.database(16).transaction((tx) => tx.delete.apply(tx, slip(['a', 'b']))));
+    await client.database(16).transaction((tx) => tx.set('a', 'lasting', slip(null)));
+    await refuses(/not delete/, () => client.change('k', slip('delete')));
     await refuses(/by prefix/, () => client.watch(slip({ key: 'k' })));
     await refuses(/options are an object/, () => client.admin.kill(1, slip(true)));
     await refuses(/options are an object/, () => connect('', slip(5000)));

@@ -67,13 +67,10 @@ const CHANGE_FIELD_NAMES: readonly string[] = ['if', 'then', 'expiry'];
 
 /** Validates the arguments of `db.change` (a conditional update) and builds its operation. Throws MemDbError. */
 export function changeOperation(name: Key, change: Change): SerialOperation {
-  const isObject = typeof change === 'object' && change !== null;
-  const unknown = isObject ? Object.keys(change).find((part) => !CHANGE_FIELD_NAMES.includes(part)) : 'nothing';
-  if (unknown !== undefined) {
-    throw badArgument(
-      `a change is { if, then, expiry }, such as { if: 'absent', then: { set: 'v' } }, and has no ${unknown}.`,
-    );
-  }
+  const usage = "a change is { if, then, expiry }, such as { if: 'absent', then: { set: 'v' } }";
+  if (typeof change !== 'object' || change === null) throw badArgument(`${usage}, not ${String(change)}.`);
+  const unknown = Object.keys(change).find((part) => !CHANGE_FIELD_NAMES.includes(part));
+  if (unknown !== undefined) throw badArgument(`${usage}, and has no ${unknown}.`);
   checkFields('if', change.if, [['value'], ['not'], ['stamp']]);
   checkFields('then', change.then, [['set'], ['append'], ['add', 'min', 'max']]);
   checkFields('expiry', change.expiry, [

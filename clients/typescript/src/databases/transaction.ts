@@ -90,11 +90,14 @@ export class TransactionRun implements Transaction {
   }
 
   set(key: Key, value: Value, expiry?: Pick<CasOptions, 'ttlMs' | 'expiresAt'>): void {
-    if (expiry !== undefined) checkOptionNames(expiry);
+    checkOptionNames(expiry ?? {});
     this.#write(key, checkedBytes(value), expiryWords(expiry));
   }
 
-  delete(key: Key): void {
+  delete(key: Key, second?: unknown): void {
+    // An index from `forEach` is harmless, and so is the key that a `Set` passes twice.
+    if (second !== key && (typeof second === 'string' || second instanceof Uint8Array))
+      throw badArgument('tx.delete takes one key; call it for each.');
     this.#write(key, undefined, []);
   }
 
