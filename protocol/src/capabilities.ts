@@ -65,6 +65,8 @@ const FIRST_FORMATS = {
   sharedScripts: 6,
   /** Nodes time the tickets of locks, and pass on which waiters live. */
   timedLocks: 6,
+  /** Replicas queue requests for hundreds of partitions, so scans and transfers ask for many small ones at once. */
+  queuedPartitions: 6,
 } as const;
 
 export type Capabilities = Readonly<Record<keyof typeof FIRST_FORMATS, boolean>>;

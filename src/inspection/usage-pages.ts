@@ -59,7 +59,7 @@ export function readUsagePage(request: UsageRequest, store: Store, nowMs: number
   const { database } = request;
   return database !== undefined && isAtomicDatabase(database)
     ? readAtomicDatabase(database, request, store, nowMs)
-    : readPartition(request, store, nowMs);
+    : { ...readPartition(request, store, nowMs), records: store.partitionVersions.keyCountOf(request.place.partition) };
 }
 
 function readPartition(request: UsageRequest, store: Store, nowMs: number): UsagePage {

@@ -6,6 +6,7 @@ import {
   type ScanPlace,
   ScanReach,
 } from '@memdb/protocol';
+import { Queue } from '../model/queue.js';
 import {
   kindOf,
   lengthOf,
@@ -25,6 +26,8 @@ import { SCAN_PAGE_BYTES } from './limits.js';
 
 /** The most scan pages that a replica builds at once, for all coordinators: 32 × 32 KiB = 1 MiB. */
 const SCAN_PAGES_MAX = 32;
+/** The memory of the requests that wait for their turn, and of each beside its prefix and its key. */
+const [QUEUED_BYTES_MAX, QUEUED_REQUEST_BYTES] = [4 * 1024 * 1024, 512];
 
 /**
  * Keys that all scans of a node may visit per timer tick, which is a millisecond. With verifying, merging and encoding
@@ -47,11 +50,13 @@ const INDEX_RANGES_PER_SCAN_PAGE_MAX = 32;
 /** Receives a finished, encoded scan page, and the highest LSN among its records (0 if it has none). */
 export type OnScanPageBuilt = (body: Uint8Array, lsn: number) => void;
 
-interface PendingPage {
+interface PageRequest extends ScanPlace {
   readonly namespace: number;
-  readonly partition: number;
   readonly prefix: Uint8Array;
   readonly done: OnScanPageBuilt;
+}
+
+interface PendingPage extends PageRequest {
   readonly entries: OutgoingBuffer;
   position: number;
   after: Uint8Array;
@@ -65,6 +70,8 @@ interface PendingPage {
  * Fixed cost, in keys, charged to the scan budget for each index range visited, so that empty ranges also use it up.
  */
 const BUDGET_COST_PER_INDEX_RANGE = 32;
+/** A partition that is a single range has few slots, and costs less. */
+const BUDGET_COST_PER_SMALL_PARTITION = 8;
 /**
  * Log2 of the number of checksummed bytes that use up as much of the scan's work budget as visiting one key (2 KiB).
  */
@@ -81,6 +88,8 @@ export class ScanPages {
   readonly #timers: Timers;
   readonly #turn: Turn;
   readonly #pendingPages: PendingPage[] = [];
+  #queued: Queue<PageRequest> = new Queue();
+  #queuedBytes = 0;
   #timer: Timer | undefined;
   /** How many more keys all scans together may visit until the next timer tick refills this budget. */
   #remainingKeyBudget: number = SCAN_KEYS_PER_TICK;
@@ -91,40 +100,47 @@ export class ScanPages {
     this.#turn = turn;
   }
 
-  /** Whether the limit on concurrent pages is reached. The caller then refuses the request as overloaded. */
+  /** Whether too many requests wait. The caller then refuses the request as overloaded. */
   get full(): boolean {
-    return this.#pendingPages.length >= SCAN_PAGES_MAX;
+    return this.#queuedBytes >= QUEUED_BYTES_MAX;
   }
 
   /** Builds the scan page of keys or counters that begins at `place`. `done` may be called synchronously or later. */
   buildPage(namespace: number, place: ScanPlace, prefix: Uint8Array, done: OnScanPageBuilt): void {
     const { partition, position, after } = place;
-    const entries = new OutgoingBuffer();
-    this.#pendingPages.push({
-      namespace,
-      partition,
-      prefix,
-      done,
-      entries,
-      position,
-      after,
-      count: 0,
-      slices: 0,
-      lsn: 0,
-      watermark: undefined,
-    });
-    if (this.#pendingPages.length === 1) this.#processPendingPages();
+    const request = { namespace, partition, position, after, prefix, done };
+    this.#queued.push(request);
+    this.#queuedBytes += bytesOf(request);
+    if (this.#pendingPages.length === 0) this.#processPendingPages();
   }
 
   stop(): void {
     if (this.#timer !== undefined) this.#timers.stop(this.#timer);
     this.#timer = undefined;
     this.#pendingPages.length = 0;
+    this.#queued = new Queue();
+    this.#queuedBytes = 0;
+  }
+
+  #beginQueuedPages(): void {
+    while (this.#queued.size !== 0 && this.#pendingPages.length < SCAN_PAGES_MAX) {
+      const request = this.#queued.shift() as PageRequest;
+      this.#queuedBytes -= bytesOf(request);
+      this.#pendingPages.push({
+        entries: new OutgoingBuffer(),
+        count: 0,
+        slices: 0,
+        lsn: 0,
+        watermark: undefined,
+        ...request,
+      });
+    }
   }
 
   /** Works on the pending scan pages round-robin, one slice at a time, until this tick's budget is used up. */
   #processPendingPages(): void {
     while (this.#remainingKeyBudget > 0) {
+      this.#beginQueuedPages();
       const job = this.#pendingPages.shift();
       if (job === undefined) break;
       if (!this.#scanNextIndexRange(job)) this.#pendingPages.push(job);
@@ -132,7 +148,7 @@ export class ScanPages {
     this.#timer ??= this.#timers.start(0, () => {
       this.#timer = undefined;
       this.#remainingKeyBudget = SCAN_KEYS_PER_TICK;
-      if (this.#pendingPages.length > 0) this.#processPendingPages();
+      if (this.#pendingPages.length + this.#queued.size > 0) this.#processPendingPages();
     });
   }
 
@@ -146,7 +162,8 @@ export class ScanPages {
     job.watermark ??= watermark;
     if (!isSameWatermark(watermark, job.watermark)) return this.#finishPage(job, ScanReach.position);
     window.collect(job.partition, job.position, job.after, job.prefix, job.namespace);
-    this.#remainingKeyBudget -= BUDGET_COST_PER_INDEX_RANGE + window.seen;
+    const isSmall = job.position === 0 && window.end === TWO_32;
+    this.#remainingKeyBudget -= (isSmall ? BUDGET_COST_PER_SMALL_PARTITION : BUDGET_COST_PER_INDEX_RANGE) + window.seen;
     const nowMs = this.#turn.wallMs;
     let verifiedBytes = 0;
     for (let place = 0; place < window.count; place++) {
@@ -214,6 +231,10 @@ export class ScanPages {
     job.done(encodeReplicaPage(reach, position, watermark, count, entries.bytes.subarray(0, entries.end)), lsn);
     return true;
   }
+}
+
+function bytesOf({ prefix, after }: PageRequest): number {
+  return QUEUED_REQUEST_BYTES + prefix.length + after.length;
 }
 
 function isSameWatermark(left: Watermark, right: Watermark): boolean {

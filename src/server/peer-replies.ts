@@ -51,7 +51,7 @@ export function routePeerReply(
       else parts.counters.reads.onReadRepairAcknowledged(link, view, start, end);
       break;
     case 'scans':
-      parts.scans.onReply(link, bytes, view, start, end);
+      parts.scans.reads.onReply(link, bytes, view, start, end);
       break;
     case 'messages':
       if (opcode === Opcode.relay) detours.onPacket(link.number, bytes.subarray(start + FRAME_HEADER_BYTES, end));

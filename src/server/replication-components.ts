@@ -315,7 +315,7 @@ export class ReplicationComponents {
     this.counters.reads.onEpoch();
     this.serial.pulls.onEpoch();
     this.serial.coordinator.onEpoch();
-    this.scans.onEpoch();
+    this.scans.reads.onEpoch();
     this.antiEntropy.onEpoch(topology);
     this.purger.onEpoch(topology);
     this.#evictor?.onLivenessChanged();
@@ -411,7 +411,7 @@ export class ReplicationComponents {
     if (reachable) return;
     this.reads.onLost(member);
     this.counters.reads.onLost(member);
-    this.scans.onLost(member);
+    this.scans.reads.onLost(member);
     this.serial.coordinator.onLost(member);
     // A silent member may still answer. The forwarder notices by itself if it does not.
     if (this.#options.links[member]?.isUp !== true) this.forwarder.onLost(member);
@@ -424,7 +424,7 @@ export class ReplicationComponents {
     this.writes.release();
     this.serial.coordinator.streamed.advanceAcknowledgedProposals();
     this.reads.onDurable(lsn);
-    this.scans.onDurable(lsn);
+    this.scans.reads.onDurable(lsn);
     this.#resumeCounterOperationsAfterSync();
   }
 

@@ -110,6 +110,15 @@ export const UPKEEP_MUTANTS: readonly Mutant[] = [
     replace: 'return true;',
   },
   {
+    name: 'scan-passes-an-unanswered-partition',
+    why: 'A scan skips a partition whose majority has not answered yet, because a later one of its wave is complete.',
+    workload: 'scans',
+    file: 'dist/src/keys/scans.js',
+    find: 'const read = wave.shift();',
+    replace:
+      'const read = wave.shift(); while (wave.at(-1)?.isOver && !wave[0].isOver) this.reads.release(wave.shift());',
+  },
+  {
     name: 'scan-takes-the-older-version',
     why: 'A scan picks the older of two versions of a key.',
     workload: 'scans',

@@ -17,6 +17,8 @@ const PREFIXES_SHOWN = 50;
 const LARGEST_KEYS_SHOWN = 20;
 /** With more groups than this, the sum forgets the smaller half. */
 const PREFIXES_MAX = 20_000;
+/** Each node is asked for small partitions with this many records at once, a millisecond of work. An empty one counts as a few. */
+const [RECORDS_AT_ONCE, RECORDS_EACH_MIN] = [2048, 24];
 
 export interface UsageOptions extends OperationOptions {
   /** Default: all databases. */
@@ -43,29 +45,42 @@ export type ClusterUsage = Size & {
   readonly deletedBytes: number;
 };
 
-/** Reads the sizes of all keys, each from one of its replicas, with one short request for each node at a time. */
+/** Reads the sizes of all keys, each from one of its replicas, with little work for each node at a time. */
 export async function clusterUsage(client: Client, options: UsageOptions = {}): Promise<ClusterUsage> {
   const { database, prefix: givenPrefix = '', onProgress, ...call } = options;
   const prefix = checkedPrefixBytes(givenPrefix);
   await client.ready();
   const { partitions = 0, replicas = 0, nodes = [] } = client.topology ?? {};
   const sum = new UsageSum();
-  const read = async (database: number | undefined, partition: number): Promise<void> => {
-    let place: UsagePlace | undefined = { partition, position: 0, after: new Uint8Array(0) };
-    while (place !== undefined) {
-      const page: UsagePage = await client.admin.usage({ database, prefix, place }, call);
-      sum.add(page);
-      for (const atomic of page.atomicDatabases) await read(atomic, partition);
-      place = page.next && { partition, position: page.next.position, after: Buffer.from(page.next.after, 'base64') };
-    }
+  const isAtomic = database !== undefined && isAtomicDatabase(database);
+  const atomicDatabases = isAtomic ? [database] : [];
+  let [recordsEach, done] = [RECORDS_EACH_MIN, 0];
+  const readPage = async (database: number | undefined, place: UsagePlace): Promise<UsagePlace | undefined> => {
+    const page = await client.admin.usage({ database, prefix, place }, call);
+    sum.add(page);
+    atomicDatabases.push(...page.atomicDatabases);
+    recordsEach = Math.max(recordsEach, page.records ?? RECORDS_AT_ONCE);
+    return page.next && { ...place, position: page.next.position, after: Buffer.from(page.next.after, 'base64') };
   };
-  const count = database !== undefined && isAtomicDatabase(database) ? 1 : partitions;
-  let done = 0;
-  await inParallel(Array.from(new Array(count).keys()), nodes.length, async (partition) => {
-    await read(database, partition);
-    onProgress?.(++done / count);
+  const all = Array.from({ length: isAtomic ? 0 : partitions }, (_, partition) => startOf(partition));
+  const readFrom = async (database: number | undefined, first: UsagePlace | undefined): Promise<void> => {
+    for (let place = first; place !== undefined; ) place = await readPage(database, place);
+    onProgress?.(++done / (all.length + atomicDatabases.length));
+  };
+  const readPartition = (place: UsagePlace): Promise<void> => readFrom(database, place);
+  await inParallel(all.slice(0, nodes.length), nodes.length, readPartition);
+  await inParallel(all.slice(nodes.length), nodes.length * Math.ceil(RECORDS_AT_ONCE / recordsEach), readPartition);
+  const rests = new Map<number, UsagePlace | undefined>();
+  await inParallel(atomicDatabases, nodes.length, async (atomic) => {
+    rests.set(atomic, await readPage(atomic, startOf(0)));
   });
+  // A node keeps one atomic database open between pages, so two long ones would make it begin each anew.
+  for (const [atomic, place] of rests) await readFrom(atomic, place);
   return sum.report(replicas);
+}
+
+function startOf(partition: number): UsagePlace {
+  return { partition, position: 0, after: new Uint8Array(0) };
 }
 
 class UsageSum {

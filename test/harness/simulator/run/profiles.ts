@@ -86,7 +86,7 @@ export const PROFILES: Readonly<Record<string, ProfileMaker>> = {
     keyBytes: 300,
     counters: 80,
     counterMs: 10,
-    partitions: random.pick([1, 2]),
+    partitions: random.pick([1, 2, 4, 32]),
     realClients: 3,
     scanShare: 0.05,
     operations: 1600,

@@ -17,8 +17,8 @@ export class ZonesStage {
   readonly #roundTripMs: number;
   #programs = 0;
 
-  /** `n1`, `n2` and `n3` are in the zones a, b and c, and so on. All zones are `roundTripMs` apart. */
-  constructor(roundTripMs: number, options: SimClusterOptions, seed = 1) {
+  /** `n1`, `n2` and `n3` are in the zones a, b and c, and so on. All zones are `roundTripMs` apart. By default all nodes are started. */
+  constructor(roundTripMs: number, options: SimClusterOptions, seed = 1, started?: readonly string[]) {
     this.#roundTripMs = roundTripMs;
     this.world = new SimWorld(seed);
     this.zones = new SimZones([roundTripMs, roundTripMs, roundTripMs]);
@@ -27,8 +27,8 @@ export class ZonesStage {
     this.world.network.behaviour.latencyMsMax = 0.2;
     this.cluster = new SimCluster(this.world, options);
     for (const name of this.cluster.names) this.world.disk(name).behaviour.syncMsMax = 1;
-    this.cluster.start();
-    this.cluster.awaitReady();
+    this.cluster.start(started);
+    this.cluster.awaitReady(started);
     this.world.run(this.world.nowMs + 1500);
   }
 
