@@ -11,12 +11,15 @@ export class ByteBudget {
     this.bytesPerSecond = bytesPerSecond;
   }
 
+  get burstBytes(): number {
+    return this.bytesPerSecond * BURST_SECONDS;
+  }
+
   /** Whether another request may be sent now. */
   allows(nowMs: number): boolean {
     const passedMs = Math.max(0, nowMs - this.#lastRefillMs);
     this.#lastRefillMs = nowMs;
-    const saved = this.bytesPerSecond * BURST_SECONDS;
-    this.#availableBytes = Math.min(saved, this.#availableBytes + (passedMs / 1000) * this.bytesPerSecond);
+    this.#availableBytes = Math.min(this.burstBytes, this.#availableBytes + (passedMs / 1000) * this.bytesPerSecond);
     return this.#availableBytes > 0;
   }
 

@@ -17,9 +17,7 @@ import { ByteBudget } from './byte-budget.js';
 import { CopiedPartitionsLedger } from './fill-ledger.js';
 import { PartitionCopyTask, type PartitionCopyTaskOptions } from './partition-fill.js';
 import { type PartitionCopyPlan, planPartitionCopies } from './transfer-plan.js';
-
-/** Partitions that a node receives at once: one waits for its source's disk while another one's page is in flight. */
-const INCOMING_TRANSFERS_MAX = 4;
+import { BYTES_PER_COMPARED_KEY, PARTITIONS_AT_ONCE_MIN, partitionsAtOnce } from './transfer-window.js';
 
 export interface PartitionReceiverOptions extends Pick<PartitionCopyTaskOptions, 'ask' | 'links'> {
   readonly self: number;
@@ -57,6 +55,10 @@ export class PartitionReceiver {
   readonly #activeCopyTasks: Set<PartitionCopyTask> = new Set();
   #queuedCopyTasks: PartitionCopyTask[] = [];
   #isLedgerWriteInFlight = false;
+  /** The size of the largest reply or partition that the pending reconfiguration has brought. */
+  #largestBytes = 0;
+  /** Whether a partition has been copied, so that `#largestBytes` says something about the others. */
+  #hasSample = false;
 
   constructor(options: PartitionReceiverOptions, topology: WireTopology) {
     this.#options = options;
@@ -120,13 +122,16 @@ export class PartitionReceiver {
   /** Starts copying queued partitions, sends the requests that are due, and logs the partitions that are complete. */
   step(nowMs: number): void {
     if (this.#topology.pending === undefined || this.#topology.pending.isPaused) return;
-    while (this.#activeCopyTasks.size < INCOMING_TRANSFERS_MAX) {
+    this.#logCompletedPartitions();
+    const most = this.#hasSample
+      ? partitionsAtOnce(this.#topology, this.#largestBytes, this.budget.burstBytes)
+      : PARTITIONS_AT_ONCE_MIN;
+    while (this.#activeCopyTasks.size < most) {
       const fill = this.#queuedCopyTasks.shift();
       if (fill === undefined) break;
       this.#activeCopyTasks.add(fill);
     }
-    for (const fill of [...this.#activeCopyTasks]) this.#advancePartitionCopy(fill, nowMs);
-    this.#logCompletedPartitions();
+    for (const fill of [...this.#activeCopyTasks].slice(0, most)) this.#advancePartitionCopy(fill, nowMs);
   }
 
   #planPartitionCopies(topology: WireTopology): void {
@@ -152,6 +157,8 @@ export class PartitionReceiver {
         .filter((partition) => this.#copyTasksByPartition.has(partition)),
     );
     this.#activeCopyTasks.clear();
+    this.#largestBytes = 0;
+    this.#hasSample = false;
     this.#queuedCopyTasks = [...this.#copyTasksByPartition.values()].filter(
       ({ plan }) => !this.#fullyCopiedPartitions.has(plan.partition),
     );
@@ -194,7 +201,12 @@ export class PartitionReceiver {
     const begun = this.#reconfigurationStartEpoch;
     const filled = taken.map(({ plan }) => plan.partition);
     this.#isLedgerWriteInFlight = true;
-    for (const fill of taken) this.#activeCopyTasks.delete(fill);
+    for (const fill of taken) {
+      const keys = store.partitionVersions.keyCountOf(fill.plan.partition);
+      this.#largestBytes = Math.max(this.#largestBytes, keys * BYTES_PER_COMPARED_KEY);
+      this.#activeCopyTasks.delete(fill);
+    }
+    this.#hasSample = true;
     this.#ledger.write(begun, [...this.#fullyCopiedPartitions, ...filled], partitions, () => {
       this.#isLedgerWriteInFlight = false;
       if (begun !== this.#reconfigurationStartEpoch) return;
@@ -210,6 +222,7 @@ export class PartitionReceiver {
 
   #onRecordsStored(view: DataView, start: number, end: number): void {
     this.onReceived(end - start);
+    this.#largestBytes = Math.max(this.#largestBytes, end - start);
     let isOwn = false;
     for (let at = start; at < end; at += paddedRecordBytes(lengthOf(recordKindLength(view, at)))) {
       isOwn ||= recordNode(view, at) === this.#options.self;

@@ -4,9 +4,7 @@ import type { Counter, Telemetry } from '../../ports/telemetry.js';
 import { preferenceListOf } from '../epochs/epoch-roles.js';
 import { Handover, type HandoverOptions } from './handover.js';
 import { isReplicaOf, partitionsToEraseBeforeEpoch, partitionsToHandOver } from './transfer-plan.js';
-
-/** Partitions that a former replica hands over at once. */
-const HANDOVERS_MAX = 4;
+import { BYTES_PER_COMPARED_KEY, PARTITIONS_AT_ONCE_MIN, partitionsAtOnce } from './transfer-window.js';
 
 export interface PartitionReleaserOptions extends HandoverOptions {
   readonly self: number;
@@ -27,6 +25,8 @@ export class PartitionReleaser {
   readonly #options: PartitionReleaserOptions;
   readonly #droppedPartitionsMetric: Counter;
   #topology: WireTopology;
+  /** How many partitions are handed over, and erased, at once. */
+  #handoversMax: number = PARTITIONS_AT_ONCE_MIN;
   /** The unfinished handovers of partitions that this node no longer replicates, served in round-robin order. */
   readonly #handovers: Set<Handover> = new Set();
   /** Partitions that are being erased from the index. Their drop is already logged. */
@@ -71,9 +71,12 @@ export class PartitionReleaser {
     this.#topology = topology;
     const { owners, replicas } = topology;
     this.#handovers.clear();
+    let keysMax = 0;
     for (const partition of partitionsToHandOver(topology, this.#options.self)) {
       this.#handovers.add(new Handover(partition, [...preferenceListOf(owners, replicas, partition)], this.#options));
+      keysMax = Math.max(keysMax, this.#options.store.partitionVersions.keyCountOf(partition));
     }
+    this.#handoversMax = partitionsAtOnce(topology, keysMax * BYTES_PER_COMPARED_KEY);
     this.#dropPartitionsOfAbortedTransfers(topology, filling);
   }
 
@@ -89,7 +92,7 @@ export class PartitionReleaser {
   }
 
   step(nowMs: number): void {
-    for (const handover of [...this.#handovers].slice(0, HANDOVERS_MAX)) {
+    for (const handover of [...this.#handovers].slice(0, this.#handoversMax)) {
       handover.advance(nowMs);
       if (handover.isAwaitingReply) continue;
       this.#handovers.delete(handover);
@@ -107,7 +110,7 @@ export class PartitionReleaser {
    * while a topology change waits for the running ones.
    */
   get #mayDropAnotherPartition(): boolean {
-    return this.#partitionsBeingErased.size < HANDOVERS_MAX && this.#onErasuresFinished === undefined;
+    return this.#partitionsBeingErased.size < this.#handoversMax && this.#onErasuresFinished === undefined;
   }
 
   /** Whether the topology `next` makes this node a replica of a partition that it is still erasing. */

@@ -32,11 +32,12 @@ import { preferenceListOf } from '../epochs/epoch-roles.js';
 import type { PeerRequest } from '../links/peer-request.js';
 import { TRANSFER_PAGE_BYTES } from './limits.js';
 
-/**
- * The most replies to partition-transfer requests that a node builds, or holds for a log sync, at once: 16 × 256 KiB =
- * 4 MiB.
- */
-const PENDING_TRANSFER_REPLIES_MAX = 16;
+/** The most replies to partition-transfer requests that a node builds at once: 16 × 256 KiB = 4 MiB. */
+const BUILT_REPLIES_MAX = 16;
+/** The most requests that wait for that, or for a log sync. */
+const PENDING_TRANSFER_REPLIES_MAX = 512;
+/** No further reply is built while replies of this size wait for a log sync. */
+const UNSYNCED_BYTES_MAX: number = BUILT_REPLIES_MAX * TRANSFER_PAGE_BYTES;
 
 /**
  * A listing of a partition's versions for a transfer ends once it has this many. The last index range read may add 4096
@@ -88,6 +89,7 @@ export class TransferSource {
   #timer: Timer | undefined;
   /** Number of answers that are being built or wait for a sync. */
   #repliesInProgress = 0;
+  #unsyncedBytes = 0;
 
   constructor(options: TransferSourceOptions, topology: WireTopology) {
     this.#options = options;
@@ -131,7 +133,7 @@ export class TransferSource {
         records: new OutgoingBuffer(),
         versions: [],
       });
-      this.#timer ??= this.#options.timers.start(0, this.#runNextScanSlice);
+      this.#planNextSlice();
     }
   }
 
@@ -145,9 +147,14 @@ export class TransferSource {
     this.#timer = undefined;
     const job = this.#scanJobs.shift();
     if (job === undefined) return;
-    if (!this.#scanIndexSlice(job)) this.#scanJobs.push(job);
-    if (this.#scanJobs.length > 0) this.#timer = this.#options.timers.start(0, this.#runNextScanSlice);
+    if (!this.#scanIndexSlice(job)) this.#scanJobs.splice(BUILT_REPLIES_MAX - 1, 0, job);
+    this.#planNextSlice();
   };
+
+  #planNextSlice(): void {
+    if (this.#scanJobs.length > 0 && this.#unsyncedBytes < UNSYNCED_BYTES_MAX)
+      this.#timer ??= this.#options.timers.start(0, this.#runNextScanSlice);
+  }
 
   /** Scans the next bounded part of the partition's index for a request. True once it is answered or refused. */
   #scanIndexSlice(job: PartitionScanJob): boolean {
@@ -223,7 +230,10 @@ export class TransferSource {
       request.opcode === Opcode.transferList
         ? encodeTransferList({ partition, floor: watermark, next: next?.position, versions })
         : encodeTransferPage(partition, watermark, next, records.bytes.subarray(0, records.end));
+    this.#unsyncedBytes += body.length;
     store.whenSynced(() => {
+      this.#unsyncedBytes -= body.length;
+      this.#planNextSlice();
       this.#repliesInProgress--;
       request.answer(body);
     });

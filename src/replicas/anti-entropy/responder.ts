@@ -17,8 +17,8 @@ import { ANTI_ENTROPY_BUCKETS } from '../../storage/index/partition-digests.js';
 import { appendRecordForPeer } from '../../storage/log/moved-record.js';
 import type { Store } from '../../storage/store.js';
 
-/** Anti-entropy replies that wait for a log sync, for all peers: 64 × a list of 256 KiB = 16 MiB. */
-const ANTI_ENTROPY_REPLIES_AWAITING_SYNC_MAX = 64;
+/** The memory of the anti-entropy replies that wait for a log sync, for all peers, and of each beside its body. */
+const [UNSYNCED_BYTES_MAX, REPLY_OVERHEAD_BYTES] = [16 * 1024 * 1024, 2048];
 
 /**
  * Answers peers' anti-entropy requests for roots, tables, lists and records (docs/design/replication.md#anti-entropy).
@@ -29,8 +29,8 @@ const ANTI_ENTROPY_REPLIES_AWAITING_SYNC_MAX = 64;
 export class AntiEntropyResponder {
   readonly #store: Store;
   readonly #replies: Replies;
-  /** Number of answers that wait for a log sync. */
-  #repliesAwaitingSync = 0;
+  /** The memory of the answers that wait for a log sync. */
+  #unsyncedBytes = 0;
 
   constructor(store: Store, replies: Replies) {
     this.#store = store;
@@ -39,15 +39,15 @@ export class AntiEntropyResponder {
 
   /** Handles a request whose body is `[body, end)`. Throws `ProtocolError` when it is malformed. */
   onRequest(target: ReplyTarget, opcode: number, correlation: number, view: DataView, body: number, end: number): void {
-    if (this.#repliesAwaitingSync >= ANTI_ENTROPY_REPLIES_AWAITING_SYNC_MAX) {
+    if (this.#unsyncedBytes >= UNSYNCED_BYTES_MAX) {
       const message = 'too many anti-entropy replies wait for the disk of this node';
       this.#replies.error(target, opcode, correlation, { code: 'overloaded', outcome: 'not-applied', message });
       return;
     }
     const answer = this.#buildReplyBody(opcode, view, body, end);
-    this.#repliesAwaitingSync++;
+    this.#unsyncedBytes += REPLY_OVERHEAD_BYTES + answer.length;
     this.#store.whenSynced(() => {
-      this.#repliesAwaitingSync--;
+      this.#unsyncedBytes -= REPLY_OVERHEAD_BYTES + answer.length;
       this.#replies.body(target, opcode, 0, correlation, answer);
     });
   }
