@@ -33,6 +33,56 @@ export function chartOf(rows: readonly Row[]): string {
   ].join('\n');
 }
 
+export interface Bar {
+  readonly panel: string;
+  readonly group: string;
+  readonly series: string;
+  readonly value: number;
+}
+
+const PANEL = { columns: 4, width: WIDTH / 4, height: 170, barsHeight: 110, margin: 10 };
+const COLORS = ['#2f6fb5', '#e08a1e', '#9aa5b1', '#3d9970'];
+
+/** An SVG image of small bar charts, each with a scale of its own. The bars of the first series show their values. */
+export function panelsOf(title: string, bars: readonly Bar[]): string {
+  const [panels, groups, series] = (['panel', 'group', 'series'] as const).map((field) => [
+    ...new Set(bars.map((bar) => bar[field])),
+  ]);
+  const text = (x: number, y: number, words: string, more = ''): string =>
+    `<text x="${Math.round(x)}" y="${y}" ${more}>${escaped(words)}</text>`;
+  const groupWidth = (PANEL.width - 2 * PANEL.margin) / groups.length;
+  const barWidth = Math.floor(groupWidth / (series.length + 1));
+  const drawn = panels.flatMap((panel, at) => {
+    const left = PANEL.margin + PANEL.width * (at % PANEL.columns);
+    const top = 3 * LINE + PANEL.height * Math.floor(at / PANEL.columns);
+    const bottom = top + LINE + PANEL.barsHeight;
+    const own = bars.filter((bar) => bar.panel === panel);
+    const highest = Math.max(...own.map(({ value }) => value));
+    return [
+      text(left, top + 8, panel, 'font-weight="bold"'),
+      ...own.flatMap((bar) => {
+        const [place, height] = [series.indexOf(bar.series), Math.round((PANEL.barsHeight * bar.value) / highest)];
+        const x = Math.round(left + groupWidth * groups.indexOf(bar.group)) + barWidth * place;
+        const box = `<rect x="${x}" y="${bottom - height}" width="${barWidth}" height="${height}" fill="${COLORS[place]}"/>`;
+        const figure = bar.value.toLocaleString('en', { notation: 'compact' });
+        return place > 0
+          ? [box]
+          : [box, text(x, bottom + 13, bar.group), text(x, bottom + 26, figure, `fill="${COLORS[0]}"`)];
+      }),
+    ];
+  });
+  const height = 3 * LINE + PANEL.height * Math.ceil(panels.length / PANEL.columns);
+  return [
+    `<svg xmlns="http://www.w3.org/2000/svg" width="${WIDTH}" height="${height}" font-family="sans-serif" font-size="12">`,
+    `<title>${escaped(title)}</title>`,
+    '<rect width="100%" height="100%" fill="#fff"/>',
+    text(PANEL.margin, LINE, title),
+    ...series.map((name, at) => text(PANEL.margin + PANEL.width * at, 2 * LINE, `■ ${name}`, `fill="${COLORS[at]}"`)),
+    ...drawn,
+    '</svg>\n',
+  ].join('\n');
+}
+
 function escaped(text: string): string {
   return text.replace(/[&<>]/g, (character) => `&#${character.charCodeAt(0)};`);
 }

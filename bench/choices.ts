@@ -1,5 +1,5 @@
 /** The options that choose among the rows of a part. */
-const CHOICE_OPTIONS = ['loads', 'databases', 'depths', 'cores'] as const;
+const CHOICE_OPTIONS = ['loads', 'databases', 'depths', 'cores', 'nodes', 'peers'] as const;
 type ChoiceOption = (typeof CHOICE_OPTIONS)[number];
 
 /** By option, the names that a part offers or that the user asked for. */

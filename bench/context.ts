@@ -15,7 +15,7 @@ export interface Options {
   readonly warmSeconds: number | undefined;
   /** Length of the steady load of `queues`. */
   readonly minutes: number;
-  /** How many keys `atomic`, `backup`, `import` and `sizing` store, if not their own number. */
+  /** How many keys `atomic`, `backup`, `import`, `scale` and `sizing` store, if not their own number. */
   readonly keys: number | undefined;
   /** Whether all connections of `workloads` go to one node. */
   readonly hasOneEntry: boolean;
@@ -49,6 +49,8 @@ export interface Context {
   readonly rows: Row[];
   /** Lines of information that belong to no row. */
   readonly notes: string[];
+  /** An SVG image for `--chart`, if a part draws its own. */
+  chart?: string;
   /** Says on standard error what is going on: standard output carries results only. */
   progress(text: string): void;
 }

@@ -8,7 +8,7 @@ import { PARTS, parseOptions, USAGE } from './options.js';
 import { type Results, reportText } from './report.js';
 import { machineTicks } from './usage.js';
 
-async function measure(options: Options, children: Children): Promise<Results> {
+async function measure(options: Options, children: Children): Promise<Results & { readonly chart: string }> {
   const machine = describeMachine(options.directory);
   const before = machineTicks();
   const progress = (text: string): void => {
@@ -16,12 +16,12 @@ async function measure(options: Options, children: Children): Promise<Results> {
   };
   const context: Context = { children, options, rows: [], notes: [], progress };
   for (const part of options.parts) await attempt(context, part, () => PARTS[part].measure(context));
-  const { rows, notes } = context;
+  const { rows, notes, chart = chartOf(rows) } = context;
   const after = machineTicks();
   const stolen = Math.round((100 * (after.stolen - before.stolen)) / (after.all - before.all));
   if (stolen > 0)
     notes.unshift(`warning: the host took ${stolen} % of this machine's time: rates and latencies are unsure`);
-  return { machine, rounds: options.rounds, seconds: options.seconds, rows, notes };
+  return { machine, rounds: options.rounds, seconds: options.seconds, rows, notes, chart };
 }
 
 async function main(): Promise<void> {
@@ -42,9 +42,9 @@ async function main(): Promise<void> {
   }
   process.once('exit', () => children.destroy());
   try {
-    const results = await measure(options, children);
+    const { chart, ...results } = await measure(options, children);
     process.stdout.write(reportText(results));
-    if (options.chartFile !== undefined) writeFileSync(options.chartFile, chartOf(results.rows));
+    if (options.chartFile !== undefined) writeFileSync(options.chartFile, chart);
     if (options.jsonFile !== undefined) writeFileSync(options.jsonFile, `${JSON.stringify(results, undefined, 2)}\n`);
   } catch (error) {
     process.stderr.write(`${error instanceof Error ? error.message : String(error)}\n`);

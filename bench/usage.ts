@@ -73,3 +73,11 @@ export function diskBytes(directory: string): number {
     .map((name) => statSync(join(directory, name), { throwIfNoEntry: false })?.blocks ?? 0)
     .reduce((sum, blocks) => sum + blocks * 512, 0);
 }
+
+/** The TCP segments with new data that all processes of this network namespace have sent. On loopback, one holds up to 64 KiB. */
+export function sentTcpSegments(): number {
+  const [names, values] = readFileSync('/proc/net/netstat', 'latin1')
+    .split('\n')
+    .map((line) => line.split(' '));
+  return Number(values[names.indexOf('TCPOrigDataSent')]);
+}

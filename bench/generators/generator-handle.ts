@@ -1,6 +1,6 @@
 import { fileURLToPath } from 'node:url';
 import { type Child, type ChildOptions, type Children, logTail } from '../children.js';
-import type { Answer, Credentials, Job, RunResult } from './jobs.js';
+import type { Answer, Credentials, Job, RunResult, ScaleSetup } from './jobs.js';
 import { redisPassword } from './redis-opening.js';
 
 /** Jobs that say what they found. */
@@ -11,6 +11,7 @@ const PIPELINE_FILE = fileURLToPath(new URL('./pipeline-process.js', import.meta
 const GROUP_FILE = fileURLToPath(new URL('./group-process.js', import.meta.url));
 const BULLMQ_FILE = fileURLToPath(new URL('./bullmq-process.js', import.meta.url));
 const CLIENT_FILE = fileURLToPath(new URL('./client-process.js', import.meta.url));
+const SCALE_FILE = fileURLToPath(new URL('./scale-process.js', import.meta.url));
 const COORDINATION_FILE = fileURLToPath(new URL('./coordination-process.js', import.meta.url));
 
 /** A process that sends pre-encoded requests. Credentials are for MemDB. */
@@ -73,6 +74,11 @@ export function startCoordination(
   return new GeneratorHandle(children, `${load}-${library}`, [COORDINATION_FILE, library, load], options);
 }
 
+/** A process that spreads a load over several clusters. */
+export function startScaleLoad(children: Children, setup: ScaleSetup): GeneratorHandle {
+  return new GeneratorHandle(children, setup.load, [SCALE_FILE], { env: { MEMDB_BENCH_SETUP: JSON.stringify(setup) } });
+}
+
 /** The harness's end of a process that loads a server. */
 export class GeneratorHandle {
   private readonly children: Children;
@@ -81,6 +87,10 @@ export class GeneratorHandle {
   constructor(children: Children, name: string, args: readonly string[], options: ChildOptions) {
     this.children = children;
     this.child = children.start(name, process.execPath, args, { ...options, messages: true });
+  }
+
+  get pid(): number {
+    return this.child.pid;
   }
 
   async connect(ports: readonly number[], connections: number): Promise<void> {

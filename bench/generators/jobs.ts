@@ -29,9 +29,24 @@ export interface LoadJob {
   readonly firstAction?: number | undefined;
   /** Whether `WAITAOF` follows each pipeline that writes. */
   readonly waitsForDisks?: boolean;
+  /** Whether replies after the end count as operations too. */
+  readonly countsLateReplies?: boolean;
   /** Whether the result lists the latency of each pipeline. */
   readonly listsLatencies?: boolean;
   readonly serverPids: readonly number[];
+}
+
+/** A load that is spread over several clusters, each with so many `processes`. */
+export interface ScaleSetup {
+  readonly load: string;
+  readonly firstKey: number;
+  readonly processes: number;
+  /** Only MemDB has a URL and a password. */
+  readonly clusters: readonly {
+    readonly url?: string;
+    readonly password?: string;
+    readonly redisPorts: readonly number[];
+  }[];
 }
 
 /** What the harness asks of a generator process, one at a time. */

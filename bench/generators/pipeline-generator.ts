@@ -34,6 +34,7 @@ interface Run {
 /** Runs loads of Redis commands. The first wrong reply fails the job. One job runs at a time. */
 export class PipelineGenerator {
   private readonly password: string | undefined;
+  private readonly keyAt: (index: number) => number;
   private readonly latency: Histogram = new Histogram();
   private readonly loadedScripts: Set<string> = new Set();
   private connections: PipelineConnection[] = [];
@@ -42,7 +43,9 @@ export class PipelineGenerator {
   private failure: Error | undefined;
   private reject: (error: Error) => void = () => {};
 
-  constructor(password: string | undefined) {
+  /** `keyAt` gives the number of a load's first, second, … key. */
+  constructor(password: string | undefined, keyAt = (index: number): number => index) {
+    this.keyAt = keyAt;
     this.password = password;
   }
 
@@ -91,7 +94,7 @@ export class PipelineGenerator {
       () => run.commands,
     );
     return {
-      operations: run.answered,
+      operations: job.countsLateReplies ? run.commands : run.answered,
       seconds: (Math.min(performance.now(), endMs) - startMs) / 1000,
       errors: 0,
       mismatches: 0,
@@ -137,7 +140,7 @@ export class PipelineGenerator {
     run.actionsLeft--;
     caller.commands = run.choices[this.below(run.choices.length)];
     caller.next = 0;
-    caller.key = this.keyOf(run.job.load.keys, this.nextAction++);
+    caller.key = this.keyAt(this.keyOf(run.job.load.keys, this.nextAction++));
   }
 
   private keyOf(keys: Keys, action: number): number {

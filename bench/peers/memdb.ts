@@ -2,7 +2,7 @@ import { randomBytes } from 'node:crypto';
 import { rmSync, writeFileSync } from 'node:fs';
 import { delimiter, dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { type Child, type Children, freePort, SERVER_CORE, untilReady } from '../children.js';
+import { type Child, type Children, freePort, freePorts, SERVER_CORE, untilReady } from '../children.js';
 import type { Distance } from '../distance.js';
 import type { Credentials } from '../generators/jobs.js';
 import type { Peer } from './peer.js';
@@ -20,7 +20,9 @@ const ENVIRONMENT: Readonly<Record<string, string>> = {
 interface MemdbOptions {
   readonly durability: 'none' | 'sync';
   /** Founders of the cluster; more than one run unpinned. */
-  readonly nodes: 1 | 3;
+  readonly nodes: number;
+  /** Makes each of them a server with so many processes. */
+  readonly processes?: number;
   /** The built checkout whose server is started, if not this one. */
   readonly checkout?: string | undefined;
   readonly profileDirectory: string | undefined;
@@ -53,7 +55,7 @@ export async function startMemdb(children: Children, options: MemdbOptions): Pro
   const httpPorts: number[] = [];
   const redisPorts: number[] = [];
   for (let index = 0; index < options.nodes; index++) {
-    ports.push(await freePort());
+    ports.push((await freePorts(options.processes ?? 1))[0]);
     httpPorts.push(await freePort());
     redisPorts.push(await freePort());
   }
@@ -70,6 +72,7 @@ export async function startMemdb(children: Children, options: MemdbOptions): Pro
       'auth.keys_file': keysFile,
       'storage.durability': options.durability,
       'redis.listen': `127.0.0.1:${redisPorts[index]}`,
+      ...(options.processes && { 'node.processes': options.processes }),
       ...(distance && { 'node.advertise': addresses[index], 'node.zone': `z${index}` }),
     };
     for (const [name, value] of Object.entries(settings)) args.push('--set', `${name}=${value}`);

@@ -1,4 +1,5 @@
 import { rmSync } from 'node:fs';
+import { SLOTS } from '../../src/redis/cluster/key-slot.js';
 import { type Child, type Children, freePort, SERVER_CORE, untilReady, versionOf } from '../children.js';
 import type { Peer } from './peer.js';
 import { redisAnswers, redisCommand } from './redis-command.js';
@@ -56,6 +57,44 @@ export async function startReplicatedValkey(children: Children): Promise<Peer> {
     for (const directory of directories) rmSync(directory, { recursive: true });
   };
   return { ports: [ports[0]], pids: servers.map(({ pid }) => pid), stop };
+}
+
+/** A Valkey Cluster whose shards are as durable as that. Its ports are those of the primaries, which have equal ranges of slots. */
+export async function startValkeyCluster(children: Children, shards: number): Promise<Peer> {
+  requireValkey();
+  const servers: { child: Child; port: number; bus: number; directory: string }[] = [];
+  const ask = (port: number, words: string): Promise<string> =>
+    redisCommand(port, `CLUSTER ${words}\r\n`, (reply) => reply.endsWith('\r\n'));
+  while (servers.length < 3 * shards) {
+    const [port, bus, directory] = [await freePort(), await freePort(), children.makeDirectory('valkey-server')];
+    // The timeouts outlast a freeze.
+    const cluster = `--cluster-enabled yes --cluster-port ${bus} --cluster-node-timeout 3600000 --repl-timeout 3600 --repl-diskless-sync-delay 0`;
+    const child = children.start('valkey-server', 'valkey-server', [
+      ...argumentsFor('always', directory, port),
+      ...cluster.split(' '),
+    ]);
+    await untilReady(child, () => redisAnswers(port));
+    const [from, to] = [servers.length, servers.length + 1].map((shard) => Math.ceil((shard * SLOTS) / shards));
+    if (servers.length < shards) await ask(port, `ADDSLOTSRANGE ${from} ${to - 1}`);
+    for (const other of servers) await ask(port, `MEET 127.0.0.1 ${other.port} ${other.bus}`);
+    servers.push({ child, port, bus, directory });
+  }
+  const primaries = servers.slice(0, shards);
+  for (const [at, { child, port }] of servers.slice(shards).entries()) {
+    const [, id] = (await ask(primaries[at % shards].port, 'MYID')).split('\r\n');
+    await untilReady(child, async () => (await ask(port, `REPLICATE ${id}`)) === '+OK\r\n');
+  }
+  for (const { child, port } of primaries) {
+    await untilReady(child, async () => (await ask(port, 'INFO')).includes('cluster_state:ok'));
+    const info = (): Promise<string> =>
+      redisCommand(port, 'INFO replication\r\n', (reply) => reply.endsWith('\r\n\r\n'));
+    await untilReady(child, async () => (await info()).match(/state=online/g)?.length === 2);
+  }
+  const stop = async (): Promise<void> => {
+    await Promise.all(servers.map(({ child }) => children.stop(child)));
+    for (const { directory } of servers) rmSync(directory, { recursive: true });
+  };
+  return { ports: primaries.map(({ port }) => port), pids: servers.map(({ child }) => child.pid), stop };
 }
 
 async function bothReplicasSync(port: number): Promise<boolean> {
