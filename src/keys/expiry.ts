@@ -42,13 +42,20 @@ export class Expiry {
     return this.#options.store.expired.bytes(this.#options.isPurgeBlocked());
   }
 
-  tick(): void {
+  /** Whether a watcher or a write may be waiting for values to expire. */
+  get isUrgent(): boolean {
+    const { store } = this.#options;
+    return store.partitionVersions.expiredKeptMs !== 0 || store.isShortOfMemory;
+  }
+
+  /** A node at rest does several `ticks` at once. */
+  tick(ticks = 1): void {
     const { store, turn, remover, hashSeed } = this.#options;
     const isShort = store.isShortOfMemory;
     const isWatched = store.partitionVersions.expiredKeptMs !== 0;
     const wanted = (kind: number, bytes: number): boolean =>
       (isShort && bytes > EARLY_DELETION_THRESHOLD_BYTES) || (isWatched && kind === RecordKind.serial);
-    const slots = isWatched || store.isNearLimits ? EXPIRY_SCAN_SLOTS_PER_TICK : EXPIRY_COUNT_SLOTS_PER_TICK;
+    const slots = isWatched || store.isNearLimits ? EXPIRY_SCAN_SLOTS_PER_TICK : ticks * EXPIRY_COUNT_SLOTS_PER_TICK;
     let left = EXPIRED_VALUES_DELETED_PER_TICK;
     for (const { segment, offset } of store.expired.scanForExpired(slots, turn.wallMs, wanted)) {
       verifyRecord(segment, offset);

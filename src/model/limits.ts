@@ -55,6 +55,8 @@ export const GOODBYE_WAIT_MS = 1000;
 
 /** How often requests are checked for passed deadlines, and reads for hedging. */
 export const SWEEP_INTERVAL_MS = 20;
+/** The same on a node that has nothing to do. */
+export const RESTING_SWEEP_INTERVAL_MS = 200;
 
 /**
  * The most versions that one anti-entropy fetch (`auditFetch`) requests. Replies are truncated at 256 KiB, which holds
@@ -118,7 +120,7 @@ export const EARLY_DELETION_THRESHOLD_BYTES = 256;
 
 /**
  * Bytes of memory verified in one slice: at 1 to 2 GB/s 256 KiB take 0.1 to 0.3 ms, so with a slice every 20 ms the
- * scrub takes at most 1.5 % of a core. 12 MB/s: a million keys in 20 s, 10 GB in a quarter of an hour.
+ * scrub takes at most 1.5 % of a core. That is 12 MB/s, or 10 GB in a quarter of an hour.
  */
 export const SCRUB_SLICE_BYTES_MAX: number = 256 * 1024;
 export const SCRUB_SLICE_BYTES_MIN: number = 64 * 1024;

@@ -77,6 +77,11 @@ export class WriteLoad {
       : Math.min(this.#longWriteBytesLimit * LONG_WRITE_LIMIT_GROWTH, PENDING_BYTES_LIMIT);
   }
 
+  /** The next sweep is late because the node has rested, and not because it is busy. */
+  onRest(): void {
+    this.#lastCheckMs = Number.POSITIVE_INFINITY;
+  }
+
   /**
    * Whether a write may use the log's reserved space: only if it is short and its connection's only request. Hot path.
    */

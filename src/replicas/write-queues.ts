@@ -36,7 +36,7 @@ export abstract class WriteQueues {
   readonly #options: WriteQueuesOptions;
   protected queues: PendingWrites[] = [];
   protected quorums: Quorum[] = [];
-  protected load: WriteLoad = new WriteLoad();
+  load: WriteLoad = new WriteLoad();
   /** For each replica set, a bit mask of its reachable replicas. */
   #reachableMaskBySet: Uint32Array = new Uint32Array(0);
   /**

@@ -59,6 +59,7 @@ import { Spreader } from '../serial/spreading/spreader.js';
 import type { Store } from '../storage/store.js';
 import { KeyRouter } from './key-router.js';
 import { PREFETCH_STORED_KEYS_MIN } from './limits.js';
+import { SweepTimer } from './sweep-timer.js';
 
 export interface ReplicationComponentsOptions {
   readonly self: number;
@@ -140,7 +141,8 @@ export class ReplicationComponents {
   readonly #options: ReplicationComponentsOptions;
   readonly #streamPositions: StreamPositions;
   #topology: WireTopology;
-  #periodicCheckTimer: Timer | undefined;
+  readonly #sweeps: SweepTimer;
+  #sweptLsn = 0;
   #cursorSaveTimer: Timer | undefined;
 
   constructor(options: ReplicationComponentsOptions) {
@@ -274,7 +276,8 @@ export class ReplicationComponents {
     };
     this.scanPages = new ScanPages(store.scanWindow, timers, turn);
     this.scans = new Scans({ ...shared, pages: this.scanPages });
-    this.#runPeriodicChecks();
+    this.#sweeps = new SweepTimer({ timers, sweep: this.#runPeriodicChecks, hasWork: this.#hasWork });
+    this.#sweeps.run();
     this.#saveCursorsPeriodically();
   }
 
@@ -353,8 +356,8 @@ export class ReplicationComponents {
   /** Number of client requests that are not answered yet. */
   get pending(): number {
     const { writes, reads, counters, forwarder, scans, serial, keys } = this;
-    const parts = [writes, reads, counters.adds, counters.reads, forwarder.requests, scans, serial.coordinator, keys];
-    return parts.reduce((sum, { pending }) => sum + pending, 0);
+    const plain = writes.pending + reads.pending + counters.adds.pending + counters.reads.pending + scans.pending;
+    return plain + forwarder.requests.pending + serial.coordinator.pending + keys.pending;
   }
 
   /** Whether prefetching pays off: the store has so many keys that lookups miss the processor's cache. */
@@ -381,7 +384,7 @@ export class ReplicationComponents {
 
   stop(): void {
     const { timers } = this.#options;
-    if (this.#periodicCheckTimer !== undefined) timers.stop(this.#periodicCheckTimer);
+    this.#sweeps.stop();
     if (this.#cursorSaveTimer !== undefined) timers.stop(this.#cursorSaveTimer);
     this.antiEntropy.stop();
     this.purger.stop();
@@ -459,6 +462,7 @@ export class ReplicationComponents {
     this.serial.pulls.flush();
     this.counters.adds.flush(this.#onCountersSynced);
     for (const stream of this.streams) stream?.flush();
+    this.#sweeps.onTurn();
   }
 
   /** Persists how far each peer has acknowledged its replication stream. Called during a graceful shutdown. */
@@ -466,13 +470,21 @@ export class ReplicationComponents {
     this.#streamPositions.saveCursors(this.streams);
   }
 
-  readonly #runPeriodicChecks = (): void => {
-    const { turn, timers } = this.#options;
+  readonly #hasWork = (): boolean => {
+    const { store } = this.#options;
+    if (store.lastLsn !== this.#sweptLsn || store.syncedLsn < store.lastLsn || this.pending !== 0) return true;
+    return !this.health.isCalm || this.#expiry.isUrgent || this.serial.pulls.hasWork;
+  };
+
+  readonly #runPeriodicChecks = (intervalMs: number): void => {
+    const { turn, store } = this.#options;
     const { nowMs } = turn;
+    this.#sweptLsn = store.lastLsn;
+    if (intervalMs !== SWEEP_INTERVAL_MS) this.writes.load.onRest();
     this.#options.lamport.coverObserved();
     this.zones.sweep(nowMs);
     this.longKeys.sweep(nowMs);
-    this.health.sweep(nowMs);
+    this.health.sweep(nowMs, intervalMs);
     this.writes.expire();
     this.#options.held.expire(nowMs, (deadline) => this.#deadlines.isOverdueAt(deadline, this.self));
     this.reads.sweep(nowMs);
@@ -480,7 +492,7 @@ export class ReplicationComponents {
     this.counters.reads.sweep(nowMs);
     this.forwarder.sweep();
     this.#evictor?.tick();
-    this.#expiry.tick();
+    this.#expiry.tick(intervalMs / SWEEP_INTERVAL_MS);
     this.scans.sweep(nowMs);
     this.serial.coordinator.sweep(nowMs);
     this.serial.router.sweep();
@@ -489,7 +501,6 @@ export class ReplicationComponents {
     this.serialMaintenance.tick(nowMs);
     this.#collectionMaintenance.tick(nowMs);
     this.keys.sweep();
-    this.#periodicCheckTimer = timers.start(SWEEP_INTERVAL_MS, this.#runPeriodicChecks);
   };
 
   readonly #saveCursorsPeriodically = (): void => {

@@ -54,6 +54,7 @@ export class Health {
   /** By connection. */
   readonly #sent: WeakMap<object, HealthReport> = new WeakMap();
   #nextSendMs = 0;
+  #sweptVersion = 0;
   #faults: Faults | undefined;
   readonly #sync: Mark = new Mark();
   readonly #logFile: Mark = new Mark();
@@ -221,11 +222,18 @@ export class Health {
     this.refresh();
   }
 
-  sweep(monotonicMs: number): void {
+  /** Whether no report has changed since the last sweep began, and no living member has a fault. */
+  get isCalm(): boolean {
+    return this.version === this.#sweptVersion && this.#currentFaults.faulty.size === 0;
+  }
+
+  sweep(monotonicMs: number, intervalMs: number): void {
     const { clock } = this;
     const before = clock.nowMs;
-    const pausedMs = clock.tick(monotonicMs);
-    if (pausedMs + clock.nowMs - before > THRESHOLDS.pauseMs) this.#lastPausesMs = [this.#lastPausesMs[1], clock.nowMs];
+    const pausedMs = clock.tick(monotonicMs, intervalMs);
+    this.#sweptVersion = this.version;
+    if (pausedMs + 1.5 * SWEEP_INTERVAL_MS > THRESHOLDS.pauseMs)
+      this.#lastPausesMs = [this.#lastPausesMs[1], clock.nowMs];
     this.refresh();
     const { faulty, stalling } = this.#currentFaults;
     for (const [from, to] of stalling) this.peers.of(from).stalledMs.set(to, clock.nowMs);

@@ -14,11 +14,11 @@ export class PauseAwareClock {
     this.#tickMs = tickMs;
   }
 
-  /** Advances the clock by the elapsed time, but by at most 1.5 tick intervals. Returns the milliseconds left out. */
-  tick(monotonicMs: number): number {
+  /** Advances the clock by the elapsed time, but by at most half a usual tick more than `tickMs`. Returns the milliseconds left out. */
+  tick(monotonicMs: number, tickMs: number = this.#tickMs): number {
     const elapsedMs = monotonicMs - (this.#monotonicMs ?? monotonicMs);
     this.#monotonicMs = monotonicMs;
-    const countedMs = Math.min(elapsedMs, this.#tickMs * 1.5);
+    const countedMs = Math.min(elapsedMs, tickMs + this.#tickMs / 2);
     this.nowMs += countedMs;
     return elapsedMs - countedMs;
   }

@@ -23,7 +23,7 @@ import { PartitionReceiver } from './partition-receiver.js';
 import { PartitionReleaser } from './partition-releaser.js';
 import { TransferSource } from './transfer-source.js';
 
-/** How often a node checks for partitions to receive or to hand over. */
+/** How often a node checks for partitions to receive or to hand over, while any are moving. */
 const TRANSFER_TICK_MS = 20;
 
 /**
@@ -168,6 +168,7 @@ export class Transfers {
     this.#receiver.onEpoch(topology);
     this.#releaser.onEpoch(topology, this.#receiver.begun);
     this.#lastHandoverReport = undefined;
+    this.#timer ??= this.#options.timers.start(TRANSFER_TICK_MS, this.#tick);
     this.#options.turn.wake();
   }
 
@@ -209,7 +210,8 @@ export class Transfers {
     const { timers, turn } = this.#options;
     this.#advanceTransfers();
     this.#reportPendingHandovers(turn.nowMs);
-    this.#timer = timers.start(TRANSFER_TICK_MS, this.#tick);
+    const { pending, former } = this.#topology;
+    this.#timer = pending === undefined && former.length === 0 ? undefined : timers.start(TRANSFER_TICK_MS, this.#tick);
   };
 
   /** Reports the partitions still to be handed over to all members, whenever they change and at intervals. */

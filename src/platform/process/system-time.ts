@@ -25,6 +25,7 @@ class SystemTimer implements Timer {
   declare readonly timerBrand?: never;
   readonly callback: () => void;
   remainingMs: number;
+  dueMs = 0;
   handle: NodeJS.Timeout | undefined;
 
   constructor(callback: () => void, delayMs: number) {
@@ -66,10 +67,21 @@ export class BackgroundTimers implements Pick<Timers, 'start'> {
 function scheduleNextTimeout(timer: SystemTimer): void {
   const delayMs = Math.min(timer.remainingMs, SET_TIMEOUT_MS_MAX);
   timer.remainingMs -= delayMs;
+  timer.dueMs = performance.now() + delayMs;
   timer.handle = setTimeout(onTimeout, delayMs, timer);
 }
 
+let longestLatenessMs = 0;
+
+/** The longest time by which a timer of this thread was late since the last call. */
+export function takeTimerLatenessMs(): number {
+  const ms = longestLatenessMs;
+  longestLatenessMs = 0;
+  return ms;
+}
+
 function onTimeout(timer: SystemTimer): void {
+  longestLatenessMs = Math.max(longestLatenessMs, performance.now() - timer.dueMs);
   if (timer.remainingMs > 0) scheduleNextTimeout(timer);
   else timer.callback();
 }

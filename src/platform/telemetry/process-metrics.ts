@@ -1,4 +1,5 @@
 import { type IntervalHistogram, monitorEventLoopDelay } from 'node:perf_hooks';
+import { takeTimerLatenessMs } from '../process/system-time.js';
 import type { MetricRegistry } from './metric-registry.js';
 
 const MICROSECONDS_PER_SECOND = 1e6;
@@ -33,8 +34,8 @@ export function registerProcessMetrics(registry: MetricRegistry, delay: EventLoo
 }
 
 const NANOSECONDS_PER_SECOND = 1e9;
-/** How often the event loop's delay is sampled. */
-const SAMPLE_MS = 10;
+/** How often the event loop's delay is sampled at least. Each timer is a sample too, and a busy node has one every 20 ms. */
+const SAMPLE_MS = 500;
 /** How long readings of the event loop delay are kept: the longest period that any caller queries. */
 const READING_RETENTION_MS = 15_000;
 
@@ -59,7 +60,10 @@ export class EventLoopDelay {
   longestDelaySeconds(windowMs: number): number {
     const nowMs = performance.now();
     // The sampler reports the time between its ticks; 0 before it has ticked.
-    const sinceLast = Math.max(0, this.#sampler.max / NANOSECONDS_PER_SECOND - SAMPLE_MS / 1000);
+    const sinceLast = Math.max(
+      takeTimerLatenessMs() / 1000,
+      this.#sampler.max / NANOSECONDS_PER_SECOND - SAMPLE_MS / 1000,
+    );
     this.#sampler.reset();
     this.#readings.push({ atMs: nowMs, seconds: sinceLast });
     while ((this.#readings[0]?.atMs ?? nowMs) < nowMs - READING_RETENTION_MS) this.#readings.shift();

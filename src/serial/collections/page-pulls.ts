@@ -302,4 +302,9 @@ export class MissingPageFetcher {
     if (store.pages.sweep() || this.#pulls.size !== 0) turn.wake();
     this.#hasPullsToAdvance = this.#pulls.size !== 0;
   }
+
+  /** Whether `sweep` has anything to watch. */
+  get hasWork(): boolean {
+    return this.#pulls.size !== 0 || this.#options.store.pages.hasPins;
+  }
 }

@@ -275,6 +275,10 @@ export class Pages {
     if (pinned !== undefined) pinned.sweeps = 0;
   }
 
+  get hasPins(): boolean {
+    return this.#pinned.size !== 0;
+  }
+
   /**
    * Called periodically: releases the pages whose tree root did not arrive in time. Returns whether any pages wait to
    * be freed.

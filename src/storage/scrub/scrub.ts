@@ -7,11 +7,9 @@ import type { SegmentTable } from '../log/segment-table.js';
 import { FileScrub } from './file-scrub.js';
 import { MemoryScrub } from './memory-scrub.js';
 
-/**
- * Target duration of one background checksum pass (the scrub) over all memory and files. A pass takes longer if the
- * scrub's rate limit requires it.
- */
-const SCRUB_CYCLE_MS = 20_000;
+/** A pass over all memory and files takes the shorter time while that needs no more than the cheap rate. */
+const [SCRUB_CYCLE_MS_MIN, SCRUB_CYCLE_MS_MAX] = [20_000, 600_000];
+const CHEAP_BYTES_PER_MS = 512;
 
 /**
  * The longest pause between two slices of the background checksum scrub. The less data there is, the longer the pause.
@@ -81,8 +79,8 @@ export class Scrub {
   #scheduleNextSlice(): void {
     let bytes = 0;
     for (const segment of this.#options.segments.ordered) bytes += segment.tail;
-    const perMs = bytes / SCRUB_CYCLE_MS;
-    const tickMs = Math.min(SCRUB_TICK_MS_MAX, Math.max(SCRUB_TICK_MS_MIN, SCRUB_SLICE_BYTES_MIN / perMs));
+    const perMs = Math.max(bytes / SCRUB_CYCLE_MS_MAX, Math.min(bytes / SCRUB_CYCLE_MS_MIN, CHEAP_BYTES_PER_MS));
+    const tickMs = Math.min(SCRUB_TICK_MS_MAX, Math.max(SCRUB_TICK_MS_MIN, SCRUB_SLICE_BYTES_MAX / perMs));
     const budget = Math.ceil(Math.min(SCRUB_SLICE_BYTES_MAX, Math.max(SCRUB_SLICE_BYTES_MIN, perMs * tickMs)));
     const runSlice = (): boolean => {
       this.#memoryBytes.value += this.#memory.verifyNextRecords(budget);
