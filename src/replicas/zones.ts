@@ -1,7 +1,8 @@
 import { partitionOfHash, rankZones, sortPreferenceLists, type WireTopology } from '@memdb/protocol';
-import { preferenceListOf } from '../cluster/epochs/epoch-roles.js';
+import { PreferenceLists } from '../cluster/epochs/epoch-roles.js';
 import type { LinkTraffic, PeerLink } from '../cluster/links/peer-link.js';
 import type { Telemetry } from '../ports/telemetry.js';
+import { rankGateways } from './gateways.js';
 
 /** A link to another zone is long from this round-trip time on: it then takes more time than a sync or a round's work. */
 const LONG_LINK_MS = 5;
@@ -34,23 +35,28 @@ export class Zones {
   #roundTripsMs: ReadonlyMap<string, number> = new Map();
   #ranks: ReadonlyMap<string, number> = new Map();
   #trafficByZone: ReadonlyMap<string, LinkTraffic> = new Map();
-  #preferenceLists: Uint16Array;
+  #nearest!: PreferenceLists;
+  #gateways!: PreferenceLists;
   #rankedMs: number = Number.NEGATIVE_INFINITY;
 
   constructor(options: ZonesOptions) {
     this.#options = options;
     this.#topology = options.topology;
-    this.#preferenceLists = options.topology.owners;
     this.onEpoch(options.topology);
   }
 
   /** The current replicas of a partition: the nearest first, and equally near ones as in its preference list. */
   nearestReplicas(partition: number): Uint16Array {
-    return preferenceListOf(this.#preferenceLists, this.#topology.replicas, partition);
+    return this.#nearest.of(partition);
   }
 
   nearestReplicasOfHash(hash: number): Uint16Array {
     return this.nearestReplicas(partitionOfHash(hash, this.#topology.partitions));
+  }
+
+  /** Likewise, but of equally near replicas this node's gateway to their copyset comes first. */
+  gatewaysOfHash(hash: number): Uint16Array {
+    return this.#gateways.of(partitionOfHash(hash, this.#topology.partitions));
   }
 
   /** The number of the member with this UUID; 0 for any other. */
@@ -59,14 +65,13 @@ export class Zones {
   }
 
   onEpoch(topology: WireTopology): void {
-    const { nodes, owners } = topology;
+    const { nodes } = topology;
     this.#topology = topology;
     this.#ownZone = nodes.find(({ number }) => number === this.#options.self)?.zone ?? this.#ownZone;
     this.#memberByUuid = new Map(nodes.map(({ uuid, number }) => [uuid, number]));
     const otherZones = [...new Set(nodes.map(({ zone }) => zone))].filter((zone) => zone !== this.#ownZone);
     this.areSeveral = otherZones.length !== 0;
     this.#trafficByZone = new Map(otherZones.map((zone) => [zone, this.#registerMetrics(zone)]));
-    this.#preferenceLists = owners;
     this.#ranks = new Map();
     this.#update();
   }
@@ -95,10 +100,14 @@ export class Zones {
       link.isLong = isLong(roundTripsMs.get(zone) ?? 0);
     }
     const ranks = rankZones(roundTripsMs, this.#ownZone);
-    if (!this.areSeveral || [...ranks].every(([zone, rank]) => this.#ranks.get(zone) === rank)) return;
+    if ([...ranks].every(([zone, rank]) => this.#ranks.get(zone) === rank)) return;
     this.#ranks = ranks;
     const rankByMember = new Map(nodes.map(({ number, zone }) => [number, ranks.get(zone)]));
-    this.#preferenceLists = sortPreferenceLists(owners, replicas, (member) => rankByMember.get(member) ?? 0);
+    const sorted = (lists: Uint16Array, by: ReadonlyMap<number, number | undefined>): Uint16Array =>
+      new Set(by.values()).size < 2 ? lists : sortPreferenceLists(lists, replicas, (member) => by.get(member) ?? 0);
+    const byGateway = sorted(owners, rankGateways(this.#topology, this.#options.self));
+    this.#nearest = new PreferenceLists(sorted(owners, rankByMember), replicas);
+    this.#gateways = new PreferenceLists(sorted(byGateway, rankByMember), replicas);
   }
 
   #registerMetrics(zone: string): LinkTraffic {

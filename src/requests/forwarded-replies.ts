@@ -7,7 +7,9 @@ import {
   FRAME_HEADER_BYTES,
   frameFlags,
   frameOpcode,
+  Opcode,
   STAMP_BYTES,
+  stampNode,
 } from '@memdb/protocol';
 import { isRead } from '../model/operation-table.js';
 import { type Replies, type ReplyError, type ReplyTarget, refusal, WRONG_TYPE, withOutcome } from './replies.js';
@@ -59,6 +61,15 @@ export function relayReply(
     const at = replies.begin(target, opcode, flags, correlation, end - body);
     copyBytes(target.out.bytes, target.out.view, at, bytes, view, body, end - body);
   }
+}
+
+/** Whether a successful reply of `member` is to a write that another node has stamped. Hot path. */
+export function wasPassedOn(member: number, view: DataView, start: number, end: number): boolean {
+  const opcode = frameOpcode(view, start);
+  const body = start + FRAME_HEADER_BYTES;
+  return (
+    (opcode === Opcode.set || opcode === Opcode.delete) && end - body >= STAMP_BYTES && stampNode(view, body) !== member
+  );
 }
 
 export function errorCodeOf(view: DataView, start: number, end: number): number | undefined {

@@ -24,7 +24,7 @@ import type { ScriptSources } from '../model/script-sources.js';
 import { Span } from '../model/span.js';
 import type { Turn } from '../ports/turn.js';
 import { type RequestDeadlines, timeoutOnWire } from './deadlines.js';
-import { errorCodeOf, relayReply, unansweredError, unsentError } from './forwarded-replies.js';
+import { errorCodeOf, relayReply, unansweredError, unsentError, wasPassedOn } from './forwarded-replies.js';
 import { type ForwardedRequest, ForwardedRequests } from './forwarded-requests.js';
 import { SentScripts } from './link-scripts.js';
 import type { LongKeys } from './long-keys.js';
@@ -33,6 +33,7 @@ import { hopsOf, type Replies, type ReplyError, type ReplyTarget, withOutcome } 
 import type { ReplyContext } from './request.js';
 import { EARLIER_HOPS_MAX, EARLIER_HOPS_SHIFT, GIVES_KEY_UP } from './request.js';
 import { SERIAL_TIMEOUT_OUTCOME_UNKNOWN } from './serial-errors.js';
+import { SerialHints } from './serial-hints.js';
 import type { Traces } from './traces.js';
 import { CLOCK_LEASE_EXHAUSTED } from './write-errors.js';
 
@@ -105,6 +106,7 @@ export class Forwarder<Operation extends ForwardableSerialOperation = Forwardabl
   sender!: PaxosForwardingCallbacks<Operation>;
   readonly #options: ForwarderOptions;
   readonly requests: ForwardedRequests<Operation> = new ForwardedRequests();
+  readonly serialHints: SerialHints = new SerialHints();
   /** By the low bits of a key's hash: how many serial operations are sent, and those that are held. */
   readonly #windows: Uint32Array = new Uint32Array(WINDOW_SLOTS);
   readonly #held: Map<number, Queue<Ticket<Operation>>> = new Map();
@@ -159,6 +161,7 @@ export class Forwarder<Operation extends ForwardableSerialOperation = Forwardabl
       this.sender.onEnded(operation, false);
       return;
     }
+    this.serialHints.add(hash);
     forwarded.operation = operation;
     forwarded.member = member;
     forwarded.isHeld = true;
@@ -232,6 +235,7 @@ export class Forwarder<Operation extends ForwardableSerialOperation = Forwardabl
       return;
     }
     this.#resendRefused(1);
+    if (code === undefined && wasPassedOn(forwarded.member, view, start, end)) this.serialHints.add(forwarded.hash);
     const isRepeated = forwarded.operation?.mayBeApplied === true;
     this.#finishRequest(forwarded, code === undefined);
     if (target.closed) target.inflight--;

@@ -247,7 +247,7 @@ export class KeyRouter {
       const set = sets.ofHash(hash);
       if (!set.coordinates && isForwarded && request.epoch > sets.epoch) return false;
       const isHere = this.#coordinates(request, set);
-      const member = isHere ? self : health.bestOf(this.#coordinatorsOf(hash));
+      const member = isHere ? self : health.bestOf(this.coordinatorsOf(hash));
       if (this.#canBeginWithoutReordering(session, hash, isWrite, false, member, isForwarded)) {
         if (
           isHere
@@ -275,9 +275,12 @@ export class KeyRouter {
     return isPatient && !isForwarded && this.#options.forwarder.requests.isNearlyFull;
   }
 
-  #coordinatorsOf(hash: number): Uint16Array {
-    const { reach, zones, sets } = this.#options;
-    return reach.coordinatorsAmong(zones.nearestReplicasOfHash(hash), sets.ofHash(hash));
+  /** The replicas to which a plain request may be forwarded, the best first. Hot path. */
+  coordinatorsOf(hash: number): Uint16Array {
+    const { reach, zones, sets, forwarder } = this.#options;
+    // A gateway would have to pass the write of a serial key on to its proposer.
+    const replicas = forwarder.serialHints.has(hash) ? zones.nearestReplicasOfHash(hash) : zones.gatewaysOfHash(hash);
+    return reach.coordinatorsAmong(replicas, sets.ofHash(hash));
   }
 
   #isPaxosManagedKey({ hash, view, keyStart, keyLength }: KeyValue): boolean {
@@ -305,7 +308,7 @@ export class KeyRouter {
     const { hash } = request.keyValue;
     const body = this.#forwardingBuffer;
     encodeKeyRequestBody(body, request);
-    forwarder.forward(request, this.#coordinatorsOf(hash), hash, body);
+    forwarder.forward(request, this.coordinatorsOf(hash), hash, body);
     body.clearAndShrink();
   }
 
@@ -392,7 +395,7 @@ export class KeyRouter {
     for (const queue of this.#queues.all()) {
       if (longKeys.has(queue.hash)) continue;
       const set = sets.ofHash(queue.hash);
-      const relay = reach.needsRelay(set) ? this.#coordinatorsOf(queue.hash)[0] : self;
+      const relay = reach.needsRelay(set) ? this.coordinatorsOf(queue.hash)[0] : self;
       const isDue = ({ deadline }: WaitingOperation): boolean =>
         relay === self ? deadlines.isOverdue(deadline, set) : deadlines.isOverdueAt(deadline, relay);
       const due = queue.waiting.filter(isDue);

@@ -286,7 +286,7 @@ export class Operations {
     if (!set.coordinates && request.isForwarded && request.epoch > replication.sets.epoch) return NOT_REPLICA;
     this.#traceRequestIfSampled(request, set.coordinates ? 'coordinated' : 'forwarded', replication);
     const { target } = request;
-    const { reach, zones } = replication;
+    const { reach, keys } = replication;
     if (!set.coordinates || (!request.isForwarded && consistency !== Consistency.one && reach.needsRelay(set))) {
       const name = keyValue.copyKey();
       const body = new OutgoingBuffer();
@@ -295,12 +295,7 @@ export class Operations {
           ? encodeCounterGet(consistency, name)
           : encodeCounterAdd(consistency, name, signedAmountOf(amount)),
       );
-      replication.forwarder.forward(
-        request,
-        reach.coordinatorsAmong(zones.nearestReplicasOfHash(hash), set),
-        hash,
-        body,
-      );
+      replication.forwarder.forward(request, keys.coordinatorsOf(hash), hash, body);
       return undefined;
     }
     const { adds, reads } = replication.counters;

@@ -27,6 +27,23 @@ export function preferenceListOf(owners: Uint16Array, replicas: number, partitio
   return owners.subarray(partition * replicas, (partition + 1) * replicas);
 }
 
+/** The preference lists of a table. It keeps them, since making one costs more than looking up a key. */
+export class PreferenceLists {
+  readonly #table: ReplicaTable;
+  readonly #lists: (Uint16Array | undefined)[];
+
+  constructor(owners: Uint16Array, replicas: number) {
+    this.#table = { owners, replicas };
+    this.#lists = new Array(owners.length / replicas).fill(undefined);
+  }
+
+  /** Hot path. */
+  of(partition: number): Uint16Array {
+    this.#lists[partition] ??= preferenceListOf(this.#table.owners, this.#table.replicas, partition);
+    return this.#lists[partition];
+  }
+}
+
 export type ReplicaTable = Pick<WireTopology, 'replicas' | 'owners'>;
 
 /** The preference list of each partition. */

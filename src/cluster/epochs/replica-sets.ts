@@ -2,7 +2,7 @@ import type { WireTopology } from '@memdb/protocol';
 import { formatOf, partitionOfHash } from '@memdb/protocol';
 import { FORMAT_FIRST } from '../../model/cluster-format.js';
 import { majorityOf } from '../../model/majority.js';
-import { preferenceListOf } from './epoch-roles.js';
+import { PreferenceLists, preferenceListOf } from './epoch-roles.js';
 
 /**
  * A set of replicas; many partitions share one. During a reconfiguration it holds both the current and the next
@@ -36,7 +36,7 @@ export class ReplicaSets {
   replicationFactor = 0;
   sets: readonly ReplicaSet[] = [];
   #setIndexByPartition: Uint16Array = new Uint16Array(0);
-  #preferenceLists: Uint16Array = new Uint16Array(0);
+  #preferenceLists!: PreferenceLists;
   readonly #self: number;
 
   constructor(topology: WireTopology, self: number) {
@@ -51,7 +51,7 @@ export class ReplicaSets {
     this.format = formatOf(topology);
     this.partitions = partitions;
     this.replicationFactor = replicas;
-    this.#preferenceLists = owners;
+    this.#preferenceLists = new PreferenceLists(owners, replicas);
     this.#setIndexByPartition = new Uint16Array(partitions);
     const sets: ReplicaSet[] = [];
     const known = new Map<string, number>();
@@ -86,7 +86,7 @@ export class ReplicaSets {
   }
 
   preference(partition: number): Uint16Array {
-    return preferenceListOf(this.#preferenceLists, this.replicationFactor, partition);
+    return this.#preferenceLists.of(partition);
   }
 }
 
