@@ -41,6 +41,8 @@ const TOO_MANY_WRITES_ERROR: ReplyError = refusal(
  * arrived, so long writes delay the short requests of other clients, here and at the replicas.
  */
 export class WriteLoad {
+  /** Number of unanswered writes. */
+  writes = 0;
   #pendingBytes = 0;
   /** Total bytes of the unanswered writes that are longer than `SHORT_WRITE_BYTES_MAX`. */
   #pendingLongWriteBytes = 0;
@@ -52,12 +54,14 @@ export class WriteLoad {
 
   /** Counts the bytes of a write that begins to wait for its replicas. Hot path. */
   add(bytes: number): void {
+    this.writes++;
     this.#pendingBytes += bytes;
     if (bytes > SHORT_WRITE_BYTES_MAX) this.#pendingLongWriteBytes += bytes;
   }
 
   /** Stops counting the bytes of a write that no longer waits for its replicas. Hot path. */
   remove(bytes: number): void {
+    this.writes--;
     this.#pendingBytes -= bytes;
     if (bytes > SHORT_WRITE_BYTES_MAX) this.#pendingLongWriteBytes -= bytes;
   }

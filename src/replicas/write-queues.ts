@@ -115,7 +115,7 @@ export abstract class WriteQueues {
 
   /** Number of writes that are not answered yet. */
   get pending(): number {
-    return this.queues.reduce((sum, queue) => sum + queue.size, 0);
+    return this.load.writes;
   }
 
   /** The lowest LSN of a waiting write, whose record may be needed again; infinity when there is none. */

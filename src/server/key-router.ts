@@ -109,6 +109,7 @@ export class KeyRouter {
 
   /** Number of queued operations that have not begun yet. */
   get pending(): number {
+    if (this.#queues.size === 0) return 0;
     return this.#queues.all().reduce((sum, { waiting }) => sum + waiting.length, 0);
   }
 
@@ -376,6 +377,7 @@ export class KeyRouter {
 
   /** Begins the queued operations that are no longer blocked. Called at the end of each event-loop iteration. */
   flush(): void {
+    if (this.#queues.size === 0) return;
     for (const queue of this.#queues.all()) {
       // Dequeue it first: a read that begins may find its key serial, and rejoin the queue at the front.
       let next = queue.waiting.shift();

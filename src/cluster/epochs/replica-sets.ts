@@ -35,6 +35,8 @@ export class ReplicaSets {
   partitions = 0;
   replicationFactor = 0;
   sets: readonly ReplicaSet[] = [];
+  /** The members of the sets that this node is in. */
+  partners: ReadonlySet<number> = new Set();
   #setIndexByPartition: Uint16Array = new Uint16Array(0);
   #preferenceLists!: PreferenceLists;
   readonly #self: number;
@@ -69,6 +71,7 @@ export class ReplicaSets {
       this.#setIndexByPartition[partition] = index;
     }
     this.sets = sets;
+    this.partners = new Set(sets.flatMap(({ members, selfIndex }) => (selfIndex === -1 ? [] : members)));
   }
 
   /** The replica set of the partition that a key hash belongs to. Hot path. */

@@ -366,8 +366,8 @@ export class Membership {
         !(areAllLinksUsable && this.#triedSeeds.has(name))
       );
     });
-    if (seeds.length === 0) return;
     this.#lastSeedDialMs = nowMs;
+    if (seeds.length === 0) return;
     const seed = seeds[this.#nextSeedIndex++ % seeds.length];
     this.#triedSeeds.add(formatAddress(seed));
     this.#temporaryLinks.dial(seed, nowMs);

@@ -2,6 +2,7 @@ import { type BodyReader, capabilitiesOf, Opcode } from '@memdb/protocol';
 import { SWEEP_INTERVAL_MS } from '../../model/limits.js';
 import type { Turn } from '../../ports/turn.js';
 import type { Store } from '../../storage/store.js';
+import type { ReplicaSets } from '../epochs/replica-sets.js';
 import type { PeerLink } from '../links/peer-link.js';
 import { DiskState, decodeReport, encodeReport, type HealthReport } from './health-report.js';
 import { PauseAwareClock } from './pause-aware-clock.js';
@@ -26,7 +27,7 @@ export interface HealthOptions {
   readonly peers: PeerRecords;
   readonly links: readonly (PeerLink | undefined)[];
   readonly streams: readonly (Stream | undefined)[];
-  readonly sets: { readonly format: number };
+  readonly sets: Pick<ReplicaSets, 'format' | 'partners'>;
   readonly store: Pick<Store, 'syncBeganMs' | 'awaitsLogFile' | 'lastLsn' | 'durableLsn' | 'isDiskFull'>;
   readonly turn: Turn;
   readonly reachable: (member: number) => boolean;
@@ -205,7 +206,8 @@ export class Health {
   onPing(member: number, caller: Caller): void {
     const peer = this.peers.of(member);
     if (peer.caller?.session !== caller.session) this.version++;
-    peer.caller = { ...caller, heardMs: this.clock.nowMs };
+    peer.caller = caller;
+    peer.calledMs = this.clock.nowMs;
   }
 
   /** Throws `ProtocolError`. */
@@ -237,8 +239,11 @@ export class Health {
     this.refresh();
     const { faulty, stalling } = this.#currentFaults;
     for (const [from, to] of stalling) this.peers.of(from).stalledMs.set(to, clock.nowMs);
-    this.peers.all.forEach(({ damping, stalledMs }, member) => {
+    this.peers.all.forEach((peer, member) => {
+      const { damping, stalledMs } = peer;
+      peer.isNeeded = intervalMs === SWEEP_INTERVAL_MS || this.#options.sets.partners.has(member);
       damping.pass(clock.nowMs - before, faulty.has(member));
+      if (stalledMs.size === 0) return;
       for (const [other, ms] of stalledMs)
         if (clock.nowMs - ms > THRESHOLDS.distrustForMs && stalledMs.delete(other)) this.version++;
     });
@@ -247,7 +252,9 @@ export class Health {
   /** Judges all members anew. Call when a link has changed, before anything is sent another way because of that. */
   refresh(): void {
     const { self, links, store, sets, turn, requestTimeoutMs } = this.#options;
-    const [{ nowMs }, timeoutMs, record] = [this.clock, requestTimeoutMs(), this.peers.of(self)];
+    const { nowMs } = this.clock;
+    const timeoutMs = requestTimeoutMs();
+    const record = this.peers.of(self);
     this.syncMs = this.#sync.stillMs(store.syncBeganMs || undefined, nowMs);
     const storedMs = record.stored.stillMs(store.durableLsn < store.lastLsn ? store.durableLsn : undefined, nowMs);
     this.doAllWork = Math.max(this.syncMs, storedMs) < timeoutMs;
@@ -296,7 +303,7 @@ export class Health {
     const { nowMs } = this.clock;
     const stream = streams[number];
     const peer = this.peers.of(number);
-    if (peer.caller && (peer.caller.session.closed || nowMs - peer.caller.heardMs >= THRESHOLDS.callerGoneAfterMs)) {
+    if (peer.caller && (peer.caller.session.closed || nowMs - peer.calledMs >= THRESHOLDS.callerGoneAfterMs)) {
       peer.caller = undefined;
       this.version++;
     }

@@ -23,8 +23,8 @@ export class LinkProbe {
     // The lowest time of a connection counts, since a higher one comes from load, which would follow the keys.
     const ms = link.isLong ? Math.min(Math.ceil(link.roundTrip.ms), stalledRoundTripMs - 1) : 0;
     if (ms < 0.8 * this.#distanceMs || this.#distanceMs === 0) this.#distanceMs = ms;
-    const [earlierMs, lastMs] = this.#stallsMs;
-    return nowMs - lastMs < stallingForMs && lastMs - earlierMs < stallsWithinMs
+    const lastMs = this.#stallsMs[1];
+    return nowMs - lastMs < stallingForMs && lastMs - this.#stallsMs[0] < stallsWithinMs
       ? stalledRoundTripMs
       : this.#distanceMs;
   }

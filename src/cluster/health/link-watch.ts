@@ -43,7 +43,8 @@ export class UnresponsiveLinkDetector {
       this.#nextLinkIndexToPing = (this.#nextLinkIndexToPing + 1) % links.length;
       const link = links[this.#nextLinkIndexToPing];
       if (link?.isUp !== true || link.unansweredPingSinceMs !== 0) continue;
-      if (nowMs - link.heardMs < THRESHOLDS.pingIdleAfterMs && !link.isClockPollDue(nowMs)) continue;
+      const idleMs = this.peers.of(link.number).isNeeded ? THRESHOLDS.pingIdleAfterMs : THRESHOLDS.pingUnneededAfterMs;
+      if (nowMs - link.heardMs < idleMs && !link.isClockPollDue(nowMs)) continue;
       link.ping();
       pinged++;
     }

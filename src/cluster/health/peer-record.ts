@@ -28,7 +28,10 @@ export class Mark {
 export class PeerRecord {
   report: HealthReport | undefined;
   /** The connection that it has dialled, while pings come over it. */
-  caller: (Caller & { readonly heardMs: number }) | undefined;
+  caller: Caller | undefined;
+  calledMs = 0;
+  /** False while this node rests, if they share no data. */
+  isNeeded = true;
   /** The handshake of the connection on which it has said that it stops. */
   goodbye: object | undefined;
   /** Whether it has left a ping unanswered for too long. */

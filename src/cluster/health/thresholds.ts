@@ -7,6 +7,8 @@ export const THRESHOLDS = {
   /** It is pinged, when it owes an answer and when it does not. */
   pingOwingAfterMs: 80,
   pingIdleAfterMs: 300,
+  /** It shares no data with this node, which rests. */
+  pingUnneededAfterMs: 1100,
   /** It owes an answer, and gets no further operations. A distant peer has at least `roundTrips`. */
   unresponsiveAfterMs: 500,
   roundTrips: 4,

@@ -67,7 +67,8 @@ export class ClockSkewMonitor {
       const server = serverOf(link.peer.identity);
       if (server === serverOf(self) || clocks.get(server)?.isRecent === true) continue;
       const overdueMs = Math.max(0, (this.#agesMs.get(link.clock) ?? 0) - READING_DUE_MS);
-      clocks.set(server, { ...link.clock, overdueMs, isRecent: link.clock.isRecent && reachable(link.number) });
+      const { wallMs, requestedMs, heardMs, isRecent } = link.clock;
+      clocks.set(server, { wallMs, requestedMs, heardMs, overdueMs, isRecent: isRecent && reachable(link.number) });
     }
     clock.update([...clocks.values()], context.turn.nowMs);
     const { aheadMs } = clock;
