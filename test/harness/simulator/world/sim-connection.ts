@@ -38,6 +38,7 @@ export class SimConnection implements Connection {
   write(bytes: Uint8Array, start: number, end: number): boolean {
     if (this.closed || this.ended || start === end) return true;
     const { random, behaviour, faults } = this.#network;
+    this.#network.messages++;
     let taken = 0;
     if (this.opened && this.out !== undefined && this.#retained.length === 0) {
       taken = Math.min(end - start, this.out.freeWindowBytes());

@@ -34,6 +34,8 @@ export class SimNetwork {
   readonly faults: SimFaultCounters;
   /** Undefined while all machines are in one zone. */
   zones: SimZones | undefined;
+  /** The writes to all connections so far. */
+  messages = 0;
   readonly #links: Map<string, SimLink> = new Map();
   readonly #listening: Map<string, SimListening> = new Map();
   /** By address: the node that listened there last. Dials to the address travel over the link to that node. */
