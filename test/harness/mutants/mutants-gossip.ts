@@ -79,7 +79,7 @@ export const GOSSIP_MUTANTS: readonly Mutant[] = [
     name: 'own-silence-blamed-on-others',
     why: 'A node counts its own pause against the peers whose answers it did not read.',
     file: 'dist/src/cluster/health/pause-aware-clock.js',
-    find: 'const countedMs = Math.min(elapsedMs, this.#tickMs * 1.5);',
+    find: 'const countedMs = Math.min(elapsedMs, tickMs + this.#tickMs / 2);',
     replace: 'const countedMs = elapsedMs;',
     workload,
   },
