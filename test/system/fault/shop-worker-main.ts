@@ -1,5 +1,3 @@
-/** A worker of shop.extended.test.ts. It sells until it is killed, and notes each write before and after it is made. */
-import { randomInt } from 'node:crypto';
 import { appendFileSync } from 'node:fs';
 import { connect, MemDbError } from '@memdb/client';
 import { ITEMS, LEASE_MS, machineMs, type Note, ORDERS_DATABASE, PRICE, type Step } from './shop.js';
@@ -59,6 +57,6 @@ async function sell(sale: string, item: string): Promise<void> {
 
 await Promise.all(
   Array.from({ length: SALES_AT_ONCE }, async () => {
-    for (;;) await sell(`${name}-${sales++}`, ITEMS[randomInt(ITEMS.length)]);
+    for (;;) await sell(`${name}-${sales++}`, ITEMS[sales % ITEMS.length]);
   }),
 );
