@@ -64,6 +64,16 @@ for (const isTransaction of [false, true]) {
     }
   });
 
+  test(`trickling ${kind} that fill their budget delay no client on a middling link`, (t) => {
+    const uploads = new Uploads();
+    for (let count = 0; count < 20; count++) uploads.start(8 * MiB, 200, isTransaction);
+    uploads.world.runUntil(() => false, uploads.world.nowMs + 15_000);
+    for (const bytesPerMs of [1000, 10_000]) {
+      const tookMs = uploads.start(4 * MiB, bytesPerMs, isTransaction)();
+      t.true(tookMs < (1.2 * 4 * MiB) / bytesPerMs, `${tookMs} ms at ${bytesPerMs} kB/s`);
+    }
+  });
+
   test(`a gigabyte of long ${kind} arrives within bounded memory, at any speed`, (t) => {
     for (const bytesPerMs of [2000, 20_000, FAST]) {
       const uploads = new Uploads();

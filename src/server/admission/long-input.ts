@@ -15,7 +15,9 @@ const [MOVING_BYTES, STALLED_CHECKS] = [16 * KiB, 50];
 const [SMALL_BYTES_MAX, MEDIUM_BYTES_MAX] = [384 * KiB, 2 * MiB];
 /** Each database has a lane for each. The size of a transaction is not known until it has arrived. */
 const Size = { small: 0, medium: 1, large: 2, unknown: 3 } as const;
-const LANES_PER_DATABASE: number = Object.keys(Size).length;
+/** Slow transfers have a lane for each of these speeds too, in bytes for a check, so that none waits for a much slower one. */
+const SPEEDS: readonly number[] = [BRISK_BYTES / 8, BRISK_BYTES / 64, 0];
+const SIZES: number = Object.keys(Size).length;
 
 /** The memory for the long requests that are arriving at a node, at all its ports (docs/design/overload.md#long-input). */
 export class InputBudgets {
@@ -28,7 +30,8 @@ export class InputBudgets {
     const waits = telemetry.histogram('admission_wait_seconds', 'Time that a connection waited for its turn.');
     const onWaited = (ms: number): void => waits.observe(ms / 1000);
     // Each transfer that proves slow brings its first bytes along.
-    const isHeldUp = (lane: number): boolean => this.slow.parkedBytesOf(lane) > SLOW_BUDGET_BYTES;
+    const isHeldUp = (lane: number): boolean =>
+      SPEEDS.reduce((sum, _, speed) => sum + this.slow.parkedBytesOf(lane + speed), 0) > SLOW_BUDGET_BYTES;
     this.onWaited = onWaited;
     this.brisk = new Budget({ bytes: BRISK_BUDGET_BYTES, turn, onWaited, isHeldUp });
     this.slow = new Budget({ bytes: SLOW_BUDGET_BYTES, turn, onWaited });
@@ -54,6 +57,8 @@ export class LongInput {
   #isAwaited = false;
   #checkedBytes = 0;
   #poorChecks = 0;
+  /** For how many checks the transfer has waited for its client. */
+  #awaitedChecks = 0;
 
   /** `resume` has the connection report its input again. */
   constructor(budgets: InputBudgets, resume: () => void) {
@@ -86,11 +91,16 @@ export class LongInput {
   release(): void {
     if (this.#bytes === 0) return;
     this.#giveUpShare('brisk', 0);
-    this.#bytes = 0;
+    this.#bytes = this.#awaitedChecks = 0;
   }
 
   get #budget(): Budget {
     return this.#budgets[this.#pace];
+  }
+
+  /** An index of `SPEEDS`. */
+  get #speed(): number {
+    return this.#pace === 'brisk' ? 0 : SPEEDS.findIndex((bytes) => this.#bytes >= bytes * this.#awaitedChecks);
   }
 
   #reserve(database: number, expectedBytes: number | undefined): boolean {
@@ -98,7 +108,7 @@ export class LongInput {
     this.#share ??= new Share(this.#resume);
     const share = this.#share;
     if (share.waitsSinceMs === undefined && !share.hasTurn)
-      this.#lane = LANES_PER_DATABASE * database + sizeOf(bytes, expectedBytes);
+      this.#lane = SPEEDS.length * (SIZES * database + sizeOf(bytes, expectedBytes)) + this.#speed;
     budget.resize(share, this.#lane, Math.max(0, bytes - UNCOUNTED_BYTES), true);
     if (!budget.enter(share, this.#lane)) return false;
     share.hasTurn = false;
@@ -122,6 +132,9 @@ export class LongInput {
 
   readonly #check = (): boolean => {
     if (this.#share === undefined || !this.#isAwaited) return this.hasShare;
+    this.#awaitedChecks++;
+    // It has slowed down, and must ask again in another lane.
+    if (this.#speed > this.#lane % SPEEDS.length) this.#allowedBytes = 0;
     const isBrisk = this.#pace === 'brisk';
     const arrived = this.#bytes - this.#checkedBytes;
     const isPoor = arrived < (isBrisk ? BRISK_BYTES : MOVING_BYTES);
