@@ -149,7 +149,7 @@ export class Detours {
 
   readonly #tick = (): void => {
     const { links, reachable, timers, isEnabled } = this.#options;
-    this.#timer = timers.start(TICK_MS, this.#tick);
+    this.#timer = timers.start(TICK_MS, this.#tick, 'tick');
     for (const [member, end] of this.#publishing)
       if (++end.silentTicks > SILENT_TICKS_MAX) {
         end.end();

@@ -57,7 +57,7 @@ export class ProcessStorageQuota {
     store.bounds.memoryBytesMax = Math.min(totals.memoryBytesMax, Math.floor(this.#memoryLimitBytes));
     store.bounds.entriesMax = Math.ceil(totals.entriesMax * share);
     this.stop();
-    this.#timer = timers.start(UPDATE_INTERVAL_MS, () => this.recomputeLimits());
+    this.#timer = timers.start(UPDATE_INTERVAL_MS, () => this.recomputeLimits(), 'tick');
   }
 
   stop(): void {

@@ -58,6 +58,6 @@ export class SelfChecks {
     const isBlocked = this.#node.replication?.purger.isBlocked === true;
     this.purges.check(isBlocked, isBlocked ? readResourceLimitUsage(this.#componentsWithLimits) : []);
     this.address.check();
-    this.#timer = this.#timers.start(CHECK_INTERVAL_MS, () => this.#runChecksAndReschedule());
+    this.#timer = this.#timers.start(CHECK_INTERVAL_MS, () => this.#runChecksAndReschedule(), 'tick');
   }
 }

@@ -155,7 +155,7 @@ export class Sentinel {
   readonly #tick = (): void => {
     this.refresh();
     if (++this.#ticks % AUTH_CHECK_TICKS === 0) this.#port?.closeUnauthorizedSessions();
-    this.#timer = this.#wiring.ports.timers.start(TICK_MS, this.#tick);
+    this.#timer = this.#wiring.ports.timers.start(TICK_MS, this.#tick, 'tick');
   };
 
   #portsToAnnounce(): RedisPorts {

@@ -287,7 +287,7 @@ export class Forwarder<Operation extends ForwardableSerialOperation = Forwardabl
       else this.#failRequest(forwarded, unansweredError(opcode, operation !== undefined, false));
     }
     for (const [member, bytes] of awaited) health.onAwaited(member, bytes);
-    health.refresh();
+    if ([...awaited.keys()].some((member) => !health.isAnswering(member))) health.refresh();
     for (const member of awaited.keys()) {
       const isAnswering = health.isAnswering(member);
       if (isAnswering && health.version === this.#checkedVersion && health.isSteady(member)) continue;

@@ -25,6 +25,7 @@ export class OperationMetrics {
   /** Number of operations since the last one that was sampled for timing and tracing. */
   #operationsSinceLastSample = 0;
   #forcedNextTraceId: RequestId | undefined;
+  #operationCount = 0;
   #operationCountAtLastRateUpdate = 0;
   #lastRateUpdateMs: number;
   #averageOperationsPerMs = 0;
@@ -40,7 +41,7 @@ export class OperationMetrics {
   get perSecond(): number {
     const elapsedMs = this.#clock.monotonicMs() - this.#lastRateUpdateMs;
     if (elapsedMs > 0) {
-      const count = this.#counters.reduce((sum, counter) => sum + (counter?.value ?? 0), 0);
+      const count = this.#operationCount;
       const weight = 1 - Math.exp(-elapsedMs / RATE_WINDOW_MS);
       this.#averageOperationsPerMs +=
         weight * ((count - this.#operationCountAtLastRateUpdate) / elapsedMs - this.#averageOperationsPerMs);
@@ -54,6 +55,7 @@ export class OperationMetrics {
   count(opcode: number, level: number): void {
     const slot = opcode * METRIC_SLOTS_PER_OPCODE + (level & (METRIC_SLOTS_PER_OPCODE - 1));
     const counter = this.#counters[slot];
+    this.#operationCount++;
     if (counter === undefined) this.#registerAndIncrementCounter(opcode, level, slot);
     else counter.value++;
   }

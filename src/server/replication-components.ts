@@ -506,6 +506,6 @@ export class ReplicationComponents {
   readonly #saveCursorsPeriodically = (): void => {
     this.#streamPositions.saveCursors(this.streams);
     this.#options.turn.wake();
-    this.#cursorSaveTimer = this.#options.timers.start(CURSOR_SAVE_INTERVAL_MS, this.#saveCursorsPeriodically);
+    this.#cursorSaveTimer = this.#options.timers.start(CURSOR_SAVE_INTERVAL_MS, this.#saveCursorsPeriodically, 'tick');
   };
 }

@@ -237,7 +237,7 @@ export class Server {
     this.#revokedKeySweeper.sweep(this.#sessions, handshake(), turn.nowMs);
     // A session whose key was removed finishes its requests in flight with the rights that it had.
     for (const session of this.#clientRoleSessions) if (!session.isRefused) this.#updateRights(session);
-    this.#timer = timers.start(SESSION_SWEEP_MS, this.#checkSessionsPeriodically);
+    this.#timer = timers.start(SESSION_SWEEP_MS, this.#checkSessionsPeriodically, 'tick');
   };
 }
 

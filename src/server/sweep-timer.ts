@@ -28,7 +28,7 @@ export class SweepTimer {
     this.#idleSweeps = hasWork() ? 0 : this.#idleSweeps + 1;
     sweep(this.#intervalMs);
     this.#intervalMs = this.#idleSweeps < IDLE_SWEEPS_BEFORE_REST ? SWEEP_INTERVAL_MS : RESTING_SWEEP_INTERVAL_MS;
-    this.#timer = timers.start(this.#intervalMs, this.run);
+    this.#timer = timers.start(this.#intervalMs, this.run, 'tick');
   };
 
   /** Ends the rest if work has come. Hot path. */

@@ -1,4 +1,5 @@
 import test, { type ExecutionContext } from 'ava';
+import { blockFor, SystemTimers, takeTimerLatenessMs } from '../../src/platform/process/system-time.js';
 import { type ContractWorld, DISTINCT_WORLDS } from './support/contract-world.js';
 
 for (const [name, make] of DISTINCT_WORLDS) {
@@ -110,3 +111,24 @@ for (const [name, make] of DISTINCT_WORLDS) {
     t.is(zeros >>> 0, 0xffff_ffff);
   });
 }
+
+test.serial('ticks run together, unless one of them stops another', async (t) => {
+  const timers = new SystemTimers();
+  const ran: string[] = [];
+  await new Promise<void>((resolve) => timers.start(200, resolve, 'tick'));
+  await new Promise<void>((resolve) => {
+    timers.start(220, () => timers.stop(stopped), 'tick');
+    const stopped = timers.start(200, () => ran.push('stopped'), 'tick');
+    timers.start(210, () => ran.push('longer'), 'tick');
+    timers.start(200, () => timers.endOfTurn(resolve), 'tick');
+  });
+  t.deepEqual(ran, ['longer']);
+});
+
+test.serial('a timer that a busy thread has delayed is reported once', async (t) => {
+  const fired = new Promise<void>((resolve) => new SystemTimers().start(0, resolve));
+  blockFor(30);
+  await fired;
+  t.true(takeTimerLatenessMs() >= 25);
+  t.is(takeTimerLatenessMs(), 0);
+});

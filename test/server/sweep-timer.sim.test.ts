@@ -32,3 +32,23 @@ test('a node at rest starts few timers, does not seem busy, and still keeps a sh
   world.run(world.nowMs + 70);
   t.deepEqual(codes, ['timeout']);
 });
+
+test('resting nodes seldom ping other copysets, and still hear soon of a member that falls silent', (t) => {
+  const world = new SimWorld(1);
+  const cluster = new SimCluster(world, { nodes: 9 });
+  cluster.start();
+  cluster.awaitReady();
+  world.run(world.nowMs + 4000);
+  const before = world.network.messages;
+  world.run(world.nowMs + 4000);
+  const perSecond = (world.network.messages - before) / 9 / 4;
+  t.true(perSecond < 25, `${perSecond} messages`);
+  const [silent, ...others] = cluster.names.map((name) => cluster.node(name));
+  world.pause('n1');
+  t.true(
+    world.runUntil(
+      () => others.every(({ membership }) => membership?.reachable(silent.number) === false),
+      world.nowMs + 3000,
+    ),
+  );
+});

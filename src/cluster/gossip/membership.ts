@@ -403,7 +403,7 @@ export class Membership {
     this.#admissionServer.tick(nowMs);
     this.#temporaryLinks.tick(nowMs);
     this.#dialNextSeedIfDue(nowMs);
-    this.#timer = timers.start(TICK_MS, this.#tick);
+    this.#timer = timers.start(TICK_MS, this.#tick, 'tick');
   };
 }
 

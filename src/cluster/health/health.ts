@@ -239,9 +239,12 @@ export class Health {
     this.refresh();
     const { faulty, stalling } = this.#currentFaults;
     for (const [from, to] of stalling) this.peers.of(from).stalledMs.set(to, clock.nowMs);
+    const { partners } = this.#options.sets;
+    // Without replicas, nobody else would report a silent member.
+    const needsAll = intervalMs === SWEEP_INTERVAL_MS || partners.size < 2;
     this.peers.all.forEach((peer, member) => {
       const { damping, stalledMs } = peer;
-      peer.isNeeded = intervalMs === SWEEP_INTERVAL_MS || this.#options.sets.partners.has(member);
+      peer.isNeeded = needsAll || partners.has(member);
       damping.pass(clock.nowMs - before, faulty.has(member));
       if (stalledMs.size === 0) return;
       for (const [other, ms] of stalledMs)
@@ -265,7 +268,7 @@ export class Health {
       if (link === undefined) continue;
       const isReached = link.isUp && this.isResponsive(link.number);
       const ms = this.#measure(link, isReached);
-      this.#judge(link, timeoutMs);
+      this.#judge(link, isReached, timeoutMs);
       if (!isReached) unreached.push(link.number);
       if (ms !== 0) roundTrips.push([link.number, ms]);
     }
@@ -297,13 +300,16 @@ export class Health {
     return probe.measure(link, nowMs, this.#reportedMs(link.number, this.#options.self) === stalledRoundTripMs);
   }
 
-  #judge(link: PeerLink, timeoutMs: number): void {
+  #judge(link: PeerLink, isReached: boolean, timeoutMs: number): void {
     const { streams, reachable } = this.#options;
     const { number } = link;
     const { nowMs } = this.clock;
     const stream = streams[number];
     const peer = this.peers.of(number);
-    if (peer.caller && (peer.caller.session.closed || nowMs - peer.calledMs >= THRESHOLDS.callerGoneAfterMs)) {
+    if (
+      peer.caller &&
+      (peer.caller.session.closed || (!isReached && nowMs - peer.calledMs >= THRESHOLDS.callerGoneAfterMs))
+    ) {
       peer.caller = undefined;
       this.version++;
     }

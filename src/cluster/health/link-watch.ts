@@ -34,17 +34,21 @@ export class UnresponsiveLinkDetector {
       }
       if (unansweredMs >= THRESHOLDS.redialAfterMs) link.reset(`silent for ${Math.round(nowMs - link.heardMs)} ms`);
     }
-    this.#pingIdleLinks(nowMs, links);
+    this.#pingIdleLinks(nowMs, links, pausedMs !== 0);
   }
 
-  #pingIdleLinks(nowMs: number, links: readonly (PeerLink | undefined)[]): void {
+  /** After a pause, all readings of clocks are stale. */
+  #pingIdleLinks(nowMs: number, links: readonly (PeerLink | undefined)[], wasPaused: boolean): void {
     let pinged = 0;
     for (let step = 0; step < links.length && pinged < PINGS_PER_TICK_MAX; step++) {
       this.#nextLinkIndexToPing = (this.#nextLinkIndexToPing + 1) % links.length;
       const link = links[this.#nextLinkIndexToPing];
       if (link?.isUp !== true || link.unansweredPingSinceMs !== 0) continue;
-      const idleMs = this.peers.of(link.number).isNeeded ? THRESHOLDS.pingIdleAfterMs : THRESHOLDS.pingUnneededAfterMs;
-      if (nowMs - link.heardMs < idleMs && !link.isClockPollDue(nowMs)) continue;
+      const isDue =
+        wasPaused || this.peers.of(link.number).isNeeded
+          ? nowMs - link.heardMs >= THRESHOLDS.pingIdleAfterMs || link.isClockPollDue(nowMs)
+          : link.isClockPollDue(nowMs, THRESHOLDS.pingUnneededAfterMs);
+      if (!isDue) continue;
       link.ping();
       pinged++;
     }

@@ -7,8 +7,6 @@ export const THRESHOLDS = {
   /** It is pinged, when it owes an answer and when it does not. */
   pingOwingAfterMs: 80,
   pingIdleAfterMs: 300,
-  /** It shares no data with this node, which rests. */
-  pingUnneededAfterMs: 1100,
   /** It owes an answer, and gets no further operations. A distant peer has at least `roundTrips`. */
   unresponsiveAfterMs: 500,
   roundTrips: 4,
@@ -18,8 +16,10 @@ export const THRESHOLDS = {
   silentAfterMs: 800,
   /** It has said that it is busy, and gets no further operations either. Its successor will only have more to do. */
   busyUnresponsiveAfterMs: 1800,
-  /** The connection that it has dialled no longer counts. */
+  /** The connection that it has dialled no longer counts, if it does not answer either. */
   callerGoneAfterMs: 2000,
+  /** It is pinged by a resting node with which it shares no data. The reports of its partners end that rest sooner. */
+  pingUnneededAfterMs: 4000,
   /** It is dialled again. It may have restarted unnoticed, and TCP needs 15 minutes to give up. */
   redialAfterMs: 4500,
 

@@ -236,10 +236,10 @@ export class PeerLink implements ConnectionHandler {
   }
 
   /** Whether the next reading of the peer's clock is due. */
-  isClockPollDue(nowMs: number): boolean {
+  isClockPollDue(nowMs: number, intervalMs: number = PEER_CLOCK_POLL_INTERVAL_MS): boolean {
     return (
       this.#pendingClockReadingPing === undefined &&
-      nowMs - (this.clock?.requestedMs ?? Number.NEGATIVE_INFINITY) > PEER_CLOCK_POLL_INTERVAL_MS
+      nowMs - (this.clock?.requestedMs ?? Number.NEGATIVE_INFINITY) > intervalMs
     );
   }
 

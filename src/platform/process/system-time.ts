@@ -21,6 +21,9 @@ export function blockFor(ms: number): void {
 /** The longest delay that `setTimeout` supports (24.8 days). Longer timers are chained from several timeouts. */
 const SET_TIMEOUT_MS_MAX = 0x7fff_ffff;
 
+/** Ticks run at the multiples of this time. */
+const BEAT_MS = 200;
+
 class SystemTimer implements Timer {
   declare readonly timerBrand?: never;
   readonly callback: () => void;
@@ -39,7 +42,11 @@ class SystemTimer implements Timer {
  * read, so all requests of one iteration share one write per socket, one log batch and one sync.
  */
 export class SystemTimers implements Timers {
-  start(delayMs: number, callback: () => void): Timer {
+  /** The waiting ticks, by the time at which they run together. */
+  readonly #beats: Map<number, { readonly ticks: Set<SystemTimer>; readonly timer: Timer }> = new Map();
+
+  start(delayMs: number, callback: () => void, kind?: 'tick'): Timer {
+    if (kind === 'tick' && delayMs >= BEAT_MS) return this.#startTick(delayMs, callback);
     // The event loop counts whole milliseconds from a truncated start, so a plain timer may fire up to 1 ms early.
     const timer = new SystemTimer(callback, delayMs > 0 ? Math.ceil(delayMs) + 1 : 0);
     scheduleNextTimeout(timer);
@@ -47,7 +54,36 @@ export class SystemTimers implements Timers {
   }
 
   stop(timer: Timer): void {
-    if (timer instanceof SystemTimer) clearTimeout(timer.handle);
+    if (!(timer instanceof SystemTimer)) return;
+    clearTimeout(timer.handle);
+    const beat = this.#beats.get(timer.dueMs);
+    if (beat?.ticks.delete(timer) !== true || beat.ticks.size !== 0) return;
+    this.#beats.delete(timer.dueMs);
+    this.stop(beat.timer);
+  }
+
+  #startTick(delayMs: number, callback: () => void): Timer {
+    const nowMs = performance.now();
+    const tick = new SystemTimer(callback, 0);
+    tick.dueMs = BEAT_MS * Math.floor((nowMs + delayMs) / BEAT_MS);
+    const beat = this.#beats.get(tick.dueMs) ?? this.#startBeat(tick.dueMs, nowMs);
+    beat.ticks.add(tick);
+    return tick;
+  }
+
+  #startBeat(dueMs: number, nowMs: number): { readonly ticks: Set<SystemTimer> } {
+    const ticks = new Set<SystemTimer>();
+    const run = (): void => {
+      // A tick that ran early would start its next one on this very beat.
+      const earlyMs = dueMs - performance.now();
+      if (earlyMs > 0) this.#beats.set(dueMs, { ticks, timer: this.start(earlyMs, run) });
+      else {
+        for (const tick of ticks) tick.callback();
+        this.#beats.delete(dueMs);
+      }
+    };
+    this.#beats.set(dueMs, { ticks, timer: this.start(dueMs - nowMs, run) });
+    return { ticks };
   }
 
   endOfTurn(callback: () => void): void {

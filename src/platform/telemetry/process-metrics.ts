@@ -35,7 +35,7 @@ export function registerProcessMetrics(registry: MetricRegistry, delay: EventLoo
 
 const NANOSECONDS_PER_SECOND = 1e9;
 /** How often the event loop's delay is sampled at least. Each timer is a sample too, and a busy node has one every 20 ms. */
-const SAMPLE_MS = 500;
+const SAMPLE_MS = 1000;
 /** How long readings of the event loop delay are kept: the longest period that any caller queries. */
 const READING_RETENTION_MS = 15_000;
 

@@ -273,6 +273,7 @@ export class RedisServer {
       else if (turn.nowMs - sinceMs > AUTH_TIMEOUT_MS) session.close('info', 'no password came');
       session.closeIfKeyRevoked(keys);
     }
-    if (this.#listeners.length !== 0) timers.start(AUTH_CHECK_INTERVAL_MS, () => this.#closeUnauthorizedSessions());
+    if (this.#listeners.length !== 0)
+      timers.start(AUTH_CHECK_INTERVAL_MS, () => this.#closeUnauthorizedSessions(), 'tick');
   }
 }

@@ -87,6 +87,7 @@ export class AntiEntropy {
   readonly #tick = (): void => {
     const { timers, turn } = this.#options;
     for (const peer of this.peers) peer?.tick(turn.nowMs);
-    this.#timer = timers.start(ANTI_ENTROPY_TICK_MS, this.#tick);
+    const isRepairing = this.peers.some((peer) => peer !== undefined && peer.differing !== 0);
+    this.#timer = timers.start((isRepairing ? 1 : 2) * ANTI_ENTROPY_TICK_MS, this.#tick, 'tick');
   };
 }

@@ -33,6 +33,9 @@ const PURGE_SCAN_KEYS_PER_TOMBSTONE = 4;
 /** The messages, digests and records of a purge cost each replica as much as examining this many keys. */
 const PURGE_OVERHEAD_KEYS = 512;
 
+/** Ticks are so much longer while there is nothing to purge. */
+const IDLE_TICK_FACTOR = 4;
+
 /** Partitions whose purge a node runs at once. */
 const CONCURRENT_PURGES_MAX = 128;
 
@@ -191,7 +194,6 @@ export class Purger {
   readonly #tick = (): void => {
     const { store, lamport, timers, turn, purgePace } = this.#options;
     const { nowMs } = turn;
-    this.#timer = timers.start(purgePace.tickMs, this.#tick);
     this.#replica.history.sample(nowMs, lamport.current);
     const earned =
       (store.isNearLimits ? PURGE_KEYS_PER_TICK_NEAR_LIMITS : PURGE_KEYS_PER_TICK) +
@@ -202,8 +204,10 @@ export class Purger {
       if (!round.isAwaitingReplies) this.#queryReplicaDigests(round);
     const intervalMs = store.isShortOfMemory ? purgePace.intervalShortMs : purgePace.intervalMs;
     this.isBlocked = false;
+    let hasWork = store.isShortOfMemory || this.#activeRoundsByPartition.size !== 0;
     for (const owned of [...this.#purgeStateByPartition.values()]) {
       const hasPurgeableKeys = this.#hasPurgeableKeys(owned);
+      hasWork ||= hasPurgeableKeys || owned.isWanted;
       if (!hasPurgeableKeys) owned.cleanMs = nowMs;
       if (!this.#canPurgeNow(owned)) {
         this.isBlocked ||= hasPurgeableKeys;
@@ -214,6 +218,7 @@ export class Purger {
         nowMs - owned.surveyedMs >= intervalMs && nowMs - owned.blockedMs >= INTERVALS_AFTER_BLOCK * intervalMs;
       if ((hasPurgeableKeys || owned.isWanted) && isDue) this.#startOrRequestPurge(owned, nowMs);
     }
+    this.#timer = timers.start((hasWork ? 1 : IDLE_TICK_FACTOR) * purgePace.tickMs, this.#tick, 'tick');
   };
 
   #hasPurgeableKeys({ partition }: PartitionPurgeState): boolean {

@@ -14,7 +14,7 @@ const CHEAP_BYTES_PER_MS = 512;
 /**
  * The longest pause between two slices of the background checksum scrub. The less data there is, the longer the pause.
  */
-const SCRUB_TICK_MS_MAX = 500;
+const SCRUB_TICK_MS_MAX = 600;
 const SCRUB_TICK_MS_MIN = 20;
 
 export interface ScrubOptions {
@@ -88,6 +88,6 @@ export class Scrub {
       this.#scheduleNextSlice();
       return false;
     };
-    this.#timer = this.#options.timers.start(tickMs, () => this.#options.background.add(runSlice));
+    this.#timer = this.#options.timers.start(tickMs, () => this.#options.background.add(runSlice), 'tick');
   }
 }
