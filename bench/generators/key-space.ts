@@ -82,3 +82,6 @@ export function nextRandom(state: number): number {
   next ^= next << 5;
   return next;
 }
+
+/** The number of hash slots in Valkey Cluster. */
+export const SLOTS = 16_384;

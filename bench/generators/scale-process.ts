@@ -1,12 +1,12 @@
 /** The process that spreads the callers of one load over one or several clusters. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { connect } from '@memdb/client';
-import { SLOTS, slotOfKey } from '../../src/redis/cluster/key-slot.js';
+import slotOfKey from 'cluster-key-slot';
 import { WORKLOADS } from '../rows/workload-loads.js';
 import { startCpuMeter } from '../usage.js';
 import { CLIENT_CALLS } from './client-calls.js';
 import type { Job, RunResult, ScaleSetup } from './jobs.js';
-import { keyText } from './key-space.js';
+import { keyText, SLOTS } from './key-space.js';
 import { FRESH, repeat } from './load.js';
 import { PipelineGenerator } from './pipeline-generator.js';
 import { serveJobs } from './serve-jobs.js';

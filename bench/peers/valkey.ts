@@ -1,6 +1,6 @@
 import { rmSync } from 'node:fs';
-import { SLOTS } from '../../src/redis/cluster/key-slot.js';
 import { type Child, type Children, freePort, SERVER_CORE, untilReady, versionOf } from '../children.js';
+import { SLOTS } from '../generators/key-space.js';
 import type { Peer } from './peer.js';
 import { redisAnswers, redisCommand } from './redis-command.js';
 
