@@ -146,6 +146,8 @@ test('evicting an old version does not delete a concurrent acknowledged write wi
   t.is(session.set('n2', 'k', 'new').error, undefined);
   const stamp = session.get('n2', 'k').counter;
   t.true(stamp < (cluster.node('n1').lamport?.current ?? 0) - 1_000);
+  // At their limit, the nodes might rightly evict the new version too.
+  for (const name of cluster.names) Object.assign(cluster.node(name).store?.bounds ?? {}, { entriesMax: 1000 });
   world.heal();
   cluster.awaitReady();
   for (const name of cluster.names) t.is(session.get(name, 'k').value, 'new', name);
