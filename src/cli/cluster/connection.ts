@@ -14,6 +14,8 @@ const clusterFile = join(defaultDataDirectory, clusterFileName);
 
 /** Command-line options shared by all commands that connect to a cluster. */
 export interface DataOptions {
+  /** Set by a command whose success must mean that the data is safe, whatever level the URL names. */
+  readonly needsQuorum?: true;
   readonly url?: string;
   /** The value of `--timeout`, in milliseconds. */
   readonly timeout?: number;
@@ -102,8 +104,11 @@ async function connectAs(
   const url = target.urlFor(role);
   context.origin = target.origin;
   checkUrl(url);
-  const { timeout } = options;
-  const connectOptions = timeout === undefined ? {} : { connectTimeoutMs: timeout, timeoutMs: timeout };
+  const { timeout, needsQuorum } = options;
+  const connectOptions = {
+    ...(timeout !== undefined && { connectTimeoutMs: timeout, timeoutMs: timeout }),
+    ...(needsQuorum && parseUrl(url).consistency === 'one' && { consistency: 'quorum' as const }),
+  };
   return await context.connect(url, role === 'client' ? connectOptions : { ...connectOptions, role });
 }
 

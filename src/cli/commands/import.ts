@@ -84,7 +84,7 @@ export function registerImport(program: Command, context: CliContext): void {
       }
       if (options.mirror) await confirm(mirrorQuestion(chosen), options.yes === true, context);
       context.mayWrite = true;
-      await withClient(context, options, async (client) => {
+      await withClient(context, { ...options, needsQuorum: true }, async (client) => {
         const timeoutMs = options.timeout ?? TIMEOUT_MS;
         const selection = chosen.within(await ownRange(client));
         const redis = server && { ...server, selection };

@@ -103,7 +103,7 @@ async function runRestore(options: RestoreOptions, context: CliContext): Promise
     );
   };
   context.mayWrite = !dryRun;
-  await (dryRun ? restore(undefined) : withClient(context, options, restore, 'admin'));
+  await (dryRun ? restore(undefined) : withClient(context, { ...options, needsQuorum: true }, restore, 'admin'));
 }
 
 function restoreResultText(directory: string, dryRun: boolean, result: RestoreResult): string {
