@@ -67,22 +67,35 @@ test('a new cluster of equal servers gives a node two peers, or at most four, in
   );
 });
 
+test('of twelve nodes, at most a fifth of all pairs share a partition', (t) => {
+  const fourEach = range(3).reduce((topology, server) => withProcesses(topology, server, 4), founded(3));
+  for (const topology of [founded(12), founded(12, 3), fourEach]) {
+    const pairs = topology.nodes.reduce((sum, { number }) => sum + peerCountOf(topology, number), 0) / 2;
+    t.deepEqual([topology.nodes.length, pairs], [12, 12], 'of 66 pairs');
+  }
+});
+
 for (const zones of [1, 3]) {
   test(`from 3 to 24 servers and back in ${zones} zones, peers, balance, copies and peaks stay within bounds`, (t) => {
     const random = seededRandom(`copysets ${zones}`);
     let topology = founded(3, zones);
+    const worst = { copies: 0, peak: 0, balance: 0 };
+    const atMost = (figure: keyof typeof worst, value: number, bound: number, what: string): void => {
+      worst[figure] = Math.max(worst[figure], value);
+      t.true(value <= bound, `${figure} is ${value} after a ${what}`);
+    };
     const check = (request: ReconfigurationRequest, node: number): void => {
       const { copies, nodes } = preview(topology, request);
       const before = topology;
       topology = after(topology, request);
       const servers = topology.nodes.length;
       const what = `${request.kind}, to ${servers}`;
-      t.true(copies <= 3 * (countOf(before, node) + countOf(topology, node)), what);
+      atMost('copies', copies / (countOf(before, node) + countOf(topology, node)), 3, what);
       for (const { partitionsBefore, partitionsAfter, partitionsPeak = Number.NaN } of nodes)
-        t.true(partitionsPeak <= 1.2 * Math.max(partitionsBefore, partitionsAfter), what);
+        atMost('peak', partitionsPeak / Math.max(partitionsBefore, partitionsAfter), 1.2, what);
       for (const { number, zone } of topology.nodes) {
         const share = 768 / zones / topology.nodes.filter((other) => other.zone === zone).length;
-        t.true(countOf(topology, number) <= 1.1 * share, what);
+        atMost('balance', countOf(topology, number) / share, 1.1, what);
       }
       if (servers % zones === 0) t.true(mostPeers(topology) <= (servers % 3 === 0 ? 2 : 4), what);
     };
@@ -92,6 +105,7 @@ for (const zones of [1, 3]) {
       const node = inZone[random.below(inZone.length)].number;
       check({ kind: 'leave', node }, node);
     }
+    t.log(worst);
   });
 }
 
