@@ -1,9 +1,10 @@
 import { byteText, decodeTopology, partitionOfHash, viewOf, type WireTopology } from '@memdb/protocol';
-import { EPOCH_META } from '../cluster/epochs/epoch-roles.js';
+import { EPOCH_META, preferenceListOf } from '../cluster/epochs/epoch-roles.js';
 import { RecordKind, recordCounter } from '../model/record.js';
 import { decodePlacement, PLACEMENT_META } from '../storage/index/placement.js';
 import type { DescribedRecord } from '../storage/recovery/log-inspect.js';
 import { CliError, ExitCode } from '../terminal/cli-error.js';
+import type { SalvageLosses } from './backup-manifest.js';
 import { BackupPages } from './backup-pages.js';
 import { DroppedPartitions } from './dropped-partitions.js';
 import type { LocalBackup, LocalSegment } from './local-backup.js';
@@ -35,16 +36,21 @@ export class BackupLogs {
   readonly damage: LogDamage | undefined;
   /** The epoch of the backup, or else the last one before it that a log has. */
   topology: WireTopology | undefined;
+  /** Undefined unless the backup was salvaged. */
+  readonly salvaged: SalvageLosses | undefined;
   hashSeed = 0;
   highestCounter = 0;
   /** The length of the longest page or root. */
   pageBytes = 0;
   #partitions = 1;
   readonly #backup: LocalBackup;
+  /** For each log, whether it has reached the epoch of the backup. */
+  readonly #isCurrent: boolean[] = [];
 
   /** Reads one log after the other. `visit` gets the records of keys and counters, with the index of their file. */
   constructor(backup: LocalBackup, visit: (record: SegmentRecords, file: number) => void, onRead?: ReadProgress) {
     this.#backup = backup;
+    this.salvaged = backup.manifest.salvaged;
     this.pages = new BackupPages(backup.disk);
     const serialWatermarks = new Map<number, number>();
     this.files = backup.manifest.nodes.flatMap(({ segments }, log) => {
@@ -88,10 +94,16 @@ export class BackupLogs {
 
   /**
    * Whether a restore ignores what a file has of a partition. The hole in a damaged log may have held a deletion that the
-   * other nodes have purged, so the rest of that log would revive the key. Hot path.
+   * other nodes have purged, so the rest of that log would revive the key. So would a node that has missed the epoch
+   * which took the partition from it. Hot path.
    */
   isLeftOut(file: number, partition: number): boolean {
-    return this.files[file].isOfDamagedLog && this.damage?.isAtRisk(partition) === false;
+    const { isOfDamagedLog, log } = this.files[file];
+    if (isOfDamagedLog) return this.damage?.isAtRisk(partition) === false;
+    if (this.#isCurrent[log] || this.damage?.isAtRisk(partition)) return false;
+    const { epoch, nodes } = this.#backup.manifest;
+    if (this.topology?.epoch !== epoch || this.salvaged !== undefined) return false;
+    return !preferenceListOf(this.topology.owners, this.topology.replicas, partition).includes(nodes[log].number);
   }
 
   /** Returns whether the record is one of a key or a counter. Hot path. */
@@ -112,12 +124,13 @@ export class BackupLogs {
     return kind === RecordKind.serial;
   }
 
-  #noteMeta(record: DescribedRecord, { dropped, purges }: LogFile): void {
+  #noteMeta(record: DescribedRecord, { dropped, purges, log }: LogFile): void {
     dropped.applyMetaRecord(record);
     purges.applyMetaRecord(record);
     const [name, value] = [byteText(record.key), record.value.slice()];
     const topology = name === EPOCH_META ? decodeTopology(value, viewOf(value), 0, value.length) : undefined;
     const placement = name === PLACEMENT_META ? decodePlacement(value) : topology;
+    if (topology?.epoch === this.#backup.manifest.epoch) this.#isCurrent[log] = true;
     if (placement !== undefined) [this.hashSeed, this.#partitions] = [placement.hashSeed, placement.partitions];
     if (
       topology !== undefined &&

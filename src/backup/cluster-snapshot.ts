@@ -164,20 +164,28 @@ async function openSnapshots(
   return { snapshots, missing };
 }
 
-/** Requires a majority of the replicas of every partition, so that it overlaps with every write quorum. */
+/**
+ * Requires a majority of the replicas of every partition, so that it overlaps with every write quorum. Of a move's new
+ * replicas no majority may be missing, since it might already serve alone.
+ */
 function checkMajorities(topology: TopologyDescription, { snapshots, missing }: OpenedSnapshots): void {
+  const shareOf = (replicas: readonly number[], nodes: readonly number[]): number =>
+    replicas.filter((one) => nodes.includes(one)).length / replicas.length;
+  const hasOld = (nodes: readonly number[]): boolean => topology.owners.every((list) => shareOf(list, nodes) > 0.5);
   const isEnough = (nodes: readonly number[]): boolean =>
-    topology.owners.every((replicas) => replicas.filter((one) => nodes.includes(one)).length * 2 > replicas.length);
+    hasOld(nodes) && (topology.pendingOwners ?? []).every((list) => shareOf(list, nodes) >= 0.5);
   const taken = snapshots.map(({ number }) => number);
-  const short = !isEnough(taken);
-  if (!short) return;
+  if (isEnough(taken)) return;
+  const otherwise = hasOld(taken)
+    ? 'or end the move to them with: memdb change abort'
+    : 'if they are gone for good, stop the others and save what is left: memdb salvage --from DATA_DIR --to DIR';
   const failedWith = (isMeant: (code: string) => boolean): number[] =>
     missing.filter(({ error }) => error instanceof MemDbError && isMeant(error.code)).map(({ node }) => node);
   const advice = isEnough([...taken, ...failedWith((code) => code === 'overloaded')])
     ? 'Enough nodes run, but they are busy: try again later'
-    : isEnough([...taken, ...failedWith((code) => code !== 'unavailable')])
+    : !hasOld(taken) && isEnough([...taken, ...failedWith((code) => code !== 'unavailable')])
       ? '`memdb status` shows the state of the nodes'
-      : 'Bring them back; if they are gone for good, stop the others and save what is left: memdb salvage --from DATA_DIR --to DIR';
+      : `Bring them back; ${otherwise}`;
   const reasons = missing.map(({ node, error }) => `node ${node}: ${error.message.replace(/\.$/, '')}`).join('; ');
   const message = `too few nodes can be read for a backup that holds every acknowledged write: a majority of the replicas of each key is needed. ${reasons}. ${advice}`;
   throw new CliError('nodes-missing', ExitCode.unreachable, message);

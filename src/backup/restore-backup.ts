@@ -177,6 +177,8 @@ function requireWithin(limits: SizeLimits | undefined, entry: KeyEntry): void {
 function resultOf({ counts, logs, torn }: BackupContents, part: RestorePart, written: Written): RestoreResult {
   const loss = logs.damage?.lossIn(part.database);
   const damaged = loss === undefined ? [] : [`the backup is damaged, so ${loss}`];
+  const { lost = 0, partitions } = logs.salvaged ?? {};
+  if (lost > 0) damaged.push(`the salvaged nodes had no replica of ${lost} of the ${partitions} partitions`);
   return {
     ...counts,
     ...written,

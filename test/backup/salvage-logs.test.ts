@@ -47,4 +47,7 @@ test('salvage saves a compacted and compressed log completely, and reports no da
   const restore = { client: undefined, disk: target, directory: 'left', manifest, existing: 'refuse' as const };
   const bounds = { indexBytesMax: 2 ** 24, nowMs: () => 0, timeoutMs: 1000, onProgress: () => {} };
   t.like(await restoreSingle({ ...restore, ...bounds }), { keys: KEYS - 1, deleted: 1 });
+  const salvaged = { missing: [], partitions: 16, behind: 12, lost: 4, damaged: 0 };
+  const { shortfalls } = await restoreSingle({ ...restore, ...bounds, manifest: { ...manifest, salvaged } });
+  t.regex(shortfalls.join(), /no replica of 4 of the 16 partitions/);
 });

@@ -24,15 +24,19 @@ export interface TopologyDescription {
    * For each partition, its preference list: the node numbers of its replicas, in the order in which they are tried.
    */
   readonly owners: readonly (readonly number[])[];
+  /** While partitions move, the preference lists that they move to. */
+  readonly pendingOwners?: readonly (readonly number[])[];
 }
 
 export function describeTopology(topology: WireTopology): TopologyDescription {
-  const { partitions, replicas } = topology;
-  const owners = Array.from({ length: partitions }, (_, partition) => [
-    ...topology.owners.subarray(partition * replicas, (partition + 1) * replicas),
-  ]);
+  const { partitions, replicas, pending } = topology;
+  const listsOf = (table: Pick<WireTopology, 'owners' | 'replicas'>): number[][] =>
+    Array.from({ length: partitions }, (_, at) => [
+      ...table.owners.subarray(at * table.replicas, (at + 1) * table.replicas),
+    ]);
   return {
-    owners,
+    owners: listsOf(topology),
+    ...(pending && { pendingOwners: listsOf(pending) }),
     epoch: topology.epoch,
     clusterId: formatUuid(topology.clusterId),
     format: formatOf(topology),
