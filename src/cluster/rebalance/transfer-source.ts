@@ -45,11 +45,9 @@ const UNSYNCED_BYTES_MAX: number = BUILT_REPLIES_MAX * TRANSFER_PAGE_BYTES;
  */
 const VERSIONS_PER_TRANSFER_LIST = 4096;
 
-/**
- * The most index ranges read for one reply in a partition transfer. Each takes 0.3 ms in its own event-loop turn, 20 ms
- * in all.
- */
+/** The most index ranges read for one reply, and in one turn of the event loop. Each takes 0.3 ms. */
 const INDEX_RANGES_PER_TRANSFER_REPLY_MAX = 64;
+const INDEX_RANGES_PER_TURN = 6;
 
 export interface TransferSourceOptions {
   readonly self: number;
@@ -78,7 +76,7 @@ const NO_BYTES = new Uint8Array(0);
 
 /**
  * The sending side of a reconfiguration: serves pages of records or promises, and lists of versions, to a partition's
- * next replicas. It reads the index one slice at a time, so that no client operation waits for long.
+ * next replicas. It reads the index a few slices at a time, so that no client operation waits for long.
  *
  * Invariants: it answers only as a current replica in the pending epoch, and only once the records are synced.
  */
@@ -147,7 +145,9 @@ export class TransferSource {
     this.#timer = undefined;
     const job = this.#scanJobs.shift();
     if (job === undefined) return;
-    if (!this.#scanIndexSlice(job)) this.#scanJobs.splice(BUILT_REPLIES_MAX - 1, 0, job);
+    let isAnswered = false;
+    for (let left = INDEX_RANGES_PER_TURN; left > 0 && !isAnswered; left--) isAnswered = this.#scanIndexSlice(job);
+    if (!isAnswered) this.#scanJobs.splice(BUILT_REPLIES_MAX - 1, 0, job);
     this.#planNextSlice();
   };
 
@@ -185,8 +185,8 @@ export class TransferSource {
 
   /**
    * Adds the scanned keys in the requested hash buckets, with their versions, to the reply. Each record's checksum is
-   * verified, because the requester would never fetch a record whose damaged timestamp looks old. Yields to the event
-   * loop after `TRANSFER_PAGE_BYTES`.
+   * verified, because the requester would never fetch a record whose damaged timestamp looks old. The slice
+   * ends after `TRANSFER_PAGE_BYTES`.
    */
   #addKeyVersionsToReply(job: PartitionScanJob, window: ScanWindow): boolean {
     const { versions } = job;

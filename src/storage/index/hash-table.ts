@@ -14,6 +14,13 @@ import type { SegmentTable } from '../log/segment-table.js';
 const INITIAL_SLOTS = 32;
 const LOAD_FACTOR_MAX = 0.8;
 const TABLE_GROWTH_FACTOR = 1.25;
+/**
+ * A table also grows when a new key lies this far behind its home slot. Keys that come in scan order, as in a move or the
+ * replay of one, all fall into the start of a table that is too small for the rest. That would take quadratic time.
+ */
+const DISPLACEMENT_MAX = 512;
+/** Such growth ends at this load, since it does not help against equal hashes. */
+const LOAD_FACTOR_MIN: number = 1 / 32;
 const GOLDEN_RATIO_FRACTION = 0.618033988749895;
 const HASH_TO_FRACTION_SCALE: number = 2 ** -32;
 const SLOT_BYTES = 8;
@@ -284,8 +291,11 @@ export class KeyIndex {
     if (this.#sweepsToSpare !== undefined)
       this.#sweepsToSpare[partition][this.#foundSlot >>> 1] = EVICTION_SWEEPS_SPARED.written;
     const count = ++this.#counts[partition];
-    if (count > (slots.length >>> 1) * LOAD_FACTOR_MAX)
-      this.#resizePartitionTable(partition, Math.ceil((slots.length >>> 1) * TABLE_GROWTH_FACTOR));
+    const capacity = slots.length >>> 1;
+    const behind = (this.#foundSlot >>> 1) - homeSlotOf(this.#foundMixed, capacity);
+    const isCrowded = (behind < 0 ? behind + capacity : behind) > DISPLACEMENT_MAX && this.collision === 0;
+    if (count > capacity * (isCrowded ? LOAD_FACTOR_MIN : LOAD_FACTOR_MAX))
+      this.#resizePartitionTable(partition, Math.ceil(capacity * TABLE_GROWTH_FACTOR));
   }
 
   /** Updates the location of the key that the last `find` found. */
