@@ -146,3 +146,15 @@ test('a session token carries causality to another client, as number or text; an
     t.throws(() => fake.create({ token }), { code: 'bad-request' } as MemDbErrorOptions & { code: string });
   }
 });
+
+test('with thousands of writes in flight, each still goes to the first replica of its own key', async (t) => {
+  const fake = new FakeWorld();
+  const db = await fake.connect();
+  const keys = Array.from({ length: 2000 }, (_, index) => `key:${index}`);
+  await fake.settle(Promise.all(keys.map((key) => db.get(key))));
+  await fake.settle(Promise.all(keys.map((key) => db.set(key, 'v'))));
+  t.is(
+    new Set(fake.cluster.requests.map(({ key, server }) => `${key} at ${fake.cluster.servers.indexOf(server)}`)).size,
+    keys.length,
+  );
+});

@@ -2,6 +2,8 @@ import type { Link } from '../connection/link.js';
 
 /** Size of the hash tables (192 KiB) that track writes by key. A collision costs time, but never reorders writes. */
 const BUCKETS = 16384;
+/** The top bits of a hash choose the partition too. So a key that follows another of its bucket still goes to its own replica. */
+const BUCKET_SHIFT: number = 32 - Math.log2(BUCKETS);
 /** How many recent writes are remembered to detect a later write to the same key: 256 KiB, searched in 50 µs. */
 const RECENT_WRITES_MAX = 65536;
 
@@ -22,14 +24,14 @@ export class WriteOrder {
   registerWrite(hash: number): number {
     // The numbers wrap after 2^32 writes, skipping 0, which means that a write has not begun.
     this.#next = this.#next === 0xffffffff ? 1 : this.#next + 1;
-    this.#last[hash & (BUCKETS - 1)] = this.#next;
+    this.#last[hash >>> BUCKET_SHIFT] = this.#next;
     this.#log[this.#next & (RECENT_WRITES_MAX - 1)] = hash;
     return this.#next;
   }
 
   /** Whether write number `sequence` is still the latest to the key with this hash. False if it is too old to check. */
   isLatestWrite(hash: number, sequence: number): boolean {
-    if (this.#last[hash & (BUCKETS - 1)] === sequence) return true;
+    if (this.#last[hash >>> BUCKET_SHIFT] === sequence) return true;
     const later = (this.#next - sequence) >>> 0;
     if (later >= RECENT_WRITES_MAX) return false;
     for (let back = 0; back < later; back++) {
@@ -46,7 +48,7 @@ export class WriteOrder {
 
   /** The connection that carries earlier writes to this key, or undefined when none is in flight. */
   linkInUse(hash: number): Link | undefined {
-    const bucket = hash & (BUCKETS - 1);
+    const bucket = hash >>> BUCKET_SHIFT;
     return this.#inFlight[bucket] === 0 ? undefined : this.#links[bucket];
   }
 
@@ -61,14 +63,14 @@ export class WriteOrder {
 
   /** Records that a write to this key uses `link`. */
   bindKeyToLink(hash: number, link: Link): void {
-    const bucket = hash & (BUCKETS - 1);
+    const bucket = hash >>> BUCKET_SHIFT;
     (this.#inFlight[bucket] as number)++;
     this.#links[bucket] = link;
   }
 
   /** Records that a write to the key with this hash has left its connection: answered, abandoned or rerouted. */
   unbindKeyFromLink(hash: number): void {
-    const bucket = hash & (BUCKETS - 1);
+    const bucket = hash >>> BUCKET_SHIFT;
     if (--(this.#inFlight[bucket] as number) === 0) this.#links[bucket] = undefined;
   }
 }

@@ -64,6 +64,7 @@ final class WriteOrder {
   }
 
   private static int bucket(int hash) {
-    return hash & BUCKETS - 1;
+    // The top bits choose the partition too, so the keys of a bucket have the same replicas.
+    return hash >>> Integer.numberOfLeadingZeros(BUCKETS - 1);
   }
 }
