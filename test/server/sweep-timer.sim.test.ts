@@ -4,9 +4,9 @@ import { SimCluster } from '../harness/simulator/world/sim-cluster.js';
 import { SimSession } from '../harness/simulator/world/sim-session.js';
 import { SimWorld } from '../harness/simulator/world/sim-world.js';
 
-test('a node at rest starts few timers, does not seem busy, and still keeps a short deadline', (t) => {
+test('after a join, a node at rest starts few timers, does not seem busy, and still keeps a short deadline', (t) => {
   const world = new SimWorld(1);
-  const cluster = new SimCluster(world, { nodes: 3 });
+  const cluster = new SimCluster(world, { nodes: 4, initialMembers: 3 });
   cluster.start();
   cluster.awaitReady();
   const connection = new SimSession(cluster).to('n1');
@@ -26,7 +26,7 @@ test('a node at rest starts few timers, does not seem busy, and still keeps a sh
   // Just after a sweep, the next one is farthest away.
   const sweptMs = replication?.health.clock.nowMs;
   world.runUntil(() => replication?.health.clock.nowMs !== sweptMs, world.nowMs + 1000);
-  for (const name of ['n2', 'n3']) world.pause(name);
+  for (const name of ['n2', 'n3', 'n4']) world.pause(name);
   const codes: (string | undefined)[] = [];
   connection.set('key', 'value', LEVEL.quorum, ({ error }) => codes.push(error?.code), 30);
   world.run(world.nowMs + 70);

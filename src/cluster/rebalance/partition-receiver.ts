@@ -120,12 +120,13 @@ export class PartitionReceiver {
   }
 
   /** Starts copying queued partitions, sends the requests that are due, and logs the partitions that are complete. */
-  step(nowMs: number): void {
+  step(nowMs: number, isShortOfCpu: boolean): void {
     if (this.#topology.pending === undefined || this.#topology.pending.isPaused) return;
     this.#logCompletedPartitions();
-    const most = this.#hasSample
+    const usual = this.#hasSample
       ? partitionsAtOnce(this.#topology, this.#largestBytes, this.budget.burstBytes)
       : PARTITIONS_AT_ONCE_MIN;
+    const most = isShortOfCpu ? Math.ceil(usual / PARTITIONS_AT_ONCE_MIN) : usual;
     while (this.#activeCopyTasks.size < most) {
       const fill = this.#queuedCopyTasks.shift();
       if (fill === undefined) break;

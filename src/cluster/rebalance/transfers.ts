@@ -13,7 +13,7 @@ import type { Telemetry } from '../../ports/telemetry.js';
 import type { Timer, Timers } from '../../ports/timers.js';
 import type { Turn } from '../../ports/turn.js';
 import type { Store } from '../../storage/store.js';
-import { isConnecting, joiningNodesOf, preferenceListOf } from '../epochs/epoch-roles.js';
+import { isConnecting, joiningNodesOf, nodeOf, preferenceListOf } from '../epochs/epoch-roles.js';
 import { WITHIN_EPOCH } from '../links/outgoing-requests.js';
 import type { PeerLink } from '../links/peer-link.js';
 import type { PeerRequest } from '../links/peer-request.js';
@@ -25,12 +25,16 @@ import { TransferSource } from './transfer-source.js';
 
 /** How often a node checks for partitions to receive or to hand over, while any are moving. */
 const TRANSFER_TICK_MS = 20;
+/** After a tick that was this late, the node counts as short of CPU for so long. It then copies less, so that clients come first. */
+const [LATE_TICK_MS, STRAINED_MS] = [60, 2000];
 
 /**
  * How often a former replica announces which partitions it still stores. The announcement repeats, since nodes that
  * were down or had another cluster configuration miss it.
  */
 const ANNOUNCE_HELD_PARTITIONS_INTERVAL_MS = 500;
+/** The epoch names a former replica until some later epoch comes, which may take months. */
+const ANNOUNCE_NO_PARTITIONS_INTERVAL_MS = 2000;
 
 export interface TransfersOptions {
   readonly self: number;
@@ -75,6 +79,8 @@ export class Transfers {
   readonly #heldPartitionsByFormerReplica: Map<number, ReadonlySet<number>> = new Map();
   #topology: WireTopology;
   #timer: Timer | undefined;
+  #tickDueMs = Number.POSITIVE_INFINITY;
+  #strainedUntilMs = 0;
   #lastHandoverReportMs = Number.NEGATIVE_INFINITY;
   /**
    * The last report sent to the members in this epoch: the numbers of the partitions that this node has yet to hand
@@ -168,7 +174,7 @@ export class Transfers {
     this.#receiver.onEpoch(topology);
     this.#releaser.onEpoch(topology, this.#receiver.begun);
     this.#lastHandoverReport = undefined;
-    this.#timer ??= this.#options.timers.start(TRANSFER_TICK_MS, this.#tick);
+    this.#tickAfter(TRANSFER_TICK_MS);
     this.#options.turn.wake();
   }
 
@@ -177,7 +183,7 @@ export class Transfers {
       // The next epoch repeats the request.
       if (this.#options.isBetweenReconfigurations()) return;
       done(answer);
-      if (answer !== undefined) this.#advanceTransfers();
+      if (answer !== undefined && !this.#isStrained) this.#advanceTransfers();
     }) === true;
 
   /** Handles a member's request of the current epoch. Throws `ProtocolError` when it is malformed. */
@@ -200,18 +206,32 @@ export class Transfers {
     this.#source.stop();
   }
 
+  get #isStrained(): boolean {
+    return this.#options.turn.nowMs < this.#strainedUntilMs;
+  }
+
+  #tickAfter(delayMs: number): void {
+    const { timers, turn } = this.#options;
+    if (this.#timer !== undefined) timers.stop(this.#timer);
+    this.#tickDueMs = turn.nowMs + delayMs;
+    this.#timer = timers.start(delayMs, this.#tick, 'tick');
+  }
+
   #advanceTransfers(): void {
     const { nowMs } = this.#options.turn;
-    this.#receiver.step(nowMs);
+    this.#receiver.step(nowMs, this.#isStrained);
     this.#releaser.step(nowMs);
   }
 
   readonly #tick = (): void => {
-    const { timers, turn } = this.#options;
+    const { self, turn } = this.#options;
+    if (turn.nowMs - this.#tickDueMs > LATE_TICK_MS) this.#strainedUntilMs = turn.nowMs + STRAINED_MS;
     this.#advanceTransfers();
     this.#reportPendingHandovers(turn.nowMs);
     const { pending, former } = this.#topology;
-    this.#timer = pending === undefined && former.length === 0 ? undefined : timers.start(TRANSFER_TICK_MS, this.#tick);
+    const isDeparting = nodeOf(this.#topology, self)?.standing === 'departing';
+    if (pending !== undefined || isDeparting || !this.isDrained) this.#tickAfter(TRANSFER_TICK_MS);
+    else if (former.some(({ node }) => node === self)) this.#tickAfter(ANNOUNCE_NO_PARTITIONS_INTERVAL_MS);
   };
 
   /** Reports the partitions still to be handed over to all members, whenever they change and at intervals. */
