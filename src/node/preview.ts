@@ -4,11 +4,11 @@ import type { Random } from '../ports/random.js';
 import type { NodeState } from './status.js';
 
 /** Estimates what a reconfiguration would move. Throws RangeError with a message when it is refused. */
-export function previewReconfigurationAtNode(
+export function* previewReconfigurationAtNode(
   { topology, store, membership }: Pick<NodeState, 'topology' | 'store' | 'membership'>,
   random: Random,
   request: WireRequest,
-): ReconfigurationPreview {
+): Generator<void, ReconfigurationPreview> {
   if (topology === undefined || store === undefined) throw new RangeError('the cluster is not formed yet');
   const { keys, tombstones, liveBytes } = store.stats();
   const recordBytes = liveBytes / Math.max(1, keys + tombstones);
@@ -20,7 +20,7 @@ export function previewReconfigurationAtNode(
   const usual = here.reduce((sum, count) => sum + count, 0) / Math.max(1, here.length);
   const uuid = new Uint8Array(16);
   random.fill(uuid);
-  return previewReconfiguration(topology, request, {
+  return yield* previewReconfiguration(topology, request, {
     bytesOf: (partition) => Math.round((held[partition] || usual) * recordBytes),
     reachable: (node) => membership?.reachable(node) === true,
     freshUuid: formatUuid(uuid),

@@ -137,6 +137,7 @@ export function makeServer(node: NodeState, options: ServingOptions): ServingCom
       replies,
       reconfigurer: () => cluster()?.reconfigurer,
       numberOf,
+      timers,
       preview: (request) => previewReconfigurationAtNode(node, random, request),
     }),
   });

@@ -9,6 +9,7 @@ import {
   type WireRequest,
 } from '@memdb/protocol';
 import type { Reconfigurer } from '../cluster/reconfiguration/reconfigurer.js';
+import type { Timers } from '../ports/timers.js';
 import { type Replies, type ReplyError, type ReplyTarget, refusal } from '../requests/replies.js';
 import { NOT_BOOTSTRAPPED } from './refusals.js';
 import { Session } from './session.js';
@@ -20,7 +21,8 @@ export interface ReconfigurationRequestsOptions {
   /** Number of the member with that UUID; 0 if it is not a member. */
   readonly numberOf: (uuid: string) => number;
   /** Describes what a reconfiguration would move. Throws `RangeError` with the reason if it is refused. */
-  readonly preview: (request: WireRequest) => object;
+  readonly preview: (request: WireRequest) => Generator<void, object>;
+  readonly timers: Timers;
 }
 
 /**
@@ -62,17 +64,18 @@ export class ReconfigurationRequests {
       else refuse(refusal('bad-request', reason));
       return;
     }
-    try {
-      replies.sendUnlessOutputFull(
-        target,
-        opcode,
-        correlation,
-        Buffer.from(JSON.stringify(this.#options.preview(request))),
-      );
-    } catch (error) {
-      if (!(error instanceof RangeError)) throw error;
-      refuse(refusal('bad-request', error.message));
-    }
+    const steps = this.#options.preview(request);
+    const advance = (): void => {
+      try {
+        const { done, value } = steps.next();
+        if (done) replies.sendUnlessOutputFull(target, opcode, correlation, Buffer.from(JSON.stringify(value)));
+        else this.#options.timers.start(PREVIEW_PAUSE_MS, advance);
+      } catch (error) {
+        if (!(error instanceof RangeError)) throw error;
+        refuse(refusal('bad-request', error.message));
+      }
+    };
+    advance();
   }
 }
 
@@ -86,6 +89,9 @@ function isPermitted(
   if (role !== Role.node || opcode !== Opcode.epochChange) return false;
   return isMember || (request.kind === 'join' && request.record.uuid === identity);
 }
+
+/** The node serves its clients between the steps of a preview. */
+const PREVIEW_PAUSE_MS = 10;
 
 const NOT_PERMITTED: ReplyError = refusal(
   'not-permitted',

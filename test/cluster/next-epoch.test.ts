@@ -6,9 +6,9 @@ import { composeFirstEpoch } from '../../src/cluster/epochs/first-epoch.js';
 import { beginReconfiguration, refusalOf } from '../../src/cluster/reconfiguration/epoch-transitions.js';
 import { withoutContestedJoins } from '../../src/cluster/reconfiguration/former-selves.js';
 import { type NextEpochInputs, nextEpoch } from '../../src/cluster/reconfiguration/next-epoch.js';
-import { previewReconfiguration } from '../../src/cluster/reconfiguration/preview.js';
 import { QUEUED_REQUESTS_MAX, RequestQueue } from '../../src/cluster/reconfiguration/request-queue.js';
 import { viewOf } from '../harness/support/protocol-frames.js';
+import { wholePreview } from './whole-preview.js';
 
 const PARTITIONS = 32;
 
@@ -201,7 +201,7 @@ test('the preview of a reconfiguration predicts the replicas that it actually mo
       const topology = bootstrapped(initialMembers);
       const asked: WireRequest[] = [join(20), { kind: 'leave', node: 1 + (node % initialMembers) }];
       for (const one of asked) {
-        const preview = previewReconfiguration(topology, one, {
+        const preview = wholePreview(topology, one, {
           bytesOf: () => 100,
           reachable: () => true,
           freshUuid: record(30).uuid,
@@ -226,11 +226,11 @@ test('the preview of a reconfiguration predicts the replicas that it actually mo
 test('a preview lists partitions that would lack a quorum, and throws for a refused request', (t) => {
   const topology = bootstrapped(5);
   const facts = { bytesOf: () => 0, reachable: (node: number) => node > 2, freshUuid: record(30).uuid };
-  const { withoutQuorum } = previewReconfiguration(topology, { kind: 'remove', node: 1 }, facts);
+  const { withoutQuorum } = wholePreview(topology, { kind: 'remove', node: 1 }, facts);
   t.true(withoutQuorum.count > 0);
   t.true(withoutQuorum.partitions.length > 0);
-  t.throws(() => previewReconfiguration(topology, { kind: 'leave', node: 9 }, facts), { instanceOf: RangeError });
-  t.throws(() => previewReconfiguration(topology, { kind: 'abort' }, facts), { message: /no change is pending/ });
+  t.throws(() => wholePreview(topology, { kind: 'leave', node: 9 }, facts), { instanceOf: RangeError });
+  t.throws(() => wholePreview(topology, { kind: 'abort' }, facts), { message: /no change is pending/ });
 });
 
 test('a dead replica is taken out of the pending reconfiguration, and joining nodes keep joining', (t) => {

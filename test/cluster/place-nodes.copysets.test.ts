@@ -19,9 +19,9 @@ import {
   type ReconfigurationRequest,
   refusalOf,
 } from '../../src/cluster/reconfiguration/epoch-transitions.js';
-import { previewReconfiguration } from '../../src/cluster/reconfiguration/preview.js';
 import { seededRandom } from '../harness/support/seed.js';
 import { testUuid } from '../harness/support/test-keys.js';
+import { wholePreview } from './whole-preview.js';
 
 const REBALANCE = { kind: 'rebalance' } as const;
 const range = (length: number): number[] => Array.from({ length }, (_, at) => at);
@@ -50,7 +50,7 @@ function after(topology: WireTopology, ...requests: ReconfigurationRequest[]): W
 }
 
 const preview = (topology: WireTopology, request: ReconfigurationRequest) =>
-  previewReconfiguration(topology, request, { bytesOf: () => 1, reachable: () => true, freshUuid: testUuid(99) });
+  wholePreview(topology, request, { bytesOf: () => 1, reachable: () => true, freshUuid: testUuid(99) });
 const mostPeers = (topology: WireTopology): number =>
   Math.max(...topology.nodes.map(({ number }) => peerCountOf(topology, number)));
 const countOf = ({ owners }: WireTopology, node: number): number => owners.filter((owner) => owner === node).length;

@@ -4,11 +4,14 @@ import type { PreviewOfNode, ReconfigurationPreview } from '../../cluster/reconf
 import { CliError, ExitCode } from '../../terminal/cli-error.js';
 import { formatBytesCompact, textTable } from '../../terminal/text-table.js';
 
+/** With thousands of partitions, a preview takes seconds. */
+const PREVIEW_TIMEOUT_MS = 30_000;
+
 /** Asks a node what a reconfiguration would move. */
 export async function fetchPreview(client: Client, request: ClusterChange): Promise<ReconfigurationPreview> {
   const refusal = request.kind === 'rebalance' ? rebalanceRefusal(await client.admin.topology()) : undefined;
   if (refusal !== undefined) throw new CliError('unsupported-version', ExitCode.failed, refusal);
-  return (await client.admin.preview(request)) as unknown as ReconfigurationPreview;
+  return (await client.admin.preview(request, { timeoutMs: PREVIEW_TIMEOUT_MS })) as unknown as ReconfigurationPreview;
 }
 
 export function previewText(preview: ReconfigurationPreview): string {

@@ -54,20 +54,20 @@ export interface ReconfigurationPreview {
 
 /**
  * Computes what a reconfiguration request would move, without applying it. Throws RangeError with a message for the
- * operator when the request is refused.
+ * operator when the request is refused. It yields between the steps, since each computes a whole placement.
  */
-export function previewReconfiguration(
+export function* previewReconfiguration(
   topology: WireTopology,
   request: WireRequest,
   facts: PreviewInputs,
-): ReconfigurationPreview {
+): Generator<void, ReconfigurationPreview> {
   const waits = topology.pending !== undefined && isReconfiguration(request);
-  const before = (waits ? stepsUntilDone(topology).at(-1) : undefined) ?? topology;
+  const before = (waits ? (yield* stepsUntilDone(topology)).at(-1) : undefined) ?? topology;
   const after = isReconfiguration(request)
     ? topologyAfterRequest(before, request, facts)
     : unchangedTopologyIfRequestIsValid(before, request);
   const { pending } = after;
-  const tables = [after, ...stepsUntilDone(after)].map(preferenceListsOf);
+  const tables = [after, ...(yield* stepsUntilDone(after))].map(preferenceListsOf);
   const nodes = after.nodes.map((node) => previewOfNode(node, tables, facts));
   const isNew = new Set(after.nodes.filter(({ standing }) => standing === 'joining').map(({ number }) => number));
   const isAlive = (node: number): boolean => isNew.has(node) || facts.reachable(node);
@@ -112,10 +112,11 @@ function unchangedTopologyIfRequestIsValid(topology: WireTopology, request: Wire
 }
 
 /** The topology after each further step of the pending reconfiguration. */
-function stepsUntilDone(topology: WireTopology): WireTopology[] {
+function* stepsUntilDone(topology: WireTopology): Generator<void, WireTopology[]> {
   const steps: WireTopology[] = [];
   for (let next = topology; next.pending !== undefined; ) {
     const movesData = !isConnecting(next);
+    if (!movesData) yield;
     next = advanceReconfiguration(next);
     if (movesData || next.pending === undefined) steps.push(next);
   }

@@ -27,6 +27,9 @@ export function nextStep(topology: WireTopology, goal: ReplicaTable): ReplicaTab
     .map((row, partition) => ({ partition, row, takers: row.filter((node) => !now[partition].includes(node)) }))
     .filter(({ takers }) => takers.length > 0);
   const final = partitionCounts(goal);
+  // The partitions of a node that goes come first, since it may be dead.
+  const goingOf = (partition: number): number => now[partition].filter((node) => !final.has(node)).length;
+  moves.sort((one, other) => goingOf(other.partition) - goingOf(one.partition));
   // Nodes that are all beyond their limit may wait for each other. They then get a little more room.
   for (let extra = 0; ; extra++) {
     const room = new Map<number, number>();
