@@ -1,5 +1,6 @@
 import type { Client } from '@memdb/client';
 import type { WireSetting } from '@memdb/protocol';
+import { databaseLimitsOf } from '../config/cluster-settings.js';
 import type { KeyEntry } from '../migrate/entry.js';
 import { Demand } from '../migrate/target/demand.js';
 import { Room, readTopology } from '../migrate/target/room.js';
@@ -40,6 +41,8 @@ export interface RestoreOptions extends Omit<WriterOptions, 'client' | 'part'>, 
   /** Restores what is left of a damaged backup, even if acknowledged writes may be lost. */
   readonly allowsLoss?: boolean | undefined;
   readonly skipsSizeCheck?: boolean | undefined;
+  /** Gets the empty atomic databases that have turned `LOADING`, before the backup is read. */
+  readonly onReserved?: (databases: readonly number[]) => void;
   /** Called once all checks have passed, before the first key is changed. */
   readonly onWriting?: () => void;
 }
@@ -77,6 +80,7 @@ export async function restoreBackup(source: BackupSource, given: RestoreOptions)
       .map(Number)
       .filter((database) => isAtomicDatabase(database) && (part.database ?? database) === database);
     await markers.reserve(listed.map((database) => part.targetOf(database)));
+    if (markers.marked.length > 0) options.onReserved?.(markers.marked);
     return await source.open(async (backup) => {
       const plan = await planRestore(backup, markers, options);
       if (client.topology?.clusterId !== cluster)
@@ -153,7 +157,14 @@ async function planRestore(
   const room = await Room.read(options);
   const present = new Map(room.topology.settings.map(({ name, value }) => [name, value]));
   const differing = (part.isWhole ? settingsOf(logs) : []).filter(({ name, value }) => present.get(name) !== value);
-  const settings = differing.filter(({ name }) => existing === 'overwrite' || !present.has(name));
+  // An old limit could make a database evict keys that are not the backup's.
+  const isOfLiveDatabase = (setting: WireSetting): boolean =>
+    [...databaseLimitsOf([setting]).keys()].some(
+      (database) => room.liveBytesOf(database) > 0 && (markers.treatmentOf(database) ?? 'keep') === 'keep',
+    );
+  const settings = differing.filter(
+    (one) => (existing === 'overwrite' || !present.has(one.name)) && !isOfLiveDatabase(one),
+  );
   if (!options.skipsSizeCheck)
     await room.require(demand, 'nothing is restored', { keepsExisting: existing === 'merge', settings });
   return {

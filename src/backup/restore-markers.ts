@@ -46,14 +46,27 @@ export class RestoreMarkers {
   /** Decides what becomes of these databases, and marks those that are empty. `cancel` undoes all of it. */
   async reserve(databases: readonly number[]): Promise<void> {
     const fresh = databases.filter((database) => !this.#treatments.has(database));
+    const { existing, part } = this.#options;
+    // All notes are read first, since clients may have emptied a database that was complete.
+    const unfinished = new Set<number>();
+    if (existing === 'merge' && part.prefix === '')
+      await inParallel(fresh, fresh.length, async (database) => {
+        if (await inDatabase(database, () => this.#takeOver(database))) unfinished.add(database);
+      });
     await inParallel(fresh, fresh.length, async (database) => {
-      this.#treatments.set(database, await inDatabase(database, () => this.#decide(database)));
+      const treatment = unfinished.has(database) ? 'replace' : await inDatabase(database, () => this.#decide(database));
+      this.#treatments.set(database, treatment);
     });
   }
 
   treatmentOf(database: number): Treatment | undefined {
     const treatment = this.#treatments.get(database);
     return treatment === 'keep' && this.#done.has(database) ? 'done' : treatment;
+  }
+
+  /** The databases whose marker this restore holds. */
+  get marked(): number[] {
+    return [...this.#versions.keys()].sort((one, other) => one - other);
   }
 
   /** Opens the reserved databases again, except for these. */
@@ -91,8 +104,9 @@ export class RestoreMarkers {
   async #decide(database: number): Promise<Treatment> {
     const { part, existing } = this.#options;
     if (part.prefix !== '') return 'add';
-    if (existing === 'overwrite' || (existing === 'merge' && (await this.#takeOver(database)))) return 'replace';
+    if (existing === 'overwrite') return 'replace';
     if (existing === 'merge' && !part.isWhole) return 'add';
+    if (this.#done.has(database)) return 'done';
     if (await this.#mark(database, [['eval', MARK_IF_EMPTY, 1, RESTORE_MARKER]])) return 'replace';
     if (existing === 'merge') return 'keep';
     throw notEmptyError(part, database);

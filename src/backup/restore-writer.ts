@@ -11,7 +11,7 @@ import type { BackupContents } from './backup-contents.js';
 import { topologyOf } from './cluster-snapshot.js';
 import type { DatabaseSnapshot } from './database-snapshot.js';
 import { KeyTally } from './key-tally.js';
-import { readKeyReports, reportedKeys } from './reported-keys.js';
+import { readKeyReports, reportedKeys, unfinishedDatabases } from './reported-keys.js';
 import { RestoreCheck } from './restore-check.js';
 import { type CounterCounts, type ExistingKeysPolicy, restoreCounters } from './restore-counters.js';
 import { restoreLibraries } from './restore-libraries.js';
@@ -119,6 +119,7 @@ export class RestoreWriter {
     await this.#checkPartitioned(partitioned, tally);
     for (const snapshot of treated('keep', 'add'))
       await inDatabase(snapshot.target, () => this.#checkOpenDatabase(snapshot));
+    if (this.#options.part.isWhole) await this.#checkOtherMarkers();
     if (last !== undefined) await markers.complete(last, last);
     return {
       ...counters,
@@ -185,6 +186,21 @@ export class RestoreWriter {
     return settings.length - left.length;
   }
 
+  /** An interrupted restore of another restore point may have marked databases that this one does not have. */
+  async #checkOtherMarkers(): Promise<void> {
+    for (const database of unfinishedDatabases(await this.#keyReports()))
+      if (this.#plan.markers.treatmentOf(database) === undefined)
+        this.#shortfalls.push(
+          `database ${database} stays LOADING, since this restore point does not have it. Restore it from another one with --at and --database ${database} --merge, or empty it with FLUSHDB`,
+        );
+  }
+
+  #keyReports(): ReturnType<typeof readKeyReports> {
+    const { client, timeoutMs } = this.#options;
+    const nodes = topologyOf(client).nodes.map(({ number }) => number);
+    return readKeyReports(client, nodes, timeoutMs);
+  }
+
   /** Compares the keys that were kept, and those that a scan leaves in doubt. */
   async #checkPartitioned({ written, kept }: KeyWriter, tally: KeyTally): Promise<void> {
     const { contents } = this.#plan;
@@ -211,13 +227,8 @@ export class RestoreWriter {
 
   /** Whether the nodes count exactly these keys by database, and hold no deletion for which a new key could have made up. */
   async #nodesCount(expected: ReadonlyMap<number, number>): Promise<boolean> {
-    const { client, timeoutMs } = this.#options;
-    const topology = topologyOf(client);
-    const reports = await readKeyReports(
-      client,
-      topology.nodes.map(({ number }) => number),
-      timeoutMs,
-    );
+    const topology = topologyOf(this.#options.client);
+    const reports = await this.#keyReports();
     const counted = reportedKeys(reports, topology);
     const hasNoDeletion = reports.filter(({ storage }) => storage?.tombstones === 0).length === topology.nodes.length;
     return hasNoDeletion && [...expected].every(([database, keys]) => counted?.[database] === keys);

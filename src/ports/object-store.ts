@@ -22,4 +22,7 @@ export interface ObjectStore {
 }
 
 /** A request to an object store has failed for good. The message has no secret. */
-export class ObjectStoreError extends Error {}
+export class ObjectStoreError extends Error {
+  /** Whether the store has denied the request, which says nothing about the object. */
+  isRefusal = false;
+}

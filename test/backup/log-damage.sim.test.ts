@@ -1,5 +1,5 @@
 import test from 'ava';
-import type { RestorePoint } from '../../src/backup/history/restore-point.js';
+import { manifestName, type RestorePoint } from '../../src/backup/history/restore-point.js';
 import { RestorePart } from '../../src/backup/restore-part.js';
 import { ObjectStoreError } from '../../src/ports/object-store.js';
 import { LEVEL } from '../harness/simulator/actors/bare-client.js';
@@ -31,6 +31,8 @@ test('a restore leaves out a log with a changed, missing or unreadable object, b
     stage.target((_, name) => isFailing(name) && Promise.reject(new ObjectStoreError('500')));
   const whole = { keys: 40, damagedNodes: [1] };
   t.like(await stage.restore({ ...DRY, target: failing((name) => name === objects[0]) }), whole);
+  const withoutManifests = failing((name) => [manifestName(1), 'BACKUP.json'].includes(name));
+  t.like(await stage.restore({ ...DRY, target: withoutManifests }), { keys: 40 });
   let isAway = false;
   await t.throwsAsync(stage.restore({ ...DRY, target: failing((name) => (isAway ||= name === objects[0])) }), {
     message: '500',

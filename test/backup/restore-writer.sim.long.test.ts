@@ -51,12 +51,17 @@ test('all atomic databases are LOADING before the download, and a resumed restor
   for (const database of [32, 48]) t.regex(JSON.stringify(await to.run(database, 'set', 'heartbeat', '1')), /LOADING/);
   resume();
   await t.throwsAsync(to.settle(first), { message: 'killed' });
-  t.is(await to.run(32, 'del', 'k0'), 1);
+  t.true(Number(await to.run(32, 'memdb.versions', 'k1')) > RESTORE_STAMP_MARGIN);
+  t.is(await to.run(32, 'del', 'k0', 'k1', 'k2', 'k3', 'k4'), 5);
+  const other = await to.restore({
+    target: (await backedUp((stage) => stage.fill(0, 'k', 1))).target(),
+    existing: 'merge',
+  });
+  t.regex(other.shortfalls.join(), /database 48 stays LOADING/);
   const again = { target: from.target(), existing: 'merge' } as const;
   await t.throwsAsync(to.restore({ ...again, client }), { message: 'killed' });
   const { databasesDone, shortfalls } = await to.restore(again);
-  t.deepEqual([databasesDone, shortfalls, await to.run(32, 'dbsize'), await to.run(48, 'dbsize')], [[32], [], 4, 5]);
-  t.true(Number(await to.run(32, 'memdb.versions', 'k1')) > RESTORE_STAMP_MARGIN);
+  t.deepEqual([databasesDone, shortfalls, await to.run(32, 'dbsize'), await to.run(48, 'dbsize')], [[32], [], 0, 5]);
 });
 
 test('a merge that leaves a database alone falls short until that has all keys of the backup', async (t) => {
@@ -178,6 +183,10 @@ test('a full cache comes back with its settings, which a client key only prints,
   t.like(await to.restore({ ...admin, part: new RestorePart({ database: 32 }) }), { settingsWritten: 0 });
   t.like(await to.restore(admin), { settingsWritten: 3, shortfalls: { length: 0 } });
   t.deepEqual([await settingsIn(to), await to.contents(32)], [await settingsIn(from), await from.contents(32)]);
+
+  const live = new BackupStage(5);
+  await live.fill(32, 'own', 1);
+  t.like(await live.restore({ target, client: await live.admin(), existing: 'merge' }), { settingsWritten: 1 });
 
   const lower = new BackupStage(3);
   await configure(lower, { 'database.32.max_memory': '1MiB' });

@@ -1,6 +1,7 @@
 import { inParallel } from '@memdb/client/tools';
 import { type Disk, DiskError } from '../../ports/disk.js';
 import type { ObjectStore, StoredObject } from '../../ports/object-store.js';
+import { ObjectStoreError } from '../../ports/object-store.js';
 import { CliError, ExitCode } from '../../terminal/cli-error.js';
 import { shellWord } from '../../terminal/text-table.js';
 import {
@@ -197,7 +198,10 @@ async function readCopy<Manifest extends { readonly format: number }>(
     // A bad sector is damage, and a lack of rights is not.
     if (error instanceof DiskError && (error.cause as { code?: string } | undefined)?.code === 'EIO')
       return error.message;
-    throw error;
+    if (!(error instanceof ObjectStoreError) || error.isRefusal) throw error;
+    // This throws if the whole target is away.
+    await listIds(target.store);
+    return error.message;
   }
 }
 

@@ -8,7 +8,7 @@ import type { BackupDamage, LocalBackup, LocalSegment } from '../local-backup.js
 import { type Spool, withSpool } from '../spool.js';
 import { verifyFiles } from '../verify-backup.js';
 import type { Decryption } from './age.js';
-import type { History } from './history.js';
+import { type History, listIds } from './history.js';
 import { type LocalRange, LocalSegments } from './local-segments.js';
 import {
   bytesOfParts,
@@ -34,8 +34,6 @@ export interface ReadOptions {
 
 /** For how long a reader that was killed keeps its restore point from being pruned. */
 const HOLD_MS: number = 24 * 3_600_000;
-/** If a target fails to give more objects than this, the fault is taken to be the target's. */
-const UNREADABLE_MAX = 8;
 
 /**
  * Verifies every object of a restore point, and then runs `work` on its segments, of which some may be damaged. Pruning
@@ -144,7 +142,6 @@ class PartReader {
   readonly #options: ReadOptions;
   readonly #allBytes: number;
   #doneBytes = 0;
-  #unreadable = 0;
 
   constructor(history: History, point: RestorePoint, options: ReadOptions) {
     this.#history = history;
@@ -178,10 +175,9 @@ class PartReader {
     try {
       return (await this.#history.target.store.read(object)) ?? 'is missing';
     } catch (error) {
-      if (!(error instanceof DiskError || error instanceof ObjectStoreError) || ++this.#unreadable > UNREADABLE_MAX)
-        throw error;
+      if (!(error instanceof DiskError || error instanceof ObjectStoreError)) throw error;
       // This throws if the whole target is away.
-      await this.#history.point(this.#point.id);
+      await listIds(this.#history.target.store);
       return `cannot be read: ${error.message}`;
     }
   }

@@ -106,7 +106,9 @@ export function registerImport(program: Command, context: CliContext): void {
         const checkRdb = async (): Promise<void> => {
           if (io.isFile(path)) await checkRdbFile(io.readChunks(path), path, selection);
         };
-        if (room.wantsSize && redis !== undefined) await requireRoom(room, redis);
+        // Nothing checks the room while a server is followed.
+        const wantsSize = room.wantsSize || (options.follow && !options.skipSizeCheck);
+        if (wantsSize && redis !== undefined) await requireRoom(room, redis);
         else if (room.wantsSize && io.isFile(path)) await room.requireForFile(entriesOfFile(selection, checkRdb));
         context.partlyDone = 'some keys may be stored already, and the same import can be repeated';
         if (redis !== undefined && options.follow) {

@@ -80,6 +80,12 @@ async function runRestore(options: RestoreOptions, context: CliContext): Promise
       progressOf: (doing) => byteProgress(context, doing),
       onProgress: (restored) => showProgress(`${restored} keys`),
       onChecked: (checked) => showProgress(`checked ${checked} keys`),
+      onReserved: (databases) => {
+        if (!report.json)
+          report.note(
+            `memdb: LOADING until restored: database ${databases.join(', ')}. If you give up, FLUSHDB opens each again`,
+          );
+      },
       onWriting: () => {
         const resumeWith = existing === 'overwrite' ? 'the same command' : '--merge';
         const samePoint = history.hasRestorePoints ? ` and --at ${id}` : '';

@@ -2,6 +2,7 @@ import {
   type DatabaseReport,
   type DatabaseSummary,
   type LimitReport,
+  siblingsOf,
   summarizeDatabases,
   type WireSetting,
   type WireTopology,
@@ -39,6 +40,7 @@ const LIMIT_NAMES: Readonly<Record<string, string>> = {
   log: 'the most that one node can hold',
   disk: 'the size of its disk',
   container: 'the memory of its container',
+  machine: 'the memory that its machine leaves it',
 };
 
 /** The share of a limit in bytes that may be filled. The rest is for compaction, and for the writes of clients. */
@@ -109,7 +111,7 @@ export class Room {
         database,
         1 -
           (isReplaced
-            ? this.#liveBytesOf(database) / Math.max(1, wanted.liveBytes)
+            ? this.liveBytesOf(database) / Math.max(1, wanted.liveBytes)
             : await this.#presentShare(wanted, keepsExisting)),
       );
     }
@@ -152,7 +154,7 @@ export class Room {
     return losses;
   }
 
-  #liveBytesOf(database: number): number {
+  liveBytesOf(database: number): number {
     return this.#databases.get(database)?.memoryBytes ?? 0;
   }
 
@@ -186,7 +188,7 @@ export class Room {
     for (const [database, { liveBytes }] of demand.databases) {
       const limit = limits.get(database) ?? NO_DATABASE_LIMIT;
       const growth = liveBytes * (newShares.get(database) ?? 1);
-      const needed = this.#liveBytesOf(database) + growth;
+      const needed = this.liveBytesOf(database) + growth;
       // Behind its marker, a database that evicts nothing may outgrow its limit, and loses nothing.
       const isBound = demand.replaced.has(database) ? evicts(limit) : growth > 0;
       if (isBound && needed > limit.bytesMax)
@@ -202,6 +204,8 @@ export class Room {
     databaseLimits: ReadonlyMap<number, DatabaseLimit>,
   ): string | undefined {
     const { number, limits = [], databases = [] } = node;
+    const { nodes } = this.topology;
+    const siblings = siblingsOf(nodes, nodes.find((one) => one.number === number)?.uuid ?? '');
     const { owners, replicas } = this.topology.pending ?? this.topology;
     const heldOf = (byPartition: Float64Array): number =>
       owners.reduce((sum, owner, at) => (owner === number ? sum + byPartition[Math.floor(at / replicas)] : sum), 0);
@@ -218,7 +222,8 @@ export class Room {
       const isKeys = limit.unit === 'keys';
       const needed = Math.round(isKeys ? growth.keys : growth.bytes);
       const share = isKeys ? 1 : limit.evicts ? EVICTING_SHARE_MAX : FILLED_SHARE_MAX;
-      const free = Math.max(0, Math.floor(share * limit.max - limit.used));
+      const sharers = limit.name === 'machine' ? siblings.length : 1;
+      const free = Math.max(0, Math.floor((share * limit.max - limit.used) / sharers));
       const shown = (amount: number): string => (isKeys ? `${amount} keys` : showBytes(amount));
       if (needed > free)
         return `node ${number} would get about ${shown(needed)}, and has room for ${shown(free)}, since ${LIMIT_NAMES[limit.name]} is ${shown(limit.max)}`;

@@ -10,12 +10,13 @@ import { HttpsProxyAgent } from 'https-proxy-agent';
  */
 export function httpsAgentFor(environment: NodeJS.ProcessEnv, ca: Buffer | undefined): HttpAgent | undefined {
   const text = (environment.https_proxy || environment.HTTPS_PROXY)?.trim();
-  if (!text) return ca && new Agent({ keepAlive: true, ca });
+  const exempt = environment.no_proxy || environment.NO_PROXY || '';
+  if (!text || exempt.trim() === '*') return ca && new Agent({ keepAlive: true, ca });
   const url = text.includes('://') ? text : `http://${text}`;
   // The text is not quoted, since it may have a password.
   if (!/^https?:/i.test(url) || !URL.canParse(url))
-    throw new Error('HTTPS_PROXY must be a URL such as http://proxy:3128');
-  return new TunnelAgent(url, environment.no_proxy || environment.NO_PROXY || '', ca);
+    throw new Error('HTTPS_PROXY must be a URL such as http://proxy:3128; NO_PROXY=* ignores it');
+  return new TunnelAgent(url, exempt, ca);
 }
 
 class TunnelAgent extends HttpsProxyAgent<string> {

@@ -170,7 +170,8 @@ class S3Store implements ObjectStore {
       return await work();
     } catch (error) {
       const message = `cannot ${action} s3://${this.#bucket}/${this.#prefix}${name}: ${reasonOf(error as RequestError)}`;
-      throw new ObjectStoreError(withoutSecrets(message));
+      const status = (error as RequestError).$metadata?.httpStatusCode ?? 0;
+      throw Object.assign(new ObjectStoreError(withoutSecrets(message)), { isRefusal: status >= 300 && status < 500 });
     }
   }
 }

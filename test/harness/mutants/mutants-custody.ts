@@ -41,7 +41,7 @@ export const CUSTODY_MUTANTS: readonly Mutant[] = [
     why: 'A backup is taken although only one replica of some keys could be read.',
     workload: 'backup',
     file: 'dist/src/backup/cluster-snapshot.js',
-    find: 'if (!short) return;',
+    find: 'if (isEnough(taken)) return;',
     replace: 'return;',
   },
   {
