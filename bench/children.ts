@@ -1,5 +1,5 @@
 import { type ChildProcess, spawn, spawnSync } from 'node:child_process';
-import { closeSync, existsSync, mkdtempSync, openSync, readFileSync, rmSync } from 'node:fs';
+import { closeSync, mkdtempSync, openSync, readFileSync, rmSync } from 'node:fs';
 import { createServer } from 'node:net';
 import { join } from 'node:path';
 
@@ -33,7 +33,6 @@ export interface Child {
 export class Children {
   readonly directory: string;
   private readonly running: Set<Child> = new Set();
-  private readonly frozen: Set<number> = new Set();
   private started = 0;
   /** What a server with this `peerPort` is started with, so that faults can tell it from the others. */
   marksOf: ((peerPort: number) => { readonly gid: number; readonly env: Readonly<Record<string, string>> }) | undefined;
@@ -78,18 +77,8 @@ export class Children {
     clearTimeout(timer);
   }
 
-  /** Stops children, or processes of theirs, until `thaw`. */
-  freeze(pids: readonly number[]): void {
-    for (const pid of pids) if (process.kill(pid, 'SIGSTOP')) this.frozen.add(pid);
-  }
-
-  thaw(pids: Iterable<number>): void {
-    for (const pid of pids) if (this.frozen.delete(pid) && existsSync(`/proc/${pid}`)) process.kill(pid, 'SIGCONT');
-  }
-
   /** Ends every process that still runs, for a part that failed half-way. */
   async killAll(): Promise<void> {
-    this.thaw(this.frozen);
     const left = [...this.running];
     for (const child of left) child.process.kill('SIGKILL');
     await Promise.all(left.map((child) => child.ended));
@@ -97,7 +86,6 @@ export class Children {
 
   /** Ends everything at once and removes the files. Synchronous: it also runs from signal handlers. */
   destroy(): void {
-    this.thaw(this.frozen);
     for (const child of this.running) child.process.kill('SIGKILL');
     rmSync(this.directory, { recursive: true, force: true, maxRetries: 10, retryDelay: 50 });
   }

@@ -17,19 +17,26 @@ const CLIENT_KEYS_PER_PROCESS = 5000;
 /** With a tenth of a core, a call may take seconds. */
 const TIMEOUT_MS = 30_000;
 
-/** Runs the load on one cluster, and returns the number of operations. */
+/** Runs the load, and returns the number of operations. */
 type Run = (depth: number, seconds: number) => Promise<number>;
 type Cluster = ScaleSetup['clusters'][number];
 
 const { load, firstKey, processes, clusters }: ScaleSetup = JSON.parse(process.env.MEMDB_BENCH_SETUP ?? '');
 const connections = CONNECTIONS_PER_PROCESS * processes;
 
-async function openClient({ url = '' }: Cluster): Promise<Run> {
-  const db = await connect(url, { timeoutMs: TIMEOUT_MS });
-  const keys = Array.from({ length: CLIENT_KEYS_PER_PROCESS * processes }, (_, at) => keyText(firstKey + at));
-  const { store, call } = CLIENT_CALLS[load](db, keys);
+/** Each caller uses keys of all clusters, as it uses keys of all copysets in one cluster. */
+async function openClients(): Promise<Run> {
+  const length = CLIENT_KEYS_PER_PROCESS * processes * clusters.length;
+  const keys = Array.from({ length }, (_, at) => keyText(firstKey + at));
+  const calls = await Promise.all(
+    clusters.map(async ({ url = '' }) => CLIENT_CALLS[load](await connect(url, { timeoutMs: TIMEOUT_MS }), keys)),
+  );
+  const callsOfKey = keys.map((key) => calls[slotOfKey(key) % calls.length]);
+  const store = (key: number): Promise<unknown> => callsOfKey[key].store(key);
+  const call = (key: number): Promise<unknown> => callsOfKey[key].call(key);
+  const width = connections * clusters.length;
   const atOnce = (depth: number, caller: (first: number, step: number) => Promise<void>): Promise<unknown> =>
-    Promise.all(Array.from({ length: depth * connections }, (_, at) => caller(at, depth * connections)));
+    Promise.all(Array.from({ length: depth * width }, (_, at) => caller(at, depth * width)));
   await atOnce(FILL_DEPTH, async (first, step) => {
     for (let key = first; key < keys.length; key += step) await store(key);
   });
@@ -79,7 +86,7 @@ let runs: Run[] | undefined;
 
 serveJobs(async (job: Job): Promise<RunResult> => {
   if (job.kind !== 'closed') throw new Error(`this generator does not ${job.kind}`);
-  runs ??= await Promise.all(clusters.map(load in CLIENT_CALLS ? openClient : openRedis));
+  runs ??= await Promise.all(load in CLIENT_CALLS ? [openClients()] : clusters.map(openRedis));
   const [cpu, startMs] = [startCpuMeter(job.serverPids), performance.now()];
   const counts = await Promise.all(runs.map((run) => run(job.depth, job.seconds)));
   const [operations, seconds] = [counts.reduce((sum, count) => sum + count), (performance.now() - startMs) / 1000];

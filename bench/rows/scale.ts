@@ -22,8 +22,8 @@ const CHOICES = {
   peers: ['threes', 'valkey'],
 };
 const WARM_SECONDS_PER_PROCESS = 2;
-/** After a thaw, the nodes catch up with their timers for so long. */
-const LEAD_SECONDS = 0.7;
+/** Before each round, so that the nodes have ended their rest. */
+const LEAD_SECONDS = 0.3;
 const [SETTLE_SECONDS, REST_SECONDS] = [15, 15];
 /** Each load has so many key numbers to itself. */
 const KEYS_OF_LOAD = 100_000_000;
@@ -72,24 +72,17 @@ function buildsOf({ options }: Context, nodes: string): [string, FleetShape][] {
 async function measureLoads(context: Context, nodes: string, loads: readonly string[], lines: Line[]): Promise<void> {
   const peers = chosen(context.options.choices, CHOICES, 'peers');
   const fleets: Fleet[] = [];
-  const add = (fleet: Fleet): void => {
-    fleets.push(fleet);
-    context.children.freeze(fleet.pids);
-  };
-  for (const [name, shape] of buildsOf(context, nodes)) add(await startMemdbFleet(context, name, shape));
+  for (const [name, shape] of buildsOf(context, nodes)) fleets.push(await startMemdbFleet(context, name, shape));
   const clusters = fleets[0].pids.length / 3;
   if (peers.includes('threes') && clusters > 1)
-    add(await startMemdbFleet(context, BASELINE, { clusters, servers: 3, processes: 1 }));
+    fleets.push(await startMemdbFleet(context, BASELINE, { clusters, servers: 3, processes: 1 }));
   if (peers.includes('valkey') && loads.some((load) => !(load in CLIENT_CALLS)))
-    add(await startValkeyFleet(context, VALKEY, clusters));
+    fleets.push(await startValkeyFleet(context, VALKEY, clusters));
   for (const load of loads) {
     const able = fleets.filter(({ name }) => name !== VALKEY || !(load in CLIENT_CALLS));
     lines.push(...(await measureLoad(context, nodes, load, able)));
   }
-  for (const fleet of fleets) {
-    context.children.thaw(fleet.pids);
-    await fleet.stop();
-  }
+  for (const fleet of fleets) await fleet.stop();
 }
 
 async function measureLoad(context: Context, nodes: string, name: string, fleets: readonly Fleet[]): Promise<Line[]> {
@@ -104,9 +97,7 @@ async function measureLoad(context: Context, nodes: string, name: string, fleets
   });
   for (const side of sides)
     for (const depth of depths.toReversed())
-      await whileThawed(context, side, () =>
-        closedLoop(side, depth, side.name === VALKEY ? 1 : warmSeconds / depths.length),
-      );
+      await closedLoop(side, depth, side.name === VALKEY ? 1 : warmSeconds / depths.length);
   const lines: Line[] = [];
   for (const cores of chosen(choices, CHOICES, 'cores')) {
     for (const depth of depths) {
@@ -122,13 +113,11 @@ async function measureLoad(context: Context, nodes: string, name: string, fleets
       }
     }
   }
-  for (const { generator } of sides) {
-    context.children.thaw([generator.pid]);
-    await generator.stop();
-  }
+  for (const { generator } of sides) await generator.stop();
   return lines;
 }
 
+/** The sides that wait are not frozen. To a cluster that is a fault, and the next round would measure its recovery. */
 async function alternate(
   context: Context,
   sides: readonly (Side & Fleet)[],
@@ -138,7 +127,7 @@ async function alternate(
   const rounds = sides.map((): Round[] => []);
   for (let round = 0; round < context.options.rounds; round++)
     for (const [at, side] of sides.entries())
-      rounds[at].push(await whileThawed(context, side, () => runRound(side, depth, context.options.seconds, cores)));
+      rounds[at].push(await runRound(side, depth, context.options.seconds, cores));
   return rounds;
 }
 
@@ -149,15 +138,6 @@ async function runRound(side: Side & Fleet, depth: number, seconds: number, core
   for (const pid of side.pids) limits.add(pid);
   const result = await closedLoop(side, depth, seconds).finally(limits.lift);
   return { ...result, messages: sentTcpSegments() - segments, syncs: (await side.syncs()) - syncs };
-}
-
-/** A side is frozen while it waits, or it would do its background work in the time of the others. */
-async function whileThawed<Result>({ children }: Context, side: Side, run: () => Promise<Result>): Promise<Result> {
-  const pids = [...side.pids, side.generator.pid];
-  children.thaw(pids);
-  const result = await run();
-  children.freeze(pids);
-  return result;
 }
 
 async function measureRest(context: Context, nodes: string): Promise<void> {
