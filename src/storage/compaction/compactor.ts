@@ -24,7 +24,7 @@ import { SegmentCompression } from './segment-compression.js';
  */
 const PENDING_SEGMENT_WRITES_MAX = 4;
 /** How often an idle compactor looks for work, and how soon after a compaction. */
-const [POLL_MS, NEXT_POLL_MS] = [200, 1];
+const [POLL_MS, NEXT_POLL_MS] = [250, 1];
 /**
  * Bytes that compaction may copy per byte appended. That suffices: when the log is 67 % live, the emptiest segments
  * are 40 % live, so copying 0.7 bytes frees 1.

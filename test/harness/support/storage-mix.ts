@@ -458,6 +458,8 @@ export class StorageMix {
       'purge',
       `${partition} up to ${keptLsn}: ${erased}, floor ${watermark.counter}/${watermark.node} x${watermark.cutoffMs}`,
     );
+    // A flipped bit may hide an expiry. Reading that record must then end the node.
+    if (erased < expected && this.#isRotten) this.#checkAll('after a purge');
     if (expected !== erased) throw new Error(`a purge erased ${erased}, expected ${expected}`);
   }
 
