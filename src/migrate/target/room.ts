@@ -205,7 +205,7 @@ export class Room {
   ): string | undefined {
     const { number, limits = [], databases = [] } = node;
     const { nodes } = this.topology;
-    const siblings = siblingsOf(nodes, nodes.find((one) => one.number === number)?.uuid ?? '');
+    const uuid = nodes.find((one) => one.number === number)?.uuid ?? '';
     const { owners, replicas } = this.topology.pending ?? this.topology;
     const heldOf = (byPartition: Float64Array): number =>
       owners.reduce((sum, owner, at) => (owner === number ? sum + byPartition[Math.floor(at / replicas)] : sum), 0);
@@ -222,7 +222,7 @@ export class Room {
       const isKeys = limit.unit === 'keys';
       const needed = Math.round(isKeys ? growth.keys : growth.bytes);
       const share = isKeys ? 1 : limit.evicts ? EVICTING_SHARE_MAX : FILLED_SHARE_MAX;
-      const sharers = limit.name === 'machine' ? siblings.length : 1;
+      const sharers = limit.name === 'machine' ? siblingsOf(nodes, uuid).length : 1;
       const free = Math.max(0, Math.floor((share * limit.max - limit.used) / sharers));
       const shown = (amount: number): string => (isKeys ? `${amount} keys` : showBytes(amount));
       if (needed > free)
