@@ -50,7 +50,23 @@ const server = bundle(
   },
 );
 
-write((await Promise.all([server, commands])).flat());
+/** `@memdb/server/testing`. As CommonJS, every test runner can load it. */
+const testing = bundle(
+  {
+    input: 'dist/src/cli/testing.js',
+    plugins: [ownSourceMaps()],
+    transform: { target: TARGET },
+    treeshake: { moduleSideEffects: false },
+  },
+  { format: 'cjs', entryFileNames: 'platform/testing.cjs', codeSplitting: false },
+);
+
+write((await Promise.all([server, commands, testing])).flat());
+const testingTypes = readFileSync(join(root, 'dist/src/cli/testing.d.ts'), 'utf8').replace(
+  /^\/\/# sourceMappingURL.*/m,
+  '',
+);
+writeFileSync(join(root, folder, 'platform/testing.d.cts'), testingTypes);
 // Lets the bundle's `readLua` load Lua already metered, instead of instrumenting it again.
 const { readLua } = await import(new URL('../src/platform/lua-file.js', import.meta.url).href);
 writeFileSync(join(root, folder, 'platform/lua.wasm'), readLua());

@@ -8,7 +8,7 @@ import { STAMP_BYTES, stampCounter, stampNode } from './stamp.js';
  * Bodies of the anti-entropy frames (PROTOCOL.md, "Audit"). In released names, "audit" means anti-entropy and "floor"
  * means purge watermark. Not hot.
  *
- * floor        0 u64 counter · 8 u16 node · 10 u16 1 serial · 12 u64 cutoff in Unix ms               (20 bytes)
+ * floor        0 u64 counter · 8 u16 node · 10 u8 1 serial · 11 u8 1 counters · 12 u64 cutoff in Unix ms               (20 bytes)
  *              · if serial: 20 u64 counter · 28 u64 forgotten
  * auditRoots   u32 count, then per partition u32 partition, floor, two words              (32 bytes)
  *   reply      u32 count, then u32 partition for each that differs here
@@ -42,6 +42,8 @@ export interface SerialWatermark {
   readonly counter: number;
   /** The highest sequence number among the operation ids that the purged keys had kept to deduplicate retries. */
   readonly forgotten: number;
+  /** Whether the replicas have compared their counters too, so that the watermark covers those. It needs cluster format 6. */
+  readonly coversCounters?: true;
 }
 
 /** A partition with its purge watermark (`floor`), up to which tombstones are erased. */
@@ -184,7 +186,7 @@ export function writeWireWatermark(body: BodyWriter, { counter, node, cutoffMs, 
     .u64(counter)
     .u16(node)
     .flag(serial !== undefined)
-    .zeros(1)
+    .flag(serial?.coversCounters === true)
     .u64(cutoffMs);
   return serial === undefined ? body : body.u64(serial.counter).u64(serial.forgotten);
 }
@@ -195,7 +197,8 @@ export function readWireWatermark(body: BodyReader, view: DataView): WireFloor {
   const cutoffMs = readCounter(view, at + STAMP_BYTES);
   const watermark = { counter: stampCounter(view, at), node: stampNode(view, at), cutoffMs };
   if (view.getUint8(at + 10) === 0) return watermark;
-  return { ...watermark, serial: { counter: body.u64('floor of serial keys'), forgotten: body.u64('forgotten') } };
+  const serial = { counter: body.u64('floor of serial keys'), forgotten: body.u64('forgotten') };
+  return { ...watermark, serial: view.getUint8(at + 11) === 0 ? serial : { ...serial, coversCounters: true } };
 }
 
 /** Writes a partition number and its purge watermark ("floor"), up to which tombstones are erased. */

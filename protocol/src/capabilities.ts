@@ -67,6 +67,8 @@ const FIRST_FORMATS = {
   timedLocks: 6,
   /** Replicas queue requests for hundreds of partitions, so scans and transfers ask for many small ones at once. */
   queuedPartitions: 6,
+  /** Counters expire, are deleted, and are purged. */
+  endingCounters: 6,
 } as const;
 
 export type Capabilities = Readonly<Record<keyof typeof FIRST_FORMATS, boolean>>;

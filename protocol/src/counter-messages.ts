@@ -11,7 +11,7 @@ import { MemDbError, ProtocolError } from './errors.js';
  * counterEntries 0 u16 0 · 2 u16 name bytes · 4 name
  *   reply        0 u16 entries · 2 u8 1 it has a register · 3 u8 0 · 4 entries of 36 bytes
  * counterMerge   0 u16 entries · 2 u16 name bytes · 4 entries of 36 bytes · name
- *   reply        empty
+ *   reply        empty, or u8 1 if one of the entries has ended at this replica
  */
 const COUNTER_AMOUNT_BYTES = 8;
 export const COUNTER_VALUE_BYTES = 8;
@@ -107,10 +107,10 @@ export function readCounterEntries(view: DataView, body: number, end: number, in
   const count = view.getUint16(body, true);
   const start = body + COUNTER_LIST_HEADER_BYTES;
   const register = view.getUint16(body + 2, true);
-  if (register > 1 || start + count * COUNTER_ENTRY_BYTES !== end) {
+  if (register > 1 || start + count * COUNTER_ENTRY_BYTES > end) {
     throw new ProtocolError('bad-request', body, `${count} entries in a body of ${end - body}`);
   }
-  into.read(view, start, count);
+  into.read(view, start, count, end);
   return register === 1;
 }
 
@@ -132,17 +132,17 @@ export function readCounterMerge(
   if (end - body < COUNTER_LIST_HEADER_BYTES) throw new ProtocolError('bad-request', body, 'counterMerge is cut');
   const count = view.getUint16(body, true);
   const length = view.getUint16(body + 2, true);
-  const start = body + COUNTER_LIST_HEADER_BYTES + count * COUNTER_ENTRY_BYTES;
-  if (count === 0 || length === 0 || start + length !== end) {
+  const start = end - length;
+  if (count === 0 || length === 0 || start < body + COUNTER_LIST_HEADER_BYTES + count * COUNTER_ENTRY_BYTES) {
     throw new ProtocolError('bad-request', body, `${count} entries and a name of ${length} bytes in ${end - body}`);
   }
-  into.read(view, body + COUNTER_LIST_HEADER_BYTES, count);
+  into.read(view, body + COUNTER_LIST_HEADER_BYTES, count, start);
   return { start, length };
 }
 
 /** Size of a message body that holds these counter entries and a counter name of `nameLength` bytes. */
 export function counterListBytes(list: CounterEntryList, nameLength: number): number {
-  return COUNTER_LIST_HEADER_BYTES + list.count * COUNTER_ENTRY_BYTES + nameLength;
+  return COUNTER_LIST_HEADER_BYTES + list.encodedBytes + nameLength;
 }
 
 /** Writes a counterMerge body: the counter's entries, then its name `name[nameStart, nameStart + nameLength)`. */
@@ -157,6 +157,6 @@ export function writeCounterList(
 ): void {
   view.setUint32(at, list.count | (nameLength << 16), true);
   bytes.set(list.encoded, at + COUNTER_LIST_HEADER_BYTES);
-  const nameAt = at + COUNTER_LIST_HEADER_BYTES + list.count * COUNTER_ENTRY_BYTES;
+  const nameAt = at + COUNTER_LIST_HEADER_BYTES + list.encodedBytes;
   bytes.set(name.subarray(nameStart, nameStart + nameLength), nameAt);
 }

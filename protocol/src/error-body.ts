@@ -9,9 +9,13 @@ export interface ErrorBody {
   readonly message: string;
   readonly outcome?: Outcome | undefined;
   readonly retryable?: boolean | undefined;
+  readonly isLasting?: boolean | undefined;
   /** The node that failed. Only a node number is encoded; an address is sent as 0. */
   readonly node?: string | number | undefined;
 }
+
+/** Ends the message of a lasting refusal. The body has no field left that released clients would ignore. */
+const LASTING_MARK = ' (waiting does not help)';
 
 /** Truncates UTF-8 to ERROR_MESSAGE_BYTES_MAX bytes without splitting a character. */
 function truncateErrorMessage(bytes: Uint8Array): Uint8Array {
@@ -27,7 +31,9 @@ function truncateErrorMessage(bytes: Uint8Array): Uint8Array {
  * (PROTOCOL.md, "Error body"). A message of more than 512 bytes is truncated at a character boundary.
  */
 export function encodeErrorBody(error: ErrorBody): Uint8Array {
-  const message = truncateErrorMessage(new TextEncoder().encode(error.message));
+  const message = truncateErrorMessage(
+    new TextEncoder().encode(error.isLasting ? error.message + LASTING_MARK : error.message),
+  );
   const defaults = errorDefaults(error.code);
   return new BodyWriter()
     .u16(ErrorCode[error.code])
@@ -59,13 +65,15 @@ export function decodeErrorBody(bytes: Uint8Array, view: DataView, offset: numbe
   const number = view.getUint16(offset, true);
   const code = errorCodeName(number);
   const sent = new TextDecoder().decode(bytes.subarray(offset + ERROR_BODY_FIXED_BYTES, offset + length));
+  const isLasting = sent.endsWith(LASTING_MARK);
   // The message may be printed on a terminal, and may come from a peer that has not authenticated.
-  const message = sent.replace(/\p{Cc}/gu, ' ');
+  const message = (isLasting ? sent.slice(0, -LASTING_MARK.length) : sent).replace(/\p{Cc}/gu, ' ');
   const node = view.getUint16(offset + 4, true);
   return new MemDbError(code ?? 'not-supported', code === undefined ? `${message} (error code ${number})` : message, {
     outcome: view.getUint8(offset + 2) === 0 ? 'not-applied' : 'unknown',
     retryable: view.getUint8(offset + 3) === 1,
     node: node === 0 ? undefined : node,
+    isLasting,
   });
 }
 

@@ -8,6 +8,7 @@ export interface MemDbErrorOptions {
   /** The node that failed: its number, or its address where the number is unknown. */
   readonly node?: string | number | undefined;
   readonly cause?: unknown;
+  readonly isLasting?: boolean | undefined;
   /** Id of the failed serial (linearizable) operation. Pass it to `resolve` to learn whether it was applied. */
   readonly operationId?: string | undefined;
 }
@@ -34,6 +35,12 @@ export class MemDbError extends Error {
   readonly node: string | number | undefined;
   /** Set when a serial operation failed. Pass it to `db.resolve` to learn whether the operation was applied. */
   readonly operationId: string | undefined;
+  /** True at a limit that waiting does not lift: somebody must delete data, or raise the limit. */
+  declare readonly isLasting?: true;
+  /** The client's method that has failed, such as `get` or `counter.add`. */
+  declare readonly call?: string;
+  /** The key, or the name of the counter or lock, of that call. */
+  declare readonly key?: string | Uint8Array;
 
   constructor(code: ErrorCodeName, message: string, options: MemDbErrorOptions = {}) {
     super(message, options.cause === undefined ? undefined : { cause: options.cause });
@@ -44,6 +51,7 @@ export class MemDbError extends Error {
     this.retryable = options.retryable ?? defaults.retryable;
     this.node = options.node;
     this.operationId = options.operationId;
+    if (options.isLasting === true) this.isLasting = true;
   }
 }
 

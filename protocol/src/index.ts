@@ -52,6 +52,8 @@ export {
 } from './commands.js';
 export * from './counter-entries.js';
 export * from './counter-messages.js';
+export * from './counter-parts.js';
+export * from './database-changes.js';
 export * from './database-prefix.js';
 export {
   DATABASE_LIMIT_TEXT,

@@ -18,6 +18,7 @@ export const Opcode = {
   watch: 0x1b,
   backupDone: 0x1c,
   lockWaiters: 0x1d,
+  databaseChanges: 0x1e,
 
   heartbeat: 0x20,
   streamOpen: 0x21,
@@ -70,6 +71,9 @@ export const Opcode = {
   counterEntries: 0x52,
   counterMerge: 0x53,
   counterScan: 0x54,
+  counterAddExpiring: 0x55,
+  counterDelete: 0x56,
+  counterParts: 0x57,
 
   kill: 0x60,
   metrics: 0x61,
@@ -181,6 +185,8 @@ export const Feature = {
   inspection: 2097152,
   /** The peer understands `redisPorts`, and as a node forwards to other replicas after a `goodbye`. */
   sentinel: 4194304,
+  /** The node knows `counterAddExpiring`, `counterDelete`, `counterParts` and `databaseChanges`. */
+  endings: 8388608,
 } as const;
 /** The nine feature bits of the first release, which refuses requests from peers that do not announce them. */
 const FIRST_RELEASE_FEATURES = 511;
@@ -198,7 +204,8 @@ export const FEATURES_KNOWN: number =
   Feature.answered |
   Feature.collections |
   Feature.inspection |
-  Feature.sentinel;
+  Feature.sentinel |
+  Feature.endings;
 
 /** Index of the feature bit with which a node offers cluster format version 2. The next bits offer versions 3 to 9. */
 const FIRST_FORMAT_VERSION_BIT = 24;
@@ -219,6 +226,8 @@ export function formatOfFeatures(features: number): number {
 export function featureOf(opcode: number): number {
   if (opcode === Opcode.change) return Feature.change;
   if (opcode >= Opcode.query && opcode <= Opcode.publish) return Feature.collections;
+  if ((opcode >= Opcode.counterAddExpiring && opcode <= Opcode.counterParts) || opcode === Opcode.databaseChanges)
+    return Feature.endings;
   if (opcode === Opcode.redisPorts) return Feature.sentinel;
   if (opcode >= Opcode.activity && opcode <= Opcode.usage) return Feature.inspection;
   if (opcode === Opcode.watch || opcode === Opcode.logNames) return Feature.watch;

@@ -53,6 +53,8 @@ export interface ScanEntry {
    * was based on, whose timestamp is in `stamp`.
    */
   readonly isOpening?: true;
+  /** Of a counter, from cluster format 6 on: which of its records the replica holds. */
+  readonly records?: Uint8Array;
   readonly stamp: WireStamp;
 }
 
@@ -157,6 +159,23 @@ export function appendScanEntry(
   out.appendRange(source, sourceView, start, length);
 }
 
+const RANK_OF_COUNTER = 3;
+
+/** Appends a counter to a replica's page. It has the length of its `records` in the place of a stamp, and those behind its name. */
+export function appendScannedCounter(
+  out: OutgoingBuffer,
+  name: Uint8Array,
+  absent: boolean,
+  records: Uint8Array,
+): void {
+  const head = new BodyWriter()
+    .u16(name.length)
+    .flag(absent)
+    .u8(RANK_OF_COUNTER)
+    .stamp({ counter: records.length, node: 0 });
+  out.append(head.bytes(name).finish(records));
+}
+
 /** Encodes a replica's page of scan results. `entries` holds `count` entries, as written by `appendScanEntry`. */
 export function encodeReplicaPage(
   reach: number,
@@ -190,7 +209,9 @@ export function decodeReplicaPage(bytes: Uint8Array, view: DataView, start: numb
     const stamp = body.stamp();
     const keyStart = body.skip(keyBytes, 'key') - start;
     const entry = { key: copy.subarray(keyStart, keyStart + keyBytes), absent, serial: rank === 1, stamp };
-    entries.push(rank === 2 ? { ...entry, isOpening: true } : entry);
+    if (rank === RANK_OF_COUNTER)
+      entries.push({ ...entry, records: body.bytes(stamp.counter, 'records of a counter') });
+    else entries.push(rank === 2 ? { ...entry, isOpening: true } : entry);
   }
   body.finish();
   return { reach, position, floor: watermark, entries };

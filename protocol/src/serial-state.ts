@@ -1,4 +1,5 @@
 import { briefCopy } from './bytes.js';
+import { COUNTER_PART_BYTES } from './counter-parts.js';
 import { ProtocolError } from './errors.js';
 import { APPLIED_OPERATION_BYTES, type AppliedOperations, countOperations, NO_OPERATIONS } from './operation-ids.js';
 import {
@@ -7,7 +8,7 @@ import {
   SerialContent,
   SerialHead,
   serialContent,
-  serialExpiresAtMs,
+  serialHasRoot,
   serialOperations,
   serialValueOffset,
 } from './serial-head.js';
@@ -216,25 +217,25 @@ export const REGISTER_NUMBER_BYTES = 8;
 
 /**
  * Whether an encoded Paxos state is valid for a counter: it is empty, or holds an i64 value followed by the i64 result
- * of each remembered operation (PROTOCOL.md, "Serial state").
+ * of each remembered operation, and by the parts that expire (PROTOCOL.md, "Serial state").
  */
 export function isRegisterShape(view: DataView, start: number, end: number): boolean {
   const content = serialContent(view, start);
   if (content === SerialContent.never) return true;
   const operations = serialOperations(view, start);
   const bytes = end - start - serialValueOffset(view, start);
-  return (
-    content === SerialContent.value &&
-    bytes === REGISTER_NUMBER_BYTES * (1 + operations) &&
-    serialExpiresAtMs(view, start) === 0
-  );
+  return content === SerialContent.value && !serialHasRoot(view, start) && isRegisterLength(bytes, operations);
 }
 
-/**
- * Whether a decoded Paxos state is valid for a counter: empty, or an i64 value and one i64 per remembered operation.
- */
-export function isRegisterState({ content, operations, value, expiresAtMs }: SerialState): boolean {
+function isRegisterLength(bytes: number, operations: number): boolean {
+  const partsBytes = bytes - REGISTER_NUMBER_BYTES * (1 + operations);
+  return partsBytes >= 0 && partsBytes % COUNTER_PART_BYTES === 0;
+}
+
+/** Like `isRegisterShape`, for a decoded state. */
+export function isRegisterState({ content, operations, value, hasRoot }: SerialState): boolean {
   if (content === SerialContent.never) return true;
-  const bytes = REGISTER_NUMBER_BYTES * (1 + countOperations(operations));
-  return content === SerialContent.value && value.length === bytes && expiresAtMs === 0;
+  return (
+    content === SerialContent.value && hasRoot !== true && isRegisterLength(value.length, countOperations(operations))
+  );
 }

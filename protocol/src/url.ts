@@ -23,6 +23,8 @@ export interface ConnectionUrl {
   readonly consistency?: keyof typeof Consistency;
   /** The zone in which the client runs. */
   readonly zone?: string;
+  /** What the client puts before the names of keys, counters and locks. */
+  readonly keyPrefix?: string;
   readonly tls?: boolean;
   /** PEM file of the authorities that sign the nodes' certificates; set only together with `tls`. */
   readonly caFile?: string;
@@ -109,6 +111,7 @@ interface UrlParameters {
   timeoutMs?: number;
   consistency?: keyof typeof Consistency;
   zone?: string;
+  keyPrefix?: string;
   tls?: boolean;
   caFile?: string;
 }
@@ -142,6 +145,9 @@ function parseParameters(query: string): UrlParameters {
         if (value === '')
           throw badUrlError('zone in the URL must be the name of a zone, as in node.zone: zone=eu-west-1a.');
         break;
+      case 'keyPrefix':
+        parameters.keyPrefix = percentDecode(value, 'keyPrefix');
+        break;
       case 'tls':
         if (value !== 'true' && value !== 'false') throw badUrlError('tls in the URL must be true or false.');
         parameters.tls = value === 'true';
@@ -151,7 +157,7 @@ function parseParameters(query: string): UrlParameters {
         break;
       default:
         throw badUrlError(
-          `The URL has the unknown parameter ${JSON.stringify(name)}; known are timeout, consistency, zone, tls and ca.`,
+          `The URL has the unknown parameter ${JSON.stringify(name)}; known are timeout, consistency, zone, keyPrefix, tls and ca.`,
         );
     }
   }
@@ -183,6 +189,8 @@ export function formatUrl(url: ConnectionUrl): string {
   if (url.timeoutMs !== undefined) parameters.push(`timeout=${url.timeoutMs}`);
   if (url.consistency !== undefined) parameters.push(`consistency=${url.consistency}`);
   if (url.zone !== undefined) parameters.push(`zone=${encodeURIComponent(url.zone)}`);
+  if (url.keyPrefix !== undefined)
+    parameters.push(`keyPrefix=${encodeURIComponent(url.keyPrefix).replaceAll('%3A', ':')}`);
   if (url.tls !== undefined) parameters.push(`tls=${url.tls}`);
   if (url.caFile !== undefined) parameters.push(`ca=${encodeURIComponent(url.caFile).replaceAll('%2F', '/')}`);
   const query = parameters.length === 0 ? '' : `?${parameters.join('&')}`;

@@ -132,10 +132,10 @@ export class WatchState {
   #eventOf({ key, value, collection, stamp, expiresAtMs }: WatchedVersion, token: string): WatchNews | undefined {
     const hasValue = value !== undefined || collection !== undefined;
     const kind = hasValue ? 'put' : 'delete';
-    // Counters have no stamps and never expire.
-    if (this.#namespace === Namespace.counter) return { kind, key, value, stamp, expiresAtMs, token };
     const name = byteText(key);
     const expiryMs = this.#recordExpiry(name, expiresAtMs);
+    // Counters have no stamps.
+    if (this.#namespace === Namespace.counter) return { kind, key, value, stamp, expiresAtMs, token };
     const last = this.#reported.get(name) ?? this.#reportedBefore.get(name);
     // At equal stamps the deletion is newer: it is an eviction or an expiry.
     const order =

@@ -15,7 +15,7 @@ export function copyProgram(folder: string): void {
 }
 
 export function serverManifest(): object {
-  const { version, description, license, engines } = readManifest('.');
+  const { version, description, license, engines, exports } = readManifest('.');
   const versions = {
     ...readManifest('clustermanager').optionalDependencies,
     ...readManifest('.').optionalDependencies,
@@ -28,6 +28,9 @@ export function serverManifest(): object {
     type: 'module',
     engines,
     bin: { memdb: 'bin/memdb.js' },
+    exports,
+    // TypeScript reads no `exports` with "module": "commonjs".
+    typesVersions: { '*': { testing: ['dist/program/platform/testing.d.cts'] } },
     optionalDependencies: Object.fromEntries(OPTIONAL.map((name) => [name, versions[name]])),
   };
 }

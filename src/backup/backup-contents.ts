@@ -6,7 +6,7 @@ import { atomicDatabaseOfRoot } from '../migrate/key-address.js';
 import { databaseOfBytes } from '../model/database-prefix.js';
 import { timesOfRoot } from '../model/field-times.js';
 import { isLibrariesKey } from '../model/libraries-key.js';
-import { RecordKind } from '../model/record.js';
+import { isEntryKind, RecordKind } from '../model/record.js';
 import type { DescribedRecord } from '../storage/recovery/log-inspect.js';
 import { BackupLogs, type ReadProgress } from './backup-logs.js';
 import { type KeysByDatabase, totalKeys } from './backup-manifest.js';
@@ -73,8 +73,7 @@ export class BackupContents {
     this.logs = new BackupLogs(
       backup,
       (record, file) => {
-        if (record.kind === RecordKind.counterEntry || record.kind === RecordKind.register)
-          this.#totals.add(record, file);
+        if (isEntryKind(record.kind) || record.kind === RecordKind.register) this.#totals.add(record, file);
         else if (part.hasStoredKey(record.bytes, record.keyStart, record.keyLength)) index.add(record, file);
       },
       progressOf?.('read'),
@@ -95,7 +94,7 @@ export class BackupContents {
   }
 
   counters(): Generator<CounterValue, void> {
-    return this.#totals.values(this.logs);
+    return this.#totals.values(this.logs, this.#nowMs());
   }
 
   /** The keys of the databases 0 to 15 that have not expired by now, in the database that gets them. */

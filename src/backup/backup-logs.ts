@@ -1,6 +1,6 @@
 import { byteText, decodeTopology, partitionOfHash, viewOf, type WireTopology } from '@memdb/protocol';
 import { EPOCH_META, preferenceListOf } from '../cluster/epochs/epoch-roles.js';
-import { RecordKind, recordCounter } from '../model/record.js';
+import { isEntryKind, RecordKind, recordCounter } from '../model/record.js';
 import { decodePlacement, PLACEMENT_META } from '../storage/index/placement.js';
 import type { DescribedRecord } from '../storage/recovery/log-inspect.js';
 import { CliError, ExitCode } from '../terminal/cli-error.js';
@@ -110,7 +110,7 @@ export class BackupLogs {
   #note(record: SegmentRecords, file: LogFile): boolean {
     const { kind } = record;
     if (kind === RecordKind.batchHeader) return false;
-    if (kind === RecordKind.counterEntry || kind === RecordKind.register) return true;
+    if (isEntryKind(kind) || kind === RecordKind.register) return true;
     if (kind === RecordKind.value || kind === RecordKind.tombstone) {
       this.highestCounter = Math.max(this.highestCounter, recordCounter(record.view, record.offset));
       return true;

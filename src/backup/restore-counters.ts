@@ -1,5 +1,7 @@
 import type { Client } from '@memdb/client';
-import { counterValue, setCounter } from '../migrate/target/set-counter.js';
+import type { CounterParts } from '@memdb/protocol';
+import { sumOfParts } from '@memdb/protocol';
+import { counterParts, setCounter } from '../migrate/target/set-counter.js';
 import { CliError, ExitCode } from '../terminal/cli-error.js';
 import { showValue } from '../terminal/value-text.js';
 import type { CounterValue } from './counter-totals.js';
@@ -26,7 +28,7 @@ interface CounterOptions {
 }
 
 /**
- * Sets every counter to its value in the backup. `existing` decides whether a counter that has a value is refused, kept
+ * Sets every counter to its sum for each expiry in the backup. `existing` decides whether a counter that has a value is refused, kept
  * or changed. Assumes that no other program changes the counters meanwhile.
  */
 export async function restoreCounters(
@@ -34,14 +36,21 @@ export async function restoreCounters(
   { client, existing, timeoutMs, onWarning }: CounterOptions,
 ): Promise<CounterCounts> {
   const counts = { countersWritten: 0, countersKept: 0, countersDiffering: 0 };
-  await forEachCounter(counters, async (name, value) => {
-    const outcome = await setCounter(client, name, value, existing !== 'overwrite', timeoutMs);
-    if (outcome === 'kept' && existing === 'refuse') throwCounterExists(name);
-    counts[outcome === 'written' ? 'countersWritten' : 'countersKept']++;
-    const held = outcome === 'kept' ? await counterValue(client, name, timeoutMs) : value;
-    if (held === value) return;
+  await forEachCounter(counters, async (name, saved) => {
+    const keepsExisting = existing !== 'overwrite';
+    let held = await counterParts(client, name, timeoutMs);
+    // A counter with only some parts of the backup is one that an interrupted restore has begun.
+    const differs = (): boolean =>
+      keepsExisting && [...held].some(([expiresAtMs, sum]) => sum !== saved.get(expiresAtMs));
+    const outcomes = new Set(differs() ? ['kept'] : []);
+    for (const expiresAtMs of differs() ? [] : new Set([...saved.keys(), ...held.keys()]))
+      outcomes.add(await setCounter(client, name, saved.get(expiresAtMs) ?? 0n, keepsExisting, timeoutMs, expiresAtMs));
+    if (outcomes.has('kept') && existing === 'refuse') throwCounterExists(name);
+    counts[outcomes.has('written') ? 'countersWritten' : 'countersKept']++;
+    if (outcomes.has('kept')) held = await counterParts(client, name, timeoutMs);
+    if (!differs()) return;
     counts.countersDiffering++;
-    onWarning(`the counter ${showValue(name)} stays at ${held}, and the backup has ${value}`);
+    onWarning(`the counter ${showValue(name)} stays at ${sumOfParts(held)}, and the backup has ${sumOfParts(saved)}`);
   });
   return counts;
 }
@@ -49,17 +58,17 @@ export async function restoreCounters(
 /** Throws `CliError` when one of these counters has a value in the cluster. */
 export function requireNoCounters(client: Client, counters: Generator<CounterValue>, timeoutMs: number): Promise<void> {
   return forEachCounter(counters, async (name) => {
-    if ((await counterValue(client, name, timeoutMs)) !== 0n) throwCounterExists(name);
+    if ((await counterParts(client, name, timeoutMs)).size !== 0) throwCounterExists(name);
   });
 }
 
 /** Calls `act` for every counter, `COUNTERS_IN_FLIGHT` at a time. */
 async function forEachCounter(
   counters: Generator<CounterValue>,
-  act: (name: Uint8Array, value: bigint) => Promise<void>,
+  act: (name: Uint8Array, parts: CounterParts) => Promise<void>,
 ): Promise<void> {
   const work = async (): Promise<void> => {
-    for (const { name, value } of counters) await act(name, value);
+    for (const { name, parts } of counters) await act(name, parts);
   };
   await Promise.all(Array.from({ length: COUNTERS_IN_FLIGHT }, work));
 }

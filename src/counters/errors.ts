@@ -23,7 +23,7 @@ export const COUNTER_OUT_OF_RANGE_ERROR: ReplyError = refusal(
 
 export const TOO_MANY_COUNTER_ENTRIES_ERROR: ReplyError = refusal(
   'not-supported',
-  'the partition of this counter has moved too often: the counter has as many entries as a counter may have; continue with a counter of another name',
+  'the counter has as many entries as a counter may have, since it has moved too often or has too many different expiries; continue with a counter of another name',
 );
 
 export const COUNTER_ADD_TIMEOUT_ERROR: ReplyError = {
@@ -35,4 +35,15 @@ export const COUNTER_ADD_TIMEOUT_ERROR: ReplyError = {
 export const TOO_MANY_UNSYNCED_REPLIES_ERROR: ReplyError = refusal(
   'overloaded',
   'too many answers about counters wait for the disk of this node',
+);
+
+export const tooManyTimesError = (most: number): ReplyError =>
+  refusal(
+    'not-supported',
+    `the counter has adds for ${most} different times already; nothing was added: round expiresAt, or use ttlMs`,
+  );
+
+export const COUNTERS_CANNOT_END_ERROR: ReplyError = refusal(
+  'not-supported',
+  'counters cannot expire or be deleted until all nodes run MemDB 0.6.0 or later, and the cluster has format 6',
 );

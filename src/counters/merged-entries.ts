@@ -1,11 +1,12 @@
 import { CounterEntryList } from '@memdb/protocol';
 
 /**
- * Merges the per-node entries of one PN-counter as reported by several replicas (docs/design/quorum.md#counters). Keeps
+ * Merges the per-node entries of one PN-counter as reported by several replicas (docs/design/counters.md). Keeps
  * the newest state of each entry, and tracks which replicas hold that state.
  */
 export class MergedCounterEntries {
-  readonly list: CounterEntryList = new CounterEntryList();
+  list: CounterEntryList = new CounterEntryList();
+  #spare: CounterEntryList | undefined;
   /** For each merged entry, the bit mask of the replicas that hold its newest state. */
   readonly #upToDateReplicasByEntry: number[] = [];
 
@@ -22,19 +23,41 @@ export class MergedCounterEntries {
     for (let index = 0; index < entries.count; index++) this.#mergeEntry(entries, index, bit);
   }
 
+  /** Drops what has expired at `wallMs`, and the entries that a removal has ended. Call it after the last `add`. */
+  dropEnded(wallMs: number): void {
+    const { list } = this;
+    let ended: Set<number> | undefined;
+    for (let index = 0; index < list.count; index++) {
+      const entry = list.isRemoval(index) ? list.counterpartOf(index) : -1;
+      if (entry !== -1 && list.counter(entry) <= list.counter(index)) ended = (ended ?? new Set<number>()).add(entry);
+      if (list.hasExpired(index, wallMs)) ended = (ended ?? new Set<number>()).add(index);
+    }
+    if (ended === undefined) return;
+    const holders = this.#upToDateReplicasByEntry;
+    [this.list, this.#spare] = [this.#spare ?? new CounterEntryList(), list];
+    this.list.clear();
+    for (let index = 0; index < list.count; index++) {
+      if (ended.has(index)) continue;
+      holders[this.list.count] = holders[index];
+      this.list.pushFrom(list, index);
+    }
+    holders.length = this.list.count;
+  }
+
+  /** Replaces each entry by its removal, which no replica holds yet. */
+  removeAll(): void {
+    const removals = new CounterEntryList();
+    for (let index = 0; index < this.list.count; index++) {
+      removals.pushFrom(this.list, index);
+      removals.mark(index, true, this.list.expiresAtMs(index));
+    }
+    this.add(removals, 0);
+    this.dropEnded(0);
+  }
+
   /** Bit mask of the replicas that hold the newest state of every merged entry, and so need no read repair. */
   get holders(): number {
     return this.#upToDateReplicasByEntry.reduce((all, holders) => all & holders, -1);
-  }
-
-  /** Whether `entries` contains every merged entry, in its merged state or a newer one. */
-  areAllContainedIn(entries: CounterEntryList): boolean {
-    const { list } = this;
-    for (let index = 0; index < list.count; index++) {
-      const at = entries.find(list.node(index), list.generation(index));
-      if (at === -1 || entries.counter(at) < list.counter(index)) return false;
-    }
-    return true;
   }
 
   /**
@@ -49,17 +72,18 @@ export class MergedCounterEntries {
 
   #mergeEntry(entries: CounterEntryList, index: number, bit: number): void {
     const { list } = this;
-    const at = list.find(entries.node(index), entries.generation(index));
+    const at = list.find(entries.node(index), entries.generation(index), entries.isRemoval(index));
     if (at === -1) {
       list.pushFrom(entries, index);
       this.#upToDateReplicasByEntry.push(bit);
       return;
     }
     const order = Math.sign(entries.counter(index) - list.counter(at));
-    assertTotalsMonotonic(entries, index, list, at, order);
+    if (entries.expiresAtMs(index) === list.expiresAtMs(at)) assertTotalsMonotonic(entries, index, list, at, order);
     if (order === 0) this.#upToDateReplicasByEntry[at] |= bit;
     if (order <= 0) return;
     this.#upToDateReplicasByEntry[at] = bit;
+    list.mark(at, entries.isRemoval(index), entries.expiresAtMs(index));
     list.set(
       at,
       entries.counter(index),

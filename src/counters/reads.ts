@@ -1,9 +1,13 @@
+import type { CounterParts } from '@memdb/protocol';
 import {
+  addLiveParts,
   COUNTER_LIST_HEADER_BYTES,
   COUNTER_VALUE_BYTES,
   Consistency,
   CounterEntryList,
   counterListBytes,
+  ErrorCode,
+  FRAME_HEADER_BYTES,
   Opcode,
   partitionOfHash,
   readCounterEntries,
@@ -11,16 +15,19 @@ import {
   writeCounterList,
 } from '@memdb/protocol';
 import type { PeerLink } from '../cluster/links/peer-link.js';
-import { RecordKind } from '../model/record.js';
 import type { Counter, Telemetry } from '../ports/telemetry.js';
 import { QuorumRead, QuorumReads, type QuorumReadsOptions } from '../replicas/quorum-reads.js';
 import type { HeldReplies } from '../requests/held-replies.js';
 import { TOO_MANY_READS, TOO_MANY_REPLIES_AWAIT_DISK } from '../requests/read-errors.js';
+import type { ReplyError } from '../requests/replies.js';
+import { withOutcome } from '../requests/replies.js';
 import type { ReplyContext, Request } from '../requests/request.js';
 import type { Store } from '../storage/store.js';
 import { COUNTER_OUT_OF_RANGE_ERROR } from './errors.js';
 import { MergedCounterEntries } from './merged-entries.js';
-import { CounterSum } from './sum.js';
+import { encodeCounterRead } from './read-reply.js';
+import { storeEntries } from './store-entries.js';
+import { CounterSum, partsOfEntries } from './sum.js';
 
 /** Concurrent quorum reads of counters. */
 const COUNTER_READS_MAX = 16_384;
@@ -32,10 +39,9 @@ export interface CounterReadsOptions extends QuorumReadsOptions {
   /** Called when a peer has restored counter entries that this node once wrote and then lost. */
   readonly onOwnWritesRecovered: () => void;
   /**
-   * Called to finish the read of a counter that has also been incremented through Paxos. The callee reads that part
-   * (the register) and adds it to `entries`, the sum of the counter's other increments.
+   * Called to finish the read or deletion of a counter that has a register. The callee clears that, or reads it and adds `entries`.
    */
-  readonly onRegister: (replyTo: ReplyContext, name: Uint8Array, hash: number, entries: bigint) => void;
+  readonly onRegister: (replyTo: ReplyContext, name: Uint8Array, hash: number, entries: CounterParts) => void;
 }
 
 /** One quorum read of a counter, with the merged answers. The objects are reused. */
@@ -51,6 +57,18 @@ class CounterRead extends QuorumRead {
    */
   readonly own: CounterEntryList = new CounterEntryList();
 
+  /** Whether a deletion has sent or stored removals, in this attempt or an earlier one. */
+  hasRemoved = false;
+
+  get isDeletion(): boolean {
+    return this.opcode === Opcode.counterDelete;
+  }
+
+  /** An add at consistency `one` may be at any single replica. */
+  override get queriesAllReplicas(): boolean {
+    return this.isDeletion;
+  }
+
   override clear(): void {
     super.clear();
     this.hasRegister = false;
@@ -61,14 +79,13 @@ class CounterRead extends QuorumRead {
   recordReplicaEntries(at: number, entries: CounterEntryList): void {
     this.answered |= 1 << at;
     this.merged.add(entries, 1 << at);
-    this.holders = this.answered & this.merged.holders;
   }
 }
 
 /**
  * Coordinates counter reads: merges the per-node entries from a quorum of replicas, with read repair unless a quorum
- * holds all of them (docs/design/quorum.md#counters). If the counter also had adds through Paxos, a Paxos read of their
- * total follows.
+ * holds all of them (docs/design/counters.md). If the counter also had adds through Paxos, a Paxos read of their
+ * total follows. A deletion is a read that repairs the replicas with a removal of each entry that it has found.
  */
 export class CounterReads extends QuorumReads<CounterRead> {
   readonly #options: CounterReadsOptions;
@@ -88,8 +105,8 @@ export class CounterReads extends QuorumReads<CounterRead> {
 
   /** Reads a counter's value from the local store alone. The request's key is the counter's name. */
   readLocal(request: Request): void {
-    const { target, correlation, keyValue } = request;
-    const { store, replies, held } = this.#options;
+    const { target, opcode, correlation, keyValue } = request;
+    const { store, replies, held, turn } = this.#options;
     this.#scratchEntries.clear();
     store.entries.collectEntries(
       keyValue.hash,
@@ -98,29 +115,45 @@ export class CounterReads extends QuorumReads<CounterRead> {
       keyValue.keyLength,
       this.#scratchEntries,
     );
-    this.#scratchSum.setToSumOf(this.#scratchEntries);
-    this.#scratchSum.addInt64(store.entries.registerHigh, store.entries.registerLow);
-    if (!this.#scratchSum.isInRange) replies.error(target, Opcode.counterGet, correlation, COUNTER_OUT_OF_RANGE_ERROR);
-    else if (store.entries.lastLsn <= store.durableLsn) {
-      const at = replies.begin(target, Opcode.counterGet, 0, correlation, COUNTER_VALUE_BYTES);
-      this.#scratchSum.write(target.out.view, at);
-    } else if (held.full) replies.error(target, Opcode.counterGet, correlation, TOO_MANY_REPLIES_AWAIT_DISK);
+    const isDurable = store.entries.lastLsn <= store.durableLsn;
+    const body = this.#encodeLocalRead(opcode, turn.wallMs);
+    if (body === undefined) replies.error(target, opcode, correlation, COUNTER_OUT_OF_RANGE_ERROR);
+    else if (isDurable) replies.body(target, opcode, 0, correlation, body);
+    else if (held.full) replies.error(target, opcode, correlation, TOO_MANY_REPLIES_AWAIT_DISK);
     else {
-      const { lastLsn } = store;
-      const at = held.holdReply(lastLsn, request, target, Opcode.counterGet, 0, correlation, COUNTER_VALUE_BYTES);
-      this.#scratchSum.write(held.out.view, at);
+      const at = held.holdReply(store.lastLsn, request, target, opcode, 0, correlation, body.length);
+      held.out.bytes.set(body, at);
     }
   }
 
-  /** Reads a counter's value at consistency `quorum` or `all`. */
+  #encodeLocalRead(opcode: number, wallMs: number): Uint8Array | undefined {
+    const { register } = this.#options.store.entries;
+    if (register === undefined) return this.#encodeRead(opcode, this.#scratchEntries, wallMs);
+    return encodeCounterRead(
+      opcode,
+      addLiveParts(partsOfEntries(this.#scratchEntries, wallMs), register.parts, wallMs),
+    );
+  }
+
+  /** The result is valid until the next call. Hot path: a `counterGet` allocates nothing. */
+  #encodeRead(opcode: number, entries: CounterEntryList, wallMs: number): Uint8Array | undefined {
+    if (opcode !== Opcode.counterGet) return encodeCounterRead(opcode, partsOfEntries(entries, wallMs));
+    this.#scratchSum.setToSumOf(entries, wallMs);
+    if (!this.#scratchSum.isInRange) return undefined;
+    this.#scratchSum.write(SCRATCH_VALUE_VIEW, 0);
+    return SCRATCH_VALUE;
+  }
+
+  /** Reads or deletes a counter at consistency `quorum` or `all`. */
   read({ target, opcode, correlation, consistency, deadlineMs, isPatient, keyValue }: Request): void {
     const { replies, sets } = this.#options;
     if (this.pending >= COUNTER_READS_MAX) {
-      replies.error(target, Opcode.counterGet, correlation, TOO_MANY_READS);
+      replies.error(target, opcode, correlation, TOO_MANY_READS);
       return;
     }
     const read = this.#readObjectPool.pop() ?? new CounterRead();
     read.target = target;
+    read.hasRemoved = false;
     read.opcode = opcode;
     read.correlation = correlation;
     // `serial` is the same as `quorum` here: both read the register serially, and entries have no order.
@@ -163,7 +196,8 @@ export class CounterReads extends QuorumReads<CounterRead> {
 
   protected override onLocalLogDurable(read: CounterRead): void {
     if (!read.isRepairing) read.recordReplicaEntries(read.set.selfIndex, read.own);
-    else if (read.merged.areAllContainedIn(read.own)) read.holders |= 1 << read.set.selfIndex;
+    else if ((read.repairSentMask & ~read.failed & (1 << read.set.selfIndex)) !== 0)
+      read.holders |= 1 << read.set.selfIndex;
     this.advance(read);
   }
 
@@ -181,6 +215,38 @@ export class CounterReads extends QuorumReads<CounterRead> {
     else read.recordReplicaEntries(at, this.#scratchEntries);
   }
 
+  protected override hasEnoughAnswers(read: CounterRead): boolean {
+    const awaited = read.isDeletion ? this.reachable(read.set) & ~(read.answered | read.failed | read.leftOut) : 0;
+    return awaited === 0 && super.hasEnoughAnswers(read);
+  }
+
+  protected override onEnoughAnswers(read: CounterRead): void {
+    if (read.isDeletion) read.merged.removeAll();
+    else read.merged.dropEnded(this.#options.turn.wallMs);
+    read.hasRemoved ||= read.isDeletion && read.merged.list.count !== 0;
+    read.holders = read.answered & read.merged.holders;
+  }
+
+  /** A deletion asks a busy replica again, since that may hold adds that no other has. */
+  protected override onRefused(read: CounterRead, at: number, view: DataView, body: number, end: number): void {
+    const isBusy = end - body >= 2 && view.getUint16(body, true) === ErrorCode.overloaded;
+    if (read.isDeletion && isBusy) read.postpone(at);
+    else this.onReplicaFailed(read, at);
+  }
+
+  /** An entry that has ended meanwhile may have lost an earlier removal with it, so its sums must not be returned. */
+  override onReadRepairAcknowledged(link: PeerLink, view: DataView, start: number, end: number): void {
+    if (end === start + FRAME_HEADER_BYTES) super.onReadRepairAcknowledged(link, view, start, end);
+    else {
+      const read = this.matchReply(link, view, start, end);
+      if (read !== undefined) this.start(read);
+    }
+  }
+
+  protected override fail(read: CounterRead, error: ReplyError): void {
+    super.fail(read, read.hasRemoved ? withOutcome(error, 'unknown') : error);
+  }
+
   protected override sendRepair(read: CounterRead, link: PeerLink, at: number): void {
     this.#readRepairs.value++;
     const lacked = this.#scratchEntries;
@@ -196,32 +262,26 @@ export class CounterReads extends QuorumReads<CounterRead> {
     const { store, turn, onOwnWritesRecovered } = this.#options;
     const { selfIndex } = read.set;
     read.merged.collectEntriesMissingFrom(1 << selfIndex, this.#scratchEntries);
-    if (mergeEntriesIntoStore(store, read.hash, read.name, this.#scratchEntries, onOwnWritesRecovered)) {
-      turn.wake();
-      this.queryLocalReplica(read);
-    } else this.onReplicaFailed(read, selfIndex);
+    const outcome = storeEntries(store, read.hash, read.name, this.#scratchEntries, onOwnWritesRecovered);
+    turn.wake();
+    if (outcome === 'stored') this.queryLocalReplica(read);
+    else if (outcome === 'ended') this.start(read);
+    else this.onReplicaFailed(read, selfIndex);
   }
 
   protected override finish(read: CounterRead): void {
-    const { target, opcode, correlation, deadlineMs, isPatient, name, hash, hasRegister } = read;
-    const { replies } = this.#options;
-    this.#scratchSum.setToSumOf(read.merged.list);
+    const { target, opcode, correlation, deadlineMs, isPatient, name, hash, hasRegister, isDeletion } = read;
+    const { replies, onRegister } = this.#options;
+    const { list } = read.merged;
     this.release(read);
     if (target === undefined) return;
-    // One replica's register may be undecided, so this needs a serial read, which is linearizable.
-    if (hasRegister) {
-      this.#options.onRegister(
-        { target, opcode, correlation, deadlineMs, isPatient },
-        name,
-        hash,
-        this.#scratchSum.value,
-      );
-    } else if (!this.#scratchSum.isInRange)
-      replies.error(target, Opcode.counterGet, correlation, COUNTER_OUT_OF_RANGE_ERROR);
-    else if (target.closed) target.inflight--;
+    // One replica's register may be undecided, so this needs a serial operation, which is linearizable.
+    if (hasRegister)
+      onRegister({ target, opcode, correlation, deadlineMs, isPatient }, name, hash, partsOfEntries(list, 0));
     else {
-      const at = replies.begin(target, Opcode.counterGet, 0, correlation, COUNTER_VALUE_BYTES);
-      this.#scratchSum.write(target.out.view, at);
+      const body = isDeletion ? NO_BYTES : this.#encodeRead(opcode, list, 0);
+      if (body === undefined) replies.error(target, opcode, correlation, COUNTER_OUT_OF_RANGE_ERROR);
+      else replies.body(target, opcode, 0, correlation, body);
     }
   }
 
@@ -233,27 +293,5 @@ export class CounterReads extends QuorumReads<CounterRead> {
 }
 
 const NO_BYTES = new Uint8Array(0);
-
-/**
- * Stores those of a counter's `entries` that are newer than the local ones. Returns false as soon as the log is full.
- */
-export function mergeEntriesIntoStore(
-  store: Store,
-  hash: number,
-  name: Uint8Array,
-  entries: CounterEntryList,
-  onOwnWritesRecovered: () => void,
-): boolean {
-  // Like a repair, this may exceed the memory limit, since it only restores acknowledged adds.
-  const size = store.entries.entryRecordBytes(name.length);
-  const own = new CounterEntryList();
-  store.entries.collectEntries(hash, viewOf(name), 0, name.length, own);
-  for (let index = 0; index < entries.count; index++) {
-    const at = own.find(entries.node(index), entries.generation(index));
-    if (at !== -1 && own.counter(at) >= entries.counter(index)) continue;
-    if (store.admission(size, RecordKind.tombstone) !== 'ok') return false;
-    const kept = store.entries.merge(hash, name, 0, name.length, entries, index);
-    if (kept && entries.node(index) === store.entries.self) onOwnWritesRecovered();
-  }
-  return true;
-}
+const SCRATCH_VALUE = new Uint8Array(COUNTER_VALUE_BYTES);
+const SCRATCH_VALUE_VIEW = viewOf(SCRATCH_VALUE);

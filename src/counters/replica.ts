@@ -9,7 +9,7 @@ import {
 import { type Replies, type ReplyTarget, refusal } from '../requests/replies.js';
 import type { Store } from '../storage/store.js';
 import { TOO_MANY_UNSYNCED_REPLIES_ERROR } from './errors.js';
-import { mergeEntriesIntoStore } from './reads.js';
+import { storeEntries } from './store-entries.js';
 
 /** The most replies to peers' counter reads that may wait for a log sync: typically 4096 × 3 × 36 bytes = 450 KB. */
 const COUNTER_REPLIES_AWAITING_SYNC_MAX = 4096;
@@ -73,7 +73,8 @@ export class CounterReplica {
     const { start, length } = readCounterMerge(view, body, end, this.#scratchEntries);
     const hash = counterHash(bytes, view, start, length, this.#hashSeed);
     const name = Uint8Array.prototype.slice.call(bytes, start, start + length);
-    if (!mergeEntriesIntoStore(this.#store, hash, name, this.#scratchEntries, this.#onOwnWritesRecovered)) {
+    const outcome = storeEntries(this.#store, hash, name, this.#scratchEntries, this.#onOwnWritesRecovered);
+    if (outcome === 'full') {
       this.#replies.error(
         target,
         Opcode.counterMerge,
@@ -85,7 +86,13 @@ export class CounterReplica {
     const { entries: own } = this.#store;
     this.#scratchEntries.clear();
     own.collectEntries(hash, view, start, length, this.#scratchEntries);
-    this.#replyOnceSynced(target, Opcode.counterMerge, correlation, NO_BYTES, own.lastLsn);
+    this.#replyOnceSynced(
+      target,
+      Opcode.counterMerge,
+      correlation,
+      outcome === 'ended' ? Uint8Array.of(1) : NO_BYTES,
+      own.lastLsn,
+    );
   }
 
   #replyOnceSynced(target: ReplyTarget, opcode: number, correlation: number, body: Uint8Array, lsn: number): void {

@@ -1,4 +1,5 @@
-import type { CounterEntryList } from '@memdb/protocol';
+import type { CounterEntryList, CounterParts } from '@memdb/protocol';
+import { addToPart } from '@memdb/protocol';
 
 const TWO_32 = 4294967296;
 const INT64_HIGH_WORD_LIMIT: number = 2 ** 31;
@@ -8,7 +9,7 @@ const INT64_HIGH_WORD_LIMIT: number = 2 ** 31;
  * 64-bit range. To avoid bigints, the 32-bit halves are summed separately, which is exact for two million entries.
  *
  * ```ts
- * sum.setToSumOf(entries);
+ * sum.setToSumOf(entries, wallMs);
  * if (!sum.canAdd(amountHigh, amountLow, subtracts)) refuse();
  * ```
  */
@@ -17,13 +18,14 @@ export class CounterSum {
   high = 0;
   low = 0;
 
-  /** Sets this sum to the total of a counter's entries: all their additions minus all their subtractions. */
-  setToSumOf(entries: CounterEntryList): void {
+  /** Sets this sum to what a counter's entries count at `wallMs`. The list must have no entry that its removal has ended. */
+  setToSumOf(entries: CounterEntryList, wallMs: number): void {
     let high = 0;
     let low = 0;
     for (let index = 0; index < entries.count; index++) {
-      high += entries.addedHigh(index) - entries.subtractedHigh(index);
-      low += entries.addedLow(index) - entries.subtractedLow(index);
+      const weight = weightOf(entries, index, wallMs);
+      high += weight * (entries.addedHigh(index) - entries.subtractedHigh(index));
+      low += weight * (entries.addedLow(index) - entries.subtractedLow(index));
     }
     this.#setHalvesWithCarry(high, low);
   }
@@ -31,11 +33,6 @@ export class CounterSum {
   /** Adds the signed 64-bit number `high` × 2^32 + `low` to this sum. Used for the Paxos-managed part of a counter. */
   addInt64(high: number, low: number): void {
     this.#setHalvesWithCarry(this.high + high, this.low + low);
-  }
-
-  /** The sum as a bigint, even if it exceeds the 64-bit range. Allocates, so it is not for the hot path. */
-  get value(): bigint {
-    return BigInt(this.high) * 4294967296n + BigInt(this.low);
   }
 
   /** Whether the value fits into a signed 64-bit integer. */
@@ -64,6 +61,27 @@ export class CounterSum {
     this.high = high + carry;
     this.low = low - carry * TWO_32;
   }
+}
+
+/** 1 for an entry that has not expired, -1 for the removal of an earlier state of it, and otherwise 0. Hot path. */
+function weightOf(entries: CounterEntryList, index: number, wallMs: number): number {
+  if (entries.hasExpired(index, wallMs)) return 0;
+  if (!entries.isRemoval(index)) return 1;
+  const entry = entries.counterpartOf(index);
+  return entry !== -1 && entries.expiresAtMs(entry) === entries.expiresAtMs(index) ? -1 : 0;
+}
+
+/** Like `CounterSum.setToSumOf`, for each expiry. */
+export function partsOfEntries(entries: CounterEntryList, wallMs: number): CounterParts {
+  const parts: CounterParts = new Map();
+  for (let index = 0; index < entries.count; index++) {
+    const weight = weightOf(entries, index, wallMs);
+    if (weight === 0) continue;
+    const high = BigInt(entries.addedHigh(index) - entries.subtractedHigh(index));
+    const sum = (high << 32n) + BigInt(entries.addedLow(index) - entries.subtractedLow(index));
+    addToPart(parts, entries.expiresAtMs(index), BigInt(weight) * sum);
+  }
+  return parts;
 }
 
 /**

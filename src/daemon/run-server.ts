@@ -34,7 +34,8 @@ export async function runServer(options: RunServerOptions): Promise<ExitCode> {
     await server.start();
     return await server.ended;
   } catch (error) {
-    parent?.send({ kind: 'failed', message: describeFailure(error, options.context).message });
+    const { code, message } = describeFailure(error, options.context);
+    parent?.send({ kind: 'failed', code, message });
     parent?.close();
     throw error;
   }

@@ -1,10 +1,4 @@
-import {
-  type ActivityReport,
-  Namespace,
-  Opcode,
-  type ReportedConnection,
-  type SlowRequestsReport,
-} from '@memdb/protocol';
+import { type ActivityReport, Namespace, type ReportedConnection, type SlowRequestsReport } from '@memdb/protocol';
 import { isAtomicDatabase } from '../model/database-prefix.js';
 import { DEFAULT_TRACE_ONE_IN_N } from '../model/limits.js';
 import { isRead, operationName, operationOf } from '../model/operation-table.js';
@@ -207,5 +201,5 @@ function storedKeyOf({ opcode, keyValue }: Request, serial: SerialOperation | un
   if (serial !== undefined) return namedKeyOf(serial.key, serial.namespace === Namespace.counter);
   const { bytes, view, keyStart, keyLength } = keyValue;
   const key = new Span().point(bytes, view, keyStart, keyLength);
-  return namedKeyOf(key, opcode === Opcode.counterAdd || opcode === Opcode.counterGet);
+  return namedKeyOf(key, operationOf(opcode)?.part === 'counters');
 }

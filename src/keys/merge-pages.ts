@@ -7,6 +7,7 @@ import {
   scanPosition,
   type WireStamp,
 } from '@memdb/protocol';
+import { isCounterAlive } from '../model/scanned-counter.js';
 
 /**
  * Where a merged scan page ends: at the end of the partition, or at the last point that every replica's page covers.
@@ -62,6 +63,10 @@ export function mergePages(
     }
     if (lowest === undefined || !isAtOrBeforeLimit(lowest, limit)) break;
     const { after: key, position } = lowest;
+    if (lowest.entry.records !== undefined) {
+      if (mergeCounter(cursors, lowest, includesUncertain)) present(key);
+      continue;
+    }
     let newest: ScanEntry = lowest.entry;
     let watermark = NO_STAMP;
     let plain: NonPaxosScanEntry | undefined;
@@ -87,6 +92,15 @@ export function mergePages(
   }
   if (limit.position === TWO_32) return { kind: 'end' };
   return { kind: 'place', ...limit };
+}
+
+/** Moves the cursors past the counter at `point`, and returns whether it exists. */
+function mergeCounter(cursors: readonly PageCursor[], point: ScanOrderPoint, includesUncertain: boolean): boolean {
+  const holders = cursors.filter((cursor) => !cursor.isAtEnd && compareScanOrder(cursor, point) === 0);
+  const entries = holders.map(({ entry }) => entry);
+  for (const cursor of holders) cursor.advance();
+  if (entries.every(({ absent }) => absent)) return false;
+  return includesUncertain || isCounterAlive(entries.flatMap(({ records }) => records ?? []));
 }
 
 class PageCursor {

@@ -23,6 +23,7 @@ import { KeyValue } from '../model/key-value.js';
 import {
   EXPIRY_BYTES,
   expiryBytes,
+  isEntryKind,
   isPaxosRecordKind,
   isValidExpiry,
   isWellFormedCounterEntry,
@@ -160,11 +161,10 @@ export class Replica {
       return;
     }
     const isPlain = kind === RecordKind.value || kind === RecordKind.tombstone;
-    if (!isPlain && kind !== RecordKind.counterEntry)
-      throw new ProtocolError('bad-request', body, `repair of record kind ${kind}`);
+    if (!isPlain && !isEntryKind(kind)) throw new ProtocolError('bad-request', body, `repair of record kind ${kind}`);
     const keyStart = body + VERSION_HEADER_BYTES;
     const keyEnd = keyStart + keyLength;
-    const expiresAtMs = readVersionExpiry(view, body, keyEnd, end, kind === RecordKind.value);
+    const expiresAtMs = readVersionExpiry(view, body, keyEnd, end, kind !== RecordKind.tombstone);
     const valueStart = keyEnd + expiryBytes(expiresAtMs);
     const correlation = frameCorrelation(view, start);
     const counter = readCounter(view, body + 4);
@@ -174,10 +174,7 @@ export class Replica {
       throw new ProtocolError('bad-request', body, `repair with counter ${counter} above the sender's clock`);
     }
     const node = view.getUint16(body + 12, true);
-    if (
-      kind === RecordKind.counterEntry &&
-      !isWellFormedCounterEntry(view, keyStart, keyLength, node, end - valueStart)
-    ) {
+    if (isEntryKind(kind) && !isWellFormedCounterEntry(view, keyStart, keyLength, node, end - valueStart)) {
       throw new ProtocolError('bad-request', body, `repair with a counter entry of ${keyLength} bytes by node ${node}`);
     }
     const version = this.#scratchVersion;
@@ -224,9 +221,9 @@ export class Replica {
     const { bytes, view, keyStart, keyLength, valueStart, valueLength, expiresAtMs } = version;
     const store = this.#store;
     const hash = recordHash(kind, bytes, view, keyStart, keyLength, this.#hashSeed);
-    if (kind === RecordKind.counterEntry) {
-      if (!this.#hasRoomFor(recordBytes(keyLength, valueLength))) return 'full';
-      if (store.entries.mergeEntryRecord(hash, bytes, view, keyStart, keyLength, counter, node)) this.onStored(node);
+    if (isEntryKind(kind)) {
+      if (!this.#hasRoomFor(recordBytes(keyLength, expiryBytes(expiresAtMs) + valueLength))) return 'full';
+      if (store.entries.mergeEntryRecord(kind, hash, version, counter, node)) this.onStored(node);
       return 'stored';
     }
     const has = store.lookup(hash, view, keyStart, keyLength);

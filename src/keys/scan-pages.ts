@@ -50,6 +50,9 @@ const INDEX_RANGES_PER_SCAN_PAGE_MAX = 32;
 /** Receives a finished, encoded scan page, and the highest LSN among its records (0 if it has none). */
 export type OnScanPageBuilt = (body: Uint8Array, lsn: number) => void;
 
+/** Adds a counter with its records to a page, and returns their highest LSN; undefined if the cluster's format has names only. */
+type AppendCounter = (name: Uint8Array, page: OutgoingBuffer) => number | undefined;
+
 interface PageRequest extends ScanPlace {
   readonly namespace: number;
   readonly prefix: Uint8Array;
@@ -94,7 +97,10 @@ export class ScanPages {
   /** How many more keys all scans together may visit until the next timer tick refills this budget. */
   #remainingKeyBudget: number = SCAN_KEYS_PER_TICK;
 
-  constructor(window: ScanWindow, timers: Timers, turn: Turn) {
+  readonly #appendCounter: AppendCounter;
+
+  constructor(window: ScanWindow, timers: Timers, turn: Turn, appendCounter: AppendCounter = () => undefined) {
+    this.#appendCounter = appendCounter;
     this.#indexScanWindow = window;
     this.#timers = timers;
     this.#turn = turn;
@@ -219,8 +225,12 @@ export class ScanPages {
       counter = serial === 'opening' ? head.baseCounter : head.stampCounter;
       node = serial === 'opening' ? head.baseNode : head.stampNode;
     }
-    appendScanEntry(job.entries, absent, serial, counter, node, bytes, view, keyStart, keyLength);
-    job.lsn = Math.max(job.lsn, segment.lsnOf(recordLsnLow(view, offset)));
+    const counterLsn = isKey
+      ? undefined
+      : this.#appendCounter(bytes.subarray(keyStart, keyStart + keyLength), job.entries);
+    if (counterLsn === undefined)
+      appendScanEntry(job.entries, absent, serial, counter, node, bytes, view, keyStart, keyLength);
+    job.lsn = Math.max(job.lsn, counterLsn ?? segment.lsnOf(recordLsnLow(view, offset)));
     job.count++;
     return lengthOf(kindLength);
   }

@@ -105,7 +105,8 @@ export class Scan {
     const reach = mergePages(pages, seed, (key) => this.#addKey(key), includesUncertain);
     const { entries } = pages.reduce((most, page) => (page.entries.length > most.entries.length ? page : most));
     this.#entries += entries.length;
-    for (const { key } of entries) this.#entryBytes += SCAN_ENTRY_FIXED_BYTES + key.length;
+    for (const { key, records } of entries)
+      this.#entryBytes += SCAN_ENTRY_FIXED_BYTES + key.length + (records?.length ?? 0);
     this.#covered += 1 - place.position / PARTITION_END_POSITION;
     if (reach.kind === 'place') return this.#endWithin({ partition, position: reach.position, after: reach.after });
     this.next = partition + 1 === partitions ? undefined : startOf(partition + 1);

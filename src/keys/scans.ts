@@ -25,7 +25,7 @@ export interface ScansOptions extends ScanReadsOptions {
  * which is a value too. The majority asked here includes one of those replicas, and the scan never moves beyond the end
  * of that replica's page (`mergePages`). Positions are hashes, so growth of an index, compaction and restarts move no
  * key. By the same intersection, a key is left out if its deletion was acknowledged before the page was asked for.
- * Counters are never deleted, so one that a majority holds is returned.
+ * The same holds for each entry of a counter.
  */
 export class Scans {
   readonly reads: ScanReads;

@@ -17,10 +17,7 @@ export interface StringEntry extends KeyAddress {
 export type KeyEntry = StringEntry | CollectionPart;
 
 /** One item to import or export. The code of a library of functions has one character for each byte. */
-export type Entry =
-  | KeyEntry
-  | { readonly kind: 'counter'; readonly name: Uint8Array; readonly value: bigint }
-  | { readonly kind: 'library'; readonly code: string };
+export type Entry = KeyEntry | CounterEntry | { readonly kind: 'library'; readonly code: string };
 
 /**
  * One item read from an import source, with its location for messages: an entry, the reason why it is invalid or cannot
@@ -44,6 +41,14 @@ export function describeLibrary(code: string): string {
 export function bytesOfEntry(entry: KeyEntry): number {
   if (entry.kind === 'key') return entry.key.length + entry.value.length;
   return entry.elements.reduce((sum, element) => sum + bytesOfElement(element), entry.key.length);
+}
+
+/** The sum of a counter's adds that have one expiry, or none. */
+export interface CounterEntry {
+  readonly kind: 'counter';
+  readonly name: Uint8Array;
+  readonly value: bigint;
+  readonly expiresAtMs?: number;
 }
 
 /** The field names of strings and counters, in JSON Lines and in a CSV header, as `normalizeFieldName` normalizes them. */
@@ -104,12 +109,17 @@ export function entryFromFields(fields: ReadonlyMap<string, string>, nowMs: numb
   }
   if (fields.has('value') === fields.has('valuebase64')) return 'it needs either value or valueBase64';
   if (field.startsWith('counter')) {
-    if (['expiresat', 'ttl', 'ttlms'].some((field) => fields.has(field))) return 'a counter does not expire';
+    if (fields.has('ttl') || fields.has('ttlms'))
+      return 'a counter takes expiresAt and no ttl, with which a repeated import would count twice';
+    const expiresAtMs = expiryOf(fields, nowMs);
+    if (typeof expiresAtMs === 'string') return expiresAtMs;
     // Spreadsheets write 42.0 or 42.00, but 42.000 may mean thousands.
     const [, digits] = /^([+-]?\d{1,64})(?:\.00?)?$/.exec(fields.get('value')?.trim() ?? '') ?? [];
     const value = digits === undefined ? undefined : BigInt(digits);
     const fits = value !== undefined && BigInt.asIntN(64, value) === value;
-    return fits ? { kind: 'counter', name, value } : 'the value of a counter is a whole number of 64 bits, such as 42';
+    return fits
+      ? { kind: 'counter', name, value, ...(expiresAtMs && { expiresAtMs }) }
+      : 'the value of a counter is a whole number of 64 bits, such as 42';
   }
   const value = bytesOfField(fields, 'value');
   if (value === undefined) return 'valueBase64 is not base64';

@@ -1,10 +1,11 @@
 import { counterHash, keyHash, readCounter, writeCounter } from '@memdb/protocol';
-import { ENTRY_ID_BYTES, RecordKind } from './record.js';
+import { ENTRY_ID_BYTES, isEntryKind, RecordKind } from './record.js';
 
 /**
  * The record of one entry of a counter (docs/log-format.md). A counter has an entry for each node and generation that
  * added to it; only that node ever raises the sums of its entry, each time with a newer stamp. So of two records of an
- * entry the one with the newer stamp has both sums at least as large, and keeping the newest merges them.
+ * entry the one with the newer stamp has both sums at least as large, or a later expiry, and keeping the newest merges them.
+ * A removal has the same form.
  *
  *     key    the counter's name, u16 node number, u64 generation
  *     value  u64 added, u64 subtracted
@@ -32,6 +33,6 @@ export function recordHash(
   seed: number,
 ): number {
   if (kind < RecordKind.counterEntry) return keyHash(bytes, view, keyStart, keyLength, seed);
-  const nameLength = kind === RecordKind.counterEntry ? keyLength - ENTRY_ID_BYTES : keyLength;
+  const nameLength = isEntryKind(kind) ? keyLength - ENTRY_ID_BYTES : keyLength;
   return counterHash(bytes, view, keyStart, nameLength, seed);
 }

@@ -71,10 +71,14 @@ const OPERATION_ROWS: Readonly<Record<keyof typeof Opcode, OperationTableRow>> =
   // It may cancel an operation, but is safe to repeat.
   resolve: ['client', 'serial', 'reads'],
   counterAdd: ['client', 'counters', 'writes'],
+  counterAddExpiring: ['client', 'counters', 'writes'],
+  counterDelete: ['client', 'counters', 'writes'],
+  counterParts: ['client', 'counters', 'reads'],
   counterGet: ['client', 'counters', 'reads'],
   counterScan: ['client', 'scans', 'reads'],
   // It waits on purpose, so it is not timed.
   watch: ['client', 'watches'],
+  databaseChanges: ['client', 'watches'],
   lockWaiters: ['client', 'locks'],
   // Clients inspect the state of a key with it.
   serialRead: ['client', 'acceptor'],

@@ -7,7 +7,15 @@ import {
   type WireFloor,
 } from '@memdb/protocol';
 import { fillSerialHead, highestRemembered, NO_BASE, SerialHead } from '@memdb/protocol/internal';
-import { kindOf, RecordKind, recordCounter, recordKindLength, recordNode } from './record.js';
+import {
+  isEntryKind,
+  isPaxosRecordKind,
+  kindOf,
+  RecordKind,
+  recordCounter,
+  recordKindLength,
+  recordNode,
+} from './record.js';
 import { deletedOrExpiredAtMs, NEVER_EXPIRES, readSerialHead } from './serial-record.js';
 
 /**
@@ -17,13 +25,20 @@ import { deletedOrExpiredAtMs, NEVER_EXPIRES, readSerialHead } from './serial-re
 
 const SCRATCH_PAXOS_HEADER = new SerialHead();
 
+/** Every replica has held each counter entry that had a stamp below this counter. So one that it lacks has been purged. */
+export function entryBoundOf({ counter, serial }: WireFloor): number {
+  return serial?.coversCounters === true ? Math.min(counter, serial.counter) : 0;
+}
+
 /**
  * Whether the record at `view[offset]` is a deletion or an expired value covered by the purge watermark (the bound up
- * to which tombstones are erased). If so, any replica may treat the key as absent.
+ * to which tombstones are erased). If so, any replica may treat the key as absent. A covered removal still counts while its entry lives.
  */
 export function isRecordPurgedBy(watermark: WireFloor, view: DataView, offset: number): boolean {
   const kind = kindOf(recordKindLength(view, offset));
-  if (kind === RecordKind.serial) {
+  if (kind > RecordKind.serial && watermark.serial?.coversCounters !== true) return false;
+  if (isEntryKind(kind) && recordCounter(view, offset) >= entryBoundOf(watermark)) return false;
+  if (isPaxosRecordKind(kind)) {
     return (
       watermark.serial !== undefined &&
       isPaxosHeaderPurgedBy(watermark, SCRATCH_PAXOS_HEADER, view, readSerialHead(SCRATCH_PAXOS_HEADER, view, offset))
@@ -41,7 +56,7 @@ export function isRecordPurgedBy(watermark: WireFloor, view: DataView, offset: n
  */
 export function isRecordErasableBy(watermark: WireFloor, view: DataView, offset: number): boolean {
   if (!isRecordPurgedBy(watermark, view, offset)) return false;
-  const isSerial = kindOf(recordKindLength(view, offset)) === RecordKind.serial;
+  const isSerial = isPaxosRecordKind(kindOf(recordKindLength(view, offset)));
   return !isSerial || SCRATCH_PAXOS_HEADER.promisedCounter < (watermark.serial?.counter ?? 0);
 }
 

@@ -46,6 +46,8 @@ export const RecordKind = {
   register: 7,
   /** A B+tree page of a collection (`page.ts`). It has no timestamp, and is indexed separately from keys. */
   page: 8,
+  /** A counter entry as a deletion saw it. It ends the entry's states up to its stamp, and is subtracted from later ones. */
+  counterRemoval: 9,
 } as const;
 export type RecordKind = (typeof RecordKind)[keyof typeof RecordKind];
 
@@ -54,13 +56,20 @@ export type RecordKind = (typeof RecordKind)[keyof typeof RecordKind];
  * only for keys and for the Paxos-managed part of counters.
  */
 export const COUNTER_ENTRY_NAMESPACE = 2;
+export const COUNTER_REMOVAL_NAMESPACE = 3;
+
+/** Whether a record of this kind is an entry of a counter, or the removal of one. Hot path. */
+export function isEntryKind(kind: number): boolean {
+  return kind === RecordKind.counterEntry || kind === RecordKind.counterRemoval;
+}
 
 /**
- * The namespace of a record's key: a `Namespace`, or `COUNTER_ENTRY_NAMESPACE`. Records in different namespaces are
+ * The namespace of a record's key: a `Namespace`, or that of entries or of removals. Records in different namespaces are
  * unrelated, even with equal keys and hashes. Hot path.
  */
 export function namespaceOf(kind: number): number {
   if (kind < RecordKind.counterEntry) return Namespace.key;
+  if (kind === RecordKind.counterRemoval) return COUNTER_REMOVAL_NAMESPACE;
   return kind === RecordKind.register ? Namespace.counter : COUNTER_ENTRY_NAMESPACE;
 }
 
@@ -90,7 +99,11 @@ export function isVersion(kind: number): boolean {
  * counters. Pages have their own index, and all other kinds are local to a node. Hot path.
  */
 export function isReplicatedKind(kind: number): boolean {
-  return kind >= RecordKind.value && kind !== RecordKind.meta && kind <= RecordKind.register;
+  return (
+    kind >= RecordKind.value &&
+    kind !== RecordKind.meta &&
+    (kind <= RecordKind.register || kind === RecordKind.counterRemoval)
+  );
 }
 
 /** Flags of records. A reader refuses a flag that it does not know, and one on a kind that cannot carry it. */
@@ -198,12 +211,13 @@ export function isSupportedRecord(view: DataView, offset: number): boolean {
       flags === 0 && keyLength === PAGE_KEY_BYTES && isWellFormedPageBody(view, body, offset + lengthOf(kindLength))
     );
   }
-  if (kind === RecordKind.counterEntry) {
+  if (isEntryKind(kind)) {
     const keyStart = offset + RECORD_HEADER_BYTES;
-    const valueLength = lengthOf(kindLength) - RECORD_HEADER_BYTES - keyLength;
-    return flags === 0 && isWellFormedCounterEntry(view, keyStart, keyLength, recordNode(view, offset), valueLength);
-  }
-  if (flags !== RecordFlag.expires || kindOf(kindLength) !== RecordKind.value) return false;
+    const valueLength = lengthOf(kindLength) - RECORD_HEADER_BYTES - keyLength - (flags === 0 ? 0 : EXPIRY_BYTES);
+    if (!isWellFormedCounterEntry(view, keyStart, keyLength, recordNode(view, offset), valueLength)) return false;
+    if (flags === 0) return true;
+  } else if (kind !== RecordKind.value) return false;
+  if (flags !== RecordFlag.expires) return false;
   return (
     lengthOf(kindLength) >= RECORD_HEADER_BYTES + keyLength + EXPIRY_BYTES &&
     isValidExpiry(readExpiry(view, offset + RECORD_HEADER_BYTES + keyLength))

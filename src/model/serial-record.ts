@@ -81,9 +81,10 @@ export const NEVER_EXPIRES = -1;
 
 /** The time from which a record's key has no value: 0 for a deletion, else its expiry, or `NEVER_EXPIRES`. Hot path. */
 export function deletedOrExpiredAtMs(kind: number, view: DataView, offset: number): number {
-  if (kind === RecordKind.value) return recordExpiresAtMs(view, offset) || NEVER_EXPIRES;
-  if (kind === RecordKind.tombstone) return 0;
-  if (kind !== RecordKind.serial) return NEVER_EXPIRES;
+  if (kind === RecordKind.value || kind === RecordKind.counterEntry)
+    return recordExpiresAtMs(view, offset) || NEVER_EXPIRES;
+  if (kind === RecordKind.tombstone || kind === RecordKind.counterRemoval) return 0;
+  if (!isPaxosRecordKind(kind)) return NEVER_EXPIRES;
   const body = serialStateOffset(view, offset);
   return serialContent(view, body) === SerialContent.value
     ? serialExpiresAtMs(view, body, recordEnd(view, offset)) || NEVER_EXPIRES

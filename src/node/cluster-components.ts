@@ -1,4 +1,4 @@
-import { capabilitiesOf, frameEpoch, SERIAL_OPERATIONS_MAX, type WireTopology } from '@memdb/protocol';
+import { capabilitiesOf, formatOf, frameEpoch, SERIAL_OPERATIONS_MAX, type WireTopology } from '@memdb/protocol';
 import { isConnecting, nodeOf, votersOf } from '../cluster/epochs/epoch-roles.js';
 import { Epochs } from '../cluster/epochs/epochs.js';
 import { MemberRecords } from '../cluster/gossip/member-records.js';
@@ -92,7 +92,10 @@ export function joinCluster(options: ClusterOptions): ClusterComponents {
   const { timers, random, telemetry, config, part } = ports;
   const { turn } = link;
   const { store, lamport, replies, held, identity } = components;
-  store.entries.loadGenerations(self, identity.generation);
+  let format = formatOf(topology);
+  store.entries.loadGenerations(self, identity.generation, () =>
+    capabilitiesOf(format).endingCounters ? lamport.current : 0,
+  );
   const replica = new Replica(store, replies, held, topology.hashSeed);
   const records = new MemberRecords(store);
   let members = topology.nodes;
@@ -212,6 +215,7 @@ export function joinCluster(options: ClusterOptions): ClusterComponents {
       // The others drop their links to a departing node as soon as it reports that it has handed over its data.
       if (nodeOf(next, self)?.standing === 'departing') broker.endWhen(() => transfers.isDrained);
       members = next.nodes;
+      format = formatOf(next);
       membership.setMembers(next.nodes, () => {
         replication.onEpoch(next);
         watches.onEpoch(next);

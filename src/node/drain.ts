@@ -32,6 +32,7 @@ export interface DrainOptions {
 export function drainNode(options: DrainOptions): () => void {
   const { ports, replies, serving, cluster, answerTimeoutMs, sendRedisClientsAway, onDrained } = options;
   const server = serving?.server;
+  serving?.changes.stop();
   server?.stopAccepting();
   let hasRedisClients = true;
   sendRedisClientsAway(() => {

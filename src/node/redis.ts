@@ -31,6 +31,7 @@ export function makeRedisServer(node: NodeState, wiring: RedisServerDependencies
     transport: redis.transport,
     clientKeys: redis.clientKeys,
     local: executor,
+    feeds: serving.feeds,
     inputs: serving.server.inputs,
     memory: serving.server.memory,
     clock: ports.clock,

@@ -11,6 +11,8 @@ import { holdsForMajority } from '../model/majority.js';
 import type { Turn } from '../ports/turn.js';
 import { matchesGlob } from '../redis/commands/core/glob.js';
 import { RootSeals } from '../redis/commands/keys/root-seals.js';
+import { DatabaseWatches } from '../redis/events/database-watches.js';
+import { Feeds } from '../redis/events/feeds.js';
 import { CommandScreen } from '../redis/proposer/command-screen.js';
 import { subjectOfCommands } from '../redis/proposer/command-subject.js';
 import { RedisExecutor } from '../redis/proposer/executor.js';
@@ -19,6 +21,7 @@ import type { ReplyError } from '../requests/replies.js';
 import { AdminRequests } from '../server/admin-requests.js';
 import { BackupRequests } from '../server/backup-requests.js';
 import { ClientRequests } from '../server/client-requests.js';
+import { isLastingLimit } from '../server/lasting-limits.js';
 import { Lookahead } from '../server/lookahead.js';
 import { Operations } from '../server/operations.js';
 import { PeerRequests } from '../server/peer-requests.js';
@@ -48,6 +51,8 @@ export interface ServingOptions {
 /** The components that answer requests. */
 export interface ServingComponents {
   readonly server: Server;
+  readonly feeds: Feeds;
+  readonly changes: DatabaseWatches;
   readonly operations: Operations;
   readonly snapshots: SnapshotSessions;
   readonly broker: Broker;
@@ -104,6 +109,13 @@ export function makeServer(node: NodeState, options: ServingOptions): ServingCom
   });
   const inspection = new Inspection({ clock, turn, operationLog, subjectOf: subjectOfCommands });
   replies.onError = (session, code) => inspection.onOperationError(session, code);
+  replies.isLasting = (error) =>
+    isLastingLimit(
+      store,
+      node.config.storage.eviction !== 'reject' || cluster()?.replication.budgets.hasEvictors === true,
+      turn.wallMs,
+      error,
+    );
   const operations = new Operations({
     inspection,
     broker,
@@ -131,6 +143,7 @@ export function makeServer(node: NodeState, options: ServingOptions): ServingCom
     limits,
     closing,
     status: () => ({ ...nodeStatus(node), keysFile: ports.keys.report() }),
+    onChangesPoll: (request, poll) => changes.poll(request, poll),
     onLockWaiters: (body) => cluster()?.locks.onWaiters(body, true),
     backups: new BackupRequests(snapshots, replies, identity.uuid, () => noteBackup(store, clock.wallMs())),
     reconfigurer: new ReconfigurationRequests({
@@ -205,5 +218,7 @@ export function makeServer(node: NodeState, options: ServingOptions): ServingCom
     peerRequests,
     onPeer: (peer) => cluster()?.membership.onPeer({ ...peer, uuid: peer.identity }),
   });
-  return { server, operations, snapshots, broker, questions, executor, redisPorts, inspection };
+  const feeds = new Feeds({ operations, memory: server.memory, broker, lamport, timers, turn });
+  const changes: DatabaseWatches = new DatabaseWatches({ feeds, operations, replies, timers, turn, random });
+  return { server, feeds, changes, operations, snapshots, broker, questions, executor, redisPorts, inspection };
 }

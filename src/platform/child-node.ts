@@ -6,7 +6,7 @@ import { isNodeReport, type NodeReport } from './process/parent-channel.js';
 import type { IpcChannel } from './process/remote-calls.js';
 
 /** The `memdb` executable. The relative path is the same from the bundle and from the compiled files. */
-const program = fileURLToPath(new URL('../../../bin/memdb.js', import.meta.url));
+export const program: string = fileURLToPath(new URL('../../../bin/memdb.js', import.meta.url));
 
 export interface ChildNodeOptions {
   readonly arguments: readonly string[];

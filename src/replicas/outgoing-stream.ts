@@ -182,7 +182,7 @@ export class OutgoingStream {
 
   /**
    * Queues a record with this node's share of a counter, which must be synced to disk before it is sent
-   * (docs/design/quorum.md#counters). Later records wait behind it, since an acknowledgement covers a prefix.
+   * (docs/design/counters.md). Later records wait behind it, since an acknowledgement covers a prefix.
    */
   enqueueCounterRecordAfterSync(segment: Segment, offset: number, bytes: number, lsn: number): void {
     if (this.#state.kind !== 'live') return;

@@ -4,7 +4,7 @@ import type { ReplicaSets } from '../cluster/epochs/replica-sets.js';
 import type { PeerLink } from '../cluster/links/peer-link.js';
 import { recordHash } from '../model/counter-entry.js';
 import { PAGE_NAME_BYTES } from '../model/page.js';
-import { isPaxosRecordKind, RecordKind } from '../model/record.js';
+import { isEntryKind, isPaxosRecordKind, RecordKind } from '../model/record.js';
 import { readPaxosHeaderIntoScratch } from '../model/serial-record.js';
 import type { Counter, Telemetry } from '../ports/telemetry.js';
 import type { Timers } from '../ports/timers.js';
@@ -107,8 +107,7 @@ export class OutgoingStreams {
     if (cursor.node !== this.#options.self) return false;
     // A freed page is left out. The peer refuses the old roots that need it, and takes the newest.
     const isPage = cursor.kind === RecordKind.page && this.#options.store.pages.isLive(cursor.segment, cursor.offset);
-    if (!isPlain && !isPage && cursor.kind !== RecordKind.counterEntry && !isPaxosProposalRecord(view, cursor))
-      return false;
+    if (!isPlain && !isPage && !isEntryKind(cursor.kind) && !isPaxosProposalRecord(view, cursor)) return false;
     const { sets, hashSeed, positions } = this.#options;
     const hash = isPage
       ? view.getUint32(cursor.keyStart + PAGE_NAME_BYTES, true)

@@ -115,6 +115,9 @@ export abstract class QuorumReads<R extends QuorumRead> extends QuorumRequests<R
   /** Answers the client, once a quorum holds the result. */
   protected abstract finish(read: R): void;
 
+  /** Called once the answers determine the result, before any repair. */
+  protected onEnoughAnswers(_read: R): void {}
+
   /** Sends a read repair to another replica. */
   protected sendRepair(_read: R, _link: PeerLink, _at: number): void {}
 
@@ -251,6 +254,7 @@ export abstract class QuorumReads<R extends QuorumRead> extends QuorumRequests<R
     const { id } = read;
     if (!read.isRepairing) {
       if (!this.hasEnoughAnswers(read)) return;
+      this.onEnoughAnswers(read);
       read.isRepairing = true;
       read.target?.trace?.markStage('quorum');
       if (!read.isQuorum(read.holders)) this.readRepair(read, read.answered);

@@ -205,10 +205,17 @@ export class Replies {
     }
     this.#failures.count(opcode, error);
     this.noteError(target, error.code);
-    const body = encodeErrorBody({ ...error, node: this.#nodeNumber() });
+    const body = encodeErrorBody({
+      isLasting: error.code === 'memory-full' && this.isLasting(error),
+      ...error,
+      node: this.#nodeNumber(),
+    });
     const at = this.begin(target, opcode, Flag.error, correlation, body.length);
     target.out.bytes.set(body, at);
   }
+
+  /** Whether the limit behind this `memory-full` holds until somebody deletes data or raises it. */
+  isLasting: (error: ReplyError) => boolean = () => false;
 
   /** Counts a failure that no reply frame carries. */
   countFailure(opcode: number, error: Pick<ReplyError, 'code' | 'outcome'>): void {

@@ -17,7 +17,6 @@ import {
   Opcode,
   ownSerialState,
   ProtocolError,
-  REGISTER_NUMBER_BYTES,
   type SerialAnswer,
   SerialContent,
   type SerialState,
@@ -33,6 +32,7 @@ import {
   promiseBallot,
   stateWithExpiryApplied,
 } from '../model/acceptor-rules.js';
+import { registerWithoutResults } from '../model/counter-register.js';
 import type { LamportClock } from '../model/lamport-clock.js';
 import { CHILD_COUNT_BYTES, collectionSummaryOfRoot } from '../model/page.js';
 import { nameHash, RecordKind } from '../model/record.js';
@@ -148,7 +148,7 @@ export class SerialAcceptor {
   read(namespace: number, hash: number, key: Uint8Array, answer: OnAnswer): void {
     const held = this.#paxosStateOf(namespace, hash, key);
     const isRegister = namespace === Namespace.counter && held.content === SerialContent.value;
-    const value = isRegister ? held.value.subarray(0, REGISTER_NUMBER_BYTES) : held.value;
+    const value = isRegister ? registerWithoutResults(held) : held.value;
     const state = this.#withExpiryApplied(
       ownSerialState({ ...held, operations: NO_OPERATIONS, replies: undefined, value }),
     );
@@ -218,8 +218,7 @@ export class SerialAcceptor {
         proposal.accepted.counter,
         fillSerialHead(new SerialHead(), state),
       );
-      const isRefused =
-        (isClosed && namespace === Namespace.key) || this.#ballots.isClosed(hash, proposal.accepted.counter);
+      const isRefused = isClosed || this.#ballots.isClosed(hash, proposal.accepted.counter);
       const next = isRefused ? undefined : acceptProposal(state, proposal, watermark);
       if (next === undefined || this.#store.serialIntake.requestPagesIfMissing(hash, key, next, true)) {
         this.#refuseBallot(state, watermark, answer);

@@ -4,14 +4,14 @@ import {
   encodeSerialAddReply,
   Flag,
   Opcode,
-  REGISTER_NUMBER_BYTES,
   STAMP_BYTES,
   viewOf,
   writeCounter,
   writeStamp,
 } from '@memdb/protocol';
-import { COUNTER_OUT_OF_RANGE_ERROR, COUNTER_OVERFLOW_ERROR } from '../counters/errors.js';
-import { NUMBER_MAX, NUMBER_MIN } from '../model/change.js';
+import { COUNTER_OVERFLOW_ERROR, tooManyTimesError } from '../counters/errors.js';
+import { answerCounterRead } from '../counters/read-reply.js';
+import { REGISTER_TIMES_MAX } from '../model/counter-register.js';
 import { type LongReplies, partBytesFor } from '../requests/long-replies.js';
 import { type Replies, type ReplyTarget, WRONG_TYPE } from '../requests/replies.js';
 import {
@@ -36,6 +36,7 @@ const ERROR_BY_RESULT_KIND = {
   'too-many-keys': MAX_ENTRIES_REACHED,
   'memory-full': ERROR_BY_STORE_ADMISSION_RESULT['memory-full'],
   overflow: COUNTER_OVERFLOW_ERROR,
+  'too-many-times': tooManyTimesError(REGISTER_TIMES_MAX),
   cancelled: OPERATION_CANCELLED_ERROR,
   overtaken: OVERTAKEN_BY_LATER_WRITE_ERROR,
 } as const;
@@ -146,11 +147,5 @@ function writeNumberReply(
   if (task === 'add') replies.body(target, opcode, 0, correlation, encodeSerialAddReply({ stamp, value: number }));
   else if (task === 'resolve') {
     replies.body(target, opcode, 0, correlation, encodeResolveReply({ resolution: Number(number), stamp }));
-  } else if (number < NUMBER_MIN || number > NUMBER_MAX)
-    replies.error(target, opcode, correlation, COUNTER_OUT_OF_RANGE_ERROR);
-  else {
-    const body = Buffer.alloc(REGISTER_NUMBER_BYTES);
-    body.writeBigInt64LE(number);
-    replies.body(target, opcode, 0, correlation, body);
-  }
+  } else answerCounterRead(replies, target, opcode, correlation, result.parts ?? new Map());
 }

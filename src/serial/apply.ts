@@ -1,11 +1,23 @@
-import { capabilitiesOf, Opcode, Resolution, SerialContent, SerialVerdict } from '@memdb/protocol';
+import type { CounterParts } from '@memdb/protocol';
+import {
+  addLiveParts,
+  addToPart,
+  capabilitiesOf,
+  Opcode,
+  Resolution,
+  SerialContent,
+  SerialVerdict,
+  sumOfParts,
+} from '@memdb/protocol';
 import { SerialHead } from '@memdb/protocol/internal';
 import type { ReplicaSets } from '../cluster/epochs/replica-sets.js';
 import { applyChangeInPlace } from '../model/apply-change.js';
-import { Effect, NUMBER_MAX, NUMBER_MIN, Returns } from '../model/change.js';
+import { Effect, Returns } from '../model/change.js';
+import { isInt64, REGISTER_TIMES_MAX } from '../model/counter-register.js';
 import type { LamportClock } from '../model/lamport-clock.js';
 import { latin1Of } from '../model/page.js';
 import { Span } from '../model/span.js';
+import type { Turn } from '../ports/turn.js';
 import type { ProposalDraft } from './draft.js';
 import type { SerialOperation } from './operation.js';
 import type { ResultKind } from './result.js';
@@ -22,6 +34,7 @@ export interface TimestampSource {
 
 export interface ApplyContext extends TimestampSource {
   readonly machine: StateMachine;
+  readonly turn: Pick<Turn, 'wallMs'>;
   readonly sets: Pick<ReplicaSets, 'format'>;
 }
 
@@ -51,7 +64,7 @@ export function applyOperation(draft: ProposalDraft, operation: SerialOperation,
   if (task === 'change') change(draft, operation, stamper);
   else if (task === 'read') draft.copyValueToResult(result);
   else if (task === 'add') applyCounterAdd(draft, operation, stamper);
-  else if (task === 'sum') result.number = draft.number + operation.amount;
+  else if (task === 'sum') result.parts = addLiveParts(new Map(operation.parts), draft.parts, stamper.turn.wallMs);
   else if (operation.asksForVersion) resolveVersion(draft, operation);
   else if (task === 'resolve') resolveOperationOutcome(draft, operation);
   else if (task !== 'settle') return applyCommands(draft, operation, stamper);
@@ -208,15 +221,26 @@ function change(draft: ProposalDraft, operation: SerialOperation, stamper: Apply
   draft.remembered.setReply(index, latin1Of(bytes, start, start + length));
 }
 
-function applyCounterAdd(draft: ProposalDraft, operation: SerialOperation, stamper: TimestampSource): void {
-  const { result } = operation;
-  const number = draft.number + operation.amount;
-  if (number < NUMBER_MIN || number > NUMBER_MAX) {
-    result.kind = 'overflow';
+function applyCounterAdd(draft: ProposalDraft, operation: SerialOperation, stamper: ApplyContext): void {
+  const {
+    result,
+    amount,
+    change: { expiresAtMs },
+  } = operation;
+  const { wallMs } = stamper.turn;
+  const parts: CounterParts = new Map();
+  if (operation.opcode !== Opcode.counterDelete) {
+    addLiveParts(parts, draft.parts, wallMs);
+    if (expiresAtMs === 0 || expiresAtMs > wallMs) addToPart(parts, expiresAtMs, amount);
+  }
+  const number = sumOfParts(parts);
+  const hasRoom = parts.size - Number(parts.has(0)) <= REGISTER_TIMES_MAX;
+  if (!hasRoom || !isInt64(number) || !isInt64(parts.get(expiresAtMs) ?? 0n)) {
+    result.kind = hasRoom ? 'overflow' : 'too-many-times';
     rememberFailedRetry(draft, operation);
     return;
   }
-  draft.number = number;
+  draft.parts = parts;
   draft.head.content = SerialContent.value;
   result.number = number;
   const index = stampAndRememberWrite(draft, operation, stamper);

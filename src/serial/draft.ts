@@ -1,5 +1,7 @@
-import { briefCopy, Namespace, REGISTER_NUMBER_BYTES, SerialContent, type SerialState, viewOf } from '@memdb/protocol';
+import type { CounterParts } from '@memdb/protocol';
+import { briefCopy, Namespace, SerialContent, type SerialState, viewOf } from '@memdb/protocol';
 import { fillSerialHead, NO_BASE, SerialHead, serialStateOf } from '@memdb/protocol/internal';
+import { encodeRegister, expiryOfRegister, readRegister } from '../model/counter-register.js';
 import type { Page } from '../model/page.js';
 import { RecordKind } from '../model/record.js';
 import { readSerialHead } from '../model/serial-record.js';
@@ -17,8 +19,8 @@ export abstract class ProposalDraft {
   readonly head: SerialHead = new SerialHead();
   readonly value: Span = new Span();
   readonly remembered: DeduplicationList = new DeduplicationList();
-  /** For a counter, the value of its register: the sum of the adds that went through Paxos. */
-  number = 0n;
+  /** For a counter, the sums of the adds that went through Paxos. */
+  parts: CounterParts = new Map();
   /** Whether the Paxos round being built has written a new version of the key. */
   isWritten = false;
   /** When the loaded value ends, as its record says. Operations find the key's own expiry in `head`, which may be later. */
@@ -98,7 +100,9 @@ export abstract class ProposalDraft {
     if (this.pages.length !== 0) this.pages.length = 0;
     this.onLoaded();
     if (!this.#isRegister) return;
-    this.number = value.length === 0 ? 0n : value.view.getBigInt64(value.start, true);
+    // A register is never replaced by a deletion, which would lose the results of its operations.
+    this.endMs = 0;
+    this.parts = readRegister(value.view, value.start, value.start + value.length, head.operations, head.expiresAtMs);
     remembered.loadCounterAddResults(value);
   }
 
@@ -164,11 +168,8 @@ export abstract class ProposalDraft {
     head.dropReplies();
     if (head.hasRoot || remembered.replies !== undefined) this.encode(format);
     if (!this.#isRegister || head.content !== SerialContent.value) return;
-    const { view } = this.value.pointToWholeArray(new Uint8Array((1 + remembered.count) * REGISTER_NUMBER_BYTES));
-    view.setBigInt64(0, this.number, true);
-    for (let index = 0; index < remembered.count; index++) {
-      view.setBigInt64((index + 1) * REGISTER_NUMBER_BYTES, remembered.numbers[index], true);
-    }
+    head.expiresAtMs = expiryOfRegister(this.parts);
+    this.value.pointToWholeArray(encodeRegister(this.parts, remembered.numbers, remembered.count));
   }
 
   /** Copies the finished draft into a standalone `SerialState`. Allocates, so it is not for the hot path. */

@@ -16,6 +16,7 @@ import {
   readBallot,
   readCounter,
   TTL_BYTES,
+  withLifetime,
   writeBallot,
   writeCounter,
 } from '@memdb/protocol';
@@ -215,6 +216,7 @@ function encodeCounterRequestBody({
   task,
   key,
   amount,
+  change,
   sequence,
   sessionLow,
   sessionHigh,
@@ -222,7 +224,7 @@ function encodeCounterRequestBody({
 }: SerialOperation): Uint8Array {
   if (task === 'sum') return encodeCounterGet(Consistency.quorum, key.subarray());
   const id = { sequence, sessionLow: sessionLow >>> 0, sessionHigh: sessionHigh >>> 0 };
-  return encodeSerialAdd({ name: key.subarray(), amount, id, isRepeated });
+  return withLifetime(encodeSerialAdd({ name: key.subarray(), amount, id, isRepeated }), 0, change.expiresAtMs);
 }
 
 export function setOperationId(operation: SerialOperation, { sequence, sessionLow, sessionHigh }: OperationId): void {

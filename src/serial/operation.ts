@@ -1,3 +1,4 @@
+import type { CounterParts } from '@memdb/protocol';
 import {
   type Ballot,
   briefBytes,
@@ -19,9 +20,9 @@ import { type ResultInEarlierProposal, SerialResult } from './result.js';
 /**
  * The kind of a serial operation.
  *
- * - `change` is every write of a key, also a `cas`, and `add` adds `amount` to the register of a counter.
+ * - `change` is every write of a key, also a `cas`, and `add` adds `amount` to the register of a counter, or clears it for a `counterDelete`.
  * - `query` and `execute` have the state machine run the commands in `change.value`. Those of a `query` only read.
- * - `sum` reads a counter: the value of its register plus `amount`, the sum of its entries.
+ * - `sum` reads a counter: the value of its register plus `parts`, the sums of its entries.
  * - `resolve` asks whether the operation with this id was applied, and cancels it if not.
  * - `settle` is maintenance by the node itself: it completes an undecided round and deletes an expired value.
  * - `maintain` is too: it gives the state machine a round for its own upkeep.
@@ -62,6 +63,7 @@ export class SerialOperation {
   /** Size limit in bytes for the value that results from this operation. */
   valueBytesMax: number = Number.POSITIVE_INFINITY;
   amount = 0n;
+  parts: CounterParts | undefined = undefined;
   scripts: ScriptSources | undefined = undefined;
 
   /** The connection that receives the reply; undefined for maintenance operations that the node starts itself. */
@@ -148,6 +150,11 @@ export class SerialOperation {
     return this;
   }
 
+  setAdd(amount: bigint, expiresAtMs: number): void {
+    this.amount = amount;
+    this.change.expiresAtMs = expiresAtMs;
+  }
+
   setReplyContext({ target, opcode, correlation, deadlineMs, isPatient }: ReplyContext): this {
     this.target = target;
     this.opcode = opcode;
@@ -164,7 +171,8 @@ export class SerialOperation {
 
   /** Whether it may have had an effect, in this attempt or an earlier one. A failure then has an unknown outcome. */
   get mayBeApplied(): boolean {
-    return this.isWrite && (this.isSent || this.#isElsewhere);
+    // The deletion of a counter has removed its entries before it comes to the register.
+    return this.isWrite && (this.isSent || this.#isElsewhere || this.opcode === Opcode.counterDelete);
   }
 
   /** The holder that works, and from which the operation takes its key; or 0. */
@@ -239,7 +247,8 @@ export class SerialOperation {
   /** Estimated size of the value that the operation may store, at least 1 byte; 0 if it stores no new value. */
   get writtenBytes(): number {
     if (this.task === 'execute') return this.change.value.length;
-    if (this.task !== 'change') return this.task === 'add' ? REGISTER_NUMBER_BYTES : 0;
+    if (this.task !== 'change')
+      return this.task === 'add' && this.opcode !== Opcode.counterDelete ? REGISTER_NUMBER_BYTES : 0;
     const { effect, value } = this.change;
     if (effect === Effect.add) return INT64_DECIMAL_LENGTH_MAX;
     return effect >= Effect.put ? Math.max(1, value.length) : 0;
@@ -252,6 +261,7 @@ export class SerialOperation {
     this.hash = other.hash;
     this.valueBytesMax = other.valueBytesMax;
     this.amount = other.amount;
+    this.parts = other.parts;
     this.scripts = other.scripts;
     this.target = other.target;
     this.opcode = other.opcode;

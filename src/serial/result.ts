@@ -1,3 +1,4 @@
+import type { CounterParts } from '@memdb/protocol';
 import { viewOf } from '@memdb/protocol';
 import { Span } from '../model/span.js';
 
@@ -5,7 +6,7 @@ import { Span } from '../model/span.js';
  * The outcome of an operation in a round.
  *
  * - `applied`: it wrote a version, or read one.
- * - `unmet`, `no-number`, `too-long`, `overflow`, `wrong-type`: it was evaluated, and had no effect.
+ * - `unmet`, `no-number`, `too-long`, `overflow`, `too-many-times`, `wrong-type`: it was evaluated, and had no effect.
  * - `too-many-keys`, `memory-full`, `database-full`: what its commands wrote exceeds a limit, and was discarded.
  * - `result-lost`: it was applied earlier, and the value that it was to return is no longer known.
  * - `cancelled`: a `resolve` cancelled it, or an earlier attempt failed its comparison.
@@ -18,6 +19,7 @@ export type ResultKind =
   | 'no-number'
   | 'too-long'
   | 'overflow'
+  | 'too-many-times'
   | 'wrong-type'
   | 'too-many-keys'
   | 'database-full'
@@ -49,6 +51,8 @@ export class SerialResult {
   isCollection = false;
   /** The numeric result: a counter's value or, for a `resolve` request, a `Resolution` code. */
   number = 0n;
+  /** What a read of a counter has found. */
+  parts: CounterParts | undefined = undefined;
   #bytes: Uint8Array | undefined = undefined;
   #view: DataView | undefined = undefined;
 
@@ -80,6 +84,7 @@ export class SerialResult {
   copyFrom(other: SerialResult): this {
     this.set(other.kind, other.counter, other.node).number = other.number;
     this.isCollection = other.isCollection;
+    this.parts = other.parts;
     if (other.hasValue) this.setValue(other.value, other.expiresAtMs);
     return this;
   }

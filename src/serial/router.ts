@@ -1,4 +1,4 @@
-import type { Ballot } from '@memdb/protocol';
+import type { Ballot, CounterParts } from '@memdb/protocol';
 import { capabilitiesOf, Namespace, Opcode, type OperationId } from '@memdb/protocol';
 import type { LamportClock } from '../model/lamport-clock.js';
 import type { Forwarder, PaxosForwardingCallbacks } from '../requests/forwarder.js';
@@ -162,14 +162,15 @@ export class SerialRouter implements PaxosForwardingCallbacks<SerialOperation> {
   }
 
   /**
-   * Finishes a counter's quorum read: reads the Paxos-managed part of its value, and adds `entries`, the sum of its
-   * non-Paxos adds.
+   * Finishes a counter's quorum read or deletion: reads its register and adds `entries`, or clears it.
    */
-  submitCounterRead(replyTo: ReplyContext, key: Uint8Array, hash: number, entries: bigint): void {
+  submitToRegister(replyTo: ReplyContext, key: Uint8Array, hash: number, entries: CounterParts): void {
     const operation = this.createReadOperation(replyTo, Namespace.counter, key, hash);
-    operation.amount = entries;
-    // It stays here, because another node would read the entries again.
-    this.submit(operation, this.rule.route(operation, true, true));
+    const isRead = replyTo.opcode !== Opcode.counterDelete;
+    if (isRead) operation.parts = entries;
+    else operation.reset('add', Namespace.counter).setAdd(0n, 0);
+    // A read stays here, because another node would read the entries again.
+    this.submit(operation, this.rule.route(operation, isRead, true));
   }
 
   #connectionNumberOf(session: object): number {

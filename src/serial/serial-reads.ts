@@ -1,5 +1,5 @@
 import type { SerialState } from '@memdb/protocol';
-import { capabilitiesOf, encodeSerialRead, Opcode } from '@memdb/protocol';
+import { capabilitiesOf, encodeSerialRead, Namespace, Opcode } from '@memdb/protocol';
 import { restartSumOf } from '../cluster/links/restart-sum.js';
 import { applyOperation } from './apply.js';
 import {
@@ -74,7 +74,8 @@ export class SerialReads {
   /** Call when a majority has answered. `answers` are by the index of their replicas. */
   judge(answers: ReadonlyMap<number, AcceptorStateReply>): Verdict {
     const round = this.#round;
-    const { wallMs } = this.#options.turn;
+    // The parts of a register expire without a round.
+    const wallMs = round.namespace === Namespace.key ? this.#options.turn.wallMs : 0;
     if (this.#attempt === 'read') return decidedStateOfQuorum([...answers.values()], wallMs) ?? 'round';
     const states = round.set.members.map((_, at) => answers.get(at)?.state);
     this.lastPoll ??= [];

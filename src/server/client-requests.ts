@@ -1,7 +1,9 @@
+import type { ChangesPoll } from '@memdb/protocol';
 import {
   BATCH_ITEMS_MAX,
   Consistency,
   checkKeyRequest,
+  decodeChangesPoll,
   decodeCounterAdd,
   decodeMessage,
   decodeSerialAdd,
@@ -30,11 +32,13 @@ import {
   TTL_BYTES,
   type WireTopology,
 } from '@memdb/protocol';
+import { readLifetime } from '../counters/lifetime.js';
 import type { LamportClock } from '../model/lamport-clock.js';
-import { operationOf } from '../model/operation-table.js';
+import { isRead, operationOf } from '../model/operation-table.js';
 import { isValidExpiry } from '../model/record.js';
 import type { ScriptSources } from '../model/script-sources.js';
 import type { Replies, ReplyError, ReplyTarget } from '../requests/replies.js';
+import type { ReplyContext } from '../requests/request.js';
 import {
   EARLIER_HOPS_MAX,
   EARLIER_HOPS_SHIFT,
@@ -51,6 +55,7 @@ import type { Operations } from './operations.js';
 import type { ReconfigurationRequests } from './reconfiguration-requests.js';
 import {
   ADMINS_ONLY,
+  BAD_CONSISTENCY,
   BAD_OPERATION_ID,
   badExpiry,
   badTtl,
@@ -71,6 +76,8 @@ import type { ReplicationComponents } from './replication-components.js';
 import { notPermitted, refusalOfName, refusalOfViewer, VIEWER_OPCODES } from './request-rights.js';
 
 export interface ClientRequestsOptions {
+  /** Takes a poll for the changes of an atomic database, or returns why it is refused. */
+  readonly onChangesPoll: (replyTo: ReplyContext, poll: ChangesPoll) => ReplyError | undefined;
   readonly operations: Operations;
   readonly replies: Replies;
   readonly lamport: LamportClock;
@@ -209,6 +216,8 @@ export class ClientRequests {
           ? this.#onPublish(request, decodeMessage(bytes, view, body, end))
           : unknownOpcode(opcode);
       case 'watches':
+        if (opcode === Opcode.databaseChanges)
+          return this.#options.onChangesPoll(request, decodeChangesPoll(bytes, view, body, end));
         this.#options.operations.watch(request, decodeWatchRequest(bytes, view, body, end));
         return undefined;
       // It needs no right, since only a reader of a lock knows the random names of its waiters.
@@ -318,16 +327,19 @@ export class ClientRequests {
     bytes: Uint8Array,
     view: DataView,
     body: number,
-    end: number,
+    frameEnd: number,
   ): ReplyError | undefined {
     const { operations } = this.#options;
     const { opcode, keyValue } = request;
-    const isAdd = opcode === Opcode.counterAdd;
+    // A deletion has the body of an add.
+    const isAdd = !isRead(opcode);
+    const end = opcode === Opcode.counterAddExpiring ? readLifetime(request, view, body, frameEnd) : frameEnd;
     if (isAdd && end > body && view.getUint8(body) === Consistency.serial) {
+      if (opcode === Opcode.counterDelete && request.target.identity === undefined) return BAD_CONSISTENCY;
       const { name, amount, id, isRepeated } = decodeSerialAdd(bytes, view, body, end);
       const operation = this.#reusedSerialOperation.reset('add', Namespace.counter);
       operation.key.pointToWholeArray(name);
-      operation.amount = amount;
+      operation.setAdd(amount, 0);
       if (isRepeated) operation.onTriedElsewhere();
       if (id !== undefined) setOperationId(operation, id);
       return this.#validateAndRunPaxosOperation(request, operation);

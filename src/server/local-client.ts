@@ -1,10 +1,12 @@
-import type { WireStamp } from '@memdb/protocol';
+import type { CounterParts, WireStamp } from '@memdb/protocol';
 import {
   briefCopy,
   type ChangeReply,
   Consistency,
+  capabilitiesOf,
   decodeChangeReply,
   decodeCommandsReply,
+  decodeCounterParts,
   decodeCounterValue,
   decodeErrorBody,
   decodeScanReply,
@@ -188,8 +190,10 @@ export class LocalClient implements ReplyTarget {
   }
 
   /** Reads a counter at consistency `quorum`. */
-  getCounter(name: Uint8Array, receiver: ResultReceiver<bigint>): void {
-    const request = this.#beginCall(Opcode.counterGet, decodeCounterReply, receiver);
+  getCounter(name: Uint8Array, receiver: ResultReceiver<CounterParts>): void {
+    const request = capabilitiesOf(this.#operations.format).endingCounters
+      ? this.#beginCall(Opcode.counterParts, decodeParts, receiver)
+      : this.#beginCall(Opcode.counterGet, decodeLastingCounter, receiver);
     this.#operations.runCounter(fillKeyRequest(request, Consistency.quorum, name, NO_BYTES), undefined);
   }
 
@@ -277,7 +281,9 @@ const decodeNothing: ReplyDecoder<void> = () => {};
 const decodeIsKeyPresent: ReplyDecoder<boolean> = (_bytes, _view, _body, _end, flags) => (flags & Flag.absent) === 0;
 const decodeStampOfValue: ReplyDecoder<WireStamp | undefined> = (_bytes, view, body, _end, flags) =>
   (flags & Flag.absent) === 0 ? { counter: stampCounter(view, body), node: stampNode(view, body) } : undefined;
-const decodeCounterReply: ReplyDecoder<bigint> = (_bytes, view, body, end) => decodeCounterValue(view, body, end);
+const decodeParts: ReplyDecoder<CounterParts> = (_bytes, view, body, end) => decodeCounterParts(view, body, end);
+const decodeLastingCounter: ReplyDecoder<CounterParts> = (_bytes, view, body, end) =>
+  new Map([[0, decodeCounterValue(view, body, end)]]);
 
 function decodeKeyContent(bytes: Uint8Array, view: DataView, body: number, end: number, flags: number): KeyContent {
   const stamp = { counter: stampCounter(view, body), node: stampNode(view, body) };

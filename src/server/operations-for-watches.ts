@@ -1,3 +1,4 @@
+import type { CounterParts } from '@memdb/protocol';
 import {
   appendWatchedVersion,
   byteText,
@@ -9,6 +10,7 @@ import {
   type ScanPlace,
   type ScanReply,
   scanPosition,
+  sumOfParts,
   textBytes,
   type WatchedVersion,
 } from '@memdb/protocol';
@@ -77,10 +79,10 @@ export class OperationsForWatches implements WatchReads {
         });
       } else {
         client.getCounter(key, {
-          resolve: (sum) => end(name, watchedVersionOfCounter(key, textBytes(String(sum)))),
+          resolve: (parts) => end(name, watchedVersionOfCounter(key, parts)),
           // A counter outside the 64-bit range has no value until further adds bring it back.
           reject: ({ code }) =>
-            end(name, code === 'counter-overflow' ? watchedVersionOfCounter(key, undefined) : undefined),
+            end(name, code === 'counter-overflow' ? watchedVersionOfCounter(key, new Map()) : undefined),
         });
       }
     }
@@ -114,6 +116,9 @@ export class OperationsForWatches implements WatchReads {
   }
 }
 
-function watchedVersionOfCounter(key: Uint8Array, value: Uint8Array | undefined): WatchedVersion {
-  return { key, value, stamp: NO_STAMP, expiresAtMs: 0 };
+/** The sum holds until its first part expires, when the watcher asks again. */
+function watchedVersionOfCounter(key: Uint8Array, parts: CounterParts): WatchedVersion {
+  const expiries = [...parts.keys()].filter((expiresAtMs) => expiresAtMs !== 0);
+  const value = parts.size === 0 ? undefined : textBytes(String(sumOfParts(parts)));
+  return { key, value, stamp: NO_STAMP, expiresAtMs: expiries.length === 0 ? 0 : Math.min(...expiries) };
 }

@@ -13,7 +13,10 @@ import {
   type ScanPlace,
   VALUE_BYTES_HARD_MAX,
   type WatchRequest,
+  withLifetime,
 } from '@memdb/protocol';
+import { COUNTERS_CANNOT_END_ERROR } from '../counters/errors.js';
+import { expiryOfAdd } from '../counters/lifetime.js';
 import type { Inspection } from '../inspection/inspection.js';
 import type { Broker } from '../messages/broker.js';
 import type { StartGate } from '../messages/start-gate.js';
@@ -213,10 +216,10 @@ export class Operations {
     const { rights } = request.target;
     const denial = rights === undefined ? undefined : refusalOfSerialOperation(rights, operation, this.#options.screen);
     if (denial !== undefined) return denial;
-    const stores = operation.isWrite && opcode !== Opcode.delete;
+    const stores = operation.isWrite && opcode !== Opcode.delete && opcode !== Opcode.counterDelete;
     if (key.length > limits.keyBytesMax && stores) return keyTooLarge(key.length, limits);
-    if (ttlMs !== 0 && !isValidTtl(ttlMs)) return badTtl(ttlMs);
-    if (expiresAtMs !== 0 && !isValidExpiry(expiresAtMs)) return badExpiry(Math.max(0, expiresAtMs));
+    const badLifetime = refusalOfLifetime(request);
+    if (badLifetime !== undefined) return badLifetime;
     const valueLength = Math.max(change.compared.length, change.value.length);
     // The proposer limits each argument of a command.
     if (hasCommands && valueLength > VALUE_BYTES_HARD_MAX) return commandsTooLarge(valueLength);
@@ -227,6 +230,10 @@ export class Operations {
     if (hasCommands && !this.hasCollections && !isFromLaterEpoch(request, replication)) return COLLECTIONS_NOT_ENABLED;
     if (task === 'change' && change.expiry === Expiry.at && (ttlMs !== 0 || expiresAtMs !== 0)) {
       change.expiresAtMs = ttlMs === 0 ? expiresAtMs : expiryAfter(this.#options.turn.beginMs, ttlMs);
+    }
+    if (task === 'add') {
+      if (!allowsCounterRequest(request, replication)) return COUNTERS_CANNOT_END_ERROR;
+      change.expiresAtMs = this.#expiryOfAdd(request);
     }
     // Only its patience shows that a forwarded operation is a Redis command.
     operation.keepsResult = request.isPatient;
@@ -260,7 +267,11 @@ export class Operations {
     this.#options.replies.countFailure(opcode, error);
   }
 
-  /** Adds `amount` to the counter that the request's key names, or reads that counter if `amount` is undefined. */
+  #expiryOfAdd({ ttlMs, expiresAtMs }: Request): number {
+    return ttlMs === 0 ? expiresAtMs : expiryOfAdd(this.#options.turn.beginMs, ttlMs);
+  }
+
+  /** Adds to, deletes or reads the counter that the request's key names. A read has no `amount`. */
   runCounter(request: Request, amount: CounterAdd | undefined): void {
     const refusal = this.#runCounterOperationOrReturnError(request, amount);
     if (refusal !== undefined) this.refuse(request, refusal);
@@ -276,14 +287,21 @@ export class Operations {
     const access = amount === undefined ? 'read' : 'write';
     const denial = rights && refusalOfName(rights, access, Namespace.counter, bytes, keyStart, keyLength);
     if (denial !== undefined) return denial;
-    if (amount !== undefined && keyLength > limits.keyBytesMax) return keyTooLarge(keyLength, limits);
+    const isDeletion = opcode === Opcode.counterDelete;
+    if (amount !== undefined && !isDeletion && keyLength > limits.keyBytesMax) return keyTooLarge(keyLength, limits);
+    const badLifetime = refusalOfLifetime(request);
+    if (badLifetime !== undefined) return badLifetime;
     const replication = this.#options.replication();
     if (replication === undefined) return NOT_BOOTSTRAPPED;
-    if (!isValidConsistencyLevel(consistency)) return BAD_CONSISTENCY;
+    if (!isValidConsistencyLevel(consistency) || (isDeletion && consistency === Consistency.one))
+      return BAD_CONSISTENCY;
+    if (!allowsCounterRequest(request, replication)) return COUNTERS_CANNOT_END_ERROR;
     const hash = counterHash(bytes, view, keyStart, keyLength, replication.hashSeed);
     keyValue.hash = hash;
     const set = replication.sets.ofHash(hash);
-    if (!set.coordinates && request.isForwarded && request.epoch > replication.sets.epoch) return NOT_REPLICA;
+    const isReady =
+      set.coordinates && (opcode <= Opcode.counterGet || capabilitiesOf(replication.sets.format).endingCounters);
+    if (!isReady && request.isForwarded && request.epoch > replication.sets.epoch) return NOT_REPLICA;
     this.#traceRequestIfSampled(request, set.coordinates ? 'coordinated' : 'forwarded', replication);
     const { target } = request;
     const { reach, keys } = replication;
@@ -293,20 +311,25 @@ export class Operations {
       body.append(
         amount === undefined
           ? encodeCounterGet(consistency, name)
-          : encodeCounterAdd(consistency, name, signedAmountOf(amount)),
+          : withLifetime(
+              encodeCounterAdd(consistency, name, signedAmountOf(amount)),
+              request.ttlMs,
+              request.expiresAtMs,
+            ),
       );
       replication.forwarder.forward(request, keys.coordinatorsOf(hash), hash, body);
       return undefined;
     }
     const { adds, reads } = replication.counters;
-    if (amount !== undefined) {
+    if (amount !== undefined && !isDeletion) {
+      keyValue.expiresAtMs = this.#expiryOfAdd(request);
       adds.add(request, set, amount);
       if (target.trace !== undefined) replication.traces.traceWrite(target.trace, set);
       return undefined;
     }
     // With a single replica and no pending reconfiguration, a local read is a quorum read.
     const isAlone = set.majority === 1 && set.nextMajority === 0 && set.members.length === 1;
-    if (isAlone || consistency === Consistency.one) reads.readLocal(request);
+    if ((isAlone && !isDeletion) || consistency === Consistency.one) reads.readLocal(request);
     else reads.read(request);
     return undefined;
   }
@@ -339,6 +362,19 @@ export class Operations {
     if (this.metrics.isSampleDue()) this.metrics.sample(request, path, () => traces.nextId());
     this.#options.inspection.onOperation(request, undefined);
   }
+}
+
+function refusalOfLifetime({ ttlMs, expiresAtMs }: Request): ReplyError | undefined {
+  if (ttlMs !== 0 && !isValidTtl(ttlMs)) return badTtl(ttlMs);
+  return expiresAtMs !== 0 && !isValidExpiry(expiresAtMs) ? badExpiry(Math.max(0, expiresAtMs)) : undefined;
+}
+
+function allowsCounterRequest(request: Request, replication: ReplicationComponents): boolean {
+  return (
+    request.opcode <= Opcode.counterGet ||
+    capabilitiesOf(replication.sets.format).endingCounters ||
+    isFromLaterEpoch(request, replication)
+  );
 }
 
 function isValidConsistencyLevel(consistency: number): boolean {

@@ -1,4 +1,5 @@
 import type { WireTopology } from '@memdb/protocol';
+import { capabilitiesOf } from '@memdb/protocol';
 import { nodeOf } from '../cluster/epochs/epoch-roles.js';
 import { ReplicaSets } from '../cluster/epochs/replica-sets.js';
 import { Health } from '../cluster/health/health.js';
@@ -7,6 +8,7 @@ import type { CommandExecutor } from '../collections/executor.js';
 import { CounterAdds } from '../counters/adds.js';
 import { CounterReads } from '../counters/reads.js';
 import { CounterReplica } from '../counters/replica.js';
+import { appendCounterToPage } from '../counters/scanned.js';
 import { type EvictionLimits, Evictor } from '../keys/evictor.js';
 import type { Expirations } from '../keys/expirations.js';
 import { Expiry } from '../keys/expiry.js';
@@ -266,7 +268,7 @@ export class ReplicationComponents {
     });
     this.counters = {
       adds: new CounterAdds(shared),
-      reads: new CounterReads({ ...shared, onRegister: (...read) => router.submitCounterRead(...read) }),
+      reads: new CounterReads({ ...shared, onRegister: (...read) => router.submitToRegister(...read) }),
       replica: new CounterReplica(store, replies, hashSeed, onOwnWritesRecovered),
     };
 
@@ -274,7 +276,9 @@ export class ReplicationComponents {
     options.replica.onStored = (node) => {
       if (node === self) onOwnWritesRecovered();
     };
-    this.scanPages = new ScanPages(store.scanWindow, timers, turn);
+    this.scanPages = new ScanPages(store.scanWindow, timers, turn, (name, page) =>
+      capabilitiesOf(this.sets.format).endingCounters ? appendCounterToPage(store, name, turn.wallMs, page) : undefined,
+    );
     this.scans = new Scans({ ...shared, pages: this.scanPages });
     this.#sweeps = new SweepTimer({ timers, sweep: this.#runPeriodicChecks, hasWork: this.#hasWork });
     this.#sweeps.run();

@@ -3,8 +3,11 @@ import { NO_BASE } from '@memdb/protocol/internal';
 import { recordKindOfContent } from '../model/acceptor-rules.js';
 import { isRecordPurgedBy } from '../model/purge-rules.js';
 import {
+  isEntryKind,
   isPaxosRecordKind,
   kindOf,
+  lengthOf,
+  paddedRecordBytes,
   RECORD_HEADER_BYTES,
   RecordKind,
   recordCounter,
@@ -35,6 +38,7 @@ import {
 import type { Admission } from './log/options.js';
 import type { Segment } from './log/segment.js';
 import { damagedMemoryError, verifyRecord } from './log/verify-record.js';
+import type { RecordRun } from './peer-record-appender.js';
 
 /**
  * Identifies a key's newest version in the lists that replicas exchange to find differences. For a counter entry (one
@@ -161,7 +165,10 @@ export class PartitionVersions {
       const segment = segments.segmentAt(location);
       const { view } = segment;
       const offset = segments.offsetAt(location);
-      if (isRecordPurgedBy(other, view, offset) || isRecordPurgedBy(own, view, offset)) {
+      // A new replica must get every removal, since another source may still have the entry.
+      const isWanted = other.counter === 0 && segment.kindAt(offset) === RecordKind.counterRemoval;
+      const isCovered = isRecordPurgedBy(other, view, offset) || isRecordPurgedBy(own, view, offset);
+      if (isCovered && !isWanted && !this.#directory.removals.isNeeded(hash, view, offset)) {
         xorVersionIntoDigest(table, 0, hash, segment.kindAt(offset), view, offset);
       }
     });
@@ -191,7 +198,7 @@ export class PartitionVersions {
       xorVersionIntoDigest(table, 0, hash, kind, segment.view, offset);
       // The digest covers neither the plain version under a bare promise nor the id of a counter entry.
       const isBare = isPaxosRecordKind(kind) && recordCounter(segment.view, offset) === 0;
-      if (isBare || kind === RecordKind.counterEntry) verifyRecord(segment, offset);
+      if (isBare || isEntryKind(kind)) verifyRecord(segment, offset);
       if (isBare) this.#onBarePromise(hash, segment, offset);
       const isListed = listed.length < limit && !isPurgedPaxosState(watermark, segment, offset);
       if (isListed) listed.push(this.#toVersionListEntry(hash, segment, offset));
@@ -215,7 +222,7 @@ export class PartitionVersions {
     for (const hash of new Set(versions.map((version) => version.hash))) {
       index.forEachKeyWithHash(hash, (location) => {
         const [segment, offset] = [segments.segmentAt(location), segments.offsetAt(location)];
-        if (segment.kindAt(offset) === RecordKind.counterEntry) return;
+        if (isEntryKind(segment.kindAt(offset))) return;
         if (!isPurgedPaxosState(watermarks.of(partition), segment, offset))
           listed.push(this.#toVersionListEntry(hash, segment, offset, true));
       });
@@ -238,7 +245,7 @@ export class PartitionVersions {
     index.each(partition, (hash, location) => {
       const segment = segments.segmentAt(location);
       const offset = segments.offsetAt(location);
-      if (segment.kindAt(offset) !== RecordKind.counterEntry) return;
+      if (!isEntryKind(segment.kindAt(offset))) return;
       visit(this.#toVersionListEntry(hash, segment, offset), segment, offset);
     });
   }
@@ -335,7 +342,21 @@ export class PartitionVersions {
 }
 
 function isCounterEntry({ kind }: VersionListEntry): boolean {
-  return kind === RecordKind.counterEntry;
+  return isEntryKind(kind);
+}
+
+/** The `versions` without the counter entries and removals among a peer's verified records. The store has those, or knows them to have ended. */
+export function withoutEntriesIn<V extends VersionListEntry>(
+  versions: readonly V[],
+  records: Pick<RecordRun, 'bytes' | 'view' | 'start' | 'end'>,
+  hashSeed: number,
+): V[] {
+  const { view, start, end } = records;
+  const sent = new Set<string>();
+  for (let at = start; at < end; at += paddedRecordBytes(lengthOf(recordKindLength(view, at))))
+    if (isEntryKind(kindOf(recordKindLength(view, at))))
+      sent.add(versionIdOf(versionListEntryOf(records, at, 0, hashSeed, true)));
+  return versions.filter((version) => !isCounterEntry(version) || !sent.has(versionIdOf(version)));
 }
 
 function versionIdOf({ hash, counter, node }: VersionListEntry): string {
@@ -348,7 +369,7 @@ function versionIdOf({ hash, counter, node }: VersionListEntry): string {
  */
 export function isPurgedPaxosState(watermark: Watermark, segment: Segment, offset: number): boolean {
   const { view } = segment;
-  const isAccepted = segment.kindAt(offset) === RecordKind.serial && recordCounter(view, offset) !== 0;
+  const isAccepted = isPaxosRecordKind(segment.kindAt(offset)) && recordCounter(view, offset) !== 0;
   return isAccepted && isRecordPurgedBy(watermark, view, offset);
 }
 
@@ -358,7 +379,7 @@ export function isPurgedPaxosState(watermark: Watermark, segment: Segment, offse
  * is based on, because it ranks by that version. The proposal itself is sent along with the promises.
  */
 export function versionListEntryOf(
-  { bytes, view }: Segment,
+  { bytes, view }: Pick<Segment, 'bytes' | 'view'>,
   offset: number,
   hash: number,
   hashSeed: number,
@@ -375,11 +396,12 @@ export function versionListEntryOf(
     const [counter, node] = isVersion ? [head.baseCounter, head.baseNode] : [0, 0];
     return { hash, counter, node, kind: recordKindOfContent(head.baseContent) };
   }
-  const isOfCounter = kind === RecordKind.counterEntry;
+  const isOfCounter = isEntryKind(kind);
   const keyStart = offset + RECORD_HEADER_BYTES;
+  const seed = kind === RecordKind.counterRemoval ? ~hashSeed >>> 0 : hashSeed;
   return {
     // All entries of a counter share one hash, so the hash of the whole key, with the id, distinguishes them.
-    hash: isOfCounter ? keyHash(bytes, view, keyStart, recordKeyLength(view, offset), hashSeed) : hash,
+    hash: isOfCounter ? keyHash(bytes, view, keyStart, recordKeyLength(view, offset), seed) : hash,
     counter: recordCounter(view, offset),
     node: recordNode(view, offset),
     kind,

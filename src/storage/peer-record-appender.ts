@@ -1,6 +1,7 @@
 import { BALLOT_BYTES, copyBytes } from '@memdb/protocol';
 import { contentHash } from '../model/content-hash.js';
 import {
+  isEntryKind,
   isPaxosRecordKind,
   isReplicatedKind,
   isSupportedRecord,
@@ -110,7 +111,7 @@ export class PeerRecordAppender {
       if (isReplicatedKind(kind) || kind === RecordKind.page) {
         if (keyLength === 0 || !isSupportedRecord(view, at))
           throw damagedRecordsError(at - start, 'a record is not understood');
-        if (kind === RecordKind.counterEntry) this.hasCounterEntries = true;
+        if (isEntryKind(kind)) this.hasCounterEntries = true;
         if (isPaxosRecordKind(kind)) this.hasSerialStates = true;
         // The stored state may also carry this acceptor's own promise.
         const stored = isPaxosRecordKind(kind) ? size + BALLOT_BYTES : size;

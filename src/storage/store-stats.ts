@@ -24,6 +24,7 @@ export function storeStats(
     keys: directory.keys - directory.census.libraryKeys,
     tombstones: directory.tombstones,
     entries: directory.entries,
+    registers: directory.registers,
     liveBytes,
     deadBytes: usedBytes - liveBytes,
     segmentBytes,

@@ -300,6 +300,15 @@ export class Store {
     return this.#directory.longestRecordBytes;
   }
 
+  get isCompacting(): boolean {
+    return this.#compactor.isBusy;
+  }
+
+  /** Number of deleted keys that are not purged yet. */
+  get tombstones(): number {
+    return this.#directory.tombstones;
+  }
+
   /** Number of keys that have a value (deleted keys do not count). */
   get keys(): number {
     return this.#directory.keys;

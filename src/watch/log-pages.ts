@@ -1,5 +1,6 @@
 import {
   appendLogName,
+  capabilitiesOf,
   LOG_NAMES_HEAD_BYTES,
   type LogNamesRequest,
   Namespace,
@@ -8,7 +9,7 @@ import {
 } from '@memdb/protocol';
 import type { ReplicaSets } from '../cluster/epochs/replica-sets.js';
 import type { WatchLimits } from '../model/limits.js';
-import { ENTRY_ID_BYTES, isReplicatedKind, namespaceOf, RecordKind } from '../model/record.js';
+import { ENTRY_ID_BYTES, isEntryKind, isReplicatedKind, namespaceOf } from '../model/record.js';
 import type { Timer, Timers } from '../ports/timers.js';
 import type { Turn } from '../ports/turn.js';
 import type { LogCursor } from '../storage/log/log-cursor.js';
@@ -77,7 +78,7 @@ class PrefixLogScan {
       this.#bytes += cursor.bytes;
       // A mere promise counts too, because it takes over the plain version, whose record compaction then drops.
       if (!isReplicatedKind(kind) || (namespaceOf(kind) === Namespace.key) !== (namespace === Namespace.key)) continue;
-      this.nameLength = cursor.keyLength - (kind === RecordKind.counterEntry ? ENTRY_ID_BYTES : 0);
+      this.nameLength = cursor.keyLength - (isEntryKind(kind) ? ENTRY_ID_BYTES : 0);
       if (this.#prefixes.matches(cursor.segment.bytes, cursor.keyStart, this.nameLength)) return true;
     }
     return false;
@@ -122,7 +123,7 @@ export class LogPages {
   answerChangedKeysQuery(requester: object, request: LogNamesRequest, done: (body: Uint8Array) => void): void {
     const { turn, timers, limits } = this.#options;
     const { namespace } = request;
-    if (namespace === Namespace.key) this.#deletions.onLogReadByWatcher(turn.nowMs);
+    if (this.#isPurged(namespace)) this.#deletions.onLogReadByWatcher(turn.nowMs);
     this.#timer ??= timers.start(SWEEP_MS, this.#sweep);
     const walk = new PrefixLogScan(request, this.#cursorAt(request.afterLsn), limits.walkRecords);
     if (!request.waits) {
@@ -165,8 +166,8 @@ export class LogPages {
   }
 
   /**
-   * The LSN up to which records may be missing from the log, because a partition was dropped or tombstones were purged
-   * (counters never are). A watcher below this LSN may have missed changes.
+   * The LSN up to which records may be missing from the log, because a partition was dropped or tombstones were purged.
+   * A watcher below this LSN may have missed changes.
    */
   #erasedLsn(namespace: number): number {
     const { store, sets } = this.#options;
@@ -178,7 +179,11 @@ export class LogPages {
       }
       this.#dropped = { epoch: sets.epoch, lsn };
     }
-    return Math.max(this.#dropped.lsn, namespace === Namespace.key ? store.partitionVersions.purgedLsn : 0);
+    return Math.max(this.#dropped.lsn, this.#isPurged(namespace) ? store.partitionVersions.purgedLsn : 0);
+  }
+
+  #isPurged(namespace: number): boolean {
+    return namespace === Namespace.key || capabilitiesOf(this.#options.sets.format).endingCounters;
   }
 
   /** Returns a log cursor positioned at `afterLsn`, or not far before it. */

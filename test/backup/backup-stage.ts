@@ -55,23 +55,26 @@ export class BackupStage {
   }
 
   /** A client whose access key has only these rights. */
-  async restricted(grants: Grants): Promise<Client> {
+  withGrants(grants: Grants): Client {
     const id = `key-${this.#rights.size}`;
     this.#rights.set(id, new Rights(id, grants));
-    const client = this.#connect(id);
+    return this.#connect(id);
+  }
+
+  /** The same, once it is connected. */
+  async restricted(grants: Grants): Promise<Client> {
+    const client = this.withGrants(grants);
     await this.settle(client.ready());
     return client;
   }
 
-  async admin(): Promise<Client> {
+  adminClient(): Client {
     const seeds = this.cluster.names.map((host) => ({ host, port: SIM_PORT }));
-    const client = createClient({
-      ports: this.ports,
-      seeds,
-      key: TEST_KEYS.admin,
-      role: 'admin',
-      timeoutMs: TIMEOUT_MS,
-    });
+    return createClient({ ports: this.ports, seeds, key: TEST_KEYS.admin, role: 'admin', timeoutMs: TIMEOUT_MS });
+  }
+
+  async admin(): Promise<Client> {
+    const client = this.adminClient();
     await this.settle(client.ready());
     return client;
   }

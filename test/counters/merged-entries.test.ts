@@ -36,7 +36,7 @@ test('the sum of counter entries and its overflow check match bigint arithmetic,
     fc.boolean(),
     (entries, amount, subtracts) => {
       const counted = new CounterSum();
-      counted.setToSumOf(listOf(entries));
+      counted.setToSumOf(listOf(entries), 0);
       const value = entries.reduce((total, [added, subtracted]) => total + added - subtracted, 0n);
       t.is(BigInt(counted.high) * 2n ** 32n + BigInt(counted.low), value);
       const inRange = value >= VALUE_MIN && value <= VALUE_MAX;

@@ -554,7 +554,7 @@ const writers: Readonly<Record<string, () => Uint8Array>> = {
     const value = new CounterEntryList();
     value.push(3, 0, 90, 0, 0, 1, 5);
     const sum = new CounterSum();
-    sum.setToSumOf(value);
+    sum.setToSumOf(value, 0);
     const body = new Uint8Array(8);
     sum.write(viewOf(body), 0);
     return written((out) => writeFrame(out, Opcode.counterGet, Flag.reply, 7, 0, 91, 3, body));

@@ -34,6 +34,10 @@ type HttpRow = readonly [need: Need, request: string, body?: unknown];
 const HTTP_ROWS: Readonly<Record<string, HttpRow>> = {
   putValue: ['write', 'PUT /v1/kv/KEY', 1],
   getValue: ['read', 'GET /v1/kv/KEY'],
+  quorumGet: ['read', 'GET /v1/quorum/KEY'],
+  getCounterValue: ['read', 'GET /v1/counters/KEY'],
+  addToCounterValue: ['write', 'POST /v1/counters/KEY/add', {}],
+  deleteCounter: ['write', 'DELETE /v1/counters/KEY'],
   getKey: ['read', 'GET /key/KEY'],
   get: ['read', 'GET /get?key=KEY'],
   addToValue: ['write', 'POST /v1/kv/KEY/add', {}],
@@ -82,6 +86,10 @@ type GrpcRow = readonly [need: Need, call: (db: Grpc, key: Uint8Array, options: 
 
 const GRPC_ROWS: Readonly<Record<keyof Grpc, GrpcRow>> = {
   get: ['read', (db, key, options) => db.get({ key }, options)],
+  quorumGet: ['read', (db, key, options) => db.quorumGet({ key }, options)],
+  getCounter: ['read', (db, name, options) => db.getCounter({ name }, options)],
+  addToCounter: ['write', (db, name, options) => db.addToCounter({ name }, options)],
+  deleteCounter: ['write', (db, name, options) => db.deleteCounter({ name }, options)],
   getMany: ['read', (db, key, options) => db.getMany({ keys: [key] }, options)],
   delete: ['write', (db, key, options) => db.delete({ key }, options)],
   add: ['write', (db, key, options) => db.add({ key }, options)],
@@ -241,4 +249,27 @@ test('the manager refuses the token of a restricted key while a node may not enf
     await t.throwsAsync(clientWith(true, upgraded, other), { code: 'unavailable', message: /upgrade all nodes/ });
   await t.notThrowsAsync(clientWith(true, upgraded, upgraded));
   await t.notThrowsAsync(clientWith(false, upgraded, {}));
+});
+
+test('HTTP and gRPC share counters, and both have quorumGet', async (t) => {
+  const { ask, db } = await start(t);
+  const http = async (request: string, body?: unknown) => (await ask(DATA_TOKEN, request, body)).text;
+  const [name, options] = [Buffer.from('a/b'), { headers: { Authorization: `Bearer ${DATA_TOKEN}` } }];
+  await http('POST /v1/counters/a/b/add', { amount: 100, expiresAt: '2001-01-01T00:00:00Z' });
+  t.is(await http('POST /v1/counters/a/b/add', { amount: 2, ttl: '1h', consistency: 'serial' }), '2');
+  for (const _ of [1, 2]) await db.addToCounter({ name, ttl: { seconds: 3600n }, idempotencyKey: 'once' }, options);
+  await db.addToCounter({ name, expiresAt: { seconds: 1n } }, options);
+  t.deepEqual([await http('GET /v1/counters/a/b'), (await db.getCounter({ name }, options)).value], ['3', 3n]);
+  await db.deleteCounter({ name }, options);
+  t.is(await http('POST /v1/counters/a/b/add', { consistency: 'serial' }), '1');
+  await http('DELETE /v1/counters/a/b');
+  t.is(await http('GET /v1/counters/a/b'), '0');
+  await http('PUT /v1/kv/a/b', 7);
+  t.like(JSON.parse(await http('GET /v1/quorum/a/b?replies=all')), {
+    value: '7',
+    agreed: true,
+    responses: [{ node: 1, value: '7' }],
+  });
+  const { value, responses } = await db.quorumGet({ key: name, required: { case: 'all', value: true } }, options);
+  t.deepEqual([value?.[0], responses.length], ['7'.charCodeAt(0), 1]);
 });

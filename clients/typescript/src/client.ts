@@ -1,4 +1,5 @@
 /// <reference lib="esnext.disposable" preserve="true" />
+
 import {
   type ChangeReply,
   type CommandsReply,
@@ -42,6 +43,7 @@ import { NodeSnapshot } from './calls/node-snapshot.js';
 import type { Settlement } from './calls/serial-operation.js';
 import { expiryOf, secretOf, seedsOf, settingsOf } from './calls/settings.js';
 import type { CollectionEvent, WatchEvent } from './calls/watch-event.js';
+import { pollLogs, pollLogsAs } from './calls/watch-source.js';
 import { type ClientEvents, Connections } from './cluster/connections.js';
 import { Events } from './cluster/events.js';
 import type { TopologyDescription } from './cluster/topology.js';
@@ -57,6 +59,10 @@ import type { Link, LinkContext } from './connection/link.js';
 import { Session } from './connection/session.js';
 import { AtomicDatabase } from './databases/atomic-database.js';
 import { type CompareAndSetResult, checkDatabase, type Database } from './databases/database.js';
+import type { EntryScan } from './databases/entries.js';
+import type { StandardSchema } from './databases/json-codec.js';
+import type { JsonValues } from './databases/json-values.js';
+import { findOwnDatabase } from './databases/own-range.js';
 import { PartitionedDatabase } from './databases/partitioned-database.js';
 import { Dispatcher } from './dispatch/dispatcher.js';
 import { type ClientStatistics, createStatistics, type Statistics } from './dispatch/statistics.js';
@@ -66,6 +72,8 @@ import { Locks } from './locks/locks.js';
 import type {
   CasOptions,
   ConnectOptions,
+  CounterOptions,
+  EntriesOptions,
   Key,
   KeysOptions,
   LockOptions,
@@ -85,6 +93,7 @@ import { Form } from './request/operation.js';
 import { acceptorStateRequest, readNothing, scanRequest } from './request/prepared-request.js';
 import type { QuorumGetResult, Version } from './request/quorum-result.js';
 import { bytesOf, textOf } from './request/text.js';
+import { nameCalls, runCall } from './request/tracing.js';
 
 export interface CreateClientOptions extends ConnectOptions {
   readonly ports: ClientPorts;
@@ -116,6 +125,7 @@ export class Client {
   readonly #calls: Calls;
   readonly #locks: Locks;
   readonly #databases: Database[] = [];
+  readonly #ownDatabases: Database[] = [];
   readonly #ready: Promise<void>;
   readonly #connectTimer: Alarm;
   #whenOpened: (error: MemDbError | undefined) => void = noop;
@@ -206,12 +216,12 @@ export class Client {
    * @example const name = await db.get('user:1');
    */
   get(key: Key, options?: ReadOptions): Promise<string | undefined> {
-    return this.#calls.runKeyOperation(Opcode.get, Form.text, key, '', options);
+    return this.#calls.runKeyCall('get', Opcode.get, Form.text, key, '', options);
   }
 
   /** Returns the value of `key` as bytes, or undefined if the key is absent. The array is yours to keep or change. */
   getBytes(key: Key, options?: ReadOptions): Promise<Uint8Array | undefined> {
-    return this.#calls.runKeyOperation(Opcode.get, Form.bytes, key, '', options);
+    return this.#calls.runKeyCall('getBytes', Opcode.get, Form.bytes, key, '', options);
   }
 
   /**
@@ -220,7 +230,7 @@ export class Client {
    * @example const { value, expiresAt } = await db.getVersion('session:9');
    */
   getVersion(key: Key, options?: ReadOptions): Promise<Version> {
-    return this.#calls.runKeyOperation(Opcode.get, Form.version, key, '', options);
+    return this.#calls.runKeyCall('getVersion', Opcode.get, Form.version, key, '', options);
   }
 
   /**
@@ -233,22 +243,22 @@ export class Client {
    */
   set(key: Key, value: Value, options?: SetOptions): Promise<void> {
     if (this.#calls.isSerial(options)) {
-      return this.#calls.runSerialWrite(Opcode.set, key, { next: value }, options, readNothing);
+      return this.#writeSerially('set', key, value, options);
     }
-    return this.#calls.runKeyOperation(Opcode.set, Form.nothing, key, value, options);
+    return this.#calls.runKeyCall('set', Opcode.set, Form.nothing, key, value, options);
   }
 
   /** Deletes `key`. Deleting an absent key is not an error. */
   delete(key: Key, options?: WriteOptions): Promise<void> {
     if (this.#calls.isSerial(options)) {
-      return this.#calls.runSerialWrite(Opcode.delete, key, { next: undefined }, options, readNothing);
+      return this.#writeSerially('delete', key, undefined, options);
     }
-    return this.#calls.runKeyOperation(Opcode.delete, Form.nothing, key, '', options);
+    return this.#calls.runKeyCall('delete', Opcode.delete, Form.nothing, key, '', options);
   }
 
   /** Returns whether `key` has a value, without transferring it. */
   contains(key: Key, options?: ReadOptions): Promise<boolean> {
-    return this.#calls.runKeyOperation(Opcode.contains, Form.presence, key, '', options);
+    return this.#calls.runKeyCall('contains', Opcode.contains, Form.presence, key, '', options);
   }
 
   /**
@@ -259,7 +269,7 @@ export class Client {
    * @example while (!(await db.cas('lock', undefined, 'mine'))) await delay();
    */
   async cas(key: Key, expected: Value | undefined, next: Value | undefined, options?: CasOptions): Promise<boolean> {
-    return (await this.compareAndSet(key, { expected, next }, options)).applied;
+    return (await this.#calls.runSerialWrite(Opcode.cas, key, { expected, next }, options, decodeCasReply)).applied;
   }
 
   /**
@@ -292,7 +302,11 @@ export class Client {
    */
   async change(key: Key, change: Change, options?: OperationOptions): Promise<ChangeResult> {
     this.#calls.ignored.warnOf('change', options);
-    return this.#calls.serial(changeOperation(key, change), options, changeReplyDecoder(change));
+    return this.#calls.serial(
+      changeOperation(this.#calls.prefix.stored(key), change),
+      options,
+      changeReplyDecoder(change),
+    );
   }
 
   /**
@@ -356,7 +370,7 @@ export class Client {
     const { routes } = this.#dispatcher;
     if (routes === undefined) throw clusterResetError();
     const ask = this.#calls.createSeriesSender(options, this.#dispatcher.era);
-    const body = bytesOf(key);
+    const body = bytesOf(this.#calls.prefix.stored(key));
     return explain(
       routes.placementOf(body),
       (replies) => this.quorumGet(key, { ...options, replies }),
@@ -408,6 +422,24 @@ export class Client {
     return this.#scan(Opcode.scan, options, textOf);
   }
 
+  /**
+   * Like `keys`, but yields `{ key, value }`, and leaves out collections. The result has a `cursor`, from which a later call goes on.
+   *
+   * @example for await (const { key, value } of db.entries({ prefix: 'user:' })) console.log(key, value);
+   */
+  entries(options?: EntriesOptions): EntryScan {
+    return this.database(0).entries(options);
+  }
+
+  /**
+   * Returns a handle that stores typed values as JSON. A Standard Schema, such as zod's, checks each value that is written or read.
+   *
+   * @example const users = db.json(z.object({ name: z.string() })); await users.set('user:1', { name: 'Ada' });
+   */
+  json<Output = unknown, Input = Output>(schema?: StandardSchema<Input, Output>): JsonValues<Output, Input> {
+    return this.database(0).json(schema);
+  }
+
   /** Like `keys`, but yields the keys as bytes. */
   keysBytes(options?: KeysOptions): KeyScan<Uint8Array> {
     return this.#scan(Opcode.scan, options, (bytes) => bytes);
@@ -436,8 +468,10 @@ export class Client {
    */
   async keysPage(place?: ScanPlace, options?: KeysOptions): Promise<ScanReply> {
     this.#calls.ignored.warnOf('a listing', options);
-    const prefix = prefixOf(options);
-    return this.#calls.prepared(scanRequest(Opcode.scan, place ?? SCAN_START, prefix), options);
+    const { prefix } = this.#calls;
+    const request = scanRequest(Opcode.scan, place ?? SCAN_START, prefix.ofListing(prefixOf(options)));
+    const { keys, next } = await this.#calls.prepared(request, options);
+    return { keys: keys.map(prefix.shown), next };
   }
 
   /**
@@ -450,16 +484,19 @@ export class Client {
   watch(options: WatchOptions & { readonly collections: boolean }): KeyWatch<WatchEvent | CollectionEvent>;
   watch(options?: WatchOptions): KeyWatch;
   watch(options: WatchOptions = {}): KeyWatch<WatchEvent | CollectionEvent> {
-    return new KeyWatch(this.#calls, this.#ports, options);
+    const { prefix } = this.#calls;
+    const source = prefix.text === '' ? pollLogs : pollLogsAs((name) => prefix.ofListing(name), prefix.shown);
+    return new KeyWatch(this.#calls, this.#ports, options, source);
   }
 
   /**
    * Returns a handle for the counter `name`, without contacting the cluster.
    *
    * @example await db.counter('hits').add(1n);
+   * @example await db.counter('logins:ada', { ttlMs: 60_000 }).add(1n);
    */
-  counter(name: Key): Counter {
-    return new Counter(name, this.#calls);
+  counter(name: Key, options?: CounterOptions): Counter {
+    return new Counter(name, this.#calls, options);
   }
 
   /**
@@ -508,8 +545,22 @@ export class Client {
     checkDatabase(number);
     this.#databases[number] ??= isAtomicDatabase(number)
       ? new AtomicDatabase(number, this.#calls, this.#ports)
-      : new PartitionedDatabase(number, this, this.#calls);
+      : new PartitionedDatabase(number, this, this.#calls, this.#ports);
     return this.#databases[number];
+  }
+
+  /**
+   * Returns a handle for the atomic database that the access key's Redis clients call `number`. For a key without databases of its
+   * own, that is database 16 + `number`.
+   *
+   * @example await db.atomic().transaction(async (tx) => tx.set('copy', (await tx.get('original')) ?? ''));
+   */
+  atomic(number = 0): Database {
+    checkDatabase(number);
+    this.#ownDatabases[number] ??= new AtomicDatabase(number, this.#calls, this.#ports, (options) =>
+      findOwnDatabase(this.admin, number, options),
+    );
+    return this.#ownDatabases[number];
   }
 
   /**
@@ -624,6 +675,17 @@ export class Client {
     return this.close();
   }
 
+  #writeSerially(
+    call: 'set' | 'delete',
+    key: Key,
+    next: Value | undefined,
+    options: CasOptions | undefined,
+  ): Promise<void> {
+    return runCall(call, key, undefined, () =>
+      this.#calls.runSerialWrite(Opcode[call], key, { next }, options, readNothing),
+    );
+  }
+
   #onInitialConnectDone(error: MemDbError | undefined): void {
     this.#connectTimer.stop();
     this.#whenOpened(error);
@@ -632,10 +694,31 @@ export class Client {
 
   #scan<Read>(opcode: Opcode, options: KeysOptions | undefined, read: (bytes: Uint8Array) => Read): KeyScan<Read> {
     this.#calls.ignored.warnOf('a listing', options);
-    const prefix = prefixOf(options);
+    const { shown } = this.#calls.prefix;
+    const prefix = this.#calls.prefix.ofListing(prefixOf(options));
+    const call = opcode === Opcode.scan ? 'keys' : 'counters';
     const ask = this.#calls.createSeriesSender(options);
-    return new KeyScan((place) => ask(scanRequest(opcode, place, prefix)), read);
+    return new KeyScan(
+      (place) => runCall(call, options?.prefix, undefined, () => ask(scanRequest(opcode, place, prefix))),
+      (key) => read(shown(key)),
+    );
   }
 }
+
+nameCalls(Client.prototype, '', [
+  'cas',
+  'compareAndSet',
+  'change',
+  'quorumGet',
+  'explain',
+  'getMany',
+  'getManyBytes',
+  'setMany',
+  'keysPage',
+  'lock',
+  'tryLock',
+  'getQuorumCounter',
+  'resolve',
+]);
 
 function noop(): void {}

@@ -38,7 +38,7 @@ export async function connect(
 
 /** Parses a connection URL into connect options. */
 function optionsOf(url: string): ConnectOptions {
-  const { keyId, secret, seeds, timeoutMs, consistency, zone, tls, caFile } = parseUrl(url);
+  const { keyId, secret, seeds, timeoutMs, consistency, zone, keyPrefix, tls, caFile } = parseUrl(url);
   return {
     seeds,
     key: { id: keyId, secret },
@@ -46,5 +46,6 @@ function optionsOf(url: string): ConnectOptions {
     ...(consistency === undefined ? {} : { consistency }),
     ...(tls === undefined ? {} : { tls: caFile === undefined ? tls : { caFile } }),
     zone,
+    keyPrefix,
   };
 }

@@ -10,7 +10,7 @@ export type {
 } from './calls/admin.js';
 export type { Change, ChangeResult } from './calls/change.js';
 export { type CollectionPreview, type PreviewedElement, previewCollection } from './calls/collection-preview.js';
-export type { Counter } from './calls/counter.js';
+export type { Counter, CounterPart } from './calls/counter.js';
 export type { KeyExplanation, OwnerConsensus, OwnerVersion } from './calls/explain.js';
 export type { KeyScan } from './calls/key-scan.js';
 export type { KeyWatch } from './calls/key-watch.js';
@@ -36,7 +36,10 @@ export type { Values } from './collections/words.js';
 export { connect } from './connect.js';
 export type { Session } from './connection/session.js';
 export type { CompareAndSetResult, Database } from './databases/database.js';
-export type { Transaction } from './databases/transaction.js';
+export type { EntryScan, KeyEntry } from './databases/entries.js';
+export type { StandardSchema } from './databases/json-codec.js';
+export type { JsonQuorumResult, JsonValues, Updater } from './databases/json-values.js';
+export type { JsonTransaction, Transaction } from './databases/transaction.js';
 export type { ClientStatistics } from './dispatch/statistics.js';
 export type { Election, WaitOptions } from './locks/election.js';
 export type { Lock } from './locks/lock.js';
@@ -46,6 +49,8 @@ export type {
   ClientOptions,
   ConnectOptions,
   ConsistencyLevel,
+  CounterOptions,
+  EntriesOptions,
   Key,
   KeysOptions,
   KillOptions,
@@ -73,3 +78,4 @@ export type {
 } from './ports.js';
 export type { ManyResult } from './request/batch.js';
 export type { QuorumGetResult, ReplicaResponse, Stamp, Version } from './request/quorum-result.js';
+export type { TracedCall } from './request/tracing.js';

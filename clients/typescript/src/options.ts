@@ -30,6 +30,8 @@ export interface ClientOptions {
    * Default: the zone with the shortest measured round trip.
    */
   readonly zone?: string | undefined;
+  /** Put before the names of keys, counters and locks, and left out of listings and watches. Atomic databases get none. */
+  readonly keyPrefix?: string | undefined;
   /** Milliseconds that `connect` waits for a node to answer. Default 5,000. */
   readonly connectTimeoutMs?: number;
   /**
@@ -92,6 +94,19 @@ export interface SerialAddOptions extends AddOptions {
 export interface KeysOptions extends OperationOptions {
   /** Lists only keys that start with this prefix. Default: all keys. */
   readonly prefix?: Key;
+}
+
+export interface EntriesOptions extends KeysOptions, ReadOptions {
+  /** The `cursor` of an earlier listing with the same prefix, after whose last entry this one goes on. */
+  readonly cursor?: string | null | undefined;
+}
+
+/** For how long the adds through one handle of a counter count. Default: for ever. */
+export interface CounterOptions {
+  /** Each add counts for this many milliseconds, rounded up by at most a sixteenth or a second. */
+  readonly ttlMs?: number | undefined;
+  /** Each add counts until this time. A counter takes 256 different times. */
+  readonly expiresAt?: Date | undefined;
 }
 
 export interface WatchOptions {
@@ -159,6 +174,7 @@ export interface Settings {
   readonly timeoutMs: number;
   readonly consistency: ConsistencyLevel;
   readonly zone: string | undefined;
+  readonly keyPrefix: string;
   readonly connectTimeoutMs: number;
   readonly connectionsPerNode: number;
   readonly maxInFlight: number;

@@ -13,6 +13,8 @@ const USUAL_KINDS = [
   'scan',
   'execute',
   'counterAdd',
+  'counterAddExpiring',
+  'counterDelete',
   'change',
   'cas',
 ];
@@ -29,6 +31,9 @@ const LABELS: Readonly<Record<string, string>> = {
   execute: 'other writes (HSET, EVAL…)',
   resolve: 'check an outcome',
   counterAdd: 'add to a counter',
+  counterAddExpiring: 'add to a counter, expiring',
+  counterDelete: 'delete a counter',
+  counterParts: 'get the parts of a counter',
   counterGet: 'get a counter',
   counterScan: 'scan counters',
 };

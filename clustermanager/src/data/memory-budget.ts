@@ -1,3 +1,4 @@
+import type { QuorumGetResult } from '@memdb/client';
 import { BUDGET_BYTES_MAX, RESERVATION_BYTES_MIN, RESERVATION_EVICTABLE_AFTER_MS } from '../limits.js';
 import type { Exchange } from '../platform/exchange.js';
 import { ApiError } from '../requests/problem.js';
@@ -81,4 +82,9 @@ export class MemoryBudget {
     this.#bytes -= this.#holders.get(exchange)?.bytes ?? 0;
     this.#holders.delete(exchange);
   }
+}
+
+/** The bytes of all values in the answer to a `quorumGet`. */
+export function bytesOfAnswers(result: QuorumGetResult): number {
+  return [result, ...result.responses].reduce((sum, { bytes }) => sum + (bytes?.length ?? 0), 0);
 }

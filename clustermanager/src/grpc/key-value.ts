@@ -2,17 +2,22 @@ import { createHash } from 'node:crypto';
 import type { MessageInitShape } from '@bufbuild/protobuf';
 import { timestampFromDate } from '@bufbuild/protobuf/wkt';
 import type { HandlerContext, ServiceImpl } from '@connectrpc/connect';
-import type { Change, ConsistencyLevel, OperationOptions, Stamp } from '@memdb/client';
+import type { Change, ConsistencyLevel, OperationOptions, ReplicaResponse, Stamp } from '@memdb/client';
 import { lifetimeFor } from '@memdb/protocol';
 import { addToValue } from '../data/add.js';
+import { addToCounter } from '../data/counters.js';
 import { type DataContext, getDataClient } from '../data/data-context.js';
 import { listKeys } from '../data/list-keys.js';
+import { bytesOfAnswers } from '../data/memory-budget.js';
 import { ADD_TIMEOUT_MS, BATCH_OPERATIONS_MAX, CALL_TIMEOUT_MS_MAX } from '../limits.js';
+import type { RequestedExpiry } from '../requests/expiry.js';
 import { changeExpiryOf, lifetimeOf } from '../requests/expiry.js';
+import type { Answer } from '../requests/idempotency.js';
 import { badRequest, dataProblemOf } from '../requests/problem.js';
 import { checkedStamp } from '../requests/stamp.js';
 import { callerKey, principalOfCall } from './caller.js';
 import { failureOf, problemToGrpcError } from './failures.js';
+import type { AddToCounterRequest, QuorumGetRequest, QuorumGetResponseSchema } from './generated/memdb_pb.js';
 import {
   type AddRequest,
   type ChangeRequest,
@@ -46,8 +51,7 @@ export function keyValueService(context: DataContext): ServiceImpl<typeof KeyVal
     };
   };
   const set = async ({ key, value, ttl, expiresAt, consistency }: SetRequest, call: HandlerContext): Promise<void> => {
-    if (ttl !== undefined && expiresAt !== undefined) throw badRequest('Give ttl or expires_at, not both.');
-    const asked = { ttlMs: ttl && ttlMsOf(ttl), expiresAt: expiresAt && expiresAtOf(expiresAt) };
+    const asked = requestedExpiryOf({ ttl, expiresAt });
     const options = { consistency: levelOf(consistency), ...timeoutOf(call), ...lifetimeOf(asked, context.world) };
     await (await getDataClient(context, principalOfCall(call))).set(key, value, options);
   };
@@ -95,6 +99,16 @@ export function keyValueService(context: DataContext): ServiceImpl<typeof KeyVal
       return { results: await Promise.all(results) };
     },
     add: (request, call) => add(context, request, call),
+    quorumGet: (request, call) => quorumGet(context, request, call),
+    addToCounter: (request, call) => addCounted(context, request, call),
+    getCounter: async ({ name, consistency }, call) => {
+      const db = await getDataClient(context, principalOfCall(call));
+      return { value: await db.counter(name).get({ consistency: levelOf(consistency), ...timeoutOf(call) }) };
+    },
+    deleteCounter: async ({ name }, call) => {
+      await (await getDataClient(context, principalOfCall(call))).counter(name).delete(timeoutOf(call));
+      return {};
+    },
     watch: (request, call) => watchCall(context, request, call),
     scan: async ({ prefix, cursor }, call) => {
       const page = await listKeys(context, principalOfCall(call), prefix, cursor);
@@ -108,14 +122,77 @@ async function add(
   { key, amount = 1n, idempotencyKey }: AddRequest,
   call: HandlerContext,
 ): Promise<{ readonly sum: bigint }> {
-  const isExact = idempotencyKey !== '';
-  const run = () =>
-    addToValue(context, principalOfCall(call), key, amount, isExact ? { timeoutMs: ADD_TIMEOUT_MS } : timeoutOf(call));
   const request = createHash('sha256').update(`Add ${amount} `).update(key).digest('base64');
-  const { name } = principalOfCall(call);
-  const { problem, body } = await (isExact ? context.idempotent.answer(name, idempotencyKey, request, run) : run());
-  if (problem !== undefined) throw problemToGrpcError(problem);
+  const body = await runOnce(context, call, idempotencyKey, request, (options) =>
+    addToValue(context, principalOfCall(call), key, amount, options),
+  );
   return { sum: BigInt(body) };
+}
+
+async function addCounted(
+  context: DataContext,
+  given: AddToCounterRequest,
+  call: HandlerContext,
+): Promise<{ readonly sum?: bigint }> {
+  const { name, amount = 1n, idempotencyKey } = given;
+  const terms = { consistency: levelOf(given.consistency), ...requestedExpiryOf(given) };
+  const request = createHash('sha256')
+    .update(`AddToCounter ${amount} ${JSON.stringify(terms)} `)
+    .update(name)
+    .digest('base64');
+  const body = await runOnce(context, call, idempotencyKey, request, (options) =>
+    addToCounter(context, principalOfCall(call), { name, amount, ...terms }, options),
+  );
+  return body === '' ? {} : { sum: BigInt(body) };
+}
+
+/** Returns the body of the answer. With an idempotency key, that may be the answer to an earlier call with the same `request`. */
+async function runOnce(
+  context: DataContext,
+  call: HandlerContext,
+  idempotencyKey: string,
+  request: string,
+  run: (options: OperationOptions) => Promise<Answer>,
+): Promise<string> {
+  const { problem, body } = await (idempotencyKey === ''
+    ? run(timeoutOf(call))
+    : context.idempotent.answer(principalOfCall(call).name, idempotencyKey, request, () =>
+        run({ timeoutMs: ADD_TIMEOUT_MS }),
+      ));
+  if (problem !== undefined) throw problemToGrpcError(problem);
+  return body;
+}
+
+async function quorumGet(
+  context: DataContext,
+  { key, required }: QuorumGetRequest,
+  call: HandlerContext,
+): Promise<MessageInitShape<typeof QuorumGetResponseSchema>> {
+  const replies = required.case === 'replies' ? required.value : required.value ? 'all' : 'quorum';
+  const result = await (await getDataClient(context, principalOfCall(call))).quorumGet(key, {
+    replies,
+    ...timeoutOf(call),
+  });
+  context.budget.reserve(call.values.get(callerKey).exchange, bytesOfAnswers(result));
+  const fieldsOf = ({ bytes, stamp }: Pick<ReplicaResponse, 'bytes' | 'stamp'>) => ({
+    ...(bytes && { value: bytes }),
+    ...(stamp && { stamp: stampOf(stamp) }),
+  });
+  return {
+    ...fieldsOf(result),
+    ...(result.expiresAt && { expiresAt: timestampFromDate(result.expiresAt) }),
+    agreed: result.agreed,
+    responses: result.responses.map((one) => ({
+      node: one.node,
+      ...fieldsOf(one),
+      ...(one.error && { failure: failureFrom(one.error) }),
+    })),
+  };
+}
+
+function requestedExpiryOf({ ttl, expiresAt }: Pick<SetRequest, 'ttl' | 'expiresAt'>): RequestedExpiry {
+  if (ttl !== undefined && expiresAt !== undefined) throw badRequest('Give ttl or expires_at, not both.');
+  return { ttlMs: ttl && ttlMsOf(ttl), expiresAt: expiresAt && expiresAtOf(expiresAt) };
 }
 
 /** The caller's deadline, as a timeout for the operation. */

@@ -1,5 +1,6 @@
 import { MemDbError } from '@memdb/client';
 import { type Command, Option } from 'commander';
+import type { CounterValue } from '../../backup/counter-totals.js';
 import type { Entry } from '../../migrate/entry.js';
 import { exportRdb, RDB_READERS } from '../../migrate/files/export-rdb.js';
 import { entryToJson } from '../../migrate/files/json-lines.js';
@@ -17,7 +18,7 @@ import { CollectionError } from '../../migrate/target/key-commands.js';
 import { readInOrder } from '../../migrate/target/read-in-order.js';
 import { type ReadOptions, readString } from '../../migrate/target/read-key.js';
 import { scanDatabase } from '../../migrate/target/scan-database.js';
-import { counterValue } from '../../migrate/target/set-counter.js';
+import { counterParts } from '../../migrate/target/set-counter.js';
 import { openKeys } from '../../migrate/target/whole-keys.js';
 import type { DatabaseRange } from '../../model/database-range.js';
 import { CliError, ExitCode } from '../../terminal/cli-error.js';
@@ -172,8 +173,10 @@ async function* entriesOf(
 ): AsyncGenerator<Entry, void, undefined> {
   const { client, timeoutMs } = reading;
   for (const code of libraries) yield { kind: 'library', code };
-  for (const name of (counter ?? []).map((text) => Buffer.from(text)))
-    yield { kind: 'counter', name, value: await counterValue(client, name, timeoutMs) };
+  for (const name of (counter ?? []).map((text) => Buffer.from(text))) {
+    const parts = await counterParts(client, name, timeoutMs);
+    yield* entriesOfCounter({ name, parts: parts.size === 0 ? parts.set(0, 0n) : parts });
+  }
   for await (const [address, found] of openKeys(reading, keysToExport(reading, database, prefix))) {
     try {
       if (found instanceof CollectionError) throw found;
@@ -184,7 +187,8 @@ async function* entriesOf(
       onIncomplete(describeAddress(address), error.message);
     }
   }
-  if (counter === undefined && database === undefined) yield* countersOf(reading, prefix, onIncomplete);
+  if (counter === undefined && database === undefined)
+    for await (const found of countersOf(reading, prefix, onIncomplete)) yield* entriesOfCounter(found);
 }
 
 /** The keys of one database, or of all. The keys of an atomic database stand in the place of its root key. */
@@ -208,25 +212,32 @@ async function* keysToExport(
   }
 }
 
-type CounterEntry = Extract<Entry, { kind: 'counter' }>;
+function entriesOfCounter({ name, parts }: CounterValue): Entry[] {
+  return [...parts].map(([expiresAtMs, value]) => ({
+    kind: 'counter',
+    name,
+    value,
+    ...(expiresAtMs !== 0 && { expiresAtMs }),
+  }));
+}
 
 /** Leaves out a counter at 0, which equals an unused one. */
 async function* countersOf(
   { client, timeoutMs }: ReadOptions,
   prefix: string,
   onIncomplete: OnIncomplete,
-): AsyncGenerator<CounterEntry, void, undefined> {
-  const read = async (name: Uint8Array): Promise<CounterEntry | undefined> => {
+): AsyncGenerator<CounterValue, void, undefined> {
+  const read = async (name: Uint8Array): Promise<CounterValue | undefined> => {
     try {
-      const value = await counterValue(client, name, timeoutMs);
-      return value === 0n ? undefined : { kind: 'counter', name, value };
+      const parts = await counterParts(client, name, timeoutMs);
+      return parts.size === 0 ? undefined : { name, parts };
     } catch (error) {
       if (!(error instanceof MemDbError) || error.code !== 'counter-overflow') throw error;
       onIncomplete(`counter ${showValue(name)}`, error.message);
       return undefined;
     }
   };
-  async function* reads(): AsyncGenerator<() => Promise<CounterEntry | undefined>> {
+  async function* reads(): AsyncGenerator<() => Promise<CounterValue | undefined>> {
     for await (const name of client.countersBytes({ timeoutMs, prefix })) yield () => read(name);
   }
   try {

@@ -128,7 +128,7 @@ export function registerSet(program: Command, context: CliContext): void {
 }
 
 /** Parses `--ttl` ("10s", "2h", "7d") into milliseconds. A unit is required, so that a bare number is not misread. */
-function parseTtl(text: string): number {
+export function parseTtl(text: string): number {
   const milliseconds = parseDurationMs(text);
   if (milliseconds === undefined || milliseconds < 1) {
     throw new InvalidArgumentError('Give a time from 1ms up with its unit, such as 500ms, 10s, 2h or 7d.');

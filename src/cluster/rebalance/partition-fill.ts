@@ -17,6 +17,7 @@ import { missingVersions } from '../../storage/index/missing-versions.js';
 import { ANTI_ENTROPY_TABLE_WORDS, differingBuckets, hasNoBucket } from '../../storage/index/partition-digests.js';
 import { NO_WATERMARK } from '../../storage/index/watermarks.js';
 import { ingestRecords } from '../../storage/ingest-records.js';
+import { withoutEntriesIn } from '../../storage/partition-versions.js';
 import type { Store } from '../../storage/store.js';
 import type { OnPeerAnswer, PeerAnswer } from '../links/outgoing-requests.js';
 import type { PeerLink } from '../links/peer-link.js';
@@ -254,7 +255,8 @@ export class PartitionCopyTask {
     nowMs: number,
   ): void {
     if (!this.#storeRecordsAndCheckComplete(bytes, view, start, end, nowMs)) return;
-    const rest = [...this.#filterMissingVersions(wanted), ...lacking.slice(wanted.length)];
+    const open = withoutEntriesIn(wanted, { bytes, view, start, end }, this.#options.store.hashSeed);
+    const rest = [...this.#filterMissingVersions(open), ...lacking.slice(wanted.length)];
     const came = end > start;
     if (rest.length === 0) this.#continueWith(then);
     else if (came) this.#step = { kind: 'fetch', lacking: rest, then };

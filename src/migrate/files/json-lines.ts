@@ -11,10 +11,12 @@ const LINE_LENGTH_MAX: number = 400 * 1024 * 1024;
 
 /** One line of an export, in the format that `readJsonLines` reads, with the numbers of `range`. */
 export function entryToJson(entry: Entry, range: DatabaseRange = DatabaseRange.ALL): JsonObject {
-  if (entry.kind === 'counter') return { ...bytesField('counter', entry.name), value: `${entry.value}` };
   if (entry.kind === 'library') return bytesField('library', textBytes(entry.code));
-  const { key, database, expiresAtMs } = entry;
+  const { expiresAtMs } = entry;
   const expiresAt = expiresAtMs === undefined ? undefined : new Date(expiresAtMs).toISOString();
+  if (entry.kind === 'counter')
+    return { ...bytesField('counter', entry.name), value: `${entry.value}`, ...(expiresAt && { expiresAt }) };
+  const { key, database } = entry;
   const content = entry.kind === 'key' ? bytesField('value', entry.value) : partToJson(entry);
   return {
     ...(database !== undefined && { database: range.numberOf(database) }),

@@ -1,5 +1,6 @@
 import { MemDbError } from '@memdb/client';
 import { latin1 } from '../../terminal/value-text.js';
+import type { CounterEntry } from '../entry.js';
 import { setCounter } from './set-counter.js';
 import type { WriteOptions } from './write-options.js';
 
@@ -8,7 +9,7 @@ const COUNTERS_IN_FLIGHT = 64;
 /** Errors that concern one counter, not the cluster. */
 const COUNTER_ERRORS: readonly string[] = ['bad-request', 'key-too-large', 'counter-overflow'];
 
-/** Sets many counters, several at a time. If a counter is given several times, the last value wins. */
+/** Sets many counters, several at a time. If a counter is given several times with one expiry, the last value wins. */
 export class CounterWriter {
   readonly #options: WriteOptions;
   readonly #inFlight: Map<string, Promise<void>> = new Map();
@@ -21,14 +22,14 @@ export class CounterWriter {
   }
 
   /**
-   * Starts setting a counter to `value`. Waits while too many are in flight; rejects once any has failed permanently.
+   * Starts setting a part of a counter. Waits while too many are in flight; rejects once any has failed permanently.
    */
-  async add(name: Uint8Array, value: bigint, place: string): Promise<void> {
-    const id = latin1(name);
+  async add(entry: CounterEntry, place: string): Promise<void> {
+    const id = latin1(entry.name);
     await this.#inFlight.get(id);
     while (this.#inFlight.size >= COUNTERS_IN_FLIGHT) await Promise.race(this.#inFlight.values());
     if (this.#failure !== undefined) throw this.#failure;
-    const work = this.#writeCounter(name, value, place)
+    const work = this.#writeCounter(entry, place)
       .catch((error: unknown) => {
         this.#failure ??= error;
       })
@@ -41,10 +42,10 @@ export class CounterWriter {
     if (this.#failure !== undefined) throw this.#failure;
   }
 
-  async #writeCounter(name: Uint8Array, value: bigint, place: string): Promise<void> {
+  async #writeCounter({ name, value, expiresAtMs }: CounterEntry, place: string): Promise<void> {
     const { client, keepsExisting, timeoutMs, onRefused } = this.#options;
     try {
-      if ((await setCounter(client, name, value, keepsExisting, timeoutMs)) === 'kept') this.kept++;
+      if ((await setCounter(client, name, value, keepsExisting, timeoutMs, expiresAtMs)) === 'kept') this.kept++;
       else this.written++;
     } catch (error) {
       if (onRefused === undefined || !(error instanceof MemDbError) || !COUNTER_ERRORS.includes(error.code))

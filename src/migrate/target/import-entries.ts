@@ -48,7 +48,7 @@ export async function importEntries(options: ImportOptions): Promise<ImportResul
       const { place } = line;
       if ('reason' in line) omissions.onRefused(place, line.reason);
       else if ('otherType' in line) omissions.onOtherType(line.otherType);
-      else if (line.entry.kind === 'counter') await counters.add(line.entry.name, line.entry.value, place);
+      else if (line.entry.kind === 'counter') await counters.add(line.entry, place);
       else if (line.entry.kind === 'library') libraries[await storeLibrary(options, line.entry.code, place)]++;
       else {
         const { entry } = line;

@@ -33,7 +33,7 @@ export function openParentChannel(): ParentChannel | undefined {
     send: (report) => {
       if (process.connected) process.send?.(report, undefined, undefined, () => {});
     },
-    onGone: (callback) => void process.once('disconnect', callback),
+    onGone: (callback) => void (process.connected ? process.once('disconnect', callback) : setImmediate(callback)),
     close: () => {
       process.removeAllListeners('disconnect');
       if (process.connected) process.disconnect();

@@ -22,7 +22,7 @@ import { BlockedClients, type BlockedClientsOptions } from '../blocking/blocked-
 import type { ShardPort } from '../cluster/shard-port.js';
 import { CHANGE_SCRIPTS, COUNT_SUBSCRIBERS } from '../cluster/shard-queries.js';
 import { AtomicNotifications } from '../events/atomic-notifications.js';
-import { Feeds } from '../events/feeds.js';
+import type { Feeds } from '../events/feeds.js';
 import { TrackingTable } from '../events/tracking-table.js';
 import type { RunnerContext } from './command-runner.js';
 import { FrameLane } from './frame-lane.js';
@@ -36,6 +36,7 @@ export interface RedisServerOptions
       'blocked' | 'monitors' | 'notifications' | 'tracking' | 'laneOf' | 'onLookup' | 'endpoints'
     >,
     BlockedClientsOptions {
+  readonly feeds: Feeds;
   readonly clientKeys: () => readonly ClientKey[];
   readonly transport: Transport;
   readonly clock: Clock;
@@ -111,7 +112,7 @@ export class RedisServer {
       clusterWideId: (number: number) => clusterWideId(options.member(), number),
     };
     const endpoints = new AllEndpoints({ ...options, own, questions: QUESTIONS });
-    const feeds = new Feeds(options);
+    const { feeds } = options;
     this.tracking = new TrackingTable(feeds, options.memory);
     const lanes: FrameLane[] = [];
     this.#context = {

@@ -1,3 +1,4 @@
+import { capabilitiesOf } from '@memdb/protocol';
 import type { ReplicaSet, ReplicaSets } from '../../cluster/epochs/replica-sets.js';
 import { type RestartCounts, restartSumOf } from '../../cluster/links/restart-sum.js';
 import type { LamportClock } from '../../model/lamport-clock.js';
@@ -66,6 +67,7 @@ export class PurgeReplica {
     const { wallMs, nowMs } = turn;
     const cutoffMs = Math.max(0, Math.floor(wallMs - store.partitionVersions.expiredKeptMs));
     const oldest = closeBallots(partition, counter, Math.max(cutoffMs, watermark.cutoffMs));
+    store.entries.onSurvey(partition, counter);
     const remembersMs = store.isShortOfMemory ? purgePace.remembersShortMs : purgePace.remembersMs;
     const { table, limit, erasable, forgotten } = store.partitionVersions.surveyForPurge(request, {
       wallMs,
@@ -73,6 +75,7 @@ export class PurgeReplica {
       forgettableSequence: this.history.counterAt(nowMs - remembersMs),
       keptLsn: store.partitionVersions.purgeableLsn,
       pendingLsn: pendingLsn(set),
+      coversCounters: capabilitiesOf(sets.format).endingCounters,
     });
     const own = store.partitionVersions.watermarkOf(partition);
     return {

@@ -23,6 +23,7 @@ export class PurgeRound {
    */
   lsns: readonly number[] = [];
   readonly #targetLamportCounter: number;
+  readonly #coversCounters: boolean;
   #watermark: Watermark;
   #buckets: Buckets = ALL_BUCKETS;
   #attempts = 0;
@@ -34,7 +35,8 @@ export class PurgeRound {
   /**
    * Creates a round that tries to raise the purge watermark, up to which tombstones are erased, to Lamport `counter`.
    */
-  constructor(partition: number, counter: number, watermark: Watermark) {
+  constructor(partition: number, counter: number, watermark: Watermark, coversCounters = false) {
+    this.#coversCounters = coversCounters;
     this.partition = partition;
     this.#targetLamportCounter = counter;
     this.#watermark = watermark;
@@ -79,6 +81,11 @@ export class PurgeRound {
     const { serial, cutoffMs } = this.#watermark;
     const counter = Math.max(this.#purgeCounterLimit, serial?.counter ?? 0);
     const forgotten = Math.max(this.#highestForgottenSequence, serial?.forgotten ?? 0);
-    return { counter, node: 0, cutoffMs: Math.max(this.#expiryCutoffMs, cutoffMs), serial: { counter, forgotten } };
+    return {
+      counter,
+      node: 0,
+      cutoffMs: Math.max(this.#expiryCutoffMs, cutoffMs),
+      serial: { counter, forgotten, ...(this.#coversCounters && { coversCounters: true }) },
+    };
   }
 }

@@ -260,7 +260,12 @@ export class Purger {
     this.#purgeStateByPartition.delete(partition);
     this.#purgeStateByPartition.set(partition, owned);
     const counter = this.#replica.history.counterAt(nowMs - purgePace.ageMs) + 1;
-    const round = new PurgeRound(partition, counter, store.partitionVersions.watermarkOf(partition));
+    const round = new PurgeRound(
+      partition,
+      counter,
+      store.partitionVersions.watermarkOf(partition),
+      capabilitiesOf(sets.format).endingCounters,
+    );
     this.#activeRoundsByPartition.set(partition, round);
     this.#queryReplicaDigests(round);
   }

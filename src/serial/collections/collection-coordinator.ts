@@ -1,4 +1,6 @@
+import { databaseAt } from '@memdb/protocol';
 import type { ReplyError } from '../../requests/replies.js';
+import { DATABASE_FULL } from '../../requests/write-errors.js';
 import { SerialCoordinator, type SerialCoordinatorOptions } from '../coordinator.js';
 import type { SerialOperation } from '../operation.js';
 import type { RoundDriver } from '../round-driver.js';
@@ -6,6 +8,7 @@ import type { ProposalCommandRunner } from './commands.js';
 import { GatheredRounds } from './gathered-rounds.js';
 import { RoundlessReads } from './roundless-reads.js';
 
+const DATABASE_STAYS_FULL = { ...DATABASE_FULL, isLasting: true };
 const NO_HOLDERS = { holders: [] };
 
 /** A coordinator that gathers the frames of atomic databases, answers their reads without a round, and shares each turn among commands. Hot path. */
@@ -34,7 +37,15 @@ export class CollectionCoordinator extends SerialCoordinator {
 
   override answer(operation: SerialOperation, driver: RoundDriver): void {
     if (operation.target !== undefined) this.#gathered.onAnswered(operation, driver);
-    super.answer(operation, driver);
+    const { target, opcode, correlation, result, key } = operation;
+    const { replies, commands } = this.options;
+    if (
+      target &&
+      result.kind === 'database-full' &&
+      !commands.growth.evicts(databaseAt(key.view, key.start, key.length))
+    )
+      replies.error(target, opcode, correlation, DATABASE_STAYS_FULL);
+    else super.answer(operation, driver);
   }
 
   override isInFlight(session: object, hash: number, reads: boolean, writes: boolean): boolean {

@@ -70,6 +70,10 @@ export class EvictionBudgets {
     return Object.fromEntries([...this.#databases].map(([database, { evictor }]) => [database, evictor.evictions]));
   }
 
+  get hasEvictors(): boolean {
+    return this.#databases.size !== 0;
+  }
+
   /** Undefined if the database evicts nothing. Hot path. */
   evictorOf(database: number): KeyEvictor | undefined {
     return this.#databases.size === 0 ? undefined : this.#databases.get(database)?.evictor;

@@ -33,6 +33,10 @@ export class GrowthLimits {
     this.#budgets = budgets;
   }
 
+  evicts(database: number): boolean {
+    return this.#budgets.evictorOf(database) !== undefined;
+  }
+
   onTurnEnded(): void {
     this.#grownBytes = 0;
   }

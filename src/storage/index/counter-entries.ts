@@ -1,3 +1,4 @@
+import type { CounterParts, WireStamp } from '@memdb/protocol';
 import {
   type CounterEntryList,
   partitionOfHash,
@@ -9,17 +10,23 @@ import {
   writeCounter,
 } from '@memdb/protocol';
 import { entryGeneration, writeCounterEntryId } from '../../model/counter-entry.js';
+import { partsOfRegisterAt } from '../../model/counter-register.js';
+import { KeyValue } from '../../model/key-value.js';
 import {
-  COUNTER_ENTRY_NAMESPACE,
   COUNTER_ENTRY_VALUE_BYTES,
   ENTRY_ID_BYTES,
+  EXPIRY_BYTES,
+  expiryBytes,
+  isEntryKind,
   kindOf,
   lengthOf,
+  namespaceOf,
   paddedRecordBytes,
   RECORD_HEADER_BYTES,
   RecordKind,
   recordBytes,
   recordCounter,
+  recordExpiresAtMs,
   recordKeyLength,
   recordKindLength,
   recordNode,
@@ -46,11 +53,11 @@ export interface CounterEntryAppender {
 
 /**
  * Stores counter entries: each is one node's sums of additions to and subtractions from a counter, tagged with a
- * generation number. Also tracks which entries this node may add to (docs/design/quorum.md#counters).
+ * generation number. Also tracks which entries this node may add to (docs/design/counters.md).
  *
  * Invariants: this node adds to an entry only in a generation for which its log holds every state that it ever sent.
  * It opens a new generation when a partition is dropped, or when a peer sends a state of its own entry that it lacks,
- * and logs the generation before anything that follows. A newer state of an entry never has a smaller sum.
+ * and logs the generation before anything that follows. A newer state of an entry with the same expiry never has a smaller sum.
  */
 export class CounterEntries {
   readonly #directory: KeyDirectory;
@@ -59,13 +66,18 @@ export class CounterEntries {
   #self = 0;
   #restartCount = 0;
   #generationsSinceRestart = 0;
-  /** For each partition, the generation number of the counter entries that this node may add to; initially 0. */
+  /** For each partition, the lowest generation of the counter entries that this node may add to; initially 0. */
   #generations: Float64Array = new Float64Array(0);
-  /** Scratch buffer for the key and value of the next counter entry to append. */
-  #record: Uint8Array = new Uint8Array(256);
-  #recordView: DataView = viewOf(this.#record);
+  /** For each partition, the highest Lamport counter of a purge's survey in this run. */
+  #surveyed: Float64Array = new Float64Array(0);
+  /** An upper bound of the generations that this node has taken from its Lamport clock. */
+  #lastStampedGeneration: () => number = () => 0;
+  /** The key, the expiry and the value of the next record to append. */
+  readonly #scratch: KeyValue = new KeyValue();
+  #register: Segment | undefined;
+  #registerOffset = 0;
   /** Buffer with the name of the counter that the running `collectEntries` call looks for. */
-  #name: DataView = this.#recordView;
+  #name: DataView = this.#scratch.view;
   #nameStart = 0;
   #nameLength = 0;
   #into: CounterEntryList | undefined;
@@ -73,7 +85,7 @@ export class CounterEntries {
   lastLsn = 0;
   /**
    * Whether the last `collectEntries` call found an accepted value in the counter's Paxos register. If so,
-   * `registerHigh` and `registerLow` hold it.
+   * `registerHigh` and `registerLow` hold the part of it that never expires.
    */
   hasRegister = false;
   registerHigh = 0;
@@ -88,7 +100,10 @@ export class CounterEntries {
    * Loads each partition's current generation from the log. Call once the node has its cluster member number, `self`,
    * and the partition count is known. `starts` is the node's restart count.
    */
-  loadGenerations(self: number, starts: number): void {
+  loadGenerations(self: number, starts: number, lastStampedGeneration: () => number = () => 0): void {
+    this.#lastStampedGeneration = lastStampedGeneration;
+    // The surveys of earlier runs are unknown, but none has passed the clock.
+    this.#surveyed = new Float64Array(this.#directory.index.partitions).fill(lastStampedGeneration());
     this.#self = self;
     this.#restartCount = starts;
     this.#generations = new Float64Array(this.#directory.index.partitions);
@@ -106,9 +121,18 @@ export class CounterEntries {
     return this.#self;
   }
 
-  /** Returns the generation number of the counter entries that this node may currently add to in a partition. */
+  /** Returns the lowest generation of the counter entries that this node may currently add to in a partition. */
   generationOf(partition: number): number {
     return this.#generations[partition];
+  }
+
+  onSurvey(partition: number, counter: number): void {
+    this.#surveyed[partition] = Math.max(this.#surveyed[partition], counter);
+  }
+
+  /** A purge may erase the removals below this Lamport counter, so no entry may go on from their sums. */
+  surveyedCounterOf(partition: number): number {
+    return this.#surveyed[partition];
   }
 
   /** Makes this node's future adds in a partition go to fresh counter entries, with a new generation number. */
@@ -117,8 +141,11 @@ export class CounterEntries {
     if (this.#self === 0) return;
     if (++this.#generationsSinceRestart >= GENERATIONS_PER_RESTART_MAX)
       throw new Error('too many generations of counters were opened in one run');
-    const generation = this.#restartCount * GENERATIONS_PER_RESTART_MAX + this.#generationsSinceRestart;
-    if (generation <= this.#generations[partition]) throw new Error(`generation ${generation} was opened before`);
+    const generation = Math.max(
+      this.#restartCount * GENERATIONS_PER_RESTART_MAX + this.#generationsSinceRestart,
+      this.#generations[partition] + 1,
+      this.#lastStampedGeneration() + 1,
+    );
     this.#generations[partition] = generation;
     const value = new Uint8Array(8);
     writeCounter(viewOf(value), 0, generation);
@@ -126,7 +153,7 @@ export class CounterEntries {
   }
 
   /**
-   * Adds every entry of the counter `view[nameStart, +nameLength)` to the list, durable or not, and reads its register.
+   * Adds every entry and removal of the counter `view[nameStart, +nameLength)` to the list, durable or not, and reads its register.
    * The log must be durable up to `lastLsn` before the result is sent.
    */
   collectEntries(hash: number, view: DataView, nameStart: number, nameLength: number, into: CounterEntryList): void {
@@ -136,6 +163,7 @@ export class CounterEntries {
     this.#into = into;
     this.lastLsn = 0;
     this.hasRegister = false;
+    this.#register = undefined;
     this.registerHigh = 0;
     this.registerLow = 0;
     this.#directory.index.forEachKeyWithHash(hash, this.#collectCounterRecord);
@@ -158,16 +186,18 @@ export class CounterEntries {
       this.#readRegisterValue(segment, offset);
       return;
     }
-    const sums = keyStart + keyLength;
+    const expiresAtMs = recordExpiresAtMs(view, offset);
+    const sums = keyStart + keyLength + expiryBytes(expiresAtMs);
     this.#into?.push(
       recordNode(view, offset),
-      entryGeneration(view, sums - ENTRY_ID_BYTES),
+      entryGeneration(view, keyStart + keyLength - ENTRY_ID_BYTES),
       recordCounter(view, offset),
       view.getUint32(sums + 4, true),
       view.getUint32(sums, true),
       view.getUint32(sums + 12, true),
       view.getUint32(sums + 8, true),
     );
+    this.#into?.mark(this.#into.count - 1, kind === RecordKind.counterRemoval, expiresAtMs);
     this.lastLsn = Math.max(this.lastLsn, segment.lsnAt(offset));
   };
 
@@ -180,14 +210,27 @@ export class CounterEntries {
     if (recordCounter(view, offset) === 0 || serialContent(view, body) !== SerialContent.value) return;
     const value = body + serialValueOffset(view, body);
     this.hasRegister = true;
+    this.#register = segment;
+    this.#registerOffset = offset;
     this.registerLow = view.getUint32(value, true);
     this.registerHigh = view.getInt32(value + 4, true);
     this.lastLsn = Math.max(this.lastLsn, segment.lsnAt(offset));
   }
 
+  /** The register that `collectEntries` has just found, if any. */
+  get register(): { readonly ballot: WireStamp; readonly parts: CounterParts } | undefined {
+    const [view, offset] = [this.#register?.view, this.#registerOffset];
+    return (
+      view && {
+        ballot: { counter: recordCounter(view, offset), node: recordNode(view, offset) },
+        parts: partsOfRegisterAt(view, offset),
+      }
+    );
+  }
+
   /** Log space that one counter entry needs, to check with `Store.admission` before appending it. */
   entryRecordBytes(nameLength: number): number {
-    return recordBytes(nameLength + ENTRY_ID_BYTES, COUNTER_ENTRY_VALUE_BYTES);
+    return recordBytes(nameLength + ENTRY_ID_BYTES, EXPIRY_BYTES + COUNTER_ENTRY_VALUE_BYTES);
   }
 
   /**
@@ -202,26 +245,12 @@ export class CounterEntries {
     list: CounterEntryList,
     index: number,
   ): number {
-    const keyLength = nameLength + ENTRY_ID_BYTES;
-    this.#encodeEntry(bytes, nameStart, nameLength, list, index);
-    const record = this.#record;
-    return this.#appender.append(
-      RecordKind.counterEntry,
-      list.counter(index),
-      list.node(index),
-      hash,
-      record,
-      0,
-      keyLength,
-      record,
-      keyLength,
-      COUNTER_ENTRY_VALUE_BYTES,
-      0,
-    );
+    const record = this.#encodeEntry(bytes, nameStart, nameLength, list, index);
+    return this.#appendRecord(RecordKind.counterEntry, hash, record, list.counter(index), list.node(index));
   }
 
   /**
-   * Stores another node's state of the entry at `index` of the list if it is newer than the held one; returns whether
+   * Stores another node's entry or removal, at `index` of the list, if it is newer than the held one; returns whether
    * it was. Call `Store.admission` first. Throws when the two states contradict each other.
    */
   merge(
@@ -232,36 +261,22 @@ export class CounterEntries {
     list: CounterEntryList,
     index: number,
   ): boolean {
-    const keyLength = nameLength + ENTRY_ID_BYTES;
-    this.#encodeEntry(bytes, nameStart, nameLength, list, index);
-    return this.mergeEntryRecord(
-      hash,
-      this.#record,
-      this.#recordView,
-      0,
-      keyLength,
-      list.counter(index),
-      list.node(index),
-    );
+    const kind = list.isRemoval(index) ? RecordKind.counterRemoval : RecordKind.counterEntry;
+    const record = this.#encodeEntry(bytes, nameStart, nameLength, list, index);
+    return this.mergeEntryRecord(kind, hash, record, list.counter(index), list.node(index));
   }
 
-  /**
-   * Stores a peer's counter entry if it is newer than the local one, and returns whether it was. The entry is given as
-   * a record's key, `bytes[keyStart, +keyLength)`, followed by its value.
-   */
-  mergeEntryRecord(
-    hash: number,
-    bytes: Uint8Array,
-    view: DataView,
-    keyStart: number,
-    keyLength: number,
-    counter: number,
-    node: number,
-  ): boolean {
-    if (!this.#checkIfPeerEntryIsNewer(hash, view, keyStart, keyLength, counter, node)) return false;
-    const valueStart = keyStart + keyLength;
-    const kind = RecordKind.counterEntry;
-    this.#appender.append(
+  /** Like `merge`, for the key, expiry and value of a record, which follow each other. */
+  mergeEntryRecord(kind: number, hash: number, record: KeyValue, counter: number, node: number): boolean {
+    const { view, keyStart, keyLength, expiresAtMs } = record;
+    if (!this.#checkIfPeerEntryIsNewer(kind, hash, view, keyStart, keyLength, expiresAtMs, counter, node)) return false;
+    this.#appendRecord(kind, hash, record, counter, node);
+    return true;
+  }
+
+  #appendRecord(kind: number, hash: number, record: KeyValue, counter: number, node: number): number {
+    const { bytes, keyStart, keyLength, valueStart, expiresAtMs } = record;
+    return this.#appender.append(
       kind,
       counter,
       node,
@@ -272,25 +287,33 @@ export class CounterEntries {
       bytes,
       valueStart,
       COUNTER_ENTRY_VALUE_BYTES,
-      0,
+      expiresAtMs,
     );
-    return true;
   }
 
-  /** Writes the entry's record key and value into `#record`. */
-  #encodeEntry(bytes: Uint8Array, nameStart: number, nameLength: number, list: CounterEntryList, index: number): void {
-    const keyLength = nameLength + ENTRY_ID_BYTES;
-    if (keyLength + COUNTER_ENTRY_VALUE_BYTES > this.#record.length) {
-      this.#record = new Uint8Array(2 * (keyLength + COUNTER_ENTRY_VALUE_BYTES));
-      this.#recordView = viewOf(this.#record);
+  #encodeEntry(
+    bytes: Uint8Array,
+    nameStart: number,
+    nameLength: number,
+    list: CounterEntryList,
+    index: number,
+  ): KeyValue {
+    const record = this.#scratch;
+    record.keyLength = nameLength + ENTRY_ID_BYTES;
+    record.expiresAtMs = list.expiresAtMs(index);
+    record.valueStart = record.keyLength + expiryBytes(record.expiresAtMs);
+    if (record.valueStart + COUNTER_ENTRY_VALUE_BYTES > record.bytes.length) {
+      record.bytes = new Uint8Array(2 * (record.valueStart + COUNTER_ENTRY_VALUE_BYTES));
+      record.view = viewOf(record.bytes);
     }
-    const view = this.#recordView;
-    this.#record.set(bytes.subarray(nameStart, nameStart + nameLength));
+    const { view, valueStart } = record;
+    record.bytes.set(bytes.subarray(nameStart, nameStart + nameLength));
     writeCounterEntryId(view, nameLength, list.node(index), list.generation(index));
-    view.setUint32(keyLength, list.addedLow(index), true);
-    view.setUint32(keyLength + 4, list.addedHigh(index), true);
-    view.setUint32(keyLength + 8, list.subtractedLow(index), true);
-    view.setUint32(keyLength + 12, list.subtractedHigh(index), true);
+    view.setUint32(valueStart, list.addedLow(index), true);
+    view.setUint32(valueStart + 4, list.addedHigh(index), true);
+    view.setUint32(valueStart + 8, list.subtractedLow(index), true);
+    view.setUint32(valueStart + 12, list.subtractedHigh(index), true);
+    return record;
   }
 
   /**
@@ -302,14 +325,15 @@ export class CounterEntries {
     for (let at = start; at < end; at += size) {
       const kindLength = recordKindLength(view, at);
       size = paddedRecordBytes(lengthOf(kindLength));
-      if (kindOf(kindLength) !== RecordKind.counterEntry) continue;
+      if (!isEntryKind(kindOf(kindLength))) continue;
       const hash = this.#directory.keyHashOfRecordAt({ bytes, view }, at);
-      const keyLength = recordKeyLength(view, at);
       this.#checkIfPeerEntryIsNewer(
+        kindOf(kindLength),
         hash,
         view,
         at + RECORD_HEADER_BYTES,
-        keyLength,
+        recordKeyLength(view, at),
+        recordExpiresAtMs(view, at),
         recordCounter(view, at),
         recordNode(view, at),
       );
@@ -317,46 +341,51 @@ export class CounterEntries {
   }
 
   /**
-   * Whether a peer's counter entry is newer than the local one; throws if their sums contradict each other. Starts a
+   * Whether a peer's entry or removal is newer than the local one; throws if their sums contradict each other. Starts a
    * new generation if the peer has a state of this node's own entry that this node has lost.
    */
   #checkIfPeerEntryIsNewer(
+    kind: number,
     hash: number,
     view: DataView,
     keyStart: number,
     keyLength: number,
+    expiresAtMs: number,
     counter: number,
     node: number,
   ): boolean {
-    const { index, segments } = this.#directory;
-    const held = index.find(hash, view, keyStart, keyLength, COUNTER_ENTRY_NAMESPACE);
-    const sums = keyStart + keyLength;
-    let isNewer = true;
+    const { index, segments, removals } = this.#directory;
+    const held = index.find(hash, view, keyStart, keyLength, namespaceOf(kind));
     if (held !== 0) {
       const segment = segments.segmentAt(held);
       const { view: own } = segment;
       const offset = segments.offsetAt(held);
       const heldCounter = recordCounter(own, offset);
-      isNewer = counter > heldCounter;
-      const ownSums = offset + RECORD_HEADER_BYTES + recordKeyLength(own, offset);
+      const sumsAt = keyLength + expiryBytes(expiresAtMs);
       const order = Math.sign(counter - heldCounter);
-      if (!areBothSumsInOrder(view, sums, own, ownSums, order)) {
+      const expiryOrder = Math.sign(expiresAtMs - recordExpiresAtMs(own, offset));
+      if (
+        expiryOrder === 0
+          ? !areBothSumsInOrder(view, keyStart + sumsAt, own, offset + RECORD_HEADER_BYTES + sumsAt, order)
+          : expiryOrder !== order
+      ) {
         verifyRecord(segment, offset);
         throw new Error(
           `counter entry of node ${node}: the sums at ${counter} and ${heldCounter} do not follow each other`,
         );
       }
-    }
+      if (order <= 0) return false;
+    } else if (removals.hasEnded(kind, hash, view, keyStart, keyLength, counter)) return false;
     const partition = partitionOfHash(hash, index.partitions);
     if (
-      isNewer &&
       node === this.#self &&
-      entryGeneration(view, sums - ENTRY_ID_BYTES) === this.#generations[partition]
+      entryGeneration(view, keyStart + keyLength - ENTRY_ID_BYTES) >= this.#generations[partition] &&
+      counter > removals.counterOf(RecordKind.counterEntry, hash, view, keyStart, keyLength)
     ) {
       // This node once sent this state, and its log has lost it. It must not continue from a smaller sum.
       this.startNewGeneration(partition);
     }
-    return isNewer;
+    return true;
   }
 }
 

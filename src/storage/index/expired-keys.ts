@@ -1,4 +1,5 @@
 import { EARLY_DELETION_THRESHOLD_BYTES } from '../../model/limits.js';
+import { RecordKind } from '../../model/record.js';
 import { collectionBytes, collectionRootOffset, deletedOrExpiredAtMs } from '../../model/serial-record.js';
 import type { Segment } from '../log/segment.js';
 import { verifyRecord } from '../log/verify-record.js';
@@ -69,6 +70,7 @@ export class ExpiredKeys {
     const isComplete = this.#walk.step(slots, (_mixed, location) => {
       const segment = segments.segmentAt(location);
       const offset = segments.offsetAt(location);
+      if (segment.kindAt(offset) > RecordKind.serial) return;
       const goneMs = deletedOrExpiredAtMs(segment.kindAt(offset), segment.view, offset);
       this.#keys++;
       if (goneMs <= 0 || goneMs > nowMs) return;

@@ -1,7 +1,8 @@
-import { compareStamps, Namespace } from '@memdb/protocol';
+import { compareStamps, partitionOfHash } from '@memdb/protocol';
 import { recordHash } from '../../model/counter-entry.js';
 import { isRecordErasableBy, isRecordPurgedBy } from '../../model/purge-rules.js';
 import {
+  isEntryKind,
   isPaxosRecordKind,
   isReplicatedKind,
   kindOf,
@@ -28,6 +29,7 @@ import type { Segment } from '../log/segment.js';
 import type { SegmentTable } from '../log/segment-table.js';
 import { headerIsPlausible, verifyRecord } from '../log/verify-record.js';
 import { ChangedLocks } from './changed-locks.js';
+import { CounterRemovals } from './counter-removals.js';
 import { KeyIndex } from './hash-table.js';
 import { DatabaseKeyCounts } from './key-census.js';
 import { MetaRecords } from './meta-records.js';
@@ -60,6 +62,7 @@ export class KeyDirectory {
   readonly versions: PartitionDigests = new PartitionDigests();
   readonly watermarks: Watermarks = new Watermarks();
   readonly census: DatabaseKeyCounts = new DatabaseKeyCounts(this);
+  readonly removals: CounterRemovals = new CounterRemovals(this);
   readonly changedLocks: ChangedLocks = new ChangedLocks();
   /** For each partition, the LSN up to which its records were discarded by dropping it; 0 if it was never dropped. */
   dropped: Float64Array = new Float64Array(0);
@@ -71,7 +74,7 @@ export class KeyDirectory {
   /** Number of serial (Paxos-managed) keys in the index, including the deleted ones that `serialTombstones` counts. */
   serialKeys = 0;
   serialTombstones = 0;
-  /** Number of counter entries, and of counter registers (the Paxos state of a counter). */
+  /** Number of counter entries and removals, and of counter registers (the Paxos state of a counter). */
   entries = 0;
   registers = 0;
   /** The highest Lamport counter of any stamp or ballot that was indexed. */
@@ -161,6 +164,7 @@ export class KeyDirectory {
     const promised = isPaxosRecordKind(kind) ? readPaxosHeaderIntoScratch(view, offset).promisedCounter : 0;
     const counter = Math.max(promised, recordCounter(view, offset));
     this.indexNewerVersionOfFoundKey(segment, offset, paddedRecordBytes(lengthOf(kindLength)), kind, counter, hash);
+    if (kind === RecordKind.counterRemoval) this.removals.onIndexed(hash, view, offset);
   }
 
   /** Like `indexAtFoundSlot`, for a caller that knows the record's size, kind and highest counter. Hot path. */
@@ -198,7 +202,7 @@ export class KeyDirectory {
         heldSegment.markDead(heldOffset, heldBytes);
       } else {
         const goneMs = deletedOrExpiredAtMs(kindOf(heldKindLength), heldView, heldOffset);
-        if (goneMs > 0 && goneMs !== deletedOrExpiredAtMs(kind, view, offset))
+        if (goneMs > 0 && kind <= RecordKind.serial && goneMs !== deletedOrExpiredAtMs(kind, view, offset))
           this.onExpiringValueGone(partition, goneMs, heldView, heldOffset);
         this.#accountRemovedRecord(heldSegment, heldOffset, partition, hash);
         this.#accountAddedRecord(partition, hash, kind, view, offset);
@@ -230,12 +234,22 @@ export class KeyDirectory {
     const keyStart = offset + RECORD_HEADER_BYTES;
     const held = this.index.find(hash, view, keyStart, recordKeyLength(view, offset), namespaceOf(kind));
     const partition = this.index.foundPartition;
+    if (held === 0 && isEntryKind(kind)) return this.#judgeAbsentEntry(kind, view, offset, hash);
     if (held === 0)
       return this.#isBelowPurgeWatermark(partition, view, offset)
         ? this.#rejectAsBelowPurgeWatermark(partition)
         : VersionVerdict.newest;
     this.#comparedLocation = held;
     return this.#compareVersions(this.segments.segmentAt(held).view, this.segments.offsetAt(held), view, offset);
+  }
+
+  #judgeAbsentEntry(kind: number, view: DataView, offset: number, hash: number): number {
+    const [keyStart, keyLength] = [offset + RECORD_HEADER_BYTES, recordKeyLength(view, offset)];
+    if (this.removals.hasEnded(kind, hash, view, keyStart, keyLength, recordCounter(view, offset)))
+      return this.#rejectAsBelowPurgeWatermark(partitionOfHash(hash, this.index.partitions));
+    // The caller inserts at the slot of the last lookup.
+    this.index.find(hash, view, keyStart, keyLength, namespaceOf(kind));
+    return VersionVerdict.newest;
   }
 
   /**
@@ -273,11 +287,11 @@ export class KeyDirectory {
     // The common case, decided without reading the newer version.
     if (deletedOrExpiredAtMs(kind, view, offset) === NEVER_EXPIRES) return CompactionFate.drop;
     const keyStart = offset + RECORD_HEADER_BYTES;
-    if (this.index.find(hash, view, keyStart, recordKeyLength(view, offset), Namespace.key) !== 0)
+    if (this.index.find(hash, view, keyStart, recordKeyLength(view, offset), namespaceOf(kind)) !== 0)
       return CompactionFate.drop;
     // Recovery discards a dropped partition's records anyway, with all older versions.
     if (segment.lsnAt(offset) <= this.dropped[this.index.foundPartition]) return CompactionFate.drop;
-    if (kind === RecordKind.tombstone) return CompactionFate.carry;
+    if (kind === RecordKind.tombstone || kind === RecordKind.counterRemoval) return CompactionFate.carry;
     // A purged expired value or serial state hides older versions too. One that the watermark does not cover is
     // dropped, or recovery would bring it back.
     return isRecordPurgedBy(this.watermarks.of(this.index.foundPartition), view, offset)
@@ -358,10 +372,15 @@ export class KeyDirectory {
       const offset = segments.offsetAt(location);
       const goneMs = deletedOrExpiredAtMs(segment.kindAt(offset), view, offset);
       if (goneMs === NEVER_EXPIRES) return;
-      if (segment.lsnAt(offset) <= watermark.lsn && isRecordErasableBy(watermark, view, offset)) {
+      if (
+        segment.lsnAt(offset) <= watermark.lsn &&
+        isRecordErasableBy(watermark, view, offset) &&
+        !this.removals.isNeeded(hash, view, offset)
+      ) {
         // A flipped bit may make a value look expired.
         verifyRecord(segment, offset);
-        if (goneMs !== 0) this.onExpiringValueGone(partition, goneMs, view, offset);
+        if (goneMs !== 0 && segment.kindAt(offset) <= RecordKind.serial)
+          this.onExpiringValueGone(partition, goneMs, view, offset);
         hashes.push(hash | 0);
         locations.push(location);
         return;
@@ -492,7 +511,7 @@ export class KeyDirectory {
 
   /**
    * Whether the record's stamp is at or below the partition's purge watermark. Always false for Paxos states, which
-   * the acceptor checks, and for counters, which are never deleted.
+   * the acceptor checks, and for entries of counters, which `removals` does.
    */
   #isBelowPurgeWatermark(partition: number, view: DataView, offset: number): boolean {
     if (kindOf(recordKindLength(view, offset)) >= RecordKind.serial) return false;
@@ -501,7 +520,7 @@ export class KeyDirectory {
 
   /** Adjusts the counts of keys, tombstones and counters for a record that entered the index (+1) or left it (-1). */
   #adjustKeyCounts(kind: number, view: DataView, offset: number, delta: number): void {
-    if (kind === RecordKind.counterEntry) {
+    if (isEntryKind(kind)) {
       this.entries += delta;
       return;
     }

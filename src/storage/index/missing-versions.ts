@@ -19,7 +19,7 @@ export function missingVersions<V extends AuditVersion>(
   for (const [hash, versions] of theirsByHash) {
     const held = ownByHash.get(hash) ?? [];
     for (const version of versions) {
-      // Watermarks do not apply to counters, and purged serial states are never listed.
+      // The store judges the entries of counters, and purged serial states are never listed.
       const covered =
         version.kind < RecordKind.serial &&
         compareStamps(version.counter, version.node, watermark.counter, watermark.node) <= 0;

@@ -1,6 +1,7 @@
 import { Namespace, scanPosition, viewOf } from '@memdb/protocol';
 import {
   ENTRY_ID_BYTES,
+  isEntryKind,
   kindOf,
   namespaceOf,
   RECORD_HEADER_BYTES,
@@ -150,7 +151,7 @@ export class ScanWindow {
 
   /** Length of the record's key. In a scan of counters, only of the counter's name, without the entry id after it. */
   #keyLength(view: DataView, offset: number): number {
-    const isEntry = kindOf(recordKindLength(view, offset)) === RecordKind.counterEntry;
+    const isEntry = isEntryKind(kindOf(recordKindLength(view, offset)));
     return recordKeyLength(view, offset) - (isEntry && this.#namespace === Namespace.counter ? ENTRY_ID_BYTES : 0);
   }
 

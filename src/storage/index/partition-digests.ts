@@ -1,4 +1,4 @@
-import { RecordKind } from '../../model/record.js';
+import { isEntryKind, RecordKind } from '../../model/record.js';
 import { deletedOrExpiredAtMs, NEVER_EXPIRES } from '../../model/serial-record.js';
 
 /**
@@ -93,7 +93,7 @@ export class PartitionDigests {
       if (delta === 1 && goneMs < this.firstGoneMs[partition]) this.firstGoneMs[partition] = goneMs;
     }
     if (kind === RecordKind.serial) this.serial[partition] += delta;
-    else if (kind === RecordKind.counterEntry) this.entries[partition] += delta;
+    else if (isEntryKind(kind)) this.entries[partition] += delta;
     else if (kind === RecordKind.register) this.registers[partition] += delta;
   }
 }

@@ -1,10 +1,22 @@
 import { SerialContent } from '@memdb/protocol';
 import { NO_BASE, SerialHead } from '@memdb/protocol/internal';
 import { recordKindOfContent } from '../../model/acceptor-rules.js';
+import { entryGeneration } from '../../model/counter-entry.js';
 import { highestKnownOperationSequence, isRecordPurgedBy } from '../../model/purge-rules.js';
-import { RECORD_HEADER_BYTES, RecordKind, recordCounter, writeRecordHeader } from '../../model/record.js';
+import {
+  ENTRY_ID_BYTES,
+  isEntryKind,
+  isPaxosRecordKind,
+  RECORD_HEADER_BYTES,
+  RecordKind,
+  recordCounter,
+  recordKeyLength,
+  recordNode,
+  writeRecordHeader,
+} from '../../model/record.js';
 import { deletedOrExpiredAtMs, NEVER_EXPIRES, readSerialHead } from '../../model/serial-record.js';
 import type { Segment } from '../log/segment.js';
+import type { CounterRemovals } from './counter-removals.js';
 import type { KeyDirectory } from './key-directory.js';
 import {
   ANTI_ENTROPY_TABLE_WORDS,
@@ -53,6 +65,8 @@ export interface LocalPurgeLimits {
    * purged.
    */
   readonly pendingLsn: number;
+  /** Whether the cluster's format has counters purged. */
+  readonly coversCounters?: boolean;
 }
 
 export interface Survey {
@@ -77,11 +91,17 @@ export class PartitionPurgeSurvey implements Survey {
   forgotten = 0;
   readonly #request: PurgeSurveyRequest;
   readonly #bounds: LocalPurgeLimits;
+  readonly #removals: CounterRemovals;
   #firstGoneMs = Number.POSITIVE_INFINITY;
 
-  constructor({ index, segments, versions }: KeyDirectory, request: PurgeSurveyRequest, bounds: LocalPurgeLimits) {
+  constructor(
+    { index, segments, versions, removals }: KeyDirectory,
+    request: PurgeSurveyRequest,
+    bounds: LocalPurgeLimits,
+  ) {
     this.#request = request;
     this.#bounds = bounds;
+    this.#removals = removals;
     this.limit = request.counter;
     const { partition, buckets } = request;
     const examine = (hash: number, location: number): void => {
@@ -97,18 +117,19 @@ export class PartitionPurgeSurvey implements Survey {
   #examineRecord(hash: number, segment: Segment, offset: number): void {
     const { view } = segment;
     const kind = segment.kindAt(offset);
-    if (kind > RecordKind.serial) return;
+    if (kind > RecordKind.serial && this.#bounds.coversCounters !== true) return;
     const { counter, watermark } = this.#request;
     const bounds = this.#bounds;
     const goneMs = deletedOrExpiredAtMs(kind, view, offset);
-    const isPurgeable = goneMs !== NEVER_EXPIRES;
+    const isPurgeable = goneMs !== NEVER_EXPIRES && !this.#removals.isNeeded(hash, view, offset);
     if (isPurgeable && goneMs < this.#firstGoneMs) this.#firstGoneMs = goneMs;
     const lsn = segment.lsnAt(offset);
-    if (isPurgeable && isRecordPurgedBy(watermark, view, offset)) {
-      if (lsn <= bounds.keptLsn) this.erasable++;
+    if (goneMs !== NEVER_EXPIRES && isRecordPurgedBy(watermark, view, offset)) {
+      if (isPurgeable && lsn <= bounds.keptLsn) this.erasable++;
       return;
     }
-    const isSerial = kind === RecordKind.serial;
+    if (isEntryKind(kind)) this.#digestEntryId(hash, kind, view, offset);
+    const isSerial = isPaxosRecordKind(kind);
     const operationsAt = isSerial ? readSerialHead(SCRATCH_SERIAL_HEAD, view, offset) : 0;
     const top = isSerial ? SCRATCH_SERIAL_HEAD.nextCounter - 1 : recordCounter(view, offset);
     if (isSerial && (top >= counter || SCRATCH_SERIAL_HEAD.acceptedCounter === 0)) this.#digestUnderlyingVersion(hash);
@@ -123,6 +144,16 @@ export class PartitionPurgeSurvey implements Survey {
         this.limit = Math.min(this.limit, top);
     } else if (isCovered)
       this.#countIfErasable(isSerial ? highestKnownOperationSequence(SCRATCH_SERIAL_HEAD, view, operationsAt) : 0);
+  }
+
+  /** The id counts even if the entry's stamp is too new, since an older state may still be on its way to a replica that lacks it. */
+  #digestEntryId(hash: number, kind: number, view: DataView, offset: number): void {
+    const generation = entryGeneration(
+      view,
+      offset + RECORD_HEADER_BYTES + recordKeyLength(view, offset) - ENTRY_ID_BYTES,
+    );
+    writeRecordHeader(SCRATCH_RECORD_HEADER, 0, kind, 0, 0, generation, recordNode(view, offset), 0);
+    xorVersionIntoDigest(this.table, 0, hash, ~kind, SCRATCH_RECORD_HEADER, 0);
   }
 
   #countIfErasable(retryBound: number): void {

@@ -62,10 +62,11 @@ export class SerialStates {
     return this.#directory.serialTombstones;
   }
 
-  /** The purge watermark (the stamp up to which tombstones are erased) for a key with this hash. Counters have none. */
+  /** The purge watermark (the stamp up to which tombstones are erased) for a key or register with this hash. */
   watermarkOf(namespace: number, hash: number): Watermark {
     const { watermarks, index } = this.#directory;
-    return namespace === Namespace.key ? watermarks.of(partitionOfHash(hash, index.partitions)) : NO_WATERMARK;
+    const watermark = watermarks.of(partitionOfHash(hash, index.partitions));
+    return namespace === Namespace.key || watermark.serial?.coversCounters === true ? watermark : NO_WATERMARK;
   }
 
   /**

@@ -101,7 +101,12 @@ function higherSerialWatermark(
   other: SerialWatermark | undefined,
 ): SerialWatermark | undefined {
   if (one === undefined || other === undefined) return one ?? other;
-  return { counter: Math.max(one.counter, other.counter), forgotten: Math.max(one.forgotten, other.forgotten) };
+  return {
+    ...one,
+    ...other,
+    counter: Math.max(one.counter, other.counter),
+    forgotten: Math.max(one.forgotten, other.forgotten),
+  };
 }
 
 /** Whether any component of `one` is above that of `other`. */
@@ -109,6 +114,7 @@ export function isWatermarkHigherInAnyField(one: Watermark, other: Watermark): b
   return (
     compareStamps(one.counter, one.node, other.counter, other.node) > 0 ||
     one.cutoffMs > other.cutoffMs ||
+    (one.serial?.coversCounters === true && other.serial?.coversCounters !== true) ||
     (one.serial?.counter ?? 0) > (other.serial?.counter ?? 0) ||
     (one.serial?.forgotten ?? 0) > (other.serial?.forgotten ?? 0)
   );

@@ -64,6 +64,7 @@ export interface StoreStats {
   readonly tombstones: number;
   /** Number of counter entries. An entry is one node's share of a distributed counter. */
   readonly entries: number;
+  readonly registers: number;
   /** Bytes of the records that the index points to. `deadBytes` is the rest of the log. */
   readonly liveBytes: number;
   readonly deadBytes: number;

@@ -67,7 +67,7 @@ export function nextValidRecordOffset(
   for (let at = start + RECORD_HEADER_BYTES; at + RECORD_HEADER_BYTES <= end; at += 4) {
     const kind = kindOf(recordKindLength(view, at));
     // Saves a hash at nearly every place where no record begins.
-    const isKnown = kind >= RecordKind.batchHeader && kind <= RecordKind.page;
+    const isKnown = kind >= RecordKind.batchHeader && kind <= RecordKind.counterRemoval;
     if (isKnown && isValidRecordAt(view, at, end, generation, at)) return at;
   }
   return undefined;

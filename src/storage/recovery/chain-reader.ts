@@ -93,7 +93,7 @@ export class SegmentReplayer {
       if (isReplicatedKind(kind)) {
         this.#offsets[this.#pendingRecordCount] = offset;
         this.#hashes[this.#pendingRecordCount] = directory.keyHashOfRecordAt(segment, offset);
-        if (++this.#pendingRecordCount === INDEX_BATCH_RECORDS) this.#indexPendingRecords(segment);
+        if (++this.#pendingRecordCount === INDEX_BATCH_RECORDS) this.#indexPendingRecords(segment, offset + size);
         lsn++;
       } else if (kind === RecordKind.page) {
         directory.pages.add(segment, offset);
@@ -103,8 +103,7 @@ export class SegmentReplayer {
         segment.headerBytes += BATCH_HEADER_BYTES;
       } else if (kind === RecordKind.meta) {
         // A meta record may change how keys are hashed, so the waiting records go first.
-        this.#indexPendingRecords(segment);
-        segment.tail = offset + size;
+        this.#indexPendingRecords(segment, offset + size);
         const name = directory.metas.indexRecord(segment, offset, lsn);
         if (name === PLACEMENT_META) this.#applyPartitioningIfIndexEmpty();
         else replayPartitionDrop(directory, name);
@@ -114,13 +113,14 @@ export class SegmentReplayer {
       }
       offset += size;
     }
-    this.#indexPendingRecords(segment);
+    this.#indexPendingRecords(segment, offset);
     this.nextLsn = lsn;
-    segment.tail = offset;
     return offset >= pieceEnd;
   }
 
-  #indexPendingRecords(segment: Segment): void {
+  #indexPendingRecords(segment: Segment, verifiedEnd: number): void {
+    // The index reads earlier records, which must lie before the tail.
+    segment.tail = verifiedEnd;
     const directory = this.#directory;
     const count = this.#pendingRecordCount;
     this.#pendingRecordCount = 0;

@@ -58,7 +58,16 @@ export interface DescribedRecord {
   readonly offset: number;
   /** Size of the record, including padding. */
   readonly bytes: number;
-  readonly kind: 'batch' | 'value' | 'tombstone' | 'meta' | 'serial' | 'counterEntry' | 'register' | 'page';
+  readonly kind:
+    | 'batch'
+    | 'value'
+    | 'tombstone'
+    | 'meta'
+    | 'serial'
+    | 'counterEntry'
+    | 'register'
+    | 'page'
+    | 'counterRemoval';
   /** The record's LSN. For a batch header, the LSN of the next record. */
   readonly lsn: number;
   readonly counter: number;
@@ -96,6 +105,7 @@ const KIND_NAMES: readonly (DescribedRecord['kind'] | undefined)[] = [
   'counterEntry',
   'register',
   'page',
+  'counterRemoval',
 ];
 
 /**

@@ -6,7 +6,7 @@ import { setCounter } from '../../../src/migrate/target/set-counter.js';
 function clusterWith(value: bigint, inFlight: bigint) {
   const cluster = { value, underWay: inFlight };
   const counter = () => ({
-    get: async () => cluster.value,
+    parts: async () => [{ value: cluster.value }],
     add: async (amount: bigint) => {
       cluster.value += cluster.underWay + amount;
       cluster.underWay = 0n;

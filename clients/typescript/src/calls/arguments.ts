@@ -10,8 +10,8 @@ import {
 import type {
   CasOptions,
   ConnectOptions,
+  EntriesOptions,
   Key,
-  KeysOptions,
   KillOptions,
   LockOptions,
   QuorumGetOptions,
@@ -137,7 +137,7 @@ export type OptionName = keyof (ConnectOptions &
   ReadOptions &
   SetOptions &
   CasOptions &
-  KeysOptions &
+  EntriesOptions &
   WatchOptions &
   QuorumGetOptions &
   LockOptions &
@@ -153,6 +153,8 @@ const KNOWN_OPTION_NAMES: Readonly<Record<OptionName | 'ports', true>> = {
   replies: true,
   prefix: true,
   from: true,
+  cursor: true,
+  keyPrefix: true,
   counters: true,
   collections: true,
   leaseMs: true,

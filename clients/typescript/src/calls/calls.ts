@@ -1,16 +1,19 @@
-import { type MemDbError, Opcode } from '@memdb/protocol';
+import type { ScanPlace } from '@memdb/protocol';
+import { MemDbError, Opcode, scanPosition } from '@memdb/protocol';
 import type { Session } from '../connection/session.js';
 import type { Dispatcher } from '../dispatch/dispatcher.js';
 import type { Statistics } from '../dispatch/statistics.js';
 import type { CasOptions, Key, OperationOptions, ReadOptions, SetOptions, Settings, Value } from '../options.js';
 import type { ClientPorts } from '../ports.js';
 import { Batch, type BatchKind, BatchPart, type ManyResult } from '../request/batch.js';
-import { abortedBeforeStartError, closedError, tooManyWatchesError } from '../request/failures.js';
+import { abortedBeforeStartError, closedError, clusterResetError, tooManyWatchesError } from '../request/failures.js';
 import { Form, LANE, type LaneOption, type Operation } from '../request/operation.js';
 import type { PreparedRequest, ReadBody } from '../request/prepared-request.js';
 import type { QuorumGetResult } from '../request/quorum-result.js';
+import { isTraced, runCall, withCall } from '../request/tracing.js';
 import { checkedBytes, checkOptionNames, checkSignal, sizeErrorOf, typeErrorOf } from './arguments.js';
 import { IgnoredOptions } from './ignored-options.js';
+import { KeyPrefix } from './key-prefix.js';
 import { SerialCall, type SerialContext } from './serial-call.js';
 import {
   OperationIds,
@@ -42,6 +45,7 @@ export class Calls {
   /** The client's default consistency level, encoded as in the wire protocol. */
   readonly level: number;
   readonly ignored: IgnoredOptions;
+  readonly prefix: KeyPrefix;
   readonly #dispatcher: Dispatcher;
   readonly #statistics: Statistics;
   readonly #settings: Settings;
@@ -58,6 +62,7 @@ export class Calls {
   constructor({ dispatcher, statistics, settings, session, ports }: CallsContext) {
     this.level = encodeConsistency(settings.consistency);
     this.ignored = new IgnoredOptions((message) => ports.warn?.(message));
+    this.prefix = new KeyPrefix(settings.keyPrefix);
     this.#dispatcher = dispatcher;
     this.#statistics = statistics;
     this.#settings = settings;
@@ -80,6 +85,39 @@ export class Calls {
     if (this.#serialsInFlight === 0) this.#whenSerialsEnd();
   }
 
+  /** The place of a scan just after a stored key. Throws MemDbError while the client knows no topology. */
+  placeAfter(key: Uint8Array): ScanPlace {
+    const placement = this.#dispatcher.routes?.placementOf(key);
+    if (placement === undefined) throw clusterResetError();
+    return { partition: placement.partition, position: scanPosition(placement.hash), after: key };
+  }
+
+  /** Like `runKeyOperation`, for a call of the program. It needs no second promise to name `call` in an error. Hot path. */
+  runKeyCall<Result>(
+    call: string,
+    opcode: Opcode,
+    form: Form,
+    key: Key,
+    value: Value,
+    options: ReadOptions | undefined,
+  ): Promise<Result> {
+    if (isTraced()) return this.#runWrapped(call, opcode, form, key, value, options);
+    return this.runKeyOperation(opcode, form, this.prefix.stored(key), value, options, call, key);
+  }
+
+  #runWrapped<Result>(
+    call: string,
+    opcode: Opcode,
+    form: Form,
+    key: Key,
+    value: Value,
+    options: ReadOptions | undefined,
+  ): Promise<Result> {
+    return runCall(call, key, undefined, () =>
+      this.runKeyOperation(opcode, form, this.prefix.stored(key), value, options),
+    );
+  }
+
   /** Starts a single-key get, contains, or plain (non-Paxos) set or delete. */
   runKeyOperation<Result>(
     opcode: Opcode,
@@ -87,14 +125,20 @@ export class Calls {
     key: Key,
     value: Value,
     options: (ReadOptions & LaneOption) | undefined,
+    call?: string,
+    calledKey?: Key,
   ): Promise<Result> {
     this.ignored.warnOf(form === Form.nothing ? 'a write' : 'a read', options);
     let operation: Operation;
     try {
       operation = this.#operationFromOptions(options, opcode === Opcode.set);
     } catch (error) {
-      return Promise.reject(error);
+      return Promise.reject(
+        call !== undefined && error instanceof MemDbError ? withCall(error, call, calledKey) : error,
+      );
     }
+    operation.call = call;
+    operation.calledKey = calledKey;
     return this.#startOperation(operation, opcode, form, key, value);
   }
 
@@ -102,7 +146,7 @@ export class Calls {
   async quorumGet(key: Key, replies: number, options: OperationOptions): Promise<QuorumGetResult> {
     const operation = this.#operationFromOptions(options);
     operation.level = replies;
-    return this.#startOperation(operation, Opcode.quorumGet, Form.quorum, key, '');
+    return this.#startOperation(operation, Opcode.quorumGet, Form.quorum, this.prefix.stored(key), '');
   }
 
   async prepared<Result>(request: PreparedRequest<Result>, options: OperationOptions | undefined): Promise<Result> {
@@ -182,7 +226,7 @@ export class Calls {
     read: ReadBody<Result>,
   ): Promise<Result> {
     this.ignored.warnOf('a write', options);
-    const ask = serialKeyOperation(opcode, key, {
+    const ask = serialKeyOperation(opcode, this.prefix.stored(key), {
       expected: expected === undefined ? undefined : checkedBytes(expected),
       value: next === undefined ? undefined : checkedBytes(next),
       ...expiryOf(opcode === Opcode.delete ? undefined : options),
@@ -222,7 +266,12 @@ export class Calls {
     const { operations } = this.#dispatcher;
     this.#statistics.operations += keys.length;
     return new Promise((resolve) => {
-      const batch = new Batch(kind, keys, values, (results) => resolve(results as ManyResult<Result>[]));
+      const { text, stored } = this.prefix;
+      const batch = new Batch(kind, text === '' ? keys : keys.map(stored), values, (results) =>
+        resolve(
+          (text === '' ? results : results.map((result, at) => ({ ...result, key: keys[at] }))) as ManyResult<Result>[],
+        ),
+      );
       let operation: Operation;
       try {
         operation = this.#operationFromOptions(options, kind === 'set');

@@ -1,15 +1,32 @@
-import { decodeCounterValue, encodeCounterAdd, encodeCounterGet, Namespace, Opcode } from '@memdb/protocol';
-import type { AddOptions, Key, ReadOptions, SerialAddOptions } from '../options.js';
+import {
+  Consistency,
+  decodeCounterParts,
+  decodeCounterValue,
+  encodeCounterAdd,
+  encodeCounterGet,
+  type MemDbError,
+  Namespace,
+  Opcode,
+  withLifetime,
+} from '@memdb/protocol';
+import type { AddOptions, CounterOptions, Key, ReadOptions, SerialAddOptions, WriteOptions } from '../options.js';
 import { badArgument, keyLengthError } from '../request/failures.js';
 import { isValidKeyLength } from '../request/key-scratch.js';
 import { type PreparedRequest, type ReadBody, readNothing } from '../request/prepared-request.js';
-import { checkedPrefixBytes } from './arguments.js';
+import { nameCalls } from '../request/tracing.js';
+import { checkedPrefixBytes, checkOptionNames } from './arguments.js';
 import type { Calls } from './calls.js';
 import { readSerialAddSum, serialAddOperation } from './serial-operation.js';
-import { encodeConsistency } from './settings.js';
+import { encodeConsistency, expiryOf } from './settings.js';
+
+/** The sum of those adds to a counter that expire at one time, or never. */
+export interface CounterPart {
+  readonly value: bigint;
+  readonly expiresAt: Date | undefined;
+}
 
 /**
- * A signed 64-bit counter; get one with `db.counter(name)`. It starts at 0, cannot be deleted, and is unrelated to a
+ * A signed 64-bit counter; get one with `db.counter(name)`. It starts at 0, and is unrelated to a
  * key of the same name. An add that would leave the 64-bit range fails with `counter-overflow`.
  *
  * The client never resends a plain add, so after an error with outcome `unknown` the add may or may not count. Adds
@@ -18,9 +35,21 @@ import { encodeConsistency } from './settings.js';
 export class Counter {
   readonly #name: Uint8Array;
   readonly #calls: Calls;
+  readonly #lifetime: ReturnType<typeof expiryOf>;
+  readonly #calledName: Key;
 
-  constructor(name: Key, calls: Calls) {
-    this.#name = checkedPrefixBytes(name);
+  static {
+    nameCalls(Counter.prototype, 'counter.', ['add', 'subtract', 'get', 'parts', 'delete'], (handle) => ({
+      key: handle.#calledName,
+    }));
+  }
+
+  constructor(name: Key, calls: Calls, options?: CounterOptions) {
+    if (options !== undefined) checkOptionNames(options);
+    calls.ignored.warnOf('db.counter', options);
+    this.#calledName = name;
+    this.#lifetime = expiryOf(options);
+    this.#name = checkedPrefixBytes(calls.prefix.stored(name));
     this.#calls = calls;
   }
 
@@ -40,12 +69,18 @@ export class Counter {
   async add(amount: bigint, options?: AddOptions): Promise<bigint | undefined> {
     if (typeof amount !== 'bigint') throw badArgument(`an amount is a bigint, not ${typeof amount}: write 1n, not 1.`);
     this.#calls.ignored.warnOf('an add to a counter', options);
+    const { ttlMs, expiresAtMs } = this.#lifetime;
     if (options?.consistency === 'serial') {
-      return this.#calls.serial(serialAddOperation(this.#checkedName(), amount), options, readSerialAddSum);
+      return this.#calls.serial(
+        serialAddOperation(this.#checkedName(), amount, ttlMs, expiresAtMs),
+        options,
+        readSerialAddSum,
+      );
     }
     const level = encodeConsistency(options?.consistency ?? 'one');
-    const body = encodeCounterAdd(level, this.#checkedName(), amount);
-    await this.#calls.prepared(this.#request(Opcode.counterAdd, body, readNothing), options);
+    const body = withLifetime(encodeCounterAdd(level, this.#checkedName(), amount), ttlMs, expiresAtMs);
+    const opcode = ttlMs + expiresAtMs === 0 ? Opcode.counterAdd : Opcode.counterAddExpiring;
+    await this.#calls.prepared(this.#request(opcode, body, readNothing), options);
     return undefined;
   }
 
@@ -64,11 +99,43 @@ export class Counter {
    *
    * @example const hits = await db.counter('hits').get();
    */
-  async get(options?: ReadOptions): Promise<bigint> {
+  get(options?: ReadOptions): Promise<bigint> {
+    return this.#read(Opcode.counterGet, readValue, options);
+  }
+
+  /**
+   * The counter's value by expiry, the soonest first. It is empty if the counter does not exist.
+   *
+   * @example const [{ expiresAt: retryAt }] = await db.counter('logins:ada').parts();
+   */
+  async parts(options?: ReadOptions): Promise<CounterPart[]> {
+    try {
+      return await this.#read(Opcode.counterParts, readParts, options);
+    } catch (error) {
+      // A cluster that cannot tell parts has no adds that expire.
+      if ((error as MemDbError).code !== 'not-supported') throw error;
+      const value = await this.#read(Opcode.counterGet, readValue, options);
+      return value === 0n ? [] : [{ value, expiresAt: undefined }];
+    }
+  }
+
+  /**
+   * Removes every add that was acknowledged before, at quorum or by a replica that can be reached. It needs a majority. The name
+   * can be used again at once. After an error with outcome `unknown`, some adds may be removed; call it again.
+   */
+  async delete(options?: WriteOptions): Promise<void> {
+    const level = encodeConsistency(options?.consistency ?? 'quorum');
+    if (level === Consistency.one)
+      throw badArgument("deleting a counter needs a majority: leave out consistency, or pass 'all'.");
+    const body = encodeCounterAdd(level === Consistency.all ? level : Consistency.quorum, this.#checkedName(), 0n);
+    await this.#calls.prepared(this.#request(Opcode.counterDelete, body, readNothing), options);
+  }
+
+  async #read<Result>(opcode: Opcode, read: ReadBody<Result>, options: ReadOptions | undefined): Promise<Result> {
     this.#calls.ignored.warnOf('a read', options);
     const level = options?.consistency === undefined ? this.#calls.level : encodeConsistency(options.consistency);
     const body = encodeCounterGet(level, this.#checkedName());
-    return this.#calls.prepared(this.#request(Opcode.counterGet, body, readValue), options);
+    return this.#calls.prepared(this.#request(opcode, body, read), options);
   }
 
   #checkedName(): Uint8Array {
@@ -78,8 +145,20 @@ export class Counter {
 
   #request<Result>(opcode: Opcode, body: Uint8Array, read: ReadBody<Result>): PreparedRequest<Result> {
     const name = { namespace: Namespace.counter, key: this.#name };
-    return { opcode, body, target: { kind: 'owners', name, skip: 0 }, hasEffect: opcode === Opcode.counterAdd, read };
+    return {
+      opcode,
+      body,
+      target: { kind: 'owners', name, skip: 0 },
+      hasEffect: opcode !== Opcode.counterGet && opcode !== Opcode.counterParts,
+      read,
+    };
   }
+}
+
+function readParts(_bytes: Uint8Array, view: DataView, start: number, end: number): CounterPart[] {
+  return [...decodeCounterParts(view, start, end)]
+    .sort(([one], [other]) => (one || Number.MAX_VALUE) - (other || Number.MAX_VALUE))
+    .map(([expiresAtMs, value]) => ({ value, expiresAt: expiresAtMs === 0 ? undefined : new Date(expiresAtMs) }));
 }
 
 function readValue(_bytes: Uint8Array, view: DataView, start: number, end: number): bigint {

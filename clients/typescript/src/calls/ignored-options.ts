@@ -1,23 +1,25 @@
 import type { OptionName } from './arguments.js';
 
-const EXPIRY = 'Only set, setMany, cas, compareAndSet and expire take it; a change has the field expiry.';
+const EXPIRY = 'Only set, setMany, cas, compareAndSet, expire and db.counter take it; a change has the field expiry.';
 
 /** The options that can mislead in another call, each with what to do instead. */
 const ADVICE = {
   ttlMs: EXPIRY,
   expiresAt: EXPIRY,
-  prefix: 'It only selects the keys of a listing or a watch. Put the prefix into each key.',
+  prefix: 'It only selects the keys of a listing or a watch. Pass keyPrefix to connect.',
+  keyPrefix: 'Only connect takes it.',
+  cursor: 'Only entries takes it.',
   leaseMs: 'Only locks and elections have a lease. A value expires by ttlMs.',
   token: 'It continues a session in connect. No write checks a fencing token.',
   replies: 'Only quorumGet takes it. Pass consistency.',
-  consistency: 'Pass replies.',
-  from: 'Only watch takes it. Use keysPage to go on from a place.',
+  consistency: 'Pass replies to quorumGet, and consistency to each call of a counter.',
+  from: 'Only watch takes it. Use the cursor of entries, or keysPage.',
   counters: 'Only watch takes it. db.counters() lists counters.',
   signal: 'Pass it to each call that it should end.',
   timeoutMs: 'Pass it to each call that it should limit.',
 } as const satisfies Partial<Record<OptionName, string>>;
 
-const OF_WRITES = ['prefix', 'leaseMs', 'token'] as const;
+const OF_WRITES = ['prefix', 'keyPrefix', 'leaseMs', 'token'] as const;
 const OF_LASTING_WRITES = [...OF_WRITES, 'ttlMs', 'expiresAt'] as const;
 
 type CallKind =
@@ -29,19 +31,23 @@ type CallKind =
   | 'an add to a counter'
   | 'a transaction'
   | 'a listing'
+  | 'entries'
+  | 'db.counter'
   | 'a lock'
   | 'db.election';
 
 /** For each kind of call, the options of other calls that a reader would expect it to obey. */
 const MISLEADING: Readonly<Record<CallKind, readonly (keyof typeof ADVICE)[]>> = {
   connect: ['prefix', 'ttlMs', 'expiresAt', 'leaseMs', 'signal'],
-  'a read': ['prefix', 'replies'],
+  'a read': ['prefix', 'keyPrefix', 'replies'],
   quorumGet: ['prefix', 'consistency'],
   'a write': OF_WRITES,
   change: OF_LASTING_WRITES,
   'an add to a counter': OF_LASTING_WRITES,
   'a transaction': OF_LASTING_WRITES,
-  'a listing': ['from', 'counters'],
+  'a listing': ['from', 'counters', 'cursor'],
+  entries: ['from', 'counters'],
+  'db.counter': ['prefix', 'consistency', 'timeoutMs', 'signal'],
   'a lock': ['prefix'],
   'db.election': ['prefix', 'timeoutMs', 'signal'],
 };

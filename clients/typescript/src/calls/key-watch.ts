@@ -1,25 +1,15 @@
-import {
-  decodeWatchReply,
-  encodeWatchRequest,
-  keyHash,
-  MemDbError,
-  Namespace,
-  Opcode,
-  type WatchNews,
-  type WatchReply,
-  type WatchRequest,
-  WatchState,
-} from '@memdb/protocol';
+import { keyHash, MemDbError, Namespace, type WatchNews, WatchState } from '@memdb/protocol';
 import type { WatchOptions } from '../options.js';
 import type { ClientPorts } from '../ports.js';
 import { abortedBeforeStartError, badArgument } from '../request/failures.js';
 import { LANE, type Lane } from '../request/operation.js';
-import type { PreparedRequest } from '../request/prepared-request.js';
 import { backoffMs, pause } from '../request/retry.js';
+import { withCall } from '../request/tracing.js';
 import { checkOptionNames, checkSignal, prefixOf } from './arguments.js';
 import type { Calls } from './calls.js';
 import { checkTimeoutMs } from './settings.js';
 import { type CollectionEvent, toWatchEvent, type WatchEvent } from './watch-event.js';
+import type { SendPoll, WatchSource } from './watch-source.js';
 
 /** Extra time that a node gets to answer a long poll, beyond the wait that the request asks for. */
 const LONG_POLL_GRACE_MS = 5000;
@@ -40,6 +30,7 @@ export class KeyWatch<Event extends WatchEvent | CollectionEvent = WatchEvent>
   readonly #calls: Calls;
   readonly #ports: ClientPorts;
   readonly #state: WatchState;
+  readonly #source: WatchSource;
   readonly #signal: AbortSignal | undefined;
   readonly #lane: Lane | undefined;
   readonly #timeoutMs: number;
@@ -60,7 +51,7 @@ export class KeyWatch<Event extends WatchEvent | CollectionEvent = WatchEvent>
   #lastNextCall: Promise<unknown> = Promise.resolve();
 
   /** Creates a watch without contacting the cluster. Throws MemDbError for invalid options. */
-  constructor(calls: Calls, ports: ClientPorts, options: WatchOptions, lane?: Lane) {
+  constructor(calls: Calls, ports: ClientPorts, options: WatchOptions, source: WatchSource, lane?: Lane) {
     checkOptionNames(options);
     const { from, counters = false, collections = false, signal, timeoutMs } = options;
     if (typeof counters !== 'boolean') throw badArgument('counters is true or false.');
@@ -71,6 +62,7 @@ export class KeyWatch<Event extends WatchEvent | CollectionEvent = WatchEvent>
     this.#ports = ports;
     this.#state = new WatchState(counters ? Namespace.counter : Namespace.key, prefix, from ?? undefined, collections);
     this.#token = this.#state.token;
+    this.#source = source;
     this.#lane = lane;
     this.#signal = signal;
     this.#timeoutMs = timeoutMs === undefined ? Number.POSITIVE_INFINITY : checkTimeoutMs(timeoutMs);
@@ -166,12 +158,7 @@ export class KeyWatch<Event extends WatchEvent | CollectionEvent = WatchEvent>
       const request = this.#state.request(this.#isAnswered ? leftMs / 2 : 0);
       const timeoutMs = Math.max(1, Math.ceil(Math.min(leftMs, request.waitMs + LONG_POLL_GRACE_MS)));
       try {
-        const reply = await this.#calls.sendLongPoll(
-          this.#buildPollRequest(request),
-          { timeoutMs, [LANE]: this.#lane },
-          this.#stopper,
-          !this.#isAnswered,
-        );
+        const reply = await this.#source(request, this.#senderWithin(timeoutMs), { timeoutMs, signal });
         this.#isAnswered = true;
         return this.#state.take(reply);
       } catch (error) {
@@ -179,7 +166,7 @@ export class KeyWatch<Event extends WatchEvent | CollectionEvent = WatchEvent>
         if (error.code === 'client-closed') this.#isEnded = true;
         if (signal.aborted || this.#isEnded) break;
         const pauseMs = backoffMs(failures, BACKOFF_FIRST_MS, BACKOFF_MAX_MS, random);
-        if (!error.retryable || clock.monotonicMs() + pauseMs >= endMs) throw error;
+        if (!error.retryable || clock.monotonicMs() + pauseMs >= endMs) throw withCall(error, 'watch', undefined);
         this.#partition++;
         await pause(timers, pauseMs, signal);
       }
@@ -187,14 +174,14 @@ export class KeyWatch<Event extends WatchEvent | CollectionEvent = WatchEvent>
     return [];
   }
 
-  #buildPollRequest(request: WatchRequest): PreparedRequest<WatchReply> {
+  #senderWithin(timeoutMs: number): SendPoll {
     const target = { kind: 'partition', partition: this.#partition } as const;
-    return {
-      opcode: Opcode.watch,
-      body: encodeWatchRequest(request),
-      target,
-      isLongPoll: true,
-      read: decodeWatchReply,
-    };
+    return (opcode, body, read) =>
+      this.#calls.sendLongPoll(
+        { opcode, body, target, isLongPoll: true, read },
+        { timeoutMs, [LANE]: this.#lane },
+        this.#stopper,
+        !this.#isAnswered,
+      );
   }
 }

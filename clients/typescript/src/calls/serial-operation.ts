@@ -19,6 +19,7 @@ import {
   readOperationId,
   type SerialName,
   type SerialRequest,
+  withLifetime,
   withoutOutcome,
   writeOperationId,
 } from '@memdb/protocol';
@@ -66,10 +67,20 @@ export function serialKeyOperation(
 }
 
 /** Builds the operation for a serial (Paxos, exactly-once) add to a counter. */
-export function serialAddOperation(name: Uint8Array, amount: bigint): SerialOperation {
+export function serialAddOperation(
+  name: Uint8Array,
+  amount: bigint,
+  ttlMs: number,
+  expiresAtMs: number,
+): SerialOperation {
   const encode = (id: OperationId, isRepeated: boolean): Uint8Array =>
-    encodeSerialAdd({ name, amount, id, isRepeated });
-  return { opcode: Opcode.counterAdd, namespace: Namespace.counter, key: name, encode };
+    withLifetime(encodeSerialAdd({ name, amount, id, isRepeated }), ttlMs, expiresAtMs);
+  return {
+    opcode: ttlMs + expiresAtMs === 0 ? Opcode.counterAdd : Opcode.counterAddExpiring,
+    namespace: Namespace.counter,
+    key: name,
+    encode,
+  };
 }
 
 /** Length of the header (id and namespace) that precedes the key in a base64url-decoded `operationId`. */
@@ -218,6 +229,7 @@ export function errorWithOperationId(
   return new MemDbError(error.code, message, {
     outcome,
     retryable: error.retryable,
+    isLasting: error.isLasting,
     node: error.node,
     cause: error.cause,
     operationId: formatOperationId(id, name),

@@ -1,7 +1,7 @@
 import { Consistency, parseSecret, parseSeed, SECRET_BYTES, TTL_MS_MAX } from '@memdb/protocol';
 import { IN_FLIGHT_MAX } from '../connection/pending-replies.js';
 import { parseToken } from '../connection/session.js';
-import type { CasOptions, ClientOptions, ConnectOptions, ConsistencyLevel, Settings } from '../options.js';
+import type { ClientOptions, ConnectOptions, ConsistencyLevel, CounterOptions, Settings } from '../options.js';
 import type { Address } from '../ports.js';
 import { badArgument } from '../request/failures.js';
 import { checkOptionNames } from './arguments.js';
@@ -29,12 +29,14 @@ export function settingsOf(options: ClientOptions): Settings {
   if (role !== 'client' && role !== 'admin') throw badArgument(`role must be 'client' or 'admin', not ${role}.`);
   const consistency = options.consistency ?? 'quorum';
   encodeConsistency(consistency);
-  const { zone } = options;
+  const { zone, keyPrefix = '' } = options;
+  if (typeof keyPrefix !== 'string') throw badArgument("keyPrefix is text, such as 'shop:'.");
   if (zone !== undefined && (typeof zone !== 'string' || zone === '')) {
     throw badArgument(`zone must be the name of a zone, as in node.zone, not ${JSON.stringify(zone)}.`);
   }
   return {
     zone,
+    keyPrefix,
     timeoutMs: integerOptionInRange('timeoutMs', options.timeoutMs, DEFAULT_TIMEOUT_MS, 1, TIMER_DELAY_MS_MAX),
     consistency,
     connectTimeoutMs: integerOptionInRange(
@@ -122,7 +124,7 @@ export function checkTtlMs(ttlMs: number | undefined): number {
 }
 
 /** Checks option `expiresAt`, and returns it in Unix milliseconds, or 0 for none. Throws MemDbError `bad-request`. */
-export function checkExpiresAt({ ttlMs, expiresAt }: CasOptions): number {
+export function checkExpiresAt({ ttlMs, expiresAt }: CounterOptions): number {
   if (expiresAt === undefined) return 0;
   if (ttlMs !== undefined) throw badArgument('a value expires after ttlMs or at expiresAt: give one of them.');
   if (expiresAt instanceof Date && expiresAt.getTime() >= 1) return expiresAt.getTime();
@@ -130,7 +132,10 @@ export function checkExpiresAt({ ttlMs, expiresAt }: CasOptions): number {
 }
 
 /** Validates the options `ttlMs` and `expiresAt`, and returns both in milliseconds, with 0 for an absent one. */
-export function expiryOf(options: CasOptions | undefined): { readonly ttlMs: number; readonly expiresAtMs: number } {
+export function expiryOf(options: CounterOptions | undefined): {
+  readonly ttlMs: number;
+  readonly expiresAtMs: number;
+} {
   return { ttlMs: checkTtlMs(options?.ttlMs), expiresAtMs: options ? checkExpiresAt(options) : 0 };
 }
 

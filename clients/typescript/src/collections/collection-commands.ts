@@ -6,6 +6,7 @@ import type { CasOptions, Key, OperationOptions, Value } from '../options.js';
 import { badArgument } from '../request/failures.js';
 import type { ReadBody } from '../request/prepared-request.js';
 import { bytesOf } from '../request/text.js';
+import { runCall } from '../request/tracing.js';
 import { errorIn, type ReadReply } from './replies.js';
 
 /** A Redis command without its key: the name, and the arguments that follow the key. */
@@ -20,23 +21,32 @@ export type Query = <Result>(command: Command, read: ReadReply<Result>) => Promi
  */
 type Answer<Result> = { readonly applied: boolean } & ({ readonly result: Result } | { readonly error: MemDbError });
 
+/** Calls `send` with the stored key to which commands go. */
+export type WithKey = <Result>(
+  send: (key: Uint8Array) => Promise<Result>,
+  options: OperationOptions | undefined,
+) => Promise<Result>;
+
 /** Sends single Redis commands on one key to its proposer, and returns their results. */
 export class CollectionCommands {
   readonly #calls: Calls;
   readonly #name: Uint8Array;
-  readonly #key: Uint8Array;
+  readonly #calledName: Key;
+  readonly #withKey: WithKey;
 
   /** `rootKey` is that of the atomic database which has the collection. */
-  constructor(calls: Calls, name: Key, rootKey?: Uint8Array) {
+  constructor(calls: Calls, name: Key, rootKey?: WithKey) {
     this.#calls = calls;
-    this.#name = checkedPrefixBytes(name);
-    this.#key = rootKey ?? this.#name;
+    this.#name = checkedPrefixBytes(rootKey === undefined ? calls.prefix.stored(name) : name);
+    this.#calledName = name;
+    this.#withKey = rootKey ?? ((send) => send(this.#name));
   }
 
   async query<Result>(command: Command, read: ReadReply<Result>, options?: OperationOptions): Promise<Result> {
     this.#calls.ignored.warnOf('a read', options);
-    const request = queryRequest(this.#key, [this.#wordsOf(command)], answerReader(read));
-    return resultOf(await this.#calls.prepared(request, options));
+    return this.#run(command, options, (key, words) =>
+      this.#calls.prepared(queryRequest(key, [words], answerReader(read)), options),
+    );
   }
 
   async execute<Result>(command: Command, read: ReadReply<Result>, options?: CasOptions): Promise<Result> {
@@ -44,16 +54,29 @@ export class CollectionCommands {
       throw badArgument('a collection expires as a whole: call expire({ ttlMs }) after the write.');
     }
     this.#calls.ignored.warnOf('a write', options);
-    const operation = executeOperation(this.#key, [this.#wordsOf(command)]);
-    return resultOf(await this.#calls.serial(operation, options, answerReader(read)));
+    return this.#run(command, options, (key, words) =>
+      this.#calls.serial(executeOperation(key, [words]), options, answerReader(read)),
+    );
   }
 
   /** Returns a function for the pages of one scan. They fail if the cluster is reset after the first. */
   createSeries(options: OperationOptions | undefined): Query {
     this.#calls.ignored.warnOf('a read', options);
     const send = this.#calls.createSeriesSender(options);
-    return async (command, read) =>
-      resultOf(await send(queryRequest(this.#key, [this.#wordsOf(command)], answerReader(read))));
+    return (command, read) =>
+      this.#run(command, options, (key, words) => send(queryRequest(key, [words], answerReader(read))));
+  }
+
+  /** The call is named after its command. */
+  #run<Result>(
+    command: Command,
+    options: OperationOptions | undefined,
+    send: (key: Uint8Array, words: CommandWords) => Promise<Answer<Result>>,
+  ): Promise<Result> {
+    return runCall(command[0].toLowerCase(), this.#calledName, undefined, async () => {
+      const words = this.#wordsOf(command);
+      return resultOf(await this.#withKey((key) => send(key, words), options));
+    });
   }
 
   #wordsOf([name, ...words]: Command): CommandWords {

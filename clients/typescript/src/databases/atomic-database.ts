@@ -9,8 +9,10 @@ import {
 } from '../calls/arguments.js';
 import type { Calls } from '../calls/calls.js';
 import type { StepReply } from '../calls/commands.js';
+import { KeyWatch } from '../calls/key-watch.js';
 import { Scan } from '../calls/scan.js';
 import { hasTakenEffect } from '../calls/serial-operation.js';
+import type { CollectionEvent, WatchEvent } from '../calls/watch-event.js';
 import { CollectionCommands } from '../collections/collection-commands.js';
 import { Hash } from '../collections/hash.js';
 import { List } from '../collections/list.js';
@@ -29,26 +31,38 @@ import { SetOf } from '../collections/set-of.js';
 import { SortedSet } from '../collections/sorted-set.js';
 import type {
   CasOptions,
+  EntriesOptions,
   Key,
   KeysOptions,
   OperationOptions,
   ReadOptions,
   SetOptions,
   Value,
+  WatchOptions,
   WriteOptions,
 } from '../options.js';
 import type { ClientPorts } from '../ports.js';
 import type { ManyResult } from '../request/batch.js';
 import type { Version } from '../request/quorum-result.js';
 import { textOf } from '../request/text.js';
+import { nameCalls, runCall } from '../request/tracing.js';
+import { AtomicWatch } from './atomic-watch.js';
 import { CommitQueue } from './commit-queue.js';
 import type { CompareAndSetResult, Comparison, Database } from './database.js';
+import { checkWatchOfKeys, DATABASE_CALLS } from './database.js';
+import type { ListNames } from './entries.js';
+import { EntryScan } from './entries.js';
+import type { StandardSchema } from './json-codec.js';
+import { JsonValues } from './json-values.js';
 import { failed, forManyKeys, type Outcome } from './many-keys.js';
+import { FIRST_CURSOR, namesPage } from './names-page.js';
+import type { FindDatabase } from './root-key.js';
 import { expiryWords, RootKey, type Words } from './root-key.js';
 import type { Transaction } from './transaction.js';
+import { TransactionRun } from './transaction.js';
 import { TransactionCall, type TransactionContext } from './transaction-call.js';
 
-/** The most keys in one request of `getMany`, `setMany` or `keys`. */
+/** The most keys in one request of `getMany` or `setMany`. */
 const KEYS_PER_REQUEST = 1000;
 
 /** One of the databases 16 to 255. Each call is a few Redis commands on its root key, and so is linearizable. */
@@ -57,10 +71,15 @@ export class AtomicDatabase implements Database {
   readonly #root: RootKey;
   readonly #transactions: TransactionContext;
 
-  constructor(number: number, calls: Calls, ports: ClientPorts) {
+  static {
+    nameCalls(AtomicDatabase.prototype, '', DATABASE_CALLS, ({ number }) => ({ database: number }));
+  }
+
+  /** Without `find`, the number is the cluster's. */
+  constructor(number: number, calls: Calls, ports: ClientPorts, find?: FindDatabase) {
     this.number = number;
-    this.#root = new RootKey(number, calls);
-    this.#transactions = { root: this.#root, commits: new CommitQueue(), ports };
+    this.#root = new RootKey(find ?? number, calls);
+    this.#transactions = { calls, commits: new CommitQueue(), ports };
   }
 
   get(key: Key, options?: ReadOptions): Promise<string | undefined> {
@@ -150,6 +169,44 @@ export class AtomicDatabase implements Database {
     return this.#scan(options, readBytes);
   }
 
+  json<Output = unknown, Input = Output>(schema?: StandardSchema<Input, Output>): JsonValues<Output, Input> {
+    return new JsonValues(this, this.#transactions, schema);
+  }
+
+  watch(options: WatchOptions & { readonly collections: boolean }): KeyWatch<WatchEvent | CollectionEvent>;
+  watch(options?: WatchOptions): KeyWatch;
+  watch(options: WatchOptions = {}): KeyWatch<WatchEvent | CollectionEvent> {
+    const { calls, ports } = this.#transactions;
+    return new KeyWatch(calls, ports, checkWatchOfKeys(options), new AtomicWatch(this.#root).source);
+  }
+
+  /** A place has the cursors before and after its page, and the last name. If the page has other bounds by then, all of it is repeated. */
+  entries(options: EntriesOptions = {}): EntryScan {
+    this.#root.calls.ignored.warnOf('entries', options);
+    const [prefix, query] = [prefixOf(options), this.#root.createSeries(options)];
+    const list: ListNames = async (place) => {
+      const [, cursor = FIRST_CURSOR, end, last = ''] = /^(\d+)(?: (\d*) (.*))?$/s.exec(byteText(place)) ?? [];
+      const { items, next = '' } = await namesPage(query, prefix, cursor);
+      const names = items
+        .map(byteText)
+        .filter((name) => end !== next || name > last)
+        .sort();
+      const named = names.map((name) => ({
+        name: textBytes(name),
+        place: () => textBytes(`${cursor} ${next} ${name}`),
+      }));
+      return { items: named, next: next === '' ? undefined : textBytes(next) };
+    };
+    // Redis clients can store the empty key, which `getMany` refuses.
+    const getMany: Database['getMany'] = (keys, given) =>
+      forManyKeys(
+        [...keys],
+        (key) => ['get', key],
+        (commands) => this.#runMany(commands, false, optional(readText), given),
+      );
+    return new EntryScan({ number: this.number, getMany }, list, options);
+  }
+
   hash(key: Key): Hash {
     return new Hash(this.#commandsOf(key), readText);
   }
@@ -171,7 +228,10 @@ export class AtomicDatabase implements Database {
     options?: OperationOptions,
   ): Promise<Result> {
     this.#root.calls.ignored.warnOf('a transaction', options);
-    return new TransactionCall(this.#transactions, options).run(work);
+    return new TransactionCall(this.#transactions, options).run<TransactionRun, Result>(
+      (optionsOfRead) => new TransactionRun(this.#root, this.#transactions.ports.timers, optionsOfRead),
+      work,
+    );
   }
 
   #refusal(reason: string): MemDbError {
@@ -234,20 +294,17 @@ export class AtomicDatabase implements Database {
   #scan<Read>(options: KeysOptions | undefined, read: ReadReply<Read>): Scan<Read, string> {
     this.#root.calls.ignored.warnOf('a listing', options);
     const prefix = prefixOf(options);
-    // A node limits the length of a pattern, so only the start of a prefix is sent.
-    const pattern = textBytes(`${byteText(prefix.subarray(0, 1024)).replace(/[\\*?[\]]/g, '\\$&')}*`);
-    const hasPrefix = (name: Uint8Array): boolean => prefix.every((byte, at) => name[at] === byte);
     const query = this.#root.createSeries(options);
-    return new Scan('0', async (cursor) => {
-      const { replies } = await query(['scan', cursor, 'match', pattern, 'count', `${KEYS_PER_REQUEST}`]);
-      const [place = null, names = null] = arrayOf((part) => part)(checkedReply(replies[0]));
-      const next = readText(place);
-      return { items: arrayOf(readBytes)(names).filter(hasPrefix).map(read), next: next === '0' ? undefined : next };
+    return new Scan(FIRST_CURSOR, async (cursor: string) => {
+      const { items, next } = await runCall('keys', options?.prefix, this.number, () =>
+        namesPage(query, prefix, cursor),
+      );
+      return { items: items.map(read), next };
     });
   }
 
   #commandsOf(key: Key): CollectionCommands {
-    return new CollectionCommands(this.#root.calls, checkedKeyBytes(key), this.#root.bytes);
+    return new CollectionCommands(this.#root.calls, checkedKeyBytes(key), this.#root.withBytes);
   }
 }
 

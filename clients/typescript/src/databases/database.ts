@@ -1,11 +1,15 @@
 import { DATABASES, type WireStamp } from '@memdb/protocol';
+import { checkedOptions } from '../calls/arguments.js';
 import type { Change, ChangeResult } from '../calls/change.js';
+import type { KeyWatch } from '../calls/key-watch.js';
+import type { CollectionEvent, WatchEvent } from '../calls/watch-event.js';
 import type { Hash } from '../collections/hash.js';
 import type { List } from '../collections/list.js';
 import type { SetOf } from '../collections/set-of.js';
 import type { SortedSet } from '../collections/sorted-set.js';
 import type {
   CasOptions,
+  EntriesOptions,
   Key,
   KeysOptions,
   OperationOptions,
@@ -13,11 +17,15 @@ import type {
   ReadOptions,
   SetOptions,
   Value,
+  WatchOptions,
   WriteOptions,
 } from '../options.js';
 import type { ManyResult } from '../request/batch.js';
 import { badArgument } from '../request/failures.js';
 import type { QuorumGetResult, Version } from '../request/quorum-result.js';
+import type { EntryScan } from './entries.js';
+import type { StandardSchema } from './json-codec.js';
+import type { JsonValues } from './json-values.js';
 import type { Transaction } from './transaction.js';
 
 /** The result of `db.compareAndSet`. */
@@ -64,7 +72,15 @@ export interface KeyCalls {
 
 /** The keys that Redis clients see after `SELECT`; get one with `db.database(number)`. */
 export interface Database extends KeyCalls {
+  /** The number with which the handle was made. */
   readonly number: number;
+  /** The keys as typed values; see `Client.json`. */
+  json<Output = unknown, Input = Output>(schema?: StandardSchema<Input, Output>): JsonValues<Output, Input>;
+  /** Iterates over the keys with their values; see `Client.entries`. */
+  entries(options?: EntriesOptions): EntryScan;
+  /** Iterates over the changes of this database's keys; see `Client.watch`. */
+  watch(options: WatchOptions & { readonly collections: boolean }): KeyWatch<WatchEvent | CollectionEvent>;
+  watch(options?: WatchOptions): KeyWatch;
   /**
    * Runs `work`, commits its writes in one step, and returns its result. It is strictly serializable. After a conflict
    * `work` runs again, so it should have no other effects. If it throws, nothing is written. The databases below 16
@@ -73,6 +89,30 @@ export interface Database extends KeyCalls {
    * @example await bank.transaction(async (tx) => tx.set('ada', `${Number(await tx.get('ada')) - 10}`));
    */
   transaction<Result>(work: (tx: Transaction) => Result | Promise<Result>, options?: OperationOptions): Promise<Result>;
+}
+
+/** The methods of a database that return a promise. */
+export const DATABASE_CALLS = [
+  'get',
+  'getBytes',
+  'getVersion',
+  'getMany',
+  'getManyBytes',
+  'contains',
+  'set',
+  'setMany',
+  'delete',
+  'cas',
+  'compareAndSet',
+  'change',
+  'quorumGet',
+  'transaction',
+] as const;
+
+export function checkWatchOfKeys(options: WatchOptions): WatchOptions {
+  if (checkedOptions(options).counters)
+    throw badArgument('counters belong to no database: use db.watch({ counters: true }).');
+  return options;
 }
 
 export function checkDatabase(number: number): void {

@@ -1,15 +1,29 @@
 import { Buffer } from 'node:buffer';
-import { databaseKeyPrefix, databaseOfBytes, MemDbError, Opcode, PARTITIONED_DATABASES } from '@memdb/protocol';
+import type { ScanPlace, ScanReply } from '@memdb/protocol';
+import {
+  databaseKeyPrefix,
+  databaseOfBytes,
+  decodeScanRequest,
+  encodeScanRequest,
+  MemDbError,
+  Opcode,
+  PARTITIONED_DATABASES,
+  viewOf,
+} from '@memdb/protocol';
 import { checkedKeyBytes, checkedKeys, checkedPairs, prefixOf } from '../calls/arguments.js';
 import type { Calls } from '../calls/calls.js';
 import type { Change, ChangeResult } from '../calls/change.js';
-import { KeyScan } from '../calls/key-scan.js';
+import { KeyScan, SCAN_START } from '../calls/key-scan.js';
+import { KeyWatch } from '../calls/key-watch.js';
+import type { CollectionEvent, WatchEvent } from '../calls/watch-event.js';
+import { pollLogsAs } from '../calls/watch-source.js';
 import type { Hash } from '../collections/hash.js';
 import type { List } from '../collections/list.js';
 import type { SetOf } from '../collections/set-of.js';
 import type { SortedSet } from '../collections/sorted-set.js';
 import type {
   CasOptions,
+  EntriesOptions,
   Key,
   KeysOptions,
   OperationOptions,
@@ -17,14 +31,24 @@ import type {
   ReadOptions,
   SetOptions,
   Value,
+  WatchOptions,
   WriteOptions,
 } from '../options.js';
+import type { ClientPorts } from '../ports.js';
 import type { ManyResult } from '../request/batch.js';
 import { scanRequest } from '../request/prepared-request.js';
 import type { QuorumGetResult, Version } from '../request/quorum-result.js';
 import { textOf } from '../request/text.js';
+import { nameCalls, runCall } from '../request/tracing.js';
+import { CommitQueue } from './commit-queue.js';
 import type { CompareAndSetResult, Comparison, Database, KeyCalls } from './database.js';
+import { checkWatchOfKeys, DATABASE_CALLS } from './database.js';
+import type { ListNames } from './entries.js';
+import { EntryScan } from './entries.js';
+import type { StandardSchema } from './json-codec.js';
+import { JsonValues } from './json-values.js';
 import { forManyKeys } from './many-keys.js';
+import type { TransactionContext } from './transaction-call.js';
 
 /** One of the databases 0 to 15. Its keys are those of the client, behind the prefix of the database. */
 export class PartitionedDatabase implements Database {
@@ -32,8 +56,14 @@ export class PartitionedDatabase implements Database {
   readonly #client: KeyCalls;
   readonly #calls: Calls;
   readonly #prefix: Uint8Array;
+  readonly #transactions: TransactionContext;
 
-  constructor(number: number, client: KeyCalls, calls: Calls) {
+  static {
+    nameCalls(PartitionedDatabase.prototype, '', DATABASE_CALLS, ({ number }) => ({ database: number }));
+  }
+
+  constructor(number: number, client: KeyCalls, calls: Calls, ports: ClientPorts) {
+    this.#transactions = { calls, ports, commits: new CommitQueue() };
     this.number = number;
     this.#client = client;
     this.#calls = calls;
@@ -105,6 +135,41 @@ export class PartitionedDatabase implements Database {
     return this.#scan(options, (bytes) => bytes);
   }
 
+  json<Output = unknown, Input = Output>(schema?: StandardSchema<Input, Output>): JsonValues<Output, Input> {
+    return new JsonValues(this, this.#transactions, schema);
+  }
+
+  watch(options: WatchOptions & { readonly collections: boolean }): KeyWatch<WatchEvent | CollectionEvent>;
+  watch(options?: WatchOptions): KeyWatch;
+  watch(options: WatchOptions = {}): KeyWatch<WatchEvent | CollectionEvent> {
+    const { calls, ports } = this.#transactions;
+    return new KeyWatch(
+      calls,
+      ports,
+      checkWatchOfKeys(options),
+      pollLogsAs(this.#listed, (key) => (this.#has(key) ? this.#shown(key) : undefined)),
+    );
+  }
+
+  entries(options: EntriesOptions = {}): EntryScan {
+    this.#calls.ignored.warnOf('entries', options);
+    const ask = this.#pages(options);
+    const encode = (place: ScanPlace): Uint8Array => encodeScanRequest(place, new Uint8Array(0));
+    const list: ListNames = async (from) => {
+      const { keys, next } = await ask(
+        from.length === 0 ? SCAN_START : decodeScanRequest(from, viewOf(from), 0, from.length).place,
+      );
+      const items = keys.map((key) => ({ name: this.#shown(key), place: () => encode(this.#calls.placeAfter(key)) }));
+      return { items, next: next && encode(next) };
+    };
+    // A stored key may be the prefix alone, which no call can name.
+    const getMany: Database['getMany'] = async (keys, given) =>
+      (await this.getMany(keys, given)).map((result) =>
+        result.key.length === 0 ? { key: result.key, value: undefined, error: undefined } : result,
+      );
+    return new EntryScan({ number: this.number, getMany }, list, options);
+  }
+
   hash(key: Key): Hash {
     return this.#client.hash(this.#stored(key));
   }
@@ -132,15 +197,31 @@ export class PartitionedDatabase implements Database {
 
   #scan<Read>(options: KeysOptions | undefined, read: (bytes: Uint8Array) => Read): KeyScan<Read> {
     this.#calls.ignored.warnOf('a listing', options);
-    const prefix = Buffer.concat([this.#prefix, prefixOf(options)]);
-    const ask = this.#calls.createSeriesSender(options);
+    const ask = this.#pages(options);
     return new KeyScan(
-      async (place) => {
-        const page = await ask(scanRequest(Opcode.scan, place, prefix));
-        // Database 0 has no prefix that would keep the keys of the others out.
-        return { ...page, keys: page.keys.filter((key) => databaseOfBytes(key, 0, key.length) === this.number) };
-      },
-      (key) => read(key.subarray(this.#prefix.length)),
+      (place) => runCall('keys', options?.prefix, this.number, () => ask(place)),
+      (key) => read(this.#shown(key)),
     );
+  }
+
+  #pages(options: KeysOptions | undefined): (place: ScanPlace) => Promise<ScanReply> {
+    const prefix = this.#listed(prefixOf(options));
+    const ask = this.#calls.createSeriesSender(options);
+    return async (place) => {
+      const page = await ask(scanRequest(Opcode.scan, place, prefix));
+      return { ...page, keys: page.keys.filter((key) => this.#has(key)) };
+    };
+  }
+
+  readonly #listed = (prefix: Uint8Array): Uint8Array =>
+    this.#calls.prefix.ofListing(Buffer.concat([this.#prefix, prefix]));
+
+  #shown(key: Uint8Array): Uint8Array {
+    return this.#calls.prefix.shown(key).subarray(this.#prefix.length);
+  }
+
+  /** Database 0 has no prefix that would keep the keys of the others out. */
+  #has(key: Uint8Array): boolean {
+    return databaseOfBytes(key, 0, key.length) === this.number;
   }
 }

@@ -1,13 +1,14 @@
 import { MemDbError } from '@memdb/protocol';
+import type { Calls } from '../calls/calls.js';
 import { Alarm } from '../connection/alarm.js';
 import type { OperationOptions } from '../options.js';
 import type { ClientPorts } from '../ports.js';
 import { badArgument, closedError } from '../request/failures.js';
 import { onAbort } from '../request/on-abort.js';
 import { backoffMs, pause } from '../request/retry.js';
+import { runCallback } from '../request/tracing.js';
 import type { CommitQueue, Turn } from './commit-queue.js';
-import type { RootKey } from './root-key.js';
-import { type Transaction, TransactionRun } from './transaction.js';
+import type { TransactionRun } from './transaction.js';
 
 /** The pause after the first conflict, and the longest. */
 const [PAUSE_FIRST_MS, PAUSE_MAX_MS] = [2, 128];
@@ -15,14 +16,19 @@ const [PAUSE_FIRST_MS, PAUSE_MAX_MS] = [2, 128];
 const TURN_MS_MAX = 250;
 
 export interface TransactionContext {
-  readonly root: RootKey;
+  readonly calls: Calls;
   readonly commits: CommitQueue;
   readonly ports: ClientPorts;
 }
 
-/** One call of `transaction`. Invariant: **the function runs again only if its last run is sure to have written nothing**. */
+/** One run of a function whose writes count only if what it has read is unchanged. */
+export type OptimisticRun = Pick<TransactionRun, 'hasConflict' | 'hasWrites' | 'writtenKeys' | 'hasRead' | 'commit'> &
+  Partial<Pick<TransactionRun, 'checkNoReadIsOpen' | 'end'>>;
+
+/** One call of `transaction` or `update`. Invariant: **the function runs again only if its last run is sure to have written nothing**. */
 export class TransactionCall {
   readonly #context: TransactionContext;
+  readonly #noun: string;
   readonly #timeoutMs: number;
   readonly #signal: AbortSignal | undefined;
   readonly #endMs: number;
@@ -31,21 +37,25 @@ export class TransactionCall {
   #conflicts = 0;
 
   /** Throws MemDbError for invalid options. */
-  constructor(context: TransactionContext, options: OperationOptions | undefined) {
+  constructor(context: TransactionContext, options: OperationOptions | undefined, noun = 'transaction') {
+    this.#noun = noun;
     this.#context = context;
-    this.#timeoutMs = context.root.calls.timeoutOf(options);
+    this.#timeoutMs = context.calls.timeoutOf(options);
     this.#signal = options?.signal;
     this.#endMs = context.ports.clock.monotonicMs() + this.#timeoutMs;
     this.#turnTimer = new Alarm(context.ports.timers);
   }
 
-  async run<Result>(work: (tx: Transaction) => Result | Promise<Result>): Promise<Result> {
+  async run<Run extends OptimisticRun, Result>(
+    begin: (optionsOfRead: () => OperationOptions) => Run,
+    work: (run: Run) => Result | Promise<Result>,
+  ): Promise<Result> {
     if (typeof work !== 'function') throw badArgument('transaction takes a function, such as async (tx) => { … }.');
-    const { root, ports } = this.#context;
+    const { calls, ports } = this.#context;
     try {
       for (;;) {
-        if (root.calls.isClosed) throw closedError();
-        const run = new TransactionRun(root, ports.timers, () => this.#options(1));
+        if (calls.isClosed) throw closedError();
+        const run = begin(() => this.#options(1));
         const result = await this.#runFunction(run, work);
         const isOutdated = !run.hasConflict && (await this.#awaitTurn(run));
         if (!run.hasConflict && !isOutdated && (await this.#commit(run))) return result as Result;
@@ -70,33 +80,33 @@ export class TransactionCall {
   }
 
   /** What a run with a conflict returns or throws does not count. */
-  async #runFunction<Result>(
-    run: TransactionRun,
-    work: (tx: Transaction) => Result | Promise<Result>,
+  async #runFunction<Run extends OptimisticRun, Result>(
+    run: Run,
+    work: (run: Run) => Result | Promise<Result>,
   ): Promise<Result | undefined> {
     try {
-      const result = await this.#inTime(async () => work(run));
-      run.checkNoReadIsOpen();
+      const result = await this.#inTime(async () => runCallback(() => work(run)));
+      run.checkNoReadIsOpen?.();
       return result;
     } catch (error) {
       if (run.hasConflict) return undefined;
       throw error;
     } finally {
-      run.end();
+      run.end?.();
     }
   }
 
   /** Waits for the client's earlier transactions that write the same keys. Returns whether the run had read one of those. */
-  async #awaitTurn(run: TransactionRun): Promise<boolean> {
+  async #awaitTurn(run: OptimisticRun): Promise<boolean> {
     if (this.#turn !== undefined) return false;
     this.#turn = this.#context.commits.takeTurn(run.writtenKeys);
     const { earlier, sharedKeys } = this.#turn;
     if (earlier === undefined) return false;
-    await this.#inTime(() => earlier, 'it waited for other transactions of this client that write the same keys');
+    await this.#inTime(() => earlier, `it waited for other ${this.#noun}s of this client that write the same keys`);
     return sharedKeys.some((key) => run.hasRead(key));
   }
 
-  async #commit(run: TransactionRun): Promise<boolean> {
+  async #commit(run: OptimisticRun): Promise<boolean> {
     if (!run.hasWrites) return true;
     const { commits } = this.#context;
     const slot = commits.takeSlot();
@@ -134,11 +144,11 @@ export class TransactionCall {
     const outcome = 'not-applied';
     const cause = this.#signal?.reason;
     if (this.#signal?.aborted === true)
-      return new MemDbError('aborted', 'The transaction was aborted. It had no effect.', { outcome, cause });
+      return new MemDbError('aborted', `The ${this.#noun} was aborted. It had no effect.`, { outcome, cause });
     const times = this.#conflicts === 1 ? 'once' : `${this.#conflicts} times`;
     const conflicts = `other writes changed the keys that it had read ${times}`;
     const why = reason ?? (this.#conflicts === 0 ? 'its function, or a read, took too long' : conflicts);
-    const message = `The transaction did not finish within ${this.#timeoutMs} ms (timeoutMs): ${why}. It had no effect.`;
+    const message = `The ${this.#noun} did not finish within ${this.#timeoutMs} ms (timeoutMs): ${why}. It had no effect.`;
     return new MemDbError('timeout', message, { outcome });
   }
 }

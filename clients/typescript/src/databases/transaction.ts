@@ -4,6 +4,8 @@ import { arrayOf, checkedReply, optional, readBytes, readNumber, readText } from
 import type { CasOptions, Key, OperationOptions, Value } from '../options.js';
 import type { Timers } from '../ports.js';
 import { badArgument } from '../request/failures.js';
+import type { StandardSchema } from './json-codec.js';
+import { JsonCodec } from './json-codec.js';
 import { expiryWords, type RootKey, type Words } from './root-key.js';
 
 /** What the function of `database.transaction` reads and writes with. It is valid until that function returns. */
@@ -16,6 +18,14 @@ export interface Transaction {
   set(key: Key, value: Value, expiry?: Pick<CasOptions, 'ttlMs' | 'expiresAt'>): void;
   /** Deletes a key of any type at the commit. */
   delete(key: Key): void;
+  /** The same keys as typed values, as `db.json` has them. */
+  json<Output = unknown, Input = Output>(schema?: StandardSchema<Input, Output>): JsonTransaction<Output, Input>;
+}
+
+export interface JsonTransaction<Output, Input = Output> {
+  get(key: Key): Promise<Output | undefined>;
+  /** It returns a promise, which must be awaited, only if the schema validates asynchronously. */
+  set(key: Key, value: Input, expiry?: Pick<CasOptions, 'ttlMs' | 'expiresAt'>): void | Promise<void>;
 }
 
 interface Write {
@@ -74,6 +84,8 @@ export class TransactionRun implements Transaction {
   #unsent: Read[] = [];
   #isReading = false;
   #isEnded = false;
+  /** The typed writes that the schema has not accepted yet. */
+  #unvalidated = 0;
 
   constructor(root: RootKey, timers: Timers, optionsOfRead: () => OperationOptions) {
     this.#root = root;
@@ -101,6 +113,24 @@ export class TransactionRun implements Transaction {
     this.#write(key, undefined, []);
   }
 
+  json<Output, Input>(schema?: StandardSchema<Input, Output>): JsonTransaction<Output, Input> {
+    const codec = new JsonCodec(schema);
+    return {
+      get: (key) => handled(this.getBytes(key).then((bytes) => codec.decode(bytes))),
+      set: (key, value, expiry) => {
+        const encoded = codec.encode(value);
+        if (!('then' in encoded)) return this.set(key, encoded.text, expiry);
+        this.#unvalidated++;
+        return handled(
+          encoded.then(({ text }) => {
+            this.set(key, text, expiry);
+            this.#unvalidated--;
+          }),
+        );
+      },
+    };
+  }
+
   /** Refuses further reads and writes. */
   end(): void {
     this.#isEnded = true;
@@ -121,6 +151,8 @@ export class TransactionRun implements Transaction {
 
   /** Throws MemDbError otherwise, since the writes that depend on that read would be missing. */
   checkNoReadIsOpen(): void {
+    if (this.#unvalidated !== 0)
+      throw badArgument('an asynchronous schema has not accepted a value of this transaction; await each typed set.');
     if (this.#isReading)
       throw badArgument("the transaction's function returned while a read was under way; await each tx.get.");
   }

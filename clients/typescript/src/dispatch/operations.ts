@@ -8,6 +8,7 @@ import type { Batch, BatchPart } from '../request/batch.js';
 import { backlogError, queueFullError, timeoutError } from '../request/failures.js';
 import type { KeyScratch } from '../request/key-scratch.js';
 import { Form, type Operation, OperationList, State } from '../request/operation.js';
+import { withCall } from '../request/tracing.js';
 import { OperationPool } from './operation-pool.js';
 import { SignalWatch } from './signal-watch.js';
 import type { Statistics } from './statistics.js';
@@ -172,10 +173,10 @@ export class Operations {
   }
 
   fail(operation: Operation, error: MemDbError): void {
-    const { reject, part, form } = operation;
+    const { reject, part, form, call, calledKey } = operation;
     if (part === undefined && form !== Form.own) this.#countFailure(error);
     this.retire(operation);
-    if (part === undefined) reject(error);
+    if (part === undefined) reject(call === undefined ? error : withCall(error, call, calledKey));
     else for (const index of part.indexes) this.failKey(part.batch, index, error);
   }
 
@@ -195,6 +196,7 @@ export class Operations {
     this.detachFromLink(operation);
     if (operation.signal !== undefined) this.#signals.drop(operation, operation.signal);
     if (operation.form === Form.own) this.#internalCount--;
+    operation.call = operation.calledKey = undefined;
     this.pool.release(operation);
     if (this.#whenIdle !== undefined && this.live === 0) {
       const callback = this.#whenIdle;

@@ -3,6 +3,7 @@ import { checkedKeyBytes, checkOptionNames, checkSignal } from '../calls/argumen
 import type { Key, LockOptions } from '../options.js';
 import { badArgument } from '../request/failures.js';
 import { onAbort } from '../request/on-abort.js';
+import { nameCalls } from '../request/tracing.js';
 import type { Lock } from './lock.js';
 import { type Locks, leaseMsOf } from './locks.js';
 import type { Observer } from './observer.js';
@@ -24,7 +25,14 @@ export class Election {
   #stopper: AbortController | undefined;
   #term: Lock | undefined;
 
+  readonly #calledName: Key;
+
+  static {
+    nameCalls(Election.prototype, 'election.', ['campaign', 'leader'], (handle) => ({ key: handle.#calledName }));
+  }
+
   constructor(locks: Locks, name: Key, options: Pick<LockOptions, 'leaseMs'>) {
+    this.#calledName = name;
     checkOptionNames(options);
     this.#locks = locks;
     this.#key = Uint8Array.from(checkedKeyBytes(name));

@@ -2,6 +2,7 @@ import { Buffer } from 'node:buffer';
 import type { MemDbError } from '@memdb/protocol';
 import type { Calls } from '../calls/calls.js';
 import { KeyWatch } from '../calls/key-watch.js';
+import { pollLogs } from '../calls/watch-source.js';
 import type { ClientPorts } from '../ports.js';
 import { pause } from '../request/retry.js';
 
@@ -23,7 +24,7 @@ export async function watchLine(
   watcher: LineWatcher,
 ): Promise<void> {
   const watchUntilGap = async (): Promise<boolean> => {
-    const watch = new KeyWatch(calls, ports, { prefix: key, from: 'now', signal }, 'lock-watches');
+    const watch = new KeyWatch(calls, ports, { prefix: key, from: 'now', signal }, pollLogs, 'lock-watches');
     for await (const events of watch.batches()) {
       for (const { kind, keyBytes, bytes, stamp } of events) {
         if (kind === 'gap') return true;

@@ -79,7 +79,7 @@ export class Locks {
 
   /** A lock that was lost may be released long after its line has gone, so a party finds the line anew for each use. */
   #hostOf(name: Key): Host {
-    const key = Uint8Array.from(checkedKeyBytes(name));
+    const key = Uint8Array.from(checkedKeyBytes(this.#calls.prefix.stored(name)));
     const text = byteText(key);
     const lines = this.#lines;
     const ports = this.#ports;

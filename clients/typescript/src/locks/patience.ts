@@ -52,6 +52,7 @@ export class Patience {
 
   onFailure(error: MemDbError, isFinal: boolean): void {
     this.#lastError = error;
-    if (isFinal || this.#clock.monotonicMs() >= this.#beganMs + this.#limits.retriesMs) this.#giveUp(error);
+    if (isFinal || error.isLasting || this.#clock.monotonicMs() >= this.#beganMs + this.#limits.retriesMs)
+      this.#giveUp(error);
   }
 }

@@ -54,6 +54,9 @@ export interface OperationLink {
  * caller's arguments, kept for retries.
  */
 export class Operation {
+  /** The program's call and its key, if the operation is to name them in its error. */
+  call: string | undefined = undefined;
+  calledKey: Key | undefined = undefined;
   /** This object's index in the operation pool and in the pool's array of timers. */
   readonly index: number;
   state: State = State.idle;

@@ -13,7 +13,12 @@ const UNAVAILABLE_ROUNDS = 2;
 
 /** Whether another attempt is safe and may help. It is not safe for a write that may have been applied. */
 export function mayRetry(operation: Operation, error: MemDbError): boolean {
-  return operation.form !== Form.own && error.retryable && (error.outcome === 'not-applied' || !operation.hasEffect);
+  return (
+    operation.form !== Form.own &&
+    !error.isLasting &&
+    error.retryable &&
+    (error.outcome === 'not-applied' || !operation.hasEffect)
+  );
 }
 
 /**

@@ -80,6 +80,38 @@ export const amountSchema = strictObjectSchema({
     .describe('a whole number of 64 bits, as text beyond 2^53; 1 when absent. Negative ones subtract'),
 });
 
+export const counterAddSchema = strictObjectSchema({ ...amountSchema.shape, consistency, ...expiry });
+
+export const quorumQuery = strictObjectSchema({
+  ...keyQuery.shape,
+  replies: z
+    .string()
+    .regex(/^(?:quorum|all|[1-7])$/, 'it is quorum, all, or a number from 1 to 7')
+    .optional()
+    .describe('replicas that must answer: quorum, all or a number; quorum when absent'),
+});
+
+const versionFields = {
+  value: z.string().optional().describe('absent if the key has no value'),
+  valueBase64: z.string().optional().describe('where it is no text'),
+  etag: z.string().optional(),
+};
+
+export const quorumSchema = z
+  .object({
+    ...versionFields,
+    expiresAt: z.string().optional(),
+    agreed: z.boolean().describe('whether every replica that answered held the newest version'),
+    responses: z.array(
+      z.object({
+        node: z.number().int(),
+        ...versionFields,
+        code: z.string().optional().describe('why it gave no answer'),
+      }),
+    ),
+  })
+  .openapi('QuorumValue');
+
 /** Schema of a value in a JSON body. A string is stored without its quotes, anything else as its JSON source text. */
 export const valueSchema = z
   .unknown()

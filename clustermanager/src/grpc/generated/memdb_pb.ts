@@ -14,7 +14,7 @@ import type { Message, UnknownEnum } from "@bufbuild/protobuf";
  * Describes the file memdb.proto.
  */
 export const file_memdb: GenFile = /*@__PURE__*/
-  fileDesc("CgttZW1kYi5wcm90bxIIbWVtZGIudjEiJgoFU3RhbXASDwoHY291bnRlchgBIAEoBBIMCgRub2RlGAIgASgNIkUKCkdldFJlcXVlc3QSCwoDa2V5GAEgASgMEioKC2NvbnNpc3RlbmN5GAIgASgOMhUubWVtZGIudjEuQ29uc2lzdGVuY3kiewoLR2V0UmVzcG9uc2USEgoFdmFsdWUYASABKAxIAIgBARIeCgVzdGFtcBgCIAEoCzIPLm1lbWRiLnYxLlN0YW1wEi4KCmV4cGlyZXNfYXQYAyABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wQggKBl92YWx1ZSKsAQoKU2V0UmVxdWVzdBILCgNrZXkYASABKAwSDQoFdmFsdWUYAiABKAwSJgoDdHRsGAMgASgLMhkuZ29vZ2xlLnByb3RvYnVmLkR1cmF0aW9uEioKC2NvbnNpc3RlbmN5GAQgASgOMhUubWVtZGIudjEuQ29uc2lzdGVuY3kSLgoKZXhwaXJlc19hdBgFIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXAiDQoLU2V0UmVzcG9uc2UiSAoNRGVsZXRlUmVxdWVzdBILCgNrZXkYASABKAwSKgoLY29uc2lzdGVuY3kYAiABKA4yFS5tZW1kYi52MS5Db25zaXN0ZW5jeSIQCg5EZWxldGVSZXNwb25zZSLKAgoNQ2hhbmdlUmVxdWVzdBILCgNrZXkYASABKAwSFAoKaWZfcHJlc2VudBgCIAEoCEgAEhIKCGlmX3ZhbHVlGAMgASgMSAASFgoMaWZfbm90X3ZhbHVlGAQgASgMSAASIwoIaWZfc3RhbXAYBSABKAsyDy5tZW1kYi52MS5TdGFtcEgAEg0KA3NldBgGIAEoDEgBEhAKBmFwcGVuZBgHIAEoDEgBEhAKBmRlbGV0ZRgIIAEoCEgBEigKA3R0bBgJIAEoCzIZLmdvb2dsZS5wcm90b2J1Zi5EdXJhdGlvbkgCEjAKCmV4cGlyZXNfYXQYCiABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wSAISFQoLa2VlcF9leHBpcnkYCyABKAhIAkILCgljb25kaXRpb25CCAoGZWZmZWN0QggKBmV4cGlyeSJhCg5DaGFuZ2VSZXNwb25zZRIPCgdhcHBsaWVkGAEgASgIEhMKBmJlZm9yZRgCIAEoDEgAiAEBEh4KBXN0YW1wGAMgASgLMg8ubWVtZGIudjEuU3RhbXBCCQoHX2JlZm9yZSJKCg5HZXRNYW55UmVxdWVzdBIMCgRrZXlzGAEgAygMEioKC2NvbnNpc3RlbmN5GAIgASgOMhUubWVtZGIudjEuQ29uc2lzdGVuY3kipgEKD0dldE1hbnlSZXNwb25zZRIxCgdyZXN1bHRzGAEgAygLMiAubWVtZGIudjEuR2V0TWFueVJlc3BvbnNlLlJlc3VsdBpgCgZSZXN1bHQSJgoFZm91bmQYASABKAsyFS5tZW1kYi52MS5HZXRSZXNwb25zZUgAEiQKB2ZhaWx1cmUYAiABKAsyES5tZW1kYi52MS5GYWlsdXJlSABCCAoGcmVzdWx0IjcKDlNldE1hbnlSZXF1ZXN0EiUKB2VudHJpZXMYASADKAsyFC5tZW1kYi52MS5TZXRSZXF1ZXN0InIKD1NldE1hbnlSZXNwb25zZRIxCgdyZXN1bHRzGAEgAygLMiAubWVtZGIudjEuU2V0TWFueVJlc3BvbnNlLlJlc3VsdBosCgZSZXN1bHQSIgoHZmFpbHVyZRgBIAEoCzIRLm1lbWRiLnYxLkZhaWx1cmUiUgoKQWRkUmVxdWVzdBILCgNrZXkYASABKAwSEwoGYW1vdW50GAIgASgSSACIAQESFwoPaWRlbXBvdGVuY3lfa2V5GAMgASgJQgkKB19hbW91bnQiGgoLQWRkUmVzcG9uc2USCwoDc3VtGAEgASgSIi0KC1NjYW5SZXF1ZXN0Eg4KBnByZWZpeBgBIAEoDBIOCgZjdXJzb3IYAiABKAkiLAoMU2NhblJlc3BvbnNlEgwKBGtleXMYASADKAwSDgoGY3Vyc29yGAIgASgJIlMKDFdhdGNoUmVxdWVzdBIOCgZwcmVmaXgYASABKAwSDAoEZnJvbRgCIAEoCRIQCghjb3VudGVycxgDIAEoCBITCgtjb2xsZWN0aW9ucxgEIAEoCCK5AgoNV2F0Y2hSZXNwb25zZRIqCgRraW5kGAEgASgOMhwubWVtZGIudjEuV2F0Y2hSZXNwb25zZS5LaW5kEgsKA2tleRgCIAEoDBINCgV2YWx1ZRgDIAEoDBIeCgVzdGFtcBgEIAEoCzIPLm1lbWRiLnYxLlN0YW1wEi4KCmV4cGlyZXNfYXQYBSABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wEg0KBXRva2VuGAYgASgJEhIKCmNvbGxlY3Rpb24YByABKAkibQoES2luZBIUChBLSU5EX1VOU1BFQ0lGSUVEEAASDAoIS0lORF9QVVQQARIPCgtLSU5EX0RFTEVURRACEgwKCEtJTkRfR0FQEAMSDwoLS0lORF9TWU5DRUQQBBIRCg1LSU5EX1BST0dSRVNTEAUiTAoHRmFpbHVyZRIMCgRjb2RlGAEgASgJEiIKB291dGNvbWUYAiABKA4yES5tZW1kYi52MS5PdXRjb21lEg8KB21lc3NhZ2UYAyABKAkqhAEKC0NvbnNpc3RlbmN5EhsKF0NPTlNJU1RFTkNZX1VOU1BFQ0lGSUVEEAASEwoPQ09OU0lTVEVOQ1lfT05FEAESFgoSQ09OU0lTVEVOQ1lfUVVPUlVNEAISEwoPQ09OU0lTVEVOQ1lfQUxMEAMSFgoSQ09OU0lTVEVOQ1lfU0VSSUFMEAQqUAoHT3V0Y29tZRIXChNPVVRDT01FX1VOU1BFQ0lGSUVEEAASFwoTT1VUQ09NRV9OT1RfQVBQTElFRBABEhMKD09VVENPTUVfVU5LTk9XThACMpMECghLZXlWYWx1ZRIyCgNHZXQSFC5tZW1kYi52MS5HZXRSZXF1ZXN0GhUubWVtZGIudjEuR2V0UmVzcG9uc2USMgoDU2V0EhQubWVtZGIudjEuU2V0UmVxdWVzdBoVLm1lbWRiLnYxLlNldFJlc3BvbnNlEjsKBkRlbGV0ZRIXLm1lbWRiLnYxLkRlbGV0ZVJlcXVlc3QaGC5tZW1kYi52MS5EZWxldGVSZXNwb25zZRI7CgZDaGFuZ2USFy5tZW1kYi52MS5DaGFuZ2VSZXF1ZXN0GhgubWVtZGIudjEuQ2hhbmdlUmVzcG9uc2USPgoHR2V0TWFueRIYLm1lbWRiLnYxLkdldE1hbnlSZXF1ZXN0GhkubWVtZGIudjEuR2V0TWFueVJlc3BvbnNlEj4KB1NldE1hbnkSGC5tZW1kYi52MS5TZXRNYW55UmVxdWVzdBoZLm1lbWRiLnYxLlNldE1hbnlSZXNwb25zZRIyCgNBZGQSFC5tZW1kYi52MS5BZGRSZXF1ZXN0GhUubWVtZGIudjEuQWRkUmVzcG9uc2USNQoEU2NhbhIVLm1lbWRiLnYxLlNjYW5SZXF1ZXN0GhYubWVtZGIudjEuU2NhblJlc3BvbnNlEjoKBVdhdGNoEhYubWVtZGIudjEuV2F0Y2hSZXF1ZXN0GhcubWVtZGIudjEuV2F0Y2hSZXNwb25zZTABYgZwcm90bzM", [file_google_protobuf_duration, file_google_protobuf_timestamp]);
+  fileDesc("CgttZW1kYi5wcm90bxIIbWVtZGIudjEiJgoFU3RhbXASDwoHY291bnRlchgBIAEoBBIMCgRub2RlGAIgASgNIkUKCkdldFJlcXVlc3QSCwoDa2V5GAEgASgMEioKC2NvbnNpc3RlbmN5GAIgASgOMhUubWVtZGIudjEuQ29uc2lzdGVuY3kiewoLR2V0UmVzcG9uc2USEgoFdmFsdWUYASABKAxIAIgBARIeCgVzdGFtcBgCIAEoCzIPLm1lbWRiLnYxLlN0YW1wEi4KCmV4cGlyZXNfYXQYAyABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wQggKBl92YWx1ZSKsAQoKU2V0UmVxdWVzdBILCgNrZXkYASABKAwSDQoFdmFsdWUYAiABKAwSJgoDdHRsGAMgASgLMhkuZ29vZ2xlLnByb3RvYnVmLkR1cmF0aW9uEioKC2NvbnNpc3RlbmN5GAQgASgOMhUubWVtZGIudjEuQ29uc2lzdGVuY3kSLgoKZXhwaXJlc19hdBgFIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXAiDQoLU2V0UmVzcG9uc2UiSAoNRGVsZXRlUmVxdWVzdBILCgNrZXkYASABKAwSKgoLY29uc2lzdGVuY3kYAiABKA4yFS5tZW1kYi52MS5Db25zaXN0ZW5jeSIQCg5EZWxldGVSZXNwb25zZSLKAgoNQ2hhbmdlUmVxdWVzdBILCgNrZXkYASABKAwSFAoKaWZfcHJlc2VudBgCIAEoCEgAEhIKCGlmX3ZhbHVlGAMgASgMSAASFgoMaWZfbm90X3ZhbHVlGAQgASgMSAASIwoIaWZfc3RhbXAYBSABKAsyDy5tZW1kYi52MS5TdGFtcEgAEg0KA3NldBgGIAEoDEgBEhAKBmFwcGVuZBgHIAEoDEgBEhAKBmRlbGV0ZRgIIAEoCEgBEigKA3R0bBgJIAEoCzIZLmdvb2dsZS5wcm90b2J1Zi5EdXJhdGlvbkgCEjAKCmV4cGlyZXNfYXQYCiABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wSAISFQoLa2VlcF9leHBpcnkYCyABKAhIAkILCgljb25kaXRpb25CCAoGZWZmZWN0QggKBmV4cGlyeSJhCg5DaGFuZ2VSZXNwb25zZRIPCgdhcHBsaWVkGAEgASgIEhMKBmJlZm9yZRgCIAEoDEgAiAEBEh4KBXN0YW1wGAMgASgLMg8ubWVtZGIudjEuU3RhbXBCCQoHX2JlZm9yZSJKCg5HZXRNYW55UmVxdWVzdBIMCgRrZXlzGAEgAygMEioKC2NvbnNpc3RlbmN5GAIgASgOMhUubWVtZGIudjEuQ29uc2lzdGVuY3kipgEKD0dldE1hbnlSZXNwb25zZRIxCgdyZXN1bHRzGAEgAygLMiAubWVtZGIudjEuR2V0TWFueVJlc3BvbnNlLlJlc3VsdBpgCgZSZXN1bHQSJgoFZm91bmQYASABKAsyFS5tZW1kYi52MS5HZXRSZXNwb25zZUgAEiQKB2ZhaWx1cmUYAiABKAsyES5tZW1kYi52MS5GYWlsdXJlSABCCAoGcmVzdWx0IjcKDlNldE1hbnlSZXF1ZXN0EiUKB2VudHJpZXMYASADKAsyFC5tZW1kYi52MS5TZXRSZXF1ZXN0InIKD1NldE1hbnlSZXNwb25zZRIxCgdyZXN1bHRzGAEgAygLMiAubWVtZGIudjEuU2V0TWFueVJlc3BvbnNlLlJlc3VsdBosCgZSZXN1bHQSIgoHZmFpbHVyZRgBIAEoCzIRLm1lbWRiLnYxLkZhaWx1cmUiUgoKQWRkUmVxdWVzdBILCgNrZXkYASABKAwSEwoGYW1vdW50GAIgASgSSACIAQESFwoPaWRlbXBvdGVuY3lfa2V5GAMgASgJQgkKB19hbW91bnQiGgoLQWRkUmVzcG9uc2USCwoDc3VtGAEgASgSIi0KC1NjYW5SZXF1ZXN0Eg4KBnByZWZpeBgBIAEoDBIOCgZjdXJzb3IYAiABKAkiLAoMU2NhblJlc3BvbnNlEgwKBGtleXMYASADKAwSDgoGY3Vyc29yGAIgASgJIlMKDFdhdGNoUmVxdWVzdBIOCgZwcmVmaXgYASABKAwSDAoEZnJvbRgCIAEoCRIQCghjb3VudGVycxgDIAEoCBITCgtjb2xsZWN0aW9ucxgEIAEoCCK5AgoNV2F0Y2hSZXNwb25zZRIqCgRraW5kGAEgASgOMhwubWVtZGIudjEuV2F0Y2hSZXNwb25zZS5LaW5kEgsKA2tleRgCIAEoDBINCgV2YWx1ZRgDIAEoDBIeCgVzdGFtcBgEIAEoCzIPLm1lbWRiLnYxLlN0YW1wEi4KCmV4cGlyZXNfYXQYBSABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wEg0KBXRva2VuGAYgASgJEhIKCmNvbGxlY3Rpb24YByABKAkibQoES2luZBIUChBLSU5EX1VOU1BFQ0lGSUVEEAASDAoIS0lORF9QVVQQARIPCgtLSU5EX0RFTEVURRACEgwKCEtJTkRfR0FQEAMSDwoLS0lORF9TWU5DRUQQBBIRCg1LSU5EX1BST0dSRVNTEAUiTAoHRmFpbHVyZRIMCgRjb2RlGAEgASgJEiIKB291dGNvbWUYAiABKA4yES5tZW1kYi52MS5PdXRjb21lEg8KB21lc3NhZ2UYAyABKAkiTQoQUXVvcnVtR2V0UmVxdWVzdBILCgNrZXkYASABKAwSEQoHcmVwbGllcxgCIAEoDUgAEg0KA2FsbBgDIAEoCEgAQgoKCHJlcXVpcmVkIsYCChFRdW9ydW1HZXRSZXNwb25zZRISCgV2YWx1ZRgBIAEoDEgAiAEBEh4KBXN0YW1wGAIgASgLMg8ubWVtZGIudjEuU3RhbXASLgoKZXhwaXJlc19hdBgDIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASDgoGYWdyZWVkGAQgASgIEjcKCXJlc3BvbnNlcxgFIAMoCzIkLm1lbWRiLnYxLlF1b3J1bUdldFJlc3BvbnNlLlJlc3BvbnNlGnoKCFJlc3BvbnNlEgwKBG5vZGUYASABKA0SEgoFdmFsdWUYAiABKAxIAIgBARIeCgVzdGFtcBgDIAEoCzIPLm1lbWRiLnYxLlN0YW1wEiIKB2ZhaWx1cmUYBCABKAsyES5tZW1kYi52MS5GYWlsdXJlQggKBl92YWx1ZUIICgZfdmFsdWUiTQoRR2V0Q291bnRlclJlcXVlc3QSDAoEbmFtZRgBIAEoDBIqCgtjb25zaXN0ZW5jeRgCIAEoDjIVLm1lbWRiLnYxLkNvbnNpc3RlbmN5IiMKEkdldENvdW50ZXJSZXNwb25zZRINCgV2YWx1ZRgBIAEoEiLgAQoTQWRkVG9Db3VudGVyUmVxdWVzdBIMCgRuYW1lGAEgASgMEhMKBmFtb3VudBgCIAEoEkgAiAEBEioKC2NvbnNpc3RlbmN5GAMgASgOMhUubWVtZGIudjEuQ29uc2lzdGVuY3kSJgoDdHRsGAQgASgLMhkuZ29vZ2xlLnByb3RvYnVmLkR1cmF0aW9uEi4KCmV4cGlyZXNfYXQYBSABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wEhcKD2lkZW1wb3RlbmN5X2tleRgGIAEoCUIJCgdfYW1vdW50IjAKFEFkZFRvQ291bnRlclJlc3BvbnNlEhAKA3N1bRgBIAEoEkgAiAEBQgYKBF9zdW0iJAoURGVsZXRlQ291bnRlclJlcXVlc3QSDAoEbmFtZRgBIAEoDCIXChVEZWxldGVDb3VudGVyUmVzcG9uc2UqhAEKC0NvbnNpc3RlbmN5EhsKF0NPTlNJU1RFTkNZX1VOU1BFQ0lGSUVEEAASEwoPQ09OU0lTVEVOQ1lfT05FEAESFgoSQ09OU0lTVEVOQ1lfUVVPUlVNEAISEwoPQ09OU0lTVEVOQ1lfQUxMEAMSFgoSQ09OU0lTVEVOQ1lfU0VSSUFMEAQqUAoHT3V0Y29tZRIXChNPVVRDT01FX1VOU1BFQ0lGSUVEEAASFwoTT1VUQ09NRV9OT1RfQVBQTElFRBABEhMKD09VVENPTUVfVU5LTk9XThACMsMGCghLZXlWYWx1ZRIyCgNHZXQSFC5tZW1kYi52MS5HZXRSZXF1ZXN0GhUubWVtZGIudjEuR2V0UmVzcG9uc2USMgoDU2V0EhQubWVtZGIudjEuU2V0UmVxdWVzdBoVLm1lbWRiLnYxLlNldFJlc3BvbnNlEjsKBkRlbGV0ZRIXLm1lbWRiLnYxLkRlbGV0ZVJlcXVlc3QaGC5tZW1kYi52MS5EZWxldGVSZXNwb25zZRI7CgZDaGFuZ2USFy5tZW1kYi52MS5DaGFuZ2VSZXF1ZXN0GhgubWVtZGIudjEuQ2hhbmdlUmVzcG9uc2USPgoHR2V0TWFueRIYLm1lbWRiLnYxLkdldE1hbnlSZXF1ZXN0GhkubWVtZGIudjEuR2V0TWFueVJlc3BvbnNlEj4KB1NldE1hbnkSGC5tZW1kYi52MS5TZXRNYW55UmVxdWVzdBoZLm1lbWRiLnYxLlNldE1hbnlSZXNwb25zZRIyCgNBZGQSFC5tZW1kYi52MS5BZGRSZXF1ZXN0GhUubWVtZGIudjEuQWRkUmVzcG9uc2USRAoJUXVvcnVtR2V0EhoubWVtZGIudjEuUXVvcnVtR2V0UmVxdWVzdBobLm1lbWRiLnYxLlF1b3J1bUdldFJlc3BvbnNlEkcKCkdldENvdW50ZXISGy5tZW1kYi52MS5HZXRDb3VudGVyUmVxdWVzdBocLm1lbWRiLnYxLkdldENvdW50ZXJSZXNwb25zZRJNCgxBZGRUb0NvdW50ZXISHS5tZW1kYi52MS5BZGRUb0NvdW50ZXJSZXF1ZXN0Gh4ubWVtZGIudjEuQWRkVG9Db3VudGVyUmVzcG9uc2USUAoNRGVsZXRlQ291bnRlchIeLm1lbWRiLnYxLkRlbGV0ZUNvdW50ZXJSZXF1ZXN0Gh8ubWVtZGIudjEuRGVsZXRlQ291bnRlclJlc3BvbnNlEjUKBFNjYW4SFS5tZW1kYi52MS5TY2FuUmVxdWVzdBoWLm1lbWRiLnYxLlNjYW5SZXNwb25zZRI6CgVXYXRjaBIWLm1lbWRiLnYxLldhdGNoUmVxdWVzdBoXLm1lbWRiLnYxLldhdGNoUmVzcG9uc2UwAWIGcHJvdG8z", [file_google_protobuf_duration, file_google_protobuf_timestamp]);
 
 /**
  * Names one version of a key. The stamps of a key only grow.
@@ -721,6 +721,253 @@ export const FailureSchema: GenMessage<Failure> = /*@__PURE__*/
   messageDesc(file_memdb, 19);
 
 /**
+ * @generated from message memdb.v1.QuorumGetRequest
+ */
+export type QuorumGetRequest = Message<"memdb.v1.QuorumGetRequest"> & {
+  /**
+   * @generated from field: bytes key = 1;
+   */
+  key: Uint8Array;
+
+  /**
+   * How many replicas must answer. A majority, when absent.
+   *
+   * @generated from oneof memdb.v1.QuorumGetRequest.required
+   */
+  required: {
+    /**
+     * @generated from field: uint32 replies = 2;
+     */
+    value: number;
+    case: "replies";
+  } | {
+    /**
+     * @generated from field: bool all = 3;
+     */
+    value: boolean;
+    case: "all";
+  } | { case: undefined; value?: undefined };
+};
+
+/**
+ * Describes the message memdb.v1.QuorumGetRequest.
+ * Use `create(QuorumGetRequestSchema)` to create a new message.
+ */
+export const QuorumGetRequestSchema: GenMessage<QuorumGetRequest> = /*@__PURE__*/
+  messageDesc(file_memdb, 20);
+
+/**
+ * @generated from message memdb.v1.QuorumGetResponse
+ */
+export type QuorumGetResponse = Message<"memdb.v1.QuorumGetResponse"> & {
+  /**
+   * The newest version. Absent when the key has no value.
+   *
+   * @generated from field: optional bytes value = 1;
+   */
+  value?: Uint8Array | undefined;
+
+  /**
+   * @generated from field: memdb.v1.Stamp stamp = 2;
+   */
+  stamp?: Stamp | undefined;
+
+  /**
+   * @generated from field: google.protobuf.Timestamp expires_at = 3;
+   */
+  expiresAt?: Timestamp | undefined;
+
+  /**
+   * Whether every replica that answered held the newest version.
+   *
+   * @generated from field: bool agreed = 4;
+   */
+  agreed: boolean;
+
+  /**
+   * @generated from field: repeated memdb.v1.QuorumGetResponse.Response responses = 5;
+   */
+  responses: QuorumGetResponse_Response[];
+};
+
+/**
+ * Describes the message memdb.v1.QuorumGetResponse.
+ * Use `create(QuorumGetResponseSchema)` to create a new message.
+ */
+export const QuorumGetResponseSchema: GenMessage<QuorumGetResponse> = /*@__PURE__*/
+  messageDesc(file_memdb, 21);
+
+/**
+ * @generated from message memdb.v1.QuorumGetResponse.Response
+ */
+export type QuorumGetResponse_Response = Message<"memdb.v1.QuorumGetResponse.Response"> & {
+  /**
+   * @generated from field: uint32 node = 1;
+   */
+  node: number;
+
+  /**
+   * @generated from field: optional bytes value = 2;
+   */
+  value?: Uint8Array | undefined;
+
+  /**
+   * @generated from field: memdb.v1.Stamp stamp = 3;
+   */
+  stamp?: Stamp | undefined;
+
+  /**
+   * Present when the replica gave no answer.
+   *
+   * @generated from field: memdb.v1.Failure failure = 4;
+   */
+  failure?: Failure | undefined;
+};
+
+/**
+ * Describes the message memdb.v1.QuorumGetResponse.Response.
+ * Use `create(QuorumGetResponse_ResponseSchema)` to create a new message.
+ */
+export const QuorumGetResponse_ResponseSchema: GenMessage<QuorumGetResponse_Response> = /*@__PURE__*/
+  messageDesc(file_memdb, 21, 0);
+
+/**
+ * @generated from message memdb.v1.GetCounterRequest
+ */
+export type GetCounterRequest = Message<"memdb.v1.GetCounterRequest"> & {
+  /**
+   * @generated from field: bytes name = 1;
+   */
+  name: Uint8Array;
+
+  /**
+   * @generated from field: memdb.v1.Consistency consistency = 2;
+   */
+  consistency: Consistency;
+};
+
+/**
+ * Describes the message memdb.v1.GetCounterRequest.
+ * Use `create(GetCounterRequestSchema)` to create a new message.
+ */
+export const GetCounterRequestSchema: GenMessage<GetCounterRequest> = /*@__PURE__*/
+  messageDesc(file_memdb, 22);
+
+/**
+ * @generated from message memdb.v1.GetCounterResponse
+ */
+export type GetCounterResponse = Message<"memdb.v1.GetCounterResponse"> & {
+  /**
+   * @generated from field: sint64 value = 1;
+   */
+  value: bigint;
+};
+
+/**
+ * Describes the message memdb.v1.GetCounterResponse.
+ * Use `create(GetCounterResponseSchema)` to create a new message.
+ */
+export const GetCounterResponseSchema: GenMessage<GetCounterResponse> = /*@__PURE__*/
+  messageDesc(file_memdb, 23);
+
+/**
+ * @generated from message memdb.v1.AddToCounterRequest
+ */
+export type AddToCounterRequest = Message<"memdb.v1.AddToCounterRequest"> & {
+  /**
+   * @generated from field: bytes name = 1;
+   */
+  name: Uint8Array;
+
+  /**
+   * 1 when absent. Negative amounts subtract.
+   *
+   * @generated from field: optional sint64 amount = 2;
+   */
+  amount?: bigint | undefined;
+
+  /**
+   * @generated from field: memdb.v1.Consistency consistency = 3;
+   */
+  consistency: Consistency;
+
+  /**
+   * For how long the add counts, or until when. For ever, when both are absent.
+   *
+   * @generated from field: google.protobuf.Duration ttl = 4;
+   */
+  ttl?: Duration | undefined;
+
+  /**
+   * @generated from field: google.protobuf.Timestamp expires_at = 5;
+   */
+  expiresAt?: Timestamp | undefined;
+
+  /**
+   * Equal calls with the same key count at most once within ten minutes at the same manager.
+   *
+   * @generated from field: string idempotency_key = 6;
+   */
+  idempotencyKey: string;
+};
+
+/**
+ * Describes the message memdb.v1.AddToCounterRequest.
+ * Use `create(AddToCounterRequestSchema)` to create a new message.
+ */
+export const AddToCounterRequestSchema: GenMessage<AddToCounterRequest> = /*@__PURE__*/
+  messageDesc(file_memdb, 24);
+
+/**
+ * @generated from message memdb.v1.AddToCounterResponse
+ */
+export type AddToCounterResponse = Message<"memdb.v1.AddToCounterResponse"> & {
+  /**
+   * The sum of the serial adds. Present only at consistency serial.
+   *
+   * @generated from field: optional sint64 sum = 1;
+   */
+  sum?: bigint | undefined;
+};
+
+/**
+ * Describes the message memdb.v1.AddToCounterResponse.
+ * Use `create(AddToCounterResponseSchema)` to create a new message.
+ */
+export const AddToCounterResponseSchema: GenMessage<AddToCounterResponse> = /*@__PURE__*/
+  messageDesc(file_memdb, 25);
+
+/**
+ * @generated from message memdb.v1.DeleteCounterRequest
+ */
+export type DeleteCounterRequest = Message<"memdb.v1.DeleteCounterRequest"> & {
+  /**
+   * @generated from field: bytes name = 1;
+   */
+  name: Uint8Array;
+};
+
+/**
+ * Describes the message memdb.v1.DeleteCounterRequest.
+ * Use `create(DeleteCounterRequestSchema)` to create a new message.
+ */
+export const DeleteCounterRequestSchema: GenMessage<DeleteCounterRequest> = /*@__PURE__*/
+  messageDesc(file_memdb, 26);
+
+/**
+ * @generated from message memdb.v1.DeleteCounterResponse
+ */
+export type DeleteCounterResponse = Message<"memdb.v1.DeleteCounterResponse"> & {
+};
+
+/**
+ * Describes the message memdb.v1.DeleteCounterResponse.
+ * Use `create(DeleteCounterResponseSchema)` to create a new message.
+ */
+export const DeleteCounterResponseSchema: GenMessage<DeleteCounterResponse> = /*@__PURE__*/
+  messageDesc(file_memdb, 27);
+
+/**
  * How many replicas answer before the call does.
  *
  * @generated from enum memdb.v1.Consistency
@@ -884,6 +1131,46 @@ export const KeyValue: GenService<{
     methodKind: "unary";
     input: typeof AddRequestSchema;
     output: typeof AddResponseSchema;
+  },
+  /**
+   * The newest version of a key, and the answer of each replica.
+   *
+   * @generated from rpc memdb.v1.KeyValue.QuorumGet
+   */
+  quorumGet: {
+    methodKind: "unary";
+    input: typeof QuorumGetRequestSchema;
+    output: typeof QuorumGetResponseSchema;
+  },
+  /**
+   * The value of a counter; 0 if it does not exist. A counter has nothing to do with a key of its name.
+   *
+   * @generated from rpc memdb.v1.KeyValue.GetCounter
+   */
+  getCounter: {
+    methodKind: "unary";
+    input: typeof GetCounterRequestSchema;
+    output: typeof GetCounterResponseSchema;
+  },
+  /**
+   * Adds to a counter, for ever or until an expiry.
+   *
+   * @generated from rpc memdb.v1.KeyValue.AddToCounter
+   */
+  addToCounter: {
+    methodKind: "unary";
+    input: typeof AddToCounterRequestSchema;
+    output: typeof AddToCounterResponseSchema;
+  },
+  /**
+   * Removes all adds of a counter.
+   *
+   * @generated from rpc memdb.v1.KeyValue.DeleteCounter
+   */
+  deleteCounter: {
+    methodKind: "unary";
+    input: typeof DeleteCounterRequestSchema;
+    output: typeof DeleteCounterResponseSchema;
   },
   /**
    * A page of keys, in no particular order.

@@ -36,6 +36,7 @@ import {
   STAMP_BYTES,
   stampCounter,
   stampNode,
+  withLifetime,
 } from '@memdb/protocol';
 import type { Random } from '../../../../src/ports/random.js';
 import type { Address, Connection, Transport } from '../../../../src/ports/transport.js';
@@ -148,6 +149,24 @@ export class BareClient {
 
   counterAdd(name: string, level: number, amount: bigint, done: (reply: BareReply) => void, timeoutMs = 2000): void {
     this.#send(Opcode.counterAdd, encodeCounterAdd(level, new TextEncoder().encode(name), amount), done, timeoutMs);
+  }
+
+  /** A plain add with a time to live, or a deletion. */
+  counterChange(
+    name: string,
+    level: number,
+    add: { amount: bigint; ttlMs: number } | undefined,
+    done: (reply: BareReply) => void,
+    timeoutMs = 2000,
+  ): void {
+    const body = withLifetime(
+      encodeCounterAdd(level, new TextEncoder().encode(name), add?.amount ?? 0n),
+      add?.ttlMs ?? 0,
+      0,
+    );
+    const opcode =
+      add === undefined ? Opcode.counterDelete : add.ttlMs === 0 ? Opcode.counterAdd : Opcode.counterAddExpiring;
+    this.#send(opcode, body, done, timeoutMs);
   }
 
   /** Sends a serial add exactly as given, with the caller's operation id. */

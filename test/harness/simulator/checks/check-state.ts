@@ -1,8 +1,10 @@
 import { CounterEntryList, partitionOfHash } from '@memdb/protocol';
 import { entryGeneration, recordHash } from '../../../../src/model/counter-entry.js';
+import { entryBoundOf } from '../../../../src/model/purge-rules.js';
 import {
   ENTRY_ID_BYTES,
   EXPIRY_BYTES,
+  isEntryKind,
   isPaxosRecordKind,
   lengthOf,
   RECORD_HEADER_BYTES,
@@ -74,7 +76,7 @@ export function checkLogs(
     const cursor = cluster.node(name).store?.logCursor(0);
     while (cursor?.next() === true) {
       // `CounterLoad` checks the counters.
-      if (cursor.counter === 0 || cursor.kind === RecordKind.counterEntry) continue;
+      if (cursor.counter === 0 || isEntryKind(cursor.kind)) continue;
       // Serial keys and registers have their own histories.
       if (isPaxosRecordKind(cursor.kind)) continue;
       const { bytes, view } = cursor.segment;
@@ -176,12 +178,21 @@ interface LoggedRecord {
 function holds({ store }: Node, hash: number, record: LoggedRecord, evicts: boolean): boolean {
   if (store === undefined) return false;
   const { view } = record.segment;
-  if (record.kind === RecordKind.counterEntry) {
+  if (isEntryKind(record.kind)) {
     const nameLength = record.keyLength - ENTRY_ID_BYTES;
     const list = new CounterEntryList();
     store.entries.collectEntries(hash, view, record.keyStart, nameLength, list);
-    const index = list.find(record.node, entryGeneration(view, record.keyStart + nameLength));
-    return index !== -1 && list.counter(index) >= record.counter;
+    const [entry, removal] = [false, true].map((isRemoval) => {
+      const index = list.find(record.node, entryGeneration(view, record.keyStart + nameLength), isRemoval);
+      return index === -1 ? 0 : list.counter(index);
+    });
+    const watermark = store.partitionVersions.watermarkOf(partitionOfHash(hash, store.placement.partitions));
+    // A deletion sends its removals itself, and no stream owes them.
+    return (
+      record.kind === RecordKind.counterRemoval ||
+      Math.max(entry, removal) >= record.counter ||
+      (entry === 0 && record.counter < entryBoundOf(watermark))
+    );
   }
   const held = unlessEnded(() => store.lookup(hash, view, record.keyStart, record.keyLength));
   // The node's memory is damaged, but its log has the record.

@@ -49,7 +49,7 @@ export class CounterStore {
 
   value(name: string): bigint {
     const sum = new CounterSum();
-    sum.setToSumOf(this.list(name));
+    sum.setToSumOf(this.list(name), 0);
     return BigInt(sum.high) * 2n ** 32n + BigInt(sum.low);
   }
 

@@ -374,7 +374,8 @@ function isDropped(store: Store, { hash, lsn }: Pick<Reported, 'hash' | 'lsn'>):
 /** `PurgeWatch` checks what a purge erases. */
 function mayBePurged(store: Store, key: string, hash: number, accepted: Ballot): boolean {
   return (
-    !key.startsWith(COUNTER) && accepted.counter < (store.serial.watermarkOf(Namespace.key, hash).serial?.counter ?? 0)
+    accepted.counter <
+    (store.serial.watermarkOf(key.startsWith(COUNTER) ? Namespace.counter : Namespace.key, hash).serial?.counter ?? 0)
   );
 }
 

@@ -28,20 +28,22 @@ function watchSnapshots(name: string, store: Store, broken: BrokenPromises): voi
   };
 }
 
-/** A node that drops a partition does not continue its counter entries there (docs/design/quorum.md#counters). */
+/** A node that drops a partition does not continue its counter entries there (docs/design/counters.md). */
 function watchGenerations(name: string, store: Store, broken: BrokenPromises): void {
   const { entries } = store;
-  /** By partition, the generation that was in use at its last drop. */
+  /** By partition, the highest generation that was in use at its last drop, and so far. */
+  const used = new Map<number, number>();
   const ended = new Map<number, number>();
   const drop = store.dropPartition.bind(store);
   store.dropPartition = (partition, done) => {
-    ended.set(partition, entries.generationOf(partition));
+    ended.set(partition, Math.max(entries.generationOf(partition), used.get(partition) ?? 0));
     drop(partition, done);
   };
   const append = entries.append.bind(entries);
   entries.append = (hash, bytes, nameStart, nameLength, list, index) => {
     const partition = partitionOfHash(hash, store.placement.partitions);
     const generation = list.generation(index);
+    used.set(partition, Math.max(generation, used.get(partition) ?? 0));
     if (generation <= (ended.get(partition) ?? -1)) {
       broken.add(`${name} dropped partition ${partition}, and continues an entry of generation ${generation} there`);
     }

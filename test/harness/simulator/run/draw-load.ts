@@ -11,6 +11,7 @@ const HIGHER_WEIGHTS: Readonly<Record<string, number>> = {
   serial: 4,
   redis: 4,
   counters: 6,
+  'ending-counters': 8,
   moves: 6,
   watch: 4,
   backup: 6,

@@ -66,6 +66,8 @@ export const MUST_RISE: Readonly<Record<string, readonly string[]>> = {
   'atomic-limits': ['writes_beyond_limits'],
   'shared-connections': ['shared_connections_judged'],
   'atomic-reads': ['atomic_reads_judged', 'atomic_scans_judged', 'serial_roundless_reads_total'],
+  'ending-counters': ['counters_deleted', 'audit_purged_total'],
+  'watched-database': ['database_events'],
   'tiny-databases': ['deletions_read', 'serial_roundless_reads_total'],
   'large-rounds': ['large_writes_judged'],
   'watch-purge': ['watch_gaps_total', 'audit_purged_total', 'compaction_groups_total'],

@@ -1,6 +1,7 @@
 import {
   FORMAT_COLLECTIONS,
   FORMAT_DATABASE_LIMITS,
+  FORMAT_HIGHEST,
   FORMAT_WHOLE_REDIS,
 } from '../../../../src/model/cluster-format.js';
 import { SERIAL_REMEMBERED_IDS } from '../../../../src/serial/limits.js';
@@ -13,8 +14,10 @@ import { LimitedDatabases } from '../actors/atomic/limited-databases.js';
 import { ReadKeys } from '../actors/atomic/read-keys.js';
 import { SharedConnections } from '../actors/atomic/shared-connections.js';
 import { TinyDatabases } from '../actors/atomic/tiny-databases.js';
+import { EndingCounters } from '../actors/client/ending-counters.js';
 import { LibraryLocks } from '../actors/client/library-locks.js';
 import { LibraryTransactions } from '../actors/client/library-transactions.js';
+import { WatchedDatabase } from '../actors/client/watched-database.js';
 import { EndlessScripts } from '../actors/collections/endless-scripts.js';
 import { ExpiringFields } from '../actors/collections/expiring-fields.js';
 import { Functions } from '../actors/collections/functions.js';
@@ -340,6 +343,15 @@ export const PROFILES: Readonly<Record<string, ProfileMaker>> = {
   transactions: (random) => ({ ...withIncidents(LibraryTransactions, random), formatMin: FORMAT_COLLECTIONS }),
   /** Locks and elections of the client library, whose programs are paused, cut off and killed, and have wrong clocks. */
   locks: (random) => ({ ...withIncidents(LibraryLocks, random), formatMin: FORMAT_COLLECTIONS }),
+  /** Counters that expire, are deleted, purged within moments, and used again. */
+  'ending-counters': (random) => {
+    const profile = withIncidents(EndingCounters, random);
+    const { purgePace, partitions } = shortLived(profile, random);
+    const watch = { programs: 0, limits: { walkRecords: 40, stepKeys: 40, deletionsKeptMs: random.pick([0, 1000]) } };
+    return { ...profile, purgePace, partitions, watch, counters: 0, formatMin: FORMAT_HIGHEST };
+  },
+  /** Watches of the client library on an atomic database. */
+  'watched-database': (random) => withIncidents(WatchedDatabase, random),
   /** Reads and scans of an atomic database whose keys come and go. */
   'atomic-reads': (random) => withIncidents(ReadKeys, random),
   /** Atomic databases with no key or hardly any, on disks so slow that a power cut loses the rounds in flight. */

@@ -74,7 +74,10 @@ export class CollectionLoad {
   /** Checks the ends of the incidents. Call once, when the cluster is at rest. */
   async judgeIncidents(): Promise<void> {
     const { world } = this.#context;
-    await world.settle(Promise.all(this.#incidents.map((one) => one.judge())), world.nowMs + FINAL_MS);
+    await world.settle(
+      Promise.all(this.#incidents.map((one) => one.judge())),
+      world.nowMs + Math.max(FINAL_MS, ...this.#incidents.map(({ judgeMs }) => judgeMs)),
+    );
   }
 
   /** Reads all of every collection, as the last operation of its history. */

@@ -17,6 +17,8 @@ export type Answer = { readonly value: Value } | 'void' | 'unknown';
 export abstract class Incidents implements Actor {
   /** The keys that it has used. */
   readonly keys: string[] = [];
+  /** The time that `judge` may take, if it waits for more than reads. */
+  readonly judgeMs: number = 0;
   protected readonly context: WorkloadContext;
   protected readonly random: SimRandom;
   readonly #name: string;

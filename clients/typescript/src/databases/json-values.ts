@@ -1,0 +1,106 @@
+import { byteText } from '@memdb/protocol';
+import { checkedKeyBytes } from '../calls/arguments.js';
+import { expiryOf } from '../calls/settings.js';
+import type { CasOptions, Key, OperationOptions, QuorumGetOptions, ReadOptions, SetOptions } from '../options.js';
+import { badArgument } from '../request/failures.js';
+import type { QuorumGetResult, Version } from '../request/quorum-result.js';
+import { nameCalls } from '../request/tracing.js';
+import type { Database } from './database.js';
+import type { StandardSchema } from './json-codec.js';
+import { JsonCodec } from './json-codec.js';
+import type { OptimisticRun, TransactionContext } from './transaction-call.js';
+import { TransactionCall } from './transaction-call.js';
+
+/** The result of a typed `quorumGet`. The answers of the single replicas stay text, since an old one need not match the schema. */
+export interface JsonQuorumResult<Output> extends Omit<QuorumGetResult, 'value' | 'mostUpToDate'> {
+  readonly value: Output | undefined;
+  readonly mostUpToDate: Omit<Version, 'value'> & { readonly value: Output | undefined };
+}
+
+/** Gets a key's value, or undefined for an absent key, and returns the next one. It may run several times. */
+export type Updater<Output, Input> = (value: Output | undefined) => Input | Promise<Input>;
+
+/** The keys of a database as typed values, stored as JSON; get it with `db.json(schema)`. `Input` is what the schema accepts. */
+export class JsonValues<Output, Input = Output> {
+  readonly #keys: Database;
+  readonly #codec: JsonCodec<Output, Input>;
+  readonly #context: TransactionContext;
+
+  static {
+    nameCalls(JsonValues.prototype, 'json.', ['get', 'set', 'quorumGet', 'update'], (values) => ({
+      database: values.#keys.number,
+    }));
+  }
+
+  constructor(keys: Database, context: TransactionContext, schema: StandardSchema<Input, Output> | undefined) {
+    this.#keys = keys;
+    this.#codec = new JsonCodec(schema);
+    this.#context = context;
+  }
+
+  /** Returns undefined if the key is absent. Fails with `wrong-type` if its value is not JSON, or does not match the schema. */
+  async get(key: Key, options?: ReadOptions): Promise<Output | undefined> {
+    return this.#codec.decode(await this.#keys.getBytes(key, options));
+  }
+
+  /** Fails with `bad-request` if JSON cannot hold the value exactly, or if it does not match the schema. */
+  async set(key: Key, value: Input, options?: SetOptions): Promise<void> {
+    const encoded = this.#codec.encode(value);
+    // Without an await the write keeps its place among the client's calls.
+    return this.#keys.set(key, ('then' in encoded ? await encoded : encoded).text, options);
+  }
+
+  async quorumGet(key: Key, options?: QuorumGetOptions): Promise<JsonQuorumResult<Output>> {
+    const result = await this.#keys.quorumGet(key, options);
+    const value = await this.#codec.decode(result.bytes);
+    return { ...result, value, mostUpToDate: { ...result.mostUpToDate, value } };
+  }
+
+  /**
+   * Stores what `change` makes of the key's value, by compare-and-set, and returns it. After a conflict `change` runs again, so it
+   * should have no other effects. If it throws, nothing is written. The key keeps its expiry unless the options give one.
+   *
+   * @example const { left } = await stock.update('tea', (item = { left: 0 }) => ({ left: item.left + 12 }));
+   */
+  async update(key: Key, change: Updater<Output, Input>, options?: CasOptions): Promise<Output> {
+    if (typeof change !== 'function')
+      throw badArgument('update takes a function, such as (value) => ({ ...value, isPaid: true }).');
+    const call = new TransactionCall(this.#context, options, 'update');
+    const { ttlMs, expiresAtMs } = expiryOf(options);
+    const lifetime = ttlMs === 0 ? expiresAtMs !== 0 && { expiresAt: new Date(expiresAtMs) } : { ttlMs };
+    return call.run(
+      (optionsOfRead) => new UpdateRun(key, optionsOfRead),
+      async (run) => {
+        const { bytes, expiresAt } = await this.#keys.getVersion(key, {
+          ...run.optionsOfRead(),
+          consistency: 'quorum',
+        });
+        const next = await change(await this.#codec.decode(bytes));
+        if (next === undefined)
+          throw badArgument("update's function has returned nothing: return the next value, or throw to write none.");
+        const { text, value } = await this.#codec.encode(next);
+        run.commit = (limits) => this.#keys.cas(key, bytes, text, { ...limits, ...(lifetime || { expiresAt }) });
+        return value;
+      },
+    );
+  }
+}
+
+/** One run of an update: a transaction that reads and writes one key. */
+class UpdateRun implements OptimisticRun {
+  readonly hasConflict = false;
+  readonly hasWrites = true;
+  readonly writtenKeys: string[];
+  readonly optionsOfRead: () => OperationOptions;
+  /** Set once the next value is known. */
+  commit!: OptimisticRun['commit'];
+
+  constructor(key: Key, optionsOfRead: () => OperationOptions) {
+    this.writtenKeys = [byteText(checkedKeyBytes(key))];
+    this.optionsOfRead = optionsOfRead;
+  }
+
+  hasRead(): boolean {
+    return true;
+  }
+}

@@ -1,0 +1,30 @@
+import type { ConsistencyLevel, OperationOptions } from '@memdb/client';
+import type { Principal } from '../auth/tokens.js';
+import type { RequestedExpiry } from '../requests/expiry.js';
+import type { Answer } from '../requests/idempotency.js';
+import { failureAnswer } from '../requests/idempotency.js';
+import { dataProblemOf } from '../requests/problem.js';
+import type { DataContext } from './data-context.js';
+import { getDataClient } from './data-context.js';
+
+export interface CounterAddRequest extends RequestedExpiry {
+  readonly name: Uint8Array;
+  readonly amount: bigint;
+  readonly consistency: ConsistencyLevel;
+}
+
+/** Adds to a counter. The body of the answer is the sum after a serial add, empty after another, or a problem document. */
+export async function addToCounter(
+  context: DataContext,
+  principal: Principal,
+  { name, amount, consistency, ttlMs, expiresAt }: CounterAddRequest,
+  options: OperationOptions,
+): Promise<Answer> {
+  try {
+    const counter = (await getDataClient(context, principal)).counter(name, { ttlMs, expiresAt });
+    const sum = await counter.add(amount, { ...options, consistency });
+    return { status: 200, contentType: 'text/plain', body: `${sum ?? ''}`, mayRetry: false };
+  } catch (error) {
+    return failureAnswer(dataProblemOf(error));
+  }
+}

@@ -1,0 +1,128 @@
+/// <reference lib="esnext.disposable" preserve="true" />
+
+import { join } from 'node:path';
+import { formatUrl } from '@memdb/protocol';
+import { stringify } from 'smol-toml';
+import { formatKey, generateKey } from '../config/key-ring.js';
+import { SystemRandom } from '../platform/process/system-random.js';
+import { TestProcesses } from '../platform/test-processes.js';
+import { formatAddress } from '../ports/address.js';
+import type { Address } from '../ports/transport.js';
+import { redisUrl } from './cluster/redis-url.js';
+
+/** `@memdb/server/testing`: real clusters for the tests of an application (docs/client.md#testing). Its types import nothing. */
+
+export interface ClusterOptions {
+  /** From 1, the default, to 24. */
+  readonly nodes?: number | undefined;
+  /** Settings for all nodes, by section as in memdb.toml: `{ storage: { max_memory: '64MiB' } }`. */
+  readonly settings?: Readonly<Record<string, Readonly<Record<string, unknown>>>> | undefined;
+}
+
+export interface TestCluster {
+  /** For `connect`. It names all nodes. */
+  readonly clientUrl: string;
+  /** The same with an access key of the role `admin`. */
+  readonly adminUrl: string;
+  /** The Redis endpoint of node 1. `redisUrls` has that of each node. */
+  readonly redisUrl: string;
+  readonly redisUrls: readonly string[];
+  /** Has the nodes' logs and data until `stop`. */
+  readonly directory: string;
+  /** Ends node 1, 2, … at once, as a crash does. */
+  kill(node: number): Promise<void>;
+  /** Starts a killed node with its data, and resolves once it serves. */
+  start(node: number): Promise<void>;
+  /** Ends all nodes, and removes their files. It is safe to call more than once. */
+  stop(): Promise<void>;
+  [Symbol.asyncDispose](): Promise<void>;
+}
+
+const HOST = '127.0.0.1';
+const NODES_MAX = 24;
+const ATTEMPTS_MAX = 5;
+
+/**
+ * Starts a cluster on free ports of this machine, and resolves once all its nodes serve. It ends with this process at the latest.
+ *
+ * @example await using cluster = await startCluster({ nodes: 3 });
+ */
+export async function startCluster(options: ClusterOptions = {}): Promise<TestCluster> {
+  const { nodes = 1, settings = {}, ...others } = options;
+  if (
+    typeof options !== 'object' ||
+    Object.keys(others).length !== 0 ||
+    !Number.isInteger(nodes) ||
+    nodes < 1 ||
+    nodes > NODES_MAX
+  )
+    throw new TypeError(`startCluster takes { nodes, settings }, with 1 to ${NODES_MAX} nodes.`);
+  for (let attempt = 1; ; attempt++) {
+    const processes = new TestProcesses();
+    try {
+      return await launch(processes, nodes, settings);
+    } catch (error) {
+      await processes.close();
+      // Another program may take a free port before the node does.
+      if ((error as { code?: string }).code !== 'cannot-listen' || attempt === ATTEMPTS_MAX) throw error;
+    }
+  }
+}
+
+async function launch(
+  processes: TestProcesses,
+  count: number,
+  settings: NonNullable<ClusterOptions['settings']>,
+): Promise<TestCluster> {
+  const { directory } = processes;
+  const keys = (['client', 'admin', 'node'] as const).map((role) =>
+    generateKey(role, `test-${role}`, new SystemRandom()),
+  );
+  const keysFile = processes.write('keys.toml', keys.map(formatKey).join('\n'));
+  const free = async (): Promise<Address> => ({ host: HOST, port: await processes.freePort(HOST) });
+  const nodes = await Promise.all(
+    Array.from({ length: count }, async (_, at) => ({
+      name: `node${at + 1}`,
+      data: await free(),
+      http: await free(),
+      redis: await free(),
+    })),
+  );
+  const seeds = nodes.map(({ data }) => data);
+  for (const { name, data, http, redis } of nodes) {
+    const config = {
+      ...settings,
+      node: {
+        ...settings.node,
+        host: name,
+        data_dir: join(directory, name),
+        listen: formatAddress(data),
+        http: formatAddress(http),
+      },
+      cluster: { name: 'test', ...settings.cluster, seeds: seeds.map(formatAddress), founders: count },
+      auth: { ...settings.auth, keys_file: keysFile },
+      redis: { ...settings.redis, listen: formatAddress(redis) },
+    };
+    processes.write(`${name}.toml`, stringify(config));
+  }
+  await Promise.all(nodes.map(({ name }) => processes.start(name)));
+  const nameOf = (node: number): string => {
+    if (nodes[node - 1] === undefined)
+      throw new RangeError(`The nodes have the numbers 1 to ${count}, and not ${node}.`);
+    return nodes[node - 1].name;
+  };
+  const [clientUrl, adminUrl] = keys.map(({ id, secret }) => formatUrl({ keyId: id, secret, seeds }));
+  const redisUrls = nodes.map(({ redis }) => redisUrl(keys[0], redis, false));
+  const stop = (): Promise<void> => processes.close();
+  return {
+    clientUrl,
+    adminUrl,
+    redisUrl: redisUrls[0],
+    redisUrls,
+    directory,
+    kill: async (node) => processes.kill(nameOf(node)),
+    start: async (node) => processes.start(nameOf(node)),
+    stop,
+    [Symbol.asyncDispose]: stop,
+  };
+}

@@ -1,0 +1,40 @@
+import type { MemDbError } from '@memdb/client';
+import { BasicTracerProvider, InMemorySpanExporter, SimpleSpanProcessor } from '@opentelemetry/sdk-trace-base';
+import { traceMemDb } from '../../examples/tracing.js';
+import { staged } from './support/staged.js';
+
+staged('the example makes one span of each call', {}, async (t, { db }) => {
+  const exporter = new InMemorySpanExporter();
+  const stop = traceMemDb(
+    new BasicTracerProvider({ spanProcessors: [new SimpleSpanProcessor(exporter)] }).getTracer('memdb'),
+  );
+  await db.set('a', '1');
+  await db.database(3).cas('a', undefined, '1');
+  await db.counter('c').subtract(1n);
+  await db.database(16).transaction(() => db.get('a'));
+  await t.throwsAsync(db.hash('a').get('f'));
+  stop();
+  await db.get('a');
+  const spans = exporter
+    .getFinishedSpans()
+    .map(({ name, attributes }) => [name, attributes['db.namespace'], attributes['error.type']].join());
+  t.deepEqual(spans, ['set,,', 'cas,3,', 'counter.subtract,,', 'get,,', 'transaction,16,', 'hget,,wrong-type']);
+});
+
+staged('an error names its call, also when several calls fail for one reason', {}, async (t, { db, cluster }) => {
+  cluster.crash('n1', { powerLoss: false });
+  const calls = [
+    db.get('a'),
+    db.set('b', ''),
+    db.cas('c', '', ''),
+    db.counter('d').get(),
+    db.database(3).delete('e'),
+    db.json().get('f'),
+  ];
+  const errors = await Promise.all(calls.map((call) => t.throwsAsync(call) as Promise<MemDbError>));
+  t.deepEqual(
+    errors.map(({ call, key }) => `${call} ${key}`),
+    ['get a', 'set b', 'cas c', 'counter.get d', 'delete e', 'json.get f'],
+  );
+  for (const { call, message, stack } of errors) t.true(stack?.startsWith(`MemDbError: ${call}: ${message}`), stack);
+});

@@ -1,0 +1,147 @@
+import test from 'ava';
+import fc from 'fast-check';
+import { COUNTER_TIMES_MAX, expiryOfAdd } from '../../src/counters/lifetime.js';
+import type { BackupStage } from '../backup/backup-stage.js';
+import { all, staged } from '../client/support/staged.js';
+
+const [QUORUM, SERIAL] = [{ consistency: 'quorum' }, { consistency: 'serial' }] as const;
+const THREE = { nodes: 3 };
+
+function recordsOf({ cluster }: BackupStage, name = 'n1'): number {
+  const { entries = 0, registers = 0 } = cluster.node(name).store?.stats() ?? {};
+  return entries + registers;
+}
+
+test('a time to live is rounded up by at most a sixteenth or a second', (t) => {
+  const property = fc.property(fc.integer({ min: 1e12, max: 2e12 }), fc.nat(38), fc.nat(999), (nowMs, bits, more) => {
+    const ttlMs = 2 ** bits + more;
+    const extraMs = expiryOfAdd(nowMs, ttlMs) - nowMs - ttlMs;
+    return extraMs >= 0 && extraMs <= Math.max(1000, ttlMs / 16);
+  });
+  t.notThrows(() => fc.assert(property));
+});
+
+staged(
+  'plain and serial adds count until their times, and then nothing of the counter is left',
+  THREE,
+  async (t, stage) => {
+    const { db } = stage;
+    const expiresAt = new Date(stage.ports.clock.wallMs() + 8000);
+    await db.counter('c', { ttlMs: 2000 }).add(1n, QUORUM);
+    await db.counter('c', { expiresAt }).add(2n, QUORUM);
+    await db.counter('c', { expiresAt: new Date(1) }).add(100n, QUORUM);
+    t.is(await db.counter('c', { ttlMs: 2000 }).add(4n, SERIAL), 4n);
+    t.is(await db.counter('c', { expiresAt }).add(8n, SERIAL), 12n);
+    t.is(await db.counter('c').get(), 15n);
+    await stage.pause(4000);
+    for (const consistency of ['one', 'quorum'] as const)
+      t.deepEqual(await db.counter('c').parts({ consistency }), [{ value: 10n, expiresAt }]);
+    await stage.pause(4100);
+    t.deepEqual([await db.counter('c').get(), await all(db.counters())], [0n, []]);
+    while (recordsOf(stage) !== 0) await stage.pause(1000);
+    t.is(await db.counter('c').add(1n, SERIAL), 1n);
+  },
+);
+
+staged('a counter takes a stated number of exact times', {}, async (t, { db, ports }) => {
+  const nowMs = ports.clock.wallMs();
+  const add = (at: number) => db.counter('c', { expiresAt: new Date(nowMs + 60_000 + at) }).add(1n);
+  await Promise.all(Array.from({ length: COUNTER_TIMES_MAX }, (_, at) => add(at)));
+  await t.throwsAsync(add(-1), { code: 'not-supported', message: /256 different times.*ttlMs/ });
+  await add(0);
+  t.is(await db.counter('c').get(), 257n);
+});
+
+staged(
+  'while a node is away neither a sliding window nor a reused name grows, and its return revives nothing',
+  THREE,
+  async (t, stage) => {
+    const { db, cluster } = stage;
+    await db.counter('old').add(5n, { consistency: 'all' });
+    cluster.crash('n3', { powerLoss: false });
+    await stage.pause(3000);
+    await db.counter('old').delete();
+    for (let round = 0; round < 40; round++) {
+      await db.counter('window', { ttlMs: 2000 }).add(1n);
+      await db.counter('reused').add(1n);
+      await db.counter('reused').delete();
+      await stage.pause(500);
+    }
+    t.true(recordsOf(stage) <= 7, `${recordsOf(stage)}`);
+    cluster.start(['n3']);
+    while (cluster.names.some((name) => recordsOf(stage, name) !== 0)) await stage.pause(1000);
+    for (const name of cluster.names) cluster.crash(name, { powerLoss: true });
+    cluster.start();
+    await stage.pause(5000);
+    t.deepEqual([await db.counter('old').get({ consistency: 'all' }), await all(db.counters())], [0n, []]);
+  },
+);
+
+staged('a deletion needs a majority, and an add does not', THREE, async (t, stage) => {
+  for (const name of ['n2', 'n3']) stage.cluster.crash(name, { powerLoss: false });
+  await stage.pause(3000);
+  const counter = stage.db.counter('c', { ttlMs: 60_000 });
+  await counter.add(1n);
+  t.like(await t.throwsAsync(counter.delete()), { code: 'unavailable', outcome: 'not-applied' });
+  t.is(await counter.get({ consistency: 'one' }), 1n);
+});
+
+staged('a watch reports the expiry of each part, and a deletion', THREE, async (t, { db }) => {
+  await db.counter('c').add(1n, QUORUM);
+  await db.counter('c', { ttlMs: 2000 }).add(2n, QUORUM);
+  const seen = new Set<string>();
+  for await (const { kind, value } of db.watch({ counters: true })) {
+    seen.add(value ?? kind);
+    if (value === '1') await db.counter('c').delete();
+    if (kind === 'delete') break;
+  }
+  t.deepEqual([...seen], ['gap', '3', 'synced', '1', 'delete']);
+});
+
+staged('a restore brings back each expiry, and nothing that was deleted', THREE, async (t, stage) => {
+  const { db } = stage;
+  for (const name of ['gone', 'kept']) {
+    await db.counter(name).add(100n);
+    await db.counter(name).add(200n, SERIAL);
+    await db.counter(name).delete();
+  }
+  await db.counter('kept').add(1n, QUORUM);
+  await db.counter('kept', { ttlMs: 600_000 }).add(2n, QUORUM);
+  await db.counter('kept', { ttlMs: 900_000 }).add(4n, SERIAL);
+  const parts = await db.counter('kept').parts();
+  await stage.beginBackup();
+  await db.counter('kept').delete();
+  t.like(await stage.beginRestore(), { countersWritten: 1, shortfalls: [] });
+  t.deepEqual([await db.counter('kept').parts(), await all(db.counters())], [parts, ['kept']]);
+  await db.counter('kept', { ttlMs: 100_000 }).add(8n, QUORUM);
+  await stage.beginRestore({ existing: 'overwrite' });
+  t.is(await db.counter('kept').get(), 7n);
+});
+
+staged('below format 6 an expiry and a deletion are refused', { formats: new Map([['n1', 5]]) }, async (t, { db }) => {
+  await db.counter('c').add(1n);
+  const expiring = db.counter('c', { ttlMs: 1000 });
+  for (const call of [() => expiring.add(1n), () => expiring.add(1n, SERIAL), () => expiring.delete()])
+    await t.throwsAsync(call, { code: 'not-supported', message: /format 6/ });
+  t.deepEqual(await expiring.parts(), [{ value: 1n, expiresAt: undefined }]);
+});
+
+staged(
+  'a deleted counter has all its times and its whole range again, also while a node is away',
+  THREE,
+  async (t, stage) => {
+    const { db } = stage;
+    stage.cluster.crash('n3');
+    await stage.pause(5000);
+    const laterMs = stage.ports.clock.wallMs() + 3_600_000;
+    for (let round = 0; round < 20; round++) {
+      await db.counter('c', { expiresAt: new Date(laterMs + round) }).add(1n, QUORUM);
+      await db.counter('c').delete();
+    }
+    t.true(recordsOf(stage) <= 2);
+    for (let round = 0; round < 7; round++) {
+      await db.counter('c').add(2n ** 63n - 1n, QUORUM);
+      await db.counter('c').delete();
+    }
+  },
+);
