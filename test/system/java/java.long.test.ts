@@ -13,6 +13,7 @@ import { blocksOf } from '../e2e/manual-page.js';
 import { isAlive, repository, temporaryDirectory } from '../e2e/memdb-process.js';
 import { startJavaCaller } from './java-caller.js';
 import { type Built, build, compile, junit, run, SHORT_RUN, whatIsMissing } from './jdk.js';
+import { contendDuring } from './lock-contest.js';
 
 const missing = whatIsMissing();
 const directory = mkdtempSync(join(tmpdir(), 'memdb-java-'));
@@ -87,12 +88,13 @@ javaTest('the Java examples and failover tests pass against a real cluster', asy
   await db.set('shared/ü', 'from TypeScript');
   const victim = nodes[0].pid ?? 0;
   const properties = { 'cluster.url': url, 'cluster.victim': String(victim), 'cluster.token': token };
-  t.true((await junit(built, ['--select-class=memdb.client.ClusterTest'], properties)) > 8);
+  const java = junit(built, ['--select-class=memdb.client.ClusterTest'], properties);
+  t.true((await contendDuring(t, db, java)) > 8);
   t.false(isAlive(victim));
   t.is(await db.get('shared/ö'), 'from Java');
 });
 
-const MANUAL_PRINTS = ['Ada 1', 'user:1', 'config/colour is blue', 'mail', '5.0', 'Optional[Grace]', ''];
+const MANUAL_PRINTS = ['Ada 1', 'user:1', 'config/colour is blue', '1', 'true', 'mail', '5.0', 'Optional[Grace]', ''];
 
 /** The first block of the page is a program. The others are statements that have a client, `db`, and its `url`. */
 async function runManual({ jar }: Built, url: string): Promise<string> {

@@ -7,8 +7,6 @@ import java.time.Instant;
 
 /** Argument checks and UTF-8 conversion. Each check throws a MemDbException that says what to change. */
 final class Arguments {
-  private static final Duration MILLISECOND = Duration.ofMillis(1);
-
   private Arguments() {}
 
   static <T> T given(String name, T argument) {
@@ -22,11 +20,15 @@ final class Arguments {
   }
 
   static long timeoutMs(String name, Duration timeout) {
-    return milliseconds(name, timeout, Integer.MAX_VALUE);
+    return milliseconds(name, timeout, 1, Integer.MAX_VALUE);
   }
 
   static long ttlMs(Duration ttl) {
-    return milliseconds("ttl", ttl, Wire.TTL_MS_MAX);
+    return milliseconds("ttl", ttl, 1, Wire.TTL_MS_MAX);
+  }
+
+  static long leaseMs(Duration lease) {
+    return milliseconds("lease", lease, 100, 1_000_000_000);
   }
 
   /** Unix milliseconds. A fraction is rounded up, so that no value expires early. */
@@ -72,11 +74,12 @@ final class Arguments {
     return key;
   }
 
-  private static long milliseconds(String name, Duration duration, long mostMs) {
-    if (given(name, duration).compareTo(MILLISECOND) >= 0 && duration.compareTo(Duration.ofMillis(mostMs)) <= 0) {
+  private static long milliseconds(String name, Duration duration, long leastMs, long mostMs) {
+    if (given(name, duration).compareTo(Duration.ofMillis(leastMs)) >= 0
+        && duration.compareTo(Duration.ofMillis(mostMs)) <= 0) {
       return duration.toMillis();
     }
     long days = Duration.ofMillis(mostMs).toDays();
-    throw Failures.badArgument(name + " must be from 1 ms to " + days + " days, not " + duration + ".");
+    throw Failures.badArgument(name + " must be from " + leastMs + " ms to " + days + " days, not " + duration + ".");
   }
 }

@@ -1,39 +1,52 @@
 package memdb.client;
 
+import java.util.List;
 import java.util.concurrent.CompletableFuture;
 
 /** The calls of a {@link Counter} as futures, which behave as those of {@link AsyncMemDb}. */
 public final class AsyncCounter {
   private final Calls calls;
   private final byte[] name;
+  private final Expiry expiry;
 
-  AsyncCounter(Calls calls, byte[] name) {
+  AsyncCounter(Calls calls, byte[] name, Option... options) {
     this.calls = calls;
     this.name = Arguments.key(name).clone();
+    expiry = new Choices("counter", Choices.COUNTER, options).expiry;
   }
 
   /** As {@link Counter#add}. */
   public CompletableFuture<Long> add(long amount, Option... options) {
-    return Call.futureOf(() -> calls.add(name, amount, false, options));
+    return Call.futureOf(() -> calls.add(name, amount, false, expiry, options));
   }
 
   /** As {@link Counter#subtract}. */
   public CompletableFuture<Long> subtract(long amount, Option... options) {
-    return Call.futureOf(() -> calls.add(name, amount, true, options));
+    return Call.futureOf(() -> calls.add(name, amount, true, expiry, options));
   }
 
   /** As {@link Counter#addPlain}. */
   public CompletableFuture<Void> addPlain(long amount, Option... options) {
-    return Call.futureOf(() -> calls.addPlain(name, amount, false, options));
+    return Call.futureOf(() -> calls.addPlain(name, amount, false, expiry, options));
   }
 
   /** As {@link Counter#subtractPlain}. */
   public CompletableFuture<Void> subtractPlain(long amount, Option... options) {
-    return Call.futureOf(() -> calls.addPlain(name, amount, true, options));
+    return Call.futureOf(() -> calls.addPlain(name, amount, true, expiry, options));
   }
 
   /** As {@link Counter#get}. */
   public CompletableFuture<Long> get(Option... options) {
     return Call.futureOf(() -> calls.getCounter(name, options));
+  }
+
+  /** As {@link Counter#parts}. */
+  public CompletableFuture<List<CounterPart>> parts(Option... options) {
+    return Call.futureOf(() -> calls.counterParts(name, options));
+  }
+
+  /** As {@link Counter#delete}. */
+  public CompletableFuture<Void> delete(Option... options) {
+    return Call.futureOf(() -> calls.deleteCounter(name, options));
   }
 }

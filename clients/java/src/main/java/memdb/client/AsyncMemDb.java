@@ -162,6 +162,36 @@ public final class AsyncMemDb {
     return new AsyncCounter(calls, name);
   }
 
+  /** As {@link MemDb#counter(String, Option)}. Invalid arguments throw at once. */
+  public AsyncCounter counter(String name, Option expiry) {
+    return counter(Arguments.bytes(name), expiry);
+  }
+
+  /** As {@link #counter(String, Option)}, for a name of any bytes. */
+  public AsyncCounter counter(byte[] name, Option expiry) {
+    return new AsyncCounter(calls, name, expiry);
+  }
+
+  /** As {@link MemDb#lock(String, Option...)}. */
+  public CompletableFuture<FencedLock> lock(String name, Option... options) {
+    return lock(Arguments.bytes(name), options);
+  }
+
+  /** As {@link #lock(String, Option...)}, for a name of any bytes. */
+  public CompletableFuture<FencedLock> lock(byte[] name, Option... options) {
+    return Call.futureOf(() -> calls.lock(name, options));
+  }
+
+  /** As {@link MemDb#tryLock(String, Option...)}. */
+  public CompletableFuture<Optional<FencedLock>> tryLock(String name, Option... options) {
+    return tryLock(Arguments.bytes(name), options);
+  }
+
+  /** As {@link #tryLock(String, Option...)}, for a name of any bytes. */
+  public CompletableFuture<Optional<FencedLock>> tryLock(byte[] name, Option... options) {
+    return Call.futureOf(() -> calls.tryLock(name, options));
+  }
+
   /** As {@link MemDb#hash(String)}. An invalid key throws at once. */
   public AsyncHashOf<String> hash(String key) {
     return hash(Arguments.bytes(key));

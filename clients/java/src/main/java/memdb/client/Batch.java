@@ -68,12 +68,12 @@ final class Batch<V> extends Call<List<KeyResult<V>>> {
   /** {@code value} is null for a write, and for an absent key. */
   void succeedItem(Item item, byte[] value) {
     engine.counts.succeeded++;
-    settle(item, new KeyResult<>(item.key, value == null ? null : convert.apply(value), null));
+    settle(item, new KeyResult<>(shownKey(item), value == null ? null : convert.apply(value), null));
   }
 
   void failItem(Item item, MemDbException error) {
     engine.counts.failed(error);
-    settle(item, new KeyResult<>(item.key, null, error));
+    settle(item, new KeyResult<>(shownKey(item), null, error));
   }
 
   /** Counts the keys, fails those that have a problem, and returns the others. */
@@ -95,6 +95,10 @@ final class Batch<V> extends Call<List<KeyResult<V>>> {
       return Failures.keyLength(length);
     }
     return isWrite && item.value.length > Wire.VALUE_BYTES_MAX ? Failures.valueTooLarge() : null;
+  }
+
+  private byte[] shownKey(Item item) {
+    return engine.settings.prefix().shown(item.key);
   }
 
   private void settle(Item item, KeyResult<V> result) {

@@ -20,6 +20,11 @@ final class BodyReader {
     this.end = end;
   }
 
+  /** A second reader of the remaining bytes. */
+  BodyReader fork() {
+    return new BodyReader(bytes, at, end);
+  }
+
   int remaining() {
     return end - at;
   }

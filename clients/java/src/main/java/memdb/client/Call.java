@@ -3,6 +3,7 @@ package memdb.client;
 import java.util.Objects;
 import java.util.concurrent.CancellationException;
 import java.util.concurrent.CompletableFuture;
+import java.util.function.Consumer;
 import java.util.function.Supplier;
 
 /**
@@ -60,6 +61,13 @@ abstract class Call<T> implements Receiver<T> {
     delivery = () -> engine.callbacks.run(promise::settle);
     engine.loop.run(() -> begin(false));
     return promise;
+  }
+
+  /** Makes the call for the client itself, within a step, and also while the client closes. */
+  final void startInside(Consumer<T> onSuccess, Consumer<MemDbException> onFailure) {
+    delivery = () -> engine.loop.soon(error == null ? () -> onSuccess.accept(value) : () -> onFailure.accept(error));
+    engine.onCallBegun();
+    start();
   }
 
   /** Makes the call. An exception for invalid arguments also goes into the future. */

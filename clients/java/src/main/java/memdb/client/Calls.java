@@ -38,23 +38,23 @@ final class Calls {
 
   Call<QuorumResult> quorumGet(byte[] key, Option[] options) {
     Choices choices = new Choices("quorumGet", Choices.REPLIES, options);
-    return plain(KeyRequests.quorumGet(choices.replies, Arguments.storedKey(key)), choices);
+    return plain(KeyRequests.quorumGet(choices.replies, existing(key)), choices);
   }
 
   Call<Void> set(byte[] key, byte[] value, Option[] options) {
     Choices choices = new Choices("set", Choices.CONSISTENCY_AND_TTL, options);
     Consistency consistency = choices.consistencyOr(settings.consistency());
-    Arguments.key(key);
+    byte[] stored = written(key);
     Arguments.value(value);
-    if (consistency == Consistency.SERIAL) return serial(SerialRequest.set(key, value, choices.expiry), choices);
-    return plain(KeyRequests.set(consistency.level, key, value, choices.expiry), choices);
+    if (consistency == Consistency.SERIAL) return serial(SerialRequest.set(stored, value, choices.expiry), choices);
+    return plain(KeyRequests.set(consistency.level, stored, value, choices.expiry), choices);
   }
 
   Call<Void> delete(byte[] key, Option[] options) {
     Choices choices = new Choices("delete", Choices.CONSISTENCY, options);
     Consistency consistency = choices.consistencyOr(settings.consistency());
-    if (consistency == Consistency.SERIAL) return serial(SerialRequest.delete(Arguments.key(key)), choices);
-    return plain(KeyRequests.delete(consistency.level, Arguments.storedKey(key)), choices);
+    if (consistency == Consistency.SERIAL) return serial(SerialRequest.delete(written(key)), choices);
+    return plain(KeyRequests.delete(consistency.level, existing(key)), choices);
   }
 
   Call<Boolean> cas(byte[] key, byte[] expected, byte[] next, Option[] options) {
@@ -69,7 +69,7 @@ final class Calls {
 
   Call<ChangeResult> change(byte[] key, Change change, Option[] options) {
     Choices choices = new Choices("change", Choices.TIMEOUT, options);
-    return serial(SerialRequest.change(Arguments.key(key), Arguments.given("change", change)), choices);
+    return serial(SerialRequest.change(written(key), Arguments.given("change", change)), choices);
   }
 
   Call<Resolution> resolve(String operationId, Option[] options) {
@@ -94,41 +94,75 @@ final class Calls {
     return setMany(Arguments.given("collection of entries", entries), byte[]::clone, options);
   }
 
-  Call<Long> add(byte[] name, long amount, boolean subtracts, Option[] options) {
+  Call<Long> add(byte[] name, long amount, boolean subtracts, Expiry expiry, Option[] options) {
     String call = subtracts ? "subtract" : "add";
     Choices choices = new Choices(call, Choices.CONSISTENCY, options);
     if (choices.consistencyOr(Consistency.SERIAL) != Consistency.SERIAL) {
       throw Failures.badArgument(call + " is always serial; " + call + "Plain takes the other consistencies.");
     }
-    return serial(SerialRequest.add(name, amount, subtracts), choices);
+    return serial(SerialRequest.add(written(name), amount, subtracts, expiry), choices);
   }
 
-  Call<Void> addPlain(byte[] name, long amount, boolean subtracts, Option[] options) {
+  Call<Void> addPlain(byte[] name, long amount, boolean subtracts, Expiry expiry, Option[] options) {
     String call = subtracts ? "subtract" : "add";
     Choices choices = new Choices(call + "Plain", Choices.CONSISTENCY, options);
     Consistency consistency = choices.consistencyOr(Consistency.ONE);
     if (consistency == Consistency.SERIAL) throw Failures.badArgument(call + "Plain is never serial; " + call + " is.");
-    return plain(KeyRequests.counterAdd(consistency.level, name, amount, subtracts), choices);
+    return plain(KeyRequests.counterAdd(consistency.level, written(name), amount, subtracts, expiry), choices);
   }
 
   Call<Long> getCounter(byte[] name, Option[] options) {
     return read("get", name, options, KeyRequests::counterGet);
   }
 
+  Call<List<CounterPart>> counterParts(byte[] name, Option[] options) {
+    return read("parts", name, options, KeyRequests::counterParts);
+  }
+
+  Call<Void> deleteCounter(byte[] name, Option[] options) {
+    Choices choices = new Choices("delete", Choices.CONSISTENCY, options);
+    Consistency asked = choices.consistencyOr(Consistency.QUORUM);
+    if (asked == Consistency.ONE) {
+      throw Failures.badArgument("Deleting a counter needs a majority: leave out the consistency, or pass ALL.");
+    }
+    Consistency consistency = asked == Consistency.ALL ? asked : Consistency.QUORUM;
+    return plain(KeyRequests.counterDelete(consistency.level, written(name)), choices);
+  }
+
+  Call<FencedLock> lock(byte[] name, Option[] options) {
+    Choices choices = new Choices("lock", Choices.LOCK, options);
+    return new LockWaiter<>(engine, written(name).clone(), true, choices, lock -> lock);
+  }
+
+  Call<Optional<FencedLock>> tryLock(byte[] name, Option[] options) {
+    Choices choices = new Choices("tryLock", Choices.LOCK, options);
+    return new LockWaiter<>(engine, written(name).clone(), false, choices, Optional::ofNullable);
+  }
+
   HashCalls<String> hash(byte[] key) {
-    return new HashCalls<>(engine, key, Elements.TEXT);
+    return new HashCalls<>(engine, written(key), Elements.TEXT);
   }
 
   SetCalls<String> setOf(byte[] key) {
-    return new SetCalls<>(engine, key, Elements.TEXT);
+    return new SetCalls<>(engine, written(key), Elements.TEXT);
   }
 
   SortedSetCalls<String> sortedSet(byte[] key) {
-    return new SortedSetCalls<>(engine, key, Elements.TEXT);
+    return new SortedSetCalls<>(engine, written(key), Elements.TEXT);
   }
 
   ListCalls<String> list(byte[] key) {
-    return new ListCalls<>(engine, key, Elements.TEXT);
+    return new ListCalls<>(engine, written(key), Elements.TEXT);
+  }
+
+  /** The stored name of a key or counter that is written. */
+  private byte[] written(byte[] key) {
+    return Arguments.key(settings.prefix().stored(key));
+  }
+
+  /** The stored name of a key or counter that is read, or of a key that is deleted. */
+  private byte[] existing(byte[] key) {
+    return Arguments.storedKey(settings.prefix().stored(key));
   }
 
   private interface Read<T> {
@@ -137,14 +171,14 @@ final class Calls {
 
   private <T> Call<T> read(String call, byte[] key, Option[] options, Read<T> read) {
     Choices choices = new Choices(call, Choices.CONSISTENCY, options);
-    return plain(read.at(choices.consistencyOr(settings.consistency()).level, Arguments.storedKey(key)), choices);
+    return plain(read.at(choices.consistencyOr(settings.consistency()).level, existing(key)), choices);
   }
 
   private <K, V> Call<List<KeyResult<V>>> getMany(
       Collection<K> keys, Function<K, byte[]> copy, Function<byte[], V> convert, Option[] options) {
     List<Batch.Item> items = new ArrayList<>();
     for (K key : Arguments.given("collection of keys", keys)) {
-      items.add(new Batch.Item(copy.apply(Arguments.given("key", key)), null));
+      items.add(new Batch.Item(settings.prefix().stored(copy.apply(Arguments.given("key", key))), null));
     }
     return new Batch<>(engine, false, items, new Choices("getMany", Choices.CONSISTENCY, options), convert);
   }
@@ -154,16 +188,16 @@ final class Calls {
     List<Batch.Item> items = new ArrayList<>();
     for (Map.Entry<K, K> entry : entries) {
       byte[] key = copy.apply(Arguments.given("key", Arguments.given("entry", entry).getKey()));
-      items.add(new Batch.Item(key, copy.apply(Arguments.given("value", entry.getValue()))));
+      items.add(new Batch.Item(settings.prefix().stored(key), copy.apply(Arguments.given("value", entry.getValue()))));
     }
     Choices choices = new Choices("setMany", Choices.CONSISTENCY_AND_TTL, options);
     return new Batch<>(engine, true, items, choices, value -> null);
   }
 
-  private static SerialRequest<CasResult> casRequest(byte[] key, byte[] expected, byte[] next, Choices choices) {
+  private SerialRequest<CasResult> casRequest(byte[] key, byte[] expected, byte[] next, Choices choices) {
     if (expected != null) Arguments.value(expected);
     if (next != null) Arguments.value(next);
-    return SerialRequest.cas(Arguments.key(key), expected, next, choices.expiry);
+    return SerialRequest.cas(written(key), expected, next, choices.expiry);
   }
 
   private <T> Call<T> plain(Request<T> request, Choices choices) {

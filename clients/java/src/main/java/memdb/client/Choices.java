@@ -14,6 +14,8 @@ final class Choices {
   static final Set<NamedOption.Name> TTL = taking(NamedOption.Name.TTL, NamedOption.Name.EXPIRES_AT);
   static final Set<NamedOption.Name> REPLIES = taking(NamedOption.Name.REPLIES);
   static final Set<NamedOption.Name> WATCH = taking(NamedOption.Name.FROM, NamedOption.Name.COLLECTIONS);
+  static final Set<NamedOption.Name> LOCK = taking(NamedOption.Name.LEASE);
+  static final Set<NamedOption.Name> COUNTER = EnumSet.of(NamedOption.Name.TTL, NamedOption.Name.EXPIRES_AT);
 
   private Consistency consistency;
   private long timeoutMs;
@@ -22,6 +24,7 @@ final class Choices {
   int replies;
   String from;
   boolean collections;
+  long leaseMs;
 
   /** Refuses an option that is not in {@code taken}, rather than ignoring it silently. */
   Choices(String call, Set<NamedOption.Name> taken, Option[] options) {
@@ -37,6 +40,7 @@ final class Choices {
         case REPLIES -> replies = (int) named.number();
         case FROM -> from = named.text();
         case COLLECTIONS -> collections = true;
+        case LEASE -> leaseMs = named.number();
       }
     }
   }

@@ -13,6 +13,7 @@ public final class ClientBuilder {
   private long connectTimeoutMs = 5000;
   private Consistency consistency;
   private String zone;
+  private String keyPrefix;
   private long token;
   private int maxInFlight = 4096;
   private int maxQueued = 262_144;
@@ -26,6 +27,7 @@ public final class ClientBuilder {
     timeoutMs = url.timeoutMs;
     consistency = url.consistency;
     zone = url.zone;
+    keyPrefix = url.keyPrefix;
   }
 
   /** How long a call may take, retries included, unless it says otherwise. The default is 2 seconds. */
@@ -55,6 +57,15 @@ public final class ClientBuilder {
       throw Failures.badArgument("zone must be the name of a zone, as in node.zone, and is empty.");
     }
     zone = name;
+    return this;
+  }
+
+  /**
+   * Text that is put before the names of keys, counters, locks and collections, and before the prefixes of scans and
+   * watches. Results come without it.
+   */
+  public ClientBuilder keyPrefix(String prefix) {
+    keyPrefix = Arguments.given("keyPrefix", prefix);
     return this;
   }
 
@@ -119,6 +130,6 @@ public final class ClientBuilder {
     Tls tls = isTls ? new Tls(sslContext == null ? url.caFile : null, sslContext, serverName) : null;
     return new Engine(new Settings(
         url.seeds, url.keyId, url.secret, tls, timeoutMs, connectTimeoutMs, consistency, zone, token, maxInFlight,
-        maxQueued, listener, nanoseconds));
+        maxQueued, listener, new KeyPrefix(Arguments.bytes(keyPrefix)), nanoseconds));
   }
 }

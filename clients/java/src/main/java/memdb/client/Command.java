@@ -3,11 +3,14 @@ package memdb.client;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.List;
+import java.util.function.BiFunction;
 import java.util.function.Function;
 
 /** Builds one Redis command on a key as a query or an execute. Invalid arguments throw MemDbException. */
 final class Command<T> {
   private static final int RESP_VERSION = 2;
+  /** The length of the fields between the stamp and the RESP reply. */
+  private static final int REPLY_FIELDS_BYTES = 12;
   /** A node closes the connection on a frame beyond the longest key and value. The rest is for the operation id. */
   private static final int BYTES_MAX = Wire.VALUE_BYTES_MAX - 32;
 
@@ -16,9 +19,13 @@ final class Command<T> {
   private final Elements<T> elements;
 
   Command(String name, byte[] key, Elements<T> elements) {
+    this(List.of(name), key, elements);
+  }
+
+  Command(List<String> wordsBeforeKey, byte[] key, Elements<T> elements) {
     this.key = key;
     this.elements = elements;
-    words.add(Arguments.bytes(name));
+    wordsBeforeKey.forEach(this::word);
     words.add(key);
   }
 
@@ -58,29 +65,38 @@ final class Command<T> {
   <R> Request<Answer<R>> query(Function<Resp, R> read) {
     byte[] commands = encode();
     byte[] body = KeyRequests.head(Consistency.SERIAL.level, 0, key, commands.length).bytes(commands).finish();
-    Function<Frame, R> reader = resultReader(read);
+    Function<Frame, R> reader = resultReader((stamp, reply) -> read.apply(reply));
     return new Request<>(
         Wire.QUERY, Request.Kind.QUESTION, body, Request.Target.key(key), frame -> answer(frame, reader));
   }
 
   <R> SerialRequest<R> execute(Function<Resp, R> read) {
+    return executeStamped((stamp, reply) -> read.apply(reply));
+  }
+
+  /** {@code read} also gets the stamp that the key has after the command. */
+  <R> SerialRequest<R> executeStamped(BiFunction<Stamp, Resp, R> read) {
     return SerialRequest.execute(key, encode(), resultReader(read));
   }
 
-  /** Reads the reply to one command. {@code reader} gets the frame at the RESP reply, unless that is an error. */
+  /** Reads the reply to one command. {@code reader} gets the unread frame, unless the RESP reply is an error. */
   static <R> Answer<R> answer(Frame frame, Function<Frame, R> reader) {
-    BodyReader body = frame.body();
+    BodyReader body = frame.body().fork();
     body.stamp();
     boolean isApplied = body.flag();
     body.zeros(3);
     if (body.u32() != 1 || body.u32() != body.remaining()) throw new MalformedException("not one reply to one command");
     String error = new Resp(body).error();
     if (error != null) return body.finish(new Answer<>(null, isApplied, CommandErrors.of(error)));
-    return body.finish(new Answer<>(reader.apply(frame), isApplied, null));
+    return frame.body().finish(new Answer<>(reader.apply(frame), isApplied, null));
   }
 
-  private static <R> Function<Frame, R> resultReader(Function<Resp, R> read) {
-    return frame -> read.apply(new Resp(frame.body()));
+  private static <R> Function<Frame, R> resultReader(BiFunction<Stamp, Resp, R> read) {
+    return frame -> {
+      Stamp stamp = frame.body().stamp();
+      frame.body().skip(REPLY_FIELDS_BYTES);
+      return read.apply(stamp, new Resp(frame.body()));
+    };
   }
 
   private byte[] encode() {

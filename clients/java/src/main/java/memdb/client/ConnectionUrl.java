@@ -31,6 +31,7 @@ final class ConnectionUrl {
   Consistency consistency = Consistency.QUORUM;
   /** Null where the URL names none. */
   String zone;
+  String keyPrefix = "";
   /** Null where the URL says nothing of TLS. */
   Boolean tls;
   Path caFile;
@@ -86,13 +87,14 @@ final class ConnectionUrl {
         zone = decoded(value, "zone");
         require(!zone.isEmpty(), "zone in the URL must be the name of a zone, as in node.zone: zone=eu-west-1a.");
       }
+      case "keyPrefix" -> keyPrefix = decoded(value, "keyPrefix");
       case "tls" -> {
         require(value.matches("true|false"), "tls in the URL must be true or false.");
         tls = value.equals("true");
       }
       case "ca" -> caFile = path(decoded(value, "ca"));
-      default -> throw Failures.badArgument(
-          "The URL has the unknown parameter \"" + name + "\"; known are timeout, consistency, zone, tls and ca.");
+      default -> throw Failures.badArgument("The URL has the unknown parameter \"" + name
+          + "\"; known are timeout, consistency, zone, keyPrefix, tls and ca.");
     }
   }
 

@@ -1,7 +1,9 @@
 package memdb.client;
 
+import java.util.List;
+
 /**
- * A named, signed 64-bit number. Counters and keys have separate names. A counter begins at 0 and cannot be deleted.
+ * A named, signed 64-bit number. Counters and keys have separate names. A counter begins at 0.
  * An add that would leave the range of a long fails with {@link ErrorCode#COUNTER_OVERFLOW}.
  *
  * <p>A counter is the sum of its serial and its plain adds. Serial adds count exactly once and return the new value.
@@ -10,10 +12,12 @@ package memdb.client;
 public final class Counter {
   private final Calls calls;
   private final byte[] name;
+  private final Expiry expiry;
 
-  Counter(Calls calls, byte[] name) {
+  Counter(Calls calls, byte[] name, Option... options) {
     this.calls = calls;
     this.name = Arguments.key(name).clone();
+    expiry = new Choices("counter", Choices.COUNTER, options).expiry;
   }
 
   /**
@@ -22,12 +26,12 @@ public final class Counter {
    * @return the new sum of all serial adds, which is the counter's value if it gets no plain adds
    */
   public long add(long amount, Option... options) {
-    return calls.add(name, amount, false, options).await();
+    return calls.add(name, amount, false, expiry, options).await();
   }
 
   /** As {@link #add}, with the opposite sign. */
   public long subtract(long amount, Option... options) {
-    return calls.add(name, amount, true, options).await();
+    return calls.add(name, amount, true, expiry, options).await();
   }
 
   /**
@@ -35,16 +39,29 @@ public final class Counter {
    * that was sent is never sent again, so it may count after a failure of unknown outcome.
    */
   public void addPlain(long amount, Option... options) {
-    calls.addPlain(name, amount, false, options).await();
+    calls.addPlain(name, amount, false, expiry, options).await();
   }
 
   /** As {@link #addPlain}, with the opposite sign. */
   public void subtractPlain(long amount, Option... options) {
-    calls.addPlain(name, amount, true, options).await();
+    calls.addPlain(name, amount, true, expiry, options).await();
   }
 
   /** {@return the sum of all adds, serial and plain} A quorum read counts every add acknowledged by a quorum. */
   public long get(Option... options) {
     return calls.getCounter(name, options).await();
+  }
+
+  /** {@return the counter's value by expiry, the soonest first} It is empty if the counter does not exist. */
+  public List<CounterPart> parts(Option... options) {
+    return calls.counterParts(name, options).await();
+  }
+
+  /**
+   * Removes every add that was acknowledged before, at quorum or by a replica that can be reached. It needs a majority.
+   * The name can be used again at once. After a failure of unknown outcome some adds may be removed; call it again.
+   */
+  public void delete(Option... options) {
+    calls.deleteCounter(name, options).await();
   }
 }

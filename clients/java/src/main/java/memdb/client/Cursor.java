@@ -93,6 +93,10 @@ public abstract class Cursor<T> implements Iterable<T>, AutoCloseable {
     return false;
   }
 
+  final Call<Optional<T>> nextCall() {
+    return new Next();
+  }
+
   final void onItems(List<T> more, boolean isLast) {
     items.addAll(more);
     hasMore = !isLast;

@@ -1,8 +1,11 @@
 package memdb.client;
 
+import java.nio.ByteBuffer;
 import java.security.SecureRandom;
+import java.util.HashMap;
 import java.util.LinkedHashSet;
 import java.util.List;
+import java.util.Map;
 import java.util.Set;
 import java.util.UUID;
 import java.util.concurrent.CompletableFuture;
@@ -24,6 +27,8 @@ final class Engine {
   final Set<Link> links = new LinkedHashSet<>();
   /** Watches that wait for a node. */
   final Set<Watch> watches = new LinkedHashSet<>();
+  /** The locks that are in use, by their stored keys. */
+  private final Map<ByteBuffer, LockLine> locks = new HashMap<>();
   /** The cluster that nodes must belong to, once the first topology has come. */
   UUID clusterId = Handshake.NO_CLUSTER;
   /** Set for good once a node with a disk has answered: no other cluster is followed then. */
@@ -91,6 +96,15 @@ final class Engine {
     if (isClosing) loop.soon(this::goOnClosing);
   }
 
+  LockLine lockLine(byte[] key) {
+    return locks.computeIfAbsent(ByteBuffer.wrap(key), absent -> new LockLine(this, key));
+  }
+
+  void onLockUnused(byte[] key) {
+    locks.remove(ByteBuffer.wrap(key));
+    if (isClosing) loop.soon(this::goOnClosing);
+  }
+
   void onLinkEnded(Link link) {
     links.remove(link);
     if (isClosing) loop.soon(this::goOnClosing);
@@ -119,13 +133,14 @@ final class Engine {
   private void beginClosing() {
     isClosing = true;
     connectTimer.stop();
+    locks.values().forEach(LockLine::close);
     for (Watch watch : List.copyOf(watches)) watch.end();
     goOnClosing();
   }
 
   /** Waits for the calls, each until its timeout at most; then ends the connections, and last the timers. */
   private void goOnClosing() {
-    if (calls > 0) return;
+    if (calls > 0 || !locks.isEmpty()) return;
     if (!isDisconnecting) {
       isDisconnecting = true;
       connections.close();

@@ -20,4 +20,15 @@ record Expiry(int option, long ms) {
   BodyWriter writeTo(BodyWriter body) {
     return option == 0 ? body : body.u64(ms);
   }
+
+  int opcodeOfAdd() {
+    return option == 0 ? Wire.COUNTER_ADD : Wire.COUNTER_ADD_EXPIRING;
+  }
+
+  /** The body of an add to a counter. One that expires ends with a time to live and a time, of which one is 0. */
+  byte[] appendedTo(byte[] add) {
+    if (option == 0) return add;
+    boolean isTtl = option == Wire.OPTION_TTL;
+    return new BodyWriter(add.length + 16).bytes(add).u64(isTtl ? ms : 0).u64(isTtl ? 0 : ms).finish();
+  }
 }

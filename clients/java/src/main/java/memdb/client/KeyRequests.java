@@ -1,6 +1,8 @@
 package memdb.client;
 
+import java.time.Instant;
 import java.util.ArrayList;
+import java.util.Comparator;
 import java.util.List;
 import java.util.Optional;
 import java.util.function.Function;
@@ -42,9 +44,9 @@ final class KeyRequests {
     return new Request<>(Wire.DELETE, Request.Kind.WRITE, body, Request.Target.key(key), KeyRequests::confirmed);
   }
 
-  static Request<Void> counterAdd(int level, byte[] name, long amount, boolean subtracts) {
-    byte[] body = headWithAmount(level, 0, name, amount, subtracts, 0).finish();
-    return new Request<>(Wire.COUNTER_ADD, Request.Kind.ADD, body, Request.Target.counter(name),
+  static Request<Void> counterAdd(int level, byte[] name, long amount, boolean subtracts, Expiry expiry) {
+    byte[] body = expiry.appendedTo(headWithAmount(level, 0, name, amount, subtracts, 0).finish());
+    return new Request<>(expiry.opcodeOfAdd(), Request.Kind.ADD, body, Request.Target.counter(name),
         KeyRequests::confirmed);
   }
 
@@ -52,6 +54,17 @@ final class KeyRequests {
     byte[] body = head(level, 0, name, 0).finish();
     return new Request<>(Wire.COUNTER_GET, Request.Kind.QUESTION, body, Request.Target.counter(name),
         frame -> frame.body().finish(frame.body().i64()));
+  }
+
+  static Request<List<CounterPart>> counterParts(int level, byte[] name) {
+    byte[] body = head(level, 0, name, 0).finish();
+    return new Request<>(Wire.COUNTER_PARTS, Request.Kind.QUESTION, body, Request.Target.counter(name),
+        KeyRequests::parts);
+  }
+
+  static Request<Void> counterDelete(int level, byte[] name) {
+    byte[] body = headWithAmount(level, 0, name, 0, false, 0).finish();
+    return new Request<>(Wire.COUNTER_DELETE, Request.Kind.ADD, body, Request.Target.counter(name), frame -> null);
   }
 
   /** Writes the fields that begin every request about one key, and leaves space for {@code moreBytes}. */
@@ -84,6 +97,16 @@ final class KeyRequests {
     BodyReader body = frame.body();
     body.stamp();
     return body.finish(frame.has(Wire.FLAG_ABSENT) ? Optional.empty() : Optional.of(rest.apply(body)));
+  }
+
+  private static List<CounterPart> parts(Frame frame) {
+    BodyReader body = frame.body();
+    List<CounterPart> parts = new ArrayList<>();
+    while (body.remaining() > 0) {
+      Optional<Instant> expiresAt = Optional.of(body.u53()).filter(ms -> ms != 0).map(Instant::ofEpochMilli);
+      parts.add(new CounterPart(body.i64(), expiresAt));
+    }
+    return parts.stream().sorted(Comparator.comparing(part -> part.expiresAt().orElse(Instant.MAX))).toList();
   }
 
   private static Version version(Frame frame) {

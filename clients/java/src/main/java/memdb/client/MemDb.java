@@ -228,6 +228,47 @@ public final class MemDb implements AutoCloseable {
     return new Counter(calls, name);
   }
 
+  /**
+   * {@return the counter of this name, as a handle whose adds expire}
+   *
+   * @param expiry {@link Option#expiresAt}, or {@link Option#ttl}, which counts from each add and is rounded up by at
+   *     most a sixteenth or a second
+   */
+  public Counter counter(String name, Option expiry) {
+    return counter(Arguments.bytes(name), expiry);
+  }
+
+  /** As {@link #counter(String, Option)}, for a name of any bytes. */
+  public Counter counter(byte[] name, Option expiry) {
+    return new Counter(calls, name, expiry);
+  }
+
+  /**
+   * Waits for a lock, behind those who asked earlier. It is stored in the key of that name, and is not reentrant. The
+   * call takes {@link Option#lease}. Without {@link Option#timeout} it also waits for a cluster that is down.
+   */
+  public FencedLock lock(String name, Option... options) {
+    return lock(Arguments.bytes(name), options);
+  }
+
+  /** As {@link #lock(String, Option...)}, for a name of any bytes. */
+  public FencedLock lock(byte[] name, Option... options) {
+    return calls.lock(name, options).await();
+  }
+
+  /**
+   * As {@link #lock(String, Option...)}, but returns nothing if another has the lock. If that holder seems dead, the
+   * call waits until it has renewed its lease or is removed.
+   */
+  public Optional<FencedLock> tryLock(String name, Option... options) {
+    return tryLock(Arguments.bytes(name), options);
+  }
+
+  /** As {@link #tryLock(String, Option...)}, for a name of any bytes. */
+  public Optional<FencedLock> tryLock(byte[] name, Option... options) {
+    return calls.tryLock(name, options).await();
+  }
+
   /** {@return the hash at this key} No request is sent yet. */
   public HashOf<String> hash(String key) {
     return hash(Arguments.bytes(key));
@@ -323,9 +364,9 @@ public final class MemDb implements AutoCloseable {
   }
 
   /**
-   * Takes no more calls, ends all watches, waits for the calls in flight, and closes the connections. Each of those
-   * calls ends by its time limit at the latest. Callbacks of their futures may still run afterwards. An interrupt ends
-   * the waiting, and the client continues closing by itself.
+   * Takes no more calls, ends all watches, releases all locks, waits for the calls in flight, and closes the
+   * connections. Each of those calls ends by its time limit at the latest. Callbacks of their futures may still run
+   * afterwards. An interrupt ends the waiting, and the client continues closing by itself.
    */
   @Override
   public void close() {

@@ -70,6 +70,11 @@ public final class MemDbException extends RuntimeException {
     return getClass().getName() + ": " + code + ", " + outcome + ": " + getMessage();
   }
 
+  /** Whether a node refused a write at a limit that waiting cannot lift: somebody must delete data, or raise it. */
+  boolean isAtLastingLimit() {
+    return getMessage().endsWith(Wire.LASTING_MARK);
+  }
+
   /** The same failure with the stack trace of the calling thread. */
   MemDbException here() {
     return new MemDbException(this, getMessage(), outcome, operationId, true);

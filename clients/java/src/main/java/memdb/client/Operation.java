@@ -24,6 +24,8 @@ abstract class Operation<T> {
   double deadlineMs;
   /** Unless it is ANY_ERA, the operation fails unsent once the session is in another era. */
   int era = ANY_ERA;
+  /** It is sent at once, however many operations wait for room on its connection. */
+  boolean isUrgent;
   /** The connection that it was sent on, or waits for. */
   Link link;
   int correlation;

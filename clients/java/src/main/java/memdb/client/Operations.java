@@ -27,7 +27,7 @@ final class Operations {
 
   void sendOrQueue(Operation<?> operation, Link link) {
     operation.link = link;
-    if (link.hasRoom() && link.queue.size() == 0) link.send(operation);
+    if (operation.isUrgent ? link.isReady() : link.hasRoom() && link.queue.size() == 0) link.send(operation);
     else awaitRoom(operation, link);
   }
 

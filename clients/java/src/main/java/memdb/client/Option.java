@@ -14,7 +14,8 @@ import java.time.Instant;
 public sealed interface Option permits Consistency, NamedOption {
   /**
    * How long the operation may take, retries included: from 1 ms to 24 days. It applies to each page of a scan. A watch
-   * fails when no node has answered for this long, and without this option it retries for ever.
+   * fails when no node has answered for this long, and without this option it retries for ever. So does a wait for a
+   * lock.
    */
   static Option timeout(Duration timeout) {
     return new NamedOption(NamedOption.Name.TIMEOUT, Arguments.timeoutMs("timeout", timeout), null);
@@ -28,6 +29,11 @@ public sealed interface Option permits Consistency, NamedOption {
   /** When the value that is set expires, instead of a {@link #ttl}. If that has passed, it is absent at once. */
   static Option expiresAt(Instant deadline) {
     return new NamedOption(NamedOption.Name.EXPIRES_AT, Arguments.deadlineMs(deadline), null);
+  }
+
+  /** How long a lock stays with a holder that has stopped renewing it: 100 ms to 11 days, by default 10 seconds. */
+  static Option lease(Duration lease) {
+    return new NamedOption(NamedOption.Name.LEASE, Arguments.leaseMs(lease), null);
   }
 
   /** How many replicas must answer a {@code quorumGet}, from 1 to 7. The default is a majority. */

@@ -17,7 +17,7 @@ record Request<T>(int opcode, Kind kind, byte[] body, Target target, Function<Fr
     WRITE,
     /** Any other request without an effect. It may be repeated. */
     QUESTION,
-    /** A plain add to a counter. */
+    /** A plain add to a counter, or its deletion. */
     ADD,
     /** One attempt of a serial operation. */
     SERIAL,

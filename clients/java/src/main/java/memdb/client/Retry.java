@@ -20,6 +20,7 @@ final class Retry {
 
   /** Whether a retry after this refusal is safe and may help. It is unsafe if the request may have been applied. */
   static boolean mayRepeat(Request.Kind kind, MemDbException error) {
+    if (error.isAtLastingLimit()) return false;
     return kind != Request.Kind.OWN && error.isRetryable() && (error.outcome() == Outcome.NOT_APPLIED || !kind.acts());
   }
 

@@ -17,7 +17,7 @@ final class Scan<T> extends Cursor<T> {
   Scan(Engine engine, int opcode, byte[] prefix, Option[] options, Function<byte[], T> convert) {
     super(engine);
     this.opcode = opcode;
-    this.prefix = Arguments.prefix(prefix);
+    this.prefix = Arguments.prefix(engine.settings.prefix().ofListing(prefix));
     this.convert = convert;
     Choices choices = new Choices(opcode == Wire.SCAN ? "keys" : "counters", Choices.TIMEOUT, options);
     timeoutMs = choices.timeoutMsOr(engine.settings.timeoutMs());
@@ -48,6 +48,6 @@ final class Scan<T> extends Cursor<T> {
     }
     era = engine.session.era;
     place = page.next();
-    onItems(page.keys().stream().map(convert).toList(), place == null);
+    onItems(page.keys().stream().map(engine.settings.prefix()::shown).map(convert).toList(), place == null);
   }
 }

@@ -20,6 +20,8 @@ final class SerialCall<T> extends Call<T> {
    */
   private static final int FRESH_IDS_MAX = 3;
 
+  /** See {@link Operation#isUrgent}. */
+  boolean isUrgent;
   private final SerialRequest<T> request;
   private final long timeoutMs;
   private final Loop.Timer pause;
@@ -106,6 +108,7 @@ final class SerialCall<T> extends Call<T> {
     Operation<?> operation = new SingleOperation<>(engine, sent.copy(id, isRepeated, copies++), timeoutMs, copy);
     operation.deadlineMs = endMs;
     operation.era = era;
+    operation.isUrgent = isUrgent;
     copy.operation = operation;
     open.add(copy);
     planHedge();

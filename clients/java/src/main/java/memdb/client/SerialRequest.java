@@ -36,10 +36,11 @@ record SerialRequest<T>(int opcode, Request.Target target, byte[] body, int idAt
     return onKey(Wire.EXECUTE, 0, key, Expiry.NEVER, NOTHING, commands, reader);
   }
 
-  static SerialRequest<Long> add(byte[] name, long amount, boolean subtracts) {
+  static SerialRequest<Long> add(byte[] name, long amount, boolean subtracts, Expiry expiry) {
     byte[] body = KeyRequests.headWithAmount(SERIAL, Wire.OPTION_OPERATION, name, amount, subtracts, ID_BYTES)
         .zeros(ID_BYTES).finish();
-    return new SerialRequest<>(Wire.COUNTER_ADD, Request.Target.counter(name), body, body.length - ID_BYTES, frame -> {
+    Request.Target target = Request.Target.counter(name);
+    return new SerialRequest<>(expiry.opcodeOfAdd(), target, expiry.appendedTo(body), body.length - ID_BYTES, frame -> {
       frame.body().stamp();
       return frame.body().finish(frame.body().i64());
     });
@@ -69,7 +70,7 @@ record SerialRequest<T>(int opcode, Request.Target target, byte[] body, int idAt
    */
   SerialRequest<T> withAnswered(long above, long upTo) {
     int length = body.length + Wire.ANSWERED_BYTES;
-    if (opcode == Wire.COUNTER_ADD || Wire.HEADER_BYTES + length > Wire.FRAME_BYTES_FLOOR) return this;
+    if (target.isCounter() || Wire.HEADER_BYTES + length > Wire.FRAME_BYTES_FLOOR) return this;
     int at = idAt + ID_BYTES;
     byte[] longer = new BodyWriter(length)
         .bytes(Arrays.copyOf(body, at)).u64(above).u64(upTo).bytes(Arrays.copyOfRange(body, at, body.length)).finish();

@@ -10,4 +10,4 @@ import java.util.function.LongSupplier;
 record Settings(
     List<Address> seeds, String keyId, byte[] secret, Tls tls, long timeoutMs, long connectTimeoutMs,
     Consistency consistency, String zone, long token, int maxInFlight, int maxQueued, ClusterListener listener,
-    LongSupplier nanoseconds) {}
+    KeyPrefix prefix, LongSupplier nanoseconds) {}

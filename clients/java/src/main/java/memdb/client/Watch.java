@@ -34,10 +34,11 @@ public final class Watch extends Cursor<WatchEvent> {
   Watch(Engine engine, boolean isCounters, byte[] prefix, Option[] options) {
     super(engine);
     Choices choices = new Choices("watch", Choices.WATCH, options);
-    state = new WatchState(isCounters, Arguments.prefix(prefix), choices.from, choices.collections);
+    byte[] stored = Arguments.prefix(engine.settings.prefix().ofListing(prefix));
+    state = new WatchState(isCounters, stored, choices.from, choices.collections);
     timeoutMs = choices.timeoutMsOr(0);
     pause = engine.loop.timer(this::ask);
-    partition = KeyHash.of(prefix, 0);
+    partition = KeyHash.of(stored, 0);
     token = state.token();
   }
 
@@ -91,7 +92,7 @@ public final class Watch extends Cursor<WatchEvent> {
   private void onReply(WatchMessages.Reply reply) {
     engine.watches.remove(this);
     isAnswered = true;
-    onItems(state.take(reply), false);
+    onItems(state.take(reply).stream().map(event -> event.without(engine.settings.prefix())).toList(), false);
   }
 
   /** The watch asks one node after the other until one answers. */

@@ -88,6 +88,10 @@ public final class WatchEvent {
     return key == null ? kind.toString() : kind + " " + key() + " " + version;
   }
 
+  WatchEvent without(KeyPrefix prefix) {
+    return new WatchEvent(kind, prefix.shown(key), version, collection, token);
+  }
+
   WatchEvent withToken(String newer) {
     return new WatchEvent(kind, key, version, collection, newer);
   }

@@ -107,9 +107,7 @@ final class WatchState {
     for (WatchMessages.Entry entry : reply.entries()) {
       String collection = reportsCollections ? entry.collection() : null;
       boolean isPut = collection != null || entry.version().content != null;
-      // Counters have no stamps and never expire.
-      Version version =
-          isCounters ? entry.version() : newsOf(new String(entry.key(), ISO_8859_1), entry.version(), isPut);
+      Version version = newsOf(new String(entry.key(), ISO_8859_1), entry.version(), isPut);
       if (version == null) continue;
       WatchEvent.Kind kind = isPut ? WatchEvent.Kind.PUT : WatchEvent.Kind.DELETE;
       events.add(new WatchEvent(kind, entry.key(), version, collection, before));
@@ -124,6 +122,8 @@ final class WatchState {
   /** Null for a version that was reported before. */
   private Version newsOf(String name, Version version, boolean isPut) {
     long deadlineMs = noteDeadline(name, isPut ? version.expiresAtMs : 0);
+    // Counters have no stamps.
+    if (isCounters) return version;
     Told last = told.getOrDefault(name, toldBefore.get(name));
     Told next = new Told(version.stamp(), isPut);
     if (last != null && !next.isNewerThan(last)) return null;

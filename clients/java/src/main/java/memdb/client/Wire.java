@@ -19,6 +19,7 @@ final class Wire {
   static final int SET_MANY = 0x16;
   static final int SCAN = 0x17;
   static final int WATCH = 0x1b;
+  static final int LOCK_WAITERS = 0x1d;
   static final int CAS = 0x40;
   static final int RESOLVE = 0x41;
   static final int CHANGE = 0x45;
@@ -27,6 +28,9 @@ final class Wire {
   static final int COUNTER_ADD = 0x50;
   static final int COUNTER_GET = 0x51;
   static final int COUNTER_SCAN = 0x54;
+  static final int COUNTER_ADD_EXPIRING = 0x55;
+  static final int COUNTER_DELETE = 0x56;
+  static final int COUNTER_PARTS = 0x57;
   static final int HELLO = 0x70;
   static final int WELCOME = 0x71;
   static final int PROOF = 0x72;
@@ -58,9 +62,11 @@ final class Wire {
   static final int FEATURE_EXPIRES_AT = 65_536;
   static final int FEATURE_ANSWERED = 131_072;
   static final int FEATURE_COLLECTIONS = 262_144;
+  static final int FEATURE_ENDINGS = 8_388_608;
   /** Nodes of the first release refuse a peer that lacks one of the nine lowest bits. */
   static final int FEATURES = 511 | FEATURE_DEADLINE | FEATURE_CHANGE | FEATURE_COUNTER_SCAN
-      | FEATURE_WATCH | FEATURE_DISKLESS | FEATURE_EXPIRES_AT | FEATURE_ANSWERED | FEATURE_COLLECTIONS;
+      | FEATURE_WATCH | FEATURE_DISKLESS | FEATURE_EXPIRES_AT | FEATURE_ANSWERED | FEATURE_COLLECTIONS
+      | FEATURE_ENDINGS;
 
   static final int ALL_REPLIES = 255;
   static final int REPLICAS_MAX = 7;
@@ -79,6 +85,8 @@ final class Wire {
   /** The latest expiry in Unix milliseconds, in the year 275760. */
   static final long DEADLINE_MS_MAX = 8_640_000_000_000_000L;
   static final long COUNTER_MAX = (1L << 53) - 1;
+  /** Ends the message of a refusal at a limit that waiting cannot lift. */
+  static final String LASTING_MARK = " (waiting does not help)";
 
   private Wire() {}
 
@@ -88,6 +96,7 @@ final class Wire {
       case CHANGE -> FEATURE_CHANGE;
       case QUERY, EXECUTE -> FEATURE_COLLECTIONS;
       case COUNTER_SCAN -> FEATURE_COUNTER_SCAN;
+      case COUNTER_ADD_EXPIRING, COUNTER_DELETE, COUNTER_PARTS -> FEATURE_ENDINGS;
       case WATCH -> FEATURE_WATCH;
       default -> 0;
     };

@@ -323,6 +323,92 @@ class ClusterTest {
         watch.stream().filter(event -> event.kind() == WatchEvent.Kind.DELETE).findFirst().orElseThrow().key());
   }
 
+  @Test
+  void countersExpireAndAreDeleted() {
+    Instant soon = Instant.ofEpochMilli(System.currentTimeMillis() + 600_000);
+    Counter counter = db.counter("ending");
+    counter.addPlain(1, Consistency.ALL);
+    db.counter("ending", Option.expiresAt(soon)).subtractPlain(2, Consistency.ALL);
+    assertEquals(10, db.counter("ending", Option.expiresAt(soon)).add(10));
+    assertEquals(110, Checks.result(db.async().counter("ending", HOUR).add(100)));
+    List<CounterPart> parts = counter.parts();
+    assertEquals(List.of(8L, 100L, 1L), parts.stream().map(CounterPart::value).toList());
+    assertEquals(Optional.of(soon), parts.get(0).expiresAt());
+    assertEquals(Optional.empty(), parts.get(2).expiresAt());
+    refusal(ErrorCode.BAD_REQUEST, () -> counter.delete(Consistency.ONE));
+    refusal(ErrorCode.BAD_REQUEST, () -> db.counter("ending", Consistency.ALL));
+    counter.delete();
+    assertEquals(List.of(), Checks.result(db.async().counter("ending").parts()));
+    assertEquals(5, counter.add(5));
+  }
+
+  @Test
+  void aKeyPrefixIsPutBeforeEveryNameAndRemovedFromEveryResult() {
+    try (MemDb shop = MemDb.builder(URL + "&keyPrefix=a%26b:").connectTimeout(Checks.PATIENCE).connect()) {
+      shop.set("set", "v");
+      shop.cas("cas", null, "v");
+      shop.change("change", Change.add(1));
+      shop.list("list").asBytes().pushLast(new byte[1]);
+      assertEquals("many", shop.setMany(Map.of("many", "v")).get(0).key());
+      FencedLock lock = shop.lock("lock");
+      List<String> names = List.of("cas", "change", "list", "lock", "many", "set");
+      assertEquals(names, shop.keys("").stream().sorted().toList());
+      assertEquals(names, db.keys("a&b:").stream().map(key -> key.substring(4)).sorted().toList());
+      assertEquals("v", shop.quorumGet("set").await().mostUpToDate());
+      List<KeyResult<String>> read = shop.getMany(List.of("set", ""));
+      assertEquals("set v", read.get(0).key() + " " + read.get(0).value().orElseThrow());
+      refusal(ErrorCode.KEY_EMPTY, read.get(1)::value);
+      refusal(ErrorCode.KEY_EMPTY, () -> shop.get(""));
+      refusal(ErrorCode.KEY_EMPTY, () -> shop.lock(""));
+      Watch watch = shop.watch("s");
+      assertEquals(List.of("GAP", "PUT set", "SYNCED"), List.of(told(watch), told(watch), told(watch)));
+      shop.delete("set");
+      assertEquals("DELETE set", told(watch));
+      shop.counter("n").add(1);
+      shop.counter("n").addPlain(2, Consistency.ALL);
+      assertEquals(List.of(3L, 3L), List.of(shop.counter("n").get(), db.counter("a&b:n").get()));
+      assertEquals(List.of("n"), shop.counters("").stream().toList());
+      shop.counter("n").delete();
+      assertEquals(0, db.counter("a&b:n").get());
+      assertTrue(lock.isHeld());
+    }
+    assertFalse(db.contains("a&b:lock"), "a client that closes releases its locks");
+  }
+
+  @Test
+  void waitersAreServedInOrderAndThoseThatGiveUpLeave() {
+    FencedLock held = db.tryLock("fair").orElseThrow();
+    List<CompletableFuture<FencedLock>> line = new ArrayList<>();
+    for (int at = 0; at < 5; at++) line.add(db.async().lock("fair"));
+    assertEquals(Optional.empty(), db.tryLock("fair"));
+    refusal(ErrorCode.TIMEOUT, () -> db.lock("fair", Option.timeout(Duration.ofMillis(20))));
+    assertTrue(line.remove(2).cancel(true));
+    for (CompletableFuture<FencedLock> next : line) {
+      assertFalse(next.isDone());
+      Checks.result(held.closeAsync());
+      assertFalse(held.isHeld());
+      assertTrue(Checks.result(next).token() > held.token());
+      held = next.join();
+    }
+    held.close();
+    held.close();
+    assertFalse(db.contains("fair"));
+    db.set("no lock", "{");
+    refusal(ErrorCode.WRONG_TYPE, () -> db.lock("no lock"));
+  }
+
+  @Test
+  void nodesRemoveTheTicketsOfDeadPrograms() {
+    Engine engine = MemDb.builder(URL).connectTimeout(Checks.PATIENCE).build();
+    engine.open();
+    List<LockRequests.Edit> joins = IntStream.range(0, 3)
+        .mapToObj(at -> new LockRequests.Edit(LockRequests.Verb.JOIN, LockTicket.create(engine.random, 100))).toList();
+    var join = new SerialCall<>(engine, LockRequests.edit(Arguments.bytes("dead"), joins), 60_000);
+    assertEquals(3, join.await().orElseThrow().holders().size());
+    engine.close();
+    Checks.until("the lock is free", () -> !db.contains("dead"));
+  }
+
   /** Comes first, while the token is young. */
   @Test
   @Order(0)
@@ -332,7 +418,7 @@ class ClusterTest {
     db.set("shared/\u00f6", "from Java");
   }
 
-  /** Callers write and count from before the kill until long after the client has noticed it. */
+  /** Callers write, count and lock from before the kill until long after the client has noticed it. */
   @Test
   @Order(Integer.MAX_VALUE)
   void nothingIsLostOrCountedTwiceWhenANodeIsKilled() throws ReflectiveOperationException {
@@ -346,12 +432,15 @@ class ClusterTest {
     ExecutorService threads = threads();
     List<Future<?>> callers = new ArrayList<>();
     for (int caller = 0; caller < 64; caller++) callers.add(threads.submit(load::run));
+    for (int caller = 0; caller < 2; caller++) callers.add(threads.submit(load::contend));
     Supplier<Boolean> hasFailed = () -> callers.stream().anyMatch(Future::isDone);
     Checks.until("the load runs", () -> load.written.size() >= 300 || hasFailed.get());
+    awaitTurnsOfBothClients();
     assertTrue(ProcessHandle.of(Long.getLong("cluster.victim")).orElseThrow().destroyForcibly());
     Checks.until("the client notices", () -> db.statistics().connections() == 2);
     int before = load.written.size();
     Checks.until("writes succeed again", () -> load.written.size() >= before + 300 || hasFailed.get());
+    awaitTurnsOfBothClients();
     load.isOver = true;
     callers.forEach(Checks::result);
     threads.shutdown();
@@ -366,6 +455,13 @@ class ClusterTest {
     watch.close();
     assertTrue(Checks.result(watching) >= load.written.size());
     assertEquals(Optional.empty(), db.quorumGet("kill/1", Option.allReplies()).awaitQuorum(Duration.ofSeconds(1)));
+  }
+
+  private static void awaitTurnsOfBothClients() {
+    ListOf<String> turns = db.list("contest/turns");
+    long before = turns.size();
+    Checks.until("both clients get the lock", () -> String.join(" ", turns.range(before, -1))
+        .matches(".*Java.*TypeScript.*Java.*TypeScript.*"));
   }
 
   private static final class Load {
@@ -388,6 +484,16 @@ class ClusterTest {
         if (failed == null) added.incrementAndGet();
         if (failed == Outcome.UNKNOWN) unknown.incrementAndGet();
         tickets.add(db.counter("kill/tickets").add(1));
+      }
+    }
+
+    /** TypeScript's contenders do the same, and check the list (test/system/java/lock-contest.ts). */
+    void contend() {
+      while (!isOver) {
+        try (FencedLock lock = db.lock("contest/lock")) {
+          db.list("contest/turns").pushLast(lock.token() + " Java enters");
+          db.list("contest/turns").pushLast(lock.token() + " Java leaves");
+        }
       }
     }
 

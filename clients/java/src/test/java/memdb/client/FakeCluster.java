@@ -10,7 +10,7 @@ import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.LinkedBlockingQueue;
 import java.util.stream.Collectors;
 
-/** Fake nodes with one partition, whose replicas are all the nodes, in order. */
+/** Fake nodes that are all replicas of every partition. The first partition prefers node 1, the next node 2. */
 final class FakeCluster {
   /** The halves of the cluster's id. Both are 0 until it is bootstrapped. */
   volatile long id;
@@ -19,6 +19,7 @@ final class FakeCluster {
   volatile int features = Wire.FEATURES;
   final List<FakeNode> nodes = new CopyOnWriteArrayList<>();
   final BlockingQueue<FakeNode.Asked> requests = new LinkedBlockingQueue<>();
+  volatile int partitions = 1;
   volatile long epoch = 1;
   volatile long counter = 1000;
 
@@ -41,13 +42,16 @@ final class FakeCluster {
     List<byte[]> addresses = members.stream()
         .map(node -> Objects.requireNonNullElse(node.advertised, node.address()).getBytes(US_ASCII)).toList();
     int zoneBytes = members.stream().mapToInt(node -> node.zone.length()).sum();
-    BodyWriter body = new BodyWriter(32 + zoneBytes + addresses.stream().mapToInt(address -> 32 + address.length).sum())
-        .u32(epoch).u64(id).u64(founding).zeros(4).u32(1).u16(members.size()).u16(members.size());
+    int nodeBytes = addresses.stream().mapToInt(address -> 30 + address.length + 2 * partitions).sum();
+    BodyWriter body = new BodyWriter(32 + zoneBytes + nodeBytes)
+        .u32(epoch).u64(id).u64(founding).zeros(4).u32(partitions).u16(members.size()).u16(members.size());
     for (int at = 0; at < members.size(); at++) {
       body.u16(members.get(at).number).zeros(20).u16(addresses.get(at).length).bytes(addresses.get(at)).zeros(2);
       body.u16(members.get(at).zone.length()).bytes(members.get(at).zone.getBytes(US_ASCII)).zeros(2);
     }
-    for (FakeNode node : members) body.u16(node.number);
+    for (int partition = 0; partition < partitions; partition++) {
+      for (int at = 0; at < members.size(); at++) body.u16(members.get((partition + at) % members.size()).number);
+    }
     return body.finish();
   }
 }

@@ -88,6 +88,12 @@ final class FakeNode {
       reply(Wire.FLAG_ERROR, error(code, outcome));
     }
 
+    void refuseAtLastingLimit() {
+      byte[] message = "Memory is full. (waiting does not help)".getBytes(UTF_8);
+      reply(Wire.FLAG_ERROR, new BodyWriter(8 + message.length)
+          .u16(ErrorCode.MEMORY_FULL.number).u8(0).u8(1).u16(0).u16(message.length).bytes(message).finish());
+    }
+
     void goodbye() {
       byte[] error = error(ErrorCode.SHUTTING_DOWN, Outcome.NOT_APPLIED);
       send(socket, new OutgoingFrame(Wire.GOODBYE, Wire.FLAG_REPLY | Wire.FLAG_ERROR, error));

@@ -176,8 +176,9 @@ class GoldenBytesTest {
 
   private void counters() {
     byte[] hits = bytes("hits");
-    assertFrame("counter-add", KeyRequests.counterAdd(Consistency.ONE.level, hits, TWO_32 + 5, true), 7, 2000, 90);
-    SerialRequest<Long> add = SerialRequest.add(hits, -(TWO_32 + 5), false);
+    Request<Void> plain = KeyRequests.counterAdd(Consistency.ONE.level, hits, TWO_32 + 5, true, Expiry.NEVER);
+    assertFrame("counter-add", plain, 7, 2000, 90);
+    SerialRequest<Long> add = SerialRequest.add(hits, -(TWO_32 + 5), false, Expiry.NEVER);
     assertArrayEquals(document.bytes("counter-add-serial"), add.copy(ID, true, 1).body());
     assertEquals(-(TWO_32 + 5), add.reader().apply(document.body("counter-add-serial-reply")));
     assertEquals(-(TWO_32 + 5), read(KeyRequests.counterGet(2, hits), "counter-get-reply"));
@@ -230,7 +231,7 @@ class GoldenBytesTest {
     Handshake own =
         new Handshake("k1", counting(0), identity, cluster, into -> System.arraycopy(random.remove(), 0, into, 0, 32));
     byte[] ofClient = new BodyWriter(120)
-        .u16(0x0101).u8(1).u8(2).u32(8191 + 16_384 + 65_536 + 131_072 + 262_144)
+        .u16(0x0101).u8(1).u8(2).u32(8191 + 16_384 + 65_536 + 131_072 + 262_144 + 8_388_608)
         .bytes(Arrays.copyOfRange(hello, 8, 40)).zeros(12)
         .bytes(Arrays.copyOfRange(hello, 52, 118)).u16(0)
         .finish();

@@ -135,4 +135,19 @@ class OrderTest extends WithFakeNodes {
     asked(1).confirm();
     assertEquals("2=2", asked(1).entry());
   }
+
+  @Test
+  void eachOfManyWritesInFlightGoesToTheFirstReplicaOfItsOwnKey() {
+    cluster = new FakeCluster(1, 2);
+    cluster.partitions = 2;
+    Checks.result(open(MemDb.builder(FakeCluster.url(cluster.nodes))));
+    untilStatistics("both nodes are connected", statistics -> statistics.connections() == 2);
+    for (int at = 0; at < 1000; at++) async.set("k" + at, "");
+    for (int at = 0; at < 1000; at++) {
+      FakeNode.Asked write = Checks.next(cluster.requests, "a write comes");
+      int hash = KeyHash.of(Arguments.bytes(write.entry().replace("=", "")), 0);
+      assertEquals(KeyHash.partition(hash, 2) + 1, write.node().number, write.entry());
+      write.confirm();
+    }
+  }
 }

@@ -3,11 +3,13 @@ package memdb.client;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
+import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import com.sun.source.util.JavacTask;
 import java.io.File;
 import java.io.IOException;
 import java.nio.file.Files;
+import java.nio.file.Path;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
@@ -40,6 +42,11 @@ class SourcesTest {
         .collect(Collectors.partitioningBy(finding -> finding.contains(": no @")));
     assertFalse(findings.get(true).isEmpty(), "doclint did not run");
     assertEquals(List.of(), findings.get(false));
+  }
+
+  @Test
+  void theScriptOfLocksIsThatOfTheProtocol() throws IOException {
+    assertTrue(Files.readString(Path.of("../../protocol/src/lock-line.ts")).contains("`" + LockRequests.SCRIPT + "`"));
   }
 
   /** Before Java 24 a virtual thread that waits inside a monitor keeps its carrier. */

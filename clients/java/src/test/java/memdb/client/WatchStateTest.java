@@ -57,6 +57,14 @@ class WatchStateTest {
   }
 
   @Test
+  void aCounterIsAskedForWhenSomeOfItsAddsExpire() {
+    WatchState counters = new WatchState(true, new byte[0], "AQ", false);
+    counters.take(reply(false, false, 1, 1000, put("a", 0, 4000)));
+    counters.take(reply(false, false, 1, 4000));
+    assertEquals(List.of("a"), counters.ask(10_000).due().stream().map(Arguments::text).toList());
+  }
+
+  @Test
   void aCollectionIsAPutWithItsTypeIfTheWatchAsksForCollectionsAndOtherwiseADelete() {
     Version version = new Version(null, new Stamp(7, 1), 4000);
     WatchMessages.Reply reply = reply(false, false, 1, 1000, new WatchMessages.Entry(new byte[] {'h'}, version, "hash"));
