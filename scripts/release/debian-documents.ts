@@ -5,9 +5,14 @@ import { gzipSync } from 'node:zlib';
 import { bundledPackages } from './bundled-packages.js';
 import { MAINTAINER } from './debian-control.js';
 import { APACHE_TERMS, noticesOf } from './notices.js';
-import { readManifest, root } from './staging.js';
+import { copy, readManifest, root } from './staging.js';
 
-/** Writes what Debian's policy wants of every package: copyright, changelog and manual page. */
+/** The manual and the files that it shows. They lie as in the checkout, so that the links among them hold. */
+const MANUAL = ['README.md', 'SECURITY.md', 'CONTRIBUTING.md', 'docs', 'etc', 'protocol/PROTOCOL.md'];
+/** Files for other programs. They lie outside /usr/share/doc, which small systems leave out. */
+const MONITORING = ['prometheus', 'grafana'];
+
+/** Writes the manual, the files for monitoring, and what Debian's policy wants: copyright, changelog and manual page. */
 export function writeDocuments(staging: string): void {
   const write = (name: string, text: string): void => {
     const path = join(staging, 'usr/share', name);
@@ -21,6 +26,8 @@ export function writeDocuments(staging: string): void {
   write('doc/memdb/copyright', `${readFileSync(join(root, 'LICENSE'), 'utf8')}\n${notices}`);
   write('doc/memdb/changelog.gz', changelog());
   write('man/man1/memdb.1.gz', manualPage());
+  for (const path of MANUAL) copy(path, join(staging, 'usr/share/doc/memdb', path));
+  for (const name of MONITORING) copy(`etc/${name}`, join(staging, 'usr/share/memdb', name));
 }
 
 function changelog(): string {
@@ -45,5 +52,7 @@ memdb \\- leaderless, durable key-value database
 ${escaped}.fi
 .SH FILES
 /etc/memdb/memdb.toml, /etc/memdb/keys.toml, /var/lib/memdb
+.SH SEE ALSO
+The manual begins at /usr/share/doc/memdb/README.md.
 `;
 }
