@@ -48,7 +48,7 @@ const innerLayers = [
   {
     name: 'cli',
     folder: 'src/cli',
-    layers: ['commands', 'shell', 'reconfiguration', 'dev', 'cluster', 'context'],
+    layers: ['commands', 'shell', 'reconfiguration', 'dev', 'setup', 'cluster', 'context'],
     shared: [],
   },
   {

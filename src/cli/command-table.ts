@@ -8,6 +8,8 @@ import type { RegisterCommand } from './context/cli-context.js';
  */
 const commands: ReadonlyMap<string, () => Promise<RegisterCommand>> = new Map([
   ['dev', async () => (await import('./commands/dev.js')).registerDev],
+  ['init', async () => (await import('./commands/init.js')).registerInit],
+  ['install', async () => (await import('./commands/install.js')).registerInstall],
   ['server', async () => (await import('./commands/server.js')).serverCommand(runServer)],
   ['manager', async () => (await import('./commands/manager.js')).registerManager],
   ['keygen', async () => (await import('./commands/keygen.js')).registerKeygen],

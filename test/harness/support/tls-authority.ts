@@ -16,7 +16,7 @@ export interface CertificateOptions {
   readonly days?: number;
 }
 
-/** A certificate authority for tests, set up as docs/production.md describes. */
+/** A certificate authority for tests, made with OpenSSL. */
 export class TlsAuthority {
   /** The CA certificate, in PEM. */
   readonly cert: string;

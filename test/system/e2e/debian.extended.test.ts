@@ -23,6 +23,8 @@ start() {
   until grep -q '"event":"serving"' /tmp/log; do kill -0 $node || { cat /tmp/log; exit 1; }; sleep 0.1; done
 }
 dpkg -i /mnt/memdb_*.deb
+test -s /usr/share/memdb/prometheus/memdb-alerts.yml
+dpkg -L memdb | grep /usr/share/doc/memdb/docs/production.md
 test -s /var/lib/dpkg/info/memdb.md5sums
 same "$(dpkg --verify memdb | grep -v '^missing */usr/share/')" ''
 test "$(dpkg-query -W -f '\${Installed-Size}' memdb)" -gt 1000
@@ -63,6 +65,12 @@ dpkg -i /mnt/memdb_*.deb
 test -n "$(ls /var/lib/memdb)"
 echo yes | DEBIAN_FRONTEND=teletype dpkg -P memdb
 test ! -e /var/lib/memdb
+dpkg -i /mnt/memdb_*.deb
+memdb init 127.0.0.1 --to /tmp/cluster
+memdb install /tmp/cluster/127.0.0.1
+setpriv --reuid memdb --regid memdb --clear-groups memdb server --check-config
+dpkg -P memdb
+test ! -e /etc/memdb
 echo all steps done
 END
 chroot root bash /steps.sh 2>&1

@@ -1,0 +1,86 @@
+import { type Command, Option } from 'commander';
+import { CliError, ExitCode } from '../../terminal/cli-error.js';
+import type { CliContext } from '../context/cli-context.js';
+import type { PreparedMachine } from '../setup/cluster-folder.js';
+import { type Machine, parseMachines } from '../setup/machine.js';
+import { configIn, SEEDS_MAX } from '../setup/machine-files.js';
+import { type InitAction, nextSteps } from '../setup/next-steps.js';
+
+interface InitOptions {
+  readonly to: string;
+  readonly name?: string;
+  readonly memory?: string;
+  readonly ipv6?: true;
+  readonly add?: true;
+  readonly renew?: true;
+}
+
+/** `memdb init HOST... --to DIR`: writes what each machine of a cluster needs in `/etc/memdb`. */
+export function registerInit(program: Command, context: CliContext): void {
+  program
+    .command('init')
+    .description('write the configuration, access keys and certificate for each machine of a cluster')
+    .argument('[hosts...]', 'the address or name of each machine, with or without a zone: 10.0.0.1, db1.example=east')
+    .requiredOption('--to <dir>', "the cluster's folder, which keeps its certificate authority")
+    .option('--name <name>', 'cluster.name (default: memdb)')
+    .option('--memory <size>', 'storage.max_memory of each machine, such as 2GiB (default: no limit)')
+    .option('--ipv6', 'machines that are given by name listen on IPv6 too')
+    .addOption(new Option('--add', 'add these machines to the cluster of that folder').conflicts('name'))
+    .addOption(
+      new Option('--renew', 'make new certificates for all machines of that folder, or for the given ones').conflicts([
+        'add',
+        'name',
+        'memory',
+        'ipv6',
+      ]),
+    )
+    .action(async (hosts: readonly string[], options: InitOptions) => {
+      const action = options.renew ? 'renew' : options.add ? 'add' : 'create';
+      const machines = await prepare(parseMachines(hosts), options, context);
+      const warnings = action === 'create' ? warningsAbout(machines, context) : [];
+      for (const warning of warnings) context.report.note(`memdb: warning: ${warning}`);
+      const next = nextSteps(action, machines);
+      context.report.result(
+        { directory: options.to, machines: machines.map((machine) => ({ ...machine })), next, warnings },
+        `${summary(action, machines, options.to)}\n\n${next.map((step) => `  ${step}\n`).join('')}`,
+      );
+    });
+}
+
+async function prepare(
+  machines: readonly Machine[],
+  { to, add, renew, ...settings }: InitOptions,
+  { io }: CliContext,
+): Promise<PreparedMachine[]> {
+  if (to === '') throw new CliError('usage', ExitCode.usage, '--to must name a folder');
+  if (!renew && (machines.length === 0 || machines.length > SEEDS_MAX)) {
+    const message = `name 1 to ${SEEDS_MAX} machines at a time, such as 10.0.0.1 10.0.0.2 10.0.0.3`;
+    throw new CliError('usage', ExitCode.usage, message);
+  }
+  // Loaded here, so that `memdb --help` does without the library for certificates.
+  const folder = new (await import('../setup/cluster-folder.js')).ClusterFolder(to, io);
+  const hosts = machines.map(({ host }) => host);
+  if (renew) return await folder.renew(hosts);
+  if (add) return await folder.add(machines, settings);
+  return await folder.create({ name: 'memdb', memory: '0', ipv6: false, ...settings, founders: hosts }, machines);
+}
+
+function warningsAbout(machines: readonly PreparedMachine[], { io }: CliContext): string[] {
+  const loaded = configIn(machines[0].folder, io);
+  const warnings = [...loaded.warnings];
+  if (loaded.config.storage.memoryBytesMax === 0)
+    warnings.push('without --memory, a node grows until the kernel ends it');
+  if (machines.length < 3) warnings.push('a cluster needs three machines to survive the loss of one');
+  if (new Set(machines.map(({ zone }) => zone)).size === 2)
+    warnings.push('a cluster needs three zones to survive the loss of one');
+  return warnings;
+}
+
+function summary(action: InitAction, machines: readonly PreparedMachine[], directory: string): string {
+  const folders = machines.map(({ folder }) => folder).join(', ');
+  return `${action === 'renew' ? 'Renewed the certificates in' : 'Wrote'} ${folders}.
+The certificates expire on ${machines[0].expiresAt.slice(0, 10)}.
+Keep ${directory} secret and safe: --add and --renew need it, and its ca.key belongs on none of the machines.
+
+Next, with the package of MemDB installed on each machine:`;
+}

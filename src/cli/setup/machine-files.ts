@@ -1,0 +1,81 @@
+import { dirname, join } from 'node:path';
+import { formatAddress } from '../../config/address.js';
+import { type LoadedConfig, loadConfig } from '../../config/load-config.js';
+import type { CliIo } from '../../terminal/cli-io.js';
+import { configSources, defaultConfigFile } from '../../terminal/config-sources.js';
+import { isAddress, type Machine } from './machine.js';
+
+/** Where a machine's folder is installed. */
+export const INSTALLED: string = dirname(defaultConfigFile);
+
+/** The files of a machine's folder. `ca.pem` is installed last, since it marks an installation as complete. */
+export const MACHINE_FILES = ['memdb.toml', 'keys.toml', 'key.pem', 'cert.pem', 'ca.pem'] as const;
+export type MachineFile = (typeof MACHINE_FILES)[number];
+
+/** The most entries of `cluster.seeds`. */
+export const SEEDS_MAX = 64;
+
+/** What the configurations of all machines have in common. */
+export interface ClusterPlan {
+  readonly name: string;
+  /** `storage.max_memory`. */
+  readonly memory: string;
+  /** Whether machines with a name listen on IPv6 too. */
+  readonly ipv6: boolean;
+  /** The hosts that form the cluster. */
+  readonly founders: readonly string[];
+}
+
+export function isSecret(file: string): boolean {
+  return file === 'keys.toml' || file === 'key.pem' || file === 'ca.key';
+}
+
+export function modeOf(file: string): number {
+  return isSecret(file) ? 0o600 : 0o644;
+}
+
+/** The `memdb.toml` of a machine, with the founders and `others` as seeds. Throws `ConfigError` if a node would. */
+export function configText(plan: ClusterPlan, { host, zone }: Machine, others: readonly Machine[]): string {
+  const quote = (text: string): string => JSON.stringify(text);
+  const at = (host: string, port: number): string => quote(formatAddress({ host, port }));
+  // On its own machine a name often stands for a loopback address, as Debian's /etc/hosts has it.
+  const local = isAddress(host) ? host : plan.ipv6 ? '::' : '0.0.0.0';
+  const seeds = [...new Set([...plan.founders, ...others.map((other) => other.host)])].slice(0, SEEDS_MAX);
+  const text = `# The configuration of the node on ${host}, made by \`memdb init\`.
+# \`memdb server --print-config\` shows all settings, and \`memdb server --check-config\` checks an edit.
+
+[node]
+listen = ${at(local, 10_000)}
+advertise = ${at(host, 10_000)}
+http = ${at(local, 10_100)}
+zone = ${quote(zone)}
+
+[cluster]
+name = ${quote(plan.name)}
+seeds = [${seeds.map((seed) => at(seed, 10_000)).join(', ')}]
+# The first so many seeds form the cluster, once, and only when all of them run.
+founders = ${plan.founders.length}
+
+[auth]
+keys_file = "${INSTALLED}/keys.toml"
+
+[storage]
+max_memory = ${quote(plan.memory)}
+
+[tls]
+cert = "${INSTALLED}/cert.pem"
+key = "${INSTALLED}/key.pem"
+ca = "${INSTALLED}/ca.pem"
+
+[redis]
+listen = ${at(local, 6379)}
+sentinel_listen = ${at(local, 26_379)}
+`;
+  loadConfig({ file: { name: 'memdb init', text }, machine: { hostName: host } });
+  return text;
+}
+
+/** Reads the `memdb.toml` in a folder as the service would, which does not have this command's environment. */
+export function configIn(folder: string, io: CliIo): LoadedConfig {
+  return loadConfig({ ...configSources(join(folder, 'memdb.toml'), [], [], io), environment: {} });
+}

@@ -1,0 +1,133 @@
+import { createPrivateKey, X509Certificate } from 'node:crypto';
+import { copyFileSync, existsSync, readdirSync, readFileSync, statSync } from 'node:fs';
+import { join, relative } from 'node:path';
+import { connect } from '@memdb/client';
+import test, { type ExecutionContext } from 'ava';
+import { filesIn } from '../../scripts/release/bundled-packages.js';
+import { commandsFor } from '../../src/cli/command-table.js';
+import { runCli } from '../../src/cli/program.js';
+import { configIn } from '../../src/cli/setup/machine-files.js';
+import { keyRoles, parseKeys } from '../../src/config/key-ring.js';
+import { processIo } from '../../src/terminal/process-io.js';
+import { runMemDb, temporaryDirectory } from '../system/e2e/memdb-process.js';
+
+const realIo = processIo();
+
+/** A cluster's folder that does not exist yet, and `memdb init` for it. */
+function newFolder(t: ExecutionContext) {
+  const path = join(temporaryDirectory(t), 'my cluster');
+  const init = async (line: string, date = '2030-01-01') => {
+    let text = '';
+    const write = (data: string | Uint8Array): void => {
+      text += data;
+    };
+    const io = { ...realIo, writeOutput: write, writeError: write, nowMs: () => Date.parse(date) };
+    const words = ['init', ...line.split(' '), '--to', path];
+    const code = await runCli({ arguments: words, version: '0', io, commandsFor, connect });
+    return { code, text };
+  };
+  const files = (): Record<string, string> =>
+    Object.fromEntries(filesIn(path, /./).map((file) => [relative(path, file), readFileSync(file, 'utf8')]));
+  return { path, init, files, config: (folder: string) => configIn(join(path, folder), realIo).config };
+}
+
+test('init writes a folder for each address or name, with its zone and a certificate of one authority', async (t) => {
+  const { path, init, files, config } = newFolder(t);
+  const { code, text } = await init('10.0.0.1=a, [FD00:0::2]=b DB3.Example.=c --name orders --memory 2GiB');
+  t.is(code, 0, text);
+  t.true(text.includes(`scp -r '${path}/fd00__2' 'root@[fd00::2]:'\n  ssh root@fd00::2 memdb install fd00__2 --start`));
+  t.notRegex(text, /warning/);
+  const written = files();
+  const keys = parseKeys('keys.toml', written['keys.toml']);
+  for (const role of keyRoles) t.is(keys.all(role).length, role === 'viewer' ? 0 : 1);
+  const machines = [
+    ['10.0.0.1', '10.0.0.1', '10.0.0.1', 'a', 'IP Address:10.0.0.1'],
+    ['fd00__2', 'fd00::2', 'fd00::2', 'b', 'IP Address:FD00:0:0:0:0:0:0:2'],
+    ['db3.example', 'db3.example', '0.0.0.0', 'c', 'DNS:db3.example'],
+  ];
+  for (const [folder, host, local, zone, named] of machines) {
+    t.deepEqual(readdirSync(join(path, folder)).sort(), ['ca.pem', 'cert.pem', 'key.pem', 'keys.toml', 'memdb.toml']);
+    t.like(config(folder), {
+      node: { listen: { host: local }, advertise: { host }, zone },
+      cluster: { name: 'orders', founders: 3, seeds: machines.map(([, host]) => ({ host, port: 10_000 })) },
+      storage: { memoryBytesMax: 2 ** 31 },
+    });
+    t.is(written[`${folder}/keys.toml`], written['keys.toml']);
+    const certificate = new X509Certificate(written[`${folder}/cert.pem`]);
+    t.is(certificate.subjectAltName, named);
+    t.true(certificate.verify(new X509Certificate(written['ca.pem']).publicKey));
+    t.true(certificate.checkPrivateKey(createPrivateKey(written[`${folder}/key.pem`])));
+  }
+  for (const secret of ['.', 'ca.key', 'keys.toml', 'fd00__2', 'fd00__2/key.pem', 'fd00__2/keys.toml'])
+    t.is(statSync(join(path, secret)).mode & 0o077, 0, secret);
+});
+
+test('init refuses bad input before it writes anything', async (t) => {
+  const { path, init } = newFolder(t);
+  const refusals = {
+    '': /name 1 to 64/,
+    '10.0.1': /no address or name/,
+    '10.0.0.256': /no address or name/,
+    '../up': /no address or name/,
+    'root@db1': /no address or name/,
+    'db1:10000': /leave out the port/,
+    'fe80::1%eth0': /names an interface/,
+    '::': /cannot be dialed/,
+    'fd00::1 fd00:0::1': /named twice/,
+    'db1=a db2': /db2 has none/,
+    'db1=': /the zone in/,
+    'db1 --memory lots': /max_memory = "lots" must be/,
+    'db1 --name a"b': /cluster.name/,
+    '--add db1': /the folder that memdb init wrote/,
+    '--renew': /the folder that memdb init wrote/,
+  };
+  for (const [line, reason] of Object.entries(refusals)) {
+    const { code, text } = await init(line);
+    t.not(code, 0, line);
+    t.regex(text, reason);
+    t.false(existsSync(path), line);
+  }
+});
+
+test('init overwrites nothing, and an added machine is no founder', async (t) => {
+  const { init, files, config } = newFolder(t);
+  t.regex((await init('db1=a db2=b --ipv6')).text, /without --memory.*three machines.*three zones/s);
+  const before = files();
+  for (const line of ['db9', '--add db3=c db1=a']) t.regex((await init(line)).text, /nothing is overwritten/);
+  t.regex((await init('--add db3')).text, /db3 has none/);
+  t.deepEqual(files(), before);
+  await init('--add db3=c');
+  await init('--add db4=a --memory 1GiB');
+  t.like(files(), { ...before, 'db4/keys.toml': before['keys.toml'], 'db4/ca.pem': before['ca.pem'] });
+  t.like(config('db4'), {
+    node: { listen: { host: '::' } },
+    cluster: { founders: 2, seeds: [{ host: 'db1' }, { host: 'db2' }, { host: 'db3' }] },
+    storage: { memoryBytesMax: 2 ** 30 },
+  });
+});
+
+test('init --renew replaces only certificates and their keys, while the authority can sign', async (t) => {
+  const { path, init, files } = newFolder(t);
+  await init('db1 db2');
+  const before = files();
+  const changed = (): string[] =>
+    Object.entries(files()).flatMap(([name, text]) => (text === before[name] ? [] : name));
+  t.regex((await init('--renew db3')).text, /no folder for db3/);
+  t.regex((await init('--renew', '2041-01-01')).text, /cannot sign: it expired/);
+  t.regex((await init('--renew db2', '2030-12-01')).text, /expire on 2031-12-01/);
+  t.deepEqual(changed(), ['db2/cert.pem', 'db2/key.pem']);
+  t.regex((await init('--renew', '2039-06-01')).text, /expire on 2039-12-30/);
+  t.deepEqual(changed(), ['db1/cert.pem', 'db1/key.pem', 'db2/cert.pem', 'db2/key.pem']);
+  copyFileSync(join(path, 'db1/key.pem'), join(path, 'ca.key'));
+  t.regex((await init('--renew')).text, /key does not belong/);
+});
+
+test('only a running init loads the library for certificates', async (t) => {
+  // The library's polyfill gives it away.
+  const NODE_OPTIONS =
+    "--import=data:text/javascript,process.on('exit',()=>console.error(typeof(Reflect.getMetadata)))";
+  const options = { directory: temporaryDirectory(t), environment: { NODE_OPTIONS } };
+  for (const words of [['--help'], ['server', '--help']])
+    t.regex((await runMemDb(t, words, options)).stderr, /^undefined$/m);
+  t.regex((await runMemDb(t, ['init', 'db1', '--to', '.'], options)).stderr, /^function$/m);
+});
