@@ -11,6 +11,7 @@ const layers = [
   'src/backup',
   'src/migrate',
   'src/daemon',
+  'src/provisioning',
   'src/remote-redis',
   'src/terminal',
   'src/node',
@@ -85,9 +86,9 @@ const innerLayers = [
 /** Layers and packages that only these may import, beside those that stand in them. */
 const reserved = {
   'src/platform': ['src/cli', 'src/remote-redis', 'src/daemon', 'src/terminal'],
-  'src/config': ['src/cli', 'src/backup', 'src/migrate', 'src/daemon', 'src/terminal', 'src/node'],
+  'src/config': ['src/cli', 'src/backup', 'src/migrate', 'src/daemon', 'src/provisioning', 'src/terminal', 'src/node'],
   ring: ['src/cluster/epochs', 'src/cluster/reconfiguration'],
-  clients: ['src/cli', 'src/backup', 'src/migrate', 'src/remote-redis', 'src/daemon', 'clustermanager'],
+  clients: ['src/cli', 'src/backup', 'src/migrate', 'src/provisioning', 'src/remote-redis', 'src/daemon', 'clustermanager'],
   clustermanager: ['src/daemon', 'src/remote-redis'],
 };
 

@@ -1,4 +1,5 @@
 import type { Address, Client } from '@memdb/client';
+import type { EvictionPolicy, WireApplication } from '@memdb/protocol';
 
 export type LogFields = Readonly<Record<string, string | number | boolean | undefined>>;
 
@@ -62,6 +63,21 @@ export interface CommandRunner {
   ): Promise<readonly CommandReply[] | Error>;
 }
 
+interface ApplicationSettings {
+  readonly memory?: string | number | undefined;
+  readonly eviction?: EvictionPolicy | undefined;
+}
+
+/** What an administrator does with applications. A refusal is an error with a `code`. */
+export interface ApplicationActions {
+  create(name: string, settings: ApplicationSettings & { readonly databases?: number | undefined }): Promise<object>;
+  show(name: string): Promise<object>;
+  set(name: string, settings: ApplicationSettings): Promise<object>;
+  rotate(name: string): Promise<object>;
+  finishRotation(name: string): Promise<object>;
+  remove(name: string): Promise<object>;
+}
+
 /** The credentials that a manager accepts. They can change while it runs. */
 export interface ManagerAccess {
   /** The admin keys that are accepted at login. The manager connects to the nodes with the first that they accept. */
@@ -93,6 +109,12 @@ export interface ManagerOptions extends ManagerAccess {
    * key that has logged in; undefined for an admin token and for `dataToken`.
    */
   readonly commands: (db: Client, keyCount: () => number, database: number, keyId?: string) => CommandRunner;
+  /** Without it the manager only lists applications, and admits none. */
+  readonly applications?: {
+    readonly actionsOf: (admin: Client) => ApplicationActions;
+    /** Hears of each change, and answers with `setAccess`. */
+    readonly onChange: (all: readonly WireApplication[]) => void;
+  };
   /** How long a token from `POST /login` is valid. */
   readonly sessionMs: number;
   /** Origins that browsers may call from, besides the manager's own. Empty: CORS is off. */

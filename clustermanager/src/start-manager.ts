@@ -1,7 +1,9 @@
 import { setMaxListeners } from 'node:events';
 import type { Address, Client } from '@memdb/client';
+import type { WireApplication } from '@memdb/protocol';
 import { createApp } from './api/app.js';
 import { Tokens, tokenSourcesOf } from './auth/tokens.js';
+import { newestApplications } from './cluster/applications.js';
 import { ClusterLink } from './cluster/cluster-link.js';
 import { isServing } from './cluster/health.js';
 import { KeyLinks, unrestricted } from './cluster/key-links.js';
@@ -65,7 +67,11 @@ export async function startManager(options: ManagerOptions, world: World = realW
   const checkWatches = (): void => {
     for (const check of dataContext.watchChecks) check();
   };
+  let applications: readonly WireApplication[] = [];
   const onPoll = (): void => {
+    const all = newestApplications(watcher.nodes)?.all ?? applications;
+    if (JSON.stringify(all) !== JSON.stringify(applications)) options.applications?.onChange(all);
+    applications = all;
     feed.tick();
     checkWatches();
     noteReadiness();

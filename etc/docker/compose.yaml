@@ -51,7 +51,7 @@ services:
         cd /etc/memdb
         test ! -e keys.toml || exit 0
         umask 077
-        for role in node client admin; do memdb keygen --role $$role; done > keys.toml.new
+        for role in node client admin apps; do memdb keygen --role $$role; done > keys.toml.new
         mv keys.toml.new keys.toml
     healthcheck: { disable: true }
     volumes: ['keys:/etc/memdb']

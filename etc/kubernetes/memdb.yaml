@@ -3,7 +3,7 @@
 #
 # Put in your image for registry.example/memdb, then:
 #
-#   (umask 077; for role in node client admin; do memdb keygen --role $role; done > keys.toml)
+#   (umask 077; for role in node client admin apps; do memdb keygen --role $role; done > keys.toml)
 #   kubectl create secret generic memdb-keys --from-file=keys.toml
 #   kubectl apply -f etc/kubernetes/memdb.yaml
 #

@@ -69,6 +69,8 @@ const FIRST_FORMATS = {
   queuedPartitions: 6,
   /** Counters expire, are deleted, and are purged. */
   endingCounters: 6,
+  /** An epoch can list applications. */
+  applications: 6,
 } as const;
 
 export type Capabilities = Readonly<Record<keyof typeof FIRST_FORMATS, boolean>>;

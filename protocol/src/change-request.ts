@@ -1,3 +1,5 @@
+import { readApplications, type WireApplication, writeApplications } from './applications.js';
+
 import { BodyReader } from './body-reader.js';
 import { BodyWriter } from './body-writer.js';
 import { ADDRESS_BYTES_MAX, NAME_BYTES_MAX, REPLICAS_MAX, SETTING_BYTES_MAX } from './limits.js';
@@ -26,6 +28,13 @@ export type WireRequest =
   | { readonly kind: 'rebalance' }
   /** Sets a cluster-wide setting. Without a value it is removed, and each node's own configuration applies again. */
   | { readonly kind: 'set'; readonly name: string; readonly value: string | undefined }
+  /** Puts `next` in the place of the application `name`, if the applications are still at `revision`. Only from format 6 on. */
+  | {
+      readonly kind: 'application';
+      readonly revision: number;
+      readonly name: string;
+      readonly next: WireApplication | undefined;
+    }
   | { readonly kind: 'pause' | 'resume' | 'abort' };
 
 const REQUEST_KINDS: readonly WireRequest['kind'][] = [
@@ -41,6 +50,7 @@ const REQUEST_KINDS: readonly WireRequest['kind'][] = [
   'resume',
   'abort',
   'rebalance',
+  'application',
 ];
 const STRING_FIELDS_MAX = 4;
 
@@ -60,6 +70,8 @@ export function encodeRequest(request: WireRequest): Uint8Array {
   if (request.kind === 'join') body.uuid(request.record.uuid);
   else body.zeros(UUID_BYTES);
   for (const text of texts) body.string(text);
+  if (request.kind === 'application')
+    writeApplications(body, { revision: request.revision, all: request.next ? [request.next] : [] });
   return body.finish();
 }
 
@@ -74,6 +86,12 @@ export function decodeRequest(bytes: Uint8Array, view: DataView, start: number, 
   const uuid = reader.uuid('uuid');
   if (kind === undefined || count > STRING_FIELDS_MAX) return reader.fail('a request of an unknown kind');
   const texts = Array.from({ length: count }, () => reader.string(ADDRESS_BYTES_MAX, 'text'));
+  if (kind === 'application') {
+    const { revision, all } = readApplications(reader);
+    reader.finish();
+    if (count !== 1 || all.length > 1 || all.some(({ name }) => name !== texts[0])) reader.fail('not one application');
+    return { kind, revision, name: texts[0], next: all[0] };
+  }
   reader.finish();
   const wanted = (expected: number): void => {
     if (count !== expected) reader.fail(`${kind} with ${count} texts`);
@@ -122,6 +140,8 @@ function stringFieldsOf(request: WireRequest): readonly string[] {
       return [request.zone, request.host];
     case 'set':
       return request.value === undefined ? [request.name] : [request.name, request.value];
+    case 'application':
+      return [request.name];
     default:
       return [];
   }

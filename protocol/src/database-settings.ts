@@ -1,6 +1,10 @@
 import { DATABASES, PARTITIONED_DATABASES } from './database-prefix.js';
 import { SETTING_BYTES_MAX, SETTINGS_MAX } from './limits.js';
-import type { WireSetting } from './topology.js';
+
+export interface WireSetting {
+  readonly name: string;
+  readonly value: string;
+}
 
 /** What an atomic database may evict, in Redis's words. */
 export const EVICTION_POLICIES = ['noeviction', 'volatile-lru', 'allkeys-lru'] as const;

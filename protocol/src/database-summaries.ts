@@ -3,6 +3,8 @@ import { isAtomicDatabase } from './database-prefix.js';
 /** A Redis database, as operators see it. The databases 0 to 15 lie all over the cluster, and have null for most figures. */
 export interface DatabaseSummary {
   readonly database: number;
+  /** Its application, and the number that it has there: `shop/0`. */
+  readonly name?: string;
   readonly isAtomic: boolean;
   /** An estimate unless the database is atomic. */
   readonly keys: number;

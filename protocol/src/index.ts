@@ -1,4 +1,16 @@
 export * from './admin-messages.js';
+export {
+  APPLICATION_NAME,
+  type ApplicationSummary,
+  type ApplicationsReport,
+  keyPrefixOf,
+  NO_APPLICATIONS,
+  ownerOfDatabase,
+  Removal,
+  summarizeApplication,
+  type WireApplication,
+  type WireApplications,
+} from './applications.js';
 export { type AtomicDatabaseReport, newestAtomicDatabases } from './atomic-databases.js';
 export {
   type AuditListReply,
@@ -60,6 +72,7 @@ export {
   EVICTION_POLICIES,
   type EvictionPolicy,
   parseDatabaseSetting,
+  type WireSetting,
 } from './database-settings.js';
 export * from './database-summaries.js';
 export * from './durations.js';
@@ -237,7 +250,6 @@ export {
   type WireNode,
   type WirePending,
   type WireRemoved,
-  type WireSetting,
   type WireTopology,
   withCopiesNoted,
 } from './topology.js';

@@ -1,3 +1,5 @@
+import { readApplications, writeApplications } from './applications.js';
+
 import { BodyReader } from './body-reader.js';
 import { BodyWriter } from './body-writer.js';
 import { viewOf } from './bytes.js';
@@ -39,6 +41,7 @@ export function encodeTopology(topology: WireTopology): Uint8Array {
   }
   for (const owner of topology.owners) body.u16(owner);
   writeReconfigurationAndSettings(body, topology);
+  if (topology.applications !== undefined) writeApplications(body, topology.applications);
   const bytes = body.finish();
   checkRoundTrip(topology, bytes);
   return bytes;
@@ -109,8 +112,9 @@ export function decodeTopology(bytes: Uint8Array, view: DataView, start: number,
   const nodes = readNodes(reader, nodeCount);
   const owners = readReplicas(reader, view, nodes, ['member'], partitions, replicas);
   const rest = readReconfigurationAndSettings(reader, view, state, nodes, partitions);
+  const applications = reader.at < end && { applications: readApplications(reader) };
   reader.finish();
-  return { epoch, clusterId, hashSeed, partitions, replicas, nodes, owners, ...rest };
+  return { epoch, clusterId, hashSeed, partitions, replicas, nodes, owners, ...rest, ...applications };
 }
 
 function readNodes(reader: BodyReader, count: number): WireNode[] {

@@ -1,4 +1,6 @@
+import type { WireApplications } from './applications.js';
 import type { WireRequest } from './change-request.js';
+import type { WireSetting } from './database-settings.js';
 
 /**
  * A node's membership state. A `member` votes on topology changes. A `joining` node is being added. A `departing` node
@@ -47,11 +49,6 @@ export interface WirePending {
   readonly owners: Uint16Array;
 }
 
-export interface WireSetting {
-  readonly name: string;
-  readonly value: string;
-}
-
 /** A node that was permanently removed. */
 export interface WireRemoved {
   readonly number: number;
@@ -92,6 +89,8 @@ export interface WireTopology {
   readonly removed: readonly WireRemoved[];
   /** Earlier replicas of partitions that may still hold data which the current replicas lack. */
   readonly former: readonly WireFormerOwner[];
+  /** Absent until the first is created. Only nodes are sent them. */
+  readonly applications?: WireApplications | undefined;
 }
 
 /** Whether a reconfiguration request is already done or in progress in this topology, and so need not be resent. */
@@ -130,6 +129,8 @@ export function isTakenUp(topology: WireTopology, request: WireRequest): boolean
       return pending === undefined ? placementOf(topology) === 'copysets' : placementOf(topology) !== 'scattered';
     case 'set':
       return topology.settings.find(({ name }) => name === request.name)?.value === request.value;
+    case 'application':
+      return (topology.applications?.revision ?? 0) > request.revision;
     case 'pause':
       return pending?.isPaused !== false;
     case 'resume':

@@ -45,7 +45,7 @@ export class KeyTally {
     const firsts = Array.from({ length: ranges }, (_, at) => (at * partitions) / ranges);
     // Without a prefix, the scan of database 0 lists the keys of all.
     for (const database of part.isWhole ? [0] : databases) {
-      const prefix = storedKeyOf({ database, name: Buffer.from(part.prefix) });
+      const prefix = storedKeyOf({ database, name: Buffer.from(part.prefixIn(database)) });
       const scanned = part.isWhole ? databases : [database];
       await inParallel(firsts, ranges, (first) =>
         this.#subtractRange(first, first + partitions / ranges, prefix, scanned, options),

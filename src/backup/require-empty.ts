@@ -12,7 +12,7 @@ export async function requireEmpty(
   client: Client,
   part: RestorePart,
   timeoutMs: number,
-  databases: readonly number[] = part.database === undefined ? [] : [part.targetOf(part.database)],
+  databases: readonly number[] = part.targets,
 ): Promise<void> {
   if (part.isWhole && (await client.keysBytes({ timeoutMs }).next()).done !== true) {
     const message =
@@ -20,7 +20,7 @@ export async function requireEmpty(
     throw new CliError('cluster-not-empty', ExitCode.failed, message);
   }
   for (const database of databases) {
-    const { done } = await scanDatabase(client, database, part.prefix, timeoutMs).next();
+    const { done } = await scanDatabase(client, database, part.prefixIn(database), timeoutMs).next();
     if (done !== true) throw notEmptyError(part, database);
   }
 }
@@ -31,6 +31,6 @@ export function notEmptyError(part: RestorePart, database: number): CliError {
       ? 'replaces the whole database'
       : 'lets the values of the backup win';
   const beside = part.database === undefined ? '--database with --as' : '--as';
-  const message = `the cluster has ${part.describe(database)}, so nothing is restored there. --merge adds the missing keys and keeps those that exist, ${beside} restores into an empty database, and --overwrite ${overwrite}`;
+  const message = `the cluster has ${part.describe(database)}, so nothing is restored there. --merge adds the missing keys and keeps those that exist, ${part.application ? '' : `${beside} restores into an empty database, `}and --overwrite ${overwrite}`;
   return new CliError('cluster-not-empty', ExitCode.failed, message);
 }

@@ -14,6 +14,7 @@ import type { BackupManifest } from './backup-manifest.js';
 import type { LocalBackup } from './local-backup.js';
 import { raiseStamps } from './raise-stamps.js';
 import { requireEmpty } from './require-empty.js';
+import { planApplications } from './restore-applications.js';
 import { requireNoCounters } from './restore-counters.js';
 import { RestoreMarkers } from './restore-markers.js';
 import { RestorePart } from './restore-part.js';
@@ -78,7 +79,7 @@ export async function restoreBackup(source: BackupSource, given: RestoreOptions)
     // Reading the backup takes long, and programs must not begin on an empty database meanwhile.
     const listed = Object.keys(keys)
       .map(Number)
-      .filter((database) => isAtomicDatabase(database) && (part.database ?? database) === database);
+      .filter((database) => isAtomicDatabase(database) && part.hasDatabase(database));
     await markers.reserve(listed.map((database) => part.targetOf(database)));
     if (markers.marked.length > 0) options.onReserved?.(markers.marked);
     return await source.open(async (backup) => {
@@ -136,6 +137,7 @@ async function planRestore(
   };
   const contents = readContents(backup, options, examine);
   const { atomicDatabases, libraries, logs, counts } = contents;
+  const applications = await planApplications(contents, options);
   for (const entry of libraries) requireWithin(limits, entry);
   for (const { name } of contents.counters()) demand.addCounter(name);
   await markers.reserve(atomicDatabases.map(({ target }) => target));
@@ -150,7 +152,7 @@ async function planRestore(
   }
   if (existing === 'refuse') {
     // A prefix must be free only in the databases that get keys, so that rights to those suffice.
-    if (!part.isWhole && part.database === undefined)
+    if (part.prefix !== '' && part.database === undefined)
       await requireEmpty(client, part, timeoutMs, Object.keys(counts.databases).map(Number));
     await requireNoCounters(client, contents.counters(), timeoutMs);
   }
@@ -172,6 +174,7 @@ async function planRestore(
     markers,
     room,
     demand,
+    applications,
     settings,
     settingsKept: differing.filter((one) => !settings.includes(one)),
   };

@@ -1,7 +1,9 @@
-import { byteText } from '@memdb/protocol';
+import type { WireApplication } from '@memdb/protocol';
+import { byteText, keyPrefixOf, ownerOfDatabase } from '@memdb/protocol';
 import type { KeyEntry } from '../migrate/entry.js';
 import { addressIn, placeOf } from '../migrate/key-address.js';
 import { databaseOfBytes, isAtomicDatabase, PARTITIONED_DATABASES } from '../model/database-prefix.js';
+import { DatabaseRange } from '../model/database-range.js';
 import { isLibrariesKey } from '../model/libraries-key.js';
 import { CliError, ExitCode } from '../terminal/cli-error.js';
 import { showValue } from '../terminal/value-text.js';
@@ -11,6 +13,8 @@ export interface PartOptions {
   /** The database that gets the keys of `database`. */
   readonly as?: number | undefined;
   readonly prefix?: string | undefined;
+  /** An application as the backup has it, and its first database in the cluster. It excludes the other options. */
+  readonly application?: { readonly saved: WireApplication; readonly first: number } | undefined;
 }
 
 /** Which keys of a backup are restored, and where to. */
@@ -21,12 +25,13 @@ export class RestorePart {
   readonly isWhole: boolean;
   /** Whether the keys go into another database. */
   readonly isMoved: boolean;
+  readonly application: PartOptions['application'];
   readonly #as: number | undefined;
   readonly #prefixBytes: Buffer;
   readonly #prefixText: string;
 
   /** Throws `CliError` if the options do not go together. */
-  constructor({ database, as, prefix }: PartOptions = {}) {
+  constructor({ database, as, prefix, application }: PartOptions = {}) {
     if (as !== undefined && database === undefined)
       throw usage('--as needs --database, which names the database in the backup');
     if (as !== undefined && database !== undefined && isAtomicDatabase(as) !== isAtomicDatabase(database)) {
@@ -39,20 +44,39 @@ export class RestorePart {
     if (prefix === '') throw usage('--prefix is empty; leave it out to restore keys of any name');
     this.database = database;
     this.prefix = prefix ?? '';
-    this.isWhole = database === undefined && prefix === undefined;
+    this.isWhole = database === undefined && prefix === undefined && application === undefined;
+    this.application = application;
     this.isMoved = as !== undefined && as !== database;
     this.#as = as;
-    this.#prefixBytes = Buffer.from(this.prefix);
-    this.#prefixText = byteText(this.#prefixBytes);
+    this.#prefixBytes = Buffer.from(this.prefixIn(0));
+    this.#prefixText = byteText(Buffer.from(this.prefix));
+  }
+
+  prefixIn(database: number): string {
+    return this.application !== undefined && database === 0 ? keyPrefixOf(this.application.saved.name) : this.prefix;
+  }
+
+  /** The databases of the cluster that the options name. */
+  get targets(): number[] {
+    const { application, database } = this;
+    if (application !== undefined)
+      return [0, ...new DatabaseRange(application.first, application.saved.count).databases];
+    return database === undefined ? [] : [this.targetOf(database)];
+  }
+
+  /** For a database of the backup. */
+  hasDatabase(database: number): boolean {
+    if (this.application === undefined) return (this.database ?? database) === database;
+    return database === 0 || ownerOfDatabase([this.application.saved], database) !== undefined;
   }
 
   /** Whether a key of the log is in the part. The root of an atomic database is if some of its keys may be. Hot path. */
   hasStoredKey(bytes: Uint8Array, start: number, length: number): boolean {
     if (this.isWhole) return true;
     const database = databaseOfBytes(bytes, start, length);
-    if ((this.database ?? database) !== database || isLibrariesKey(bytes, start, length)) return false;
+    if (!this.hasDatabase(database) || isLibrariesKey(bytes, start, length)) return false;
     return (
-      this.prefix === '' ||
+      this.#prefixBytes.length === 0 ||
       isAtomicDatabase(database) ||
       this.#begins(placeOf({ key: bytes.subarray(start, start + length) }).name)
     );
@@ -73,7 +97,10 @@ export class RestorePart {
   }
 
   targetOf(database: number): number {
-    return this.#as ?? database;
+    const { application } = this;
+    return application !== undefined && database !== 0
+      ? database - application.saved.first + application.first
+      : (this.#as ?? database);
   }
 
   /** An entry of the databases 0 to 15, in the database that gets it. */
@@ -88,6 +115,7 @@ export class RestorePart {
 
   /** Names the keys of the part in one database, or in all. */
   describe(database: number | undefined): string {
+    if (this.application !== undefined) return `keys of the application ${this.application.saved.name}`;
     const keys = this.prefix === '' ? 'keys' : `keys that begin with ${showValue(this.#prefixBytes)}`;
     return database === undefined ? keys : `${keys} in database ${database}`;
   }

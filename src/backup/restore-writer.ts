@@ -1,4 +1,4 @@
-import type { WireSetting } from '@memdb/protocol';
+import type { WireApplication, WireSetting } from '@memdb/protocol';
 import { EXPIRY_TOLERANCE_MS } from '../migrate/codecs/differences.js';
 import type { KeyEntry } from '../migrate/entry.js';
 import type { Demand } from '../migrate/target/demand.js';
@@ -12,6 +12,7 @@ import { topologyOf } from './cluster-snapshot.js';
 import type { DatabaseSnapshot } from './database-snapshot.js';
 import { KeyTally } from './key-tally.js';
 import { readKeyReports, reportedKeys, unfinishedDatabases } from './reported-keys.js';
+import { restoreApplications } from './restore-applications.js';
 import { RestoreCheck } from './restore-check.js';
 import { type CounterCounts, type ExistingKeysPolicy, restoreCounters } from './restore-counters.js';
 import { restoreLibraries } from './restore-libraries.js';
@@ -39,6 +40,8 @@ export interface RestorePlan {
   readonly markers: RestoreMarkers;
   readonly room: Room;
   readonly demand: Demand;
+  /** The applications to enter. */
+  readonly applications: readonly WireApplication[];
   /** The settings to set, and those for which the cluster keeps a value of its own. */
   readonly settings: readonly WireSetting[];
   readonly settingsKept: readonly WireSetting[];
@@ -90,7 +93,7 @@ export class RestoreWriter {
     this.#options = {
       ...options,
       keepsExisting: existing === 'merge',
-      stagingPrefix: part.isWhole ? undefined : part.prefix,
+      stagingPrefix: part.isWhole ? undefined : part.prefixIn(0),
     };
     this.#check = new RestoreCheck(options);
   }
@@ -121,6 +124,7 @@ export class RestoreWriter {
       await inDatabase(snapshot.target, () => this.#checkOpenDatabase(snapshot));
     if (this.#options.part.isWhole) await this.#checkOtherMarkers();
     if (last !== undefined) await markers.complete(last, last);
+    this.#shortfalls.push(...(await restoreApplications(this.#plan.applications, this.#options)));
     return {
       ...counters,
       written: this.#written,

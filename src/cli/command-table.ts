@@ -13,6 +13,7 @@ const commands: ReadonlyMap<string, () => Promise<RegisterCommand>> = new Map([
   ['server', async () => (await import('./commands/server.js')).serverCommand(runServer)],
   ['manager', async () => (await import('./commands/manager.js')).registerManager],
   ['keygen', async () => (await import('./commands/keygen.js')).registerKeygen],
+  ['app', async () => (await import('./commands/app.js')).registerApp],
   ['redis-url', async () => (await import('./commands/redis-url.js')).registerRedisUrl],
   ['get', async () => (await import('./commands/single-key.js')).registerGet],
   ['set', async () => (await import('./commands/single-key.js')).registerSet],

@@ -8,7 +8,7 @@ import { SystemRandom } from '../platform/process/system-random.js';
 import { TestProcesses } from '../platform/test-processes.js';
 import { formatAddress } from '../ports/address.js';
 import type { Address } from '../ports/transport.js';
-import { redisUrl } from './cluster/redis-url.js';
+import { redisUrl } from '../provisioning/redis-url.js';
 
 /** `@memdb/server/testing`: real clusters for the tests of an application (docs/client.md#testing). Its types import nothing. */
 
@@ -75,7 +75,7 @@ async function launch(
   settings: NonNullable<ClusterOptions['settings']>,
 ): Promise<TestCluster> {
   const { directory } = processes;
-  const keys = (['client', 'admin', 'node'] as const).map((role) =>
+  const keys = (['client', 'admin', 'node', 'apps'] as const).map((role) =>
     generateKey(role, `test-${role}`, new SystemRandom()),
   );
   const keysFile = processes.write('keys.toml', keys.map(formatKey).join('\n'));

@@ -8,9 +8,9 @@ import type { Random } from '../ports/random.js';
 import { ConfigError, type ConfigProblem } from './config-error.js';
 import { formatGrants, GRANT_ENTRIES, readGrants } from './grants.js';
 
-/** The kind of caller that an access key admits. */
-export type KeyRole = 'client' | 'node' | 'admin' | 'viewer';
-export const keyRoles: readonly KeyRole[] = ['client', 'node', 'admin', 'viewer'];
+/** The kind of caller that an access key admits. One of role `apps` admits nobody: the secrets of applications derive from it. */
+export type KeyRole = 'client' | 'node' | 'admin' | 'viewer' | 'apps';
+export const keyRoles: readonly KeyRole[] = ['client', 'node', 'admin', 'viewer', 'apps'];
 
 /** An access key. Both sides of a connection hold it; it never crosses the wire. */
 export interface SharedKey {
@@ -97,6 +97,10 @@ export function parseKeys(fileName: string, text: string): KeyRing {
     if (keys.some((other) => other.role === key.role && other.id === key.id)) {
       report(`key ${index + 1}: the id "${key.id}" appears twice for role "${key.role}"`);
     }
+    if (key.role === 'apps' && keys.some(({ role }) => role === 'apps'))
+      report(
+        `key ${index + 1}: only one key can have the role "apps"; memdb app rotate changes the secret of an application`,
+      );
     // Both connect to a node in the role `client`, where the id alone tells them apart.
     const rival = key.role === 'client' ? 'viewer' : key.role === 'viewer' ? 'client' : undefined;
     if (keys.some((other) => other.role === rival && other.id === key.id)) {

@@ -17,6 +17,7 @@ const keyPurposeTextByRole = {
   node: 'which nodes need among themselves',
   admin: 'which the manager shows to the nodes',
   client: 'which programs connect with',
+  apps: 'from which the secrets of applications derive',
   viewer: 'which opens the dashboard without values and buttons',
 } as const;
 

@@ -1,6 +1,8 @@
 import type { ManagerAccess } from '@memdb/clustermanager';
+import type { WireApplication } from '@memdb/protocol';
+import { ApplicationKeys } from '../config/application-keys.js';
 import type { MemDbConfig } from '../config/config.js';
-import type { KeyRing } from '../config/key-ring.js';
+import type { KeyRing, SharedKey } from '../config/key-ring.js';
 import type { LoadedConfig } from '../config/load-config.js';
 import type { Rights } from '../model/rights.js';
 import { watchForChange } from '../platform/disk/file-watch.js';
@@ -30,6 +32,8 @@ export class ManagerCredentialFiles {
   readonly #options: ManagerCredentialFilesOptions;
   #config: MemDbConfig;
   #ring: KeyRing;
+  readonly #derived: ApplicationKeys = new ApplicationKeys();
+  #applications: readonly WireApplication[] = [];
   #access: ManagerAccess;
   #onChange: (access: ManagerAccess) => void = () => {};
   #unwatch: readonly (() => void)[] = [];
@@ -48,12 +52,27 @@ export class ManagerCredentialFiles {
   }
 
   get access(): ManagerAccess {
-    return this.#access;
+    const derived = this.#applicationKeys.map(({ id, secret }) => ({ id, secret, isRestricted: true }));
+    return { ...this.#access, clientKeys: [...this.#access.clientKeys, ...derived] };
+  }
+
+  /** The secret from which those of the applications derive. */
+  get root(): Uint8Array | undefined {
+    return this.#ring.preferred('apps')?.secret;
+  }
+
+  get #applicationKeys(): readonly SharedKey[] {
+    return this.#derived.of(this.root, this.#applications);
+  }
+
+  setApplications(all: readonly WireApplication[]): void {
+    this.#applications = all;
+    this.#onChange(this.access);
   }
 
   /** The current rights of a client key; undefined if it may do everything. */
   rightsOf(keyId: string): Rights | undefined {
-    return this.#ring.rights(keyId);
+    return this.#applicationKeys.find(({ id }) => id === keyId)?.rights ?? this.#ring.rights(keyId);
   }
 
   /**
@@ -62,7 +81,7 @@ export class ManagerCredentialFiles {
    */
   follow(onChange: (access: ManagerAccess) => void): void {
     this.#onChange = onChange;
-    onChange(this.#access);
+    onChange(this.access);
   }
 
   #reload(cause: string): void {
@@ -75,7 +94,7 @@ export class ManagerCredentialFiles {
       this.#access = loadManagerAccess(config, ring, io);
       this.#ring = ring;
       this.#config = config;
-      this.#onChange(this.#access);
+      this.#onChange(this.access);
       telemetry.setLevel(config.log.level);
       if (applied.length > 0) this.#watchFiles(config);
       this.#warn(warnings);

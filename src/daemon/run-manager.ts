@@ -8,6 +8,7 @@ import { SystemRandom } from '../platform/process/system-random.js';
 import { SystemTimers } from '../platform/process/system-time.js';
 import { createSystemLuaPort } from '../platform/script-thread.js';
 import { JsonTelemetry } from '../platform/telemetry/json-telemetry.js';
+import { Applications } from '../provisioning/applications.js';
 import { RedisExecutor } from '../redis/proposer/executor.js';
 import { HttpCommands } from '../remote-redis/http-commands.js';
 import { ExitCode } from '../terminal/cli-error.js';
@@ -19,6 +20,8 @@ import { ManagerCredentialFiles } from './manager-access.js';
 import { registerCertificateExpiry } from './node-tls.js';
 import { isListenFailure, listenError } from './start-error.js';
 import { loadTls, type TlsFiles } from './tls-files.js';
+
+const APPLICATION_TIMEOUT_MS = 10_000;
 
 export interface RunManagerOptions {
   readonly load: () => LoadedConfig;
@@ -92,6 +95,21 @@ async function start(
       commands: (db, keyCount, database, keyId) => {
         const rights = () => (keyId === undefined ? undefined : accessFiles.rightsOf(keyId));
         return new HttpCommands(db, { nowMs: () => io.nowMs(), local, keyCount, database, rights });
+      },
+      applications: {
+        onChange: (all) => accessFiles.setApplications(all),
+        actionsOf: (client) =>
+          new Applications({
+            client,
+            timeoutMs: APPLICATION_TIMEOUT_MS,
+            root: () => accessFiles.root,
+            security: nodesSpeakTls(config)
+              ? { tls: true, ...(tls.caFile !== undefined && { caFile: tls.caFile }) }
+              : {},
+            random: new SystemRandom(),
+            nowMs: () => io.nowMs(),
+            pause: (ms) => io.pause(ms),
+          }),
       },
       sessionMs: manager.sessionMs,
       corsOrigins: manager.corsOrigins,

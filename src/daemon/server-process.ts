@@ -151,6 +151,7 @@ export class ServerProcess {
         listen: redis.listen,
         transport: transports.redis,
         clientKeys,
+        advertised: advertised.data && { ...advertised.data, isEncrypted: loaded.config.tls.certFile !== undefined },
         shareScript: supervised?.shareScript,
         sentinel: advertised.data &&
           advertised.sentinel && {

@@ -10,7 +10,10 @@ export interface DatabaseLimit {
 export const NO_DATABASE_LIMIT: DatabaseLimit = { policy: 'noeviction', bytesMax: Number.POSITIVE_INFINITY };
 
 export const DATABASE_FULL_MESSAGE =
-  'this database is at its limit (memdb databases shows it), and no eviction makes room for this: delete keys, raise database.N.max_memory or storage.max_memory, or change database.N.eviction; volatile-lru evicts only keys with an expiry';
+  'this database is at its limit (memdb databases shows it), and no eviction makes room for this: delete keys, raise database.N.max_memory or storage.max_memory, or change database.N.eviction; volatile-lru evicts only keys with an expiry. For an application, use memdb app set';
+
+export const APPLICATION_FULL_MESSAGE =
+  'this application is at its limit (memdb app list shows it): delete data, or raise the limit with memdb app set --memory';
 
 /** For each key: its share of the headers of pages, and its slot in the proposer's index. */
 const KEY_OVERHEAD_BYTES = 32;

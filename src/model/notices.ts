@@ -19,6 +19,11 @@ export interface Notices {
 /** Replicas say there how large the atomic databases that evict may be. */
 export const BUDGETS_TOPIC = 'b';
 
+/** Replicas say there what the applications store. */
+export const USAGE_TOPIC = 'u';
+/** Nodes say there which stages of the removal of applications they have finished. */
+export const REMOVALS_TOPIC = 'x';
+
 const EVENTS_TOPICS: readonly string[] = Array.from({ length: DATABASES }, (_, database) => `e${database}`);
 
 /** The topic of a database's `RoundEvents`. Hot path. */

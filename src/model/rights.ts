@@ -1,3 +1,5 @@
+import { keyPrefixOf } from '@memdb/protocol';
+
 import {
   DATABASE_PREFIX_BYTES,
   DATABASES,
@@ -20,6 +22,8 @@ export interface Grants {
   /** The atomic database that the key calls 0. */
   readonly atomicFrom?: number | undefined;
   readonly atomicCount?: number | undefined;
+  /** Only for the key of an application, which may also use the names with its prefix in database 0. */
+  readonly application?: string | undefined;
   /** False denies flushes. */
   readonly flush?: boolean | undefined;
 }
@@ -46,6 +50,7 @@ export class Rights {
   readonly #mayFlush: boolean;
   readonly #readable: PrefixList;
   readonly #writable: PrefixList;
+  readonly #ownNames: PrefixList | undefined;
   /** 1 at the number of each allowed database. */
   readonly #databases: Uint8Array;
 
@@ -63,6 +68,7 @@ export class Rights {
     this.isViewer = isViewer;
     this.#readable = new PrefixList([...write, ...read]);
     this.#writable = new PrefixList(write);
+    this.#ownNames = grants.application === undefined ? undefined : new PrefixList([keyPrefixOf(grants.application)]);
     this.#databases = new Uint8Array(DATABASES);
     for (const database of grants.databases ?? this.range.databases) this.#databases[database] = 1;
   }
@@ -116,7 +122,8 @@ export class Rights {
     if (isLibrariesKey(bytes, start, length)) return access === 'read' ? !this.isViewer : this.allowsAll('write');
     const database = databaseOfBytes(bytes, start, length);
     if (!this.#mayFlush && access === 'write' && isAtomicDatabase(database)) return false;
-    const skipped = database === 0 ? 0 : DATABASE_PREFIX_BYTES;
+    if (database === 0) return this.allowsCounter(access, bytes, start, length);
+    const skipped = DATABASE_PREFIX_BYTES;
     return this.#databases[database] === 1 && this.allowsName(access, bytes, start + skipped, length - skipped);
   }
 
@@ -127,9 +134,12 @@ export class Rights {
       : this.allowsDatabase(database) && this.allowsName(access, name);
   }
 
-  /** Counters belong to database 0. Hot path. */
+  /** Counters have the rule of the keys in database 0. Hot path. */
   allowsCounter(access: Access, bytes: Uint8Array, start = 0, length: number = bytes.length): boolean {
-    return this.allowsDatabase(0) && this.allowsName(access, bytes, start, length);
+    return (
+      this.#ownNames?.matches(bytes, start, length) ??
+      (this.allowsDatabase(0) && this.allowsName(access, bytes, start, length))
+    );
   }
 
   missingDatabase(database: number): string | undefined {
@@ -158,7 +168,11 @@ export class Rights {
         this.missingFlush(`a write to the root key of database ${database}`)
       );
     const name = bytes.subarray(start + (database === 0 ? 0 : DATABASE_PREFIX_BYTES), start + length);
-    return this.missingDatabase(database) ?? this.#lacks(`${access} the key ${quoted(name)}`);
+    return (
+      (database === 0 ? this.#lacksOwnName(name) : undefined) ??
+      this.missingDatabase(database) ??
+      this.#lacks(`${access} the key ${quoted(name)}`)
+    );
   }
 
   /** Hot path. */
@@ -170,12 +184,24 @@ export class Rights {
 
   missingCounter(access: Access, bytes: Uint8Array, start = 0, length: number = bytes.length): string | undefined {
     if (this.allowsCounter(access, bytes, start, length)) return undefined;
-    if (!this.allowsDatabase(0)) return this.#lacks('use database 0, which holds the counters');
+    if (!this.allowsDatabase(0))
+      return (
+        this.#lacksOwnName(bytes.subarray(start, start + length)) ??
+        this.#lacks('use database 0, which holds the counters')
+      );
     return this.#lacks(`${access} the counter ${quoted(bytes.subarray(start, start + length))}`);
   }
 
   missingChannel(access: Access, name: Uint8Array): string | undefined {
     return this.allowsName(access, name) ? undefined : this.#lacks(`${access} the channel ${quoted(name)}`);
+  }
+
+  #lacksOwnName(name: Uint8Array): string | undefined {
+    const { application } = this.grants;
+    return (
+      application &&
+      this.#lacks(`use ${quoted(name)}; the names of its application begin with "${keyPrefixOf(application)}"`)
+    );
   }
 
   #lacks(right: string): string {

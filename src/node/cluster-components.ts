@@ -16,6 +16,7 @@ import type { Broker } from '../messages/broker.js';
 import { Detours } from '../messages/detours.js';
 import { showBytes } from '../model/byte-text.js';
 import { PURGE_TIMING, WATCH_LIMITS } from '../model/limits.js';
+import { ApplicationRemover } from '../server/application-remover.js';
 import { LockKeeper } from '../server/locks/lock-keeper.js';
 import type { Operations } from '../server/operations.js';
 import { OperationsForWatches } from '../server/operations-for-watches.js';
@@ -36,6 +37,7 @@ export interface ClusterComponents {
   readonly replication: ReplicationComponents;
   readonly watches: Watches;
   readonly locks: LockKeeper;
+  readonly remover: ApplicationRemover;
   readonly reconfigurer: Reconfigurer;
   readonly transfers: Transfers;
   readonly catchUp: CatchUp;
@@ -225,6 +227,7 @@ export function joinCluster(options: ClusterOptions): ClusterComponents {
       share?.recomputeLimits();
       reconfigurer.onEpoch();
       locks.sendRequests();
+      remover.onEpoch(next);
     },
   });
   const { pulls } = replication.serial;
@@ -261,6 +264,13 @@ export function joinCluster(options: ClusterOptions): ClusterComponents {
     isReleased: (entry) => transfers.isReleased(entry),
     settingRefusal: (name, value): string | undefined => settingErrorIn(epochs.current, name, value),
   });
+  const remover = new ApplicationRemover({
+    ...common,
+    sets: replication.sets,
+    operations: options.operations,
+    notices: broker,
+    submit: (request) => reconfigurer.submit(request, false),
+  });
   const joining = (): string | undefined => {
     if (nodeOf(epochs.current, self)?.standing !== 'joining') return undefined;
     const { filled, partitions, bytesTaken } = transfers.progress();
@@ -287,6 +297,7 @@ export function joinCluster(options: ClusterOptions): ClusterComponents {
     replication,
     watches,
     locks,
+    remover,
     reconfigurer,
     transfers,
     catchUp,

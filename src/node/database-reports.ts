@@ -1,4 +1,5 @@
-import type { DatabaseReport } from '@memdb/protocol';
+import type { DatabaseReport, WireTopology } from '@memdb/protocol';
+import { ownerOfDatabase } from '@memdb/protocol';
 import { NO_FACTS } from '../collections/collection.js';
 import { factsOf } from '../collections/open.js';
 import { storedDatabaseRoot } from '../collections/stored-database.js';
@@ -16,6 +17,7 @@ import type { NodeConfig } from './options.js';
 /** The components are undefined until they are opened. */
 interface NodeParts {
   readonly config: NodeConfig;
+  readonly topology: WireTopology | undefined;
   readonly store: Store | undefined;
   readonly replication: ReplicationComponents | undefined;
   readonly keyspace: KeyCounts | undefined;
@@ -45,10 +47,13 @@ const PARTITIONED = {
   version: 0,
 };
 
-function reportAtomicDatabase({ store, replication }: NodeParts, database: number): DatabaseReport | undefined {
+function reportAtomicDatabase(
+  { store, replication, topology }: NodeParts,
+  database: number,
+): DatabaseReport | undefined {
   if (store === undefined || replication === undefined) return undefined;
   const { budgets, sets, serial, hashSeed } = replication;
-  const limit = budgets.limitOf(database);
+  const limit = budgets.settingOf(database);
   const commandsPerSecond = serial.coordinator.databaseUse.commandsPerSecond(database);
   const isOfNoteIfEmpty = limit !== NO_DATABASE_LIMIT || commandsPerSecond !== 0;
   if (!isOfNoteIfEmpty && store.census.atomicDatabases === 0) return undefined;
@@ -60,14 +65,16 @@ function reportAtomicDatabase({ store, replication }: NodeParts, database: numbe
   if (keys === 0 && !isOfNoteIfEmpty) return undefined;
   const memoryBytes = liveBytesOf(root?.collection.bytes ?? 0, keys);
   const limitState = limitStateOf(budgets, database, memoryBytes);
+  const owner = ownerOfDatabase(topology?.applications?.all ?? [], database);
   return {
     database,
+    ...(owner && { name: `${owner.name}/${database - owner.first}` }),
     keys: keys - Number(isRestoring),
     memoryBytes,
     ...(limitState && { limitState }),
     limitBytes: Number.isFinite(limit.bytesMax) ? limit.bytesMax : null,
     budgetBytes: budgets.budgetOf(database) ?? null,
-    eviction: limit.policy,
+    eviction: budgets.limitOf(database).policy,
     proposer: serial.spreader.caretakerOf(rootKey) || null,
     replicas: [...sets.preferenceListOfHash(hash)],
     commandsPerSecond,

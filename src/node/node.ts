@@ -19,6 +19,7 @@ import type { ReplicationComponents } from '../server/replication-components.js'
 import type { Server } from '../server/server.js';
 import type { Store } from '../storage/store.js';
 import type { Watches } from '../watch/watches.js';
+import { withApplicationKeys } from './applications.js';
 import { reportAtomicDatabases } from './atomic-databases.js';
 import type { CatchUp } from './catch-up.js';
 import { type ClusterComponents, joinCluster, memberNumber } from './cluster-components.js';
@@ -86,7 +87,7 @@ export class Node {
   #onClockLeaseSynced: (() => void) | undefined;
 
   constructor(options: NodeOptions) {
-    this.#options = options;
+    this.#options = withApplicationKeys(options, () => this.#topology);
     this.#keyRotation = new KeyRotation(this.#openLinks, options);
     this.#settings = new EffectiveSettings(options);
     this.#clock = new MajorityClock(options.clock);
@@ -272,6 +273,7 @@ export class Node {
     this.#clusterComponents?.replication.stop();
     this.#clusterComponents?.watches.stop();
     this.#clusterComponents?.locks.stop();
+    this.#clusterComponents?.remover.stop();
     this.#servingComponents?.snapshots.stop();
     this.#selfChecks?.stop();
     this.#bootstrap?.stop();

@@ -1,7 +1,7 @@
-import type { KeyAgreement, KeysReport, ServerPart } from '@memdb/protocol';
+import type { ApplicationsReport, KeyAgreement, KeysReport, ServerPart } from '@memdb/protocol';
 import type { ClusterSettings } from '../config/cluster-settings.js';
 import type { Compression, MemDbConfig } from '../config/config.js';
-import type { KeyRole } from '../config/key-ring.js';
+import type { KeyRole, SharedKey } from '../config/key-ring.js';
 import { FORMAT_HIGHEST } from '../model/cluster-format.js';
 import type { PurgeTiming, WatchLimits } from '../model/limits.js';
 import type { Rights } from '../model/rights.js';
@@ -52,6 +52,8 @@ export interface NodeKeys {
   /** The rights of whoever connects in the role `client` with this id; undefined if that key may do everything. */
   rights(id: string): Rights | undefined;
   report(): KeysReport | undefined;
+  /** The keys that the keys file has in a role. */
+  all(role: KeyRole): readonly SharedKey[];
 }
 
 /**
@@ -78,6 +80,8 @@ export interface RedisOptions {
   readonly listen: Address | undefined;
   readonly transport: Transport;
   readonly clientKeys: () => readonly { readonly id: string; readonly secret: Uint8Array }[];
+  /** Where clients reach the Redis port. */
+  readonly advertised?: ApplicationsReport['redis'];
   /** Sends a Lua script that a client has loaded to the server's other processes; resolves once they have it. */
   readonly shareScript?: ((script: LoadedSource) => Promise<void>) | undefined;
   /** Undefined turns Sentinel off. */

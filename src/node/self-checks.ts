@@ -3,6 +3,7 @@ import type { MajorityClock } from '../cluster/links/majority-clock.js';
 import type { Timer, Timers } from '../ports/timers.js';
 import type { FailureCounts } from '../requests/failure-counts.js';
 import { AddressReachabilityCheck } from './address-watch.js';
+import { applicationWarnings } from './applications.js';
 import { BlockedPurgeForecast } from './blocked-purge-forecast.js';
 import { findingsOf } from './findings.js';
 import { type ComponentsWithLimits, readResourceLimitUsage } from './limit-readings.js';
@@ -20,6 +21,7 @@ export class SelfChecks {
   readonly purges: BlockedPurgeForecast;
   readonly failures: FailureCounts;
   readonly #clock: MajorityClock;
+  readonly #keys: NodeOptions['keys'];
   readonly #node: NodeState;
   readonly #componentsWithLimits: ComponentsWithLimits;
   readonly #timers: Timers;
@@ -27,13 +29,14 @@ export class SelfChecks {
 
   constructor(
     node: NodeState,
-    { timers, telemetry, disk, process, config }: NodeOptions,
+    { timers, telemetry, disk, process, config, keys }: NodeOptions,
     clock: MajorityClock,
     { store, failures }: NodeComponents,
     ports: Pick<ComponentsWithLimits, 'server' | 'redis' | 'connectionsMax'>,
   ) {
     const evicts = config.storage.eviction !== 'reject';
     this.#node = node;
+    this.#keys = keys;
     this.#clock = clock;
     this.failures = failures;
     this.#componentsWithLimits = { ...ports, store, evicts, disk, process };
@@ -45,7 +48,8 @@ export class SelfChecks {
   }
 
   findings(): NodeFindings {
-    return findingsOf(this.#node.process?.files(), this.#clock.wallMs(), this.#clock.aheadMs);
+    const { problems, warnings } = findingsOf(this.#node.process?.files(), this.#clock.wallMs(), this.#clock.aheadMs);
+    return { problems, warnings: [...warnings, ...applicationWarnings(this.#node, this.#keys)] };
   }
 
   stop(): void {

@@ -29,6 +29,7 @@ import { ReconfigurationRequests } from '../server/reconfiguration-requests.js';
 import { Server } from '../server/server.js';
 import { noteBackup } from '../storage/last-backup.js';
 import { SnapshotSessions } from '../storage/snapshot-sessions.js';
+import { reportApplications } from './applications.js';
 import { type ClusterComponents, memberNumber } from './cluster-components.js';
 import type { NodeConfig, NodeOptions } from './options.js';
 import { previewReconfigurationAtNode } from './preview.js';
@@ -142,7 +143,14 @@ export function makeServer(node: NodeState, options: ServingOptions): ServingCom
       node.topology === undefined ? undefined : admitted()?.membership.withCurrentAddresses(node.topology),
     limits,
     closing,
-    status: () => ({ ...nodeStatus(node), keysFile: ports.keys.report() }),
+    status: () => {
+      const joined = cluster();
+      return {
+        ...nodeStatus(node),
+        keysFile: ports.keys.report(),
+        applications: joined && reportApplications(joined, ports),
+      };
+    },
     onChangesPoll: (request, poll) => changes.poll(request, poll),
     onLockWaiters: (body) => cluster()?.locks.onWaiters(body, true),
     backups: new BackupRequests(snapshots, replies, identity.uuid, () => noteBackup(store, clock.wallMs())),

@@ -246,7 +246,11 @@ export class ClientRequests {
         else if (opcode === Opcode.status) {
           const accessKey = rights && { id: rights.keyId, grants: rights.grants };
           // A finding about the keys file may name the access keys of other applications.
-          const hidden = rights?.isViewer === false && { findings: undefined };
+          const hidden = rights?.isViewer === false && {
+            findings: undefined,
+            applications: undefined,
+            ownApplication: this.#options.replication()?.budgets.applications.roomOf(rights.grants.application),
+          };
           replies.sendUnlessOutputFull(target, opcode, correlation, encodeJson({ ...status(), ...hidden, accessKey }));
         } else return this.#sendTopology(request);
         return undefined;
@@ -407,7 +411,13 @@ export class ClientRequests {
   #sendTopology({ target, opcode, correlation }: Request): ReplyError | undefined {
     const topology = this.#options.topology();
     if (topology === undefined) return NOT_BOOTSTRAPPED;
-    this.#options.replies.sendUnlessOutputFull(target, opcode, correlation, encodeTopology(topology));
+    // Released clients refuse a topology with applications.
+    this.#options.replies.sendUnlessOutputFull(
+      target,
+      opcode,
+      correlation,
+      encodeTopology({ ...topology, applications: undefined }),
+    );
     return undefined;
   }
 }

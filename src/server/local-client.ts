@@ -197,6 +197,19 @@ export class LocalClient implements ReplyTarget {
     this.#operations.runCounter(fillKeyRequest(request, Consistency.quorum, name, NO_BYTES), undefined);
   }
 
+  deleteCounter(name: Uint8Array, receiver: ResultReceiver<void>): void {
+    const request = this.#beginCall(Opcode.counterDelete, decodeNothing, receiver);
+    const nothing = {
+      consistency: Consistency.quorum,
+      subtracts: false,
+      amountHigh: 0,
+      amountLow: 0,
+      nameStart: 0,
+      nameLength: name.length,
+    };
+    this.#operations.runCounter(fillKeyRequest(request, Consistency.quorum, name, NO_BYTES), nothing);
+  }
+
   scan(place: ScanPlace, prefix: Uint8Array, receiver: ResultReceiver<ScanReply>): void {
     const body = encodeScanRequest(place, prefix);
     this.#operations.scan(this.#beginCall(Opcode.scan, decodeScanReply, receiver), body, viewOf(body), 0, body.length);

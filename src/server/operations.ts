@@ -187,6 +187,13 @@ export class Operations {
     if (!isQuorumGet && !isValidConsistencyLevel(consistency)) return BAD_CONSISTENCY;
     const hash = keyHash(keyValue.bytes, keyValue.view, keyValue.keyStart, keyLength, replication.hashSeed);
     keyValue.hash = hash;
+    const { applications } = replication.budgets;
+    let noRoom: ReplyError | undefined;
+    if (opcode === Opcode.set)
+      noRoom = applications.refusalOf(false, keyValue.view, keyValue.keyStart, keyLength, rights !== undefined);
+    else if (opcode === Opcode.delete)
+      noRoom = applications.refusalOfTombstone(hash, keyValue.view, keyValue.keyStart, keyLength);
+    if (noRoom !== undefined) return noRoom;
     keyValue.expiresAtMs = ttlMs === 0 ? request.expiresAtMs : expiryAfter(this.#options.turn.beginMs, ttlMs);
     const set = replication.sets.ofHash(hash);
     if (request.returnsExpiry) request.target = new PerRequestReplyTarget(request.target, true);
@@ -244,6 +251,8 @@ export class Operations {
       namespace === Namespace.key
         ? keyHash(bytes, view, start, length, hashSeed)
         : counterHash(bytes, view, start, length, hashSeed);
+    const noRoom = replication.budgets.applications.refusalOfOperation(operation, opcode, rights !== undefined);
+    if (noRoom !== undefined) return noRoom;
     request.keyValue.hash = operation.hash;
     request.consistency = Consistency.serial;
     if (request.returnsExpiry) request.target = new PerRequestReplyTarget(request.target, true);
@@ -296,6 +305,11 @@ export class Operations {
     if (!isValidConsistencyLevel(consistency) || (isDeletion && consistency === Consistency.one))
       return BAD_CONSISTENCY;
     if (!allowsCounterRequest(request, replication)) return COUNTERS_CANNOT_END_ERROR;
+    const noRoom =
+      amount !== undefined && !isDeletion
+        ? replication.budgets.applications.refusalOf(true, view, keyStart, keyLength, rights !== undefined)
+        : undefined;
+    if (noRoom !== undefined) return noRoom;
     const hash = counterHash(bytes, view, keyStart, keyLength, replication.hashSeed);
     keyValue.hash = hash;
     const set = replication.sets.ofHash(hash);

@@ -219,7 +219,7 @@ export class ReplicationComponents {
 
     this.expirations = shared.commands.expirations;
     this.budgets = shared.commands.budgets;
-    this.budgets.onEpoch(this.#options.databaseLimitsOf(topology.settings), topology.hashSeed);
+    this.budgets.onEpoch(this.#options.databaseLimitsOf(topology.settings), topology);
     const acceptor = new SerialAcceptor(shared);
     const coordinator = new CollectionCoordinator({ ...shared, acceptor, machine: new CollectionMachine(shared) });
     const spreader = new Spreader({ ...shared, coordinator });
@@ -306,7 +306,7 @@ export class ReplicationComponents {
     this.#topology = topology;
     this.sets.update(topology);
     this.zones.onEpoch(topology);
-    this.budgets.onEpoch(this.#options.databaseLimitsOf(topology.settings), topology.hashSeed);
+    this.budgets.onEpoch(this.#options.databaseLimitsOf(topology.settings), topology);
     const isMember = nodeOf(topology, this.#options.self) !== undefined;
     if (!isMember) {
       this.writes.failAll(NODE_REMOVED);
@@ -477,7 +477,7 @@ export class ReplicationComponents {
   readonly #hasWork = (): boolean => {
     const { store } = this.#options;
     if (store.lastLsn !== this.#sweptLsn || store.syncedLsn < store.lastLsn || this.pending !== 0) return true;
-    return !this.health.isCalm || this.#expiry.isUrgent || this.serial.pulls.hasWork;
+    return !this.health.isCalm || this.#expiry.isUrgent || this.serial.pulls.hasWork || !store.applications.isCounted;
   };
 
   readonly #runPeriodicChecks = (intervalMs: number): void => {

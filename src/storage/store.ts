@@ -1,9 +1,11 @@
 import { Namespace, type SerialState } from '@memdb/protocol';
 import { allowedKeyCountOvershoot, EVICTION_CEILING_START_FRACTION } from '../model/limits.js';
 import { PAGE_KEY_BYTES, type Page } from '../model/page.js';
-import { paddedRecordBytes, RECORD_HEADER_BYTES, RecordKind } from '../model/record.js';
+import { namespaceOf, paddedRecordBytes, RECORD_HEADER_BYTES, RecordKind } from '../model/record.js';
 import { Compactor } from './compaction/compactor.js';
+import type { ApplicationBytes } from './index/application-bytes.js';
 import type { ChangedLocks } from './index/changed-locks.js';
+import { looksLikeLock } from './index/changed-locks.js';
 import { rebuildPageReferenceCounts } from './index/count-roots.js';
 import { CounterEntries } from './index/counter-entries.js';
 import { EvictionCandidates } from './index/eviction-candidates.js';
@@ -506,6 +508,19 @@ export class Store {
 
   get census(): DatabaseKeyCounts {
     return this.#directory.census;
+  }
+
+  get applications(): ApplicationBytes {
+    return this.#directory.applications;
+  }
+
+  /** Unlike `lookup`, it leaves `found` as it is. */
+  holdsLock(hash: number, view: DataView, keyStart: number, keyLength: number): boolean {
+    const { segments, index } = this.#directory;
+    const location = index.find(hash, view, keyStart, keyLength, namespaceOf(RecordKind.value));
+    if (location === 0) return false;
+    const [segment, offset] = [segments.segmentAt(location), segments.offsetAt(location)];
+    return looksLikeLock(segment.kindAt(offset), segment.view, offset);
   }
 
   get changedLocks(): ChangedLocks {

@@ -84,7 +84,10 @@ test('any set of requests ends in a stable topology with every valid join, leave
       for (const one of requests) {
         if (isTakenUp(last, one) || one.kind === 'set' || unpaired) continue;
         if (!['join', 'leave', 'remove'].includes(one.kind)) continue;
-        const refusal = refusalOf(last, one as Exclude<typeof one, { kind: 'set' | 'pause' | 'resume' | 'abort' }>);
+        const refusal = refusalOf(
+          last,
+          one as Exclude<typeof one, { kind: 'set' | 'application' | 'pause' | 'resume' | 'abort' }>,
+        );
         t.not(refusal, undefined, `${JSON.stringify(one)} was left undone`);
       }
     }),

@@ -24,6 +24,7 @@ import type {
   ringSchema,
   sampleSchema,
 } from '@memdb/clustermanager/parts/requests/schemas.js';
+import type { applicationAccessSchema, applicationsSchema } from '../../src/requests/application-schemas.js';
 
 /** The types of the REST API's responses, derived from its schemas. */
 export type Cluster = (typeof clusterSchema)['_output'];
@@ -46,3 +47,5 @@ export type Usage = (typeof usageSchema)['_output'];
 export type ElementPage = (typeof elementPageSchema)['_output'];
 export type KeyList = (typeof keyListSchema)['_output'];
 export type PrefixStep = (typeof prefixStepSchema)['_output'];
+export type Applications = (typeof applicationsSchema)['_output'];
+export type ApplicationAccess = (typeof applicationAccessSchema)['_output'];

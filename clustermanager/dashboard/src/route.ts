@@ -11,7 +11,7 @@ export interface KeyFilter {
 
 /** The current view. It is kept in the URL's fragment, so that links and the Back button work. */
 export type Route =
-  | { readonly view: 'cluster' | 'databases' | 'activity' | 'slow' | 'connections' }
+  | { readonly view: 'cluster' | 'applications' | 'databases' | 'activity' | 'slow' | 'connections' }
   | { readonly view: 'node'; readonly node: string }
   | { readonly view: 'key'; readonly key: string; readonly isBase64url: boolean; readonly database: number }
   | { readonly view: 'counter'; readonly name: string }
@@ -30,7 +30,14 @@ function parseRoute(fragment: string): Route {
   const text = decode(name);
   if (view === 'browse') return { view, prefix, isBase64url, database: database ?? 0 };
   if (view === 'memory') return { view, prefix, isBase64url, database };
-  if (view === 'databases' || view === 'activity' || view === 'slow' || view === 'connections') return { view };
+  if (
+    view === 'applications' ||
+    view === 'databases' ||
+    view === 'activity' ||
+    view === 'slow' ||
+    view === 'connections'
+  )
+    return { view };
   if (text === '') return { view: 'cluster' };
   if (view === 'nodes') return { view: 'node', node: text };
   if (view === 'keys') return { view: 'key', key: text, isBase64url, database: database ?? 0 };
@@ -43,6 +50,7 @@ export function addressOf(route: Route): string {
   switch (route.view) {
     case 'cluster':
       return '#/';
+    case 'applications':
     case 'databases':
     case 'activity':
     case 'slow':

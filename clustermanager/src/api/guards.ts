@@ -20,7 +20,7 @@ export function authenticate(
 
 /** The routes below `/api/v1` that a viewer may GET. None shows a stored value. */
 const VIEWER_PATHS =
-  /^\/api\/v1\/(?:cluster|ring|databases|metrics\/summary|events|usage|activity|slow-requests|connections|nodes(?:\/[^/]+)?)$/;
+  /^\/api\/v1\/(?:cluster|ring|applications|databases|metrics\/summary|events|usage|activity|slow-requests|connections|nodes(?:\/[^/]+)?)$/;
 
 /** The roles that may send a request to the admin API. A route is closed to viewers unless it is listed. */
 export function rolesOfAdminRoute(method: string, path: string): readonly TokenRole[] {

@@ -3,6 +3,7 @@ import { z } from '@hono/zod-openapi';
 /** The fields that a node's report and the summary of all reports have in common. */
 export const databaseFields = {
   database: z.number().int().describe('its number, 0 to 255'),
+  name: z.string().exactOptional().describe('its application, and the number that it has there: shop/0'),
   keys: z.number().int().describe('approximate below 16'),
   memoryBytes: z.number().nullable().describe('what counts against its limit; null below 16'),
   limitBytes: z.number().nullable().describe('its setting database.N.max_memory'),

@@ -1,6 +1,6 @@
 import { join } from 'node:path';
 import type { Client, ConsistencyLevel } from '@memdb/client';
-import { MemDbError, parseUrl } from '@memdb/protocol';
+import { formatUrl, MemDbError, parseUrl } from '@memdb/protocol';
 import { type Command, InvalidArgumentError, Option } from 'commander';
 import { parseDurationMs } from '../../config/units.js';
 import { CliError, ExitCode } from '../../terminal/cli-error.js';
@@ -17,10 +17,16 @@ export interface DataOptions {
   /** Set by a command whose success must mean that the data is safe, whatever level the URL names. */
   readonly needsQuorum?: true;
   readonly url?: string;
+  /** The application whose access key is to be used. */
+  readonly app?: string | undefined;
   /** The value of `--timeout`, in milliseconds. */
   readonly timeout?: number;
   readonly consistency?: ConsistencyLevel;
 }
+
+const DATA_COMMANDS: ReadonlySet<string> = new Set(
+  'get set delete cas contains quorum-get counter keys redis watch lock export import compare'.split(' '),
+);
 
 export const URL_HELP =
   'memdb://KEYID:SECRET@host:port,... (default: MEMDB_URL, then the cluster in ./.memdb, then /etc/memdb)';
@@ -33,6 +39,8 @@ export function addDataOptions(
   command
     .option('--url <url>', URL_HELP)
     .option('--timeout <time>', `how long the operation may take: 500ms, 2s (default: ${timeout})`, parseTimeout);
+  if ([command, command.parent].some((one) => DATA_COMMANDS.has(one?.name() ?? '') && one?.parent?.parent === null))
+    command.option('--app <name>', 'work as this application does, on its data');
   if (!consistency) return command;
   const levels: readonly ConsistencyLevel[] = ['one', 'quorum', 'all', 'serial'];
   return command.addOption(
@@ -71,7 +79,15 @@ export async function withClient(
     // The first refusal is reported: the user did not ask for the second role.
     client = await connectAs(second, target, context, options).catch(() => Promise.reject(error));
   }
-  await runAndCloseClient(client, context, work);
+  const { app } = options;
+  if (app === undefined) return await runAndCloseClient(client, context, work);
+  const { applicationsAt } = await import('./application-access.js');
+  const given = target.urlFor(first);
+  const { clientUrl } = await runAndCloseClient(client, context, () =>
+    applicationsAt(given, client, context.io).show(app),
+  );
+  const url = formatUrl({ ...parseUrl(given), ...parseUrl(clientUrl) });
+  await runAndCloseClient(await connectAs('client', { ...target, urlFor: () => url }, context, options), context, work);
 }
 
 /**

@@ -17,7 +17,13 @@ export async function ownRange(client: Client): Promise<DatabaseRange> {
   return rangeOf(await ownRights(client));
 }
 
-/** The cluster's database that the key calls `number`. Throws CliError if it has none. */
-export async function ownDatabase(client: Client, number: number): Promise<number> {
-  return requireDatabase(await ownRange(client), number);
+/**
+ * The cluster's database that the key calls `number`. Throws CliError if it has none. Without a number, an application means the
+ * keys that `get` and `set` reach.
+ */
+export async function ownDatabase(client: Client, number: number | undefined): Promise<number> {
+  const rights = await ownRights(client);
+  return number === undefined && rights?.grants.application !== undefined
+    ? 0
+    : requireDatabase(rangeOf(rights), number ?? 0);
 }

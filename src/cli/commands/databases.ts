@@ -38,7 +38,7 @@ function rowOf(summary: DatabaseSummary): string[] {
   const { database, isAtomic, keys, memoryBytes, limitBytes, eviction, proposer, replicas, commandsPerSecond } =
     summary;
   return [
-    String(database),
+    summary.name ?? String(database),
     `${isAtomic ? '' : '~'}${keys}`,
     memoryBytes === null ? '-' : formatBytesCompact(memoryBytes),
     limitBytes === null ? '-' : formatBytesCompact(limitBytes),
@@ -51,9 +51,9 @@ function rowOf(summary: DatabaseSummary): string[] {
   ];
 }
 
-function noteOn({ database, limitBytes, budgetBytes, isRestoring }: DatabaseSummary): string[] {
+function noteOn({ database, name, limitBytes, budgetBytes, isRestoring }: DatabaseSummary): string[] {
   if (isRestoring)
-    return [`database ${database} refuses commands until a restore has finished it (memdb restore --merge)`];
-  if (budgetBytes === null || budgetBytes === limitBytes) return [];
+    return [`database ${name ?? database} refuses commands until a restore has finished it (memdb restore --merge)`];
+  if (name !== undefined || budgetBytes === null || budgetBytes === limitBytes) return [];
   return [`database ${database} evicts from ${formatBytesCompact(budgetBytes)} on, its share of storage.max_memory`];
 }

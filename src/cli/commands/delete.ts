@@ -28,7 +28,7 @@ export function registerDelete(program: Command, context: CliContext): void {
     .option('--dry-run', 'with --prefix: only count the keys')
     .option('--yes', 'with --prefix: do not ask');
   addDataOptions(command, { consistency: 'quorum' }).action(async (key: string | undefined, options: DeleteOptions) => {
-    const { prefix, database = 0 } = options;
+    const { prefix, database } = options;
     if ((key === undefined) === (prefix === undefined)) command.error('error: delete takes either KEY or --prefix');
     if (prefix === '') command.error('error: the prefix is empty; to delete all keys, run memdb redis FLUSHDB');
     if (key !== undefined && options.dryRun === true) command.error('error: --dry-run needs --prefix');
@@ -49,11 +49,11 @@ async function deletePrefix(
   context: CliContext,
 ): Promise<void> {
   const { database = 0, timeout = TIMEOUT_MS, dryRun = false, yes = false } = options;
-  const stored = await ownDatabase(client, database);
+  const stored = await ownDatabase(client, options.database);
   const pages = (): AsyncIterable<readonly Uint8Array[]> => pagesOfDatabase(client, stored, prefix, timeout);
   const progress = makeProgressPrinter(context);
   const keysText = (count: number): string =>
-    `${count} ${count === 1 ? 'key' : 'keys'} with the prefix ${JSON.stringify(prefix)} in database ${database}`;
+    `${count} ${count === 1 ? 'key' : 'keys'} with the prefix ${JSON.stringify(prefix)}${options.app !== undefined && stored === 0 ? '' : ` in database ${database}`}`;
   let counted = 0;
   for await (const names of pages()) {
     counted += names.length;

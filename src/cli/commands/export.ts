@@ -24,7 +24,7 @@ import type { DatabaseRange } from '../../model/database-range.js';
 import { CliError, ExitCode } from '../../terminal/cli-error.js';
 import { showValue } from '../../terminal/value-text.js';
 import { addDataOptions, type DataOptions, withClient } from '../cluster/connection.js';
-import { ownRange } from '../cluster/own-rights.js';
+import { ownDatabase, ownRange } from '../cluster/own-rights.js';
 import { callOfCluster } from '../cluster/server-call.js';
 import type { CliContext } from '../context/cli-context.js';
 import { databaseOption } from './database-option.js';
@@ -71,6 +71,10 @@ export function registerExport(program: Command, context: CliContext): void {
     await withClient(context, options, async (client) => {
       const range = await ownRange(client);
       if (options.database !== undefined) requireDatabase(range, options.database);
+      if (options.database === undefined && !range.isAll && (await ownDatabase(client, undefined)) === 0)
+        context.report.note(
+          "memdb: this is the application's Redis, and its counters. For its other keys, export with --prefix NAME: and without --app",
+        );
       const reading = { client, range, timeoutMs: options.timeout ?? TIMEOUT_MS, nowMs: () => context.io.nowMs() };
       const onIncomplete: OnIncomplete = (subject, reason) => {
         context.report.note(`memdb: ${subject}: ${reason}`);

@@ -1,7 +1,7 @@
 import type { Client } from '@memdb/client';
 import { describeKeys } from '@memdb/client/tools';
 import type { Command } from 'commander';
-import { atomicDatabaseOfRoot, requireDatabase } from '../../migrate/key-address.js';
+import { atomicDatabaseOfRoot } from '../../migrate/key-address.js';
 import { pagesOfDatabase, scanDatabase } from '../../migrate/target/scan-database.js';
 import { formatBytesCompact } from '../../terminal/text-table.js';
 import { asText } from '../../terminal/value-text.js';
@@ -37,7 +37,7 @@ export function registerKeysCommand(program: Command, context: CliContext): void
       const { prefix, limit = Number.POSITIVE_INFINITY } = options;
       const range = await ownRange(client);
       const isOfAll = options.database === undefined && range.isAll;
-      const database = isOfAll ? undefined : requireDatabase(range, options.database ?? 0);
+      const database = isOfAll ? undefined : await ownDatabase(client, options.database);
       const scan =
         database === undefined
           ? client.keysBytes({ ...(prefix !== undefined && { prefix }), ...callOptions(options) })
@@ -66,7 +66,7 @@ export function registerKeysCommand(program: Command, context: CliContext): void
 
 async function listWithFacts(client: Client, options: KeysOptions, { report, io }: CliContext): Promise<void> {
   const { prefix = '', limit = Number.POSITIVE_INFINITY, timeout = TIMEOUT_MS } = options;
-  const database = await ownDatabase(client, options.database ?? 0);
+  const database = await ownDatabase(client, options.database);
   report.beginList('keys');
   let count = 0;
   let complete = true;

@@ -4,6 +4,7 @@ import { type Address, formatAddress, parseAddress } from '../../config/address.
 import { type KeyRing, parseKeys, type SharedKey } from '../../config/key-ring.js';
 import { advertisedRedisPorts } from '../../config/redis-ports.js';
 import { rangeOf } from '../../model/rights.js';
+import { ATOMIC_DATABASE, redisUrl } from '../../provisioning/redis-url.js';
 import { redisPassword } from '../../redis/endpoint/password.js';
 import { CliError, ExitCode } from '../../terminal/cli-error.js';
 import type { CliIo } from '../../terminal/cli-io.js';
@@ -13,7 +14,6 @@ import { asText } from '../../terminal/value-text.js';
 import { defaultDataDirectory, keysFileName } from '../cluster/cluster-file.js';
 import { runningDevCluster } from '../cluster/connection.js';
 import { type InstalledNode, readInstalledNode } from '../cluster/installed-node.js';
-import { ATOMIC_DATABASE, redisUrl } from '../cluster/redis-url.js';
 import type { CliContext } from '../context/cli-context.js';
 
 const devKeysFile = join(defaultDataDirectory, keysFileName);

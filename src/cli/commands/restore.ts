@@ -2,6 +2,7 @@ import type { Client } from '@memdb/client';
 import { type Command, Option } from 'commander';
 import { History } from '../../backup/history/history.js';
 import { withLocalBackup } from '../../backup/history/read-restore-point.js';
+import { partOfApplication } from '../../backup/restore-applications.js';
 import { type BackupSource, type RestoreResult, restoreBackup } from '../../backup/restore-backup.js';
 import type { ExistingKeysPolicy } from '../../backup/restore-counters.js';
 import { type PartOptions, RestorePart } from '../../backup/restore-part.js';
@@ -36,6 +37,7 @@ export function registerRestore(program: Command, context: CliContext): void {
     .addOption(databaseOption('only this Redis database'))
     .addOption(databaseOption('with --database: restore it into this one, which is of the same kind', '--as'))
     .option('--prefix <text>', 'only keys and counters that begin so')
+    .addOption(new Option('--app <name>', 'only this application').conflicts(['database', 'as', 'prefix']))
     .option('--merge', 'add the missing keys, even those deleted on purpose; also to go on after an interruption')
     .addOption(
       new Option('--overwrite', 'the values of the backup replace those of keys that exist').conflicts('merge'),
@@ -48,7 +50,8 @@ export function registerRestore(program: Command, context: CliContext): void {
 
 async function runRestore(options: RestoreOptions, context: CliContext): Promise<void> {
   const { io, report } = context;
-  const part = new RestorePart(options);
+  const { app } = options;
+  const given = new RestorePart(options);
   const reading = await readOptionsOf(options.identity, context);
   const target = await openTarget(options.from, options, context);
   const history = await History.require(target);
@@ -59,29 +62,45 @@ async function runRestore(options: RestoreOptions, context: CliContext): Promise
   if (salvaged !== undefined) report.note(describeSalvageLosses(salvaged).join('\n'));
   const showProgress = makeProgressPrinter(context);
   const existing: ExistingKeysPolicy = options.overwrite ? 'overwrite' : options.merge ? 'merge' : 'refuse';
-  if (existing === 'merge' && !part.isWhole)
+  if (existing === 'merge' && !(given.isWhole && app === undefined))
     report.note(
       'memdb: --merge also revives the keys that were deleted on purpose since the backup, such as finished jobs and released locks',
     );
   const dryRun = options.dryRun === true;
   const timeoutMs = options.timeout ?? TIMEOUT_MS;
   const omissions = new Omissions((text) => report.note(`memdb: ${text}`));
-  const restore = async (client: Client | undefined): Promise<void> => {
+  const clock = { nowMs: () => io.nowMs(), pause: (milliseconds: number) => io.pause(milliseconds) };
+  const download: BackupSource['open'] = (work) => withLocalBackup(history, point, reading, work);
+  const restore = (client: Client | undefined): Promise<void> =>
+    app === undefined
+      ? restorePart(client, given, download)
+      : download(async (backup) => {
+          const part = await partOfApplication(
+            app,
+            backup,
+            client && { client, timeoutMs, ...clock, onWarning: reading.onWarning },
+          );
+          await restorePart(client, part, (work) => work(backup));
+        });
+  const restorePart = async (
+    client: Client | undefined,
+    part: RestorePart,
+    open: BackupSource['open'],
+  ): Promise<void> => {
     const limits = client && (await readSizeLimits(client, timeoutMs));
-    const source: BackupSource = { manifest: point, open: (work) => withLocalBackup(history, point, reading, work) };
+    const source: BackupSource = { manifest: point, open };
     const result = await restoreBackup(source, {
       ...{ client, part, existing, timeoutMs, limits },
       allowsLoss: options.allowLoss,
       skipsSizeCheck: options.skipSizeCheck,
-      nowMs: () => io.nowMs(),
-      pause: (milliseconds) => io.pause(milliseconds),
+      ...clock,
       onOmitted: omissions.onOmitted,
       onWarning: reading.onWarning,
       progressOf: (doing) => byteProgress(context, doing),
       onProgress: (restored) => showProgress(`${restored} keys`),
       onChecked: (checked) => showProgress(`checked ${checked} keys`),
       onReserved: (databases) => {
-        if (!report.json)
+        if (!report.json && app === undefined)
           report.note(
             `memdb: LOADING until restored: database ${databases.join(', ')}. If you give up, FLUSHDB opens each again`,
           );
@@ -97,7 +116,7 @@ async function runRestore(options: RestoreOptions, context: CliContext): Promise
     if (shortfalls.length > 0) context.exitCode = ExitCode.failed;
     if (dryRun && !report.json && result.settings.length > 0)
       report.note(`memdb: the backup has these settings:${settingCommands(result.settings)}`);
-    if (!part.isWhole && !dryRun && result.keys + result.counters + result.torn + result.expired === 0) {
+    if (!given.isWhole && !dryRun && result.keys + result.counters + result.torn + result.expired === 0) {
       const message = `restore point ${id} has no ${part.describe(part.database)}. Choose another with --at; \`memdb backups --from ${shellWord(target.name)}\` shows the keys of each`;
       throw new CliError('nothing-to-restore', ExitCode.failed, message);
     }
@@ -109,7 +128,9 @@ async function runRestore(options: RestoreOptions, context: CliContext): Promise
     );
   };
   context.mayWrite = !dryRun;
-  await (dryRun ? restore(undefined) : withClient(context, { ...options, needsQuorum: true }, restore, 'admin'));
+  await (dryRun
+    ? restore(undefined)
+    : withClient(context, { ...options, app: undefined, needsQuorum: true }, restore, 'admin'));
 }
 
 function restoreResultText(directory: string, dryRun: boolean, result: RestoreResult): string {

@@ -82,7 +82,9 @@ export class DevFiles {
   /** Reads the cluster's shared authentication keys, and generates them on first use. */
   keys(random: Random): KeyRing {
     if (!this.#disk.exists(keysFileName)) {
-      const keys = (['client', 'node', 'admin'] as const).map((role) => generateKey(role, `dev-${role}`, random));
+      const keys = (['client', 'node', 'admin', 'apps'] as const).map((role) =>
+        generateKey(role, `dev-${role}`, random),
+      );
       const head =
         '# Keys of this development cluster, made by `memdb dev`. Whoever can read this file can use the cluster.\n';
       this.#disk.replace(keysFileName, Buffer.from(`${head}\n${keys.map(formatKey).join('\n')}`));

@@ -1,9 +1,9 @@
 import { join } from 'node:path';
 import { type Address, formatAddress, parseAddress } from '../../config/address.js';
 import { formatSecret, type KeyRing, type KeyRole, type SharedKey } from '../../config/key-ring.js';
+import { redisUrl } from '../../provisioning/redis-url.js';
 import { CliError, ExitCode } from '../../terminal/cli-error.js';
 import type { ClusterFileNode, ClusterFileSentinel } from '../cluster/cluster-file.js';
-import { redisUrl } from '../cluster/redis-url.js';
 
 const loopback = '127.0.0.1';
 /** Offset of a node's HTTP port from its data port. Data ports are consecutive, so this also limits the node count. */

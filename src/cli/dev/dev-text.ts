@@ -1,7 +1,7 @@
+import { ATOMIC_DATABASE } from '../../provisioning/redis-url.js';
 import type { CliIo } from '../../terminal/cli-io.js';
 import { shellWord } from '../../terminal/text-table.js';
 import { type ClusterFile, defaultDataDirectory } from '../cluster/cluster-file.js';
-import { ATOMIC_DATABASE } from '../cluster/redis-url.js';
 import { clusterPortOf, type DevNodePlan, portMax, redisPortOf, sentinelPortOf } from './dev-plan.js';
 
 /**

@@ -17,7 +17,8 @@ export function nextSteps(action: InitAction, machines: readonly PreparedMachine
     // The remote shell reads the words once more.
     ['ssh', `root@${host}`, 'memdb', 'install', shellWord(basename(folder)), ...start],
   ]);
-  if (action === 'create') steps.push(['ssh', `root@${machines[0].host}`, 'memdb', 'redis-url']);
+  if (action === 'create')
+    steps.push(['ssh', `root@${machines[0].host}`, ...'memdb app create shop --memory 512MiB'.split(' ')]);
   return steps.map((words) => words.map(shellWord).join(' '));
 }
 

@@ -25,7 +25,10 @@ import { placeNodes, placeNodesInCopysets } from '../epochs/place-nodes.js';
 import { finishedStepsOf, nextStep } from './steps.js';
 
 /** A request that changes partition ownership. It comes from an operator, or from a node about itself. */
-export type ReconfigurationRequest = Exclude<WireRequest, { readonly kind: 'set' | 'pause' | 'resume' | 'abort' }>;
+export type ReconfigurationRequest = Exclude<
+  WireRequest,
+  { readonly kind: 'set' | 'application' | 'pause' | 'resume' | 'abort' }
+>;
 
 /** Maximum weight of a node, because a weight is encoded in hundredths in 16 bits. */
 const WEIGHT_MAX = 655.35;

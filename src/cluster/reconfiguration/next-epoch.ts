@@ -1,6 +1,7 @@
 import { formatOf, isTakenUp, type WireRequest, type WireTopology } from '@memdb/protocol';
 import { isConnecting, nodeOf } from '../epochs/epoch-roles.js';
 import { withFormatVersion } from '../epochs/formats.js';
+import { withApplicationChange } from './application-changes.js';
 import { connectingFirstIfNeeded } from './connecting.js';
 import {
   abortReconfiguration,
@@ -41,7 +42,7 @@ export interface NextEpochInputs {
 
 /**
  * Computes the next epoch, or undefined when there is nothing to do. Takes one step, by priority: upgrade the format;
- * abort, pause, resume or amend the pending reconfiguration; let it move data, or commit it; retire drained nodes; change a setting; begin
+ * abort, pause, resume or amend the pending reconfiguration; let it move data, or commit it; retire drained nodes; change a setting or an application; begin
  * the next reconfiguration. A pure function: the result is only a proposal until Paxos decides it.
  */
 export function nextEpoch(topology: WireTopology, facts: NextEpochInputs): WireTopology | undefined {
@@ -75,7 +76,8 @@ export function nextEpoch(topology: WireTopology, facts: NextEpochInputs): WireT
   }
   const setting = requests.find((request) => request.kind === 'set');
   if (setting?.kind === 'set') return withSetting(topology, setting.name, setting.value);
-  if (pending !== undefined) return undefined;
+  const withApplication = withApplicationChange(topology, requests);
+  if (withApplication !== undefined || pending !== undefined) return withApplication;
   const next = beginReconfigurationFromRequests(
     topology,
     withoutReplacementsLackingJoin(requests.filter(isReconfiguration)),
@@ -122,7 +124,7 @@ function addRemovalsToPendingReconfiguration(
 }
 
 export function isReconfiguration(request: WireRequest): request is ReconfigurationRequest {
-  return !['set', 'pause', 'resume', 'abort'].includes(request.kind);
+  return !['set', 'application', 'pause', 'resume', 'abort'].includes(request.kind);
 }
 
 /** Leaves out `replace` requests that have no matching `join` yet: both must be part of one reconfiguration. */

@@ -22,6 +22,7 @@ import type { Epochs } from '../epochs/epochs.js';
 import { formatRefusal, highestCommonFormat } from '../epochs/formats.js';
 import { WHILE_CONNECTED } from '../links/outgoing-requests.js';
 import type { PeerLink } from '../links/peer-link.js';
+import { applicationRefusal } from './application-changes.js';
 import { refusalOf, withoutReleasedReplicas } from './epoch-transitions.js';
 import { contestedAddresses, formerSelvesOf, withoutContestedJoins } from './former-selves.js';
 import { impossibleRemovalText } from './impossible-removal.js';
@@ -214,6 +215,7 @@ export class Reconfigurer {
   #reasonToRefuseRequest(request: WireRequest, isForwarded: boolean): string | undefined {
     const { epochs, settingRefusal, reachable } = this.#options;
     const { current } = epochs;
+    if (request.kind === 'application') return applicationRefusal(current, request);
     if (request.kind === 'set') return settingRefusal(request.name, request.value);
     if (isPauseResumeOrAbort(request)) return current.pending === undefined ? 'no change is pending' : undefined;
     const refusal = isReconfiguration(request) ? refusalOf(current, request) : undefined;

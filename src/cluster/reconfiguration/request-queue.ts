@@ -1,4 +1,5 @@
 import { formatOf, isTakenUp, placementOf, type WireRequest, type WireTopology } from '@memdb/protocol';
+import { isReconfiguration } from './next-epoch.js';
 
 /** Maximum number of reconfiguration requests queued at one node; far above what operators and joining nodes send. */
 export const QUEUED_REQUESTS_MAX = 256;
@@ -98,7 +99,7 @@ export function isPauseResumeOrAbort({ kind }: WireRequest): boolean {
 
 /** Whether this is an operator's request to change replicas, which has to wait for the pending reconfiguration. */
 function isOperatorReconfiguration(request: WireRequest): boolean {
-  return request.kind !== 'join' && request.kind !== 'set' && !isPauseResumeOrAbort(request);
+  return request.kind !== 'join' && isReconfiguration(request);
 }
 
 /** Whether the pending reconfiguration has finished a step. Each step has a new first epoch. */
@@ -133,6 +134,8 @@ function deduplicationKeyOf(request: WireRequest): string {
       return request.kind;
     case 'set':
       return `set ${request.name}`;
+    case 'application':
+      return `application ${request.revision}`;
     case 'pause':
     case 'resume':
     case 'abort':

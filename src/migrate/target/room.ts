@@ -1,7 +1,9 @@
+import type { ApplicationsReport, WireApplication } from '@memdb/protocol';
 import {
   type DatabaseReport,
   type DatabaseSummary,
   type LimitReport,
+  ownerOfDatabase,
   siblingsOf,
   summarizeDatabases,
   type WireSetting,
@@ -32,7 +34,11 @@ interface NodeRoom {
   readonly databases?: readonly DatabaseReport[];
   readonly evictions?: Readonly<Record<number, number>>;
   readonly sizeLimits?: SizeLimits;
+  readonly applications?: ApplicationRoom;
+  readonly ownApplication?: ApplicationRoom;
 }
+
+type ApplicationRoom = Pick<ApplicationsReport, 'all' | 'usedBytes'>;
 
 const LIMIT_NAMES: Readonly<Record<string, string>> = {
   max_memory: 'storage.max_memory',
@@ -88,7 +94,7 @@ export class Room {
     const names = this.#nodes.flatMap(({ limits = [] }) => limits.map(({ name }) => name));
     return (
       names.some((name) => /^(max_memory|max_entries|container)$/.test(name)) ||
-      databaseLimitsOf(this.topology.settings).size > 0
+      databaseLimitsOf(this.topology.settings).size + this.#applications.all.length > 0
     );
   }
 
@@ -127,7 +133,8 @@ export class Room {
    */
   async losses(databases: readonly number[], replaced: ReadonlyMap<number, number> = new Map()): Promise<string[]> {
     const limits = [...databaseLimitsOf((await readTopology(this.#options)).settings).values()];
-    if (!limits.some(evicts) && !this.#nodes.some((node) => node.limits?.some((limit) => limit.evicts))) return [];
+    const hasCache = limits.some(evicts) || this.#applications.all.some(({ eviction }) => eviction !== 'noeviction');
+    if (!hasCache && !this.#nodes.some((node) => node.limits?.some((limit) => limit.evicts))) return [];
     await this.#options.pause(EVICTION_DELAY_MS);
     const later = await Room.read(this.#options);
     const losses: string[] = [];
@@ -173,6 +180,26 @@ export class Room {
     return shares.reduce((sum, share) => sum + share, 0) / Math.max(1, shares.length);
   }
 
+  get #applications(): ApplicationRoom {
+    return (
+      this.#nodes.map((node) => node.applications ?? node.ownApplication).find(Boolean) ?? { all: [], usedBytes: {} }
+    );
+  }
+
+  #problemOfApplication(
+    application: WireApplication,
+    demand: Demand,
+    newShares: ReadonlyMap<number, number>,
+  ): string | undefined {
+    const { name, eviction, limitBytes } = application;
+    const own = [...demand.databases].filter(([database]) => ownerOfDatabase([application], database));
+    const growth = own.reduce((sum, [database, { liveBytes }]) => sum + liveBytes * (newShares.get(database) ?? 1), 0);
+    const needed = Math.round(this.#applications.usedBytes[name] + growth);
+    const isBound = eviction !== 'noeviction' || own.some(([database]) => !demand.replaced.has(database));
+    if (!isBound || growth <= 0 || needed <= limitBytes) return undefined;
+    return `the application ${name} would hold about ${showBytes(needed)}, and its limit is ${showBytes(limitBytes)}`;
+  }
+
   get #keyBytesMax(): number {
     return Math.min(...this.#nodes.map(({ sizeLimits }) => sizeLimits?.keyBytes ?? Number.POSITIVE_INFINITY));
   }
@@ -194,7 +221,10 @@ export class Room {
       if (isBound && needed > limit.bytesMax)
         return `database ${database} would hold about ${showBytes(Math.round(needed))}, and database.${database}.max_memory is ${showBytes(limit.bytesMax)}`;
     }
-    return this.#nodes.map((node) => this.#problemOf(node, demand, newShares, limits)).find(Boolean);
+    return (
+      this.#applications.all.map((one) => this.#problemOfApplication(one, demand, newShares)).find(Boolean) ??
+      this.#nodes.map((node) => this.#problemOf(node, demand, newShares, limits)).find(Boolean)
+    );
   }
 
   #problemOf(

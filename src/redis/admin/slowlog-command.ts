@@ -59,6 +59,8 @@ function newestFirst(logs: readonly SlowRequest[][]): SlowRequest[] {
 /** A request about a whole database shows to its own client key, and to those that may read all of that database. */
 function mayRead({ id, rights }: ClientKey, { key, clientKey }: SlowRequest): boolean {
   if (rights === undefined) return true;
+  // A removed application may have had the same databases.
+  if (rights.grants.application !== undefined) return clientKey === id;
   if (key.name === '') return clientKey === id || rights.allowsAll('read', key.database);
   const name = textBytes(key.name);
   return key.isCounter ? rights.allowsCounter('read', name) : rights.allowsKeyIn('read', key.database, name);

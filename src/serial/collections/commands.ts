@@ -46,6 +46,7 @@ import { LongRun } from './long-run.js';
 import type { MissingPageFetcher } from './page-pulls.js';
 
 export interface CommandRunnerOptions {
+  readonly reachable: (member: number) => boolean;
   readonly self: number;
   readonly generation: number;
   readonly sets: ReplicaSets;
@@ -78,6 +79,8 @@ export class ProposalCommandRunner {
   readonly expirations: Expirations;
   readonly batons: Batons = new Batons();
   readonly growth: GrowthLimits;
+  /** The operation whose commands are running. */
+  #operation: SerialOperation | undefined;
   readonly #options: CommandRunnerOptions;
   readonly #services: ProposerServices;
   /** The fuel that had been spent when this turn began. */
@@ -124,7 +127,9 @@ export class ProposalCommandRunner {
       batons: this.batons,
       isTurnOver: () => this.isTurnOver,
       refusalOfGrowth: (bytes, isNew, writer) =>
-        this.growth.refusalOf(bytes, isNew, writer, this.#databaseNumber, this.#database),
+        this.#mayGrow(bytes)
+          ? this.growth.refusalOf(bytes, isNew, writer, this.#databaseNumber, this.#database)
+          : 'database-full',
       adopt: (collection, expiresAtMs, sourceHash) => {
         const root = textBytes(encodeRoot({ collection, replies: [] }));
         if (!options.pulls.ensurePagesForKeyCopy(this.#hash, root, sourceHash)) return false;
@@ -140,6 +145,10 @@ export class ProposalCommandRunner {
    */
   get isTurnOver(): boolean {
     return this.pages.work.spent - this.#turnBeganAt > this.#roundFuel;
+  }
+
+  #mayGrow(bytes: number): boolean {
+    return this.#operation === undefined || this.growth.isWithinApplication(this.#operation, bytes);
   }
 
   get #roundFuel(): number {
@@ -212,6 +221,7 @@ export class ProposalCommandRunner {
       if (draft.head.content === SerialContent.never) result.counter = 0;
     }
     this.#hash = hash;
+    this.#operation = operation;
     this.#adopted = undefined;
     const commands = operation.change.value;
     const reply = executor.runNow({
@@ -222,6 +232,7 @@ export class ProposalCommandRunner {
       keys,
       services: this.#services,
     });
+    this.#operation = undefined;
     const hasWritten = keys !== undefined && keys.mark !== 0;
     if (hasWritten && !isInRound) {
       keys.undo(0);

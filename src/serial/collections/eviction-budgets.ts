@@ -1,29 +1,28 @@
+import type { WireTopology } from '@memdb/protocol';
 import { BodyReader, BodyWriter, type Message, viewOf } from '@memdb/protocol';
-import type { ReplicaSets } from '../../cluster/epochs/replica-sets.js';
 import { KeyEvictor } from '../../collections/key-evictor.js';
 import { factsOf } from '../../collections/open.js';
 import type { PageReader } from '../../collections/page-reader.js';
 import { storedDatabaseRoot } from '../../collections/stored-database.js';
 import { databaseAt } from '../../model/database-prefix.js';
 import { type DatabaseLimit, equalShare, liveBytesOf, NO_DATABASE_LIMIT } from '../../model/eviction-policy.js';
-import { BUDGETS_TOPIC, type Notices } from '../../model/notices.js';
+import { BUDGETS_TOPIC } from '../../model/notices.js';
 import type { Span } from '../../model/span.js';
 import type { Turn } from '../../ports/turn.js';
-import type { Store } from '../../storage/store.js';
 import { type RootKey, rootKeyOf } from '../spreading/root-keys.js';
+import type { ApplicationLimitsOptions } from './application-limits.js';
+import { ApplicationLimits } from './application-limits.js';
 
-export interface EvictionBudgetsOptions {
-  readonly self: number;
-  readonly sets: ReplicaSets;
-  readonly store: Store;
+export interface EvictionBudgetsOptions extends ApplicationLimitsOptions {
   readonly turn: Turn;
-  readonly notices: Notices;
 }
 
 interface EvictingDatabase extends RootKey {
   readonly evictor: KeyEvictor;
   /** By member: the live bytes for which it has room. */
   readonly budgets: Map<number, number>;
+  /** The lowest of them. */
+  roomBytes: number;
 }
 
 /** The share of the memory that other data leaves. The rest is for checkpoints, and for what compaction has yet to free. */
@@ -42,7 +41,9 @@ const NO_LIMIT: number = Number.MAX_SAFE_INTEGER;
 export class EvictionBudgets {
   /** Whether the writes of a database that evicts wait for memory, instead of being refused. */
   expectsRoom = true;
+  readonly applications: ApplicationLimits;
   #hadRoomMs = 0;
+  #settings: ReadonlyMap<number, DatabaseLimit> = new Map();
   readonly #options: EvictionBudgetsOptions;
   readonly #pages: PageReader;
   readonly #databases: Map<number, EvictingDatabase> = new Map();
@@ -52,6 +53,15 @@ export class EvictionBudgets {
   constructor(options: EvictionBudgetsOptions, pages: PageReader) {
     this.#options = options;
     this.#pages = pages;
+    this.applications = new ApplicationLimits(options, (root) => {
+      const { liveBytes = 0, bytes = 0 } = this.#sizeOf(root) ?? {};
+      return liveBytes - bytes;
+    });
+  }
+
+  /** Like `limitOf`, without regard to an application. */
+  settingOf(database: number): DatabaseLimit {
+    return this.#settings.get(database) ?? NO_DATABASE_LIMIT;
   }
 
   /** Hot path. */
@@ -79,6 +89,13 @@ export class EvictionBudgets {
     return this.#databases.size === 0 ? undefined : this.#databases.get(database)?.evictor;
   }
 
+  /** Call before each operation, since the limit of an application's database changes with the rest of its data. Hot path. */
+  refresh(database: number): void {
+    const evicting = this.#databases.size === 0 ? undefined : this.#databases.get(database);
+    if (evicting !== undefined)
+      evicting.evictor.budgetBytes = Math.min(evicting.roomBytes, this.limitOf(database).bytesMax);
+  }
+
   /** Whether a write of this key must wait for the memory of evicted keys. The caller asks again later. Hot path. */
   mustWait({ view, start, length }: Span): boolean {
     if (this.#databases.size === 0 || !this.#databases.has(databaseAt(view, start, length))) return false;
@@ -87,15 +104,22 @@ export class EvictionBudgets {
     return isFull && this.expectsRoom;
   }
 
-  onEpoch(limits: ReadonlyMap<number, DatabaseLimit>, hashSeed: number): void {
+  onEpoch(settings: ReadonlyMap<number, DatabaseLimit>, topology: WireTopology): void {
+    const limits = this.applications.onEpoch(topology, settings);
+    this.#settings = settings;
     const { notices } = this.#options;
     this.#limits = limits;
     for (const [database, { evictor }] of this.#databases)
       if (this.limitOf(database).policy !== evictor.policy) this.#databases.delete(database);
     for (const [database, { policy }] of limits) {
       if (policy === 'noeviction' || this.#databases.has(database)) continue;
-      const root = rootKeyOf(database, hashSeed);
-      this.#databases.set(database, { ...root, evictor: new KeyEvictor(policy), budgets: new Map() });
+      const root = rootKeyOf(database, topology.hashSeed);
+      this.#databases.set(database, {
+        ...root,
+        evictor: new KeyEvictor(policy),
+        budgets: new Map(),
+        roomBytes: Number.POSITIVE_INFINITY,
+      });
       this.#reportedMs = Number.NEGATIVE_INFINITY;
     }
     for (const database of this.#databases.values()) this.#updateBudget(database);
@@ -104,6 +128,7 @@ export class EvictionBudgets {
   }
 
   tick(nowMs: number): void {
+    this.applications.tick(nowMs);
     if (this.#databases.size === 0) return;
     const { self, sets, store, notices } = this.#options;
     if (!store.wouldExceedMemoryLimit(0)) this.#hadRoomMs = nowMs;
@@ -134,7 +159,7 @@ export class EvictionBudgets {
   }
 
   /** Undefined while this replica lacks pages. */
-  #sizeOf({ key, hash }: EvictingDatabase): { readonly bytes: number; readonly liveBytes: number } | undefined {
+  #sizeOf({ key, hash }: RootKey): { readonly bytes: number; readonly liveBytes: number } | undefined {
     const root = storedDatabaseRoot(this.#options.store, key, hash);
     if (root === 'incomplete') return undefined;
     if (root === undefined) return { bytes: 0, liveBytes: 0 };
@@ -153,10 +178,11 @@ export class EvictionBudgets {
     }
   }
 
-  #updateBudget({ database, hash, budgets, evictor }: EvictingDatabase): void {
+  #updateBudget(evicting: EvictingDatabase): void {
+    const { database, hash, budgets } = evicting;
     const lowest = Math.min(...this.#options.sets.ofHash(hash).members.map((one) => budgets.get(one) ?? NO_LIMIT));
-    const { bytesMax } = this.limitOf(database);
-    evictor.budgetBytes = lowest === NO_LIMIT ? bytesMax : Math.min(lowest, bytesMax);
+    evicting.roomBytes = lowest === NO_LIMIT ? Number.POSITIVE_INFINITY : lowest;
+    this.refresh(database);
   }
 
   /** The next report follows soon. */

@@ -1,11 +1,15 @@
+import { databaseAt } from '@memdb/protocol';
 import { decodeRoot, NO_FACTS } from '../../collections/collection.js';
 import type { LongOutcome, StoredContent, WriteRefusal, Writer } from '../../collections/executor.js';
 import { isBeyond, liveBytesOf } from '../../model/eviction-policy.js';
 import { RECORD_HEADER_BYTES } from '../../model/record.js';
 import type { Store } from '../../storage/store.js';
+import type { SerialOperation } from '../operation.js';
 import type { EvictionBudgets } from './eviction-budgets.js';
 
 const FREED_BYTES_MAX = 4096;
+/** One request may carry a renewal together with the tickets of many waiters. */
+const LOCK_GROWTH_BYTES_MAX: number = 64 * 1024;
 /** In a thread a small key takes up to so many times what counts against the limit of its database. */
 const THREAD_BYTES_PER_LIVE_BYTE = 8;
 /** By how much transactions that drain may exceed the limit of a database, and that of the node. */
@@ -43,6 +47,7 @@ export class GrowthLimits {
 
   /** Call before each operation. A database that is above its limit for another reason gets its excess on top of its size. */
   observe(database: number, size: Size): void {
+    this.#budgets.refresh(database);
     const limit = this.#budgets.budgetOf(database);
     if (limit === undefined) return;
     const excess = Math.max(EXCESS_BYTES_MIN, EXCESS_SHARE * limit);
@@ -76,7 +81,8 @@ export class GrowthLimits {
       return undefined;
     }
     const evictor = budgets.evictorOf(database);
-    const isOver = size !== undefined && (evictor?.refuses(bytes) || isBeyond(budgets.limitOf(database), size));
+    const isOver =
+      size !== undefined && !size.isRestoring && (evictor?.refuses(bytes) || isBeyond(budgets.limitOf(database), size));
     if (isOver && !(writer.isDraining && liveBytesOf(size.bytes, size.count) <= this.#ceilings[database]))
       return 'database-full';
     const getsRoom = bytes <= this.#freedBytes || (evictor !== undefined && budgets.expectsRoom);
@@ -89,6 +95,14 @@ export class GrowthLimits {
     this.#grownBytes += bytes;
     this.#freedBytes = Math.max(0, this.#freedBytes - bytes);
     return undefined;
+  }
+
+  /** Whether the application of a key in database 0 lets it grow by `bytes`. A lock may, so that it can always be renewed. */
+  isWithinApplication({ key, hash }: Pick<SerialOperation, 'key' | 'hash'>, bytes: number): boolean {
+    const { view, start, length } = key;
+    if (bytes <= 0 || databaseAt(view, start, length) !== 0) return true;
+    if (this.#budgets.applications.refusalOf(false, view, start, length, true) === undefined) return true;
+    return bytes <= LOCK_GROWTH_BYTES_MAX && this.#store.holdsLock(hash, view, start, length);
   }
 
   /** By how much a long command may grow its keys before it is stopped. Eviction could free everything else. */
@@ -108,10 +122,17 @@ export class GrowthLimits {
     return roomBytes === this.#roomWithinLimit(database) ? 'database-full' : 'memory-full';
   }
 
-  refusalOfLongWrite(before: StoredContent, outcome: LongOutcome, database: number): WriteRefusal | undefined {
+  refusalOfLongWrite(
+    before: StoredContent,
+    outcome: LongOutcome,
+    database: number,
+    operation: SerialOperation,
+  ): WriteRefusal | undefined {
     if (outcome.kind !== 'done' || outcome.next?.value === undefined) return undefined;
     const size = sizeOf(outcome.next);
-    return this.refusalOf(size.bytes - sizeOf(before).bytes, before.value === undefined, outcome, database, size);
+    const bytes = size.bytes - sizeOf(before).bytes;
+    if (!this.isWithinApplication(operation, bytes)) return 'database-full';
+    return this.refusalOf(bytes, before.value === undefined, outcome, database, size);
   }
 }
 

@@ -100,7 +100,7 @@ export class LongRunner {
       store: this.#storeFor(hash, content),
     };
     return executor.runLong(call, (outcome) => {
-      const refusal = commands.growth.refusalOfLongWrite(content, outcome, facts.database);
+      const refusal = commands.growth.refusalOfLongWrite(content, outcome, facts.database, operation);
       const finish = (last: LongOutcome): void => {
         run.outcome = last;
         end();

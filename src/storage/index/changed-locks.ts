@@ -44,7 +44,7 @@ export class ChangedLocks {
   }
 }
 
-function looksLikeLock(kind: number, view: DataView, offset: number): boolean {
+export function looksLikeLock(kind: number, view: DataView, offset: number): boolean {
   if (expiryOfString(kind, view, offset) !== 0) return false;
   let start = offset + RECORD_HEADER_BYTES + recordKeyLength(view, offset);
   if (kind === RecordKind.serial) start += serialValueOffset(view, serialStateOffset(view, offset));

@@ -28,6 +28,7 @@ import {
 import type { Segment } from '../log/segment.js';
 import type { SegmentTable } from '../log/segment-table.js';
 import { headerIsPlausible, verifyRecord } from '../log/verify-record.js';
+import { ApplicationBytes } from './application-bytes.js';
 import { ChangedLocks } from './changed-locks.js';
 import { CounterRemovals } from './counter-removals.js';
 import { KeyIndex } from './hash-table.js';
@@ -63,6 +64,7 @@ export class KeyDirectory {
   readonly watermarks: Watermarks = new Watermarks();
   readonly census: DatabaseKeyCounts = new DatabaseKeyCounts(this);
   readonly removals: CounterRemovals = new CounterRemovals(this);
+  readonly applications: ApplicationBytes = new ApplicationBytes(this);
   readonly changedLocks: ChangedLocks = new ChangedLocks();
   /** For each partition, the LSN up to which its records were discarded by dropping it; 0 if it was never dropped. */
   dropped: Float64Array = new Float64Array(0);
@@ -197,6 +199,8 @@ export class KeyDirectory {
       if (heldMs !== NO_STRING && (heldMs === 0) === (expiresAtMs === 0)) {
         const heldBytes = paddedRecordBytes(lengthOf(heldKindLength));
         versions.replace(partition, hash, kind, heldView, heldOffset, view, offset, expiresAtMs);
+        this.applications.count(partition, heldView, heldOffset, -1);
+        this.applications.count(partition, view, offset, 1);
         if (heldMs !== 0) heldSegment.expiringBytes += heldBytes;
         if (heldMs !== expiresAtMs) this.onExpiringValueGone(partition, heldMs, heldView, heldOffset);
         heldSegment.markDead(heldOffset, heldBytes);
@@ -488,6 +492,7 @@ export class KeyDirectory {
   #accountAddedRecord(partition: number, hash: number, kind: number, view: DataView, offset: number): void {
     this.versions.add(partition, hash, kind, view, offset);
     this.#adjustKeyCounts(kind, view, offset, 1);
+    this.applications.count(partition, view, offset, 1);
     const root = kind === RecordKind.serial && this.pages.isCountingReferences ? collectionRootOffset(view, offset) : 0;
     if (root !== 0) this.pages.addReferencesOfRoot(hash, view, root);
   }
@@ -498,6 +503,7 @@ export class KeyDirectory {
     const kind = segment.kindAt(offset);
     this.versions.remove(partition, hash, kind, view, offset);
     this.#adjustKeyCounts(kind, view, offset, -1);
+    this.applications.count(partition, view, offset, -1);
     this.changedLocks.note(kind, view, offset);
     const root = kind === RecordKind.serial && this.pages.isCountingReferences ? collectionRootOffset(view, offset) : 0;
     if (root !== 0) {

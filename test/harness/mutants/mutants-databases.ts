@@ -70,7 +70,7 @@ export const DATABASE_MUTANTS: readonly Mutant[] = [
     why: 'A database that evicts goes only by the memory of its replicas.',
     workload: 'atomic-limits',
     file: 'dist/src/serial/collections/eviction-budgets.js',
-    find: 'lowest === NO_LIMIT ? bytesMax : Math.min(lowest, bytesMax)',
-    replace: 'lowest',
+    find: 'Math.min(evicting.roomBytes, this.limitOf(database).bytesMax)',
+    replace: 'evicting.roomBytes',
   },
 ];

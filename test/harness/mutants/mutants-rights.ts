@@ -103,4 +103,28 @@ export const RIGHTS_MUTANTS: readonly Mutant[] = [
   ...PLANTED.map((mutant) => ({ ...mutant, workload: 'rights' })),
   ...PLANTED_IN_RANGES.map((mutant) => ({ ...mutant, workload: 'ranges' })),
   ...PLANTED_IN_ROTATIONS.map((mutant) => ({ ...mutant, workload: 'key-rotations' })),
+  {
+    name: 'removal-spares-counters',
+    why: 'The removal of an application deletes its keys, and leaves its counters.',
+    workload: 'applications',
+    file: 'dist/src/storage/index/application-bytes.js',
+    find: 'if (this.tallies.length === 0)',
+    replace: 'if (this.tallies.length === 0 || isCounter)',
+  },
+  {
+    name: 'removal-takes-the-neighbour',
+    why: 'The prefix of an application lacks its colon.',
+    workload: 'applications',
+    file: 'dist/src/storage/index/application-bytes.js',
+    find: 'Buffer.from(keyPrefixOf(name))',
+    replace: 'Buffer.from(name)',
+  },
+  {
+    name: 'overwritten-value-stays-counted',
+    why: 'A value counts against the limit of its application after it was overwritten.',
+    workload: 'applications',
+    file: 'dist/src/storage/index/key-directory.js',
+    find: 'this.applications.count(partition, heldView, heldOffset, -1);',
+    replace: '',
+  },
 ];

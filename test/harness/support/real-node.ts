@@ -133,7 +133,7 @@ export class RealNode {
   }
 
   /** Connects with the key of a role. Resolves once the handshake has succeeded or failed. */
-  async connect(role: keyof typeof TEST_KEYS = 'client'): Promise<BareClient> {
+  async connect(role: keyof typeof Role = 'client'): Promise<BareClient> {
     const client = new BareClient(this.ports, this.node.address, TEST_KEYS[role], Role[role]);
     await until(() => client.ready || client.closed);
     return client;

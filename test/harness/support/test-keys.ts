@@ -2,16 +2,18 @@ import { KeyRing } from '../../../src/config/key-ring.js';
 import type { NodeKeys } from '../../../src/node/options.js';
 
 /** The shared keys of test clusters. */
-export const TEST_KEYS: Readonly<Record<'client' | 'node' | 'admin', { id: string; secret: Uint8Array }>> = {
+export const TEST_KEYS: Readonly<Record<'client' | 'node' | 'admin' | 'apps', { id: string; secret: Uint8Array }>> = {
   client: { id: 'app', secret: new Uint8Array(32).fill(1) },
   node: { id: 'peers', secret: new Uint8Array(32).fill(2) },
   admin: { id: 'ops', secret: new Uint8Array(32).fill(3) },
+  apps: { id: 'root', secret: new Uint8Array(32).fill(9) },
 };
 
 export const TEST_NODE_KEYS: NodeKeys = {
   secret: (role, id) => (role !== 'viewer' && TEST_KEYS[role].id === id ? TEST_KEYS[role].secret : undefined),
   preferred: (role) => (role === 'viewer' ? undefined : TEST_KEYS[role]),
   rights: () => undefined,
+  all: () => [],
   report: () => undefined,
 };
 

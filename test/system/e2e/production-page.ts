@@ -32,7 +32,8 @@ get() { curl --silent --show-error --fail --noproxy '*' --cacert orders/ca.pem "
 ${block('init')}
 ${block('install')}
 for host in 10.0.0.{1..3}; do eventually get https://$host:10100/readyz; done
-export REDIS_URL=$(${block('application')})
+${block('application')} > urls
+set -a; . ./urls; set +a; unset MEMDB_URL
 says '^memdb 600 memdb 600 root 644 root 644 root 644 $' \\
   ssh 10.0.0.1 "stat --printf '%U %a ' /etc/memdb/{keys.toml,key.pem,memdb.toml,cert.pem,ca.pem}"
 says 'of the package' ssh 10.0.0.1 cat /etc/memdb/keys.toml.~1~

@@ -1,3 +1,5 @@
+import { DatabaseLabel } from './database-label.js';
+
 import { useState } from 'preact/hooks';
 import { call } from '../api.js';
 import type { Connections } from '../documents.js';
@@ -26,7 +28,7 @@ const COLUMNS: readonly Column<Connection>[] = [
     ),
   },
   { label: 'Node', kind: 'number', cell: ({ node }) => node },
-  { label: 'Protocol', cell: ({ protocol, database }) => (protocol === 'redis' ? `Redis, db ${database}` : 'MemDB') },
+  { label: 'Protocol', cell: ({ protocol, database }) => (protocol === 'redis' ? <>Redis, db <DatabaseLabel database={database ?? 0} /></> : 'MemDB') },
   { label: 'Age', kind: 'number', cell: ({ ageMs }) => showDuration(ageMs) },
   { label: 'Idle', kind: 'number', cell: ({ idleMs }) => showDuration(idleMs) },
   { label: 'Requests', kind: 'number', cell: ({ requests }) => showCount(requests) },

@@ -1,3 +1,7 @@
+import type { Applications } from '../documents.js';
+import { ApplicationsView } from './applications-view.js';
+import { KnownApplications } from './database-label.js';
+
 import { useEffect, useMemo, useState } from 'preact/hooks';
 import { ApiFailure, call } from '../api.js';
 import type { Cluster, ClusterEvent, NodeDocument, Ring, Sample } from '../documents.js';
@@ -41,6 +45,7 @@ export function Dashboard({ theme, onTheme, onLogout }: DashboardProps) {
   const [nodes, setNodes] = useState<readonly NodeDocument[]>([]);
   const [samples, setSamples] = useState<readonly Sample[]>([]);
   const [events, setEvents] = useState<readonly ClusterEvent[]>([]);
+  const [applications, setApplications] = useState<Applications['applications']>([]);
   const [ring, setRing] = useState<Ring>();
   const [isUp, setIsUp] = useState(true);
   const route = useRoute();
@@ -75,13 +80,15 @@ export function Dashboard({ theme, onTheme, onLogout }: DashboardProps) {
 
   const epoch = cluster?.epoch ?? 0;
   useEffect(() => {
-    if (epoch > 0) call<Ring>('GET', '/ring').then(setRing, () => {});
+    if (epoch === 0) return;
+    call<Ring>('GET', '/ring').then(setRing, () => {});
+    call<Applications>('GET', '/applications').then((answer) => setApplications(answer.applications), () => {});
   }, [epoch]);
 
   const states = useMemo(() => new Map(nodes.map(({ number, state }) => [number, state])), [nodes]);
   const colors = useMemo(() => nodeColors(nodes), [nodes]);
   return (
-    <NodeColors.Provider value={colors}>
+    <NodeColors.Provider value={colors}><KnownApplications.Provider value={applications}>
       <div class="page">
         <TopBar cluster={cluster} isUp={isUp} theme={theme} onTheme={onTheme} onLogout={onLogout} />
         <main>
@@ -117,13 +124,14 @@ export function Dashboard({ theme, onTheme, onLogout }: DashboardProps) {
           )}
         </main>
       </div>
-    </NodeColors.Provider>
+    </KnownApplications.Provider></NodeColors.Provider>
   );
 }
 
 /** The views of keys and clients. */
 function InspectionView({ route, cluster }: { readonly route: Route; readonly cluster: Cluster | undefined }) {
   const isAdmin = useIsAdmin();
+  if (route.view === 'applications') return <ApplicationsView />;
   if (route.view === 'databases') return <DatabasesView />;
   if (route.view === 'memory') return <MemoryView filter={route} />;
   if (route.view === 'activity') return <ActivityView />;

@@ -64,12 +64,12 @@ function DatabaseTable({ databases }: { readonly databases: readonly Database[] 
   return <DataTable columns={COLUMNS} rows={databases} idOf={({ database }) => String(database)} />;
 }
 
-function DatabaseName({ database, isRestoring }: Database) {
+function DatabaseName({ database, name, isRestoring }: Database) {
   const view = useIsAdmin() ? 'browse' : 'memory';
   return (
     <>
-      <a href={addressOf({ view, prefix: '', isBase64url: false, database })} aria-label={`Database ${database}`}>
-        {database}
+      <a href={addressOf({ view, prefix: '', isBase64url: false, database })} aria-label={`Database ${name ?? database}`}>
+        {name ?? database}
       </a>
       {isRestoring ? <small>refuses commands until a restore has finished it</small> : null}
     </>
@@ -88,11 +88,11 @@ function Memory({ memoryBytes, budgetBytes, limitState }: Database) {
   );
 }
 
-function Limit({ limitBytes, budgetBytes }: Database) {
+function Limit({ name, limitBytes, budgetBytes }: Database) {
   return (
     <>
       {limitBytes === null ? '–' : showBytes(limitBytes)}
-      {budgetBytes === null || budgetBytes === limitBytes ? null : <small>evicts from {showBytes(budgetBytes)}</small>}
+      {name !== undefined || budgetBytes === null || budgetBytes === limitBytes ? null : <small>evicts from {showBytes(budgetBytes)}</small>}
     </>
   );
 }

@@ -1,3 +1,5 @@
+import { DatabaseLabel } from './database-label.js';
+
 import { useEffect, useRef, useState } from 'preact/hooks';
 import { call, messageOf, prefixPath, withQuery } from '../api.js';
 import type { PrefixStep } from '../documents.js';
@@ -44,7 +46,7 @@ export function DeletePrefix({ filter, onClose }: { readonly filter: KeyFilter; 
       onClose={onClose}
     >
       <p class="why">
-        <code>{isBase64url ? `base64url:${prefix}` : showText(prefix)}</code> in database {database}
+        <code>{isBase64url ? `base64url:${prefix}` : showText(prefix)}</code> in database <DatabaseLabel database={database} />
       </p>
       <p role="status">
         {deleted !== undefined

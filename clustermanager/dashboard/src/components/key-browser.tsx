@@ -1,3 +1,5 @@
+import { DatabaseLabel } from './database-label.js';
+
 import { useEffect, useState } from 'preact/hooks';
 import { call, messageOf, withQuery } from '../api.js';
 import type { Cluster, KeyList } from '../documents.js';
@@ -68,7 +70,7 @@ function DatabaseLinks({ filter, databases }: KeyBrowserProps) {
           href={addressOf({ ...filter, view: 'browse', database })}
           aria-current={database === (filter.database ?? 0) ? 'true' : undefined}
         >
-          db {database} <span class="number">({showCount(keys)})</span>
+          db <DatabaseLabel database={database} /> <span class="number">({showCount(keys)})</span>
         </a>
       ))}
     </nav>

@@ -1,3 +1,5 @@
+import { DatabaseLabel } from './database-label.js';
+
 import { base64urlOf } from '../api.js';
 import { showText } from '../format.js';
 import { useIsAdmin } from '../role.js';
@@ -27,7 +29,7 @@ export function linkedName({ key, keyBase64 }: NamedKey): { readonly name: strin
 export function KeyName({ named, to }: { readonly named: NamedKey; readonly to?: Route }) {
   const isAdmin = useIsAdmin();
   const { database, key, keyBase64, keyCut, counter } = named;
-  if (key === '') return <span class="muted">all of database {database}</span>;
+  if (key === '') return <span class="muted">all of database <DatabaseLabel database={database} /></span>;
   const text = keyBase64 === undefined ? showText(key) : `base64:${keyBase64}`;
   const isCut = keyCut === true || text.length > SHOWN_CHARACTERS_MAX;
   const name = <code>{isCut ? `${text.slice(0, SHOWN_CHARACTERS_MAX)}…` : text}</code>;
@@ -36,7 +38,7 @@ export function KeyName({ named, to }: { readonly named: NamedKey; readonly to?:
     <>
       {route === undefined ? name : <a href={addressOf(route)}>{name}</a>}
       {counter === true ? <span class="chip">counter</span> : null}
-      {database === 0 ? null : <span class="chip">db {database}</span>}
+      {database === 0 ? null : <span class="chip">db <DatabaseLabel database={database} /></span>}
     </>
   );
 }

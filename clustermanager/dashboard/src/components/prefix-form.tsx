@@ -1,3 +1,6 @@
+import { useContext } from 'preact/hooks';
+import { KnownApplications, useOwner } from './database-label.js';
+
 import { useEffect, useState } from 'preact/hooks';
 import type { KeyFilter } from '../route.js';
 
@@ -46,17 +49,27 @@ export interface DatabaseFieldProps {
 }
 
 export function DatabaseField({ value, placeholder, onInput }: DatabaseFieldProps) {
+  const applications = useContext(KnownApplications);
+  const { firstDatabase: first = 0, databases = 256 } = useOwner(Number(value)) ?? {};
   return (
     <label class="database-field">
       db
+      {applications.length === 0 ? null : (
+        <select aria-label="Application" value={first} onChange={(event) => onInput(event.currentTarget.value)}>
+          <option value={0}>cluster</option>
+          {applications.map(({ name, firstDatabase }) => (
+            <option key={name} value={firstDatabase}>{name}</option>
+          ))}
+        </select>
+      )}
       <input
         aria-label="Database"
         type="number"
         min={0}
-        max={255}
+        max={databases - 1}
         placeholder={placeholder}
-        value={value}
-        onInput={(event) => onInput(event.currentTarget.value)}
+        value={value && Number(value) - first}
+        onInput={({ currentTarget: { value: typed } }) => onInput(first === 0 ? typed : `${first + Math.min(Math.abs(Number(typed)), databases - 1)}`)}
       />
     </label>
   );

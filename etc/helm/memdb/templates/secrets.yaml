@@ -13,7 +13,7 @@ annotations:
 {{- $keysSecret := include "memdb.keysSecret" . }}
 {{- if not (or .Values.keys.existingSecret (lookup "v1" "Secret" .Release.Namespace $keysSecret)) }}
 {{- $secrets := dict }}
-{{- range list "node" "client" "admin" }}
+{{- range list "node" "client" "admin" "apps" }}
 {{- $_ := set $secrets . (randBytes 32 | sha256sum) }}
 {{- end }}
 ---

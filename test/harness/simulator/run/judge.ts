@@ -1,4 +1,5 @@
 import { FORMAT_HIGHEST } from '../../../../src/model/cluster-format.js';
+import { isTenantKey } from '../actors/client/tenants.js';
 import { readRedisKeys } from '../actors/redis-actor.js';
 import { checkExpiry } from '../checks/check-expiry.js';
 import { checkHistory, checkStamps } from '../checks/check-history.js';
@@ -180,7 +181,7 @@ export class Judge {
     const { evicts } = this.#stage;
     const clocks = this.#stage.faults.clockErrors(world.nowMs);
     const serialKeys = new Set(this.#stage.load.serial.keys);
-    const isSerial = (key: string): boolean => serialKeys.has(key) || isRedisKey(key);
+    const isSerial = (key: string): boolean => serialKeys.has(key) || isRedisKey(key) || isTenantKey(key);
     checkLogs(cluster, history, isSerial, evicts, broken);
     checkStamps(history, final, evicts, broken);
     checkSerial(this.#stage.load.serial, cluster, clocks, broken);

@@ -67,6 +67,7 @@ export const MUST_RISE: Readonly<Record<string, readonly string[]>> = {
   'shared-connections': ['shared_connections_judged'],
   'atomic-reads': ['atomic_reads_judged', 'atomic_scans_judged', 'serial_roundless_reads_total'],
   'ending-counters': ['counters_deleted', 'audit_purged_total'],
+  applications: ['application_writes', 'applications_removed'],
   'watched-database': ['database_events'],
   'tiny-databases': ['deletions_read', 'serial_roundless_reads_total'],
   'large-rounds': ['large_writes_judged'],

@@ -17,6 +17,7 @@ import { TinyDatabases } from '../actors/atomic/tiny-databases.js';
 import { EndingCounters } from '../actors/client/ending-counters.js';
 import { LibraryLocks } from '../actors/client/library-locks.js';
 import { LibraryTransactions } from '../actors/client/library-transactions.js';
+import { Tenants } from '../actors/client/tenants.js';
 import { WatchedDatabase } from '../actors/client/watched-database.js';
 import { EndlessScripts } from '../actors/collections/endless-scripts.js';
 import { ExpiringFields } from '../actors/collections/expiring-fields.js';
@@ -349,6 +350,12 @@ export const PROFILES: Readonly<Record<string, ProfileMaker>> = {
     const { purgePace, partitions } = shortLived(profile, random);
     const watch = { programs: 0, limits: { walkRecords: 40, stepKeys: 40, deletionsKeptMs: random.pick([0, 1000]) } };
     return { ...profile, purgePace, partitions, watch, counters: 0, formatMin: FORMAT_HIGHEST };
+  },
+  /** Applications that are created, rotated and removed while they write. */
+  applications: (random) => {
+    const profile = withIncidents(Tenants, random);
+    const { purgePace, partitions } = shortLived(profile, random);
+    return { ...profile, purgePace, partitions, counters: 0, formatMin: FORMAT_HIGHEST };
   },
   /** Watches of the client library on an atomic database. */
   'watched-database': (random) => withIncidents(WatchedDatabase, random),

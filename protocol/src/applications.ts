@@ -1,0 +1,117 @@
+import type { BodyReader } from './body-reader.js';
+import type { BodyWriter } from './body-writer.js';
+import { DATABASES, PARTITIONED_DATABASES } from './database-prefix.js';
+import { EVICTION_POLICIES, type EvictionPolicy } from './database-settings.js';
+
+/** A name has no colon, so no application's prefix begins with that of another. */
+export const APPLICATION_NAME: RegExp = /^[A-Za-z0-9][\w-]{0,47}$/;
+const NAME_BYTES_MAX = 48;
+
+/** The stages of a removal (docs/design/applications.md#removal). */
+export const Removal = { none: 0, revoked: 1, deleting: 2, empty: 3 } as const;
+
+export interface WireApplication {
+  readonly name: string;
+  /** Its atomic databases. */
+  readonly first: number;
+  readonly count: number;
+  readonly limitBytes: number;
+  readonly eviction: EvictionPolicy;
+  /** A random UUID for each valid secret, the newest last. There are two during a rotation, and none during a removal. */
+  readonly salts: readonly string[];
+  readonly removal: number;
+}
+
+export interface WireApplications {
+  /** Grows with each change. */
+  readonly revision: number;
+  readonly all: readonly WireApplication[];
+}
+
+export const NO_APPLICATIONS: WireApplications = { revision: 0, all: [] };
+
+/** The field `applications` of a node's status. */
+export interface ApplicationsReport extends WireApplications {
+  /** By name: the bytes that count against the limit. */
+  readonly usedBytes: Readonly<Record<string, number>>;
+  /** The applications under removal of which this node holds no value. */
+  readonly emptied: readonly string[];
+  /** Tells the node's key of role `apps` from others; absent if it has none. */
+  readonly rootDigest?: string | undefined;
+  /** The databases and the names that the keys file has given out. */
+  readonly granted: { readonly databases: readonly number[]; readonly names: readonly string[] };
+  /** Where Redis clients reach this node. */
+  readonly redis?: { readonly host: string; readonly port: number; readonly isEncrypted: boolean } | undefined;
+  /** Set if the limits do not fit this node. */
+  readonly warning?: string | undefined;
+}
+
+/** An application as operators see it. */
+export type ApplicationSummary = {
+  readonly name: string;
+  readonly state: 'active' | 'rotating' | 'removing';
+  readonly keyPrefix: string;
+  readonly databases: number;
+  readonly usedBytes: number;
+  readonly limitBytes: number;
+  readonly eviction: EvictionPolicy;
+};
+
+export function summarizeApplication(
+  application: WireApplication,
+  report: Pick<ApplicationsReport, 'usedBytes'>,
+): ApplicationSummary {
+  const { name, count, limitBytes, eviction, salts, removal } = application;
+  const state = removal !== Removal.none ? 'removing' : salts.length > 1 ? 'rotating' : 'active';
+  return {
+    name,
+    state,
+    keyPrefix: keyPrefixOf(name),
+    databases: count,
+    usedBytes: report.usedBytes[name],
+    limitBytes,
+    eviction,
+  };
+}
+
+export function keyPrefixOf(application: string): string {
+  return `${application}:`;
+}
+
+export function ownerOfDatabase(all: readonly WireApplication[], database: number): WireApplication | undefined {
+  return all.find(({ first, count }) => database >= first && database < first + count);
+}
+
+export function writeApplications(body: BodyWriter, { revision, all }: WireApplications): void {
+  body.u32(revision).u8(all.length);
+  for (const { name, first, count, limitBytes, eviction, salts, removal } of all) {
+    body
+      .string(name)
+      .u8(first)
+      .u8(count)
+      .u64(limitBytes)
+      .u8(EVICTION_POLICIES.indexOf(eviction))
+      .u8(removal)
+      .u8(salts.length);
+    for (const salt of salts) body.uuid(salt);
+  }
+}
+
+/** Throws ProtocolError. */
+export function readApplications(reader: BodyReader): WireApplications {
+  const revision = reader.u32('revision of the applications');
+  return { revision, all: Array.from({ length: reader.u8('number of applications') }, () => readApplication(reader)) };
+}
+
+function readApplication(reader: BodyReader): WireApplication {
+  const name = reader.string(NAME_BYTES_MAX, 'name of an application');
+  const [first, count, limitBytes] = [reader.u8('first database'), reader.u8('databases'), reader.u64('limit')];
+  const [eviction, removal] = [EVICTION_POLICIES[reader.u8('eviction')], reader.u8('removal')];
+  const salts = Array.from({ length: reader.u8('number of salts') }, () => reader.uuid('salt'));
+  const hasRange =
+    first >= PARTITIONED_DATABASES && count >= 1 && count <= PARTITIONED_DATABASES && first + count <= DATABASES;
+  const hasState = removal <= Removal.empty && salts.length <= 2 && (removal === Removal.none) === salts.length > 0;
+  if (!APPLICATION_NAME.test(name) || !hasRange || !hasState || eviction === undefined)
+    reader.fail('an invalid application');
+  return { name, first, count, limitBytes, eviction, salts, removal };
+}

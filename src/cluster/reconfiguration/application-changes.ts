@@ -1,0 +1,46 @@
+import {
+  capabilitiesOf,
+  formatOf,
+  NO_APPLICATIONS,
+  Removal,
+  type WireRequest,
+  type WireTopology,
+} from '@memdb/protocol';
+import { DatabaseRange } from '../../model/database-range.js';
+
+type ApplicationRequest = WireRequest & { readonly kind: 'application' };
+
+/** Why the request cannot be applied. One for another revision is judged when the topology has that. */
+export function applicationRefusal(
+  topology: WireTopology,
+  { revision, name, next }: ApplicationRequest,
+): string | undefined {
+  if (!capabilitiesOf(formatOf(topology)).applications)
+    return 'applications need cluster format 6; upgrade all nodes (memdb nodes), and leave cluster.format at "auto"';
+  const { applications = NO_APPLICATIONS } = topology;
+  if (revision !== applications.revision) return undefined;
+  const held = applications.all.find((one) => one.name === name);
+  const steps = (next?.removal ?? Removal.empty + 1) - (held?.removal ?? Removal.none);
+  if (steps < 0 || steps > 1) return `the removal of ${name} takes its stages in order`;
+  if (next === undefined) return undefined;
+  const range = new DatabaseRange(next.first, next.count);
+  if (held !== undefined)
+    return range.equals(new DatabaseRange(held.first, held.count)) ? undefined : `${name} keeps its databases`;
+  const rival = applications.all.find(({ first, count }) => range.overlaps(new DatabaseRange(first, count)));
+  return rival && `the databases of ${name} belong to ${rival.name}`;
+}
+
+/** The next epoch, with the first of these requests that applies now. */
+export function withApplicationChange(
+  topology: WireTopology,
+  requests: readonly WireRequest[],
+): WireTopology | undefined {
+  const { revision, all } = topology.applications ?? NO_APPLICATIONS;
+  const request = requests
+    .filter((one) => one.kind === 'application')
+    .find((one) => one.revision === revision && applicationRefusal(topology, one) === undefined);
+  if (request === undefined) return undefined;
+  const changed = all.filter(({ name }) => name !== request.name).concat(request.next ?? []);
+  changed.sort((one, other) => (one.name < other.name ? -1 : 1));
+  return { ...topology, epoch: topology.epoch + 1, applications: { revision: revision + 1, all: changed } };
+}

@@ -1,0 +1,33 @@
+import { createHmac } from 'node:crypto';
+import type { WireApplication } from '@memdb/protocol';
+import { Rights } from '../model/rights.js';
+import type { SharedKey } from './key-ring.js';
+
+/** The access keys of an application, the newest last. `root` is the secret of the key of role `apps`. */
+export function keysOfApplication(root: Uint8Array, { name, first, count, salts }: WireApplication): SharedKey[] {
+  return salts.map((salt) => {
+    const id = `${name}.${salt.slice(0, 8)}`;
+    const secret = createHmac('sha256', root).update(`memdb application ${name} ${salt}`).digest();
+    const rights = new Rights(id, { application: name, atomicFrom: first, atomicCount: count });
+    return { id, role: 'client', secret, rights };
+  });
+}
+
+export function digestOfRoot(root: Uint8Array): string {
+  return createHmac('sha256', root).update('memdb root digest').digest('hex').slice(0, 16);
+}
+
+/** The access keys of all applications. They are derived again only when the root secret or the applications change. */
+export class ApplicationKeys {
+  #root: Uint8Array | undefined;
+  #applications: readonly WireApplication[] | undefined;
+  #keys: readonly SharedKey[] = [];
+
+  of(root: Uint8Array | undefined, applications: readonly WireApplication[] | undefined): readonly SharedKey[] {
+    if (root === this.#root && applications === this.#applications) return this.#keys;
+    this.#root = root;
+    this.#applications = applications;
+    this.#keys = (root && applications?.flatMap((application) => keysOfApplication(root, application))) ?? [];
+    return this.#keys;
+  }
+}

@@ -1,0 +1,157 @@
+import {
+  BodyReader,
+  BodyWriter,
+  type Message,
+  Namespace,
+  Removal,
+  viewOf,
+  type WireRequest,
+  type WireTopology,
+} from '@memdb/protocol';
+import type { ReplicaSets } from '../cluster/epochs/replica-sets.js';
+import { type Notices, REMOVALS_TOPIC } from '../model/notices.js';
+import type { Timer, Timers } from '../ports/timers.js';
+import type { Turn } from '../ports/turn.js';
+import type { ApplicationTally, StoredName } from '../storage/index/application-bytes.js';
+import type { Store } from '../storage/store.js';
+import { LocalClient } from './local-client.js';
+import type { Operations } from './operations.js';
+
+export interface ApplicationRemoverOptions {
+  readonly self: number;
+  readonly topology: WireTopology;
+  readonly sets: ReplicaSets;
+  readonly store: Store;
+  readonly operations: Operations;
+  readonly notices: Notices;
+  readonly timers: Timers;
+  readonly turn: Turn;
+  readonly submit: (request: WireRequest) => void;
+}
+
+const DELETIONS_AT_ONCE = 256;
+const PAUSE_MS = 250;
+/** The pause after a search that has found no value, for each slot of the index that it has read. */
+const PAUSE_MS_PER_SLOT = 0.002;
+/** In this time the revoked connections are closed, and a deletion that has failed comes to its end. */
+const SETTLING_MS = 2500;
+
+/** Deletes what this node holds of removed applications, and moves their removals on (docs/design/applications.md#removal). */
+export class ApplicationRemover {
+  /** The applications under removal of which the last search has found no value. */
+  emptied: readonly string[] = [];
+  readonly #options: ApplicationRemoverOptions;
+  readonly #session = { closed: false, saturation: undefined };
+  readonly #client: LocalClient;
+  /** By the first database of an application: the nodes that have finished its stage in this epoch. */
+  readonly #finished: Map<number, Set<number>> = new Map();
+  #topology: WireTopology;
+  #steps: Generator<number, void> | undefined;
+  #timer: Timer | undefined;
+  #deletions = 0;
+  #settledMs = 0;
+
+  constructor(options: ApplicationRemoverOptions) {
+    this.#options = options;
+    this.#client = new LocalClient(options.operations, this.#session);
+    this.#topology = options.topology;
+    this.onEpoch(options.topology);
+  }
+
+  onEpoch(topology: WireTopology): void {
+    const { notices, turn } = this.#options;
+    this.#topology = topology;
+    this.#finished.clear();
+    this.#settledMs = turn.nowMs + SETTLING_MS;
+    this.emptied = [];
+    this.#steps = this.#removed.length === 0 ? undefined : this.#run();
+    if (this.#steps === undefined) notices.unlisten(REMOVALS_TOPIC, this);
+    else notices.listen(REMOVALS_TOPIC, this);
+    this.#goOnIn(0);
+  }
+
+  stop(): void {
+    this.#session.closed = true;
+    this.#goOnIn(0);
+  }
+
+  onMessage(_topic: string, { payload }: Message): void {
+    const { epoch, nodes, applications } = this.#topology;
+    const body = new BodyReader('removal', payload, viewOf(payload), 0, payload.length);
+    if (body.u32('epoch') !== epoch || applications === undefined) return;
+    const [member, first] = [body.u16('member'), body.u8('first database')];
+    const finished = (this.#finished.get(first) ?? new Set<number>()).add(member);
+    this.#finished.set(first, finished);
+    const held = applications.all.find((one) => one.first === first);
+    if (held === undefined || !nodes.every(({ number }) => finished.has(number))) return;
+    const next = held.removal === Removal.empty ? undefined : { ...held, removal: held.removal + 1 };
+    this.#options.submit({ kind: 'application', revision: applications.revision, name: held.name, next });
+  }
+
+  /** The reports are repeated. */
+  onGap(): void {}
+
+  get #removed(): ApplicationTally[] {
+    return this.#options.store.applications.tallies.filter(({ application }) => application.removal !== Removal.none);
+  }
+
+  #goOnIn(ms: number): void {
+    const { timers } = this.#options;
+    if (this.#timer !== undefined) timers.stop(this.#timer);
+    this.#timer = undefined;
+    if (this.#steps === undefined || this.#session.closed || this.#deletions !== 0) return;
+    this.#timer = timers.start(ms, () => {
+      this.#timer = undefined;
+      this.#goOnIn(this.#steps?.next().value ?? 0);
+    });
+  }
+
+  /** Yields how long to pause. It goes on only when no deletion is under way. */
+  *#run(): Generator<number, void> {
+    const { self, store, notices, turn } = this.#options;
+    for (;;) {
+      while (!store.applications.isCounted) yield PAUSE_MS;
+      for (const tally of this.#removed) {
+        const { name, first, removal } = tally.application;
+        const { values, slots } = removal === Removal.empty ? { values: 0, slots: 0 } : yield* this.#deleteAll(tally);
+        this.emptied = this.emptied.filter((other) => other !== name).concat(values === 0 ? name : []);
+        if (turn.nowMs >= this.#settledMs && (removal === Removal.empty || tally.total === 0))
+          notices.notify(REMOVALS_TOPIC, new BodyWriter().u32(this.#topology.epoch).u16(self).u8(first).finish());
+        yield PAUSE_MS + (values === 0 ? Math.ceil(slots * PAUSE_MS_PER_SLOT) : 0);
+      }
+    }
+  }
+
+  /** Each replica begins with the partitions in which it is first, so that few keys are deleted twice. */
+  *#deleteAll(tally: ApplicationTally): Generator<number, { values: number; slots: number }> {
+    const { self, sets, store, turn } = this.#options;
+    const placeIn = (partition: number): number => sets.preference(partition).indexOf(self);
+    const held = [...tally.byPartition.keys()].filter((one) => tally.byPartition[one] !== 0 && placeIn(one) !== -1);
+    let [values, slots] = [0, 0];
+    for (const partition of held.sort((one, other) => placeIn(one) - placeIn(other))) {
+      const names = store.applications.namesIn(tally, partition, turn.wallMs);
+      values += names.length;
+      slots += store.applications.slotsOf(partition);
+      do {
+        for (const name of names.splice(-DELETIONS_AT_ONCE)) this.#delete(name);
+        yield 0;
+      } while (names.length !== 0);
+    }
+    return { values, slots };
+  }
+
+  #delete({ namespace, name }: StoredName): void {
+    const end = (pauseMs: number): void => {
+      this.#deletions--;
+      this.#goOnIn(pauseMs);
+    };
+    this.#deletions++;
+    this.#client[namespace === Namespace.key ? 'delete' : 'deleteCounter'](name, {
+      resolve: () => end(0),
+      reject: () => {
+        this.#settledMs = this.#options.turn.nowMs + SETTLING_MS;
+        end(PAUSE_MS);
+      },
+    });
+  }
+}

@@ -1,0 +1,37 @@
+import { type Client, type ClientOptions, createClient } from '@memdb/client';
+import { parseUrl } from '@memdb/protocol';
+import type { ApplicationsOptions, WithUrls } from '../../../../../src/provisioning/applications.js';
+import { TEST_KEYS } from '../../../support/test-keys.js';
+import type { SimCluster } from '../../world/sim-cluster.js';
+import type { SimPorts } from '../../world/sim-world.js';
+import { SIM_PORT } from '../../world/sim-cluster.js';
+
+const seedsOf = ({ names }: SimCluster) => names.map((host) => ({ host, port: SIM_PORT }));
+
+/** What an operator of a simulated cluster needs for `Applications`. */
+export function operatorOptions(cluster: SimCluster, ports: SimPorts, timeoutMs: number): ApplicationsOptions {
+  return {
+    client: createClient({ ports, seeds: seedsOf(cluster),
+      key: TEST_KEYS.admin,
+      role: 'admin',
+      timeoutMs,
+      connectTimeoutMs: 600_000,
+    }),
+    timeoutMs,
+    root: () => TEST_KEYS.apps.secret,
+    security: {},
+    random: ports.random,
+    nowMs: () => ports.clock.monotonicMs(),
+    pause: (ms) => new Promise((resolve) => ports.timers.start(ms, resolve)),
+  };
+}
+
+export function applicationClient(
+  cluster: SimCluster,
+  ports: SimPorts,
+  { clientUrl }: WithUrls,
+  options: Partial<ClientOptions> = {},
+): Client {
+  const { keyId: id, secret, keyPrefix = '' } = parseUrl(clientUrl);
+  return createClient({ ports, seeds: seedsOf(cluster), key: { id, secret }, keyPrefix, ...options });
+}

@@ -1,0 +1,82 @@
+import { existsSync } from 'node:fs';
+import { connect } from '@memdb/client';
+import test from 'ava';
+import { Redis } from 'ioredis';
+import { chromium } from 'playwright-core';
+import { startDev, stopDev } from './dev-process.js';
+import { runMemDb, temporaryDirectory } from './memdb-process.js';
+
+const executablePath = '/usr/bin/chromium';
+
+test('an application is made, used through every door, limited, restored and removed', async (t) => {
+  const directory = temporaryDirectory(t);
+  const dev = await startDev(t, directory);
+  const { manager, adminUrl } = dev.cluster();
+  const memdb = async (line: string): Promise<string> => {
+    const { code, stdout, stderr } = await runMemDb(t, [...line.split(' '), '--timeout', '60s'], { directory });
+    t.is(code, 0, `${line}: ${stderr}`);
+    return `${stdout}`;
+  };
+  const http = (method: string, path: string, token = manager?.token, body?: object): Promise<Response> =>
+    fetch(`${manager?.url}${path}`, {
+      method,
+      headers: { Authorization: `Bearer ${token}`, ...(body && { 'Content-Type': 'application/json' }) },
+      ...(body && { body: JSON.stringify(body) }),
+    });
+  const credentialsOf = (url: string): string => url.slice('memdb://'.length, url.indexOf('@'));
+  const shop = JSON.parse(await memdb('app create shop --memory 2MiB --json'));
+  await using db = await connect(shop.clientUrl, { timeoutMs: 60_000, connectTimeoutMs: 60_000 });
+  const redis = new Redis(shop.redisUrl, { retryStrategy: () => null });
+  const closed = new Promise((resolve) => redis.on('error', () => {}).on('end', resolve));
+  await Promise.all([
+    db.set('k', 'plain'),
+    db.atomic().set('k', 'atomic'),
+    db.counter('c').add(5n, { consistency: 'quorum' }),
+  ]);
+  t.is(await redis.get('k'), 'atomic');
+  t.is(await memdb('keys --app shop'), 'k\n');
+  await memdb('backup --to backups');
+
+  t.is((await http('POST', '/api/v1/applications', undefined, { name: 'shop', memory: '1MiB' })).status, 409);
+  t.like(await (await http('PATCH', '/api/v1/applications/shop', undefined, { memory: '1MiB' })).json(), {
+    limitBytes: 2 ** 20,
+  });
+  const { token } = (await (await http('POST', '/api/v1/login', '', { clientKey: credentialsOf(shop.clientUrl) })).json()) as {
+    token: string;
+  };
+  t.is(await (await http('GET', '/v1/kv/shop:k', token)).text(), 'plain');
+  t.is((await http('GET', '/v1/kv/other', token)).status, 403);
+
+  let stored = 0;
+  for (const database of [0, 1]) {
+    await redis.select(database);
+    while (await redis.set(`big${stored}`, 'x'.repeat(2 ** 16)).catch(({ message }) => void t.regex(message, /^OOM/)))
+      stored++;
+  }
+  t.true(stored >= 15 && stored <= 17, `${stored}`);
+  await Promise.all([db.delete('k'), db.counter('c').delete(), redis.flushall()]);
+  t.regex(await memdb('restore --from backups --app shop'), /^2 keys and 1 counters restored/);
+  t.deepEqual([await db.get('k'), await db.atomic().get('k'), await db.counter('c').get()], ['plain', 'atomic', 5n]);
+
+  if (existsSync(executablePath)) {
+    const browser = await chromium.launch({ executablePath, args: ['--no-sandbox'] });
+    t.teardown(() => browser.close());
+    const page = await browser.newPage();
+    page.setDefaultTimeout(60_000);
+    await page.goto(`${manager?.url}`);
+    await page.getByLabel('Admin key').fill(credentialsOf(adminUrl));
+    await page.keyboard.press('Enter');
+    await page.getByText('shop/0').waitFor();
+    await page.getByRole('link', { name: 'Applications' }).click();
+    await page.getByLabel('Create an application').click();
+    await page.getByLabel('Name').fill('blog');
+    await page.getByLabel('Memory').fill('1MiB');
+    await page.getByRole('button', { name: 'Create', exact: true }).click();
+    t.regex(await page.getByLabel('MEMDB_URL').inputValue(), /keyPrefix=blog:$/);
+  } else t.log(`skipped: ${executablePath} is not installed`);
+
+  await memdb('app remove shop --yes');
+  await closed;
+  t.is(await memdb('keys'), '');
+  t.is(await stopDev(dev), 0);
+});
