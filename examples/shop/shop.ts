@@ -61,13 +61,17 @@ export class Shop {
 
   /** One process at a time sums up the orders, and stores the result. */
   async report(): Promise<Report> {
-    await using lock = await this.#db.lock('report-lock');
+    const lock = await this.#db.lock('report-lock');
+    return this.#writeReport(lock.signal).finally(() => lock.release());
+  }
+
+  async #writeReport(signal: AbortSignal): Promise<Report> {
     const report = { orders: 0, cents: 0 };
-    for await (const { value } of this.#db.atomic().entries({ prefix: 'order:', signal: lock.signal })) {
+    for await (const { value } of this.#db.atomic().entries({ prefix: 'order:', signal })) {
       report.orders++;
       report.cents += OrderSchema.parse(JSON.parse(value)).cents;
     }
-    await this.#db.json<Report>().set('report', report, { signal: lock.signal });
+    await this.#db.json<Report>().set('report', report, { signal });
     return report;
   }
 }

@@ -540,7 +540,7 @@ test('export prints all readable entries, and names the counters that it cannot 
     keysBytes: () => keysOf(['k']),
     getVersion: async () => ({ bytes: Buffer.from('v') }),
     countersBytes: () => keysOf(['over', 'under']),
-    counter: (name: Uint8Array) => ({ get: () => read(name) }),
+    counter: (name: Uint8Array) => ({ parts: async () => [{ value: await read(name) }] }),
   };
   const lines = '{"key":"k","value":"v"}\n{"counter":"under","value":"7"}\n';
   const partial = await run(['export'], { client });

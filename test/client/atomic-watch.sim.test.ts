@@ -25,14 +25,14 @@ staged(
     await next('put k2 hash');
     await stage.call(16, 'flushdb');
     await next('gap', 'synced');
-    await database.set('k3', 'brief', { ttlMs: 1000 });
-    await next('put k3 brief', 'delete k3');
     await database.set('k4', 'last');
     await next('put k4 last');
     await database.delete('k4');
     while (stage.cluster.names.some((name) => stage.cluster.node(name).store?.serial.keys !== 0))
       await stage.pause(500);
     await next('delete k4');
+    await database.set('k3', 'brief', { ttlMs: 1000 });
+    await next('put k3 brief', 'delete k3');
   },
 );
 

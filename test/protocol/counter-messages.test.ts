@@ -116,10 +116,10 @@ test('malformed counter entries are refused', (t) => {
     [1, 1, 2, 0, 0, 0, 0],
   ]);
   const one: Parameters<typeof listOf>[0] = [[1, 1, 1, 0, 0, 0, 0]];
-  refused(one, (bytes) => bytes.set([1], 4 + 2));
+  refused(one, (bytes) => bytes.set([4], 4 + 2));
   refused(one, (bytes) => bytes.fill(0xff, 4 + 4, 4 + 12));
   refused(one, (bytes) => bytes.fill(0xff, 4 + 12, 4 + 20));
-  const many = Array.from({ length: COUNTER_ENTRIES_MAX + 1 }, (_, index) => [1, index, 1, 0, 0, 0, 0] as const);
+  const many = Array.from({ length: 2 * COUNTER_ENTRIES_MAX + 1 }, (_, index) => [1, index, 1, 0, 0, 0, 0] as const);
   refused(many);
 });
 

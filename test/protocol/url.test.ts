@@ -107,7 +107,7 @@ const wrong: readonly (readonly [url: string, says: RegExp])[] = [
   [`memdb://app:${text}@h:1/?consistency=most`, /one, quorum, all, serial/],
   [`memdb://app:${text}@h:1/?consistency=toString`, /one, quorum, all, serial/],
   [`memdb://app:${text}@h:1/?tls`, /true or false/],
-  [`memdb://app:${text}@h:1/?retries=3`, /"retries"; known are timeout, consistency, zone, tls and ca/],
+  [`memdb://app:${text}@h:1/?retries=3`, /"retries"; known are timeout, consistency, zone, keyPrefix, tls and ca/],
   [`memdb://app:${text}@h:1/?tls=false&ca=ca.pem`, /leave out one of them/],
   [`memdb://app:${text}@h:1/?ca=`, /path of a file/],
   [`memdb://app:${text}@h:1/?ca=%zz`, /percent-encoded/],

@@ -216,7 +216,8 @@ test('serial adds to a counter also work on nodes that run without a disk', (t) 
 });
 
 test('a counter stays readable on all nodes after one Paxos round both adds to it and drops old ids', (t) => {
-  const registers = new Registers(21);
+  // A later format purges the register meanwhile.
+  const registers = new Registers(21, { formats: new Map([['n1', 5]]) });
   const { cluster, world, hash } = registers;
   // The register has no value yet, only the ids of these cancelled adds.
   for (let count = 0; count < 11; count++) t.is(registers.resolve('n1', registers.make(5n)), Resolution.notApplied);

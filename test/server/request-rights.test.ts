@@ -4,6 +4,7 @@ import {
   byteText,
   Consistency,
   clientOperationId,
+  encodeChangesPoll,
   encodeChunkRequest,
   encodeCommands,
   encodeCounterAdd,
@@ -24,6 +25,7 @@ import {
   type ScanPlace,
   type SerialRequest,
   textBytes,
+  withLifetime,
 } from '@memdb/protocol';
 import test, { type ExecutionContext } from 'ava';
 import { FORMAT_HIGHEST } from '../../src/model/cluster-format.js';
@@ -51,7 +53,15 @@ const VALUE = textBytes('1');
 const START: ScanPlace = { partition: 0, position: 0, after: NO_BYTES };
 
 /** `state` is open to viewers too. `anything` is refused only to viewers; other tests check what its replies show. */
-type Need = `${Access} key` | `${Access} counter` | 'write channel' | 'backup' | 'admin' | 'state' | 'anything';
+type Need =
+  | `${Access} key`
+  | `${Access} counter`
+  | 'write channel'
+  | 'backup'
+  | 'database 16'
+  | 'admin'
+  | 'state'
+  | 'anything';
 type Row = readonly [operation: keyof typeof Opcode, need: Need, body: (name: Uint8Array) => Uint8Array];
 
 const storedKey = (database: number, name: string): Uint8Array =>
@@ -106,6 +116,18 @@ const ROWS: readonly Row[] = [
   ['serialRead', 'read counter', (key) => encodeSerialRead({ namespace: Namespace.counter, key })],
   ['counterAdd', 'write counter', (name) => encodeCounterAdd(Consistency.quorum, name, 1n)],
   ['counterAdd', 'write counter', (name) => encodeSerialAdd({ name, amount: 1n, id: newId(), isRepeated: false })],
+  [
+    'counterAddExpiring',
+    'write counter',
+    (name) => withLifetime(encodeCounterAdd(Consistency.quorum, name, 1n), 1000, 0),
+  ],
+  ['counterDelete', 'write counter', (name) => encodeCounterAdd(Consistency.quorum, name, 0n)],
+  ['counterParts', 'read counter', (name) => encodeCounterGet(Consistency.quorum, name)],
+  [
+    'databaseChanges',
+    'database 16',
+    (prefix) => encodeChangesPoll({ database: 16, prefix, token: NO_BYTES, waitMs: 0 }),
+  ],
   ['resolve', 'write counter', (name) => serial(name, { namespace: Namespace.counter })],
   ['publish', 'write channel', (channel) => encodeMessage({ channel, payload: VALUE, isSharded: false })],
   ['setMany', 'anything', () => Uint8Array.of(Consistency.quorum, 0, 0, 0)],
@@ -129,6 +151,7 @@ function isAllowed(kind: Kind | 'viewer', need: Need, name: string, database: nu
   if (need === 'state' || need === 'admin' || kind === 'viewer') return need === 'state';
   if (need === 'anything') return true;
   if (need === 'backup') return kind === 'full' || kind === 'reader' || kind === 'keeper';
+  if (need === 'database 16') return keysOfAllKinds().rights(kind)?.allowsDatabase(16) !== false;
   const [access, what] = need.split(' ') as [Access, string];
   return may(kind, access, name, what === 'key' ? database : what === 'counter' ? 0 : undefined);
 }

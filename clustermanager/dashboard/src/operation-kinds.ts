@@ -13,8 +13,6 @@ const USUAL_KINDS = [
   'scan',
   'execute',
   'counterAdd',
-  'counterAddExpiring',
-  'counterDelete',
   'change',
   'cas',
 ];

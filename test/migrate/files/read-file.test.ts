@@ -152,7 +152,7 @@ test('an invalid JSON line is refused with the reason', async (t) => {
     'line 6: its value is null: leave the l',
     'line 7: ttl "10" is no time from 1ms u',
     'line 8: its key has half a character, ',
-    'line 9: a counter does not expire',
+    'line 9: a counter takes expiresAt and ',
     'line 10: valueBase64 is not base64',
   ]);
 });
