@@ -1,4 +1,5 @@
 import {
+  briefCopy,
   compareStamps,
   copyBytes,
   MemDbError,
@@ -182,7 +183,7 @@ export class KeyRead extends QuorumRead {
     }
     if (this.#replicasWithoutKeyMask !== 0) this.#applyPurgeWatermarks();
     if (this.answers === undefined) return;
-    const value = kind === VersionKind.value ? bytes.slice(start, start + length) : undefined;
+    const value = kind === VersionKind.value ? briefCopy(bytes, start, start + length) : undefined;
     this.#answerBytes += length;
     this.#memory.bytes += length;
     this.answers.push({
@@ -249,15 +250,14 @@ export class KeyRead extends QuorumRead {
     }
   }
 
-  /** The reply to a `quorumGet` at `wallMs`: the newest version, and each replica's answer or the lack of one. */
+  /** The reply to a `quorumGet` at `wallMs`: the newest version, and each replica's answer or the lack of one. It is valid until `release`. */
   buildQuorumGetReply(wallMs: number): QuorumGetReply {
     const { counter, node, kind, value, expiresAtMs, set } = this;
-    const answers = new Map(this.answers?.map((answer) => [answer.node, answer]));
     const isGone = kind !== VersionKind.value || this.#isNewestVersionPurged;
     // The new replicas of a pending reconfiguration count towards the quorum, but are not listed in the reply.
     const replicas = set.members.filter((_, at) => (set.currentMask & (1 << at)) !== 0);
     const responses = replicas.map((replica): QuorumGetResponse => {
-      const answer = answers.get(replica);
+      const answer = this.answers?.findLast((one) => one.node === replica);
       if (answer === undefined) return { node: replica, kind: 'error', error: replicaTimeoutError(replica) };
       // An eviction has the stamp of the value that it evicts, so the kinds must be compared too.
       const isNewest = compareStamps(answer.counter, answer.stampNode, counter, node) === 0;
@@ -273,7 +273,7 @@ export class KeyRead extends QuorumRead {
     return {
       agreed: responses.every((response) => response.kind === 'same' || response.kind === 'error'),
       stamp: { counter, node },
-      value: hasValue ? value.bytes.slice(0, value.length) : undefined,
+      value: hasValue ? value.bytes.subarray(0, value.length) : undefined,
       expiresAtMs: hasValue ? expiresAtMs : 0,
       responses,
     };
