@@ -148,7 +148,7 @@ async function measureRest(context: Context, nodes: string): Promise<void> {
       const client = startClient(context.children, 'memdb', undefined, clusters[0].url ?? '');
       await client.ask({ kind: 'fill', first: 0, count, depth: 1024 });
       await client.stop();
-      await sleep(1000 * SETTLE_SECONDS);
+      await sleep(1000 * (context.options.warmSeconds ?? SETTLE_SECONDS));
       const [cpu, segments] = [startCpuMeter(pids), sentTcpSegments()];
       await sleep(1000 * REST_SECONDS);
       const [percent, messages] = [cpu().serverCpuNs / 1e7, sentTcpSegments() - segments].map(
