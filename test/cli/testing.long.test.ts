@@ -1,12 +1,13 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { existsSync } from 'node:fs';
-import { rm } from 'node:fs/promises';
+import { rm, writeFile } from 'node:fs/promises';
 import { createConnection } from 'node:net';
 import { connect } from '@memdb/client';
 import test from 'ava';
 import { Redis } from 'ioredis';
 import { startCluster } from '../../src/cli/testing.js';
+import { runMemDb } from '../system/e2e/memdb-process.js';
 
 test('clusters run side by side, and a killed node returns with its data', async (t) => {
   const [one, other] = await Promise.all([startCluster(), startCluster({ nodes: 1 })]);
@@ -46,4 +47,21 @@ test('no node outlives a process that is killed', async (t) => {
   t.is(`${(await once(socket, 'data'))[0]}`, '+OK\r\n');
   child.kill('SIGKILL');
   await new Promise((resolve) => socket.on('error', resolve).on('close', resolve).resume());
+});
+
+test('the command line adds with an expiry, deletes, and exports and imports each part', async (t) => {
+  const cluster = await startCluster({ nodes: 1 });
+  t.teardown(() => cluster.stop());
+  const memdb = async (...words: string[]): Promise<string> =>
+    `${(await runMemDb(t, [...words, '--url', cluster.clientUrl, '--timeout', '60s'], { directory: cluster.directory })).stdout}`;
+  await using db = await connect(cluster.clientUrl, { timeoutMs: 60_000, connectTimeoutMs: 60_000 });
+  await db.counter('c').add(1n);
+  await memdb('counter', 'add', 'c', '2', '--ttl', '1h');
+  const [parts, file] = [await db.counter('c').parts(), `${cluster.directory}/counters.jsonl`];
+  t.is(parts.length, 2);
+  await writeFile(file, await memdb('export'));
+  await memdb('counter', 'delete', 'c');
+  t.is(await db.counter('c').get(), 0n);
+  await memdb('import', file);
+  t.deepEqual(await db.counter('c').parts(), parts);
 });

@@ -1,7 +1,7 @@
 import test from 'ava';
 import fc from 'fast-check';
 import { COUNTER_TIMES_MAX, expiryOfAdd } from '../../src/counters/lifetime.js';
-import type { BackupStage } from '../backup/backup-stage.js';
+import { BackupStage } from '../backup/backup-stage.js';
 import { all, staged } from '../client/support/staged.js';
 
 const [QUORUM, SERIAL] = [{ consistency: 'quorum' }, { consistency: 'serial' }] as const;
@@ -145,3 +145,13 @@ staged(
     }
   },
 );
+
+test.serial('a merge leaves a counter as it is if it has adds for another time than the backup', async (t) => {
+  const stage = new BackupStage(1, { awaits: true });
+  const counter = stage.db.counter('c');
+  await stage.settle(counter.add(100n));
+  await stage.backup();
+  await stage.settle(counter.delete().then(() => stage.db.counter('c', { ttlMs: 60_000 }).add(3n)));
+  t.like(await stage.restore({ existing: 'merge' }), { countersWritten: 0, countersDiffering: 1 });
+  t.is(await stage.settle(counter.get()), 3n);
+});
