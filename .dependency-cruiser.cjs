@@ -209,7 +209,8 @@ module.exports = {
       comment: 'an import that leads nowhere escapes every other rule',
       severity: 'error',
       from: {},
-      to: { couldNotResolve: true },
+      // An example imports this package as its users do.
+      to: { couldNotResolve: true, pathNot: '^@memdb/server/testing$' },
     },
   ],
   options: {

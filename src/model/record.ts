@@ -56,7 +56,7 @@ export type RecordKind = (typeof RecordKind)[keyof typeof RecordKind];
  * only for keys and for the Paxos-managed part of counters.
  */
 export const COUNTER_ENTRY_NAMESPACE = 2;
-export const COUNTER_REMOVAL_NAMESPACE = 3;
+const COUNTER_REMOVAL_NAMESPACE = 3;
 
 /** Whether a record of this kind is an entry of a counter, or the removal of one. Hot path. */
 export function isEntryKind(kind: number): boolean {

@@ -35,10 +35,11 @@ export type { RankOptions, ScoredMember, ScoreRangeOptions, SortedSet } from './
 export type { Values } from './collections/words.js';
 export { connect } from './connect.js';
 export type { Session } from './connection/session.js';
-export type { CompareAndSetResult, Database } from './databases/database.js';
+export type { Database } from './databases/database.js';
 export type { EntryScan, KeyEntry } from './databases/entries.js';
 export type { StandardSchema } from './databases/json-codec.js';
 export type { JsonQuorumResult, JsonValues, Updater } from './databases/json-values.js';
+export type { CompareAndSetResult } from './databases/key-calls.js';
 export type { JsonTransaction, Transaction } from './databases/transaction.js';
 export type { ClientStatistics } from './dispatch/statistics.js';
 export type { Election, WaitOptions } from './locks/election.js';

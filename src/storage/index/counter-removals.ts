@@ -10,8 +10,21 @@ import {
   recordKeyLength,
   recordKindLength,
 } from '../../model/record.js';
+import type { SegmentTable } from '../log/segment-table.js';
 import { verifyRecord } from '../log/verify-record.js';
-import type { KeyDirectory } from './key-directory.js';
+import type { KeyIndex } from './hash-table.js';
+import type { PartitionDigests } from './partition-digests.js';
+import type { Watermarks } from './watermarks.js';
+
+/** The parts of a `KeyDirectory` that removals need. */
+interface Directory {
+  readonly segments: SegmentTable;
+  readonly index: KeyIndex;
+  readonly watermarks: Watermarks;
+  readonly versions: PartitionDigests;
+  locate(hash: number, view: DataView, keyStart: number, keyLength: number, namespace: number): number;
+  erase(hash: number, location: number): void;
+}
 
 /**
  * How an entry of a counter and its removal, which have one key, bear on each other in the index (docs/design/counters.md#deletions).
@@ -20,9 +33,9 @@ import type { KeyDirectory } from './key-directory.js';
  * Invariant: the index has no entry whose removal is as new as it is.
  */
 export class CounterRemovals {
-  readonly #directory: KeyDirectory;
+  readonly #directory: Directory;
 
-  constructor(directory: KeyDirectory) {
+  constructor(directory: Directory) {
     this.#directory = directory;
   }
 

@@ -35,8 +35,8 @@ const OF_PAGES_AND_REPLIES: readonly Mutant[] = [
     name: 'transfer-leaves-roots-out',
     why: 'A transfer counts as complete although it has left out the roots whose pages are absent.',
     file: 'dist/src/cluster/rebalance/partition-fill.js',
-    find: '[...this.#filterMissingVersions(wanted), ...lacking.slice(wanted.length)]',
-    replace: '[...(end > start ? [] : this.#filterMissingVersions(wanted)), ...lacking.slice(wanted.length)]',
+    find: '[...this.#filterMissingVersions(open), ...lacking.slice(wanted.length)]',
+    replace: '[...(end > start ? [] : this.#filterMissingVersions(open)), ...lacking.slice(wanted.length)]',
     also: [
       {
         file: INTAKE,

@@ -27,8 +27,8 @@ export const COUNTER_MUTANTS: readonly Mutant[] = [
     why: 'An add goes on from the sums of a removal that a purge is erasing.',
     workload: 'ending-counters',
     file: 'dist/src/counters/adds.js',
-    find: '&& !mayBePurged',
-    replace: '',
+    find: '=== expiresAtMs && !mayBePurged',
+    replace: '=== expiresAtMs',
   },
   {
     name: 'deletion-spares-the-register',

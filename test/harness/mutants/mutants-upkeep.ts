@@ -42,8 +42,8 @@ export const UPKEEP_MUTANTS: readonly Mutant[] = [
     why: 'Compaction drops a purged tombstone although older segments remain.',
     workload: 'sediment',
     file: CATALOG,
-    find: 'if (kind === RecordKind.tombstone) return CompactionFate.carry;',
-    replace: 'if (kind === RecordKind.tombstone) return CompactionFate.drop;',
+    find: 'kind === RecordKind.counterRemoval) return CompactionFate.carry;',
+    replace: 'kind === RecordKind.counterRemoval) return CompactionFate.drop;',
   },
   {
     name: 'comparison-fetches-nothing',

@@ -1,74 +1,14 @@
-import { DATABASES, type WireStamp } from '@memdb/protocol';
+import { DATABASES } from '@memdb/protocol';
 import { checkedOptions } from '../calls/arguments.js';
-import type { Change, ChangeResult } from '../calls/change.js';
 import type { KeyWatch } from '../calls/key-watch.js';
 import type { CollectionEvent, WatchEvent } from '../calls/watch-event.js';
-import type { Hash } from '../collections/hash.js';
-import type { List } from '../collections/list.js';
-import type { SetOf } from '../collections/set-of.js';
-import type { SortedSet } from '../collections/sorted-set.js';
-import type {
-  CasOptions,
-  EntriesOptions,
-  Key,
-  KeysOptions,
-  OperationOptions,
-  QuorumGetOptions,
-  ReadOptions,
-  SetOptions,
-  Value,
-  WatchOptions,
-  WriteOptions,
-} from '../options.js';
-import type { ManyResult } from '../request/batch.js';
+import type { EntriesOptions, OperationOptions, WatchOptions } from '../options.js';
 import { badArgument } from '../request/failures.js';
-import type { QuorumGetResult, Version } from '../request/quorum-result.js';
 import type { EntryScan } from './entries.js';
 import type { StandardSchema } from './json-codec.js';
 import type { JsonValues } from './json-values.js';
+import type { KeyCalls } from './key-calls.js';
 import type { Transaction } from './transaction.js';
-
-/** The result of `db.compareAndSet`. */
-export interface CompareAndSetResult {
-  /** True if the key had the expected value and was updated. */
-  readonly applied: boolean;
-  /** The key's actual value if the comparison failed. Undefined if the key was absent or the comparison succeeded. */
-  readonly actual: string | undefined;
-  /** The value that failed the comparison (`actual`) as bytes, for binary values. */
-  readonly actualBytes: Uint8Array | undefined;
-  /** The stamp (Lamport timestamp) of the key's current version. */
-  readonly stamp: WireStamp;
-}
-
-export interface Comparison {
-  readonly expected?: Value | undefined;
-  readonly next?: Value | undefined;
-}
-
-/** The calls that a database has in common with the client, whose methods explain them. */
-export interface KeyCalls {
-  get(key: Key, options?: ReadOptions): Promise<string | undefined>;
-  getBytes(key: Key, options?: ReadOptions): Promise<Uint8Array | undefined>;
-  getVersion(key: Key, options?: ReadOptions): Promise<Version>;
-  getMany(keys: Iterable<Key>, options?: ReadOptions): Promise<ManyResult<string | undefined>[]>;
-  getManyBytes(keys: Iterable<Key>, options?: ReadOptions): Promise<ManyResult<Uint8Array | undefined>[]>;
-  contains(key: Key, options?: ReadOptions): Promise<boolean>;
-  set(key: Key, value: Value, options?: SetOptions): Promise<void>;
-  setMany(entries: Iterable<readonly [Key, Value]>, options?: SetOptions): Promise<ManyResult<undefined>[]>;
-  delete(key: Key, options?: WriteOptions): Promise<void>;
-  cas(key: Key, expected: Value | undefined, next: Value | undefined, options?: CasOptions): Promise<boolean>;
-  compareAndSet(key: Key, comparison: Comparison, options?: CasOptions): Promise<CompareAndSetResult>;
-  /** An atomic database refuses it; use `transaction` there. */
-  change(key: Key, change: Change, options?: OperationOptions): Promise<ChangeResult>;
-  /** An atomic database refuses it, since its keys have no replicas of their own. */
-  quorumGet(key: Key, options?: QuorumGetOptions): Promise<QuorumGetResult>;
-  keys(options?: KeysOptions): AsyncIterableIterator<string, undefined>;
-  keysBytes(options?: KeysOptions): AsyncIterableIterator<Uint8Array, undefined>;
-  hash(key: Key): Hash;
-  setOf(key: Key): SetOf;
-  sortedSet(key: Key): SortedSet;
-  list(key: Key): List;
-}
 
 /** The keys that Redis clients see after `SELECT`; get one with `db.database(number)`. */
 export interface Database extends KeyCalls {

@@ -7,7 +7,7 @@ import type { ManyResult } from '../request/batch.js';
 import { badArgument } from '../request/failures.js';
 import { textOf } from '../request/text.js';
 import { runCall } from '../request/tracing.js';
-import type { Database } from './database.js';
+import type { KeyCalls } from './key-calls.js';
 
 /** A key and its value, as text. */
 export interface KeyEntry {
@@ -40,7 +40,11 @@ export class EntryScan implements AsyncIterableIterator<KeyEntry, undefined> {
   #keysPerRead = KEYS_PER_READ_FIRST;
 
   /** Throws MemDbError for a cursor of another listing. */
-  constructor(database: Pick<Database, 'number' | 'getMany'>, list: ListNames, options: EntriesOptions) {
+  constructor(
+    database: Pick<KeyCalls, 'getMany'> & { readonly number: number },
+    list: ListNames,
+    options: EntriesOptions,
+  ) {
     const { prefix: _, cursor, ...ofReads } = checkedOptions(options);
     this.#seed = checkOf(prefixOf(options), database.number);
     const start = this.#placeOf(cursor ?? '');

@@ -5,9 +5,9 @@ import type { CasOptions, Key, OperationOptions, QuorumGetOptions, ReadOptions, 
 import { badArgument } from '../request/failures.js';
 import type { QuorumGetResult, Version } from '../request/quorum-result.js';
 import { nameCalls } from '../request/tracing.js';
-import type { Database } from './database.js';
 import type { StandardSchema } from './json-codec.js';
 import { JsonCodec } from './json-codec.js';
+import type { KeyCalls } from './key-calls.js';
 import type { OptimisticRun, TransactionContext } from './transaction-call.js';
 import { TransactionCall } from './transaction-call.js';
 
@@ -22,7 +22,7 @@ export type Updater<Output, Input> = (value: Output | undefined) => Input | Prom
 
 /** The keys of a database as typed values, stored as JSON; get it with `db.json(schema)`. `Input` is what the schema accepts. */
 export class JsonValues<Output, Input = Output> {
-  readonly #keys: Database;
+  readonly #keys: KeyCalls & { readonly number: number };
   readonly #codec: JsonCodec<Output, Input>;
   readonly #context: TransactionContext;
 
@@ -32,7 +32,11 @@ export class JsonValues<Output, Input = Output> {
     }));
   }
 
-  constructor(keys: Database, context: TransactionContext, schema: StandardSchema<Input, Output> | undefined) {
+  constructor(
+    keys: KeyCalls & { readonly number: number },
+    context: TransactionContext,
+    schema: StandardSchema<Input, Output> | undefined,
+  ) {
     this.#keys = keys;
     this.#codec = new JsonCodec(schema);
     this.#context = context;

@@ -41,12 +41,13 @@ import type { QuorumGetResult, Version } from '../request/quorum-result.js';
 import { textOf } from '../request/text.js';
 import { nameCalls, runCall } from '../request/tracing.js';
 import { CommitQueue } from './commit-queue.js';
-import type { CompareAndSetResult, Comparison, Database, KeyCalls } from './database.js';
+import type { Database } from './database.js';
 import { checkWatchOfKeys, DATABASE_CALLS } from './database.js';
 import type { ListNames } from './entries.js';
 import { EntryScan } from './entries.js';
 import type { StandardSchema } from './json-codec.js';
 import { JsonValues } from './json-values.js';
+import type { CompareAndSetResult, Comparison, KeyCalls } from './key-calls.js';
 import { forManyKeys } from './many-keys.js';
 import type { TransactionContext } from './transaction-call.js';
 
