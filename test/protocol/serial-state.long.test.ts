@@ -156,7 +156,7 @@ test('the Paxos state of a counter is distinguished from other states, both deco
     const isValue = state.content === SerialContent.value;
     const shaped = isValue ? { ...state, value: new Uint8Array(length) } : state;
     const bytes = encodeSerialState(shaped);
-    const isRegister = isValue ? more === 0 && state.expiresAtMs === 0 : state.content === SerialContent.never;
+    const isRegister = isValue ? more === 0 && state.hasRoot !== true : state.content === SerialContent.never;
     t.is(isRegisterState(shaped), isRegister);
     t.is(isRegisterShape(viewOf(bytes), 0, bytes.length), isRegister);
   });
