@@ -7,7 +7,7 @@ const [COUNTERS, CALLERS] = [1_000_000, 2000];
 
 test('after half a million counters have expired, and as many are deleted, nine tenths of their memory and disk are free', async (t) => {
   t.timeout(900_000);
-  const cluster = await startCluster();
+  const cluster = await startCluster({ nodes: 3 });
   t.teardown(() => cluster.stop());
   await using db = await connect(cluster.clientUrl, { timeoutMs: 60_000 });
   const sizes = async (): Promise<number[]> => {
