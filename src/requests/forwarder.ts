@@ -359,7 +359,7 @@ export class Forwarder<Operation extends ForwardableSerialOperation = Forwardabl
 
   #failRequest(forwarded: ForwardedRequest<Operation>, error: ReplyError): void {
     const { target, opcode, correlation, isHeld } = forwarded;
-    const outcome = isHeld && !forwarded.operation?.mayBeApplied ? 'not-applied' : error.outcome;
+    const outcome = forwarded.operation?.mayBeApplied ? 'unknown' : isHeld ? 'not-applied' : error.outcome;
     this.#finishRequest(forwarded, false);
     if (target !== undefined) this.#options.replies.error(target, opcode, correlation, withOutcome(error, outcome));
   }

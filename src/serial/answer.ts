@@ -13,7 +13,7 @@ import { COUNTER_OVERFLOW_ERROR, tooManyTimesError } from '../counters/errors.js
 import { answerCounterRead } from '../counters/read-reply.js';
 import { REGISTER_TIMES_MAX } from '../model/counter-register.js';
 import { type LongReplies, partBytesFor } from '../requests/long-replies.js';
-import { type Replies, type ReplyTarget, WRONG_TYPE } from '../requests/replies.js';
+import { type Replies, type ReplyTarget, WRONG_TYPE, withOutcome } from '../requests/replies.js';
 import {
   APPLIED_BUT_RESULT_LOST_ERROR,
   OPERATION_CANCELLED_ERROR,
@@ -55,16 +55,12 @@ export function writeOperationReply(
 ): void {
   const { opcode, correlation, result, task } = operation;
   const { kind, counter, node } = result;
-  if (kind === 'forgotten')
-    replies.error(
-      target,
-      opcode,
-      correlation,
-      operation.isRepeated ? OPERATION_FORGOTTEN_ERROR : STALE_OPERATION_ERROR,
-    );
-  else if (kind !== 'applied' && kind !== 'unmet')
-    replies.error(target, opcode, correlation, ERROR_BY_RESULT_KIND[kind]);
-  else if (opcode === Opcode.change || opcode === Opcode.cas) writeChangeReply(replies, target, operation);
+  if (kind !== 'applied' && kind !== 'unmet') {
+    const ifForgotten = operation.isRepeated ? OPERATION_FORGOTTEN_ERROR : STALE_OPERATION_ERROR;
+    const error = kind === 'forgotten' ? ifForgotten : ERROR_BY_RESULT_KIND[kind];
+    // The entries of a deleted counter are removed by now.
+    replies.error(target, opcode, correlation, opcode === Opcode.counterDelete ? withOutcome(error, 'unknown') : error);
+  } else if (opcode === Opcode.change || opcode === Opcode.cas) writeChangeReply(replies, target, operation);
   else if (task === 'query' || task === 'execute') writeCommandsReply(replies, longReplies, target, operation);
   else if (task === 'change') replies.stamp(target, opcode, 0, correlation, counter, node);
   else if (task === 'read') writeReadReply(replies, target, operation, round);

@@ -113,6 +113,8 @@ const KEPT: Readonly<Record<string, readonly number[]>> = {
   'watch-moves': [1],
   // A watch position had skipped the newest version of a key for a later record with an older version.
   'watch-purge': [25],
+  // A deletion that had removed the entries failed at the register, and was answered as not applied.
+  'ending-counters': [5],
 };
 
 /** The long tests run the last seed of these loads, and the extended tests all other seeds. */
