@@ -18,6 +18,8 @@ const SPARE_SEGMENTS = 4;
  */
 const BUSY_SPARE_BYTES: number = 4 * ARENA_BYTES;
 const BUSY_MS = 200;
+/** A log that has taken no segment for so long keeps no spare ones. */
+const IDLE_MS = 20_000;
 
 /**
  * Recycles the memory of segments. A fresh buffer of 8 MiB costs 6 ms of page faults, and every few of them a garbage
@@ -37,6 +39,7 @@ export class BufferPool {
   /** Segments taken since `#sweptMs`. */
   #taken = 0;
   #sweptMs = 0;
+  #takenMs = 0;
   #isBusy = false;
   /** Bytes of spare memory that occupy RAM. */
   bytes = 0;
@@ -51,6 +54,8 @@ export class BufferPool {
   sweep(nowMs: number): void {
     if (nowMs - this.#sweptMs < BUSY_MS) return;
     this.#isBusy = this.#taken * BUSY_MS > SPARE_SEGMENTS * (nowMs - this.#sweptMs);
+    if (this.#taken !== 0) this.#takenMs = nowMs;
+    else if (nowMs - this.#takenMs >= IDLE_MS) this.#spareBytesMax = 0;
     this.#taken = 0;
     this.#sweptMs = nowMs;
     this.#releaseSpareArenas();
