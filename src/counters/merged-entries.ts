@@ -1,5 +1,7 @@
 import { CounterEntryList } from '@memdb/protocol';
 
+const SCRATCH_ENTRIES = new CounterEntryList();
+
 /**
  * Merges the per-node entries of one PN-counter as reported by several replicas (docs/design/counters.md). Keeps
  * the newest state of each entry, and tracks which replicas hold that state.
@@ -46,7 +48,8 @@ export class MergedCounterEntries {
 
   /** Replaces each entry by its removal, which no replica holds yet. */
   removeAll(): void {
-    const removals = new CounterEntryList();
+    const removals = SCRATCH_ENTRIES;
+    removals.clear();
     for (let index = 0; index < this.list.count; index++) {
       removals.pushFrom(this.list, index);
       removals.mark(index, true, this.list.expiresAtMs(index));

@@ -266,6 +266,7 @@ export class CounterReads extends QuorumReads<CounterRead> {
     turn.wake();
     if (outcome === 'stored') this.queryLocalReplica(read);
     else if (outcome === 'ended') this.start(read);
+    else if (read.isDeletion) read.postpone(selfIndex);
     else this.onReplicaFailed(read, selfIndex);
   }
 

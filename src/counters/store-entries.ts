@@ -2,6 +2,8 @@ import { CounterEntryList, viewOf } from '@memdb/protocol';
 import { RecordKind } from '../model/record.js';
 import type { Store } from '../storage/store.js';
 
+const SCRATCH_ENTRIES = new CounterEntryList();
+
 /** `ended`: one of the entries has been removed or purged here, so the read that found it is out of date. */
 export type StoreEntriesOutcome = 'stored' | 'ended' | 'full';
 
@@ -14,7 +16,8 @@ export function storeEntries(
   onOwnWritesRecovered: () => void,
 ): StoreEntriesOutcome {
   const size = store.entries.entryRecordBytes(name.length);
-  const own = new CounterEntryList();
+  const own = SCRATCH_ENTRIES;
+  own.clear();
   store.entries.collectEntries(hash, viewOf(name), 0, name.length, own);
   for (let index = 0; index < entries.count; index++) {
     const isRemoval = entries.isRemoval(index);
