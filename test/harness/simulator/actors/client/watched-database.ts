@@ -32,7 +32,16 @@ export class WatchedDatabase extends Incidents {
     return { database_events: this.#events };
   }
 
+  /** A watch ends with an error at a node of an earlier release. */
   async #watch(program: Program, copy: Set<string>, from: string | undefined): Promise<void> {
+    await this.#follow(program, copy, from).catch(async (error) => {
+      if (!/of an earlier release/.test(error.message)) throw error;
+      await this.pause(STEP_MS);
+      void this.#watch(program, copy, undefined);
+    });
+  }
+
+  async #follow(program: Program, copy: Set<string>, from: string | undefined): Promise<void> {
     let isListing = false;
     for await (const { kind, key, token } of program.db.database(DATABASE).watch({ prefix: 'k', from })) {
       if (kind === 'gap') copy.clear();
