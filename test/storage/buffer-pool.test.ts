@@ -55,4 +55,6 @@ test('the pool keeps more memory while segments are taken in quick succession, a
   t.is(pool.bytes, 64 * MIB);
   pool.sweep(1250);
   t.is(pool.bytes, 4 * MIB);
+  pool.sweep(21_000);
+  t.is(pool.bytes, 0);
 });

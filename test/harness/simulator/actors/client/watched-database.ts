@@ -32,10 +32,10 @@ export class WatchedDatabase extends Incidents {
     return { database_events: this.#events };
   }
 
-  /** A watch ends with an error at a node of an earlier release. */
+  /** A watch ends with an error at a node of an earlier release, and in an earlier format. */
   async #watch(program: Program, copy: Set<string>, from: string | undefined): Promise<void> {
     await this.#follow(program, copy, from).catch(async (error) => {
-      if (!/of an earlier release/.test(error.message)) throw error;
+      if (!/upgrade all nodes/.test(error.message)) throw error;
       await this.pause(STEP_MS);
       void this.#watch(program, copy, undefined);
     });
