@@ -31,6 +31,10 @@ function exported(): Set<string> {
   cluster.start();
   cluster.awaitReady();
   const session = new SimSession(cluster);
+  const salts = ['00000000-0000-4000-8000-000000000001'];
+  const next = { name: 'a', first: 32, count: 1, limitBytes: 1e6, eviction: 'noeviction', salts, removal: 0 } as const;
+  cluster.node('n1').reconfigurer?.submit({ kind: 'application', revision: 0, name: 'a', next }, false);
+  world.run(world.nowMs + 2000);
   // One operation in 64 is timed.
   for (let at = 0; at < 64; at++) session.set('n1', `key-${at}`, 'value');
   session.set('n1', '', 'refused');
