@@ -68,6 +68,7 @@ const HTTP_ROWS: Readonly<Record<string, HttpRow>> = {
 const ROUTES_WITH_PARTS = ['runBatch', 'runCommands', 'runCommandsInDatabase'];
 /** The routes of the admin API that a viewer may use. */
 const VIEWER_ROUTES = [
+  'listApplications',
   'listDatabases',
   'getCluster',
   'getRing',

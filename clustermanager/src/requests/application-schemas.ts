@@ -2,7 +2,9 @@ import { z } from '@hono/zod-openapi';
 import { EVICTION_POLICIES } from '@memdb/protocol';
 import { strictObjectSchema } from './exact-schema.js';
 
-const memory = z.union([z.string(), z.number()]).describe('the most that it may store: "512MiB", or bytes');
+const memory = z
+  .union([z.string(), z.number()], 'it must be a size such as "512MiB", or a number of bytes')
+  .describe('the most that it may store: "512MiB", or bytes');
 const eviction = z.enum(EVICTION_POLICIES).describe('what its Redis may evict at its limit');
 const warnings = z.array(z.string());
 const summary = {
