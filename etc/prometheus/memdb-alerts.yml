@@ -74,6 +74,11 @@ groups:
         for: 5m
         labels: { severity: warning }
         annotations: { summary: "{{ $labels.instance }} is {{ $value }} records ahead of its slowest peer" }
+      - alert: MemDbZoneLag
+        expr: memdb_zone_lag_seconds > 30
+        for: 2m
+        labels: { severity: warning }
+        annotations: { summary: "{{ $labels.instance }} finds zone {{ $labels.of }} {{ $value }} s behind" }
       - alert: MemDbOperationsFail
         expr: sum without (operation, code, outcome) (rate(memdb_operations_failed_total[5m])) > 0.01 * sum without (operation, consistency) (rate(memdb_operations_total[5m]))
         for: 5m

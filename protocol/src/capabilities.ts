@@ -71,6 +71,8 @@ const FIRST_FORMATS = {
   endingCounters: 6,
   /** An epoch can list applications. */
   applications: 6,
+  /** An epoch can fence nodes, and nodes take no raised clock from another epoch. */
+  promotions: 6,
 } as const;
 
 export type Capabilities = Readonly<Record<keyof typeof FIRST_FORMATS, boolean>>;

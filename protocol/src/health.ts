@@ -1,5 +1,7 @@
 import { type DatabaseReport, summarizeDatabases } from './database-summaries.js';
+import type { LagReport } from './promotion.js';
 import { copiesLost, formatOf, type WireTopology } from './topology.js';
+import { summarizeZones, twoSitesWarnings, type ZoneSummary } from './zone-summaries.js';
 
 /** A node's usage of one resource limit, such as memory or disk, as listed in its `status` reply. */
 export interface LimitReport {
@@ -66,6 +68,7 @@ export interface NodeHealth {
   readonly keysFile?: KeysReport | undefined;
   readonly findings?: NodeFindings | undefined;
   readonly databases?: readonly DatabaseReport[] | undefined;
+  readonly lag?: LagReport | undefined;
 }
 
 export interface ClusterHealth {
@@ -79,6 +82,7 @@ export interface ClusterHealth {
   readonly unwritable: number;
   /** How many replicas each key has lost because nodes left the cluster. */
   readonly copiesLost: number;
+  readonly zones: readonly ZoneSummary[];
   /** Why the cluster is degraded, besides nodes that do not answer. */
   readonly problems: readonly string[];
   /** What will cause failures later, or concerns only one application. It does not affect `level`. */
@@ -141,6 +145,10 @@ export function clusterHealth(
   const isAnyDown = topology.nodes.some(({ number, standing }) => standing !== 'joining' && !serves(number));
   const isDegraded = isAnyDown || underReplicated + lost + problems.length > 0;
   const level = unavailable + unwritable > 0 ? 'critical' : isDegraded ? 'degraded' : 'ok';
+  const zones = summarizeZones(
+    topology,
+    [...nodes.values()].map(({ lag }) => lag),
+  );
   const warnings = [
     ...resourceLimitMessages(nodes, 'near'),
     ...blockedTombstonePurgeWarnings(nodes),
@@ -148,9 +156,10 @@ export function clusterHealth(
     ...differentKeysWarnings(nodes),
     ...findingMessages(nodes, 'warnings'),
     ...databaseWarnings(nodes),
+    ...twoSitesWarnings(zones),
     ...(refusals === undefined ? [] : [refusals]),
   ];
-  return { level, underReplicated, unavailable, unwritable, copiesLost: lost, problems, warnings };
+  return { level, underReplicated, unavailable, unwritable, copiesLost: lost, zones, problems, warnings };
 }
 
 /**
@@ -257,7 +266,7 @@ function blockedTombstonePurgeWarnings(nodes: ReadonlyMap<number, NodeHealth>): 
       ? 'their memory does not grow now'
       : `at the present rate ${limit} is reached in ${formatDuration(fullInSeconds)}`;
   const what =
-    'deleted and expired keys stay in memory until every member is back or removed, and moves and upgrades end';
+    'deleted and expired keys stay in memory while data moves, during an upgrade, and while a member is away (bring it back, or run memdb remove)';
   return [`${formatNodeList(blocks.map(({ node }) => node))}: ${what}; ${outlook}`];
 }
 

@@ -179,6 +179,7 @@ export {
   writeStreamRunHeader,
 } from './peer-messages.js';
 export { copysetsOf, isRebalancing, pendingChangesOf } from './placement.js';
+export * from './promotion.js';
 export {
   decodeQuorumGetReply,
   type QuorumGetReply,
@@ -267,4 +268,5 @@ export * from './url.js';
 export { formatUuid, parseUuid, UUID_BYTES } from './uuid.js';
 export * from './watch-messages.js';
 export * from './watch-state.js';
+export { summarizeZones, type ZoneSummary } from './zone-summaries.js';
 export * from './zones.js';

@@ -90,6 +90,7 @@ export const Opcode = {
   relay: 0x6c,
   pageRoots: 0x6d,
   scripts: 0x6e,
+  promote: 0x6f,
   /** Asks an acceptor which ballot it has promised for a key. The answer waits for no sync. */
   serialPromise: 0x4e,
 

@@ -1,5 +1,4 @@
-import { readApplications, writeApplications } from './applications.js';
-
+import { NO_APPLICATIONS, readApplications, writeApplications } from './applications.js';
 import { BodyReader } from './body-reader.js';
 import { BodyWriter } from './body-writer.js';
 import { viewOf } from './bytes.js';
@@ -13,6 +12,7 @@ import {
   SETTING_BYTES_MAX,
   SETTINGS_MAX,
 } from './limits.js';
+import { readPromotion, writePromotion } from './promotion.js';
 import type { NodeStanding, WireChange, WireFormerOwner, WireNode, WirePending, WireTopology } from './topology.js';
 import { UUID_BYTES } from './uuid.js';
 
@@ -41,7 +41,9 @@ export function encodeTopology(topology: WireTopology): Uint8Array {
   }
   for (const owner of topology.owners) body.u16(owner);
   writeReconfigurationAndSettings(body, topology);
-  if (topology.applications !== undefined) writeApplications(body, topology.applications);
+  const { applications, promotion } = topology;
+  if ((applications ?? promotion) !== undefined) writeApplications(body, applications ?? NO_APPLICATIONS);
+  if (promotion !== undefined) writePromotion(body, promotion);
   const bytes = body.finish();
   checkRoundTrip(topology, bytes);
   return bytes;
@@ -113,8 +115,9 @@ export function decodeTopology(bytes: Uint8Array, view: DataView, start: number,
   const owners = readReplicas(reader, view, nodes, ['member'], partitions, replicas);
   const rest = readReconfigurationAndSettings(reader, view, state, nodes, partitions);
   const applications = reader.at < end && { applications: readApplications(reader) };
+  const promotion = reader.at < end && { promotion: readPromotion(reader) };
   reader.finish();
-  return { epoch, clusterId, hashSeed, partitions, replicas, nodes, owners, ...rest, ...applications };
+  return { epoch, clusterId, hashSeed, partitions, replicas, nodes, owners, ...rest, ...applications, ...promotion };
 }
 
 function readNodes(reader: BodyReader, count: number): WireNode[] {

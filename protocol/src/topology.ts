@@ -1,6 +1,7 @@
 import type { WireApplications } from './applications.js';
 import type { WireRequest } from './change-request.js';
 import type { WireSetting } from './database-settings.js';
+import type { WirePromotion } from './promotion.js';
 
 /**
  * A node's membership state. A `member` votes on topology changes. A `joining` node is being added. A `departing` node
@@ -91,6 +92,8 @@ export interface WireTopology {
   readonly former: readonly WireFormerOwner[];
   /** Absent until the first is created. Only nodes are sent them. */
   readonly applications?: WireApplications | undefined;
+  /** Absent until the first promotion. Only nodes are sent it. */
+  readonly promotion?: WirePromotion | undefined;
 }
 
 /** Whether a reconfiguration request is already done or in progress in this topology, and so need not be resent. */

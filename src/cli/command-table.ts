@@ -43,6 +43,7 @@ const commands: ReadonlyMap<string, () => Promise<RegisterCommand>> = new Map([
   ['shrink', async () => (await import('./commands/shrink.js')).registerShrink],
   ['remove', async () => (await import('./commands/departures.js')).registerRemoveCommand],
   ['replace', async () => (await import('./commands/departures.js')).registerReplaceCommand],
+  ['promote', async () => (await import('./commands/promote.js')).registerPromote],
   ['weigh', async () => (await import('./commands/adjustments.js')).registerWeighCommand],
   ['move', async () => (await import('./commands/adjustments.js')).registerMoveCommand],
   ['replicate', async () => (await import('./commands/adjustments.js')).registerReplicateCommand],

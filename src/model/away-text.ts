@@ -55,7 +55,7 @@ export function lostMajorityText(nodes: readonly NodeSummary[], isAway: (node: n
   const lacking = majorityOf(voters.length) - (voters.length - away.length);
   if (lacking <= 0) return undefined;
   const which = away.length === lacking ? (lacking === 1 ? 'it' : 'them') : `${lacking} of them`;
-  return `${formatNodeList(away)} cannot be reached, and without a majority of its nodes a cluster can neither change nor remove any: bring ${which} back. If that is impossible: memdb salvage saves what is left for a new cluster`;
+  return `${formatNodeList(away)} cannot be reached, and without a majority of its nodes a cluster can neither change nor remove any: bring ${which} back. If that is impossible: memdb promote goes on with the nodes that are left, or memdb salvage saves their data for a new cluster`;
 }
 
 function unreachableNodesAdvice(nodes: readonly NodeSummary[], isPending: boolean): string {
@@ -69,7 +69,7 @@ function unreachableNodesAdvice(nodes: readonly NodeSummary[], isPending: boolea
 }
 
 /** Nodes by number and address, for a message. */
-export function formatNodeList(nodes: readonly NodeSummary[]): string {
+export function formatNodeList(nodes: readonly Pick<WireNode, 'number' | 'address'>[]): string {
   const names = nodes.slice(0, NODES_LISTED_MAX).map(({ number, address }) => `node ${number} (${address})`);
   if (nodes.length > NODES_LISTED_MAX) names.push(`${nodes.length - NODES_LISTED_MAX} more`);
   return names.join(', ');

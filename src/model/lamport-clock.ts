@@ -29,6 +29,8 @@ export const CLOCK_LEASE_META_NAME = 'clock-lease';
 export const CLIENT_COUNTER_MAX: number = 2 ** 52;
 /** How far one client frame may move the clock. */
 export const CLIENT_COUNTER_JUMP_MAX: number = 2 ** 32;
+/** A promotion raises the clocks by at least this much. */
+export const PROMOTION_COUNTER_JUMP: number = 2 ** 40;
 
 export class LamportClock {
   /** The clock's value: the highest Lamport counter used or seen so far. Every outgoing frame carries it. */
@@ -48,9 +50,17 @@ export class LamportClock {
     return this.current < this.#leaseEnd;
   }
 
-  /** Advances the clock to a peer's counter, which is always trusted. */
+  /** Advances the clock to a counter that is trusted. */
   observe(counter: number): void {
     if (counter > this.current) this.current = counter;
+  }
+
+  /**
+   * Advances the clock to the counter in a peer's frame. A jump from another epoch may be that of a promotion, which
+   * must not reach the old side. Hot path.
+   */
+  observePeerCounter(counter: number, isSameEpoch: boolean): void {
+    if (isSameEpoch || counter - this.current < PROMOTION_COUNTER_JUMP / 2) this.observe(counter);
   }
 
   /** Advances the clock to a client's counter. Returns false, and does nothing, if that is implausibly far ahead. */

@@ -94,6 +94,7 @@ const OPERATION_ROWS: Readonly<Record<keyof typeof Opcode, OperationTableRow>> =
   epochPreview: ['client', 'reconfiguration'],
 
   kill: ['admin', 'process'],
+  promote: ['admin', 'process'],
   metrics: ['admin', 'process'],
   conflicts: ['admin', 'process'],
   activity: ['admin', 'process'],

@@ -1,6 +1,14 @@
-import { capabilitiesOf, formatOf, frameEpoch, SERIAL_OPERATIONS_MAX, type WireTopology } from '@memdb/protocol';
+import {
+  capabilitiesOf,
+  formatOf,
+  frameEpoch,
+  SERIAL_OPERATIONS_MAX,
+  survivorsOf,
+  type WireTopology,
+} from '@memdb/protocol';
 import { isConnecting, nodeOf, votersOf } from '../cluster/epochs/epoch-roles.js';
 import { Epochs } from '../cluster/epochs/epochs.js';
+import { Fence } from '../cluster/epochs/fence.js';
 import { MemberRecords } from '../cluster/gossip/member-records.js';
 import { Membership, type OwnProfileFields } from '../cluster/gossip/membership.js';
 import type { MajorityClock } from '../cluster/links/majority-clock.js';
@@ -16,6 +24,7 @@ import type { Broker } from '../messages/broker.js';
 import { Detours } from '../messages/detours.js';
 import { showBytes } from '../model/byte-text.js';
 import { PURGE_TIMING, WATCH_LIMITS } from '../model/limits.js';
+import { holdsForMajority } from '../model/majority.js';
 import { ApplicationRemover } from '../server/application-remover.js';
 import { LockKeeper } from '../server/locks/lock-keeper.js';
 import type { Operations } from '../server/operations.js';
@@ -32,6 +41,7 @@ import { WarmUps } from './warm-ups.js';
 /** The components that exist once the node belongs to a cluster. */
 export interface ClusterComponents {
   readonly epochs: Epochs;
+  readonly fence: Fence;
   readonly replica: Replica;
   readonly membership: Membership;
   readonly replication: ReplicationComponents;
@@ -72,6 +82,7 @@ export interface ClusterOptions {
   readonly onNewRun: () => void;
   /** Called when an epoch that this node cannot enter does not list it. */
   readonly onRemoved: () => void;
+  readonly onFenced: () => void;
 }
 
 /** Number of the member with that UUID; 0 for a non-member, and before bootstrap. */
@@ -208,6 +219,7 @@ export function joinCluster(options: ClusterOptions): ClusterComponents {
     format: highestAllowedFormatVersion(config),
     onRefused: ports.onFatal,
     onRemoved: options.onRemoved,
+    onFenced: options.onFenced,
     isPrepared: (next, onPrepared) => transfers.isPrepared(next, onPrepared),
     onLogging: (next, lsn) => replication.beforeEpochIsLogged(next, lsn),
     onAccepted: () => reconfigurer.onAccepted(),
@@ -218,7 +230,7 @@ export function joinCluster(options: ClusterOptions): ClusterComponents {
       if (nodeOf(next, self)?.standing === 'departing') broker.endWhen(() => transfers.isDrained);
       members = next.nodes;
       format = formatOf(next);
-      membership.setMembers(next.nodes, () => {
+      membership.setMembers(survivorsOf(next), () => {
         replication.onEpoch(next);
         watches.onEpoch(next);
       });
@@ -228,6 +240,7 @@ export function joinCluster(options: ClusterOptions): ClusterComponents {
       reconfigurer.onEpoch();
       locks.sendRequests();
       remover.onEpoch(next);
+      fence.onEpoch(next);
     },
   });
   const { pulls } = replication.serial;
@@ -256,6 +269,7 @@ export function joinCluster(options: ClusterOptions): ClusterComponents {
   const reconfigurer = new Reconfigurer({
     ...common,
     epochs,
+    lamport,
     format: highestAllowedFormatVersion(config),
     addressOf: (node) => membership.addressOf(node),
     progress: () => transfers.progress(),
@@ -284,14 +298,25 @@ export function joinCluster(options: ClusterOptions): ClusterComponents {
     return `the node is joining: ${state}${why}`;
   };
   const isLinked = (member: number): boolean => member === self || (membership.links[member]?.generation ?? 0) !== 0;
-  const catchUp = new CatchUp({ self, generation: identity.generation, membership, timers, warmUps });
+  const catchUp = new CatchUp({
+    self,
+    generation: identity.generation,
+    membership,
+    timers,
+    turn,
+    warmUps,
+    hasMajority: () => holdsForMajority(votersOf(epochs.current), reachable),
+  });
   const receivers: ReplyReceivers = { replication, epochs, membership, broker, detours };
   // An earlier run may have said that its messages have ended for good.
   if (nodeOf(topology, self)?.standing === 'departing') broker.end(true);
-  membership.start(topology.nodes);
+  const fence = new Fence(link, self);
+  fence.onEpoch(topology);
+  membership.start(survivorsOf(topology));
   records.deleteUnknownMembers((uuid) => membership.swim.others.has(uuid));
   return {
     epochs,
+    fence,
     replica,
     membership,
     replication,

@@ -38,3 +38,9 @@ const REJOIN_ADVICE = 'empty its data directory to join as a new node';
  */
 const KEEP_DIRECTORY_ADVICE =
   'it did not hand over what it has, and its data directory may hold writes that no other node has: keep it until you have looked for them (memdb log dump FILE prints a file of its log)';
+
+export const FENCED_DEPARTURE: Departure = {
+  isOrderly: false,
+  isEmpty: false,
+  message: `this node was removed from the cluster, which has gone on without it (memdb promote, or remove --accept-loss); its data directory may hold writes that the cluster lacks, and memdb salvage saves them; afterwards ${REJOIN_ADVICE}`,
+};

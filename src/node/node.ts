@@ -24,7 +24,8 @@ import { reportAtomicDatabases } from './atomic-databases.js';
 import type { CatchUp } from './catch-up.js';
 import { type ClusterComponents, joinCluster, memberNumber } from './cluster-components.js';
 import { registerDatabaseGauges } from './database-reports.js';
-import { describeDeparture } from './departure.js';
+import type { Departure } from './departure.js';
+import { describeDeparture, FENCED_DEPARTURE } from './departure.js';
 import { drainNode, SHUTTING_DOWN_ERROR } from './drain.js';
 import { EffectiveSettings } from './effective-settings.js';
 import { incomingHandshakeOptions, outgoingHandshakeOptions, reasonToRefusePeer } from './handshakes.js';
@@ -280,6 +281,7 @@ export class Node {
     this.#clusterComponents?.share?.stop();
     this.#clusterComponents?.reconfigurer.stop();
     this.#clusterComponents?.epochs.stop();
+    this.#clusterComponents?.fence.stop();
     this.#clusterComponents?.transfers.stop();
     this.#clusterComponents?.catchUp.stop();
     this.#clusterComponents?.warmUps.stop();
@@ -412,6 +414,7 @@ export class Node {
       link: this.#createPeerLinkContext(),
       onBootstrapped,
       onRemoved: () => this.#shutDownAfterRemoval(undefined),
+      onFenced: () => this.#stopAfterPromotion(),
       onRefused: this.#options.onFatal,
     });
   }
@@ -449,6 +452,7 @@ export class Node {
       link: this.#createPeerLinkContext(),
       onEpoch: (next) => this.#onEpoch(next),
       onRemoved: () => this.#shutDownAfterRemoval(this.#topology),
+      onFenced: () => this.#stopAfterPromotion(),
       onNewRun: () => this.#disconnectRejectedPeers(),
     });
     this.#applyTransferRateLimit();
@@ -485,7 +489,12 @@ export class Node {
 
   #applyTopology(topology: WireTopology): void {
     this.#topology = topology;
-    this.#settings.adopt(topology, this.#requireRecoveredComponents().operationLog);
+    const { lamport, operationLog } = this.#requireRecoveredComponents();
+    if (topology.promotion !== undefined) {
+      lamport.observe(topology.promotion.counter);
+      lamport.coverObserved();
+    }
+    this.#settings.adopt(topology, operationLog);
     this.#applyTransferRateLimit();
   }
 
@@ -496,14 +505,21 @@ export class Node {
 
   /** Shuts this node down because the cluster no longer lists it. `last` is the previous topology, if known. */
   #shutDownAfterRemoval(last: WireTopology | undefined): void {
+    const { isEmpty } = this.#requireRecoveredComponents().store.partitionVersions;
+    this.#depart(describeDeparture(this.#memberNumber, last, isEmpty));
+  }
+
+  /** Stops without draining, since every further write that this node acknowledged would be lost. */
+  #stopAfterPromotion(): void {
+    this.#options.timers.start(0, () =>
+      this.stop((error) => (error === undefined ? this.#depart(FENCED_DEPARTURE) : this.#options.onFatal(error))),
+    );
+  }
+
+  #depart(departure: Departure): void {
     // Until its log is closed the node may learn of later epochs, which do not list it either.
     if (this.#hasLeftCluster) return;
     this.#hasLeftCluster = true;
-    const departure = describeDeparture(
-      this.#memberNumber,
-      last,
-      this.#requireRecoveredComponents().store.partitionVersions.isEmpty,
-    );
     const { telemetry, onDeparted } = this.#options;
     telemetry.log(departure.isOrderly ? 'info' : 'error', 'departed', { message: departure.message });
     if (onDeparted === undefined) this.drain(() => {});

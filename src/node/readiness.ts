@@ -1,4 +1,5 @@
 import type { WireTopology } from '@memdb/protocol';
+import { survivorsOf } from '@memdb/protocol';
 import { votersOf } from '../cluster/epochs/epoch-roles.js';
 import type { Membership } from '../cluster/gossip/membership.js';
 import { THRESHOLDS } from '../cluster/health/thresholds.js';
@@ -48,13 +49,16 @@ export function reachesMajority({ topology, membership }: ReadinessFacts): boole
 
 /**
  * Why `/readyz` fails; undefined if it does not. A node that answers requests is still not ready without a majority, or
- * while it catches up after a restart: load balancers should avoid it, and the next node must not restart yet.
+ * while it catches up after a restart or a cut: load balancers should avoid it, and the next node must not restart yet.
  */
 export function readinessProblem(node: ReadinessFacts): string | undefined {
   const { topology, membership } = node;
   return (
     node.notReadyReason() ??
-    lostMajorityText(topology?.nodes ?? [], (member) => membership?.reachable(member) !== true) ??
+    lostMajorityText(
+      topology === undefined ? [] : survivorsOf(topology),
+      (member) => membership?.reachable(member) !== true,
+    ) ??
     diskProblem(node) ??
     node.catchUp?.problem
   );

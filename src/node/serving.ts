@@ -1,5 +1,5 @@
 import type { Capabilities } from '@memdb/protocol';
-import { capabilitiesOf, formatOf, type ServerHandshakeOptions } from '@memdb/protocol';
+import { capabilitiesOf, formatOf, Role, type ServerHandshakeOptions } from '@memdb/protocol';
 import type { Bootstrap } from '../cluster/epochs/bootstrap.js';
 import { votersOf } from '../cluster/epochs/epoch-roles.js';
 import { PeerRedisPorts } from '../cluster/gossip/peer-redis-ports.js';
@@ -27,6 +27,7 @@ import { Operations } from '../server/operations.js';
 import { PeerRequests } from '../server/peer-requests.js';
 import { ReconfigurationRequests } from '../server/reconfiguration-requests.js';
 import { Server } from '../server/server.js';
+import { Session } from '../server/session.js';
 import { noteBackup } from '../storage/last-backup.js';
 import { SnapshotSessions } from '../storage/snapshot-sessions.js';
 import { reportApplications } from './applications.js';
@@ -35,6 +36,9 @@ import type { NodeConfig, NodeOptions } from './options.js';
 import { previewReconfigurationAtNode } from './preview.js';
 import type { NodeComponents } from './recovery.js';
 import { type NodeState, nodeStatus } from './status.js';
+
+/** A node that no majority has admitted within this time shows its topology to administrators, who may have to promote it. */
+const ADMISSION_WAIT_MS = 3000;
 
 export interface ServingOptions {
   readonly ports: NodeOptions;
@@ -134,13 +138,17 @@ export function makeServer(node: NodeState, options: ServingOptions): ServingCom
     screen: new CommandScreen(seals),
     limits,
   });
+  const startedMs = clock.monotonicMs();
   const clientRequests = new ClientRequests({
     operations,
     replies,
     lamport,
     replication: () => admitted()?.replication,
-    topology: () =>
-      node.topology === undefined ? undefined : admitted()?.membership.withCurrentAddresses(node.topology),
+    topology: (asker) => {
+      const isStranded =
+        asker instanceof Session && asker.role === Role.admin && turn.nowMs - startedMs > ADMISSION_WAIT_MS;
+      return node.topology && (isStranded ? cluster() : admitted())?.membership.withCurrentAddresses(node.topology);
+    },
     limits,
     closing,
     status: () => {
@@ -220,6 +228,7 @@ export function makeServer(node: NodeState, options: ServingOptions): ServingCom
       telemetry,
       node: identity.uuid,
       process,
+      reconfigurer: () => cluster()?.reconfigurer,
       conflicts: () => cluster()?.replication.writes.conflicts,
     }),
     lookahead: new Lookahead(() => cluster()?.replication),

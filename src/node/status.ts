@@ -6,6 +6,7 @@ import type {
   PurgeBlock,
   WireTopology,
 } from '@memdb/protocol';
+import { fencedMembersOf } from '@memdb/protocol';
 import { preferenceListOf } from '../cluster/epochs/epoch-roles.js';
 import type { Transfers } from '../cluster/rebalance/transfers.js';
 import type { Reconfigurer } from '../cluster/reconfiguration/reconfigurer.js';
@@ -73,6 +74,8 @@ export function nodeStatus(node: NodeState): object {
       const stream = replication?.streams[member.number];
       return { ...member, stream: stream?.state, lagRecords: stream?.lagRecords };
     }),
+    fenced: topology && fencedMembersOf(topology),
+    lag: replication?.lags.report(),
     transfer: node.transfers?.progress(),
     waitingChanges: node.reconfigurer?.waiting.length ?? 0,
     waiting: node.reconfigurer?.waiting ?? [],

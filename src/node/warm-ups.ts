@@ -48,6 +48,7 @@ export class WarmUps {
   catchUp(): void {
     const { sets } = this.#options;
     if (!capabilitiesOf(sets.format).warmUps) return;
+    this.#keptTicks = 0;
     this.#ofRestart = this.#newWarmUp((hash) => sets.ofHash(hash).coordinates);
     this.#tick();
   }

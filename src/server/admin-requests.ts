@@ -1,5 +1,6 @@
 import {
   decodeKill,
+  decodePromotionRequest,
   decodeUsageRequest,
   FRAME_HEADER_BYTES,
   frameCorrelation,
@@ -10,6 +11,7 @@ import {
   type UsageRequest,
 } from '@memdb/protocol';
 import type { ReplicaSets } from '../cluster/epochs/replica-sets.js';
+import type { Reconfigurer } from '../cluster/reconfiguration/reconfigurer.js';
 import type { Inspection } from '../inspection/inspection.js';
 import { partitionOfUsage, readUsagePage } from '../inspection/usage-pages.js';
 import type { ConflictLog, ConflictVersion } from '../keys/conflict-log.js';
@@ -34,6 +36,7 @@ export interface AdminRequestsOptions {
   readonly process: HostProcess | undefined;
   /** Returns the log of recent write conflicts; undefined before the node belongs to a cluster. */
   readonly conflicts: () => ConflictLog | undefined;
+  readonly reconfigurer: () => Reconfigurer | undefined;
   readonly inspection: Inspection;
   readonly store: Store;
   readonly turn: Turn;
@@ -64,6 +67,15 @@ export class AdminRequests {
       case Opcode.kill:
         this.#handleKillRequest(session, correlation, bytes, view, body, end);
         return;
+      case Opcode.promote: {
+        const asked = decodePromotionRequest(bytes, view, body, end);
+        const reconfigurer = this.#options.reconfigurer();
+        const reason = reconfigurer?.promote(asked);
+        if (reconfigurer === undefined) replies.error(session, opcode, correlation, NOT_BOOTSTRAPPED);
+        else if (reason !== undefined) replies.error(session, opcode, correlation, refusal('bad-request', reason));
+        else replies.body(session, opcode, 0, correlation, NO_BYTES);
+        return;
+      }
       case Opcode.metrics:
         this.#sendMetrics(session, correlation);
         return;
@@ -158,7 +170,7 @@ export class AdminRequests {
   }
 }
 
-const OPCODES_WITH_BODY: ReadonlySet<number> = new Set([Opcode.kill, Opcode.disconnect, Opcode.usage]);
+const OPCODES_WITH_BODY: ReadonlySet<number> = new Set([Opcode.kill, Opcode.promote, Opcode.disconnect, Opcode.usage]);
 const NO_BYTES: Uint8Array = new Uint8Array(0);
 
 function base64(bytes: Uint8Array | undefined): string | undefined {

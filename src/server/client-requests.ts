@@ -83,7 +83,7 @@ export interface ClientRequestsOptions {
   readonly lamport: LamportClock;
   /** Returns the components that read and write data; undefined until the cluster is bootstrapped. */
   readonly replication: () => ReplicationComponents | undefined;
-  readonly topology: () => WireTopology | undefined;
+  readonly topology: (asker: ReplyTarget) => WireTopology | undefined;
   readonly limits: () => RequestLimits;
   /** Returns the error for clients' requests while the node is shutting down; undefined while it serves. */
   readonly closing: () => ReplyError | undefined;
@@ -409,14 +409,14 @@ export class ClientRequests {
   }
 
   #sendTopology({ target, opcode, correlation }: Request): ReplyError | undefined {
-    const topology = this.#options.topology();
+    const topology = this.#options.topology(target);
     if (topology === undefined) return NOT_BOOTSTRAPPED;
-    // Released clients refuse a topology with applications.
+    // Released clients refuse these two sections.
     this.#options.replies.sendUnlessOutputFull(
       target,
       opcode,
       correlation,
-      encodeTopology({ ...topology, applications: undefined }),
+      encodeTopology({ ...topology, applications: undefined, promotion: undefined }),
     );
     return undefined;
   }

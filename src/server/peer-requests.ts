@@ -26,6 +26,7 @@ import {
 import { decodeRedisPorts } from '@memdb/protocol/internal';
 import type { Bootstrap } from '../cluster/epochs/bootstrap.js';
 import type { Epochs } from '../cluster/epochs/epochs.js';
+import { isOfOldSide } from '../cluster/epochs/fence.js';
 import type { Membership } from '../cluster/gossip/membership.js';
 import type { PeerRedisPorts } from '../cluster/gossip/peer-redis-ports.js';
 import type { Health } from '../cluster/health/health.js';
@@ -104,6 +105,8 @@ export interface PeerRequestsOptions {
 
 const NO_BYTES = new Uint8Array(0);
 const PING_CLOCK_READING_BYTES = 8;
+/** After a promotion, the old side is answered only what tells it of the newer epoch. */
+const OLD_SIDE_OPCODES: ReadonlySet<number> = new Set([Opcode.ping, Opcode.topology, Opcode.announceEpoch]);
 
 /**
  * Dispatches the requests of other nodes. A request about data is refused unless it was made in exactly this node's
@@ -121,9 +124,13 @@ export class PeerRequests {
   /** Dispatches one request frame from a peer node. Throws `ProtocolError` when it is malformed. Hot path. */
   onRequest(session: Session, bytes: Uint8Array, view: DataView, start: number, end: number): void {
     const { lamport, replies, store, bootstrap } = this.#options;
-    lamport.observe(frameCounter(view, start));
-    if (frameEpoch(view, start) !== this.#options.epoch()) this.#onPeerEpochMismatch(session, frameEpoch(view, start));
     const opcode = frameOpcode(view, start);
+    const isSameEpoch = frameEpoch(view, start) === this.#options.epoch();
+    lamport.observePeerCounter(frameCounter(view, start), isSameEpoch);
+    if (!isSameEpoch) {
+      this.#onPeerEpochMismatch(session, frameEpoch(view, start));
+      if (this.#isOfOldSide(session, frameEpoch(view, start)) && !OLD_SIDE_OPCODES.has(opcode)) return;
+    }
     const correlation = frameCorrelation(view, start);
     const body = start + FRAME_HEADER_BYTES;
     switch (operationOf(opcode)?.part) {
@@ -308,6 +315,11 @@ export class PeerRequests {
     }
     const from = { uuid: state.peer.identity, generation: state.peer.generation, bootNonce: state.peer.bootNonce };
     membership.onRequest(from, request, bytes, view, start + FRAME_HEADER_BYTES, end);
+  }
+
+  #isOfOldSide({ identity = '' }: Session, epoch: number): boolean {
+    const topology = this.#options.epochs()?.current;
+    return topology !== undefined && isOfOldSide(topology, identity, epoch);
   }
 
   /** Handles a request from a peer in a different topology epoch, so that whichever node is behind catches up. */

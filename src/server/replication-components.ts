@@ -62,6 +62,7 @@ import type { Store } from '../storage/store.js';
 import { KeyRouter } from './key-router.js';
 import { PREFETCH_STORED_KEYS_MIN } from './limits.js';
 import { SweepTimer } from './sweep-timer.js';
+import { ZoneLags } from './zone-lags.js';
 
 export interface ReplicationComponentsOptions {
   readonly self: number;
@@ -108,6 +109,7 @@ export class ReplicationComponents {
   readonly self: number;
   readonly sets: ReplicaSets;
   readonly zones: Zones;
+  readonly lags: ZoneLags;
   readonly hashSeed: number;
   readonly writes: KeyWrites;
   readonly reads: KeyReads;
@@ -217,6 +219,7 @@ export class ReplicationComponents {
       onOwnWritesRecovered,
     };
 
+    this.lags = new ZoneLags(shared);
     this.expirations = shared.commands.expirations;
     this.budgets = shared.commands.budgets;
     this.budgets.onEpoch(this.#options.databaseLimitsOf(topology.settings), topology);
@@ -306,6 +309,7 @@ export class ReplicationComponents {
     this.#topology = topology;
     this.sets.update(topology);
     this.zones.onEpoch(topology);
+    this.lags.onEpoch(topology);
     this.budgets.onEpoch(this.#options.databaseLimitsOf(topology.settings), topology);
     const isMember = nodeOf(topology, this.#options.self) !== undefined;
     if (!isMember) {
@@ -487,6 +491,7 @@ export class ReplicationComponents {
     if (intervalMs !== SWEEP_INTERVAL_MS) this.writes.load.onRest();
     this.#options.lamport.coverObserved();
     this.zones.sweep(nowMs);
+    this.lags.sweep(nowMs);
     this.longKeys.sweep(nowMs);
     this.health.sweep(nowMs, intervalMs);
     this.writes.expire();

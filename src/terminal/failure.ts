@@ -37,7 +37,7 @@ const hintsByErrorCode: Readonly<Record<string, string>> = {
   'wrong-type': 'memdb get KEY shows the first elements of a collection, and memdb explain KEY its replicas',
   timeout: 'the cluster may be slow or cut off; try a longer --timeout',
   'not-founded':
-    'start the other nodes; a new cluster needs all founders (the first entries of cluster.seeds). If most nodes are gone for good, memdb salvage saves what is left',
+    'start the other nodes; a new cluster needs all founders (the first entries of cluster.seeds). If most nodes are gone for good, memdb promote goes on with the others, or memdb salvage saves their data',
 };
 
 /** Where a command found its cluster: in `--url` or `MEMDB_URL`, in `./.memdb`, or in the files of an installed node. */

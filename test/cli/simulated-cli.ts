@@ -1,11 +1,11 @@
 import type { Client, ClusterTopology } from '@memdb/client';
 import { commandsFor } from '../../src/cli/command-table.js';
-import { runCli } from '../../src/cli/program.js';
-import type { CliIo } from '../../src/terminal/cli-io.js';
+import { runCommand } from '../harness/simulator/actors/command-line.js';
 import { libraryClient } from '../harness/simulator/actors/connections.js';
 import { SimCluster, type SimClusterOptions } from '../harness/simulator/world/sim-cluster.js';
 import { SimSession } from '../harness/simulator/world/sim-session.js';
 import { SimWorld } from '../harness/simulator/world/sim-world.js';
+import type { SimZones } from '../harness/simulator/world/sim-zones.js';
 import { TEST_KEYS } from '../harness/support/test-keys.js';
 
 const KEYS = Array.from({ length: 30 }, (_, index) => `key-${index}`);
@@ -19,8 +19,9 @@ export interface SimulatedCli {
 }
 
 /** A cluster with data, and the command line on it. With `arePods`, it sees the node n1 as the pod memdb-0, and so on. */
-export function running(options: SimClusterOptions, arePods = true): SimulatedCli {
+export function running(options: SimClusterOptions, arePods = true, zones?: SimZones): SimulatedCli {
   const world = new SimWorld(1);
+  if (zones !== undefined) world.network.divideInto(zones);
   const cluster = new SimCluster(world, options);
   cluster.start();
   cluster.awaitReady(cluster.names);
@@ -42,20 +43,8 @@ export function running(options: SimClusterOptions, arePods = true): SimulatedCl
     return client;
   };
   const memdb = async (...words: string[]): Promise<{ code: number; text: string }> => {
-    let text = '';
-    const write = (data: string | Uint8Array): void => {
-      text += Buffer.from(data).toString();
-    };
-    const io = {
-      environment: { MEMDB_URL: `memdb://app:${'A'.repeat(43)}@n1:10000` },
-      writeOutput: write,
-      writeError: write,
-      nowMs: () => world.nowMs,
-      pause: (ms: number) => new Promise<void>((resolve) => ports.timers.start(ms, resolve)),
-    } as Partial<CliIo> as CliIo;
     const commands = await commandsFor(words);
-    const ended = runCli({ arguments: words, version: '0', io, commandsFor: async () => commands, connect });
-    return { code: await world.settle(ended, world.nowMs + 60_000), text };
+    return await world.settle(runCommand(ports, connect, commands, words), world.nowMs + 60_000);
   };
   const lostKeys = (): string[] => KEYS.filter((key) => session.get('n1', key).value !== 'value');
   return { world, cluster, session, memdb, lostKeys };

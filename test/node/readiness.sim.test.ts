@@ -60,3 +60,20 @@ test('a restarted node does not wait for a peer that is down, and stays ready wh
   t.false(becomes('n3', /^(?!ready)/));
   t.true(becomes('n2', /^ready$/));
 });
+
+for (const fault of ['cut off', 'frozen'])
+  test(`a node that was ${fault} is ready only when it has the writes that it missed`, (t) => {
+    const { world, cluster, becomes } = running({ nodes: 3 });
+    const session = new SimSession(cluster);
+    world.run(world.nowMs + 1500);
+    if (fault === 'frozen') world.pause('n3');
+    else for (const name of ['n1', 'n2']) world.cut('n3', name);
+    world.run(world.nowMs + 8000);
+    for (let index = 0; index < 50; index++) session.set('n1', `missed-${index}`, 'x'.repeat(10_000));
+    world.heal();
+    for (const name of ['n1', 'n2']) world.network.link(name, 'n3').clog(200);
+    world.resume('n3');
+    t.true(becomes('n3', /catching up/));
+    t.true(becomes('n3', /^ready$/, 15_000));
+    t.is(cluster.node('n3').store?.stats().keys, 50);
+  });

@@ -23,7 +23,7 @@ export interface ClusterFacts {
 /** Builds the response of `GET /cluster`: the cluster's health, size and load. */
 export function describeCluster(watcher: Watcher, { name, lastError, nowMs }: ClusterFacts): Cluster {
   const { topology, nodes, rates } = watcher;
-  const { health, reasons, warnings, underReplicated, unavailable } = healthOf(
+  const { health, reasons, warnings, underReplicated, unavailable, zones } = healthOf(
     topology,
     nodes,
     lastError,
@@ -46,6 +46,7 @@ export function describeCluster(watcher: Watcher, { name, lastError, nowMs }: Cl
     partitions: topology?.partitions ?? 0,
     replicas: topology?.replicas ?? 0,
     replicationFactor: topology?.replicationFactor ?? 0,
+    zones: [...zones],
     underReplicated,
     unavailable,
     nodes: { total: nodes.length, up: live.length },

@@ -1,4 +1,5 @@
 import type { ClusterTopology } from '@memdb/client';
+import type { ZoneSummary } from '@memdb/protocol';
 import { clusterHealth, type LimitReport, type NodeHealth } from '@memdb/protocol';
 import type { Severity } from '../events/event-log.js';
 import { type NodeView, sentenceOf } from './node-view.js';
@@ -15,6 +16,7 @@ export interface Health {
   readonly underReplicated: number;
   /** Number of partitions without a majority of replicas that answer. */
   readonly unavailable: number;
+  readonly zones: readonly ZoneSummary[];
 }
 
 /** Computes the cluster's health level from the states of its nodes and the failed operations a second, with human-readable reasons. */
@@ -26,7 +28,7 @@ export function healthOf(
 ): Health {
   if (topology === undefined) {
     const reasons = [`No node has answered yet: ${why}`];
-    return { health: 'unknown', reasons, warnings: [], underReplicated: 0, unavailable: 0 };
+    return { health: 'unknown', reasons, warnings: [], underReplicated: 0, unavailable: 0, zones: [] };
   }
   const answering = new Map(nodes.filter(isAnswering).map((node) => [node.number, nodeHealthOf(node)]));
   const {
@@ -35,6 +37,7 @@ export function healthOf(
     unavailable,
     unwritable,
     copiesLost: lost,
+    zones,
     problems,
     warnings,
   } = clusterHealth(topology, answering, failures);
@@ -61,6 +64,7 @@ export function healthOf(
     warnings: warnings.map(sentenceOf),
     underReplicated,
     unavailable,
+    zones,
   };
 }
 

@@ -1,4 +1,4 @@
-import type { ApplicationsReport } from '@memdb/protocol';
+import type { ApplicationsReport, LagReport } from '@memdb/protocol';
 import { z } from 'zod';
 import { databaseFields } from '../requests/database-schemas.js';
 
@@ -56,6 +56,7 @@ export const statusSchema = z.looseObject({
   formats: z.object({ known: z.number(), offered: z.number() }).optional(),
   purgeBlock: z.object({ limit: z.string().optional(), fullInSeconds: z.number().optional() }).optional(),
   applications: z.custom<ApplicationsReport>().optional(),
+  lag: z.custom<LagReport>().optional(),
   keysFile: z.object({ digest: z.string(), hasRights: z.boolean() }).optional(),
   findings: z.object({ problems: z.array(z.string()), warnings: z.array(z.string()) }).optional(),
   hungSyncSeconds: z.number().optional(),

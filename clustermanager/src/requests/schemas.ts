@@ -80,6 +80,17 @@ export const clusterSchema = z
     partitions: z.number().int(),
     replicas: z.number().int().describe('replicas that each partition has'),
     replicationFactor: z.number().int(),
+    zones: z
+      .array(
+        z.object({
+          zone: z.string(),
+          nodes: z.array(z.number().int()),
+          lagSeconds: z.number().nullable().describe('age of the oldest write that it may lack'),
+          lossStopsCluster: z.boolean(),
+          holdsAllData: z.boolean().describe('whether it could be promoted alone'),
+        }),
+      )
+      .describe('empty for a cluster of one zone'),
     underReplicated: z.number().int().describe('partitions of which a replica does not answer'),
     unavailable: z.number().int().describe('partitions of which no majority answers: no quorum'),
     nodes: z.object({ total: z.number().int(), up: z.number().int() }),

@@ -1,4 +1,5 @@
 import type { Client, ClusterChange, ClusterTopology, NodeDescription, TopologyDescription } from '@memdb/client';
+import type { LagReport } from '@memdb/protocol';
 import {
   type AtomicDatabaseReport,
   type DatabaseReport,
@@ -17,6 +18,11 @@ const STATUS_TIMEOUT_MS = 1500;
 /** The parts of a node's status that commands use. */
 export interface NodeReport {
   readonly ready: true | string;
+  readonly uuid?: string | undefined;
+  readonly epoch?: number | undefined;
+  /** The members that a promotion has given up, and whose partitions are being rebuilt. */
+  readonly fenced?: readonly number[] | undefined;
+  readonly lag?: LagReport | undefined;
   readonly release: string | undefined;
   readonly formats: NodeFormats | undefined;
   readonly purgeBlock: PurgeBlock | undefined;
@@ -80,6 +86,12 @@ export function unreachableNodes({ nodes }: ClusterTopology, reports: NodeReport
   });
 }
 
+/** The nodes that no promotion has given up. The topology of a client does not say that. */
+export function unfencedNodes({ nodes }: ClusterTopology, reports: NodeReports): ClusterTopology['nodes'] {
+  const fenced = [...reports.values()].flatMap((report) => report?.fenced ?? []);
+  return nodes.filter(({ number }) => !fenced.includes(number));
+}
+
 /** Sums the partition transfer progress of all nodes that answered. */
 export function totalTransferProgress(reports: NodeReports): TransferProgress {
   const sum = (field: keyof TransferProgress): number =>
@@ -93,6 +105,10 @@ function parseNodeStatus(status: Readonly<Record<string, unknown>>): NodeReport 
   const transfer = objectOrEmpty(status.transfer);
   return {
     ready: typeof status.ready === 'string' ? status.ready : true,
+    uuid: status.uuid as string | undefined,
+    epoch: numberOrZero(status.epoch),
+    fenced: status.fenced as number[] | undefined,
+    lag: status.lag as LagReport | undefined,
     release: typeof status.release === 'string' ? status.release : undefined,
     formats: status.formats as NodeFormats | undefined,
     purgeBlock: status.purgeBlock as PurgeBlock | undefined,

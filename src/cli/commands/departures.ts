@@ -1,9 +1,12 @@
-import type { ClusterTopology } from '@memdb/client';
+import type { ClusterTopology, NodeDescription } from '@memdb/client';
 import type { Command } from 'commander';
-import { lostMajorityText } from '../../model/away-text.js';
+import { formatNodeList, lostMajorityText } from '../../model/away-text.js';
 import { CliError, ExitCode } from '../../terminal/cli-error.js';
 import { fetchNodeReports, findNode, NODE_ARGUMENT_HELP, nodesOfSameServer } from '../cluster/nodes.js';
 import type { CliContext } from '../context/cli-context.js';
+import type { LossOptions } from '../reconfiguration/loss-plan.js';
+import { addLossOptions, planLoss } from '../reconfiguration/loss-plan.js';
+import { surveyLoss } from '../reconfiguration/loss-survey.js';
 import {
   addReconfigurationOptions,
   type ReconfigurationOptions,
@@ -44,25 +47,59 @@ export function registerLeaveCommand(program: Command, context: CliContext): voi
   );
 }
 
-/** `memdb remove NODE`: removes a dead node. Its data is rebuilt from the other replicas. */
+interface RemoveOptions extends LossOptions {
+  readonly acceptLoss?: boolean;
+}
+
+/** `memdb remove NODE...`: removes dead nodes. Their data is rebuilt from the other replicas. */
 export function registerRemoveCommand(program: Command, context: CliContext): void {
   const command = program
     .command('remove')
-    .description('forget a dead node for good; the other replicas make up for it (needs the admin key)')
-    .argument('<node>', NODE_ARGUMENT_HELP);
-  addReconfigurationOptions(command).action((name: string, options: ReconfigurationOptions) =>
-    runReconfiguration(context, options, (client): ReconfigurationPlan => {
-      const { number, address } = findNode(name, client.topology);
-      return {
-        request: { kind: 'remove', node: number },
-        question: `Remove node ${number} (${address}) for good?`,
-        isDone: (topology) => hasNodeLeftTopology(topology, number),
-        leaves: address,
-        done: `node ${number} (${address}) is removed`,
-        begun: `the others take over what node ${number} (${address}) had`,
-      };
-    }),
-  );
+    .description('forget dead nodes for good; the other replicas make up for them (needs the admin key)')
+    .argument('<node...>', NODE_ARGUMENT_HELP)
+    .option('--accept-loss', 'also if partitions have lost most of their replicas, and with those their last writes');
+  addLossOptions(command).action((names: string[], options: RemoveOptions) => {
+    const { acceptLoss, acceptEmpty, dryRun, timeout: timeoutMs } = options;
+    if (acceptLoss !== true && (acceptEmpty ?? dryRun) === true)
+      throw new CliError(
+        'usage',
+        ExitCode.usage,
+        '--accept-empty and --dry-run need --accept-loss; memdb change preview remove NODE shows an ordinary removal',
+      );
+    return runReconfiguration(context, options, async (client, topology) => {
+      const named = names.map((name) => findNode(name, client.topology));
+      const nodes = [...new Map(named.map((node) => [node.number, node])).values()];
+      if (acceptLoss !== true) return planRemoval(nodes);
+      const siblings = nodes.flatMap(({ number }) => nodesOfSameServer(topology, number));
+      const survey = await surveyLoss(client, topology, {
+        isLost: ({ number }, answers) =>
+          nodes.some((node) => node.number === number) || (!answers && siblings.includes(number)),
+        timeoutMs,
+      });
+      const isOrdinary = survey.hasMajority && survey.stranded.length === 0;
+      if (!isOrdinary) return planLoss(context, client, survey, options);
+      if (dryRun !== true) return planRemoval(nodes);
+      context.report.result(
+        { dryRun, partitionsAtRisk: [], emptyPartitions: [] },
+        'Every partition keeps enough replicas, so this is an ordinary removal. Nothing was changed.\n',
+      );
+      return undefined;
+    });
+  });
+}
+
+function planRemoval(nodes: readonly Pick<NodeDescription, 'number' | 'address'>[]): ReconfigurationPlan {
+  const [request, ...alongside] = nodes.map(({ number }) => ({ kind: 'remove', node: number }) as const);
+  const list = formatNodeList(nodes);
+  return {
+    request,
+    alongside,
+    question: `Remove ${list} for good?`,
+    isDone: (topology) => nodes.every(({ number }) => hasNodeLeftTopology(topology, number)),
+    leaves: nodes[0].address,
+    done: `${list} ${nodes.length === 1 ? 'is' : 'are'} removed`,
+    begun: `the others take over what ${list} had`,
+  };
 }
 
 /** `memdb replace NODE`: a dead node's place is taken by the next node that joins. */

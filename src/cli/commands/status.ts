@@ -1,4 +1,5 @@
 import type { ClusterTopology } from '@memdb/client';
+import type { ZoneSummary } from '@memdb/protocol';
 import {
   type ClusterHealth,
   clusterHealth,
@@ -89,6 +90,7 @@ function statusOf(topology: ClusterTopology, reports: NodeReports, errors: Reado
     replicationFactor: topology.replicationFactor,
     atomicDatabases: databases.map((database) => ({ ...database })),
     lastBackupAt: backupMs === 0 ? null : new Date(backupMs).toISOString(),
+    zones: [...health.zones],
     copiesLost: health.copiesLost,
     partitionsWithoutAllOwners: health.underReplicated,
     partitionsWithoutQuorum: health.unavailable,
@@ -144,6 +146,7 @@ function statusText(status: Status, nowMs: number): string {
     ['format', String(status.format)],
     ['nodes', `${status.reachable} of ${status.nodes} answer${away}`],
     ['data', `${status.partitions} partitions, ${replicas} replicas each${wanted}`],
+    ...status.zones.map((zone) => ['zone', zoneText(zone)]),
     ...status.atomicDatabases.map((one) => ['database', atomicDatabaseText(one)]),
     ['backup', backupText(status.lastBackupAt, nowMs)],
     ['change', change],
@@ -151,6 +154,12 @@ function statusText(status: Status, nowMs: number): string {
     ...(departing.length === 0 ? [] : [['leaving', `node ${departing.join(', ')} hands over what it has`]]),
   ];
   return textTable(rows);
+}
+
+function zoneText({ zone, nodes, lagSeconds, lossStopsCluster, holdsAllData }: ZoneSummary): string {
+  const lag = lagSeconds === null ? 'unknown' : `${lagSeconds.toFixed(2)} s`;
+  const loss = lossStopsCluster ? 'its loss would stop the cluster' : 'the cluster survives its loss';
+  return `${zone || '(none)'}: node ${nodes.join(', ')}; lag ${lag}; ${loss}; has ${holdsAllData ? 'every key' : 'only some keys'}`;
 }
 
 function atomicDatabaseText({ database, keys, bytes, replicas, isRestoring }: Status['atomicDatabases'][0]): string {

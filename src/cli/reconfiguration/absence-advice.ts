@@ -1,10 +1,12 @@
 import type { ClusterTopology } from '@memdb/client';
 import { formatNodeList, lostMajorityText } from '../../model/away-text.js';
 import type { NodeReports } from '../cluster/nodes.js';
+import { unfencedNodes } from '../cluster/nodes.js';
 import { podCountOf, podNamesFrom, type StatefulSet, scaleCommand, statefulSetsOf } from './stateful-set.js';
 
 /** What happened to the nodes that do not answer, and how to undo it. Empty if there is nothing to say. */
-export function absenceAdvice({ nodes }: ClusterTopology, reports: NodeReports): string[] {
+export function absenceAdvice(topology: ClusterTopology, reports: NodeReports): string[] {
+  const nodes = unfencedNodes(topology, reports);
   const isAway = (node: number): boolean => reports.get(node) === undefined;
   const scaledDown = statefulSetsOf(nodes).flatMap((set) => scaledDownText(set, isAway) ?? []);
   const stopped = nodes.filter(

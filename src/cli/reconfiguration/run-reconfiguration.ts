@@ -5,6 +5,7 @@ import { isConnecting } from '../../cluster/epochs/epoch-roles.js';
 import { finishedStepsOf } from '../../cluster/reconfiguration/steps.js';
 import { awaitedNodesOf, blockingNodesText } from '../../model/away-text.js';
 import { CliError, ExitCode } from '../../terminal/cli-error.js';
+import type { JsonValue } from '../../terminal/json-value.js';
 import { formatBytesCompact } from '../../terminal/text-table.js';
 import { addDataOptions, type DataOptions, withAdmin } from '../cluster/connection.js';
 import {
@@ -12,6 +13,7 @@ import {
   type NodeReports,
   nodesOfSameServer,
   totalTransferProgress,
+  unfencedNodes,
   unreachableNodes,
 } from '../cluster/nodes.js';
 import { type CliContext, confirm } from '../context/cli-context.js';
@@ -27,6 +29,10 @@ export interface ReconfigurationPlan {
   readonly request: ClusterChange;
   /** Further requests. They are sent together with `request`, so that all begin in one reconfiguration. */
   readonly alongside?: readonly ClusterChange[];
+  /** Begins the reconfiguration in another way than by its requests, and returns the topology that has it. */
+  readonly begin?: () => Promise<ClusterTopology>;
+  /** Further fields of the result under `--json`. */
+  readonly details?: Readonly<Record<string, JsonValue>>;
   /** The confirmation prompt; undefined if none is needed. */
   readonly question: string | undefined;
   /** Whether the reconfiguration is complete. Called only after it has begun. */
@@ -71,7 +77,8 @@ export async function runReconfiguration(
     const { question } = asked;
     if (question !== undefined) await confirm(question, options.yes === true, context);
     context.mayWrite = true;
-    if (!isPauseResumeOrAbort(asked.request)) await supersedeQueuedRequests(client, topology, asked.request);
+    if (asked.begin === undefined && !isPauseResumeOrAbort(asked.request))
+      await supersedeQueuedRequests(client, topology, asked.request);
     const last = await new ReconfigurationFollower(context, client, asked).follow(options.wait);
     // Only a URL that the user gave needs advice, not the one from the file of a development cluster.
     const url = options.url ?? context.io.environment.MEMDB_URL ?? '';
@@ -101,7 +108,7 @@ class ReconfigurationFollower {
   async follow(waits: boolean): Promise<ClusterTopology> {
     const { request, alongside = [], isDone, done, begun } = this.#plan;
     const { report } = this.#context;
-    const taken = await this.#requestUntilBegun();
+    const taken = await (this.#plan.begin?.() ?? this.#requestUntilBegun());
     const late = this.#plan.tooLate?.(taken);
     if (late !== undefined) throw new CliError('no-change', ExitCode.failed, late);
     let topology = taken;
@@ -115,7 +122,10 @@ class ReconfigurationFollower {
       topology = await this.#fetchNewestTopology(topology);
     }
     const isOver = isDone(topology);
-    report.result({ change: request.kind, epoch: topology.epoch, done: isOver }, `${isOver ? done : begun}\n`);
+    report.result(
+      { change: request.kind, epoch: topology.epoch, done: isOver, ...this.#plan.details },
+      `${isOver ? done : begun}\n`,
+    );
     return topology;
   }
 
@@ -199,7 +209,7 @@ class ReconfigurationFollower {
     const numbers = new Set(awaited);
     const away = new Set(unreachableNodes(topology, reports).map(({ number }) => number));
     const text = blockingNodesText({
-      nodes: topology.nodes,
+      nodes: unfencedNodes(topology, reports),
       isAway: (node) => away.has(node),
       isAwaited: (node) => numbers.has(node),
       isPending: topology.pending !== undefined,

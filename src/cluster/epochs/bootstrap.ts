@@ -9,6 +9,7 @@ import {
   frameEpoch,
   frameFlags,
   frameOpcode,
+  isFenced,
   MemDbError,
   Opcode,
   processesOf,
@@ -30,6 +31,7 @@ import {
   type NodeRecord,
 } from './bootstrap-messages.js';
 import { decodeEpochTopology, EPOCH_META } from './epoch-roles.js';
+import { FENCED_META } from './fence.js';
 import { composeFirstEpoch } from './first-epoch.js';
 import { formatRefusal, highestCommonFormat } from './formats.js';
 import type { PlacementSettings } from './place-nodes.js';
@@ -51,6 +53,8 @@ export interface BootstrapOptions {
   readonly onBootstrapped: (topology: WireTopology) => void;
   /** Called if the cluster has removed this node, now or in an earlier run. */
   readonly onRemoved: (topology: WireTopology) => void;
+  /** Called if this node has learned in an earlier run that a promotion has given it up. */
+  readonly onFenced: () => void;
   /** Called if the cluster's format version is newer than this node supports. The process must exit. */
   readonly onRefused: (error: MemDbError) => void;
 }
@@ -134,7 +138,8 @@ export class Bootstrap {
     if (known !== undefined) {
       const topology = decodeEpochTopology(known);
       if (this.#exitIfFormatUnsupported(topology)) return;
-      if (topology.nodes.some((node) => node.uuid === self.uuid)) this.#completeBootstrap(topology);
+      if (store.meta(FENCED_META) !== undefined) this.#options.onFenced();
+      else if (topology.nodes.some((node) => node.uuid === self.uuid)) this.#completeBootstrap(topology);
       else this.#options.onRemoved(topology);
       return;
     }
@@ -386,7 +391,7 @@ export class Bootstrap {
       return `${self.address} asked another cluster to join than the one its seeds are in; empty its data directory to start over`;
     }
     if (this.#exitIfFormatUnsupported(topology)) return undefined;
-    if (topology.removed.some(({ uuid }) => uuid === self.uuid)) {
+    if (isFenced(topology, self.uuid) || topology.removed.some(({ uuid }) => uuid === self.uuid)) {
       this.stop();
       onRemoved(topology);
     } else if (topology.nodes.some((node) => node.uuid === self.uuid)) {

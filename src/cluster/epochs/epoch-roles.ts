@@ -1,4 +1,4 @@
-import { decodeTopology, viewOf, type WireNode, type WireTopology } from '@memdb/protocol';
+import { decodeTopology, survivorsOf, viewOf, type WireNode, type WireTopology } from '@memdb/protocol';
 import { votersAmong } from '../../model/majority.js';
 
 /** Name of the metadata record in the log that holds the current topology. */
@@ -13,7 +13,7 @@ export function decodeEpochTopology(encoded: Uint8Array): WireTopology {
 
 /** The Paxos voters for the next epoch: the first full member of each server (docs/design/membership.md#epochs). */
 export function votersOf(topology: WireTopology): number[] {
-  return votersAmong(topology.nodes).map(({ number }) => number);
+  return votersAmong(survivorsOf(topology)).map(({ number }) => number);
 }
 
 export function nodeOf(topology: WireTopology, number: number): WireNode | undefined {
@@ -82,4 +82,10 @@ export function joiningNodesOf({ nodes }: WireTopology): number[] {
  */
 export function isConnecting(topology: WireTopology): boolean {
   return topology.pending !== undefined && keepsAllReplicaSets(topology, topology.pending);
+}
+
+/** Whether a node is a replica of a partition, now or after the pending reconfiguration. */
+export function isReplicaOf({ owners, replicas, pending }: WireTopology, node: number, partition: number): boolean {
+  if (preferenceListOf(owners, replicas, partition).includes(node)) return true;
+  return pending !== undefined && preferenceListOf(pending.owners, pending.replicas, partition).includes(node);
 }

@@ -29,8 +29,9 @@ import type { Store } from '../../storage/store.js';
 import type { PeerLink } from '../links/peer-link.js';
 import type { PeerRequest } from '../links/peer-request.js';
 import { EpochProposer, type TopologyBuilder } from './epoch-proposer.js';
-import { decodeEpochTopology, EPOCH_META, nodeOf, votersOf } from './epoch-roles.js';
+import { decodeEpochTopology, EPOCH_META, isReplicaOf, nodeOf, votersOf } from './epoch-roles.js';
 import { EpochVote } from './epoch-vote.js';
+import { FENCED_META, isOfOldSide } from './fence.js';
 import { formatRefusal } from './formats.js';
 
 /** Rate limit per peer on sending or requesting the topology, which every frame of another epoch would trigger. */
@@ -55,6 +56,8 @@ export interface EpochsOptions {
   readonly onRefused: (error: MemDbError) => void;
   /** Called instead if that epoch does not list this node. */
   readonly onRemoved: () => void;
+  /** Called when a promotion has given this node up. It does not enter that epoch, and must stop. */
+  readonly onFenced: () => void;
   /**
    * Whether the node may switch to this topology now. If it must erase stale data first, returns false and calls
    * `onPrepared` when that is done.
@@ -97,6 +100,7 @@ export class Epochs {
   #loggedBegun: number | undefined;
   /** The last epoch that was decided with this node as the proposer. */
   #lastEpochDecidedHere = 0;
+  #isFenced = false;
   /** For each member, the epoch that this node last sent to it and when; used to limit the rate of resends. */
   readonly #lastAnnouncementByMember: Map<number, SentEpochAnnouncement> = new Map();
   readonly #topologyRequestedMsByMember: Map<number, number> = new Map();
@@ -201,6 +205,7 @@ export class Epochs {
       telemetry.log('error', 'epoch-of-another-cluster', { epoch: topology.epoch });
       return;
     }
+    if (this.#endsByPromotion(topology, encoded)) return;
     const refusal = formatRefusal(topology, this.#options.format);
     if (refusal !== undefined) {
       // The format may rise as soon as an older node has left, and that node may hear of both at once.
@@ -218,6 +223,31 @@ export class Epochs {
     this.#logged = { epoch: topology.epoch, encoded };
     this.#loggedBegun = topology.pending?.begun;
     store.syncNow(() => this.#activateEpoch(topology, encoded));
+  }
+
+  /** Makes `next` the next epoch without a vote, unless this node has logged another. Only a promotion may. */
+  impose(next: WireTopology): void {
+    if (this.#logged.epoch === this.#current.epoch) this.learnDecidedEpoch(encodeTopology(next));
+  }
+
+  /** Ends this node if a newer epoch follows a promotion in which it has no part. Returns whether it did. */
+  #endsByPromotion(topology: WireTopology, encoded: Uint8Array): boolean {
+    const { self, store, links, onFenced } = this.#options;
+    const current = this.#current;
+    const uuid = nodeOf(current, self)?.uuid;
+    if (this.#isFenced) return true;
+    if (uuid === undefined || (topology.promotion?.epoch ?? 0) <= current.epoch) return false;
+    // A survivor may have followed the old side before it heard of the promotion, and have dropped partitions.
+    const lacksData = topology.owners.some(
+      (node, at) => node === self && !isReplicaOf(current, self, Math.floor(at / topology.replicas)),
+    );
+    if (!lacksData && !isOfOldSide(topology, uuid, current.epoch)) return false;
+    this.#isFenced = true;
+    if (store.admission(recordBytes(FENCED_META.length, 1), RecordKind.tombstone) === 'ok')
+      store.putMeta(FENCED_META, Uint8Array.of(1));
+    for (const link of links) link?.send(Opcode.announceEpoch, encoded);
+    onFenced();
+    return true;
   }
 
   /**

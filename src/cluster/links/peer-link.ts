@@ -5,6 +5,7 @@ import {
   FrameReader,
   flushTo,
   frameCounter,
+  frameEpoch,
   frameOpcode,
   HANDSHAKE_FRAME_BYTES_MAX,
   MemDbError,
@@ -143,6 +144,11 @@ export class PeerLink implements ConnectionHandler {
   /** Bit mask of the protocol features that both sides support; 0 while the link is down. */
   get features(): number {
     return this.#state.kind === 'up' ? this.#state.peer.features : 0;
+  }
+
+  /** Orders the peers as sources of bulk data: 0 in this node's zone, 1 in a near one, and otherwise the round-trip time. */
+  get distance(): number {
+    return this.isLong ? this.roundTrip.ms : Number(this.crossZoneTraffic !== undefined);
   }
 
   /** The address at which the peer was last dialed. */
@@ -350,7 +356,8 @@ export class PeerLink implements ConnectionHandler {
 
   #onFrame(bytes: Uint8Array, view: DataView, start: number, end: number): void {
     if (this.#state.kind === 'up') {
-      this.#context.lamport.observe(frameCounter(view, start));
+      const { lamport, epoch } = this.#context;
+      lamport.observePeerCounter(frameCounter(view, start), frameEpoch(view, start) === epoch());
       if (frameOpcode(view, start) === Opcode.rekey) this.key?.onReply(bytes.subarray(start + FRAME_HEADER_BYTES, end));
       else this.#events.onFrame(this, bytes, view, start, end);
       return;
@@ -379,7 +386,6 @@ export class PeerLink implements ConnectionHandler {
     this.#lastLoggedFailure = '';
     this.#handshake = undefined;
     this.#reader?.setMaxFrameBytes(PEER_REPLY_BYTES_MAX);
-    this.#context.lamport.observe(frameCounter(view, start));
     this.#state = { kind: 'up', peer: step.result };
     this.#events.onUp(this, step.result);
   }
@@ -408,4 +414,9 @@ export class PeerLink implements ConnectionHandler {
     if (this.#connectTimeoutTimer !== undefined) this.#context.timers.stop(this.#connectTimeoutTimer);
     this.#connectTimeoutTimer = undefined;
   }
+}
+
+/** Sorts members by their distance. Equally near ones keep their order. */
+export function nearestFirst(members: readonly number[], links: readonly (PeerLink | undefined)[]): number[] {
+  return members.toSorted((one, other) => (links[one]?.distance ?? 0) - (links[other]?.distance ?? 0));
 }

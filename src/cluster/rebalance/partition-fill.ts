@@ -21,6 +21,7 @@ import { withoutEntriesIn } from '../../storage/partition-versions.js';
 import type { Store } from '../../storage/store.js';
 import type { OnPeerAnswer, PeerAnswer } from '../links/outgoing-requests.js';
 import type { PeerLink } from '../links/peer-link.js';
+import { nearestFirst } from '../links/peer-link.js';
 import { TRANSFER_PAGE_BYTES, TRANSFER_WAIT_MS } from './limits.js';
 import type { PartitionCopyPlan } from './transfer-plan.js';
 
@@ -123,9 +124,9 @@ export class PartitionCopyTask {
 
   #chooseSourceReplica(nowMs: number, reachable: (member: number) => boolean): number {
     const { sources, partition } = this.plan;
-    for (let offset = 0; offset < sources.length; offset++) {
-      // Different partitions begin with different replicas.
-      const source = sources[(partition + offset) % sources.length];
+    // Different partitions begin with different replicas, if those are equally near.
+    const rotated = sources.map((_, offset) => sources[(partition + offset) % sources.length]);
+    for (const source of nearestFirst(rotated, this.#options.links)) {
       const failedMs = this.#lastFailureMsBySource.get(source) ?? Number.NEGATIVE_INFINITY;
       if (!this.verified.has(source) && reachable(source) && nowMs - failedMs >= TRANSFER_WAIT_MS) return source;
     }

@@ -1,9 +1,9 @@
 import type { WireTopology } from '@memdb/protocol';
 import { RecordKind, recordBytes } from '../../model/record.js';
 import type { Counter, Telemetry } from '../../ports/telemetry.js';
-import { preferenceListOf } from '../epochs/epoch-roles.js';
+import { isReplicaOf, preferenceListOf } from '../epochs/epoch-roles.js';
 import { Handover, type HandoverOptions } from './handover.js';
-import { isReplicaOf, partitionsToEraseBeforeEpoch, partitionsToHandOver } from './transfer-plan.js';
+import { partitionsToEraseBeforeEpoch, partitionsToHandOver } from './transfer-plan.js';
 import { BYTES_PER_COMPARED_KEY, PARTITIONS_AT_ONCE_MIN, partitionsAtOnce } from './transfer-window.js';
 
 export interface PartitionReleaserOptions extends HandoverOptions {

@@ -1,5 +1,6 @@
 import type { WireTopology } from '@memdb/protocol';
-import { hasSameReplicas, nodeOf, preferenceListOf } from '../epochs/epoch-roles.js';
+import { fencedMembersOf } from '@memdb/protocol';
+import { hasSameReplicas, isReplicaOf, nodeOf, preferenceListOf } from '../epochs/epoch-roles.js';
 
 /** Where this node, a future replica of a partition whose replica set is changing, must copy that partition from. */
 export interface PartitionCopyPlan {
@@ -9,7 +10,7 @@ export interface PartitionCopyPlan {
   /**
    * Number of current replicas whose data this node must copy, so that it overlaps every write majority
    * (docs/design/membership.md#moving-partitions). For an even number half is enough. That matters with replication
-   * factor 2, where removing a dead replica leaves only one source.
+   * factor 2, where removing a dead replica leaves only one source. After a promotion, all that survive may be fewer.
    */
   readonly needed: number;
   /** Whether this node already is a replica of the partition. It then counts as one of the `needed` sources. */
@@ -20,15 +21,17 @@ export interface PartitionCopyPlan {
 export function planPartitionCopies(topology: WireTopology, self: number): PartitionCopyPlan[] {
   const { pending, owners, replicas, partitions } = topology;
   if (pending === undefined) return [];
+  const fenced = fencedMembersOf(topology);
   const plans: PartitionCopyPlan[] = [];
   for (let partition = 0; partition < partitions; partition++) {
     const now = preferenceListOf(owners, replicas, partition);
     const then = preferenceListOf(pending.owners, pending.replicas, partition);
     if (!then.includes(self) || hasSameReplicas(now, then)) continue;
+    const surviving = [...now].filter((replica) => !fenced.includes(replica));
     plans.push({
       partition,
-      sources: [...now].filter((replica) => replica !== self),
-      needed: Math.ceil(now.length / 2),
+      sources: surviving.filter((replica) => replica !== self),
+      needed: Math.min(surviving.length, Math.ceil(now.length / 2)),
       isReplica: now.includes(self),
     });
   }
@@ -63,10 +66,4 @@ export function partitionsToEraseBeforeEpoch(topology: WireTopology, self: numbe
     if (!joins || !isFilled) leftovers.push(partition);
   }
   return leftovers;
-}
-
-/** Whether a node is a replica of a partition, now or after the pending reconfiguration. */
-export function isReplicaOf({ owners, replicas, pending }: WireTopology, node: number, partition: number): boolean {
-  if (preferenceListOf(owners, replicas, partition).includes(node)) return true;
-  return pending !== undefined && preferenceListOf(pending.owners, pending.replicas, partition).includes(node);
 }

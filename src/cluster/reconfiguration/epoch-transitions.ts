@@ -233,7 +233,10 @@ function applyPendingReconfiguration(topology: WireTopology): WireTopology {
     pending: undefined,
     former: formerReplicasAfterCommit(topology, owners, replicas),
   };
-  return withoutNodes({ ...next, settings: withCopiesNoted(topology, next) }, removed);
+  const committed = withoutNodes({ ...next, settings: withCopiesNoted(topology, next) }, removed);
+  // A promotion may leave fewer replicas than its servers could hold. The next reconfiguration makes up for that.
+  const isShort = replicas < Math.min(committed.replicationFactor, votersOf(committed).length);
+  return isShort && placementOf(committed) === 'copysets' ? withPlacement(committed, 'partial') : committed;
 }
 
 function withoutNodes(topology: WireTopology, gone: readonly WireNode[]): WireTopology {

@@ -1,4 +1,4 @@
-import { formatOf, isTakenUp, type WireRequest, type WireTopology } from '@memdb/protocol';
+import { fencedMembersOf, formatOf, isTakenUp, type WireRequest, type WireTopology } from '@memdb/protocol';
 import { isConnecting, nodeOf } from '../epochs/epoch-roles.js';
 import { withFormatVersion } from '../epochs/formats.js';
 import { withApplicationChange } from './application-changes.js';
@@ -54,7 +54,7 @@ export function nextEpoch(topology: WireTopology, facts: NextEpochInputs): WireT
   const isRequested = (kind: WireRequest['kind']): boolean => requests.some((request) => request.kind === kind);
   const { pending } = topology;
   if (pending !== undefined) {
-    if (isRequested('abort')) return abortReconfiguration(topology);
+    if (isRequested('abort') && fencedMembersOf(topology).length === 0) return abortReconfiguration(topology);
     if (isRequested('pause')) return pauseReconfiguration(topology, true);
     if (isRequested('resume')) return pauseReconfiguration(topology, false);
     const kept = pending.changes.filter(

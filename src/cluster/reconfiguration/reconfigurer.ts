@@ -1,9 +1,12 @@
+import type { PromotionRequest } from '@memdb/protocol';
 import {
   decodeTransferProgress,
   encodeRequest,
+  fencedMembersOf,
   formatOf,
   isTakenUp,
   Opcode,
+  survivorsOf,
   type TransferProgress,
   type WireFormerOwner,
   type WireNode,
@@ -12,6 +15,7 @@ import {
 } from '@memdb/protocol';
 import { formatOfFeatures } from '@memdb/protocol/internal';
 import { awaitedNodesOf, blockingNodesText } from '../../model/away-text.js';
+import type { LamportClock } from '../../model/lamport-clock.js';
 import { zoneOrHostNameError } from '../../model/place-name.js';
 import type { Random } from '../../ports/random.js';
 import type { Telemetry } from '../../ports/telemetry.js';
@@ -28,6 +32,7 @@ import { contestedAddresses, formerSelvesOf, withoutContestedJoins } from './for
 import { impossibleRemovalText } from './impossible-removal.js';
 import { isReconfiguration, nextEpoch } from './next-epoch.js';
 import { departingNodesOf, ProgressPoll, replicaNodesAfterReconfiguration } from './progress-poll.js';
+import { promotedTopology, promotionRefusal } from './promotion.js';
 import { isPauseResumeOrAbort, type QueuedRequest, RequestQueue } from './request-queue.js';
 import { awaitsOtherProcessesOfServer, reasonToRefuseMultiProcessJoin } from './whole-servers.js';
 
@@ -53,6 +58,7 @@ const REPROPOSE_AFTER_MS = 3000;
 export interface ReconfigurerOptions {
   readonly self: number;
   readonly epochs: Epochs;
+  readonly lamport: LamportClock;
   /** Connections to the other members, indexed by member number. */
   readonly links: readonly (PeerLink | undefined)[];
   readonly reachable: (member: number) => boolean;
@@ -121,12 +127,12 @@ export class Reconfigurer {
   /** A message that names the nodes which block the pending or next reconfiguration, if any. */
   get blockedReason(): string | undefined {
     const { epochs, reachable } = this.#options;
-    const { nodes, pending } = epochs.current;
+    const { pending } = epochs.current;
     const [contested] = contestedAddresses(this.waiting);
     if (contested !== undefined) return `several nodes have asked to join at ${contested}; each needs its own address`;
     const awaited = new Set(awaitedNodesOf(epochs.current));
     return blockingNodesText({
-      nodes,
+      nodes: survivorsOf(epochs.current),
       isAway: (node) => !reachable(node),
       isAwaited: (node) => awaited.has(node),
       isPending: pending !== undefined,
@@ -154,6 +160,22 @@ export class Reconfigurer {
       return 'too many reconfiguration requests are queued; try again later';
     }
     this.#ensureTimerRunning();
+    return undefined;
+  }
+
+  /**
+   * Gives up the lost nodes, or returns why not. If most voters survive they decide that by Paxos, since they may be
+   * deciding another epoch. The operator repeats the request until an epoch has it.
+   */
+  promote(request: PromotionRequest): string | undefined {
+    const { self, epochs, lamport, reachable, addressOf, telemetry } = this.#options;
+    const refusalNow = (): string | undefined => promotionRefusal(epochs.current, request, reachable);
+    const refusal = refusalNow();
+    if (refusal !== undefined) return refusal;
+    const next = promotedTopology(epochs.current, request.lost, { self, counter: lamport.current, addressOf });
+    telemetry.log('warn', 'promotion-requested', { epoch: next.epoch, lost: request.lost.join(',') });
+    if (next.epoch !== epochs.current.epoch + 1) epochs.impose(next);
+    else epochs.propose(next, () => (refusalNow() === undefined ? next : undefined));
     return undefined;
   }
 
@@ -217,6 +239,8 @@ export class Reconfigurer {
     const { current } = epochs;
     if (request.kind === 'application') return applicationRefusal(current, request);
     if (request.kind === 'set') return settingRefusal(request.name, request.value);
+    if (request.kind === 'abort' && fencedMembersOf(current).length > 0)
+      return 'the lost nodes are fenced, and their removal cannot be undone';
     if (isPauseResumeOrAbort(request)) return current.pending === undefined ? 'no change is pending' : undefined;
     const refusal = isReconfiguration(request) ? refusalOf(current, request) : undefined;
     if (refusal !== undefined || isForwarded) return refusal;

@@ -14,6 +14,8 @@ import { isQuorum, quorumOf } from '../../cluster/epochs/quorum.js';
 import type { ReplicaSets } from '../../cluster/epochs/replica-sets.js';
 import { type PeerAnswer, type RequestTerms, WHILE_REACHABLE } from '../../cluster/links/outgoing-requests.js';
 import type { PeerLink } from '../../cluster/links/peer-link.js';
+import { nearestFirst } from '../../cluster/links/peer-link.js';
+import { holdsForMajority } from '../../model/majority.js';
 import type { Page } from '../../model/page.js';
 import { RecordKind, recordBytes } from '../../model/record.js';
 import type { Counter, Telemetry } from '../../ports/telemetry.js';
@@ -68,6 +70,7 @@ interface IncompleteTree {
 
 interface KeyPagePull {
   readonly hash: number;
+  readonly sinceMs: number;
   wanted: IncompleteTree;
 }
 
@@ -85,6 +88,8 @@ export class MissingPageFetcher {
   readonly #pulls: Map<number, KeyPagePull> = new Map();
   /** The pulls that have a request in flight. */
   readonly #fetching: Set<KeyPagePull> = new Set();
+  /** The pulls that ended for want of a source, by key hash, until a majority of that key's replicas answers again. */
+  readonly #abandoned: Map<number, KeyPagePull> = new Map();
   readonly #pulled: Counter;
   #hasPullsToAdvance = false;
 
@@ -138,6 +143,13 @@ export class MissingPageFetcher {
     return wanted?.isOwn === true ? (wanted.sources[0] ?? 0) : 0;
   }
 
+  /** The keys of which this node, as a replica, is known to lack the newest state, and since when. */
+  get unfinished(): Pick<KeyPagePull, 'hash' | 'sinceMs'>[] {
+    const { sets } = this.#options;
+    const pulls = new Map([...this.#pulls, ...this.#abandoned]).values();
+    return [...pulls].filter(({ hash, wanted }) => wanted.isOwn && sets.ofHash(hash).coordinates);
+  }
+
   isPulling(hash: number): boolean {
     return this.#pulls.has(hash);
   }
@@ -152,10 +164,11 @@ export class MissingPageFetcher {
   }
 
   #connectedReplicasOf(hash: number, likeliest: number): number[] {
-    const { self, sets } = this.#options;
-    return [...new Set([likeliest, ...sets.ofHash(hash).members])].filter(
-      (one) => one !== self && this.#isConnectedTo(one),
-    );
+    const { self, sets, links } = this.#options;
+    const { members, coordinates } = sets.ofHash(hash);
+    const connected = [...new Set([likeliest, ...members])].filter((one) => one !== self && this.#isConnectedTo(one));
+    // A new replica needs all pages, and its neighbour has nearly all.
+    return coordinates ? connected : nearestFirst(connected, links);
   }
 
   #isConnectedTo(member: number): boolean {
@@ -168,7 +181,8 @@ export class MissingPageFetcher {
     const isAgain =
       pull !== undefined && pull.wanted.sources.length !== 0 && Buffer.compare(pull.wanted.root, wanted.root) === 0;
     if (pull !== undefined) pull.wanted = isAgain ? { ...wanted, sources: pull.wanted.sources } : wanted;
-    else if (this.#pulls.size < KEYS_FETCHING_PAGES_MAX) this.#pulls.set(hash, { hash, wanted });
+    else if (this.#pulls.size < KEYS_FETCHING_PAGES_MAX)
+      this.#pulls.set(hash, { hash, wanted, sinceMs: this.#options.turn.nowMs });
     this.#hasPullsToAdvance = true;
     this.#options.turn.wake();
   }
@@ -195,6 +209,7 @@ export class MissingPageFetcher {
     if (isWhole || wanted.sources.length === 0) {
       this.#pulls.delete(hash);
       if (isWhole) this.#storeDeferredPaxosState(hash, wanted);
+      else if (this.#abandoned.size < KEYS_FETCHING_PAGES_MAX) this.#abandoned.set(hash, pull);
       return;
     }
     const [member] = wanted.sources;
@@ -297,7 +312,9 @@ export class MissingPageFetcher {
   }
 
   sweep(): void {
-    const { store, turn } = this.#options;
+    const { store, turn, sets, reachable } = this.#options;
+    for (const hash of this.#abandoned.keys())
+      if (holdsForMajority(sets.ofHash(hash).members, reachable)) this.#abandoned.delete(hash);
     for (const hash of this.#pulls.keys()) store.pages.renewPagePins(hash);
     if (store.pages.sweep() || this.#pulls.size !== 0) turn.wake();
     this.#hasPullsToAdvance = this.#pulls.size !== 0;

@@ -19,6 +19,7 @@ import { MESSAGE_MUTANTS } from './mutants-messages.js';
 import { MOVE_MUTANTS } from './mutants-moves.js';
 import { OBSOLETE_REQUEST_MUTANTS } from './mutants-obsolete-requests.js';
 import { OPENING_MUTANTS } from './mutants-openings.js';
+import { PROMOTION_MUTANTS } from './mutants-promotions.js';
 import { PURGE_MUTANTS } from './mutants-purges.js';
 import { READ_MUTANTS } from './mutants-reads.js';
 import { REDIS_MUTANTS } from './mutants-redis.js';
@@ -91,6 +92,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...FOLLOW_MUTANTS,
   ...WORST_DAY_MUTANTS,
   ...DATABASE_MUTANTS,
+  ...PROMOTION_MUTANTS,
 ];
 
 export function mutantOf(name: string): Mutant {

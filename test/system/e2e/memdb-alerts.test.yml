@@ -128,6 +128,7 @@ tests:
     input_series:
       - { series: 'memdb_epochs_behind{job="memdb",cluster="a",instance="a1"}', values: "1x100" }
       - { series: 'memdb_replication_lag_records{job="memdb",cluster="a",instance="a1"}', values: "200000x100" }
+      - { series: 'memdb_zone_lag_seconds{job="memdb",cluster="a",instance="a1",of="far"}', values: "45x100" }
       - { series: 'memdb_operations_total{job="memdb",cluster="a",instance="a1",operation="set",consistency="quorum"}', values: "0+600x100" }
       - { series: 'memdb_operations_total{job="memdb",cluster="a",instance="a1",operation="get",consistency="one"}', values: "0+600x100" }
       - { series: 'memdb_operations_failed_total{job="memdb",cluster="a",instance="a1",operation="set",code="timeout",outcome="unknown"}', values: "0+60x100" }
@@ -145,6 +146,11 @@ tests:
         exp_alerts:
           - exp_labels: { severity: warning, job: memdb, cluster: a, instance: a1 }
             exp_annotations: { summary: a1 is 1 epochs behind other nodes }
+      - alertname: MemDbZoneLag
+        eval_time: 90m
+        exp_alerts:
+          - exp_labels: { severity: warning, job: memdb, cluster: a, instance: a1, of: far }
+            exp_annotations: { summary: a1 finds zone far 45 s behind }
       - alertname: MemDbReplicationLag
         eval_time: 90m
         exp_alerts:

@@ -1,8 +1,10 @@
+import type { PromotionRequest } from '@memdb/protocol';
 import {
   type ActivityReport,
   databaseKeyPrefix,
   decodeTopology,
   encodeKill,
+  encodePromotionRequest,
   encodeRequest,
   encodeUsageRequest,
   isAtomicDatabase,
@@ -164,6 +166,15 @@ export class Admin {
     // The request names nodes by number, and after a cluster reset those numbers mean other nodes.
     const request = nodeRequest(node, Opcode.epochChange, encodeRequest(change), readNothing);
     await this.#calls.prepared({ ...request, hasEffect: true, era: this.#calls.era }, others);
+  }
+
+  /**
+   * Asks `node` to go on without the lost nodes, which may lose acknowledged writes. It checks only what that one node
+   * knows, so use `memdb promote`, which asks all nodes first.
+   */
+  async promote(node: number, asked: PromotionRequest, options?: OperationOptions): Promise<void> {
+    const request = nodeRequest(node, Opcode.promote, encodePromotionRequest(asked), readNothing);
+    await this.#calls.prepared({ ...request, hasEffect: true, era: this.#calls.era }, options);
   }
 
   /** Describes what data a reconfiguration would move, as a JSON object. Changes nothing. */

@@ -1,3 +1,4 @@
+import { ZonesCard } from './zones-card.js';
 import type { Applications } from '../documents.js';
 import { ApplicationsView } from './applications-view.js';
 import { KnownApplications } from './database-label.js';
@@ -98,6 +99,7 @@ export function Dashboard({ theme, onTheme, onLogout }: DashboardProps) {
             <>
               <Tiles cluster={cluster} />
               <NodeTable nodes={nodes} />
+              <ZonesCard zones={cluster?.zones ?? []} />
               <BusiestDatabases />
               <div class="columns wide-right">
                 <RingCard ring={ring} states={states} />

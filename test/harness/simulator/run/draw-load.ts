@@ -24,6 +24,7 @@ const HIGHER_WEIGHTS: Readonly<Record<string, number>> = {
   'large-rounds': 4,
   'shared-connections': 4,
   'slow-holders': 4,
+  promotions: 8,
   'half-failures': 3,
   'smallest-settings': 3,
 };

@@ -20,6 +20,7 @@ import { simulateMemory } from './simulate-memory.js';
 import { simulateObsoleteRequests } from './simulate-obsolete-requests.js';
 import { simulateOverload } from './simulate-overload.js';
 import { simulatePipelines } from './simulate-pipelines.js';
+import { simulatePromotions } from './simulate-promotions.js';
 import { simulateQuestions } from './simulate-questions.js';
 import { simulateRanges } from './simulate-ranges.js';
 import { simulateReconnects } from './simulate-reconnects.js';
@@ -46,6 +47,7 @@ export const SCENARIOS: ReadonlyMap<string, Simulation> = new Map<string, Simula
   ['wishes', simulateObsoleteRequests],
   ['joins', simulateJoins],
   ['growth', simulateGrowth],
+  ['promotions', simulatePromotions],
   ['former-selves', simulateFormerSelves],
   ['servers', simulateServers],
   ['overload', simulateOverload],

@@ -62,6 +62,8 @@ export class SimLink {
   bytesPerMs: number = Number.POSITIVE_INFINITY;
   #sentMs = 0;
   #lossChance = 0;
+  /** While this is set, healing leaves the link cut. */
+  staysCut = false;
   #cut = false;
   /** Bytes per millisecond while the link is clogged (0: it is not), and the time when its queue will be empty. */
   #clogRate = 0;
@@ -133,7 +135,7 @@ export class SimLink {
 
   heal(): void {
     this.#lossChance = 0;
-    this.#cut = false;
+    this.#cut = this.staysCut;
     this.#clogRate = 0;
     this.#detourMs = 0;
     this.#release();

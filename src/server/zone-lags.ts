@@ -1,0 +1,112 @@
+import { type LagReport, summarizeZones, type WireTopology, type ZoneSummary } from '@memdb/protocol';
+import { votersOf } from '../cluster/epochs/epoch-roles.js';
+import type { PeerLink } from '../cluster/links/peer-link.js';
+import { holdsForMajority } from '../model/majority.js';
+import type { Telemetry } from '../ports/telemetry.js';
+import type { Turn } from '../ports/turn.js';
+import type { OutgoingStream } from '../replicas/outgoing-stream.js';
+import { StreamLag } from '../replicas/stream-lag.js';
+import type { MissingPageFetcher } from '../serial/collections/page-pulls.js';
+import { allRootKeys } from '../serial/spreading/root-keys.js';
+import type { Store } from '../storage/store.js';
+
+const SAMPLE_INTERVAL_MS = 20;
+
+export interface ZoneLagsOptions {
+  readonly self: number;
+  readonly topology: WireTopology;
+  readonly store: Store;
+  readonly turn: Turn;
+  readonly telemetry: Telemetry;
+  readonly links: readonly (PeerLink | undefined)[];
+  readonly streams: readonly (OutgoingStream | undefined)[];
+  readonly reachable: (member: number) => boolean;
+  readonly pulls: Pick<MissingPageFetcher, 'unfinished'>;
+}
+
+/** How far each zone is behind, as this node sees it (docs/regions.md#watch-the-lag). */
+export class ZoneLags {
+  readonly #options: ZoneLagsOptions;
+  #topology!: WireTopology;
+  #zones: readonly ZoneSummary[] = [];
+  #voters: readonly number[] = [];
+  #byMember: ReadonlyMap<number, StreamLag> = new Map();
+  #sampledMs: number;
+  #hadMajorityMs: number;
+
+  constructor(options: ZoneLagsOptions) {
+    this.#options = options;
+    this.#sampledMs = options.turn.nowMs;
+    this.#hadMajorityMs = options.turn.nowMs;
+    this.onEpoch(options.topology);
+  }
+
+  onEpoch(topology: WireTopology): void {
+    const { telemetry, turn } = this.#options;
+    if (this.#zones.length === 0) this.#hadMajorityMs = turn.nowMs;
+    this.#topology = topology;
+    this.#voters = votersOf(topology);
+    this.#zones = summarizeZones(topology, []);
+    const members = this.#zones.flatMap(({ nodes }) => nodes);
+    this.#byMember = new Map(
+      members.map((member) => [member, this.#byMember.get(member) ?? new StreamLag(turn.nowMs)]),
+    );
+    for (const { zone } of this.#zones) {
+      const read = (figure: (summary: ZoneSummary) => number) => (): number | undefined =>
+        this.#zones.filter((summary) => summary.zone === zone).map(figure)[0];
+      telemetry.gauge(
+        'zone_lag_seconds',
+        'Age of the oldest write that this zone may lack.',
+        read((one) => this.#secondsOf(one)),
+        { of: zone },
+      );
+      telemetry.gauge(
+        'zone_loss_stops_cluster',
+        '1 if the cluster cannot serve all keys without this zone.',
+        read((one) => Number(one.lossStopsCluster)),
+        { of: zone },
+      );
+    }
+  }
+
+  sweep(nowMs: number): void {
+    if (this.#zones.length === 0 || nowMs - this.#sampledMs < SAMPLE_INTERVAL_MS) return;
+    const { streams, store, reachable } = this.#options;
+    this.#sampledMs = nowMs;
+    if (holdsForMajority(this.#voters, reachable)) this.#hadMajorityMs = nowMs;
+    for (const [member, lag] of this.#byMember) {
+      const stream = streams[member];
+      if (stream !== undefined) lag.sample(stream, reachable(member), store.lastLsn, nowMs);
+    }
+  }
+
+  report(): LagReport {
+    const { links, pulls, turn } = this.#options;
+    const hashes = new Set(pulls.unfinished.map(({ hash }) => hash));
+    const roots = hashes.size === 0 ? [] : allRootKeys(this.#topology.hashSeed).filter(({ hash }) => hashes.has(hash));
+    return {
+      zones: this.#zones.map((summary) => ({ zone: summary.zone, seconds: this.#secondsOf(summary) })),
+      heard: Object.fromEntries(
+        links.flatMap((link) =>
+          link?.clock === undefined ? [] : [[link.number, inSeconds(turn.nowMs - link.clock.heardMs)]],
+        ),
+      ),
+      databases: roots.map(({ database }) => database),
+      collections: hashes.size - roots.length,
+    };
+  }
+
+  #secondsOf({ nodes }: ZoneSummary): number {
+    const { self, pulls } = this.#options;
+    const streamsMs = nodes.map((member) => this.#byMember.get(member)?.ms ?? 0);
+    // No stream shows what this node lacks while it fetches pages, or while it is cut off.
+    const ownSinceMs = nodes.includes(self)
+      ? [this.#hadMajorityMs, ...pulls.unfinished.map(({ sinceMs }) => sinceMs)]
+      : [];
+    return inSeconds(Math.max(...streamsMs, ...ownSinceMs.map((ms) => this.#sampledMs - ms)));
+  }
+}
+
+function inSeconds(ms: number): number {
+  return Math.max(0, Math.round(ms)) / 1000;
+}

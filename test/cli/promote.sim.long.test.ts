@@ -1,0 +1,116 @@
+import test from 'ava';
+import { simulatePromotions } from '../harness/simulator/run/simulate-promotions.js';
+import { SimZones } from '../harness/simulator/world/sim-zones.js';
+import { running } from './simulated-cli.js';
+
+function without(nodes: number, dead: readonly string[], zones?: SimZones) {
+  const stage = running({ nodes }, false, zones);
+  const pass = (ms: number) => stage.world.run(stage.world.nowMs + ms);
+  pass(1500);
+  for (const name of dead) stage.cluster.crash(name);
+  pass(2000);
+  return { ...stage, pass };
+}
+
+test.serial('promote shows the loss, asks, and ends the nodes that return, which keep their data', async (t) => {
+  const { memdb, cluster, world, lostKeys, pass } = without(3, ['n2', 'n3']);
+  t.regex((await memdb('status')).text, /memdb promote/);
+  t.regex(
+    (await memdb('promote', '--dry-run')).text,
+    /silent for up to \d s.*In 16 of 16 partitions.*Nothing was changed/s,
+  );
+  t.regex((await memdb('promote')).text, /add --yes/);
+  t.is(cluster.topology?.epoch, 1);
+  t.like(await memdb('promote', '--yes'), { code: 0 });
+  t.deepEqual(lostKeys(), []);
+  t.regex((await memdb('status')).text, /each key has 1 of the 3 replicas/);
+  cluster.start(['n2', 'n3']);
+  pass(2000);
+  t.regex(cluster.departed.get('n2')?.message ?? '', /gone on without it/);
+  world.cut('n1', 'n2');
+  cluster.start(['n2']);
+  t.is(cluster.node('n2').store?.stats().keys, 30);
+  pass(500);
+  t.deepEqual(
+    ['n2', 'n3'].filter((name) => world.isRunning(name)),
+    [],
+  );
+});
+
+test.serial('promote refuses while the others answer the operator or a survivor, and with a majority', async (t) => {
+  const { memdb, cluster, world, pass } = without(3, [], new SimZones([1, 1, 1]));
+  t.regex((await memdb('promote', '--yes')).text, /all nodes answer/);
+  t.regex((await memdb('promote', '--zone', 'd')).text, /no zone "d"; the cluster has a, b, c/);
+  for (const asker of ['operator', 'n1']) {
+    for (const name of ['n2', 'n3']) world.cut(asker, name);
+    pass(2500);
+    t.regex((await memdb('promote', '--zone', 'a', '--yes')).text, /node 2 .* node 3 .* still answer/);
+    world.heal();
+  }
+  cluster.crash('n3');
+  pass(4000);
+  t.regex((await memdb('promote', '--yes')).text, /has its majority .* memdb remove 3$/m);
+  t.is(cluster.topology?.epoch, 1);
+});
+
+test.serial('a standby that has restarted is promoted without copying, and rebalance adds replicas', async (t) => {
+  const { memdb, cluster, lostKeys } = without(6, ['n1', 'n2', 'n3', 'n4', 'n5', 'n6'], new SimZones([1, 1, 1]));
+  cluster.start(['n1']);
+  t.regex((await memdb('promote', '--zone', 'a', '--yes')).text, /no answer from node 4/);
+  cluster.start(['n4']);
+  t.regex((await memdb('promote', '--zone', 'a', '--yes')).text, /unknown time.*the cluster serves/s);
+  t.is(cluster.replicationFactor, 1);
+  await memdb('rebalance', '--yes');
+  t.is(cluster.replicationFactor, 2);
+  t.deepEqual(lostKeys(), []);
+});
+
+test.serial(
+  'remove --accept-loss rebuilds the partitions that have one replica left, and cannot be aborted',
+  async (t) => {
+    const { memdb, cluster, lostKeys } = without(5, ['n4', 'n5']);
+    t.regex((await memdb('remove', '4', '5', '--yes')).text, /memdb remove 4 5 --accept-loss/);
+    t.like(await memdb('remove', '4', '5', '--accept-loss', '--yes', '--no-wait'), { code: 0 });
+    t.regex(cluster.node('n1').reconfigurer?.submit({ kind: 'abort' }, false) ?? '', /cannot be undone/);
+    cluster.start(['n4', 'n5']);
+    t.true(cluster.world.runUntil(() => cluster.topology?.nodes.length === 3, cluster.world.nowMs + 10_000));
+    t.is(cluster.replicationFactor, 3);
+    t.deepEqual(lostKeys(), []);
+  },
+);
+
+test.serial('partitions without a replica are named, and are empty only with --accept-empty', async (t) => {
+  const { memdb, cluster, lostKeys } = without(4, ['n2', 'n3', 'n4']);
+  const { emptyPartitions } = JSON.parse((await memdb('promote', '--dry-run', '--json')).text);
+  t.regex(
+    (await memdb('promote', '--yes')).text,
+    new RegExp(`4 of 16 partitions have no replica left: ${emptyPartitions.join(', ')}\\. .*--accept-empty`),
+  );
+  const kept = cluster.node('n1').store?.stats().keys ?? 0;
+  t.like(await memdb('promote', '--yes', '--accept-empty'), { code: 0 });
+  t.is(lostKeys().length, 30 - kept);
+});
+
+test.serial('status gives the lag of each zone, and warns of two equal sites', async (t) => {
+  const { memdb, cluster, world, session, pass } = without(3, [], new SimZones([1, 70, 70]));
+  const lag = () => cluster.ports('n1').telemetry.metric('zone_lag_seconds', { of: 'c' }) ?? -1;
+  t.regex((await memdb('status')).text, /c: node 3; lag 0.00 s; the cluster survives its loss; has every key/);
+  world.network.link('n1', 'n3').clog(20);
+  for (let at = 0; at < 20; at++) session.set('n1', `long${at}`, 'x'.repeat(10_000));
+  pass(3000);
+  t.is(Math.round(lag()), 3);
+  world.heal();
+  pass(12_000);
+  t.is(lag(), 0);
+  const two = without(2, [], new SimZones([1, 1, 1]));
+  t.regex(
+    (await two.memdb('status')).text,
+    /loss of either zone, "a" or "b", is an outage.*its loss would stop the cluster/s,
+  );
+  t.is(two.cluster.ports('n1').telemetry.metric('zone_loss_stops_cluster', { of: 'b' }), 1);
+});
+
+for (const seed of [0, 2])
+  test.serial(`a promotion at a random moment keeps its promises, seed ${seed}`, async (t) => {
+    t.deepEqual((await simulatePromotions({ seed })).broken, []);
+  });

@@ -1,0 +1,203 @@
+import { type Client, MemDbError } from '@memdb/client';
+import { Namespace, partitionOfHash, type WireTopology } from '@memdb/protocol';
+import type { Loss } from '../../../../../src/cluster/reconfiguration/promotion.js';
+import { nameHash } from '../../../../../src/model/record.js';
+import { checkLinearizable, type Operation } from '../../checks/linearizability.js';
+import { type RegisterInput, type RegisterOutput, registerModel } from '../../checks/register-model.js';
+import type { SimCluster } from '../../world/sim-cluster.js';
+import type { SimRandom } from '../../world/sim-random.js';
+import { libraryClient } from '../connections.js';
+
+const REGISTERS = ['x', 'y', 'z'];
+const ATOMIC = 16;
+const PAUSE_MS = 250;
+
+/** `whole`: before the cut. `cut`: until the survivors serve. */
+export type Phase = 'whole' | 'cut' | 'promoted';
+
+interface Write {
+  readonly key: string;
+  readonly kind: 'set' | 'delete' | 'add';
+  readonly consistency: 'quorum' | 'all';
+  readonly isOfOldSide: boolean;
+  readonly began: Phase;
+  /** The newest epoch of any node when it was acknowledged; undefined if it was not. */
+  epoch?: number | undefined;
+}
+
+type RegisterCall = Operation<RegisterInput, RegisterOutput> & { readonly key: string; readonly isLate: boolean };
+
+/** Programs on both sides of a promotion, and the checks of what they have seen. */
+export class PromotedLoad {
+  phase: Phase = 'whole';
+  readonly #cluster: SimCluster;
+  readonly #random: SimRandom;
+  readonly #fail: (text: string) => void;
+  readonly #writes: Write[] = [];
+  readonly #calls: RegisterCall[] = [];
+  readonly #oldTokens: number[] = [];
+  readonly #newTokens: number[] = [];
+  /** The steps of the atomic database that were committed after the promotion. */
+  readonly #steps: number[] = [];
+  readonly #loops: Promise<void>[] = [];
+  readonly #followers: Client[] = [];
+  #values = 0;
+  #isStopped = false;
+
+  constructor(cluster: SimCluster, fail: (text: string) => void) {
+    this.#cluster = cluster;
+    this.#random = cluster.world.random.fork('promoted load');
+    this.#fail = fail;
+  }
+
+  /** A program of the old side must reach no survivor from the cut on. */
+  start(name: string, isOfOldSide: boolean): Client {
+    const ports = this.#cluster.world.createPorts(name, true);
+    const db = libraryClient(this.#cluster, ports, { connectTimeoutMs: 600_000 });
+    if (!isOfOldSide) this.#followers.push(db);
+    const repeat = async (act: (isLate: boolean) => Promise<void>): Promise<void> => {
+      while (!this.#isStopped) {
+        await act(!isOfOldSide && this.phase === 'promoted').catch(
+          (error) => error instanceof MemDbError || this.#fail(`${error.stack}`),
+        );
+        await new Promise<void>((go) => ports.timers.start(this.#random.between(0, PAUSE_MS), go));
+      }
+    };
+    this.#loops.push(
+      repeat(() => this.#write(db, isOfOldSide)),
+      repeat((isLate) => this.#compareAndSet(db, isLate)),
+      repeat((isLate) => this.#step(db, isLate)),
+      repeat(async (isLate) => {
+        const lock = await db.tryLock('lock', { leaseMs: 1000 });
+        if (lock === undefined) return;
+        if (isLate) this.#newTokens.push(lock.token);
+        else if (isOfOldSide || this.phase === 'whole') this.#oldTokens.push(lock.token);
+        await lock.release();
+      }),
+    );
+    return db;
+  }
+
+  /** Whether the programs that reach the survivors know their newest epoch. */
+  get haveFollowed(): boolean {
+    return this.#followers.every(({ topology }) => topology?.epoch === this.#cluster.topology?.epoch);
+  }
+
+  /** Whether every kind of call has succeeded since the promotion. */
+  get hasResumed(): boolean {
+    return (
+      this.#newTokens.length > 0 && this.#steps.length > 0 && this.#calls.some(({ isLate, output }) => isLate && output)
+    );
+  }
+
+  async stop(): Promise<void> {
+    this.#isStopped = true;
+    await Promise.all(this.#loops);
+  }
+
+  async #write(db: Client, isOfOldSide: boolean): Promise<void> {
+    const kind = this.#random.pick(['set', 'set', 'delete', 'add'] as const);
+    const consistency = this.#random.pick(['quorum', 'all'] as const);
+    const write: Write = { key: `k${this.#writes.length}`, kind, consistency, isOfOldSide, began: this.phase };
+    this.#writes.push(write);
+    if (kind === 'add') await db.counter(write.key).add(1n, { consistency });
+    else await db.set(write.key, 'v', { consistency });
+    if (kind === 'delete') await db.delete(write.key, { consistency });
+    write.epoch = this.#cluster.topology?.epoch;
+  }
+
+  async #compareAndSet(db: Client, isLate: boolean): Promise<void> {
+    const { world } = this.#cluster;
+    const key = this.#random.pick(REGISTERS);
+    const readMs = world.nowMs;
+    const expected = await db.get(key, { consistency: 'serial' });
+    const [begun, next] = [world.nowMs, `v${++this.#values}`];
+    if (isLate)
+      this.#calls.push({
+        key,
+        isLate,
+        input: { kind: 'get' },
+        output: { kind: 'value', value: expected },
+        begun: readMs,
+        answered: begun,
+      });
+    const open: RegisterCall = {
+      key,
+      isLate,
+      input: { kind: 'cas', expected, next },
+      output: undefined,
+      begun,
+      answered: Number.POSITIVE_INFINITY,
+    };
+    const at = this.#calls.push(open) - 1;
+    const { applied, actual } = await db.compareAndSet(key, { expected, next });
+    if (isLate)
+      this.#calls[at] = {
+        ...open,
+        output: { kind: 'compared', applied, actual: applied ? expected : actual },
+        answered: world.nowMs,
+      };
+  }
+
+  /** Every state that is proposed for the database has the keys `step1` to `stepN`, and N in `last`. */
+  async #step(db: Client, isLate: boolean): Promise<void> {
+    const step = await db.database(ATOMIC).transaction(async (tx) => {
+      const next = Number((await tx.get('last')) ?? 0) + 1;
+      tx.set('last', `${next}`);
+      tx.set(`step${next}`, 'x'.repeat(600));
+      return next;
+    });
+    if (isLate) this.#steps.push(step);
+  }
+
+  /** `base` is the epoch from which the survivors were promoted. */
+  async check(db: Client, base: WireTopology, loss: Loss): Promise<void> {
+    await Promise.all(this.#writes.map((write) => this.#checkWrite(db, write, base, loss)));
+    await this.#checkDatabase(db);
+    for (const key of REGISTERS) this.#checkRegister(key);
+    const [highest, lowest] = [Math.max(...this.#oldTokens), Math.min(...this.#newTokens)];
+    if (highest >= lowest) this.#fail(`the old side has granted the token ${highest}, and the promoted one ${lowest}`);
+  }
+
+  async #checkWrite(db: Client, write: Write, base: WireTopology, { stranded, empty }: Loss): Promise<void> {
+    const { key, kind, consistency, isOfOldSide, began, epoch } = write;
+    const isThere = kind === 'add' ? (await db.counter(key).get()) !== 0n : (await db.get(key)) !== undefined;
+    if (isOfOldSide && began !== 'whole') {
+      if (isThere) this.#fail(`the survivors have taken a write of the old side: ${JSON.stringify(write)}`);
+      return;
+    }
+    const hash = nameHash(kind === 'add' ? Namespace.counter : Namespace.key, Buffer.from(key), base.hashSeed);
+    const isAtRisk = (consistency === 'all' ? empty : stranded).includes(partitionOfHash(hash, base.partitions));
+    const isSafe = epoch !== undefined && (began === 'promoted' || (epoch <= base.epoch && !isAtRisk));
+    if (isSafe && isThere === (kind === 'delete'))
+      this.#fail(`an acknowledged write is lost: ${JSON.stringify(write)}`);
+  }
+
+  async #checkDatabase(db: Client): Promise<void> {
+    const database = db.database(ATOMIC);
+    const last = Number(await database.get('last'));
+    const keys = new Set<string>();
+    for await (const key of database.keys({ prefix: 'step' })) keys.add(key);
+    if (keys.size !== last || !keys.has(`step${last}`))
+      this.#fail(`nobody has proposed a database with ${keys.size} of ${last} steps`);
+    if (new Set(this.#steps).size < this.#steps.length || Math.max(...this.#steps) > last)
+      this.#fail(`a transaction after the promotion is lost: ${this.#steps}, and the last step is ${last}`);
+  }
+
+  /** The history begins with any value that was seen. An earlier `cas` may take effect late, but only from its expected value. */
+  #checkRegister(key: string): void {
+    const calls = this.#calls.filter((call) => call.key === key);
+    const seen = new Set(
+      calls.flatMap(({ output }) =>
+        output?.kind === 'value' ? [output.value] : output?.kind === 'compared' ? [output.actual] : [],
+      ),
+    );
+    const history = calls.filter(
+      ({ input, output }) => output !== undefined || (input.kind === 'cas' && seen.has(input.next)),
+    );
+    const explains = (value: string | undefined): boolean =>
+      checkLinearizable({ ...registerModel, initial: { value } }, history) === 'linearizable';
+    if (history.length > 0 && ![...seen].some(explains))
+      this.#fail(`the history of ${key} after the promotion is not linearizable: ${JSON.stringify(history)}`);
+  }
+}

@@ -1,0 +1,302 @@
+import type { Client } from '@memdb/client';
+import { survivorsOf, type WireRequest, type WireTopology } from '@memdb/protocol';
+import { registerRemoveCommand } from '../../../../src/cli/commands/departures.js';
+import { registerPromote } from '../../../../src/cli/commands/promote.js';
+import { nodeOf, preferenceListsOf } from '../../../../src/cluster/epochs/epoch-roles.js';
+import { lossOf } from '../../../../src/cluster/reconfiguration/promotion.js';
+import { FORMAT_HIGHEST } from '../../../../src/model/cluster-format.js';
+import { readinessProblem } from '../../../../src/node/readiness.js';
+import { TEST_KEYS } from '../../support/test-keys.js';
+import { PromotedLoad } from '../actors/client/promoted-load.js';
+import { runCommand } from '../actors/command-line.js';
+import { libraryClient } from '../actors/connections.js';
+import { BrokenPromises } from '../checks/broken-promise.js';
+import { Journal } from '../checks/journal.js';
+import { BitRot } from '../faults/bit-rot.js';
+import { FaultPlan } from '../faults/fault-plan.js';
+import { OlderNodes } from '../faults/older-nodes.js';
+import { SimCluster } from '../world/sim-cluster.js';
+import { SimZones } from '../world/sim-zones.js';
+import { ClientRun } from './client-run.js';
+import type { RunReport, SimulateOptions } from './simulate.js';
+
+/** Members, replicas, and how many members are lost. `standby` loses all but the zone c. */
+const SHAPES = [
+  [3, 3, 'standby'],
+  [6, 3, 'standby'],
+  [5, 3, 2],
+  [5, 3, 3],
+  [3, 3, 2],
+  [4, 3, 2],
+  [5, 5, 3],
+  [7, 3, 3],
+  [2, 2, 1],
+] as const;
+const ADMIN = { key: TEST_KEYS.admin, role: 'admin' } as const;
+const WAIT_MS_MAX = 90_000;
+
+/**
+ * A cluster is cut in two at a random moment, amid faults and often amid a reconfiguration. The old side dies or lives on. An
+ * operator runs `memdb promote` or `memdb remove --accept-loss` on the other, the old side returns, and new nodes join.
+ */
+export function simulatePromotions(options: SimulateOptions): Promise<RunReport> {
+  return new Run(options.seed).play(options, 'promotions', 1);
+}
+
+class Run extends ClientRun {
+  readonly #shape: (typeof SHAPES)[number];
+  readonly #cluster: SimCluster;
+  readonly #load: PromotedLoad;
+  readonly #operator = this.world.createPorts('operator', true);
+  /** The machines that no fault may start. */
+  readonly #off: Set<string>;
+  #oldSide: string[] = [];
+  #faultsEndMs = 0;
+  /** The epoch in which a survivor was last asked for the promotion. */
+  #base: WireTopology | undefined;
+
+  constructor(seed: number) {
+    super(seed, 'promotions');
+    this.#shape = SHAPES[seed % SHAPES.length];
+    const [members, replicationFactor, lost] = this.#shape;
+    if (lost === 'standby') this.world.network.divideInto(new SimZones([1, 70, 70]));
+    this.#cluster = new SimCluster(this.world, {
+      nodes: members + 3,
+      initialMembers: members,
+      replicationFactor,
+      awaits: true,
+      hasUsualFuel: true,
+      isRetired: (name) => this.#off.has(name) || this.#cluster.departed.has(name),
+      isExpectedEnd: FaultPlan.isExpectedEnd,
+      isExpectedRefusal: FaultPlan.isExpectedRefusal,
+      onLine: (name, line) => {
+        this.noteLine(name, line);
+        if (line.event === 'promotion-requested') this.#base = this.#cluster.node(name).topology;
+      },
+    });
+    this.#cluster.hasSlowThreads = false;
+    this.#off = new Set(this.#cluster.names.slice(members));
+    this.#load = new PromotedLoad(this.#cluster, (text) => this.fail(text));
+  }
+
+  protected async prepare(): Promise<void> {
+    this.#cluster.start();
+    this.#cluster.awaitReady();
+    this.world.chains++;
+  }
+
+  protected async incident(): Promise<void> {
+    const { random, world } = this;
+    const [cluster, load] = [this.#cluster, this.#load];
+    load.start('old-program', true);
+    load.start('program-of-both', false);
+    const db = load.start('new-program', false);
+    this.#injectFaults(random.pick([0, 4000, 12_000, 20_000]));
+    await this.pass(random.between(500, 3000));
+    if (random.chance(0.6)) await this.#reconfigure();
+    this.#cut();
+    await this.pass(random.between(0, 5000));
+    if (random.chance(0.4)) this.#removeSurvivorsAtOldSide();
+    if (!(await this.#promote())) return;
+    const base = this.#base as WireTopology;
+    const members = (): string[] => survivorsOf(cluster.topology as WireTopology).map(({ host }) => host);
+    await this.#await('all survivors are promoted', () =>
+      members().every((name) => cluster.node(name).topology?.promotion !== undefined),
+    );
+    world.at(world.nowMs + random.pick([0, 300, 5000]), () => this.#returnOldSide());
+    await this.#await('the partitions are rebuilt', () => cluster.topology?.nodes.length === members().length);
+    // Until it has heard of the promotion, a program that reaches both sides may be served by the old one.
+    await this.#await('the programs follow', () => load.haveFollowed);
+    load.phase = 'promoted';
+    await this.#await('the programs work again', () => load.hasResumed);
+    await this.#await('the old side has ended', () =>
+      this.#oldSide.every(
+        (name) => cluster.departed.has(name) || cluster.node(name).number === 0 || members().includes(name),
+      ),
+    );
+    const joiners = cluster.names.slice(-2);
+    this.#start(joiners);
+    await this.#await(
+      'new nodes have joined',
+      () => cluster.topology?.pending === undefined && joiners.every((name) => members().includes(name)),
+    );
+    await this.pass(Math.max(0, this.#faultsEndMs - world.nowMs) + 1000);
+    await this.#await('all members are ready', () =>
+      members().every((name) => world.isRunning(name) && readinessProblem(cluster.node(name)) === undefined),
+    );
+    await this.settle(load.stop());
+    await this.settle(load.check(db, base, lossOf(base, this.#lostIn(base))));
+    this.#checkNodes();
+  }
+
+  #checkNodes(): void {
+    const cluster = this.#cluster;
+    const { promotion, replicas, replicationFactor, nodes } = cluster.topology as WireTopology;
+    if (replicas < Math.min(replicationFactor, nodes.filter(({ standing }) => standing === 'member').length))
+      this.fail(`the grown cluster has ${replicas} replicas`);
+    for (const name of this.#oldSide) {
+      const { lamport, topology } = cluster.node(name);
+      if (topology?.promotion === undefined && (lamport?.current ?? 0) >= (promotion?.counter ?? 0))
+        this.fail(`${name} has taken the clock of the promoted side`);
+    }
+    for (const text of cluster.fatalTexts()) this.fail(text);
+  }
+
+  #injectFaults(forMs: number): void {
+    if (forMs === 0) return;
+    const { world } = this;
+    const cluster = this.#cluster;
+    const journal = new Journal(world, false);
+    const formats = {
+      first: FORMAT_HIGHEST,
+      upgrades: false,
+      formatMin: FORMAT_HIGHEST,
+      isMixed: false,
+      hasProcesses: false,
+    };
+    const older = new OlderNodes(world, cluster.names, this.#shape[0], formats, new BrokenPromises(world));
+    const bitRot = new BitRot(world, cluster, journal);
+    const plan = new FaultPlan(
+      world,
+      cluster,
+      { powerLoss: true, hasMoves: true, mayHaveOneClock: false, intervalMs: 700, kinds: undefined, bitRot, older },
+      journal,
+    );
+    this.begin('faults', `${plan.kinds} for ${forMs} ms`);
+    this.#faultsEndMs = world.nowMs + forMs;
+    plan.run(this.#faultsEndMs);
+    world.at(this.#faultsEndMs, () => plan.heal());
+  }
+
+  async #reconfigure(): Promise<void> {
+    const { random, world } = this;
+    const [members] = this.#shape;
+    const node = 1 + random.below(members);
+    const request = random.pick<WireRequest | undefined>([
+      undefined,
+      { kind: 'weigh', node, weight: 2 },
+      members > 3 ? { kind: 'leave', node } : undefined,
+    ]);
+    if (request === undefined) this.#start([this.#cluster.names[members]]);
+    else if (world.isRunning('n1')) this.#cluster.node('n1').reconfigurer?.submit(request, false);
+    await this.pass(random.between(300, 1800));
+  }
+
+  #cut(): void {
+    const { random, world } = this;
+    const cluster = this.#cluster;
+    const [members, , lost] = this.#shape;
+    const topology = cluster.topology as WireTopology;
+    const started = cluster.names.filter((name) => !this.#off.has(name) && !cluster.departed.has(name));
+    // The replicas of one partition come first, so that it loses its majority.
+    const replicas = random.pick(preferenceListsOf(topology)).map((number) => nodeOf(topology, number)?.host as string);
+    const joiners = started.filter(
+      (name) => name === cluster.names[members] && 2 * Number(lost) > members && random.chance(0.5),
+    );
+    this.#oldSide =
+      lost === 'standby'
+        ? started.filter((name) => world.network.zones?.zoneOf(name) !== 'c')
+        : [...new Set([...replicas.slice(0, lost), ...joiners])];
+    const livesOn = random.chance(0.6);
+    this.begin(livesOn ? 'old-side-lives' : 'old-side-dies', `${this.#oldSide}`);
+    this.#load.phase = 'cut';
+    this.#sever([...this.#oldSide, 'old-program'], [...this.#newSide, 'new-program', 'operator'], true);
+    for (const name of livesOn ? [] : this.#oldSide) {
+      this.#off.add(name);
+      if (world.isRunning(name)) cluster.crash(name);
+    }
+  }
+
+  get #newSide(): string[] {
+    return this.#cluster.names.filter((name) => !this.#oldSide.includes(name));
+  }
+
+  #sever(ones: readonly string[], others: readonly string[], isCut: boolean): void {
+    const { network } = this.world;
+    for (const link of ones.flatMap((one) =>
+      others.flatMap((other) => [network.link(one, other), network.link(other, one)]),
+    )) {
+      link.staysCut = isCut;
+      network.healLink(link);
+    }
+  }
+
+  #removeSurvivorsAtOldSide(): void {
+    for (const name of this.#oldSide.filter((one) => this.world.isRunning(one))) {
+      const { reconfigurer, topology } = this.#cluster.node(name);
+      for (const { number, host } of topology?.nodes ?? [])
+        if (!this.#oldSide.includes(host)) reconfigurer?.submit({ kind: 'remove', node: number }, false);
+    }
+  }
+
+  #lostIn({ nodes }: WireTopology): number[] {
+    return nodes
+      .filter(({ host }) => this.#oldSide.includes(host) || this.#cluster.departed.has(host))
+      .map(({ number }) => number);
+  }
+
+  /** Repeats the command until it succeeds. False if a reconfiguration has left nothing to promote. */
+  async #promote(): Promise<boolean> {
+    const { world } = this;
+    const cluster = this.#cluster;
+    const connect = async (): Promise<Client> => {
+      const client = libraryClient(cluster, this.#operator, ADMIN);
+      await client.ready();
+      return client;
+    };
+    for (const endMs = world.nowMs + WAIT_MS_MAX; world.nowMs < endMs; await this.pass(300)) {
+      const [known] = this.#newSide
+        .flatMap((name) => (this.#off.has(name) ? [] : (cluster.node(name).topology ?? [])))
+        .sort((one, other) => other.epoch - one.epoch);
+      if (known === undefined) continue;
+      if (known.promotion !== undefined) return true;
+      const lost = this.#lostIn(known);
+      const { hasMajority, stranded, rows } = lossOf(known, lost);
+      if ((hasMajority && stranded.length === 0) || rows.flat().length === 0) return false;
+      // Amid faults a survivor may not answer, and a plain `promote` would give it up.
+      const isCalm = this.#faultsEndMs === 0 && !hasMajority;
+      const isZone = this.#shape[2] === 'standby' && cluster.departed.size === 0;
+      const words = isZone
+        ? ['promote', '--zone', 'c']
+        : isCalm
+          ? ['promote']
+          : ['remove', ...lost.map(String), '--accept-loss'];
+      const { code, text } = await this.settle(
+        runCommand(
+          this.#operator,
+          connect,
+          [registerPromote, registerRemoveCommand],
+          [...words, '--yes', '--no-wait', '--accept-empty'],
+        ),
+      );
+      this.note(`memdb ${words.join(' ')}: ${text}`);
+      if (code === 0) this.begin(`${words[0]}${known.pending === undefined ? '' : '-amid-a-move'}`);
+    }
+    throw new Error('the command does not succeed');
+  }
+
+  #returnOldSide(): void {
+    this.note('the old side returns');
+    // A joiner that the old side has not admitted may join the survivors, and its program would follow it.
+    this.#sever(
+      this.#oldSide.filter((name) => this.#cluster.node(name).number === 0),
+      ['old-program'],
+      true,
+    );
+    this.#sever(this.#oldSide, this.#newSide, false);
+    this.#sever(this.#oldSide, ['new-program'], false);
+    this.#start(this.#oldSide);
+  }
+
+  #start(names: readonly string[]): void {
+    for (const name of names) {
+      this.#off.delete(name);
+      if (!this.world.isRunning(name)) this.#cluster.tryStart(name);
+    }
+  }
+
+  async #await(what: string, isDone: () => boolean): Promise<void> {
+    for (const endMs = this.world.nowMs + WAIT_MS_MAX; !isDone(); await this.pass(50))
+      if (this.world.nowMs > endMs) throw new Error(`waited in vain until ${what}; ${this.#cluster.fatalTexts()}`);
+  }
+}
