@@ -56,6 +56,19 @@ export class Distance {
     this.roundTripMs = spread(times).median;
   }
 
+  /** The environment of a Node.js program that is to reach these ports through the relay, although it dials them directly. */
+  environmentFor(ports: readonly number[]): Record<string, string> {
+    return {
+      NODE_OPTIONS: `--import=${new URL('./generators/far-dials-process.js', import.meta.url)}`,
+      FAR_PORTS: JSON.stringify(Object.fromEntries(ports.map((port) => [port, this.farOf(port)]))),
+    };
+  }
+
+  /** From now on no byte arrives, not even those in flight. */
+  cut(): void {
+    this.#relay?.process.kill('SIGSTOP');
+  }
+
   async close(): Promise<void> {
     if (this.#relay !== undefined) await this.#children.stop(this.#relay);
   }

@@ -14,6 +14,7 @@ import { faults } from './rows/faults.js';
 import { imports } from './rows/import.js';
 import { redis, speed } from './rows/one-node.js';
 import { overload } from './rows/overload.js';
+import { promotion } from './rows/promotion.js';
 import { queues } from './rows/queues.js';
 import { scale } from './rows/scale.js';
 import { sizing } from './rows/sizing.js';
@@ -26,6 +27,7 @@ export const PARTS: Readonly<Record<string, Part>> = {
   overload,
   faults,
   zones,
+  promotion,
   queues,
   atomic,
   counts,
@@ -56,7 +58,7 @@ ${NAMES.map(usageOf).join('\n')}
   --seconds S      length of a round (1)
   --warm S         load before the rounds (workloads 40; cas 30; queues and atomic 20; coordination 10; one node 3; scale 2 for each process)
   --minutes N      length of the steady load of queues (10)
-  --keys N         keys of the large load of atomic and of counts (10000000), of backup (5000000), and of import, sizing and scale at rest (1000000)
+  --keys N         keys of the large load of atomic and of counts (10000000), of backup (5000000), and of import, promotion, sizing and scale at rest (1000000)
   --one-entry      the connections of workloads all go to one node, as they go to Valkey's primary
   --other DIR      also beside another MemDB, built or installed: ${WITH_OTHER.join(', ')}
   --json FILE      the results, for programs

@@ -17,6 +17,11 @@ const ENVIRONMENT: Readonly<Record<string, string>> = {
   NODE_EXTRA_CA_CERTS: '',
 };
 
+interface OwnSetup {
+  readonly settings: Readonly<Record<string, string>>;
+  readonly environment: Readonly<Record<string, string>>;
+}
+
 interface MemdbOptions {
   readonly durability: 'none' | 'sync';
   /** Founders of the cluster; more than one run unpinned. */
@@ -28,6 +33,10 @@ interface MemdbOptions {
   readonly profileDirectory: string | undefined;
   /** Gives each node a zone of its own. */
   readonly distance?: Distance;
+  /** Further nodes, which join when they are launched. */
+  readonly spares?: number;
+  /** Given the ports of all nodes, returns what each has of its own. */
+  readonly setUp?: (ports: readonly number[]) => Promise<readonly OwnSetup[]>;
   readonly environment?: Readonly<Record<string, string>>;
 }
 
@@ -39,6 +48,7 @@ export interface MemdbPeer extends Peer {
   readonly credentials: Credentials;
   /** The connection URL for the client library. */
   readonly url: string;
+  readonly adminUrl: string;
   /** Starts the process of a node that was stopped, on its directory; does not wait. */
   launch(node: number): Child;
 }
@@ -47,20 +57,21 @@ export interface MemdbPeer extends Peer {
 export async function startMemdb(children: Children, options: MemdbOptions): Promise<MemdbPeer> {
   const directory = children.makeDirectory('memdb');
   const client = newKey();
-  const node = newKey();
+  const [node, admin] = [newKey(), newKey()];
   const keysFile = join(directory, 'keys.toml');
-  const tables = [keyTable('client', client), keyTable('node', node), keyTable('admin', newKey())];
+  const tables = [keyTable('client', client), keyTable('node', node), keyTable('admin', admin)];
   writeFileSync(keysFile, tables.join(''), { mode: 0o600 });
   const ports: number[] = [];
   const httpPorts: number[] = [];
   const redisPorts: number[] = [];
-  for (let index = 0; index < options.nodes; index++) {
+  for (let index = 0; index < options.nodes + (options.spares ?? 0); index++) {
     ports.push((await freePorts(options.processes ?? 1))[0]);
     httpPorts.push(await freePort());
     redisPorts.push(await freePort());
   }
   const { distance } = options;
   await distance?.open(ports);
+  const own = await options.setUp?.(ports);
   const addresses = ports.map((port) => `127.0.0.1:${distance?.farOf(port) ?? port}`);
   const dataDirectories = httpPorts.map((_, index) => join(directory, `node${index}`));
   const launch = (index: number): Child => {
@@ -74,13 +85,14 @@ export async function startMemdb(children: Children, options: MemdbOptions): Pro
       'redis.listen': `127.0.0.1:${redisPorts[index]}`,
       ...(options.processes && { 'node.processes': options.processes }),
       ...(distance && { 'node.advertise': addresses[index], 'node.zone': `z${index}` }),
+      ...own?.[index].settings,
     };
     for (const [name, value] of Object.entries(settings)) args.push('--set', `${name}=${value}`);
     const core = options.nodes === 1 ? SERVER_CORE : undefined;
     const [command, ...words] = commandFor(options.profileDirectory, options.checkout);
     return children.start(`memdb${index}`, command, [...words, ...args], {
       core,
-      env: { ...ENVIRONMENT, ...options.environment },
+      env: { ...ENVIRONMENT, ...options.environment, ...own?.[index].environment },
       peerPort: ports[index],
     });
   };
@@ -88,6 +100,11 @@ export async function startMemdb(children: Children, options: MemdbOptions): Pro
   for (let index = 0; index < running.length; index++) {
     await untilReady(running[index], () => isReady(httpPorts[index]));
   }
+  const urlOf = ({ keyId, secret }: Credentials): string =>
+    `memdb://${keyId}:${secret}@${ports
+      .slice(0, options.nodes)
+      .map((port) => `127.0.0.1:${port}`)
+      .join(',')}/`;
   return {
     ports,
     httpPorts,
@@ -95,7 +112,8 @@ export async function startMemdb(children: Children, options: MemdbOptions): Pro
     dataDirectories,
     pids: running.map(({ pid }) => pid),
     credentials: client,
-    url: `memdb://${client.keyId}:${client.secret}@${ports.map((port) => `127.0.0.1:${port}`).join(',')}/`,
+    url: urlOf(client),
+    adminUrl: urlOf(admin),
     launch,
     stop: async () => {
       await Promise.all(running.map((child) => children.stop(child)));
@@ -129,7 +147,7 @@ export async function memdbMetric(httpPort: number, name: string): Promise<numbe
   return values.reduce((sum, value) => sum + value, 0);
 }
 
-async function isReady(httpPort: number): Promise<boolean> {
+export async function isReady(httpPort: number): Promise<boolean> {
   try {
     const response = await fetch(`http://127.0.0.1:${httpPort}/readyz`, { headers: { connection: 'close' } });
     await response.arrayBuffer();

@@ -22,6 +22,8 @@ const CHOICES = {
   peers: ['threes', 'valkey'],
 };
 const WARM_SECONDS_PER_PROCESS = 2;
+/** The sides warm up in turns, so that none has rested for longer than the others when the rounds begin. */
+const WARM_SLICE_SECONDS = 2;
 /** Before each round, so that the nodes have ended their rest. */
 const LEAD_SECONDS = 0.3;
 const [SETTLE_SECONDS, REST_SECONDS] = [15, 15];
@@ -95,9 +97,9 @@ async function measureLoad(context: Context, nodes: string, name: string, fleets
     const setup = { load: name, firstKey, clusters, processes: pids.length / clusters.length };
     return { ...fleet, generator: startScaleLoad(context.children, setup) };
   });
-  for (const side of sides)
-    for (const depth of depths.toReversed())
-      await closedLoop(side, depth, side.name === VALKEY ? 1 : warmSeconds / depths.length);
+  for (let slice = 0; slice < warmSeconds / WARM_SLICE_SECONDS; slice++)
+    for (const side of sides.filter((one) => slice === 0 || one.name !== VALKEY))
+      await closedLoop(side, depths[slice % depths.length], WARM_SLICE_SECONDS);
   const lines: Line[] = [];
   for (const cores of chosen(choices, CHOICES, 'cores')) {
     for (const depth of depths) {

@@ -76,6 +76,11 @@ export class Zones {
     this.#update();
   }
 
+  /** A joining node chooses its sources as soon as it has links. */
+  onUp(): void {
+    if (this.areSeveral) this.#update();
+  }
+
   sweep(nowMs: number): void {
     if (!this.areSeveral || nowMs - this.#rankedMs < RANKING_INTERVAL_MS) return;
     this.#rankedMs = nowMs;

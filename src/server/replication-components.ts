@@ -405,6 +405,7 @@ export class ReplicationComponents {
   onUp(link: PeerLink): void {
     this.streams[link.number]?.open(link);
     this.antiEntropy.onUp(link);
+    this.zones.onUp();
   }
 
   onDown(link: PeerLink): void {

@@ -54,8 +54,9 @@ test.serial('promote refuses while the others answer the operator or a survivor,
 });
 
 test.serial('a standby that has restarted is promoted without copying, and rebalance adds replicas', async (t) => {
-  const { memdb, cluster, lostKeys } = without(6, ['n1', 'n2', 'n3', 'n4', 'n5', 'n6'], new SimZones([1, 1, 1]));
+  const { memdb, cluster, lostKeys, pass } = without(6, ['n1', 'n2', 'n3', 'n4', 'n5', 'n6'], new SimZones([1, 1, 1]));
   cluster.start(['n1']);
+  pass(3000);
   t.regex((await memdb('promote', '--zone', 'a', '--yes')).text, /no answer from node 4/);
   cluster.start(['n4']);
   t.regex((await memdb('promote', '--zone', 'a', '--yes')).text, /unknown time.*the cluster serves/s);

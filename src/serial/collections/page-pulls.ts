@@ -68,9 +68,19 @@ interface IncompleteTree {
   readonly relayed?: { readonly key: Uint8Array; readonly state: SerialState } | undefined;
 }
 
-interface KeyPagePull {
+/** A key whose newest state this node could not store. */
+export interface LackedKey {
   readonly hash: number;
   readonly sinceMs: number;
+  /** When that was last sure. */
+  knownMs: number;
+}
+
+/** While a majority answers, anti-entropy offers a state that this node lacks again within this time. */
+const OFFERED_AGAIN_MS = 5000;
+
+interface KeyPagePull {
+  readonly hash: number;
   wanted: IncompleteTree;
 }
 
@@ -88,8 +98,8 @@ export class MissingPageFetcher {
   readonly #pulls: Map<number, KeyPagePull> = new Map();
   /** The pulls that have a request in flight. */
   readonly #fetching: Set<KeyPagePull> = new Set();
-  /** The pulls that ended for want of a source, by key hash, until a majority of that key's replicas answers again. */
-  readonly #abandoned: Map<number, KeyPagePull> = new Map();
+  /** By key hash. An entry outlives a pull that ends for want of a source. */
+  readonly #lacking: Map<number, LackedKey> = new Map();
   readonly #pulled: Counter;
   #hasPullsToAdvance = false;
 
@@ -144,10 +154,8 @@ export class MissingPageFetcher {
   }
 
   /** The keys of which this node, as a replica, is known to lack the newest state, and since when. */
-  get unfinished(): Pick<KeyPagePull, 'hash' | 'sinceMs'>[] {
-    const { sets } = this.#options;
-    const pulls = new Map([...this.#pulls, ...this.#abandoned]).values();
-    return [...pulls].filter(({ hash, wanted }) => wanted.isOwn && sets.ofHash(hash).coordinates);
+  get unfinished(): LackedKey[] {
+    return [...this.#lacking.values()].filter(({ hash }) => this.#options.sets.ofHash(hash).coordinates);
   }
 
   isPulling(hash: number): boolean {
@@ -181,8 +189,10 @@ export class MissingPageFetcher {
     const isAgain =
       pull !== undefined && pull.wanted.sources.length !== 0 && Buffer.compare(pull.wanted.root, wanted.root) === 0;
     if (pull !== undefined) pull.wanted = isAgain ? { ...wanted, sources: pull.wanted.sources } : wanted;
-    else if (this.#pulls.size < KEYS_FETCHING_PAGES_MAX)
-      this.#pulls.set(hash, { hash, wanted, sinceMs: this.#options.turn.nowMs });
+    else if (this.#pulls.size < KEYS_FETCHING_PAGES_MAX) this.#pulls.set(hash, { hash, wanted });
+    const { nowMs } = this.#options.turn;
+    if (wanted.isOwn && this.#pulls.has(hash) && !this.#lacking.has(hash))
+      this.#lacking.set(hash, { hash, sinceMs: nowMs, knownMs: nowMs });
     this.#hasPullsToAdvance = true;
     this.#options.turn.wake();
   }
@@ -208,8 +218,9 @@ export class MissingPageFetcher {
     while (wanted.sources.length !== 0 && !this.#isConnectedTo(wanted.sources[0])) wanted.sources.shift();
     if (isWhole || wanted.sources.length === 0) {
       this.#pulls.delete(hash);
-      if (isWhole) this.#storeDeferredPaxosState(hash, wanted);
-      else if (this.#abandoned.size < KEYS_FETCHING_PAGES_MAX) this.#abandoned.set(hash, pull);
+      if (!isWhole) return;
+      this.#lacking.delete(hash);
+      this.#storeDeferredPaxosState(hash, wanted);
       return;
     }
     const [member] = wanted.sources;
@@ -313,8 +324,10 @@ export class MissingPageFetcher {
 
   sweep(): void {
     const { store, turn, sets, reachable } = this.#options;
-    for (const hash of this.#abandoned.keys())
-      if (holdsForMajority(sets.ofHash(hash).members, reachable)) this.#abandoned.delete(hash);
+    for (const [hash, key] of this.#lacking) {
+      if (this.#pulls.has(hash) || !holdsForMajority(sets.ofHash(hash).members, reachable)) key.knownMs = turn.nowMs;
+      else if (turn.nowMs - key.knownMs > OFFERED_AGAIN_MS) this.#lacking.delete(hash);
+    }
     for (const hash of this.#pulls.keys()) store.pages.renewPagePins(hash);
     if (store.pages.sweep() || this.#pulls.size !== 0) turn.wake();
     this.#hasPullsToAdvance = this.#pulls.size !== 0;
