@@ -1,5 +1,8 @@
 import { existsSync } from 'node:fs';
+import { createClient } from '@connectrpc/connect';
+import { createGrpcTransport } from '@connectrpc/connect-node';
 import { connect } from '@memdb/client';
+import { KeyValue } from '@memdb/clustermanager/parts/grpc/generated/memdb_pb.js';
 import test from 'ava';
 import { Redis } from 'ioredis';
 import { chromium } from 'playwright-core';
@@ -11,7 +14,7 @@ const executablePath = '/usr/bin/chromium';
 test('an application is made, used through every door, limited, restored and removed', async (t) => {
   const directory = temporaryDirectory(t);
   const dev = await startDev(t, directory);
-  const { manager, adminUrl } = dev.cluster();
+  const { manager, adminUrl, grpc } = dev.cluster();
   const memdb = async (line: string): Promise<string> => {
     const { code, stdout, stderr } = await runMemDb(t, [...line.split(' '), '--timeout', '60s'], { directory });
     t.is(code, 0, `${line}: ${stderr}`);
@@ -41,11 +44,18 @@ test('an application is made, used through every door, limited, restored and rem
   t.like(await (await http('PATCH', '/api/v1/applications/shop', undefined, { memory: '1MiB' })).json(), {
     limitBytes: 2 ** 20,
   });
-  const { token } = (await (await http('POST', '/api/v1/login', '', { clientKey: credentialsOf(shop.clientUrl) })).json()) as {
+  const { token } = (await (
+    await http('POST', '/api/v1/login', '', { clientKey: credentialsOf(shop.clientUrl) })
+  ).json()) as {
     token: string;
   };
   t.is(await (await http('GET', '/v1/kv/shop:k', token)).text(), 'plain');
   t.is((await http('GET', '/v1/kv/other', token)).status, 403);
+  const keyValue = createClient(KeyValue, createGrpcTransport({ baseUrl: `http://${grpc?.address}` }));
+  const get = (key: string) =>
+    keyValue.get({ key: Buffer.from(key) }, { headers: { Authorization: `Bearer ${token}` } });
+  await t.notThrowsAsync(get('shop:k'));
+  await t.throwsAsync(get('other'), { message: /has no right/ });
 
   let stored = 0;
   for (const database of [0, 1]) {
