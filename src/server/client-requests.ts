@@ -170,13 +170,15 @@ export class ClientRequests {
   }
 
   /** Returns an error if any request must be refused: too many in flight, shutdown, or a client clock far ahead. */
-  #reasonToRefuseAnyRequest({ target, token }: Request): ReplyError | undefined {
+  #reasonToRefuseAnyRequest({ target, token, opcode }: Request): ReplyError | undefined {
     const { inflightMax } = this.#options.limits();
     // A node forwards for all its clients, and has bounded that itself.
     if (target.inflight > inflightMax && target.identity === undefined) return tooManyInFlight(inflightMax);
     const closing = this.#options.closing();
     if (closing !== undefined && target.isPeerThatHeedsGoodbye !== true) return closing;
-    return this.#options.lamport.observeClientCounter(token) ? undefined : CLIENT_CLOCK_TOO_FAR_AHEAD;
+    if (this.#options.lamport.observeClientCounter(token)) return undefined;
+    // A node that has not heard of a promotion must not pass for dead.
+    return opcode === Opcode.status ? undefined : CLIENT_CLOCK_TOO_FAR_AHEAD;
   }
 
   /** Dispatches a request, or returns why it is refused. */

@@ -21,6 +21,7 @@ export interface ZoneLagsOptions {
   readonly links: readonly (PeerLink | undefined)[];
   readonly streams: readonly (OutgoingStream | undefined)[];
   readonly reachable: (member: number) => boolean;
+  readonly isCaughtUp: () => boolean;
   readonly pulls: Pick<MissingPageFetcher, 'unfinished'>;
 }
 
@@ -32,18 +33,18 @@ export class ZoneLags {
   #voters: readonly number[] = [];
   #byMember: ReadonlyMap<number, StreamLag> = new Map();
   #sampledMs: number;
-  #hadMajorityMs: number;
+  readonly #startedMs: number;
+  #caughtUpMs: number | undefined;
 
   constructor(options: ZoneLagsOptions) {
     this.#options = options;
     this.#sampledMs = options.turn.nowMs;
-    this.#hadMajorityMs = options.turn.nowMs;
+    this.#startedMs = options.turn.nowMs;
     this.onEpoch(options.topology);
   }
 
   onEpoch(topology: WireTopology): void {
     const { telemetry, turn } = this.#options;
-    if (this.#zones.length === 0) this.#hadMajorityMs = turn.nowMs;
     this.#topology = topology;
     this.#voters = votersOf(topology);
     this.#zones = summarizeZones(topology, []);
@@ -70,10 +71,10 @@ export class ZoneLags {
   }
 
   sweep(nowMs: number): void {
-    if (this.#zones.length === 0 || nowMs - this.#sampledMs < SAMPLE_INTERVAL_MS) return;
-    const { streams, store, reachable } = this.#options;
+    if (nowMs - this.#sampledMs < SAMPLE_INTERVAL_MS) return;
+    const { streams, store, reachable, isCaughtUp } = this.#options;
     this.#sampledMs = nowMs;
-    if (holdsForMajority(this.#voters, reachable)) this.#hadMajorityMs = nowMs;
+    if (holdsForMajority(this.#voters, reachable) && isCaughtUp()) this.#caughtUpMs = nowMs;
     for (const [member, lag] of this.#byMember) {
       const stream = streams[member];
       if (stream !== undefined) lag.sample(stream, reachable(member), store.lastLsn, nowMs);
@@ -91,6 +92,7 @@ export class ZoneLags {
           link?.clock === undefined ? [] : [[link.number, inSeconds(turn.nowMs - link.clock.heardMs)]],
         ),
       ),
+      behindSeconds: this.#caughtUpMs === undefined ? null : inSeconds(this.#sampledMs - this.#caughtUpMs),
       databases: roots.map(({ database }) => database),
       collections: hashes.size - roots.length,
     };
@@ -99,9 +101,9 @@ export class ZoneLags {
   #secondsOf({ nodes }: ZoneSummary): number {
     const { self, pulls } = this.#options;
     const streamsMs = nodes.map((member) => this.#byMember.get(member)?.ms ?? 0);
-    // No stream shows what this node lacks while it fetches pages, or while it is cut off.
+    // No stream shows what this node lacks while it fetches pages, or from a cut until it has caught up.
     const ownSinceMs = nodes.includes(self)
-      ? [this.#hadMajorityMs, ...pulls.unfinished.map(({ sinceMs }) => sinceMs)]
+      ? [this.#caughtUpMs ?? this.#startedMs, ...pulls.unfinished.map(({ sinceMs }) => sinceMs)]
       : [];
     return inSeconds(Math.max(...streamsMs, ...ownSinceMs.map((ms) => this.#sampledMs - ms)));
   }

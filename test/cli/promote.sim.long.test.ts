@@ -17,7 +17,7 @@ test.serial('promote shows the loss, asks, and ends the nodes that return, which
   t.regex((await memdb('status')).text, /memdb promote/);
   t.regex(
     (await memdb('promote', '--dry-run')).text,
-    /silent for up to \d s.*In 16 of 16 partitions.*Nothing was changed/s,
+    /in step with those up to \d s.*In 16 of 16 partitions.*Nothing was changed/s,
   );
   t.regex((await memdb('promote')).text, /add --yes/);
   t.is(cluster.topology?.epoch, 1);
@@ -70,6 +70,7 @@ test.serial(
   'remove --accept-loss rebuilds the partitions that have one replica left, and cannot be aborted',
   async (t) => {
     const { memdb, cluster, lostKeys } = without(5, ['n4', 'n5']);
+    t.regex((await memdb('status')).text, /memdb remove 4 5 --accept-loss/);
     t.regex((await memdb('remove', '4', '5', '--yes')).text, /memdb remove 4 5 --accept-loss/);
     t.like(await memdb('remove', '4', '5', '--accept-loss', '--yes', '--no-wait'), { code: 0 });
     t.regex(cluster.node('n1').reconfigurer?.submit({ kind: 'abort' }, false) ?? '', /cannot be undone/);
@@ -95,7 +96,7 @@ test.serial('partitions without a replica are named, and are empty only with --a
 test.serial('status gives the lag of each zone, and warns of two equal sites', async (t) => {
   const { memdb, cluster, world, session, pass } = without(3, [], new SimZones([1, 70, 70]));
   const lag = () => cluster.ports('n1').telemetry.metric('zone_lag_seconds', { of: 'c' }) ?? -1;
-  t.regex((await memdb('status')).text, /c: node 3; lag 0.00 s; the cluster survives its loss; has every key/);
+  t.regex((await memdb('status')).text, /c: node 3; lag 0.00 s; the cluster survives its loss; has every partition/);
   world.network.link('n1', 'n3').clog(20);
   for (let at = 0; at < 20; at++) session.set('n1', `long${at}`, 'x'.repeat(10_000));
   pass(3000);
@@ -109,6 +110,48 @@ test.serial('status gives the lag of each zone, and warns of two equal sites', a
     /loss of either zone, "a" or "b", is an outage.*its loss would stop the cluster/s,
   );
   t.is(two.cluster.ports('n1').telemetry.metric('zone_loss_stops_cluster', { of: 'b' }), 1);
+});
+
+test.serial('promote gives up no survivor that the others cannot reach, also when it is repeated', async (t) => {
+  const { memdb, cluster, world, pass } = without(5, ['n3', 'n4', 'n5']);
+  const promote = () => memdb('promote', '--yes', '--accept-empty', '--no-wait');
+  world.cut('n1', 'n2');
+  pass(2000);
+  t.regex((await promote()).text, /repair the network/);
+  cluster.node('n1').reconfigurer?.promote({ epoch: 1, lost: [3, 4, 5], acceptsEmpty: true });
+  pass(100);
+  world.cut('operator', 'n2');
+  world.at(world.nowMs + 100, () => world.heal('operator', 'n2'));
+  await promote();
+  world.heal();
+  pass(6000);
+  t.deepEqual(cluster.members, ['n1', 'n2']);
+});
+
+test.serial('promote counts the time for which a survivor had not caught up', async (t) => {
+  const { memdb, cluster, world, session, pass } = without(3, []);
+  for (const name of ['n1', 'n2']) world.cut(name, 'n3');
+  pass(20_000);
+  for (let at = 0; at < 100; at++) session.set('n1', `long${at}`, 'x'.repeat(10_000));
+  world.heal();
+  for (const name of ['n1', 'n2']) world.network.link(name, 'n3').clog(50);
+  pass(5000);
+  for (const name of ['n1', 'n2']) cluster.crash(name, { machineDown: true });
+  pass(8000);
+  t.true(JSON.parse((await memdb('promote', '--dry-run', '--json')).text).behindSeconds > 30);
+});
+
+test.serial('of two promoted sides, the one with the higher tokens goes on', (t) => {
+  const { cluster, world, pass } = without(2, []);
+  world.cut('n1', 'n2');
+  pass(2000);
+  for (const number of [1, 2])
+    cluster.node(`n${number}`).reconfigurer?.promote({ epoch: 1, lost: [3 - number], acceptsEmpty: false });
+  pass(2000);
+  t.true((cluster.node('n2').lamport?.current ?? 0) > (cluster.node('n1').lamport?.current ?? 0) + 2 ** 31);
+  world.heal();
+  pass(5000);
+  t.deepEqual([...cluster.departed.keys()], ['n1']);
 });
 
 for (const seed of [0, 2])

@@ -159,7 +159,7 @@ function statusText(status: Status, nowMs: number): string {
 function zoneText({ zone, nodes, lagSeconds, lossStopsCluster, holdsAllData }: ZoneSummary): string {
   const lag = lagSeconds === null ? 'unknown' : `${lagSeconds.toFixed(2)} s`;
   const loss = lossStopsCluster ? 'its loss would stop the cluster' : 'the cluster survives its loss';
-  return `${zone || '(none)'}: node ${nodes.join(', ')}; lag ${lag}; ${loss}; has ${holdsAllData ? 'every key' : 'only some keys'}`;
+  return `${zone || '(none)'}: node ${nodes.join(', ')}; lag ${lag}; ${loss}; has ${holdsAllData ? 'every partition' : 'only some partitions'}`;
 }
 
 function atomicDatabaseText({ database, keys, bytes, replicas, isRestoring }: Status['atomicDatabases'][0]): string {

@@ -1,4 +1,5 @@
 import type { ClusterTopology } from '@memdb/client';
+import { impossibleRemovalText } from '../../cluster/reconfiguration/impossible-removal.js';
 import { formatNodeList, lostMajorityText } from '../../model/away-text.js';
 import type { NodeReports } from '../cluster/nodes.js';
 import { unfencedNodes } from '../cluster/nodes.js';
@@ -12,7 +13,11 @@ export function absenceAdvice(topology: ClusterTopology, reports: NodeReports): 
   const stopped = nodes.filter(
     ({ number }) => isAway(number) && [...reports.values()].some((report) => report?.stopped.includes(number)),
   );
-  const lost = lostMajorityText(nodes, isAway);
+  const dead = nodes.find(({ number }) => isAway(number) && topology.owners.includes(number));
+  const isUnexplained = dead !== undefined && scaledDown.length + stopped.length === 0;
+  const lost =
+    lostMajorityText(nodes, isAway) ??
+    (isUnexplained ? impossibleRemovalText({ ...topology, nodes }, dead.number, (node) => !isAway(node)) : undefined);
   return [
     ...(scaledDown.length > 0 || stopped.length === 0 ? scaledDown : [stoppedText(stopped)]),
     ...(lost === undefined ? [] : [lost]),

@@ -62,11 +62,11 @@ function lossDetails({ survivors, lost, reports, stranded, empty }: LossSurvey) 
   const lags = survivors.flatMap(({ number }) => reports.get(number)?.lag ?? []);
   // A survivor lacks all that a lost node has coordinated since its last answer.
   const silences = lags.flatMap(({ heard }) => lost.map(({ number }) => heard[number] ?? Number.NaN));
-  const longest = Math.max(0, ...silences);
+  const longest = Math.max(0, ...silences, ...lags.map((lag) => lag.behindSeconds ?? Number.NaN));
   return {
     survivors: survivors.filter(({ standing }) => standing !== 'joining').map(({ number }) => number),
     lost: lost.map(({ number }) => number),
-    silentSeconds: Number.isNaN(longest) ? null : Math.ceil(longest),
+    behindSeconds: Number.isNaN(longest) ? null : Math.ceil(longest),
     partitionsAtRisk: [...stranded],
     emptyPartitions: [...empty],
     staleDatabases: [...new Set(lags.flatMap(({ databases }) => databases))],
@@ -76,26 +76,31 @@ function lossDetails({ survivors, lost, reports, stranded, empty }: LossSurvey) 
 
 function lossText(
   survey: LossSurvey,
-  { survivors, silentSeconds, staleDatabases, staleCollections }: ReturnType<typeof lossDetails>,
+  { survivors, behindSeconds, staleDatabases, staleCollections }: ReturnType<typeof lossDetails>,
 ): string {
   const { topology, lost, stranded, empty, isEven, rows } = survey;
   const joiners = survey.survivors.filter(({ standing }) => standing === 'joining');
   const silence =
-    silentSeconds === null
-      ? 'for an unknown time, since a node that stays has restarted'
-      : `for up to ${silentSeconds} s`;
+    behindSeconds === null
+      ? 'A node that stays has restarted, and may lack the writes of an unknown time'
+      : `The nodes that stay were last in step with those up to ${behindSeconds} s ago`;
   const risks = [
     stranded.length > 0 &&
-      `In ${stranded.length} of ${topology.partitions} partitions: acknowledged writes that had not arrived before that silence, and all later ones.`,
+      `In ${stranded.length} of ${topology.partitions} partitions: acknowledged writes that were still on their way then, and all later ones.`,
     stranded.length < topology.partitions &&
       'In any partition: writes and counter adds at consistency one that only the lost nodes have.',
     staleDatabases.length > 0 &&
       `Much or all of database ${staleDatabases.join(', ')}, which a node that stays was still fetching.`,
     staleCollections > 0 && `Much or all of ${staleCollections} collections that a node was still fetching.`,
-    empty.length > 0 && `All keys, with --accept-empty, where ${emptyPartitionsText(empty, topology.partitions)}.`,
+    empty.length > 0 &&
+      `All keys, with --accept-empty, where ${emptyPartitionsText(
+        topology,
+        lost.map(({ number }) => number),
+      )}.`,
   ];
   const effects = [
     'Stop the programs that can still reach the lost nodes first: those nodes may serve on, and grant locks.',
+    'Make sure that nobody has promoted the other side: one of the two would end, with its writes.',
     'A lock may be granted again within its lease, with a higher token. One of the last cas calls may take effect although it returned false.',
     topology.pending !== undefined && 'The pending reconfiguration is undone.',
     joiners.length > 0 && `The join of ${formatNodeList(joiners)} ends; join again with an empty directory.`,
@@ -105,7 +110,7 @@ function lossText(
   ];
   return [
     `Stays: ${formatNodeList(topology.nodes.filter(({ number }) => survivors.includes(number)))}.`,
-    `Given up: ${formatNodeList(lost)}, silent ${silence}.`,
+    `Given up: ${formatNodeList(lost)}. ${silence}.`,
     'What may be lost:',
     ...risks.filter(Boolean).map((risk) => `  ${risk}`),
     ...effects.filter(Boolean),

@@ -63,6 +63,13 @@ export function checkSurvey(survey: LossSurvey, acceptsEmpty: boolean): void {
   const members = survivors.filter(({ standing }) => standing !== 'joining');
   const silent = members.filter(({ number }) => reports.get(number) === undefined);
   if (silent.length > 0) throw notPromoted(`no answer from ${formatNodeList(silent)}; every node that stays must run`);
+  // A node that waits to be admitted has links, but counts as unreachable.
+  const serving = members.filter(({ number }) => reports.get(number)?.ready === true);
+  const apart = serving.filter((one) =>
+    serving.some(({ number }) => reports.get(number)?.missing.includes(one.number)),
+  );
+  if (apart.length > 0)
+    throw notPromoted(`some nodes that stay cannot reach ${formatNodeList(apart)}; repair the network between them`);
   const behind = members.filter(({ number }) => reports.get(number)?.epoch !== topology.epoch);
   const unfenced = unfencedNodes(topology, reports);
   const answers = (node: number): boolean =>

@@ -9,7 +9,7 @@ import {
 import { formatNodeList } from '../../model/away-text.js';
 import { PROMOTION_COUNTER_JUMP } from '../../model/lamport-clock.js';
 import { holdsForMajority } from '../../model/majority.js';
-import { nodeOf, preferenceListsOf, votersOf } from '../epochs/epoch-roles.js';
+import { isReplicaOf, nodeOf, preferenceListsOf, votersOf } from '../epochs/epoch-roles.js';
 import { abortReconfiguration, beginReconfiguration } from './epoch-transitions.js';
 
 /** The epoch in which a cluster goes on without nodes that it needs (docs/design/promotion.md). */
@@ -18,6 +18,8 @@ import { abortReconfiguration, beginReconfiguration } from './epoch-transitions.
 const EPOCH_JUMP: number = 2 ** 20;
 /** Each node jumps to a range of epochs of its own, so that two promotions never give an epoch two values. */
 const EPOCHS_PER_NODE: number = 2 ** 12;
+/** Of two promoted sides the higher epoch wins, so it gets the higher tokens too. */
+const COUNTERS_PER_EPOCH: number = PROMOTION_COUNTER_JUMP / EPOCH_JUMP;
 /** The next node numbers begin at a hundred that is this far ahead, or further. Arrays are indexed by them, so the gap stays small. */
 const NODE_NUMBER_JUMP = 32;
 const PARTITIONS_LISTED_MAX = 32;
@@ -65,12 +67,22 @@ export function promotionRefusal(
     return 'no member would be left; memdb salvage saves what the disks hold for a new cluster';
   const { empty } = lossOf(topology, lost);
   if (empty.length === 0 || acceptsEmpty) return undefined;
-  return `${emptyPartitionsText(empty, topology.partitions)}. Bring a lost node back, or add --accept-empty to go on without their keys`;
+  return `${emptyPartitionsText(topology, lost)}. Bring a lost node back, or add --accept-empty to go on without their keys`;
 }
 
-export function emptyPartitionsText(empty: readonly number[], partitions: number): string {
+export function emptyPartitionsText(topology: WireTopology, lost: readonly number[]): string {
+  const { nodes, former, partitions } = topology;
+  const { empty } = lossOf(topology, lost);
+  const mayHold = (node: number): boolean =>
+    empty.some((partition) => isReplicaOf(topology, node, partition)) ||
+    former.some((entry) => entry.node === node && empty.includes(entry.partition));
+  const holders = nodes.filter(({ number }) => !lost.includes(number) && mayHold(number));
+  const rest =
+    holders.length === 0
+      ? ''
+      : `. A move may have left some of their keys on ${formatNodeList(holders)}, and those would be erased, so copy those data directories first`;
   const more = empty.length > PARTITIONS_LISTED_MAX ? ' and more (--dry-run --json lists all)' : '';
-  return `${empty.length} of ${partitions} partitions have no replica left: ${empty.slice(0, PARTITIONS_LISTED_MAX).join(', ')}${more}`;
+  return `${empty.length} of ${partitions} partitions have no replica left: ${empty.slice(0, PARTITIONS_LISTED_MAX).join(', ')}${more}${rest}`;
 }
 
 /** The node that computes a promotion. */
@@ -88,7 +100,8 @@ export function promotedTopology(
   { self, counter, addressOf }: Promoter,
 ): WireTopology {
   const { hasMajority, rows, stranded, isEven } = lossOf(topology, lost);
-  const epoch = topology.epoch + (hasMajority ? 1 : EPOCH_JUMP + self * EPOCHS_PER_NODE);
+  const jump = hasMajority ? 0 : EPOCH_JUMP + self * EPOCHS_PER_NODE;
+  const epoch = topology.epoch + 1 + jump;
   const fenced = survivorsOf(topology)
     .filter(({ number }) => lost.includes(number))
     .map((node) => ({ uuid: node.uuid, address: addressOf(node) }));
@@ -102,7 +115,7 @@ export function promotedTopology(
     former: topology.former.filter(({ partition }) => !stranded.includes(partition)),
     promotion: {
       epoch,
-      counter: (Math.floor(counter / PROMOTION_COUNTER_JUMP) + 2) * PROMOTION_COUNTER_JUMP,
+      counter: (Math.floor(counter / PROMOTION_COUNTER_JUMP) + 2) * PROMOTION_COUNTER_JUMP + jump * COUNTERS_PER_EPOCH,
       fenced: [...(topology.promotion?.fenced ?? []), ...fenced],
     },
   };

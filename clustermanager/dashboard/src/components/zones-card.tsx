@@ -7,7 +7,7 @@ const COLUMNS: readonly Column<Cluster['zones'][number]>[] = [
   { label: 'Nodes', cell: ({ nodes }) => nodes.join(', ') },
   { label: 'Lag', kind: 'number', cell: ({ lagSeconds }) => (lagSeconds === null ? '–' : `${lagSeconds.toFixed(2)} s`) },
   { label: 'If it is lost', cell: ({ lossStopsCluster }) => (lossStopsCluster ? 'the cluster stops' : 'the cluster serves on') },
-  { label: 'Has', cell: ({ holdsAllData }) => (holdsAllData ? 'every key' : 'only some keys') },
+  { label: 'Has', cell: ({ holdsAllData }) => (holdsAllData ? 'every partition' : 'only some partitions') },
 ];
 
 /** Shows nothing for a cluster of one zone. */
