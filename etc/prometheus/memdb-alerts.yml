@@ -116,7 +116,7 @@ groups:
       - alert: MemDbCrossSlot
         expr: increase(memdb_redis_crossslot_errors_total[15m]) > 0
         labels: { severity: warning }
-        annotations: { summary: "Redis clients get CROSSSLOT at {{ $labels.instance }}, which many hide. The log line crossslot names their access key; replace it with one from memdb keygen --atomic-from" }
+        annotations: { summary: "Redis clients get CROSSSLOT at {{ $labels.instance }}, which many hide. The log line crossslot names their access key; replace it with one from memdb app create" }
       - alert: MemDbDatabaseFull
         expr: sum without (command, error) (increase(memdb_redis_errors_total{error="OOM"}[5m])) > 0
         for: 1m

@@ -135,7 +135,7 @@ function keyAdvice(kind: string | null, { isAll, first, count }: DatabaseRange):
   if (!isAll) return [`it has a Redis of its own, which is atomic: ${describeDatabases(first, count)} of the cluster`];
   if (kind === 'ordinary') return [];
   return [
-    'with one from memdb keygen --role client --atomic-from 32, programs keep their database numbers, and all are atomic',
+    'with one from memdb app create (or keygen --role client --atomic-from 32), programs keep their database numbers, and all are atomic',
   ];
 }
 

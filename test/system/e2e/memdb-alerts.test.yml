@@ -257,7 +257,7 @@ tests:
         eval_time: 10m
         exp_alerts:
           - exp_labels: { severity: warning, job: memdb, instance: a2 }
-            exp_annotations: { summary: "Redis clients get CROSSSLOT at a2, which many hide. The log line crossslot names their access key; replace it with one from memdb keygen --atomic-from" }
+            exp_annotations: { summary: "Redis clients get CROSSSLOT at a2, which many hide. The log line crossslot names their access key; replace it with one from memdb app create" }
       - alertname: MemDbDatabaseFull
         eval_time: 10m
         exp_alerts:

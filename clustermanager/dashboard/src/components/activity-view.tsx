@@ -24,7 +24,7 @@ const RATE_COLUMNS: readonly Column<Client | HotKey>[] = [
 ];
 
 const CLIENT_COLUMNS: readonly Column<Client>[] = [
-  { label: 'Client key', kind: 'wide', cell: ({ clientKey }) => <strong>{clientKey || 'not logged in'}</strong> },
+  { label: 'Access key', kind: 'wide', cell: ({ clientKey }) => <strong>{clientKey || 'not logged in'}</strong> },
   ...RATE_COLUMNS,
   { label: 'Errors / s', kind: 'number', cell: ({ errorsPerSecond }) => showRate(errorsPerSecond) },
   {
@@ -39,7 +39,7 @@ const CLIENT_COLUMNS: readonly Column<Client>[] = [
   },
 ];
 
-/** What takes the time: operations and errors by client key, and the hottest keys. */
+/** What takes the time: operations and errors by access key, and the hottest keys. */
 export function ActivityView() {
   const [isPaused, setIsPaused] = useState(false);
   const report = useReport<Activity>('/activity', isPaused ? undefined : REFRESH_MS);
@@ -58,7 +58,7 @@ export function ActivityView() {
   const isIdle = report.answer !== undefined && clients.length === 0;
   return (
     <>
-      <Card title="Client keys" tools={<Pause isPaused={isPaused} onChange={setIsPaused} />}>
+      <Card title="Access keys" tools={<Pause isPaused={isPaused} onChange={setIsPaused} />}>
         <ReportState report={report} />
         <DataTable columns={CLIENT_COLUMNS} rows={clients} idOf={({ clientKey }) => clientKey} />
         <p class="hint">

@@ -71,7 +71,7 @@ export function ConnectionsView() {
       <input
         type="search"
         aria-label="Filter"
-        placeholder="Filter by client key, name or address"
+        placeholder="Filter by access key, name or address"
         value={search}
         onInput={(event) => setSearch(event.currentTarget.value)}
       />

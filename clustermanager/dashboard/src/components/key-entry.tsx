@@ -101,7 +101,7 @@ export function KeyEntry({ name, isBase64url, database, asked }: KeyEntryProps) 
     <>
       <Problem text={problem} />
       {found === undefined ? (
-        problem === '' && <p class="muted">Asking its owners…</p>
+        problem === '' && <p class="muted">Asking its replicas…</p>
       ) : (
         <>
           {isBase64url ? <p class="hint">This key is no text: it is shown in base64url.</p> : null}

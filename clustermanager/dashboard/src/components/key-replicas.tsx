@@ -19,7 +19,7 @@ export function KeyReplicas({ found }: { readonly found: Explanation }) {
         </caption>
         <thead>
           <tr>
-            <th scope="col">Owner</th>
+            <th scope="col">Replica</th>
             <th scope="col">Holds</th>
             {found.isSerial ? (
               <>

@@ -138,7 +138,7 @@ function Movement({ kind, node }: { readonly kind: 'leave' | 'remove'; readonly 
         </li>
       ) : null}
       {withoutQuorum.count > 0 ? (
-        <li class="critical">{withoutQuorum.count} partitions have too few live owners for it to come to an end.</li>
+        <li class="critical">{withoutQuorum.count} partitions have too few live replicas for it to come to an end.</li>
       ) : null}
     </ul>
   );

@@ -62,12 +62,12 @@ function Copysets({ ring: { copysets, placement, nextOwners } }: { readonly ring
 function Marks() {
   return (
     <ul class="hint ring-key">
-      <li>From outside in: first, second and further owners</li>
+      <li>From outside in: first, second and further replicas</li>
       <li>
-        <span class="ring-mark critical" /> an owner is away
+        <span class="ring-mark critical" /> a replica is away
       </li>
       <li>
-        <span class="ring-mark warning" /> another owner takes over
+        <span class="ring-mark warning" /> another node takes over
       </li>
     </ul>
   );
