@@ -1,3 +1,4 @@
+import { throws } from 'node:assert';
 import {
   type AppliedOperation,
   countOperations,
@@ -143,7 +144,7 @@ test('an encoded Paxos state that is truncated before its value is refused', (t)
       const { counter: accepted, node } = state.accepted;
       for (let end = 0; end < bytes.length - state.value.length; end++) {
         t.false(isSerialState(viewOf(bytes), 0, end, accepted));
-        t.throws(() => decodeSerialState(bytes, viewOf(bytes), 0, end, accepted, node), { instanceOf: ProtocolError });
+        throws(() => decodeSerialState(bytes, viewOf(bytes), 0, end, accepted, node), ProtocolError);
       }
     }),
     { numRuns: 50 },
@@ -189,7 +190,7 @@ function roundTrips<T>(
       bytes.set(body, before);
       t.deepEqual(decode(bytes, viewOf(bytes), before, bytes.length), written);
       for (let end = before; end < bytes.length - tail(written); end++) {
-        t.throws(() => decode(bytes, viewOf(bytes), before, end), { instanceOf: ProtocolError });
+        throws(() => decode(bytes, viewOf(bytes), before, end), ProtocolError);
       }
     });
     fc.assert(property, { numRuns: 60 });
