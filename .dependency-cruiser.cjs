@@ -88,7 +88,15 @@ const reserved = {
   'src/platform': ['src/cli', 'src/remote-redis', 'src/daemon', 'src/terminal'],
   'src/config': ['src/cli', 'src/backup', 'src/migrate', 'src/daemon', 'src/provisioning', 'src/terminal', 'src/node'],
   ring: ['src/cluster/epochs', 'src/cluster/reconfiguration'],
-  clients: ['src/cli', 'src/backup', 'src/migrate', 'src/provisioning', 'src/remote-redis', 'src/daemon', 'clustermanager'],
+  clients: [
+    'src/cli',
+    'src/backup',
+    'src/migrate',
+    'src/provisioning',
+    'src/remote-redis',
+    'src/daemon',
+    'clustermanager',
+  ],
   clustermanager: ['src/daemon', 'src/remote-redis'],
 };
 

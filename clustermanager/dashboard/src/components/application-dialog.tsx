@@ -24,23 +24,41 @@ interface ApplicationDialogProps extends Wish {
 
 export function ApplicationDialog({ verb, application, onDone, onClose }: ApplicationDialogProps) {
   const [method, suffix, text] = ACTIONS[verb];
-  const [fields, setFields] = useState({ name: '', memory: '', databases: '16', eviction: `${application?.eviction ?? 'noeviction'}` });
+  const [fields, setFields] = useState({
+    name: '',
+    memory: '',
+    databases: '16',
+    eviction: `${application?.eviction ?? 'noeviction'}`,
+  });
   const { name, memory, databases, eviction } = fields;
   const hasSettings = verb === 'Create' || verb === 'Change';
   const act = async (): Promise<void> => {
     const path = application === undefined ? '/applications' : `/applications/${application.name}${suffix}`;
-    const body = application === undefined ? { name: name.trim(), memory, eviction, databases: Number(databases) } : { memory: memory || undefined, eviction };
+    const body =
+      application === undefined
+        ? { name: name.trim(), memory, eviction, databases: Number(databases) }
+        : { memory: memory || undefined, eviction };
     onDone(await call(method, path, hasSettings ? body : undefined));
   };
   const input = (label: string, field: keyof typeof fields, placeholder: string) => (
     <label>
       {label}
-      <input value={fields[field]} placeholder={placeholder} onInput={(event) => setFields({ ...fields, [field]: event.currentTarget.value })} />
+      <input
+        value={fields[field]}
+        placeholder={placeholder}
+        onInput={(event) => setFields({ ...fields, [field]: event.currentTarget.value })}
+      />
     </label>
   );
   const tone = verb === 'Remove' || verb === 'Finish rotating' ? 'danger' : 'primary';
   return (
-    <ConfirmDialog title={`${verb} ${application?.name ?? 'an application'}`} action={verb} tone={tone} onConfirm={act} onClose={onClose}>
+    <ConfirmDialog
+      title={`${verb} ${application?.name ?? 'an application'}`}
+      action={verb}
+      tone={tone}
+      onConfirm={act}
+      onClose={onClose}
+    >
       <p>{text}</p>
       {hasSettings ? (
         <div class="application-fields">
@@ -49,8 +67,13 @@ export function ApplicationDialog({ verb, application, onDone, onClose }: Applic
           {application ? null : input('Databases', 'databases', '1 to 16')}
           <label>
             Eviction
-            <select value={eviction} onChange={(event) => setFields({ ...fields, eviction: event.currentTarget.value })}>
-              {['noeviction', 'volatile-lru', 'allkeys-lru'].map((policy) => <option key={policy}>{policy}</option>)}
+            <select
+              value={eviction}
+              onChange={(event) => setFields({ ...fields, eviction: event.currentTarget.value })}
+            >
+              {['noeviction', 'volatile-lru', 'allkeys-lru'].map((policy) => (
+                <option key={policy}>{policy}</option>
+              ))}
             </select>
           </label>
         </div>

@@ -11,7 +11,11 @@ import { Card } from './report-card.js';
 type Application = Applications['applications'][number];
 
 const REFRESH_MS = 1000;
-const VERBS = { active: ['Show', 'Change', 'Rotate', 'Remove'], rotating: ['Show', 'Change', 'Finish rotating', 'Remove'], removing: [] } as const;
+const VERBS = {
+  active: ['Show', 'Change', 'Rotate', 'Remove'],
+  rotating: ['Show', 'Change', 'Finish rotating', 'Remove'],
+  removing: [],
+} as const;
 
 const COLUMNS: readonly Column<Application>[] = [
   { label: 'Application', cell: ({ name }) => name },
@@ -37,11 +41,21 @@ export function ApplicationsView() {
   const [access, setAccess] = useState<Partial<ApplicationAccess>>();
   const isAdmin = useIsAdmin();
   const button = (verb: Wish['verb'], application?: Application) => (
-    <button key={verb} type="button" class={verb === 'Remove' ? 'danger-quiet' : ''} aria-label={`${verb} ${application?.name ?? 'an application'}`} onClick={() => setWish({ verb, application })}>
+    <button
+      key={verb}
+      type="button"
+      class={verb === 'Remove' ? 'danger-quiet' : ''}
+      aria-label={`${verb} ${application?.name ?? 'an application'}`}
+      onClick={() => setWish({ verb, application })}
+    >
       {verb}
     </button>
   );
-  const actions: Column<Application> = { label: 'Actions', kind: 'row-actions', cell: (one) => VERBS[one.state].map((verb) => button(verb, one)) };
+  const actions: Column<Application> = {
+    label: 'Actions',
+    kind: 'row-actions',
+    cell: (one) => VERBS[one.state].map((verb) => button(verb, one)),
+  };
   const onDone = (answer: Partial<ApplicationAccess>): void => {
     setAccess(answer);
     report.reload();
@@ -50,16 +64,30 @@ export function ApplicationsView() {
     <>
       <Card title="Applications" tools={isAdmin ? button('Create') : null}>
         <Problem text={report.problem} />
-        {report.answer?.warnings.map((text) => <p key={text} class="warning">{text}</p>)}
+        {report.answer?.warnings.map((text) => (
+          <p key={text} class="warning">
+            {text}
+          </p>
+        ))}
         {report.answer?.applications.length === 0 ? <p class="muted">The cluster has no application.</p> : null}
-        <DataTable columns={isAdmin ? [...COLUMNS, actions] : COLUMNS} rows={report.answer?.applications ?? []} idOf={({ name }) => name} />
+        <DataTable
+          columns={isAdmin ? [...COLUMNS, actions] : COLUMNS}
+          rows={report.answer?.applications ?? []}
+          idOf={({ name }) => name}
+        />
         {wish && <ApplicationDialog {...wish} onDone={onDone} onClose={() => setWish(undefined)} />}
       </Card>
       {access?.clientUrl === undefined ? null : (
         <Card title={`The URLs of ${access.name}`}>
           <div class="application-fields">
-            <label>MEMDB_URL<input readOnly value={access.clientUrl} /></label>
-            <label>REDIS_URL<input readOnly value={access.redisUrl ?? ''} placeholder="redis.listen is off" /></label>
+            <label>
+              MEMDB_URL
+              <input readOnly value={access.clientUrl} />
+            </label>
+            <label>
+              REDIS_URL
+              <input readOnly value={access.redisUrl ?? ''} placeholder="redis.listen is off" />
+            </label>
           </div>
         </Card>
       )}

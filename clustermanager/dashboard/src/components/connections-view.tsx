@@ -1,5 +1,3 @@
-import { DatabaseLabel } from './database-label.js';
-
 import { useState } from 'preact/hooks';
 import { call } from '../api.js';
 import type { Connections } from '../documents.js';
@@ -8,6 +6,7 @@ import { useReport } from '../report.js';
 import { useIsAdmin } from '../role.js';
 import { ConfirmDialog } from './confirm-dialog.js';
 import { type Column, DataTable } from './data-table.js';
+import { DatabaseLabel } from './database-label.js';
 import { Card, Pause, ReportState } from './report-card.js';
 
 type Connection = Connections['connections'][0];
@@ -28,7 +27,17 @@ const COLUMNS: readonly Column<Connection>[] = [
     ),
   },
   { label: 'Node', kind: 'number', cell: ({ node }) => node },
-  { label: 'Protocol', cell: ({ protocol, database }) => (protocol === 'redis' ? <>Redis, db <DatabaseLabel database={database ?? 0} /></> : 'MemDB') },
+  {
+    label: 'Protocol',
+    cell: ({ protocol, database }) =>
+      protocol === 'redis' ? (
+        <>
+          Redis, db <DatabaseLabel database={database ?? 0} />
+        </>
+      ) : (
+        'MemDB'
+      ),
+  },
   { label: 'Age', kind: 'number', cell: ({ ageMs }) => showDuration(ageMs) },
   { label: 'Idle', kind: 'number', cell: ({ idleMs }) => showDuration(idleMs) },
   { label: 'Requests', kind: 'number', cell: ({ requests }) => showCount(requests) },

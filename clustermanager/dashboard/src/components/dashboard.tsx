@@ -1,21 +1,18 @@
-import { ZonesCard } from './zones-card.js';
-import type { Applications } from '../documents.js';
-import { ApplicationsView } from './applications-view.js';
-import { KnownApplications } from './database-label.js';
-
 import { useEffect, useMemo, useState } from 'preact/hooks';
 import { ApiFailure, call } from '../api.js';
-import type { Cluster, ClusterEvent, NodeDocument, Ring, Sample } from '../documents.js';
+import type { Applications, Cluster, ClusterEvent, NodeDocument, Ring, Sample } from '../documents.js';
 import { follow } from '../live.js';
 import { nodeColors } from '../node-colors.js';
 import { useIsAdmin } from '../role.js';
 import { type Route, useRoute } from '../route.js';
 import type { Theme } from '../theme.js';
 import { ActivityView } from './activity-view.js';
+import { ApplicationsView } from './applications-view.js';
 import { Banner } from './banner.js';
 import { LatencyChart, OperationsChart } from './charts.js';
 import { ConflictList } from './conflict-list.js';
 import { ConnectionsView } from './connections-view.js';
+import { KnownApplications } from './database-label.js';
 import { BusiestDatabases, DatabasesView } from './databases.js';
 import { EventFeed } from './event-feed.js';
 import { KeyBrowser } from './key-browser.js';
@@ -30,6 +27,7 @@ import { SlowView } from './slow-view.js';
 import { Tiles } from './tiles.js';
 import { TopBar } from './top-bar.js';
 import { ViewTabs } from './view-tabs.js';
+import { ZonesCard } from './zones-card.js';
 
 const SAMPLES_MAX = 300;
 const EVENTS_SHOWN = 200;
@@ -83,50 +81,55 @@ export function Dashboard({ theme, onTheme, onLogout }: DashboardProps) {
   useEffect(() => {
     if (epoch === 0) return;
     call<Ring>('GET', '/ring').then(setRing, () => {});
-    call<Applications>('GET', '/applications').then((answer) => setApplications(answer.applications), () => {});
+    call<Applications>('GET', '/applications').then(
+      (answer) => setApplications(answer.applications),
+      () => {},
+    );
   }, [epoch]);
 
   const states = useMemo(() => new Map(nodes.map(({ number, state }) => [number, state])), [nodes]);
   const colors = useMemo(() => nodeColors(nodes), [nodes]);
   return (
-    <NodeColors.Provider value={colors}><KnownApplications.Provider value={applications}>
-      <div class="page">
-        <TopBar cluster={cluster} isUp={isUp} theme={theme} onTheme={onTheme} onLogout={onLogout} />
-        <main>
-          <ViewTabs view={route.view} />
-          {route.view === 'cluster' || !isUp ? <Banner cluster={cluster} isUp={isUp} /> : null}
-          {route.view === 'cluster' ? (
-            <>
-              <Tiles cluster={cluster} />
-              <NodeTable nodes={nodes} />
-              <ZonesCard zones={cluster?.zones ?? []} />
-              <BusiestDatabases />
-              <div class="columns wide-right">
-                <RingCard ring={ring} states={states} />
-                <div class="stack">
-                  <LastBackup cluster={cluster} />
-                  <OperationsChart samples={samples} theme={theme} />
+    <NodeColors.Provider value={colors}>
+      <KnownApplications.Provider value={applications}>
+        <div class="page">
+          <TopBar cluster={cluster} isUp={isUp} theme={theme} onTheme={onTheme} onLogout={onLogout} />
+          <main>
+            <ViewTabs view={route.view} />
+            {route.view === 'cluster' || !isUp ? <Banner cluster={cluster} isUp={isUp} /> : null}
+            {route.view === 'cluster' ? (
+              <>
+                <Tiles cluster={cluster} />
+                <NodeTable nodes={nodes} />
+                <ZonesCard zones={cluster?.zones ?? []} />
+                <BusiestDatabases />
+                <div class="columns wide-right">
+                  <RingCard ring={ring} states={states} />
+                  <div class="stack">
+                    <LastBackup cluster={cluster} />
+                    <OperationsChart samples={samples} theme={theme} />
+                  </div>
                 </div>
-              </div>
-              <div class="columns">
-                <LatencyChart samples={samples} theme={theme} />
-                <EventFeed events={events} />
-              </div>
-              {isAdmin ? (
                 <div class="columns">
-                  <KeyExplorer route={route} />
-                  <ConflictList cluster={cluster} />
+                  <LatencyChart samples={samples} theme={theme} />
+                  <EventFeed events={events} />
                 </div>
-              ) : null}
-            </>
-          ) : route.view === 'node' ? (
-            <NodePage name={route.node} nodes={nodes} samples={samples} events={events} theme={theme} />
-          ) : (
-            <InspectionView route={route} cluster={cluster} />
-          )}
-        </main>
-      </div>
-    </KnownApplications.Provider></NodeColors.Provider>
+                {isAdmin ? (
+                  <div class="columns">
+                    <KeyExplorer route={route} />
+                    <ConflictList cluster={cluster} />
+                  </div>
+                ) : null}
+              </>
+            ) : route.view === 'node' ? (
+              <NodePage name={route.node} nodes={nodes} samples={samples} events={events} theme={theme} />
+            ) : (
+              <InspectionView route={route} cluster={cluster} />
+            )}
+          </main>
+        </div>
+      </KnownApplications.Provider>
+    </NodeColors.Provider>
   );
 }
 

@@ -6,7 +6,9 @@ export const KnownApplications = createContext<Applications['applications']>([])
 
 /** The application that owns a database of the cluster. */
 export function useOwner(database: number): Applications['applications'][number] | undefined {
-  return useContext(KnownApplications).find(({ firstDatabase, databases }) => database >= firstDatabase && database < firstDatabase + databases);
+  return useContext(KnownApplications).find(
+    ({ firstDatabase, databases }) => database >= firstDatabase && database < firstDatabase + databases,
+  );
 }
 
 /** "shop/0" for a database of an application, and otherwise its number. */

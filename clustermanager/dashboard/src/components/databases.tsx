@@ -68,7 +68,10 @@ function DatabaseName({ database, name, isRestoring }: Database) {
   const view = useIsAdmin() ? 'browse' : 'memory';
   return (
     <>
-      <a href={addressOf({ view, prefix: '', isBase64url: false, database })} aria-label={`Database ${name ?? database}`}>
+      <a
+        href={addressOf({ view, prefix: '', isBase64url: false, database })}
+        aria-label={`Database ${name ?? database}`}
+      >
         {name ?? database}
       </a>
       {isRestoring ? <small>refuses commands until a restore has finished it</small> : null}
@@ -92,7 +95,9 @@ function Limit({ name, limitBytes, budgetBytes }: Database) {
   return (
     <>
       {limitBytes === null ? '–' : showBytes(limitBytes)}
-      {name !== undefined || budgetBytes === null || budgetBytes === limitBytes ? null : <small>evicts from {showBytes(budgetBytes)}</small>}
+      {name !== undefined || budgetBytes === null || budgetBytes === limitBytes ? null : (
+        <small>evicts from {showBytes(budgetBytes)}</small>
+      )}
     </>
   );
 }

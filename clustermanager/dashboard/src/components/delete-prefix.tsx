@@ -1,11 +1,10 @@
-import { DatabaseLabel } from './database-label.js';
-
 import { useEffect, useRef, useState } from 'preact/hooks';
 import { call, messageOf, prefixPath, withQuery } from '../api.js';
 import type { PrefixStep } from '../documents.js';
 import { showNumberOf, showText } from '../format.js';
 import type { KeyFilter } from '../route.js';
 import { ConfirmDialog } from './confirm-dialog.js';
+import { DatabaseLabel } from './database-label.js';
 import { Problem } from './problem.js';
 
 /** Counts the keys with a prefix, asks for confirmation, and deletes them. Closing it stops after the current step. */
@@ -46,7 +45,8 @@ export function DeletePrefix({ filter, onClose }: { readonly filter: KeyFilter; 
       onClose={onClose}
     >
       <p class="why">
-        <code>{isBase64url ? `base64url:${prefix}` : showText(prefix)}</code> in database <DatabaseLabel database={database} />
+        <code>{isBase64url ? `base64url:${prefix}` : showText(prefix)}</code> in database{' '}
+        <DatabaseLabel database={database} />
       </p>
       <p role="status">
         {deleted !== undefined

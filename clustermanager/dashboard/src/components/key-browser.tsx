@@ -1,5 +1,3 @@
-import { DatabaseLabel } from './database-label.js';
-
 import { useEffect, useState } from 'preact/hooks';
 import { call, messageOf, withQuery } from '../api.js';
 import type { Cluster, KeyList } from '../documents.js';
@@ -7,6 +5,7 @@ import { showBytes, showCount, showExpiry, showNumberOf } from '../format.js';
 import { addressOf, filterOptions, goTo, type KeyFilter } from '../route.js';
 import { TYPE_NAMES } from '../value-types.js';
 import { type Column, DataTable } from './data-table.js';
+import { DatabaseLabel } from './database-label.js';
 import { DeletePrefix } from './delete-prefix.js';
 import { idOfKey, KeyName } from './key-name.js';
 import { PrefixForm } from './prefix-form.js';

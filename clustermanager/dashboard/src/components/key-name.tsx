@@ -1,9 +1,8 @@
-import { DatabaseLabel } from './database-label.js';
-
 import { base64urlOf } from '../api.js';
 import { showText } from '../format.js';
 import { useIsAdmin } from '../role.js';
 import { addressOf, type Route } from '../route.js';
+import { DatabaseLabel } from './database-label.js';
 
 /** A key or a prefix, as the reports of the REST API name it. */
 export interface NamedKey {
@@ -29,7 +28,12 @@ export function linkedName({ key, keyBase64 }: NamedKey): { readonly name: strin
 export function KeyName({ named, to }: { readonly named: NamedKey; readonly to?: Route }) {
   const isAdmin = useIsAdmin();
   const { database, key, keyBase64, keyCut, counter } = named;
-  if (key === '') return <span class="muted">all of database <DatabaseLabel database={database} /></span>;
+  if (key === '')
+    return (
+      <span class="muted">
+        all of database <DatabaseLabel database={database} />
+      </span>
+    );
   const text = keyBase64 === undefined ? showText(key) : `base64:${keyBase64}`;
   const isCut = keyCut === true || text.length > SHOWN_CHARACTERS_MAX;
   const name = <code>{isCut ? `${text.slice(0, SHOWN_CHARACTERS_MAX)}…` : text}</code>;
@@ -38,7 +42,11 @@ export function KeyName({ named, to }: { readonly named: NamedKey; readonly to?:
     <>
       {route === undefined ? name : <a href={addressOf(route)}>{name}</a>}
       {counter === true ? <span class="chip">counter</span> : null}
-      {database === 0 ? null : <span class="chip">db <DatabaseLabel database={database} /></span>}
+      {database === 0 ? null : (
+        <span class="chip">
+          db <DatabaseLabel database={database} />
+        </span>
+      )}
     </>
   );
 }

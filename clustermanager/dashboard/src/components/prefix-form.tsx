@@ -1,8 +1,6 @@
-import { useContext } from 'preact/hooks';
-import { KnownApplications, useOwner } from './database-label.js';
-
-import { useEffect, useState } from 'preact/hooks';
+import { useContext, useEffect, useState } from 'preact/hooks';
 import type { KeyFilter } from '../route.js';
+import { KnownApplications, useOwner } from './database-label.js';
 
 export interface PrefixFormProps {
   readonly filter: KeyFilter;
@@ -58,7 +56,9 @@ export function DatabaseField({ value, placeholder, onInput }: DatabaseFieldProp
         <select aria-label="Application" value={first} onChange={(event) => onInput(event.currentTarget.value)}>
           <option value={0}>cluster</option>
           {applications.map(({ name, firstDatabase }) => (
-            <option key={name} value={firstDatabase}>{name}</option>
+            <option key={name} value={firstDatabase}>
+              {name}
+            </option>
           ))}
         </select>
       )}
@@ -69,7 +69,9 @@ export function DatabaseField({ value, placeholder, onInput }: DatabaseFieldProp
         max={databases - 1}
         placeholder={placeholder}
         value={value && Number(value) - first}
-        onInput={({ currentTarget: { value: typed } }) => onInput(first === 0 ? typed : `${first + Math.min(Math.abs(Number(typed)), databases - 1)}`)}
+        onInput={({ currentTarget: { value: typed } }) =>
+          onInput(first === 0 ? typed : `${first + Math.min(Math.abs(Number(typed)), databases - 1)}`)
+        }
       />
     </label>
   );

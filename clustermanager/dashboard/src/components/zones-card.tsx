@@ -5,8 +5,15 @@ import { Card } from './report-card.js';
 const COLUMNS: readonly Column<Cluster['zones'][number]>[] = [
   { label: 'Zone', cell: ({ zone }) => zone || '(none)' },
   { label: 'Nodes', cell: ({ nodes }) => nodes.join(', ') },
-  { label: 'Lag', kind: 'number', cell: ({ lagSeconds }) => (lagSeconds === null ? '–' : `${lagSeconds.toFixed(2)} s`) },
-  { label: 'If it is lost', cell: ({ lossStopsCluster }) => (lossStopsCluster ? 'the cluster stops' : 'the cluster serves on') },
+  {
+    label: 'Lag',
+    kind: 'number',
+    cell: ({ lagSeconds }) => (lagSeconds === null ? '–' : `${lagSeconds.toFixed(2)} s`),
+  },
+  {
+    label: 'If it is lost',
+    cell: ({ lossStopsCluster }) => (lossStopsCluster ? 'the cluster stops' : 'the cluster serves on'),
+  },
   { label: 'Has', cell: ({ holdsAllData }) => (holdsAllData ? 'every partition' : 'only some partitions') },
 ];
 

@@ -3,15 +3,17 @@ import { parseUrl } from '@memdb/protocol';
 import type { ApplicationsOptions, WithUrls } from '../../../../../src/provisioning/applications.js';
 import { TEST_KEYS } from '../../../support/test-keys.js';
 import type { SimCluster } from '../../world/sim-cluster.js';
-import type { SimPorts } from '../../world/sim-world.js';
 import { SIM_PORT } from '../../world/sim-cluster.js';
+import type { SimPorts } from '../../world/sim-world.js';
 
 const seedsOf = ({ names }: SimCluster) => names.map((host) => ({ host, port: SIM_PORT }));
 
 /** What an operator of a simulated cluster needs for `Applications`. */
 export function operatorOptions(cluster: SimCluster, ports: SimPorts, timeoutMs: number): ApplicationsOptions {
   return {
-    client: createClient({ ports, seeds: seedsOf(cluster),
+    client: createClient({
+      ports,
+      seeds: seedsOf(cluster),
       key: TEST_KEYS.admin,
       role: 'admin',
       timeoutMs,
