@@ -1,17 +1,7 @@
 import { BodyReader } from './body-reader.js';
 import { BodyWriter } from './body-writer.js';
 import { ADDRESS_BYTES_MAX } from './limits.js';
-import type { WireNode, WireTopology } from './topology.js';
-
-/** What a topology records once a cluster has given up nodes without their consent (docs/design/promotion.md). */
-export interface WirePromotion {
-  /** The epoch of the last promotion. */
-  readonly epoch: number;
-  /** Every Lamport clock of this side is at least this high. */
-  readonly counter: number;
-  /** The nodes that any promotion has given up. They are listed as members until their partitions are rebuilt. */
-  readonly fenced: readonly { readonly uuid: string; readonly address: string }[];
-}
+import type { WireNode, WirePromotion, WireTopology } from './topology.js';
 
 /** An operator's request to go on without some nodes. */
 export interface PromotionRequest {

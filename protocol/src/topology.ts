@@ -1,7 +1,6 @@
 import type { WireApplications } from './applications.js';
 import type { WireRequest } from './change-request.js';
 import type { WireSetting } from './database-settings.js';
-import type { WirePromotion } from './promotion.js';
 
 /**
  * A node's membership state. A `member` votes on topology changes. A `joining` node is being added. A `departing` node
@@ -60,6 +59,16 @@ export interface WireRemoved {
 export interface WireFormerOwner {
   readonly partition: number;
   readonly node: number;
+}
+
+/** What a topology records once a cluster has given up nodes without their consent (docs/design/promotion.md). */
+export interface WirePromotion {
+  /** The epoch of the last promotion. */
+  readonly epoch: number;
+  /** Every Lamport clock of this side is at least this high. */
+  readonly counter: number;
+  /** The nodes that any promotion has given up. They are listed as members until their partitions are rebuilt. */
+  readonly fenced: readonly { readonly uuid: string; readonly address: string }[];
 }
 
 /** One version (epoch) of the cluster's topology: its nodes, each partition's replicas and the shared settings. */

@@ -29,7 +29,7 @@ export const MOVE_MUTANTS: readonly Mutant[] = [
     why: 'A new replica counts as filled after a transfer from only one old replica.',
     workload: 'moves',
     file: PLAN,
-    find: 'needed: Math.ceil(now.length / 2),',
+    find: 'needed: Math.min(surviving.length, Math.ceil(now.length / 2)),',
     replace: 'needed: 1,',
   },
   {
