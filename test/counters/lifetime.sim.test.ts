@@ -77,6 +77,20 @@ staged(
   },
 );
 
+staged('a scan leaves out a deleted counter that one of its two replicas still has', THREE, async (t, stage) => {
+  const { db, cluster } = stage;
+  const names = [...'abcdefgh'];
+  for (const name of names) await db.counter(name).add(1n, { consistency: 'all' });
+  for (const name of cluster.names) cluster.node(name).replication?.antiEntropy.stop();
+  for (const name of ['n1', 'n2']) stage.world.cut(name, 'n3');
+  await stage.pause(8000);
+  for (const name of names) await db.counter(name).delete();
+  // What n1 has coordinated is in no other stream.
+  cluster.crash('n1');
+  stage.world.heal();
+  t.deepEqual(await all(db.counters({ timeoutMs: 10_000 })), []);
+});
+
 staged('a deletion needs a majority, and an add does not', THREE, async (t, stage) => {
   for (const name of ['n2', 'n3']) stage.cluster.crash(name, { powerLoss: false });
   await stage.pause(3000);

@@ -1,10 +1,11 @@
 import type { Client } from '@memdb/client';
-import { survivorsOf, type WireRequest, type WireTopology } from '@memdb/protocol';
+import { Namespace, partitionOfHash, survivorsOf, viewOf, type WireRequest, type WireTopology } from '@memdb/protocol';
 import { registerRemoveCommand } from '../../../../src/cli/commands/departures.js';
 import { registerPromote } from '../../../../src/cli/commands/promote.js';
 import { nodeOf, preferenceListsOf } from '../../../../src/cluster/epochs/epoch-roles.js';
 import { lossOf } from '../../../../src/cluster/reconfiguration/promotion.js';
 import { FORMAT_HIGHEST } from '../../../../src/model/cluster-format.js';
+import { nameHash } from '../../../../src/model/record.js';
 import { readinessProblem } from '../../../../src/node/readiness.js';
 import { TEST_KEYS } from '../../support/test-keys.js';
 import { PromotedLoad } from '../actors/client/promoted-load.js';
@@ -33,6 +34,7 @@ const SHAPES = [
   [2, 2, 1],
 ] as const;
 const ADMIN = { key: TEST_KEYS.admin, role: 'admin' } as const;
+const EARLY_KEYS = Array.from({ length: 60 }, (_, at) => `early${at}`);
 const WAIT_MS_MAX = 90_000;
 
 /**
@@ -71,6 +73,7 @@ class Run extends ClientRun {
       isExpectedRefusal: FaultPlan.isExpectedRefusal,
       onLine: (name, line) => {
         this.noteLine(name, line);
+        if (line.event === 'epoch') this.#checkReplica(name);
         if (line.event === 'promotion-requested') this.#base = this.#cluster.node(name).topology;
       },
     });
@@ -91,12 +94,19 @@ class Run extends ClientRun {
     load.start('old-program', true);
     load.start('program-of-both', false);
     const db = load.start('new-program', false);
+    await this.settle(
+      db.setMany(
+        EARLY_KEYS.map((key) => [key, 'v']),
+        { consistency: 'all' },
+      ),
+    );
     this.#injectFaults(random.pick([0, 4000, 12_000, 20_000]));
     await this.pass(random.between(500, 3000));
     if (random.chance(0.6)) await this.#reconfigure();
     this.#cut();
-    await this.pass(random.between(0, 5000));
-    if (random.chance(0.4)) this.#removeSurvivorsAtOldSide();
+    if (random.chance(0.6)) world.at(world.nowMs + 2000, () => this.#removeSurvivorsAtOldSide());
+    for (const name of this.#oldSide) load.writeThrough(name);
+    await this.pass(random.pick([0, random.between(0, 5000)]));
     if (!(await this.#promote())) return;
     const base = this.#base as WireTopology;
     const members = (): string[] => survivorsOf(cluster.topology as WireTopology).map(({ host }) => host);
@@ -108,11 +118,11 @@ class Run extends ClientRun {
     // Until it has heard of the promotion, a program that reaches both sides may be served by the old one.
     await this.#await('the programs follow', () => load.haveFollowed);
     load.phase = 'promoted';
+    const loss = lossOf(base, this.#lostIn(base));
+    await this.settle(load.checkEarly(db, base, loss));
     await this.#await('the programs work again', () => load.hasResumed);
     await this.#await('the old side has ended', () =>
-      this.#oldSide.every(
-        (name) => cluster.departed.has(name) || cluster.node(name).number === 0 || members().includes(name),
-      ),
+      this.#oldSide.every((name) => cluster.departed.has(name) || members().includes(name)),
     );
     const joiners = cluster.names.slice(-2);
     this.#start(joiners);
@@ -125,8 +135,26 @@ class Run extends ClientRun {
       members().every((name) => world.isRunning(name) && readinessProblem(cluster.node(name)) === undefined),
     );
     await this.settle(load.stop());
-    await this.settle(load.check(db, base, lossOf(base, this.#lostIn(base))));
+    await this.settle(load.check(db, base, loss));
     this.#checkNodes();
+  }
+
+  /** A replica has its keys from the moment at which it becomes one, and not only after anti-entropy. */
+  #checkReplica(name: string): void {
+    const { topology, store, number } = this.#cluster.node(name);
+    if (topology?.promotion === undefined || this.#base === undefined) return;
+    const { empty } = lossOf(this.#base, this.#lostIn(this.#base));
+    const rows = preferenceListsOf(topology);
+    for (const key of EARLY_KEYS.map((text) => Buffer.from(text))) {
+      const hash = nameHash(Namespace.key, key, topology.hashSeed);
+      const partition = partitionOfHash(hash, topology.partitions);
+      if (
+        rows[partition].includes(number) &&
+        !empty.includes(partition) &&
+        !store?.lookup(hash, viewOf(key), 0, key.length)
+      )
+        this.fail(`${name} is a replica of ${key} in epoch ${topology.epoch}, and lacks it`);
+    }
   }
 
   #checkNodes(): void {
@@ -279,7 +307,7 @@ class Run extends ClientRun {
     this.note('the old side returns');
     // A joiner that the old side has not admitted may join the survivors, and its program would follow it.
     this.#sever(
-      this.#oldSide.filter((name) => this.#cluster.node(name).number === 0),
+      this.#oldSide.filter((name) => name === this.#cluster.names[this.#shape[0]]),
       ['old-program'],
       true,
     );

@@ -56,8 +56,7 @@ export class EndingCounters extends Incidents {
     const life = this.#inUse[slot];
     await Promise.all([
       random.chance(0.6) && this.#add(life),
-      // Right after a deletion, a replica is most likely to be stale.
-      random.chance(0.25) && this.#delete(life).then(() => (random.chance(0.3) ? this.#scan() : undefined)),
+      random.chance(0.25) && this.#delete(life),
       random.chance(0.03) && this.#scan(),
       this.#read(random.pick(this.#lives)),
     ]);

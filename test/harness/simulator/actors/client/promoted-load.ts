@@ -5,7 +5,9 @@ import { nameHash } from '../../../../../src/model/record.js';
 import { checkLinearizable, type Operation } from '../../checks/linearizability.js';
 import { type RegisterInput, type RegisterOutput, registerModel } from '../../checks/register-model.js';
 import type { SimCluster } from '../../world/sim-cluster.js';
+import { SIM_PORT } from '../../world/sim-cluster.js';
 import type { SimRandom } from '../../world/sim-random.js';
+import { BareClient, LEVEL } from '../bare-client.js';
 import { libraryClient } from '../connections.js';
 
 const REGISTERS = ['x', 'y', 'z'];
@@ -78,6 +80,19 @@ export class PromotedLoad {
     return db;
   }
 
+  /** Has a node of the old side take writes of any keys. It forwards some into the cut, where they wait. */
+  writeThrough(host: string): void {
+    const { world } = this.#cluster;
+    const client = new BareClient(world.createPorts(`forwarding-at-${host}`), { host, port: SIM_PORT });
+    world.at(world.nowMs + 400, () => {
+      for (let count = 0; count < 10 && client.ready && !client.closed; count++) {
+        const key = `k${this.#writes.length}`;
+        this.#writes.push({ key, kind: 'set', consistency: 'quorum', isOfOldSide: true, began: 'cut' });
+        client.set(key, 'v', LEVEL.quorum, () => {}, 2000);
+      }
+    });
+  }
+
   /** Whether the programs that reach the survivors know their newest epoch. */
   get haveFollowed(): boolean {
     return this.#followers.every(({ topology }) => topology?.epoch === this.#cluster.topology?.epoch);
@@ -148,6 +163,14 @@ export class PromotedLoad {
       return next;
     });
     if (isLate) this.#steps.push(step);
+  }
+
+  /** Reads all writes so far, before anti-entropy can hide a gap. Faults may make reads fail. */
+  async checkEarly(db: Client, base: WireTopology, loss: Loss): Promise<void> {
+    const checks = this.#writes.map((write) => this.#checkWrite(db, write, base, loss));
+    await Promise.all(
+      checks.map((check) => check.catch((error) => error instanceof MemDbError || Promise.reject(error))),
+    );
   }
 
   /** `base` is the epoch from which the survivors were promoted. */
