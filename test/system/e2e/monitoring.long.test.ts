@@ -119,6 +119,7 @@ test.serial('every Grafana query and every alert rule uses only metrics and labe
       .catch(() => {});
   await db.close();
   await runMemDb(t, ['setting', 'database.16.max_memory', '1MiB'], { directory });
+  t.is((await runMemDb(t, ['move', '3', '--zone', 'far', '--yes', '--timeout', '60s'], { directory })).code, 0);
   for (const { http } of dev.cluster().nodes) {
     const response = await fetch(`http://${http}/metrics`);
     t.is(response.status, 200);
