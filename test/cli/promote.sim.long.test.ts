@@ -154,6 +154,19 @@ test.serial('of two promoted sides, the one with the higher tokens goes on', (t)
   t.deepEqual([...cluster.departed.keys()], ['n1']);
 });
 
+test.serial('a home that has removed its standby ends when the promoted standby can dial it', (t) => {
+  const { cluster, world, pass } = without(3, []);
+  for (const name of ['n1', 'n2']) world.cut(name, 'n3');
+  pass(8000);
+  cluster.node('n1').reconfigurer?.submit({ kind: 'remove', node: 3 }, false);
+  cluster.node('n3').reconfigurer?.promote({ epoch: 1, lost: [1, 2], acceptsEmpty: false });
+  pass(8000);
+  t.is(cluster.node('n1').topology?.nodes.length, 2);
+  world.heal();
+  pass(5000);
+  t.deepEqual([...cluster.departed.keys()].sort(), ['n1', 'n2']);
+});
+
 for (const seed of [0, 2])
   test.serial(`a promotion at a random moment keeps its promises, seed ${seed}`, async (t) => {
     t.deepEqual((await simulatePromotions({ seed })).broken, []);

@@ -396,6 +396,9 @@ async function showsZones(t: ExecutionContext, browser: Browser, url: string, ad
       const message = JSON.parse(String(text));
       if (message.type === 'state') {
         message.nodes = doubled(message.nodes);
+        message.cluster.zones = [
+          { zone: 'zone-a', nodes: [1, 4], lagSeconds: 0.25, lossStopsCluster: true, holdsAllData: true },
+        ];
         if (isChanging) {
           message.nodes[5].state = 'dead';
           Object.assign(message.cluster, { epoch: message.cluster.epoch + 1, pending });
@@ -409,6 +412,7 @@ async function showsZones(t: ExecutionContext, browser: Browser, url: string, ad
   await page.keyboard.press('Enter');
   await row(page, 6, 'up').waitFor();
   await page.locator('.legend-zone').first().waitFor();
+  await page.locator('tr', { hasText: /zone-a.*0\.25 s.*the cluster stops/ }).waitFor();
   t.deepEqual(await page.locator('.legend-zone strong').allTextContents(), ['zone-a', 'zone-b', 'zone-c']);
   t.is(await page.getByRole('list', { name: 'Copysets' }).textContent(), 'Copyset 1: nodes 1, 2, 3');
   const legend = await page.locator('.legend-zone .legend').allTextContents();
