@@ -167,6 +167,14 @@ test.serial('a home that has removed its standby ends when the promoted standby 
   t.deepEqual([...cluster.departed.keys()].sort(), ['n1', 'n2']);
 });
 
+test.serial('remove takes several dead nodes, and fences none while every partition has its majority', async (t) => {
+  const { memdb, cluster, lostKeys } = without(6, ['n3', 'n6'], new SimZones([1, 1, 1]));
+  t.regex((await memdb('remove', '3', '6', '--accept-loss', '--dry-run')).text, /ordinary removal/);
+  t.regex((await memdb('remove', '3', '6', '--accept-loss', '--yes')).text, /node 3 .* node 6 .* are removed/);
+  t.is(cluster.topology?.promotion, undefined);
+  t.deepEqual(lostKeys(), []);
+});
+
 for (const seed of [0, 2])
   test.serial(`a promotion at a random moment keeps its promises, seed ${seed}`, async (t) => {
     t.deepEqual((await simulatePromotions({ seed })).broken, []);
