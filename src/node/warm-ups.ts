@@ -19,7 +19,7 @@ const TICK_MS = 50;
 /** Within ten seconds a round or anti-entropy brings a restarted node the roots of its pages. */
 const KEPT_TICKS: number = 10_000 / TICK_MS;
 
-/** Runs a `WarmUp` after a restart, and one in a connecting epoch for the partitions that the node is going to get. */
+/** Runs a `WarmUp` after a restart or a cut, and one in a connecting epoch for the partitions that the node is going to get. */
 export class WarmUps {
   readonly #options: WarmUpsOptions;
   #ofRestart: WarmUp | undefined;

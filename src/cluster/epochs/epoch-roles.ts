@@ -11,7 +11,7 @@ export function decodeEpochTopology(encoded: Uint8Array): WireTopology {
   return decodeTopology(encoded, viewOf(encoded), 0, encoded.length);
 }
 
-/** The Paxos voters for the next epoch: the first full member of each server (docs/design/membership.md#epochs). */
+/** The Paxos voters for the next epoch: the first full member of each server, unless it is fenced (docs/design/membership.md#epochs). */
 export function votersOf(topology: WireTopology): number[] {
   return votersAmong(survivorsOf(topology)).map(({ number }) => number);
 }

@@ -38,7 +38,7 @@ export class Fence {
     this.#links = [...addresses].map(
       (address) =>
         new PeerLink(0, () => parseAddress(address), this.#context, {
-          // The epoch would make an empty node at that address join this cluster.
+          // An empty node at that address gets no epoch, which would make it join this cluster.
           onUp: (link, { nodeNumber }) =>
             nodeNumber === 0 ? undefined : link.send(Opcode.announceEpoch, encodeTopology(topology)),
           onDown: () => {},
