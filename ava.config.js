@@ -1,5 +1,5 @@
 /** The processes that run longest. They start first, so that none of them ends alone beside an idle core. */
-const LONGEST = /test-groups|kept-seeds/;
+const LONGEST = /test-groups|kept-seeds|simulate\.long|java\.long/;
 /** Tests execute much code a few times, and all cores are busy. */
 const V8_FLAGS = ['--max-inlined-bytecode-size-cumulative=300', '--no-parallel-scavenge', '--min-semi-space-size=16'];
 
