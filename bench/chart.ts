@@ -1,4 +1,5 @@
 import type { Row } from './rows/row.js';
+import type { Spread } from './statistics.js';
 
 const WIDTH = 760;
 const LABEL_WIDTH = 300;
@@ -37,13 +38,13 @@ export interface Bar {
   readonly panel: string;
   readonly group: string;
   readonly series: string;
-  readonly value: number;
+  readonly value: Spread;
 }
 
-const PANEL = { columns: 4, width: WIDTH / 4, height: 170, barsHeight: 110, margin: 10 };
+const PANEL = { columns: 3, width: Math.floor(WIDTH / 3), height: 170, barsHeight: 110, margin: 10 };
 const COLORS = ['#2f6fb5', '#e08a1e', '#9aa5b1', '#3d9970'];
 
-/** An SVG image of small bar charts, each with a scale of its own. The bars of the first series show their values. */
+/** An SVG image of small bar charts, each with a scale of its own. A bar is a median, and its line the range. The first series has figures. */
 export function panelsOf(title: string, bars: readonly Bar[]): string {
   const [panels, groups, series] = (['panel', 'group', 'series'] as const).map((field) => [
     ...new Set(bars.map((bar) => bar[field])),
@@ -57,17 +58,19 @@ export function panelsOf(title: string, bars: readonly Bar[]): string {
     const top = 3 * LINE + PANEL.height * Math.floor(at / PANEL.columns);
     const bottom = top + LINE + PANEL.barsHeight;
     const own = bars.filter((bar) => bar.panel === panel);
-    const highest = Math.max(...own.map(({ value }) => value));
+    const highest = Math.max(...own.map(({ value }) => value.max));
+    const heightOf = (value: number): number => Math.round((PANEL.barsHeight * value) / highest);
     return [
       text(left, top + 8, panel, 'font-weight="bold"'),
       ...own.flatMap((bar) => {
-        const [place, height] = [series.indexOf(bar.series), Math.round((PANEL.barsHeight * bar.value) / highest)];
+        const [place, height] = [series.indexOf(bar.series), heightOf(bar.value.median)];
         const x = Math.round(left + groupWidth * groups.indexOf(bar.group)) + barWidth * place;
         const box = `<rect x="${x}" y="${bottom - height}" width="${barWidth}" height="${height}" fill="${COLORS[place]}"/>`;
-        const figure = bar.value.toLocaleString('en', { notation: 'compact' });
+        const range = `<path d="M${x + barWidth / 2} ${bottom - heightOf(bar.value.min)}V${bottom - heightOf(bar.value.max)}" stroke="#000"/>`;
+        const figure = bar.value.median.toLocaleString('en', { notation: 'compact' });
         return place > 0
-          ? [box]
-          : [box, text(x, bottom + 13, bar.group), text(x, bottom + 26, figure, `fill="${COLORS[0]}"`)];
+          ? [box, range]
+          : [box, range, text(x, bottom + 13, bar.group), text(x, bottom + 26, figure, `fill="${COLORS[0]}"`)];
       }),
     ];
   });

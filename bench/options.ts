@@ -6,6 +6,7 @@ import { parseChoices } from './choices.js';
 import type { Options, Part } from './context.js';
 import { atomic } from './rows/atomic.js';
 import { backups } from './rows/backup.js';
+import { calls } from './rows/calls.js';
 import { cas } from './rows/cas.js';
 import { client } from './rows/client.js';
 import { coordination } from './rows/coordination.js';
@@ -22,6 +23,7 @@ import { workloads } from './rows/workloads.js';
 import { zones } from './rows/zones.js';
 
 export const PARTS: Readonly<Record<string, Part>> = {
+  calls,
   workloads,
   scale,
   overload,
@@ -56,7 +58,7 @@ ${NAMES.map(usageOf).join('\n')}
 
   --rounds N       rounds of each side (5)
   --seconds S      length of a round (1)
-  --warm S         load before the rounds (workloads 40; cas 30; queues and atomic 20; coordination 10; one node 3; scale 2 for each process)
+  --warm S         load before the rounds (workloads 40; cas 30; queues and atomic 20; calls 15; coordination 10; one node 3; scale 2 for each process)
   --minutes N      length of the steady load of queues (10)
   --keys N         keys of the large load of atomic and of counts (10000000), of backup (5000000), and of import, promotion, sizing and scale at rest (1000000)
   --one-entry      the connections of workloads all go to one node, as they go to Valkey's primary

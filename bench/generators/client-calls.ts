@@ -1,10 +1,8 @@
 import assert from 'node:assert/strict';
-import type { connect } from '@memdb/client';
+import type { ClientLibrary } from './client-libraries.js';
 import { valueText } from './key-space.js';
 
-type Client = Awaited<ReturnType<typeof connect>>;
-
-/** A load of MemDB's client. Both functions take the index of a key, and reject after a wrong answer. */
+/** A load of a client library. Both functions take the index of a key, and reject after a wrong answer. */
 interface Calls {
   /** Runs once for each key, before the load. */
   store(key: number): Promise<unknown>;
@@ -18,7 +16,7 @@ function repeated(call: Calls['call']): Calls {
   return { store: call, call };
 }
 
-export const CLIENT_CALLS: Readonly<Record<string, (db: Client, keys: readonly string[]) => Calls>> = {
+export const CLIENT_CALLS: Readonly<Record<string, (db: ClientLibrary, keys: readonly string[]) => Calls>> = {
   set: (db, keys) => repeated((key) => db.set(keys[key], VALUE)),
   get: (db, keys) => ({
     store: (key) => db.set(keys[key], VALUE),

@@ -1,4 +1,5 @@
 import type { CpuTimes } from '../usage.js';
+import type { LibraryName } from './client-libraries.js';
 import type { Percentiles } from './histogram.js';
 import type { Load } from './load.js';
 import type { Operation } from './request-pool.js';
@@ -41,7 +42,9 @@ export interface ScaleSetup {
   readonly load: string;
   readonly firstKey: number;
   readonly processes: number;
-  /** Only MemDB has a URL and a password. */
+  /** What makes the calls of a client's load; by default MemDB's client. */
+  readonly library?: LibraryName;
+  /** Under a load of Redis commands, only MemDB has a URL and a password. */
   readonly clusters: readonly {
     readonly url?: string;
     readonly password?: string;

@@ -1,10 +1,10 @@
 /** The process that spreads the callers of one load over one or several clusters. */
 import { setTimeout as sleep } from 'node:timers/promises';
-import { connect } from '@memdb/client';
 import slotOfKey from 'cluster-key-slot';
 import { WORKLOADS } from '../rows/workload-loads.js';
 import { startCpuMeter } from '../usage.js';
 import { CLIENT_CALLS } from './client-calls.js';
+import { openLibrary } from './client-libraries.js';
 import type { Job, RunResult, ScaleSetup } from './jobs.js';
 import { keyText, SLOTS } from './key-space.js';
 import { FRESH, repeat } from './load.js';
@@ -14,14 +14,18 @@ import { serveJobs } from './serve-jobs.js';
 const CONNECTIONS_PER_PROCESS = 16;
 const FILL_DEPTH = 16;
 const CLIENT_KEYS_PER_PROCESS = 5000;
-/** With a tenth of a core, a call may take seconds. */
-const TIMEOUT_MS = 30_000;
 
 /** Runs the load, and returns the number of operations. */
 type Run = (depth: number, seconds: number) => Promise<number>;
 type Cluster = ScaleSetup['clusters'][number];
 
-const { load, firstKey, processes, clusters }: ScaleSetup = JSON.parse(process.env.MEMDB_BENCH_SETUP ?? '');
+const {
+  load,
+  firstKey,
+  processes,
+  clusters,
+  library = 'memdb',
+}: ScaleSetup = JSON.parse(process.env.MEMDB_BENCH_SETUP ?? '');
 const connections = CONNECTIONS_PER_PROCESS * processes;
 
 /** Each caller uses keys of all clusters, as it uses keys of all copysets in one cluster. */
@@ -29,7 +33,7 @@ async function openClients(): Promise<Run> {
   const length = CLIENT_KEYS_PER_PROCESS * processes * clusters.length;
   const keys = Array.from({ length }, (_, at) => keyText(firstKey + at));
   const calls = await Promise.all(
-    clusters.map(async ({ url = '' }) => CLIENT_CALLS[load](await connect(url, { timeoutMs: TIMEOUT_MS }), keys)),
+    clusters.map(async ({ url = '' }) => CLIENT_CALLS[load](await openLibrary(library, url), keys)),
   );
   const callsOfKey = keys.map((key) => calls[slotOfKey(key) % calls.length]);
   const store = (key: number): Promise<unknown> => callsOfKey[key].store(key);

@@ -8,12 +8,12 @@ import { startClient, startScaleLoad } from '../generators/generator-handle.js';
 import type { RunResult } from '../generators/jobs.js';
 import { type Fleet, type FleetShape, startMemdbFleet, startValkeyFleet } from '../peers/fleet.js';
 import { aligned } from '../report.js';
-import { spread } from '../statistics.js';
+import { type Spread, spread } from '../statistics.js';
 import { sentTcpSegments, startCpuMeter } from '../usage.js';
 import { closedLoop, type Side } from './rounds.js';
 import { atMost, rowOfCpu } from './row.js';
 
-const [OURS, BASELINE, VALKEY] = ['one cluster', 'clusters of three', 'Valkey Cluster'];
+const [OURS, BASELINE, VALKEY] = ['MemDB', 'clusters of three', 'Valkey Cluster'];
 const CHOICES = {
   loads: [...Object.keys(CLIENT_CALLS), 'cache', 'limiter', 'session', 'rest'],
   nodes: ['3', '6', '12', '3x4'],
@@ -164,25 +164,29 @@ async function measureRest(context: Context, nodes: string): Promise<void> {
   }
 }
 
-function rateOf({ rounds }: Line): number {
-  return Math.round(spread(rounds.map(({ operations, seconds }) => operations / seconds)).median);
+function rateOf({ rounds }: Line): Spread {
+  return spread(rounds.map(({ operations, seconds }) => operations / seconds));
 }
 
 function tableOf(lines: readonly Line[]): string[] {
   const body = lines.map((line) => {
     const each = (field: 'serverCpuNs' | 'messages' | 'syncs'): number =>
       spread(line.rounds.map((round) => round[field] / round.operations)).median;
+    const { median, min, max } = rateOf(line);
     const costs = [(each('serverCpuNs') / 1000).toFixed(1), each('messages').toFixed(3), each('syncs').toFixed(3)];
     return [
       line.load,
       line.nodes,
       line.cores,
       line.fleet,
-      rateOf(line).toLocaleString('en'),
+      ...[median, min, max].map((rate) => Math.round(rate).toLocaleString('en')),
       ...costs.map((cost) => cost.replace('NaN', '')),
     ];
   });
-  return aligned([['for one operation', 'nodes', 'cores', '', 'rate', 'CPU µs', 'messages', 'syncs'], ...body]);
+  return aligned([
+    ['for one operation', 'nodes', 'cores', '', 'rate', 'least', 'greatest', 'CPU µs', 'messages', 'syncs'],
+    ...body,
+  ]);
 }
 
 function chartOf(lines: readonly Line[]): string {

@@ -1,5 +1,5 @@
 import test from 'ava';
-import { chartOf } from '../../bench/chart.js';
+import { chartOf, panelsOf } from '../../bench/chart.js';
 import { chosen } from '../../bench/choices.js';
 import type { RunResult } from '../../bench/generators/jobs.js';
 import { parseOptions } from '../../bench/options.js';
@@ -56,4 +56,12 @@ test('bench: a round in which the peer stalls is left out, and one in which MemD
   const runs = (...counts: number[]) => counts.map((operations) => ({ operations, seconds: 1 }) as RunResult);
   const { ratio } = rowOfRounds('x', 'Valkey', { memdb: runs(100, 0, 100, 200), peer: runs(10, 100, 100, 100) });
   t.deepEqual(ratio, { min: 0, median: 1, max: 2 });
+});
+
+test('bench: a bar of a panel shows the median of its rounds, and a line their range', (t) => {
+  const chart = panelsOf('x', [
+    { panel: 'set', group: '3', series: 'MemDB', value: { min: 10, median: 50, max: 110 } },
+  ]);
+  t.regex(chart, /<rect x="10" y="140" width="\d+" height="50"/);
+  t.regex(chart, /<path d="M[\d.]+ 180V80"/);
 });
