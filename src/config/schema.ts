@@ -147,7 +147,7 @@ const clusterSettings = {
     'format',
     kind.integerOrAuto(FORMAT_FIRST, FORMAT_HIGHEST),
     'auto',
-    'the highest format that the cluster may switch to; 1 keeps a way back to version 0.1.0 during an upgrade',
+    'the highest format that the cluster may switch to; its current format keeps a way back during an upgrade',
   ),
 };
 
