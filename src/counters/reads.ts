@@ -234,6 +234,12 @@ export class CounterReads extends QuorumReads<CounterRead> {
     else this.onReplicaFailed(read, at);
   }
 
+  /** A client cannot retry a deletion that has sent removals. So that waits for lost replicas until its deadline, as a write does. */
+  protected override onReplicaLost(read: CounterRead, at: number): void {
+    if (read.hasRemoved) read.postpone(at);
+    else super.onReplicaLost(read, at);
+  }
+
   /** An entry that has ended meanwhile may have lost an earlier removal with it, so its sums must not be returned. */
   override onReadRepairAcknowledged(link: PeerLink, view: DataView, start: number, end: number): void {
     if (end === start + FRAME_HEADER_BYTES) super.onReadRepairAcknowledged(link, view, start, end);

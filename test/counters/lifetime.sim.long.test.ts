@@ -100,6 +100,32 @@ staged('a deletion needs a majority, and an add does not', THREE, async (t, stag
   t.is(await counter.get({ consistency: 'one' }), 1n);
 });
 
+staged(
+  'a deletion either outlasts a silence of the other replicas, or has removed nothing',
+  THREE,
+  async (t, stage) => {
+    const { db, world, cluster } = stage;
+    const results = new Set<string>();
+    for (let delayMs = 0; delayMs < 6; delayMs += 0.25) {
+      const counter = db.counter(`c${delayMs}`);
+      await counter.add(1n, { consistency: 'all', timeoutMs: 20_000 });
+      world.at(world.nowMs + delayMs, () => {
+        for (const [at, name] of cluster.names.entries()) world.cut(name, cluster.names[(at + 1) % 3]);
+      });
+      const deletion = counter.delete({ timeoutMs: 20_000 }).then(
+        () => 'done',
+        (error) => error.outcome,
+      );
+      const early = await Promise.race([deletion, stage.pause(3000)]);
+      await stage.pause(delayMs);
+      world.heal();
+      await stage.pause(3000);
+      results.add(`${early ?? `${await deletion} late`}: ${await counter.get()}`);
+    }
+    t.deepEqual([...results].sort(), ['done late: 0', 'done: 0', 'not-applied: 1']);
+  },
+);
+
 staged('a watch reports the expiry of each part, and a deletion', THREE, async (t, { db }) => {
   await db.counter('c').add(1n, QUORUM);
   await db.counter('c', { ttlMs: 2000 }).add(2n, QUORUM);
