@@ -299,7 +299,9 @@ for (const way of ['with', 'without'])
       `in step after ${Math.round((copiedMs - startMs) / 1000)} s; the writers stood still for ${Math.round(performance.now() - stoppedMs)} ms; ${ended.stdout.trim()}`,
     );
     t.is(ended.code, 0, ended.stderr);
-    t.notRegex(ended.stderr, /so all keys are|all keys once more/);
+    t.notRegex(ended.stderr, /so all keys are/);
+    // Some writes of the load change nothing. Without PSYNC, they look like writes that the source did not announce.
+    t.is(ended.stderr.includes('all keys once more'), way === 'without', ended.stderr);
     const compared = await startMemDb(t, ['compare', '--with', url, '--atomic', '--timeout', '60s'], {
       directory,
       environment: { MEMDB_URL: clientUrl },

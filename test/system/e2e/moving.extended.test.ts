@@ -21,6 +21,11 @@ async function startBoth(t: ExecutionContext) {
   return { ...memdb, redis, port, url: `redis://127.0.0.1:${port}`, keysOf };
 }
 
+/** Whether a command reports its progress depends on how long it takes. */
+function withoutProgress(result: { readonly stderr: string }) {
+  return { ...result, stderr: result.stderr.replace(/^memdb: \d+ so far\n/gm, '') };
+}
+
 test('a dry run names what would not work, and an import into an older cluster names what it leaves out', async (t) => {
   if (lacksRedis(t)) return;
   const [port, node] = [await freePorts(t, 1), await prepare(t)];
@@ -95,7 +100,7 @@ test('compare lists each difference, and a second import with --mirror mends the
   );
   await write('sadd a:set m', 'xadd a:stream 1-1 f v', 'select 1', 'set a:emptied 1', 'select 0');
   const first = await run(['import', '--from', url, '--all-databases']);
-  t.like(first, { code: 0, stdout: '12 keys stored\n', stderr: '' });
+  t.like(withoutProgress(first), { code: 0, stdout: '12 keys stored\n', stderr: '' });
   await run(['counter', 'add', 'a:counter']);
   const compare = ['compare', '--with', url, '--all-databases', '--timeout', '60s'];
   t.like(await run(compare), { code: 0, stdout: '12 keys of the source compared: no difference\n' });
@@ -133,7 +138,11 @@ test('compare lists each difference, and a second import with --mirror mends the
 
   const mirror = ['import', '--from', url, '--all-databases', '--prefix', 'a:', '--mirror'];
   t.like(await run(mirror), { code: 2, stdout: '' });
-  t.like(await run([...mirror, '--yes']), { code: 0, stdout: '9 keys stored; 1 unchanged; 2 removed\n', stderr: '' });
+  t.like(withoutProgress(await run([...mirror, '--yes'])), {
+    code: 0,
+    stdout: '9 keys stored; 1 unchanged; 2 removed\n',
+    stderr: '',
+  });
   t.is((await run([...compare, '--prefix', 'a:'])).code, 0);
   t.true((await keysOf(0)).includes('b:gone'));
   t.is((await run(['counter', 'get', 'a:counter'])).stdout, '1\n');
@@ -156,7 +165,7 @@ test('--mirror copies counts of deliveries, takes the farthest expiry as equal, 
     await redis.xreadgroup('GROUP', 'g', 'c', 'STREAMS', key, '>');
   }
   await redis.call('function', 'load', LIBRARY);
-  t.like(await run(['import', '--from', url]), { code: 0, stderr: '' });
+  t.like(withoutProgress(await run(['import', '--from', url])), { code: 0, stderr: '' });
   t.is((await run(['compare', '--with', url])).code, 0);
 
   await redis.xclaim('claimed', 'g', 'c', 0, '1-1');
@@ -177,7 +186,7 @@ test('an RDB export keeps the counts of a stream, and names a library from which
   for (const id of ['1-1', '2-1', '3-1']) await run(['redis', 'xadd', 'trimmed', 'maxlen', '1', id, 'f', 'v']);
   const exportRdb = (...words: string[]) =>
     runMemDb(t, ['export', '--format', 'rdb', ...words], { directory: '/', environment: { MEMDB_URL: node.url } });
-  t.like(await exportRdb('--for', 'valkey-9'), { code: 0, stderr: '' });
+  t.like(withoutProgress(await exportRdb('--for', 'valkey-9')), { code: 0, stderr: '' });
   const { code, stdout, stderr } = await exportRdb();
   t.is(code, 1);
   t.regex(stderr, /library "sums": left out/);

@@ -67,7 +67,7 @@ test.serial('a server scales to three processes, survives their crashes, and sca
   while ((await http('/readyz')) !== 'ok\n') await pause(20);
   t.regex(
     await ask('nodes'),
-    new RegExp(`format\\n1 +127.0.0.1:${node.port}-${node.port + 2} .* 3 up +16 +\\d+ .*\\n$`),
+    new RegExp(`format +copyset\\n1 +127.0.0.1:${node.port}-${node.port + 2} .* 3 up +16 +\\d+ .*\\n$`),
   );
   t.is((await ask('nodes', '--processes')).match(/ up +[56] /g)?.length, 3);
   const listed: { server: number; process: number }[] = JSON.parse(await ask('nodes', '--json')).nodes;
