@@ -35,7 +35,9 @@ const KEPT: Readonly<Record<string, readonly number[]>> = {
   // In 999500998 a replica missed a purge, and refused the key's next plain write for ever, which blocked further purges.
   // In 999502271 overdue readings of the peers' clocks held a right clock back, so that values expired late.
   // In 999600348 a cache was handed over amid the check of its hottest key, and the heir knew no times of use.
+  // In 9301220 the check took the first stamp of a restamped write from a lagging replica.
   any: [
+    9301220,
     999600348,
     999502271,
     999500998,

@@ -12,6 +12,7 @@ import {
   type Content,
   contentText,
   History,
+  orderOf,
   type SeenStamp,
   stampText,
   valueText,
@@ -348,15 +349,18 @@ export class Workload {
     return `${id}:`.padEnd(bytes, 'x');
   }
 
-  /** Finds the stamp of a write that was just acknowledged, at a replica that holds its value. */
+  /** Finds the stamp of a write that was just acknowledged: the highest under which a replica holds its value. */
   #stampOf(write: WriteEvent): SeenStamp | undefined {
     if (write.value === undefined || write.value === '') return undefined;
     const { world, cluster } = this.context;
+    let highest: SeenStamp | undefined;
     for (const version of replicasOf(world, cluster, write.key)) {
       if (version === 'down' || version.text() !== write.value) continue;
+      // A lagging replica may hold the value under a stamp that others have refused.
+      if (highest !== undefined && orderOf(version.stamp, highest) <= 0) continue;
       // The stamp itself may have a flipped bit.
-      if (unlessEnded(() => cluster.node(version.node).store?.found.verify()) !== 'ended') return version.stamp;
+      if (unlessEnded(() => cluster.node(version.node).store?.found.verify()) !== 'ended') highest = version.stamp;
     }
-    return undefined;
+    return highest;
   }
 }
