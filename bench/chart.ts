@@ -80,7 +80,14 @@ export function panelsOf(title: string, bars: readonly Bar[]): string {
     `<title>${escaped(title)}</title>`,
     '<rect width="100%" height="100%" fill="#fff"/>',
     text(PANEL.margin, LINE, title),
-    ...series.map((name, at) => text(PANEL.margin + PANEL.width * at, 2 * LINE, `■ ${name}`, `fill="${COLORS[at]}"`)),
+    ...series.map((name, at) =>
+      text(
+        PANEL.margin + (WIDTH / Math.max(PANEL.columns, series.length)) * at,
+        2 * LINE,
+        `■ ${name}`,
+        `fill="${COLORS[at]}"`,
+      ),
+    ),
     ...drawn,
     '</svg>\n',
   ].join('\n');
