@@ -224,6 +224,8 @@ export class CounterReads extends QuorumReads<CounterRead> {
     if (read.isDeletion) read.merged.removeAll();
     else read.merged.dropEnded(this.#options.turn.wallMs);
     read.hasRemoved ||= read.isDeletion && read.merged.list.count !== 0;
+    // From here on the deletion waits for lost replicas, also for those that it has given up before.
+    if (read.hasRemoved) read.failed = 0;
     read.holders = read.answered & read.merged.holders;
   }
 

@@ -126,6 +126,26 @@ staged(
   },
 );
 
+staged(
+  'a deletion goes on with a replica that has answered late, when the other falls silent',
+  THREE,
+  async (t, stage) => {
+    const { db, world } = stage;
+    const counters = [...'abcdefgh'].map((name) => db.counter(name));
+    for (let lateMs = 300; lateMs < 1200; lateMs += 100) {
+      for (const counter of counters) await counter.add(1n, { consistency: 'all' });
+      world.cut('n1', 'n2');
+      await stage.pause(400);
+      world.cut('n1', 'n3');
+      world.at(world.nowMs + lateMs, () => world.heal('n1', 'n2'));
+      await Promise.all([...counters.map((counter) => counter.delete({ timeoutMs: 20_000 })), stage.pause(lateMs)]);
+      world.heal();
+      await stage.pause(5000);
+      for (const counter of counters) t.is(await counter.get(), 0n);
+    }
+  },
+);
+
 staged('a watch reports the expiry of each part, and a deletion', THREE, async (t, { db }) => {
   await db.counter('c').add(1n, QUORUM);
   await db.counter('c', { ttlMs: 2000 }).add(2n, QUORUM);
