@@ -99,7 +99,8 @@ export class TransactionQueue {
       this.#watch = watch;
       return reading.then(() => OK);
     };
-    return { keys: [watch.key], order: 'hold', start };
+    // Outside an atomic database reads may change places, so WATCH could otherwise overtake an earlier one.
+    return { keys: [watch.key], order: isAtomicDatabase(selected) ? 'hold' : 'alone', start };
   }
 
   unwatch(): Reply {
