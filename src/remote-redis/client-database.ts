@@ -54,6 +54,9 @@ export class ClientDatabase extends ClusterDatabase {
     return this.#client.contains(this.withDatabasePrefix(key));
   }
 
+  /** There is nothing to wait for: over a client, a command on a key begins when the one before has ended. */
+  fence(): void {}
+
   set(key: string, value: Uint8Array, expiresAtMs: number, isAbsolute = false): Promise<void> {
     const lifetime = expiresAtMs === 0 ? {} : lifetimeUntil(expiresAtMs, isAbsolute, this.#options.nowMs());
     return this.#client.set(this.withDatabasePrefix(key), value, lifetime);

@@ -91,6 +91,13 @@ export class ForwardedRequests<Operation> {
     return sent.sort((a, b) => a.order - b.order);
   }
 
+  /** Whether `session` has an unanswered read of a key with this hash. */
+  hasRead(session: object, hash: number): boolean {
+    for (let sent = this.inFlight.first(saltedHash(session, hash)); sent !== undefined; sent = sent.following)
+      if (sent.hash === hash && sent.target?.session === session && isRead(sent.opcode)) return true;
+    return false;
+  }
+
   /**
    * Whether a new operation of `session` on this key hash, to be run at `member`, must wait for an earlier forwarded
    * request so that the two keep their order (`KeyRouter`). `awaitsReads`: whether it must wait for earlier reads too.

@@ -83,6 +83,8 @@ interface KeyQueue {
 const KEY_QUEUE_HASH_BUCKETS = 1024;
 /** Memory that a waiting operation takes beside its key and values. */
 const WAITING_OPERATION_OVERHEAD_BYTES = 500;
+/** A fence never fails. The reads before it and the operations behind it have deadlines of their own. */
+const FENCE_DEADLINE: Deadline = { deadlineMs: Number.POSITIVE_INFINITY, isPatient: true };
 const SCRATCH_KEY_SPAN = new Span();
 
 /**
@@ -124,6 +126,24 @@ export class KeyRouter {
       isPlain && this.#coordinates(request, set) && this.#isKeyIdle(request) && !this.#mayWait(request, set);
     if (isFree) this.#beginNonPaxosOperation(request, set);
     else this.#beginOrEnqueueRequest(request);
+  }
+
+  /** Makes the later operations of a session on a key wait for its earlier reads of it, as a write would. */
+  fence(target: ReplyTarget, hash: number): void {
+    const { reads, coordinator, forwarder } = this.#options;
+    const { session } = target;
+    const haveReadsEnded = (): boolean =>
+      !reads.isInFlight(session, hash) &&
+      !coordinator.isInFlight(session, hash, true, false) &&
+      !forwarder.requests.hasRead(session, hash);
+    if (this.#hasQueuedOperationsOnKey(session, hash) || !haveReadsEnded())
+      this.#enqueueOperation(hash, {
+        target,
+        deadline: FENCE_DEADLINE,
+        bytes: 0,
+        begin: haveReadsEnded,
+        fail: () => {},
+      });
   }
 
   /** Whether a plain request runs here. A replica that reaches no majority leaves it to one that does. Hot path. */

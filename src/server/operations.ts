@@ -12,6 +12,7 @@ import {
   OutgoingBuffer,
   type ScanPlace,
   VALUE_BYTES_HARD_MAX,
+  viewOf,
   type WatchRequest,
   withLifetime,
 } from '@memdb/protocol';
@@ -31,7 +32,7 @@ import type { Clock } from '../ports/clock.js';
 import type { Counter, Telemetry } from '../ports/telemetry.js';
 import type { Turn } from '../ports/turn.js';
 import type { OperationLog } from '../requests/operation-log.js';
-import type { Replies, ReplyError } from '../requests/replies.js';
+import type { Replies, ReplyError, ReplyTarget } from '../requests/replies.js';
 import { PerRequestReplyTarget, type Request } from '../requests/request.js';
 import type { SerialOperation } from '../serial/operation.js';
 import type { Watches } from '../watch/watches.js';
@@ -161,6 +162,12 @@ export class Operations {
   refuse({ target, opcode, correlation }: Request, error: ReplyError): void {
     this.#refusedRequestsMetric.value++;
     this.#options.replies.error(target, opcode, correlation, error);
+  }
+
+  /** See `KeyRouter.fence`. */
+  fence(target: ReplyTarget, key: Uint8Array): void {
+    const replication = this.#options.replication();
+    replication?.keys.fence(target, keyHash(key, viewOf(key), 0, key.length, replication.hashSeed));
   }
 
   /** Validates and runs a get, set, delete, contains or quorumGet, alone or as an item of a batch. Hot path. */

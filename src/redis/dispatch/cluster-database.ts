@@ -32,6 +32,7 @@ export abstract class ClusterDatabase implements Database {
 
   abstract get(key: string, mayBeStale?: boolean): Promise<KeyContent>;
   abstract has(key: string, mayBeStale?: boolean): Promise<boolean>;
+  abstract fence(key: string): void;
   abstract set(key: string, value: Uint8Array, expiresAtMs: number, isAbsolute?: boolean): Promise<void>;
   abstract delete(key: string): Promise<void>;
   abstract change(key: string, change: KeyChange): Promise<ChangeReply>;

@@ -143,6 +143,7 @@ export async function readAndRun(
     if (isLookup) context.onLookup(entry.exists);
     return write(key, runPlainly(calls, entry, context), context);
   };
+  if (!isLookup) database.fence(key);
   if (need === 'part') return database.peek(key, (content) => runOn(entryOf(content, calls)), mayBeStale);
   if (need === 'value') return runOn(entryOf(await database.get(key, mayBeStale), calls));
   return runOn((await database.has(key, mayBeStale)) ? Entry.ofString('', 0) : Entry.absent());
@@ -177,6 +178,7 @@ function planAtProposer(
     return { hasPhases: false, run: () => execute(isWrite).then(finish) };
   // A script that only reads must not make its key serial.
   const run = async (): Promise<readonly Reply[]> => {
+    database.fence(key);
     const read = await execute(false);
     if (!isError(read.replies[0], SCRIPT_WRITES_ERROR)) return finish(read);
     script.hasWritten = true;

@@ -99,8 +99,7 @@ export class TransactionQueue {
       this.#watch = watch;
       return reading.then(() => OK);
     };
-    // Outside an atomic database reads may change places, so WATCH could otherwise overtake an earlier one.
-    return { keys: [watch.key], order: isAtomicDatabase(selected) ? 'hold' : 'alone', start };
+    return { keys: [watch.key], order: 'hold', start };
   }
 
   unwatch(): Reply {

@@ -113,6 +113,10 @@ export class NodeDatabase extends ClusterDatabase {
     return called((receiver) => this.#client.contains(stored, readConsistency(mayBeStale), receiver));
   }
 
+  fence(key: string): void {
+    this.#options.operations.fence(this.#client, this.withDatabasePrefix(key));
+  }
+
   /** Leaves the key's record in `store.found`. */
   override hasLongValue(key: string): boolean {
     const { store } = this.#options;

@@ -50,6 +50,7 @@ async function runUntilStored(
 ): Promise<Executed> {
   const { database, local, format } = context;
   const isWatched = commands[0][0] === 'memdb.unchanged';
+  if (isWrite) database.fence(key);
   for (
     let attempts = 0;
     attempts < (capabilitiesOf(format).collections ? ATTEMPTS_BEFORE_PROPOSER : ATTEMPTS_MAX);

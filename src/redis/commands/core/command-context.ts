@@ -45,6 +45,11 @@ export interface Database {
   /** Whether `peek` would spare a copy now. It may then take two operations in turn. */
   hasLongValue(key: string): boolean;
   /**
+   * Keeps later operations on a key behind the earlier reads of it. Two reads may otherwise change places, so a
+   * command needs this if it is more than a read, but begins with one.
+   */
+  fence(key: string): void;
+  /**
    * Writes a value unconditionally. `expiresAtMs` is Unix milliseconds, or 0 for never. `isAbsolute` means that the
    * client gave a point in time rather than a TTL.
    */

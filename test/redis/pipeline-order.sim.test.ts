@@ -1,0 +1,49 @@
+import test from 'ava';
+import { keyWithReplicas } from '../harness/simulator/checks/hashed-key.js';
+import { OK, UNLOCK } from '../harness/simulator/checks/redis-model.js';
+import { RedisStage } from '../harness/simulator/world/redis-stage.js';
+
+const NEW = '$3\r\nnew\r\n';
+const NIL = '$-1\r\n';
+const QUEUED = '+QUEUED\r\n';
+
+/** Each begins with a read, and would write nothing in the key's first state. The last reply is that of a GET behind it. */
+const CASES = [
+  { name: 'DEL', commands: [['DEL', 'KEY']], replies: [':1\r\n', NIL] },
+  { name: 'UNLINK of two keys', commands: [['UNLINK', 'KEY', 'other']], replies: [':1\r\n', NIL] },
+  {
+    name: 'a transaction on two keys',
+    commands: [['MULTI'], ['DEL', 'KEY'], ['DEL', 'other'], ['EXEC']],
+    replies: [OK, QUEUED, QUEUED, '*2\r\n:1\r\n:0\r\n', NIL],
+  },
+  {
+    name: 'a script that has never written',
+    commands: [['EVAL', UNLOCK, '1', 'KEY', 'new']],
+    replies: [':1\r\n', NIL],
+  },
+  { name: 'WATCH', commands: [['WATCH', 'KEY']], replies: [OK, NEW], exists: true },
+];
+
+for (const { name, commands, replies, exists } of CASES)
+  for (const [place, door] of Object.entries({ 'a replica': 'n1', 'a node that forwards': 'n4' }))
+    test(`${name} does not overtake a delayed GET of its key at ${place}`, async (t) => {
+      const stage = new RedisStage({ nodes: 4 });
+      const { world, cluster } = stage;
+      const { key } = keyWithReplicas(cluster, (owners) => owners.join() === 'n2,n3,n1');
+      for (const node of [door, 'n2', 'n3']) await stage.call(node, exists ? ['SET', key, 'old'] : ['PING']);
+      await world.play(world.nowMs + 2000);
+      // While the door dials n2 again, it sends the GET to n3, which does not hear it. Later reads go to n2.
+      world.reset(door, 'n2');
+      await world.play(world.nowMs + 20);
+      world.cut(door, 'n3');
+      const first = stage.send(door, [['GET', key]]);
+      await world.play(world.nowMs + 38);
+      const pipeline = [...commands, ['GET', 'KEY']].map((words) => words.map((word) => (word === 'KEY' ? key : word)));
+      const later = stage.send(door, pipeline);
+      await world.play(world.nowMs + 10);
+      await stage.call('n2', ['SET', key, 'new']);
+      await stage.call('n3', ['GET', key]);
+      world.heal();
+      await stage.until(() => later.length === replies.length);
+      t.deepEqual([...first, ...later], [NEW, ...replies]);
+    });
