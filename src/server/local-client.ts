@@ -138,6 +138,13 @@ export class LocalClient implements ReplyTarget {
     );
   }
 
+  /** See `KeyRouter.fence`. */
+  fence(key: Uint8Array): void {
+    KEY_AND_VALUE_BUFFER.clear();
+    KEY_AND_VALUE_BUFFER.append(key);
+    this.#operations.fence(this, KEY_AND_VALUE_BUFFER);
+  }
+
   /** Writes a value at consistency `quorum`. `expiresAtMs` is in Unix milliseconds, or 0 for no expiry. */
   set(key: Uint8Array, value: Uint8Array, expiresAtMs: number, receiver: ResultReceiver<void>): void {
     const request = this.#beginCall(Opcode.set, decodeNothing, receiver);

@@ -12,7 +12,6 @@ import {
   OutgoingBuffer,
   type ScanPlace,
   VALUE_BYTES_HARD_MAX,
-  viewOf,
   type WatchRequest,
   withLifetime,
 } from '@memdb/protocol';
@@ -165,9 +164,9 @@ export class Operations {
   }
 
   /** See `KeyRouter.fence`. */
-  fence(target: ReplyTarget, key: Uint8Array): void {
+  fence(target: ReplyTarget, key: OutgoingBuffer): void {
     const replication = this.#options.replication();
-    replication?.keys.fence(target, keyHash(key, viewOf(key), 0, key.length, replication.hashSeed));
+    replication?.keys.fence(target, keyHash(key.bytes, key.view, 0, key.end, replication.hashSeed));
   }
 
   /** Validates and runs a get, set, delete, contains or quorumGet, alone or as an item of a batch. Hot path. */

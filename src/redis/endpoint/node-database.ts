@@ -114,7 +114,7 @@ export class NodeDatabase extends ClusterDatabase {
   }
 
   fence(key: string): void {
-    this.#options.operations.fence(this.#client, this.withDatabasePrefix(key));
+    this.#client.fence(this.withDatabasePrefix(key));
   }
 
   /** Leaves the key's record in `store.found`. */
