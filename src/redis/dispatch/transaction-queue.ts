@@ -99,7 +99,8 @@ export class TransactionQueue {
       this.#watch = watch;
       return reading.then(() => OK);
     };
-    return { keys: [watch.key], order: 'hold', start };
+    // Outside an atomic database keys have no order, and the watched key may guard what is read from others.
+    return { keys: [watch.key], order: isAtomicDatabase(selected) ? 'hold' : 'alone', start };
   }
 
   unwatch(): Reply {

@@ -175,6 +175,8 @@ function planOnOneKey(
     const guard = await watch?.guard;
     // If WATCH has failed, the client already has its error. The key may have changed.
     if (watch !== undefined && guard === undefined) return undefined;
+    // Without a write, the guard is checked by a read.
+    if (guard !== undefined && !isAtomicDatabase(context.selected)) context.database.fence(key);
     const replies = await planOnKey(key, parts, context, guard).run();
     return replies.length === 0 ? undefined : replies;
   };

@@ -45,7 +45,6 @@ export class WatchedKeys implements Watch {
     if (isAtomicDatabase(this.database))
       this.#read = Promise.all([this.#readVersions(database, keys), this.#read]).then(() => [UNCHANGED]);
     else if (keys.some((key) => key !== this.key)) throw transactionError();
-    else database.fence(this.key);
     this.#read ??= guardOfKey(database, this.key);
     return this.#read.catch((error: unknown) => {
       this.hasFailed = true;
