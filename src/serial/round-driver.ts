@@ -313,8 +313,9 @@ export class RoundDriver extends KeyQueue {
   /** Leaves the key to the node that should propose, if that is another (docs/design/proposers.md#yielding). */
   #yields(): boolean {
     const rival = this.#currentRival;
-    // Whoever settles a key has proposed its newest state, or cannot ask the one that has.
-    if (rival === 0 || (this.waiting.first?.task === 'settle' && this.#attempts === 0)) return false;
+    const { first } = this.waiting;
+    // Whoever settles a key has proposed its newest state, or cannot ask the one that has. A claim has no such right.
+    if (rival === 0 || (first?.task === 'settle' && first.choice === undefined && this.#attempts === 0)) return false;
     if (!mayYield(this, rival)) return false;
     this.#enterPhase('yielding');
     this.#yielding = new Yielding(this, (isKnown) => {

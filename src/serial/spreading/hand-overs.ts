@@ -9,6 +9,7 @@ import { SerialOperation } from '../operation.js';
 import type { RootKey } from './root-keys.js';
 
 export interface HandOversOptions {
+  readonly self: number;
   readonly store: Store;
   readonly turn: Turn;
   readonly telemetry: Telemetry;
@@ -59,6 +60,18 @@ export class HandOvers {
     turn.wake();
   }
 
+  /** Bids for a database whose holder has failed, unless this node has its ballot already. */
+  claim({ key, hash }: RootKey): void {
+    const { self, store, turn, coordinator } = this.#options;
+    const holder = store.lookup(hash, viewOf(key), 0, key.length) ? store.found.head.promisedNode : self;
+    const template = this.#templateFor(key, hash);
+    if (holder === self || coordinator.roundDriverOf(template)?.hasOwnOperation === true) return;
+    const bid = coordinator.pool.copyOf(template);
+    bid.deadlineMs = turn.nowMs + STEP_MS_MAX;
+    bid.choice = { proposer: self, reason: 'unfit', holder };
+    coordinator.add(bid);
+  }
+
   /** The replica for which this node has let go of a key, until its Prepare arrives; or 0. Hot path. */
   heirOf(hash: number): number {
     const handOver = this.#open.size === 0 ? undefined : this.#open.get(hash);
@@ -91,8 +104,12 @@ export class HandOvers {
   }
 
   #isBetweenRounds({ key, hash }: RootKey): boolean {
+    return this.#options.coordinator.roundDriverOf(this.#templateFor(key, hash))?.isBetweenRounds !== false;
+  }
+
+  #templateFor(key: Uint8Array, hash: number): SerialOperation {
     this.#template.key.pointToWholeArray(key);
     this.#template.hash = hash;
-    return this.#options.coordinator.roundDriverOf(this.#template)?.isBetweenRounds !== false;
+    return this.#template;
   }
 }

@@ -12,7 +12,6 @@ import { type Placed, planHandOvers } from './plan-hand-overs.js';
 import { allRootKeys, type RootKey } from './root-keys.js';
 
 export interface SpreaderOptions extends HandOversOptions {
-  readonly self: number;
   readonly hashSeed: number;
   readonly sets: ReplicaSets;
   readonly health: Health;
@@ -88,9 +87,18 @@ export class Spreader {
     const own = isCaughtUp() ? this.#held((database) => coordinator.databaseUse.busySince(database) !== 0) : [];
     const databases = own.map(({ database }) => database);
     health.setDatabases(databases, isCaughtUp() && health.isSteady(self) && !store.isDiskFull && !this.#isLeaving);
+    for (const root of own) if (this.#shouldHold(root)) this.handOvers.claim(root);
     const isSettled = this.#observe(lists.set(self, databases), nowMs);
     this.#unsettledTicks = isSettled ? 0 : (this.#unsettledTicks + 1) % UNSETTLED_TICKS_MAX;
     if (this.#unsettledTicks === 0 && own.length > 1 && this.handOvers.size === 0) this.#spread(nowMs);
+  }
+
+  /** Whether this node serves a database, and a bid would not make its reads wait for a hung or full disk. */
+  #shouldHold({ database, hash }: RootKey): boolean {
+    const { self, sets, health, store, coordinator } = this.#options;
+    if (this.#isLeaving || coordinator.databaseUse.commandsPerSecond(database) === 0) return false;
+    if (store.isDiskFull || health.fullDisksAmong(sets.ofHash(hash).members) !== 0) return false;
+    return this.#replicasThatMayPropose(hash).includes(self);
   }
 
   #held(isWanted: (database: number) => boolean): RootKey[] {

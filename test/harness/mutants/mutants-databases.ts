@@ -42,6 +42,14 @@ export const DATABASE_MUTANTS: readonly Mutant[] = [
     replace: '',
   },
   {
+    name: 'read-database-keeps-failed-holder',
+    why: 'A database that is only read keeps the ballot of a failed node, and falls back to it.',
+    workload: 'spreading',
+    file: 'dist/src/serial/spreading/spreader.js',
+    find: 'this.handOvers.claim(root)',
+    replace: 'void root',
+  },
+  {
     name: 'probation-never-grows',
     why: 'A node that fails again and again gets its databases back each time.',
     workload: 'spreading',

@@ -111,6 +111,8 @@ const KEPT: Readonly<Record<string, readonly number[]>> = {
   'short-lived': [2121],
   // A read that had waited for an epoch overtook the forwarded writes of its connection.
   'short-lived-redis': [1],
+  // A database that was only read fell back to its failed holder.
+  spreading: [10200075, 10200036],
   'allkeys-lru': [1],
   watch: [1, 15],
   'watch-cuts': [1],
@@ -122,7 +124,7 @@ const KEPT: Readonly<Record<string, readonly number[]>> = {
 };
 
 /** The long tests run the last seed of these loads, and the extended tests all other seeds. */
-const LOADS_IN_CI = ['any', 'atomic', 'counters', 'serial-moves', 'watch-moves'];
+const LOADS_IN_CI = ['any', 'atomic', 'counters', 'serial-moves', 'spreading', 'watch-moves'];
 
 /** Declares a test for each seed of a tier. */
 export function testKeptSeeds(tier: 'long' | 'extended'): void {

@@ -134,12 +134,12 @@ class Run extends RedisRun {
     const { cluster, world } = this;
     const running = cluster.names.filter((name) => world.isRunning(name));
     const { sets, hashSeed } = cluster.node(running[0]).replication as ReplicationComponents;
-    // A database that is only read stays with the ballot of a proposer that has died.
+    if (this.#proposers.some((name) => !running.includes(name))) return `a dead node is among ${this.#proposers}`;
     const proposers = this.#databases.map((database, at) => {
       const replicas = [...sets.preferenceListOfHash(rootKeyOf(database, hashSeed).hash)]
         .map((member) => cluster.nameOf(member) as string)
         .filter((name) => running.includes(name));
-      return { database, replicas, name: running.includes(this.#proposers[at]) ? this.#proposers[at] : replicas[0] };
+      return { database, replicas, name: this.#proposers[at] };
     });
     const countOf = (name: string): number => proposers.filter((one) => one.name === name).length;
     const misplaced = proposers.find(({ name, replicas }) => replicas.some((one) => countOf(one) + 1 < countOf(name)));
