@@ -111,8 +111,9 @@ const KEPT: Readonly<Record<string, readonly number[]>> = {
   'short-lived': [2121],
   // A read that had waited for an epoch overtook the forwarded writes of its connection.
   'short-lived-redis': [1],
-  // A database that was only read fell back to its failed holder.
-  spreading: [10200075, 10200036],
+  // In 10400031 the check took a move to the first replica, before the database was busy, for one of spreading.
+  // In the others a database that was only read fell back to its failed holder.
+  spreading: [10400031, 10200075, 10200036],
   'allkeys-lru': [1],
   watch: [1, 15],
   'watch-cuts': [1],

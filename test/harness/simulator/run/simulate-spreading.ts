@@ -9,6 +9,7 @@ import type { RunReport, SimulateOptions } from './simulate.js';
 
 const [SPREAD_MS, STEADY_MS, STEP_MS] = [60_000, 7000, 250];
 const PAUSE_MS_MAX = 2000;
+const NOT_YET_BUSY_MS = 2000;
 /** A node freezes this often, and this far apart. It may get databases back only between the first few times. */
 const [RELAPSES, RELAPSE_MS, RETURNS_MAX] = [5, 16_000, 3];
 
@@ -56,8 +57,21 @@ class Run extends RedisRun {
       this.#clients.push(...writers, ...readers);
     }
     this.#proposers = this.#databases.map((database) => this.proposerOf(database));
-    await this.#judgeSpreading('at first', world.nowMs, undefined);
+    const fromMs = world.nowMs;
+    if (!this.#hasZones) await this.#judgeEarlyMoves();
+    await this.#judgeSpreading('at first', fromMs, undefined);
     if (!this.#hasZones) void this.#writeThroughLibrary(libraryClient(cluster, world.createPorts('library', true), {}));
+  }
+
+  /** Before a database is busy, it may move only to its first replica, where nodes without a copy send its commands. */
+  async #judgeEarlyMoves(): Promise<void> {
+    const { sets, hashSeed } = this.cluster.node('n1').replication as ReplicationComponents;
+    const moves = await this.#watch(NOT_YET_BUSY_MS);
+    const isAtFirstReplica = (database: number): boolean =>
+      this.proposerOf(database) ===
+      this.cluster.nameOf(sets.preferenceListOfHash(rootKeyOf(database, hashSeed).hash)[0]);
+    if (new Set(moves).size !== moves.length || !moves.every(isAtFirstReplica))
+      this.fail(`the databases ${moves} moved before they were busy`);
   }
 
   /** MemDB's own client sends to the first replica. */
