@@ -11,7 +11,7 @@ const [SPREAD_MS, STEADY_MS, STEP_MS] = [60_000, 7000, 250];
 const PAUSE_MS_MAX = 2000;
 const NOT_YET_BUSY_MS = 2000;
 /** A node freezes this often, and this far apart. It may get databases back only between the first few times. */
-const [RELAPSES, RELAPSE_MS, RETURNS_MAX] = [5, 16_000, 3];
+const [RELAPSES, RELAPSE_MS, RETURNS_MAX] = [5, 18_000, 3];
 
 /**
  * Busy atomic databases begin at one node, and nodes stop, die, freeze and return. Each time the databases must spread evenly within a
