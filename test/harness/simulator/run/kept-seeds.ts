@@ -114,6 +114,8 @@ const KEPT: Readonly<Record<string, readonly number[]>> = {
   // In 10400031 the check took a move to the first replica, before the database was busy, for one of spreading.
   // In the others a database that was only read fell back to its failed holder.
   spreading: [10400031, 10200075, 10200036],
+  // The simulator made a pop run for longer than the check waits.
+  turns: [10600070],
   'allkeys-lru': [1],
   watch: [1, 15],
   'watch-cuts': [1],

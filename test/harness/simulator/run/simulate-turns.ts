@@ -24,6 +24,8 @@ class Run extends ClientRun {
   constructor(seed: number) {
     super(seed, 'turns');
     this.#cluster = new SimCluster(this.world, { nodes: this.random.pick([3, 4]), redis: true });
+    // A pop that itself runs for seconds would look like a lost turn.
+    this.#cluster.hasSlowThreads = false;
     this.#cluster.start();
     this.#cluster.awaitReady();
     this.#ports = this.world.createPorts('program', true);
