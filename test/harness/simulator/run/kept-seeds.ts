@@ -17,6 +17,7 @@ const KEPT: Readonly<Record<string, readonly number[]>> = {
   // In 1273124399 a purge that waited for a slow disk went on in the next epoch.
   // In 1722621662 the serial clients kept asking a machine that had left the cluster and was switched off.
   // In 9700076 a WATCH and the read behind it overtook a read that waited for the next epoch.
+  // In 10600546 a simulated node ran on after its exit, in the middle of an append.
   // In 704085510 a partition was dropped at an LSN that a power cut had freed for reuse.
   // In 704085629 a replica promised on a key that it had purged, before the other replica purged it too.
   // In 2061948638 a pull kept asking a replica that lacked the pages.
@@ -76,6 +77,7 @@ const KEPT: Readonly<Record<string, readonly number[]>> = {
     1273124399,
     1722621662,
     9700076,
+    10600546,
     704085510,
     704085629,
   ],

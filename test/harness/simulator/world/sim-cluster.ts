@@ -179,6 +179,7 @@ export class SimCluster {
       const features = this.#options.features?.get(name);
       if (features === undefined) this.#older.delete(name);
       else this.#older.add(name);
+      let hasExited = false;
       const node: Node = createNode({
         ...ports,
         disk: durability === 'none' ? undefined : ports.disk,
@@ -196,7 +197,10 @@ export class SimCluster {
         }),
         ...(versions === undefined ? {} : { protocolVersions: versions }),
         ...(features === undefined ? {} : { features }),
-        onFatal: (error) => this.#end(name, error),
+        onFatal: (error) => {
+          this.#end(name, error);
+          hasExited = true;
+        },
         onDeparted: (departure) => {
           this.departed.set(name, departure);
           node.drain((error) => {
@@ -210,6 +214,8 @@ export class SimCluster {
       ports.meter(() => node.replication?.serial.coordinator.options.commands.pages.work.spent ?? 0);
       // As in the real server, an uncaught exception ends the process. Any cause but damage or a fault fails the test.
       ports.onUncaught((error) => {
+        // A real process never returns from `onFatal`. This one does, after the checks of its end have used its store.
+        if (hasExited) return;
         const isDamage = error instanceof StorageError && error.code === 'damaged-memory';
         if (!(error instanceof Error) || !(isDamage || this.#options.isExpectedEnd?.(error, name) === true))
           throw error;
