@@ -1,5 +1,5 @@
 import test from 'ava';
-import { RedisStage } from '../harness/simulator/world/redis-stage.js';
+import { RedisStage } from '../../harness/simulator/world/redis-stage.js';
 
 test('a database that is only read stays readable when its holder dies and another disk hangs', async (t) => {
   const stage = new RedisStage({ nodes: 3 });
