@@ -75,3 +75,18 @@ test('a read of another key does not overtake a delayed WATCH', async (t) => {
   await stage.until(() => replies.length === 2);
   t.deepEqual(replies, [OK, NEW]);
 });
+
+test('a watched EXEC does not overtake a delayed read of another key', async (t) => {
+  const stage = new RedisStage({ nodes: 5 });
+  const { world, cluster } = stage;
+  const data = keyWithReplicas(cluster, (owners) => !owners.includes('n1') && !owners.includes('n2')).key;
+  const version = keyWithReplicas(cluster, ([first, second]) => first === 'n1' && second === 'n2').key;
+  await stage.call('n1', ['MSET', version, 'old', data, 'old']);
+  for (const name of ['n3', 'n4', 'n5']) world.cut('n1', name);
+  const replies = stage.send('n1', [['WATCH', version], ['GET', data], ['MULTI'], ['GET', version], ['EXEC']]);
+  await world.play(world.nowMs + 150);
+  for (const key of [version, data]) await stage.call('n2', ['SET', key, 'new']);
+  world.heal();
+  await stage.until(() => replies.length === 5);
+  t.deepEqual(replies, [OK, NEW, OK, QUEUED, '*-1\r\n']);
+});

@@ -110,7 +110,10 @@ function routeOfPlan(
       `ERR the transaction was run, but its replies exceed ${REPLY_BYTES_MAX / 2 ** 20} MiB and are left out`,
     );
   };
-  const waits = calls.some(({ command }) => command.order !== undefined && !command.usesKeys);
+  const waits =
+    // The watched key may guard what earlier commands read from other keys.
+    (watch !== undefined && !isAtomicDatabase(context.selected)) ||
+    calls.some(({ command }) => command.order !== undefined && !command.usesKeys);
   const writesSeveral = keys.size > 1 && parts.some(({ command }) => command.isWrite);
   if (calls.some(({ command }) => command.name === 'function'))
     return { keys: [...keys], order: 'alone', start, writesSeveral };
@@ -175,8 +178,6 @@ function planOnOneKey(
     const guard = await watch?.guard;
     // If WATCH has failed, the client already has its error. The key may have changed.
     if (watch !== undefined && guard === undefined) return undefined;
-    // Without a write, the guard is checked by a read.
-    if (guard !== undefined && !isAtomicDatabase(context.selected)) context.database.fence(key);
     const replies = await planOnKey(key, parts, context, guard).run();
     return replies.length === 0 ? undefined : replies;
   };
