@@ -93,11 +93,13 @@ export class Spreader {
     if (this.#unsettledTicks === 0 && own.length > 1 && this.handOvers.size === 0) this.#spread(nowMs);
   }
 
-  /** Whether this node serves a database, and a bid would not make its reads wait for a hung or full disk. */
+  /** Whether this node serves a database, and knows of no bad link or disk that would make a bid harm its reads. */
   #shouldHold({ database, hash }: RootKey): boolean {
     const { self, sets, health, store, coordinator } = this.#options;
     if (this.#isLeaving || coordinator.databaseUse.commandsPerSecond(database) === 0) return false;
     if (store.isDiskFull || health.fullDisksAmong(sets.ofHash(hash).members) !== 0) return false;
+    // The holder may be alive behind this node's bad link, and would bid back.
+    if (health.hasFault(self)) return false;
     return this.#replicasThatMayPropose(hash).includes(self);
   }
 

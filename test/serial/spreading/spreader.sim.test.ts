@@ -1,21 +1,41 @@
-import test from 'ava';
+import { databaseKeyPrefix } from '@memdb/protocol';
+import test, { type ExecutionContext } from 'ava';
+import { acceptedCounterOf } from '../../../src/serial/collections/large-roots.js';
+import type { Store } from '../../../src/storage/store.js';
 import { RedisStage } from '../../harness/simulator/world/redis-stage.js';
 
-test('a database that is only read stays readable when its holder dies and another disk hangs', async (t) => {
+async function readForSeconds(t: ExecutionContext, stage: RedisStage, nodes: string[], seconds: number) {
+  for (let left = 4 * seconds; left > 0; left--) {
+    for (const node of nodes) t.deepEqual(await stage.call(node, ['GET', 'key']), ['$1\r\nv\r\n']);
+    await stage.world.play(stage.world.nowMs + 250);
+  }
+}
+
+test('a database that is only read stays readable when its holder dies and another disk is known to hang', async (t) => {
   const stage = new RedisStage({ nodes: 3 });
   const { world, cluster } = stage;
-  const readForSeconds = async (seconds: number) => {
-    for (let left = 4 * seconds; left > 0; left--) {
-      t.deepEqual(await stage.call('n2', ['GET', 'key']), ['$1\r\nv\r\n']);
-      await world.play(world.nowMs + 250);
-    }
-  };
   await stage.call('n1', ['SELECT', '16'], ['SET', 'key', 'v']);
   await stage.call('n2', ['SELECT', '16']);
-  await readForSeconds(2);
+  await readForSeconds(t, stage, ['n2'], 2);
   Object.assign(world.disk('n3').behaviour, { syncMsMin: 600_000, syncMsMax: 600_000 });
   await stage.call('n1', ['SELECT', '0'], ['SET', 'shows the hung disk', 'v']);
-  await readForSeconds(4);
+  await readForSeconds(t, stage, ['n2'], 4);
   cluster.crash('n1');
-  await readForSeconds(5);
+  await readForSeconds(t, stage, ['n2'], 5);
+});
+
+test('two replicas that cannot reach each other do not bid for a database that is only read', async (t) => {
+  const stage = new RedisStage({ nodes: 3 });
+  const { world, cluster } = stage;
+  const readers = ['n1', 'n2'];
+  const ballot = () => acceptedCounterOf(cluster.node('n3').store as Store, databaseKeyPrefix(16));
+  await stage.call('n1', ['SELECT', '16'], ['SET', 'key', 'v']);
+  await stage.call('n2', ['SELECT', '16']);
+  await readForSeconds(t, stage, readers, 5);
+  const before = ballot();
+  // Each has a majority with n3, which can relay nothing.
+  world.cut('n1', 'n2');
+  for (const name of readers) world.network.dials('n3', name).cut();
+  await readForSeconds(t, stage, readers, 10);
+  t.is(ballot(), before);
 });
