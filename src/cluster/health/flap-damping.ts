@@ -22,6 +22,11 @@ export class FlapDamping {
     else if (hasFewer) this.onDatabaseLost(nowMs);
   }
 
+  /** This node finds that it was frozen. Its peers have begun its hold-down, but none of its own verdicts shows that. */
+  onFrozen(): void {
+    this.#soundSinceMs = Number.POSITIVE_INFINITY;
+  }
+
   /** It has lost a database through a fault, or has not taken one that it was given. */
   onDatabaseLost(nowMs: number): void {
     if (!this.#wasReleased) return;

@@ -240,6 +240,7 @@ export class Health {
     this.#sweptVersion = this.version;
     if (pausedMs + 1.5 * SWEEP_INTERVAL_MS > THRESHOLDS.pauseMs)
       this.#lastPausesMs = [this.#lastPausesMs[1], clock.nowMs];
+    if (pausedMs > THRESHOLDS.unresponsiveAfterMs) this.peers.of(this.#options.self).damping.onFrozen();
     this.refresh();
     const { faulty, stalling } = this.#currentFaults;
     for (const [from, to] of stalling) this.peers.of(from).stalledMs.set(to, clock.nowMs);

@@ -57,11 +57,12 @@ export class Spreader {
     return this.#proposers.size === 0 ? 0 : (this.#proposers.get(hash) ?? 0);
   }
 
-  /** Whether the spread stays as even if this node takes a key from its holder. Hot path. */
+  /** Whether this node can take a key from its holder without upsetting the spread or its own hold-down. Hot path. */
   isIndifferentTo({ view, start, length }: Span, holder: number): boolean {
-    const { self, coordinator } = this.#options;
-    const isBusy = coordinator.databaseUse.busySince(databaseAt(view, start, length)) !== 0;
-    return !isBusy || (this.#countOf(holder) === 1 && this.#countOf(self) === 0);
+    const { self, coordinator, health, turn } = this.#options;
+    if (coordinator.databaseUse.busySince(databaseAt(view, start, length)) === 0) return true;
+    const staysEven = this.#countOf(holder) === 1 && this.#countOf(self) === 0;
+    return staysEven && health.peers.of(self).damping.mayGetDatabases(turn.nowMs);
   }
 
   #countOf(member: number): number {

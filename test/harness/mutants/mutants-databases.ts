@@ -50,6 +50,14 @@ export const DATABASE_MUTANTS: readonly Mutant[] = [
     replace: 'void root',
   },
   {
+    name: 'frozen-node-knows-no-hold-down',
+    why: 'A first replica takes a busy database back after each of its freezes.',
+    workload: 'spreading',
+    file: 'dist/src/cluster/health/health.js',
+    find: 'pausedMs > THRESHOLDS.unresponsiveAfterMs',
+    replace: 'false',
+  },
+  {
     name: 'probation-never-grows',
     why: 'A node that fails again and again gets its databases back each time.',
     workload: 'spreading',

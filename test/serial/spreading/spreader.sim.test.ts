@@ -1,7 +1,10 @@
 import { databaseKeyPrefix } from '@memdb/protocol';
 import test, { type ExecutionContext } from 'ava';
 import { acceptedCounterOf } from '../../../src/serial/collections/large-roots.js';
+import { rootKeyOf } from '../../../src/serial/spreading/root-keys.js';
+import type { ReplicationComponents } from '../../../src/server/replication-components.js';
 import type { Store } from '../../../src/storage/store.js';
+import { libraryClient } from '../../harness/simulator/actors/connections.js';
 import { RedisStage } from '../../harness/simulator/world/redis-stage.js';
 
 async function readForSeconds(t: ExecutionContext, stage: RedisStage, nodes: string[], seconds: number) {
@@ -38,4 +41,31 @@ test('two replicas that cannot reach each other do not bid for a database that i
   for (const name of readers) world.network.dials('n3', name).cut();
   await readForSeconds(t, stage, readers, 10);
   t.is(ballot(), before);
+});
+
+test('a first replica that keeps freezing soon stops taking a busy database back', async (t) => {
+  const stage = new RedisStage({ nodes: 3 });
+  const { world, cluster } = stage;
+  const { sets, hashSeed } = cluster.node('n1').replication as ReplicationComponents;
+  const { hash } = rootKeyOf(16, hashSeed);
+  const [first, second] = [...sets.preferenceListOfHash(hash)].map((member) => cluster.nameOf(member) as string);
+  const database = libraryClient(cluster, world.createPorts('library', true), {}).database(16);
+  const proposerAfterSeconds = async (seconds: number) => {
+    for (let left = 4 * seconds; left > 0; left--) {
+      database.set('key', 'v').catch(() => {});
+      await stage.call(second, ['SELECT', '16'], ['SET', 'key', 'v']);
+      await world.play(world.nowMs + 250);
+    }
+    const store = cluster.node(second).store as Store;
+    acceptedCounterOf(store, databaseKeyPrefix(16));
+    return cluster.nameOf(store.found.head.acceptedNode);
+  };
+  const proposers = [await proposerAfterSeconds(8)];
+  for (let left = 3; left > 0; left--) {
+    world.pause(first);
+    await proposerAfterSeconds(2);
+    world.resume(first);
+    proposers.push(await proposerAfterSeconds(12));
+  }
+  t.deepEqual(proposers, [first, first, first, second]);
 });

@@ -114,8 +114,9 @@ const KEPT: Readonly<Record<string, readonly number[]>> = {
   // A read that had waited for an epoch overtook the forwarded writes of its connection.
   'short-lived-redis': [1],
   // In 10400031 the check took a move to the first replica, before the database was busy, for one of spreading.
+  // In 11000013 a first replica took a busy database back after each of its freezes.
   // In the others a database that was only read fell back to its failed holder.
-  spreading: [10400031, 10200075, 10200036],
+  spreading: [10400031, 11000013, 10200075, 10200036],
   // The simulator made a pop run for longer than the check waits.
   turns: [10600070],
   'allkeys-lru': [1],
