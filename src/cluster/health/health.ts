@@ -89,11 +89,6 @@ export class Health {
     return this.reportOf(member)?.disk === DiskState.hung;
   }
 
-  /** Whether a member has a bad disk, or a bad link to a living member. */
-  hasFault(member: number): boolean {
-    return this.#currentFaults.faulty.has(member);
-  }
-
   /** Whether a member has had no bad link or disk lately. Hot path. */
   isSteady(member: number): boolean {
     return this.peers.of(member).damping.penaltyMs === 0;

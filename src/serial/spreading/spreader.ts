@@ -99,8 +99,8 @@ export class Spreader {
     const { self, sets, health, store, coordinator } = this.#options;
     if (this.#isLeaving || coordinator.databaseUse.commandsPerSecond(database) === 0) return false;
     if (store.isDiskFull || health.fullDisksAmong(sets.ofHash(hash).members) !== 0) return false;
-    // The holder may be alive behind this node's bad link, and would bid back.
-    if (health.hasFault(self)) return false;
+    // The holder may be alive behind this node's bad link, and would bid back. A frozen holder briefly looks like that too.
+    if (health.hasLastingFault(self)) return false;
     return this.#replicasThatMayPropose(hash).includes(self);
   }
 
