@@ -1,5 +1,7 @@
 import { capabilitiesOf, encodeSerialRead, Namespace, Opcode } from '@memdb/protocol';
 import type { ReplicaSets } from '../cluster/epochs/replica-sets.js';
+import type { Health } from '../cluster/health/health.js';
+import { THRESHOLDS } from '../cluster/health/thresholds.js';
 import type { PeerLink } from '../cluster/links/peer-link.js';
 import { Condition, Effect, Expiry, Returns } from '../model/change.js';
 import { nameHash, RECORD_HEADER_BYTES, recordKeyLength } from '../model/record.js';
@@ -33,6 +35,7 @@ export interface SerialMaintenanceOptions {
   readonly coordinator: SerialCoordinator;
   readonly router: SerialRouter;
   readonly ballots: Ballots;
+  readonly health: Health;
   readonly hashSeed: number;
   readonly links: readonly (PeerLink | undefined)[];
 }
@@ -87,9 +90,11 @@ export class SerialMaintenance {
     } else this.#settle(namespace, key, hash);
   }
 
-  /** A replica lags on a key. Its frame has raised this node's clock above its promise. */
+  /** A replica lags on a key, or hands it over. Its frame has raised this node's clock above its promise. */
   onRebid({ namespace, key }: { readonly namespace: number; readonly key: Uint8Array }): void {
-    const { hashSeed, sets } = this.#options;
+    const { hashSeed, sets, health, turn } = this.#options;
+    // The sender has given up on this node meanwhile, and bid itself.
+    if (health.clock.unreadMs(turn.nowMs) > THRESHOLDS.busyUnresponsiveAfterMs) return;
     const hash = nameHash(namespace, key, hashSeed);
     if (sets.ofHash(hash).coordinates) this.#settle(namespace, key, hash);
   }

@@ -8,6 +8,7 @@ export class PauseAwareClock {
   nowMs = 0;
   readonly #tickMs: number;
   #monotonicMs: number | undefined;
+  #lastGapMs = 0;
 
   /** `tickMs` is the expected interval between calls of `tick`; a much longer gap counts as a pause. */
   constructor(tickMs: number) {
@@ -18,8 +19,14 @@ export class PauseAwareClock {
   tick(monotonicMs: number, tickMs: number = this.#tickMs): number {
     const elapsedMs = monotonicMs - (this.#monotonicMs ?? monotonicMs);
     this.#monotonicMs = monotonicMs;
+    this.#lastGapMs = elapsedMs;
     const countedMs = Math.min(elapsedMs, tickMs + this.#tickMs / 2);
     this.nowMs += countedMs;
     return elapsedMs - countedMs;
+  }
+
+  /** For how long what this node reads now may have waited in its sockets. After a pause it may read before or after the next tick. */
+  unreadMs(monotonicMs: number): number {
+    return Math.max(this.#lastGapMs, monotonicMs - (this.#monotonicMs ?? monotonicMs));
   }
 }

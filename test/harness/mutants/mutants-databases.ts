@@ -58,6 +58,14 @@ export const DATABASE_MUTANTS: readonly Mutant[] = [
     replace: 'false',
   },
   {
+    name: 'woken-heir-bids',
+    why: 'An heir wakes from a freeze, and bids for a database that its holder has taken back.',
+    workload: 'spreading',
+    file: 'dist/src/serial/serial-maintenance.js',
+    find: 'health.clock.unreadMs(turn.nowMs)',
+    replace: '0',
+  },
+  {
     name: 'probation-never-grows',
     why: 'A node that fails again and again gets its databases back each time.',
     workload: 'spreading',

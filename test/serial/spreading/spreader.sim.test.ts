@@ -14,6 +14,12 @@ async function readForSeconds(t: ExecutionContext, stage: RedisStage, nodes: str
   }
 }
 
+function proposerSeenBy({ cluster }: RedisStage, node: string) {
+  const store = cluster.node(node).store as Store;
+  const hasAccepted = acceptedCounterOf(store, databaseKeyPrefix(16)) !== 0;
+  return hasAccepted ? cluster.nameOf(store.found.head.acceptedNode) : undefined;
+}
+
 test('a database that is only read stays readable when its holder dies and another disk is known to hang', async (t) => {
   const stage = new RedisStage({ nodes: 3 });
   const { world, cluster } = stage;
@@ -57,9 +63,7 @@ test('a first replica that keeps freezing soon stops taking a busy database back
       await stage.call(second, ['SELECT', '16'], ['SET', 'key', 'v']);
       await world.play(world.nowMs + 250);
     }
-    const store = cluster.node(second).store as Store;
-    acceptedCounterOf(store, databaseKeyPrefix(16));
-    return cluster.nameOf(store.found.head.acceptedNode);
+    return proposerSeenBy(stage, second);
   };
   const proposers = [await proposerAfterSeconds(8)];
   for (let left = 3; left > 0; left--) {
@@ -69,4 +73,19 @@ test('a first replica that keeps freezing soon stops taking a busy database back
     proposers.push(await proposerAfterSeconds(12));
   }
   t.deepEqual(proposers, [first, first, first, second]);
+});
+
+test('an heir that wakes from a freeze leaves a database with the holder that has taken it back', async (t) => {
+  const stage = new RedisStage({ nodes: 3 });
+  const { world, cluster } = stage;
+  const { serial, hashSeed } = cluster.node('n1').replication as ReplicationComponents;
+  await stage.call('n1', ['SELECT', '16'], ['SET', 'key', 'v']);
+  await world.play(world.nowMs + 1000);
+  world.pause('n2');
+  serial.spreader.handOvers.begin(rootKeyOf(16, hashSeed), cluster.node('n2').number);
+  await world.play(world.nowMs + 2500);
+  await stage.call('n1', ['SET', 'key', 'v']);
+  world.resume('n2');
+  await world.play(world.nowMs + 2000);
+  t.is(proposerSeenBy(stage, 'n3'), 'n1');
 });

@@ -115,8 +115,9 @@ const KEPT: Readonly<Record<string, readonly number[]>> = {
   'short-lived-redis': [1],
   // In 10400031 the check took a move to the first replica, before the database was busy, for one of spreading.
   // In 11000013 a first replica took a busy database back after each of its freezes.
+  // In 2 an heir woke from a freeze, and bid for a database that its holder had taken back.
   // In the others a database that was only read fell back to its failed holder.
-  spreading: [10400031, 11000013, 10200075, 10200036],
+  spreading: [2, 10400031, 11000013, 10200075, 10200036],
   // The simulator made a pop run for longer than the check waits.
   turns: [10600070],
   'allkeys-lru': [1],
