@@ -163,7 +163,7 @@ export class ProposerDirectory implements ProposerRule {
       const isGivenUp = capabilitiesOf(sets.format).namedTransfers
         ? (target?.givenUpCounter ?? -1) >= record.head.promisedCounter
         : guessGivenUp(facts, ballots.isContended(hash, turn.nowMs));
-      if (isGivenUp) facts.transferTarget ||= self;
+      if (isGivenUp && !health.hasJustWoken) facts.transferTarget ||= self;
     }
     if (!health.isSteady(self)) return;
     // A Prepare takes no longer than forwarding over a long link, and the next write needs neither.

@@ -1,7 +1,6 @@
 import { capabilitiesOf, encodeSerialRead, Namespace, Opcode } from '@memdb/protocol';
 import type { ReplicaSets } from '../cluster/epochs/replica-sets.js';
 import type { Health } from '../cluster/health/health.js';
-import { THRESHOLDS } from '../cluster/health/thresholds.js';
 import type { PeerLink } from '../cluster/links/peer-link.js';
 import { Condition, Effect, Expiry, Returns } from '../model/change.js';
 import { nameHash, RECORD_HEADER_BYTES, recordKeyLength } from '../model/record.js';
@@ -92,9 +91,8 @@ export class SerialMaintenance {
 
   /** A replica lags on a key, or hands it over. Its frame has raised this node's clock above its promise. */
   onRebid({ namespace, key }: { readonly namespace: number; readonly key: Uint8Array }): void {
-    const { hashSeed, sets, health, turn } = this.#options;
-    // The sender has given up on this node meanwhile, and bid itself.
-    if (health.clock.unreadMs(turn.nowMs) > THRESHOLDS.busyUnresponsiveAfterMs) return;
+    const { hashSeed, sets, health } = this.#options;
+    if (health.hasJustWoken) return;
     const hash = nameHash(namespace, key, hashSeed);
     if (sets.ofHash(hash).coordinates) this.#settle(namespace, key, hash);
   }

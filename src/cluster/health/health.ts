@@ -94,6 +94,11 @@ export class Health {
     return this.peers.of(member).damping.penaltyMs === 0;
   }
 
+  /** Whether this node has been paused for so long that its peers have given up on it. What they ask of it now is out of date. */
+  get hasJustWoken(): boolean {
+    return this.clock.unreadMs(this.#options.turn.nowMs) > THRESHOLDS.busyUnresponsiveAfterMs;
+  }
+
   hasLastingFault(member: number): boolean {
     return this.peers.of(member).damping.penaltyMs > THRESHOLDS.lastingAfterMs;
   }

@@ -61,8 +61,8 @@ export const DATABASE_MUTANTS: readonly Mutant[] = [
     name: 'woken-heir-bids',
     why: 'An heir wakes from a freeze, and bids for a database that its holder has taken back.',
     workload: 'spreading',
-    file: 'dist/src/serial/serial-maintenance.js',
-    find: 'health.clock.unreadMs(turn.nowMs)',
+    file: 'dist/src/cluster/health/health.js',
+    find: 'this.clock.unreadMs(this.#options.turn.nowMs)',
     replace: '0',
   },
   {

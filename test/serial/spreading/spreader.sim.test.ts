@@ -75,17 +75,21 @@ test('a first replica that keeps freezing soon stops taking a busy database back
   t.deepEqual(proposers, [first, first, first, second]);
 });
 
-test('an heir that wakes from a freeze leaves a database with the holder that has taken it back', async (t) => {
-  const stage = new RedisStage({ nodes: 3 });
-  const { world, cluster } = stage;
-  const { serial, hashSeed } = cluster.node('n1').replication as ReplicationComponents;
-  await stage.call('n1', ['SELECT', '16'], ['SET', 'key', 'v']);
-  await world.play(world.nowMs + 1000);
-  world.pause('n2');
-  serial.spreader.handOvers.begin(rootKeyOf(16, hashSeed), cluster.node('n2').number);
-  await world.play(world.nowMs + 2500);
-  await stage.call('n1', ['SET', 'key', 'v']);
-  world.resume('n2');
-  await world.play(world.nowMs + 2000);
-  t.is(proposerSeenBy(stage, 'n3'), 'n1');
-});
+for (const [when, writeAfterMs] of Object.entries({ during: 5, after: 2500 }))
+  test(`an heir that wakes from a freeze takes no database that was written ${when} its hand-over`, async (t) => {
+    const stage = new RedisStage({ nodes: 3 });
+    const { world, cluster } = stage;
+    const { serial, hashSeed } = cluster.node('n1').replication as ReplicationComponents;
+    await stage.call('n1', ['SELECT', '16'], ['SET', 'count', '0']);
+    await world.play(world.nowMs + 1000);
+    world.pause('n2');
+    serial.spreader.handOvers.begin(rootKeyOf(16, hashSeed), cluster.node('n2').number);
+    await world.play(world.nowMs + writeAfterMs);
+    t.deepEqual(await stage.call('n1', ['INCR', 'count']), [':1\r\n']);
+    await world.play(world.nowMs + 2500);
+    const proposer = proposerSeenBy(stage, 'n3');
+    world.resume('n2');
+    await world.play(world.nowMs + 2000);
+    t.is(proposerSeenBy(stage, 'n3'), proposer);
+    t.deepEqual(await stage.call('n1', ['GET', 'count']), ['$1\r\n1\r\n']);
+  });
