@@ -187,6 +187,19 @@ test('operator requests stay queued during a reconfiguration; join and forwarded
   t.is(queue.size, 0);
 });
 
+test('a promotion drops the join requests from before it, until their nodes repeat them', (t) => {
+  const before = bootstrapped(3);
+  const promoted = { ...before, epoch: 9, promotion: { epoch: 9, counter: 1, fenced: [] } };
+  const queue = new RequestQueue();
+  for (const name of [8, 9]) queue.add(before, join(name), false, 0);
+  queue.add(promoted, join(9), false, 1);
+  queue.dropObsoleteRequests(promoted, 2);
+  t.deepEqual(
+    queue.all.map(({ request }) => request),
+    [join(9)],
+  );
+});
+
 test('a queued abort request is dropped when its reconfiguration ends, so it cannot abort the next one', (t) => {
   const first = beginReconfiguration(bootstrapped(3), [{ kind: 'leave', node: 3 }]);
   const queue = new RequestQueue();

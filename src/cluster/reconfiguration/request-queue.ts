@@ -22,6 +22,8 @@ export interface QueuedRequest {
   readonly begun: number;
   /** The cluster's format version when the request arrived. */
   readonly format: number;
+  /** The epoch of the last promotion when the request arrived. */
+  readonly promoted: number | undefined;
   /** True if the request came directly from an operator. It is then kept longer, because no node repeats it. */
   readonly isFromOperator: boolean;
 }
@@ -60,6 +62,7 @@ export class RequestQueue {
       untilMs: isSame ? Math.max(untilMs, known.untilMs) : untilMs,
       begun: isSame ? known.begun : (topology.pending?.begun ?? 0),
       format: formatOf(topology),
+      promoted: topology.promotion?.epoch,
       isFromOperator: isFromOperator || (isSame && known.isFromOperator),
     });
     return true;
@@ -79,9 +82,10 @@ export class RequestQueue {
   /** Drops the queued requests that are already applied to the topology, are obsolete, or have expired. */
   dropObsoleteRequests(topology: WireTopology, nowMs: number): void {
     if (topology.pending !== undefined) this.#reconfigurationLastPendingMs = nowMs;
-    for (const [subject, { request, untilMs, begun, format, isFromOperator }] of this.#requests) {
-      // The joining node may lack the new format. If it supports it, it repeats its request.
-      const isStale = request.kind === 'join' && format !== formatOf(topology);
+    for (const [subject, { request, untilMs, begun, format, promoted, isFromOperator }] of this.#requests) {
+      // The joining node may lack the new format, or be on the side that a promotion has given up. If not, it repeats its request.
+      const isStale =
+        request.kind === 'join' && (format !== formatOf(topology) || promoted !== topology.promotion?.epoch);
       const isOver = isPauseResumeOrAbort(request)
         ? begun !== (topology.pending?.begun ?? 0) && !isInLaterStep(topology)
         : targetsRemovedNode(topology, request);

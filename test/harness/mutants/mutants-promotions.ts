@@ -34,6 +34,13 @@ export const PROMOTION_MUTANTS: readonly Mutant[] = [
     replace: ';',
   },
   {
+    name: 'join-outlives-promotion',
+    why: 'The survivors begin to admit a node that asked before the cut, and is on the lost side.',
+    file: 'dist/src/cluster/reconfiguration/request-queue.js',
+    find: 'promoted !== topology.promotion?.epoch',
+    replace: 'false',
+  },
+  {
     name: 'old-side-is-served',
     why: 'The survivors take the writes that the old side forwards.',
     workload: 'promotions',

@@ -38,7 +38,9 @@ const KEPT: Readonly<Record<string, readonly number[]>> = {
   // In 999502271 overdue readings of the peers' clocks held a right clock back, so that values expired late.
   // In 999600348 a cache was handed over amid the check of its hottest key, and the heir knew no times of use.
   // In 9301220 the check took the first stamp of a restamped write from a lagging replica.
+  // In 12100195 the promoted side began to admit a node of the lost side, whose request was still queued.
   any: [
+    12100195,
     9301220,
     999600348,
     999502271,
