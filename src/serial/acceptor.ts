@@ -191,7 +191,7 @@ export class SerialAcceptor {
     const state = ownSerialState(held);
     const watermark = this.#store.serial.watermarkOf(namespace, hash);
     const next = promiseBallot(state, ballot, watermark.serial?.counter);
-    this.#ballots.onPrepare(hash, ballot.node, this.#turn.nowMs);
+    this.#ballots.onPrepare(hash, ballot, this.#turn.nowMs);
     if (next === undefined) this.#refuseBallot(state, watermark.serial?.counter, answer);
     else if (this.#persistState(namespace, hash, key, next, state, answer)) {
       const reported = { kind: 'state', state: this.#withExpiryApplied(next) } as const;
@@ -218,6 +218,7 @@ export class SerialAcceptor {
         proposal.accepted.counter,
         fillSerialHead(new SerialHead(), state),
       );
+      if (isClosed) this.#ballots.onAcceptTooLate(hash, proposal.accepted.counter, this.#turn.nowMs);
       const isRefused = isClosed || this.#ballots.isClosed(hash, proposal.accepted.counter);
       const next = isRefused ? undefined : acceptProposal(state, proposal, watermark);
       if (next === undefined || this.#store.serialIntake.requestPagesIfMissing(hash, key, next, true)) {

@@ -1,4 +1,4 @@
-import { partitionOfHash, SerialContent } from '@memdb/protocol';
+import { partitionOfHash, SerialContent, type WireStamp } from '@memdb/protocol';
 import type { SerialHead } from '@memdb/protocol/internal';
 import type { Zones } from '../replicas/zones.js';
 
@@ -15,6 +15,8 @@ const CONTENTION_WINDOW_ROUND_TRIPS = 12;
 const ROUND_TRIPS_FROM_PREPARE_TO_ACCEPT = 1.5;
 /** The time that a rival gets to finish. It doubles each time that it was too short, as for the replay of a journal. */
 const [RIVAL_TURN_MS_MIN, RIVAL_TURN_MS_MAX] = [8, 512];
+/** Purges wait for the retry of a slow proposal: for its back-off and Prepare, and in all for no more than a minute. */
+const [PURGE_PAUSE_MS_MIN, PURGE_PAUSE_MS_MAX] = [500, 60_000];
 
 /**
  * Tracks which Paxos ballots may no longer be used because a purge of deleted keys was proposed, which logged promises
@@ -28,6 +30,8 @@ export class Ballots {
    */
   readonly #purgeBallotBounds: Float64Array;
   readonly #purgeCutoffsMs: Float64Array;
+  /** For each partition, until when this replica takes part in no purge. */
+  readonly #purgePausedUntilMs: Float64Array;
   /**
    * Log records up to this LSN may hold a Paxos promise that no quorum has given, so a proposer must not skip Prepare
    * because of them. It applies to all keys; `#unconfirmedPromiseLsns` has the same bound for each slot of key hashes.
@@ -38,8 +42,9 @@ export class Ballots {
   readonly #closedCounters: Float64Array = new Float64Array(KEY_HASH_SLOTS);
   readonly #contendedHashes: Uint32Array = new Uint32Array(KEY_HASH_SLOTS);
   readonly #contendedUntilMs: Float64Array = new Float64Array(KEY_HASH_SLOTS);
-  /** For each slot of key hashes, the latest Prepare: its key, its proposer, and when it came. */
+  /** For each slot of key hashes, the latest Prepare: its key, its ballot, its proposer, and when it came. */
   readonly #preparedHashes: Uint32Array = new Uint32Array(KEY_HASH_SLOTS);
+  readonly #preparedCounters: Float64Array = new Float64Array(KEY_HASH_SLOTS);
   readonly #preparingNodes: Uint16Array = new Uint16Array(KEY_HASH_SLOTS);
   readonly #preparedMs: Float64Array = new Float64Array(KEY_HASH_SLOTS).fill(Number.NEGATIVE_INFINITY);
   /** The proposers of that key's recent Prepares, as bits of their member numbers modulo 32, and the time for a rival. */
@@ -55,6 +60,7 @@ export class Ballots {
     this.#zones = zones;
     this.#purgeBallotBounds = new Float64Array(partitions);
     this.#purgeCutoffsMs = new Float64Array(partitions);
+    this.#purgePausedUntilMs = new Float64Array(partitions);
     this.#unconfirmedPromiseLsn = lastLsn;
   }
 
@@ -81,6 +87,19 @@ export class Ballots {
     const isAlive =
       content === SerialContent.value && (expiresAtMs === 0 || expiresAtMs > this.#purgeCutoffsMs[partition]);
     return acceptedCounter === 0 || !isAlive;
+  }
+
+  /** A purge has forbidden a ballot between its Prepare and its Accept. The next attempt may take as long, so purges wait for it. */
+  onAcceptTooLate(hash: number, counter: number, nowMs: number): void {
+    const slot = hash & (KEY_HASH_SLOTS - 1);
+    if (this.#preparedHashes[slot] !== hash || this.#preparedCounters[slot] !== counter) return;
+    const pauseMs = Math.min(PURGE_PAUSE_MS_MIN + 2 * (nowMs - this.#preparedMs[slot]), PURGE_PAUSE_MS_MAX);
+    const partition = partitionOfHash(hash, this.#purgePausedUntilMs.length);
+    this.#purgePausedUntilMs[partition] = Math.max(this.#purgePausedUntilMs[partition], nowMs + pauseMs);
+  }
+
+  isPurgePaused(partition: number, nowMs: number): boolean {
+    return nowMs < this.#purgePausedUntilMs[partition];
   }
 
   /** Closes a key's ballots up to `counter`, because a read is about to find its value expired without a round. */
@@ -120,7 +139,7 @@ export class Ballots {
    * Notes a Prepare of the proposer `node`, which marks the key as contended. On long links keys move between zones by
    * Prepare, so there it takes the Prepares of two proposers.
    */
-  onPrepare(hash: number, node: number, nowMs: number): void {
+  onPrepare(hash: number, { counter, node }: WireStamp, nowMs: number): void {
     if (this.#zones.longLinkMs === 0 || this.#msSinceRivalPrepared(hash, node, nowMs) < this.#contentionWindowMs)
       this.markContended(hash, nowMs);
     const slot = hash & (KEY_HASH_SLOTS - 1);
@@ -130,6 +149,7 @@ export class Ballots {
     }
     this.#bidders[slot] |= 1 << node;
     this.#preparedHashes[slot] = hash;
+    this.#preparedCounters[slot] = counter;
     this.#preparingNodes[slot] = node;
     this.#preparedMs[slot] = nowMs;
   }

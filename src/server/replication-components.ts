@@ -249,6 +249,7 @@ export class ReplicationComponents {
       ...shared,
       pendingLsn: (set) => writes.oldestPendingLsnOf(set),
       closeBallots: (partition, counter, cutoffMs) => {
+        if (ballots.isPurgePaused(partition, shared.turn.nowMs)) return undefined;
         ballots.forbidBallotsBelow(partition, counter, cutoffMs);
         return coordinator.lowestInFlightLamportCounter(partition) ?? counter;
       },

@@ -1,4 +1,5 @@
 import test from 'ava';
+import { PURGE_TIMING } from '../../src/model/limits.js';
 import { RedisStage } from '../harness/simulator/world/redis-stage.js';
 
 test('a script that stores more than the log has ready is logged once, and not again for each attempt', async (t) => {
@@ -40,3 +41,11 @@ test('a write is refused with the setting if the top of its tree would not fit i
   t.regex(`${refused}`, /^-ERR .*nothing was changed.*storage\.segment_size/);
   t.deepEqual(later, [':1\r\n', ':1\r\n']);
 });
+
+for (const nodes of [1, 3])
+  test(`the first write of a database on ${nodes} nodes succeeds, although it takes longer than from one purge to the next`, async (t) => {
+    const purgePace = { ...PURGE_TIMING, tickMs: 2, intervalMs: 2, intervalShortMs: 2, ageMs: 2 };
+    const stage = new RedisStage({ nodes, ...SMALL_SEGMENTS, purgePace });
+    const write = ['MSET', ...pairs(40, (at) => [`k${at}`, 'v'.repeat(50_000)])];
+    t.deepEqual(await stage.call('n1', ['SELECT', '16'], write, ['DBSIZE']), ['+OK\r\n', '+OK\r\n', ':40\r\n']);
+  });

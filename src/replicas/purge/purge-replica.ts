@@ -25,9 +25,9 @@ export interface PurgeReplicaOptions extends RestartCounts {
   /**
    * Stops this node from using Paxos ballots below `counter` in the partition, except for values that expire after
    * `cutoffMs`. Returns a lower bound on the Lamport counters of the partition's Paxos operations in flight, which the
-   * purge must not pass.
+   * purge must not pass; or undefined, without any effect, while a slow proposal needs the ballots.
    */
-  readonly closeBallots: (partition: number, counter: number, cutoffMs: number) => number;
+  readonly closeBallots: (partition: number, counter: number, cutoffMs: number) => number | undefined;
 }
 
 /**
@@ -67,6 +67,7 @@ export class PurgeReplica {
     const { wallMs, nowMs } = turn;
     const cutoffMs = Math.max(0, Math.floor(wallMs - store.partitionVersions.expiredKeptMs));
     const oldest = closeBallots(partition, counter, Math.max(cutoffMs, watermark.cutoffMs));
+    if (oldest === undefined) return undefined;
     store.entries.onSurvey(partition, counter);
     const remembersMs = store.isShortOfMemory ? purgePace.remembersShortMs : purgePace.remembersMs;
     const { table, limit, erasable, forgotten } = store.partitionVersions.surveyForPurge(request, {

@@ -66,6 +66,13 @@ export const DATABASE_MUTANTS: readonly Mutant[] = [
     replace: '0',
   },
   {
+    name: 'purges-starve-a-slow-write',
+    why: 'Each survey of a purge closes the ballot of a large first write before its Accept arrives.',
+    file: 'dist/src/serial/ballots.js',
+    find: 'nowMs < this.#purgePausedUntilMs[partition]',
+    replace: 'false',
+  },
+  {
     name: 'probation-never-grows',
     why: 'A node that fails again and again gets its databases back each time.',
     workload: 'spreading',

@@ -39,7 +39,9 @@ const KEPT: Readonly<Record<string, readonly number[]>> = {
   // In 999600348 a cache was handed over amid the check of its hottest key, and the heir knew no times of use.
   // In 9301220 the check took the first stamp of a restamped write from a lagging replica.
   // In 12100195 the promoted side began to admit a node of the lost side, whose request was still queued.
+  // In 12101155 each survey of a purge closed the ballot of a large first write before its Accept.
   any: [
+    12101155,
     12100195,
     9301220,
     999600348,
