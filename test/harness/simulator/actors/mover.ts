@@ -100,6 +100,10 @@ export class Mover {
     return topology.nodes.every(({ standing }) => standing === 'member') && this.#spares(topology).length === 0;
   }
 
+  get keepsNodeDead(): boolean {
+    return this.#away > 0;
+  }
+
   /** Whether an epoch is proposed, or may have been decided without any node knowing it yet. */
   get #isDeciding(): boolean {
     return this.#cluster.members.some((name) => {
