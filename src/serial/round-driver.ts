@@ -429,6 +429,7 @@ export class RoundDriver extends KeyQueue {
       return;
     }
     if (!this.#ensurePagesOrAbortAttempt(state)) return;
+    context.options.pulls.endSupersededPull(this.hash);
     if (state.accepted.counter !== 0 && state.accepted.node !== context.options.self)
       context.onTakenOver(this.waiting.first);
     context.forget(this);

@@ -37,6 +37,8 @@ export interface StatePages {
   ensurePagesOfState(hash: number, state: SerialState, member: number): boolean;
   /** The member from which a key's pages are being fetched; 0 for none. */
   pageSourceOf(hash: number): number;
+  /** Ends the fetching of a key's pages, because this node has all those of a state that replaces theirs. */
+  endSupersededPull(hash: number): void;
   /** Keeps the state that waits for a key's pages from being stored. */
   dropDeferredPaxosState(hash: number): void;
   /** Sends pages ahead of an Accept that does not travel on the streams. */

@@ -242,6 +242,11 @@ export class MissingPageFetcher {
       store.serialIntake.storeRelayedState(Namespace.key, hash, key, state);
   }
 
+  /** Ends the pull of a key for which this node has all pages of the state that a majority's promises have named. */
+  endSupersededPull(hash: number): void {
+    if (this.#pulls.get(hash)?.wanted.isOwn === true) this.#pulls.delete(hash);
+  }
+
   /** Lets a key's pull go on, but does not store the state that waits for it. */
   dropDeferredPaxosState(hash: number): void {
     const pull = this.#pulls.get(hash);

@@ -73,6 +73,13 @@ export const DATABASE_MUTANTS: readonly Mutant[] = [
     replace: 'false',
   },
   {
+    name: 'proposer-pulls-from-its-predecessor',
+    why: 'A new proposer goes on pulling an older state, and meanwhile keeps no keys open.',
+    file: 'dist/src/serial/round-driver.js',
+    find: 'context.options.pulls.endSupersededPull(this.hash);',
+    replace: '',
+  },
+  {
     name: 'probation-never-grows',
     why: 'A node that fails again and again gets its databases back each time.',
     workload: 'spreading',

@@ -40,7 +40,11 @@ const KEPT: Readonly<Record<string, readonly number[]>> = {
   // In 9301220 the check took the first stamp of a restamped write from a lagging replica.
   // In 12100195 the promoted side began to admit a node of the lost side, whose request was still queued.
   // In 12101155 each survey of a purge closed the ballot of a large first write before its Accept.
+  // In 12101261 a new proposer still pulled from the old one, and so replayed the journal for each command.
+  // In 12101376 the calm seconds began while the mover still kept a node dead.
   any: [
+    12101376,
+    12101261,
     12101155,
     12100195,
     9301220,
