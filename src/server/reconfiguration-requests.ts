@@ -2,6 +2,7 @@ import {
   decodeRequest,
   FRAME_HEADER_BYTES,
   frameCorrelation,
+  frameEpoch,
   frameOpcode,
   Opcode,
   Role,
@@ -56,7 +57,9 @@ export class ReconfigurationRequests {
     }
     if (opcode === Opcode.epochChange) {
       const older = peer.role === Role.node ? reconfigurer.formatRefusal(peer.features) : undefined;
-      const impossible = isMember ? undefined : reconfigurer.removalRefusal(request);
+      const impossible = isMember
+        ? reconfigurer.outdatedRefusal(request, frameEpoch(view, start))
+        : reconfigurer.removalRefusal(request);
       const reason = older ?? impossible ?? reconfigurer.submit(request, isMember);
       // A member knows by itself which nodes are away.
       const hindrance = isMember ? undefined : reconfigurer.blockedReason;

@@ -179,6 +179,12 @@ export class Reconfigurer {
     return undefined;
   }
 
+  /** Why a member's request of an earlier epoch no longer counts; undefined if it does. */
+  outdatedRefusal({ kind }: WireRequest, epoch: number): string | undefined {
+    const isOutdated = kind === 'join' && epoch < (this.#options.epochs.current.promotion?.epoch ?? 0);
+    return isOutdated ? 'the node has asked to join before a promotion, and must ask again' : undefined;
+  }
+
   /** Why a node with these negotiated features cannot join; undefined if it supports the cluster's format. */
   formatRefusal(features: number): string | undefined {
     return formatRefusal(this.#options.epochs.current, formatOfFeatures(features));
