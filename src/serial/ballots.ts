@@ -17,6 +17,8 @@ const ROUND_TRIPS_FROM_PREPARE_TO_ACCEPT = 1.5;
 const [RIVAL_TURN_MS_MIN, RIVAL_TURN_MS_MAX] = [8, 512];
 /** Purges wait for the retry of a slow proposal: for its back-off and Prepare, and in all for no more than a minute. */
 const [PURGE_PAUSE_MS_MIN, PURGE_PAUSE_MS_MAX] = [500, 60_000];
+/** What an attempt is taken to have lasted, if the Prepare of another key has overwritten the time of its own. */
+const UNTIMED_ATTEMPT_MS = 10_000;
 
 /**
  * Tracks which Paxos ballots may no longer be used because a purge of deleted keys was proposed, which logged promises
@@ -92,8 +94,10 @@ export class Ballots {
   /** A purge has forbidden a ballot between its Prepare and its Accept. The next attempt may take as long, so purges wait for it. */
   onAcceptTooLate(hash: number, counter: number, nowMs: number): void {
     const slot = hash & (KEY_HASH_SLOTS - 1);
-    if (this.#preparedHashes[slot] !== hash || this.#preparedCounters[slot] !== counter) return;
-    const pauseMs = Math.min(PURGE_PAUSE_MS_MIN + 2 * (nowMs - this.#preparedMs[slot]), PURGE_PAUSE_MS_MAX);
+    const isOverwritten = this.#preparedHashes[slot] !== hash && this.#preparedCounters[slot] !== 0;
+    if (!isOverwritten && this.#preparedCounters[slot] !== counter) return;
+    const tookMs = isOverwritten ? UNTIMED_ATTEMPT_MS : nowMs - this.#preparedMs[slot];
+    const pauseMs = Math.min(PURGE_PAUSE_MS_MIN + 2 * tookMs, PURGE_PAUSE_MS_MAX);
     const partition = partitionOfHash(hash, this.#purgePausedUntilMs.length);
     this.#purgePausedUntilMs[partition] = Math.max(this.#purgePausedUntilMs[partition], nowMs + pauseMs);
   }

@@ -244,7 +244,9 @@ export class MissingPageFetcher {
 
   /** Ends the pull of a key for which this node has all pages of the state that a majority's promises have named. */
   endSupersededPull(hash: number): void {
-    if (this.#pulls.get(hash)?.wanted.isOwn === true) this.#pulls.delete(hash);
+    if (this.#pulls.get(hash)?.wanted.isOwn !== true) return;
+    this.#pulls.delete(hash);
+    this.#lacking.delete(hash);
   }
 
   /** Lets a key's pull go on, but does not store the state that waits for it. */
