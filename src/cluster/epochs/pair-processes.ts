@@ -7,7 +7,7 @@ interface Bundle {
   readonly servers: readonly Server[];
   /** For each process, how much it is worth to use it: 0 if no data is there. */
   readonly worth: readonly number[];
-  /** The processes that it may go to. */
+  /** The processes that pair up with those of smaller servers. */
   readonly allowed: readonly number[];
   process: number;
 }
@@ -75,15 +75,23 @@ function balance(bundles: readonly Bundle[]): void {
     );
   }
   byWorth.reverse();
-  // Large differences go first, or a process would give away partitions and then be given others.
-  for (let gap = bundles.length; gap >= 1; ) {
-    let widest = 0;
-    for (const bundle of byWorth) {
-      const to = bundle.allowed.reduce((a, b) => (loadOf(bundle, b) < loadOf(bundle, a) ? b : a));
-      const excess = loadOf(bundle, bundle.process) - loadOf(bundle, to) - bundle.servers.length;
-      if (excess >= gap) put(bundle, to);
-      widest = Math.max(widest, excess);
+  const evenOut = (order: readonly Bundle[], choicesOf: (bundle: Bundle) => readonly number[]): void => {
+    // Large differences go first, or a process would give away partitions and then be given others.
+    for (let gap = bundles.length; gap >= 1; ) {
+      let widest = 0;
+      for (const bundle of order) {
+        const to = choicesOf(bundle).reduce((a, b) => (loadOf(bundle, b) < loadOf(bundle, a) ? b : a));
+        const excess = loadOf(bundle, bundle.process) - loadOf(bundle, to) - bundle.servers.length;
+        if (excess >= gap) put(bundle, to);
+        widest = Math.max(widest, excess);
+      }
+      gap = Math.ceil(widest * 0.75);
     }
-    gap = Math.ceil(widest * 0.75);
-  }
+  };
+  evenOut(byWorth, ({ allowed }) => allowed);
+  // Processes have equal memory, so even loads come before the pairing with smaller servers.
+  evenOut(
+    byWorth.toSorted((a, b) => a.worth[a.process] - b.worth[b.process]),
+    ({ worth }) => [...worth.keys()].sort((a, b) => worth[b] - worth[a]),
+  );
 }

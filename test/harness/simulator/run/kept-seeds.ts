@@ -42,7 +42,9 @@ const KEPT: Readonly<Record<string, readonly number[]>> = {
   // In 12101155 each survey of a purge closed the ballot of a large first write before its Accept.
   // In 12101261 a new proposer still pulled from the old one, and so replayed the journal for each command.
   // In 12101376 the calm seconds began while the mover still kept a node dead.
+  // In 12300234 the pairing with a smaller server gave two processes twice the partitions of the other two.
   any: [
+    12300234,
     12101376,
     12101261,
     12101155,
