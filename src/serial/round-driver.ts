@@ -422,7 +422,8 @@ export class RoundDriver extends KeyQueue {
     const { context } = this;
     const alive = context.reachable(this.set);
     const { state, forgotten } = chooseProposalBase([...this.#answers.values()]);
-    this.#displaced = 0;
+    // The old holder may yet refuse with the promise of its last proposal, and yield at the same time. Later refusals are a duel.
+    if (this.#attempts > 1) this.#displaced = 0;
     // With too few acceptors the proposal could not be decided, and its outcome would be unknown.
     if (!this.isQuorum(alive) || !context.proposer.hasStamps(state.stamp.counter)) {
       this.#retryInHigherBallot();

@@ -80,6 +80,13 @@ export const DATABASE_MUTANTS: readonly Mutant[] = [
     replace: '',
   },
   {
+    name: 'successor-yields-back',
+    why: 'A node that takes a key yields to the old holder, which yields to it.',
+    file: 'dist/src/serial/round-driver.js',
+    find: 'if (this.#attempts > 1)',
+    replace: 'if (true)',
+  },
+  {
     name: 'probation-never-grows',
     why: 'A node that fails again and again gets its databases back each time.',
     workload: 'spreading',

@@ -43,7 +43,9 @@ const KEPT: Readonly<Record<string, readonly number[]>> = {
   // In 12101261 a new proposer still pulled from the old one, and so replayed the journal for each command.
   // In 12101376 the calm seconds began while the mover still kept a node dead.
   // In 12300234 the pairing with a smaller server gave two processes twice the partitions of the other two.
+  // In 12301123 a slow holder and its successor yielded to each other.
   any: [
+    12301123,
     12300234,
     12101376,
     12101261,
