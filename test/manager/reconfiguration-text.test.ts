@@ -47,7 +47,18 @@ test('the event feed describes the start, pause, resumption and result of a reco
   const join = topology(2, [1, 2], { pending: pending([{ kind: 'join', node: 3 }]) });
   t.is(eventText(join, topology(3, [1, 2, 3])), 'change-ended Epoch 3: node 3 has joined.');
   t.is(eventText(join, topology(3, [1, 2])), 'change-aborted Epoch 3: aborted, nothing moves: node 3 joins.');
-  t.is(eventText(left, topology(5, [1])), 'epoch Epoch 5 is in force.');
+  t.is(eventText(left, topology(5, [1])), "epoch Epoch 5: the cluster's configuration has changed.");
+});
+
+test('the event feed names the settings that an epoch changes', (t) => {
+  const withSettings = (epoch: number, settings: Record<string, string>) =>
+    topology(epoch, [1], { settings: Object.entries(settings).map(([name, value]) => ({ name, value })) });
+  const before = withSettings(1, { kept: '1', changed: '1MiB', dropped: '1' });
+  const after = withSettings(2, { kept: '1', changed: '2MiB', added: 'yes' });
+  t.is(
+    describeEpochTransition(before, after).message,
+    'Epoch 2: changed is now 2MiB, added is now yes, dropped is no longer set.',
+  );
 });
 
 test('a joining node or paused reconfiguration keeps health ok, and no replication lag is listed for departed nodes', (t) => {

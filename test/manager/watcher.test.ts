@@ -98,3 +98,37 @@ test('after a cluster restarts empty, the manager shows the new nodes even if th
   t.deepEqual([watcher.topology?.epoch, watcher.nodes.map(({ id }) => id)], [1, ['new-1']]);
   t.is(kinds.filter((kind) => kind === 'cluster-reset').length, 1);
 });
+
+test('the event feed names each change of an application once, and none from before the manager started', async (t) => {
+  const blog = { name: 'blog', limitBytes: 100, eviction: 'noeviction', salts: ['a'], removal: 0 };
+  let applications = { revision: 0, all: [blog] };
+  const facts = { uuid: '', number: 1, generation: 1, phase: 'running', ready: true, epoch: 1, members: [] };
+  const status = async () => ({ ...facts, lastLsn: 0, durableLsn: 0, connections: 0, pending: 0, applications });
+  const metrics = async () => ({ counters: {}, gauges: {}, histograms: {}, bounds: [] });
+  const topology = { epoch: 1, nodes: [{ number: 1, uuid: 'uuid-1', address: 'h:1' }] };
+  const messages: string[] = [];
+  const watcher = new Watcher({
+    link: { client: { topology, admin: { topology: async () => topology, status, metrics } } },
+    world: { wallMs: () => STARTED_MS },
+    events: { add: (_kind: string, _severity: string, message: string) => messages.push(message) },
+    onPoll: () => {},
+  } as unknown as WatcherOptions);
+  const eventsOf = async (...shop: object[]) => {
+    const all = [blog, ...shop.map((fields) => ({ ...blog, name: 'shop', ...fields }))];
+    applications = { revision: applications.revision + 1, all };
+    await watcher.poll();
+    await watcher.poll();
+    return messages.splice(0);
+  };
+  t.deepEqual(await eventsOf(), []);
+  t.deepEqual(await eventsOf({}), ['Application shop was created.']);
+  t.deepEqual(await eventsOf({ salts: ['a', 'b'] }), ['Application shop has a new secret.']);
+  t.deepEqual(await eventsOf({ salts: ['b'] }), ['Application shop can no longer use its old secret.']);
+  t.deepEqual(await eventsOf({ salts: ['b'], limitBytes: 50, eviction: 'allkeys-lru' }), [
+    'Application shop has a lower memory limit.',
+    'Application shop has the eviction policy allkeys-lru.',
+  ]);
+  t.deepEqual(await eventsOf({ salts: [], removal: 1 }), ['Application shop is being removed.']);
+  t.deepEqual(await eventsOf({ salts: [], removal: 2 }), []);
+  t.deepEqual(await eventsOf(), ['Application shop was removed.']);
+});

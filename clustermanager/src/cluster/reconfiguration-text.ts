@@ -22,7 +22,8 @@ export function describeEpochTransition(
   }
   const changes = before.pending === undefined ? inferStepsFromMembers(before, after) : pendingChangesOf(before);
   if (before.pending === undefined && changes.length === 0) {
-    return { kind: 'epoch', severity: 'info', message: `${epoch} is in force.` };
+    const what = settingChanges(before, after).join(', ') || "the cluster's configuration has changed";
+    return { kind: 'epoch', severity: 'info', message: `${epoch}: ${what}.` };
   }
   if (changes.every((change) => isDone(change, after))) {
     const what = changes.map((change) => completedStepText(change)).join(', ') || 'replicas have changed';
@@ -30,6 +31,15 @@ export function describeEpochTransition(
   }
   const what = changes.map((change) => reconfigurationText(change)).join(', ');
   return { kind: 'change-aborted', severity: 'warning', message: `${epoch}: aborted, nothing moves: ${what}.` };
+}
+
+function settingChanges({ settings: was }: ClusterTopology, { settings: is }: ClusterTopology): string[] {
+  const set = is.filter(({ name, value }) => !was.some((old) => old.name === name && old.value === value));
+  const unset = was.filter(({ name }) => !is.some((kept) => kept.name === name));
+  return [
+    ...set.map(({ name, value }) => `${name} is now ${value}`),
+    ...unset.map(({ name }) => `${name} is no longer set`),
+  ];
 }
 
 /** Infers joins and leaves by comparing member lists, for a reconfiguration that began and ended between two polls. */

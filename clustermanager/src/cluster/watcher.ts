@@ -2,6 +2,7 @@ import { type Client, type ClusterTopology, MemDbError, type NodeEvent } from '@
 import type { EventLog, Severity } from '../events/event-log.js';
 import { POLL_MS, STATUS_TIMEOUT_MS } from '../limits.js';
 import type { World } from '../platform/world.js';
+import { describeApplicationChanges, newestApplications } from './applications.js';
 import type { ClusterLink } from './cluster-link.js';
 import { limitEvents } from './health.js';
 import { metricsSchema, type NodeMetrics, statusSchema } from './node-report.js';
@@ -172,7 +173,10 @@ export class Watcher {
       this.#emitNodeEvent(before, view);
       for (const [kind, severity, text] of limitEvents(before, view)) events.add(kind, severity, text, number);
     }
+    const applications = newestApplications(this.nodes);
     this.#nodes = next;
+    for (const text of describeApplicationChanges(applications, newestApplications(this.nodes)))
+      events.add('application', 'info', text);
   }
 
   #emitNodeEvent(before: NodeView | undefined, after: NodeView): void {
