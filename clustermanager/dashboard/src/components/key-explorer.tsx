@@ -55,7 +55,7 @@ export function KeyExplorer({ route }: { readonly route: Route }) {
             />
           ) : (
             <p class="muted">
-              Shows which nodes own a key, the version that each of them holds, and why one of them wins.
+              Shows the replicas of a key, the version that each of them holds, and why one of them wins.
             </p>
           )}
         </>

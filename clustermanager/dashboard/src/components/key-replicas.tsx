@@ -4,6 +4,7 @@ import { NodeSwatch } from './node-swatch.js';
 
 const HOLDS = { newest: 'newest', older: 'older', nothing: 'nothing', 'no-answer': 'no answer' } as const;
 const TONES = { newest: 'good', older: 'warning', nothing: 'info', 'no-answer': 'critical' } as const;
+const BALLOT = 'A Paxos ballot: its counter, its node, and the number of the start of that node';
 
 type Replica = Explanation['replicas'][0];
 type Ballot = NonNullable<Replica['consensus']>['promised'];
@@ -15,7 +16,7 @@ export function KeyReplicas({ found }: { readonly found: Explanation }) {
       <table class="replicas">
         <caption>
           Partition {found.partition}, hash {found.hash.toString(16).padStart(8, '0')}, epoch {found.epoch}
-          {found.isSerial ? ', serial: ballots are counter/node/start' : ''}
+          {found.isSerial ? ', a serial key' : ''}
         </caption>
         <thead>
           <tr>
@@ -23,10 +24,10 @@ export function KeyReplicas({ found }: { readonly found: Explanation }) {
             <th scope="col">Holds</th>
             {found.isSerial ? (
               <>
-                <th scope="col" class="number">
+                <th scope="col" class="number" title={BALLOT}>
                   Accepted
                 </th>
-                <th scope="col" class="number">
+                <th scope="col" class="number" title={BALLOT}>
                   Promised
                 </th>
               </>
