@@ -43,8 +43,7 @@ test('the documented multi-machine installation yields a node that runs as its o
     t.pass();
     return;
   }
-  const text =
-    readFileSync(join(repository, 'docs/getting-started.md'), 'utf8').split('## On several machines')[1] ?? '';
+  const text = readFileSync(join(repository, 'docs/installation.md'), 'utf8').split('## From a checkout')[1] ?? '';
   const steps = [...text.matchAll(/^ {3}```(sh|toml)\n(.*?)^ {3}```/gms)].map(([, kind, body = '']) =>
     kind === 'sh' ? body : `cat > /etc/memdb/memdb.toml <<'END'\n${body.replace(/^ {3}/gm, '')}END\n`,
   );
