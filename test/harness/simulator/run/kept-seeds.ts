@@ -44,7 +44,9 @@ const KEPT: Readonly<Record<string, readonly number[]>> = {
   // In 12101376 the calm seconds began while the mover still kept a node dead.
   // In 12300234 the pairing with a smaller server gave two processes twice the partitions of the other two.
   // In 12301123 a slow holder and its successor yielded to each other.
+  // In 15100449 the writers of libraries began new changes after the end of the load, until the checks ran.
   any: [
+    15100449,
     12301123,
     12300234,
     12101376,

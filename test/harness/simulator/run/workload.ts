@@ -188,6 +188,10 @@ export class Workload {
     this.#backups?.run(untilMs);
   }
 
+  get hasEnded(): boolean {
+    return this.context.world.nowMs > this.#untilMs;
+  }
+
   /** Whether enough operations succeeded, and few enough had an unknown outcome, for the run to count. */
   hasShown(doneMin: number, unknownShareMax: number): boolean {
     return this.done >= doneMin && this.unknown <= this.begun * unknownShareMax;

@@ -47,6 +47,8 @@ export class Functions extends Incidents {
       for (const answer of await Promise.all(calls)) this.#check(library, answer);
       await overlapping;
       await this.pause(random.below(random.pick([5, 400])));
+      // The changes of all writers are stored one at a time, so across zones further ones would run into the checks.
+      if (this.context.workload.hasEnded) break;
     }
     lasting.close();
   }
