@@ -244,6 +244,7 @@ export {
   formatOf,
   isTakenUp,
   type NodeStanding,
+  operatorSettingsOf,
   type PlacementKind,
   placementOf,
   type WireChange,

@@ -201,6 +201,12 @@ export const PLACEMENT_SETTING = 'placement';
 /** The setting that counts the finished steps of the pending reconfiguration. It is absent from the last step on. */
 export const STEPS_SETTING = 'placement.steps';
 
+/** The settings that an operator has set, without those in which the cluster keeps its own state. */
+export function operatorSettingsOf({ settings }: Pick<WireTopology, 'settings'>): WireTopology['settings'] {
+  const own = [FORMAT_SETTING, PLACEMENT_SETTING, STEPS_SETTING, EARLIER_REPLICA_COUNT_SETTING];
+  return settings.filter(({ name }) => !own.includes(name));
+}
+
 /**
  * How a cluster assigns partitions to nodes (docs/design/placement.md).
  *

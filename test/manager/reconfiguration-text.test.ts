@@ -59,6 +59,16 @@ test('the event feed names the settings that an epoch changes', (t) => {
     describeEpochTransition(before, after).message,
     'Epoch 2: changed is now 2MiB, added is now yes, dropped is no longer set.',
   );
+  const joining = { pending: pending([{ kind: 'join', node: 3 }]) };
+  const throttled = withSettings(3, { 'transfer.rate': '1MiB', 'placement.steps': '1', 'copies.before': '3' });
+  t.is(
+    describeEpochTransition(topology(2, [1], joining), { ...throttled, ...joining }).message,
+    'Epoch 3: it goes on: node 3 joins; transfer.rate is now 1MiB.',
+  );
+  t.is(
+    describeEpochTransition(withSettings(1, { format: '5' }), withSettings(2, { format: '6' })).message,
+    'Epoch 2: the cluster has format 6.',
+  );
 });
 
 test('a joining node or paused reconfiguration keeps health ok, and no replication lag is listed for departed nodes', (t) => {

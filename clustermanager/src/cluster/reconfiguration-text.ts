@@ -1,39 +1,47 @@
 import type { ClusterTopology } from '@memdb/client';
-import { isTakenUp, pendingChangesOf } from '@memdb/protocol';
+import { formatOf, isTakenUp, operatorSettingsOf, pendingChangesOf } from '@memdb/protocol';
 import type { Severity } from '../events/event-log.js';
 
 type ReconfigurationStep = ReturnType<typeof pendingChangesOf>[number];
 
+interface EpochEvent {
+  readonly kind: string;
+  readonly severity: Severity;
+  readonly message: string;
+}
+
 /** Describes what changed between two topology versions (epochs), as a message for the event feed. */
-export function describeEpochTransition(
-  before: ClusterTopology,
-  after: ClusterTopology,
-): { readonly kind: string; readonly severity: Severity; readonly message: string } {
-  const epoch = `Epoch ${after.epoch}`;
+export function describeEpochTransition(before: ClusterTopology, after: ClusterTopology): EpochEvent {
+  const { kind = 'epoch', severity = 'info', message } = reconfigurationEvent(before, after) ?? {};
+  const upgrade = formatOf(after) !== formatOf(before) && `the cluster has format ${formatOf(after)}`;
+  const what = [message, upgrade, settingChanges(before, after).join(', ')].filter(Boolean).join('; ');
+  return { kind, severity, message: `Epoch ${after.epoch}: ${what || "the cluster's configuration has changed"}.` };
+}
+
+function reconfigurationEvent(before: ClusterTopology, after: ClusterTopology): EpochEvent | undefined {
   const { pending } = after;
   if (pending !== undefined) {
     const what =
       pendingChangesOf(after)
         .map((change) => reconfigurationText(change))
         .join(', ') || 'replicas change';
-    if (pending.isPaused) return { kind: 'change-paused', severity: 'warning', message: `${epoch}: paused: ${what}.` };
+    if (pending.isPaused) return { kind: 'change-paused', severity: 'warning', message: `paused: ${what}` };
     const resumedPrefix = before.pending?.begun === pending.begun ? 'it goes on: ' : '';
-    return { kind: 'change-pending', severity: 'info', message: `${epoch}: ${resumedPrefix}${what}.` };
+    return { kind: 'change-pending', severity: 'info', message: `${resumedPrefix}${what}` };
   }
   const changes = before.pending === undefined ? inferStepsFromMembers(before, after) : pendingChangesOf(before);
-  if (before.pending === undefined && changes.length === 0) {
-    const what = settingChanges(before, after).join(', ') || "the cluster's configuration has changed";
-    return { kind: 'epoch', severity: 'info', message: `${epoch}: ${what}.` };
-  }
+  if (before.pending === undefined && changes.length === 0) return undefined;
   if (changes.every((change) => isDone(change, after))) {
     const what = changes.map((change) => completedStepText(change)).join(', ') || 'replicas have changed';
-    return { kind: 'change-ended', severity: 'good', message: `${epoch}: ${what}.` };
+    return { kind: 'change-ended', severity: 'good', message: what };
   }
   const what = changes.map((change) => reconfigurationText(change)).join(', ');
-  return { kind: 'change-aborted', severity: 'warning', message: `${epoch}: aborted, nothing moves: ${what}.` };
+  return { kind: 'change-aborted', severity: 'warning', message: `aborted, nothing moves: ${what}` };
 }
 
-function settingChanges({ settings: was }: ClusterTopology, { settings: is }: ClusterTopology): string[] {
+function settingChanges(before: ClusterTopology, after: ClusterTopology): string[] {
+  const was = operatorSettingsOf(before);
+  const is = operatorSettingsOf(after);
   const set = is.filter(({ name, value }) => !was.some((old) => old.name === name && old.value === value));
   const unset = was.filter(({ name }) => !is.some((kept) => kept.name === name));
   return [

@@ -7,9 +7,9 @@ import {
   MemDbError,
   type NodeHealth,
   newestAtomicDatabases,
+  operatorSettingsOf,
   pendingChangesOf,
 } from '@memdb/protocol';
-import { FORMAT_SETTING, PLACEMENT_SETTING, STEPS_SETTING } from '@memdb/protocol/internal';
 import type { Command } from 'commander';
 import { ExitCode } from '../../terminal/cli-error.js';
 import { formatBytesCompact, textTable } from '../../terminal/text-table.js';
@@ -65,9 +65,7 @@ function statusOf(topology: ClusterTopology, reports: NodeReports, errors: Reado
   const unready = [...reports].flatMap(([node, report]) =>
     typeof report?.ready === 'string' ? [`node ${node} does not serve: ${report.ready}`] : [],
   );
-  const settings = topology.settings.filter(
-    ({ name }) => ![FORMAT_SETTING, PLACEMENT_SETTING, STEPS_SETTING].includes(name),
-  );
+  const settings = operatorSettingsOf(topology);
   const databases = newestAtomicDatabases([...reports.values()].flatMap((report) => report?.atomicDatabases ?? []));
   const backupMs = Math.max(0, ...[...reports.values()].map((report) => report?.lastBackupAtMs ?? 0));
   return {
