@@ -9,10 +9,13 @@ import { type Coordinator, openCoordinator } from './coordination-libraries.js';
 import type { Job, RunResult } from './jobs.js';
 import { keyText } from './key-space.js';
 import { serveJobs } from './serve-jobs.js';
+import { countUnfinished } from './unfinished.js';
 
 const BALANCE = 1000;
 const LEAD_MS = 100;
 const PAUSE_AFTER_ERROR_MS = 10;
+/** After a kill, an election of the package etcd3 can wait for ever. */
+const LAST_CALL_MS = 30_000;
 
 const [library, load] = process.argv.slice(2);
 const clients: Coordinator[] = [];
@@ -69,7 +72,7 @@ async function balanceOf(account: string, attempts = 50): Promise<number> {
 
 async function measure({ depth, seconds, serverPids }: Job & { kind: 'closed' }): Promise<RunResult> {
   running = true;
-  const callers = Promise.all(Array.from({ length: depth }, (_, number) => caller(number)));
+  const callers = Array.from({ length: depth }, (_, number) => caller(number));
   await sleep(LEAD_MS);
   const cpu = startCpuMeter(serverPids);
   const beganMs = performance.now();
@@ -80,7 +83,8 @@ async function measure({ depth, seconds, serverPids }: Job & { kind: 'closed' })
   const result = { operations, seconds: (performance.now() - beganMs) / 1000, ...cpu(), latency: undefined };
   running = false;
   notePause();
-  await callers;
+  const unanswered = await countUnfinished(callers, sleep(LAST_CALL_MS, undefined, { ref: false }));
+  totals.errors += unanswered;
   const balances = await Promise.all(accounts.map((account) => balanceOf(account)));
   if (balances.reduce((sum, balance) => sum + balance, 0) !== BALANCE * accounts.length) totals.mismatches++;
   return { ...result, errors: totals.errors, mismatches: totals.mismatches, latenciesMs: [totals.longestPauseMs] };
