@@ -45,8 +45,9 @@ class CollectionCallsTest extends WithFakeNodes {
       FakeNode.Asked first = asked(1);
       pass(200);
       FakeNode.Asked hedge = asked(2);
+      long answered = db.statistics().succeeded();
       answer(first, false, late);
-      untilStatistics("the first attempt has ended", now -> now.inProgress() == 1);
+      untilStatistics("the first attempt's reply is read", now -> now.succeeded() > answered);
       answer(hedge, true, "$3\r\njob\r\n");
       assertEquals(Optional.of("job"), result(popped));
     }
