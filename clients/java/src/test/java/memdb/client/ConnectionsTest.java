@@ -1,6 +1,5 @@
 package memdb.client;
 
-import static java.nio.charset.StandardCharsets.US_ASCII;
 import static memdb.client.Checks.failure;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
@@ -159,7 +158,8 @@ class ConnectionsTest extends WithFakeNodes {
   @Test
   void aKeyThatTheNodesDoNotKnowFailsAtOnce() {
     cluster = new FakeCluster(1, 2);
-    CompletableFuture<MemDb> opened = open(MemDb.builder(FakeCluster.url(cluster.nodes).replace("app:0", "app:1")));
+    cluster.replaceSecret();
+    CompletableFuture<MemDb> opened = open(MemDb.builder(FakeCluster.url(cluster.nodes)));
     Checks.says("Check the key id, the secret", failure(ErrorCode.AUTHENTICATION_FAILED, Outcome.NOT_APPLIED, opened));
   }
 
@@ -168,7 +168,7 @@ class ConnectionsTest extends WithFakeNodes {
     connect(2);
     CompletableFuture<?> next = Checks.beside(() -> db.watch("").iterator().hasNext());
     FakeNode.Asked poll = Checks.next(cluster.requests, "the watch asks");
-    for (FakeNode node : cluster.nodes) node.secret = "another secret of 32 characters.".getBytes(US_ASCII);
+    cluster.replaceSecret();
     poll.drop();
     for (FakeNode node : cluster.nodes) node.sockets.forEach(FakeNode::close);
     passUntil("the watch ends", next::isDone);

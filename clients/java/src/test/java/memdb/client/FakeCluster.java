@@ -33,6 +33,11 @@ final class FakeCluster {
     return "memdb://app:" + HexFormat.of().formatHex(FakeNode.SECRET) + "@" + hosts;
   }
 
+  /** From now on, the nodes refuse the secret in {@link #url}. */
+  void replaceSecret() {
+    for (FakeNode node : nodes) node.secret = "another secret of 32 characters.".getBytes(US_ASCII);
+  }
+
   void stop() {
     nodes.forEach(FakeNode::stop);
   }

@@ -8,6 +8,7 @@ import java.io.UncheckedIOException;
 import java.net.InetAddress;
 import java.net.ServerSocket;
 import java.net.Socket;
+import java.security.SecureRandom;
 import java.util.Arrays;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
@@ -16,7 +17,12 @@ import java.util.concurrent.atomic.AtomicInteger;
 
 /** A node on a real socket. It answers pings and requests for the topology, and hands all others to the test. */
 final class FakeNode {
+  /** Random, since a client in another process may still dial a port that a node here has taken over. */
   static final byte[] SECRET = new byte[32];
+
+  static {
+    new SecureRandom().nextBytes(SECRET);
+  }
 
   final int number;
   final FakeCluster cluster;
