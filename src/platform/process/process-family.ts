@@ -1,5 +1,6 @@
-import { spawn } from 'node:child_process';
+import { type ChildProcess, spawn } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
+import { once } from 'node:events';
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import type { Writable } from 'node:stream';
 
@@ -16,32 +17,49 @@ for round in 1 2 3 4 5 6 7 8; do
     kill -s KILL "\${file%/*}"
   done
 done`;
+/**
+ * The leader itself gives the watchdog its id, and keeps the watchdog's input open until then. So no command runs that the
+ * watchdog does not know, whenever this process dies.
+ */
+const LEADER = 'echo $$ >&3 && exec "$@" 3>&-';
 
 /**
  * A command and all processes that it has started. Those are the processes of its session, in whatever group, and those
  * that have left the session but inherited a mark in their environment. Without `/proc` only its own group is known.
  */
 export class ProcessFamily {
-  /** The name of the variable that the command must get. It is unique, so that families can be nested. */
-  readonly mark: string = `UNDER_MEMDB_LOCK_${randomBytes(8).toString('hex').toUpperCase()}`;
+  /** The name of the variable that the command gets. It is unique, so that families can be nested. */
+  readonly #mark: string;
   readonly #watchdog: Writable;
   #leader: number | undefined;
 
+  private constructor(mark: string, watchdog: Writable) {
+    this.#mark = mark;
+    // Somebody may have killed the watchdog before it is dismissed.
+    this.#watchdog = watchdog.on('error', () => {});
+  }
+
   /** From now until `dismissWatchdog`, the family is killed if this process dies. */
-  constructor(onError: (error: Error) => void) {
-    const watchdog = spawn('/bin/sh', ['-c', WATCHDOG, 'memdb-watchdog', this.mark], {
+  static async create(): Promise<ProcessFamily> {
+    const mark = `UNDER_MEMDB_LOCK_${randomBytes(8).toString('hex').toUpperCase()}`;
+    const watchdog = spawn('/bin/sh', ['-c', WATCHDOG, 'memdb-watchdog', mark], {
       env: { PATH: `/usr/bin:/bin:${process.env.PATH}`, LC_ALL: 'C' },
       detached: true,
       stdio: ['pipe', 'ignore', 'ignore'],
     });
-    // Somebody may have killed the watchdog before it is dismissed.
-    this.#watchdog = watchdog.once('error', onError).stdin.on('error', () => {});
+    await once(watchdog, 'spawn');
+    return new ProcessFamily(mark, watchdog.stdin);
   }
 
-  /** Names the command's first process, which leads a session of its own. */
-  setLeader(pid: number): void {
-    this.#leader = pid;
-    this.#watchdog.write(`${pid}\n`);
+  /** Starts the command's first process, which leads a session of its own. */
+  startLeader(words: readonly string[], environment: NodeJS.ProcessEnv, outputFd: number): ChildProcess {
+    const leader = spawn('/bin/sh', ['-c', LEADER, 'memdb', ...words], {
+      env: { ...environment, [this.#mark]: '1' },
+      detached: true,
+      stdio: [0, outputFd, 2, this.#watchdog],
+    });
+    this.#leader = leader.pid;
+    return leader;
   }
 
   dismissWatchdog(): void {
@@ -68,7 +86,7 @@ export class ProcessFamily {
       const [state, , group, session] = stat.slice(stat.lastIndexOf(')') + 2).split(' ');
       if (state === 'Z') continue;
       if (Number(session) === leader) targets.add(-Number(group));
-      else if (readProcessFile(pid, 'environ').includes(`${this.mark}=`)) targets.add(pid);
+      else if (readProcessFile(pid, 'environ').includes(`${this.#mark}=`)) targets.add(pid);
     }
     return targets;
   }

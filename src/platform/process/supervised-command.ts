@@ -1,4 +1,3 @@
-import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { constants } from 'node:os';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -25,10 +24,7 @@ export interface SupervisedOptions {
  */
 export async function runSupervised(words: readonly string[], options: SupervisedOptions): Promise<number> {
   const { environment, divertsOutput, stop, graceMs, orphanGraceMs } = options;
-  const family = new ProcessFamily((error) => {
-    family.signal('SIGKILL');
-    child.emit('error', error);
-  });
+  const family = await ProcessFamily.create();
   const sent = new Set<NodeJS.Signals>();
   const timers: NodeJS.Timeout[] = [];
   const send = (signal: NodeJS.Signals): void => {
@@ -44,14 +40,10 @@ export async function runSupervised(words: readonly string[], options: Supervise
   for (const signal of FORWARDED) process.on(signal, send);
   // Ctrl-Z would stop only this process, and leave the command running.
   process.on('SIGTSTP', ignore);
-  const child = spawn('/bin/sh', ['-c', 'exec "$@"', 'memdb', ...words], {
-    env: { ...environment, [family.mark]: '1' },
-    detached: true,
-    stdio: [0, divertsOutput ? 2 : 1, 2],
-  });
-  if (child.pid !== undefined) family.setLeader(child.pid);
   stop.addEventListener('abort', onStop);
   try {
+    stop.throwIfAborted();
+    const child = family.startLeader(words, environment, divertsOutput ? 2 : 1);
     const [code, signal] = (await once(child, 'exit')) as [number | null, NodeJS.Signals];
     if (code !== null && sent.size === 0) return code;
     endWithin(orphanGraceMs);

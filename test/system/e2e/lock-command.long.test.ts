@@ -22,6 +22,18 @@ const SLOW_TO_STOP = [
   '-c',
   `timeout 900 sh -c 'trap "echo stops" TERM; echo runs; until [ -f finish ]; do sleep 0.1; done'; echo wrong`,
 ];
+/** A module that pauses `memdb` as soon as it has started the command, as a busy machine may. */
+const PAUSE_AT_SPAWN = `
+  const { prototype } = require('node:child_process').ChildProcess;
+  const { spawn } = prototype;
+  prototype.spawn = function (options) {
+    const result = spawn.call(this, options);
+    if (options.envPairs.some((pair) => pair.startsWith('MEMDB_LOCK_TOKEN='))) {
+      require('node:fs').writeSync(2, 'pauses');
+      process.kill(process.pid, 'SIGSTOP');
+    }
+    return result;
+  };`;
 
 test('memdb lock runs a command under a lock, passes on its exit code and signals, and ends it with the lock', async (t) => {
   const { node, run } = await startNode(t);
@@ -81,4 +93,15 @@ test('memdb lock runs a command under a lock, passes on its exit code and signal
     t.is((await holder.ended).code, 130);
   };
   await Promise.all([killsOrphans(), awaitsWorkers(), passesThrough(), excludes(), endsWhenLost(), endsWhenKilled()]);
+});
+
+test('memdb lock leaves no process behind when it is killed just as the command starts', async (t) => {
+  const { directory, url } = (await startNode(t)).node;
+  await writeFile(join(directory, 'pause.cjs'), PAUSE_AT_SPAWN);
+  const environment = { MEMDB_URL: url, NODE_OPTIONS: '--require ./pause.cjs' };
+  const holder = startMemDb(t, ['lock', '--timeout', '60s', 'a', '--', ...STUBBORN], { directory, environment });
+  await holder.printed(/pauses/);
+  await holder.printed(ALL_RUN);
+  holder.signal('SIGKILL');
+  t.like(await holder.ended, { signal: 'SIGKILL' });
 });
