@@ -36,20 +36,32 @@ export function registerLock(program: Command, context: CliContext): void {
     .addOption(new Option('--try', 'exit with 3 if another has the lock').conflicts('wait'));
   addDataOptions(command).action(async (name: string, words: string[], options: LockOptions) => {
     await withClient(context, options, async (client) => {
-      const lock = await acquire(client, name, options);
-      if (!lock.isHeld()) throw lostError(lock, 'the command was not started');
-      const exitCode = await runSupervised(words, {
-        environment: { ...context.io.environment, MEMDB_LOCK_TOKEN: `${lock.token}` },
-        divertsOutput: context.report.json,
-        stop: lock.signal,
-        graceMs: options.lease * GRACE_SHARE,
-        orphanGraceMs: Math.max(options.lease, ORPHAN_GRACE_MS_MIN),
-      });
-      if (!lock.isHeld()) throw lostError(lock, 'the command was ended, and may not have finished');
-      context.report.result({ lock: name, token: lock.token, exitCode }, '');
-      context.exitCode = exitCode as ExitCode;
+      // The wait and the command each listen for signals. Without a listener between the two, Node would drop one.
+      const listener = new StopRequest();
+      await runUnderLock(context, client, name, words, options).finally(() => listener.close());
     });
   });
+}
+
+async function runUnderLock(
+  context: CliContext,
+  client: Client,
+  name: string,
+  words: string[],
+  options: LockOptions,
+): Promise<void> {
+  const lock = await acquire(client, name, options);
+  if (!lock.isHeld()) throw lostError(lock, 'the command was not started');
+  const exitCode = await runSupervised(words, {
+    environment: { ...context.io.environment, MEMDB_LOCK_TOKEN: `${lock.token}` },
+    divertsOutput: context.report.json,
+    stop: lock.signal,
+    graceMs: options.lease * GRACE_SHARE,
+    orphanGraceMs: Math.max(options.lease, ORPHAN_GRACE_MS_MIN),
+  });
+  if (!lock.isHeld()) throw lostError(lock, 'the command was ended, and may not have finished');
+  context.report.result({ lock: name, token: lock.token, exitCode }, '');
+  context.exitCode = exitCode as ExitCode;
 }
 
 /** Closing the client releases the lock, or leaves its line. */

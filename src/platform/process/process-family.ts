@@ -13,7 +13,7 @@ read leader; read dismissed && exit
 [ -n "$leader" ] && kill -s KILL -- "-$leader"
 cd /proc || exit
 for round in 1 2 3 4 5 6 7 8; do
-  for file in $(grep -lsE "\\) [^Z] [0-9]+ [0-9]+ $leader [^)]*$" [0-9]*/stat; grep -ls "$1=" [0-9]*/environ); do
+  for file in $(grep -lsE "\\) . [0-9]+ [0-9]+ $leader [^)]*$" [0-9]*/stat; grep -ls "$1=" [0-9]*/environ); do
     kill -s KILL "\${file%/*}"
   done
 done`;
@@ -83,8 +83,9 @@ export class ProcessFamily {
     if (!existsSync('/proc/self/stat')) return kill(-leader, 0) ? targets.add(-leader) : targets;
     for (const pid of readdirSync('/proc').map(Number).filter(Number.isInteger)) {
       const stat = readProcessFile(pid, 'stat');
-      const [state, , group, session] = stat.slice(stat.lastIndexOf(')') + 2).split(' ');
-      if (state === 'Z') continue;
+      const { 0: state, 2: group, 3: session, 17: threads } = stat.slice(stat.lastIndexOf(')') + 2).split(' ');
+      // The state is that of the main thread, which other threads may outlive.
+      if (state === 'Z' && Number(threads) <= 1) continue;
       if (Number(session) === leader) targets.add(-Number(group));
       else if (readProcessFile(pid, 'environ').includes(`${this.#mark}=`)) targets.add(pid);
     }

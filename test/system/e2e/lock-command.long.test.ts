@@ -1,6 +1,7 @@
+import { spawnSync } from 'node:child_process';
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import test from 'ava';
+import test, { type ExecutionContext } from 'ava';
 import { startMemDb } from './memdb-process.js';
 import { startNode } from './node-with-cli.js';
 
@@ -22,18 +23,38 @@ const SLOW_TO_STOP = [
   '-c',
   `timeout 900 sh -c 'trap "echo stops" TERM; echo runs; until [ -f finish ]; do sleep 0.1; done'; echo wrong`,
 ];
-/** A module that pauses `memdb` as soon as it has started the command, as a busy machine may. */
-const PAUSE_AT_SPAWN = `
-  const { prototype } = require('node:child_process').ChildProcess;
-  const { spawn } = prototype;
-  prototype.spawn = function (options) {
-    const result = spawn.call(this, options);
-    if (options.envPairs.some((pair) => pair.startsWith('MEMDB_LOCK_TOKEN='))) {
-      require('node:fs').writeSync(2, 'pauses');
-      process.kill(process.pid, 'SIGSTOP');
-    }
-    return result;
-  };`;
+/** A Python program that looks like a zombie, since only its second thread is left. */
+const WITHOUT_MAIN_THREAD = `
+import ctypes, threading, time
+def work():
+    while ') Z ' not in open('/proc/self/stat').read(): time.sleep(0.01)
+    print('runs', flush=True)
+    time.sleep(120)
+threading.Thread(target=work).start()
+ctypes.CDLL(None).pthread_exit(None)`;
+
+/** Starts a `memdb lock` that gets `signal` as soon as it has spawned a process with `word` among its arguments. */
+async function signalledAtSpawn(t: ExecutionContext, signal: NodeJS.Signals, word: string, command: string[]) {
+  const { node, run } = await startNode(t);
+  const hook = `
+    const { prototype } = require('node:child_process').ChildProcess;
+    const { spawn } = prototype;
+    prototype.spawn = function (options) {
+      const result = spawn.call(this, options);
+      if (options.args.includes('${word}')) {
+        require('node:fs').writeSync(2, 'signalled');
+        process.kill(process.pid, '${signal}');
+      }
+      return result;
+    };`;
+  await writeFile(join(node.directory, 'hook.cjs'), hook);
+  const holder = startMemDb(t, ['lock', '--timeout', '60s', '--lease', '5m', 'a', '--', ...command], {
+    directory: node.directory,
+    environment: { MEMDB_URL: node.url, NODE_OPTIONS: '--require ./hook.cjs' },
+  });
+  await holder.printed(/signalled/);
+  return { holder, run };
+}
 
 test('memdb lock runs a command under a lock, passes on its exit code and signals, and ends it with the lock', async (t) => {
   const { node, run } = await startNode(t);
@@ -95,13 +116,29 @@ test('memdb lock runs a command under a lock, passes on its exit code and signal
   await Promise.all([killsOrphans(), awaitsWorkers(), passesThrough(), excludes(), endsWhenLost(), endsWhenKilled()]);
 });
 
-test('memdb lock leaves no process behind when it is killed just as the command starts', async (t) => {
-  const { directory, url } = (await startNode(t)).node;
-  await writeFile(join(directory, 'pause.cjs'), PAUSE_AT_SPAWN);
-  const environment = { MEMDB_URL: url, NODE_OPTIONS: '--require ./pause.cjs' };
-  const holder = startMemDb(t, ['lock', '--timeout', '60s', 'a', '--', ...STUBBORN], { directory, environment });
-  await holder.printed(/pauses/);
+test.serial('memdb lock leaves no process behind when it is killed just as the command starts', async (t) => {
+  const { holder } = await signalledAtSpawn(t, 'SIGSTOP', 'sh', STUBBORN);
   await holder.printed(ALL_RUN);
   holder.signal('SIGKILL');
   t.like(await holder.ended, { signal: 'SIGKILL' });
+});
+
+test.serial('memdb lock passes on a signal that comes between the grant and the command', async (t) => {
+  const { holder, run } = await signalledAtSpawn(t, 'SIGTERM', 'memdb-watchdog', ['sleep', '120']);
+  t.like(await holder.ended, { code: 143 });
+  t.like(await run(['contains', 'a']), { code: 3 });
+});
+
+test.serial('memdb lock signals a process whose main thread has ended', async (t) => {
+  if (process.platform !== 'linux' || spawnSync('python3', ['-c', 'import ctypes']).status !== 0) {
+    t.log('skipped: this needs Linux and python3');
+    t.pass();
+    return;
+  }
+  const { directory, url } = (await startNode(t)).node;
+  const words = ['lock', '--timeout', '60s', '--lease', '5m', 'a', '--', 'python3', '-c', WITHOUT_MAIN_THREAD];
+  const holder = startMemDb(t, words, { directory, environment: { MEMDB_URL: url } });
+  await holder.printed(/runs/);
+  holder.signal('SIGTERM');
+  t.like(await holder.ended, { code: 143 });
 });
