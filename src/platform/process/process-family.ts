@@ -19,9 +19,13 @@ for round in 1 2 3 4 5 6 7 8; do
 done`;
 /**
  * The leader itself gives the watchdog its id, and keeps the watchdog's input open until then. So no command runs that the
- * watchdog does not know, whenever this process dies.
+ * watchdog does not know, whenever this process dies. SIGPIPE is caught and not ignored, since the command would inherit
+ * the latter.
  */
-const LEADER = 'echo $$ >&3 && exec "$@" 3>&-';
+const LEADER = `trap : PIPE
+echo $$ >&3 2>/dev/null && exec "$@" 3>&-
+echo 'memdb: the command was not started, since the process memdb-watchdog was killed; try again' >&2
+exit 126`;
 
 /**
  * A command and all processes that it has started. Those are the processes of its session, in whatever group, and those

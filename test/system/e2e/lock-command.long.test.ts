@@ -33,8 +33,13 @@ def work():
 threading.Thread(target=work).start()
 ctypes.CDLL(None).pthread_exit(None)`;
 
-/** Starts a `memdb lock` that gets `signal` as soon as it has spawned a process with `word` among its arguments. */
-async function signalledAtSpawn(t: ExecutionContext, signal: NodeJS.Signals, word: string, command: string[]) {
+const signalSelf = (signal: NodeJS.Signals) => `process.kill(process.pid, '${signal}');`;
+const KILL_CHILD = `
+  this.kill('SIGKILL');
+  while (!require('node:fs').readFileSync('/proc/' + this.pid + '/stat').includes(') Z '));`;
+
+/** Starts a `memdb lock` that runs the code `sendSignal` as soon as it has spawned a process with the argument `word`. */
+async function signalledAtSpawn(t: ExecutionContext, sendSignal: string, word: string, command: string[]) {
   const { node, run } = await startNode(t);
   const hook = `
     const { prototype } = require('node:child_process').ChildProcess;
@@ -43,7 +48,7 @@ async function signalledAtSpawn(t: ExecutionContext, signal: NodeJS.Signals, wor
       const result = spawn.call(this, options);
       if (options.args.includes('${word}')) {
         require('node:fs').writeSync(2, 'signalled');
-        process.kill(process.pid, '${signal}');
+        ${sendSignal}
       }
       return result;
     };`;
@@ -71,6 +76,7 @@ test('memdb lock runs a command under a lock, passes on its exit code and signal
     const { stdout, stderr } = await lock(['a', '--try', '--json', '--', 'printenv', 'MEMDB_LOCK_TOKEN']);
     t.deepEqual(JSON.parse(stdout), { lock: 'a', token: Number(stderr), exitCode: 0 });
     t.like(await lock(['a', '--', 'no-such-command']), { code: 127 });
+    t.like(await lock(['a', '--', 'sh', '-c', 'kill -s PIPE $$']), { code: 141, stderr: '' });
     t.like(await run(['contains', 'a']), { code: 3 });
   };
   const excludes = async (): Promise<void> => {
@@ -117,15 +123,22 @@ test('memdb lock runs a command under a lock, passes on its exit code and signal
 });
 
 test.serial('memdb lock leaves no process behind when it is killed just as the command starts', async (t) => {
-  const { holder } = await signalledAtSpawn(t, 'SIGSTOP', 'sh', STUBBORN);
+  const { holder } = await signalledAtSpawn(t, signalSelf('SIGSTOP'), 'sh', STUBBORN);
   await holder.printed(ALL_RUN);
   holder.signal('SIGKILL');
   t.like(await holder.ended, { signal: 'SIGKILL' });
 });
 
 test.serial('memdb lock passes on a signal that comes between the grant and the command', async (t) => {
-  const { holder, run } = await signalledAtSpawn(t, 'SIGTERM', 'memdb-watchdog', ['sleep', '120']);
+  const { holder, run } = await signalledAtSpawn(t, signalSelf('SIGTERM'), 'memdb-watchdog', ['sleep', '120']);
   t.like(await holder.ended, { code: 143 });
+  t.like(await run(['contains', 'a']), { code: 3 });
+});
+
+test.serial('memdb lock says why it starts no command when its watchdog is dead', async (t) => {
+  const { holder, run } = await signalledAtSpawn(t, KILL_CHILD, 'memdb-watchdog', ['echo', 'wrong']);
+  t.deepEqual([(await holder.ended).code, holder.stdout], [126, '']);
+  t.regex(holder.stderr, /^signalledmemdb: the command was not started.*memdb-watchdog.*\n$/);
   t.like(await run(['contains', 'a']), { code: 3 });
 });
 
