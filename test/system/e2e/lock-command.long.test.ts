@@ -136,6 +136,11 @@ test.serial('memdb lock passes on a signal that comes between the grant and the 
 });
 
 test.serial('memdb lock says why it starts no command when its watchdog is dead', async (t) => {
+  if (process.platform !== 'linux') {
+    t.log('skipped: this needs Linux');
+    t.pass();
+    return;
+  }
   const { holder, run } = await signalledAtSpawn(t, KILL_CHILD, 'memdb-watchdog', ['echo', 'wrong']);
   t.deepEqual([(await holder.ended).code, holder.stdout], [126, '']);
   t.regex(holder.stderr, /^signalledmemdb: the command was not started.*memdb-watchdog.*\n$/);
