@@ -6,7 +6,7 @@
 /** The first version of the cluster's message and log format, used by release 0.1.0. */
 export const FORMAT_FIRST = 1;
 /** The newest version of the cluster's message and log format that this release can read and write. */
-export const FORMAT_HIGHEST = 6;
+export const FORMAT_HIGHEST = 7;
 /**
  * The format version that introduced Paxos proposals on the replication streams, first proposals without Prepare, and
  * purges of deleted keys agreed among replicas.
@@ -23,3 +23,5 @@ export const FORMAT_WHOLE_REDIS = 4;
 export const FORMAT_DATABASE_LIMITS = 5;
 /** The format version in which a long transaction of a client can read from a snapshot. */
 export const FORMAT_SNAPSHOT_READS = 6;
+/** The format version that introduced applications, and counters that end. */
+export const FORMAT_APPLICATIONS = 6;

@@ -80,4 +80,5 @@ export const MUST_RISE: Readonly<Record<string, readonly string[]>> = {
   upgrade2: ['upgraded_amid_load'],
   upgrade3: ['upgraded_amid_load'],
   upgrade5: ['upgraded_amid_load'],
+  upgrade6: ['upgraded_amid_load'],
 };

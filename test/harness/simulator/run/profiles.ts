@@ -1,7 +1,7 @@
 import {
+  FORMAT_APPLICATIONS,
   FORMAT_COLLECTIONS,
   FORMAT_DATABASE_LIMITS,
-  FORMAT_HIGHEST,
   FORMAT_WHOLE_REDIS,
 } from '../../../../src/model/cluster-format.js';
 import { SERIAL_REMEMBERED_IDS } from '../../../../src/serial/limits.js';
@@ -349,13 +349,13 @@ export const PROFILES: Readonly<Record<string, ProfileMaker>> = {
     const profile = withIncidents(EndingCounters, random);
     const { purgePace, partitions } = shortLived(profile, random);
     const watch = { programs: 0, limits: { walkRecords: 40, stepKeys: 40, deletionsKeptMs: random.pick([0, 1000]) } };
-    return { ...profile, purgePace, partitions, watch, counters: 0, formatMin: FORMAT_HIGHEST };
+    return { ...profile, purgePace, partitions, watch, counters: 0, formatMin: FORMAT_APPLICATIONS };
   },
   /** Applications that are created, rotated and removed while they write. */
   applications: (random) => {
     const profile = withIncidents(Tenants, random);
     const { purgePace, partitions } = shortLived(profile, random);
-    return { ...profile, purgePace, partitions, counters: 0, formatMin: FORMAT_HIGHEST };
+    return { ...profile, purgePace, partitions, counters: 0, formatMin: FORMAT_APPLICATIONS };
   },
   /** Watches of the client library on an atomic database. */
   'watched-database': (random) => withIncidents(WatchedDatabase, random),
