@@ -22,6 +22,13 @@ export interface WireApplication {
   readonly removal: number;
 }
 
+/** The only salt of an application whose data a restore is still writing. No secret is derived from it. */
+export const RESTORING_SALT = '00000000-0000-0000-0000-000000000000';
+
+export function isRestoring({ salts }: WireApplication): boolean {
+  return salts.includes(RESTORING_SALT);
+}
+
 export interface WireApplications {
   /** Grows with each change. */
   readonly revision: number;
@@ -49,7 +56,7 @@ export interface ApplicationsReport extends WireApplications {
 /** An application as operators see it. */
 export type ApplicationSummary = {
   readonly name: string;
-  readonly state: 'active' | 'rotating' | 'removing';
+  readonly state: 'active' | 'rotating' | 'restoring' | 'removing';
   readonly keyPrefix: string;
   readonly databases: number;
   readonly usedBytes: number;
@@ -62,7 +69,8 @@ export function summarizeApplication(
   report: Pick<ApplicationsReport, 'usedBytes'>,
 ): ApplicationSummary {
   const { name, count, limitBytes, eviction, salts, removal } = application;
-  const state = removal !== Removal.none ? 'removing' : salts.length > 1 ? 'rotating' : 'active';
+  const inUse = salts.length > 1 ? 'rotating' : 'active';
+  const state = removal !== Removal.none ? 'removing' : isRestoring(application) ? 'restoring' : inUse;
   return {
     name,
     state,

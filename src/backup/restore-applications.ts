@@ -1,12 +1,23 @@
-import { MemDbError, ownerOfDatabase, Removal, type WireApplication } from '@memdb/protocol';
+import {
+  isRestoring,
+  MemDbError,
+  ownerOfDatabase,
+  RESTORING_SALT,
+  Removal,
+  type WireApplication,
+} from '@memdb/protocol';
 import { DatabaseRange } from '../model/database-range.js';
 import { ApplicationRegistry, findApplication, type RegistryOptions } from '../provisioning/application-registry.js';
-import { addApplication, requireApplication } from '../provisioning/applications.js';
+import { beingRemoved } from '../provisioning/applications.js';
+import { findFreeRange, requireFreeName } from '../provisioning/free-place.js';
 import { CliError, ExitCode } from '../terminal/cli-error.js';
 import type { BackupContents } from './backup-contents.js';
 import { BackupLogs } from './backup-logs.js';
 import type { LocalBackup } from './local-backup.js';
-import { RestorePart } from './restore-part.js';
+import { type ApplicationPart, RestorePart } from './restore-part.js';
+
+/** How long a restore waits for the end of a removal, while all nodes answer. */
+const REMOVAL_WAIT_MS = 120_000;
 
 interface ApplicationOptions extends RegistryOptions {
   readonly onWarning: (text: string) => void;
@@ -18,7 +29,8 @@ export async function planApplications(
   options: ApplicationOptions & { readonly part: RestorePart },
 ): Promise<WireApplication[]> {
   const { part } = options;
-  if (part.application !== undefined || part.isMoved) return [];
+  if (part.application !== undefined) return toOpen(part.application);
+  if (part.isMoved) return [];
   const saved = logs.topology?.applications?.all ?? [];
   const entered = part.isWhole ? saved : [];
   const databases = [
@@ -34,9 +46,29 @@ export async function planApplications(
       !saved.some((one) => isSame(one, held)) &&
       (entered.some(({ name }) => name === held.name) || databases.some((one) => ownerOfDatabase([held], one))),
   );
-  if (rival === undefined) return entered.filter((one) => !present.some((held) => isSame(one, held)));
+  if (rival === undefined)
+    return entered.filter((one) => !present.some((held) => isSame(one, held) && !isRestoring(held)));
   const message = `nothing is restored, because the application ${rival.name} has other databases than in the backup, or is being removed. Restore each application with --app, and other databases with --database and --as`;
   throw new CliError('cluster-not-empty', ExitCode.failed, message);
+}
+
+function toOpen({ saved, first, held }: ApplicationPart): WireApplication[] {
+  return held === undefined || isRestoring(held) ? [{ ...saved, first, count: (held ?? saved).count }] : [];
+}
+
+/**
+ * Enters an application that the cluster lacks, without a secret. So its name and its databases stay its own, also after an
+ * interruption, while none of its programs can connect.
+ */
+export async function reserveApplication({ saved, first }: ApplicationPart, options: RegistryOptions): Promise<void> {
+  const { name, count } = saved;
+  await new ApplicationRegistry(options).change(name, async (held, view) => {
+    if (held === undefined) await requireFreeName(name, view, options);
+    const isFree = held === undefined && (await findFreeRange(count, view, options)) === first;
+    if (isFree) return { ...saved, first, salts: [RESTORING_SALT] };
+    const message = `nothing is restored, because the cluster's applications or databases have changed meanwhile; restore again`;
+    throw new CliError('name-in-use', ExitCode.failed, message);
+  });
 }
 
 /** Enters applications, after their data, so that none of their programs finds a part of it. Returns the shortfalls. */
@@ -64,14 +96,14 @@ export async function restoreApplications(
   return [];
 }
 
-/** The part for `--app`. It enters the application if the cluster lacks it. A dry run has no `options`. */
+/** The part for `--app`. It changes nothing in the cluster. A dry run has no `options`. */
 export async function partOfApplication(
   name: string,
   backup: LocalBackup,
   options: ApplicationOptions | undefined,
 ): Promise<RestorePart> {
   const all = (new BackupLogs(backup, () => {}).topology?.applications?.all ?? []).filter(
-    ({ removal }) => removal === Removal.none,
+    (one) => one.removal === Removal.none && !isRestoring(one),
   );
   const saved = all.find((one) => one.name === name);
   if (saved === undefined) {
@@ -79,25 +111,39 @@ export async function partOfApplication(
     throw new CliError('nothing-to-restore', ExitCode.failed, message);
   }
   if (options === undefined) return new RestorePart({ application: { saved, first: saved.first } });
-  let view = await new ApplicationRegistry(options).read();
-  if (findApplication(view, name) === undefined) {
-    view = await addApplication(saved, options);
-    warnOfSecrets(saved, view.newest.rootDigest, options);
+  const registry = new ApplicationRegistry(options);
+  let view = await registry.read();
+  const isEnding = (now = view): boolean => Boolean(findApplication(now, name)?.removal) && now.absent.length === 0;
+  if (isEnding()) {
+    options.onWarning(`waiting for the removal of the earlier ${name}, which takes about a minute`);
+    view = await registry.until((now) => !isEnding(now), REMOVAL_WAIT_MS);
   }
-  const { first, count } = requireApplication(view, name);
-  if (count >= saved.count) return new RestorePart({ application: { saved, first } });
+  const held = findApplication(view, name);
+  if (held === undefined) {
+    await requireFreeName(name, view, options);
+    return new RestorePart({ application: { saved, first: await findFreeRange(saved.count, view, options) } });
+  }
+  if (held.removal !== Removal.none) throw beingRemoved(name, view);
+  if (held.count >= saved.count) return new RestorePart({ application: { saved, first: held.first, held } });
   throw new CliError(
     'limit-exceeded',
     ExitCode.failed,
-    `${name} has ${count} databases, and ${saved.count} in the backup; remove it, and restore again`,
+    `${name} has ${held.count} databases, and ${saved.count} in the backup; remove it, and restore again`,
   );
 }
 
 function warnOfSecrets(
-  { name }: WireApplication,
+  saved: WireApplication,
   rootDigest: string | undefined,
   { onWarning }: ApplicationOptions,
 ): void {
+  const { name } = saved;
+  if (isRestoring(saved)) {
+    onWarning(
+      `the application ${name} was being restored during this backup, and stays closed. Restore it from another restore point with --app ${name} --overwrite`,
+    );
+    return;
+  }
   onWarning(
     rootDigest === undefined
       ? `the application ${name} is back, but cannot connect until the keys file has its key of role "apps"`

@@ -14,7 +14,7 @@ import type { BackupManifest } from './backup-manifest.js';
 import type { LocalBackup } from './local-backup.js';
 import { raiseStamps } from './raise-stamps.js';
 import { requireEmpty } from './require-empty.js';
-import { planApplications } from './restore-applications.js';
+import { partOfApplication, planApplications, reserveApplication } from './restore-applications.js';
 import { requireNoCounters } from './restore-counters.js';
 import { RestoreMarkers } from './restore-markers.js';
 import { RestorePart } from './restore-part.js';
@@ -73,7 +73,9 @@ export async function restoreBackup(source: BackupSource, given: RestoreOptions)
   const options = { ...given, client, part };
   const { cluster, begun, keys = {} } = source.manifest;
   if (existing === 'refuse') await requireEmpty(client, part, timeoutMs);
-  const markers = new RestoreMarkers(options, `${cluster}/${begun}`);
+  const absent = part.application?.held === undefined ? part.application : undefined;
+  // The databases of an application are not marked before they are its own.
+  const markers = new RestoreMarkers(absent ? { ...options, existing: 'overwrite' } : options, `${cluster}/${begun}`);
   let isWriting = false;
   try {
     // Reading the backup takes long, and programs must not begin on an empty database meanwhile.
@@ -86,6 +88,7 @@ export async function restoreBackup(source: BackupSource, given: RestoreOptions)
       const plan = await planRestore(backup, markers, options);
       if (client.topology?.clusterId !== cluster)
         await raiseStamps(client, plan.contents.logs.highestCounter, timeoutMs);
+      if (absent !== undefined) await reserveApplication(absent, options);
       isWriting = true;
       options.onWriting?.();
       return resultOf(plan.contents, part, await new RestoreWriter(plan, options).run());
@@ -95,6 +98,15 @@ export async function restoreBackup(source: BackupSource, given: RestoreOptions)
       await markers.cancel().catch(() => options.onWarning('some atomic databases stay LOADING; go on with --merge'));
     throw error;
   }
+}
+
+/** Restores one application. Only the logs of the backup say which keys are its own. */
+export function restoreApplication(name: string, source: BackupSource, given: RestoreOptions): Promise<RestoreResult> {
+  const { client } = given;
+  return source.open(async (backup) => {
+    const part = await partOfApplication(name, backup, client && { ...given, client });
+    return restoreBackup({ ...source, open: (work) => work(backup) }, { ...given, part });
+  });
 }
 
 /** Throws `CliError` if damage may have cost acknowledged writes, unless that is allowed. */

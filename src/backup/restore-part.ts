@@ -8,13 +8,22 @@ import { isLibrariesKey } from '../model/libraries-key.js';
 import { CliError, ExitCode } from '../terminal/cli-error.js';
 import { showValue } from '../terminal/value-text.js';
 
+export interface ApplicationPart {
+  /** As the backup has it. */
+  readonly saved: WireApplication;
+  /** Its first database in the cluster. */
+  readonly first: number;
+  /** As the cluster has it; undefined if the restore must enter it. */
+  readonly held?: WireApplication | undefined;
+}
+
 export interface PartOptions {
   readonly database?: number | undefined;
   /** The database that gets the keys of `database`. */
   readonly as?: number | undefined;
   readonly prefix?: string | undefined;
-  /** An application as the backup has it, and its first database in the cluster. It excludes the other options. */
-  readonly application?: { readonly saved: WireApplication; readonly first: number } | undefined;
+  /** It excludes the other options. */
+  readonly application?: ApplicationPart | undefined;
 }
 
 /** Which keys of a backup are restored, and where to. */

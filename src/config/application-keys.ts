@@ -1,10 +1,12 @@
 import { createHmac } from 'node:crypto';
-import type { WireApplication } from '@memdb/protocol';
+import { isRestoring, type WireApplication } from '@memdb/protocol';
 import { Rights } from '../model/rights.js';
 import type { SharedKey } from './key-ring.js';
 
 /** The access keys of an application, the newest last. `root` is the secret of the key of role `apps`. */
-export function keysOfApplication(root: Uint8Array, { name, first, count, salts }: WireApplication): SharedKey[] {
+export function keysOfApplication(root: Uint8Array, application: WireApplication): SharedKey[] {
+  if (isRestoring(application)) return [];
+  const { name, first, count, salts } = application;
   return salts.map((salt) => {
     const id = `${name}.${salt.slice(0, 8)}`;
     const secret = createHmac('sha256', root).update(`memdb application ${name} ${salt}`).digest();

@@ -5,6 +5,7 @@ import {
   type EvictionPolicy,
   formatUrl,
   formatUuid,
+  isRestoring,
   keyPrefixOf,
   Removal,
   summarizeApplication,
@@ -120,7 +121,7 @@ export class Applications {
   /** Revokes the secrets. The nodes then delete the data by themselves. */
   async remove(name: string): Promise<Described> {
     const view = await this.registry.change(name, (held, now) =>
-      held?.removal ? held : { ...requireApplication(now, name), salts: [], removal: Removal.revoked },
+      held?.removal ? held : { ...(held ?? requireApplication(now, name)), salts: [], removal: Removal.revoked },
     );
     return describe(name, view);
   }
@@ -176,10 +177,7 @@ export class Applications {
 }
 
 /** Gives a new application its databases, and enters it. */
-export function addApplication(
-  wanted: Omit<WireApplication, 'first'>,
-  options: RegistryOptions,
-): Promise<RegistryView> {
+function addApplication(wanted: Omit<WireApplication, 'first'>, options: RegistryOptions): Promise<RegistryView> {
   const { name, count, salts } = wanted;
   return new ApplicationRegistry(options).change(name, async (held, view) => {
     if (held?.salts.includes(salts[0])) return held;
@@ -195,10 +193,16 @@ export function addApplication(
   });
 }
 
-/** Throws `CliError` unless the application exists, and is not being removed. */
+/** Throws `CliError` unless the application exists, and is not being removed or restored. */
 export function requireApplication(view: RegistryView, name: string): WireApplication {
   const held = findApplication(view, name);
   if (held?.removal) throw beingRemoved(name, view);
+  if (held !== undefined && isRestoring(held))
+    throw new CliError(
+      'name-in-use',
+      ExitCode.failed,
+      `${name} opens when its restore has ended. If that was interrupted, run it again with --merge, or give up with: memdb app remove ${name}`,
+    );
   if (held !== undefined) return held;
   const names = view.newest.all.map((one) => one.name).join(', ') || 'none';
   throw new CliError(
@@ -221,11 +225,11 @@ function describe(name: string, view: RegistryView): Described {
   return { ...summarizeApplication(held, view.newest), warnings: warningsOf(view) };
 }
 
-function beingRemoved(name: string, { absent }: RegistryView): CliError {
+export function beingRemoved(name: string, { absent }: RegistryView): CliError {
   const until =
     absent.length === 0
       ? 'about a minute after its data is deleted'
-      : `when node ${absent.join(' and node ')} is back or removed`;
+      : `when node ${absent.join(' and node ')} is back or removed. Start it, or run: memdb remove ${absent.join(' ')}`;
   return new CliError('name-in-use', ExitCode.failed, `${name} is being removed; its name becomes free ${until}`);
 }
 

@@ -5,7 +5,13 @@ import type { Decryption } from '../../src/backup/history/age.js';
 import { DirectoryStore } from '../../src/backup/history/directory-store.js';
 import { History, type PointChoice, type Target } from '../../src/backup/history/history.js';
 import { withLocalBackup } from '../../src/backup/history/read-restore-point.js';
-import { type RestoreOptions, type RestoreResult, restoreBackup } from '../../src/backup/restore-backup.js';
+import {
+  type BackupSource,
+  type RestoreOptions,
+  type RestoreResult,
+  restoreApplication,
+  restoreBackup,
+} from '../../src/backup/restore-backup.js';
 import { addressIn } from '../../src/migrate/key-address.js';
 import { scanDatabase } from '../../src/migrate/target/scan-database.js';
 import { databaseKeyPrefix, isAtomicDatabase } from '../../src/model/database-prefix.js';
@@ -19,6 +25,7 @@ export interface StageRestore extends Partial<RestoreOptions> {
   readonly target?: Target;
   readonly at?: PointChoice;
   readonly decryption?: Decryption;
+  readonly app?: string;
 }
 
 const TIMEOUT_MS = 5000;
@@ -138,23 +145,26 @@ export class BackupStage {
     target = this.target(),
     at,
     decryption,
+    app,
     ...options
   }: StageRestore = {}): Promise<RestoreResult> {
     await this.db.ready();
     const history = await History.require(target);
     const shared = this.#shared();
     const point = await history.choose(at);
-    return restoreBackup(
-      { manifest: point, open: (work) => withLocalBackup(history, point, { ...shared, decryption }, work) },
-      {
-        ...shared,
-        client: this.db,
-        existing: 'refuse',
-        indexBytesMax: 2 ** 20,
-        pause: (ms) => this.pause(ms),
-        ...options,
-      },
-    );
+    const source: BackupSource = {
+      manifest: point,
+      open: (work) => withLocalBackup(history, point, { ...shared, decryption }, work),
+    };
+    const all: RestoreOptions = {
+      ...shared,
+      client: this.db,
+      existing: 'refuse',
+      indexBytesMax: 2 ** 20,
+      pause: (ms) => this.pause(ms),
+      ...options,
+    };
+    return app === undefined ? restoreBackup(source, all) : restoreApplication(app, source, all);
   }
 
   restore(options: StageRestore = {}): Promise<RestoreResult> {

@@ -1,4 +1,4 @@
-import { type ApplicationsReport, Removal, type WireApplication } from '@memdb/protocol';
+import { type ApplicationsReport, isRestoring, Removal, type WireApplication } from '@memdb/protocol';
 import { isServing } from './health.js';
 import type { NodeView } from './node-view.js';
 
@@ -25,7 +25,9 @@ function changesOf(was: WireApplication | undefined, is: WireApplication | undef
   const wasInUse = was?.removal === Removal.none;
   if (is === undefined) return ['was removed'];
   if (is.removal !== Removal.none) return wasInUse ? ['is being removed'] : [];
+  if (isRestoring(is)) return wasInUse ? [] : ['is being restored'];
   if (!wasInUse) return ['was created'];
+  if (isRestoring(was)) return ['was restored'];
   return [
     is.limitBytes !== was.limitBytes && `has a ${is.limitBytes > was.limitBytes ? 'higher' : 'lower'} memory limit`,
     is.eviction !== was.eviction && `has the eviction policy ${is.eviction}`,

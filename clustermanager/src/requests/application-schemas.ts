@@ -9,7 +9,7 @@ const eviction = z.enum(EVICTION_POLICIES).describe('what its Redis may evict at
 const warnings = z.array(z.string());
 const summary = {
   name: z.string(),
-  state: z.enum(['active', 'rotating', 'removing']),
+  state: z.enum(['active', 'rotating', 'restoring', 'removing']),
   keyPrefix: z.string(),
   databases: z.number().int(),
   usedBytes: z.number(),

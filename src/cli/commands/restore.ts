@@ -2,8 +2,12 @@ import type { Client } from '@memdb/client';
 import { type Command, Option } from 'commander';
 import { History } from '../../backup/history/history.js';
 import { withLocalBackup } from '../../backup/history/read-restore-point.js';
-import { partOfApplication } from '../../backup/restore-applications.js';
-import { type BackupSource, type RestoreResult, restoreBackup } from '../../backup/restore-backup.js';
+import {
+  type BackupSource,
+  type RestoreResult,
+  restoreApplication,
+  restoreBackup,
+} from '../../backup/restore-backup.js';
 import type { ExistingKeysPolicy } from '../../backup/restore-counters.js';
 import { type PartOptions, RestorePart } from '../../backup/restore-part.js';
 import { settingCommands } from '../../backup/restore-settings.js';
@@ -51,7 +55,7 @@ export function registerRestore(program: Command, context: CliContext): void {
 async function runRestore(options: RestoreOptions, context: CliContext): Promise<void> {
   const { io, report } = context;
   const { app } = options;
-  const given = new RestorePart(options);
+  const part = new RestorePart(options);
   const reading = await readOptionsOf(options.identity, context);
   const target = await openTarget(options.from, options, context);
   const history = await History.require(target);
@@ -62,7 +66,7 @@ async function runRestore(options: RestoreOptions, context: CliContext): Promise
   if (salvaged !== undefined) report.note(describeSalvageLosses(salvaged).join('\n'));
   const showProgress = makeProgressPrinter(context);
   const existing: ExistingKeysPolicy = options.overwrite ? 'overwrite' : options.merge ? 'merge' : 'refuse';
-  if (existing === 'merge' && !(given.isWhole && app === undefined))
+  if (existing === 'merge' && !(part.isWhole && app === undefined))
     report.note(
       'memdb: --merge also revives the keys that were deleted on purpose since the backup, such as finished jobs and released locks',
     );
@@ -70,26 +74,11 @@ async function runRestore(options: RestoreOptions, context: CliContext): Promise
   const timeoutMs = options.timeout ?? TIMEOUT_MS;
   const omissions = new Omissions((text) => report.note(`memdb: ${text}`));
   const clock = { nowMs: () => io.nowMs(), pause: (milliseconds: number) => io.pause(milliseconds) };
-  const download: BackupSource['open'] = (work) => withLocalBackup(history, point, reading, work);
-  const restore = (client: Client | undefined): Promise<void> =>
-    app === undefined
-      ? restorePart(client, given, download)
-      : download(async (backup) => {
-          const part = await partOfApplication(
-            app,
-            backup,
-            client && { client, timeoutMs, ...clock, onWarning: reading.onWarning },
-          );
-          await restorePart(client, part, (work) => work(backup));
-        });
-  const restorePart = async (
-    client: Client | undefined,
-    part: RestorePart,
-    open: BackupSource['open'],
-  ): Promise<void> => {
+  const source: BackupSource = { manifest: point, open: (work) => withLocalBackup(history, point, reading, work) };
+  const run: typeof restoreBackup = app === undefined ? restoreBackup : (...all) => restoreApplication(app, ...all);
+  const restore = async (client: Client | undefined): Promise<void> => {
     const limits = client && (await readSizeLimits(client, timeoutMs));
-    const source: BackupSource = { manifest: point, open };
-    const result = await restoreBackup(source, {
+    const result = await run(source, {
       ...{ client, part, existing, timeoutMs, limits },
       allowsLoss: options.allowLoss,
       skipsSizeCheck: options.skipSizeCheck,
@@ -116,7 +105,7 @@ async function runRestore(options: RestoreOptions, context: CliContext): Promise
     if (shortfalls.length > 0) context.exitCode = ExitCode.failed;
     if (dryRun && !report.json && result.settings.length > 0)
       report.note(`memdb: the backup has these settings:${settingCommands(result.settings)}`);
-    if (!given.isWhole && !dryRun && result.keys + result.counters + result.torn + result.expired === 0) {
+    if (!part.isWhole && !dryRun && result.keys + result.counters + result.torn + result.expired === 0) {
       const message = `restore point ${id} has no ${part.describe(part.database)}. Choose another with --at; \`memdb backups --from ${shellWord(target.name)}\` shows the keys of each`;
       throw new CliError('nothing-to-restore', ExitCode.failed, message);
     }

@@ -14,6 +14,7 @@ const REFRESH_MS = 1000;
 const VERBS = {
   active: ['Show', 'Change', 'Rotate', 'Remove'],
   rotating: ['Show', 'Change', 'Finish rotating', 'Remove'],
+  restoring: ['Remove'],
   removing: [],
 } as const;
 

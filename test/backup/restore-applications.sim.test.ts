@@ -1,0 +1,64 @@
+import type { Client } from '@memdb/client';
+import type { RestoreResult } from '../../src/backup/restore-backup.js';
+import { Applications, type WithUrls } from '../../src/provisioning/applications.js';
+import { staged } from '../client/support/staged.js';
+import { applicationClient, operatorOptions } from '../harness/simulator/actors/client/application-access.js';
+import type { BackupStage } from './backup-stage.js';
+
+const operatorOf = ({ cluster, ports }: BackupStage): Applications =>
+  new Applications(operatorOptions(cluster, ports, 10_000));
+const clientOf = ({ cluster, ports }: BackupStage, access: WithUrls): Client =>
+  applicationClient(cluster, ports, access, { timeoutMs: 500, connectTimeoutMs: 500 });
+
+/** Backs up an application with data of each kind, and begins its removal. */
+async function backUpAndRemove(stage: BackupStage, beforeRemoval = (): void => {}): Promise<WithUrls> {
+  const access = await operatorOf(stage).create('shop', { memory: '1MiB', databases: 2 });
+  const db = clientOf(stage, access);
+  await db.counter('ids').add(1000n, { consistency: 'serial' });
+  await db.setMany(Array.from({ length: 200 }, (_, at) => [`order:${at}`, 'paid']));
+  await db.atomic(1).set('job', 'open');
+  await db.close();
+  await stage.beginBackup();
+  beforeRemoval();
+  await operatorOf(stage).remove('shop');
+  return access;
+}
+
+staged(
+  'a restored application opens after its data, also after a refusal and an interruption',
+  {},
+  async (t, stage) => {
+    const access = await backUpAndRemove(stage);
+    const [client, operator] = [stage.adminClient(), operatorOf(stage)];
+    const restore = (options = {}): Promise<RestoreResult> => stage.beginRestore({ app: 'shop', client, ...options });
+    await client.ready();
+
+    await t.throwsAsync(restore({ limits: { keyBytes: 4, valueBytes: 4, elementBytes: 4 } }), {
+      code: 'limit-exceeded',
+    });
+    t.regex(stage.warnings[0], /waiting for the removal/);
+    t.deepEqual((await operator.registry.read()).newest.all, []);
+    t.is((await stage.db.keys().next()).done, true);
+
+    const onProgress = (): never => {
+      throw new Error('interrupted');
+    };
+    await t.throwsAsync(restore({ onProgress }), { message: 'interrupted' });
+    await t.throwsAsync(clientOf(stage, access).counter('ids').add(1n));
+    await t.throwsAsync(operator.show('shop'), { message: /opens when its restore has ended.*--merge/ });
+    await operator.create('blog', { memory: '1MiB', databases: 2 });
+
+    t.deepEqual((await restore({ existing: 'merge' })).shortfalls, []);
+    const db = clientOf(stage, access);
+    t.is(await db.counter('ids').add(1n, { consistency: 'serial' }), 1001n);
+    t.deepEqual([await db.get('order:199'), await db.atomic(1).get('job')], ['paid', 'open']);
+    t.like(await operator.show('shop'), { state: 'active', limitBytes: 2 ** 20 });
+  },
+);
+
+staged('the restore of a removed application names the node that it waits for', { nodes: 3 }, async (t, stage) => {
+  await backUpAndRemove(stage, () => stage.cluster.crash('n3'));
+  const client = stage.adminClient();
+  await client.ready();
+  await t.throwsAsync(stage.beginRestore({ app: 'shop', client }), { message: /Start it, or run: memdb remove 3$/ });
+});
