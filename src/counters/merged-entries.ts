@@ -25,6 +25,17 @@ export class MergedCounterEntries {
     for (let index = 0; index < entries.count; index++) this.#mergeEntry(entries, index, bit);
   }
 
+  /** Like `add`, without the entries that `node` has stamped above `counter`. Returns whether there were none. */
+  addUpTo(entries: CounterEntryList, bit: number, node: number, counter: number): boolean {
+    let isComplete = true;
+    for (let index = 0; index < entries.count; index++) {
+      if (entries.node(index) === node && entries.counter(index) > counter && !entries.isRemoval(index))
+        isComplete = false;
+      else this.#mergeEntry(entries, index, bit);
+    }
+    return isComplete;
+  }
+
   /** Drops what has expired at `wallMs`, and the entries that a removal has ended. Call it after the last `add`. */
   dropEnded(wallMs: number): void {
     const { list } = this;

@@ -15,12 +15,14 @@ import {
   writeCounterList,
 } from '@memdb/protocol';
 import type { PeerLink } from '../cluster/links/peer-link.js';
+import { IntrusiveHashTable } from '../model/hash-chains.js';
+import type { LamportClock } from '../model/lamport-clock.js';
 import type { Counter, Telemetry } from '../ports/telemetry.js';
 import { QuorumRead, QuorumReads, type QuorumReadsOptions } from '../replicas/quorum-reads.js';
 import type { HeldReplies } from '../requests/held-replies.js';
 import { TOO_MANY_READS, TOO_MANY_REPLIES_AWAIT_DISK } from '../requests/read-errors.js';
 import type { ReplyError } from '../requests/replies.js';
-import { withOutcome } from '../requests/replies.js';
+import { saltedHash, withOutcome } from '../requests/replies.js';
 import type { ReplyContext, Request } from '../requests/request.js';
 import type { Store } from '../storage/store.js';
 import { COUNTER_OUT_OF_RANGE_ERROR } from './errors.js';
@@ -31,8 +33,12 @@ import { CounterSum, partsOfEntries } from './sum.js';
 
 /** Concurrent quorum reads of counters. */
 const COUNTER_READS_MAX = 16_384;
+/** A power of two. */
+const IN_FLIGHT_BUCKETS = 1024;
 
 export interface CounterReadsOptions extends QuorumReadsOptions {
+  readonly self: number;
+  readonly lamport: LamportClock;
   readonly store: Store;
   readonly held: HeldReplies;
   readonly telemetry: Telemetry;
@@ -56,6 +62,15 @@ class CounterRead extends QuorumRead {
    * disk.
    */
   readonly own: CounterEntryList = new CounterEntryList();
+  /**
+   * This node's entries as the read found them at first, and its Lamport counter then; infinite before. Its later adds are left
+   * out of all answers. So a client's add need not wait for its earlier read or deletion, which may be waiting for a dead node.
+   */
+  readonly first: CounterEntryList = new CounterEntryList();
+  firstCounter: number = Number.POSITIVE_INFINITY;
+  following: CounterRead | undefined;
+  preceding: CounterRead | undefined;
+  bucket = -1;
 
   /** Whether a deletion has sent or stored removals, in this attempt or an earlier one. */
   hasRemoved = false;
@@ -74,11 +89,13 @@ class CounterRead extends QuorumRead {
     this.hasRegister = false;
     this.merged.clear();
     this.own.clear();
+    // Old entries may have lost their removals by now. Removing them does no harm, but counting them would.
+    if (!this.isDeletion) this.firstCounter = Number.POSITIVE_INFINITY;
   }
 
-  recordReplicaEntries(at: number, entries: CounterEntryList): void {
+  recordReplicaEntries(at: number, entries: CounterEntryList, self: number): void {
     this.answered |= 1 << at;
-    this.merged.add(entries, 1 << at);
+    if (!this.merged.addUpTo(entries, 1 << at, self, this.firstCounter)) this.merged.add(this.first, 0);
   }
 }
 
@@ -89,6 +106,8 @@ class CounterRead extends QuorumRead {
  */
 export class CounterReads extends QuorumReads<CounterRead> {
   readonly #options: CounterReadsOptions;
+  /** By `saltedHash` of their session and counter. */
+  readonly #inFlight: IntrusiveHashTable<CounterRead> = new IntrusiveHashTable(IN_FLIGHT_BUCKETS);
   readonly #readObjectPool: CounterRead[] = [];
   readonly #scratchEntries: CounterEntryList = new CounterEntryList();
   readonly #scratchSum: CounterSum = new CounterSum();
@@ -163,7 +182,16 @@ export class CounterReads extends QuorumReads<CounterRead> {
     read.hash = keyValue.hash;
     read.partition = partitionOfHash(keyValue.hash, sets.partitions);
     read.name = keyValue.copyKey();
+    read.firstCounter = Number.POSITIVE_INFINITY;
+    this.#inFlight.add(read, saltedHash(target.session, read.hash));
     this.start(read);
+  }
+
+  /** Whether `session` has a deletion of a counter with this hash here or, with `orRead`, a read. Hot path. */
+  isInFlight(session: object, hash: number, orRead: boolean): boolean {
+    for (let read = this.#inFlight.first(saltedHash(session, hash)); read !== undefined; read = read.following)
+      if (read.hash === hash && read.target?.session === session && (orRead || read.isDeletion)) return true;
+    return false;
   }
 
   protected override query(read: CounterRead, link: PeerLink): void {
@@ -179,6 +207,12 @@ export class CounterReads extends QuorumReads<CounterRead> {
     read.own.clear();
     entries.collectEntries(read.hash, viewOf(read.name), 0, read.name.length, read.own);
     read.hasRegister ||= entries.hasRegister;
+    if (read.firstCounter === Number.POSITIVE_INFINITY) {
+      read.firstCounter = this.#options.lamport.current;
+      read.first.clear();
+      for (let index = 0; index < read.own.count; index++)
+        if (read.own.node(index) === this.#options.self) read.first.pushFrom(read.own, index);
+    }
     if (entries.lastLsn > syncedLsn) this.#suspendReadUntilSynced(read, lastLsn);
     else this.onLocalLogDurable(read);
   }
@@ -195,7 +229,7 @@ export class CounterReads extends QuorumReads<CounterRead> {
   }
 
   protected override onLocalLogDurable(read: CounterRead): void {
-    if (!read.isRepairing) read.recordReplicaEntries(read.set.selfIndex, read.own);
+    if (!read.isRepairing) read.recordReplicaEntries(read.set.selfIndex, read.own, this.#options.self);
     else if ((read.repairSentMask & ~read.failed & (1 << read.set.selfIndex)) !== 0)
       read.holders |= 1 << read.set.selfIndex;
     this.advance(read);
@@ -212,7 +246,7 @@ export class CounterReads extends QuorumReads<CounterRead> {
     const hasRegister = readCounterEntries(view, start, end, this.#scratchEntries);
     read.hasRegister ||= hasRegister;
     if (read.isRepairing) read.answered |= 1 << at;
-    else read.recordReplicaEntries(at, this.#scratchEntries);
+    else read.recordReplicaEntries(at, this.#scratchEntries, this.#options.self);
   }
 
   protected override hasEnoughAnswers(read: CounterRead): boolean {
@@ -296,6 +330,7 @@ export class CounterReads extends QuorumReads<CounterRead> {
 
   protected override release(read: CounterRead): void {
     super.release(read);
+    this.#inFlight.remove(read);
     read.name = NO_BYTES;
     this.#readObjectPool.push(read);
   }

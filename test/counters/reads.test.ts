@@ -5,12 +5,15 @@ import {
   Flag,
   Opcode,
   OutgoingBuffer,
+  sumOfParts,
+  viewOf,
   type WireTopology,
 } from '@memdb/protocol';
 import test from 'ava';
 import { ReplicaSets } from '../../src/cluster/epochs/replica-sets.js';
 import type { PeerLink } from '../../src/cluster/links/peer-link.js';
 import { CounterReads, type CounterReadsOptions } from '../../src/counters/reads.js';
+import { partsOfEntries } from '../../src/counters/sum.js';
 import { Request } from '../../src/requests/request.js';
 import { NullTelemetry } from '../harness/support/null-telemetry.js';
 import { ReplySink, testReplies } from '../harness/support/reply-sink.js';
@@ -58,6 +61,8 @@ class Reading {
       settings: [],
     } as unknown as WireTopology;
     const options = {
+      self: 1,
+      lamport: { current: 10 },
       sets: new ReplicaSets(topology, 1),
       zones: { nearestReplicas: () => replicas.subarray(0, 3) },
       links: [undefined, undefined, ...this.replicas],
@@ -77,10 +82,10 @@ class Reading {
     this.storage.store.entries.merge(HASH, NAME, 0, NAME.length, entries, 0);
   }
 
-  start(): void {
+  start(opcode: number = Opcode.counterGet): void {
     const request = new Request();
     request.target = this.sink;
-    request.opcode = Opcode.counterGet;
+    request.opcode = opcode;
     request.consistency = Consistency.quorum;
     request.deadlineMs = 5000;
     Object.assign(request.keyValue, { bytes: NAME, keyLength: NAME.length, hash: HASH });
@@ -93,6 +98,13 @@ class Reading {
     const out = new OutgoingBuffer();
     writeFrame(out, opcode, Flag.reply, id, 0, 0, 1, encodeCounterEntries(entries, false));
     this.reads.onReply(replica as unknown as PeerLink, out.bytes, out.view, 0, out.end);
+  }
+
+  acknowledgeRepair(replica: Replica): void {
+    const { opcode, id } = replica.asked[replica.asked.length - 1];
+    const out = new OutgoingBuffer();
+    writeFrame(out, opcode, Flag.reply, id, 0, 0, 1, new Uint8Array(0));
+    this.reads.onReadRepairAcknowledged(replica as unknown as PeerLink, out.view, 0, out.end);
   }
 
   /** Syncs this node's log. */
@@ -108,9 +120,9 @@ class Reading {
   }
 }
 
-function entry(counter: number, added: number): CounterEntryList {
+function entry(counter: number, added: number, node = 3): CounterEntryList {
   const list = new CounterEntryList();
-  list.push(3, 1, counter, 0, added, 0, 0);
+  list.push(node, 1, counter, 0, added, 0, 0);
   return list;
 }
 
@@ -149,4 +161,30 @@ test('a counter read keeps waiting for an unreachable replica as long as that re
   reading.sync();
   t.is(reading.answers, 1);
   t.is(Buffer.from(reading.sink.received[0].body).readBigInt64LE(), 5n);
+});
+
+test('a counter read leaves out what this node has added since, although another replica has it already', (t) => {
+  const reading = new Reading();
+  const [second] = reading.replicas;
+  reading.hold(entry(10, 1, 1));
+  reading.start();
+  reading.hold(entry(11, 6, 1));
+  reading.sync();
+  reading.answer(second, entry(11, 6, 1));
+  if (reading.answers === 0) reading.acknowledgeRepair(second);
+  t.is(reading.answers, 1);
+  t.is(Buffer.from(reading.sink.received[0].body).readBigInt64LE(), 1n);
+});
+
+test('the deletion of a counter spares what this node has added since, also when it begins anew', (t) => {
+  const reading = new Reading();
+  reading.hold(entry(10, 1, 1));
+  reading.start(Opcode.counterDelete);
+  reading.hold(entry(11, 6, 1));
+  reading.reads.onEpoch();
+  reading.sync();
+  for (const replica of reading.replicas) reading.answer(replica, entry(11, 6, 1));
+  const held = new CounterEntryList();
+  reading.storage.store.entries.collectEntries(HASH, viewOf(NAME), 0, NAME.length, held);
+  t.is(sumOfParts(partsOfEntries(held, 0)), 5n);
 });
