@@ -12,6 +12,7 @@ import { Watcher } from './cluster/watcher.js';
 import { type DataContext, dataContextOf } from './data/data-context.js';
 import { AuditLog } from './events/audit-log.js';
 import { EventLog } from './events/event-log.js';
+import { logUnexpectedErrors, reportUnexpected } from './events/unexpected-errors.js';
 import { createCalls } from './grpc/calls.js';
 import { LiveFeed } from './live/live-feed.js';
 import type { ManagerAccess, ManagerOptions } from './options.js';
@@ -96,12 +97,14 @@ export async function startManager(options: ManagerOptions, world: World = realW
     tls: options.tls,
     answer: (request, environment) => app.fetch(request, environment),
     onUpgrade: (request, socket, head) => feed.onUpgrade(request, socket, head),
+    onUnexpectedError: reportUnexpected,
   });
   const grpc = await startGrpc(options, dataContext);
   const address = await listener.listen(options.listen).catch(async (error: unknown) => {
     await grpc?.close();
     throw error;
   });
+  const stopLogging = logUnexpectedErrors(options.telemetry);
   link.start();
   data.start();
   watcher.start();
@@ -128,6 +131,7 @@ export async function startManager(options: ManagerOptions, world: World = realW
       await Promise.all([listener.close(), grpc?.close()]);
       watcher.stop();
       await Promise.all([link.close(), data.close(), keyLinks.close()]);
+      stopLogging();
     },
   };
 }

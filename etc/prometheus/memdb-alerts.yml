@@ -103,6 +103,10 @@ groups:
         expr: sum without (where) (memdb_scrub_corrupt_total) > 0
         labels: { severity: warning }
         annotations: { summary: "{{ $labels.instance }} found {{ $value }} damaged files and replaced them: look at its disk" }
+      - alert: MemDbUnexpectedErrors
+        expr: increase(memdb_unexpected_errors_total[15m]) > 0 or increase(memdb_manager_unexpected_errors_total[15m]) > 0
+        labels: { severity: warning }
+        annotations: { summary: "a fault of MemDB has ended a client's connection or request at {{ $labels.instance }}. Please report the log line unexpected-error" }
       - alert: MemDbAuthenticationFailures
         expr: rate(memdb_authentication_failures_total[5m]) > 1
         for: 5m

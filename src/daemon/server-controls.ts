@@ -1,6 +1,9 @@
 /** Signal handling and health endpoints of `memdb server`, shared by a single node and a supervisor. */
+
 import type { Address } from '../config/address.js';
 import { type HealthCallbacks, HttpHealth } from '../platform/network/http-health.js';
+import type { Telemetry } from '../ports/telemetry.js';
+import { reportUnexpected, stackOf } from '../requests/error-boundary.js';
 import { type StopCause, StopRequest } from '../terminal/stop-request.js';
 import type { NodeTls } from './node-tls.js';
 import { listenError } from './start-error.js';
@@ -23,10 +26,12 @@ export function onStopSignals(stop: (cause: StopCause) => void, stopNow: () => v
 export async function serveHealth(
   address: Address,
   health: HealthCallbacks,
+  telemetry: Telemetry,
   tls: NodeTls | undefined,
   flag: string,
 ): Promise<HttpHealth> {
-  const http = new HttpHealth(health, tls?.acceptsPlain === false ? tls.credentials : undefined);
+  const report = (error: unknown): void => reportUnexpected(telemetry, 'health', stackOf(error));
+  const http = new HttpHealth(health, report, tls?.acceptsPlain === false ? tls.credentials : undefined);
   await http.listen(address).catch((error: unknown) => {
     throw listenError(address, flag, error);
   });

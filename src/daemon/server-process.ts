@@ -315,7 +315,7 @@ export class ServerProcess {
       ready: () => readinessProblem(this.#node),
       metrics: () => this.metricsText(),
     };
-    this.#http = await serveHealth(http, health, this.#tls, this.#addressFlagToSuggest('--http'));
+    this.#http = await serveHealth(http, health, this.#telemetry, this.#tls, this.#addressFlagToSuggest('--http'));
   }
 
   /**

@@ -380,6 +380,7 @@ export class Node {
         redis,
         server,
         peers: serving.redisPorts,
+        errors: serving.errors,
         turn: this.#turn,
         connectionsMax: () => this.#settings.limits.connectionsMax,
       });

@@ -1,6 +1,7 @@
 import { isAtomicDatabase } from '../model/database-prefix.js';
 import type { DatabaseRange } from '../model/database-range.js';
 import type { Fields, InfoSections } from '../redis/commands/core/command-context.js';
+import { MASTER, replicationInfo } from '../redis/commands/core/node-role.js';
 import { SERVER_INFO } from '../redis/endpoint/connection-state.js';
 import type { RedisServer } from '../redis/endpoint/redis-server.js';
 import type { NodeConfig, NodeOptions } from './options.js';
@@ -53,7 +54,7 @@ export function redisInfoSections(sources: RedisInfoSources, range: DatabaseRang
       keyspace_misses: server.lookups.misses,
       ...server.tracking.facts,
     }),
-    Replication: () => ({ role: 'master', connected_slaves: 0 }),
+    Replication: () => replicationInfo(MASTER),
     CPU: () => cpuInfoSection(node),
     Commandstats: () => server.traffic.commandStatsOf(range),
     Errorstats: () => server.traffic.errorStatsOf(range),

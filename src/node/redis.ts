@@ -32,6 +32,7 @@ export function makeRedisServer(node: NodeState, wiring: RedisServerDependencies
     clientKeys: redis.clientKeys,
     local: executor,
     feeds: serving.feeds,
+    errors: serving.errors,
     inputs: serving.server.inputs,
     memory: serving.server.memory,
     clock: ports.clock,

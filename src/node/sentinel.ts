@@ -9,6 +9,7 @@ import type { Turn } from '../ports/turn.js';
 import type { RedisServer } from '../redis/endpoint/redis-server.js';
 import type { LiveNode, SentinelView } from '../redis/sentinel/live-nodes.js';
 import { SentinelServer } from '../redis/sentinel/sentinel-server.js';
+import type { ErrorBoundary } from '../requests/error-boundary.js';
 import { ListenFailure } from './listen-failure.js';
 import type { NodeOptions, RedisOptions } from './options.js';
 import { diskProblem, isCutOffMember, reachesMajority } from './readiness.js';
@@ -20,6 +21,7 @@ export interface SentinelDependencies {
   readonly redis: RedisOptions;
   readonly server: RedisServer;
   readonly peers: PeerRedisPorts;
+  readonly errors: ErrorBoundary;
   readonly turn: Turn;
   readonly connectionsMax: () => number;
 }
@@ -63,6 +65,7 @@ export class Sentinel {
         ...redis.sentinel,
         clientKeys: redis.clientKeys,
         telemetry: ports.telemetry,
+        errors: wiring.errors,
         turn,
         connectionsMax,
         view: () => this.#view,

@@ -17,6 +17,7 @@ import { CommandScreen } from '../redis/proposer/command-screen.js';
 import { subjectOfCommands } from '../redis/proposer/command-subject.js';
 import { RedisExecutor } from '../redis/proposer/executor.js';
 import { AntiEntropyResponder } from '../replicas/anti-entropy/responder.js';
+import { ErrorBoundary } from '../requests/error-boundary.js';
 import type { ReplyError } from '../requests/replies.js';
 import { AdminRequests } from '../server/admin-requests.js';
 import { BackupRequests } from '../server/backup-requests.js';
@@ -56,6 +57,7 @@ export interface ServingOptions {
 /** The components that answer requests. */
 export interface ServingComponents {
   readonly server: Server;
+  readonly errors: ErrorBoundary;
   readonly feeds: Feeds;
   readonly changes: DatabaseWatches;
   readonly operations: Operations;
@@ -80,6 +82,7 @@ export function makeServer(node: NodeState, options: ServingOptions): ServingCom
     const joined = cluster();
     return joined?.membership.admitted === true ? joined : undefined;
   };
+  const errors = new ErrorBoundary(telemetry, ports.onFatal);
   const numberOf = (uuid: string): number => memberNumber(node.topology, uuid);
   const snapshots = new SnapshotSessions(store, timers, random.uint32());
   const capabilities = (): Capabilities => capabilitiesOf(node.topology === undefined ? 0 : formatOf(node.topology));
@@ -122,6 +125,7 @@ export function makeServer(node: NodeState, options: ServingOptions): ServingCom
       error,
     );
   const operations = new Operations({
+    errors,
     inspection,
     broker,
     hasMajority: () => {
@@ -140,6 +144,7 @@ export function makeServer(node: NodeState, options: ServingOptions): ServingCom
   });
   const startedMs = clock.monotonicMs();
   const clientRequests = new ClientRequests({
+    errors,
     operations,
     replies,
     lamport,
@@ -206,6 +211,7 @@ export function makeServer(node: NodeState, options: ServingOptions): ServingCom
     traces: () => cluster()?.replication.traces,
   });
   const server = new Server({
+    errors,
     transport,
     timers,
     turn,
@@ -219,6 +225,7 @@ export function makeServer(node: NodeState, options: ServingOptions): ServingCom
     clientRequests,
     inspection,
     adminRequests: new AdminRequests({
+      errors,
       inspection,
       store,
       turn,
@@ -237,5 +244,5 @@ export function makeServer(node: NodeState, options: ServingOptions): ServingCom
   });
   const feeds = new Feeds({ operations, memory: server.memory, broker, lamport, timers, turn });
   const changes: DatabaseWatches = new DatabaseWatches({ feeds, operations, replies, timers, turn, random });
-  return { server, feeds, changes, operations, snapshots, broker, questions, executor, redisPorts, inspection };
+  return { server, errors, feeds, changes, operations, snapshots, broker, questions, executor, redisPorts, inspection };
 }

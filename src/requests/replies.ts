@@ -61,6 +61,12 @@ export interface ReplyTarget {
   flush(): void;
 }
 
+/** A session that is a connection, unlike one of the node's own work. */
+export interface FailingSession {
+  /** Takes an unexpected error in one of its requests to the `ErrorBoundary`, and closes. */
+  fail(error: unknown): void;
+}
+
 /** The reply to a `query` or `execute`. Its bytes never change. */
 export interface LongReply {
   readonly opcode: number;
@@ -286,8 +292,15 @@ export class Replies {
     // A flush may answer a batch, whose reply makes its own connection dirty: hence a loop over a growing list.
     const dirty = this.#targetsToFlush;
     for (let index = 0; index < dirty.length; index++) {
-      dirty[index].dirty = false;
-      dirty[index].flush();
+      const target = dirty[index];
+      target.dirty = false;
+      try {
+        target.flush();
+      } catch (error) {
+        const session: Partial<FailingSession> = target.session;
+        if (session.fail === undefined) throw error;
+        session.fail(error);
+      }
     }
     dirty.length = 0;
   }

@@ -21,6 +21,7 @@ import type { HostProcess } from '../ports/host-process.js';
 import type { Telemetry } from '../ports/telemetry.js';
 import type { Timers } from '../ports/timers.js';
 import type { Turn } from '../ports/turn.js';
+import type { ErrorBoundary } from '../requests/error-boundary.js';
 import { type Replies, type ReplyError, refusal } from '../requests/replies.js';
 import type { Store } from '../storage/store.js';
 import { NO_OWN_PROCESS_ERROR, NOT_BOOTSTRAPPED, NOT_REPLICA, unknownOpcode, wrongNodeError } from './refusals.js';
@@ -28,6 +29,7 @@ import type { Session } from './session.js';
 
 export interface AdminRequestsOptions {
   readonly replies: Replies;
+  readonly errors: ErrorBoundary;
   readonly timers: Timers;
   readonly telemetry: Telemetry;
   /** UUID of this node. */
@@ -70,7 +72,7 @@ export class AdminRequests {
       case Opcode.promote: {
         const asked = decodePromotionRequest(bytes, view, body, end);
         const reconfigurer = this.#options.reconfigurer();
-        const reason = reconfigurer?.promote(asked);
+        const reason = this.#options.errors.changing(() => reconfigurer?.promote(asked));
         if (reconfigurer === undefined) replies.error(session, opcode, correlation, NOT_BOOTSTRAPPED);
         else if (reason !== undefined) replies.error(session, opcode, correlation, refusal('bad-request', reason));
         else replies.body(session, opcode, 0, correlation, NO_BYTES);

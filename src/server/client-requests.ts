@@ -37,6 +37,7 @@ import type { LamportClock } from '../model/lamport-clock.js';
 import { isRead, operationOf } from '../model/operation-table.js';
 import { isValidExpiry } from '../model/record.js';
 import type { ScriptSources } from '../model/script-sources.js';
+import type { ErrorBoundary } from '../requests/error-boundary.js';
 import type { Replies, ReplyError, ReplyTarget } from '../requests/replies.js';
 import type { ReplyContext } from '../requests/request.js';
 import {
@@ -62,6 +63,7 @@ import {
   batchTooLarge,
   CLIENT_CLOCK_TOO_FAR_AHEAD,
   commandsFrameTooLarge,
+  FAILED_UNEXPECTEDLY,
   frameTooLarge,
   isValidTtl,
   NOT_BOOTSTRAPPED,
@@ -80,6 +82,7 @@ export interface ClientRequestsOptions {
   readonly onChangesPoll: (replyTo: ReplyContext, poll: ChangesPoll) => ReplyError | undefined;
   readonly operations: Operations;
   readonly replies: Replies;
+  readonly errors: ErrorBoundary;
   readonly lamport: LamportClock;
   /** Returns the components that read and write data; undefined until the cluster is bootstrapped. */
   readonly replication: () => ReplicationComponents | undefined;
@@ -136,6 +139,26 @@ export class ClientRequests {
     if (refusal !== undefined) this.#options.operations.refuse(request, refusal);
   }
 
+  /** Like `onRequest`, on a peer's connection. That serves many clients, so an unexpected error ends only the request. Hot path. */
+  onRequestOfPeer(
+    peer: ReplyTarget,
+    bytes: Uint8Array,
+    view: DataView,
+    start: number,
+    end: number,
+    scripts?: ScriptSources,
+  ): void {
+    const { inflight } = peer;
+    try {
+      this.onRequest(peer, bytes, view, start, end, scripts);
+    } catch (error) {
+      if (error instanceof ProtocolError) throw error;
+      this.#options.errors.contain('peer', error, { peer: peer.identity });
+      peer.inflight = inflight;
+      this.refuse(peer, view, start, FAILED_UNEXPECTEDLY);
+    }
+  }
+
   /** Refuses a request frame of `frameBytes` that is too long to be read. */
   onTooLarge(target: ReplyTarget, view: DataView, start: number, frameBytes: number): void {
     const opcode = frameOpcode(view, start);
@@ -190,7 +213,7 @@ export class ClientRequests {
     end: number,
   ): ReplyError | undefined {
     const { target, opcode, correlation } = request;
-    const { replies, backups, reconfigurer, status } = this.#options;
+    const { replies, errors, backups, reconfigurer, status } = this.#options;
     const operation = operationOf(opcode);
     const body = start + FRAME_HEADER_BYTES;
     if (operation?.requiredRole === 'node') return PEERS_ONLY;
@@ -237,11 +260,11 @@ export class ClientRequests {
       }
       case 'backups': {
         const denial = notPermitted(rights?.missingAll('read', undefined, 'a backup'));
-        if (denial === undefined) backups.onRequest(target, bytes, view, start, end);
+        if (denial === undefined) errors.changing(() => backups.onRequest(target, bytes, view, start, end));
         return denial;
       }
       case 'reconfiguration':
-        reconfigurer.onRequest(target, bytes, view, start, end);
+        errors.changing(() => reconfigurer.onRequest(target, bytes, view, start, end));
         return undefined;
       case 'self':
         if (opcode === Opcode.ping) replies.body(target, opcode, 0, correlation, bytes.subarray(body, end));

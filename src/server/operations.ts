@@ -30,6 +30,7 @@ import { isFrame } from '../model/transaction-frames.js';
 import type { Clock } from '../ports/clock.js';
 import type { Counter, Telemetry } from '../ports/telemetry.js';
 import type { Turn } from '../ports/turn.js';
+import type { ErrorBoundary } from '../requests/error-boundary.js';
 import type { OperationLog } from '../requests/operation-log.js';
 import type { Replies, ReplyError, ReplyTarget } from '../requests/replies.js';
 import { PerRequestReplyTarget, type Request } from '../requests/request.js';
@@ -64,6 +65,7 @@ import {
 
 export interface OperationsOptions {
   readonly replies: Replies;
+  readonly errors: ErrorBoundary;
   readonly turn: Turn;
   readonly clock: Clock;
   readonly telemetry: Telemetry;
@@ -204,7 +206,11 @@ export class Operations {
     const set = replication.sets.ofHash(hash);
     if (request.returnsExpiry) request.target = new PerRequestReplyTarget(request.target, true);
     this.#traceRequestIfSampled(request, set.coordinates ? 'coordinated' : 'forwarded', replication);
-    replication.keys.run(request, set);
+    try {
+      replication.keys.run(request, set);
+    } catch (error) {
+      this.#options.errors.endNode(error);
+    }
     return undefined;
   }
 
@@ -264,7 +270,11 @@ export class Operations {
     if (request.returnsExpiry) request.target = new PerRequestReplyTarget(request.target, true);
     if (this.metrics.isSampleDue()) this.metrics.sample(request, 'serial', () => replication.traces.nextId());
     if (!isOfFrame) this.#options.inspection.onOperation(request, operation);
-    replication.keys.runSerially(operation.setReplyContext(request), request);
+    try {
+      replication.keys.runSerially(operation.setReplyContext(request), request);
+    } catch (error) {
+      this.#options.errors.endNode(error);
+    }
     return undefined;
   }
 
@@ -343,14 +353,18 @@ export class Operations {
     const { adds, reads } = replication.counters;
     if (amount !== undefined && !isDeletion) {
       keyValue.expiresAtMs = this.#expiryOfAdd(request);
-      adds.add(request, set, amount);
+      try {
+        adds.add(request, set, amount);
+      } catch (error) {
+        this.#options.errors.endNode(error);
+      }
       if (target.trace !== undefined) replication.traces.traceWrite(target.trace, set);
       return undefined;
     }
     // With a single replica and no pending reconfiguration, a local read is a quorum read.
     const isAlone = set.majority === 1 && set.nextMajority === 0 && set.members.length === 1;
     if ((isAlone && !isDeletion) || consistency === Consistency.one) reads.readLocal(request);
-    else reads.read(request);
+    else this.#options.errors.changing(() => reads.read(request));
     return undefined;
   }
 

@@ -201,7 +201,7 @@ export class PeerRequests {
         return;
       case 'scans':
         if ((frameFlags(view, start) & Flag.forwarded) !== 0) this.#sendScanPage(session, bytes, view, start, end);
-        else this.#options.clientRequests.onRequest(session, bytes, view, start, end);
+        else this.#options.clientRequests.onRequestOfPeer(session, bytes, view, start, end);
         return;
       case 'log': {
         const request = decodeLogNamesRequest(bytes, view, body, end);
@@ -234,7 +234,7 @@ export class PeerRequests {
           this.#heardFrom(session);
           session.inflight++;
           replies.body(session, opcode, 0, correlation, this.#pingReplyBody(bytes.subarray(body, end)));
-        } else this.#options.clientRequests.onRequest(session, bytes, view, start, end);
+        } else this.#options.clientRequests.onRequestOfPeer(session, bytes, view, start, end);
         return;
       case 'epochs': {
         session.inflight++;
@@ -262,7 +262,7 @@ export class PeerRequests {
           this.#options.operations.metrics.traceNextOperationAs(this.#announcedTrace.trace);
           this.#announcedTrace = undefined;
         }
-        this.#options.clientRequests.onRequest(session, bytes, view, start, end, session.scripts?.take());
+        this.#options.clientRequests.onRequestOfPeer(session, bytes, view, start, end, session.scripts?.take());
     }
   }
 

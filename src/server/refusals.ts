@@ -134,3 +134,10 @@ export const MESSAGES_NEED_MAJORITY: ReplyError = refusal(
 export function commandsTooLarge(bytes: number): ReplyError {
   return refusal('batch-too-large', `the commands on one key have ${bytes} bytes; send fewer elements at a time`);
 }
+
+export const FAILED_UNEXPECTEDLY: ReplyError = {
+  code: 'not-supported',
+  outcome: 'unknown',
+  message:
+    'this request has met a fault of MemDB, which the log of this node shows as unexpected-error; please report it',
+};

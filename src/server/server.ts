@@ -19,6 +19,7 @@ import type { Counter, Telemetry } from '../ports/telemetry.js';
 import type { Timer, Timers } from '../ports/timers.js';
 import type { Address, Connection, Listener, Transport } from '../ports/transport.js';
 import type { Turn } from '../ports/turn.js';
+import type { ErrorBoundary } from '../requests/error-boundary.js';
 import type { Replies } from '../requests/replies.js';
 import type { AdminRequests } from './admin-requests.js';
 import { ClientMemory, type ClientMemoryOptions } from './admission/client-memory.js';
@@ -52,6 +53,7 @@ export interface ServerOptions extends Pick<ClientMemoryOptions, 'storageBytesMa
   readonly limits: () => RequestLimits & { readonly connectionsMax: number };
   readonly segmentBytes: number;
   readonly replies: Replies;
+  readonly errors: ErrorBoundary;
   readonly clientRequests: ClientRequests;
   readonly adminRequests: AdminRequests;
   readonly inspection: Inspection;
@@ -157,6 +159,7 @@ export class Server {
     const session = new Session(this.#nextSessionId++, connection, {
       turn,
       telemetry,
+      errors: this.#options.errors,
       handshake: () => ({ ...handshake(), refusesClients: this.#errorIfClientLimitReached }),
       buffers: this.#buffers,
       inputs: this.inputs,

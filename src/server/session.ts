@@ -23,6 +23,7 @@ import type { LogLevel, Telemetry } from '../ports/telemetry.js';
 import type { Connection, ConnectionHandler } from '../ports/transport.js';
 import type { Turn } from '../ports/turn.js';
 import type { IncomingStream } from '../replicas/incoming-stream.js';
+import type { ErrorBoundary } from '../requests/error-boundary.js';
 import type { ReceivedScripts } from '../requests/link-scripts.js';
 import { type ReplyError, type ReplyTarget, TARGET_SATURATED } from '../requests/replies.js';
 import { type ClientMemory, Holding, UNCOUNTED_BYTES } from './admission/client-memory.js';
@@ -58,6 +59,7 @@ export interface SessionContext {
   readonly memory: ClientMemory;
   readonly handshakes: HandshakeQueue;
   readonly telemetry: Telemetry;
+  readonly errors: ErrorBoundary;
   readonly handshake: () => ServerHandshakeOptions;
   readonly maxFrameBytes: (role: number) => number;
   /** Handles a request frame on an authenticated connection. Throws `ProtocolError` when it is malformed. */
@@ -257,8 +259,8 @@ export class Session implements ConnectionHandler, ReplyTarget {
     try {
       this.#reader.push(bytes, view, start, end);
     } catch (error) {
-      if (!(error instanceof ProtocolError)) throw error;
-      this.#closeAfterMalformedFrame(view, start, error.message);
+      if (error instanceof ProtocolError) this.#closeAfterMalformedFrame(view, start, error.message);
+      else this.fail(error);
       return;
     }
     if (!this.#reader.midFrame) this.#keepAliveIntervalStartMs = 0;
@@ -357,6 +359,14 @@ export class Session implements ConnectionHandler, ReplyTarget {
     this.#connection.destroy();
   }
 
+  /** A peer's frames go straight to the log and to Paxos, so an error among them ends the node. */
+  fail(error: unknown): void {
+    const { errors } = this.#context;
+    if (this.role === Role.node) errors.endNode(error);
+    errors.contain('native', error, { session: this.id, remote: this.remote, key: this.keyId });
+    this.close('debug', 'session-ended', 'an unexpected error');
+  }
+
   /** Sends the buffered replies, then closes. */
   end(): void {
     if (this.closed) return;
@@ -397,7 +407,11 @@ export class Session implements ConnectionHandler, ReplyTarget {
     if (hello === undefined || this.#state.kind !== 'handshaking') return;
     const { handshake } = this.#state;
     this.#state = { kind: 'handshaking', handshake, startedMs: this.#context.turn.nowMs };
-    this.#onHandshake(handshake, hello, new DataView(hello.buffer), 0, hello.length);
+    try {
+      this.#onHandshake(handshake, hello, new DataView(hello.buffer), 0, hello.length);
+    } catch (error) {
+      this.fail(error);
+    }
   }
 
   /** Refuses and skips an oversized frame, so that the connection's other requests continue. */

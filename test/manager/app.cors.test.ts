@@ -30,7 +30,10 @@ test('CORS is off unless origins are configured', async (t) => {
 });
 
 test('CORS admits a configured origin, also to error responses, and no other origin', async (t) => {
-  const app = managerApp({ admin: { change: async () => {} } }, { corsOrigins: [ORIGIN] });
+  const app = managerApp(
+    { admin: { change: async () => {} }, getVersion: async () => ({}) },
+    { corsOrigins: [ORIGIN] },
+  );
   const asked = await ask(app, 'OPTIONS', preflight);
   t.is(asked.status, 204);
   t.is(asked.headers.get('access-control-allow-origin'), ORIGIN);

@@ -64,7 +64,7 @@ test('gRPC errors carry their outcome, and an unknown outcome never gets a code 
       else t.false([Code.DeadlineExceeded, Code.Internal, Code.Unknown].includes(code), `${name}: ${Code[code]}`);
     }
   }
-  failure = new TypeError('a defect') as unknown as MemDbError;
+  failure = new TypeError('a planted defect') as unknown as MemDbError;
   const { code, failure: reported } = await failureOf(db.set({ key }));
   t.deepEqual([code, reported.code, reported.outcome], [Code.Internal, 'internal', Outcome.UNKNOWN]);
   const { results } = await db.setMany({ entries: [{ key }] });

@@ -1,5 +1,6 @@
 import { request } from 'node:https';
 import type { TLSSocket } from 'node:tls';
+import { reportUnexpected } from '@memdb/clustermanager/parts/events/unexpected-errors.js';
 import { HttpListener } from '@memdb/clustermanager/parts/platform/http-listener.js';
 import test from 'ava';
 import { makeTlsPair } from '../harness/support/tls-pair.js';
@@ -11,7 +12,12 @@ test('the HTTPS listener switches to a new certificate, unless it does not match
     t.pass();
     return;
   }
-  const listener = new HttpListener({ tls: first, answer: () => new Response('ok'), onUpgrade: () => {} });
+  const listener = new HttpListener({
+    onUnexpectedError: reportUnexpected,
+    tls: first,
+    answer: () => new Response('ok'),
+    onUpgrade: () => {},
+  });
   const { port } = await listener.listen({ host: '127.0.0.1', port: 0 });
   t.teardown(() => listener.close());
   const ask = (ca: string, headers: Record<string, string> = {}): Promise<string> =>

@@ -4,6 +4,7 @@ import { text } from 'node:stream/consumers';
 import { createClient } from '@connectrpc/connect';
 import { createGrpcTransport } from '@connectrpc/connect-node';
 import { createApp } from '@memdb/clustermanager/parts/api/app.js';
+import { reportUnexpected } from '@memdb/clustermanager/parts/events/unexpected-errors.js';
 import { createCalls } from '@memdb/clustermanager/parts/grpc/calls.js';
 import { KeyValue } from '@memdb/clustermanager/parts/grpc/generated/memdb_pb.js';
 import {
@@ -31,6 +32,7 @@ async function serve(t: ExecutionContext, client: object) {
   const routes = createApp(app.context, app.data, new StaticFiles('/nonexistent'));
   const exchanges = new EventEmitter();
   const http = new HttpListener({
+    onUnexpectedError: reportUnexpected,
     tls: undefined,
     answer: (asked, environment) => {
       exchanges.emit('begun', (environment as { outgoing: ServerResponse }).outgoing);

@@ -1,3 +1,4 @@
+import { MemDbError } from '@memdb/client';
 import test from 'ava';
 import { type ManagerApp, managerApp, TOKEN } from '../harness/support/manager-app.js';
 
@@ -15,6 +16,14 @@ const ODD_VALUES = [60, -1, 1.5, 1e30, '', 'x', 'x'.repeat(20_000), true, null, 
 const RAW_MESSAGE =
   /Invalid (input|option|string|key|element|discriminator)|Too (small|big)|Unrecognized|expected \w+, received|openapi\.json|of the type/;
 
+/** A client for the requests that pass their schema: each of its calls fails as without a cluster. */
+const UNAVAILABLE: object = new Proxy(() => {}, {
+  get: (_target, name) => (name === 'then' ? undefined : UNAVAILABLE),
+  apply: () => {
+    throw new MemDbError('unavailable', 'No node answers.');
+  },
+});
+
 async function detailOf(app: ManagerApp, method: string, path: string, body?: unknown): Promise<string> {
   const headers = { Authorization: `Bearer ${TOKEN}`, 'Content-Type': 'application/json' };
   const text = body === undefined ? undefined : JSON.stringify(body);
@@ -27,7 +36,7 @@ async function detailOf(app: ManagerApp, method: string, path: string, body?: un
 }
 
 test('a field of the wrong type, size or value is refused with what it must be', async (t) => {
-  const app = managerApp({});
+  const app = managerApp(UNAVAILABLE);
   const pair = { key: 'k', value: 'v' };
   for (const [path, body, detail] of [
     ['/set', { ...pair, ttl: 60 }, 'ttl: it must be text with a unit, such as "60s" or "500ms".'],
@@ -47,7 +56,7 @@ test('a field of the wrong type, size or value is refused with what it must be',
 });
 
 test('no route answers an odd body, field or option with a message of the schema library', async (t) => {
-  const app = managerApp({});
+  const app = managerApp(UNAVAILABLE);
   const { paths } = (await (await app.send(new Request('http://manager/openapi.json'))).json()) as {
     readonly paths: Readonly<Record<string, Readonly<Record<string, Operation>>>>;
   };

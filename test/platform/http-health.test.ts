@@ -5,13 +5,17 @@ import { type HealthCallbacks, HttpHealth } from '../../src/platform/network/htt
 async function start(
   t: ExecutionContext,
   callbacks: Partial<HealthCallbacks> = {},
+  unexpected: unknown[] = [],
 ): Promise<{ url: string; port: number }> {
-  const health = new HttpHealth({
-    live: () => undefined,
-    ready: () => undefined,
-    metrics: async () => 'memdb_x 1\n',
-    ...callbacks,
-  });
+  const health = new HttpHealth(
+    {
+      live: () => undefined,
+      ready: () => undefined,
+      metrics: async () => 'memdb_x 1\n',
+      ...callbacks,
+    },
+    (error) => unexpected.push(error),
+  );
   const bound = await health.listen({ host: '127.0.0.1', port: 0 });
   t.teardown(() => health.close());
   return { url: `http://127.0.0.1:${bound.port}`, port: bound.port };
@@ -77,6 +81,13 @@ test('a malformed HTTP request closes only its own connection', async (t) => {
 
 test('listening on an address in use rejects with an error instead of crashing', async (t) => {
   const { port } = await start(t);
-  const second = new HttpHealth({ live: () => undefined, ready: () => undefined, metrics: async () => '' });
+  const second = new HttpHealth({ live: () => undefined, ready: () => undefined, metrics: async () => '' }, () => {});
   await t.throwsAsync(second.listen({ host: '127.0.0.1', port }), { code: 'EADDRINUSE' });
+});
+
+test('an unexpected error of a probe is reported, and closes only its connection', async (t) => {
+  const [error, unexpected] = [new TypeError('a defect'), [] as unknown[]];
+  const { url } = await start(t, { ready: () => Promise.reject(error) }, unexpected);
+  await t.throwsAsync(fetch(`${url}/readyz`), { message: 'fetch failed' });
+  t.deepEqual([unexpected, (await fetch(`${url}/livez`)).status], [[error], 200]);
 });

@@ -10,6 +10,7 @@ export function respondWithProblem(context: Context<ApiEnvironment>, error: unkn
   const body = kind === 'commands' ? { error: problem.detail, ...problem } : problem;
   return context.body(JSON.stringify(body), problem.status as 400, {
     'Content-Type': 'application/problem+json',
+    ...(problem.code === 'internal' && { Connection: 'close' }),
     ...headers,
   });
 }

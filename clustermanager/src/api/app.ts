@@ -6,7 +6,7 @@ import type { DataContext } from '../data/data-context.js';
 import { BODY_BYTES_MAX, VALUE_BODY_BYTES_MAX } from '../limits.js';
 import type { StaticFiles } from '../platform/static-files.js';
 import { JSON_LIMITS } from '../requests/json-text.js';
-import { ApiError, problemOf } from '../requests/problem.js';
+import { ApiError } from '../requests/problem.js';
 import { respondWithProblem } from './answer-problem.js';
 import { parseJsonBody } from './data/bodies.js';
 import { addDataRoutes, addGrpcWebRoutes } from './data/data-app.js';
@@ -31,12 +31,7 @@ const ADMIN_API_PREFIX = '/api/v1';
 export function createApp(context: ManagerContext, data: DataContext, files: StaticFiles): Api {
   const { options } = context;
   const app = newApi();
-  app.onError((error, request) => {
-    if (problemOf(error).problem.code === 'internal') {
-      options.telemetry.log('error', 'request-failed', { message: error.message, path: request.req.path });
-    }
-    return respondWithProblem(request, error);
-  });
+  app.onError((error, request) => respondWithProblem(request, error));
   app.notFound((request) => respondWithProblem(request, noRouteError(request.req, app, files)));
   countRequests(app, context);
   const origin = [...options.corsOrigins];

@@ -1,5 +1,4 @@
 import {
-  ConnectError,
   type ConnectRouterOptions,
   createConnectRouter,
   createContextValues,
@@ -11,7 +10,6 @@ import { checkBodyLength, principalOf, rejectIfShuttingDown } from '../data/admi
 import type { DataContext } from '../data/data-context.js';
 import { BODY_BYTES_MAX, GRPC_OPEN_STREAMS_MAX, RESERVATION_BYTES_MIN } from '../limits.js';
 import type { Call } from '../platform/exchange.js';
-import { problemOf } from '../requests/problem.js';
 import { type Caller, callerKey } from './caller.js';
 import { limitDeadline } from './deadline.js';
 import { toGrpcError } from './failures.js';
@@ -34,7 +32,7 @@ export function createCalls(
   const shared = { ...options, acceptCompression: [], binaryOptions, shutdownSignal: context.stopping };
   // A condition with a misspelt name must not become a write without one.
   const jsonOptions = { ignoreUnknownFields: false, textDecoder: jsonDecoder };
-  const router = createConnectRouter({ ...shared, jsonOptions, interceptors: [errorMappingInterceptor(context)] });
+  const router = createConnectRouter({ ...shared, jsonOptions, interceptors: [mapErrors] });
   router.service(KeyValue, keyValueService(context));
   const calls = new Map<string, Call>();
   const add = ({ requestPath, method }: UniversalHandler, call: Call, path = requestPath): void => {
@@ -108,16 +106,7 @@ function withAuthAndSizeLimit(handler: UniversalHandler, context: DataContext): 
   };
 }
 
-function errorMappingInterceptor({ options }: DataContext): Interceptor {
-  return (next) => async (request) => {
-    try {
-      return await next(request);
-    } catch (error) {
-      if (!(error instanceof ConnectError) && problemOf(error).problem.code === 'internal') {
-        const message = error instanceof Error ? error.message : String(error);
-        options.telemetry.log('error', 'request-failed', { message, path: new URL(request.url).pathname });
-      }
-      throw toGrpcError(error);
-    }
-  };
-}
+const mapErrors: Interceptor = (next) => (request) =>
+  next(request).catch((error: unknown) => {
+    throw toGrpcError(error);
+  });

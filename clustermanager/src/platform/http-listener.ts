@@ -25,6 +25,8 @@ export interface HttpListenerOptions {
   readonly tls: ManagerOptions['tls'];
   readonly answer: (request: Request, environment: object) => Response | Promise<Response>;
   readonly onUpgrade: (request: IncomingMessage, socket: Duplex, head: Buffer) => void;
+  /** Called before the connection of such an error is closed. */
+  readonly onUnexpectedError: (error: unknown) => void;
 }
 
 /**
@@ -65,7 +67,7 @@ export class HttpListener {
   /** The latest response of each connection. Once it is sent, all earlier ones on that connection are too. */
   readonly #responses: Map<Socket, ServerResponse> = new Map();
 
-  constructor({ tls, answer, onUpgrade }: HttpListenerOptions) {
+  constructor({ tls, answer, onUpgrade, onUnexpectedError }: HttpListenerOptions) {
     const limits = {
       IncomingMessage: ManagerIncomingMessage,
       maxHeaderSize: HEADER_BYTES_MAX,
@@ -76,6 +78,10 @@ export class HttpListener {
       connectionsCheckingInterval: CHECK_INTERVAL_MS,
     };
     const listener = getRequestListener((request, environment) => this.#drain.track(answer(request, environment)));
+    const fail = (socket: Duplex, error: unknown): void => {
+      onUnexpectedError(error);
+      socket.destroy();
+    };
     const handle = (request: IncomingMessage, response: ServerResponse): void => {
       const { socket } = request;
       if (!this.#responses.has(socket)) socket.once('close', () => this.#responses.delete(socket));
@@ -84,7 +90,7 @@ export class HttpListener {
       this.#uploadWatchdog.begin(request);
       // Escape backslashes: a key may contain them, and a URL parser would turn them into slashes.
       request.url = request.url?.replaceAll('\\', '%5C');
-      void listener(request, response);
+      listener(request, response).catch((error: unknown) => fail(socket, error));
     };
     this.#server =
       tls === undefined
@@ -93,7 +99,13 @@ export class HttpListener {
     this.#drain = new ServerDrain(this.#server);
     this.#server.maxConnections = CONNECTIONS_MAX;
     this.#server.setTimeout(REQUEST_IDLE_TIMEOUT_MS);
-    this.#server.on('upgrade', onUpgrade);
+    this.#server.on('upgrade', (request, socket, head) => {
+      try {
+        onUpgrade(request, socket, head);
+      } catch (error) {
+        fail(socket, error);
+      }
+    });
     this.#server.on('checkContinue', (request, response) => {
       (request as ManagerIncomingMessage).awaitsContinue = response;
       handle(request, response);

@@ -2,6 +2,7 @@ import { MemDbError } from '@memdb/client';
 import type { ErrorCodeName } from '@memdb/protocol';
 import { HTTPException } from 'hono/http-exception';
 import { z } from 'zod';
+import { reportUnexpected } from '../events/unexpected-errors.js';
 
 /** Errors in the format of RFC 9457, with the codes of the protocol and a few of the manager's own. */
 export const problemSchema = z
@@ -80,7 +81,7 @@ const HTTP_STATUS_BY_ERROR_CODE: Readonly<Record<ErrorCodeName, number>> = {
   'queue-full': 503,
 };
 
-/** The problem document and headers for an error. */
+/** The problem document and headers for an error. It reports an unexpected one. */
 export function problemOf(error: unknown): { readonly problem: Problem; readonly headers: Record<string, string> } {
   if (error instanceof ApiError) {
     const { status, code, message } = error;
@@ -102,6 +103,7 @@ export function problemOf(error: unknown): { readonly problem: Problem; readonly
     };
     return { problem, headers: {} };
   }
+  reportUnexpected(error);
   return {
     problem: buildProblem(500, 'internal', 'The manager failed; its log says why.', 'unknown', false),
     headers: {},

@@ -290,7 +290,7 @@ export class Supervisor {
     const tls = loadNodeTls(this.#config, this.#io);
     if (tls?.acceptsPlain === false)
       this.#certificateWatch = new CertificateWatch(tls.credentials, tls.files, this.#io, this.#telemetry);
-    await serveHealth(http, health, tls, '--http');
+    await serveHealth(http, health, this.#telemetry, tls, '--http');
   }
 
   #listenRedis(port: SharedPort, address: Address, setting: string): Promise<void> {

@@ -31,7 +31,7 @@ export class HttpHealth {
   readonly #server: Server;
 
   /** Creates an HTTPS server if `credentials` are given, otherwise a plain HTTP server. */
-  constructor(callbacks: HealthCallbacks, credentials?: TlsCredentials) {
+  constructor(callbacks: HealthCallbacks, onUnexpectedError: (error: unknown) => void, credentials?: TlsCredentials) {
     this.#callbacks = callbacks;
     const limits = {
       maxHeaderSize: HEADER_BYTES_MAX,
@@ -40,7 +40,12 @@ export class HttpHealth {
       keepAliveTimeout: KEEP_ALIVE_MS,
       connectionsCheckingInterval: CHECK_INTERVAL_MS,
     };
-    const answer = (request: IncomingMessage, response: ServerResponse): void => this.#handleRequest(request, response);
+    const answer = (request: IncomingMessage, response: ServerResponse): void => {
+      this.#handleRequest(request, response).catch((error: unknown) => {
+        onUnexpectedError(error);
+        response.destroy();
+      });
+    };
     if (credentials === undefined) this.#server = createServer(limits, answer);
     else {
       const server = createTlsServer(
@@ -75,7 +80,7 @@ export class HttpHealth {
     });
   }
 
-  #handleRequest(request: IncomingMessage, response: ServerResponse): void {
+  async #handleRequest(request: IncomingMessage, response: ServerResponse): Promise<void> {
     // No endpoint takes a body.
     request.resume();
     if (request.method !== 'GET' && request.method !== 'HEAD') {
@@ -86,10 +91,10 @@ export class HttpHealth {
     const path = (request.url ?? '/').split('?', 1)[0];
     switch (path) {
       case '/livez':
-        void replyWithHealth(response, this.#callbacks.live());
+        replyWithHealth(response, await this.#callbacks.live());
         return;
       case '/readyz':
-        void replyWithHealth(response, this.#callbacks.ready());
+        replyWithHealth(response, await this.#callbacks.ready());
         return;
       case '/metrics':
         this.#replyMetrics(response);
@@ -107,8 +112,7 @@ export class HttpHealth {
   }
 }
 
-async function replyWithHealth(response: ServerResponse, problem: ReturnType<HealthCallbacks['ready']>): Promise<void> {
-  const reason = await problem;
+function replyWithHealth(response: ServerResponse, reason: string | undefined): void {
   if (reason === undefined) reply(response, 200, 'ok\n');
   else reply(response, 503, `${reason}\n`);
 }

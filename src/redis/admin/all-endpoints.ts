@@ -3,9 +3,10 @@ import type { SlowLog } from '../../inspection/slow-log.js';
 import type { PeerQuestions } from '../../messages/peer-questions.js';
 import type { DatabaseRange } from '../../model/database-range.js';
 import { rangeOf } from '../../model/rights.js';
+import type { ErrorBoundary } from '../../requests/error-boundary.js';
 import { shardOf } from '../cluster/shard-port.js';
 import type { Arguments } from '../commands/core/arguments.js';
-import { RedisError } from '../commands/core/reply.js';
+import { COMMAND_FAILED, RedisError } from '../commands/core/reply.js';
 import type { Scripts } from '../commands/core/scripts.js';
 import type { ClientKey } from '../endpoint/password.js';
 import type { ClientInfo } from './client-info.js';
@@ -59,6 +60,7 @@ export interface ClusterQuery<Answer> {
 
 export interface AllEndpointsOptions {
   readonly own: Endpoint;
+  readonly errors: ErrorBoundary;
   readonly peers: Pick<PeerQuestions, 'answerer' | 'ask'>;
   readonly clientKeys: () => readonly ClientKey[];
   /** The questions that this endpoint answers for its peers. */
@@ -132,8 +134,9 @@ export class AllEndpoints {
       if (answer.length <= ANSWER_BYTES_MAX) return answer;
       throw new RedisError(`ERR the answer of another node exceeds ${ANSWER_BYTES_MAX / MiB} MiB; use a filter`);
     } catch (error) {
-      if (!(error instanceof RedisError)) throw error;
-      return encodeJson({ error: error.message });
+      if (error instanceof RedisError) return encodeJson({ error: error.message });
+      this.#options.errors.contain('peer', error);
+      return encodeJson({ error: COMMAND_FAILED });
     }
   }
 }

@@ -1,7 +1,9 @@
 import { PARTITIONED_DATABASES } from '../../model/database-prefix.js';
 import { DatabaseRange } from '../../model/database-range.js';
 import { type Rights, rangeOf } from '../../model/rights.js';
+import { parseAddress } from '../../ports/address.js';
 import type { InfoSections } from '../commands/core/command-context.js';
+import { MASTER, type NodeRole, replicationInfo } from '../commands/core/node-role.js';
 
 /** The port at which MemDB appears as a Redis Cluster with one shard (docs/design/cluster-mode.md). */
 export interface ShardPort {
@@ -22,11 +24,19 @@ export function shardOf(rights: Rights | undefined): DatabaseRange {
   return new DatabaseRange(isAll ? PARTITIONED_DATABASES : first, 1);
 }
 
+/** The role that the map of a database gives to this node. */
+export function roleInMap({ address, addressesOf }: ShardPort, database: number): NodeRole {
+  const master = addressesOf(database).at(0);
+  if (master === address) return MASTER;
+  return { name: 'replica', master: master === undefined ? undefined : parseAddress(master) };
+}
+
 /** INFO as a node of Redis Cluster has it. */
-export function inClusterMode(sections: InfoSections, { tcpPort }: ShardPort): InfoSections {
+export function inClusterMode(sections: InfoSections, { tcpPort }: ShardPort, role: NodeRole): InfoSections {
   return {
     ...sections,
     Server: () => ({ ...sections.Server(), redis_mode: 'cluster', tcp_port: tcpPort }),
+    Replication: () => replicationInfo(role),
     Cluster: () => ({ cluster_enabled: 1 }),
   };
 }

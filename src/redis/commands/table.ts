@@ -3,6 +3,7 @@ import { COMBINATION_COMMANDS } from './collections/combinations.js';
 import { POP_COMMANDS } from './collections/pops.js';
 import { SORT_COMMANDS } from './collections/sort.js';
 import { type Command, command } from './core/command.js';
+import { ALL_PORTS, type Port } from './core/command-facts.js';
 import { FUNCTION_COMMANDS } from './functions/function-calls.js';
 import { PLACE_COMMANDS } from './geo/places.js';
 import { GEO_SEARCH_COMMANDS } from './geo/searches.js';
@@ -63,12 +64,21 @@ const ROWS: readonly Command[] = [
     arity: -1,
     flags: ['fast'],
     group: 'connection',
+    ports: ALL_PORTS,
     serve: (args) => describeCommands(args, COMMANDS),
   }),
 ];
 
-/** The commands that clients may send. */
-export const COMMANDS: readonly Command[] = ROWS.filter(({ group }) => group !== 'internal');
+/** The commands that clients may send to a port for data. */
+export const COMMANDS: readonly Command[] = ROWS.filter(isForData);
+
+export function commandsAt(port: Port): readonly Command[] {
+  return ROWS.filter(({ ports }) => ports.includes(port));
+}
+
+function isForData({ ports }: Command): boolean {
+  return ports.includes('plain') || ports.includes('cluster');
+}
 
 const BY_NAME: ReadonlyMap<string, Command> = new Map(
   ROWS.flatMap((row) => [row.name, row.name.toUpperCase()].map((name) => [name, row] as const)),
@@ -80,10 +90,16 @@ export function findSentCommand(name: string): Command | undefined {
   return name.length > NAME_LENGTH_MAX ? undefined : (BY_NAME.get(name) ?? BY_NAME.get(name.toLowerCase()));
 }
 
-/** Finds a command that clients may send. Hot path. */
+/** Finds one of `COMMANDS`. Hot path. */
 export function findCommand(name: string): Command | undefined {
   const found = findSentCommand(name);
-  return found?.group === 'internal' ? undefined : found;
+  return found !== undefined && isForData(found) ? found : undefined;
+}
+
+/** Finds a command that this port serves. Hot path. */
+export function findCommandAt(port: Port, name: string): Command | undefined {
+  const found = findSentCommand(name);
+  return found?.ports.includes(port) === true ? found : undefined;
 }
 
 /** Whether the command with this name only reads keys. */

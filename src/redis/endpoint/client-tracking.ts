@@ -111,7 +111,10 @@ export class ClientTracking {
     }
     checkKnownFormat({ name: 'client tracking', format: FORMAT_WHOLE_REDIS }, format);
     const redirect = { endpoints, timers, caller: state.asCaller(), id: options.redirect, onLost: this.#onLost };
-    this.#redirected = options.redirect === 0 ? undefined : await openRedirect(redirect);
+    this.#redirected =
+      options.redirect === 0
+        ? undefined
+        : await openRedirect({ ...redirect, onUnexpectedError: (error) => session.fail(error) });
     this.#isRedirectBroken = false;
     if (session.closed) return OK;
     this.tracker ??= new ReadTracker(options, {

@@ -4,6 +4,7 @@ import { TopicKind } from '../../messages/interests.js';
 import { isAtomicDatabase } from '../../model/database-prefix.js';
 import { type Rights, rangeOf } from '../../model/rights.js';
 import type { Telemetry } from '../../ports/telemetry.js';
+import type { ErrorBoundary } from '../../requests/error-boundary.js';
 import type { ClientMemory } from '../../server/admission/client-memory.js';
 import type { LocalSession } from '../../server/local-client.js';
 import type { AllEndpoints } from '../admin/all-endpoints.js';
@@ -16,18 +17,19 @@ import { runSlowLogCommand } from '../admin/slowlog-command.js';
 import type { BlockedClient, Ending } from '../blocking/blocked-client.js';
 import type { BlockedClients } from '../blocking/blocked-clients.js';
 import { runClusterCommand } from '../cluster/cluster-command.js';
-import { inClusterMode } from '../cluster/shard-port.js';
+import { inClusterMode, type ShardPort } from '../cluster/shard-port.js';
 import { changeScriptsAtAllNodes, subscriptionsAtAddress } from '../cluster/shard-queries.js';
 import type { Arguments } from '../commands/core/arguments.js';
 import { type Command, isAboutConnection } from '../commands/core/command.js';
 import type { CommandContext, KeyEstimate, Wait } from '../commands/core/command-context.js';
 import { checkArity, checkFormat, unknownCommandError, withClusterNumbers } from '../commands/core/command-facts.js';
 import { CommandRights } from '../commands/core/command-rights.js';
+import type { NodeRole } from '../commands/core/node-role.js';
 import { OK, RedisError, type Reply } from '../commands/core/reply.js';
 import { replyValueBytes } from '../commands/core/reply-size.js';
 import { type InputProgress, LibraryReads } from '../commands/functions/library-reads.js';
 import { flushedDatabases } from '../commands/keys/all-keys.js';
-import { findCommand } from '../commands/table.js';
+import { findCommandAt } from '../commands/table.js';
 import { publishInOrder } from '../dispatch/key-plans.js';
 import { CommandOrder, type Route } from '../dispatch/order.js';
 import { routeOf } from '../dispatch/route.js';
@@ -51,6 +53,7 @@ export interface RunnerContext
   /** Whether INFO in this database needs no other node. */
   readonly knowsAtomicFacts: (database: number) => boolean;
   readonly telemetry: Telemetry;
+  readonly errors: ErrorBoundary;
   readonly memory: ClientMemory;
   readonly broker: Broker;
   readonly notifications: AtomicNotifications;
@@ -218,7 +221,7 @@ export class CommandRunner {
 
   /** Runs or queues one command, or returns `RETRY_LATER`. Not while it `mustWait`. */
   run(name: string, args: Arguments): RunResult {
-    const command = findCommand(name);
+    const command = findCommandAt(this.#state.shard === undefined ? 'plain' : 'cluster', name);
     this.wasRefused = true;
     if (command === undefined && HTTP_REQUEST_MARKERS.has(name.toLowerCase())) return HTTP_REQUEST_DETECTED;
     try {
@@ -305,11 +308,9 @@ export class CommandRunner {
       case 'pubsub':
         return route(undefined, () => this.#describeSubscriptions(args, door.rights?.granted));
       case 'cluster':
-      case 'asking': {
-        const { shard, database } = this.#state;
-        if (shard === undefined) throw unknownCommandError(name, args);
-        return route(undefined, () => (name === 'asking' ? OK : runClusterCommand(args, shard, database)));
-      }
+        return route(undefined, () => runClusterCommand(args, this.#state.shard as ShardPort, this.#state.database));
+      case 'asking':
+        return route(undefined, () => OK);
       default:
         // Earlier commands must end with the database and protocol version that they began with.
         return route('after', () => {
@@ -387,6 +388,7 @@ export class CommandRunner {
       onFlush: this.#onFlush,
       estimateKeys: this.#estimateKeys,
       facts: this.#facts,
+      role: this.#role,
       shardPort: shard && this.#shardPort,
       withAtomicFacts: this.#withAtomicFacts,
       settings,
@@ -411,8 +413,10 @@ export class CommandRunner {
     const { key, shard } = this.#state;
     const all = this.#context.facts(database, range);
     const readable = key?.rights === undefined ? all : withReadableKeyspace(all, key.rights);
-    return shard === undefined ? readable : inClusterMode(readable, shard);
+    return shard === undefined ? readable : inClusterMode(readable, shard, this.#state.role);
   };
+
+  readonly #role = (): NodeRole => this.#state.role;
 
   get #shardPort(): CommandContext['shardPort'] {
     return {

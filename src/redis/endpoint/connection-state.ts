@@ -4,7 +4,7 @@ import { rangeOf } from '../../model/rights.js';
 import { formatAddress } from '../../ports/address.js';
 import type { Address } from '../../ports/transport.js';
 import type { Caller } from '../admin/all-endpoints.js';
-import { type ShardPort, shardOf } from '../cluster/shard-port.js';
+import { roleInMap, type ShardPort, shardOf } from '../cluster/shard-port.js';
 import {
   type Arguments,
   integerOf,
@@ -14,6 +14,7 @@ import {
   syntaxError,
 } from '../commands/core/arguments.js';
 import { prefixOfDatabase } from '../commands/core/database-prefix.js';
+import { MASTER, type NodeRole } from '../commands/core/node-role.js';
 import { REDIS_VERSION } from '../commands/core/redis-version.js';
 import { OK, RedisError, type Reply, Status } from '../commands/core/reply.js';
 import { helpOf, subcommandOf } from '../commands/core/subcommands.js';
@@ -85,6 +86,10 @@ export class ConnectionState {
   /** The cluster's number of the selected database. */
   get database(): number {
     return this.#database;
+  }
+
+  get role(): NodeRole {
+    return this.shard === undefined ? MASTER : roleInMap(this.shard, this.#database);
   }
 
   /** The databases that the client can select. */
@@ -196,7 +201,7 @@ export class ConnectionState {
       ['proto', version],
       ['id', this.id],
       ['mode', this.shard === undefined ? 'standalone' : 'cluster'],
-      ['role', 'master'],
+      ['role', this.role.name],
       ['modules', []],
     ]);
   }
@@ -220,6 +225,9 @@ export class ConnectionState {
         else throw new RedisError(`ERR Unrecognized option '${printableArgument(option)}'`);
         return OK;
       }
+      case 'NO-EVICT':
+      case 'NO-TOUCH':
+        return ['ON', 'OFF'].includes(optionOf(option)) ? OK : syntaxError();
       default:
         throw new Error(`CLIENT ${optionOf(args[0])} has no place here`);
     }

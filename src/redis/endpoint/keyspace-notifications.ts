@@ -38,7 +38,7 @@ export async function forwardNotifications(
       else for (const news of watch.take(reply)) publishNews(publisher, news);
       await subscriber.drained();
     } catch (error) {
-      if (!(error instanceof MemDbError)) throw error;
+      if (!(error instanceof MemDbError)) return subscriber.fail(error);
       if (!error.retryable) subscriber.end(error.message);
       await new Promise<void>((resolve) => timers.start(RETRY_MS, resolve));
     }

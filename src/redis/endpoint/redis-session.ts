@@ -10,7 +10,6 @@ import { splitReplies } from '../../requests/long-replies.js';
 import { type LongReply, type ReplyError, type ReplyTarget, refusal } from '../../requests/replies.js';
 import { Holding } from '../../server/admission/client-memory.js';
 import { type InputBudgets, LongInput } from '../../server/admission/long-input.js';
-import { StorageError } from '../../storage/log/storage-error.js';
 import type { Store } from '../../storage/store.js';
 import type { ClientInfo } from '../admin/client-info.js';
 import { ConnectionTraffic } from '../admin/connection-traffic.js';
@@ -284,8 +283,12 @@ export class RedisSession implements ConnectionHandler, ReplyTarget, NumberedRep
   /** Hot path. */
   onReply(number: number, bytes: Uint8Array, view: DataView, start: number, end: number): void {
     if (this.closed) return;
-    this.#order.bufferFor(number).appendRange(bytes, view, start, end - start);
-    this.#order.markReplyWritten(number);
+    try {
+      this.#order.bufferFor(number).appendRange(bytes, view, start, end - start);
+      this.#order.markReplyWritten(number);
+    } catch (error) {
+      this.fail(error);
+    }
   }
 
   onOwnReply(number: number, bytes: Uint8Array): void {
@@ -313,7 +316,11 @@ export class RedisSession implements ConnectionHandler, ReplyTarget, NumberedRep
     if (this.#unsentReplyBytes - this.#long.bytes > SUBSCRIBER_BEHIND_BYTES_MAX)
       this.close('warn', 'a subscriber does not read its messages fast enough');
     if (this.closed) return;
-    writeReply(this.#order.out, messages, this.#state.version);
+    try {
+      writeReply(this.#order.out, messages, this.#state.version);
+    } catch (error) {
+      this.fail(error);
+    }
     this.#flushSoon();
   }
 
@@ -358,9 +365,21 @@ export class RedisSession implements ConnectionHandler, ReplyTarget, NumberedRep
     this.#connection.destroy();
   }
 
+  /** No reply tells of the error, since the client would take that to mean that its command had no effect. */
+  readonly fail = (error: unknown): void => {
+    const { remote, key } = this.#state;
+    const fields = { session: this.id, remote, key: key?.id, lastCommand: this.#runner.lastCommand };
+    this.#context.errors.contain('redis', error, fields);
+    this.close('debug', 'an unexpected error');
+  };
+
   /** Sends the replies that are ready, and resumes waiting commands. Called at the end of an event loop iteration. */
   flush(): void {
-    this.#sendReadyReplies(false);
+    try {
+      this.#sendReadyReplies(false);
+    } catch (error) {
+      this.fail(error);
+    }
     if (this.closed) return;
     if (this.#phase !== 'open' && this.#order.pending === 0) {
       this.end('the client said goodbye');
@@ -461,8 +480,8 @@ export class RedisSession implements ConnectionHandler, ReplyTarget, NumberedRep
     try {
       read();
     } catch (error) {
-      if (!(error instanceof RespError)) throw error;
-      this.#replyAndClose(new RedisError(`ERR Protocol error: ${error.message}`));
+      if (error instanceof RespError) this.#replyAndClose(new RedisError(`ERR Protocol error: ${error.message}`));
+      else this.fail(error);
     }
     this.#work.endTurn();
     this.#pauseOrResumeReading();
@@ -531,51 +550,45 @@ export class RedisSession implements ConnectionHandler, ReplyTarget, NumberedRep
     if (this.#runner.wasRefused) this.#traffic.onRefused(number);
     if (this.#state.isEnding) this.#stopRequests();
     if (running instanceof Promise) {
-      running.then(
-        (reply) => {
-          this.#inspected.onCommandEnded(name, args, startedMs, reply);
-          this.#queueReply(number, reply);
-        },
-        (error) => {
-          this.#inspected.onCommandEnded(name, args, startedMs, error);
-          this.#fail(number, name, error);
-        },
-      );
+      running
+        .then(
+          (reply) => {
+            this.#inspected.onCommandEnded(name, args, startedMs, reply);
+            this.#queueReply(number, reply);
+          },
+          (error) => {
+            this.#inspected.onCommandEnded(name, args, startedMs, error);
+            this.#replyWithError(number, name, error);
+          },
+        )
+        .catch(this.fail);
     } else this.#queueReply(number, running);
     return true;
   }
 
-  #fail(number: number, name: string, error: unknown): void {
+  #replyWithError(number: number, name: string, error: unknown): void {
     // As in Redis, a wait that ends with its connection gets no reply: libraries would report an error, and not retry.
     if (error instanceof UnblockedError) {
       if (this.#evictionError !== undefined) this.#queueReply(number, this.#evictionError);
       else this.end(this.#inputEndReason ?? 'closed during a blocking command');
-      return;
-    }
-    if (!(error instanceof StorageError)) {
-      this.#queueReply(number, this.#errorReply(name, error));
-      return;
-    }
-    // Damaged memory must end the node, and inside a promise the error would not.
-    this.#context.timers.endOfTurn(() => {
-      throw error;
-    });
-  }
-
-  #errorReply(name: string, error: unknown): RedisError {
-    if (error instanceof RedisError) return error;
-    if (error instanceof MemDbError) return new RedisError(errorText(error, !isReadOnlyCommand(name)));
-    // A bug in MemDB. It is logged rather than thrown, so that one command cannot end the node.
-    const message = error instanceof Error ? (error.stack ?? error.message) : String(error);
-    this.#context.telemetry.log('error', 'redis-command-failed', { message });
-    return new RedisError('ERR the node failed to run this command; its log says why');
+    } else if (error instanceof RedisError) this.#queueReply(number, error);
+    else if (error instanceof MemDbError) this.onFailure(number, error, !isReadOnlyCommand(name));
+    else this.fail(error);
   }
 
   #queueReply(number: number, reply: Reply): void {
     if (this.closed) return;
+    try {
+      this.#writeReply(number, reply);
+    } catch (error) {
+      this.fail(error);
+    }
+  }
+
+  #writeReply(number: number, reply: Reply): void {
     if (isLongReply(reply)) {
-      if (this.#order.isMuted(number)) this.#queueReply(number, null);
-      else void this.#long.send(number, reply, this.#state.version);
+      if (this.#order.isMuted(number)) this.#writeReply(number, null);
+      else this.#long.send(number, reply, this.#state.version).catch(this.fail);
       return;
     }
     writeReply(this.#order.bufferFor(number), reply, this.#state.version);

@@ -30,6 +30,7 @@ export interface RedirectOptions {
   readonly id: number;
   /** A message has not arrived. `isClosed`: the target is known to be closed, so that its program has noticed. */
   readonly onLost: (isClosed: boolean) => void;
+  readonly onUnexpectedError: (error: unknown) => void;
 }
 
 /** Finds the target of a REDIRECT at any node, and returns the function that sends to it. Rejects with a RedisError. */
@@ -53,6 +54,6 @@ export async function openRedirect(options: RedirectOptions): Promise<(keys: Inv
   return (keys) => {
     const message = JSON.stringify(keys);
     bytes += message.length + 1;
-    if (waiting.push(message) === 1) timers.endOfTurn(() => void flush());
+    if (waiting.push(message) === 1) timers.endOfTurn(() => void flush().catch(options.onUnexpectedError));
   };
 }

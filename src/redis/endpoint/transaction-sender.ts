@@ -11,6 +11,7 @@ import { LeanBuffer } from '../../model/lean-buffer.js';
 import { Span } from '../../model/span.js';
 import { appendBaton, BatonMark, TransactionStatus } from '../../model/transaction-frames.js';
 import type { Turn } from '../../ports/turn.js';
+import type { FailingSession } from '../../requests/replies.js';
 import { DATABASE_FULL, ERROR_BY_STORE_ADMISSION_RESULT, MAX_ENTRIES_REACHED } from '../../requests/write-errors.js';
 import { SenderHistory } from '../../serial/collections/gathering.js';
 import type { LocalSession, ResultReceiver } from '../../server/local-client.js';
@@ -21,7 +22,7 @@ import type { FrameLane, TransactionSource } from './frame-lane.js';
 export type Encode = (out: OutgoingBuffer) => void;
 
 /** Takes the outcome of the transactions that have a request's number, and no receiver. Each is one command. */
-export interface NumberedReplies {
+export interface NumberedReplies extends FailingSession {
   onReply(number: number, bytes: Uint8Array, view: DataView, start: number, end: number): void;
   /** Like `onReply`, for bytes that never change. */
   onOwnReply(number: number, bytes: Uint8Array): void;
@@ -253,9 +254,9 @@ export class TransactionSender implements TransactionSource {
       // Reads that follow no write wait, and then need no round.
       const mayFollow = this.#baton !== '' && this.#writes !== 0 && turn.nowMs - this.#sentMs >= FOLLOWING_MS;
       if (mayFollow && fitsFrame && !replies.isBackedUp) this.#enterLane();
-    } else if (replies.isBackedUp) void this.#awaitClient();
+    } else if (replies.isBackedUp) this.#awaitClient().catch((error) => replies.fail(error));
     else if (fitsFrame) this.#enterLane();
-    else void this.#sendAlone(next);
+    else this.#sendAlone(next).catch((error) => replies.fail(error));
   }
 
   #enterLane(): void {
@@ -275,7 +276,10 @@ export class TransactionSender implements TransactionSource {
     const encode = typeof receiver === 'number' ? undefined : receiver.encodeWhole;
     this.#retry = 'none';
     this.#state = 'paused';
-    const outcome = await sendAlone(encode, isWrite, bytes).catch((error: MemDbError) => error);
+    const outcome = await sendAlone(encode, isWrite, bytes).catch((error: unknown) => {
+      if (error instanceof MemDbError) return error;
+      throw error;
+    });
     const transaction = this.#takeOldest();
     if (!(outcome instanceof Error)) transaction.onEnded?.(undefined);
     if (outcome instanceof Error) this.#fail(transaction, outcome);

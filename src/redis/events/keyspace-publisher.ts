@@ -6,13 +6,14 @@ import type { DatabaseRange } from '../../model/database-range.js';
 import type { KeyEvent } from '../../model/key-events.js';
 import { FLUSH, UNNAMED } from '../../model/key-events.js';
 import type { Rights } from '../../model/rights.js';
+import type { FailingSession } from '../../requests/replies.js';
 import { prefixOfDatabase } from '../commands/core/database-prefix.js';
 import { literalPrefix, matchesGlob } from '../commands/core/glob.js';
 import { Pushes, type Status } from '../commands/core/reply.js';
 import type { Gap } from './feed.js';
 
 /** The parts of a connection that its subscriptions use. */
-export interface Subscriber {
+export interface Subscriber extends FailingSession {
   readonly closed: boolean;
   readonly rights?: Rights | undefined;
   /** Channels name these databases by the subscriber's numbers. */

@@ -177,6 +177,7 @@ export class FastPath {
     const script = scriptOfRequest(known, command, local.scripts, operations.format);
     if (script?.hasWritten !== true || positiveIntegerAt(command, 2) !== 1 || runner.holdsKeys) return false;
     const shared = areWorthSharing([script], operations.format) ? [script] : undefined;
+    ENCODED_COMMAND.clear();
     appendRequest(ENCODED_COMMAND, command, state.version, shared ? ['evalsha', script.sha] : ['eval', script.source]);
     this.#sendEncodedCommand(ENCODED_COMMAND, command, 3, true, this.#begin(known.name), shared);
     return true;
@@ -202,6 +203,7 @@ export class FastPath {
       return false;
     const { isWrite } = known;
     if (runner.isKeyHeldFor(command)) return false;
+    ENCODED_COMMAND.clear();
     const out = encodedRequest(ENCODED_COMMAND, command, state.version);
     this.#sendEncodedCommand(out, command, 1, isWrite, this.#begin(known.name));
     return true;

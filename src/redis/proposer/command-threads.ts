@@ -6,6 +6,7 @@ import type { Random } from '../../ports/random.js';
 import type { Counter, Telemetry } from '../../ports/telemetry.js';
 import type { Thread } from '../../ports/thread.js';
 import type { Timer, Timers } from '../../ports/timers.js';
+import { reportUnexpected } from '../../requests/error-boundary.js';
 import { StorageError } from '../../storage/log/storage-error.js';
 import { RedisError } from '../commands/core/reply.js';
 import type { Scripts } from '../commands/core/scripts.js';
@@ -165,6 +166,9 @@ export class CommandThreads {
         return sourceIn(job.call.scripts, query.sha) ?? scripts.find(query.sha)?.source;
       case 'log':
         telemetry.log(query.level, query.event, query.fields);
+        return undefined;
+      case 'unexpected-error':
+        reportUnexpected(telemetry, 'proposer', query.stack);
         return undefined;
       case 'script-begins': {
         job.hasScript = true;

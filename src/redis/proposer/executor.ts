@@ -35,11 +35,12 @@ import {
 import type { Random } from '../../ports/random.js';
 import type { Telemetry } from '../../ports/telemetry.js';
 import type { Timers } from '../../ports/timers.js';
+import { reportUnexpected, stackOf } from '../../requests/error-boundary.js';
 import type { Words } from '../commands/core/arguments.js';
 import type { Command } from '../commands/core/command.js';
 import type { CommandContext, LocalCommands, LocalRun } from '../commands/core/command-context.js';
 import { NEEDS_PROPOSER, PAGE_TOO_LONG_ERROR } from '../commands/core/key-space.js';
-import { EncodedReply, RedisError, type Reply } from '../commands/core/reply.js';
+import { COMMAND_FAILED, EncodedReply, RedisError, type Reply } from '../commands/core/reply.js';
 import { type Libraries, NO_LIBRARIES } from '../commands/functions/libraries.js';
 import type { RootSeals } from '../commands/keys/root-seals.js';
 import { runAdopt, runRoot } from '../commands/keys/roots.js';
@@ -121,9 +122,8 @@ export class RedisExecutor implements CommandExecutor, LocalCommands, Transactio
   readonly randomBelow = (bound: number): number => Math.floor((this.#options.random.uint32() / 2 ** 32) * bound);
 
   readonly onFailure = (error: unknown): RedisError => {
-    const message = error instanceof Error ? (error.stack ?? error.message) : String(error);
-    this.#options.telemetry.log('warn', 'redis-command-failed', { message });
-    return new RedisError('ERR the node failed to run this command; its log says why');
+    reportUnexpected(this.#options.telemetry, 'proposer', stackOf(error));
+    return new RedisError(COMMAND_FAILED);
   };
 
   runNow(call: CommandsCall): Span | WriteRefusal | Postponed {

@@ -19,8 +19,9 @@ import { Span } from '../../model/span.js';
 import { TwoGenerations } from '../../model/two-generations.js';
 import type { LuaPort } from '../../ports/lua.js';
 import type { LogLevel } from '../../ports/telemetry.js';
+import { stackOf } from '../../requests/error-boundary.js';
 import { NEEDS_PROPOSER } from '../commands/core/key-space.js';
-import { RedisError } from '../commands/core/reply.js';
+import { COMMAND_FAILED, RedisError } from '../commands/core/reply.js';
 import { appendLatin1 } from '../commands/core/resp-writer.js';
 import { OUT_OF_ROOM, ScriptMemory } from '../commands/core/script-memory.js';
 import { findSentCommand } from '../commands/table.js';
@@ -65,6 +66,7 @@ export type LongQuery =
   | { readonly kind: 'source'; readonly sha: string }
   /** The time of scripts counts from here. */
   | { readonly kind: 'script-begins' }
+  | { readonly kind: 'unexpected-error'; readonly stack: string }
   | {
       readonly kind: 'log';
       readonly level: LogLevel;
@@ -186,9 +188,8 @@ export function longCallServer(machine: () => ScriptMachine, ask: Ask): (request
     scripts,
     randomBelow: (bound) => Math.floor(generator.nextFraction() * bound),
     onFailure: (error) => {
-      const message = error instanceof Error ? (error.stack ?? error.message) : String(error);
-      ask({ kind: 'log', level: 'warn', event: 'redis-command-failed', fields: { message } });
-      return new RedisError('ERR the node failed to run this command; its log says why');
+      ask({ kind: 'unexpected-error', stack: stackOf(error) });
+      return new RedisError(COMMAND_FAILED);
     },
   };
   return (request) => {

@@ -5,7 +5,7 @@ import { AUTH_TIMEOUT_MS, type ClientKey, isKeyStillConfigured } from '../endpoi
 import type { SentinelView } from './live-nodes.js';
 import { SentinelSession, type SentinelSessionContext } from './sentinel-session.js';
 
-export interface SentinelServerOptions extends Pick<SentinelSessionContext, 'requiresPassword' | 'view'> {
+export interface SentinelServerOptions extends Pick<SentinelSessionContext, 'requiresPassword' | 'view' | 'errors'> {
   readonly transport: Transport;
   readonly telemetry: Telemetry;
   readonly turn: Turn;

@@ -1,18 +1,23 @@
 import { flushTo, OutgoingBuffer } from '@memdb/protocol';
 import type { Connection, ConnectionHandler } from '../../ports/transport.js';
+import type { ErrorBoundary } from '../../requests/error-boundary.js';
 import { type Arguments, optionOf, printableArgument } from '../commands/core/arguments.js';
 import { checkArity } from '../commands/core/command-facts.js';
 import { checkedPattern, matchesGlob } from '../commands/core/glob.js';
-import { Pushes, RedisError, type Reply, Status } from '../commands/core/reply.js';
+import { OK, Pushes, RedisError, type Reply, Status } from '../commands/core/reply.js';
 import { writeReply } from '../commands/core/resp-writer.js';
-import { findCommand } from '../commands/table.js';
+import { subcommandOf } from '../commands/core/subcommands.js';
+import { describeCommands } from '../commands/server/command-info.js';
+import { commandsAt, findCommandAt } from '../commands/table.js';
 import { type ConnectionContext, ConnectionState } from '../endpoint/connection-state.js';
 import { RespError, type RespLimits, RespReader } from '../endpoint/resp-reader.js';
+import { parseTrackingOptions } from '../events/tracking-options.js';
 import { masterNames, type SentinelView } from './live-nodes.js';
 import { runSentinelCommand, sentinelInfo } from './sentinel-commands.js';
 import { eventsBetween } from './sentinel-events.js';
 
 export interface SentinelSessionContext extends ConnectionContext {
+  readonly errors: ErrorBoundary;
   readonly requiresPassword: boolean;
   readonly view: () => SentinelView;
   readonly onClosed: (session: SentinelSession) => void;
@@ -22,13 +27,6 @@ const LIMITS: RespLimits = { argumentsMax: 64, argumentBytesMax: 1024, requestBy
 const SUBSCRIPTIONS_MAX = 64;
 /** A client that leaves more replies unread is disconnected. */
 const UNREAD_BYTES_MAX = 256 * 1024;
-/** The arity of each command of the Sentinel port. */
-const ARITIES: ReadonlyMap<string, number> = new Map(
-  Object.entries({
-    ...{ auth: -2, hello: -1, client: -2, quit: -1, ping: -1, info: -1, role: 1, sentinel: -2 },
-    ...{ subscribe: -2, psubscribe: -2, unsubscribe: -1, punsubscribe: -1 },
-  }),
-);
 
 /** The settings of a connection to a port that asks for no password. */
 class OpenConnectionState extends ConnectionState {
@@ -70,8 +68,8 @@ export class SentinelSession implements ConnectionHandler {
     try {
       this.#reader.push(bytes, view, start, end);
     } catch (error) {
-      if (!(error instanceof RespError)) throw error;
-      this.end(`ERR Protocol error: ${error.message}`);
+      if (error instanceof RespError) this.end(`ERR Protocol error: ${error.message}`);
+      else this.#fail(error);
     }
     this.#flush();
   }
@@ -89,8 +87,23 @@ export class SentinelSession implements ConnectionHandler {
     this.onClose();
   }
 
-  /** Tells a subscriber what has changed. If this sentinel can name no node, the subscriber must find another one. */
+  #fail(error: unknown): void {
+    const { id, remote, key } = this.state;
+    this.#context.errors.contain('sentinel', error, { session: id, remote, key: key?.id });
+    this.#out.clear();
+    this.end();
+  }
+
   onView(now: SentinelView): void {
+    try {
+      this.#announce(now);
+    } catch (error) {
+      this.#fail(error);
+    }
+  }
+
+  /** Tells a subscriber what has changed. If this sentinel can name no node, the subscriber must find another one. */
+  #announce(now: SentinelView): void {
     const before = this.#clientView;
     if (this.#subscriptions === 0 || before === now) return;
     this.#clientView = now;
@@ -121,16 +134,13 @@ export class SentinelSession implements ConnectionHandler {
   }
 
   #run(word: string, args: Arguments): Reply {
-    const name = word.toLowerCase();
-    if (!this.state.isAuthenticated && !findCommand(name)?.runsWhile.includes('unauthenticated'))
+    const command = findCommandAt('sentinel', word);
+    if (!this.state.isAuthenticated && !command?.runsWhile.includes('unauthenticated'))
       throw new RedisError('NOAUTH Authentication required. Give the Redis password as the sentinel password too.');
-    const arity = ARITIES.get(name);
-    if (arity === undefined || (name === 'client' && ['LIST', 'INFO', 'KILL'].includes(optionOf(args[0] ?? word)))) {
-      const advice =
-        'this is the Sentinel port, which only names the node to use; connect in Sentinel mode, or to that node';
-      throw new RedisError(`ERR unknown command '${printableArgument(word)}': ${advice}`);
-    }
-    checkArity({ name, arity }, args);
+    if (command === undefined) throw notAtSentinelError(word);
+    checkArity(command, args);
+    const { name, sentinelSubcommands } = command;
+    if (sentinelSubcommands?.includes(optionOf(args[0])) === false) throw notAtSentinelError(`${word} ${args[0]}`);
     const view = this.#context.view();
     switch (name) {
       case 'ping':
@@ -138,6 +148,17 @@ export class SentinelSession implements ConnectionHandler {
         return args[0] ?? new Status('PONG');
       case 'hello':
         return helloOfSentinel(this.state.run(name, args));
+      case 'client':
+        if (subcommandOf('client', args) !== 'TRACKING') return this.state.run(name, args);
+        // A sentinel has no keys, so nothing is ever invalidated.
+        parseTrackingOptions(args.slice(1), undefined);
+        return OK;
+      case 'command':
+        return describeCommands(args, commandsAt('sentinel'));
+      case 'reset':
+        this.#channels.clear();
+        this.#patterns.clear();
+        return this.state.run(name, args);
       case 'info':
         return sentinelInfo(view, this.#connection.remote.host);
       case 'role':
@@ -187,6 +208,12 @@ export class SentinelSession implements ConnectionHandler {
     this.#connection.destroy();
     this.onClose();
   }
+}
+
+function notAtSentinelError(words: string): RedisError {
+  const advice =
+    'this is the Sentinel port, which only names the node to use; connect in Sentinel mode, or to that node';
+  return new RedisError(`ERR unknown command '${printableArgument(words)}': ${advice}`);
 }
 
 function helloOfSentinel(ofDataPort: Reply): Reply {

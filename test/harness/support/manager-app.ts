@@ -1,3 +1,4 @@
+import './unexpected-errors.js';
 import { setMaxListeners } from 'node:events';
 import type { Client } from '@memdb/client';
 import { createApp } from '@memdb/clustermanager/parts/api/app.js';

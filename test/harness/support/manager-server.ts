@@ -1,5 +1,6 @@
 import { connect as connectSocket, type Socket } from 'node:net';
 import { connect as connectTls } from 'node:tls';
+import { reportUnexpected } from '@memdb/clustermanager/parts/events/unexpected-errors.js';
 import { LiveFeed } from '@memdb/clustermanager/parts/live/live-feed.js';
 import { HttpListener } from '@memdb/clustermanager/parts/platform/http-listener.js';
 import { type ManagerApp, type ManagerAppOptions, managerApp, TOKEN } from './manager-app.js';
@@ -31,6 +32,7 @@ export async function managerServer(
   const app = managerApp({}, more);
   const feed = new LiveFeed(app.context);
   const listener = new HttpListener({
+    onUnexpectedError: reportUnexpected,
     tls,
     answer: (request, environment) => app.send(request, environment),
     onUpgrade: (request, socket, head) => feed.onUpgrade(request, socket, head),

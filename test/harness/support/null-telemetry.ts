@@ -1,8 +1,11 @@
-import type { Counter, Histogram, Telemetry } from '../../../src/ports/telemetry.js';
+import type { Counter, Histogram, LogFields, LogLevel, Telemetry } from '../../../src/ports/telemetry.js';
+import { failOnUnexpectedError } from './unexpected-errors.js';
 
-/** Telemetry that discards everything. */
+/** Telemetry that discards everything, except that an unexpected error fails the run. */
 export class NullTelemetry implements Telemetry {
-  log(): void {}
+  log(_level: LogLevel, event: string, fields?: LogFields): void {
+    failOnUnexpectedError(event, fields);
+  }
 
   counter(): Counter {
     return { value: 0 };

@@ -20,6 +20,7 @@ class KeptLog extends NullTelemetry {
   readonly lines: { level: LogLevel; event: string; fields: LogFields }[] = [];
 
   override log(level: LogLevel = 'info', event = '', fields: LogFields = {}): void {
+    super.log(level, event, fields);
     this.lines.push({ level, event, fields });
   }
 }
@@ -82,9 +83,11 @@ export class RealNode {
         transport,
         clientKeys: () => keys.all('client'),
       },
-      onFatal: (error) => {
-        throw error;
-      },
+      // The code that calls it could catch what is thrown at once.
+      onFatal: (error) =>
+        void setImmediate(() => {
+          throw error;
+        }),
       config: {
         node: {
           listen: { host: '127.0.0.1', port },

@@ -41,7 +41,7 @@ function slowLog(): (asker: ClientKey, line: string) => Promise<unknown> {
       clusterWideId: (id: number) => 10 * node + id,
     };
     const questions = [LIST_SLOW_REQUESTS, RESET_SLOW_LOG];
-    return new AllEndpoints({ own, peers, clientKeys: () => [ALL, SHOP], questions });
+    return new AllEndpoints({ errors: undefined as never, own, peers, clientKeys: () => [ALL, SHOP], questions });
   });
   return async (key, line) => runSlowLogCommand(endpoints, { id: 1, key, range: DatabaseRange.ALL }, line.split(' '));
 }

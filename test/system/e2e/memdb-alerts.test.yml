@@ -239,6 +239,21 @@ tests:
           - exp_labels: { severity: warning, job: memdb, cluster: c, backup: never }
             exp_annotations: { summary: "no backup of this cluster has ever been completed. If it was restored, its schedule needs a new target" }
 
+  - name: a node and a manager each outlive one unexpected error
+    interval: 1m
+    input_series:
+      - { series: 'memdb_unexpected_errors_total{job="memdb",instance="a1"}', values: "0x5 1x30" }
+      - { series: 'memdb_manager_unexpected_errors_total{job="manager",instance="m1"}', values: "0x5 1x30" }
+    alert_rule_test:
+      - alertname: MemDbUnexpectedErrors
+        eval_time: 10m
+        exp_alerts:
+          - exp_labels: { severity: warning, job: memdb, instance: a1 }
+            exp_annotations: { summary: "a fault of MemDB has ended a client's connection or request at a1. Please report the log line unexpected-error" }
+          - exp_labels: { severity: warning, job: manager, instance: m1 }
+            exp_annotations: { summary: "a fault of MemDB has ended a client's connection or request at m1. Please report the log line unexpected-error" }
+      - { alertname: MemDbUnexpectedErrors, eval_time: 30m, exp_alerts: [] }
+
   - name: Redis clients get refusals at three nodes, and somebody mistypes a password at a fourth
     interval: 1m
     input_series:

@@ -4,6 +4,7 @@ import { rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
+import { unexpectedErrorIn } from '../../harness/support/unexpected-errors.js';
 import type { Teardown } from './teardown.js';
 
 /** Generous. When it passes, the test fails with the program's output instead of hanging. */
@@ -82,6 +83,8 @@ export class Program {
       if (this.#running) this.signal('SIGKILL');
       await this.ended;
       started.delete(this);
+      const unexpected = unexpectedErrorIn(`${this.stdout}\n${this.#stderr}`);
+      if (unexpected !== undefined) throw new Error(`${this.#name} has logged ${unexpected}`);
     });
   }
 

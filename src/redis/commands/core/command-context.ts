@@ -9,6 +9,7 @@ import type { Scope } from './command-facts.js';
 import type { CommandRights } from './command-rights.js';
 import type { Runtime } from './key-space.js';
 import type { KeyConcurrencyLimiter } from './key-window.js';
+import type { NodeRole } from './node-role.js';
 import type { Reply } from './reply.js';
 import type { SlowScript, SlowScriptsRequest } from './scripts.js';
 
@@ -198,6 +199,8 @@ export interface CommandContext extends Scope {
   readonly facts: (database: number, range: DatabaseRange) => InfoSections;
   /** Adds what the replicas of atomic databases know. */
   readonly withAtomicFacts?: (sections: InfoSections) => Promise<InfoSections>;
+  /** Absent at a door that is always a master. */
+  readonly role?: () => NodeRole;
   /** Set at the port for clients of Redis Cluster, which send some commands to one master after the other. */
   readonly shardPort?:
     | {

@@ -28,6 +28,11 @@ export type Group =
 /** `subscribed` is that in RESP2, where a client cannot tell other replies from messages. */
 export type ConnectionPhase = 'unauthenticated' | 'subscribed' | 'queueing';
 
+/** The kinds of port at which a node speaks the Redis protocol. HTTP and scripts have the commands of `plain` and `cluster`. */
+export type Port = 'plain' | 'cluster' | 'sentinel';
+export const DATA_PORTS: readonly Port[] = ['plain', 'cluster'];
+export const ALL_PORTS: readonly Port[] = [...DATA_PORTS, 'sentinel'];
+
 /** The keys that a command needs rights to. */
 export interface UsedKeys {
   /** The start of a pattern stands for all keys that begin with it. */
@@ -54,6 +59,10 @@ export interface DeclaredFacts {
   /** The flags that `COMMAND` reports, such as `readonly` or `write`. */
   readonly flags: readonly string[];
   readonly group: Group;
+  /** The ports that serve it. Any other takes it for an unknown command. Default: `DATA_PORTS`. */
+  readonly ports: readonly Port[];
+  /** If the Sentinel port serves only some of its subcommands: those. */
+  readonly sentinelSubcommands: readonly string[] | undefined;
   /** The cluster format that it needs. */
   readonly format: number;
   /** Positions of the keys, as `COMMAND` reports them. -1 is the last argument; all 0 means none, or `usedKeys`. */

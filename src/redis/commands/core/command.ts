@@ -2,7 +2,7 @@ import { FORMAT_FIRST } from '../../../model/cluster-format.js';
 import { UNNAMED } from '../../../model/key-events.js';
 import { type Arguments, wrongArity } from './arguments.js';
 import type { CommandContext, Wait } from './command-context.js';
-import type { CommandFacts, DeclaredFacts, Group } from './command-facts.js';
+import { type CommandFacts, DATA_PORTS, type DeclaredFacts, type Group } from './command-facts.js';
 import type { KeySpace } from './key-space.js';
 import type { Reply } from './reply.js';
 import type { Script, Scripts } from './scripts.js';
@@ -85,6 +85,8 @@ export function command(row: Pick<Row, 'name' | 'arity' | 'flags' | 'group'> & R
     arity,
     flags,
     group,
+    ports: row.ports ?? (group === 'internal' ? [] : DATA_PORTS),
+    sentinelSubcommands: row.sentinelSubcommands,
     format: row.format ?? FORMAT_FIRST,
     keys,
     usedKeys,

@@ -130,3 +130,6 @@ function replyOfResp(value: RespValue): Reply {
   if ('status' in value) return new Status(value.status);
   return 'error' in value ? new RedisError(value.error) : value.map(replyOfResp);
 }
+
+/** The reply to a command that has met an unexpected error away from its connection, and has changed nothing. */
+export const COMMAND_FAILED = 'ERR the node failed to run this command; its log says why';

@@ -33,6 +33,8 @@ const SUBCOMMANDS: Readonly<Record<Container, Readonly<Record<string, Subcommand
     GETNAME: [2, '', 'The name of this connection.'],
     SETNAME: [3, '<name>', 'Names this connection.'],
     SETINFO: [4, 'LIB-NAME|LIB-VER <text>', 'Notes which library this connection uses.'],
+    'NO-EVICT': [3, 'ON|OFF', 'Changes nothing. The limit on the memory of clients holds for every connection.'],
+    'NO-TOUCH': [3, 'ON|OFF', 'Changes nothing. Every read of a key counts as its use.'],
     INFO: [2, '', 'Describes this connection.'],
     TRACKING: [
       -3,

@@ -3,7 +3,7 @@ import { FORMAT_SNAPSHOT_READS, FORMAT_WHOLE_REDIS } from '../../../model/cluste
 import { integerOf, numberOf } from '../core/arguments.js';
 import type { RowOptions } from '../core/command.js';
 import { ALL_ARGUMENTS, type Command, command, commandsOf, described } from '../core/command.js';
-import type { Group } from '../core/command-facts.js';
+import { ALL_PORTS, type Group } from '../core/command-facts.js';
 import { prefixOfDatabase } from '../core/database-prefix.js';
 import { atomicOf } from '../keys/all-keys.js';
 
@@ -15,6 +15,9 @@ function row(name: string, arity: number, group: Group, options: RowOptions = {}
 
 const NOT_QUEUED: RowOptions = { runsWhile: ['queueing'] };
 const FOR_SUBSCRIBERS: RowOptions = { runsWhile: ['subscribed'] };
+const AT_ALL_PORTS: RowOptions = { ports: ALL_PORTS };
+/** What libraries send in their greeting, which is the same for a sentinel as for a node. */
+const CLIENT_GREETINGS: readonly string[] = ['ID', 'GETNAME', 'SETNAME', 'SETINFO', 'TRACKING', 'NO-EVICT', 'NO-TOUCH'];
 
 const missingToSelect: Command['missingRight'] = ([word], granted) => {
   const database = integerOf(word);
@@ -62,16 +65,21 @@ monitor; ; Shows the Redis commands that reach any node.
 `;
 
 export const CONNECTION_COMMANDS: readonly Command[] = described(USAGE, [
-  row('auth', -2, 'connection', { runsWhile: ['unauthenticated'], publicWords: [] }),
-  row('hello', -1, 'connection', { runsWhile: ['unauthenticated'], publicWords: ['2', '3', 'AUTH', 'SETNAME'] }),
-  row('quit', -1, 'connection', { runsWhile: ['unauthenticated', 'subscribed', 'queueing'] }),
-  row('reset', 1, 'connection', { runsWhile: ['subscribed', 'queueing'] }),
+  row('auth', -2, 'connection', { ...AT_ALL_PORTS, runsWhile: ['unauthenticated'], publicWords: [] }),
+  row('hello', -1, 'connection', {
+    ...AT_ALL_PORTS,
+    runsWhile: ['unauthenticated'],
+    publicWords: ['2', '3', 'AUTH', 'SETNAME'],
+  }),
+  row('quit', -1, 'connection', { ...AT_ALL_PORTS, runsWhile: ['unauthenticated', 'subscribed', 'queueing'] }),
+  row('reset', 1, 'connection', { ...AT_ALL_PORTS, runsWhile: ['subscribed', 'queueing'] }),
   row('select', 2, 'connection', { missingRight: missingToSelect, databaseArguments: () => [0] }),
-  row('client', -2, 'connection'),
+  row('client', -2, 'connection', { ...AT_ALL_PORTS, sentinelSubcommands: [...CLIENT_GREETINGS, 'HELP'] }),
   row('readonly', 1, 'connection'),
   row('readwrite', 1, 'connection'),
-  row('cluster', -2, 'server'),
-  row('asking', 1, 'connection'),
+  row('cluster', -2, 'server', { ports: ['cluster'] }),
+  row('sentinel', -2, 'server', { ports: ['sentinel'] }),
+  row('asking', 1, 'connection', { ports: ['cluster'] }),
   row('slowlog', -2, 'server'),
   row('monitor', 1, 'server', { flags: ['admin', 'noscript'], format: FORMAT_WHOLE_REDIS, isDangerous: true }),
   row('multi', 1, 'transaction', { ...NOT_QUEUED, needsDatabase: 'atomic' }),
@@ -79,11 +87,11 @@ export const CONNECTION_COMMANDS: readonly Command[] = described(USAGE, [
   row('discard', 1, 'transaction', NOT_QUEUED),
   row('watch', -2, 'transaction', { ...NOT_QUEUED, needsDatabase: 'atomic', keys: ALL_ARGUMENTS }),
   row('unwatch', 1, 'transaction'),
-  row('subscribe', -2, 'pubsub', FOR_SUBSCRIBERS),
-  row('psubscribe', -2, 'pubsub', FOR_SUBSCRIBERS),
+  row('subscribe', -2, 'pubsub', { ...AT_ALL_PORTS, ...FOR_SUBSCRIBERS }),
+  row('psubscribe', -2, 'pubsub', { ...AT_ALL_PORTS, ...FOR_SUBSCRIBERS }),
   row('ssubscribe', -2, 'pubsub', { ...FOR_SUBSCRIBERS, shardChannels: ALL_ARGUMENTS }),
-  row('unsubscribe', -1, 'pubsub', FOR_SUBSCRIBERS),
-  row('punsubscribe', -1, 'pubsub', FOR_SUBSCRIBERS),
+  row('unsubscribe', -1, 'pubsub', { ...AT_ALL_PORTS, ...FOR_SUBSCRIBERS }),
+  row('punsubscribe', -1, 'pubsub', { ...AT_ALL_PORTS, ...FOR_SUBSCRIBERS }),
   row('sunsubscribe', -1, 'pubsub', { ...FOR_SUBSCRIBERS, shardChannels: ALL_ARGUMENTS }),
   row('pubsub', -2, 'pubsub'),
   command({

@@ -4,8 +4,9 @@ import type { DatabaseRange } from '../../../model/database-range.js';
 import { type Arguments, integerOf, optionOf, wrongArity } from '../core/arguments.js';
 import { type Command, command, described, type RowOptions } from '../core/command.js';
 import type { CommandContext, Fields } from '../core/command-context.js';
-import type { Group } from '../core/command-facts.js';
+import { ALL_PORTS, type Group } from '../core/command-facts.js';
 import { nameMatcher } from '../core/glob.js';
+import { MASTER, roleReply } from '../core/node-role.js';
 import { OK, RedisError, type Reply, Status, textReply, VerbatimReply } from '../core/reply.js';
 import { helpOf, subcommandOf } from '../core/subcommands.js';
 
@@ -118,13 +119,13 @@ ping; [text]; Asks for a sign of life.
 echo; text; Answers with the same text.
 time; ; The clock of this node.
 wait; replicas milliseconds; Answers at once, since a majority has each acknowledged write.
-role; ; Says master, as every node does.
+role; ; Says master, except at a replica of the map of Redis Cluster.
 info; [section ...]; Describes this node.
 `;
 
 /** The commands that take no key. */
 export const SERVER_COMMANDS: readonly Command[] = described(USAGE, [
-  keylessCommand('ping', -1, 'connection', { run: ping, runsWhile: ['subscribed'] }),
+  keylessCommand('ping', -1, 'connection', { ports: ALL_PORTS, run: ping, runsWhile: ['subscribed'] }),
   keylessCommand('echo', 2, 'connection', { run: (_keys, [text]) => text }),
   keylessCommand('time', 1, 'server', { run: time }),
   publishCommand('publish', false),
@@ -135,8 +136,9 @@ export const SERVER_COMMANDS: readonly Command[] = described(USAGE, [
     serve: (args) => (subcommandOf('module', args) === 'HELP' ? helpOf('module') : []),
   }),
   keylessCommand('latency', -2, 'server', { flags: ['admin'], serve: runLatencyCommand }),
-  keylessCommand('role', 1, 'server', { serve: () => ['master', 0, []] }),
+  keylessCommand('role', 1, 'server', { ports: ALL_PORTS, serve: (_args, { role }) => roleReply(role?.() ?? MASTER) }),
   keylessCommand('info', -1, 'server', {
+    ports: ALL_PORTS,
     isDangerous: true,
     serve: async (args, context) => new VerbatimReply(await infoText(args, context)),
   }),

@@ -1,11 +1,14 @@
 import type { ServerPart, WireTopology } from '@memdb/protocol';
+import { MemDbError } from '@memdb/protocol';
 import type { PurgeTiming, WatchLimits } from '../../../../src/model/limits.js';
 import type { Departure } from '../../../../src/node/departure.js';
 import { createNode, type Node } from '../../../../src/node/node.js';
 import type { NodeConfig, NodeKeys } from '../../../../src/node/options.js';
+import { DiskError } from '../../../../src/ports/disk.js';
 import type { ClientKey } from '../../../../src/redis/endpoint/password.js';
 import { StorageError } from '../../../../src/storage/log/storage-error.js';
 import { TEST_NODE_KEYS } from '../../support/test-keys.js';
+import { failureOfLine, PLANTED } from '../../support/unexpected-errors.js';
 import { slowDrops } from '../faults/slow-drops.js';
 import { simKeyAgreement } from './sim-crypto.js';
 import { simLua, simRedis } from './sim-redis.js';
@@ -173,7 +176,10 @@ export class SimCluster {
       const ports = this.world.createPorts(name, this.#options.redis || this.#options.awaits);
       this.#ports.set(name, ports);
       const { onLine } = this.#options;
-      if (onLine !== undefined) ports.telemetry.onLine = (line): void => onLine(name, line);
+      ports.telemetry.onLine = (line): void => {
+        this.#failRunWith(failureOfLine(line.event, line.fields));
+        onLine?.(name, line);
+      };
       const { durability } = this;
       const versions = this.#options.protocolVersions?.[name];
       const features = this.#options.features?.get(name);
@@ -198,6 +204,7 @@ export class SimCluster {
         ...(versions === undefined ? {} : { protocolVersions: versions }),
         ...(features === undefined ? {} : { features }),
         onFatal: (error) => {
+          if (isBug(error) && this.#options.isExpectedEnd?.(error, name) !== true) this.#failRunWith(error);
           this.#end(name, error);
           hasExited = true;
         },
@@ -229,6 +236,14 @@ export class SimCluster {
       // `start` reads the log synchronously.
       this.#options.onRecovered?.(name, node);
     }
+  }
+
+  /** Throws from an event of its own, where no code of a node can catch it. */
+  #failRunWith(error: Error | undefined): void {
+    if (error === undefined) return;
+    this.world.at(this.world.nowMs, () => {
+      throw error;
+    });
   }
 
   /** A node ends itself, as a real process would with exit code 70. */
@@ -377,4 +392,10 @@ export class SimCluster {
       },
     };
   }
+}
+
+/** Whether a node has ended for another reason than its disk or a refusal by its peers. */
+function isBug(error: Error): boolean {
+  const isExplained = [StorageError, DiskError, MemDbError].some((kind) => error instanceof kind);
+  return !isExplained && !error.message.includes(PLANTED);
 }
