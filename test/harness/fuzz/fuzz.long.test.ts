@@ -6,8 +6,8 @@ import { targets } from './targets.js';
 const RUNS = 150;
 
 for (const target of targets) {
-  test(`fuzzing finds no failure in the target: ${target.name}`, (t) => {
-    const { runs, blocks, corpus, failure } = fuzz(target, { seed: SEED, runs: RUNS });
+  test.serial(`fuzzing finds no failure in the target: ${target.name}`, async (t) => {
+    const { runs, blocks, corpus, failure } = await fuzz(target, { seed: SEED, runs: RUNS });
     const command = `npm run fuzz -- --target ${target.name} --seed ${SEED} --runs ${RUNS}`;
     t.is(failure, undefined, `${command}: ${failure && Buffer.from(failure.input).toString('hex')}`);
     t.is(runs, RUNS);

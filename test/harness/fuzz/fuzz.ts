@@ -6,9 +6,11 @@ import { mutated } from './mutate.js';
 export interface FuzzTarget {
   readonly name: string;
   /** Valid inputs to begin with. */
-  readonly corpus: () => Uint8Array[];
+  readonly corpus: () => Uint8Array[] | Promise<Uint8Array[]>;
+  /** Default: changes of bytes. */
+  readonly mutate?: typeof mutated;
   /** Throws if the input exposes a bug. Rejecting the input is not one. */
-  readonly run: (input: Uint8Array, random: SimRandom) => void;
+  readonly run: (input: Uint8Array, random: SimRandom) => void | Promise<void>;
 }
 
 export interface FuzzOptions {
@@ -29,9 +31,9 @@ export interface FuzzReport {
 const CORPUS_MAX = 4096;
 
 /** Coverage-guided fuzzing: mutates inputs and keeps those that reach new code. Stops at the first failure. */
-export function fuzz(target: FuzzTarget, options: FuzzOptions): FuzzReport {
+export async function fuzz(target: FuzzTarget, options: FuzzOptions): Promise<FuzzReport> {
   const random = new SimRandom(options.seed);
-  const corpus = target.corpus();
+  const corpus = await target.corpus();
   const coverage = new Coverage();
   let runs = 0;
   let failure: FuzzReport['failure'];
@@ -41,9 +43,9 @@ export function fuzz(target: FuzzTarget, options: FuzzOptions): FuzzReport {
     const input =
       runs < corpus.length
         ? (chosen ?? new Uint8Array(0))
-        : mutated(random, chosen ?? new Uint8Array(0), random.pick(corpus));
+        : (target.mutate ?? mutated)(random, chosen ?? new Uint8Array(0), random.pick(corpus));
     try {
-      target.run(input.slice(), random);
+      await target.run(input.slice(), random);
     } catch (error) {
       failure = { run: runs, input, error };
     }

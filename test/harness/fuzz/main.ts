@@ -20,7 +20,7 @@ if (chosen.length === 0) throw new Error(`--target is one of ${targets.map(({ na
 for (const target of chosen) {
   const end = Date.now() + Number(values.minutes) * 60_000;
   const options = { seed: Number(values.seed), runs: Number(values.runs), until: () => Date.now() > end };
-  const { runs, blocks, corpus, failure } = fuzz(target, options);
+  const { runs, blocks, corpus, failure } = await fuzz(target, options);
   console.log(
     `${target.name}: ${runs} inputs, ${blocks} blocks of code reached, ${corpus} inputs kept, seed ${values.seed}`,
   );

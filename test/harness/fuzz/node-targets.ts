@@ -31,6 +31,7 @@ import {
   writeSetRequest,
 } from '../support/wire.js';
 import type { FuzzTarget } from './fuzz.js';
+import { recordedCalls } from './recorded-calls.js';
 
 /** After every n-th input, checks that the node still serves another client. */
 const CHECK_EVERY = 16;
@@ -93,7 +94,7 @@ class Victim {
   }
 }
 
-function nodeTarget(name: string, role: Role, corpus: () => Uint8Array[]): FuzzTarget {
+function nodeTarget(name: string, role: Role, corpus: FuzzTarget['corpus']): FuzzTarget {
   let victim: Victim | undefined;
   return {
     name,
@@ -117,7 +118,8 @@ function nodeTarget(name: string, role: Role, corpus: () => Uint8Array[]): FuzzT
 }
 
 /** No request of an authenticated client may crash the node or disturb other clients. */
-export const clientTarget: FuzzTarget = nodeTarget('client', Role.client, () => [
+export const clientTarget: FuzzTarget = nodeTarget('client', Role.client, async () => [
+  ...(await recordedCalls()),
   written((out) => writeKeyRequest(out, Opcode.get, 1, 100, 7, 1, 2, 'user:1')),
   written((out) => writeKeyRequest(out, Opcode.delete, 1, 100, 7, 1, 1, 'user:1')),
   written((out) => writeKeyRequest(out, Opcode.contains, 1, 100, 7, 1, 3, 'user:1')),

@@ -5,6 +5,7 @@ import { handshakeTarget } from './handshake-target.js';
 import { logTarget } from './log-target.js';
 import { clientTarget, peerTarget } from './node-targets.js';
 import { rdbTarget } from './rdb-target.js';
+import { redisTargets } from './redis-targets.js';
 
 export const targets: readonly FuzzTarget[] = [
   framesTarget,
@@ -14,4 +15,5 @@ export const targets: readonly FuzzTarget[] = [
   rdbTarget,
   clientTarget,
   peerTarget,
+  ...redisTargets,
 ];
