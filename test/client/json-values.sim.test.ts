@@ -1,3 +1,4 @@
+import { databaseKeyPrefix } from '@memdb/protocol';
 import { z } from 'zod';
 import { libraryClient } from '../harness/simulator/actors/connections.js';
 import { staged } from './support/staged.js';
@@ -68,4 +69,46 @@ staged('a transaction has typed values, and commits nothing beside one that is n
   });
   await t.throwsAsync(careless, { code: 'bad-request' });
   t.true(await db.atomic().contains('a'));
+});
+
+for (const number of [0, 16]) {
+  staged(`an update in database ${number} keeps an expiry that has changed while it ran`, {}, async (t, { db }) => {
+    const database = db.database(number);
+    for (const [before, meanwhile] of [
+      [4000, 3_600_000],
+      [undefined, 60_000],
+      [4000, undefined],
+    ]) {
+      await database.set('a', '1', before ? { ttlMs: before } : {});
+      let expiresAt: Date | undefined;
+      await database.json<number>().update('a', async (count = 0) => {
+        await database.set('a', '1', meanwhile ? { ttlMs: meanwhile } : {});
+        ({ expiresAt } = await database.getVersion('a'));
+        return count + 1;
+      });
+      t.like(await database.getVersion('a'), { value: '2', expiresAt });
+    }
+  });
+
+  staged(`an update in database ${number} counts once when its reply is lost`, { nodes: 3 }, async (t, stage) => {
+    const counts = stage.db.database(number).json<number>();
+    await counts.set('a', 0);
+    const { owners } = await stage.db.explain(number === 0 ? 'a' : databaseKeyPrefix(number));
+    const updated = counts.update('a', (count = 0) => {
+      stage.world.cut(stage.cluster.nameOf(owners[0].node) as string, 'operator', { oneWay: true });
+      return count + 1;
+    });
+    t.deepEqual([await updated, await counts.get('a')], [1, 1]);
+  });
+}
+
+staged('a generated default is stored by set, update and a transaction', {}, async (t, { db }) => {
+  let made = 0;
+  const Order = z.object({ item: z.string(), id: z.int().default(() => ++made) });
+  const orders = db.atomic().json(Order);
+  await orders.set('a', { item: 'tea' });
+  const { id } = await orders.update('b', () => ({ item: 'tea' }));
+  await db.atomic().transaction((tx) => tx.json(Order).set('c', { item: 'tea' }));
+  for (const key of 'abc') t.deepEqual(await orders.get(key), await orders.get(key));
+  t.is((await orders.get('b'))?.id, id);
 });

@@ -53,7 +53,7 @@ import { checkWatchOfKeys, DATABASE_CALLS } from './database.js';
 import type { ListNames } from './entries.js';
 import { EntryScan } from './entries.js';
 import type { StandardSchema } from './json-codec.js';
-import { JsonValues } from './json-values.js';
+import { JsonValues, type ReplaceValue } from './json-values.js';
 import type { CompareAndSetResult, Comparison } from './key-calls.js';
 import { failed, forManyKeys, type Outcome } from './many-keys.js';
 import { FIRST_CURSOR, namesPage } from './names-page.js';
@@ -171,7 +171,7 @@ export class AtomicDatabase implements Database {
   }
 
   json<Output = unknown, Input = Output>(schema?: StandardSchema<Input, Output>): JsonValues<Output, Input> {
-    return new JsonValues(this, this.#transactions, schema);
+    return new JsonValues(this, this.#replace, this.#transactions, schema);
   }
 
   watch(options: WatchOptions & { readonly collections: boolean }): KeyWatch<WatchEvent | CollectionEvent>;
@@ -230,10 +230,15 @@ export class AtomicDatabase implements Database {
   ): Promise<Result> {
     this.#root.calls.ignored.warnOf('a transaction', options);
     return new TransactionCall(this.#transactions, options).run<TransactionRun, Result>(
-      (optionsOfRead) => new TransactionRun(this.#root, this.#transactions.ports.timers, optionsOfRead),
+      (optionsOfRead) => new TransactionRun(this.#root, this.#transactions.ports, optionsOfRead),
       work,
     );
   }
+
+  readonly #replace: ReplaceValue = async (key, expected, next, options) => {
+    const write = [...setCommand(key, next, undefined), 'ifeq', expected, 'keepttl'];
+    return hasTakenEffect(checkedReply((await this.#root.execute([write], options, true)).replies[0]));
+  };
 
   #refusal(reason: string): MemDbError {
     return new MemDbError('not-supported', `The atomic database ${this.number} ${reason}`);

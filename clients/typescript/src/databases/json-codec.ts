@@ -1,8 +1,11 @@
-import { isUtf8 } from 'node:buffer';
 import type { ErrorCodeName } from '@memdb/protocol';
-import { inexactNumber, MemDbError } from '@memdb/protocol';
+import { MemDbError } from '@memdb/protocol';
+import type { ClientPorts } from '../ports.js';
 import { badArgument } from '../request/failures.js';
-import { textOf } from '../request/text.js';
+import { JsonDraft, type Steps, type TryRead, UNSTEADY_ADVICE } from './json-draft.js';
+import { JsonMerge, jsonOf } from './json-merge.js';
+import { nameOf, type Shape, shapeOf } from './json-shape.js';
+import { edited, exactJson, parseExactly } from './json-text.js';
 
 /** A schema of zod, valibot, arktype or any other library that follows https://standardschema.dev. */
 export interface StandardSchema<Input = unknown, Output = Input> {
@@ -29,82 +32,126 @@ export interface Encoded<Output> {
 
 const ISSUES_SHOWN = 3;
 
-/** Converts typed values to JSON and back. Each method throws MemDbError, and returns a promise only if the schema does. */
+/** A stored value as the function of an update gets it, and how to store that function's result. */
+export interface Opened<Output, Input> {
+  readonly value: Output | undefined;
+  readonly encode: (next: Input) => Encoded<Output> | Promise<Encoded<Output>>;
+}
+
+/**
+ * Converts typed values to JSON and back. Each method throws MemDbError, and returns a promise only if the schema does.
+ *
+ * Invariant: **a value reads the same each time, and an update changes only what its function has changed**.
+ */
 export class JsonCodec<Output, Input> {
   readonly #schema: StandardSchema<Input, Output> | undefined;
+  readonly #ports: Pick<ClientPorts, 'warn'>;
 
-  constructor(schema: StandardSchema<Input, Output> | undefined) {
+  constructor(schema: StandardSchema<Input, Output> | undefined, ports: Pick<ClientPorts, 'warn'>) {
     if (schema !== undefined && typeof schema?.['~standard']?.validate !== 'function')
       throw badArgument('json takes a Standard Schema, such as z.object({ … }) of zod, or nothing.');
     this.#schema = schema;
+    this.#ports = ports;
   }
 
-  /** The schema judges the value as a read will find it. */
-  encode(given: Input): Encoded<Output> | Promise<Encoded<Output>> {
+  /** The JSON that replaces a whole value. The schema judges it as a read will find it. */
+  encode(given: Input): string | Promise<string> {
     const text = exactJson(given, this.#schema !== undefined);
-    return this.#validate(JSON.parse(text), 'bad-request', 'Nothing was stored, since the value', (value) => ({
-      text,
-      value,
-    }));
+    if (this.#schema === undefined) return text;
+    const draft = run(this.#draftOf(text));
+    if (!(draft instanceof JsonDraft)) return draft.then((accepted) => run(this.#withDefaults(accepted)));
+    draft.isSynchronous = true;
+    return run(this.#withDefaults(draft));
   }
 
   decode(bytes: Uint8Array | undefined): Output | undefined | Promise<Output> {
-    return bytes && this.#validate(parseExactly(bytes), 'wrong-type', 'The stored value', (value) => value);
+    return bytes && run(this.#read(parseExactly(bytes).parsed, 'wrong-type', 'The stored value'));
   }
 
-  #validate<Result>(
-    parsed: unknown,
-    code: ErrorCodeName,
-    subject: string,
-    finish: (value: Output) => Result,
-  ): Result | Promise<Result> {
-    const judge = (validation: Validation<Output>): Result => {
-      if (validation.issues === undefined) return finish(validation.value);
-      const issues = [...validation.issues].slice(0, ISSUES_SHOWN).map(issueText).join('; ');
-      throw new MemDbError(code, `${subject} does not match the schema: ${issues}`, { cause: validation.issues });
-    };
-    const validation = this.#schema?.['~standard'].validate(parsed) ?? { value: parsed as Output };
-    return 'then' in validation ? validation.then(judge) : judge(validation);
+  /** Begins an update of the value with these bytes. */
+  async open(bytes: Uint8Array | undefined): Promise<Opened<Output, Input>> {
+    const stored = bytes && parseExactly(bytes);
+    const value = stored && (await run(this.#read(stored.parsed, 'wrong-type', 'The stored value')));
+    const isLossless = stored === undefined || (this.#schema === undefined && JSON.stringify(value) === stored.text);
+    const merge = isLossless ? undefined : new JsonMerge(shapeOf(value), stored.text);
+    return { value, encode: (next) => run(this.#updated(next, merge)) };
   }
+
+  *#withDefaults(draft: JsonDraft): Steps<string> {
+    yield* draft.storeDefaults();
+    if (draft.unsteady !== undefined)
+      this.#ports.warn?.(`The default of ${nameOf(draft.unsteady)} cannot be stored. ${UNSTEADY_ADVICE}`);
+    return draft.text;
+  }
+
+  *#updated(next: Input, merge: JsonMerge | undefined): Steps<Encoded<Output>> {
+    if (this.#schema === undefined) {
+      const whole = exactJson(next, false);
+      return { text: merge?.merge(shapeOf(next)) ?? whole, value: JSON.parse(whole) };
+    }
+    const text = merge?.merge(shapeOf(next)) ?? exactJson(next, true);
+    const supplied = merge?.supplied ?? [];
+    const read = supplied.length === 0 ? undefined : yield* this.#tryRead(text);
+    // A field that had a default may be required now, as in another member of a union.
+    const draft = read
+      ? new JsonDraft(text, read, this.#tryRead)
+      : yield* this.#draftOf(
+          edited(
+            text,
+            supplied.map((part) => ({ path: part.path, json: jsonOf(part) })),
+          ),
+        );
+    yield* draft.confirm(merge ?? NOTHING_MERGED);
+    return { text: draft.text, value: draft.read.value as Output };
+  }
+
+  *#draftOf(text: string): Steps<JsonDraft> {
+    const value = yield* this.#read(JSON.parse(text), 'bad-request', 'Nothing was stored, since the value');
+    return new JsonDraft(text, shapeOf(value), this.#tryRead);
+  }
+
+  *#read(parsed: unknown, code: ErrorCodeName, subject: string): Steps<Output> {
+    const validation = yield* settled(this.#validate(parsed));
+    if (validation.issues === undefined) return validation.value;
+    const issues = [...validation.issues].slice(0, ISSUES_SHOWN).map(issueText).join('; ');
+    throw new MemDbError(code, `${subject} does not match the schema: ${issues}`, { cause: validation.issues });
+  }
+
+  readonly #tryRead: TryRead = (text, mayWait = true) => this.#trial(text, mayWait);
+
+  /** A schema may refuse a trial by throwing. */
+  *#trial(text: string, mayWait: boolean): Steps<Shape | undefined> {
+    try {
+      const begun = this.#validate(JSON.parse(text));
+      if ('then' in begun && !mayWait) return void begun.then(undefined, () => {});
+      const validation = yield* settled(begun);
+      return validation.issues === undefined ? shapeOf(validation.value) : undefined;
+    } catch {
+      return undefined;
+    }
+  }
+
+  #validate(parsed: unknown): Validation<Output> | Promise<Validation<Output>> {
+    return this.#schema?.['~standard'].validate(parsed) ?? { value: parsed as Output };
+  }
+}
+
+const NOTHING_MERGED = { unchanged: [], supplied: [], changed: [], suspects: [] };
+
+function* settled<Output>(validation: Validation<Output> | Promise<Validation<Output>>): Steps<Validation<Output>> {
+  return 'then' in validation ? ((yield validation) as Validation<Output>) : validation;
+}
+
+/** Returns a promise only if the steps wait for one. */
+function run<Result>(steps: Steps<Result>, step = steps.next()): Result | Promise<Result> {
+  if (step.done) return step.value;
+  return step.value.then(
+    (result) => run(steps, steps.next(result)),
+    (error) => run(steps, steps.throw(error)),
+  );
 }
 
 function issueText({ message, path = [] }: SchemaIssue): string {
   const place = Array.from(path, (part) => String(typeof part === 'object' ? part.key : part)).join('.');
   return place === '' ? message : `${place}: ${message}`;
-}
-
-function parseExactly(bytes: Uint8Array): unknown {
-  const text = textOf(bytes).trimStart();
-  let parsed: unknown;
-  try {
-    parsed = JSON.parse(isUtf8(bytes) ? text : '');
-  } catch (cause) {
-    throw new MemDbError('wrong-type', 'The stored value is not JSON; read it with get or getBytes.', { cause });
-  }
-  const inexact = inexactNumber(text);
-  if (inexact === undefined) return parsed;
-  throw new MemDbError(
-    'wrong-type',
-    `The stored value has the number ${inexact}, which JavaScript would round; read it with get.`,
-  );
-}
-
-/** Refuses what would come back as something else. With a schema, which can convert it back, a value such as a date may have `toJSON`. */
-function exactJson(given: unknown, allowsToJson: boolean): string {
-  function check(this: Record<string, unknown>, name: string, converted: unknown): unknown {
-    const value = allowsToJson && converted !== null ? converted : this[name];
-    const type = Object.prototype.toString.call(value).slice('[object '.length, -1);
-    const isLeftOut = value === undefined && given !== undefined && !Array.isArray(this);
-    const isPlain = ['Object', 'Array', 'String', 'Boolean', 'Null'].includes(type) || Number.isFinite(value);
-    if (isLeftOut || (isPlain && value === converted)) return converted;
-    const what = value === undefined || typeof value === 'number' ? String(value) : `this ${type}`;
-    throw badArgument(
-      `JSON cannot hold ${what}${name && ` in ${JSON.stringify(name)}`}; convert it to text, a number, an array or a plain object.`,
-    );
-  }
-  try {
-    return JSON.stringify(given, check);
-  } catch (error) {
-    throw error instanceof MemDbError ? error : badArgument(`JSON cannot hold the value: ${(error as Error).message}`);
-  }
 }

@@ -20,10 +20,19 @@ export interface JsonQuorumResult<Output> extends Omit<QuorumGetResult, 'value' 
 /** Gets a key's value, or undefined for an absent key, and returns the next one. It may run several times. */
 export type Updater<Output, Input> = (value: Output | undefined) => Input | Promise<Input>;
 
+/** Like `cas`, but the key keeps the expiry that it has at that moment. */
+export type ReplaceValue = (
+  key: Key,
+  expected: Uint8Array,
+  next: string,
+  options: OperationOptions,
+) => Promise<boolean>;
+
 /** The keys of a database as typed values, stored as JSON; get it with `db.json(schema)`. `Input` is what the schema accepts. */
 export class JsonValues<Output, Input = Output> {
   readonly #keys: KeyCalls & { readonly number: number };
   readonly #codec: JsonCodec<Output, Input>;
+  readonly #replace: ReplaceValue;
   readonly #context: TransactionContext;
 
   static {
@@ -34,11 +43,13 @@ export class JsonValues<Output, Input = Output> {
 
   constructor(
     keys: KeyCalls & { readonly number: number },
+    replace: ReplaceValue,
     context: TransactionContext,
     schema: StandardSchema<Input, Output> | undefined,
   ) {
     this.#keys = keys;
-    this.#codec = new JsonCodec(schema);
+    this.#codec = new JsonCodec(schema, context.ports);
+    this.#replace = replace;
     this.#context = context;
   }
 
@@ -47,11 +58,14 @@ export class JsonValues<Output, Input = Output> {
     return this.#codec.decode(await this.#keys.getBytes(key, options));
   }
 
-  /** Fails with `bad-request` if JSON cannot hold the value exactly, or if it does not match the schema. */
+  /**
+   * Replaces the whole value, and stores the schema's defaults with it. Fails with `bad-request` if JSON cannot hold the value exactly,
+   * or if it does not match the schema.
+   */
   async set(key: Key, value: Input, options?: SetOptions): Promise<void> {
-    const encoded = this.#codec.encode(value);
+    const text = this.#codec.encode(value);
     // Without an await the write keeps its place among the client's calls.
-    return this.#keys.set(key, ('then' in encoded ? await encoded : encoded).text, options);
+    return this.#keys.set(key, typeof text === 'string' ? text : await text, options);
   }
 
   async quorumGet(key: Key, options?: QuorumGetOptions): Promise<JsonQuorumResult<Output>> {
@@ -63,6 +77,7 @@ export class JsonValues<Output, Input = Output> {
   /**
    * Stores what `change` makes of the key's value, by compare-and-set, and returns it. After a conflict `change` runs again, so it
    * should have no other effects. If it throws, nothing is written. The key keeps its expiry unless the options give one.
+   * Fields that `change` leaves as they are, or that the schema hides from it, keep their stored JSON.
    *
    * @example const { left } = await stock.update('tea', (item = { left: 0 }) => ({ left: item.left + 12 }));
    */
@@ -75,15 +90,19 @@ export class JsonValues<Output, Input = Output> {
     return call.run(
       (optionsOfRead) => new UpdateRun(key, optionsOfRead),
       async (run) => {
-        const { bytes, expiresAt } = await this.#keys.getVersion(key, {
+        const bytes = await this.#keys.getBytes(key, {
           ...run.optionsOfRead(),
           consistency: 'quorum',
         });
-        const next = await change(await this.#codec.decode(bytes));
+        const opened = await this.#codec.open(bytes);
+        const next = await change(opened.value);
         if (next === undefined)
           throw badArgument("update's function has returned nothing: return the next value, or throw to write none.");
-        const { text, value } = await this.#codec.encode(next);
-        run.commit = (limits) => this.#keys.cas(key, bytes, text, { ...limits, ...(lifetime || { expiresAt }) });
+        const { text, value } = await opened.encode(next);
+        run.commit = (limits) =>
+          lifetime || bytes === undefined
+            ? this.#keys.cas(key, bytes, text, { ...limits, ...lifetime })
+            : this.#replace(key, bytes, text, limits);
         return value;
       },
     );

@@ -3,6 +3,7 @@ import type { ScanPlace, ScanReply } from '@memdb/protocol';
 import {
   databaseKeyPrefix,
   databaseOfBytes,
+  decodeChangeReply,
   decodeScanRequest,
   encodeScanRequest,
   MemDbError,
@@ -10,9 +11,9 @@ import {
   PARTITIONED_DATABASES,
   viewOf,
 } from '@memdb/protocol';
-import { checkedKeyBytes, checkedKeys, checkedPairs, prefixOf } from '../calls/arguments.js';
+import { checkedBytes, checkedKeyBytes, checkedKeys, checkedPairs, prefixOf } from '../calls/arguments.js';
 import type { Calls } from '../calls/calls.js';
-import type { Change, ChangeResult } from '../calls/change.js';
+import { type Change, type ChangeResult, wireChangeOperation } from '../calls/change.js';
 import { KeyScan, SCAN_START } from '../calls/key-scan.js';
 import { KeyWatch } from '../calls/key-watch.js';
 import type { CollectionEvent, WatchEvent } from '../calls/watch-event.js';
@@ -46,7 +47,7 @@ import { checkWatchOfKeys, DATABASE_CALLS } from './database.js';
 import type { ListNames } from './entries.js';
 import { EntryScan } from './entries.js';
 import type { StandardSchema } from './json-codec.js';
-import { JsonValues } from './json-values.js';
+import { JsonValues, type ReplaceValue } from './json-values.js';
 import type { CompareAndSetResult, Comparison, KeyCalls } from './key-calls.js';
 import { forManyKeys } from './many-keys.js';
 import type { TransactionContext } from './transaction-call.js';
@@ -137,7 +138,7 @@ export class PartitionedDatabase implements Database {
   }
 
   json<Output = unknown, Input = Output>(schema?: StandardSchema<Input, Output>): JsonValues<Output, Input> {
-    return new JsonValues(this, this.#transactions, schema);
+    return new JsonValues(this, this.#replace, this.#transactions, schema);
   }
 
   watch(options: WatchOptions & { readonly collections: boolean }): KeyWatch<WatchEvent | CollectionEvent>;
@@ -195,6 +196,21 @@ export class PartitionedDatabase implements Database {
   }
 
   readonly #stored = (key: Key): Uint8Array => Buffer.concat([this.#prefix, checkedKeyBytes(key)]);
+
+  /** The reply has no value, since a key could not give a retry its former one. */
+  readonly #replace: ReplaceValue = async (key, expected, next, options) => {
+    const operation = wireChangeOperation(
+      this.#calls.prefix.stored(this.#stored(key)),
+      {
+        condition: { kind: 'value', value: expected },
+        effect: { kind: 'put', value: checkedBytes(next) },
+        expiry: { kind: 'keep' },
+        tells: 'nothing',
+      },
+      { ttlMs: 0 },
+    );
+    return (await this.#calls.serial(operation, options, decodeChangeReply)).applied;
+  };
 
   #scan<Read>(options: KeysOptions | undefined, read: (bytes: Uint8Array) => Read): KeyScan<Read> {
     this.#calls.ignored.warnOf('a listing', options);

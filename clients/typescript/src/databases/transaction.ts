@@ -2,7 +2,7 @@ import { byteText, MemDbError, type RespValue } from '@memdb/protocol';
 import { checkedBytes, checkedKeyBytes, checkOptionNames } from '../calls/arguments.js';
 import { arrayOf, checkedReply, optional, readBytes, readNumber, readText } from '../collections/replies.js';
 import type { CasOptions, Key, OperationOptions, Value } from '../options.js';
-import type { Timers } from '../ports.js';
+import type { ClientPorts } from '../ports.js';
 import { badArgument } from '../request/failures.js';
 import type { StandardSchema } from './json-codec.js';
 import { JsonCodec } from './json-codec.js';
@@ -73,7 +73,7 @@ export class TransactionRun implements Transaction {
   /** Whether a key that this run has read was found changed. The run then counts for nothing. */
   hasConflict = false;
   readonly #root: RootKey;
-  readonly #timers: Timers;
+  readonly #ports: ClientPorts;
   readonly #optionsOfRead: () => OperationOptions;
   readonly #replies: Map<string, Promise<RespValue>> = new Map();
   readonly #writes: Map<string, Write> = new Map();
@@ -87,9 +87,9 @@ export class TransactionRun implements Transaction {
   /** The typed writes that the schema has not accepted yet. */
   #unvalidated = 0;
 
-  constructor(root: RootKey, timers: Timers, optionsOfRead: () => OperationOptions) {
+  constructor(root: RootKey, ports: ClientPorts, optionsOfRead: () => OperationOptions) {
     this.#root = root;
-    this.#timers = timers;
+    this.#ports = ports;
     this.#optionsOfRead = optionsOfRead;
   }
 
@@ -114,15 +114,15 @@ export class TransactionRun implements Transaction {
   }
 
   json<Output, Input>(schema?: StandardSchema<Input, Output>): JsonTransaction<Output, Input> {
-    const codec = new JsonCodec(schema);
+    const codec = new JsonCodec(schema, this.#ports);
     return {
       get: (key) => handled(this.getBytes(key).then((bytes) => codec.decode(bytes))),
       set: (key, value, expiry) => {
         const encoded = codec.encode(value);
-        if (!('then' in encoded)) return this.set(key, encoded.text, expiry);
+        if (typeof encoded === 'string') return this.set(key, encoded, expiry);
         this.#unvalidated++;
         return handled(
-          encoded.then(({ text }) => {
+          encoded.then((text) => {
             this.set(key, text, expiry);
             this.#unvalidated--;
           }),
@@ -195,7 +195,7 @@ export class TransactionRun implements Transaction {
     if (reply === undefined) {
       reply = new Promise((resolve, reject) => this.#unsent.push({ name, resolve, reject }));
       this.#replies.set(text, reply);
-      if (!this.#isReading) this.#timers.endOfTurn(() => void this.#sendReads());
+      if (!this.#isReading) this.#ports.timers.endOfTurn(() => void this.#sendReads());
       this.#isReading = true;
     }
     return checkedReply(await reply);
