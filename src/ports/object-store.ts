@@ -1,3 +1,5 @@
+import { DiskError } from './disk.js';
+
 /** An object in a listing. */
 export interface StoredObject {
   /** With its folder, as in `data/0001`. */
@@ -25,4 +27,11 @@ export interface ObjectStore {
 export class ObjectStoreError extends Error {
   /** Whether the store has denied the request, which says nothing about the object. */
   isRefusal = false;
+  /** Whether a proxy or a limit on requests has stopped it, as it might stop any other request. */
+  isOfAccess = false;
+}
+
+/** Whether a failed read may be due to the object itself. Disks and stores that notice damage answer with an error. */
+export function mayBeDamage(error: unknown): error is Error {
+  return error instanceof DiskError || (error instanceof ObjectStoreError && !error.isOfAccess);
 }

@@ -92,3 +92,14 @@ test('one of two logs is enough, and an atomic database needs only the logs of i
   await t.throwsAsync(stage.restore(DRY), { message: /databases 0 to 15\. Nothing/ });
   t.is((await stage.restore({ ...DRY, part: new RestorePart({ database: 18 }) })).keys, 20);
 });
+
+test('a request that a proxy or a limit has stopped is no damage, for a restore or for the next backup', async (t) => {
+  const { stage, objects } = await backedUp(1);
+  const error = Object.assign(new ObjectStoreError('429'), { isOfAccess: true });
+  for (const object of [objects[0], manifestName(1)]) {
+    const target = stage.target((request, name) => request === 'read' && name === object && Promise.reject(error));
+    await t.throwsAsync(stage.restore({ ...DRY, target }), { is: error });
+    await t.throwsAsync(stage.backup({ target, nowMs: () => 2 ** 42 }), { is: error });
+  }
+  t.deepEqual(stage.warnings, []);
+});

@@ -9,6 +9,7 @@ import { buffer } from 'node:stream/consumers';
 import test, { type ExecutionContext } from 'ava';
 import { isExemptFromProxy } from '../../src/platform/network/https-agent.js';
 import { openS3Store } from '../../src/platform/network/s3-store.js';
+import { mayBeDamage } from '../../src/ports/object-store.js';
 import { lacksPrograms } from '../harness/support/optional-programs.js';
 import { TlsAuthority } from '../harness/support/tls-authority.js';
 import { temporaryDirectory } from '../system/e2e/memdb-process.js';
@@ -32,16 +33,18 @@ test('a large object reaches a store with its own CA: directly, through a proxy,
   const caFile = join(temporaryDirectory(t), 'ca.pem');
   writeFileSync(caFile, `${authority?.cert}`);
   const seen: string[] = [];
+  let [status, busyAnswers] = [200, 0];
   const store = createSecureServer({ ...pair }, async (request, response) => {
     const isSts = (await buffer(request)).includes('WebIdentityToken');
     seen.push(isSts ? 'STS' : `${request.url?.split('?')[0]}`);
-    response.end(isSts ? LENT : '');
+    response.writeHead(status).end(isSts ? LENT : '');
   });
   const port = await listen(t, store);
   // Whatever it is asked for, the proxy leads to that store.
   const proxy = createServer().on('connect', ({ url, headers }, socket) => {
     if (headers['proxy-authorization'] !== `Basic ${btoa('user:p@ss')}`)
       return void socket.end('HTTP/1.1 407 No\r\n\r\n');
+    if (busyAnswers-- > 0) return void socket.end('HTTP/1.1 429 Later\r\n\r\n');
     seen.push(`tunnel to ${url?.split(':')[0]}`);
     socket.write('HTTP/1.1 200 OK\r\n\r\n');
     pipeline(socket, connect(port, '127.0.0.1'), socket, () => {});
@@ -66,7 +69,16 @@ test('a large object reaches a store with its own CA: directly, through a proxy,
 
   await t.throwsAsync(write({ HTTPS_PROXY }, 'localhost'), { message: /does not match certificate/ });
   await t.throwsAsync(write({ HTTPS_PROXY, AWS_CA_BUNDLE: '' }), { message: /CA in AWS_CA_BUNDLE/ });
-  await t.throwsAsync(write({ HTTPS_PROXY: `other${HTTPS_PROXY}` }), { message: /the proxy [\d.:]+ answers 407/ });
+  const refusal = await t.throwsAsync(write({ HTTPS_PROXY: `other${HTTPS_PROXY}` }), {
+    message: /the proxy [\d.:]+ answers 407/,
+  });
+  t.false(mayBeDamage(refusal));
+  [busyAnswers, seen.length] = [1, 0];
+  t.deepEqual(await write({ HTTPS_PROXY, AWS_MAX_ATTEMPTS: '2' }), ['tunnel to 127.0.0.1', '/bucket/x']);
+  busyAnswers = 1;
+  t.false(mayBeDamage(await t.throwsAsync(write({ HTTPS_PROXY, AWS_MAX_ATTEMPTS: '1' }), { message: /answers 429/ })));
+  for (status of [407, 429, 500])
+    t.is(mayBeDamage(await t.throwsAsync(write({ AWS_MAX_ATTEMPTS: '1' }))), status === 500);
   await t.throwsAsync(write({ HTTPS_PROXY: `socks5://${HTTPS_PROXY}` }), { message: /HTTPS_PROXY must be a URL/ });
   await t.throwsAsync(write({ AWS_S3_ADDRESSING_STYLE: 'host' }), { message: /must be virtual, path or auto/ });
 });

@@ -1,6 +1,5 @@
 import { inParallel } from '@memdb/client/tools';
-import { DiskError } from '../../ports/disk.js';
-import { ObjectStoreError } from '../../ports/object-store.js';
+import { mayBeDamage } from '../../ports/object-store.js';
 import type { ScratchFile } from '../../ports/scratch-file.js';
 import { CliError, ExitCode, messageOf } from '../../terminal/cli-error.js';
 import { requireKnownRecords, segmentChecksum, segmentFile } from '../backup-manifest.js';
@@ -170,12 +169,12 @@ class PartReader {
     throw new CliError('wrong-identity', ExitCode.failed, message);
   }
 
-  /** An object, or why it cannot be had. Disks and stores that notice damage themselves answer with an error. */
+  /** An object, or why it cannot be had. */
   async #fetch(object: string): Promise<Uint8Array | string> {
     try {
       return (await this.#history.target.store.read(object)) ?? 'is missing';
     } catch (error) {
-      if (!(error instanceof DiskError || error instanceof ObjectStoreError)) throw error;
+      if (!mayBeDamage(error)) throw error;
       // This throws if the whole target is away.
       await listIds(this.#history.target.store);
       return `cannot be read: ${error.message}`;

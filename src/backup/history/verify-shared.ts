@@ -1,6 +1,5 @@
 import { inParallel } from '@memdb/client/tools';
-import { DiskError } from '../../ports/disk.js';
-import { type ObjectStore, ObjectStoreError } from '../../ports/object-store.js';
+import { mayBeDamage, type ObjectStore } from '../../ports/object-store.js';
 import { segmentChecksum } from '../backup-manifest.js';
 import type { Target } from './history.js';
 import { isSegmentFile, partsOf, type RestorePoint, type SegmentPart } from './restore-point.js';
@@ -74,7 +73,7 @@ async function faultOf(
       : 'has changed';
   } catch (error) {
     // A bad sector or an archived object must not stop every later backup. If the whole target fails, so does the next write.
-    if (!(error instanceof DiskError || error instanceof ObjectStoreError)) throw error;
+    if (!mayBeDamage(error)) throw error;
     return `cannot be read (${error.message})`;
   }
 }

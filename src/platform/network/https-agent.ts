@@ -45,12 +45,13 @@ class TunnelAgent extends HttpsProxyAgent<string> {
         checkServerIdentity: (_, certificate) => checkServerIdentity(host, certificate),
       })
       .catch(({ message, code = 'ECONNRESET' }: NodeJS.ErrnoException) => {
-        throw Object.assign(new Error(`the proxy ${this.proxy.host} fails: ${message}`), { code });
+        throw Object.assign(new Error(`the proxy ${this.proxy.host} fails: ${message}`), { code, isOfProxy: true });
       });
     if (status === 200) return socket;
     socket.destroy();
     const message = `the proxy ${this.proxy.host} answers ${status} when asked for ${host}:${port}`;
-    throw Object.assign(new Error(message), { code: status >= 500 ? 'EHOSTUNREACH' : 'EACCES' });
+    const mayPass = status >= 500 || status === 408 || status === 429;
+    throw Object.assign(new Error(message), { code: mayPass ? 'EHOSTUNREACH' : 'EACCES', isOfProxy: true });
   }
 }
 

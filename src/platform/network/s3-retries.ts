@@ -2,6 +2,8 @@
 export interface RequestError extends Error {
   readonly code?: string;
   readonly input?: string;
+  /** Set by `httpsAgentFor`. */
+  readonly isOfProxy?: boolean;
   readonly $metadata?: { readonly httpStatusCode?: number; readonly clockSkewCorrected?: boolean };
 }
 

@@ -26,6 +26,8 @@ const CONNECT_TIMEOUT_MS = 10_000;
 const SILENCE_TIMEOUT_MS = 30_000;
 /** Not a URL, so that a profile whose `credential_source` is the metadata service fails before it connects. */
 const NO_METADATA_ENDPOINT = 'no-instance-metadata';
+/** The answers of proxies, gateways and limits on requests. */
+const ACCESS_STATUSES = [401, 407, 408, 429, 502, 504];
 const SECRET_VARIABLES = ['AWS_SECRET_ACCESS_KEY', 'AWS_SESSION_TOKEN', 'AWS_CONTAINER_AUTHORIZATION_TOKEN'];
 
 /** Opens a prefix of a bucket. The library takes credentials, region and endpoint from the process's environment. */
@@ -170,8 +172,12 @@ class S3Store implements ObjectStore {
       return await work();
     } catch (error) {
       const message = `cannot ${action} s3://${this.#bucket}/${this.#prefix}${name}: ${reasonOf(error as RequestError)}`;
-      const status = (error as RequestError).$metadata?.httpStatusCode ?? 0;
-      throw Object.assign(new ObjectStoreError(withoutSecrets(message)), { isRefusal: status >= 300 && status < 500 });
+      const { name: kind, isOfProxy = false, $metadata } = error as RequestError;
+      const status = $metadata?.httpStatusCode ?? 0;
+      throw Object.assign(new ObjectStoreError(withoutSecrets(message)), {
+        isRefusal: status >= 300 && status < 500,
+        isOfAccess: isOfProxy || ACCESS_STATUSES.includes(status) || kind === 'SlowDown' || kind === 'Throttling',
+      });
     }
   }
 }
