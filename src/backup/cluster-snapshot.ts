@@ -6,6 +6,7 @@ import {
   type TopologyDescription,
 } from '@memdb/client';
 import { inParallel } from '@memdb/client/tools';
+import { requireAllPartitions } from '../terminal/away-nodes.js';
 import { CliError, ExitCode, messageOf } from '../terminal/cli-error.js';
 import type { KeysByDatabase } from './backup-manifest.js';
 import { readKeyReports, reportedKeys, unfinishedDatabases } from './reported-keys.js';
@@ -38,6 +39,8 @@ export interface ClusterSnapshot extends OpenedSnapshots {
  */
 const SNAPSHOT_OPEN_ATTEMPTS = 5;
 
+const NOT_TAKEN = 'no backup is taken';
+
 /** A node releases a snapshot after 30 seconds without a request. */
 const KEEP_OPEN_INTERVAL_MS = 5000;
 
@@ -56,20 +59,28 @@ export async function withClusterSnapshot<Result>(
   { client, timeoutMs, pause, onWarning }: SnapshotOptions,
   store: (snapshot: ClusterSnapshot) => Promise<Result>,
 ): Promise<Result> {
+  const { numbers: away } = await requireAllPartitions(client, NOT_TAKEN);
   // A restore that the snapshots catch may have ended when the nodes are asked again.
-  const members = topologyOf(client).nodes.map(({ number }) => number);
+  const members = topologyOf(client).nodes.flatMap(({ number }) => (away.includes(number) ? [] : number));
   const earlier = unfinishedDatabases(await readKeyReports(client, members, timeoutMs));
-  const opened = await openSnapshotsInOneEpoch(client, timeoutMs);
-  const { topology, snapshots } = opened;
-  let isOpen = true;
+  /** Each is kept open from its first moment, since a node that has just died takes the whole timeout. */
+  const open = new Set<NodeSnapshot>();
+  let isRunning = true;
   const keepOpen = async (): Promise<void> => {
     // A snapshot that is lost fails its next read.
-    for (await pause?.(KEEP_OPEN_INTERVAL_MS); isOpen; await pause?.(KEEP_OPEN_INTERVAL_MS))
-      for (const snapshot of snapshots) snapshot.keepOpen().catch(() => {});
+    for (await pause?.(KEEP_OPEN_INTERVAL_MS); isRunning; await pause?.(KEEP_OPEN_INTERVAL_MS))
+      for (const snapshot of open) snapshot.keepOpen().catch(() => {});
   };
   if (pause !== undefined) void keepOpen();
   try {
-    checkMajorities(topology, opened);
+    const opened = await openSnapshotsInOneEpoch({ client, timeoutMs, away, open });
+    const { topology, snapshots } = opened;
+    const refusal = majorityRefusal(topology, opened);
+    if (refusal !== undefined) {
+      // The nodes may have died only just now.
+      await requireAllPartitions(client, NOT_TAKEN);
+      throw refusal;
+    }
     // Asked after the snapshots, so that no backup shows keys that a flush had taken before it.
     const numbers = snapshots.map(({ number }) => number);
     const reports = await readKeyReports(client, numbers, timeoutMs);
@@ -84,8 +95,8 @@ export async function withClusterSnapshot<Result>(
     });
     return result;
   } finally {
-    isOpen = false;
-    await closeSnapshots(snapshots);
+    isRunning = false;
+    await closeSnapshots(open);
   }
 }
 
@@ -121,19 +132,25 @@ interface OpenedSnapshots {
   readonly missing: readonly MissingNode[];
 }
 
+interface Opening extends Pick<SnapshotOptions, 'client' | 'timeoutMs'> {
+  /** The nodes that are not asked. */
+  readonly away: readonly number[];
+  /** Gets each snapshot as soon as it is open. */
+  readonly open: Set<NodeSnapshot>;
+}
+
 /**
  * Opens the snapshots, and retries if a node is in a later epoch than the client. That epoch may have other replicas,
  * whose writes would be missing. The node's answer makes the client learn the new epoch.
  */
 async function openSnapshotsInOneEpoch(
-  client: Client,
-  timeoutMs: number,
+  opening: Opening,
 ): Promise<OpenedSnapshots & { readonly topology: TopologyDescription }> {
   for (let tries = 0; tries < SNAPSHOT_OPEN_ATTEMPTS; tries++) {
-    const topology = topologyOf(client);
-    const opened = await openSnapshots(client, topology, timeoutMs);
+    const topology = topologyOf(opening.client);
+    const opened = await openSnapshots(opening, topology);
     if (opened.snapshots.every(({ epoch }) => epoch <= topology.epoch)) return { topology, ...opened };
-    await closeSnapshots(opened.snapshots);
+    await closeSnapshots(opening.open);
   }
   const message =
     'the replica placement changed each time the logs were about to be read. Nothing was taken; run the command again once `memdb status` shows that the change is done';
@@ -141,44 +158,45 @@ async function openSnapshotsInOneEpoch(
 }
 
 /** Closes the snapshots. Failures are ignored, because an unreachable node releases its snapshot by itself. */
-async function closeSnapshots(snapshots: readonly NodeSnapshot[]): Promise<void> {
-  await Promise.allSettled(snapshots.map((snapshot) => snapshot.close()));
+async function closeSnapshots(open: Set<NodeSnapshot>): Promise<void> {
+  const closing = [...open].map((snapshot) => snapshot.close());
+  open.clear();
+  await Promise.allSettled(closing);
 }
 
 async function openSnapshots(
-  client: Client,
+  { client, timeoutMs, away, open }: Opening,
   topology: TopologyDescription,
-  timeoutMs: number,
 ): Promise<OpenedSnapshots> {
-  const snapshots: NodeSnapshot[] = [];
   const missing: MissingNode[] = [];
   await Promise.all(
-    topology.nodes.map(({ number }) =>
-      client.openSnapshot(number, { timeoutMs }).then(
-        (snapshot) => snapshots.push(snapshot),
-        (error: Error) => missing.push({ node: number, error }),
-      ),
-    ),
+    topology.nodes.map(async ({ number, address }) => {
+      try {
+        if (away.includes(number)) throw new MemDbError('unavailable', `It cannot be reached at ${address}.`);
+        open.add(await client.openSnapshot(number, { timeoutMs }));
+      } catch (error) {
+        missing.push({ node: number, error: error as Error });
+      }
+    }),
   );
-  snapshots.sort((left, right) => left.number - right.number);
-  return { snapshots, missing };
+  return { snapshots: [...open].sort((left, right) => left.number - right.number), missing };
 }
 
 /**
  * Requires a majority of the replicas of every partition, so that it overlaps with every write quorum. Of a move's new
  * replicas no majority may be missing, since it might already serve alone.
  */
-function checkMajorities(topology: TopologyDescription, { snapshots, missing }: OpenedSnapshots): void {
+function majorityRefusal(topology: TopologyDescription, { snapshots, missing }: OpenedSnapshots): CliError | undefined {
   const shareOf = (replicas: readonly number[], nodes: readonly number[]): number =>
     replicas.filter((one) => nodes.includes(one)).length / replicas.length;
   const hasOld = (nodes: readonly number[]): boolean => topology.owners.every((list) => shareOf(list, nodes) > 0.5);
   const isEnough = (nodes: readonly number[]): boolean =>
     hasOld(nodes) && (topology.pendingOwners ?? []).every((list) => shareOf(list, nodes) >= 0.5);
   const taken = snapshots.map(({ number }) => number);
-  if (isEnough(taken)) return;
+  if (isEnough(taken)) return undefined;
   const otherwise = hasOld(taken)
     ? 'or end the move to them with: memdb change abort'
-    : 'if they are gone for good, stop the others and save what is left: memdb salvage --from DATA_DIR --to DIR';
+    : 'if they are gone for good, memdb status says how to go on without them';
   const failedWith = (isMeant: (code: string) => boolean): number[] =>
     missing.filter(({ error }) => error instanceof MemDbError && isMeant(error.code)).map(({ node }) => node);
   const advice = isEnough([...taken, ...failedWith((code) => code === 'overloaded')])
@@ -188,5 +206,5 @@ function checkMajorities(topology: TopologyDescription, { snapshots, missing }: 
       : `Bring them back; ${otherwise}`;
   const reasons = missing.map(({ node, error }) => `node ${node}: ${error.message.replace(/\.$/, '')}`).join('; ');
   const message = `too few nodes can be read for a backup that holds every acknowledged write: a majority of the replicas of each key is needed. ${reasons}. ${advice}`;
-  throw new CliError('nodes-missing', ExitCode.unreachable, message);
+  return new CliError('nodes-missing', ExitCode.unreachable, message);
 }

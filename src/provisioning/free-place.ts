@@ -2,6 +2,7 @@ import type { Client } from '@memdb/client';
 import { keyPrefixOf, ownerOfDatabase, parseDatabaseSetting } from '@memdb/protocol';
 import { DATABASES, databaseKeyPrefix } from '../model/database-prefix.js';
 import { DatabaseRange } from '../model/database-range.js';
+import { requireAllPartitions } from '../terminal/away-nodes.js';
 import { CliError, ExitCode } from '../terminal/cli-error.js';
 import type { RegistryOptions, RegistryView } from './application-registry.js';
 
@@ -19,6 +20,7 @@ export async function requireFreeName(
     new CliError('name-in-use', ExitCode.failed, `${why}, or choose another name`);
   if ([...view.byNode.values()].some(({ granted }) => granted.names.includes(name)))
     throw inUse(`an access key in the keys file is named ${name}, or writes ${prefix}. Remove it`);
+  if (view.absent.length > 0) await requireAllPartitions(client, `${name} is not created`);
   for (const scan of [client.keysBytes({ prefix, timeoutMs }), client.countersBytes({ prefix, timeoutMs })])
     for await (const _ of scan) throw inUse(`the cluster has keys or counters that begin with ${prefix}. Delete them`);
 }

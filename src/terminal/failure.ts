@@ -76,6 +76,8 @@ export interface CommandState {
   mayWrite: boolean;
   /** Set once the command may have taken partial effect: a hint that says so, and how to resume after a failure. */
   partlyDone?: string;
+  /** Set after a failure while some partitions have no majority: the nodes that are away, and what to do. */
+  awayAdvice?: string | undefined;
   /** Set by commands whose exit code says whether the cluster is healthy. One that does not answer is not. */
   isCheck?: boolean;
   /** Set by commands that need a key of role admin. */
@@ -118,7 +120,7 @@ function describeMemDbError(error: MemDbError, state: CommandState): Failure {
   const { mayWrite, partlyDone } = state;
   // If a node answered that it waits for the initial members, that is a better hint than "unreachable".
   const waits = cause instanceof MemDbError && cause.code === 'not-founded';
-  const hint = waits ? hintsByErrorCode['not-founded'] : hintFor(code, state);
+  const hint = waits ? hintsByErrorCode['not-founded'] : (state.awayAdvice ?? hintFor(code, state));
   const ofCommand = partlyDone !== undefined ? 'unknown' : mayWrite ? outcome : 'not-applied';
   return {
     code,

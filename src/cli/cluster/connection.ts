@@ -136,6 +136,11 @@ async function runAndCloseClient<Result>(
   context.connected = true;
   try {
     return await work(client);
+  } catch (error) {
+    // Imported lazily, so that commands start without the code of the cluster.
+    if (error instanceof MemDbError && (error.code === 'unavailable' || error.code === 'timeout'))
+      context.awayAdvice = (await (await import('../../terminal/away-nodes.js')).findAwayNodes(client)).advice;
+    throw error;
   } finally {
     await client.close();
   }
