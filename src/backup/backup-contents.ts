@@ -10,7 +10,7 @@ import { isEntryKind, RecordKind } from '../model/record.js';
 import type { DescribedRecord } from '../storage/recovery/log-inspect.js';
 import { BackupLogs, type ReadProgress } from './backup-logs.js';
 import { type KeysByDatabase, totalKeys } from './backup-manifest.js';
-import { CounterTotals, type CounterValue } from './counter-totals.js';
+import { CounterTotals, type SavedCounter } from './counter-totals.js';
 import { DatabaseSnapshot } from './database-snapshot.js';
 import { HashGroups } from './hash-groups.js';
 import { type LocalBackup, segmentsOf } from './local-backup.js';
@@ -93,7 +93,7 @@ export class BackupContents {
     this.counts = { keys: totalKeys(databases), databases, deleted, expired, torn: this.torn.length, counters };
   }
 
-  counters(): Generator<CounterValue, void> {
+  counters(): Generator<SavedCounter, void> {
     return this.#totals.values(this.logs, this.#nowMs());
   }
 

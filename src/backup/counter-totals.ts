@@ -24,6 +24,11 @@ export interface CounterValue {
   readonly parts: CounterParts;
 }
 
+export interface SavedCounter extends CounterValue {
+  /** What serial adds have contributed to each part. */
+  readonly serialParts: CounterParts;
+}
+
 /** A state of an entry, of a removal, or of a register. */
 interface Summand extends WireStamp {
   readonly parts: CounterParts;
@@ -59,13 +64,14 @@ export class CounterTotals {
   }
 
   /** Yields every counter that counts something at `wallMs`. */
-  *values(logs: BackupLogs, wallMs: number): Generator<CounterValue, void> {
+  *values(logs: BackupLogs, wallMs: number): Generator<SavedCounter, void> {
     for (const chunks of this.#records.groups()) {
       const counters = new Map<string, Summands>();
       for (const chunk of chunks) addSummands(chunk, logs, counters);
       for (const [name, summands] of counters) {
         const parts = partsOfSummands(summands, wallMs);
-        if (parts.size !== 0) yield { name: textBytes(name), parts };
+        if (parts.size !== 0)
+          yield { name: textBytes(name), parts, serialParts: summands.added.get('')?.parts ?? new Map() };
       }
     }
   }

@@ -1,11 +1,16 @@
 import type { KeyEntry } from '../migrate/entry.js';
-import { placeOf } from '../migrate/key-address.js';
+import { type KeyAddress, placeOf } from '../migrate/key-address.js';
 import type { ReadOptions } from '../migrate/target/read-key.js';
 import { showValue } from '../terminal/value-text.js';
 import { readBack } from './read-back.js';
 
-/** So many missing keys are named, and as many that differ. */
-const NAMED_MAX = 100;
+/** So many missing keys are named, and as many that differ or are refused. */
+export const NAMED_MAX = 100;
+
+export function keyText(address: KeyAddress): string {
+  const { database, name } = placeOf(address);
+  return `the key ${showValue(name)} of database ${database}`;
+}
 
 interface CheckOptions extends ReadOptions {
   readonly onWarning: (text: string) => void;
@@ -31,9 +36,8 @@ export class RestoreCheck {
       onChecked?.(++this.#checked);
       if (finding === 'same' || finding === 'expired') return;
       if ((finding === 'missing' ? ++this.missing : ++this.differing) > NAMED_MAX) return;
-      const { database, name } = placeOf(address);
       const what = finding === 'missing' ? 'is missing' : 'differs from the backup, and stays as it is';
-      onWarning(`the key ${showValue(name)} of database ${database} ${what}`);
+      onWarning(`${keyText(address)} ${what}`);
     });
     return this.missing - before;
   }

@@ -4,12 +4,11 @@ import { RedisError } from '../redis/commands/core/reply.js';
 import { NO_LIBRARIES } from '../redis/commands/functions/libraries.js';
 import { decodeLibraries, StoredLibraries } from '../redis/commands/functions/stored-libraries.js';
 import { ClientDatabase } from '../remote-redis/client-database.js';
-import { CliError, ExitCode } from '../terminal/cli-error.js';
 
 /** Adds the libraries in the parts of their stored hash to those of the cluster, in one step. */
 export async function restoreLibraries(
   parts: Iterable<KeyEntry>,
-  { client, nowMs, keepsExisting }: WriteOptions,
+  { client, nowMs, keepsExisting, onRefused }: WriteOptions & Required<Pick<WriteOptions, 'onRefused'>>,
 ): Promise<void> {
   const stored = new StoredLibraries(new ClientDatabase(client, { nowMs, prefix: undefined }), {
     libraries: NO_LIBRARIES,
@@ -19,7 +18,6 @@ export async function restoreLibraries(
     await stored.change((before) => before.with(all.filter(({ name }) => !keepsExisting || !before.get(name))));
   } catch (error) {
     if (!(error instanceof RedisError)) throw error;
-    const message = `the libraries of functions cannot be restored: ${error.message}. Mend that, and go on with --merge`;
-    throw new CliError('libraries-refused', ExitCode.failed, message);
+    onRefused('the libraries of functions', error.message);
   }
 }

@@ -2,7 +2,6 @@ import type { WireApplication, WireSetting } from '@memdb/protocol';
 import { EXPIRY_TOLERANCE_MS } from '../migrate/codecs/differences.js';
 import type { KeyEntry } from '../migrate/entry.js';
 import type { Demand } from '../migrate/target/demand.js';
-import { CollectionError } from '../migrate/target/key-commands.js';
 import { KeyWriter } from '../migrate/target/key-writer.js';
 import type { Room, RoomOptions } from '../migrate/target/room.js';
 import type { WriteOptions } from '../migrate/target/write-options.js';
@@ -13,7 +12,7 @@ import type { DatabaseSnapshot } from './database-snapshot.js';
 import { KeyTally } from './key-tally.js';
 import { readKeyReports, reportedKeys, unfinishedDatabases } from './reported-keys.js';
 import { restoreApplications } from './restore-applications.js';
-import { RestoreCheck } from './restore-check.js';
+import { keyText, NAMED_MAX, RestoreCheck } from './restore-check.js';
 import { type CounterCounts, type ExistingKeysPolicy, restoreCounters } from './restore-counters.js';
 import { restoreLibraries } from './restore-libraries.js';
 import { inDatabase, type RestoreMarkers } from './restore-markers.js';
@@ -81,11 +80,12 @@ export const NOTHING_WRITTEN: Written = {
 /** Writes the contents of a backup, and then finds out what the cluster has of them. */
 export class RestoreWriter {
   readonly #plan: RestorePlan;
-  readonly #options: WriterOptions & WriteOptions;
+  readonly #options: WriterOptions & WriteOptions & Required<Pick<WriteOptions, 'onRefused'>>;
   readonly #check: RestoreCheck;
   readonly #shortfalls: string[] = [];
   #written = 0;
   #kept = 0;
+  #refused = 0;
 
   constructor(plan: RestorePlan, options: WriterOptions) {
     const { part, existing } = options;
@@ -94,6 +94,10 @@ export class RestoreWriter {
       ...options,
       keepsExisting: existing === 'merge',
       stagingPrefix: part.isWhole ? undefined : part.prefixIn(0),
+      onRefused: (place, reason, address) => {
+        if (++this.#refused > NAMED_MAX) return;
+        options.onWarning(`cannot restore ${address === undefined ? place : keyText(address)}: ${reason}`);
+      },
     };
     this.#check = new RestoreCheck(options);
   }
@@ -111,20 +115,23 @@ export class RestoreWriter {
     const tally = new KeyTally(contents.counts.keys, room.topology);
     // A key that is kept counts twice, so it stays in doubt, and is compared.
     const writer = new KeyWriter({ ...this.#options, onKept: ({ key }) => tally.add(key) });
-    const partitioned = await this.#write(contents.entries(), writer, tally);
+    const refusedPartitioned = await this.#write(contents.entries(), writer, tally);
+    const refusedOf = new Map<number, number>();
     for (const snapshot of treated('replace', 'add')) {
       const { target } = snapshot;
-      await inDatabase(target, () => this.#writeDatabase(snapshot));
+      refusedOf.set(target, await inDatabase(target, () => this.#writeDatabase(snapshot)));
       if (last !== undefined && target !== last) await markers.complete(target, last);
     }
     const settingsWritten = await this.#writeSettings();
     this.#shortfalls.push(...(await room.losses(demand.extended, demand.replaced)));
-    await this.#checkPartitioned(partitioned, tally);
+    if (this.#refused > 0) this.#shortfalls.push(`${this.#refused} values are not restored`);
+    await this.#checkPartitioned(writer, tally, refusedPartitioned);
     for (const snapshot of treated('keep', 'add'))
-      await inDatabase(snapshot.target, () => this.#checkOpenDatabase(snapshot));
+      await inDatabase(snapshot.target, () => this.#checkOpenDatabase(snapshot, refusedOf.get(snapshot.target) ?? 0));
     if (this.#options.part.isWhole) await this.#checkOtherMarkers();
     if (last !== undefined) await markers.complete(last, last);
     this.#shortfalls.push(...(await restoreApplications(this.#plan.applications, this.#options)));
+    for (const warning of await room.filledApplications()) this.#options.onWarning(warning);
     return {
       ...counters,
       written: this.#written,
@@ -138,7 +145,9 @@ export class RestoreWriter {
     };
   }
 
-  async #write(entries: Iterable<KeyEntry>, writer: KeyWriter, tally?: KeyTally): Promise<KeyWriter> {
+  /** Returns how many keys the cluster has refused. */
+  async #write(entries: Iterable<KeyEntry>, writer: KeyWriter, tally?: KeyTally): Promise<number> {
+    const refusedBefore = this.#refused;
     let strings = 0;
     for (const entry of entries) {
       if (entry.kind === 'key' || entry.number === 1) tally?.add(entry.key);
@@ -149,27 +158,26 @@ export class RestoreWriter {
     await writer.finish();
     this.#written += writer.written;
     this.#kept += writer.kept;
-    return writer;
+    return this.#refused - refusedBefore;
   }
 
   /** Behind a marker no client adds a key, so there the number of keys shows whether all have arrived. */
-  async #writeDatabase(snapshot: DatabaseSnapshot): Promise<void> {
+  async #writeDatabase(snapshot: DatabaseSnapshot): Promise<number> {
     const { markers } = this.#plan;
     const { existing, nowMs } = this.#options;
     const version = markers.versionOf(snapshot.target);
     const keepsExisting = version === undefined && existing !== 'overwrite';
-    const onRefused = (_place: string, reason: string): never => {
-      throw new CollectionError(reason);
-    };
-    const writer = new KeyWriter({ ...this.#options, keepsExisting, onRefused }, version);
-    const { written } = await this.#write(snapshot.entries(nowMs()), writer);
+    const writer = new KeyWriter({ ...this.#options, keepsExisting }, version);
+    const refused = await this.#write(snapshot.entries(nowMs()), writer);
+    const { written } = writer;
     const found = version === undefined ? written : await markers.countKeys(snapshot.target);
-    const expected = found === written ? found : snapshot.count(nowMs() + EXPIRY_TOLERANCE_MS).keys;
-    if (found >= expected) return;
+    const expected = found === written ? found : snapshot.count(nowMs() + EXPIRY_TOLERANCE_MS).keys - refused;
+    if (found >= expected) return refused;
     this.#check.missing += expected - found;
     this.#shortfalls.push(
       `database ${snapshot.target} has ${found} of ${expected} keys. Are the clocks of the nodes ahead, so that the others have expired?`,
     );
+    return refused;
   }
 
   /** Returns how many it has set. They come after the data, so that no limit of a database gets in its way. */
@@ -206,7 +214,7 @@ export class RestoreWriter {
   }
 
   /** Compares the keys that were kept, and those that a scan leaves in doubt. */
-  async #checkPartitioned({ written, kept }: KeyWriter, tally: KeyTally): Promise<void> {
+  async #checkPartitioned({ written, kept }: KeyWriter, tally: KeyTally, refused: number): Promise<void> {
     const { contents } = this.#plan;
     const { part, existing } = this.#options;
     const isScanned = written > READ_BACK_KEYS_MAX;
@@ -222,7 +230,7 @@ export class RestoreWriter {
     function* inDoubt(): Generator<KeyEntry, void> {
       for (const entry of contents.entries()) if (!isScanned || tally.isInDoubt(entry.key)) yield entry;
     }
-    const missing = await this.#check.compare(inDoubt());
+    const missing = (await this.#check.compare(inDoubt())) - refused;
     if (missing > 0)
       this.#shortfalls.push(
         `${missing} of ${written + kept} keys are missing in databases 0 to 15: the nodes have evicted them, or a client has deleted them. A restore with --merge adds them`,
@@ -239,10 +247,10 @@ export class RestoreWriter {
   }
 
   /** Where keys were added amid clients, those may have deleted some since, as a worker does with its jobs. That is no shortfall. */
-  async #checkOpenDatabase(snapshot: DatabaseSnapshot): Promise<void> {
+  async #checkOpenDatabase(snapshot: DatabaseSnapshot, refused: number): Promise<void> {
     const { target } = snapshot;
-    const missing = await this.#check.compare(snapshot.entries(this.#options.nowMs()));
-    if (missing === 0) return;
+    const missing = (await this.#check.compare(snapshot.entries(this.#options.nowMs()))) - refused;
+    if (missing <= 0) return;
     if (this.#plan.markers.treatmentOf(target) === 'add')
       this.#options.onWarning(`${missing} keys of database ${target} were restored, and have been removed since`);
     else

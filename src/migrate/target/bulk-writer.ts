@@ -131,7 +131,7 @@ export class BulkWriter<Item extends KeyEntry> {
         else if (isPassing(error) && (beforeRetry !== undefined || attempt < ATTEMPTS_MAX)) return true;
         else if (!isItemError(error)) throw error;
         else {
-          reportRefusal(this.#options, item.place, error);
+          reportRefusal(this.#options, item.place, error, item.entry);
           refused.add(item.name);
         }
         return false;

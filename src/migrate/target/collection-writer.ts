@@ -151,6 +151,6 @@ export class CollectionWriter {
   }
 
   #refuse(part: CollectionPart, place: string, reason: string): void {
-    reportRefusal(this.#options, place, refusalOf(part, reason));
+    reportRefusal(this.#options, place, refusalOf(part, reason), part);
   }
 }

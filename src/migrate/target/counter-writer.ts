@@ -1,13 +1,10 @@
-import { MemDbError } from '@memdb/client';
 import { latin1 } from '../../terminal/value-text.js';
 import type { CounterEntry } from '../entry.js';
-import { setCounter } from './set-counter.js';
+import { isCounterError, setCounter } from './set-counter.js';
 import type { WriteOptions } from './write-options.js';
 
 /** How many counters are set concurrently. */
 const COUNTERS_IN_FLIGHT = 64;
-/** Errors that concern one counter, not the cluster. */
-const COUNTER_ERRORS: readonly string[] = ['bad-request', 'key-too-large', 'counter-overflow'];
 
 /** Sets many counters, several at a time. If a counter is given several times with one expiry, the last value wins. */
 export class CounterWriter {
@@ -48,8 +45,7 @@ export class CounterWriter {
       if ((await setCounter(client, name, value, keepsExisting, timeoutMs, expiresAtMs)) === 'kept') this.kept++;
       else this.written++;
     } catch (error) {
-      if (onRefused === undefined || !(error instanceof MemDbError) || !COUNTER_ERRORS.includes(error.code))
-        throw error;
+      if (onRefused === undefined || !isCounterError(error)) throw error;
       onRefused(place, error.message);
     }
   }

@@ -14,6 +14,7 @@ const KEY_OVERHEAD_BYTES = 40;
 const ATOMIC_KEY_OVERHEAD_BYTES = 130;
 const COLLECTION_OVERHEAD_BYTES = 120;
 const COUNTER_OVERHEAD_BYTES = 160;
+const COUNTER_ENTRY_OVERHEAD_BYTES = 72;
 const SAMPLES_MAX = 2048;
 
 /** The size of a string, or of a part of a collection. */
@@ -105,9 +106,10 @@ export class Demand {
     demand.sample(size, weight);
   }
 
-  addCounter(name: Uint8Array): void {
+  /** A counter has an entry for each expiry of its plain adds, and one register for all serial ones. */
+  addCounter(name: Uint8Array, entries = 0, hasRegister = true): void {
     this.#of(0).memoryBytes[this.#partitionOf(name, counterSeed(this.#placement.hashSeed))] +=
-      name.length + COUNTER_OVERHEAD_BYTES;
+      entries * (name.length + COUNTER_ENTRY_OVERHEAD_BYTES) + (hasRegister ? name.length + COUNTER_OVERHEAD_BYTES : 0);
   }
 
   /** Adds a whole atomic database, with the bytes that its root counts. */

@@ -16,6 +16,9 @@ export class CollectionError extends Error {}
 /** A write has got in the way of reading a collection. */
 export class KeyChangedError extends CollectionError {}
 
+/** A restore has lost the marker of its database, so none of its further commands will run. */
+export class MarkerLostError extends CollectionError {}
+
 const TOO_LARGE_ERRORS: readonly string[] = ['batch-too-large', 'value-too-large', 'frame-too-large'];
 const NO_KEY = new Uint8Array(0);
 const ARGUMENT_TOO_LONG = /limits\.max_value/;
@@ -127,7 +130,7 @@ export class KeyCommands {
       (error: unknown) => Promise.reject(isLong ? refusalOfLongRequest(error) : error),
     );
     if (guard.length !== 0 && replies.length === 0)
-      throw new CollectionError(`another restore, or a flush, has emptied database ${database}`);
+      throw new MarkerLostError(`another restore, or a flush, has emptied database ${database}`);
     // A node of an older release answers `memdb.long` with an error.
     return replies.slice(-commands.length);
   }

@@ -161,6 +161,20 @@ export class Room {
     return losses;
   }
 
+  /** Names the applications that have reached their limit since this room was read, and refuse writes. */
+  async filledApplications(): Promise<string[]> {
+    const { all, usedBytes } = this.#applications;
+    if (all.length === 0) return [];
+    await this.#options.pause(EVICTION_DELAY_MS);
+    const later = (await Room.read(this.#options)).#applications.usedBytes;
+    return all
+      .filter(({ name, limitBytes }) => usedBytes[name] < limitBytes && later[name] >= limitBytes)
+      .map(
+        ({ name, limitBytes }) =>
+          `the application ${name} now holds ${showBytes(later[name])}, and its limit is ${showBytes(limitBytes)}. So that it takes writes, raise that: memdb app set ${name} --memory SIZE`,
+      );
+  }
+
   liveBytesOf(database: number): number {
     return this.#databases.get(database)?.memoryBytes ?? 0;
   }

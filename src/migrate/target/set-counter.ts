@@ -3,9 +3,21 @@ import { type Client, MemDbError } from '@memdb/client';
 import type { CounterParts } from '@memdb/protocol';
 import { ATTEMPTS_MAX, withRetries } from './attempt.js';
 
-/** Reads a counter at quorum, and leaves out the parts that are 0. */
-export async function counterParts(client: Client, name: Uint8Array, timeoutMs: number): Promise<CounterParts> {
-  const parts = await withRetries(() => client.counter(name).parts({ consistency: 'quorum', timeoutMs }));
+const COUNTER_ERRORS: readonly string[] = ['bad-request', 'key-too-large', 'counter-overflow', 'not-supported'];
+
+/** Whether an error concerns one counter, and not the cluster. */
+export function isCounterError(error: unknown): error is MemDbError {
+  return error instanceof MemDbError && COUNTER_ERRORS.includes(error.code);
+}
+
+/** Reads a counter, and leaves out the parts that are 0. */
+export async function counterParts(
+  client: Client,
+  name: Uint8Array,
+  timeoutMs: number,
+  consistency: 'quorum' | 'all' = 'quorum',
+): Promise<CounterParts> {
+  const parts = await withRetries(() => client.counter(name).parts({ consistency, timeoutMs }));
   return new Map(
     parts.filter(({ value }) => value !== 0n).map(({ value, expiresAt }) => [expiresAt?.getTime() ?? 0, value]),
   );
@@ -38,7 +50,12 @@ export async function setCounter(
  * Adds `amount` exactly once. After an unknown outcome, it has the cluster resolve the operation, and repeats the add
  * only if it was not applied.
  */
-async function addExactlyOnce(client: Client, counter: Counter, amount: bigint, timeoutMs: number): Promise<void> {
+export async function addExactlyOnce(
+  client: Client,
+  counter: Counter,
+  amount: bigint,
+  timeoutMs: number,
+): Promise<void> {
   for (let left = ATTEMPTS_MAX; ; left--) {
     try {
       await withRetries(() => counter.add(amount, { consistency: 'serial', timeoutMs }));

@@ -4,7 +4,7 @@ import { showValue } from '../../terminal/value-text.js';
 import type { KeyEntry } from '../entry.js';
 import { type KeyAddress, placeOf } from '../key-address.js';
 import type { Feature } from '../known-commands.js';
-import { CollectionError, isTooLarge } from './key-commands.js';
+import { CollectionError, isTooLarge, MarkerLostError } from './key-commands.js';
 import type { ReadOptions } from './read-key.js';
 
 export interface WriteOptions extends ReadOptions {
@@ -23,7 +23,7 @@ export interface WriteOptions extends ReadOptions {
   /** Puts staging keys into the database of their collection, behind this prefix. Default: database 0, or the atomic one. */
   readonly stagingPrefix?: string | undefined;
   /** Called for an item that the cluster refuses, such as an oversized one. If unset, a refusal fails the writer. */
-  readonly onRefused?: (place: string, reason: string) => void;
+  readonly onRefused?: (place: string, reason: string, address?: KeyAddress) => void;
   readonly onOmitted?: ((omission: Feature, count: number, address: KeyAddress) => void) | undefined;
   /** Called for a plain write that is repeated although its first attempt may still take effect. */
   readonly onRepeated?: (address: KeyAddress) => void;
@@ -34,7 +34,7 @@ const ITEM_ERRORS: readonly string[] = ['bad-request', 'key-empty', 'key-too-lar
 /** Whether an error concerns one item, and not the cluster. */
 export function isItemError(error: unknown): error is Error {
   return (
-    error instanceof CollectionError ||
+    (error instanceof CollectionError && !(error instanceof MarkerLostError)) ||
     isTooLarge(error) ||
     (error instanceof MemDbError && ITEM_ERRORS.includes(error.code))
   );
@@ -46,8 +46,8 @@ export function refusalOf(entry: KeyEntry, reason: string): CollectionError {
 }
 
 /** Throws unless there is `onRefused`. */
-export function reportRefusal({ onRefused }: WriteOptions, place: string, error: Error): void {
-  if (onRefused !== undefined) onRefused(place, error.message);
+export function reportRefusal({ onRefused }: WriteOptions, place: string, error: Error, address: KeyAddress): void {
+  if (onRefused !== undefined) onRefused(place, error.message, address);
   else
     throw error instanceof CollectionError ? new CliError('collection-refused', ExitCode.failed, error.message) : error;
 }
