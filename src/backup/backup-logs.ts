@@ -131,6 +131,7 @@ export class BackupLogs {
     const topology = name === EPOCH_META ? decodeTopology(value, viewOf(value), 0, value.length) : undefined;
     const placement = name === PLACEMENT_META ? decodePlacement(value) : topology;
     if (topology?.epoch === this.#backup.manifest.epoch) this.#isCurrent[log] = true;
+    this.highestCounter = Math.max(this.highestCounter, topology?.promotion?.counter ?? 0);
     if (placement !== undefined) [this.hashSeed, this.#partitions] = [placement.hashSeed, placement.partitions];
     if (
       topology !== undefined &&

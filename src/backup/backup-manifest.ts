@@ -40,6 +40,8 @@ export interface SalvageLosses {
   readonly lost: number;
   /** The number of places in the logs that could not be read. */
   readonly damaged: number;
+  /** Number of partitions that only damaged logs have. Releases before 0.7.0 did not count them. */
+  readonly harmed?: number;
 }
 
 /** The number of keys, by the number of each database that has some. */

@@ -7,12 +7,13 @@ import { Room, readTopology } from '../migrate/target/room.js';
 import { exceededLimit } from '../migrate/target/size-limits.js';
 import { isAtomicDatabase } from '../model/database-prefix.js';
 import type { SizeLimits } from '../model/long-commands.js';
+import { requireAllPartitions } from '../terminal/away-nodes.js';
 import { CliError, ExitCode } from '../terminal/cli-error.js';
 import { showValue } from '../terminal/value-text.js';
 import { BackupContents, type BackupCounts, type ContentsOptions } from './backup-contents.js';
 import type { BackupManifest } from './backup-manifest.js';
 import type { LocalBackup } from './local-backup.js';
-import { raiseStamps } from './raise-stamps.js';
+import { raiseStamps, restoreMarginOf } from './raise-stamps.js';
 import { requireEmpty } from './require-empty.js';
 import { partOfApplication, planApplications, reserveApplication } from './restore-applications.js';
 import { requireNoCounters } from './restore-counters.js';
@@ -26,7 +27,7 @@ import {
   type WriterOptions,
   type Written,
 } from './restore-writer.js';
-import { describeTorn } from './salvaged-text.js';
+import { describeTorn, salvageShortfalls } from './salvaged-text.js';
 
 /** A backup of which only the manifest has been read. */
 export interface BackupSource {
@@ -39,7 +40,7 @@ export interface RestoreOptions extends Omit<WriterOptions, 'client' | 'part'>, 
   readonly client: Client | undefined;
   /** If a key exceeds them, the restore fails before its first write. */
   readonly limits?: SizeLimits | undefined;
-  /** Restores what is left of a damaged backup, even if acknowledged writes may be lost. */
+  /** Restores what is left of a damaged backup, even if acknowledged writes may be lost, and skips keys beyond `limits`. */
   readonly allowsLoss?: boolean | undefined;
   readonly skipsSizeCheck?: boolean | undefined;
   /** Gets the empty atomic databases that have turned `LOADING`, before the backup is read. */
@@ -72,6 +73,7 @@ export async function restoreBackup(source: BackupSource, given: RestoreOptions)
   }
   const options = { ...given, client, part };
   const { cluster, begun, keys = {} } = source.manifest;
+  if (!isAtomicDatabase(part.database ?? 0)) await requireAllPartitions(client, 'nothing is restored');
   if (existing === 'refuse') await requireEmpty(client, part, timeoutMs);
   const absent = part.application?.held === undefined ? part.application : undefined;
   // The databases of an application are not marked before they are its own.
@@ -86,8 +88,9 @@ export async function restoreBackup(source: BackupSource, given: RestoreOptions)
     if (markers.marked.length > 0) options.onReserved?.(markers.marked);
     return await source.open(async (backup) => {
       const plan = await planRestore(backup, markers, options);
+      const { highestCounter, topology } = plan.contents.logs;
       if (client.topology?.clusterId !== cluster)
-        await raiseStamps(client, plan.contents.logs.highestCounter, timeoutMs);
+        await raiseStamps(client, highestCounter + restoreMarginOf(topology?.highestNumber ?? 0), timeoutMs);
       if (absent !== undefined) await reserveApplication(absent, options);
       isWriting = true;
       options.onWriting?.();
@@ -101,8 +104,13 @@ export async function restoreBackup(source: BackupSource, given: RestoreOptions)
 }
 
 /** Restores one application. Only the logs of the backup say which keys are its own. */
-export function restoreApplication(name: string, source: BackupSource, given: RestoreOptions): Promise<RestoreResult> {
+export async function restoreApplication(
+  name: string,
+  source: BackupSource,
+  given: RestoreOptions,
+): Promise<RestoreResult> {
   const { client } = given;
+  if (client !== undefined) await requireAllPartitions(client, 'nothing is restored');
   return source.open(async (backup) => {
     const part = await partOfApplication(name, backup, client && { ...given, client });
     return restoreBackup({ ...source, open: (work) => work(backup) }, { ...given, part });
@@ -141,7 +149,8 @@ async function planRestore(
   markers: RestoreMarkers,
   options: RestoreOptions & WriterOptions,
 ): Promise<RestorePlan> {
-  const { client, part, existing, limits, timeoutMs, nowMs } = options;
+  const { client, part, existing, timeoutMs, nowMs } = options;
+  const limits = options.allowsLoss ? undefined : options.limits;
   const demand = new Demand(await readTopology(options));
   const examine = (entry: KeyEntry): void => {
     requireWithin(limits, entry);
@@ -151,7 +160,10 @@ async function planRestore(
   const { atomicDatabases, libraries, logs, counts } = contents;
   const applications = await planApplications(contents, options);
   for (const entry of libraries) requireWithin(limits, entry);
-  for (const { name } of contents.counters()) demand.addCounter(name);
+  for (const { name, parts, serialParts } of contents.counters()) {
+    const entries = [...parts].filter(([expiresAtMs, sum]) => sum !== serialParts.get(expiresAtMs));
+    demand.addCounter(name, entries.length, serialParts.size > 0);
+  }
   await markers.reserve(atomicDatabases.map(({ target }) => target));
   // An element may lie in two pages.
   const mayExceed = limits !== undefined && logs.pageBytes > Math.min(limits.valueBytes, limits.elementBytes / 2);
@@ -196,20 +208,18 @@ function requireWithin(limits: SizeLimits | undefined, entry: KeyEntry): void {
   const problem = limits && exceededLimit(entry, limits);
   if (problem === undefined) return;
   const place = entry.database === undefined ? '' : ` of database ${entry.database}`;
-  const message = `nothing is restored, because the cluster cannot store the key ${showValue(entry.key)}${place}: ${problem}. Raise that setting on all nodes`;
+  const message = `nothing is restored, because the cluster cannot store the key ${showValue(entry.key)}${place}: ${problem}. Raise that setting on all nodes, or add --allow-loss to restore all that they can store`;
   throw new CliError('limit-exceeded', ExitCode.failed, message);
 }
 
 function resultOf({ counts, logs, torn }: BackupContents, part: RestorePart, written: Written): RestoreResult {
   const loss = logs.damage?.lossIn(part.database);
   const damaged = loss === undefined ? [] : [`the backup is damaged, so ${loss}`];
-  const { lost = 0, partitions } = logs.salvaged ?? {};
-  if (lost > 0) damaged.push(`the salvaged nodes had no replica of ${lost} of the ${partitions} partitions`);
   return {
     ...counts,
     ...written,
     damagedNodes: logs.damage?.nodes ?? [],
     settings: part.isWhole ? settingsOf(logs) : [],
-    shortfalls: [...damaged, ...torn.map(describeTorn), ...written.shortfalls],
+    shortfalls: [...damaged, ...salvageShortfalls(logs.salvaged), ...torn.map(describeTorn), ...written.shortfalls],
   };
 }

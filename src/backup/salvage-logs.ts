@@ -78,6 +78,7 @@ export function salvageLogs(options: SalvageOptions): SalvageResult {
     throw new CliError('nothing-there', ExitCode.failed, message);
   }
   const numbered = nodes.map((node) => ({ ...node, number: nodeNumberOfUuid(topology, node.node) }));
+  const numbersOf = (logs: readonly BackupNode[]): Set<number> => new Set(logs.map(({ number }) => number));
   const manifest: BackupManifest = {
     format: manifestFormatOf(numbered, formatOf(topology)),
     cluster: formatUuid(topology.clusterId),
@@ -86,7 +87,11 @@ export function salvageLogs(options: SalvageOptions): SalvageResult {
     begun: new Date(nowMs).toISOString(),
     nodes: numbered,
     salvaged: {
-      ...countLosses(topology, new Set(numbered.map(({ number }) => number))),
+      ...countLosses(
+        topology,
+        numbersOf(numbered),
+        numbersOf(numbered.filter(({ node }) => !salvage.damaged.has(node))),
+      ),
       damaged: salvage.damage.length,
     },
   };
@@ -100,6 +105,8 @@ class LogSalvager {
   topology: WireTopology | undefined;
   bytes = 0;
   readonly damage: string[] = [];
+  /** The UUIDs of the nodes whose logs are damaged. */
+  readonly damaged: Set<string> = new Set();
   readonly #options: SalvageOptions;
 
   constructor(options: SalvageOptions) {
@@ -117,7 +124,10 @@ class LogSalvager {
     target.makeDirectory(nodeDirectory(uuid));
     const taken: { readonly firstLsn: number; readonly segment: BackupSegment }[] = [];
     let lastLsn = 0;
-    const noteDamage = (path: string, what: string): void => void this.damage.push(`${directory}/${path}: ${what}`);
+    const noteDamage = (path: string, what: string): void => {
+      this.damage.push(`${directory}/${path}: ${what}`);
+      this.damaged.add(uuid);
+    };
     for (const { path, content, isTrimmed } of readLogSegments(disk, noteDamage)) {
       const { header } = verifySegment(content, isTrimmed);
       for (const { offset, records } of header === undefined ? [] : overwriteDamagedRecords(content, header)) {
@@ -216,17 +226,23 @@ function nodeNumberOfUuid({ nodes, removed }: WireTopology, uuid: string): numbe
   return [...nodes, ...removed].find((node) => node.uuid === uuid)?.number ?? 0;
 }
 
-/** Counts the partitions of which the salvaged nodes (`taken`) hold no replica, or no majority of the replicas. */
-function countLosses(topology: WireTopology, taken: ReadonlySet<number>): Omit<SalvageLosses, 'damaged'> {
+/** Counts the partitions of which the salvaged nodes (`taken`) hold no replica, no majority of the replicas, or none in a `whole` log. */
+function countLosses(
+  topology: WireTopology,
+  taken: ReadonlySet<number>,
+  whole: ReadonlySet<number>,
+): Omit<SalvageLosses, 'damaged'> {
   const { partitions, replicas, owners, nodes } = topology;
   let behind = 0;
   let lost = 0;
+  let harmed = 0;
   for (let partition = 0; partition < partitions; partition++) {
     const row = [...owners.subarray(partition * replicas, (partition + 1) * replicas)];
     const held = row.filter((replica) => taken.has(replica)).length;
     if (held === 0) lost++;
     else if (held * 2 <= replicas) behind++;
+    if (held > 0 && !row.some((replica) => whole.has(replica))) harmed++;
   }
   const missing = nodes.filter(({ number }) => !taken.has(number)).map(({ number, address }) => ({ number, address }));
-  return { missing, partitions, behind, lost };
+  return { missing, partitions, behind, lost, harmed };
 }

@@ -27,6 +27,20 @@ export function describeSalvageLosses({ missing, partitions, behind, lost, damag
   return lines;
 }
 
+/** Why a salvaged backup does not have all data. */
+export function salvageShortfalls(salvaged: SalvageLosses | undefined): string[] {
+  if (salvaged === undefined) return [];
+  const { partitions, lost, damaged, harmed = damaged > 0 ? partitions : 0 } = salvaged;
+  return [
+    ...(lost > 0 ? [`the salvaged nodes had no replica of ${lost} of the ${partitions} partitions`] : []),
+    ...(harmed > 0
+      ? [
+          `the salvaged logs were damaged, so keys may be missing or outdated in ${harmed} of the ${partitions} partitions`,
+        ]
+      : []),
+  ];
+}
+
 function percent(part: number, all: number): string {
   return `${Math.max(1, Math.round((part / all) * 100))} %`;
 }

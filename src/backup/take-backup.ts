@@ -26,6 +26,7 @@ import {
 import { DirectoryStore } from './history/directory-store.js';
 import { losesKeys } from './history/key-losses.js';
 import { pointOfSingleBackup } from './history/restore-point.js';
+import { requireNewestSide } from './history/sides.js';
 import { type SharedVerdict, verifyShared } from './history/verify-shared.js';
 import { type DownloadedSegment, downloadSegment } from './segment-writer.js';
 
@@ -73,6 +74,7 @@ export async function takeBackup(options: BackupOptions): Promise<BackupResult> 
   });
   markIncomplete(disk, begunMs);
   return withClusterSnapshot(options, (snapshot) => {
+    if (before !== undefined) requireNewestSide(snapshot.topology.epoch, [{ id: 1, epoch: before.epoch }], directory);
     const losesDatabase = totalKeys(formerKeys) > 0 && snapshot.unfinished !== undefined;
     if (!losesDatabase && !losesKeys(formerKeys, snapshot.keys))
       return replaceBackup(options, snapshot, before, verdict, begunMs);

@@ -2,7 +2,7 @@ import { type Client, createClient, type NodeSnapshot } from '@memdb/client';
 import { clientOperationId, Namespace, Opcode } from '@memdb/protocol';
 import test from 'ava';
 import { BackupContents } from '../../src/backup/backup-contents.js';
-import { RESTORE_STAMP_MARGIN } from '../../src/backup/raise-stamps.js';
+import { restoreMarginOf } from '../../src/backup/raise-stamps.js';
 import { takeBackup } from '../../src/backup/take-backup.js';
 import { LEVEL } from '../harness/simulator/actors/bare-client.js';
 import { SIM_PORT, SimCluster } from '../harness/simulator/world/sim-cluster.js';
@@ -173,5 +173,5 @@ test('the stamps of a restored cluster pass those of its backup, also with no ke
   for (const name of fresh.cluster.names) fresh.cluster.crash(name, { powerLoss: true });
   fresh.cluster.start();
   fresh.cluster.awaitReady();
-  t.true(Number(fresh.cluster.node('n1').lamport?.current) > old.db.session.token + RESTORE_STAMP_MARGIN);
+  t.true(Number(fresh.cluster.node('n1').lamport?.current) > old.db.session.token + restoreMarginOf(1));
 });

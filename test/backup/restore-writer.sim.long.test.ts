@@ -1,5 +1,5 @@
 import test from 'ava';
-import { RESTORE_STAMP_MARGIN } from '../../src/backup/raise-stamps.js';
+import { restoreMarginOf } from '../../src/backup/raise-stamps.js';
 import { RestorePart } from '../../src/backup/restore-part.js';
 import { applySettings } from '../../src/backup/restore-settings.js';
 import { intercepted } from '../harness/support/intercepted-client.js';
@@ -51,7 +51,7 @@ test('all atomic databases are LOADING before the download, and a resumed restor
   for (const database of [32, 48]) t.regex(JSON.stringify(await to.run(database, 'set', 'heartbeat', '1')), /LOADING/);
   resume();
   await t.throwsAsync(to.settle(first), { message: 'killed' });
-  t.true(Number(await to.run(32, 'memdb.versions', 'k1')) > RESTORE_STAMP_MARGIN);
+  t.true(Number(await to.run(32, 'memdb.versions', 'k1')) > restoreMarginOf(1));
   t.is(await to.run(32, 'del', 'k0', 'k1', 'k2', 'k3', 'k4'), 5);
   const other = await to.restore({
     target: (await backedUp((stage) => stage.fill(0, 'k', 1))).target(),

@@ -1,6 +1,7 @@
 import { encodeTopology } from '@memdb/protocol';
 import test from 'ava';
 import { salvageLogs } from '../../src/backup/salvage-logs.js';
+import { salvageShortfalls } from '../../src/backup/salvaged-text.js';
 import { EPOCH_META } from '../../src/cluster/epochs/epoch-roles.js';
 import { composeFirstEpoch } from '../../src/cluster/epochs/first-epoch.js';
 import { IDENTITY_FILE } from '../../src/storage/recovery/identity-file.js';
@@ -50,4 +51,14 @@ test('salvage saves a compacted and compressed log completely, and reports no da
   const salvaged = { missing: [], partitions: 16, behind: 12, lost: 4, damaged: 0 };
   const { shortfalls } = await restoreSingle({ ...restore, ...bounds, manifest: { ...manifest, salvaged } });
   t.regex(shortfalls.join(), /no replica of 4 of the 16 partitions/);
+
+  const path = `${world.image.paths().find((one) => one.endsWith('.lz4'))}`;
+  disk.replace(path, disk.read(path).fill(0xff, 5000, 6000));
+  const other = world.world.createPorts('other').disk;
+  const damaged = salvageLogs({ ...options, disk: other, onProgress: () => {} }).manifest;
+  const { keys, shortfalls: ofDamage } = await restoreSingle({ ...restore, ...bounds, disk: other, manifest: damaged });
+  t.true(keys < KEYS - 1);
+  t.regex(ofDamage.join(), /logs were damaged, so keys may be missing or outdated in 16 of the 16 partitions/);
+  const ofOlderRelease = { ...salvaged, lost: 0, damaged: 1 };
+  t.deepEqual([salvageShortfalls(ofOlderRelease).length, salvageShortfalls({ ...ofOlderRelease, harmed: 0 })], [1, []]);
 });

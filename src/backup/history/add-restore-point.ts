@@ -28,6 +28,7 @@ import {
   type RestorePoint,
   type SegmentPart,
 } from './restore-point.js';
+import { requireNewestSide } from './sides.js';
 import { storeLogs } from './store-logs.js';
 import { verifyShared } from './verify-shared.js';
 
@@ -121,6 +122,7 @@ export async function addRestorePoint(
   });
   const isIntact = ({ object }: SegmentPart): boolean => !unusable.has(object);
   return withClusterSnapshot(options, async ({ topology, snapshots, keys, unfinished, missing }) => {
+    requireNewestSide(topology.epoch, earlier, target.name);
     const storage = { earlier: base?.nodes ?? [], isIntact, storePart, onProgress };
     const nodes = await storeLogs(snapshots, storage).catch(giveUp);
     // A warning is given before the manifest says so, in case this run is killed.

@@ -24,6 +24,7 @@ import {
   pointOfSingleBackup,
   type RestorePoint,
 } from './restore-point.js';
+import { isOfOldSide } from './sides.js';
 
 /** Where backups are kept: a directory, or a prefix in a bucket. */
 export interface Target {
@@ -146,12 +147,21 @@ export class History {
     return undefined;
   }
 
-  /** Throws `CliError` if there is no such restore point, or if a damaged one may be meant. */
+  /** The ids of the restore points that were taken from the old side of a promotion. */
+  async oldSideIds(): Promise<number[]> {
+    // Damage to the other manifests is no warning about the chosen one.
+    const all = await new History(this.target, this.single ?? this.header, this.ids).points();
+    const points = all.filter((point): point is RestorePoint => !('damage' in point));
+    return points.filter((point) => isOfOldSide(point, points)).map(({ id }) => id);
+  }
+
+  /** Throws `CliError` if there is no such restore point, or if a damaged one may be meant. Only an id chooses one of the old side. */
   async choose(choice: PointChoice): Promise<RestorePoint> {
     const listing = `\`memdb backups --from ${shellWord(this.target.name)}\``;
     const isById = choice !== undefined && 'id' in choice;
     const atMs = choice === undefined || isById ? Number.POSITIVE_INFINITY : choice.atMs;
-    const candidates = isById ? this.ids.filter((id) => id === choice.id) : this.ids.toReversed();
+    const passedOver = isById ? [] : await this.oldSideIds();
+    const candidates = this.ids.filter((id) => (isById ? id === choice.id : !passedOver.includes(id))).reverse();
     for (const id of candidates) {
       const point = await this.point(id);
       if (point === undefined) continue;
@@ -198,7 +208,7 @@ async function readCopy<Manifest extends { readonly format: number }>(
     // A bad sector is damage, and a lack of rights is not.
     if (error instanceof DiskError && (error.cause as { code?: string } | undefined)?.code === 'EIO')
       return error.message;
-    if (!(error instanceof ObjectStoreError) || error.isRefusal) throw error;
+    if (!(error instanceof ObjectStoreError) || error.isRefusal || error.isOfAccess) throw error;
     // This throws if the whole target is away.
     await listIds(target.store);
     return error.message;

@@ -3,6 +3,7 @@ import type { ObjectStore } from '../../ports/object-store.js';
 import { History, listIds, removeManifest, SMALL_REQUESTS_IN_FLIGHT, type Target } from './history.js';
 import { keyLosses, warnerOf } from './key-losses.js';
 import { holdOf, idOfObject, POINTS_FOLDER, partsOf, type RestorePoint } from './restore-point.js';
+import { isOfOldSide } from './sides.js';
 
 /** Which restore points stay: so many of the newest, or those completed within a time. */
 export type Retention = { readonly count: number } | { readonly ageMs: number };
@@ -36,8 +37,8 @@ export async function prune(
   if (newest === undefined || history.single !== undefined) return { removed: [], left: all.length };
   // Once an id is no longer the highest it may be pruned, and written again by a run that is about to be dropped.
   if ((await listIds(store)).at(-1) !== history.ids.at(-1)) return prune(target, keep, nowMs, onWarning);
-  // A restore point that lacks a database displaces none that is whole.
-  const whole = points.filter(({ unfinished }) => !unfinished);
+  // A restore point that lacks a database, or is of the old side, displaces none that is whole.
+  const whole = points.filter((point) => !point.unfinished && !isOfOldSide(point, points));
   const staying = new Set([...coveredBy(keep, points, nowMs), ...coveredBy(keep, whole, nowMs)]);
   const covered = points.filter((point) => staying.has(point));
   const held = await heldIds(store, nowMs);

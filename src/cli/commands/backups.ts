@@ -6,7 +6,8 @@ import { type DamagedPoint, History } from '../../backup/history/history.js';
 import { prune, type Retention } from '../../backup/history/prune.js';
 import { verifyObjects, withLocalBackup } from '../../backup/history/read-restore-point.js';
 import { partsOf, type RestorePoint } from '../../backup/history/restore-point.js';
-import { describeTorn } from '../../backup/salvaged-text.js';
+import { type Side, sideOf } from '../../backup/history/sides.js';
+import { describeTorn, salvageShortfalls } from '../../backup/salvaged-text.js';
 import { describeDamage } from '../../backup/verify-backup.js';
 import { openEncryptedScratchFile } from '../../platform/disk/encrypted-scratch-file.js';
 import { CliError, ExitCode } from '../../terminal/cli-error.js';
@@ -26,6 +27,8 @@ interface BackupsOptions extends SourceOptions {
   readonly verify?: true;
   readonly prune?: Retention;
 }
+
+const SIDE_NOTES = { old: '(old side)', promoted: '(first since a promotion)' } as const;
 
 /** `memdb backups --from TARGET`: lists the restore points of a target, verifies one, or prunes them. */
 export function registerBackups(program: Command, context: CliContext): void {
@@ -52,24 +55,32 @@ export function registerBackups(program: Command, context: CliContext): void {
 }
 
 async function list(history: History, { at }: BackupsOptions, context: CliContext): Promise<void> {
-  const all = at === undefined ? await history.points() : [await history.choose(at)];
+  const listed = await history.points();
+  const everyPoint = listed.filter((point): point is RestorePoint => !('damage' in point));
+  const all = at === undefined ? listed : [await history.choose(at)];
   const damaged = all.filter((point): point is DamagedPoint => 'damage' in point);
   const counting = { onRead: byteProgress(context, 'counting keys: read'), openSpool: openEncryptedScratchFile };
   const sizes = new Map<string, number>();
   const points: ReturnType<typeof pointJson>[] = [];
   for (const point of all) {
     if ('damage' in point) continue;
-    points.push(pointJson(point, await keysOfPoint(history, point, counting), sizes));
+    points.push(pointJson(point, await keysOfPoint(history, point, counting), sizes, sideOf(point, everyPoint)));
     for (const { object, storedBytes } of partsOf(point)) sizes.set(object, storedBytes);
   }
-  const rows = points.map(({ id, completed, bytes, newBytes, recipients, keys, unfinished }) => [
+  const rows = points.map(({ id, completed, bytes, newBytes, recipients, keys, unfinished, side }) => [
     `${id}`,
     completed.replace(/\.\d+Z$/, 'Z'),
     formatBytesCompact(bytes),
     formatBytesCompact(newBytes),
     recipients.length > 0 ? 'yes' : 'no',
     keys === null ? 'unknown' : `${totalKeys(keys)}`,
-    [keysText(keys ?? {}), ...unfinished.map((database) => `db${database}=LOADING`)].join(' ').trim(),
+    [
+      keysText(keys ?? {}),
+      ...unfinished.map((database) => `db${database}=LOADING`),
+      side === null ? '' : SIDE_NOTES[side],
+    ]
+      .join(' ')
+      .trim(),
   ]);
   for (const { damage } of damaged) context.report.note(`memdb: ${damage}`);
   for (const warning of history.warnings) context.report.note(`memdb: warning: ${warning}`);
@@ -87,14 +98,19 @@ async function list(history: History, { at }: BackupsOptions, context: CliContex
 }
 
 /** `earlier` has the objects of the restore points before it. */
-function pointJson(point: RestorePoint, keys: KeysByDatabase | undefined, earlier: ReadonlyMap<string, number>) {
-  const { id, cluster, begun, completed, recipients, unfinished = [] } = point;
+function pointJson(
+  point: RestorePoint,
+  keys: KeysByDatabase | undefined,
+  earlier: ReadonlyMap<string, number>,
+  side: Side,
+) {
+  const { id, cluster, epoch, begun, completed, recipients, unfinished = [] } = point;
   let [bytes, newBytes] = [0, 0];
   for (const { object, storedBytes } of partsOf(point)) {
     bytes += storedBytes;
     if (!earlier.has(object)) newBytes += storedBytes;
   }
-  return { id, cluster, begun, completed, bytes, newBytes, recipients, keys: keys ?? null, unfinished };
+  return { id, cluster, epoch, side, begun, completed, bytes, newBytes, recipients, keys: keys ?? null, unfinished };
 }
 
 function keysText(keys: KeysByDatabase): string {
@@ -144,18 +160,21 @@ async function verify(history: History, options: BackupsOptions, context: CliCon
         : `A restore needs --allow-loss, since ${loss}`,
     );
   }
-  if (torn > 0) context.exitCode = ExitCode.failed;
+  const shortfalls = salvageShortfalls(point.salvaged);
+  for (const shortfall of shortfalls) report.note(`memdb: ${shortfall}`);
+  const isWhole = torn + shortfalls.length === 0;
+  if (!isWhole) context.exitCode = ExitCode.failed;
   const counts = `${keys} keys${keys === 0 ? '' : ` (${keysText(databases)})`} and ${counters} counters`;
   report.result(
     {
       ...document,
-      valid: hasSoundManifest && torn === 0,
+      valid: hasSoundManifest && isWhole,
       decrypted: point.recipients.length > 0,
       keys: databases,
       counters,
       torn,
     },
-    `${head} is ${torn === 0 ? 'sound' : 'not whole'}: ${counts}\n`,
+    `${head} is ${isWhole ? 'sound' : 'not whole'}: ${counts}\n`,
   );
 }
 

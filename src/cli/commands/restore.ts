@@ -46,7 +46,10 @@ export function registerRestore(program: Command, context: CliContext): void {
     .addOption(
       new Option('--overwrite', 'the values of the backup replace those of keys that exist').conflicts('merge'),
     )
-    .option('--allow-loss', 'restore what is left of a damaged backup, even if acknowledged writes may be lost')
+    .option(
+      '--allow-loss',
+      'restore what is left of a damaged backup, and leave out the keys that the cluster cannot store',
+    )
     .option('--skip-size-check', 'write even if the data does not seem to fit the nodes')
     .option('--dry-run', 'only count, without a cluster');
   addDataOptions(command, { timeout: '10s' }).action((options: RestoreOptions) => runRestore(options, context));
@@ -63,6 +66,11 @@ async function runRestore(options: RestoreOptions, context: CliContext): Promise
   const { id, begun, completed, salvaged } = point;
   if (history.hasRestorePoints && !report.json) report.note(`memdb: restore point ${id}, completed ${completed}`);
   for (const warning of history.warnings) reading.onWarning(warning);
+  const oldSide = await history.oldSideIds();
+  if (oldSide.some((one) => one >= id))
+    reading.onWarning(
+      `restore point ${oldSide.join(', ')} came from nodes that a promotion has given up, and lacks all that was written since; only --at with an id chooses such a one`,
+    );
   if (salvaged !== undefined) report.note(describeSalvageLosses(salvaged).join('\n'));
   const showProgress = makeProgressPrinter(context);
   const existing: ExistingKeysPolicy = options.overwrite ? 'overwrite' : options.merge ? 'merge' : 'refuse';

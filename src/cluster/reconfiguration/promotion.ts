@@ -15,7 +15,7 @@ import { abortReconfiguration, beginReconfiguration } from './epoch-transitions.
 /** The epoch in which a cluster goes on without nodes that it needs (docs/design/promotion.md). */
 
 /** The old side may have gone on, by fewer epochs than this. */
-const EPOCH_JUMP: number = 2 ** 20;
+export const EPOCH_JUMP: number = 2 ** 20;
 /** Each node jumps to a range of epochs of its own, so that two promotions never give an epoch two values. */
 const EPOCHS_PER_NODE: number = 2 ** 12;
 /** Of two promoted sides the higher epoch wins, so it gets the higher tokens too. */
@@ -23,6 +23,11 @@ const COUNTERS_PER_EPOCH: number = PROMOTION_COUNTER_JUMP / EPOCH_JUMP;
 /** The next node numbers begin at a hundred that is this far ahead, or further. Arrays are indexed by them, so the gap stays small. */
 const NODE_NUMBER_JUMP = 32;
 const PARTITIONS_LISTED_MAX = 32;
+
+/** The most by which a promotion raises the clocks, if its node has this number. */
+export function counterJumpMaxOf(node: number): number {
+  return 2 * PROMOTION_COUNTER_JUMP + (EPOCH_JUMP + node * EPOCHS_PER_NODE) * COUNTERS_PER_EPOCH;
+}
 
 /** What is left of a cluster without some of its nodes. */
 export interface Loss {
