@@ -41,7 +41,7 @@ export const CUSTODY_MUTANTS: readonly Mutant[] = [
     why: 'A backup is taken although only one replica of some keys could be read.',
     workload: 'backup',
     file: 'dist/src/backup/cluster-snapshot.js',
-    find: 'if (isEnough(taken)) return;',
+    find: 'if (isEnough(taken)) return undefined;',
     replace: 'return;',
   },
   {
@@ -73,7 +73,7 @@ export const CUSTODY_MUTANTS: readonly Mutant[] = [
     why: 'A restore does not look for its keys at its end.',
     workload: 'backup',
     file: 'dist/src/backup/restore-writer.js',
-    find: 'await this.#checkPartitioned(partitioned, tally);',
+    find: 'await this.#checkPartitioned(writer, tally, refusedPartitioned);',
     replace: '',
   },
   {
