@@ -1,6 +1,7 @@
 import { X509Certificate } from 'node:crypto';
 import { Duplex } from 'node:stream';
-import { checkServerIdentity, connect, TLSSocket } from 'node:tls';
+import { connect, TLSSocket } from 'node:tls';
+import { checkHost } from './host-check.js';
 import type { TlsCredentials } from './tls-credentials.js';
 
 /** A reason for which those who dial would refuse a certificate. */
@@ -18,7 +19,7 @@ export async function certificateFaults(
 ): Promise<CertificateFault[]> {
   const certificate = new X509Certificate(credentials.server.cert);
   const ofHosts = hosts
-    .filter((host) => checkServerIdentity(host, certificate.toLegacyObject()) !== undefined)
+    .filter((host) => checkHost(host, certificate.toLegacyObject()) !== undefined)
     .map(
       (host): CertificateFault => ({
         kind: `host ${host}`,
@@ -53,11 +54,16 @@ export async function objectionToRenewal(
 
 function sharesHost(one: TlsCredentials, other: TlsCredentials): boolean {
   const certificate = new X509Certificate(other.server.cert).toLegacyObject();
-  return namesIn(one).some((host) => checkServerIdentity(host, certificate) === undefined);
+  return namesIn(one).some((host) => checkHost(host, certificate) === undefined);
 }
 
 function namesIn({ server }: TlsCredentials): string[] {
-  const { subjectAltName = '' } = new X509Certificate(server.cert);
+  return namesOfCertificate(server.cert);
+}
+
+/** The names and addresses in a certificate, as OpenSSL writes them. */
+export function namesOfCertificate(pem: string | Buffer): string[] {
+  const { subjectAltName = '' } = new X509Certificate(pem);
   return [...subjectAltName.matchAll(/(?:DNS|IP Address):([^,]+)/g)].map(([, name]) => name);
 }
 

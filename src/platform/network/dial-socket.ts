@@ -1,6 +1,7 @@
 import { connect, isIP } from 'node:net';
-import { type ConnectionOptions, checkServerIdentity, connect as connectTls } from 'node:tls';
+import { type ConnectionOptions, connect as connectTls } from 'node:tls';
 import type { Dial, DialedTls } from '../../ports/dial.js';
+import { checkHost } from './host-check.js';
 
 /** `Dial` over TCP or TLS. */
 export const dialSocket: Dial = ({ host, port, path, tls }, handler) => {
@@ -24,8 +25,6 @@ function tlsOptions(host: string, { name = host, unchecked, ...files }: DialedTl
     ...(servername !== undefined && { servername }),
     ...(unchecked === 'all' && { rejectUnauthorized: false }),
     checkServerIdentity: (_, certificate) =>
-      unchecked === undefined
-        ? checkServerIdentity(host, certificate) && checkServerIdentity(name, certificate)
-        : undefined,
+      unchecked === undefined ? checkHost(host, certificate) && checkHost(name, certificate) : undefined,
   };
 }

@@ -1,8 +1,9 @@
 import type { Agent as HttpAgent } from 'node:http';
 import { Agent } from 'node:https';
 import { BlockList, isIP, type Socket } from 'node:net';
-import { checkServerIdentity, connect } from 'node:tls';
+import { connect } from 'node:tls';
 import { HttpsProxyAgent } from 'https-proxy-agent';
+import { checkHost } from './host-check.js';
 
 /**
  * An agent that trusts `ca`, and goes through the proxy of `HTTPS_PROXY` to all hosts but those of `NO_PROXY`. Undefined
@@ -11,7 +12,7 @@ import { HttpsProxyAgent } from 'https-proxy-agent';
 export function httpsAgentFor(environment: NodeJS.ProcessEnv, ca: Buffer | undefined): HttpAgent | undefined {
   const text = (environment.https_proxy || environment.HTTPS_PROXY)?.trim();
   const exempt = environment.no_proxy || environment.NO_PROXY || '';
-  if (!text || exempt.trim() === '*') return ca && new Agent({ keepAlive: true, ca });
+  if (!text || exempt.trim() === '*') return ca && new Agent({ keepAlive: true, ca, checkServerIdentity: checkHost });
   const url = text.includes('://') ? text : `http://${text}`;
   // The text is not quoted, since it may have a password.
   if (!/^https?:/i.test(url) || !URL.canParse(url))
@@ -32,7 +33,7 @@ class TunnelAgent extends HttpsProxyAgent<string> {
   override async connect(...[request, options]: Parameters<HttpsProxyAgent<string>['connect']>): Promise<Socket> {
     const { host = '', port } = options;
     const target = { host, port, ca: this.#ca, ...(isIP(host) === 0 && { servername: host }) };
-    if (isExemptFromProxy(this.#exempt, host, port)) return connect(target);
+    if (isExemptFromProxy(this.#exempt, host, port)) return connect({ ...target, checkServerIdentity: checkHost });
     let status = 0;
     request.once('proxyConnect', ({ statusCode }: { statusCode: number }) => {
       status = statusCode;
@@ -42,7 +43,7 @@ class TunnelAgent extends HttpsProxyAgent<string> {
         ...target,
         secureEndpoint: true,
         // The library leaves out a host that is an IP address, and Node.js would then expect the name of the proxy.
-        checkServerIdentity: (_, certificate) => checkServerIdentity(host, certificate),
+        checkServerIdentity: (_, certificate) => checkHost(host, certificate),
       })
       .catch(({ message, code = 'ECONNRESET' }: NodeJS.ErrnoException) => {
         throw Object.assign(new Error(`the proxy ${this.proxy.host} fails: ${message}`), { code, isOfProxy: true });

@@ -3,6 +3,7 @@ import { connect as connectTls, createServer as createTlsServer } from 'node:tls
 import { formatAddress } from '../../ports/address.js';
 import type { Address, Connection, ConnectionHandler, Listener, Transport } from '../../ports/transport.js';
 import { PendingTlsHandshakes } from './half-open.js';
+import { checkHost } from './host-check.js';
 import { receiveWithBufferPerRead } from './shared-receive.js';
 import { remoteOf, SocketConnection } from './socket-connection.js';
 import { KEEP_ALIVE_DELAY_MS, type ListenTcp, listenTcp } from './tcp-listener.js';
@@ -126,7 +127,14 @@ export class TlsTransport implements Transport {
     // A host name is also sent (SNI), so that one address may serve several names. An IP address is only checked.
     const named = isIP(host) === 0 ? { servername: host } : {};
     try {
-      return connectTls({ host, port, secureContext: this.#credentials.dialing, rejectUnauthorized: true, ...named });
+      return connectTls({
+        host,
+        port,
+        secureContext: this.#credentials.dialing,
+        rejectUnauthorized: true,
+        checkServerIdentity: checkHost,
+        ...named,
+      });
     } catch (error) {
       // An address learned from another node may be invalid, such as a port above 65535.
       return new Socket().destroy(error instanceof Error ? error : new Error(String(error)));

@@ -1,5 +1,6 @@
+import { X509Certificate } from 'node:crypto';
 import { connect as connectSocket, isIP, type OnReadOpts, type Socket, type TcpSocketConnectOpts } from 'node:net';
-import { type ConnectionOptions, connect as connectTls } from 'node:tls';
+import { type ConnectionOptions, checkServerIdentity, connect as connectTls, type PeerCertificate } from 'node:tls';
 import type { TlsOptions } from '../options.js';
 import type { Address, Connection, ConnectionHandler, Transport } from '../ports.js';
 import { TlsTrust } from './tls-trust.js';
@@ -50,6 +51,13 @@ function dialTcp(address: Address, handler: ConnectionHandler, receive: ReceiveB
   return socketAsConnection(socket, handler);
 }
 
+/** `tls.checkServerIdentity` matches no IPv6 address in some releases of Node.js. */
+function checkIPv6(host: string, certificate: PeerCertificate): Error | undefined {
+  const isNamed =
+    isIP(host) === 6 && new X509Certificate(certificate.raw).checkIP(host.replace(/%.*/, '')) !== undefined;
+  return isNamed ? undefined : checkServerIdentity(host, certificate);
+}
+
 function dialTls(
   { host, port }: Address,
   handler: ConnectionHandler,
@@ -60,6 +68,7 @@ function dialTls(
   // A host name is sent as SNI, so that one address can serve several names. An IP address is only verified.
   const named = isIP(host) === 0 ? { servername: host } : {};
   const options: ConnectionOptions = { ...named, ...(tls as ConnectionOptions), host, port };
+  if (isIP(host) === 6) options.checkServerIdentity ??= checkIPv6;
   options.secureContext = trust.context();
   const socket = connectTls(options);
   socket.setNoDelay(true);
