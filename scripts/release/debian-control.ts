@@ -29,7 +29,7 @@ Description: leaderless, durable key-value database
 ${description.replaceAll(/(.{1,78})(?: |$)/g, ' $1\n')}`;
 }
 
-/** The checksums that `dpkg --verify` compares. Those of the configuration are kept by dpkg itself. */
+/** The checksums that `dpkg --verify` compares. */
 export function md5sumsOf(staging: string): string {
   const lineOf = (file: string): string =>
     `${createHash('md5').update(readFileSync(file)).digest('hex')}  ${relative(staging, file)}\n`;

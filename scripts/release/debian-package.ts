@@ -15,8 +15,8 @@ const UNITS: readonly string[] = [
   'memdb-backup.service',
   'memdb-backup.timer',
 ];
-/** It gets the credentials for S3. */
-const BACKUP_SETTINGS = 'etc/memdb/backup.env';
+/** postinst copies them to `/etc/memdb`. They are no conffiles, since dpkg would ask about each that was replaced or filled in. */
+const SAMPLES: readonly string[] = ['memdb.toml', 'backup.env'];
 /** The question that debconf asks before data are removed. */
 const TEMPLATES = 'templates';
 
@@ -36,8 +36,8 @@ export function packDebian(target: string): string | undefined {
     mkdirSync(at('usr/bin'), { recursive: true });
     symlinkSync('../lib/memdb/bin/memdb.js', at('usr/bin/memdb'));
     mkdirSync(at('etc/memdb'), { recursive: true });
-    copy('etc/memdb/memdb.toml', at('etc/memdb/memdb.toml'));
-    copy(BACKUP_SETTINGS, at(BACKUP_SETTINGS));
+    mkdirSync(at('usr/share/memdb'), { recursive: true });
+    for (const sample of SAMPLES) copy(`etc/memdb/${sample}`, at(`usr/share/memdb/${sample}`));
     mkdirSync(at('lib/systemd/system'), { recursive: true });
     for (const unit of UNITS) {
       const text = readFileSync(join(root, 'etc/memdb', unit), 'utf8').replaceAll('/usr/local/bin/', '/usr/bin/');
@@ -48,7 +48,6 @@ export function packDebian(target: string): string | undefined {
     mkdirSync(at('DEBIAN'));
     writeFileSync(at('DEBIAN/control'), control);
     writeFileSync(at('DEBIAN/md5sums'), md5sumsOf(staging));
-    writeFileSync(at('DEBIAN/conffiles'), `/etc/memdb/memdb.toml\n/${BACKUP_SETTINGS}\n`);
     copy(`etc/debian/${TEMPLATES}`, at(`DEBIAN/${TEMPLATES}`));
     for (const script of SCRIPTS) copy(`etc/debian/${script}`, at(`DEBIAN/${script}`));
     // The modes do not depend on the umask or on the checkout.
@@ -56,7 +55,6 @@ export function packDebian(target: string): string | undefined {
     for (const program of ['usr/lib/memdb/bin/memdb.js', ...SCRIPTS.map((script) => `DEBIAN/${script}`)]) {
       chmodSync(at(program), 0o755);
     }
-    chmodSync(at(BACKUP_SETTINGS), 0o600);
     const { version } = readManifest('.');
     run('dpkg-deb', ['--build', '--root-owner-group', staging, join(target, `memdb_${version}_${architecture}.deb`)]);
   });

@@ -41,6 +41,7 @@ kill $node && wait $node
 keys=$(sha256sum /etc/memdb/keys.toml)
 echo '# mine' >> /etc/memdb/memdb.toml
 dpkg-deb -R /mnt/memdb_*.deb /tmp/next && sed -i 's/^Version: .*/Version: 99/' /tmp/next/DEBIAN/control
+echo '# changed' | tee -a /tmp/next/usr/share/memdb/{memdb.toml,backup.env}
 dpkg-deb --build -Znone --root-owner-group /tmp/next /tmp/next.deb
 # From here on systemd seems to run, with the node enabled. It notes what it is told, and every restart fails.
 mkdir -p /run/systemd/system /etc/systemd/system/multi-user.target.wants
@@ -65,9 +66,16 @@ dpkg -i /mnt/memdb_*.deb
 test -n "$(ls /var/lib/memdb)"
 echo yes | DEBIAN_FRONTEND=teletype dpkg -P memdb
 test ! -e /var/lib/memdb
-dpkg -i /mnt/memdb_*.deb
+# Up to release 0.6.0, both files were conffiles.
+dpkg-deb -R /mnt/memdb_*.deb /tmp/old && sed -i 's/^Version: .*/Version: 0.6.0/' /tmp/old/DEBIAN/control
+for file in memdb.toml backup.env; do echo '# old' > /tmp/old/etc/memdb/$file; echo /etc/memdb/$file; done > /tmp/old/DEBIAN/conffiles
+dpkg-deb --build -Znone --root-owner-group /tmp/old /tmp/old.deb && dpkg -i /tmp/old.deb
 memdb init 127.0.0.1 --to /tmp/cluster
 memdb install /tmp/cluster/127.0.0.1
+echo BACKUP_TARGET=/mnt >> /etc/memdb/backup.env
+files=$(sha256sum /etc/memdb/*)
+for package in /mnt/memdb_*.deb /tmp/next.deb; do dpkg --refuse-confold -i $package < /dev/null; done
+same "$(sha256sum /etc/memdb/*)" "$files"
 setpriv --reuid memdb --regid memdb --clear-groups memdb server --check-config
 dpkg -P memdb
 test ! -e /etc/memdb
