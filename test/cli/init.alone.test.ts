@@ -131,3 +131,32 @@ test('only a running init loads the library for certificates', async (t) => {
     t.regex((await runMemDb(t, words, options)).stderr, /^undefined$/m);
   t.regex((await runMemDb(t, ['init', 'db1', '--to', '.'], options)).stderr, /^function$/m);
 });
+
+test('aliases are in every certificate, also of later machines, and a renewal keeps them until they are dropped', async (t) => {
+  const { init, files } = newFolder(t);
+  const namesOf = (folder: string) => new X509Certificate(files()[`${folder}/cert.pem`]).subjectAltName;
+  t.regex((await init('db1 fd00::2 --alias LB.example,10.0.0.100')).text, /also name lb.example, 10.0.0.100/);
+  await init('--renew db1 --alias *.own.example');
+  await init('--renew --alias [FD00::64] --drop-alias 10.0.0.100');
+  await init('--add db3');
+  await init('--renew');
+  const shared = 'IP Address:FD00:0:0:0:0:0:0:64';
+  t.deepEqual(['db1', 'fd00__2', 'db3'].map(namesOf), [
+    `DNS:db1, DNS:lb.example, DNS:*.own.example, ${shared}`,
+    `IP Address:FD00:0:0:0:0:0:0:2, DNS:lb.example, ${shared}`,
+    `DNS:db3, DNS:lb.example, ${shared}`,
+  ]);
+  for (const line of ['--renew --alias lb:6379', '--add db4 --drop-alias lb.example'])
+    t.is((await init(line)).code, 2, line);
+});
+
+test('a new authority keeps the access keys of the cluster', async (t) => {
+  const [lost, next] = [newFolder(t), newFolder(t)];
+  await lost.init('db1');
+  const keysFile = join(temporaryDirectory(t), 'keys.toml');
+  copyFileSync(join(lost.path, 'keys.toml'), keysFile);
+  const { text } = await next.init(`db1 --keys ${keysFile}`);
+  t.regex(text, /appended to the ca.pem of every machine.*memdb install db1\n$/s);
+  t.is(next.files()['db1/keys.toml'], lost.files()['keys.toml']);
+  t.not(next.files()['ca.pem'], lost.files()['ca.pem']);
+});

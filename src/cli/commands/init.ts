@@ -1,8 +1,9 @@
+import { join } from 'node:path';
 import { type Command, Option } from 'commander';
 import { CliError, ExitCode } from '../../terminal/cli-error.js';
 import type { CliContext } from '../context/cli-context.js';
 import type { PreparedMachine } from '../setup/cluster-folder.js';
-import { type Machine, parseMachines } from '../setup/machine.js';
+import { type Machine, parseAliases, parseMachines } from '../setup/machine.js';
 import { configIn, SEEDS_MAX } from '../setup/machine-files.js';
 import { type InitAction, nextSteps } from '../setup/next-steps.js';
 
@@ -11,6 +12,9 @@ interface InitOptions {
   readonly name?: string;
   readonly memory?: string;
   readonly ipv6?: true;
+  readonly alias?: readonly string[];
+  readonly dropAlias?: readonly string[];
+  readonly keys?: string;
   readonly add?: true;
   readonly renew?: true;
 }
@@ -25,6 +29,18 @@ export function registerInit(program: Command, context: CliContext): void {
     .option('--name <name>', 'cluster.name (default: memdb)')
     .option('--memory <size>', 'storage.max_memory of each machine, such as 2GiB (default: no limit)')
     .option('--ipv6', 'machines that are given by name listen on IPv6 too')
+    .option(
+      '--alias <host>',
+      'a further name or address in the certificates, such as that of a load balancer; may be repeated',
+      parseAliases,
+    )
+    .option('--drop-alias <host>', 'with --renew: take this name out of the certificates', parseAliases)
+    .addOption(
+      new Option('--keys <file>', 'the keys file of a running cluster, which gets a new authority').conflicts([
+        'add',
+        'renew',
+      ]),
+    )
     .addOption(new Option('--add', 'add these machines to the cluster of that folder').conflicts('name'))
     .addOption(
       new Option('--renew', 'make new certificates for all machines of that folder, or for the given ones').conflicts([
@@ -35,7 +51,13 @@ export function registerInit(program: Command, context: CliContext): void {
       ]),
     )
     .action(async (hosts: readonly string[], options: InitOptions) => {
-      const action = options.renew ? 'renew' : options.add ? 'add' : 'create';
+      const action = options.renew
+        ? 'renew'
+        : options.add
+          ? 'add'
+          : options.keys === undefined
+            ? 'create'
+            : 'authority';
       const machines = await prepare(parseMachines(hosts), options, context);
       const warnings = action === 'create' ? warningsAbout(machines, context) : [];
       for (const warning of warnings) context.report.note(`memdb: warning: ${warning}`);
@@ -49,10 +71,11 @@ export function registerInit(program: Command, context: CliContext): void {
 
 async function prepare(
   machines: readonly Machine[],
-  { to, add, renew, ...settings }: InitOptions,
+  { to, add, renew, alias: aliases = [], dropAlias, keys, ...settings }: InitOptions,
   { io }: CliContext,
 ): Promise<PreparedMachine[]> {
   if (to === '') throw new CliError('usage', ExitCode.usage, '--to must name a folder');
+  if (dropAlias !== undefined && !renew) throw new CliError('usage', ExitCode.usage, '--drop-alias needs --renew');
   if (!renew && (machines.length === 0 || machines.length > SEEDS_MAX)) {
     const message = `name 1 to ${SEEDS_MAX} machines at a time, such as 10.0.0.1 10.0.0.2 10.0.0.3`;
     throw new CliError('usage', ExitCode.usage, message);
@@ -60,9 +83,13 @@ async function prepare(
   // Loaded here, so that `memdb --help` does without the library for certificates.
   const folder = new (await import('../setup/cluster-folder.js')).ClusterFolder(to, io);
   const hosts = machines.map(({ host }) => host);
-  if (renew) return await folder.renew(hosts);
-  if (add) return await folder.add(machines, settings);
-  return await folder.create({ name: 'memdb', memory: '0', ipv6: false, ...settings, founders: hosts }, machines);
+  if (renew) return await folder.renew(hosts, aliases, dropAlias ?? []);
+  if (add) return await folder.add(machines, { ...settings, aliases });
+  return await folder.create(
+    { name: 'memdb', memory: '0', ipv6: false, ...settings, founders: hosts, aliases },
+    machines,
+    keys,
+  );
 }
 
 function warningsAbout(machines: readonly PreparedMachine[], { io }: CliContext): string[] {
@@ -78,9 +105,14 @@ function warningsAbout(machines: readonly PreparedMachine[], { io }: CliContext)
 
 function summary(action: InitAction, machines: readonly PreparedMachine[], directory: string): string {
   const folders = machines.map(({ folder }) => folder).join(', ');
+  const aliases = [...new Set(machines.flatMap((machine) => machine.aliases))];
+  const condition =
+    action === 'authority'
+      ? `once ${join(directory, 'ca.pem')} is appended to the ca.pem of every machine and client`
+      : 'with the package of MemDB installed on each machine';
   return `${action === 'renew' ? 'Renewed the certificates in' : 'Wrote'} ${folders}.
-The certificates expire on ${machines[0].expiresAt.slice(0, 10)}.
+The certificates expire on ${machines[0].expiresAt.slice(0, 10)}${aliases.length === 0 ? '' : `, and also name ${aliases.join(', ')}`}.
 Keep ${directory} secret and safe: --add and --renew need it, and its ca.key belongs on none of the machines.
 
-Next, with the package of MemDB installed on each machine:`;
+Next, ${condition}:`;
 }

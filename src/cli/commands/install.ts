@@ -13,10 +13,14 @@ export function registerInstall(program: Command, context: CliContext): void {
     .argument('<folder>', 'the folder that memdb init wrote for this machine')
     .option('--start', 'then let systemd start the node, now and at every boot')
     .action(async (folder: string, { start }: { readonly start?: true }) => {
-      const { installed, kept, backups } = await installFolder(folder, context.io);
+      const { installed, kept, backups, lostNames } = await installFolder(folder, context.io);
       const lines = [`installed ${installed.join(', ')} in ${INSTALLED}`];
       if (backups.length > 0) lines.push(`the replaced files are kept as ${backups.join(', ')}`);
       for (const name of kept) lines.push(`${INSTALLED}/${name} differs from the one in ${folder}, and stays as it is`);
+      if (lostNames.length > 0)
+        lines.push(
+          `the certificate no longer names ${lostNames.join(', ')}; if clients dial that, add it with memdb init --renew --alias`,
+        );
       const failure = start && enableService('memdb');
       if (failure !== undefined) {
         lines.push(`but the node did not start: ${failure}`, '`journalctl -u memdb` shows its log');
@@ -25,6 +29,6 @@ export function registerInstall(program: Command, context: CliContext): void {
       if (start) lines.push('the node runs; `memdb status` shows its cluster');
       else if (installed.includes('memdb.toml')) lines.push('start the node with: systemctl enable --now memdb');
       else lines.push('a running node uses the certificate within a few seconds');
-      context.report.result({ installed, kept, backups, started: start === true }, `${lines.join('\n')}\n`);
+      context.report.result({ installed, kept, backups, lostNames, started: start === true }, `${lines.join('\n')}\n`);
     });
 }

@@ -8,7 +8,7 @@ import { SystemRandom } from '../../platform/process/system-random.js';
 import { CliError, ExitCode, messageOf } from '../../terminal/cli-error.js';
 import type { CliIo } from '../../terminal/cli-io.js';
 import { asText } from '../../terminal/value-text.js';
-import { checkZones, folderNameOf, type Machine } from './machine.js';
+import { checkZones, folderNameOf, hostsOfCertificate, type Machine } from './machine.js';
 import { type ClusterPlan, configIn, configText, type MachineFile, modeOf } from './machine-files.js';
 
 const PLAN_FILE = 'init.json';
@@ -21,6 +21,8 @@ interface MachineFolder extends Machine {
 export interface PreparedMachine extends MachineFolder {
   /** When its certificate expires, in ISO 8601. */
   readonly expiresAt: string;
+  /** The further names and addresses in its certificate. */
+  readonly aliases: readonly string[];
 }
 
 /**
@@ -36,18 +38,17 @@ export class ClusterFolder {
     this.#io = io;
   }
 
-  /** Writes a new cluster. Checks all input before it writes the first file. */
-  async create(plan: ClusterPlan, machines: readonly Machine[]): Promise<PreparedMachine[]> {
+  /** Writes a new cluster, or a new authority for one that has `keysFile`. Checks all input before it writes the first file. */
+  async create(plan: ClusterPlan, machines: readonly Machine[], keysFile?: string): Promise<PreparedMachine[]> {
     checkZones(machines);
     for (const machine of machines) configText(plan, machine, []);
-    const random = new SystemRandom();
-    const keys = keyRoles.filter((role) => role !== 'viewer').map((role) => generateKey(role, undefined, random));
+    const keys = keysFile === undefined ? newKeys() : this.#readKeys(keysFile);
     const authority = await createAuthority(plan.name, this.#io.nowMs());
     const files = {
       'ca.key': authority.key,
       'ca.pem': authority.cert,
-      'keys.toml': keys.map(formatKey).join('\n'),
-      [PLAN_FILE]: `${JSON.stringify(plan, undefined, 2)}\n`,
+      'keys.toml': keys,
+      [PLAN_FILE]: planText(plan),
     };
     const names = [...Object.keys(files), ...machines.map(({ host }) => folderNameOf(host))];
     this.#checkFree(names, 'choose another --to for a new cluster, or use --add or --renew for the one that is there');
@@ -57,7 +58,8 @@ export class ClusterFolder {
 
   /** Writes the folders of machines that join the cluster. `changes` apply to those alone. */
   async add(machines: readonly Machine[], changes: Partial<ClusterPlan>): Promise<PreparedMachine[]> {
-    const plan = { ...this.#plan(), ...changes };
+    const saved = this.#plan();
+    const plan = { ...saved, ...changes, aliases: [...saved.aliases, ...(changes.aliases ?? [])] };
     const names = machines.map(({ host }) => folderNameOf(host));
     this.#checkFree(names, 'install that folder, or delete it to have it made anew');
     const others = this.#machines();
@@ -65,9 +67,15 @@ export class ClusterFolder {
     return await this.#writeMachines(plan, machines, others);
   }
 
-  /** Replaces the certificates and their private keys in the folders of these hosts; without any, in all. */
-  async renew(hosts: readonly string[]): Promise<PreparedMachine[]> {
-    this.#plan();
+  /** Replaces the certificates and their private keys in the folders of these hosts; without any, in all. Each keeps its names. */
+  async renew(
+    hosts: readonly string[],
+    added: readonly string[],
+    dropped: readonly string[],
+  ): Promise<PreparedMachine[]> {
+    const plan = this.#plan();
+    const changed = (aliases: readonly string[]): string[] =>
+      [...new Set([...aliases, ...added])].filter((alias) => !dropped.includes(alias));
     const all = this.#machines();
     const unknown = hosts.find((host) => all.every((machine) => machine.host !== host));
     if (unknown !== undefined || all.length === 0) {
@@ -76,12 +84,30 @@ export class ClusterFolder {
     }
     const renewed: PreparedMachine[] = [];
     for (const machine of all.filter(({ host }) => hosts.length === 0 || hosts.includes(host))) {
-      const { cert, key } = await this.#issue(machine.host);
+      const aliases = changed(this.#namesIn(machine) ?? plan.aliases).filter((alias) => alias !== machine.host);
+      const { cert, key } = await this.#issue(machine.host, aliases);
       for (const [name, text] of Object.entries({ 'key.pem': key, 'cert.pem': cert }))
         replaceFile(join(machine.folder, name), text, modeOf(name));
-      renewed.push({ ...machine, expiresAt: expiryOf(cert) });
+      renewed.push({ ...machine, expiresAt: expiryOf(cert), aliases });
     }
+    if (hosts.length === 0 && added.length + dropped.length > 0)
+      replaceFile(
+        join(this.#path, PLAN_FILE),
+        planText({ ...plan, aliases: changed(plan.aliases) }),
+        modeOf(PLAN_FILE),
+      );
     return renewed;
+  }
+
+  /** Undefined if its certificate is missing or damaged. */
+  #namesIn({ folder }: MachineFolder): string[] | undefined {
+    return hostsOfCertificate(this.#io.readFileIfExists(join(folder, 'cert.pem')));
+  }
+
+  #readKeys(file: string): string {
+    const text = asText(this.#io.readFile(file)) ?? '';
+    parseKeys(file, text);
+    return text;
   }
 
   async #writeMachines(
@@ -89,11 +115,11 @@ export class ClusterFolder {
     machines: readonly Machine[],
     others: readonly Machine[],
   ): Promise<PreparedMachine[]> {
-    const keys = this.#read('keys.toml');
-    parseKeys(join(this.#path, 'keys.toml'), keys);
+    const keys = this.#readKeys(join(this.#path, 'keys.toml'));
     const written: PreparedMachine[] = [];
     for (const machine of machines) {
-      const { cert, key } = await this.#issue(machine.host);
+      const aliases = [...new Set(plan.aliases)].filter((alias) => alias !== machine.host);
+      const { cert, key } = await this.#issue(machine.host, aliases);
       const folder = join(this.#path, folderNameOf(machine.host));
       createFiles(folder, {
         'memdb.toml': configText(plan, machine, others),
@@ -102,15 +128,15 @@ export class ClusterFolder {
         'cert.pem': cert,
         'ca.pem': this.#read('ca.pem'),
       } satisfies Record<MachineFile, string>);
-      written.push({ ...machine, folder, expiresAt: expiryOf(cert) });
+      written.push({ ...machine, folder, expiresAt: expiryOf(cert), aliases });
     }
     return written;
   }
 
-  async #issue(host: string): Promise<CertifiedKey> {
+  async #issue(host: string, aliases: readonly string[]): Promise<CertifiedKey> {
     const authority = { cert: this.#read('ca.pem'), key: this.#read('ca.key') };
     try {
-      return await issueCertificate(authority, host, this.#io.nowMs());
+      return await issueCertificate(authority, [host, ...aliases], this.#io.nowMs());
     } catch (error) {
       const message = `the authority in ${this.#path} (ca.pem and ca.key) cannot sign: ${messageOf(error)}`;
       throw new CliError('authority-unusable', ExitCode.failed, message, error);
@@ -132,7 +158,7 @@ export class ClusterFolder {
     const text = Buffer.from(this.#io.readFileIfExists(join(this.#path, PLAN_FILE)) ?? []).toString();
     const plan = parsePlan(text);
     if (plan !== undefined) return plan;
-    const message = `${join(this.#path, PLAN_FILE)} is missing or damaged: --to must name the folder that memdb init wrote`;
+    const message = `${join(this.#path, PLAN_FILE)} is missing or damaged: --to must name the folder that memdb init wrote. If that is lost, see "Replace the authority" in docs/production.md`;
     throw new CliError('no-cluster', ExitCode.failed, message);
   }
 
@@ -148,11 +174,27 @@ export class ClusterFolder {
   }
 }
 
+function newKeys(): string {
+  const random = new SystemRandom();
+  const roles = keyRoles.filter((role) => role !== 'viewer');
+  return roles.map((role) => formatKey(generateKey(role, undefined, random))).join('\n');
+}
+
+function planText(plan: ClusterPlan): string {
+  return `${JSON.stringify(plan, undefined, 2)}\n`;
+}
+
 function parsePlan(text: string): ClusterPlan | undefined {
   try {
-    const { name, memory, ipv6, founders } = JSON.parse(text) as Record<keyof ClusterPlan, unknown>;
+    const { name, memory, ipv6, founders, aliases } = JSON.parse(text) as Record<keyof ClusterPlan, unknown>;
     if (typeof name !== 'string' || typeof memory !== 'string' || !Array.isArray(founders)) return undefined;
-    return { name, memory, ipv6: ipv6 === true, founders: founders.map(String) };
+    return {
+      name,
+      memory,
+      ipv6: ipv6 === true,
+      founders: founders.map(String),
+      aliases: Array.isArray(aliases) ? aliases.map(String) : [],
+    };
   } catch {
     return undefined;
   }

@@ -7,6 +7,7 @@ import { backUpFile, makeFolder, type Owner, replaceFile } from '../../platform/
 import { canListenOn, findUser } from '../../platform/this-machine.js';
 import { CliError, ExitCode } from '../../terminal/cli-error.js';
 import type { CliIo } from '../../terminal/cli-io.js';
+import { hostsOfCertificate } from './machine.js';
 import { configIn, INSTALLED, isSecret, MACHINE_FILES, type MachineFile, modeOf } from './machine-files.js';
 
 /** What has become of the files in `/etc/memdb`. */
@@ -16,6 +17,8 @@ export interface Installation {
   readonly kept: readonly MachineFile[];
   /** The paths under which replaced files are kept. */
   readonly backups: readonly string[];
+  /** The names that the former certificate had, and the new one lacks. */
+  readonly lostNames: readonly string[];
 }
 
 /**
@@ -34,7 +37,9 @@ export async function installFolder(folder: string, io: CliIo): Promise<Installa
   const isMember = has('ca.pem') && present('ca.pem').includes(given('ca.pem'));
   const stays = (name: MachineFile): boolean => isMember && has(name) && name !== 'cert.pem' && name !== 'key.pem';
   const { config } = configIn(stays('memdb.toml') ? INSTALLED : folder, io);
-  await checkFolder(folder, config, io);
+  const [own, ofFolder] = [config, configIn(folder, io).config].map(({ node }) => node.advertise.host);
+  const moved = `${join(INSTALLED, 'memdb.toml')} is for ${own}, and ${folder} for ${ofFolder}. If this machine has a new address, replace it in that file, and install again`;
+  await checkFolder(folder, config, io, own === ofFolder ? undefined : moved);
   if (!isMember) {
     checkNoData(config);
     if (has('memdb.toml')) checkNoData(configIn(INSTALLED, io).config);
@@ -43,10 +48,14 @@ export async function installFolder(folder: string, io: CliIo): Promise<Installa
   const differing = MACHINE_FILES.filter((name) => has(name) && !present(name).equals(given(name)));
   const backups = isMember ? [] : differing.map((name) => backUpFile(join(INSTALLED, name)));
   const installed = MACHINE_FILES.filter((name) => !stays(name));
+  const names = hostsOfCertificate(given('cert.pem')) ?? [];
+  const lostNames = isMember
+    ? (hostsOfCertificate(present('cert.pem')) ?? []).filter((name) => !names.includes(name))
+    : [];
   makeFolder(INSTALLED, 0o755);
   for (const name of installed)
     replaceFile(join(INSTALLED, name), given(name), modeOf(name), isSecret(name) ? owner : undefined);
-  return { installed, kept: differing.filter(stays), backups };
+  return { installed, kept: differing.filter(stays), backups, lostNames };
 }
 
 function userOfNode(): Owner {
@@ -54,22 +63,24 @@ function userOfNode(): Owner {
   return findUser('memdb') ?? refuse('there is no user memdb: install the package of MemDB first');
 }
 
-/** Throws unless a node with `config` could use the folder's keys and certificate on this machine. */
-async function checkFolder(folder: string, config: MemDbConfig, io: CliIo): Promise<void> {
+/** Throws unless a node with `config` could use the folder's keys and certificate on this machine. `moved` explains a mismatch. */
+async function checkFolder(folder: string, config: MemDbConfig, io: CliIo, moved: string | undefined): Promise<void> {
   const { host } = config.node.listen;
   if (!(await canListenOn(host)))
-    refuse(`this machine does not have the address ${host} (node.listen): is ${folder} the folder of another one?`);
+    refuse(
+      `this machine does not have the address ${host} (node.listen): ${moved ?? `is ${folder} the folder of another one?`}`,
+    );
   loadKeys(join(folder, 'keys.toml'), io);
   const [certFile, keyFile, caFile] = ['cert.pem', 'key.pem', 'ca.pem'].map((name) => join(folder, name));
   const trial = { ...config, tls: { ...config.tls, certFile, keyFile, caFile } };
   const faults = await faultsOfNodeCertificate(trial, loadNodeTls(trial, io), io);
-  if (faults.length > 0) refuse(faults.join('\n'));
+  if (faults.length > 0) refuse([...faults, ...(moved === undefined ? [] : [moved])].join('\n'));
 }
 
 function checkNoData({ node: { dataDir } }: MemDbConfig): void {
   if (namesIn(dataDir).every((name) => name === 'lost+found')) return;
   refuse(
-    `${dataDir} is not empty, and ${INSTALLED} is not of this cluster. To give up the node that has run here, stop it, and move that data away`,
+    `${dataDir} is not empty, and ${INSTALLED} does not trust this folder's authority. If that is a new one for the same cluster, append the folder's ca.pem to ${join(INSTALLED, 'ca.pem')} on every machine first. To give up the node that has run here, stop it, and move that data away`,
   );
 }
 

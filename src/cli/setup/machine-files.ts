@@ -24,6 +24,8 @@ export interface ClusterPlan {
   readonly ipv6: boolean;
   /** The hosts that form the cluster. */
   readonly founders: readonly string[];
+  /** The further names and addresses in every certificate. */
+  readonly aliases: readonly string[];
 }
 
 export function isSecret(file: string): boolean {

@@ -1,5 +1,7 @@
+import { isIPv6 } from 'node:net';
 import { isWildcard } from '../../config/address.js';
 import { LOCATION_NAME_PATTERN, LOCATION_NAME_RULE_TEXT } from '../../model/place-name.js';
+import { namesOfCertificate } from '../../platform/network/certificate-checks.js';
 import { CliError, ExitCode } from '../../terminal/cli-error.js';
 
 /** A machine of a cluster. */
@@ -19,6 +21,27 @@ export function parseMachines(words: readonly string[]): Machine[] {
   const twice = machines.find((_, at) => folders.indexOf(folders[at]) !== at);
   if (twice !== undefined) refuse(`${twice.host} is named twice`);
   return machines;
+}
+
+/** Reads the value of `--alias`, in which commas part several. A name may begin with `*.`. */
+export function parseAliases(text: string, earlier: readonly string[] = []): string[] {
+  const parse = (word: string): string => (word.startsWith('*.') ? `*.${parseHost(word.slice(2))}` : parseHost(word));
+  return [
+    ...earlier,
+    ...text
+      .split(/[\s,]+/)
+      .filter(Boolean)
+      .map(parse),
+  ];
+}
+
+/** The names and addresses in a certificate, in their canonical form. Undefined if it is missing or damaged. */
+export function hostsOfCertificate(pem: Uint8Array = new Uint8Array(0)): string[] | undefined {
+  try {
+    return namesOfCertificate(Buffer.from(pem)).map((name) => (isIPv6(name) ? parseHost(name) : name.toLowerCase()));
+  } catch {
+    return undefined;
+  }
 }
 
 /** Throws unless all machines have a zone, or none. One that was forgotten would be a zone of its own. */
@@ -50,11 +73,11 @@ function parseHost(text: string): string {
   if (/^(\[.*\]|[^:]+):\d+$/.test(text)) refuse(`leave out the port in "${text}": all machines use the usual ports`);
   if (text.includes('%')) refuse(`"${text}" names an interface of one machine: use an address that all can dial`);
   const bare = text.replace(/^\[(.*)\]$/, '$1').replace(/\.$/, '');
-  const isIPv6 = bare.includes(':');
-  const url = `http://${isIPv6 ? `[${bare}]` : bare}`;
+  const hasColon = bare.includes(':');
+  const url = `http://${hasColon ? `[${bare}]` : bare}`;
   const host = !/[/\\@?#]/.test(bare) && URL.canParse(url) ? new URL(url).hostname.replace(/[[\]]/g, '') : '';
   // A URL would take the typing errors 10.0.1 and 10.0.0.010 for 10.0.0.1 and 10.0.0.8.
-  if (!(isAddress(host) ? isIPv6 || host === bare : DNS_NAME.test(host)))
+  if (!(isAddress(host) ? hasColon || host === bare : DNS_NAME.test(host)))
     refuse(`"${text}" is no address or name of a machine, such as 10.0.0.1, fd00::1, db1.example or 10.0.0.1=ZONE`);
   if (isWildcard(host)) refuse(`${text} cannot be dialed: give the address at which others reach the machine`);
   return host;

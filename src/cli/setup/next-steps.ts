@@ -2,11 +2,11 @@ import { basename } from 'node:path';
 import type { PreparedMachine } from './cluster-folder.js';
 
 /** What `memdb init` has done. */
-export type InitAction = 'create' | 'add' | 'renew';
+export type InitAction = 'create' | 'add' | 'renew' | 'authority';
 
 /** The shell commands that put the folders to use. */
 export function nextSteps(action: InitAction, machines: readonly PreparedMachine[]): string[] {
-  const start = action === 'renew' ? [] : ['--start'];
+  const start = action === 'renew' || action === 'authority' ? [] : ['--start'];
   const steps = machines.flatMap(({ host, folder }) => [
     [
       'scp',

@@ -37,8 +37,12 @@ export async function createAuthority(name: string, nowMs: number): Promise<Cert
   return inPem(certificate, keys);
 }
 
-/** Makes a key and a certificate for the server at `host`. Throws if the authority is damaged or has expired. */
-export async function issueCertificate(authority: CertifiedKey, host: string, nowMs: number): Promise<CertifiedKey> {
+/** Makes a key and a certificate for the server at `hosts`. Throws if the authority is damaged or has expired. */
+export async function issueCertificate(
+  authority: CertifiedKey,
+  hosts: readonly string[],
+  nowMs: number,
+): Promise<CertifiedKey> {
   const privateKey = createPrivateKey(authority.key);
   if (!new X509Certificate(authority.cert).checkPrivateKey(privateKey))
     throw new Error('its key does not belong to its certificate');
@@ -47,7 +51,7 @@ export async function issueCertificate(authority: CertifiedKey, host: string, no
   const encoded = privateKey.export({ type: 'pkcs8', format: 'der' });
   const keys = await generateKeys();
   const certificate = await x509.X509CertificateGenerator.create({
-    subject: [{ CN: [host.slice(0, COMMON_NAME_MAX)] }],
+    subject: [{ CN: [hosts[0].slice(0, COMMON_NAME_MAX)] }],
     issuer: issuer.subjectName,
     notBefore: new Date(nowMs - BACKDATING_MS),
     notAfter: new Date(Math.min(nowMs + CERTIFICATE_LIFE_MS, issuer.notAfter.getTime())),
@@ -58,7 +62,9 @@ export async function issueCertificate(authority: CertifiedKey, host: string, no
       new x509.BasicConstraintsExtension(false, undefined, true),
       new x509.KeyUsagesExtension(x509.KeyUsageFlags.digitalSignature, true),
       new x509.ExtendedKeyUsageExtension([x509.ExtendedKeyUsage.serverAuth]),
-      new x509.SubjectAlternativeNameExtension([{ type: isIP(host) === 0 ? 'dns' : 'ip', value: host }]),
+      new x509.SubjectAlternativeNameExtension(
+        hosts.map((value) => ({ type: isIP(value) === 0 ? 'dns' : 'ip', value })),
+      ),
       // Strict verifiers, such as Python's, demand both identifiers.
       await x509.SubjectKeyIdentifierExtension.create(keys.publicKey),
       await x509.AuthorityKeyIdentifierExtension.create(issuer.publicKey),

@@ -36,6 +36,21 @@ serves_renewed() {
 }
 for host in 10.0.0.{1..4}; do eventually serves_renewed $host; done
 
+mv orders lost
+${block('authority')}
+cat orders2/ca.pem >> ca.pem
+${block('new certificates')}
+ln -s orders2 orders
+for host in $hosts; do eventually serves_renewed $host; done
+for host in $hosts; do ssh $host 'cat > /etc/memdb/ca.pem' < orders2/ca.pem; done
+cp orders2/ca.pem ca.pem
+cmp keys.toml orders2/10.0.0.4/keys.toml
+
+ssh 10.0.0.3 systemctl stop memdb
+renumber 10.0.0.3 10.0.0.9
+${block('move').replace(/^.* sed .*$/m, (line) => `says 'replace it in that file' ssh 10.0.0.9 memdb install 10.0.0.9\n${line}`)}
+eventually says healthy ssh 10.0.0.2 memdb status
+
 ssh 10.0.0.1 systemctl stop memdb
 eventually says degraded ssh 10.0.0.2 memdb status
 says '^paid$' timeout 60 node shop.mjs`,

@@ -13,7 +13,10 @@ const NAMES = [
   'restore',
   'prometheus',
   'add',
+  'move',
   'renew',
+  'authority',
+  'new certificates',
 ] as const;
 
 /** The text of a code block. Throws if the page has one that the tests do not know. */

@@ -36,6 +36,12 @@ says() {
   grep -qE "$1" <<<"$output" || { echo "${*:2}: expected <$1> in <$output>" >&2; return 1; }
 }
 
+# renumber OLD NEW: gives a machine another address.
+renumber() {
+  ssh "$1" "ip address del $1/24 dev eth0; ip address add $2/24 dev eth0"
+  mv "/opt/machines/$1" "/opt/machines/$2"
+}
+
 # machine HOST ADDRESS...: boots a machine that ssh and scp know as HOST.
 machine() {
   local home=/opt/machines/$1 address
