@@ -63,8 +63,10 @@ import type { EntryScan } from './databases/entries.js';
 import type { StandardSchema } from './databases/json-codec.js';
 import type { JsonValues } from './databases/json-values.js';
 import type { CompareAndSetResult } from './databases/key-calls.js';
-import { findOwnDatabase } from './databases/own-range.js';
+import { KeyTurns } from './databases/key-turns.js';
+import { OwnRange } from './databases/own-range.js';
 import { PartitionedDatabase } from './databases/partitioned-database.js';
+import type { AtomicContext } from './databases/root-key.js';
 import { Dispatcher } from './dispatch/dispatcher.js';
 import { type ClientStatistics, createStatistics, type Statistics } from './dispatch/statistics.js';
 import { Election } from './locks/election.js';
@@ -127,6 +129,8 @@ export class Client {
   readonly #locks: Locks;
   readonly #databases: Database[] = [];
   readonly #ownDatabases: Database[] = [];
+  readonly #atomic: AtomicContext;
+  readonly #ownRange: OwnRange;
   readonly #ready: Promise<void>;
   readonly #connectTimer: Alarm;
   #whenOpened: (error: MemDbError | undefined) => void = noop;
@@ -160,6 +164,8 @@ export class Client {
     this.#calls.ignored.warnOf('connect', options);
     this.#locks = new Locks(this.#calls, this.#dispatcher, ports);
     this.admin = new Admin(this.#calls, () => this.topology);
+    this.#atomic = { calls: this.#calls, ports, turns: new KeyTurns() };
+    this.#ownRange = new OwnRange((limits) => this.admin.status(undefined, limits));
     const identity = new Uint8Array(16);
     ports.random.fill(identity);
     const context: LinkContext = {
@@ -365,7 +371,7 @@ export class Client {
    */
   async explain(key: Key, options: OperationOptions = {}): Promise<KeyExplanation> {
     checkedOptions(options);
-    await this.#ready;
+    if (this.#dispatcher.routes === undefined) await this.#ready;
     const problem = typeErrorOf(key);
     if (problem !== undefined) throw problem;
     const { routes } = this.#dispatcher;
@@ -545,7 +551,7 @@ export class Client {
   database(number: number): Database {
     checkDatabase(number);
     this.#databases[number] ??= isAtomicDatabase(number)
-      ? new AtomicDatabase(number, this.#calls, this.#ports)
+      ? new AtomicDatabase(number, this.#atomic)
       : new PartitionedDatabase(number, this, this.#calls, this.#ports);
     return this.#databases[number];
   }
@@ -558,9 +564,7 @@ export class Client {
    */
   atomic(number = 0): Database {
     checkDatabase(number);
-    this.#ownDatabases[number] ??= new AtomicDatabase(number, this.#calls, this.#ports, (options) =>
-      findOwnDatabase(this.admin, number, options),
-    );
+    this.#ownDatabases[number] ??= new AtomicDatabase(number, this.#atomic, this.#ownRange);
     return this.#ownDatabases[number];
   }
 

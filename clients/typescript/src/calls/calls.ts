@@ -11,7 +11,7 @@ import { Form, LANE, type LaneOption, type Operation } from '../request/operatio
 import type { PreparedRequest, ReadBody } from '../request/prepared-request.js';
 import type { QuorumGetResult } from '../request/quorum-result.js';
 import { isTraced, runCall, withCall } from '../request/tracing.js';
-import { checkedBytes, checkOptionNames, checkSignal, sizeErrorOf, typeErrorOf } from './arguments.js';
+import { checkedBytes, checkedOptions, checkOptionNames, checkSignal, sizeErrorOf, typeErrorOf } from './arguments.js';
 import { IgnoredOptions } from './ignored-options.js';
 import { KeyPrefix } from './key-prefix.js';
 import { SerialCall, type SerialContext } from './serial-call.js';
@@ -40,6 +40,9 @@ export interface SerialValues {
   readonly next: Value | undefined;
 }
 
+/** Marks the options of a call that began before `close`. */
+const BEGUN: unique symbol = Symbol('begun');
+
 /** Turns calls of the client's methods into operations: checks the arguments and starts the operation. Hot path. */
 export class Calls {
   /** The client's default consistency level, encoded as in the wire protocol. */
@@ -51,9 +54,9 @@ export class Calls {
   readonly #settings: Settings;
   readonly #serialContext: SerialContext;
   #isClosed = false;
-  /** Number of unfinished serial (Paxos) operations. The dispatcher cannot count them: it sees only attempts. */
-  #serialsInFlight = 0;
-  #whenSerialsEnd: () => void = noop;
+  /** The unfinished calls that may take several requests. The dispatcher cannot count them, since it sees only those. */
+  #longCalls = 0;
+  #whenLongCallsEnd: () => void = noop;
   /** One controller for each long poll in flight, so that `close` can end them. */
   readonly #longPolls: Set<AbortController> = new Set();
   #resolve: (value: never) => void = noop;
@@ -81,8 +84,27 @@ export class Calls {
   close(callback: () => void): void {
     this.#isClosed = true;
     for (const stopper of this.#longPolls) stopper.abort();
-    this.#whenSerialsEnd = (): void => this.#dispatcher.operations.whenIdle(callback);
-    if (this.#serialsInFlight === 0) this.#whenSerialsEnd();
+    this.#whenLongCallsEnd = (): void => this.#dispatcher.operations.whenIdle(callback);
+    if (this.#longCalls === 0) this.#whenLongCallsEnd();
+  }
+
+  /** Runs a call that may send requests later. `close` waits for it, and lets those pass that have the options which `work` gets. */
+  async runLongCall<Result>(
+    options: OperationOptions | undefined,
+    work: (options: OperationOptions) => Promise<Result>,
+  ): Promise<Result> {
+    this.#checkOpen(options);
+    const begun = { ...checkedOptions(options ?? {}), [BEGUN]: true };
+    this.#longCalls++;
+    try {
+      return await work(begun);
+    } finally {
+      if (--this.#longCalls === 0) this.#whenLongCallsEnd();
+    }
+  }
+
+  #checkOpen(options: object | undefined): void {
+    if (this.#isClosed && !(typeof options === 'object' && options !== null && BEGUN in options)) throw closedError();
   }
 
   /** The place of a scan just after a stored key. Throws MemDbError while the client knows no topology. */
@@ -240,17 +262,17 @@ export class Calls {
     options: (ReadOptions & LaneOption) | undefined,
     read: ReadBody<Result>,
   ): Promise<Result> {
-    if (this.#isClosed) throw closedError();
+    this.#checkOpen(options);
     const timeoutMs = this.timeoutOf(options);
     if (options?.consistency !== undefined) encodeConsistency(options.consistency);
-    this.#serialsInFlight++;
+    this.#longCalls++;
     try {
       return await new Promise((resolve, reject) => {
         const { signal, [LANE]: lane } = options ?? {};
         new SerialCall(this.#serialContext, { ask, read, timeoutMs, signal, lane, resolve, reject }).start();
       });
     } finally {
-      if (--this.#serialsInFlight === 0) this.#whenSerialsEnd();
+      if (--this.#longCalls === 0) this.#whenLongCallsEnd();
     }
   }
 
@@ -295,7 +317,7 @@ export class Calls {
 
   /** Validates a call's options (throws MemDbError), then returns a pooled operation that is set up with them. */
   #operationFromOptions(options: (SetOptions & LaneOption) | undefined, stores = false): Operation {
-    if (this.#isClosed) throw closedError();
+    this.#checkOpen(options);
     const timeoutMs = this.timeoutOf(options);
     const level = options?.consistency === undefined ? this.level : encodeConsistency(options.consistency);
     if (options?.signal?.aborted === true) throw abortedBeforeStartError(options.signal);

@@ -21,10 +21,11 @@ export type Query = <Result>(command: Command, read: ReadReply<Result>) => Promi
  */
 type Answer<Result> = { readonly applied: boolean } & ({ readonly result: Result } | { readonly error: MemDbError });
 
-/** Calls `send` with the stored key to which commands go. */
+/** Calls `send` with the stored key to which commands go, and with the options that hold by then. */
 export type WithKey = <Result>(
-  send: (key: Uint8Array) => Promise<Result>,
+  send: (key: Uint8Array, options: OperationOptions | undefined) => Promise<Result>,
   options: OperationOptions | undefined,
+  isWrite: boolean,
 ) => Promise<Result>;
 
 /** Sends single Redis commands on one key to its proposer, and returns their results. */
@@ -39,13 +40,13 @@ export class CollectionCommands {
     this.#calls = calls;
     this.#name = checkedPrefixBytes(rootKey === undefined ? calls.prefix.stored(name) : name);
     this.#calledName = name;
-    this.#withKey = rootKey ?? ((send) => send(this.#name));
+    this.#withKey = rootKey ?? ((send, options) => send(this.#name, options));
   }
 
   async query<Result>(command: Command, read: ReadReply<Result>, options?: OperationOptions): Promise<Result> {
     this.#calls.ignored.warnOf('a read', options);
-    return this.#run(command, options, (key, words) =>
-      this.#calls.prepared(queryRequest(key, [words], answerReader(read)), options),
+    return this.#run(command, options, false, (key, words, limits) =>
+      this.#calls.prepared(queryRequest(key, [words], answerReader(read)), limits),
     );
   }
 
@@ -54,8 +55,8 @@ export class CollectionCommands {
       throw badArgument('a collection expires as a whole: call expire({ ttlMs }) after the write.');
     }
     this.#calls.ignored.warnOf('a write', options);
-    return this.#run(command, options, (key, words) =>
-      this.#calls.serial(executeOperation(key, [words]), options, answerReader(read)),
+    return this.#run(command, options, true, (key, words, limits) =>
+      this.#calls.serial(executeOperation(key, [words]), limits, answerReader(read)),
     );
   }
 
@@ -64,18 +65,19 @@ export class CollectionCommands {
     this.#calls.ignored.warnOf('a read', options);
     const send = this.#calls.createSeriesSender(options);
     return (command, read) =>
-      this.#run(command, options, (key, words) => send(queryRequest(key, [words], answerReader(read))));
+      this.#run(command, options, false, (key, words) => send(queryRequest(key, [words], answerReader(read))));
   }
 
   /** The call is named after its command. */
   #run<Result>(
     command: Command,
     options: OperationOptions | undefined,
-    send: (key: Uint8Array, words: CommandWords) => Promise<Answer<Result>>,
+    isWrite: boolean,
+    send: (key: Uint8Array, words: CommandWords, options: OperationOptions | undefined) => Promise<Answer<Result>>,
   ): Promise<Result> {
     return runCall(command[0].toLowerCase(), this.#calledName, undefined, async () => {
       const words = this.#wordsOf(command);
-      return resultOf(await this.#withKey((key) => send(key, words), options));
+      return resultOf(await this.#withKey((key, limits) => send(key, words, limits), options, isWrite));
     });
   }
 

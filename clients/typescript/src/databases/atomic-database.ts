@@ -7,7 +7,6 @@ import {
   checkedPairs,
   prefixOf,
 } from '../calls/arguments.js';
-import type { Calls } from '../calls/calls.js';
 import type { StepReply } from '../calls/commands.js';
 import { KeyWatch } from '../calls/key-watch.js';
 import { Scan } from '../calls/scan.js';
@@ -19,7 +18,6 @@ import { List } from '../collections/list.js';
 import {
   arrayOf,
   checkedReply,
-  errorIn,
   optional,
   type ReadReply,
   readBoolean,
@@ -41,7 +39,6 @@ import type {
   WatchOptions,
   WriteOptions,
 } from '../options.js';
-import type { ClientPorts } from '../ports.js';
 import type { ManyResult } from '../request/batch.js';
 import type { Version } from '../request/quorum-result.js';
 import { textOf } from '../request/text.js';
@@ -55,16 +52,14 @@ import { EntryScan } from './entries.js';
 import type { StandardSchema } from './json-codec.js';
 import { JsonValues, type ReplaceValue } from './json-values.js';
 import type { CompareAndSetResult, Comparison } from './key-calls.js';
+import { runManyCommands } from './many-commands.js';
 import { failed, forManyKeys, type Outcome } from './many-keys.js';
 import { FIRST_CURSOR, namesPage } from './names-page.js';
-import type { FindDatabase } from './root-key.js';
-import { expiryWords, RootKey, type Words } from './root-key.js';
+import type { OwnRange } from './own-range.js';
+import { type AtomicContext, expiryWords, RootKey, type Words } from './root-key.js';
 import type { Transaction } from './transaction.js';
 import { TransactionRun } from './transaction.js';
 import { TransactionCall, type TransactionContext } from './transaction-call.js';
-
-/** The most keys in one request of `getMany` or `setMany`. */
-const KEYS_PER_REQUEST = 1000;
 
 /** One of the databases 16 to 255. Each call is a few Redis commands on its root key, and so is linearizable. */
 export class AtomicDatabase implements Database {
@@ -76,11 +71,11 @@ export class AtomicDatabase implements Database {
     nameCalls(AtomicDatabase.prototype, '', DATABASE_CALLS, ({ number }) => ({ database: number }));
   }
 
-  /** Without `find`, the number is the cluster's. */
-  constructor(number: number, calls: Calls, ports: ClientPorts, find?: FindDatabase) {
+  /** Without a `range`, the number is the cluster's. */
+  constructor(number: number, context: AtomicContext, range?: OwnRange) {
     this.number = number;
-    this.#root = new RootKey(find ?? number, calls);
-    this.#transactions = { calls, commits: new CommitQueue(), ports };
+    this.#root = new RootKey(context, number, range);
+    this.#transactions = { calls: context.calls, commits: new CommitQueue(), ports: context.ports };
   }
 
   get(key: Key, options?: ReadOptions): Promise<string | undefined> {
@@ -245,10 +240,14 @@ export class AtomicDatabase implements Database {
   }
 
   #step(commands: readonly Words[], isWrite: boolean, options: ReadOptions | undefined): Promise<StepReply> {
+    this.#checkOptions(isWrite, options);
+    return isWrite ? this.#root.execute(commands, options) : this.#root.query(commands, options);
+  }
+
+  #checkOptions(isWrite: boolean, options: ReadOptions | undefined): void {
     if (options?.consistency === 'all')
       throw this.#refusal("decides each call at a majority, and cannot wait for 'all'. Leave consistency out.");
     this.#root.calls.ignored.warnOf(isWrite ? 'a write' : 'a read', options);
-    return isWrite ? this.#root.execute(commands, options) : this.#root.query(commands, options);
   }
 
   async #read<Result>(command: string, key: Key, read: ReadReply<Result>, options?: ReadOptions): Promise<Result> {
@@ -267,34 +266,19 @@ export class AtomicDatabase implements Database {
     );
   }
 
-  /**
-   * Runs independent commands, one request after the other. A request that is refused for its size, or for the rights to
-   * one of its keys, is sent again in halves. After any other error the remaining commands are not sent.
-   */
+  /** Never rejects. */
   async #runMany<Result>(
     commands: readonly Words[],
     isWrite: boolean,
     read: ReadReply<Result>,
     options: ReadOptions | undefined,
   ): Promise<Outcome<Result>[]> {
-    const outcomes: Outcome<Result>[] = [];
-    for (let most = KEYS_PER_REQUEST; outcomes.length < commands.length; ) {
-      const part = commands.slice(outcomes.length, outcomes.length + most);
-      try {
-        const { replies } = await this.#step(part, isWrite, options);
-        outcomes.push(...part.map((_, at) => outcomeOf(replies[at] ?? null, read)));
-        most = Math.min(2 * most, KEYS_PER_REQUEST);
-      } catch (thrown) {
-        const error = thrown as MemDbError;
-        const isOfSomeKeys = error.outcome === 'not-applied' && REFUSALS_OF_SOME_KEYS.has(error.code);
-        if (isOfSomeKeys && part.length > 1) most = Math.ceil(part.length / 2);
-        else outcomes.push(...part.map(() => failed(error)));
-        if (isOfSomeKeys) continue;
-        const unsent = failed(unsentError(error));
-        while (outcomes.length < commands.length) outcomes.push(unsent);
-      }
+    try {
+      this.#checkOptions(isWrite, options);
+      return await runManyCommands(this.#root, { commands, isWrite, read }, options);
+    } catch (error) {
+      return commands.map(() => failed(error));
     }
-    return outcomes;
   }
 
   #scan<Read>(options: KeysOptions | undefined, read: ReadReply<Read>): Scan<Read, string> {
@@ -310,23 +294,9 @@ export class AtomicDatabase implements Database {
   }
 
   #commandsOf(key: Key): CollectionCommands {
-    return new CollectionCommands(this.#root.calls, checkedKeyBytes(key), this.#root.withBytes);
+    const name = Uint8Array.from(checkedKeyBytes(key));
+    return new CollectionCommands(this.#root.calls, name, this.#root.withKey(name));
   }
-}
-
-const REFUSALS_OF_SOME_KEYS: ReadonlySet<string> = new Set(['batch-too-large', 'frame-too-large', 'not-permitted']);
-
-function outcomeOf<Result>(reply: RespValue, read: ReadReply<Result>): Outcome<Result> {
-  const error = errorIn(reply);
-  return error === undefined ? { value: read(reply), error } : failed(error);
-}
-
-function unsentError(earlier: MemDbError): MemDbError {
-  const { code, retryable } = earlier;
-  const message = 'This key was not sent, since the request for earlier keys of the call has failed.';
-  return earlier.outcome === 'not-applied'
-    ? earlier
-    : new MemDbError(code, message, { outcome: 'not-applied', retryable, cause: earlier });
 }
 
 function setCommand(key: Key, value: Value, options: CasOptions | undefined): Words {

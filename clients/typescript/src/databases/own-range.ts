@@ -1,5 +1,4 @@
 import { DATABASES, PARTITIONED_DATABASES } from '@memdb/protocol';
-import type { Admin } from '../calls/admin.js';
 import type { OperationOptions } from '../options.js';
 import { badArgument } from '../request/failures.js';
 
@@ -8,12 +7,47 @@ interface RangeGrants {
   readonly atomicCount?: number;
 }
 
-/** The cluster's number of the access key's atomic database `number`. Rejects with MemDbError if the key has fewer. */
-export async function findOwnDatabase(admin: Admin, number: number, options: OperationOptions): Promise<number> {
-  const { accessKey } = await admin.status(undefined, options);
-  const { atomicFrom, atomicCount = PARTITIONED_DATABASES } =
-    (accessKey as { readonly grants: RangeGrants } | undefined)?.grants ?? {};
-  const count = atomicFrom === undefined ? DATABASES - PARTITIONED_DATABASES : atomicCount;
-  if (number < count) return (atomicFrom ?? PARTITIONED_DATABASES) + number;
-  throw badArgument(`this access key has the atomic databases 0 to ${count - 1}, and not ${number}.`);
+/** Asks a node for its status, on a connection with the current access key. */
+export type AskStatus = (options: OperationOptions) => Promise<Readonly<Record<string, unknown>>>;
+
+/** The atomic databases of the client's access key, as far as it has learnt them. */
+export class OwnRange {
+  readonly #askStatus: AskStatus;
+  #range: { readonly first: number; readonly count: number } | undefined;
+  #learning: Promise<void> | undefined;
+  #keyChanges = 0;
+
+  constructor(askStatus: AskStatus) {
+    this.#askStatus = askStatus;
+  }
+
+  /** The cluster's number of the access key's database `own`; undefined before `learn`. Throws MemDbError if the key has fewer. */
+  numberOf(own: number): number | undefined {
+    if (this.#range === undefined) return undefined;
+    const { first, count } = this.#range;
+    if (own < count) return first + own;
+    throw badArgument(`this access key has the atomic databases 0 to ${count - 1}, and not ${own}.`);
+  }
+
+  /** Learns nothing if the access key changes meanwhile. Rejects with MemDbError. */
+  learn(options: OperationOptions): Promise<void> {
+    this.#learning ??= this.#ask(options).finally(() => {
+      this.#learning = undefined;
+    });
+    return this.#learning;
+  }
+
+  forget(): void {
+    this.#range = undefined;
+    this.#keyChanges++;
+  }
+
+  async #ask(options: OperationOptions): Promise<void> {
+    const keyChanges = this.#keyChanges;
+    const { accessKey } = await this.#askStatus(options);
+    const { atomicFrom, atomicCount = PARTITIONED_DATABASES } =
+      (accessKey as { readonly grants: RangeGrants } | undefined)?.grants ?? {};
+    const count = atomicFrom === undefined ? DATABASES - PARTITIONED_DATABASES : atomicCount;
+    if (keyChanges === this.#keyChanges) this.#range = { first: atomicFrom ?? PARTITIONED_DATABASES, count };
+  }
 }

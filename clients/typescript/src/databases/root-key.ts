@@ -1,54 +1,154 @@
-import { type CommandWords, databaseKeyPrefix, databaseOfBytes } from '@memdb/protocol';
+import {
+  byteText,
+  type CommandWords,
+  DATABASES,
+  databaseKeyPrefix,
+  databaseOfBytes,
+  MemDbError,
+} from '@memdb/protocol';
 import type { Calls } from '../calls/calls.js';
 import { executeOperation, queryRequest, readStepReply, type StepReply } from '../calls/commands.js';
 import { expiryOf } from '../calls/settings.js';
 import type { WithKey } from '../collections/collection-commands.js';
 import type { CasOptions, OperationOptions, Value } from '../options.js';
+import type { ClientPorts } from '../ports.js';
+import { abortedBeforeStartError } from '../request/failures.js';
+import { inTime } from '../request/in-time.js';
 import { bytesOf } from '../request/text.js';
+import type { KeyTurn, KeyTurns } from './key-turns.js';
+import type { OwnRange } from './own-range.js';
 
 /** A Redis command with its keys. */
 export type Words = readonly Value[];
 
-/** Asks the cluster for the number of a database. */
-export type FindDatabase = (options: OperationOptions) => Promise<number>;
-
-/** Sends commands to the one stored key of an atomic database. Those of one call run in one step. */
-export class RootKey {
+/** What the handles of a client's atomic databases share. */
+export interface AtomicContext {
   readonly calls: Calls;
-  readonly #find: FindDatabase;
-  #bytes: Uint8Array | undefined;
-  #finding: Promise<Uint8Array> | undefined;
+  readonly ports: ClientPorts;
+  readonly turns: KeyTurns;
+}
 
-  constructor(database: number | FindDatabase, calls: Calls) {
-    this.calls = calls;
-    this.#find = typeof database === 'number' ? async () => database : database;
-    if (typeof database === 'number') this.#bytes = databaseKeyPrefix(database);
+/** The keys of a call, by which it keeps its place. */
+export interface Claim {
+  readonly keys: () => readonly Value[];
+  readonly isWrite: boolean;
+  /** Whether it may take further requests after the first. */
+  readonly isLong?: boolean;
+}
+
+/** For commands that have one key each. */
+export function claimOf(commands: readonly Words[], isWrite: boolean): Claim {
+  return { keys: () => commands.map(([, key = '']) => key), isWrite };
+}
+
+/** Sends the requests of one call whose turn has come. */
+export class Sender {
+  /** The stored key of the database. */
+  readonly root: Uint8Array;
+  readonly options: OperationOptions | undefined;
+  readonly #calls: Calls;
+
+  constructor(calls: Calls, root: Uint8Array, options: OperationOptions | undefined) {
+    this.#calls = calls;
+    this.root = root;
+    this.options = options;
   }
 
-  /** Calls `send` with the stored key, at once if that is known. Calls that wait for it keep their order. */
-  readonly withBytes: WithKey = (send, options) => {
-    if (this.#bytes !== undefined) return send(this.#bytes);
-    this.#finding ??= this.#find({ timeoutMs: this.calls.timeoutOf(options) })
-      .then(databaseKeyPrefix)
-      .finally(() => {
-        this.#finding = undefined;
-      });
-    return this.#finding.then((bytes) => {
-      this.#bytes = bytes;
-      return send(bytes);
-    });
-  };
+  /** The commands run in one step. `isConditional`: see `SerialOperation`. */
+  send(commands: readonly Words[], isWrite: boolean, isConditional = false): Promise<StepReply> {
+    const { root, options } = this;
+    return isWrite
+      ? this.#calls.serial({ ...executeOperation(root, encoded(commands)), isConditional }, options, readStepReply)
+      : this.#calls.prepared(queryRequest(root, encoded(commands), readStepReply), options);
+  }
+}
+
+const STORED_KEYS: readonly Uint8Array[] = Array.from({ length: DATABASES }, (_, number) => databaseKeyPrefix(number));
+const NO_CLAIM: Claim = { keys: () => [], isWrite: false };
+
+/** Sends commands to the one stored key of an atomic database. Calls on the same keys keep their order. */
+export class RootKey {
+  readonly calls: Calls;
+  readonly #context: AtomicContext;
+  readonly #number: number;
+  readonly #range: OwnRange | undefined;
+
+  /** With a `range`, the number is that of the access key's own database. */
+  constructor(context: AtomicContext, number: number, range: OwnRange | undefined) {
+    this.calls = context.calls;
+    this.#context = context;
+    this.#number = number;
+    this.#range = range;
+  }
+
+  /** Calls `work` once the database is known and no earlier call on these keys can still send, which is mostly at once. Hot path. */
+  inTurn<Result>(
+    claim: Claim,
+    options: OperationOptions | undefined,
+    work: (sender: Sender, turn?: KeyTurn) => Promise<Result>,
+  ): Promise<Result> {
+    const root = this.#storedKey();
+    if (root !== undefined && claim.isLong !== true && this.#context.turns.pass())
+      return work(new Sender(this.calls, root, options));
+    return this.calls.runLongCall(options, (begun) => this.#awaitTurn(claim, begun, work));
+  }
+
+  async #awaitTurn<Result>(
+    { keys, isWrite, isLong }: Claim,
+    options: OperationOptions,
+    work: (sender: Sender, turn: KeyTurn) => Promise<Result>,
+  ): Promise<Result> {
+    const { turns, ports } = this.#context;
+    // Other calls may wait for the same answer about the range.
+    const { signal, ...withoutSignal } = options;
+    const timeoutMs = this.calls.timeoutOf(options);
+    const endAtMs = ports.clock.monotonicMs() + timeoutMs;
+    const turn = turns.take(
+      keys().map((key) => byteText(bytesOf(key))),
+      isWrite,
+    );
+    const { earlier } = turn;
+    let result: Promise<Result>;
+    try {
+      const errorOf = (): MemDbError => (signal?.aborted ? abortedBeforeStartError(signal) : behindError(timeoutMs));
+      if (earlier !== undefined) await inTime(ports.timers, timeoutMs, signal, () => earlier, errorOf);
+      // A write that began just before its deadline would needlessly end as `unknown`.
+      const leftMs = Math.ceil(Math.max(timeoutMs / 2, endAtMs - ports.clock.monotonicMs()));
+      let root = this.#storedKey();
+      for (; root === undefined; root = this.#storedKey())
+        await this.#range?.learn({ ...withoutSignal, timeoutMs: leftMs });
+      // A long call has its whole time for each request.
+      result = work(new Sender(this.calls, root, isLong ? options : { ...options, timeoutMs: leftMs }), turn);
+      if (isLong) await result;
+    } finally {
+      turn.end();
+    }
+    return result;
+  }
+
+  #storedKey(): Uint8Array | undefined {
+    const number = this.#range === undefined ? this.#number : this.#range.numberOf(this.#number);
+    return number === undefined ? undefined : STORED_KEYS[number];
+  }
+
+  /** For the calls on one collection. */
+  withKey(key: Uint8Array): WithKey {
+    const keys = (): Value[] => [key];
+    return (send, options, isWrite) =>
+      this.inTurn({ keys, isWrite }, options, (sender) => send(sender.root, sender.options));
+  }
 
   /** The cluster's number of the database. */
   number(options: OperationOptions): Promise<number> {
-    return this.withBytes(async (bytes) => databaseOfBytes(bytes, 0, bytes.length), options);
+    return this.inTurn(NO_CLAIM, options, async ({ root }) => databaseOfBytes(root, 0, root.length));
   }
 
-  query(commands: readonly Words[], options: OperationOptions | undefined): Promise<StepReply> {
-    return this.withBytes(
-      (bytes) => this.calls.prepared(queryRequest(bytes, encoded(commands), readStepReply), options),
-      options,
-    );
+  query(
+    commands: readonly Words[],
+    options: OperationOptions | undefined,
+    claim: Claim = claimOf(commands, false),
+  ): Promise<StepReply> {
+    return this.inTurn(claim, options, (sender) => sender.send(commands, false));
   }
 
   /** `isConditional`: see `SerialOperation`. */
@@ -56,20 +156,22 @@ export class RootKey {
     commands: readonly Words[],
     options: OperationOptions | undefined,
     isConditional = false,
+    claim: Claim = claimOf(commands, true),
   ): Promise<StepReply> {
-    return this.withBytes(
-      (bytes) =>
-        this.calls.serial({ ...executeOperation(bytes, encoded(commands)), isConditional }, options, readStepReply),
-      options,
-    );
+    return this.inTurn(claim, options, (sender) => sender.send(commands, true, isConditional));
   }
 
   /** Returns a function for the pages of one scan. They fail if the cluster is reset after the first. */
   createSeries(options: OperationOptions | undefined): (command: Words) => Promise<StepReply> {
     const send = this.calls.createSeriesSender(options);
     return (command) =>
-      this.withBytes((bytes) => send(queryRequest(bytes, encoded([command]), readStepReply)), options);
+      this.inTurn(NO_CLAIM, options, ({ root }) => send(queryRequest(root, encoded([command]), readStepReply)));
   }
+}
+
+function behindError(timeoutMs: number): MemDbError {
+  const message = `The call waited ${timeoutMs} ms (timeoutMs) for an earlier getMany or setMany of its key. It had no effect.`;
+  return new MemDbError('timeout', message, { outcome: 'not-applied' });
 }
 
 function encoded(commands: readonly Words[]): CommandWords[] {

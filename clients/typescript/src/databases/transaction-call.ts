@@ -4,7 +4,7 @@ import { Alarm } from '../connection/alarm.js';
 import type { OperationOptions } from '../options.js';
 import type { ClientPorts } from '../ports.js';
 import { badArgument, closedError } from '../request/failures.js';
-import { onAbort } from '../request/on-abort.js';
+import { inTime } from '../request/in-time.js';
 import { backoffMs, pause } from '../request/retry.js';
 import { runCallback } from '../request/tracing.js';
 import type { CommitQueue, Turn } from './commit-queue.js';
@@ -123,21 +123,7 @@ export class TransactionCall {
   /** Stops waiting for `work` at the deadline, or when the signal fires. */
   #inTime<Result>(work: () => Promise<Result>, reason?: string): Promise<Result> {
     const { timers } = this.#context.ports;
-    if (this.#signal?.aborted === true || this.#leftMs <= 0) return Promise.reject(this.#unfinishedError(reason));
-    return new Promise((resolve, reject) => {
-      const end = <Given>(settle: (given: Given) => void, given: Given): void => {
-        timers.stop(timer);
-        stopListening();
-        settle(given);
-      };
-      const giveUp = (): void => end(reject, this.#unfinishedError(reason));
-      const timer = timers.start(this.#leftMs, giveUp);
-      const stopListening = onAbort(this.#signal, giveUp);
-      work().then(
-        (result) => end(resolve, result),
-        (error) => end(reject, error),
-      );
-    });
+    return inTime(timers, this.#leftMs, this.#signal, work, () => this.#unfinishedError(reason));
   }
 
   #unfinishedError(reason: string | undefined): MemDbError {

@@ -159,7 +159,8 @@ export class TransactionRun implements Transaction {
 
   /** Sends the writes, unless what was read has changed. Returns whether they were committed. */
   async commit(options: OperationOptions): Promise<boolean> {
-    const { replies } = await this.#root.execute([...this.#guard(), this.#commandOfWrites()], options, true);
+    const claim = { keys: () => Array.from(this.#writes.values(), ({ name }) => name), isWrite: true };
+    const { replies } = await this.#root.execute([...this.#guard(), this.#commandOfWrites()], options, true, claim);
     if (replies.length !== 0) checkedReply(replies[0]);
     return replies.length !== 0;
   }
@@ -237,7 +238,8 @@ export class TransactionRun implements Transaction {
     // After a guard only the database's version matters.
     if (this.#versions.length > 2 * ALWAYS_GUARDED_KEYS_MAX)
       commands.push(['memdb.since', `${this.#snapshot ?? 0}`, ...(guard.length === 0 ? names : names.slice(0, 1))]);
-    const [versions, ...values] = (await this.#root.query(commands, this.#optionsOfRead())).replies;
+    const claim = { keys: () => names, isWrite: false };
+    const [versions, ...values] = (await this.#root.query(commands, this.#optionsOfRead(), claim)).replies;
     this.hasConflict = versions === undefined;
     if (this.hasConflict) throw conflictError();
     const [since] = values.splice(names.length);

@@ -100,6 +100,7 @@ export class Batches {
     for (let at = 0; at < answers.length; at++) {
       const { bytes: value, error } = answers[at] as KeyReply;
       const index = indexes[at] as number;
+      if (part.isTakenOut(index)) continue;
       if (error === undefined) this.#operations.succeedKey(batch, index, value);
       else if (error.code === 'batch-too-large' && !part.isAlone) alone.push(index);
       else if (mayRetry(operation, error)) {
@@ -114,6 +115,16 @@ export class Batches {
     return refusal;
   }
 
+  /** Call it before a write to a key with this hash; see `OpenReads`. It overwrites `KeyScratch` if it returns true. Hot path. */
+  readBeforeWrite(hash: number): boolean {
+    const { openReads } = this.#operations;
+    if (openReads.isEmpty) return false;
+    const reads = openReads.take(hash);
+    for (const { frame, index } of reads)
+      this.#sendFrame(frame, (frame.part as BatchPart).batch, { indexes: [index], bytes: 0 }, true, frame.link as Link);
+    return reads.length !== 0;
+  }
+
   /** Loads and hashes a key, and registers a write with `WriteOrder`. Returns the error if the key cannot be sent. */
   #loadKey(operation: Operation, batch: Batch, index: number, routes: Routes): MemDbError | undefined {
     const length = this.#scratch.load(batch.keys[index] as string | Uint8Array);
@@ -121,6 +132,7 @@ export class Batches {
     const hash = this.#scratch.hash(routes.hashSeed);
     batch.hashes[index] = hash;
     if (!operation.isWrite) return undefined;
+    if (this.readBeforeWrite(hash)) this.#scratch.load(batch.keys[index] as string | Uint8Array);
     const sequence = batch.sequences[index] as number;
     if (sequence === 0) batch.sequences[index] = this.#order.registerWrite(hash);
     else if (operation.lastError !== undefined && !this.#order.isLatestWrite(hash, sequence))
@@ -165,7 +177,7 @@ export class Batches {
       sent.key = batch.keys[index] as string | Uint8Array;
       sent.value = (batch.values[index] as Value | undefined) ?? '';
       this.#scratch.load(sent.key);
-    }
+    } else if (!sent.isWrite) this.#operations.openReads.add(sent);
     this.#operations.sendOrQueue(sent, link);
   }
 }

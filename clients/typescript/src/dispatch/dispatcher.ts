@@ -30,7 +30,7 @@ import { readReply } from '../request/reply-reader.js';
 import { retryDelayMs } from '../request/retry.js';
 import { Batches } from './batches.js';
 import { Operations, type OperationsContext } from './operations.js';
-import type { Routes } from './routes.js';
+import { hashOf, type Routes } from './routes.js';
 import type { Statistics } from './statistics.js';
 
 /** The dependencies and callbacks that the client passes to its dispatcher. */
@@ -132,6 +132,8 @@ export class Dispatcher implements OperationHandler {
       this.operations.fail(operation, clusterResetError());
       return;
     }
+    if (prepared?.hasEffect === true && prepared.target.kind === 'owners' && !this.operations.openReads.isEmpty)
+      this.#batches.readBeforeWrite(hashOf(prepared.target.name, routes?.hashSeed ?? 0));
     const link = prepared && routes?.pickLinkForTarget(prepared.target, operation.attempts);
     if (link === undefined) this.operations.park(operation);
     else this.operations.sendOrQueue(operation, link);
@@ -198,6 +200,7 @@ export class Dispatcher implements OperationHandler {
     const hash = this.#scratch.hash(routes.hashSeed);
     let link: Link | undefined;
     if (operation.isWrite) {
+      if (this.#batches.readBeforeWrite(hash)) this.#scratch.load(operation.key);
       operation.hash = hash;
       if (operation.sequence === 0) operation.sequence = order.registerWrite(hash);
       else if (operation.lastError !== undefined && !order.isLatestWrite(hash, operation.sequence)) {

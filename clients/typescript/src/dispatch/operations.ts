@@ -9,6 +9,7 @@ import { backlogError, queueFullError, timeoutError } from '../request/failures.
 import type { KeyScratch } from '../request/key-scratch.js';
 import { Form, type Operation, OperationList, State } from '../request/operation.js';
 import { withCall } from '../request/tracing.js';
+import { OpenReads } from './open-reads.js';
 import { OperationPool } from './operation-pool.js';
 import { SignalWatch } from './signal-watch.js';
 import type { Statistics } from './statistics.js';
@@ -34,6 +35,7 @@ export class Operations {
   readonly turn: Turn;
   readonly pool: OperationPool;
   readonly order: WriteOrder = new WriteOrder();
+  readonly openReads: OpenReads = new OpenReads();
   readonly lanes: Lanes;
   readonly #signals: SignalWatch;
   readonly #scratch: KeyScratch;
@@ -159,9 +161,10 @@ export class Operations {
   detachFromLink(operation: Operation): void {
     if (operation.link === undefined) return;
     operation.link = undefined;
-    if (!operation.isWrite) return;
     const { part } = operation;
-    if (part === undefined) this.order.unbindKeyFromLink(operation.hash);
+    if (!operation.isWrite) {
+      if (part?.isAlone === false) this.openReads.remove(operation, part);
+    } else if (part === undefined) this.order.unbindKeyFromLink(operation.hash);
     else for (const index of part.indexes) this.order.unbindKeyFromLink(part.batch.hashes[index] as number);
   }
 

@@ -13,6 +13,7 @@ import {
 import type { Link } from '../connection/link.js';
 import type { Address } from '../ports.js';
 import type { Target } from '../request/prepared-request.js';
+import { bucketOf } from './write-order.js';
 
 /** A node of the topology, and the connections to it that take requests. */
 export class NodeEntry {
@@ -30,10 +31,10 @@ export class NodeEntry {
     this.address = address;
   }
 
-  /** The connection for keys of this hash, or undefined when none is up. Hot path. */
+  /** The connection for keys of this hash, or undefined when none is up. Keys that follow each other's writes share it. Hot path. */
   pick(hash: number): Link | undefined {
     const count = this.ready.length;
-    return count === 1 ? this.ready[0] : count === 0 ? undefined : this.ready[hash % count];
+    return count === 1 ? this.ready[0] : count === 0 ? undefined : this.ready[bucketOf(hash) % count];
   }
 
   add(link: Link): void {
@@ -180,7 +181,7 @@ export class Routes {
   }
 }
 
-function hashOf({ namespace, key }: SerialName, seed: number): number {
+export function hashOf({ namespace, key }: SerialName, seed: number): number {
   const hash = namespace === Namespace.counter ? counterHash : keyHash;
   return hash(key, new DataView(key.buffer, key.byteOffset, key.byteLength), 0, key.length, seed);
 }

@@ -7,6 +7,10 @@ const BUCKET_SHIFT: number = 32 - Math.log2(BUCKETS);
 /** How many recent writes are remembered to detect a later write to the same key: 256 KiB, searched in 50 µs. */
 const RECENT_WRITES_MAX = 65536;
 
+export function bucketOf(hash: number): number {
+  return hash >>> BUCKET_SHIFT;
+}
+
 /**
  * Keeps writes to one key in call order, even if the program does not await them. Reads and writes use the
  * connection of unfinished earlier writes to their key. A refused write is not resent once a later write to its key was
@@ -24,14 +28,14 @@ export class WriteOrder {
   registerWrite(hash: number): number {
     // The numbers wrap after 2^32 writes, skipping 0, which means that a write has not begun.
     this.#next = this.#next === 0xffffffff ? 1 : this.#next + 1;
-    this.#last[hash >>> BUCKET_SHIFT] = this.#next;
+    this.#last[bucketOf(hash)] = this.#next;
     this.#log[this.#next & (RECENT_WRITES_MAX - 1)] = hash;
     return this.#next;
   }
 
   /** Whether write number `sequence` is still the latest to the key with this hash. False if it is too old to check. */
   isLatestWrite(hash: number, sequence: number): boolean {
-    if (this.#last[hash >>> BUCKET_SHIFT] === sequence) return true;
+    if (this.#last[bucketOf(hash)] === sequence) return true;
     const later = (this.#next - sequence) >>> 0;
     if (later >= RECENT_WRITES_MAX) return false;
     for (let back = 0; back < later; back++) {
@@ -48,7 +52,7 @@ export class WriteOrder {
 
   /** The connection that carries earlier writes to this key, or undefined when none is in flight. */
   linkInUse(hash: number): Link | undefined {
-    const bucket = hash >>> BUCKET_SHIFT;
+    const bucket = bucketOf(hash);
     return this.#inFlight[bucket] === 0 ? undefined : this.#links[bucket];
   }
 
@@ -63,14 +67,14 @@ export class WriteOrder {
 
   /** Records that a write to this key uses `link`. */
   bindKeyToLink(hash: number, link: Link): void {
-    const bucket = hash >>> BUCKET_SHIFT;
+    const bucket = bucketOf(hash);
     (this.#inFlight[bucket] as number)++;
     this.#links[bucket] = link;
   }
 
   /** Records that a write to the key with this hash has left its connection: answered, abandoned or rerouted. */
   unbindKeyFromLink(hash: number): void {
-    const bucket = hash >>> BUCKET_SHIFT;
+    const bucket = bucketOf(hash);
     if (--(this.#inFlight[bucket] as number) === 0) this.#links[bucket] = undefined;
   }
 }

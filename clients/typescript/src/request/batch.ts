@@ -60,10 +60,20 @@ export class BatchPart {
   indexes: readonly number[];
   /** True if the keys are sent as individual gets or sets, because their values do not fit into one batch frame. */
   readonly isAlone: boolean;
+  #takenOut: Set<number> | undefined;
 
   constructor(batch: Batch, indexes: readonly number[], isAlone: boolean) {
     this.batch = batch;
     this.indexes = indexes;
     this.isAlone = isAlone;
+  }
+
+  /** Leaves a key to another operation, although this one's frame may still have it (`OpenReads`). */
+  takeOut(index: number): void {
+    this.#takenOut = (this.#takenOut ?? new Set<number>()).add(index);
+  }
+
+  isTakenOut(index: number): boolean {
+    return this.#takenOut?.has(index) === true;
   }
 }
