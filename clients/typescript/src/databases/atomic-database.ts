@@ -1,4 +1,4 @@
-import { byteText, MemDbError, type RespValue, textBytes, type WireStamp } from '@memdb/protocol';
+import { MemDbError, type RespValue, type WireStamp } from '@memdb/protocol';
 import {
   checkComparison,
   checkedBytes,
@@ -43,11 +43,11 @@ import type { ManyResult } from '../request/batch.js';
 import type { Version } from '../request/quorum-result.js';
 import { textOf } from '../request/text.js';
 import { nameCalls, runCall } from '../request/tracing.js';
+import { listAtomicNames } from './atomic-entries.js';
 import { AtomicWatch } from './atomic-watch.js';
 import { CommitQueue } from './commit-queue.js';
 import type { Database } from './database.js';
 import { checkWatchOfKeys, DATABASE_CALLS } from './database.js';
-import type { ListNames } from './entries.js';
 import { EntryScan } from './entries.js';
 import type { StandardSchema } from './json-codec.js';
 import { JsonValues, type ReplaceValue } from './json-values.js';
@@ -176,23 +176,9 @@ export class AtomicDatabase implements Database {
     return new KeyWatch(calls, ports, checkWatchOfKeys(options), new AtomicWatch(this.#root).source);
   }
 
-  /** A place has the cursors before and after its page, and the last name. If the page has other bounds by then, all of it is repeated. */
   entries(options: EntriesOptions = {}): EntryScan {
     this.#root.calls.ignored.warnOf('entries', options);
-    const [prefix, query] = [prefixOf(options), this.#root.createSeries(options)];
-    const list: ListNames = async (place) => {
-      const [, cursor = FIRST_CURSOR, end, last = ''] = /^(\d+)(?: (\d*) (.*))?$/s.exec(byteText(place)) ?? [];
-      const { items, next = '' } = await namesPage(query, prefix, cursor);
-      const names = items
-        .map(byteText)
-        .filter((name) => end !== next || name > last)
-        .sort();
-      const named = names.map((name) => ({
-        name: textBytes(name),
-        place: () => textBytes(`${cursor} ${next} ${name}`),
-      }));
-      return { items: named, next: next === '' ? undefined : textBytes(next) };
-    };
+    const list = listAtomicNames(this.#root.createSeries(options), prefixOf(options));
     // Redis clients can store the empty key, which `getMany` refuses.
     const getMany: Database['getMany'] = (keys, given) =>
       forManyKeys(

@@ -8,9 +8,11 @@ const NAMES_PER_PAGE = 1000;
 /** A node limits the length of a pattern, so only the start of a prefix is sent. */
 const PATTERN_PREFIX_BYTES = 1024;
 
+export type QueryNames = (command: Words) => Promise<StepReply>;
+
 /** Reads one page of the keys of an atomic database. */
 export async function namesPage(
-  query: (command: Words) => Promise<StepReply>,
+  query: QueryNames,
   prefix: Uint8Array,
   cursor: string,
 ): Promise<{ readonly items: Uint8Array[]; readonly next: string | undefined }> {
