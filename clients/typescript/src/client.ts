@@ -56,6 +56,7 @@ import { SortedSet } from './collections/sorted-set.js';
 import { Alarm } from './connection/alarm.js';
 import { HandshakeTimeouts } from './connection/handshake-timeouts.js';
 import type { Link, LinkContext } from './connection/link.js';
+import { RunningTime } from './connection/running-time.js';
 import { Session } from './connection/session.js';
 import { AtomicDatabase } from './databases/atomic-database.js';
 import { checkDatabase, type Database } from './databases/database.js';
@@ -140,7 +141,9 @@ export class Client {
 
   constructor(options: CreateClientOptions) {
     const settings = settingsOf(options);
-    const { ports } = options;
+    const time = new RunningTime(options.ports);
+    const { random, transport } = options.ports;
+    const ports: ClientPorts = { clock: time, timers: time, random, transport, warn: (text) => options.ports.warn?.(text) };
     this.#ports = ports;
     this.#connectTimer = new Alarm(ports.timers);
     this.session = new Session(settings.token);
@@ -152,6 +155,9 @@ export class Client {
       scratch,
       statistics: this.#statistics,
       onStaleTopology,
+      checkForPause: () => {
+        if (time.takeLongPause()) this.#connections.heartbeat.testAllLinks();
+      },
       unreachableReason: () => this.#connections.unreachableReason,
     });
     this.#calls = new Calls({
@@ -162,7 +168,7 @@ export class Client {
       ports,
     });
     this.#calls.ignored.warnOf('connect', options);
-    this.#locks = new Locks(this.#calls, this.#dispatcher, ports);
+    this.#locks = new Locks(this.#calls, this.#dispatcher, options.ports);
     this.admin = new Admin(this.#calls, () => this.topology);
     this.#atomic = { calls: this.#calls, ports, turns: new KeyTurns() };
     this.#ownRange = new OwnRange((limits) => this.admin.status(undefined, limits));

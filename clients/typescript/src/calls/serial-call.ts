@@ -75,7 +75,7 @@ export class SerialCall<Result> {
   constructor(context: SerialContext, options: SerialCallOptions<Result>) {
     this.#context = context;
     this.#options = options;
-    this.#endMs = context.dispatcher.turn.nowMs() + options.timeoutMs;
+    this.#endMs = context.dispatcher.turn.readClock() + options.timeoutMs;
     this.#nextAttemptTimer = new Alarm(context.ports.timers);
     this.#era = context.dispatcher.era;
     this.#id = context.ids.next(this.#era);

@@ -54,6 +54,7 @@ export interface NodeEvent {
  */
 export class Connections implements DialerEvents, SeedSearchEvents, LinkOwner {
   readonly zones: ZoneDistances;
+  readonly heartbeat: Heartbeat;
   readonly #context: LinkContext;
   readonly #dispatcher: Dispatcher;
   readonly #statistics: Statistics;
@@ -64,7 +65,6 @@ export class Connections implements DialerEvents, SeedSearchEvents, LinkOwner {
   #seeds: SeedSearch;
   /** Checks that the first node that answered belongs to the right cluster. */
   #check: ContactCheck | undefined = undefined;
-  readonly #heartbeat: Heartbeat;
   readonly #request: TopologyRequest;
   #nodes: Map<number, NodeEntry> = new Map();
   readonly #dialers: Map<NodeEntry, readonly Dialer[]> = new Map();
@@ -100,7 +100,7 @@ export class Connections implements DialerEvents, SeedSearchEvents, LinkOwner {
     this.#contacts = seeds;
     this.#seeds = new SeedSearch(context, seeds, this);
     this.zones = new ZoneDistances(context, dispatcher, () => this.#finishConnectIfAllNodesTried());
-    this.#heartbeat = new Heartbeat(context, dispatcher, () => this.zones.onHeartbeat());
+    this.heartbeat = new Heartbeat(context, dispatcher, () => this.zones.onHeartbeat());
     this.#request = new TopologyRequest(dispatcher, context.ports.timers, (topology, link) =>
       this.#onTopology(topology, link),
     );
@@ -108,7 +108,7 @@ export class Connections implements DialerEvents, SeedSearchEvents, LinkOwner {
 
   start(): void {
     this.#seeds.start();
-    this.#heartbeat.start();
+    this.heartbeat.start();
   }
 
   /** The latest topology; undefined until a node has sent one. */
@@ -175,7 +175,7 @@ export class Connections implements DialerEvents, SeedSearchEvents, LinkOwner {
     this.#isClosed = true;
     this.#seeds.stop();
     this.#check?.stop();
-    this.#heartbeat.stop();
+    this.heartbeat.stop();
     this.#request.stop();
     this.#settleTimer.stop();
     for (const dialers of this.#dialers.values()) for (const dialer of dialers) dialer.stop();

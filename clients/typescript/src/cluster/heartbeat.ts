@@ -1,3 +1,4 @@
+import type { MemDbError } from '@memdb/protocol';
 import { Alarm } from '../connection/alarm.js';
 import type { Link, LinkContext } from '../connection/link.js';
 import type { Dispatcher } from '../dispatch/dispatcher.js';
@@ -7,6 +8,8 @@ import { PING } from '../request/prepared-request.js';
 const HEARTBEAT_INTERVAL_MS = 1000;
 /** A connection is closed after this many heartbeat intervals without an answer to a ping. */
 const SILENT_BEATS_MAX = 5;
+/** After a pause, an idle connection that says nothing for this long is replaced. A NAT may have forgotten it. */
+const TEST_MS = 500;
 
 /** A connection's traffic counters at the last heartbeat check. */
 interface TrafficSnapshot {
@@ -42,8 +45,29 @@ export class Heartbeat {
     this.#nextBeat.stop();
   }
 
+  /** Holds back the requests of each connection until it has answered a ping. A write that is sent on a dead one ends as `unknown`. */
+  testAllLinks(): void {
+    for (const link of [...this.#context.links]) if (link.canPing && !link.isInDoubt) this.#test(link);
+  }
+
+  #test(link: Link): void {
+    const { chunks } = link;
+    const trust = (): void => {
+      link.isInDoubt = false;
+      this.#dispatcher.pump(link);
+    };
+    const onFailure = ({ code }: MemDbError): void => {
+      const isDead = code === 'timeout' && link.chunks === chunks && !link.hasOpenWrite;
+      if (isDead) link.destroy(connectionLostError(link.address, new Error('it said nothing after a pause of this program')));
+      else trust();
+    };
+    link.isInDoubt = true;
+    this.#dispatcher.sendInternalRequest(link, PING, TEST_MS, trust, onFailure);
+  }
+
   #checkAllLinks(): void {
     this.start();
+    this.#dispatcher.checkForPause();
     this.#onBeat();
     for (const link of [...this.#context.links]) if (link.peer !== undefined) this.#checkLinkLiveness(link);
   }

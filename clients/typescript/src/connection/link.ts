@@ -139,6 +139,8 @@ export class Link implements ConnectionHandler, OperationLink {
   isSilent = false;
   /** Whether the node has found no quorum since the last heartbeat. Other replicas are tried first. */
   isUnavailable = false;
+  /** Whether requests wait for the answer to a ping, since the connection may have ended while the program stood. */
+  isInDoubt = false;
   /** Monotonic time at which the handshake ended. */
   readyAtMs = 0;
   readonly #context: LinkContext;
@@ -198,13 +200,18 @@ export class Link implements ConnectionHandler, OperationLink {
 
   /** Whether a request can be sent now. */
   get hasCapacity(): boolean {
-    if (this.#state !== 'ready' || this.#isCongested || this.#backoffTimer.isRunning) return false;
+    if (this.#state !== 'ready' || this.#isCongested || this.isInDoubt || this.#backoffTimer.isRunning) return false;
     return this.window.hasCapacity && this.pending.inFlight < this.#maxInFlight;
   }
 
   /** Whether no request is queued or unanswered, apart from long polls. */
   get isIdle(): boolean {
     return this.window.isEmpty && this.queue.length === 0;
+  }
+
+  /** Whether a request awaits its reply that could not be sent again. */
+  get hasOpenWrite(): boolean {
+    return this.pending.some(({ hasEffect }) => hasEffect);
   }
 
   /** Whether a request would be sent at once, with little before it. */

@@ -85,6 +85,10 @@ export class PendingReplies {
     this.abandoned++;
   }
 
+  some(matches: (operation: Operation) => boolean): boolean {
+    return this.#operations.some((operation) => operation !== undefined && matches(operation));
+  }
+
   /** Passes every waiting operation to `each`, in slot order, after the connection is lost. */
   drain(each: (operation: Operation) => void): void {
     const operations = this.#operations;

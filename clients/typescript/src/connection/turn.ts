@@ -18,10 +18,13 @@ export class Turn {
 
   /** Monotonic milliseconds, cached for the current iteration of the event loop. */
   nowMs(): number {
-    if (this.#nowMs < 0) {
-      this.#nowMs = this.#clock.monotonicMs();
-      this.#scheduleEndOfTurn();
-    }
+    return this.#nowMs < 0 ? this.readClock() : this.#nowMs;
+  }
+
+  /** The time at which a call begins. The program may have computed for long since its last call of this turn. */
+  readClock(): number {
+    this.#nowMs = this.#clock.monotonicMs();
+    this.#scheduleEndOfTurn();
     return this.#nowMs;
   }
 

@@ -37,6 +37,8 @@ import type { Statistics } from './statistics.js';
 export interface DispatcherContext extends OperationsContext {
   /** Called when a node's answer shows that the client's topology is out of date. */
   onStaleTopology(link: Link): void;
+  /** Lets no request be sent on an untested connection if the program has stood for long. */
+  checkForPause(): void;
   /** Why no node is connected, as a sentence. */
   unreachableReason(): string;
 }
@@ -53,6 +55,7 @@ export class Dispatcher implements OperationHandler {
   era = 0;
   readonly operations: Operations;
   readonly turn: Turn;
+  readonly checkForPause: () => void;
   readonly #context: DispatcherContext;
   readonly #scratch: KeyScratch;
   readonly #statistics: Statistics;
@@ -61,6 +64,7 @@ export class Dispatcher implements OperationHandler {
 
   constructor(context: DispatcherContext) {
     this.#context = context;
+    this.checkForPause = context.checkForPause;
     this.#scratch = context.scratch;
     this.#statistics = context.statistics;
     this.#random = context.ports.random;
@@ -76,12 +80,14 @@ export class Dispatcher implements OperationHandler {
   /** Starts the timeout of an operation and sends it. The caller takes it from the pool and fills it in first. */
   start(operation: Operation): void {
     this.operations.begin(operation);
+    this.checkForPause();
     this.dispatch(operation);
   }
 
   /** Starts an operation with an absolute deadline, so that several attempts of one call can share it. */
   startWithDeadline(operation: Operation, deadlineAt: number): void {
     this.operations.begin(operation);
+    this.checkForPause();
     operation.deadlineAt = deadlineAt;
     this.#armTimerAndDispatch(operation);
   }

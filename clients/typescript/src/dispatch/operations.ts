@@ -76,7 +76,7 @@ export class Operations {
   /** Starts an operation's time limit and listens to its signal. */
   begin(operation: Operation): void {
     if (operation.form === Form.own) this.#internalCount++;
-    operation.deadlineAt = this.turn.nowMs() + operation.timeoutMs;
+    operation.deadlineAt = this.turn.readClock() + operation.timeoutMs;
     this.pool.scheduleNextCheck(operation);
     if (operation.signal !== undefined) this.#signals.add(operation, operation.signal);
   }
