@@ -1,10 +1,10 @@
 import { tracingChannel } from 'node:diagnostics_channel';
-import type { MemDbError, TracedCall } from '@memdb/client';
+import { MemDbError, type TracedCall } from '@memdb/client';
 import { type Span, SpanKind, SpanStatusCode, type Tracer } from '@opentelemetry/api';
 
 /**
  * Makes an OpenTelemetry span of each call of every MemDB client in this process. Returns a function that ends this.
- * The spans have no keys, since those may be private.
+ * The spans have no keys and no messages of errors, since those may quote private data.
  *
  * @example traceMemDb(trace.getTracer('memdb'));
  */
@@ -21,8 +21,8 @@ export function traceMemDb(tracer: Tracer): () => void {
       spans.set(traced, tracer.startSpan(traced.call, { kind: SpanKind.CLIENT, attributes }));
     },
     error(traced: TracedCall): void {
-      const { code = '_OTHER', message } = (traced.error ?? {}) as MemDbError;
-      spans.get(traced)?.setAttribute('error.type', code).setStatus({ code: SpanStatusCode.ERROR, message });
+      const code = traced.error instanceof MemDbError ? traced.error.code : '_OTHER';
+      spans.get(traced)?.setAttribute('error.type', code).setStatus({ code: SpanStatusCode.ERROR });
     },
     asyncEnd: (traced: TracedCall): void => spans.get(traced)?.end(),
     end(): void {},

@@ -21,6 +21,24 @@ staged('the example makes one span of each call', {}, async (t, { db }) => {
   t.deepEqual(spans, ['set,,', 'cas,3,', 'counter.subtract,,', 'get,,', 'transaction,16,', 'hget,,wrong-type']);
 });
 
+staged('the example exports no stored value, also when an error quotes one', {}, async (t, { db }) => {
+  const exporter = new InMemorySpanExporter();
+  await db.set('a', '{"card":4111111111111111111}');
+  const stop = traceMemDb(
+    new BasicTracerProvider({ spanProcessors: [new SimpleSpanProcessor(exporter)] }).getTracer('memdb'),
+  );
+  await t.throwsAsync(db.json().get('a'), { message: /4111/ });
+  await t.throwsAsync(
+    db.atomic().transaction(() => Promise.reject(Object.assign(new Error('4111'), { code: '4111' }))),
+  );
+  stop();
+  const spans = exporter
+    .getFinishedSpans()
+    .map(({ name, attributes, status, events }) => [name, attributes, status, events]);
+  t.regex(JSON.stringify(spans), /wrong-type.*_OTHER/);
+  t.notRegex(JSON.stringify(spans), /4111/);
+});
+
 staged('an error names its call, also when several calls fail for one reason', {}, async (t, { db, cluster }) => {
   cluster.crash('n1', { powerLoss: false });
   const calls = [
