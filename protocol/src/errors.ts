@@ -13,6 +13,9 @@ export interface MemDbErrorOptions {
   readonly operationId?: string | undefined;
 }
 
+/** A bundler may give a process several copies of this class, which share one client. */
+const BRAND = Symbol.for('memdb.error');
+
 /**
  * The error of every failed operation. Branch on `code`, which is stable, and on `outcome`. The message is for people
  * and may change; never match on it.
@@ -41,6 +44,16 @@ export class MemDbError extends Error {
   declare readonly call?: string;
   /** The key, or the name of the counter or lock, of that call. */
   declare readonly key?: string | Uint8Array;
+
+  static {
+    Object.defineProperty(MemDbError.prototype, BRAND, { value: true });
+    Object.defineProperty(MemDbError, Symbol.hasInstance, {
+      value(this: unknown, given: unknown): boolean {
+        if (this !== MemDbError) return Function.prototype[Symbol.hasInstance].call(this, given);
+        return typeof given === 'object' && given !== null && BRAND in given;
+      },
+    });
+  }
 
   constructor(code: ErrorCodeName, message: string, options: MemDbErrorOptions = {}) {
     super(message, options.cause === undefined ? undefined : { cause: options.cause });

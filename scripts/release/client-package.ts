@@ -33,9 +33,8 @@ export function packClient(target: string): void {
 
 function clientManifest(): object {
   const { version, description, license } = readManifest('clients/typescript');
-  // Node.js takes `module-sync` for `require` too, so that a process has one `MemDbError`. So do bundlers with `module`.
+  // With `module-sync`, Node.js would load other files for `require` than those that a tracer of deployments copies.
   const conditionsOf = (file: string): object => ({
-    'module-sync': `./dist/${file}.js`,
     module: `./dist/${file}.js`,
     require: `./cjs/${file}.js`,
     default: `./dist/${file}.js`,

@@ -93,3 +93,15 @@ test('a ProtocolError names the offset and what was wrong', (t) => {
   t.is(error.code, 'bad-request');
   t.is(error.message, 'key of 9 bytes in a request with room for 2 (at byte 30)');
 });
+
+test('every copy of MemDbError knows the errors of the others, and a subclass only its own', async (t) => {
+  const copy = await import(new URL('errors.js?copy', import.meta.resolve('@memdb/protocol')).href);
+  class Mine extends MemDbError {}
+  const error = new copy.MemDbError('timeout', '');
+  t.not(copy.MemDbError, MemDbError);
+  t.deepEqual(
+    [error, new Mine('timeout', ''), new Error(), { name: 'MemDbError' }, null].map((one) => one instanceof MemDbError),
+    [true, true, false, false, false],
+  );
+  t.deepEqual([error instanceof Mine, new Mine('timeout', '') instanceof Mine], [false, true]);
+});

@@ -19,6 +19,8 @@ await db.set('greeting', 'hello');
 await db.close();`;
 const COMMON_JS = `
 require('@memdb/server/testing').startCluster.name;
+// A tracer of deployments copies only the files of the condition "require".
+require('node:assert').match(require.resolve('@memdb/client'), /cjs.index.js$/);
 require('@memdb/client').connect(process.argv[2], { connectTimeoutMs: 60_000 }).then((db) => db.close());`;
 
 test('the packed server and client work outside the checkout, as CommonJS, in a bundle, and for the shop', async (t) => {
@@ -37,7 +39,7 @@ test('the packed server and client work outside the checkout, as CommonJS, in a 
   const dev = memdb('dev', '--nodes', '1', '--port', `${port}`, '--manager-port', `${port + 400}`);
   const [url] = await dev.printed(/memdb:\/\/[^']+/);
   await run(process.execPath, ['program.js', url], { cwd: directory });
-  await run(process.execPath, ['--no-experimental-require-module', 'program.cjs', url], { cwd: directory });
+  await run(process.execPath, ['program.cjs', url], { cwd: directory });
   await build({
     absWorkingDir: directory,
     entryPoints: ['program.js'],
