@@ -1,3 +1,4 @@
+import { TextDecoder } from 'node:util';
 import { briefCopy, ownCopy } from './bytes.js';
 import { decodeErrorBody, errorBodyBytes } from './error-body.js';
 import { type MemDbError, ProtocolError } from './errors.js';

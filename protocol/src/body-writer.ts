@@ -1,3 +1,4 @@
+import { TextEncoder } from 'node:util';
 import { briefBytes, viewOf } from './bytes.js';
 import { writeCounter } from './frame.js';
 import { BALLOT_BYTES, type Ballot, STAMP_BYTES, type WireStamp, writeBallot, writeStamp } from './stamp.js';

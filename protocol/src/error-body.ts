@@ -1,3 +1,4 @@
+import { TextDecoder, TextEncoder } from 'node:util';
 import { BodyWriter } from './body-writer.js';
 import { ErrorCode, type ErrorCodeName, errorCodeName, errorDefaults, type Outcome } from './error-codes.js';
 import { MemDbError, ProtocolError } from './errors.js';

@@ -1,3 +1,4 @@
+import { TextEncoder } from 'node:util';
 import nacl from 'tweetnacl';
 
 /** Length in bytes of an access key's secret. */
@@ -10,6 +11,20 @@ const encoder = new TextEncoder();
 const transcriptLabel = encoder.encode('memdb handshake v1');
 const serverLabel = encoder.encode('server');
 const clientLabel = encoder.encode('client');
+
+/**
+ * tweetnacl takes only instances of the global `Uint8Array`, which under jsdom a `Buffer` is not. `Buffer.concat` would also put secrets
+ * into the pool that all small Buffers of the process share.
+ */
+function joined(...parts: Uint8Array[]): Uint8Array {
+  const bytes = new Uint8Array(parts.reduce((sum, { length }) => sum + length, 0));
+  let at = 0;
+  for (const part of parts) {
+    bytes.set(part, at);
+    at += part.length;
+  }
+  return bytes;
+}
 
 /** One side's part of an X25519 agreement (RFC 7748), for one handshake. */
 export interface KeyPair {
@@ -35,7 +50,7 @@ export const naclAgreement: KeyAgreement = {
     return {
       publicKey: nacl.box.keyPair.fromSecretKey(secretKey).publicKey,
       agree(otherPublicKey) {
-        const shared = nacl.scalarMult(secretKey, otherPublicKey);
+        const shared = nacl.scalarMult(secretKey, joined(otherPublicKey));
         secretKey.fill(0);
         return shared;
       },
@@ -56,7 +71,7 @@ export function sharedSecret(own: KeyPair, otherPublicKey: Uint8Array): Uint8Arr
 
 /** SHA-512 over everything both sides sent: roles, versions, features, cluster, identities, public keys, nonces. */
 export function transcriptHash(helloBody: Uint8Array, welcomeBodyWithoutProof: Uint8Array): Uint8Array {
-  return nacl.hash(Buffer.concat([transcriptLabel, helloBody, welcomeBodyWithoutProof]));
+  return nacl.hash(joined(transcriptLabel, helloBody, welcomeBodyWithoutProof));
 }
 
 export interface Proofs {
@@ -69,17 +84,16 @@ export interface Proofs {
  * transcript, and differ by side to defeat reflection attacks.
  */
 export function handshakeProofs(secret: Uint8Array, shared: Uint8Array, transcript: Uint8Array): Proofs {
-  // Buffer.concat would put the secrets into the pool that all small Buffers of the process share.
-  const sessionKey = nacl.hash(Uint8Array.of(...secret, ...shared, ...transcript));
+  const sessionKey = nacl.hash(joined(secret, shared, transcript));
   return {
-    server: hmacSha512(sessionKey, Buffer.concat([serverLabel, transcript])).subarray(0, PROOF_BYTES),
-    client: hmacSha512(sessionKey, Buffer.concat([clientLabel, transcript])).subarray(0, PROOF_BYTES),
+    server: hmacSha512(sessionKey, joined(serverLabel, transcript)).subarray(0, PROOF_BYTES),
+    client: hmacSha512(sessionKey, joined(clientLabel, transcript)).subarray(0, PROOF_BYTES),
   };
 }
 
 /** Whether two proofs are equal, in constant time. */
 export function sameProof(a: Uint8Array, b: Uint8Array): boolean {
-  return a.length === PROOF_BYTES && b.length === PROOF_BYTES && nacl.verify(a, b);
+  return a.length === PROOF_BYTES && b.length === PROOF_BYTES && nacl.verify(joined(a), joined(b));
 }
 
 const HMAC_BLOCK_BYTES = 128;

@@ -1,3 +1,4 @@
+import { TextDecoder, TextEncoder } from 'node:util';
 import { byteText, textBytes, viewOf } from './bytes.js';
 import type { CommandWords } from './commands.js';
 import { ProtocolError } from './errors.js';

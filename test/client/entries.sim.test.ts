@@ -19,20 +19,29 @@ for (const number of [0, 3, 16])
     t.deepEqual(await all(db.entries({ prefix: 'o' })), number === 0 ? [{ key: 'other', value: 'x' }] : []);
   });
 
-for (const [what, added, removed] of [['are replaced', 2, 2], ['come', 40, 0], ['go', 0, 40]] as const)
-  staged(`pages by cursor list each entry of an atomic database once, while other keys ${what}`, {}, async (t, { db }) => {
-    const database = db.database(16);
-    const named = (kind: string, from: number, count: number) => Array.from({ length: count }, (_, at) => `${kind}${from + at}`);
-    const users = named('user', 0, 600);
-    await database.setMany([...users, ...named('session', 0, 1500)].map((key) => [key, 'v']));
-    const found: string[] = [];
-    let cursor: string | undefined;
-    for (let page = 0; page === 0 || (cursor !== undefined && page < 20); page++) {
-      const listing = database.entries({ prefix: 'user', cursor });
-      for await (const { key } of listing) if (found.push(key) % 50 === 0) break;
-      cursor = listing.cursor;
-      await Promise.all(named('session', page * removed, removed).map((key) => database.delete(key)));
-      await database.setMany(named('session', 1500 + page * added, added).map((key) => [key, 'v']));
-    }
-    t.deepEqual([cursor, found.sort()], [undefined, users.sort()]);
-  });
+for (const [what, added, removed] of [
+  ['are replaced', 2, 2],
+  ['come', 40, 0],
+  ['go', 0, 40],
+] as const)
+  staged(
+    `pages by cursor list each entry of an atomic database once, while other keys ${what}`,
+    {},
+    async (t, { db }) => {
+      const database = db.database(16);
+      const named = (kind: string, from: number, count: number) =>
+        Array.from({ length: count }, (_, at) => `${kind}${from + at}`);
+      const users = named('user', 0, 600);
+      await database.setMany([...users, ...named('session', 0, 1500)].map((key) => [key, 'v']));
+      const found: string[] = [];
+      let cursor: string | undefined;
+      for (let page = 0; page === 0 || (cursor !== undefined && page < 20); page++) {
+        const listing = database.entries({ prefix: 'user', cursor });
+        for await (const { key } of listing) if (found.push(key) % 50 === 0) break;
+        cursor = listing.cursor;
+        await Promise.all(named('session', page * removed, removed).map((key) => database.delete(key)));
+        await database.setMany(named('session', 1500 + page * added, added).map((key) => [key, 'v']));
+      }
+      t.deepEqual([cursor, found.sort()], [undefined, users.sort()]);
+    },
+  );

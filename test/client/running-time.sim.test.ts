@@ -39,23 +39,27 @@ async function program({ world, cluster }: BackupStage) {
   return { db, stand, turn: () => new Promise<void>((resolve) => ports.timers.endOfTurn(resolve)) };
 }
 
-staged('a pause of the program fails neither the calls before it nor those after it', { nodes: 3 }, async (t, stage) => {
-  const { db, stand, turn } = await program(stage);
-  for (const isSent of [true, false]) {
-    const calls = (name: string) => [
-      db.get(name),
-      db.set(name, 'v', { timeoutMs: 200 }),
-      db.cas(`${name} cas`, undefined, 'v'),
-      db.counter(name).add(1n),
-      db.atomic().transaction(async (tx) => tx.set(name, `${await tx.get(name)}`)),
-    ];
-    const before = calls(`before ${isSent}`);
-    if (isSent) await turn();
-    stand(3000);
-    await t.notThrowsAsync(Promise.all([...before, ...calls(`after ${isSent}`)]));
-  }
-  t.like(db.stats, { unknown: 0, connectionsLost: 0 });
-});
+staged(
+  'a pause of the program fails neither the calls before it nor those after it',
+  { nodes: 3 },
+  async (t, stage) => {
+    const { db, stand, turn } = await program(stage);
+    for (const isSent of [true, false]) {
+      const calls = (name: string) => [
+        db.get(name),
+        db.set(name, 'v', { timeoutMs: 200 }),
+        db.cas(`${name} cas`, undefined, 'v'),
+        db.counter(name).add(1n),
+        db.atomic().transaction(async (tx) => tx.set(name, `${await tx.get(name)}`)),
+      ];
+      const before = calls(`before ${isSent}`);
+      if (isSent) await turn();
+      stand(3000);
+      await t.notThrowsAsync(Promise.all([...before, ...calls(`after ${isSent}`)]));
+    }
+    t.like(db.stats, { unknown: 0, connectionsLost: 0 });
+  },
+);
 
 staged('a call to a dead cluster still ends, although the program pauses all the time', {}, async (t, stage) => {
   const { db, stand } = await program(stage);

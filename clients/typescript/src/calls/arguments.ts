@@ -1,3 +1,4 @@
+import { isDate, isPromise } from 'node:util/types';
 import {
   ALL_REPLIES,
   KEY_BYTES_HARD_MAX,
@@ -22,12 +23,12 @@ import type {
 } from '../options.js';
 import { badArgument, keyLengthError, valueTooLarge } from '../request/failures.js';
 import { isValidKeyLength } from '../request/key-scratch.js';
-import { byteLength, bytesOf } from '../request/text.js';
+import { byteLength, bytesOf, isBytes } from '../request/text.js';
 
 /** Returns an error if a key or value is neither a string nor bytes, and otherwise undefined. */
 
 export function typeErrorOf(content: unknown): MemDbError | undefined {
-  if (typeof content === 'string' || content instanceof Uint8Array) return undefined;
+  if (typeof content === 'string' || isBytes(content)) return undefined;
   return badArgument(`keys and values are strings or Uint8Arrays, not ${content === null ? 'null' : typeof content}.`);
 }
 
@@ -75,13 +76,13 @@ export function checkedPrefixBytes(prefix: Key): Uint8Array {
   const problem = typeErrorOf(prefix);
   if (problem !== undefined) throw problem;
   if (byteLength(prefix) > KEY_BYTES_HARD_MAX) throw keyLengthError(byteLength(prefix));
-  return typeof prefix === 'string' ? new TextEncoder().encode(prefix) : Uint8Array.from(prefix);
+  return new Uint8Array(bytesOf(prefix));
 }
 
 /** Returns the prefix of a listing or a watch. Throws MemDbError for the name of a `key`, which would select all keys. */
 export function prefixOf(options: Pick<WatchOptions, 'prefix'> | undefined): Uint8Array {
   const { prefix, key }: { readonly prefix?: Key | undefined; readonly key?: unknown } = options ?? {};
-  if (prefix === undefined && (typeof key === 'string' || key instanceof Uint8Array))
+  if (prefix === undefined && (typeof key === 'string' || isBytes(key)))
     throw badArgument('keys are selected by prefix, not by key: pass { prefix }, and skip the longer keys.');
   return checkedPrefixBytes(prefix ?? '');
 }
@@ -92,7 +93,7 @@ export function isIterableObject(given: unknown): given is Iterable<unknown> {
 
 /** The keys of a `getMany`. Throws MemDbError for a single key, whose characters would be taken for keys. */
 export function checkedKeys(keys: Iterable<Key>): Key[] {
-  if (isIterableObject(keys) && !(keys instanceof Uint8Array)) return [...keys];
+  if (isIterableObject(keys) && !isBytes(keys)) return [...keys];
   throw badArgument("keys are an array or another iterable, such as ['a', 'b'].");
 }
 
@@ -123,7 +124,7 @@ export function checkComparison(comparison: object): void {
 
 function hasNamedFields(given: unknown): boolean {
   if (typeof given !== 'object' || given === null) return false;
-  return !(Symbol.iterator in given || given instanceof Date || given instanceof Promise);
+  return !(Symbol.iterator in given || isDate(given) || isPromise(given));
 }
 
 /** Returns the options, to be taken apart or copied. Throws MemDbError if they are something else, such as a number. */

@@ -1,3 +1,4 @@
+import { isDate } from 'node:util/types';
 import {
   type ChangeCondition,
   type ChangeEffect,
@@ -168,7 +169,7 @@ function expiryOf(expiry: NonNullable<Change['expiry']>): ChangeExpiry {
     if (typeof unlessSet !== 'boolean') throw badArgument('unlessSet is true or false.');
     // The node that receives the change turns the time to live into an absolute expiry.
     if ('ttlMs' in expiry) return { kind: 'at', ms: 0, unlessSet };
-    const ms = expiry.at instanceof Date ? expiry.at.getTime() : Number.NaN;
+    const ms = isDate(expiry.at) ? expiry.at.getTime() : Number.NaN;
     if (ms > 0) return { kind: 'at', ms, unlessSet };
   }
   throw badArgument(`expiry is 'keep', 'never', { ttlMs } or { at: date }, not ${JSON.stringify(expiry)}.`);

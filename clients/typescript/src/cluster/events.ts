@@ -18,6 +18,13 @@ export class Events<Map extends object> {
   emit<Name extends keyof Map>(name: Name, payload: Map[Name]): void {
     const listeners = this.#listeners[name];
     if (listeners === undefined) return;
-    for (const listener of listeners) queueMicrotask(() => listener(payload));
+    // A test may have faked `queueMicrotask`, but not promises.
+    for (const listener of listeners) void Promise.resolve(payload).then(listener).catch(throwUncaught);
   }
+}
+
+function throwUncaught(error: unknown): void {
+  queueMicrotask(() => {
+    throw error;
+  });
 }

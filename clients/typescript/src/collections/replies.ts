@@ -1,5 +1,5 @@
 import { type ErrorCodeName, MemDbError, ProtocolError, type RespValue } from '@memdb/protocol';
-import { textOf } from '../request/text.js';
+import { isBytes, textOf } from '../request/text.js';
 
 /** Turns the reply to a Redis command into a result. Throws ProtocolError if the reply has another shape. */
 export type ReadReply<Result> = (reply: RespValue) => Result;
@@ -9,12 +9,12 @@ function unexpected(wanted: string): never {
 }
 
 export function readText(reply: RespValue): string {
-  return reply instanceof Uint8Array ? textOf(reply) : unexpected('a string');
+  return isBytes(reply) ? textOf(reply) : unexpected('a string');
 }
 
 /** Returns a copy, since the reply lies in pooled memory. */
 export function readBytes(reply: RespValue): Uint8Array {
-  return reply instanceof Uint8Array ? new Uint8Array(reply) : unexpected('a string');
+  return isBytes(reply) ? new Uint8Array(reply) : unexpected('a string');
 }
 
 export function readNumber(reply: RespValue): number {

@@ -1,6 +1,7 @@
 import { isIterableObject } from '../calls/arguments.js';
 import type { Value } from '../options.js';
 import { badArgument } from '../request/failures.js';
+import { isBytes } from '../request/text.js';
 
 // Turns the arguments of a call into the words of a Redis command. Each function throws MemDbError for a bad one.
 
@@ -8,7 +9,7 @@ import { badArgument } from '../request/failures.js';
 export type Values = Value | Iterable<Value>;
 
 export function valueWords(values: Values): Value[] {
-  return values instanceof Uint8Array || !isIterableObject(values) ? [values] : [...values];
+  return isBytes(values) || !isIterableObject(values) ? [values] : [...values];
 }
 
 export function indexWord(name: string, index: number): string {

@@ -36,7 +36,11 @@ export function listAtomicNames(query: QueryNames, prefix: Uint8Array): ListName
 }
 
 /** The names from the start of `first` up to the cursor `end`. Each new or deleted key has moved the end of `first`. */
-async function pageUpTo(end: string, first: Names, pageAt: (cursor: string) => Promise<Names>): Promise<Names | undefined> {
+async function pageUpTo(
+  end: string,
+  first: Names,
+  pageAt: (cursor: string) => Promise<Names>,
+): Promise<Names | undefined> {
   let { names, next } = first;
   for (let pages = 1; next !== end; pages++) {
     if (!ascends(end) || !ascends(next) || pages > REREAD_PAGES_MAX) return undefined;

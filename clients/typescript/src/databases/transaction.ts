@@ -4,6 +4,7 @@ import { arrayOf, checkedReply, optional, readBytes, readNumber, readText } from
 import type { CasOptions, Key, OperationOptions, Value } from '../options.js';
 import type { ClientPorts } from '../ports.js';
 import { badArgument } from '../request/failures.js';
+import { isBytes } from '../request/text.js';
 import type { StandardSchema } from './json-codec.js';
 import { JsonCodec } from './json-codec.js';
 import { expiryWords, type RootKey, type Words } from './root-key.js';
@@ -108,7 +109,7 @@ export class TransactionRun implements Transaction {
 
   delete(key: Key, second?: unknown): void {
     // An index from `forEach` is harmless, and so is the key that a `Set` passes twice.
-    if (second !== key && (typeof second === 'string' || second instanceof Uint8Array))
+    if (second !== key && (typeof second === 'string' || isBytes(second)))
       throw badArgument('tx.delete takes one key; call it for each.');
     this.#write(key, undefined, []);
   }

@@ -1,13 +1,13 @@
 import { randomFillSync } from 'node:crypto';
-import { performance } from 'node:perf_hooks';
 import type { TlsOptions } from '../options.js';
 import type { ClientPorts, Random, Timer, Timers } from '../ports.js';
 import { createTransport } from './node-transport.js';
+import { REAL_TIME } from './real-time.js';
 
 /** The real clock, timers, random source and sockets of a Node.js process. */
 export function createNodePorts(tls: TlsOptions | undefined): ClientPorts {
   return {
-    clock: { monotonicMs: () => performance.now(), wallMs: () => Date.now() },
+    clock: { monotonicMs: REAL_TIME.monotonicMs, wallMs: REAL_TIME.wallMs },
     timers: createTimers(),
     random: createRandom(),
     transport: createTransport(tls),
@@ -24,11 +24,12 @@ function warn(message: string): void {
 }
 
 function createTimers(): Timers {
+  const { setTimeout, clearTimeout, nextTick } = REAL_TIME;
   return {
     start: (delayMs: number, callback: () => void): Timer => setTimeout(callback, delayMs) as unknown as Timer,
     stop: (timer: Timer): void => clearTimeout(timer as unknown as NodeJS.Timeout),
     // Runs after the current callback and the promise reactions queued so far, so one turn's requests leave together.
-    endOfTurn: (callback: () => void): void => process.nextTick(callback),
+    endOfTurn: (callback: () => void): void => nextTick(callback),
   };
 }
 

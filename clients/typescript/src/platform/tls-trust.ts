@@ -1,6 +1,7 @@
 import { X509Certificate } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { createSecureContext, type SecureContext, type SecureContextOptions } from 'node:tls';
+import { isNativeError } from 'node:util/types';
 import { MemDbError } from '@memdb/protocol';
 import type { TlsOptions } from '../options.js';
 
@@ -48,7 +49,7 @@ function readCaFile(path: string): string {
     new X509Certificate(text);
     return text;
   } catch (error) {
-    const why = error instanceof Error && 'syscall' in error ? error.message : 'it holds no certificate in PEM';
+    const why = isNativeError(error) && 'syscall' in error ? error.message : 'it holds no certificate in PEM';
     throw new MemDbError('bad-request', `The file of trusted authorities, ${path}, cannot be used: ${why}.`, {
       cause: error,
     });

@@ -1,3 +1,4 @@
+import { TextEncoder } from 'node:util';
 import { KEY_BYTES_HARD_MAX, keyHash, STORED_KEY_BYTES_MAX } from '@memdb/protocol';
 import type { Key } from '../options.js';
 

@@ -1,4 +1,5 @@
 import { Buffer, isAscii } from 'node:buffer';
+import { isUint8Array } from 'node:util/types';
 
 /** Node's native decoders, which read in place and accept any Uint8Array as `this`. */
 interface NativeText {
@@ -28,6 +29,11 @@ export function textOf(bytes: Uint8Array): string {
 /** The length in bytes of a key or value, with strings counted as UTF-8. */
 export function byteLength(content: string | Uint8Array): number {
   return typeof content === 'string' ? Buffer.byteLength(content) : content.length;
+}
+
+/** Under jsdom a `Buffer` is no instance of the global `Uint8Array`. Hot path. */
+export function isBytes(given: unknown): given is Uint8Array {
+  return given instanceof Uint8Array || isUint8Array(given);
 }
 
 export function bytesOf(text: string | Uint8Array): Uint8Array {

@@ -1,6 +1,7 @@
 import { tracingChannel } from 'node:diagnostics_channel';
 import { MemDbError } from '@memdb/protocol';
 import type { Key } from '../options.js';
+import { isBytes } from './text.js';
 
 /** What the subscribers of the tracing channel `memdb:call` get. It is one object for all events of a call. */
 export interface TracedCall {
@@ -90,7 +91,7 @@ export function nameCalls<Handle>(
     const value: Method<Handle> = function (...args) {
       const [first] = args;
       const subject = subjectOf?.(this);
-      const key = subject?.key ?? (typeof first === 'string' || first instanceof Uint8Array ? first : undefined);
+      const key = subject?.key ?? (typeof first === 'string' || isBytes(first) ? first : undefined);
       return runCall(call, key, subject?.database, () => method.apply(this, args));
     };
     Object.defineProperty(prototype, name, { value, writable: true, configurable: true });
