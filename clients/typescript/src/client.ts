@@ -41,7 +41,7 @@ import { KeyScan, SCAN_START } from './calls/key-scan.js';
 import { KeyWatch } from './calls/key-watch.js';
 import { NodeSnapshot } from './calls/node-snapshot.js';
 import type { Settlement } from './calls/serial-operation.js';
-import { expiryOf, secretOf, seedsOf, settingsOf } from './calls/settings.js';
+import { accessKeyOf, expiryOf, secretOf, seedsOf, settingsOf } from './calls/settings.js';
 import type { CollectionEvent, WatchEvent } from './calls/watch-event.js';
 import { pollLogs, pollLogsAs } from './calls/watch-source.js';
 import { type ClientEvents, Connections } from './cluster/connections.js';
@@ -143,7 +143,13 @@ export class Client {
     const settings = settingsOf(options);
     const time = new RunningTime(options.ports);
     const { random, transport } = options.ports;
-    const ports: ClientPorts = { clock: time, timers: time, random, transport, warn: (text) => options.ports.warn?.(text) };
+    const ports: ClientPorts = {
+      clock: time,
+      timers: time,
+      random,
+      transport,
+      warn: (text) => options.ports.warn?.(text),
+    };
     this.#ports = ports;
     this.#connectTimer = new Alarm(ports.timers);
     this.session = new Session(settings.token);
@@ -158,7 +164,7 @@ export class Client {
       checkForPause: () => {
         if (time.takeLongPause()) this.#connections.heartbeat.testAllLinks();
       },
-      unreachableReason: () => this.#connections.unreachableReason,
+      connections: () => this.#connections,
     });
     this.#calls = new Calls({
       dispatcher: this.#dispatcher,
@@ -171,7 +177,10 @@ export class Client {
     this.#locks = new Locks(this.#calls, this.#dispatcher, options.ports);
     this.admin = new Admin(this.#calls, () => this.topology);
     this.#atomic = { calls: this.#calls, ports, turns: new KeyTurns() };
-    this.#ownRange = new OwnRange((limits) => this.admin.status(undefined, limits));
+    this.#ownRange = new OwnRange(
+      (limits) => this.admin.status(undefined, limits),
+      () => this.#connections.keyChange.ended,
+    );
     const identity = new Uint8Array(16);
     ports.random.fill(identity);
     const context: LinkContext = {
@@ -181,6 +190,7 @@ export class Client {
         role: Role[options.role ?? 'client'],
         keyId: options.key.id,
         secret: secretOf(options),
+        keyNumber: 0,
         identity,
         clusterId: undefined,
         isPinned: false,
@@ -190,6 +200,7 @@ export class Client {
       dispatcher: this.#dispatcher,
       handshakeTimeouts: new HandshakeTimeouts(),
       links: this.#links,
+      onKeyChanged: () => this.#ownRange.forget(),
       onAllClosed: () => this.#whenAllClosed?.(),
       onSuccessor: (address, clusterId) => this.#connections.onSuccessor(address, clusterId),
       onStaleTopology,
@@ -622,9 +633,12 @@ export class Client {
 
   /**
    * Switches to another access key of the same role, for a key rotation. Each connection stays in use until its
-   * replacement is ready, and is kept if its node refuses the new key.
+   * replacement is ready, and is kept if its node refuses the new key. Of a URL, only the access key counts.
+   *
+   * @example db.useKey('memdb://KEYID:SECRET@10.0.0.1:10000');
    */
-  useKey(key: ConnectOptions['key']): void {
+  useKey(given: string | ConnectOptions['key']): void {
+    const key = accessKeyOf(given);
     if (!isKeyId(key.id)) throw badArgument('The key id must be 1 to 64 of A-Z a-z 0-9 . _ -.');
     this.#connections.useKey(key.id, secretOf({ key }));
   }

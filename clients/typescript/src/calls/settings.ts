@@ -1,4 +1,5 @@
-import { Consistency, parseSecret, parseSeed, SECRET_BYTES, TTL_MS_MAX } from '@memdb/protocol';
+import { isDate } from 'node:util/types';
+import { Consistency, parseSecret, parseSeed, parseUrl, SECRET_BYTES, TTL_MS_MAX } from '@memdb/protocol';
 import { IN_FLIGHT_MAX } from '../connection/pending-replies.js';
 import { parseToken } from '../connection/session.js';
 import type { ClientOptions, ConnectOptions, ConsistencyLevel, CounterOptions, Settings } from '../options.js';
@@ -104,6 +105,16 @@ export function seedsOf(options: ConnectOptions): Address[] {
   });
 }
 
+/** The argument of `useKey`. Throws MemDbError. */
+export function accessKeyOf(given: string | ConnectOptions['key']): ConnectOptions['key'] {
+  if (typeof given === 'string') {
+    const { keyId, secret } = parseUrl(given);
+    return { id: keyId, secret };
+  }
+  if (typeof given?.id === 'string' && given.secret !== undefined) return given;
+  throw badArgument(`useKey takes a URL as text, ${URL_SYNTAX}, or { id, secret }.`);
+}
+
 export function secretOf(options: Pick<ConnectOptions, 'key'>): Uint8Array {
   const { secret } = options.key;
   if (typeof secret === 'string') return parseSecret(secret);
@@ -127,7 +138,7 @@ export function checkTtlMs(ttlMs: number | undefined): number {
 export function checkExpiresAt({ ttlMs, expiresAt }: CounterOptions): number {
   if (expiresAt === undefined) return 0;
   if (ttlMs !== undefined) throw badArgument('a value expires after ttlMs or at expiresAt: give one of them.');
-  if (expiresAt instanceof Date && expiresAt.getTime() >= 1) return expiresAt.getTime();
+  if (isDate(expiresAt) && expiresAt.getTime() >= 1) return expiresAt.getTime();
   throw badArgument(`expiresAt must be a Date after 1970, such as new Date('2027-01-31T12:00Z'), not ${expiresAt}.`);
 }
 

@@ -10,6 +10,7 @@ import { addressTakenOverError, ContactCheck, type SeedClusterVerdict } from './
 import { Dialer, type DialerEvents } from './dialer.js';
 import type { Events } from './events.js';
 import { Heartbeat } from './heartbeat.js';
+import { KeyChange } from './key-change.js';
 import { SeedSearch, type SeedSearchEvents } from './seed-search.js';
 import { describeTopology, type TopologyDescription } from './topology.js';
 import { TopologyRequest } from './topology-request.js';
@@ -55,6 +56,7 @@ export interface NodeEvent {
 export class Connections implements DialerEvents, SeedSearchEvents, LinkOwner {
   readonly zones: ZoneDistances;
   readonly heartbeat: Heartbeat;
+  readonly keyChange: KeyChange;
   readonly #context: LinkContext;
   readonly #dispatcher: Dispatcher;
   readonly #statistics: Statistics;
@@ -101,6 +103,7 @@ export class Connections implements DialerEvents, SeedSearchEvents, LinkOwner {
     this.#seeds = new SeedSearch(context, seeds, this);
     this.zones = new ZoneDistances(context, dispatcher, () => this.#finishConnectIfAllNodesTried());
     this.heartbeat = new Heartbeat(context, dispatcher, () => this.zones.onHeartbeat());
+    this.keyChange = new KeyChange(context, () => this.#allDialers.some(({ isReplacing }) => isReplacing));
     this.#request = new TopologyRequest(dispatcher, context.ports.timers, (topology, link) =>
       this.#onTopology(topology, link),
     );
@@ -139,9 +142,11 @@ export class Connections implements DialerEvents, SeedSearchEvents, LinkOwner {
 
   /** Replaces each connection by one that authenticates with the given access key. */
   useKey(keyId: string, secret: Uint8Array): void {
-    Object.assign(this.#context.credentials, { keyId, secret });
+    const { credentials } = this.#context;
+    Object.assign(credentials, { keyId, secret, keyNumber: credentials.keyNumber + 1 });
     if (this.#isClosed) return;
-    for (const dialers of this.#dialers.values()) for (const dialer of dialers) dialer.replaceConnection();
+    for (const dialer of this.#allDialers) dialer.replaceConnection();
+    this.keyChange.begin();
   }
 
   /**
@@ -151,7 +156,7 @@ export class Connections implements DialerEvents, SeedSearchEvents, LinkOwner {
   onSuccessor(address: Address, clusterId: Uint8Array): void {
     if (this.#isClosed) return;
     if (this.up > 0) this.#events.emit('error', addressTakenOverError(address, clusterRestartedError(address)));
-    const dialers = [...this.#dialers.values()].flat();
+    const dialers = this.#allDialers;
     if (this.#seedLinks.size > 0 || !dialers.every(({ isRefused }) => isRefused)) return;
     const { credentials, session, links } = this.#context;
     this.#seeds.stop();
@@ -207,7 +212,6 @@ export class Connections implements DialerEvents, SeedSearchEvents, LinkOwner {
   onAllRefused(error: MemDbError): void {
     if (this.#connectPhase === 'searching') this.#finishInitialConnect(error);
     else if (this.up === 0) this.#events.emit('error', error);
-    this.#failWatchesIfKeyRejected(error);
   }
 
   /** Required by `LinkOwner` but never called: seed connections are already ready when this class takes them over. */
@@ -237,18 +241,28 @@ export class Connections implements DialerEvents, SeedSearchEvents, LinkOwner {
     if (wasUp) this.#statistics.connectionsLost++;
     if (wasUp && node.ready.length === 0) this.#emitNodeEvent(node, 'down', error);
     if (isPermanent(error)) this.#events.emit('error', error);
-    this.#failWatchesIfKeyRejected(error);
+    if (this.isKeyRefused) this.#dispatcher.failParkedOperations();
     if (!wasUp) this.#refreshTopologyFromAnyNode();
     this.#startOrStopSeedSearch();
     this.#finishConnectIfAllNodesTried();
   }
 
-  /**
-   * Fails all watches, which would retry forever, if a node rejects the access key and no other node can be dialled.
-   */
-  #failWatchesIfKeyRejected(error: MemDbError): void {
-    if (error.code !== 'authentication-failed') return;
-    if ([...this.#dialers.values()].flat().every(({ isRefused }) => isRefused)) this.#dispatcher.failLongPolls(error);
+  onReplacementEnded(isUp: boolean): void {
+    this.keyChange.onReplacementEnded(isUp);
+  }
+
+  /** Why no call can succeed until the client gets another access key: no node is connected, and one has refused this key. */
+  get refusalOfKey(): MemDbError | undefined {
+    return this.up === 0 ? this.#allDialers.find(({ refusalOfKey }) => refusalOfKey)?.refusalOfKey : undefined;
+  }
+
+  /** Whether no further node may yet accept the access key that one has refused. */
+  get isKeyRefused(): boolean {
+    return this.refusalOfKey !== undefined && this.#allDialers.every(({ isRefused }) => isRefused);
+  }
+
+  get #allDialers(): Dialer[] {
+    return [...this.#dialers.values()].flat();
   }
 
   /** Applies a received topology, unless it comes from another cluster whose node took over one of our addresses. */

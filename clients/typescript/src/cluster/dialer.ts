@@ -13,6 +13,8 @@ const STABLE_CONNECTION_MS = 1000;
 export interface DialerEvents {
   onUp(node: NodeEntry, link: Link, isFirst: boolean): void;
   onDown(node: NodeEntry, error: MemDbError, wasUp: boolean): void;
+  /** Called when a connection with another access key has come up, before `onUp`, or has failed to. */
+  onReplacementEnded(isUp: boolean): void;
 }
 
 /** Keeps one connection to one node: dials, and dials again after a jittered pause. */
@@ -28,7 +30,10 @@ export class Dialer implements LinkOwner {
   readonly #redial: Alarm;
   #failures = 0;
   #isRefused = false;
-  #wasEverUp = false;
+  #refusalOfKey: { readonly error: MemDbError; readonly keyNumber: number } | undefined = undefined;
+  /** The `keyNumber` of the last connection that was up. */
+  #keyNumber: number | undefined = undefined;
+  #replacement: Link | undefined = undefined;
   #isStopped = false;
 
   constructor(context: LinkContext, node: NodeEntry, events: DialerEvents) {
@@ -50,6 +55,17 @@ export class Dialer implements LinkOwner {
   /** Whether the last dial failed. Losing an established connection does not count, as the node may still be up. */
   get isRefused(): boolean {
     return this.#isRefused;
+  }
+
+  /** The node's error if it has refused the current access key at the last dial. */
+  get refusalOfKey(): MemDbError | undefined {
+    const refusal = this.#refusalOfKey;
+    return refusal?.keyNumber === this.#context.credentials.keyNumber ? refusal.error : undefined;
+  }
+
+  /** Whether a connection with a former access key is in use, and its replacement is being dialled. */
+  get isReplacing(): boolean {
+    return this.#replacement !== undefined && this.isUp;
   }
 
   /** Makes an established connection this dialer's current one, and drains the previous one. */
@@ -77,13 +93,23 @@ export class Dialer implements LinkOwner {
     }
     const onReady = (link: Link): void => {
       if (this.#isStopped || link.peer?.nodeNumber !== this.#node.number) link.drain();
-      else this.adopt(link);
+      else {
+        this.#replacement = undefined;
+        this.adopt(link);
+      }
     };
-    new Link(this.#context, (this.#upLink ?? this.#node).address, {
+    const onDraining = (link: Link): void => {
+      if (this.#replacement !== link) return;
+      this.#replacement = undefined;
+      this.#events.onReplacementEnded(false);
+    };
+    const former = this.#replacement;
+    this.#replacement = new Link(this.#context, (this.#upLink ?? this.#node).address, {
       onReady,
-      onDraining: () => {},
+      onDraining,
       onClosed: () => {},
     });
+    former?.drain();
   }
 
   /** Stops dialling. The connection closes once its outstanding replies have arrived. */
@@ -91,6 +117,7 @@ export class Dialer implements LinkOwner {
     this.#isStopped = true;
     this.#redial.stop();
     this.#link?.drain();
+    this.#replacement?.drain();
   }
 
   onReady(link: Link): void {
@@ -115,6 +142,7 @@ export class Dialer implements LinkOwner {
     const wasUp = this.#servedLink === link;
     this.#servedLink = undefined;
     this.#isRefused = !wasUp;
+    this.#refusalOfKey = error.code === 'authentication-failed' ? { error, keyNumber: link.keyNumber } : undefined;
     const heldMs = this.#context.ports.clock.monotonicMs() - link.readyAtMs;
     if (wasUp && heldMs >= STABLE_CONNECTION_MS) this.#failures = 0;
     else this.#failures++;
@@ -127,12 +155,16 @@ export class Dialer implements LinkOwner {
   }
 
   #markConnected(link: Link): void {
-    const isFirst = !this.#wasEverUp;
-    this.#wasEverUp = true;
+    const formerKeyNumber = this.#keyNumber;
+    this.#keyNumber = link.keyNumber;
+    this.#refusalOfKey = undefined;
     this.#isRefused = false;
     this.#upLink = link;
     this.#servedLink = link;
     this.#node.add(link);
-    this.#events.onUp(this.#node, link, isFirst);
+    if (link.keyNumber !== (formerKeyNumber ?? 0)) this.#events.onReplacementEnded(true);
+    // The key was changed during the handshake.
+    if (link.keyNumber !== this.#context.credentials.keyNumber && !this.#replacement) this.replaceConnection();
+    this.#events.onUp(this.#node, link, formerKeyNumber === undefined);
   }
 }

@@ -58,7 +58,8 @@ export class Heartbeat {
     };
     const onFailure = ({ code }: MemDbError): void => {
       const isDead = code === 'timeout' && link.chunks === chunks && !link.hasOpenWrite;
-      if (isDead) link.destroy(connectionLostError(link.address, new Error('it said nothing after a pause of this program')));
+      if (isDead)
+        link.destroy(connectionLostError(link.address, new Error('it said nothing after a pause of this program')));
       else trust();
     };
     link.isInDoubt = true;

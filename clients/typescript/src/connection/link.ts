@@ -65,6 +65,8 @@ export interface Credentials {
   readonly role: Role;
   keyId: string;
   secret: Uint8Array;
+  /** How often the access key has been changed. */
+  keyNumber: number;
   /** 16 random bytes that identify this client in the handshake. */
   readonly identity: Uint8Array;
   /** The id of the cluster that this client expects; undefined until the first topology arrives. */
@@ -97,6 +99,8 @@ export interface LinkContext {
   readonly handshakeTimeouts: HandshakeTimeouts;
   /** Every connection that is not closed. */
   readonly links: Set<Link>;
+  /** Called when what the client has learnt under its access key may no longer hold. */
+  onKeyChanged(): void;
   /** Called when the client's last connection has closed. */
   onAllClosed(): void;
   /** Called when the node behind `link` turns out to know a newer topology than the client. */
@@ -141,6 +145,8 @@ export class Link implements ConnectionHandler, OperationLink {
   isUnavailable = false;
   /** Whether requests wait for the answer to a ping, since the connection may have ended while the program stood. */
   isInDoubt = false;
+  /** The `keyNumber` of the credentials that its handshake has used. */
+  keyNumber = -1;
   /** Monotonic time at which the handshake ended. */
   readyAtMs = 0;
   readonly #context: LinkContext;
@@ -353,6 +359,7 @@ export class Link implements ConnectionHandler, OperationLink {
     this.#state = 'handshake';
     const { credentials, ports } = this.#context;
     const random = (bytes: Uint8Array): void => ports.random.fill(bytes);
+    this.keyNumber = credentials.keyNumber;
     this.#handshake = new ClientHandshake({ ...credentials, random });
     this.#handshake.start(this.#out);
     this.#scheduleFlush();

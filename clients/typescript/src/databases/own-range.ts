@@ -7,17 +7,19 @@ interface RangeGrants {
   readonly atomicCount?: number;
 }
 
-/** Asks a node for its status, on a connection with the current access key. */
-export type AskStatus = (options: OperationOptions) => Promise<Readonly<Record<string, unknown>>>;
+type AskStatus = (options: OperationOptions) => Promise<Readonly<Record<string, unknown>>>;
 
 /** The atomic databases of the client's access key, as far as it has learnt them. */
 export class OwnRange {
   readonly #askStatus: AskStatus;
+  readonly #keyChange: () => Promise<void> | undefined;
   #range: { readonly first: number; readonly count: number } | undefined;
   #learning: Promise<void> | undefined;
   #keyChanges = 0;
 
-  constructor(askStatus: AskStatus) {
+  /** `keyChange` gives a promise while connections with a former access key are being replaced. */
+  constructor(askStatus: AskStatus, keyChange: () => Promise<void> | undefined) {
+    this.#keyChange = keyChange;
     this.#askStatus = askStatus;
   }
 
@@ -43,6 +45,8 @@ export class OwnRange {
   }
 
   async #ask(options: OperationOptions): Promise<void> {
+    const keyChange = this.#keyChange();
+    if (keyChange !== undefined) await keyChange;
     const keyChanges = this.#keyChanges;
     const { accessKey } = await this.#askStatus(options);
     const { atomicFrom, atomicCount = PARTITIONED_DATABASES } =

@@ -18,6 +18,7 @@ import {
   lostRequestError,
   nodeUnreachableError,
   olderNodeError,
+  refusedKeyError,
   retriesTimedOutError,
   silentNodeError,
   timeoutError,
@@ -39,8 +40,14 @@ export interface DispatcherContext extends OperationsContext {
   onStaleTopology(link: Link): void;
   /** Lets no request be sent on an untested connection if the program has stood for long. */
   checkForPause(): void;
-  /** Why no node is connected, as a sentence. */
-  unreachableReason(): string;
+  connections(): Reachability;
+}
+
+/** Why no node is connected; see `Connections`. */
+export interface Reachability {
+  readonly unreachableReason: string;
+  readonly refusalOfKey: MemDbError | undefined;
+  readonly isKeyRefused: boolean;
 }
 
 /**
@@ -156,12 +163,11 @@ export class Dispatcher implements OperationHandler {
     this.operations.order.forgetAllWrites();
   }
 
-  /** Fails the long polls that wait for a connection. Other operations keep waiting, as they time out soon anyway. */
-  failLongPolls(error: MemDbError): void {
-    for (const operation of this.operations.takeParked()) {
-      if (operation.prepared?.isLongPoll === true) this.operations.fail(operation, error);
-      else this.operations.park(operation);
-    }
+  /** Fails the operations that wait for a connection, once the nodes have refused the access key. */
+  failParkedOperations(): void {
+    const refusal = this.#context.connections().refusalOfKey;
+    if (refusal === undefined) return;
+    for (const operation of this.operations.takeParked()) this.operations.fail(operation, refusedKeyError(refusal));
   }
 
   pump(link: Link): void {
@@ -273,6 +279,10 @@ export class Dispatcher implements OperationHandler {
       this.#failWithTimeout(operation);
       return;
     }
+    if (this.operations.isParked(operation) && this.#context.connections().isKeyRefused) {
+      this.failParkedOperations();
+      return;
+    }
     if (state === State.backingOff) {
       this.#armTimerAndDispatch(operation);
       return;
@@ -298,11 +308,13 @@ export class Dispatcher implements OperationHandler {
 
   #failWithTimeout(operation: Operation): void {
     const isSent = operation.state === State.sent;
+    const refusal = this.operations.isParked(operation) ? this.#context.connections().refusalOfKey : undefined;
     let error: MemDbError;
     if (isSent) {
       operation.link?.abandon(operation);
       error = timeoutError(operation, true);
-    } else if (operation.lastError !== undefined) {
+    } else if (refusal !== undefined) error = refusedKeyError(refusal);
+    else if (operation.lastError !== undefined) {
       error = retriesTimedOutError(operation.lastError, operation.attempts, operation.timeoutMs);
     } else
       error = this.operations.isParked(operation) ? this.#unroutedError(operation) : timeoutError(operation, false);
@@ -313,7 +325,7 @@ export class Dispatcher implements OperationHandler {
   #unroutedError({ prepared, timeoutMs }: Operation): MemDbError {
     const target = prepared?.target;
     if (target?.kind !== 'node' || this.routes === undefined) {
-      return unreachableError(timeoutMs, this.#context.unreachableReason());
+      return unreachableError(timeoutMs, this.#context.connections().unreachableReason);
     }
     const entry = this.routes.nodes.find(({ number }) => number === target.node);
     return nodeUnreachableError(target.node, entry?.address, timeoutMs, entry?.lastError);

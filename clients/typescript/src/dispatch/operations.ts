@@ -134,6 +134,8 @@ export class Operations {
 
   /** Queues an operation until a node is connected or its deadline passes. */
   park(operation: Operation): void {
+    // It may have to fail, but not at once: a caller that repeats it would starve the event loop.
+    this.pool.setDueTime(operation, Math.min(operation.deadlineAt, this.turn.nowMs() + SHED_DELAY_MS));
     this.#enqueue(operation, this.#parked);
   }
 

@@ -80,6 +80,15 @@ export function unreachableError(timeoutMs: number, reason: string): MemDbError 
   return new MemDbError('unavailable', `No node of the cluster answered within ${timeoutMs} ms: ${reason}`);
 }
 
+export function refusedKeyError(refusal: MemDbError): MemDbError {
+  const message = `The cluster no longer accepts this client's access key: it was removed, or its secret has ended. Pass the current one to useKey. ${NO_EFFECT_MESSAGE}`;
+  return new MemDbError('authentication-failed', message, {
+    outcome: 'not-applied',
+    node: refusal.node,
+    cause: refusal,
+  });
+}
+
 /** The error for a request to a specific node that is unreachable or, if `address` is undefined, does not exist. */
 export function nodeUnreachableError(
   node: number,
@@ -119,7 +128,7 @@ export function connectionLostError(address: Address, cause: Error | undefined):
  * every address of a host name fails.
  */
 function reasonOf(cause: Error): string {
-  return cause instanceof AggregateError ? cause.errors.map(reasonOf).join('; ') : cause.message;
+  return 'errors' in cause && Array.isArray(cause.errors) ? cause.errors.map(reasonOf).join('; ') : cause.message;
 }
 
 export function malformedReplyError(address: Address, cause: ProtocolError): MemDbError {
