@@ -19,6 +19,22 @@ export interface ClusterOptions {
   readonly settings?: Readonly<Record<string, Readonly<Record<string, unknown>>>> | undefined;
 }
 
+export interface AppOptions {
+  /** The most that it may store, such as `'64MiB'`. */
+  readonly memory: string;
+  /** What its Redis may evict at that limit, such as `'allkeys-lru'`. By default nothing. */
+  readonly eviction?: string | undefined;
+  /** How many databases its Redis has, from 1 to 16, the default. */
+  readonly databases?: number | undefined;
+}
+
+export interface TestApp {
+  /** For `connect`, with the application's access key and `keyPrefix`. */
+  readonly clientUrl: string;
+  /** The application's own Redis. */
+  readonly redisUrl: string;
+}
+
 export interface TestCluster {
   /** For `connect`. It names all nodes. */
   readonly clientUrl: string;
@@ -29,6 +45,12 @@ export interface TestCluster {
   readonly redisUrls: readonly string[];
   /** Has the nodes' logs and data until `stop`. */
   readonly directory: string;
+  /**
+   * Does what `memdb app create` does, so that a test runs with the rights and the limit of production.
+   *
+   * @example const { clientUrl, redisUrl } = await cluster.createApp('shop', { memory: '64MiB' });
+   */
+  createApp(name: string, options: AppOptions): Promise<TestApp>;
   /** Ends node 1, 2, … at once, as a crash does. */
   kill(node: number): Promise<void>;
   /** Starts a killed node with its data, and resolves once it serves. */
@@ -41,6 +63,7 @@ export interface TestCluster {
 const HOST = '127.0.0.1';
 const NODES_MAX = 24;
 const ATTEMPTS_MAX = 5;
+const APP_OPTIONS: readonly string[] = ['memory', 'eviction', 'databases'];
 
 /**
  * Starts a cluster on free ports of this machine, and resolves once all its nodes serve. It ends with this process at the latest.
@@ -120,9 +143,32 @@ async function launch(
     redisUrl: redisUrls[0],
     redisUrls,
     directory,
+    createApp: (name, options) =>
+      createApp(processes, { MEMDB_URL: adminUrl, MEMDB_AUTH_KEYS_FILE: keysFile }, name, options),
     kill: async (node) => processes.kill(nameOf(node)),
     start: async (node) => processes.start(nameOf(node)),
     stop,
     [Symbol.asyncDispose]: stop,
   };
+}
+
+async function createApp(
+  processes: TestProcesses,
+  access: Record<string, string>,
+  name: string,
+  options: AppOptions,
+): Promise<TestApp> {
+  const given = Object.entries(options ?? {}).filter(([, value]) => value !== undefined);
+  if (
+    typeof name !== 'string' ||
+    options?.memory === undefined ||
+    !given.every(([option]) => APP_OPTIONS.includes(option))
+  )
+    throw new TypeError(
+      "createApp takes a name and { memory, eviction, databases }, as in createApp('shop', { memory: '64MiB' }).",
+    );
+  const flags = given.map(([option, value]) => `--${option}=${value}`);
+  const words = ['app', 'create', ...flags, '--json', '--timeout=60s', '--', name];
+  const { clientUrl, redisUrl }: TestApp = JSON.parse(await processes.command(words, access));
+  return { clientUrl, redisUrl };
 }
