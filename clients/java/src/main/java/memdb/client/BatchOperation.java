@@ -1,9 +1,11 @@
 package memdb.client;
 
 import java.util.ArrayList;
+import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 
 /**
  * Some keys of a batch. Routing scatters them into new operations: each key goes to the connection of its replica, and
@@ -26,6 +28,7 @@ final class BatchOperation extends Operation<List<BatchRequests.Answer>> {
   }
 
   private final Batch<?> batch;
+  private final Set<Batch.Item> takenOut = new HashSet<>();
   /** The keys that have no result yet. */
   private List<Batch.Item> items;
   /** The keys go one at a time, since their values do not fit into one frame. */
@@ -45,6 +48,7 @@ final class BatchOperation extends Operation<List<BatchRequests.Answer>> {
     List<Batch.Item> unrouted = new ArrayList<>();
     for (Batch.Item item : items) {
       item.hash = routes.hashOf(item.key, false);
+      if (isWrite()) operations.openReads.readBeforeWrite(item.hash);
       if (isWrite() && item.sequence == 0) item.sequence = operations.order.begin(item.hash);
       else if (isWrite() && lastError != null && !operations.order.isLast(item.hash, item.sequence)) {
         batch.failItem(item, lastError);
@@ -56,7 +60,7 @@ final class BatchOperation extends Operation<List<BatchRequests.Answer>> {
       if (found == null) unrouted.add(item);
       else gather(item, found, groups);
     }
-    groups.forEach(this::send);
+    groups.forEach((to, group) -> send(to, group));
     if (!unrouted.isEmpty()) operations.park(fork(unrouted, isAlone));
     operations.retire(this);
   }
@@ -67,9 +71,11 @@ final class BatchOperation extends Operation<List<BatchRequests.Answer>> {
     List<Batch.Item> again = new ArrayList<>();
     List<Batch.Item> alone = new ArrayList<>();
     MemDbException refusal = null;
+    List<Batch.Item> asked = items;
     operations.unbind(this);
     for (int at = 0; at < answers.size(); at++) {
-      Batch.Item item = items.get(at);
+      Batch.Item item = asked.get(at);
+      if (takenOut.contains(item)) continue;
       MemDbException error = answers.get(at).error();
       if (error == null) batch.succeedItem(item, answers.get(at).value());
       else if (error.code() == ErrorCode.BATCH_TOO_LARGE && !isAlone) alone.add(item);
@@ -102,7 +108,19 @@ final class BatchOperation extends Operation<List<BatchRequests.Answer>> {
 
   @Override
   void leaveOrder() {
-    for (Batch.Item item : items) operations.order.unbind(item.hash);
+    if (isWrite()) items.forEach(item -> operations.order.unbind(item.hash));
+    else if (!isAlone) operations.openReads.remove(this);
+    if (!takenOut.isEmpty()) items = items.stream().filter(item -> !takenOut.contains(item)).toList();
+  }
+
+  List<Batch.Item> items() {
+    return items;
+  }
+
+  /** Reads a key with a request of its own, on the same connection. This frame's answer for it will not count. */
+  void readAlone(Batch.Item item) {
+    takenOut.add(item);
+    send(link, List.of(item), true);
   }
 
   @Override
@@ -126,8 +144,13 @@ final class BatchOperation extends Operation<List<BatchRequests.Answer>> {
   }
 
   private void send(Link to, Group group) {
-    BatchOperation part = fork(group.items, isAlone || group.bytes > ITEMS_BYTES_MAX);
+    send(to, group.items, isAlone || group.bytes > ITEMS_BYTES_MAX);
+  }
+
+  private void send(Link to, List<Batch.Item> some, boolean goAlone) {
+    BatchOperation part = fork(some, goAlone);
     part.request = part.encode();
+    if (!isWrite() && !goAlone) operations.openReads.add(part);
     operations.sendOrQueue(part, to);
   }
 

@@ -6,6 +6,7 @@ import java.util.LinkedHashMap;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Set;
 import java.util.UUID;
 import java.util.stream.Stream;
@@ -26,7 +27,7 @@ final class Connections implements Link.Owner {
   Topology topology;
   final ZoneDistances zones;
   private final Engine engine;
-  private final Heartbeat heartbeat;
+  final Heartbeat heartbeat;
   private final TopologyRequest request;
   /** Runs from the first topology until the client is open. */
   private final Loop.Timer settleTimer;
@@ -110,7 +111,6 @@ final class Connections implements Link.Owner {
   void onHopeless(MemDbException error) {
     if (topology == null) engine.onOpened(error);
     else if (up() == 0) engine.callbacks.tell(listener -> listener.onError(error));
-    endWatchesIfLockedOut(error);
   }
 
   /**
@@ -166,15 +166,20 @@ final class Connections implements Link.Owner {
       refreshFromAny();
     }
     if (Failures.isLasting(error)) engine.callbacks.tell(listener -> listener.onError(error));
-    endWatchesIfLockedOut(error);
+    if (isKeyRefused()) engine.dispatcher.failParked();
     searchIfWanted();
     openIfSettled();
   }
 
-  /** A watch retries for ever, unless a node refuses the client's key and every other one was dialed in vain. */
-  private void endWatchesIfLockedOut(MemDbException error) {
-    if (error.code() != ErrorCode.AUTHENTICATION_FAILED) return;
-    if (nodes.values().stream().allMatch(node -> node.isRefused)) engine.dispatcher.failHeld(error);
+  /** The error of a node that has refused the client's access key, while no node is connected; otherwise null. */
+  MemDbException refusalOfKey() {
+    if (up() > 0) return null;
+    return nodes.values().stream().map(node -> node.refusalOfKey).filter(Objects::nonNull).findAny().orElse(null);
+  }
+
+  /** Whether no further node may yet accept the access key that one has refused. */
+  boolean isKeyRefused() {
+    return refusalOfKey() != null && nodes.values().stream().allMatch(node -> node.isRefused);
   }
 
   /** Ignores topologies of other clusters: one of their nodes may have taken over an address of this cluster. */

@@ -18,6 +18,8 @@ final class Dialer implements Link.Owner {
   int failures;
   /** Whether the last dial failed. A connection that was lost does not show that its node is gone. */
   boolean isRefused;
+  /** The node's error if it has refused the access key at the last dial. */
+  MemDbException refusalOfKey;
   private final Engine engine;
   private final Loop.Timer timer;
   /** The connection from its dial to its end; {@code hasServed} says whether it has taken requests. */
@@ -81,6 +83,7 @@ final class Dialer implements Link.Owner {
     link = null;
     hasServed = false;
     isRefused = !wasUp;
+    refusalOfKey = error.code() == ErrorCode.AUTHENTICATION_FAILED ? error : null;
     failures = wasUp && engine.loop.nowMs() - closed.readyAtMs >= GOOD_AFTER_MS ? 0 : failures + 1;
     if (!isStopped) timer.after(Retry.backoffMs(failures, REDIAL_FIRST_MS, REDIAL_MAX_MS));
     engine.connections.onDown(this, Failures.ofDial(closed.address, error), wasUp);
@@ -91,6 +94,7 @@ final class Dialer implements Link.Owner {
     wasEverUp = true;
     hasServed = true;
     isRefused = false;
+    refusalOfKey = null;
     up = link;
     engine.connections.onUp(this);
   }

@@ -19,6 +19,7 @@ final class Dispatcher {
   }
 
   void start(Operation<?> operation) {
+    engine.connections.heartbeat.testLinksAfterPause();
     operation.follow();
     dispatch(operation);
   }
@@ -42,12 +43,10 @@ final class Dispatcher {
     operations.takeAll(operations.parked).forEach(this::dispatch);
   }
 
-  /** Ends the long polls that wait for a connection. Other operations have short time limits, and keep waiting. */
-  void failHeld(MemDbException error) {
-    for (Operation<?> operation : operations.takeAll(operations.parked)) {
-      if (operation.kind == Request.Kind.HELD) operations.fail(operation, error);
-      else operations.park(operation);
-    }
+  /** Ends the operations that wait for a connection, once the nodes have refused the access key. */
+  void failParked() {
+    MemDbException error = Failures.refusedKey(engine.connections.refusalOfKey());
+    for (Operation<?> operation : operations.takeAll(operations.parked)) operations.fail(operation, error);
   }
 
   void abort(Operation<?> operation) {
@@ -89,6 +88,7 @@ final class Dispatcher {
   void onDue(Operation<?> operation) {
     if (engine.loop.nowMs() >= operation.deadlineMs) expire(operation);
     else if (operation.state == Operation.State.BACKING_OFF) start(operation);
+    else if (operation.list == operations.parked && engine.connections.isKeyRefused()) failParked();
     else {
       operation.follow();
       if (operation.link != null) leaveIfSilent(operation, operation.link);
@@ -132,8 +132,11 @@ final class Dispatcher {
     boolean isSent = operation.state == Operation.State.SENT;
     Link link = operation.link;
     if (isSent) link.abandon(operation);
+    MemDbException refusal = operation.list == operations.parked ? engine.connections.refusalOfKey() : null;
     MemDbException error;
-    if (!isSent && operation.lastError != null) {
+    if (refusal != null) {
+      error = Failures.refusedKey(refusal);
+    } else if (!isSent && operation.lastError != null) {
       error = Failures.gaveUp(operation.lastError, operation.attempts, operation.timeoutMs);
     } else if (operation.list == operations.parked) {
       error = Failures.unreachable(operation.timeoutMs, engine.connections.lastError());

@@ -44,7 +44,7 @@ final class Engine {
 
   Engine(Settings settings) {
     this.settings = settings;
-    loop = new Loop(settings.nanoseconds());
+    loop = new Loop(settings.nanoseconds(), () -> locks.values().forEach(LockLine::onPause));
     callbacks = new Callbacks(loop, settings.listener());
     session = new Session(settings.token(), random.nextLong());
     dispatcher = new Dispatcher(this);

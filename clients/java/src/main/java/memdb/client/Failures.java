@@ -74,6 +74,12 @@ final class Failures {
     return at(null, ErrorCode.UNAVAILABLE, message, last);
   }
 
+  static MemDbException refusedKey(MemDbException refusal) {
+    String message = "The cluster no longer accepts this client's access key: it was removed, or its secret has ended. "
+        + "Connect with the current one. It had no effect.";
+    return at(null, ErrorCode.AUTHENTICATION_FAILED, message, refusal);
+  }
+
   static MemDbException connectFailed(long timeoutMs, List<Address> seeds, MemDbException last) {
     String why = (last == null ? "nothing answered" : last.getMessage()).replaceFirst("\\.?$", ".");
     String message = "No connection to " + Address.listed(seeds) + " within " + timeoutMs + " ms: " + why

@@ -9,6 +9,8 @@ import java.util.List;
 final class Heartbeat {
   private static final int BEAT_MS = 1000;
   private static final int SILENT_BEATS_MAX = 5;
+  /** After a pause, an idle connection that says nothing for this long is replaced. A NAT may have forgotten it. */
+  private static final int TEST_MS = 500;
   static final Request<Void> PING = new Request<>(Wire.PING, Request.Kind.OWN, new byte[0], null, frame -> null);
 
   /** A connection's activity as of the last beat. */
@@ -34,8 +36,35 @@ final class Heartbeat {
     timer.stop();
   }
 
+  /**
+   * After a long pause, holds back the requests of each connection until it has answered a ping. A write that is sent
+   * on a dead one has an unknown outcome.
+   */
+  void testLinksAfterPause() {
+    if (!engine.loop.takeLongPause()) return;
+    for (Link link : List.copyOf(engine.links)) {
+      if (link.takesPing() && !link.isInDoubt) test(link);
+    }
+  }
+
+  private void test(Link link) {
+    long chunks = link.chunks;
+    link.isInDoubt = true;
+    engine.dispatcher.ask(link, PING, TEST_MS, Receiver.soon(engine.loop, pong -> trust(link), error -> {
+      boolean isDead = error.code() == ErrorCode.TIMEOUT && link.chunks == chunks && !link.hasOpenWrite();
+      if (isDead) link.destroy(Failures.connectionLost(link.address, "it said nothing after a pause", null));
+      else trust(link);
+    }));
+  }
+
+  private void trust(Link link) {
+    link.isInDoubt = false;
+    engine.dispatcher.operations.pump(link);
+  }
+
   private void beat() {
     start();
+    testLinksAfterPause();
     engine.connections.zones.onHeartbeat();
     for (Link link : List.copyOf(engine.links)) {
       if (link.peer != null) examine(link, link.pulse);

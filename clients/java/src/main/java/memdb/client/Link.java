@@ -51,6 +51,8 @@ final class Link {
   boolean isSilent;
   /** Whether the node has found no quorum since the last heartbeat. Other replicas are tried first. */
   boolean isUnavailable;
+  /** Requests wait for the answer to a ping, since the connection may have ended while the program stood. */
+  boolean isInDoubt;
   double readyAtMs;
 
   private final Engine engine;
@@ -97,7 +99,7 @@ final class Link {
 
   /** Whether a request can be sent now. */
   boolean hasRoom() {
-    return takesPing() && !restTimer.isSet() && window.hasRoom();
+    return takesPing() && !isInDoubt && !restTimer.isSet() && window.hasRoom();
   }
 
   /** Unlike other requests, a ping is also sent to an overloaded node. */
@@ -108,6 +110,11 @@ final class Link {
   /** Whether no request is queued or awaited, apart from the long polls of watches. */
   boolean isIdle() {
     return inFlight == held && queue.size() == 0;
+  }
+
+  /** Whether a request awaits its reply that could not be sent again. */
+  boolean hasOpenWrite() {
+    return owed.values().stream().anyMatch(reply -> reply.operation != null && reply.operation.kind.acts());
   }
 
   long pushedBytes() {

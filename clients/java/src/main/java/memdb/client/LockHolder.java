@@ -25,7 +25,7 @@ final class LockHolder implements LockLine.Party {
 
   boolean isHeld() {
     if (isEnded) return false;
-    if (line.engine.loop.nowMs() >= fromMs + ticket.leaseMs()) {
+    if (line.engine.loop.realMs() >= fromMs + ticket.leaseMs()) {
       String message = "The lock is lost: its lease of " + ticket.leaseMs() + " ms was not renewed in time.";
       lose(Failures.at(null, ErrorCode.TIMEOUT, message, lastError));
     } else if (!ticket.hasHolderOf(line.view.first())) {

@@ -11,7 +11,7 @@ final class LockLeaver implements LockLine.Party {
     this.line = line;
     this.ticket = ticket;
     this.afterAttempt = afterAttempt;
-    endMs = line.engine.loop.nowMs() + ticket.leaseMs() * LockTicket.MARGIN;
+    endMs = line.engine.loop.realMs() + ticket.leaseMs() * LockTicket.MARGIN;
   }
 
   @Override
@@ -25,7 +25,7 @@ final class LockLeaver implements LockLine.Party {
 
   @Override
   public void onFailure(MemDbException error, boolean isFinal) {
-    if (isFinal || line.engine.loop.nowMs() >= endMs) line.remove(this);
+    if (isFinal || line.engine.loop.realMs() >= endMs) line.remove(this);
     afterAttempt.run();
   }
 }

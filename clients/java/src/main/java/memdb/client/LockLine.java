@@ -48,7 +48,7 @@ final class LockLine {
     this.key = key;
     name = engine.settings.prefix().shown(key);
     timer = engine.loop.timer(this::review);
-    reportedMs = engine.loop.nowMs();
+    reportedMs = engine.loop.realMs();
   }
 
   void add(Party party) {
@@ -61,6 +61,11 @@ final class LockLine {
     timer.after(0);
   }
 
+  /** A lease runs on while the timers stand. */
+  void onPause() {
+    timer.after(0);
+  }
+
   /** Ends all waits, and releases the lock. */
   void close() {
     stopWatch();
@@ -68,7 +73,7 @@ final class LockLine {
   }
 
   private void review() {
-    LockPlan plan = new LockPlan(engine.loop.nowMs());
+    LockPlan plan = new LockPlan(engine.loop.realMs());
     for (Party party : List.copyOf(parties)) party.review(plan);
     // A party has come or gone, so another review follows at once.
     if (timer.isSet()) return;
@@ -79,7 +84,7 @@ final class LockLine {
     boolean hasWork = !plan.wishes.isEmpty() || isOutdated && !watchers.isEmpty();
     if (hasWork && !isSending && plan.isDue(retryMs)) send(plan);
     if (parties.isEmpty() && !isSending) engine.onLockUnused(key);
-    else timer.at(plan.wakeMs);
+    else timer.after(plan.wakeMs - plan.nowMs);
   }
 
   /** Watches the key, and evicts the first ticket once its holder knows that its lease has ended. */
@@ -123,7 +128,7 @@ final class LockLine {
   private void onReply(List<LockPlan.Wish> sent, LockRequests.View next) {
     isSending = false;
     failures = 0;
-    if (next.first() != null && !next.first().equals(view.first())) firstSeenMs = engine.loop.nowMs();
+    if (next.first() != null && !next.first().equals(view.first())) firstSeenMs = engine.loop.realMs();
     view = next;
     for (LockPlan.Wish wish : sent) {
       if (parties.contains(wish.party())) wish.done().run();
@@ -134,7 +139,7 @@ final class LockLine {
   private void onFailure(List<LockPlan.Wish> sent, MemDbException error) {
     isSending = false;
     isOutdated = true;
-    retryMs = engine.loop.nowMs() + Retry.backoffMs(failures++);
+    retryMs = engine.loop.realMs() + Retry.backoffMs(failures++);
     boolean isFinal = engine.isClosing || !error.isRetryable() && !LOST_REPLY.contains(error.code());
     List<Party> added = sent.stream().filter(LockPlan.Wish::addsTicket).map(LockPlan.Wish::party).toList();
     if (added.isEmpty()) fail(List.copyOf(parties), error, isFinal);

@@ -38,7 +38,7 @@ final class LockWaiter<T> extends Call<T> implements LockLine.Party {
 
   @Override
   void start() {
-    startMs = engine.loop.nowMs();
+    startMs = engine.loop.realMs();
     line = engine.lockLine(key);
     drawTicket();
     line.add(this);
@@ -74,7 +74,7 @@ final class LockWaiter<T> extends Call<T> implements LockLine.Party {
   /** A try also ends when the cluster has not answered for the client's time limit. */
   @Override
   public void onFailure(MemDbException error, boolean isFinal) {
-    double nowMs = engine.loop.nowMs();
+    double nowMs = engine.loop.realMs();
     if (failedView != line.view) failingSinceMs = isAnswered ? nowMs : fromMs;
     failedView = line.view;
     lastError = error;
@@ -83,7 +83,7 @@ final class LockWaiter<T> extends Call<T> implements LockLine.Party {
 
   private void drawTicket() {
     ticket = LockTicket.create(engine.random, choices.leaseMs == 0 ? LEASE_MS_DEFAULT : choices.leaseMs);
-    fromMs = engine.loop.nowMs();
+    fromMs = engine.loop.realMs();
     isAnswered = false;
     turnEndMs = NEVER;
   }
@@ -108,7 +108,7 @@ final class LockWaiter<T> extends Call<T> implements LockLine.Party {
   /** A wrong guess costs time, or makes the call believe in a dead holder. It never ends a lease. */
   private boolean seemsDead(LockTicket first) {
     if (first.hasHolderOf(suspect)) return first.equals(suspect);
-    double ageMs = Math.max(engine.loop.nowMs() - line.firstSeenMs, System.currentTimeMillis() - first.atMs());
+    double ageMs = Math.max(engine.loop.realMs() - line.firstSeenMs, System.currentTimeMillis() - first.atMs());
     suspect = ageMs > first.leaseMs() ? first : null;
     return suspect != null;
   }

@@ -15,9 +15,14 @@ import java.util.function.Supplier;
  */
 final class Loop {
   private static final double NEVER = Double.POSITIVE_INFINITY;
+  /** After a pause of this length, connections may have ended unnoticed. */
+  private static final double LONG_PAUSE_MS = 1000;
 
+  /** {@link #nowMs} runs at most this far past a timer that has not fired. */
+  volatile double latenessMsMax = 50;
   private final ReentrantLock lock = new ReentrantLock();
   private final LongSupplier nanoseconds;
+  private final Runnable onPause;
   private final long origin;
   private final TreeSet<Timer> timers = new TreeSet<>();
   private final ArrayDeque<Runnable> soon = new ArrayDeque<>();
@@ -26,10 +31,17 @@ final class Loop {
   private long timersSet;
   /** Below 0 until the current step has read the clock. */
   private double nowMs = -1;
+  private double readAtMs;
+  private volatile double pausedMs;
+  /** The pause since the last timer fired, as far as {@link #takeLongPause} has not reported it. */
+  private double openPauseMs;
+  private double wallAheadMs = NEVER;
   private volatile double wakeAtMs = NEVER;
   private volatile boolean isStopped;
 
-  Loop(LongSupplier nanoseconds) {
+  /** {@code onPause} runs at the end of a step that has noticed a pause of the program. */
+  Loop(LongSupplier nanoseconds, Runnable onPause) {
+    this.onPause = onPause;
     this.nanoseconds = nanoseconds;
     origin = nanoseconds.getAsLong();
   }
@@ -79,10 +91,37 @@ final class Loop {
     afterwards.add(action);
   }
 
-  /** Monotonic milliseconds, read at most once in a step. */
+  /**
+   * The clock of timers and time limits, read at most once in a step. It stands still while the program does, as in a
+   * long garbage collection or when it is frozen. Otherwise a call would time out whose reply waits in the socket.
+   */
   double nowMs() {
-    if (nowMs < 0) nowMs = clockMs();
+    if (nowMs >= 0) return nowMs;
+    nowMs = clockMs();
+    double pauseMs = timers.isEmpty() ? 0 : nowMs - Math.max(readAtMs, timers.first().atMs + latenessMsMax);
+    if (pauseMs > 0) {
+      nowMs -= pauseMs;
+      pausedMs += pauseMs;
+      openPauseMs += pauseMs;
+      soon(onPause);
+    }
+    readAtMs = nowMs;
     return nowMs;
+  }
+
+  /** Monotonic milliseconds with all pauses, for leases. */
+  double realMs() {
+    return nowMs() + pausedMs;
+  }
+
+  /** Whether the program has stood for long. Each pause is reported once. */
+  boolean takeLongPause() {
+    // The monotonic clock stands while the whole machine is suspended.
+    double aheadMs = System.currentTimeMillis() - realMs();
+    boolean isLong = openPauseMs >= LONG_PAUSE_MS || aheadMs - wallAheadMs >= LONG_PAUSE_MS + latenessMsMax;
+    wallAheadMs = aheadMs;
+    if (isLong) openPauseMs = 0;
+    return isLong;
   }
 
   /** A timer that is not set yet. */
@@ -96,6 +135,7 @@ final class Loop {
       while (!isStopped && !timers.isEmpty() && timers.first().atMs <= nowMs()) {
         Timer timer = timers.pollFirst();
         timer.isSet = false;
+        if (openPauseMs < LONG_PAUSE_MS) openPauseMs = 0;
         timer.action.run();
         runSoon();
       }
@@ -119,7 +159,7 @@ final class Loop {
   }
 
   private double clockMs() {
-    return (nanoseconds.getAsLong() - origin) / 1e6;
+    return (nanoseconds.getAsLong() - origin) / 1e6 - pausedMs;
   }
 
   private void runSoon() {

@@ -58,7 +58,7 @@ abstract class Operation<T> {
   /** Reports the failure to the caller. The operation is retired already. */
   abstract void report(MemDbException error);
 
-  /** A write leaves its connection, so that later writes to its keys need not follow it there. */
+  /** It leaves its connection, so that later writes to its keys need not heed it there. */
   abstract void leaveOrder();
 
   /** Whether the operation handles this refusal itself, instead of the dispatcher. */

@@ -9,6 +9,7 @@ final class Operations {
   private static final int TURNED_AWAY_MS = 4;
 
   final WriteOrder order = new WriteOrder();
+  final OpenReads openReads = new OpenReads();
   /** Operations that wait until a node is connected. */
   final OperationList parked = new OperationList();
   private final Loop loop;
@@ -43,6 +44,8 @@ final class Operations {
 
   /** No node is connected. The operation waits for one until its deadline. */
   void park(Operation<?> operation) {
+    // It may have to fail, but not at once: a caller that repeats it would monopolize the lock.
+    operation.timer.at(Math.min(operation.deadlineMs, loop.nowMs() + TURNED_AWAY_MS));
     enqueue(operation, parked, false);
   }
 
@@ -66,7 +69,7 @@ final class Operations {
   void unbind(Operation<?> operation) {
     if (operation.link == null) return;
     operation.link = null;
-    if (operation.isWrite()) operation.leaveOrder();
+    operation.leaveOrder();
   }
 
   void fail(Operation<?> operation, MemDbException error) {

@@ -17,6 +17,9 @@ final class SingleOperation<T> extends Operation<T> {
   @Override
   void route(Routes routes) {
     Link found;
+    if (kind.acts() && !operations.openReads.isEmpty() && !request.target().isCounter()) {
+      operations.openReads.readBeforeWrite(routes.hashOf(request.target().name(), false));
+    }
     if (isWrite()) {
       hash = routes.hashOf(request.target().name(), false);
       if (sequence == 0) sequence = operations.order.begin(hash);
@@ -49,6 +52,6 @@ final class SingleOperation<T> extends Operation<T> {
 
   @Override
   void leaveOrder() {
-    operations.order.unbind(hash);
+    if (isWrite()) operations.order.unbind(hash);
   }
 }

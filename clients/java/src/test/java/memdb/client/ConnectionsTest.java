@@ -2,6 +2,7 @@ package memdb.client;
 
 import static memdb.client.Checks.failure;
 import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import java.io.IOException;
@@ -173,6 +174,44 @@ class ConnectionsTest extends WithFakeNodes {
     for (FakeNode node : cluster.nodes) node.sockets.forEach(FakeNode::close);
     passUntil("the watch ends", next::isDone);
     failure(ErrorCode.AUTHENTICATION_FAILED, Outcome.NOT_APPLIED, next);
+  }
+
+  @Test
+  void aCallWithAnEndedSecretSaysSo() {
+    connect(2);
+    cluster.replaceSecret();
+    for (FakeNode node : cluster.nodes) node.sockets.forEach(FakeNode::close);
+    passUntil("both nodes refuse", () -> engine.loop.get(engine.connections::isKeyRefused));
+    CompletableFuture<Void> write = async.set("k", "1");
+    pass(5);
+    assertFalse(failure(ErrorCode.AUTHENTICATION_FAILED, Outcome.NOT_APPLIED, write).isRetryable());
+  }
+
+  @Test
+  void aPauseOfTheProgramFailsNoCall() {
+    connect(1);
+    CompletableFuture<Void> write = async.set("k", "1");
+    FakeNode.Asked asked = asked(1);
+    stand(3000);
+    engine.loop.fireTimers();
+    asked.confirm();
+    Checks.result(write);
+  }
+
+  @Test
+  void afterAPauseAWriteWaitsUntilItsConnectionHasAnswered() {
+    connect(1);
+    node(1).holdsPings = true;
+    stand(40_000);
+    CompletableFuture<Void> write = async.set("k", "1");
+    FakeNode.Asked ping = asked(1);
+    assertEquals(Wire.PING, ping.opcode());
+    node(1).holdsPings = false;
+    ping.drop();
+    passUntil("the write is sent", () -> cluster.requests.stream().anyMatch(one -> one.opcode() == Wire.SET));
+    cluster.requests.removeIf(one -> one.opcode() == Wire.PING);
+    asked(1).confirm();
+    Checks.result(write);
   }
 
   @Test

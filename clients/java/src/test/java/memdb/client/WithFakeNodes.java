@@ -29,6 +29,7 @@ abstract class WithFakeNodes {
 
   CompletableFuture<MemDb> open(ClientBuilder builder) {
     engine = builder.clock(nanoseconds::get).build();
+    engine.loop.latenessMsMax = Double.POSITIVE_INFINITY;
     db = new MemDb(engine);
     async = db.async();
     return Checks.beside(() -> {
@@ -44,6 +45,12 @@ abstract class WithFakeNodes {
   void pass(long ms) {
     nanoseconds.addAndGet(ms * 1_000_000);
     engine.loop.fireTimers();
+  }
+
+  /** Advances the clock as a pause of the whole program does. From then on, any long step is a pause. */
+  void stand(long ms) {
+    engine.loop.latenessMsMax = 50;
+    nanoseconds.addAndGet(ms * 1_000_000);
   }
 
   /** Advances the clock by a millisecond per poll until the condition holds. */
@@ -77,6 +84,7 @@ abstract class WithFakeNodes {
   void end() {
     Thread.interrupted();
     cluster.stop();
+    engine.loop.latenessMsMax = Double.POSITIVE_INFINITY;
     CompletableFuture<Void> closed = CompletableFuture.runAsync(db::close, work -> Loop.daemon("test", work).start());
     Checks.until("the client is closed", () -> {
       pass(1000);
