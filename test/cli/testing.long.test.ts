@@ -40,7 +40,7 @@ test('createApp gives a test the URLs, the rights and the limit of an applicatio
   t.deepEqual([await all.get('shop:a'), await redis.get('b').finally(() => redis.disconnect())], ['1', '2']);
   await db.set('large', 'x'.repeat(1024 * 1024));
   await t.throwsAsync(db.set('more', ''), { code: 'memory-full' });
-  await t.throwsAsync(cluster.createApp('blog', { memory: 'much' }), { message: /much/ });
+  await t.throwsAsync(cluster.createApp('blog', { memory: 'much' }), { message: /must be a size/ });
   await t.throwsAsync(cluster.createApp('blog', undefined as never), { message: /takes a name and \{ memory/ });
 });
 
