@@ -108,3 +108,37 @@ test('a right clock is not called wrong when the next readings are long in comin
   for (const wrongMs of [-HOUR_MS, -3000, 3000, HOUR_MS])
     t.true(Math.abs(clockOf(wrongMs, [-5000, -5000], old).aheadMs - wrongMs) < 5, `${wrongMs}`);
 });
+
+/** A node whose clock is `aheadMs` ahead agrees with two right ones, and is then alone for a minute. `jumpMs` moves its clocks meanwhile. */
+function isolatedClock(aheadMs: number, jumpMs: { wall: number; monotonic: number }): [over: number, begin: number] {
+  const own = { monotonicMs: NOW_MS, wallMs: NOON_MS + aheadMs };
+  const clock = new MajorityClock({ monotonicMs: () => own.monotonicMs, wallMs: () => own.wallMs });
+  const reading = { wallMs: NOON_MS, requestedMs: NOW_MS, heardMs: NOW_MS, isRecent: true };
+  clock.update([reading, reading], NOW_MS);
+  own.wallMs += jumpMs.wall;
+  own.monotonicMs += jumpMs.monotonic;
+  for (let tick = 0; tick < 600; tick++) {
+    own.wallMs += 100;
+    own.monotonicMs += 100;
+    clock.update(tick < 40 ? [reading, reading].map((one) => ({ ...one, isRecent: false })) : [], own.monotonicMs);
+  }
+  return [clock.wallMs() - NOON_MS - 60_000, clock.beginMs() - NOON_MS - 60_000];
+}
+
+test('no value expires early at an isolated node, whether its clock was wrong before or jumps then', (t) => {
+  t.deepEqual(isolatedClock(0, { wall: 0, monotonic: 0 }), [0, 0]);
+  const cases = [-HOUR_MS, HOUR_MS].flatMap((ms) => [
+    isolatedClock(ms, { wall: 0, monotonic: 0 }),
+    isolatedClock(ms, { wall: -ms, monotonic: 0 }),
+    isolatedClock(0, { wall: ms, monotonic: 0 }),
+  ]);
+  for (const [over, begin] of [...cases, isolatedClock(0, { wall: HOUR_MS, monotonic: HOUR_MS })])
+    t.true(over <= CLOCKS_AGREE_MS + 1000 && begin >= -CLOCKS_AGREE_MS, `${over} and ${begin}`);
+});
+
+test('the last server of a cluster goes by its own clock', (t) => {
+  const clock = clockOf(HOUR_MS, [0, 0]);
+  clock.forgetOthers();
+  clock.update([], NOW_MS);
+  t.deepEqual(errors(clock), [HOUR_MS, HOUR_MS]);
+});

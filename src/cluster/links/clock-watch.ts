@@ -25,6 +25,8 @@ export class ClockSkewMonitor {
   readonly #options: ClockSkewMonitorOptions;
   /** The age of each reading, as the sum of the ticks since it arrived. */
   readonly #agesMs: WeakMap<ReportedClock, number> = new WeakMap();
+  /** The links over which the clock of another server has been read. */
+  readonly #foreignLinks: WeakSet<PeerLink> = new WeakSet();
   #isLocalClockSkewed = false;
   #lastTickMs = 0;
   /** Whether this process was paused before the last tick. Expiry then waits for fresh clock readings from members. */
@@ -65,11 +67,14 @@ export class ClockSkewMonitor {
     for (const link of links) {
       if (link?.isUp !== true || link.clock === undefined || link.peer === undefined) continue;
       const server = serverOf(link.peer.identity);
-      if (server === serverOf(self) || clocks.get(server)?.isRecent === true) continue;
+      if (server === serverOf(self)) continue;
+      this.#foreignLinks.add(link);
+      if (clocks.get(server)?.isRecent === true) continue;
       const overdueMs = Math.max(0, (this.#agesMs.get(link.clock) ?? 0) - READING_DUE_MS);
       const { wallMs, requestedMs, heardMs, isRecent } = link.clock;
       clocks.set(server, { wallMs, requestedMs, heardMs, overdueMs, isRecent: isRecent && reachable(link.number) });
     }
+    if (!links.some((link) => link !== undefined && this.#foreignLinks.has(link))) clock.forgetOthers();
     clock.update([...clocks.values()], context.turn.nowMs);
     const { aheadMs } = clock;
     if ((aheadMs !== 0) === this.#isLocalClockSkewed) return;

@@ -18,13 +18,16 @@ export interface ReportedClock {
 export const CLOCKS_AGREE_MS = 2000;
 /** Cap on the measured round trip of a clock reading, so that a local clock jump cannot widen the tolerated skew. */
 const ROUND_TRIP_MS_MAX = 5000;
+/** The most time that counts between two updates of an isolated node. More may be a jump of its monotonic clock. */
+const ISOLATED_STEP_MS_MAX = 1000;
 
 /**
  * The wall clock by which values expire. It follows the majority of the cluster's clocks, so one wrong clock has no
  * effect.
  *
  * Invariant: a value expires when a majority of the clocks of this node and its connected members have passed its
- * expiry, and not before. A node without connections uses its own clock; it cannot affect other nodes then.
+ * expiry, and not before. An isolated node still writes, and what it writes lasts. So it advances the time that it
+ * last agreed on, and takes that for a second clock.
  *
  * A clock reading may have been taken at any time during its round trip. The local clock counts as wrong only if it
  * fits no such time, and is then replaced by the time that lets values live longest. So no delay makes a value expire
@@ -50,6 +53,8 @@ export class MajorityClock {
    * late under load does not make the local clock seem ahead.
    */
   #offsetOfMajority = { leastMs: NO_CORRECTION.fromMs, mostMs: NO_CORRECTION.toMs };
+  /** When `update` was last called; undefined unless a member's clock has been read. */
+  #updatedAtMs: number | undefined;
 
   constructor(own: Clock) {
     this.#own = own;
@@ -81,9 +86,28 @@ export class MajorityClock {
     return ownMs < leastMs - CLOCKS_AGREE_MS ? ownMs - leastMs : 0;
   }
 
+  /** The cluster has no other server any more. */
+  forgetOthers(): void {
+    this.#updatedAtMs = undefined;
+  }
+
+  /** Keeps only the bounds that let values live longer. */
+  #goOnAlone(elapsedMs: number): void {
+    const { toMs, aboveMs } = this.#expiryCorrection;
+    const { fromMs, belowMs } = this.#ttlStartCorrection;
+    this.#expiryCorrection = { ...NO_CORRECTION, toMs: toMs + elapsedMs, aboveMs: aboveMs + elapsedMs };
+    this.#ttlStartCorrection = { ...NO_CORRECTION, fromMs, belowMs };
+  }
+
   /** Recomputes the corrections of the local clock from the connected members' clock readings. `nowMs` is monotonic. */
   update(clocks: readonly ReportedClock[], nowMs: number): void {
     const readings = clocks.filter(({ wallMs }) => wallMs !== 0);
+    const lastMs = this.#updatedAtMs;
+    if (lastMs !== undefined || readings.length !== 0) this.#updatedAtMs = nowMs;
+    if (lastMs !== undefined && !readings.some(({ isRecent }) => isRecent)) {
+      this.#goOnAlone(Math.min(nowMs - lastMs, ISOLATED_STEP_MS_MAX));
+      return;
+    }
     const majority = majorityOf(readings.length + 1);
     const roundTripMs = ({ requestedMs, heardMs }: ReportedClock): number =>
       Math.min(heardMs - requestedMs, ROUND_TRIP_MS_MAX);
