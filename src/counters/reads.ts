@@ -14,6 +14,8 @@ import {
   viewOf,
   writeCounterList,
 } from '@memdb/protocol';
+import type { Health } from '../cluster/health/health.js';
+import { THRESHOLDS } from '../cluster/health/thresholds.js';
 import type { PeerLink } from '../cluster/links/peer-link.js';
 import { IntrusiveHashTable } from '../model/hash-chains.js';
 import type { LamportClock } from '../model/lamport-clock.js';
@@ -41,6 +43,7 @@ export interface CounterReadsOptions extends QuorumReadsOptions {
   readonly lamport: LamportClock;
   readonly store: Store;
   readonly held: HeldReplies;
+  readonly health: Pick<Health, 'isDiskHung' | 'roundTripMs'>;
   readonly telemetry: Telemetry;
   /** Called when a peer has restored counter entries that this node once wrote and then lost. */
   readonly onOwnWritesRecovered: () => void;
@@ -250,8 +253,16 @@ export class CounterReads extends QuorumReads<CounterRead> {
   }
 
   protected override hasEnoughAnswers(read: CounterRead): boolean {
-    const awaited = read.isDeletion ? this.reachable(read.set) & ~(read.answered | read.failed | read.leftOut) : 0;
-    return awaited === 0 && super.hasEnoughAnswers(read);
+    if (!super.hasEnoughAnswers(read)) return false;
+    if (!read.isDeletion) return true;
+    const awaited = this.reachable(read.set) & ~(read.answered | read.failed | read.leftOut);
+    return read.set.members.every((member, at) => (awaited & (1 << at)) === 0 || this.#halfFails(member));
+  }
+
+  /** Such a replica counts as unreachable, since it answers only after a sync, or after lost packets. */
+  #halfFails(member: number): boolean {
+    const { self, health } = this.#options;
+    return health.isDiskHung(member) || health.roundTripMs(self, member, false) === THRESHOLDS.stalledRoundTripMs;
   }
 
   protected override onEnoughAnswers(read: CounterRead): void {

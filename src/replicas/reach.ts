@@ -58,6 +58,12 @@ export class Reach {
     return false;
   }
 
+  /** Like `needsRelay`, for a plain request. One at consistency `one` needs nothing but the disk of this node. Hot path. */
+  needsRelayAt(consistency: number, set: ReplicaSet): boolean {
+    const { self, health } = this.#options;
+    return (consistency !== Consistency.one || health.isDiskHung(self)) && this.needsRelay(set);
+  }
+
   /** Those of `replicas` that are worth asking to coordinate a plain request, in the same order. */
   coordinatorsAmong(replicas: Uint16Array, set: ReplicaSet): Uint16Array {
     const { fit } = this.pathsTo(set);

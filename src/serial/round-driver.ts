@@ -214,6 +214,9 @@ export class RoundDriver extends KeyQueue {
     else if (!this.#isAwaitingReplies) return;
     // Too few acceptors remain for a quorum, so waiting cannot help.
     else if (!this.isQuorum(this.#answeredOrPendingMask)) this.#retryInHigherBallot();
+    // A hung disk holds back the streams of this node, and its proposal with them. The next attempt yields.
+    else if (context.options.health.isDiskHung(context.options.self) && context.options.reach.needsRelay(this.set))
+      this.#retryInHigherBallot();
     // Unless a reachable replica was not asked, or has refused, another attempt would only add load to slow disks.
     else if (
       nowMs - this.beganMs > this.#timeoutMs &&

@@ -148,7 +148,7 @@ export class KeyRouter {
 
   /** Whether a plain request runs here. A replica that reaches no majority leaves it to one that does. Hot path. */
   #coordinates({ isForwarded, consistency }: Request, set: ReplicaSet): boolean {
-    return set.coordinates && (isForwarded || consistency === Consistency.one || !this.#options.reach.needsRelay(set));
+    return set.coordinates && (isForwarded || !this.#options.reach.needsRelayAt(consistency, set));
   }
 
   /** Whether a plain operation may have to wait: a write for room, or a quorum read for a write to its key. Hot path. */

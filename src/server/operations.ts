@@ -335,7 +335,7 @@ export class Operations {
     this.#traceRequestIfSampled(request, set.coordinates ? 'coordinated' : 'forwarded', replication);
     const { target } = request;
     const { reach, keys } = replication;
-    if (!set.coordinates || (!request.isForwarded && consistency !== Consistency.one && reach.needsRelay(set))) {
+    if (!set.coordinates || (!request.isForwarded && reach.needsRelayAt(consistency, set))) {
       const name = keyValue.copyKey();
       const body = new OutgoingBuffer();
       body.append(

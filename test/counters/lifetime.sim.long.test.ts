@@ -215,3 +215,37 @@ test.serial('a merge leaves a counter as it is if it has adds for another time t
   t.like(await stage.restore({ existing: 'merge' }), { countersWritten: 0, countersDiffering: 1 });
   t.is(await stage.settle(counter.get()), 3n);
 });
+
+const HOUR_MS = 3_600_000;
+
+for (const [wrongMs, moment] of [
+  [HOUR_MS, 'before'],
+  [HOUR_MS, 'after'],
+  [-HOUR_MS, 'before'],
+] as const)
+  staged(`a node whose clock moves by ${wrongMs} ms ${moment} it is isolated loses no add`, THREE, async (t, stage) => {
+    const { db, world, cluster, ports } = stage;
+    const names = Array.from({ length: 12 }, (_, at) => `logins:${at}`);
+    const expiresAt = new Date(ports.clock.wallMs() + HOUR_MS / 4);
+    if (moment === 'before') world.jumpWallClock('n3', wrongMs);
+    await stage.pause(3000);
+    for (const name of names) await db.counter(name, { ttlMs: HOUR_MS / 2 }).add(5n, { consistency: 'all' });
+    for (const name of ['n1', 'n2']) cluster.crash(name);
+    await stage.pause(6000);
+    if (moment === 'after') world.jumpWallClock('n3', wrongMs);
+    for (const name of names) {
+      await db.counter(name, { ttlMs: HOUR_MS / 2 }).add(1n);
+      await db.counter(name, { expiresAt }).add(10n);
+    }
+    cluster.start(['n1', 'n2']);
+    await stage.pause(8000);
+    for (const name of names) t.is(await db.counter(name).get({ consistency: 'all' }), 16n);
+  });
+
+staged('a sliding window does not grow at an isolated node', THREE, async (t, stage) => {
+  for (const name of ['n1', 'n2']) stage.cluster.crash(name);
+  await stage.pause(3000);
+  for (let second = 0; second < 40; second++)
+    await Promise.all([stage.db.counter('c', { ttlMs: 20_000 }).add(1n), stage.pause(1000)]);
+  t.true(recordsOf(stage, 'n3') <= 22);
+});

@@ -6,6 +6,7 @@ import { simulateContest } from './simulate-contest.js';
 import { simulateCounterexamples } from './simulate-counterexamples.js';
 import { simulateDistantWrites } from './simulate-distant-writes.js';
 import { simulateDuels } from './simulate-duels.js';
+import { simulateEveryCall } from './simulate-every-call.js';
 import { simulateFollow } from './simulate-follow.js';
 import { simulateFormerSelves } from './simulate-former-selves.js';
 import { simulateFullDisks } from './simulate-full-disks.js';
@@ -55,6 +56,7 @@ export const SCENARIOS: ReadonlyMap<string, Simulation> = new Map<string, Simula
   ['bursts', simulateBursts],
   ['duels', simulateDuels],
   ['half-failures', simulateHalfFailures],
+  ['every-call', simulateEveryCall],
   ['spreading', simulateSpreading],
   ['hedges', simulateHedges],
   ['key-rotations', simulateKeyRotations],

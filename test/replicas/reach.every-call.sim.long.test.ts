@@ -1,0 +1,7 @@
+import test from 'ava';
+import { simulateEveryCall } from '../harness/simulator/run/simulate-every-call.js';
+
+for (const kind of ['hung-disk', 'cannot-dial'] as const)
+  test.serial(`no call of the client below all waits for a node that half fails: ${kind}`, async (t) => {
+    t.deepEqual((await simulateEveryCall({ seed: 1 }, [kind])).broken, []);
+  });
