@@ -5,7 +5,7 @@ import { EVICTION_POLICIES, type EvictionPolicy } from './database-settings.js';
 
 /** A name has no colon, so no application's prefix begins with that of another. */
 export const APPLICATION_NAME: RegExp = /^[A-Za-z0-9][\w-]{0,47}$/;
-const NAME_BYTES_MAX = 48;
+export const APPLICATION_NAME_BYTES_MAX = 48;
 
 /** The stages of a removal (docs/design/applications.md#removal). */
 export const Removal = { none: 0, revoked: 1, deleting: 2, empty: 3 } as const;
@@ -41,6 +41,8 @@ export const NO_APPLICATIONS: WireApplications = { revision: 0, all: [] };
 export interface ApplicationsReport extends WireApplications {
   /** By name: the bytes that count against the limit. */
   readonly usedBytes: Readonly<Record<string, number>>;
+  /** By name, for those near their limit or at it: the share of that which no eviction frees. Release 0.6.0 does not say. */
+  readonly nearLimit?: Readonly<Record<string, number>> | undefined;
   /** The applications under removal of which this node holds no value. */
   readonly emptied: readonly string[];
   /** Tells the node's key of role `apps` from others; absent if it has none. */
@@ -61,16 +63,19 @@ export type ApplicationSummary = {
   readonly databases: number;
   readonly usedBytes: number;
   readonly limitBytes: number;
+  /** Absent while it is far from its limit, or evicts to stay within it. */
+  readonly limitState?: 'near' | 'reached';
   readonly eviction: EvictionPolicy;
 };
 
 export function summarizeApplication(
   application: WireApplication,
-  report: Pick<ApplicationsReport, 'usedBytes'>,
+  report: Pick<ApplicationsReport, 'usedBytes' | 'nearLimit'>,
 ): ApplicationSummary {
   const { name, count, limitBytes, eviction, salts, removal } = application;
   const inUse = salts.length > 1 ? 'rotating' : 'active';
   const state = removal !== Removal.none ? 'removing' : isRestoring(application) ? 'restoring' : inUse;
+  const share = new Map(Object.entries(report.nearLimit ?? {})).get(name);
   return {
     name,
     state,
@@ -78,8 +83,28 @@ export function summarizeApplication(
     databases: count,
     usedBytes: report.usedBytes[name],
     limitBytes,
+    ...(share !== undefined && { limitState: share < 1 ? 'near' : 'reached' }),
     eviction,
   };
+}
+
+/** A warning for each application that refuses writes at its limit, or soon will. The node that sees it fullest decides. */
+export function applicationLimitWarnings(
+  reports: readonly Pick<ApplicationsReport, 'nearLimit'>[],
+): Map<string, string> {
+  const shares = reports.flatMap(({ nearLimit = {} }) => Object.entries(nearLimit));
+  return new Map(
+    shares
+      .sort(([, one], [, other]) => one - other)
+      .map(([name, share]) => {
+        const part = share < 1 ? `${Math.floor(100 * share)} % of ` : '';
+        const remedy = `delete data, or raise the limit with memdb app set ${name} --memory SIZE`;
+        return [
+          name,
+          `application ${name} has reached ${part}its limit, and refuses writes that do not fit: ${remedy}`,
+        ];
+      }),
+  );
 }
 
 export function keyPrefixOf(application: string): string {
@@ -112,7 +137,7 @@ export function readApplications(reader: BodyReader): WireApplications {
 }
 
 function readApplication(reader: BodyReader): WireApplication {
-  const name = reader.string(NAME_BYTES_MAX, 'name of an application');
+  const name = reader.string(APPLICATION_NAME_BYTES_MAX, 'name of an application');
   const [first, count, limitBytes] = [reader.u8('first database'), reader.u8('databases'), reader.u64('limit')];
   const [eviction, removal] = [EVICTION_POLICIES[reader.u8('eviction')], reader.u8('removal')];
   const salts = Array.from({ length: reader.u8('number of salts') }, () => reader.uuid('salt'));

@@ -73,6 +73,8 @@ const FIRST_FORMATS = {
   applications: 6,
   /** An epoch can fence nodes, and nodes take no raised clock from another epoch. */
   promotions: 6,
+  /** Nodes report only what has changed in the use of applications, and the size of each of their databases. */
+  usageChanges: 7,
 } as const;
 
 export type Capabilities = Readonly<Record<keyof typeof FIRST_FORMATS, boolean>>;

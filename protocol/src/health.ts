@@ -1,3 +1,4 @@
+import { type ApplicationsReport, applicationLimitWarnings } from './applications.js';
 import { type DatabaseReport, summarizeDatabases } from './database-summaries.js';
 import type { LagReport } from './promotion.js';
 import { copiesLost, formatOf, type WireTopology } from './topology.js';
@@ -33,6 +34,8 @@ export interface PurgeBlock {
   /** Name of the resource limit that the node will reach first. Set only while its memory use grows. */
   readonly limit?: string | undefined;
   readonly fullInSeconds?: number | undefined;
+  /** Further limits that will be reached, the next one first. Each application has its own. */
+  readonly later?: readonly { readonly limit: string; readonly fullInSeconds: number }[] | undefined;
 }
 
 /** What a node's `status` reply says about its keys file. */
@@ -69,6 +72,7 @@ export interface NodeHealth {
   readonly findings?: NodeFindings | undefined;
   readonly databases?: readonly DatabaseReport[] | undefined;
   readonly lag?: LagReport | undefined;
+  readonly applications?: Pick<ApplicationsReport, 'nearLimit'> | undefined;
 }
 
 export interface ClusterHealth {
@@ -91,6 +95,7 @@ export interface ClusterHealth {
 
 /** The most nodes that a health message lists by number; the rest appear as "and N more". */
 const LISTED_NODES_MAX = 5;
+const FORECASTS_MAX = 5;
 
 /** Failures that are the cluster's fault. The others come from what a client asks for, or from a limit, which has its own report. */
 const FAULT_CODES: ReadonlySet<string> = new Set([
@@ -149,13 +154,17 @@ export function clusterHealth(
     topology,
     [...nodes.values()].map(({ lag }) => lag),
   );
+  const ofApplications = applicationLimitWarnings(
+    [...nodes.values()].flatMap(({ applications }) => applications ?? []),
+  );
   const warnings = [
     ...resourceLimitMessages(nodes, 'near'),
     ...blockedTombstonePurgeWarnings(nodes),
     ...blockedUpgradeWarnings(topology, nodes),
     ...differentKeysWarnings(nodes),
     ...findingMessages(nodes, 'warnings'),
-    ...databaseWarnings(nodes),
+    ...ofApplications.values(),
+    ...databaseWarnings(nodes, ofApplications),
     ...twoSitesWarnings(zones),
     ...(refusals === undefined ? [] : [refusals]),
   ];
@@ -222,14 +231,20 @@ function findingMessages(nodes: ReadonlyMap<number, NodeHealth>, kind: keyof Nod
   return [...byText].map(([text, numbers]) => `${formatNodeList(numbers)}: ${text}`);
 }
 
-/** Warnings about the atomic databases that refuse commands, or soon will. */
-function databaseWarnings(nodes: ReadonlyMap<number, NodeHealth>): string[] {
+/** Warnings about the atomic databases that refuse commands, or soon will, unless a warning about their application says why. */
+function databaseWarnings(
+  nodes: ReadonlyMap<number, NodeHealth>,
+  ofApplications: ReadonlyMap<string, string>,
+): string[] {
   const summaries = summarizeDatabases([...nodes.values()].flatMap(({ databases = [] }) => databases));
-  return summaries.flatMap(({ database, limitState, isRestoring, memoryBytes, limitBytes, budgetBytes }) => {
+  return summaries.flatMap(({ database, name, limitState, isRestoring, memoryBytes, limitBytes, budgetBytes }) => {
     if (isRestoring) return `database ${database} refuses commands until a restore has finished it`;
-    if (limitState === undefined) return [];
+    const application = budgetBytes === limitBytes ? undefined : name?.split('/')[0];
+    if (limitState === undefined || (application !== undefined && ofApplications.has(application))) return [];
     const percent = Math.floor((100 * (memoryBytes ?? 0)) / (budgetBytes || 1));
     const state = `has reached ${limitState === 'near' ? `${percent} % of ` : ''}its limit, and refuses writes that do not fit`;
+    if (application !== undefined)
+      return `database ${name} ${state}: delete keys, or change its application with memdb app set ${application}`;
     const setting = budgetBytes === limitBytes ? `database.${database}.max_memory` : 'storage.max_memory';
     return `database ${database} ${state}: delete keys, raise ${setting}, or change database.${database}.eviction`;
   });
@@ -255,16 +270,20 @@ function unreachableNodeMessages(topology: WireTopology, nodes: ReadonlyMap<numb
   });
 }
 
-/** A warning about the nodes that cannot purge, with a forecast for the one that runs out of memory first. */
+/** A warning about the nodes that cannot purge, with a forecast for the limits that are reached first. */
 function blockedTombstonePurgeWarnings(nodes: ReadonlyMap<number, NodeHealth>): string[] {
   const blocks = [...nodes].flatMap(([node, { purgeBlock }]) => (purgeBlock ? [{ node, ...purgeBlock }] : []));
   if (blocks.length === 0) return [];
-  const never = Number.MAX_SAFE_INTEGER;
-  const [{ limit, fullInSeconds }] = blocks.toSorted((a, b) => (a.fullInSeconds ?? never) - (b.fullInSeconds ?? never));
+  const forecasts = blocks
+    .flatMap((block) => [block, ...(block.later ?? [])])
+    .flatMap(({ limit, fullInSeconds }) => (fullInSeconds === undefined ? [] : { limit, fullInSeconds }))
+    .sort((one, other) => one.fullInSeconds - other.fullInSeconds);
+  const reached = forecasts
+    .filter(({ limit }, at) => forecasts.findIndex((first) => first.limit === limit) === at)
+    .slice(0, FORECASTS_MAX)
+    .map(({ limit, fullInSeconds }) => `${limit} is reached in ${formatDuration(fullInSeconds)}`);
   const outlook =
-    fullInSeconds === undefined
-      ? 'their memory does not grow now'
-      : `at the present rate ${limit} is reached in ${formatDuration(fullInSeconds)}`;
+    reached.length === 0 ? 'their memory does not grow now' : `at the present rate ${reached.join(', and ')}`;
   const what =
     'deleted and expired keys stay in memory while data moves, during an upgrade, and while a member is away (bring it back, or run memdb remove)';
   return [`${formatNodeList(blocks.map(({ node }) => node))}: ${what}; ${outlook}`];

@@ -3,6 +3,7 @@ export {
   APPLICATION_NAME,
   type ApplicationSummary,
   type ApplicationsReport,
+  applicationLimitWarnings,
   isRestoring,
   keyPrefixOf,
   NO_APPLICATIONS,

@@ -2,13 +2,15 @@
  * `@memdb/protocol/internal`: parts of the messages between nodes. Only MemDB's own nodes may import them, so unlike
  * the exports of `index.ts` they can change in any release.
  */
+
+export { APPLICATION_NAME_BYTES_MAX } from './applications.js';
 export { readWireWatermark, writeWireWatermark } from './audit-messages.js';
 export { featuresOfFormat, formatOfFeatures } from './opcodes.js';
 export { highestRemembered } from './operation-ids.js';
 export { HELD_SERIAL } from './peer-messages.js';
 export { peerCountOf } from './placement.js';
 export { decodeRedisPorts, encodeRedisPorts, type RedisPorts } from './redis-ports.js';
-export { NO_BASE, SerialHead, serialHasRoot } from './serial-head.js';
+export { NO_BASE, SerialHead, serialHasRoot, serialRepliesBytes } from './serial-head.js';
 export { ANSWERED_BYTES } from './serial-request.js';
 export { fillSerialHead, serialStateOf } from './serial-state.js';
 export { FORMAT_SETTING, PLACEMENT_SETTING, STEPS_SETTING } from './topology.js';

@@ -340,6 +340,13 @@ export function serialValueOffset(view: DataView, start: number): number {
   const operationsAt = (flags & HAS_REPLIES_FLAG) === 0 ? fixed : endOfReplies(view, start + fixed) - start;
   return operationsAt + serialOperations(view, start) * APPLIED_OPERATION_BYTES;
 }
+/** The bytes of the replies that the encoded Paxos state at `start` keeps beside a string. Hot path. */
+export function serialRepliesBytes(view: DataView, start: number): number {
+  const flags = view.getUint16(start, true);
+  if ((flags & HAS_REPLIES_FLAG) === 0) return 0;
+  const at = start + headerBytesForFlags(flags);
+  return endOfReplies(view, at) - at;
+}
 /** Whether the encoded Paxos state at `start` holds a value, a tombstone or nothing, as a `SerialContent`. Hot path. */
 export function serialContent(view: DataView, start: number): number {
   return view.getUint8(start + 1) & (CONTENT_KIND_MASK >> 8);

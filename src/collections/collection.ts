@@ -1,4 +1,4 @@
-import { textBytes, viewOf } from '@memdb/protocol';
+import { CollectionType, textBytes, viewOf } from '@memdb/protocol';
 import {
   encodeRootTimes,
   FIELD_TIMES_MARK,
@@ -64,6 +64,18 @@ export interface JournalledCollection extends CollectionSummary {
 /** A hash, set, sorted set, list, stream or atomic database as it is stored. Immutable. */
 export type Collection = (PlainCollection | JournalledCollection) & { readonly fieldTimes?: FieldTimes };
 
+/** What the page of a list needs beside the bytes of each element. In other types a key of four bytes or more outweighs that. */
+const LIST_ELEMENT_BYTES = 2;
+
+/** The bytes of a tree that count against limits. Hot path. */
+export function countedBytesOf(type: number, { size, count }: TreeNode): number {
+  return type === CollectionType.list ? size + LIST_ELEMENT_BYTES * count : size;
+}
+
+export function collectionOfTop(type: number, top: TreeNode): PlainCollection {
+  return { type, bytes: countedBytesOf(type, top), top };
+}
+
 /** Hot path. */
 export function withFieldTimes(collection: Collection, fieldTimes: FieldTimes | undefined): Collection {
   return fieldTimes === undefined ? collection : { ...collection, fieldTimes };
@@ -113,7 +125,7 @@ export function decodeRoot(text: string): Root {
     collection = decodeJournalled(body, type, bytes, hasBuckets);
   } else {
     const top = body.node();
-    if (top.count !== 0) collection = { type, bytes: top.size, top };
+    if (top.count !== 0) collection = collectionOfTop(type, top);
   }
   const replies: ReplyKeptForRetry[] = [];
   for (let left = body.varint(); left > 0; left--) replies.push(body.value());

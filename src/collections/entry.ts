@@ -2,6 +2,7 @@ import { CollectionType } from '@memdb/protocol';
 import { earlierExpiry, type FieldTimes } from '../model/field-times.js';
 import { latin1Of } from '../model/page.js';
 import type { ByteWriter } from './byte-writer.js';
+import { countedBytesOf } from './collection.js';
 import { Hash } from './hash.js';
 import type { PageReader } from './page-reader.js';
 import { PagedString } from './paged-string.js';
@@ -50,7 +51,13 @@ export class Entry {
   /** A key is deleted with its last element. */
   static ofTree(type: number, tree: Tree, expiresAtMs: number): Entry {
     if (tree.count === 0) return Entry.absent();
-    return new Entry(type === PAGED_STRING_TYPE ? STRING_TYPE : type, '', tree, tree.bytes, expiresAtMs);
+    return new Entry(
+      type === PAGED_STRING_TYPE ? STRING_TYPE : type,
+      '',
+      tree,
+      countedBytesOf(type, tree.top),
+      expiresAtMs,
+    );
   }
 
   static absent(): Entry {

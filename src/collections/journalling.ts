@@ -1,5 +1,11 @@
 import { CollectionType } from '@memdb/protocol';
-import { type Collection, encodeRoot, type JournalledCollection } from './collection.js';
+import {
+  type Collection,
+  collectionOfTop,
+  countedBytesOf,
+  encodeRoot,
+  type JournalledCollection,
+} from './collection.js';
 import { JournalPages, type OnRunWritten, sealJournal } from './journal.js';
 import { JournalRecords } from './journal-records.js';
 import type { PageWriter } from './page-writer.js';
@@ -124,7 +130,7 @@ export class Journalling {
     const top =
       typeof base !== 'string' && !this.hasJournal && keys.type !== CollectionType.database ? base : undefined;
     if (top === undefined) this.#setBase(writer, base);
-    const collection = top === undefined ? this.#collection : { type: keys.type, bytes: top.size, top };
+    const collection = top === undefined ? this.#collection : collectionOfTop(keys.type, top);
     writer.keepOnlyPagesOf(encodeRoot({ collection, replies: [] }));
     return collection;
   }
@@ -144,7 +150,7 @@ export class Journalling {
 
   #setBase(writer: PageWriter, base: Base): void {
     this.#base = typeof base === 'string' ? base : writer.write(new PageBodyBuilder().node(base).body);
-    this.#baseBytes = typeof base === 'string' ? this.keys.bytes : base.size;
+    this.#baseBytes = typeof base === 'string' ? this.keys.bytes : countedBytesOf(this.keys.type, base);
   }
 
   #beginCheckpoint(writer: PageWriter, pace: CheckpointPace): void {

@@ -1,7 +1,13 @@
 import { CollectionType } from '@memdb/protocol';
 import { AtomicDatabase } from './atomic-database.js';
 import { BucketKeys } from './buckets/bucket-keys.js';
-import { type Collection, type DatabaseFacts, type JournalledCollection, withFieldTimes } from './collection.js';
+import {
+  type Collection,
+  collectionOfTop,
+  type DatabaseFacts,
+  type JournalledCollection,
+  withFieldTimes,
+} from './collection.js';
 import { Entry } from './entry.js';
 import { pagesOfJournal } from './journal.js';
 import { DatabaseTree } from './old-format/database-tree.js';
@@ -87,7 +93,7 @@ export function writeWhole(keys: WorkingSet, writer: PageWriter, mayJournal: boo
   const { type } = keys;
   const top = runToEnd(keys.beginCheckpoint(writer, { bucketBytes: 0, isShortOfMemory: false })) as TreeNode;
   if (!mayJournal || type !== CollectionType.database)
-    return withFieldTimes({ type, bytes: top.size, top }, keys.fieldTimes);
+    return withFieldTimes(collectionOfTop(type, top), keys.fieldTimes);
   const base = writer.write(new PageBodyBuilder().node(top).body);
   return { type, bytes: keys.bytes, top: undefined, base, levels: [], facts: keys.facts };
 }

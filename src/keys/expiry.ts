@@ -1,7 +1,9 @@
 import { keyHash } from '@memdb/protocol';
+import type { ReplicaSets } from '../cluster/epochs/replica-sets.js';
 import { EARLY_DELETION_THRESHOLD_BYTES } from '../model/limits.js';
 import { RECORD_HEADER_BYTES, RecordKind, recordKeyLength } from '../model/record.js';
 import type { Turn } from '../ports/turn.js';
+import type { ApplicationTally } from '../storage/index/application-tally.js';
 import { verifyRecord } from '../storage/log/verify-record.js';
 import type { Store } from '../storage/store.js';
 import type { Remover } from './remover.js';
@@ -13,25 +15,40 @@ import type { Remover } from './remover.js';
 const EXPIRY_SCAN_SLOTS_PER_TICK = 4096;
 const EXPIRY_COUNT_SLOTS_PER_TICK = 256;
 
+/**
+ * An application's expired values earn faster scans, up to this rate, however many keys its neighbours have. Those of a whole limit earn
+ * so many passes, so that they take about an eighth of it.
+ */
+const EARNED_SLOTS_PER_TICK_MAX = 32_768;
+const PASSES_PER_EXPIRED_LIMIT = 8;
+const SLOTS_PER_KEY = 2;
+
+/** After this time any replica deletes a plain value, since the first one may run and yet not work. */
+const FIRST_REPLICA_MS = 3000;
+
 /** The most expired values that a node deletes early (before the periodic purge) in one tick: 25,000 a second. */
 const EXPIRED_VALUES_DELETED_PER_TICK = 512;
 
 export interface ExpiryOptions {
   readonly hashSeed: number;
+  readonly sets: ReplicaSets;
   readonly store: Store;
   readonly turn: Turn;
   readonly remover: Remover;
   /** Whether purging (the cluster-wide erasure of deleted and expired keys) is blocked, as by an unreachable member. */
   readonly isPurgeBlocked: () => boolean;
+  /** Until then a restarted node may have read no other clock. */
+  readonly isAdmitted: () => boolean;
 }
 
 /**
  * Deletes some expired values early, ahead of the periodic purge (docs/design/quorum.md#expiry-and-eviction): large
- * values while memory is low, and values of Paxos-managed keys while clients watch for changes, since a client may be
- * waiting for a lock to expire.
+ * values while memory is low, those of an application that is near its limit or cannot be purged, and values of
+ * Paxos-managed keys while clients watch for changes, since a client may be waiting for a lock to expire.
  */
 export class Expiry {
   readonly #options: ExpiryOptions;
+  #earnedSlots = 0;
 
   constructor(options: ExpiryOptions) {
     this.#options = options;
@@ -50,19 +67,36 @@ export class Expiry {
 
   /** A node at rest does several `ticks` at once. */
   tick(ticks = 1): void {
-    const { store, turn, remover, hashSeed } = this.#options;
+    const { store, turn, remover, hashSeed, isPurgeBlocked, isAdmitted } = this.#options;
     const isShort = store.isShortOfMemory;
     const isWatched = store.partitionVersions.expiredKeptMs !== 0;
-    const wanted = (kind: number, bytes: number): boolean =>
-      (isShort && bytes > EARLY_DELETION_THRESHOLD_BYTES) || (isWatched && kind === RecordKind.serial);
+    const earned = Math.min(Math.floor(this.#earnedSlots), EARNED_SLOTS_PER_TICK_MAX);
     const slots = isWatched || store.isNearLimits ? EXPIRY_SCAN_SLOTS_PER_TICK : ticks * EXPIRY_COUNT_SLOTS_PER_TICK;
+    this.#earnedSlots -= earned;
+    const expired = store.expired.scanForExpired(slots + earned, turn.wallMs);
     let left = EXPIRED_VALUES_DELETED_PER_TICK;
-    for (const { segment, offset } of store.expired.scanForExpired(slots, turn.wallMs, wanted)) {
-      verifyRecord(segment, offset);
+    for (const { segment, offset, bytes: size, expiredAtMs } of expired) {
       const { bytes, view } = segment;
+      const owner = store.applications.ownerOfRecord(view, offset);
+      const isWanted =
+        (isShort && size > EARLY_DELETION_THRESHOLD_BYTES) ||
+        (isWatched && segment.kindAt(offset) === RecordKind.serial) ||
+        (owner !== undefined && (owner.isHalfFull || isPurgeBlocked()));
+      if (!isWanted) continue;
+      if (!isAdmitted()) return;
+      verifyRecord(segment, offset);
       const hash = keyHash(bytes, view, offset + RECORD_HEADER_BYTES, recordKeyLength(view, offset), hashSeed);
-      const outcome = remover.remove(segment, offset, hash);
+      const outcome = remover.remove(segment, offset, hash, turn.wallMs - expiredAtMs > FIRST_REPLICA_MS);
+      if (outcome === 'removed' && owner !== undefined) this.#earn(size, owner);
       if (outcome === 'no-capacity' || (outcome === 'removed' && --left === 0)) return;
     }
+  }
+
+  /** The other replicas delete as much as this one does. */
+  #earn(bytes: number, { application }: ApplicationTally): void {
+    const { store, sets } = this.#options;
+    const pass = SLOTS_PER_KEY * (store.keys + store.tombstones);
+    const passes = (PASSES_PER_EXPIRED_LIMIT * sets.replicationFactor * bytes) / Math.max(1, application.limitBytes);
+    this.#earnedSlots = Math.min(pass, this.#earnedSlots + passes * pass);
   }
 }

@@ -65,18 +65,20 @@ export class Remover {
 
   /**
    * Deletes, on all replicas, the value in the record at `offset`. Skips it if another replica is responsible, or if
-   * the key has operations in flight. The caller has verified the record's checksum.
+   * the key has operations in flight. Every replica is responsible for a plain value that `isOverdue`. The caller has verified the
+   * record's checksum.
    */
-  remove(segment: Segment, offset: number, hash: number): 'removed' | 'skipped' | 'no-capacity' {
+  remove(segment: Segment, offset: number, hash: number, isOverdue = false): 'removed' | 'skipped' | 'no-capacity' {
     const { store, sets, streams, self, serial } = this.#options;
     const { bytes, view } = segment;
     const keyLength = recordKeyLength(view, offset);
     // A client may still wait for a version that is not durable.
     if (segment.lsnAt(offset) > store.durableLsn) return 'skipped';
     if (store.admission(recordBytes(keyLength, 0), RecordKind.tombstone) !== 'ok') return 'no-capacity';
-    if (!this.isResponsibleFor(segment, offset, hash)) return 'skipped';
-    if (segment.kindAt(offset) === RecordKind.serial)
-      return serial.remove(segment, offset, hash) ? 'removed' : 'skipped';
+    const isSerial = segment.kindAt(offset) === RecordKind.serial;
+    if (!(isOverdue && !isSerial ? sets.ofHash(hash).coordinates : this.isResponsibleFor(segment, offset, hash)))
+      return 'skipped';
+    if (isSerial) return serial.remove(segment, offset, hash) ? 'removed' : 'skipped';
     const [counter, node] = [recordCounter(view, offset), recordNode(view, offset)];
     const keyStart = offset + RECORD_HEADER_BYTES;
     const lsn = store.append(

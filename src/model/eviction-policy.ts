@@ -15,6 +15,9 @@ export const DATABASE_FULL_MESSAGE =
 export const APPLICATION_FULL_MESSAGE =
   'this application is at its limit (memdb app list shows it): delete data, or raise the limit with memdb app set --memory';
 
+export const TOO_MANY_TOMBSTONES_MESSAGE =
+  'this node has no such key, and its application has no room for another tombstone; they are purged while all replicas are up';
+
 /** For each key: its share of the headers of pages, and its slot in the proposer's index. */
 const KEY_OVERHEAD_BYTES = 32;
 

@@ -19,8 +19,9 @@ export interface Notices {
 /** Replicas say there how large the atomic databases that evict may be. */
 export const BUDGETS_TOPIC = 'b';
 
-/** Replicas say there what the applications store. */
+/** Replicas say there what the applications store: all of it in cluster format 6, and later what has changed. */
 export const USAGE_TOPIC = 'u';
+export const USAGE_CHANGES_TOPIC = 'v';
 /** Nodes say there which stages of the removal of applications they have finished. */
 export const REMOVALS_TOPIC = 'x';
 

@@ -33,6 +33,7 @@ export function reportApplications(
   return {
     ...(epochs.current.applications ?? NO_APPLICATIONS),
     usedBytes: applications.usedBytes,
+    nearLimit: applications.nearLimit,
     emptied: remover.emptied,
     rootDigest: root && digestOfRoot(root.secret),
     granted: grantedBy(keys),

@@ -184,6 +184,7 @@ export function joinCluster(options: ClusterOptions): ClusterComponents {
     onElements: (key, name) => broker.onElements(key, name),
     notices: broker,
     databaseLimitsOf,
+    isAdmitted: (): boolean => membership.admitted,
     isCaughtUp: (): boolean => membership.admitted && catchUp.problem === undefined,
     purgePace: config.limits.purge ?? PURGE_TIMING,
   });

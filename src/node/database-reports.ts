@@ -5,13 +5,13 @@ import { factsOf } from '../collections/open.js';
 import { storedDatabaseRoot } from '../collections/stored-database.js';
 import { DATABASES, isAtomicDatabase, PARTITIONED_DATABASES } from '../model/database-prefix.js';
 import { liveBytesOf, NO_DATABASE_LIMIT } from '../model/eviction-policy.js';
+import { LIMIT_STATES, NEAR_LIMIT_WARNING_FRACTION } from '../model/limit-states.js';
 import type { Telemetry } from '../ports/telemetry.js';
 import type { EvictionBudgets } from '../serial/collections/eviction-budgets.js';
 import { rootKeyOf } from '../serial/spreading/root-keys.js';
 import type { ReplicationComponents } from '../server/replication-components.js';
 import type { Store } from '../storage/store.js';
 import type { KeyCounts } from './key-counts.js';
-import { LIMIT_STATES, NEAR_LIMIT_WARNING_FRACTION } from './limit-watch.js';
 import type { NodeConfig } from './options.js';
 
 /** The components are undefined until they are opened. */

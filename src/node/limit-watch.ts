@@ -1,5 +1,6 @@
 import type { LimitReport } from '@memdb/protocol';
 import { showBytes } from '../model/byte-text.js';
+import { LIMIT_STATES, NEAR_LIMIT_WARNING_FRACTION, WARNING_CLEARED_FRACTION } from '../model/limit-states.js';
 import type { Telemetry } from '../ports/telemetry.js';
 import type { FailureCounts } from '../requests/failure-counts.js';
 import { type ComponentsWithLimits, type ResourceLimitUsage, readResourceLimitUsage } from './limit-readings.js';
@@ -7,16 +8,9 @@ import { type ComponentsWithLimits, type ResourceLimitUsage, readResourceLimitUs
 type LimitState = LimitReport['state'];
 
 /**
- * A limit becomes `near` when this fraction of it is used, and stays so until usage falls below
- * `WARNING_CLEARED_FRACTION`.
- */
-export const NEAR_LIMIT_WARNING_FRACTION = 0.8;
-const WARNING_CLEARED_FRACTION = 0.75;
-/**
  * After a refused write a limit stays `reached` for this many checks (one per second), so that its state does not flap.
  */
 const REFUSED_WRITE_WINDOW_CHECKS = 10;
-export const LIMIT_STATES: readonly LimitState[] = ['ok', 'near', 'reached'];
 const LOG_LEVEL_BY_STATE = { ok: 'info', near: 'warn', reached: 'error' } as const;
 
 /** Reports which limits of a node are near or reached: in its status, its log and its metrics. */

@@ -59,8 +59,14 @@ export class SelfChecks {
   #runChecksAndReschedule(): void {
     this.failures.sample();
     this.limits.check();
-    const isBlocked = this.#node.replication?.purger.isBlocked === true;
-    this.purges.check(isBlocked, isBlocked ? readResourceLimitUsage(this.#componentsWithLimits) : []);
+    const { replication } = this.#node;
+    if (replication?.purger.isBlocked !== true) this.purges.check(false, [], []);
+    else
+      this.purges.check(
+        true,
+        readResourceLimitUsage(this.#componentsWithLimits),
+        replication.budgets.applications.fills,
+      );
     this.address.check();
     this.#timer = this.#timers.start(CHECK_INTERVAL_MS, () => this.#runChecksAndReschedule(), 'tick');
   }

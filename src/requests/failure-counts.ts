@@ -1,4 +1,8 @@
-import { APPLICATION_FULL_MESSAGE, DATABASE_FULL_MESSAGE } from '../model/eviction-policy.js';
+import {
+  APPLICATION_FULL_MESSAGE,
+  DATABASE_FULL_MESSAGE,
+  TOO_MANY_TOMBSTONES_MESSAGE,
+} from '../model/eviction-policy.js';
 import { isRead, OPERATIONS, operationName } from '../model/operation-table.js';
 import type { Counter, Telemetry } from '../ports/telemetry.js';
 
@@ -45,7 +49,11 @@ export class FailureCounts {
     this.#getOrCreateCounter(operation, code, outcome).value++;
     this.#recent[0].set(code, (this.#recent[0].get(code) ?? 0) + 1);
     // A database at its own limit says nothing about the memory of this node.
-    if (message !== DATABASE_FULL_MESSAGE && message !== APPLICATION_FULL_MESSAGE)
+    if (
+      message !== DATABASE_FULL_MESSAGE &&
+      message !== APPLICATION_FULL_MESSAGE &&
+      message !== TOO_MANY_TOMBSTONES_MESSAGE
+    )
       this.#totalsByErrorCode.set(code, this.total(code) + 1);
   }
 

@@ -26,6 +26,7 @@ import { type ResultInEarlierProposal, SerialResult } from './result.js';
  * - `resolve` asks whether the operation with this id was applied, and cancels it if not.
  * - `settle` is maintenance by the node itself: it completes an undecided round and deletes an expired value.
  * - `maintain` is too: it gives the state machine a round for its own upkeep.
+ * - `forget` is too: it drops what the key keeps for retries, if its version still has `change.stampCounter`.
  */
 export type SerialOperationKind =
   | 'read'
@@ -36,7 +37,8 @@ export type SerialOperationKind =
   | 'sum'
   | 'resolve'
   | 'settle'
-  | 'maintain';
+  | 'maintain'
+  | 'forget';
 
 /** The least size of an operation's buffer from `spareBuffers`, so that one buffer serves scripts of all usual sizes. */
 const SPARE_BUFFER_BYTES: number = 64 * 1024;

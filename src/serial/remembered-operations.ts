@@ -262,11 +262,19 @@ export class DeduplicationList {
       if (this.outcomeAt(dropped) !== SerialVerdict.applied) head.forgotten = Math.max(head.forgotten, sequence);
       head.forgottenRetries = Math.max(head.forgottenRetries, top);
     }
+    this.#dropRepliesOfWrites(dropped, old);
     if (dropped === 0) return;
     // 1 is below every sequence. It marks that operations were forgotten, even if none can arrive again.
     if (!head.isCompact) head.forgotten ||= 1;
     this.count -= dropped;
     this.#moveEntries(dropped, 0, this.count);
+  }
+
+  /** An old id stays for `resolve`, which needs no reply. */
+  #dropRepliesOfWrites(from: number, old: number): void {
+    const { replies, count } = this;
+    for (let index = from; replies !== undefined && index < count && this.counterAt(index) < old; index++)
+      if (this.isAppliedAt(index)) replies[index] = '';
   }
 
   /**

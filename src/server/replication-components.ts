@@ -53,6 +53,7 @@ import { CollectionMachine } from '../serial/collections/collection-machine.js';
 import { CollectionMaintenance } from '../serial/collections/collection-maintenance.js';
 import { ProposalCommandRunner } from '../serial/collections/commands.js';
 import type { EvictionBudgets } from '../serial/collections/eviction-budgets.js';
+import { Forgetting } from '../serial/collections/forgetting.js';
 import { MissingPageFetcher } from '../serial/collections/page-pulls.js';
 import type { SerialOperation } from '../serial/operation.js';
 import { SerialRouter } from '../serial/router.js';
@@ -95,6 +96,7 @@ export interface ReplicationComponentsOptions {
   /** The connection to each peer, indexed by member number. */
   readonly links: readonly (PeerLink | undefined)[];
   readonly reachable: (member: number) => boolean;
+  readonly isAdmitted: () => boolean;
   /** Whether this node has what it has missed while it was away. */
   readonly isCaughtUp: () => boolean;
   readonly databaseLimitsOf: (settings: WireTopology['settings']) => ReadonlyMap<number, DatabaseLimit>;
@@ -125,6 +127,7 @@ export class ReplicationComponents {
   };
   readonly serialMaintenance: SerialMaintenance;
   readonly #collectionMaintenance: CollectionMaintenance;
+  readonly #forgetting: Forgetting;
   readonly keys: KeyRouter;
   readonly longKeys: LongKeys;
   readonly health: Health;
@@ -235,6 +238,7 @@ export class ReplicationComponents {
       coordinator,
       serial: this.serialMaintenance,
     });
+    this.#forgetting = new Forgetting({ ...shared, coordinator, serial: this.serialMaintenance });
 
     this.writes = new KeyWrites({
       ...shared,
@@ -511,6 +515,7 @@ export class ReplicationComponents {
     this.serial.pulls.sweep();
     this.serialMaintenance.tick(nowMs);
     this.#collectionMaintenance.tick(nowMs);
+    this.#forgetting.tick(nowMs, intervalMs / SWEEP_INTERVAL_MS);
     this.keys.sweep();
   };
 

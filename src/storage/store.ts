@@ -10,6 +10,7 @@ import { rebuildPageReferenceCounts } from './index/count-roots.js';
 import { CounterEntries } from './index/counter-entries.js';
 import { EvictionCandidates } from './index/eviction-candidates.js';
 import { ExpiredKeys } from './index/expired-keys.js';
+import type { ForgettableStates } from './index/forgettable-states.js';
 import { FoundRecord } from './index/found-record.js';
 import type { DatabaseKeyCounts } from './index/key-census.js';
 import type { KeyDirectory } from './index/key-directory.js';
@@ -359,11 +360,18 @@ export class Store {
     return max > 0 && this.accountedBytes > max * EVICTION_CEILING_START_FRACTION;
   }
 
-  /** Whether memory or keys take more than half of their limit, so that expired values should be found soon. */
+  /** Whether deletions should be purged as soon as they can, for the sake of the node or of an application. */
+  get needsPurges(): boolean {
+    return this.isShortOfMemory || this.applications.needsPurges;
+  }
+
+  /** Whether memory, keys or an application take more than half of their limit, so that expired values should be found soon. */
   get isNearLimits(): boolean {
     const { memoryBytesMax, entriesMax } = this.bounds;
     return (
-      (memoryBytesMax > 0 && 2 * this.accountedBytes > memoryBytesMax) || (entriesMax > 0 && 2 * this.keys > entriesMax)
+      (memoryBytesMax > 0 && 2 * this.accountedBytes > memoryBytesMax) ||
+      (entriesMax > 0 && 2 * this.keys > entriesMax) ||
+      this.applications.isAnyHalfFull
     );
   }
 
@@ -512,6 +520,10 @@ export class Store {
 
   get applications(): ApplicationBytes {
     return this.#directory.applications;
+  }
+
+  get forgettable(): ForgettableStates {
+    return this.#directory.forgettable;
   }
 
   /** Unlike `lookup`, it leaves `found` as it is. */

@@ -1,6 +1,6 @@
 import type { Store } from '../storage/store.js';
 
-/** How long tombstones are kept for watchers while memory is low: still far longer than `WATCH_IDLE_MS`. */
+/** How long tombstones are kept for watchers while they crowd a node or an application: still far longer than `WATCH_IDLE_MS`. */
 const DELETIONS_KEPT_LOW_MEMORY_MS = 5000;
 
 /**
@@ -46,6 +46,6 @@ export class TombstoneRetention {
   }
 
   get #currentRetentionMs(): number {
-    return this.#store.isShortOfMemory ? Math.min(this.#keptMs, DELETIONS_KEPT_LOW_MEMORY_MS) : this.#keptMs;
+    return this.#store.needsPurges ? Math.min(this.#keptMs, DELETIONS_KEPT_LOW_MEMORY_MS) : this.#keptMs;
   }
 }

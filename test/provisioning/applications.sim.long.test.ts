@@ -4,13 +4,12 @@ import { Applications, type WithUrls } from '../../src/provisioning/applications
 import { BackupStage } from '../backup/backup-stage.js';
 import { all, staged } from '../client/support/staged.js';
 import { applicationClient, operatorOptions } from '../harness/simulator/actors/client/application-access.js';
+import { operatorOf } from './staged-applications.js';
 
 const LIMIT = 256 * 1024;
 const SMALL = { memory: LIMIT, databases: 2 };
 const VALUE = 'x'.repeat(4096);
 
-const operatorOf = ({ cluster, ports }: BackupStage): Applications =>
-  new Applications(operatorOptions(cluster, ports, 10_000));
 const clientOf = ({ cluster, ports }: BackupStage, access: WithUrls): Client =>
   applicationClient(cluster, ports, access);
 

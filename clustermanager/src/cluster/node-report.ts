@@ -36,6 +36,8 @@ const limitSchema = z.object({
   message: z.string(),
 });
 
+const forecastSchema = z.object({ limit: z.string(), fullInSeconds: z.number() });
+
 const atomicDatabaseSchema = z.object({
   database: z.number(),
   keys: z.number(),
@@ -54,7 +56,7 @@ export const statusSchema = z.looseObject({
   epoch: z.number(),
   release: z.string().optional(),
   formats: z.object({ known: z.number(), offered: z.number() }).optional(),
-  purgeBlock: z.object({ limit: z.string().optional(), fullInSeconds: z.number().optional() }).optional(),
+  purgeBlock: z.object({ ...forecastSchema.partial().shape, later: z.array(forecastSchema).optional() }).optional(),
   applications: z.custom<ApplicationsReport>().optional(),
   lag: z.custom<LagReport>().optional(),
   keysFile: z.object({ digest: z.string(), hasRights: z.boolean() }).optional(),

@@ -14,6 +14,7 @@ const summary = {
   databases: z.number().int(),
   usedBytes: z.number(),
   limitBytes: z.number(),
+  limitState: z.enum(['near', 'reached']).optional().describe('from 80 % of the limit on, unless eviction makes room'),
   eviction,
 };
 

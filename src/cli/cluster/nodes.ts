@@ -1,6 +1,7 @@
 import type { Client, ClusterChange, ClusterTopology, NodeDescription, TopologyDescription } from '@memdb/client';
 import type { LagReport } from '@memdb/protocol';
 import {
+  type ApplicationsReport,
   type AtomicDatabaseReport,
   type DatabaseReport,
   type KeysReport,
@@ -35,6 +36,7 @@ export interface NodeReport {
   readonly atomicDatabases?: readonly AtomicDatabaseReport[];
   /** Undefined if the node's release does not report them. */
   readonly databases?: readonly DatabaseReport[] | undefined;
+  readonly applications?: ApplicationsReport | undefined;
   readonly accountedBytes: number;
   readonly lagRecords: number;
   /** The members that this node cannot reach. */
@@ -120,6 +122,7 @@ function parseNodeStatus(status: Readonly<Record<string, unknown>>): NodeReport 
     keys: numberOrZero(storage.keys),
     atomicDatabases: Array.isArray(status.atomicDatabases) ? (status.atomicDatabases as AtomicDatabaseReport[]) : [],
     databases: status.databases as DatabaseReport[] | undefined,
+    applications: status.applications as ApplicationsReport | undefined,
     accountedBytes: numberOrZero(storage.accountedBytes),
     lagRecords: Math.max(0, ...members.map(({ lagRecords }) => numberOrZero(lagRecords))),
     waiting: Array.isArray(status.waiting) ? (status.waiting as ClusterChange[]) : [],

@@ -69,7 +69,7 @@ export class PurgeReplica {
     const oldest = closeBallots(partition, counter, Math.max(cutoffMs, watermark.cutoffMs));
     if (oldest === undefined) return undefined;
     store.entries.onSurvey(partition, counter);
-    const remembersMs = store.isShortOfMemory ? purgePace.remembersShortMs : purgePace.remembersMs;
+    const remembersMs = store.needsPurges ? purgePace.remembersShortMs : purgePace.remembersMs;
     const { table, limit, erasable, forgotten } = store.partitionVersions.surveyForPurge(request, {
       wallMs,
       cutoffMs,

@@ -1,4 +1,5 @@
 import { capabilitiesOf, Opcode, ProtocolError, type WireTopology } from '@memdb/protocol';
+import type { Health } from '../../cluster/health/health.js';
 import { WITHIN_EPOCH } from '../../cluster/links/outgoing-requests.js';
 import type { Timer, Timers } from '../../ports/timers.js';
 import { type Replies, type ReplyTarget, refusal } from '../../requests/replies.js';
@@ -43,6 +44,7 @@ export interface PurgerOptions extends PurgeReplicaOptions {
   readonly topology: WireTopology;
   readonly timers: Timers;
   readonly replies: Replies;
+  readonly health: Pick<Health, 'isDiskHung'>;
 }
 
 /** The purge state of one partition of which this node is a replica. */
@@ -142,7 +144,7 @@ export class Purger {
 
   /** The number of partitions whose tombstones cannot be purged because they wait for this member. */
   countPartitionsBlockedBy(member: number): number {
-    const isAway = this.#options.links[member]?.isUp !== true;
+    const isAway = this.#isAway(member);
     const waits = ({ others, former }: PartitionPurgeState): boolean =>
       former.includes(member) || (isAway && others.includes(member));
     return [...this.#purgeStateByPartition.values()].filter((owned) => waits(owned) && this.#hasPurgeableKeys(owned))
@@ -202,9 +204,9 @@ export class Purger {
     this.#remainingKeyBudget = Math.min(this.#remainingKeyBudget, 0) + earned;
     for (const round of [...this.#activeRoundsByPartition.values()])
       if (!round.isAwaitingReplies) this.#queryReplicaDigests(round);
-    const intervalMs = store.isShortOfMemory ? purgePace.intervalShortMs : purgePace.intervalMs;
+    const intervalMs = store.needsPurges ? purgePace.intervalShortMs : purgePace.intervalMs;
     this.isBlocked = false;
-    let hasWork = store.isShortOfMemory || this.#activeRoundsByPartition.size !== 0;
+    let hasWork = store.needsPurges || this.#activeRoundsByPartition.size !== 0;
     for (const owned of [...this.#purgeStateByPartition.values()]) {
       const hasPurgeableKeys = this.#hasPurgeableKeys(owned);
       hasWork ||= hasPurgeableKeys || owned.isWanted;
@@ -226,11 +228,14 @@ export class Purger {
   }
 
   #canPurgeNow({ partition, others, former }: PartitionPurgeState): boolean {
-    const { sets, links } = this.#options;
+    const { sets } = this.#options;
     const isSettled = former.length === 0 && sets.ofPartition(partition).nextMask === 0;
-    return (
-      isSettled && capabilitiesOf(sets.format).serialPurges && others.every((member) => links[member]?.isUp === true)
-    );
+    return isSettled && capabilitiesOf(sets.format).serialPurges && !others.some((member) => this.#isAway(member));
+  }
+
+  /** A replica answers a survey only after a sync. */
+  #isAway(member: number): boolean {
+    return this.#options.links[member]?.isUp !== true || this.#options.health.isDiskHung(member);
   }
 
   /**
@@ -241,8 +246,7 @@ export class Purger {
     const { partition } = owned;
     const [first] = sets.preference(partition);
     if (first !== self) {
-      if (!store.isShortOfMemory && nowMs - owned.surveyedMs < REQUEST_PURGE_AFTER_INTERVALS * purgePace.intervalMs)
-        return;
+      if (!store.needsPurges && nowMs - owned.surveyedMs < REQUEST_PURGE_AFTER_INTERVALS * purgePace.intervalMs) return;
       owned.surveyedMs = nowMs;
       links[first]?.send(Opcode.purgeWanted, encodePurgeRequest(partition), 0);
       return;

@@ -1,59 +1,37 @@
-import type { ApplicationsReport } from '@memdb/protocol';
-import {
-  BodyReader,
-  BodyWriter,
-  type Message,
-  NO_APPLICATIONS,
-  Opcode,
-  partitionOfHash,
-  Removal,
-  viewOf,
-  type WireTopology,
-} from '@memdb/protocol';
-import type { ReplicaSets } from '../../cluster/epochs/replica-sets.js';
+import { type ApplicationsReport, type LimitReport, Opcode, Removal, type WireTopology } from '@memdb/protocol';
 import { showBytes } from '../../model/byte-text.js';
 import { Condition, Effect } from '../../model/change.js';
 import { databaseAt } from '../../model/database-prefix.js';
-import { APPLICATION_FULL_MESSAGE, type DatabaseLimit, NO_DATABASE_LIMIT } from '../../model/eviction-policy.js';
-import { type Notices, USAGE_TOPIC } from '../../model/notices.js';
+import {
+  APPLICATION_FULL_MESSAGE,
+  type DatabaseLimit,
+  equalShare,
+  NO_DATABASE_LIMIT,
+  TOO_MANY_TOMBSTONES_MESSAGE,
+} from '../../model/eviction-policy.js';
+import { isNearLimit, LIMIT_STATES } from '../../model/limit-states.js';
 import type { Telemetry } from '../../ports/telemetry.js';
 import { type ReplyError, refusal } from '../../requests/replies.js';
-import type { ApplicationTally } from '../../storage/index/application-bytes.js';
-import type { Store } from '../../storage/store.js';
+import type { ApplicationTally } from '../../storage/index/application-tally.js';
 import type { SerialOperation } from '../operation.js';
-import { type RootKey, rootKeyOf } from '../spreading/root-keys.js';
+import type { RootKey } from '../spreading/root-keys.js';
+import { ApplicationUsage, type ApplicationUsageOptions } from './application-usage.js';
 
-export interface ApplicationLimitsOptions {
-  readonly self: number;
-  readonly sets: ReplicaSets;
-  readonly store: Store;
-  readonly notices: Notices;
+export interface ApplicationLimitsOptions extends ApplicationUsageOptions {
   readonly telemetry: Telemetry;
-  readonly reachable: (member: number) => boolean;
 }
 
-interface Usage {
-  readonly roots: readonly RootKey[];
-  /** By partition: the last figure of this node if it is a replica, and otherwise of one that is. */
-  readonly known: Float64Array;
-  /** What the application uses beyond the tally of this node. */
-  beyondTally: number;
-}
-
-const [REPORT_MS, RESTING_REPORT_MS] = [100, 5000];
-const SLOTS_COUNTED_PER_TICK = 40_000;
-/** A database that evicts takes this share of what the rest leaves. So several end up equally large, and plain writes find room. */
+/** The databases that evict take this share of what the rest of their application leaves, so that plain writes find room. */
 const EVICTING_SHARE = 0.9;
 /** The limits fit a node if they leave the rest of its memory for checkpoints and compaction. */
 const FITTING_SHARE = 0.5;
 
+/** Less than this share of its limit is not worth hurrying for. */
+const CROWDING_SHARE_MIN = 1 / 64;
 /** The share of its limit that the tombstones of a full application may take on one node. */
 const TOMBSTONE_SHARE = 1 / 8;
 
-const TOO_MANY_TOMBSTONES: ReplyError = refusal(
-  'memory-full',
-  'this node has no such key, and its application has no room for another tombstone; they are purged while all replicas are up',
-);
+const TOO_MANY_TOMBSTONES: ReplyError = refusal('memory-full', TOO_MANY_TOMBSTONES_MESSAGE);
 const APPLICATION_FULL: ReplyError = refusal('memory-full', APPLICATION_FULL_MESSAGE);
 const APPLICATION_STAYS_FULL = { ...APPLICATION_FULL, isLasting: true };
 const APPLICATION_REMOVED: ReplyError = refusal(
@@ -61,35 +39,45 @@ const APPLICATION_REMOVED: ReplyError = refusal(
   'this name belongs to an application that is being removed',
 );
 
-/** Knows what each application stores in the whole cluster, and so how much more it may (docs/design/applications.md#the-limit). */
+/** Says how much more each application may store, and what must make room for it (docs/design/applications.md#the-limit). */
 export class ApplicationLimits {
   readonly #options: ApplicationLimitsOptions;
-  readonly #keyOverheadOf: (root: RootKey) => number;
-  /** By atomic database: what its keys count beside their bytes. */
-  readonly #overheads: number[] = [];
+  readonly #usage: ApplicationUsage;
   readonly #namesWithGauges: Set<string> = new Set();
-  #usages: Map<ApplicationTally, Usage> = new Map();
-  #revision = 0;
-  #reportedMs: number = Number.NEGATIVE_INFINITY;
-  #reportedLsn = -1;
-  #isReplicaOfAll = true;
+  readonly #warned: WeakSet<ApplicationTally> = new WeakSet();
+  #byName: ReadonlyMap<string, ApplicationTally> = new Map();
+  /** By application: those of its databases that evict, by its own numbers. */
+  readonly #evicting: Map<ApplicationTally, readonly number[]> = new Map();
 
   constructor(options: ApplicationLimitsOptions, keyOverheadOf: (root: RootKey) => number) {
     this.#options = options;
-    this.#keyOverheadOf = keyOverheadOf;
+    this.#usage = new ApplicationUsage(options, keyOverheadOf);
   }
 
   get usedBytes(): Record<string, number> {
-    return Object.fromEntries([...this.#usages.keys()].map((tally) => [tally.application.name, this.#usedBy(tally)]));
+    return Object.fromEntries([...this.#byName].map(([name, tally]) => [name, this.#usage.usedBy(tally)]));
+  }
+
+  /** For each application that takes writes: what no eviction frees of its use. */
+  get fills(): { readonly name: string; readonly used: number; readonly max: number }[] {
+    return [...this.#byName.values()].flatMap((tally) => {
+      const { name, limitBytes, removal } = tally.application;
+      return removal === Removal.none ? [{ name, used: this.#unevictableBytes(tally), max: limitBytes }] : [];
+    });
+  }
+
+  get nearLimit(): Record<string, number> {
+    const near = [...this.#byName].filter(([, tally]) => this.#stateOf(tally) !== 'ok');
+    return Object.fromEntries(near.map(([name, tally]) => [name, this.#shareUsedBy(tally)]));
   }
 
   /** What an application may know of itself. */
   roomOf(name: string | undefined): Pick<ApplicationsReport, 'all' | 'usedBytes'> | undefined {
-    const tally = [...this.#usages.keys()].find(({ application }) => application.name === name);
+    const tally = name === undefined ? undefined : this.#byName.get(name);
     return (
       tally && {
         all: [{ ...tally.application, salts: [] }],
-        usedBytes: { [tally.application.name]: this.#usedBy(tally) },
+        usedBytes: { [tally.application.name]: this.#usage.usedBy(tally) },
       }
     );
   }
@@ -97,12 +85,13 @@ export class ApplicationLimits {
   /** An atomic database is not divided, so a node that holds one may have to hold all of its application. */
   get warning(): string | undefined {
     const { sets, store } = this.#options;
-    if (this.#usages.size === 0) return undefined;
+    if (this.#byName.size === 0) return undefined;
     const held = Array.from({ length: sets.partitions }, (_, at) => sets.ofPartition(at)).filter(
       ({ selfIndex }) => selfIndex !== -1,
     );
     let bytes = 0;
-    for (const [{ application }, { roots }] of this.#usages) {
+    for (const tally of this.#byName.values()) {
+      const [{ application }, roots] = [tally, this.#usage.rootsOf(tally)];
       const share = roots.some(({ hash }) => sets.ofHash(hash).selfIndex !== -1) ? 1 : held.length / sets.partitions;
       if (application.removal === Removal.none) bytes += share * application.limitBytes;
     }
@@ -112,26 +101,23 @@ export class ApplicationLimits {
   }
 
   /** Returns the limits of the atomic databases: those of `settings`, lowered to what their applications have left at each moment. */
-  onEpoch(
-    { applications = NO_APPLICATIONS, hashSeed, partitions }: WireTopology,
-    settings: ReadonlyMap<number, DatabaseLimit>,
-  ): Map<number, DatabaseLimit> {
-    const { store, sets, notices } = this.#options;
-    const [earlier, limits] = [this.#usages, new Map(settings)];
-    store.applications.configure(applications.all);
-    this.#revision = applications.revision;
-    this.#reportedLsn = -1;
-    this.#usages = new Map();
-    for (const tally of store.applications.tallies) {
-      const { name, first, count } = tally.application;
-      const roots = Array.from({ length: count }, (_, at) => rootKeyOf(first + at, hashSeed));
-      this.#usages.set(tally, earlier.get(tally) ?? { roots, known: new Float64Array(partitions), beyondTally: 0 });
-      for (const { database } of roots) limits.set(database, this.#limitOf(tally, database, settings.get(database)));
+  onEpoch(topology: WireTopology, settings: ReadonlyMap<number, DatabaseLimit>): Map<number, DatabaseLimit> {
+    const { applications } = this.#options.store;
+    const limits = new Map(settings);
+    this.#usage.onEpoch(topology);
+    this.#byName = new Map(applications.tallies.map((tally) => [tally.application.name, tally]));
+    this.#evicting.clear();
+    for (const [name, tally] of this.#byName) {
+      const evicting: number[] = [];
+      for (const [number, { database }] of this.#usage.rootsOf(tally).entries()) {
+        const limit = this.#limitOf(tally, number, settings.get(database));
+        limits.set(database, limit);
+        if (limit.policy !== 'noeviction') evicting.push(number);
+      }
+      this.#evicting.set(tally, evicting);
       this.#registerGauges(name);
     }
-    this.#isReplicaOfAll = sets.sets.every(({ coordinates }) => coordinates);
-    if (this.#usages.size === 0 || this.#isReplicaOfAll) notices.unlisten(USAGE_TOPIC, this);
-    else notices.listen(USAGE_TOPIC, this);
+    this.#chooseRelief();
     return limits;
   }
 
@@ -148,15 +134,16 @@ export class ApplicationLimits {
     if (tally === undefined) return undefined;
     const { removal, limitBytes, eviction } = tally.application;
     if (removal !== Removal.none) return APPLICATION_REMOVED;
-    if (!isLimited || this.#usedBy(tally) < limitBytes) return undefined;
-    return eviction === 'noeviction' && this.#isReplicaOfAll && store.tombstones === 0
+    if (!isLimited || this.#usage.usedBy(tally) < limitBytes) return undefined;
+    const mayShrink = store.tombstones + store.expired.count + tally.forgettable.total !== 0;
+    return eviction === 'noeviction' && this.#usage.isReplicaOfAll && !mayShrink
       ? APPLICATION_STAYS_FULL
       : APPLICATION_FULL;
   }
 
   /** Like `refusalOf`. Commands are judged by their proposer, and an operation that may have been applied must get there. Hot path. */
   refusalOfOperation(operation: SerialOperation, opcode: number, isLimited: boolean): ReplyError | undefined {
-    if (this.#usages.size === 0 || !operation.isWrite || operation.mayBeApplied || opcode === Opcode.counterDelete)
+    if (this.#byName.size === 0 || !operation.isWrite || operation.mayBeApplied || opcode === Opcode.counterDelete)
       return undefined;
     const { task, hash, change } = operation;
     const { view, start, length } = operation.key;
@@ -175,91 +162,113 @@ export class ApplicationLimits {
     const tally = store.applications.ownerOf(false, view, start, length);
     if (tally === undefined || databaseAt(view, start, length) !== 0) return undefined;
     const { limitBytes } = tally.application;
-    if (tally.deleted < TOMBSTONE_SHARE * limitBytes || this.#usedBy(tally) < limitBytes) return undefined;
+    if (tally.deleted.total < TOMBSTONE_SHARE * limitBytes || this.#usage.usedBy(tally) < limitBytes) return undefined;
     return sets.ofHash(hash).coordinates && !store.lookup(hash, view, start, length) ? TOO_MANY_TOMBSTONES : undefined;
   }
 
   tick(nowMs: number): void {
-    const { self, sets, store, notices, reachable } = this.#options;
-    if (!store.applications.isCounted) this.#reportedLsn = -1;
-    store.applications.countSome(SLOTS_COUNTED_PER_TICK);
-    const pauseMs = store.lastLsn === this.#reportedLsn ? RESTING_REPORT_MS : REPORT_MS;
-    if (this.#usages.size === 0 || nowMs - this.#reportedMs < pauseMs) return;
-    this.#reportedMs = nowMs;
-    this.#reportedLsn = store.lastLsn;
-    for (const [tally, usage] of this.#usages) this.#refresh(tally, usage);
-    if (!store.applications.isCounted || !notices.hasListeners(USAGE_TOPIC)) return;
-    const report = new BodyWriter().u32(this.#revision);
-    for (let partition = 0; partition < sets.partitions; partition++) {
-      if (sets.preference(partition).find((member) => member === self || reachable(member)) !== self) continue;
-      report.u32(partition);
-      for (const { known } of this.#usages.values()) report.u64(known[partition]);
-    }
-    notices.notify(USAGE_TOPIC, report.finish());
+    if (!this.#usage.tick(nowMs)) return;
+    this.#chooseRelief();
+    for (const tally of this.#byName.values()) this.#logNearness(tally);
   }
 
-  onMessage(_topic: string, { payload }: Message): void {
-    const body = new BodyReader('usage', payload, viewOf(payload), 0, payload.length);
-    if (body.u32('revision') !== this.#revision) return;
-    while (body.at < payload.length) {
-      const partition = body.u32('partition');
-      for (const usage of this.#usages.values()) {
-        const bytes = body.u64('bytes');
-        if (this.#options.sets.ofPartition(partition).coordinates) continue;
-        usage.beyondTally += bytes - usage.known[partition];
-        usage.known[partition] = bytes;
-      }
+  /** A quick purge shortens what the neighbours' watches and retries can rely on. So it needs more than a full application. */
+  #chooseRelief(): void {
+    const { applications } = this.#options.store;
+    applications.isAnyHalfFull = applications.needsForgetting = applications.needsPurges = false;
+    for (const tally of applications.tallies) {
+      const { limitBytes, removal } = tally.application;
+      const used = removal === Removal.none ? this.#usage.usedBy(tally) : 0;
+      const room = Math.max(limitBytes - used, CROWDING_SHARE_MIN * limitBytes);
+      // The partitions of this node stand for all.
+      const isCrowdedBy = (bytes: number): boolean => bytes !== 0 && (used * bytes) / tally.total >= room;
+      tally.isHalfFull = 2 * used >= limitBytes;
+      tally.needsForgetting = isCrowdedBy(tally.forgettable.total);
+      applications.isAnyHalfFull ||= tally.isHalfFull;
+      applications.needsForgetting ||= tally.needsForgetting;
+      applications.needsPurges ||= isCrowdedBy(tally.deleted.total + tally.expiringCounters.total);
     }
   }
 
-  /** The next report follows soon. */
-  onGap(): void {}
-
-  #refresh(tally: ApplicationTally, usage: Usage): void {
-    const { sets, store } = this.#options;
-    const { known, roots } = usage;
-    for (let partition = 0; partition < known.length; partition++)
-      if (sets.ofPartition(partition).coordinates) known[partition] = tally.byPartition[partition];
-    for (const root of roots) {
-      const isHeld = sets.ofHash(root.hash).coordinates && store.applications.byDatabase[root.database] !== 0;
-      this.#overheads[root.database] = isHeld ? this.#keyOverheadOf(root) : 0;
-      known[partitionOfHash(root.hash, known.length)] += this.#overheads[root.database];
-    }
-    usage.beyondTally = known.reduce((sum, bytes) => sum + bytes, -tally.total);
+  #shareUsedBy(tally: ApplicationTally): number {
+    const { removal, limitBytes } = tally.application;
+    return removal === Removal.none ? this.#unevictableBytes(tally) / Math.max(1, limitBytes) : 0;
   }
 
-  #usedBy(tally: ApplicationTally): number {
-    return Math.max(0, tally.total + (this.#usages.get(tally)?.beyondTally ?? 0));
+  #stateOf(tally: ApplicationTally): LimitReport['state'] {
+    const share = this.#shareUsedBy(tally);
+    return share >= 1 ? 'reached' : isNearLimit(share, this.#warned.has(tally)) ? 'near' : 'ok';
   }
 
-  #limitOf(tally: ApplicationTally, database: number, setting: DatabaseLimit = NO_DATABASE_LIMIT): DatabaseLimit {
+  /** A full application crosses its limit all the time, so only its way there and back is logged. */
+  #logNearness(tally: ApplicationTally): void {
+    const isNear = this.#stateOf(tally) !== 'ok';
+    if (isNear === this.#warned.has(tally)) return;
+    if (isNear) this.#warned.add(tally);
+    else this.#warned.delete(tally);
+    const { name, limitBytes: max } = tally.application;
+    const fields = { limit: 'application', application: name, used: this.#unevictableBytes(tally), max };
+    this.#options.telemetry.log(isNear ? 'warn' : 'info', isNear ? 'limit-near' : 'limit-ok', fields);
+  }
+
+  #unevictableBytes(tally: ApplicationTally): number {
+    let bytes = this.#usage.usedBy(tally);
+    for (const number of this.#evicting.get(tally) ?? []) bytes -= this.#usage.sizeOf(tally, number);
+    return Math.max(0, bytes);
+  }
+
+  #limitOf(tally: ApplicationTally, number: number, setting: DatabaseLimit = NO_DATABASE_LIMIT): DatabaseLimit {
     const { removal, limitBytes, eviction } = tally.application;
     if (removal !== Removal.none) return { policy: 'noeviction', bytesMax: 0 };
-    const { byDatabase } = this.#options.store.applications;
+    const usage = this.#usage;
     const policy = setting.policy === 'noeviction' ? eviction : setting.policy;
-    const share = policy === 'noeviction' ? 1 : EVICTING_SHARE;
-    const left = (): number =>
-      limitBytes - this.#usedBy(tally) + byDatabase[database] + (this.#overheads[database] ?? 0);
+    const share = { usedBytes: -1, bytes: 0 };
+    const bytesMax = (): number => {
+      const [used, size] = [usage.usedBy(tally), usage.sizeOf(tally, number)];
+      const left = limitBytes - used + size;
+      if (policy === 'noeviction') return left;
+      if (used !== share.usedBytes) Object.assign(share, { usedBytes: used, bytes: this.#shareOf(tally, number) });
+      // Another database may be slow to give up its excess, or unable to. This one then only stops growing.
+      return Math.min(share.bytes, Math.max(size, EVICTING_SHARE * left));
+    };
     return {
       policy,
       get bytesMax(): number {
-        return Math.min(setting.bytesMax, Math.max(0, Math.floor(share * left())));
+        return Math.min(setting.bytesMax, Math.max(0, Math.floor(bytesMax())));
       },
     };
+  }
+
+  /** The size at which a database fills the room of those that evict, once every larger one has come down to it. */
+  #shareOf(tally: ApplicationTally, number: number): number {
+    const sizes = (this.#evicting.get(tally) ?? []).map((other) =>
+      other === number ? Number.POSITIVE_INFINITY : this.#usage.sizeOf(tally, other),
+    );
+    return equalShare(
+      EVICTING_SHARE * Math.max(0, tally.application.limitBytes - this.#unevictableBytes(tally)),
+      sizes,
+    );
   }
 
   #registerGauges(application: string): void {
     if (this.#namesWithGauges.has(application)) return;
     this.#namesWithGauges.add(application);
-    const { telemetry, store } = this.#options;
     const gauge = (name: string, help: string, read: (tally: ApplicationTally) => number): void =>
-      telemetry.gauge(
+      this.#options.telemetry.gauge(
         name,
         help,
-        () => store.applications.tallies.filter((one) => one.application.name === application).map(read)[0],
+        () => {
+          const tally = this.#byName.get(application);
+          return tally && read(tally);
+        },
         { application },
       );
-    gauge('application_used_bytes', 'What an application stores in the whole cluster.', (tally) => this.#usedBy(tally));
+    gauge('application_used_bytes', 'What an application stores in the whole cluster.', (tally) =>
+      this.#usage.usedBy(tally),
+    );
+    gauge('application_limit_state', '1: an application will soon refuse writes at its limit; 2: it does.', (tally) =>
+      LIMIT_STATES.indexOf(this.#stateOf(tally)),
+    );
     gauge('application_limit_bytes', 'The limit of an application.', (tally) => tally.application.limitBytes);
   }
 }

@@ -9,6 +9,7 @@ import type { Round } from '../round.js';
 import type { Attempt, Progress, StateMachine } from '../state-machine.js';
 import { passesClaim, putPassingFirst, tokenOf } from './claims.js';
 import type { CollectionDraft } from './collection-draft.js';
+import { forget } from './forgetting.js';
 import { LongRun } from './long-run.js';
 import { LongRunner, type LongRunnerOptions } from './long-runner.js';
 
@@ -64,6 +65,7 @@ export class CollectionMachine implements StateMachine {
   apply(operation: SerialOperation, attempt: Attempt): Progress {
     const { commands } = this.#options;
     if (operation.task === 'maintain') return commands.maintain(this.draft, operation);
+    if (operation.task === 'forget') return forget(this.draft, operation);
     const progress = commands.apply(this.draft, operation, attempt);
     if (attempt !== 'round' && progress !== 'done') commands.prepareLongRun(operation);
     return progress;

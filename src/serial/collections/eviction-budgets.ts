@@ -23,13 +23,17 @@ interface EvictingDatabase extends RootKey {
   readonly budgets: Map<number, number>;
   /** The lowest of them. */
   roomBytes: number;
+  /** The budget that this node has reported last. */
+  reportedBytes: number;
 }
 
 /** The share of the memory that other data leaves. The rest is for checkpoints, and for what compaction has yet to free. */
 export const BUDGET_SHARE = 0.5;
 /** About the memory for each byte of the elements of a collection. */
 const PAGED_BYTES_PER_BYTE = 1.25;
-const REPORT_MS = 250;
+const [REPORT_MS, WHOLE_REPORT_MS] = [250, 2000];
+/** Between whole reports, a budget is reported when it has changed by this share. */
+const REPORTED_CHANGE = 1 / 256;
 /** For so long after memory was last free, checkpoints and compaction are expected to free some again. */
 const PATIENCE_MS = 1000;
 const NO_LIMIT: number = Number.MAX_SAFE_INTEGER;
@@ -49,6 +53,7 @@ export class EvictionBudgets {
   readonly #databases: Map<number, EvictingDatabase> = new Map();
   #limits: ReadonlyMap<number, DatabaseLimit> = new Map();
   #reportedMs: number = Number.NEGATIVE_INFINITY;
+  #reportedAllAtMs: number = Number.NEGATIVE_INFINITY;
 
   constructor(options: EvictionBudgetsOptions, pages: PageReader) {
     this.#options = options;
@@ -119,9 +124,11 @@ export class EvictionBudgets {
         evictor: new KeyEvictor(policy),
         budgets: new Map(),
         roomBytes: Number.POSITIVE_INFINITY,
+        reportedBytes: NO_LIMIT,
       });
       this.#reportedMs = Number.NEGATIVE_INFINITY;
     }
+    this.#reportedAllAtMs = Number.NEGATIVE_INFINITY;
     for (const database of this.#databases.values()) this.#updateBudget(database);
     if (this.#databases.size === 0) notices.unlisten(BUDGETS_TOPIC, this);
     else notices.listen(BUDGETS_TOPIC, this);
@@ -135,6 +142,7 @@ export class EvictionBudgets {
     this.expectsRoom = nowMs - this.#hadRoomMs < PATIENCE_MS;
     if (nowMs - this.#reportedMs < REPORT_MS) return;
     this.#reportedMs = nowMs;
+    for (const database of this.#databases.keys()) this.refresh(database);
     const held = [...this.#databases].filter(([, { hash }]) => sets.ofHash(hash).selfIndex !== -1);
     const sizes = held.map(([, one]) => this.#sizeOf(one));
     if (held.length === 0 || !sizes.every((size) => size !== undefined)) return;
@@ -149,12 +157,19 @@ export class EvictionBudgets {
       shared,
       held.map(([database]) => this.limitOf(database).bytesMax),
     );
-    const report = new BodyWriter().u16(self);
-    for (const [at, [database]] of held.entries()) {
+    const isWhole = nowMs - this.#reportedAllAtMs >= WHOLE_REPORT_MS;
+    if (isWhole) this.#reportedAllAtMs = nowMs;
+    const changed = held.filter(([, evicting], at) => {
       // A database may use what the others leave, and takes its equal share back from them.
-      const budget = Math.floor(Math.max(Math.min(share, shared), sizes[at].liveBytes + unused));
-      report.u8(database).u64(memoryBytesMax === 0 ? NO_LIMIT : budget);
-    }
+      const room = Math.floor(Math.max(Math.min(share, shared), sizes[at].liveBytes + unused));
+      const budget = memoryBytesMax === 0 ? NO_LIMIT : room;
+      if (!isWhole && Math.abs(budget - evicting.reportedBytes) <= REPORTED_CHANGE * budget) return false;
+      evicting.reportedBytes = budget;
+      return true;
+    });
+    if (changed.length === 0) return;
+    const report = new BodyWriter().u16(self);
+    for (const [database, { reportedBytes }] of changed) report.u8(database).u64(reportedBytes);
     notices.notify(BUDGETS_TOPIC, report.finish());
   }
 
@@ -185,6 +200,8 @@ export class EvictionBudgets {
     this.refresh(database);
   }
 
-  /** The next report follows soon. */
-  onGap(): void {}
+  /** The reports of this node have probably been lost too. */
+  onGap(): void {
+    this.#reportedAllAtMs = Number.NEGATIVE_INFINITY;
+  }
 }

@@ -1,35 +1,36 @@
-import { keyPrefixOf, Namespace, type WireApplication } from '@memdb/protocol';
+import { Namespace, viewOf, type WireApplication } from '@memdb/protocol';
+import { APPLICATION_NAME_BYTES_MAX } from '@memdb/protocol/internal';
 import { DATABASES, databaseAt } from '../../model/database-prefix.js';
 import {
   ENTRY_ID_BYTES,
   isEntryKind,
+  isPaxosRecordKind,
   kindOf,
   lengthOf,
   paddedRecordBytes,
   RECORD_HEADER_BYTES,
   RecordKind,
+  recordEnd,
   recordKeyLength,
   recordKindLength,
 } from '../../model/record.js';
-import { collectionBytes, deletedOrExpiredAtMs, NEVER_EXPIRES } from '../../model/serial-record.js';
+import { forgettableBytes, pagedReplyBytes } from '../../model/retry-bytes.js';
+import {
+  collectionBytes,
+  collectionRootOffset,
+  deletedOrExpiredAtMs,
+  NEVER_EXPIRES,
+} from '../../model/serial-record.js';
 import type { Segment } from '../log/segment.js';
 import type { SegmentTable } from '../log/segment-table.js';
 import { verifyRecord } from '../log/verify-record.js';
+import { ApplicationTally } from './application-tally.js';
 import type { KeyIndex } from './hash-table.js';
 
 /** About a record's share of the index. */
 const INDEX_BYTES = 16;
 
-/** What this node stores of one application, tombstones included. */
-export interface ApplicationTally {
-  application: WireApplication;
-  readonly prefix: Uint8Array;
-  readonly byPartition: Float64Array;
-  total: number;
-  /** The part of that in records without a value. */
-  readonly deletedByPartition: Float64Array;
-  deleted: number;
-}
+const COLON = 0x3a;
 
 export interface StoredName {
   readonly namespace: number;
@@ -44,11 +45,17 @@ interface Directory {
 /** Counts the indexed records by application. Those that were there before an application became known are counted in steps. */
 export class ApplicationBytes {
   tallies: readonly ApplicationTally[] = [];
-  /** What each atomic database adds to its tally. */
+  /** Whether any application needs this relief now (docs/design/applications.md#relief). */
+  isAnyHalfFull = false;
+  needsForgetting = false;
+  needsPurges = false;
+  /** What the keys of each atomic database add to its tally. */
   readonly byDatabase: Float64Array = new Float64Array(DATABASES);
   readonly #directory: Directory;
   #ownersOfDatabases: (ApplicationTally | undefined)[] = [];
-  #byFirstByte: (ApplicationTally[] | undefined)[] = [];
+  /** 1 for each byte with which a name begins. */
+  readonly #firstBytes: Uint8Array = new Uint8Array(256);
+  readonly #byHashOfName: Map<number, ApplicationTally[]> = new Map();
   #uncountedPartitions = 0;
 
   constructor(directory: Directory) {
@@ -62,25 +69,23 @@ export class ApplicationBytes {
   configure(applications: readonly WireApplication[]): void {
     const { partitions } = this.#directory.index;
     this.#ownersOfDatabases = [];
-    this.#byFirstByte = [];
+    this.#firstBytes.fill(0);
+    this.#byHashOfName.clear();
     this.tallies = applications.map((application) => {
       const { name, first, count } = application;
       const known = this.tallies.find(
         ({ application: old }) => old.name === name && old.first === first && old.count === count,
       );
       if (known === undefined) this.recount();
-      const prefix = Buffer.from(keyPrefixOf(name));
-      const tally = known ?? {
-        application,
-        prefix,
-        byPartition: new Float64Array(partitions),
-        total: 0,
-        deletedByPartition: new Float64Array(partitions),
-        deleted: 0,
-      };
+      const tally = known ?? new ApplicationTally(application, partitions);
+      const wasSpared = tally.isSpared;
       tally.application = application;
+      if (wasSpared && !tally.isSpared) this.#directory.index.reconsiderEvictions();
       for (let at = 0; at < count; at++) this.#ownersOfDatabases[first + at] = tally;
-      this.#byFirstByte[prefix[0]] = [...(this.#byFirstByte[prefix[0]] ?? []), tally];
+      const { prefix } = tally;
+      const hash = hashOfName(viewOf(prefix), 0, prefix.length);
+      this.#firstBytes[prefix[0]] = 1;
+      this.#byHashOfName.set(hash, [...(this.#byHashOfName.get(hash) ?? []), tally]);
       return tally;
     });
   }
@@ -94,11 +99,7 @@ export class ApplicationBytes {
     for (let left = slots; left > 0 && !this.isCounted; ) {
       const partition = --this.#uncountedPartitions;
       left -= this.slotsOf(partition);
-      for (const tally of this.tallies) {
-        tally.total -= tally.byPartition[partition];
-        tally.deleted -= tally.deletedByPartition[partition];
-        tally.byPartition[partition] = tally.deletedByPartition[partition] = 0;
-      }
+      for (const tally of this.tallies) tally.clear(partition);
       this.#eachRecord(partition, ({ view }, offset) => this.count(partition, view, offset, 1));
     }
   }
@@ -110,9 +111,10 @@ export class ApplicationBytes {
   /** The owner of a counter, or of a key as it is stored. Hot path. */
   ownerOf(isCounter: boolean, view: DataView, start: number, length: number): ApplicationTally | undefined {
     if (this.tallies.length === 0) return undefined;
-    const candidates = this.#byFirstByte[view.getUint8(start)];
-    if (candidates === undefined)
+    if (this.#firstBytes[view.getUint8(start)] === 0)
       return isCounter ? undefined : this.#ownersOfDatabases[databaseAt(view, start, length)];
+    const candidates = this.#byHashOfName.get(hashOfName(view, start, length));
+    if (candidates === undefined) return undefined;
     for (const tally of candidates) {
       const { prefix } = tally;
       let same = 1;
@@ -124,17 +126,30 @@ export class ApplicationBytes {
 
   /** For a record that has entered the index (+1) or left it (-1). A version leaves before the next enters. Hot path. */
   count(partition: number, view: DataView, offset: number, delta: number): void {
-    const tally = this.tallies.length === 0 ? undefined : this.#ownerOfRecord(view, offset);
+    const tally = this.ownerOfRecord(view, offset);
     if (tally === undefined) return;
+    const kind = kindOf(recordKindLength(view, offset));
     const database = databaseAt(view, offset + RECORD_HEADER_BYTES, recordKeyLength(view, offset));
-    const recordBytes = database === 0 ? paddedRecordBytes(lengthOf(recordKindLength(view, offset))) : 0;
-    const bytes = delta * (INDEX_BYTES + Math.max(recordBytes, collectionBytes(view, offset)));
-    if (database !== 0) this.byDatabase[database] = Math.max(0, bytes);
-    tally.byPartition[partition] += bytes;
-    tally.total += bytes;
-    if (deletedOrExpiredAtMs(kindOf(recordKindLength(view, offset)), view, offset) !== 0) return;
-    tally.deletedByPartition[partition] += bytes;
-    tally.deleted += bytes;
+    const forgettable = isPaxosRecordKind(kind) ? forgettableBytes(view, offset) : 0;
+    const keyBytes = INDEX_BYTES + (database === 0 ? leaderlessBytes(view, offset) : collectionBytes(view, offset));
+    const bytes = delta * (keyBytes + (database === 0 ? 0 : forgettable));
+    if (database !== 0) this.byDatabase[database] = delta === 1 ? keyBytes : 0;
+    tally.changes++;
+    tally.add(partition, bytes);
+    if (forgettable !== 0) tally.forgettable.add(partition, delta * forgettable);
+    const goneMs = deletedOrExpiredAtMs(kind, view, offset);
+    if (goneMs === 0) tally.deleted.add(partition, bytes);
+    else if (kind === RecordKind.value) tally.plainKeys.add(partition, delta);
+    else if (kind === RecordKind.serial && database === 0) tally.serialKeys.add(partition, delta);
+    else if (kind >= RecordKind.counterEntry && goneMs !== NEVER_EXPIRES) tally.expiringCounters.add(partition, bytes);
+  }
+
+  /** How many keys with a value the eviction of the node must leave alone. */
+  sparedKeys(includesSerial: boolean): number {
+    let keys = 0;
+    for (const { isSpared, plainKeys, serialKeys } of this.tallies)
+      if (isSpared) keys += plainKeys.total + (includesSerial ? serialKeys.total : 0);
+    return keys;
   }
 
   /** The keys and counters of an application in a partition that have a value. A counter is named for each of its records. */
@@ -142,7 +157,7 @@ export class ApplicationBytes {
     const names: StoredName[] = [];
     this.#eachRecord(partition, (segment, offset) => {
       const { bytes, view } = segment;
-      if (this.#ownerOfRecord(view, offset) !== tally) return;
+      if (this.ownerOfRecord(view, offset) !== tally) return;
       const kind = segment.kindAt(offset);
       const goneMs = deletedOrExpiredAtMs(kind, view, offset);
       if (goneMs !== NEVER_EXPIRES && goneMs <= wallMs) return;
@@ -154,7 +169,9 @@ export class ApplicationBytes {
     return names;
   }
 
-  #ownerOfRecord(view: DataView, offset: number): ApplicationTally | undefined {
+  /** Hot path. */
+  ownerOfRecord(view: DataView, offset: number): ApplicationTally | undefined {
+    if (this.tallies.length === 0) return undefined;
     const kind = kindOf(recordKindLength(view, offset));
     return this.ownerOf(
       kind >= RecordKind.counterEntry,
@@ -172,4 +189,24 @@ export class ApplicationBytes {
 
 function nameLengthOf(kind: number, view: DataView, offset: number): number {
   return recordKeyLength(view, offset) - (isEntryKind(kind) ? ENTRY_ID_BYTES : 0);
+}
+
+/** The record, and the pages of a collection. The elements that lie in its root are a part of both figures, and count once. */
+function leaderlessBytes(view: DataView, offset: number): number {
+  const recordBytes = paddedRecordBytes(lengthOf(recordKindLength(view, offset)));
+  const root = collectionRootOffset(view, offset);
+  if (root === 0) return recordBytes;
+  const rootBytes = recordEnd(view, offset) - root;
+  return recordBytes + Math.max(0, collectionBytes(view, offset) - rootBytes) + pagedReplyBytes(view, offset);
+}
+
+/** A hash of what stands before the first colon, as far as a name can reach. It is a small integer. Hot path. */
+function hashOfName(view: DataView, start: number, length: number): number {
+  let hash = 0;
+  for (let at = start, end = start + Math.min(length, APPLICATION_NAME_BYTES_MAX); at < end; at++) {
+    const byte = view.getUint8(at);
+    if (byte === COLON) break;
+    hash = (Math.imul(hash, 131) + byte) & 0x3fffffff;
+  }
+  return hash;
 }

@@ -27,10 +27,9 @@ export class EvictionCandidates {
 
   /** Number of keys that may be evicted. */
   get keys(): number {
-    const { keys, serialKeys, serialTombstones, census } = this.#directory;
-    return this.includesSerial
-      ? keys - census.atomicDatabases - census.libraryKeys
-      : keys - (serialKeys - serialTombstones);
+    const { keys, serialKeys, serialTombstones, census, applications } = this.#directory;
+    const exempt = this.includesSerial ? census.atomicDatabases + census.libraryKeys : serialKeys - serialTombstones;
+    return keys - exempt - applications.sparedKeys(this.includesSerial);
   }
 
   /** Bytes that only eviction can free: live records and the index. */
@@ -60,7 +59,7 @@ export class EvictionCandidates {
    * false if it finds none.
    */
   next(partition: number, slots: number): boolean {
-    const { index, segments } = this.#directory;
+    const { index, segments, applications } = this.#directory;
     const end = this.slot + slots;
     while (this.slot < end) {
       const location = index.sweepToUnusedKey(partition, this.slot, end - this.slot);
@@ -72,10 +71,9 @@ export class EvictionCandidates {
       // A flipped bit would delete another key, on every replica.
       verifyRecord(segment, offset);
       const kind = segment.kindAt(offset);
-      if (
-        kind !== RecordKind.value &&
-        !(this.includesSerial && kind === RecordKind.serial && isEvictable(view, offset))
-      ) {
+      const isOfKind =
+        kind === RecordKind.value || (this.includesSerial && kind === RecordKind.serial && isEvictable(view, offset));
+      if (!isOfKind || applications.ownerOfRecord(view, offset)?.isSpared === true) {
         index.markNotEvictable(partition);
         continue;
       }

@@ -10,6 +10,9 @@ import type { KeyDirectory } from './key-directory.js';
 export interface ExpiredRecord {
   readonly segment: Segment;
   readonly offset: number;
+  /** Those of a collection include its elements. */
+  readonly bytes: number;
+  readonly expiredAtMs: number;
 }
 
 /** Decay factor of the moving sums that estimate expired bytes: each scan step multiplies the earlier samples by it. */
@@ -57,10 +60,10 @@ export class ExpiredKeys {
   }
 
   /**
-   * Scans about `slots` index slots, and returns the records that have expired at `nowMs` (Unix ms) and pass the filter
-   * `wanted`. The `bytes` of a collection include its elements. Takes 100 ns for each key that is not in the CPU cache.
+   * Scans about `slots` index slots, and returns the records that have expired at `nowMs` (Unix ms). Takes 100 ns for
+   * each key that is not in the CPU cache.
    */
-  scanForExpired(slots: number, nowMs: number, wanted: (kind: number, bytes: number) => boolean): ExpiredRecord[] {
+  scanForExpired(slots: number, nowMs: number): ExpiredRecord[] {
     const { segments } = this.#directory;
     const found: ExpiredRecord[] = [];
     this.#nowMs = nowMs;
@@ -79,7 +82,7 @@ export class ExpiredKeys {
       const bytes = segment.recordSizeAt(offset) + collectionBytes(segment.view, offset);
       if (bytes > EARLY_DELETION_THRESHOLD_BYTES) this.#longBytes += bytes;
       else this.#shortBytes += bytes;
-      if (wanted(segment.kindAt(offset), bytes)) found.push({ segment, offset });
+      found.push({ segment, offset, bytes, expiredAtMs: goneMs });
     });
     if (isComplete) {
       this.count = this.#counted;

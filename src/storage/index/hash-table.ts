@@ -469,6 +469,12 @@ export class KeyIndex {
       this.#sweepsToSpare[partition][this.#evictionSweepSlot - 1] = EVICTION_SWEEPS_SPARED.never;
   }
 
+  /** Takes back every `markNotEvictable`. The sweep marks those keys again that are still not evictable. */
+  reconsiderEvictions(): void {
+    for (const uses of this.#sweepsToSpare ?? [])
+      for (let at = 0; at < uses.length; at++) if (uses[at] === EVICTION_SWEEPS_SPARED.never) uses[at] = 0;
+  }
+
   #recordHasKey(location: number, view: DataView, keyStart: number, keyLength: number, namespace: number): boolean {
     const segment = this.#segments.segmentAt(location);
     const offset = this.#segments.offsetAt(location);

@@ -31,6 +31,7 @@ import { headerIsPlausible, verifyRecord } from '../log/verify-record.js';
 import { ApplicationBytes } from './application-bytes.js';
 import { ChangedLocks } from './changed-locks.js';
 import { CounterRemovals } from './counter-removals.js';
+import { ForgettableStates } from './forgettable-states.js';
 import { KeyIndex } from './hash-table.js';
 import { DatabaseKeyCounts } from './key-census.js';
 import { MetaRecords } from './meta-records.js';
@@ -65,6 +66,7 @@ export class KeyDirectory {
   readonly census: DatabaseKeyCounts = new DatabaseKeyCounts(this);
   readonly removals: CounterRemovals = new CounterRemovals(this);
   readonly applications: ApplicationBytes = new ApplicationBytes(this);
+  readonly forgettable: ForgettableStates;
   readonly changedLocks: ChangedLocks = new ChangedLocks();
   /** For each partition, the LSN up to which its records were discarded by dropping it; 0 if it was never dropped. */
   dropped: Float64Array = new Float64Array(0);
@@ -104,6 +106,7 @@ export class KeyDirectory {
     this.segments = segments;
     this.index = new KeyIndex(segments, placement.partitions);
     this.pages = new Pages(segments);
+    this.forgettable = new ForgettableStates(this);
     this.hashSeed = placement.hashSeed;
     this.#resetPartitionState(placement.partitions);
   }
@@ -129,6 +132,7 @@ export class KeyDirectory {
     this.versions.reset(partitions);
     this.watermarks.reset(partitions);
     this.census.reset();
+    this.forgettable.reset(partitions);
     this.dropped = new Float64Array(partitions);
     this.keys = 0;
     this.tombstones = 0;
@@ -201,6 +205,8 @@ export class KeyDirectory {
         versions.replace(partition, hash, kind, heldView, heldOffset, view, offset, expiresAtMs);
         this.applications.count(partition, heldView, heldOffset, -1);
         this.applications.count(partition, view, offset, 1);
+        this.forgettable.note(partition, kind, heldView, heldOffset, -1);
+        this.forgettable.note(partition, kind, view, offset, 1);
         if (heldMs !== 0) heldSegment.expiringBytes += heldBytes;
         if (heldMs !== expiresAtMs) this.onExpiringValueGone(partition, heldMs, heldView, heldOffset);
         heldSegment.markDead(heldOffset, heldBytes);
@@ -493,6 +499,7 @@ export class KeyDirectory {
     this.versions.add(partition, hash, kind, view, offset);
     this.#adjustKeyCounts(kind, view, offset, 1);
     this.applications.count(partition, view, offset, 1);
+    this.forgettable.note(partition, kind, view, offset, 1);
     const root = kind === RecordKind.serial && this.pages.isCountingReferences ? collectionRootOffset(view, offset) : 0;
     if (root !== 0) this.pages.addReferencesOfRoot(hash, view, root);
   }
@@ -504,6 +511,7 @@ export class KeyDirectory {
     this.versions.remove(partition, hash, kind, view, offset);
     this.#adjustKeyCounts(kind, view, offset, -1);
     this.applications.count(partition, view, offset, -1);
+    this.forgettable.note(partition, kind, view, offset, -1);
     this.changedLocks.note(kind, view, offset);
     const root = kind === RecordKind.serial && this.pages.isCountingReferences ? collectionRootOffset(view, offset) : 0;
     if (root !== 0) {

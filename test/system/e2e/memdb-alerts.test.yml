@@ -203,7 +203,7 @@ tests:
         eval_time: 5m
         exp_alerts:
           - exp_labels: { severity: warning, job: memdb, instance: a1 }
-            exp_annotations: { summary: "a1 cannot purge deleted keys, and its memory is full in 10m 0s: bring back or remove the member that is away" }
+            exp_annotations: { summary: "a1 cannot purge deleted keys, and its memory or an application is full in 10m 0s: bring back or remove the member that is away" }
 
   - name: a link is cut, and a disk hangs
     interval: 1m
@@ -279,6 +279,25 @@ tests:
           - exp_labels: { severity: warning, job: memdb, instance: a3, database: "32" }
             exp_annotations: { summary: database 32 answers OOM at a3 }
       - { alertname: MemDbCrossSlot, eval_time: 30m, exp_alerts: [] }
+
+  - name: an application fills beside a full cache
+    interval: 1m
+    input_series:
+      - { series: 'memdb_application_used_bytes{instance="a1",application="shop"}', values: "85x10" }
+      - { series: 'memdb_application_used_bytes{instance="a2",application="shop"}', values: "84x10" }
+      - { series: 'memdb_application_used_bytes{instance="a1",application="cache"}', values: "90x10" }
+      - { series: 'memdb_application_limit_bytes{instance="a1",application="shop"}', values: "100x10" }
+      - { series: 'memdb_application_limit_bytes{instance="a2",application="shop"}', values: "100x10" }
+      - { series: 'memdb_application_limit_bytes{instance="a1",application="cache"}', values: "100x10" }
+      - { series: 'memdb_application_limit_state{instance="a1",application="shop"}', values: "1x10" }
+      - { series: 'memdb_application_limit_state{instance="a2",application="shop"}', values: "1x10" }
+      - { series: 'memdb_application_limit_state{instance="a1",application="cache"}', values: "0x10" }
+    alert_rule_test:
+      - alertname: MemDbApplicationFilling
+        eval_time: 10m
+        exp_alerts:
+          - exp_labels: { severity: warning, application: shop }
+            exp_annotations: { summary: "application shop uses 85% of its limit: delete data, or raise the limit with memdb app set" }
 
   - name: a database fills beside a full cache, a node refuses its keys file, and a clock is behind
     interval: 1m

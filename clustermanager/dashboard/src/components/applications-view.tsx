@@ -1,6 +1,7 @@
 import { useState } from 'preact/hooks';
 import type { ApplicationAccess, Applications } from '../documents.js';
 import { showBytes } from '../format.js';
+import { LIMIT_TONES } from '../limits.js';
 import { useReport } from '../report.js';
 import { useIsAdmin } from '../role.js';
 import { ApplicationDialog, type Wish } from './application-dialog.js';
@@ -24,10 +25,10 @@ const COLUMNS: readonly Column<Application>[] = [
   {
     label: 'Used',
     kind: 'number',
-    cell: ({ usedBytes, limitBytes }) => (
+    cell: ({ usedBytes, limitBytes, limitState }) => (
       <>
         {showBytes(usedBytes)}
-        <Bar share={Math.min(1, usedBytes / limitBytes)} />
+        <Bar share={Math.min(1, usedBytes / limitBytes)} tone={LIMIT_TONES[limitState ?? 'ok']} />
       </>
     ),
   },

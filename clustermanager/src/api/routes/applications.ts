@@ -1,4 +1,4 @@
-import { summarizeApplication } from '@memdb/protocol';
+import { applicationLimitWarnings, summarizeApplication } from '@memdb/protocol';
 import type { Context } from 'hono';
 import { newestApplications } from '../../cluster/applications.js';
 import type { ManagerContext } from '../../context.js';
@@ -88,6 +88,7 @@ export function registerApplications(api: Api, context: ManagerContext): void {
     const warnings = watcher.nodes.flatMap(({ number, status }) =>
       status?.applications?.warning ? `node ${number}: ${status.applications.warning}` : [],
     );
+    warnings.push(...applicationLimitWarnings(report === undefined ? [] : [report]).values());
     return request.json({ applications, warnings }, 200);
   });
   api.openapi(createRoute, (request) => {

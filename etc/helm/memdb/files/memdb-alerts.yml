@@ -43,7 +43,7 @@ groups:
         expr: memdb_purge_blocked_full_in_seconds >= 0 < 6 * 3600
         for: 1m
         labels: { severity: warning }
-        annotations: { summary: "{{ $labels.instance }} cannot purge deleted keys, and its memory is full in {{ $value | humanizeDuration }}: bring back or remove the member that is away" }
+        annotations: { summary: "{{ $labels.instance }} cannot purge deleted keys, and its memory or an application is full in {{ $value | humanizeDuration }}: bring back or remove the member that is away" }
       - alert: MemDbMemberUnreachable
         expr: memdb_members_unreachable > 0
         for: 2m
@@ -131,6 +131,11 @@ groups:
         for: 1m
         labels: { severity: warning }
         annotations: { summary: "database {{ $labels.database }} uses {{ $value | humanizePercentage }} of its limit at {{ $labels.instance }}, and nothing is evicted" }
+      - alert: MemDbApplicationFilling
+        expr: max by (job, cluster, application) (memdb_application_used_bytes / memdb_application_limit_bytes and memdb_application_limit_state > 0)
+        for: 1m
+        labels: { severity: warning }
+        annotations: { summary: "application {{ $labels.application }} uses {{ $value | humanizePercentage }} of its limit: delete data, or raise the limit with memdb app set" }
       - alert: MemDbReloadFailed
         expr: memdb_reload_failed == 1
         for: 5m
