@@ -12,6 +12,7 @@ test('the packages run in an empty directory, without install scripts and withou
   t.true(existsSync(join(packages, 'notes.txt')), 'a file that is no package stays');
   const files = readdirSync(packages).filter((name) => name.endsWith('.tgz'));
   t.is(files.length, 2, 'the package of an earlier version is gone');
+  t.is(readdirSync(packages).filter((name) => name.endsWith('.cdx.json')).length, 1, 'the list of what is bundled');
   const paths = files.map((name) => join(packages, name));
   for (const path of paths) run(t, repository, 'node_modules/.bin/publint', 'run', path, '--strict');
   const [client] = paths.filter((path) => path.includes('memdb-client-'));
