@@ -35,20 +35,19 @@ export class BaselineRuns {
   }
 }
 
-/** Runs the mutant's load until a seed fails with the mutant and passes without it, or until `isTimeUp`. */
+/** Runs the mutant's load until a seed fails with the mutant and passes without it. */
 export async function huntMutant(
   name: string,
   seedsMax: number,
   processes: number,
   sound: BaselineRuns,
-  isTimeUp: () => boolean = () => false,
 ): Promise<Hunt> {
   const { workload } = mutantOf(name);
   const pool = new WorkerPool(processes, name);
   const unsound: string[] = [];
   let caught: Caught | undefined;
   const left = seedsToTry(readCatchingSeeds()[name], seedsMax);
-  const isOver = (): boolean => left.length === 0 || isTimeUp();
+  const isOver = (): boolean => left.length === 0;
   let seeds = 0;
   try {
     while (caught === undefined && !isOver()) {

@@ -1,5 +1,6 @@
-/** `npm run mutants [-- NAME... --seeds K --processes P --record --since COMMIT --minutes M]`: every planted bug is caught by the simulator (docs/testing.md). */
+/** `npm run mutants [-- NAME... --seeds K --processes P --record --since COMMIT --sample N]`: every planted bug is caught by the simulator (docs/testing.md). */
 import { execFileSync } from 'node:child_process';
+import { randomInt } from 'node:crypto';
 import { availableParallelism } from 'node:os';
 import { parseArgs } from 'node:util';
 import { recordCatchingSeed } from './catching-seeds.js';
@@ -21,7 +22,7 @@ async function main(args: readonly string[]): Promise<number> {
       processes: { type: 'string' },
       record: { type: 'boolean' },
       since: { type: 'string' },
-      minutes: { type: 'string' },
+      sample: { type: 'string' },
     },
   });
   const seedsMax = Number(values.seeds ?? SEEDS_MAX);
@@ -33,23 +34,25 @@ async function main(args: readonly string[]): Promise<number> {
   }
   const changed = values.since && execFileSync('git', ['diff', '--name-only', values.since], { encoding: 'utf8' });
   const candidates = changed === undefined ? MUTANTS : mutantsIn(changed.split('\n'));
-  const chosen = candidates.filter(({ name }) => names.length === 0 || names.includes(name));
-  const isTimeUp = (): boolean => performance.now() > 60_000 * Number(values.minutes ?? Number.POSITIVE_INFINITY);
-  const unfinished: string[] = [];
+  const left = candidates.filter(({ name }) => names.length === 0 || names.includes(name));
+  const size = Math.min(left.length, Number(values.sample ?? left.length));
+  if (!(Number.isInteger(size) && size > 0 && seedsMax >= 1)) {
+    console.error('there is nothing to hunt: no mutant is chosen, or --sample or --seeds is no positive number');
+    return 2;
+  }
+  const chosen =
+    size === left.length ? left : Array.from({ length: size }, () => left.splice(randomInt(left.length), 1)[0]);
   const sound = new BaselineRuns();
   const unsound = new Set<string>();
   let caught = 0;
   try {
     for (const { name, workload } of chosen) {
       try {
-        const hunt = isTimeUp()
-          ? { caught: undefined, unsound: [] }
-          : await huntMutant(name, seedsMax, processes, sound, isTimeUp);
+        const hunt = await huntMutant(name, seedsMax, processes, sound);
         if (hunt.caught !== undefined) caught++;
         if (hunt.caught !== undefined && values.record) recordCatchingSeed(name, hunt.caught.seed);
         for (const what of hunt.unsound) unsound.add(what);
-        if (hunt.caught === undefined && isTimeUp()) unfinished.push(name);
-        else console.log(line(name, workload, seedsMax, hunt));
+        console.log(line(name, workload, seedsMax, hunt));
       } catch (error) {
         console.log(`CANNOT HUNT ${name}: ${error instanceof Error ? error.message : String(error)}`);
       }
@@ -59,8 +62,7 @@ async function main(args: readonly string[]): Promise<number> {
   }
   console.log(`${caught} of ${chosen.length} mutants were caught`);
   for (const what of unsound) console.log(`FAILS WITHOUT ANY MUTANT: ${what}`);
-  if (unfinished.length > 0) console.log(`the time was up before these: npm run mutants -- ${unfinished.join(' ')}`);
-  return caught + unfinished.length === chosen.length && unsound.size === 0 ? 0 : 1;
+  return caught === chosen.length && unsound.size === 0 ? 0 : 1;
 }
 
 function line(name: string, workload: string | undefined, seedsMax: number, { caught }: Hunt): string {
