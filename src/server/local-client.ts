@@ -235,6 +235,12 @@ export class LocalClient implements ReplyTarget {
     this.#operations.watch(request, poll);
   }
 
+  /** Rejects the calls in flight. No reply reaches a session that has closed. */
+  rejectCalls(errorOf: () => MemDbError): void {
+    for (const { receiver } of this.#pendingCalls.values()) receiver.reject(errorOf());
+    this.#pendingCalls.clear();
+  }
+
   /** Passes each buffered reply to the callbacks of its call. Runs at the end of an event-loop iteration. */
   flush(): void {
     const { out } = this;

@@ -82,6 +82,7 @@ export class CommandRunner {
   readonly #state: ConnectionState;
   readonly #replies: ReplyOrder;
   readonly #database: NodeDatabase;
+  #ofAllDatabases: NodeDatabase | undefined;
   readonly #allDatabases: () => NodeDatabase;
   readonly #queue: TransactionQueue = new TransactionQueue();
   readonly #order: CommandOrder = new CommandOrder();
@@ -112,7 +113,10 @@ export class CommandRunner {
     this.#state = state;
     this.#libraryReads = new LibraryReads(() => session.input);
     this.#database = new NodeDatabase(context, session, state, session);
-    this.#allDatabases = () => new NodeDatabase(context, session, { prefix: undefined });
+    this.#allDatabases = () => {
+      this.#ofAllDatabases ??= new NodeDatabase(context, session, { prefix: undefined });
+      return this.#ofAllDatabases;
+    };
     this.#subscriptions = new Subscriptions({ ...context, database: this.#database, subscriber: session });
     this.tracking = new ClientTracking(context, {
       session,
@@ -214,7 +218,13 @@ export class CommandRunner {
     this.#subscriptions.clear();
   }
 
-  /** Whether new commands must wait, for one that runs alone , or for messages that other nodes cannot take yet. Hot path. */
+  onClosed(): void {
+    this.onClientGone();
+    this.#database.onClosed();
+    this.#ofAllDatabases?.onClosed();
+  }
+
+  /** Whether new commands must wait, for one that runs alone, or for messages that other nodes cannot take yet. Hot path. */
   get mustWait(): boolean {
     return this.#order.isTaken || this.#database.holdsMessages;
   }

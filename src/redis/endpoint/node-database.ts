@@ -7,6 +7,7 @@ import {
   decodeCommandsReply,
   type KeyChange,
   keyHash,
+  MemDbError,
   type Message,
   type ScanPlace,
   type ScanReply,
@@ -105,12 +106,12 @@ export class NodeDatabase extends ClusterDatabase {
 
   get(key: string, mayBeStale = false): Promise<KeyContent> {
     const stored = this.withDatabasePrefix(key);
-    return called((receiver) => this.#client.get(stored, readConsistency(mayBeStale), receiver));
+    return this.#call((receiver) => this.#client.get(stored, readConsistency(mayBeStale), receiver));
   }
 
   has(key: string, mayBeStale = false): Promise<boolean> {
     const stored = this.withDatabasePrefix(key);
-    return called((receiver) => this.#client.contains(stored, readConsistency(mayBeStale), receiver));
+    return this.#call((receiver) => this.#client.contains(stored, readConsistency(mayBeStale), receiver));
   }
 
   fence(key: string): void {
@@ -135,7 +136,7 @@ export class NodeDatabase extends ClusterDatabase {
       store: { found },
       turn,
     } = this.#options;
-    const stamp = await new Promise<WireStamp | undefined>((resolve, reject) =>
+    const stamp = await this.#call<WireStamp | undefined>(({ resolve, reject }) =>
       this.#client.stampOf(this.withDatabasePrefix(key), readConsistency(mayBeStale), {
         reject,
         resolve: (stamp) => {
@@ -155,7 +156,7 @@ export class NodeDatabase extends ClusterDatabase {
     const { operations, turn } = this.#options;
     if (expiresAtMs - turn.beginMs < TTL_MS_MAX || operations.carriesExpiry) {
       const stored = this.withDatabasePrefix(key);
-      return called((receiver) => this.#client.set(stored, value, expiresAtMs, receiver));
+      return this.#call((receiver) => this.#client.set(stored, value, expiresAtMs, receiver));
     }
     // Programs write 2147483647 seconds for "never". Only a `change` can send such an expiry to an older release.
     const expiry = { kind: 'at', ms: expiresAtMs, unlessSet: false } as const;
@@ -164,12 +165,12 @@ export class NodeDatabase extends ClusterDatabase {
 
   delete(key: string): Promise<void> {
     const stored = this.withDatabasePrefix(key);
-    return called((receiver) => this.#client.delete(stored, receiver));
+    return this.#call((receiver) => this.#client.delete(stored, receiver));
   }
 
   change(key: string, change: KeyChange): Promise<ChangeReply> {
     const stored = this.withDatabasePrefix(key);
-    return called((receiver) => this.#client.change(stored, change, receiver));
+    return this.#call((receiver) => this.#client.change(stored, change, receiver));
   }
 
   publish(message: Message): number | Promise<number> {
@@ -209,7 +210,7 @@ export class NodeDatabase extends ClusterDatabase {
 
   /** Polls the cluster's change feed. The keys in the reply include their database prefixes. */
   watch(request: WatchRequest): Promise<WatchReply> {
-    return new Promise((resolve, reject) => this.#client.watch(request, { resolve, reject }));
+    return this.#call((receiver) => this.#client.watch(request, receiver));
   }
 
   protected get prefix(): Uint8Array | undefined {
@@ -288,19 +289,28 @@ export class NodeDatabase extends ClusterDatabase {
     scripts?: ScriptSources,
   ): Promise<CommandsReply> {
     const stored = this.withDatabasePrefix(key);
-    return called((receiver) => {
+    return this.#call((receiver) => {
       const commands = encode ?? (this.#transactions as TransactionSender).oldestTransaction;
       this.#client.execute(stored, commands, isWrite, decodeCommandsReply, receiver, isCounted, scripts);
     });
   }
 
   protected storedPage(place: ScanPlace, prefix: Uint8Array): Promise<ScanReply> {
-    return new Promise((resolve, reject) => this.#client.scan(place, prefix, { resolve, reject }));
+    return this.#call((receiver) => this.#client.scan(place, prefix, receiver));
+  }
+
+  /** Fails the calls in flight, so that their commands end and let go of what they share with other connections. */
+  onClosed(): void {
+    this.#client.rejectCalls(closedError);
+  }
+
+  #call<Result>(run: (receiver: ResultReceiver<Result>) => void): Promise<Result> {
+    return new Promise((resolve, reject) => (this.#client.closed ? reject(closedError()) : run({ resolve, reject })));
   }
 }
 
-function called<Result>(run: (receiver: ResultReceiver<Result>) => void): Promise<Result> {
-  return new Promise((resolve, reject) => run({ resolve, reject }));
+function closedError(): MemDbError {
+  return new MemDbError('timeout', 'the connection has closed', { outcome: 'unknown', retryable: false });
 }
 
 /** The `Consistency` of a read. Hot path. */

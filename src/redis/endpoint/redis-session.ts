@@ -607,7 +607,7 @@ export class RedisSession implements ConnectionHandler, ReplyTarget, NumberedRep
 
   #markClosed(level: LogLevel, reason: string): void {
     this.closed = true;
-    this.#runner.onClientGone();
+    this.#runner.onClosed();
     this.#order.close();
     this.#work.onReplies(0, false);
     this.#longInput.release();

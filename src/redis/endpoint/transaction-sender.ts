@@ -272,7 +272,7 @@ export class TransactionSender implements TransactionSource {
   }
 
   async #sendAlone({ bytes, isWrite, receiver }: Transaction): Promise<void> {
-    const { sendAlone, replies } = this.#options;
+    const { sendAlone, replies, session } = this.#options;
     const encode = typeof receiver === 'number' ? undefined : receiver.encodeWhole;
     this.#retry = 'none';
     this.#state = 'paused';
@@ -285,6 +285,9 @@ export class TransactionSender implements TransactionSource {
     if (outcome instanceof Error) this.#fail(transaction, outcome);
     else if (typeof receiver !== 'number') receiver.resolve(outcome);
     else replies.onOwnReply(receiver, outcome.replies[0]);
+    // The operation of a closed connection may still be under way, and the later transactions would overtake it.
+    while (outcome instanceof Error && session.closed && this.#first < this.#transactions.length)
+      this.#fail(this.#takeOldest(), outcome);
     this.#state = 'free';
     this.#dropAnswered();
   }

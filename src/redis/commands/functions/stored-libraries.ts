@@ -13,7 +13,7 @@ const VERSION_FIELD = '#version';
 /** Each node reads them whole after a change. */
 const LIBRARIES_BYTES_MAX: number = 16 * 1024 * 1024;
 const ATTEMPTS_MAX = 100;
-/** A read waits this long for that of another connection, which gets no answer if that connection closes. */
+/** A read waits this long for that of another connection. */
 const SHARED_FETCH_MS = 1000;
 
 type LibraryDatabase = Pick<Database, 'execute'> & Partial<Pick<Database, 'pause'>>;
