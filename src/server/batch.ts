@@ -99,7 +99,13 @@ export class Batch implements ReplyTarget {
       keyValue.keyLength = keyLength;
       keyValue.valueStart = keyStart + keyLength;
       keyValue.valueLength = valueLength;
-      operations.run(request);
+      try {
+        operations.run(request);
+      } catch (error) {
+        // The results of the earlier items take memory that all connections share, until the batch ends.
+        this.#unansweredItemCount -= items.length - index;
+        throw error;
+      }
     }
     // Count the immediate results before the next batch of this turn begins.
     this.#collectResults();

@@ -1,9 +1,15 @@
 import { Role } from '@memdb/protocol';
 import test from 'ava';
+import { Monitors } from '../../src/redis/admin/monitors.js';
+import { NodeDatabase } from '../../src/redis/endpoint/node-database.js';
+import { RedisSession } from '../../src/redis/endpoint/redis-session.js';
 import { SentinelSession } from '../../src/redis/sentinel/sentinel-session.js';
+import { Batch } from '../../src/server/batch.js';
+import { Operations } from '../../src/server/operations.js';
 import { StorageError } from '../../src/storage/log/storage-error.js';
 import { LOGINS, RedisVictim, respOf } from '../harness/fuzz/redis-victim.js';
 import { BareClient, LEVEL } from '../harness/simulator/actors/bare-client.js';
+import { RedisConnection } from '../harness/simulator/actors/redis-connection.js';
 import { SIM_PORT } from '../harness/simulator/world/sim-cluster.js';
 import { TEST_KEYS } from '../harness/support/test-keys.js';
 import { PLANTED } from '../harness/support/unexpected-errors.js';
@@ -82,7 +88,68 @@ test('a command that has failed halfway leaves nothing in the way of the next co
   }
 });
 
-test('an error at the Sentinel port closes only its connection', async (t) => {
+test.serial('a transaction that has failed halfway does not enter the frame that connections share', async (t) => {
+  const { victim, send, reported } = start();
+  await send('SELECT 16, SET a 1');
+  plant(Operations.prototype, 'admitTransaction');
+  const inputs = ['MULTI, SET a unchecked, SET b unchecked, EXEC, SET c 1', 'SET d 1, INCR d'].map((line) =>
+    respOf([LOGINS[0], ...`SELECT 16, ${line}`.split(', ').map((command) => command.split(' '))]),
+  );
+  const [, other] = await victim.send('plain', inputs, 500);
+  t.is(other, '+OK\r\n+OK\r\n+OK\r\n:2\r\n');
+  t.regex(await send('SELECT 16, MGET a b c'), /\*3\r\n\$1\r\n1\r\n\$-1\r\n\$1\r\n1\r\n$/);
+  t.deepEqual(reported(), [1, 'error redis']);
+});
+
+test.serial('a batch that has failed halfway gives back the memory that batches share', (t) => {
+  const { world, connect, reported } = start();
+  const { run } = Operations.prototype;
+  const keys = Array.from({ length: 16 }, (_, at) => `key ${at}`);
+  const writer = connect();
+  for (const key of keys) {
+    writer.set(key, 'x'.repeat(225_000), LEVEL.quorum, ({ error }) => t.is(error, undefined));
+    world.run(world.nowMs + 100);
+  }
+  let isRefused = false;
+  t.teardown(() => Object.assign(Operations.prototype, { run }));
+  Operations.prototype.run = function (request) {
+    isRefused ||= request.target.saturation !== undefined;
+    if (request.correlation === keys.length && request.target instanceof Batch) throw new TypeError(PLANTED);
+    run.call(this, request);
+  };
+  for (let round = 0; round < 20; round++) {
+    connect().getMany([...keys, 'last'], LEVEL.quorum, () => {});
+    world.run(world.nowMs + 50);
+  }
+  t.deepEqual([isRefused, reported()[0]], [false, 20]);
+});
+
+test.serial('an error in what a Redis command leaves for later closes only its connection', async (t) => {
+  const { victim, world, send, reported } = start(3);
+  const script = "EVAL return{redis.call('incr',KEYS[1]),redis.call('publish','c','m')} 1 k";
+  await send(`SELECT 16, ${script}`);
+  plant(NodeDatabase.prototype, 'publish');
+  t.notRegex(await send(`SELECT 16, ${script}`), /-ERR/, 'the messages of a script');
+  t.deepEqual(reported(), [1, 'error redis']);
+
+  const monitor = new RedisConnection(world.createPorts('monitor', true), 'n2', [['MONITOR']]);
+  monitor.onPush = () => {};
+  await world.play(world.nowMs + 100);
+  const { describe } = Monitors.prototype;
+  Monitors.prototype.describe = function (state, request) {
+    if (request.word(0) === 'EXEC') plant(Object.assign(Monitors.prototype, { describe }), 'report');
+    return describe.call(this, state, request);
+  };
+  await send('SELECT 16, MULTI, SET a 1, EXEC');
+  t.deepEqual([monitor.isClosed, reported()[0]], [false, 2], 'the report of a transaction to the monitors');
+
+  plant(RedisSession.prototype, 'push');
+  t.is(await send('SET a 1'), '+OK\r\n+OK\r\n');
+  t.deepEqual([monitor.isClosed, ...reported('n2')], [true, 1, 'error redis'], 'a line for a monitor at a peer');
+  await victim.checkNeighbour();
+});
+
+test.serial('an error at the Sentinel port closes only its connection', async (t) => {
   const { victim, send, reported } = start();
   const { onData } = SentinelSession.prototype;
   SentinelSession.prototype.onData = function (...input) {

@@ -9,11 +9,13 @@ import type { Monitors, Seen } from './monitors.js';
 export class MonitoredCommands {
   readonly #monitors: Monitors;
   readonly #state: ConnectionState;
+  readonly #fail: (error: unknown) => void;
   #queued: Seen[] = [];
   /** Set while reports wait for the outcome of an EXEC. */
   #held: Promise<void> | undefined;
 
-  constructor(monitors: Monitors, state: ConnectionState) {
+  constructor(monitors: Monitors, state: ConnectionState, fail: (error: unknown) => void) {
+    this.#fail = fail;
     this.#monitors = monitors;
     this.#state = state;
   }
@@ -39,6 +41,7 @@ export class MonitoredCommands {
       if (this.#held === held) this.#held = undefined;
     });
     this.#held = held;
+    held.catch(this.#fail);
   }
 }
 

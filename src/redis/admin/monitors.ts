@@ -56,13 +56,17 @@ export class Monitors {
     });
   }
 
-  /** Returns the function that ends it. */
-  add(reader: ConnectionState, show: (line: Status) => void): () => void {
+  /** Returns the function that ends it. `fail` takes an unexpected error, which must not reach the peer or client that has sent the command. */
+  add(reader: ConnectionState, show: (line: Status) => void, fail: (error: unknown) => void): () => void {
     const listener: Listener = {
       onMessage: (_topic, { payload }) => {
-        const seen = JSON.parse(Buffer.from(payload).toString('latin1')) as Seen;
-        if (reader.shard !== undefined && reader.shard.address !== seen[7]) return;
-        if (reader.key !== undefined && maySee(reader.key, seen)) show(lineOf(seen, reader.range));
+        try {
+          const seen = JSON.parse(Buffer.from(payload).toString('latin1')) as Seen;
+          if (reader.shard !== undefined && reader.shard.address !== seen[7]) return;
+          if (reader.key !== undefined && maySee(reader.key, seen)) show(lineOf(seen, reader.range));
+        } catch (error) {
+          fail(error);
+        }
       },
       onGap: () => {},
     };

@@ -25,7 +25,7 @@ import type { CommandContext, KeyEstimate, Wait } from '../commands/core/command
 import { checkArity, checkFormat, unknownCommandError, withClusterNumbers } from '../commands/core/command-facts.js';
 import { CommandRights } from '../commands/core/command-rights.js';
 import type { NodeRole } from '../commands/core/node-role.js';
-import { OK, RedisError, type Reply } from '../commands/core/reply.js';
+import { OK, RedisError, type Reply, type Status } from '../commands/core/reply.js';
 import { replyValueBytes } from '../commands/core/reply-size.js';
 import { type InputProgress, LibraryReads } from '../commands/functions/library-reads.js';
 import { flushedDatabases } from '../commands/keys/all-keys.js';
@@ -360,9 +360,10 @@ export class CommandRunner {
     const { monitors, broker } = this.#context;
     const replies = this.#replies;
     const { begun } = replies;
-    this.#endMonitor ??= monitors.add(this.#state, (line) => {
+    const show = (line: Status): void => {
       if (replies.begun - replies.pending > begun) this.#subscriber.push(line);
-    });
+    };
+    this.#endMonitor ??= monitors.add(this.#state, show, (error) => this.#subscriber.fail(error));
     return new Promise((resolve) => broker.whenKnown(() => resolve(OK)));
   }
 

@@ -139,7 +139,7 @@ export class RedisSession implements ConnectionHandler, ReplyTarget, NumberedRep
     this.#lastInputMs = this.#acceptedMs;
     this.#state = new ConnectionState(context, id, connection.remote, shard);
     this.#traffic = new ConnectionTraffic(context.traffic, context.turn, this.#state);
-    this.#monitored = new MonitoredCommands(context.monitors, this.#state);
+    this.#monitored = new MonitoredCommands(context.monitors, this.#state, this.fail);
     this.#runner = new CommandRunner(context, this, this.#state, this.#order);
     this.#runner.onAsleep = () => this.resume();
     this.#inspected = new InspectedRedisSession(context.inspection, {
@@ -159,6 +159,7 @@ export class RedisSession implements ConnectionHandler, ReplyTarget, NumberedRep
       state: this.#state,
       runner: this.#runner,
       reply,
+      failScript: (number, error) => this.#replyWithError(number, 'eval', error),
     });
     this.#reader = new RespReader({
       limits: () => (this.#state.isAuthenticated ? LIMITS : UNAUTHENTICATED_LIMITS),
@@ -308,6 +309,7 @@ export class RedisSession implements ConnectionHandler, ReplyTarget, NumberedRep
   end(reason: string): void {
     if (this.closed) return;
     this.#sendReadyReplies(true);
+    if (this.closed) return;
     this.#markClosed('debug', reason);
     this.#connection.end();
   }
@@ -375,11 +377,7 @@ export class RedisSession implements ConnectionHandler, ReplyTarget, NumberedRep
 
   /** Sends the replies that are ready, and resumes waiting commands. Called at the end of an event loop iteration. */
   flush(): void {
-    try {
-      this.#sendReadyReplies(false);
-    } catch (error) {
-      this.fail(error);
-    }
+    this.#sendReadyReplies(false);
     if (this.closed) return;
     if (this.#phase !== 'open' && this.#order.pending === 0) {
       this.end('the client said goodbye');
@@ -390,8 +388,16 @@ export class RedisSession implements ConnectionHandler, ReplyTarget, NumberedRep
       this.end(this.#inputEndReason);
   }
 
-  /** Translates the reply frames of the fast path, and sends all replies that are next in order. */
   #sendReadyReplies(isLast: boolean): void {
+    try {
+      this.#translateAndSend(isLast);
+    } catch (error) {
+      this.fail(error);
+    }
+  }
+
+  /** Translates the reply frames of the fast path, and sends all replies that are next in order. */
+  #translateAndSend(isLast: boolean): void {
     const { out } = this;
     const { bytes, view, end } = out;
     for (let at = 0; at < end; at += frameBytes(view, at))

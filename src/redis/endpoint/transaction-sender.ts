@@ -80,6 +80,8 @@ export class TransactionSender implements TransactionSource {
   #start = 0;
   #sent = 0;
   #sentEnd = 0;
+  /** The bytes of all `#transactions`. What `out` has beyond them is a transaction that was not ended. */
+  #bytes = 0;
   /** How many transactions it has in each of its frames in flight, oldest first. */
   readonly #counts: number[] = [];
   #writes = 0;
@@ -119,6 +121,7 @@ export class TransactionSender implements TransactionSource {
   }
 
   beginTransaction(): number {
+    this.out.end = this.#bytes;
     return this.out.reserve(4);
   }
 
@@ -142,6 +145,7 @@ export class TransactionSender implements TransactionSource {
     }
     out.view.setUint32(at, out.end - at - 4, true);
     this.#lane = lane;
+    this.#bytes = out.end;
     this.#transactions.push({ bytes: out.end - at, isWrite, receiver, onEnded });
     if (isWrite) this.#writes++;
     this.#sendsWhileWaiting ||= this.#counts.length !== 0;
@@ -222,10 +226,11 @@ export class TransactionSender implements TransactionSource {
     this.#sent = isInFlight ? this.#sent - this.#first : 0;
     this.#sentEnd = isInFlight ? this.#sentEnd - this.#start : 0;
     this.#transactions.splice(0, this.#first);
-    if (this.#start === out.end) out.clearAndShrink();
+    this.#bytes -= this.#start;
+    if (this.#bytes === 0) out.clearAndShrink();
     else {
       out.bytes.copyWithin(0, this.#start, out.end);
-      out.end -= this.#start;
+      out.end = this.#bytes;
     }
     this.#first = this.#start = 0;
     this.#goOn();

@@ -49,6 +49,8 @@ export interface FastConnection {
   readonly state: ConnectionState;
   readonly runner: CommandRunner;
   readonly reply: (number: number, reply: Reply) => void;
+  /** For whatever a script's promise was rejected with. */
+  readonly failScript: (number: number, error: unknown) => void;
 }
 
 const OK_LINE = '+OK\r\n';
@@ -184,13 +186,10 @@ export class FastPath {
   }
 
   #endScript(number: number, { replies, messages }: CommandsReply): void {
-    const { runner, reply } = this.#connection;
+    const { runner, reply, failScript } = this.#connection;
     const answer = (): void => reply(number, new EncodedReply(replies[0]));
     if (messages.length === 0) answer();
-    else
-      runner
-        .publishFor(number, messages)
-        .then(answer, (error) => reply(number, new RedisError(errorText(error, true))));
+    else runner.publishFor(number, messages).then(answer, (error) => failScript(number, error));
   }
 
   /** Sends a command as it is. The key's proposer parses it, and encodes the reply. */

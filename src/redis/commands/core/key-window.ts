@@ -1,4 +1,5 @@
 import { MemDbError } from '@memdb/protocol';
+import { RedisError } from './reply.js';
 
 /** Maximum number of operations in flight for one command, transaction or HTTP request. */
 export const KEYS_IN_FLIGHT_MAX = 256;
@@ -25,7 +26,8 @@ export class KeyConcurrencyLimiter {
         try {
           results[at] = await run(items[at]);
         } catch (error) {
-          if (errors.length === 0) errors.push(error);
+          // An expected error must not hide an unexpected one.
+          if (errors.length === 0 || !(error instanceof MemDbError || error instanceof RedisError)) errors[0] = error;
           if (!(error instanceof MemDbError && SINGLE_KEY_ERRORS.has(error.code))) next = items.length;
         }
       }
