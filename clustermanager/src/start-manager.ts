@@ -138,7 +138,7 @@ export async function startManager(options: ManagerOptions, world: World = realW
 
 async function startGrpc({ grpcListen, tls }: ManagerOptions, context: DataContext): Promise<GrpcListener | undefined> {
   if (grpcListen === undefined) return undefined;
-  const listener = new GrpcListener({ tls, calls: createCalls(context) });
+  const listener = new GrpcListener({ tls, calls: createCalls(context), onUnexpectedError: reportUnexpected });
   await listener.listen(grpcListen);
   return listener;
 }

@@ -41,6 +41,7 @@ async function serve(t: ExecutionContext, client: object) {
     onUpgrade: (_request, socket) => socket.destroy(),
   });
   const grpc = new GrpcListener({
+    onUnexpectedError: reportUnexpected,
     tls: undefined,
     calls: new Map(
       [...createCalls(app.data)].map(([path, call]) => [

@@ -3,7 +3,7 @@ import { bodyLimit } from 'hono/body-limit';
 import type { TokenRole } from '../auth/tokens.js';
 import type { ManagerContext } from '../context.js';
 import { principalOf, rejectIfShuttingDown } from '../data/admission.js';
-import { ApiError, badRequest } from '../requests/problem.js';
+import { ApiError, badRequest, throwTruncatedBody } from '../requests/problem.js';
 import type { ApiEnvironment } from './environment.js';
 
 /** Checks the bearer token and that the manager is not stopping, and records the sender for the audit log. */
@@ -84,6 +84,13 @@ export function limitBody(maxSize: number): MiddlewareHandler<ApiEnvironment> {
     throw new ApiError(413, 'body-too-large', `The body of this request has at most ${maxSize} bytes.`);
   };
   const limit = bodyLimit({ maxSize, onError });
-  // `bodyLimit` begins to read before it checks the length, which would send a 100 Continue.
-  return (request, next) => (Number(request.req.header('Content-Length')) > maxSize ? onError() : limit(request, next));
+  return async (request, next) => {
+    // `bodyLimit` begins to read before it checks the length, which would send a 100 Continue.
+    if (Number(request.req.header('Content-Length')) > maxSize) onError();
+    await limit(request, async () => {}).catch((error: unknown) => {
+      if (error instanceof ApiError) throw error;
+      throwTruncatedBody();
+    });
+    await next();
+  };
 }

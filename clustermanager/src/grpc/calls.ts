@@ -10,6 +10,7 @@ import { checkBodyLength, principalOf, rejectIfShuttingDown } from '../data/admi
 import type { DataContext } from '../data/data-context.js';
 import { BODY_BYTES_MAX, GRPC_OPEN_STREAMS_MAX, RESERVATION_BYTES_MIN } from '../limits.js';
 import type { Call } from '../platform/exchange.js';
+import { throwTruncatedBody } from '../requests/problem.js';
 import { type Caller, callerKey } from './caller.js';
 import { limitDeadline } from './deadline.js';
 import { toGrpcError } from './failures.js';
@@ -83,7 +84,8 @@ function withAuthAndSizeLimit(handler: UniversalHandler, context: DataContext): 
         const source = (request.body as AsyncIterable<Uint8Array>)[Symbol.asyncIterator]();
         const pieces: Uint8Array[] = [];
         let bytes = 0;
-        for (let next = await source.next(); next.done !== true; next = await source.next()) {
+        const read = (): Promise<IteratorResult<Uint8Array>> => source.next().catch(throwTruncatedBody);
+        for (let next = await read(); next.done !== true; next = await read()) {
           bytes += next.value.length;
           checkBodyLength(bytes, bytesMax);
           context.budget.reserve(exchange, next.value.length);

@@ -32,6 +32,8 @@ export interface GrpcListenerOptions {
   readonly tls: ManagerOptions['tls'];
   /** The handler of each gRPC method, by URL path. */
   readonly calls: ReadonlyMap<string, Call>;
+  /** Called before the call of such an error is ended. */
+  readonly onUnexpectedError: (error: unknown) => void;
 }
 
 /**
@@ -40,13 +42,15 @@ export interface GrpcListenerOptions {
  */
 export class GrpcListener {
   readonly #calls: ReadonlyMap<string, Call>;
+  readonly #onUnexpectedError: (error: unknown) => void;
   readonly #server: Http2Server | Http2SecureServer;
   readonly #uploadWatchdog: UploadWatchdog = new UploadWatchdog();
   readonly #sessions: Set<ServerHttp2Session> = new Set();
   readonly #drain: ServerDrain;
   #address: Address | undefined;
 
-  constructor({ tls, calls }: GrpcListenerOptions) {
+  constructor({ tls, calls, onUnexpectedError }: GrpcListenerOptions) {
+    this.#onUnexpectedError = onUnexpectedError;
     this.#calls = calls;
     const maxSessionMemory = SESSION_MEGABYTES_MAX;
     const settings = {
@@ -113,10 +117,22 @@ export class GrpcListener {
         return;
       }
       const asked = universalRequestFromNodeRequest(request, response, undefined, undefined);
-      await universalResponseToNodeResponse(await this.#drain.track(call(asked, response)), response);
+      const answer = URL.canParse(asked.url) ? await this.#drain.track(this.#run(call, asked, response)) : undefined;
+      if (answer === undefined) response.destroy();
+      else await universalResponseToNodeResponse(answer, response);
     } catch {
-      // The client has gone, or the URL of its request is malformed.
+      // The client has gone, or its headers are malformed.
       response.destroy();
+    }
+  }
+
+  /** Undefined after an unexpected error. A call answers all others itself. */
+  async #run(call: Call, ...input: Parameters<Call>): Promise<Awaited<ReturnType<Call>> | undefined> {
+    try {
+      return await call(...input);
+    } catch (error) {
+      this.#onUnexpectedError(error);
+      return undefined;
     }
   }
 }

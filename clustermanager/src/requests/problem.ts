@@ -81,6 +81,11 @@ const HTTP_STATUS_BY_ERROR_CODE: Readonly<Record<ErrorCodeName, number>> = {
   'queue-full': 503,
 };
 
+/** Throws the error for a body that could not be read to its end. */
+export function throwTruncatedBody(): never {
+  throw badRequest('The connection ended before the body was there.');
+}
+
 /** The problem document and headers for an error. It reports an unexpected one. */
 export function problemOf(error: unknown): { readonly problem: Problem; readonly headers: Record<string, string> } {
   if (error instanceof ApiError) {

@@ -1,3 +1,4 @@
+import { reportUnexpected } from '@memdb/clustermanager/parts/events/unexpected-errors.js';
 import { createCalls } from '@memdb/clustermanager/parts/grpc/calls.js';
 import { GrpcListener } from '@memdb/clustermanager/parts/platform/grpc-listener.js';
 import { type ManagerApp, managerApp } from './manager-app.js';
@@ -17,7 +18,7 @@ export interface GrpcServer {
 /** Starts a gRPC endpoint, with TLS if `tls` is given. It stops when the test ends. */
 export async function grpcServer(t: Teardown, client: object, tls?: Pair): Promise<GrpcServer> {
   const app = managerApp(client);
-  const listener = new GrpcListener({ tls, calls: createCalls(app.data) });
+  const listener = new GrpcListener({ tls, calls: createCalls(app.data), onUnexpectedError: reportUnexpected });
   await listener.listen({ host: '127.0.0.1', port: 0 });
   t.teardown(() => listener.close());
   return { app, listener, port: listener.address?.port ?? 0 };

@@ -3,7 +3,7 @@ import { checkBodyLength } from '../../data/admission.js';
 import type { DataContext } from '../../data/data-context.js';
 import { BODY_BYTES_MAX, RESERVATION_BYTES_MIN } from '../../limits.js';
 import { JSON_LIMITS, type JsonLimits, readJson } from '../../requests/json-text.js';
-import { badRequest } from '../../requests/problem.js';
+import { throwTruncatedBody } from '../../requests/problem.js';
 import type { ApiEnvironment, DataRequest } from '../environment.js';
 
 /** Middleware that limits the size of a request body holding a raw value, and reserves memory for it. */
@@ -85,9 +85,4 @@ async function bufferChunkedBody(
   req.raw = new Request(url, { method, headers, body: bytes === 0 ? null : buffer.subarray(0, bytes) });
   req.raw.headers.delete('Transfer-Encoding');
   req.raw.headers.set('Content-Length', `${bytes}`);
-}
-
-/** Throws the error for a body that could not be read to its end. */
-export function throwTruncatedBody(): never {
-  throw badRequest('The connection ended before the body was there.');
 }

@@ -1,12 +1,12 @@
 import type { z } from '@hono/zod-openapi';
 import { type DataContext, getDataClient } from '../../data/data-context.js';
 import { changeExpiryOf, lifetimeOf } from '../../requests/expiry.js';
-import { badRequest } from '../../requests/problem.js';
+import { badRequest, throwTruncatedBody } from '../../requests/problem.js';
 import { keyParameter } from '../../requests/schemas.js';
 import type { Api, DataRequest } from '../environment.js';
 import { keyOf } from '../key-parameter.js';
 import { emptyResponse, failures, rawBody, rawResponse, route, validate } from '../route-parts.js';
-import { limitValue, throwTruncatedBody } from './bodies.js';
+import { limitValue } from './bodies.js';
 import { parseExpiry, readHeaders, readQuery, writeHeaders, writeQuery } from './data-schemas.js';
 import { deleteKey, noContent, respondWithValue } from './values.js';
 import { conditionFailed, conditionOf, etagOf } from './versions.js';
