@@ -32,6 +32,7 @@ import {
 } from '../support/wire.js';
 import type { FuzzTarget } from './fuzz.js';
 import { recordedCalls } from './recorded-calls.js';
+import { checkUnharmed } from './unharmed.js';
 
 /** After every n-th input, checks that the node still serves another client. */
 const CHECK_EVERY = 16;
@@ -51,7 +52,9 @@ class Victim {
   constructor(role: Role) {
     this.#role = role;
     this.#world = new SimWorld(7);
-    this.#cluster = new SimCluster(this.#world, { nodes: 1, partitions: 16, segmentBytes: 8 * 1024 * 1024 });
+    // A node forwards a client's request if it is no replica of the key.
+    const nodes = role === Role.client ? 5 : 1;
+    this.#cluster = new SimCluster(this.#world, { nodes, partitions: 16, segmentBytes: 8 * 1024 * 1024 });
     this.#cluster.start();
     this.#cluster.awaitReady();
     this.#session = new SimSession(this.#cluster);
@@ -61,8 +64,7 @@ class Victim {
     const connection = this.#open();
     connection.sendRaw(bytes);
     this.#world.run(this.#world.nowMs + 20);
-    const [problem] = this.#cluster.fatal.values();
-    if (problem !== undefined) throw problem;
+    checkUnharmed(this.#cluster);
     if (++this.#inputs % CHECK_EVERY !== 0) return;
     const [name = ''] = this.#cluster.names;
     const value = `${this.#inputs}`;

@@ -57,7 +57,10 @@ function redisTarget(port: Port): FuzzTarget {
     },
     mutate: changed,
     run: async (input, random) => {
-      if (inputs++ % INPUTS_OF_CLUSTER === 0) victim = new RedisVictim(3, random.pick([true, 'open']));
+      if (inputs++ % INPUTS_OF_CLUSTER === 0) {
+        victim = new RedisVictim(3, random.pick([true, 'open']));
+        if (port !== 'sentinel' && random.chance(0.5)) victim.listenAt('n2');
+      }
       const variants = Array.from({ length: CONNECTIONS - 1 }, () => changed(random, input, input));
       const sent = [input, ...variants].map((one) => inSomeState(commandsOf(one), random));
       await victim.send(port, sent, 60, random.pick(victim.cluster.names));

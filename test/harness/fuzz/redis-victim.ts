@@ -7,6 +7,7 @@ import { SimCluster } from '../simulator/world/sim-cluster.js';
 import { SIM_CLUSTER_PORT, SIM_REDIS_PORT, SIM_SENTINEL_PORT } from '../simulator/world/sim-redis.js';
 import { type SimPorts, SimWorld } from '../simulator/world/sim-world.js';
 import { TEST_KEYS } from '../support/test-keys.js';
+import { checkUnharmed } from './unharmed.js';
 
 const restricted = (id: string, atomicFrom: number) => ({
   id,
@@ -78,9 +79,21 @@ export class RedisVictim {
     });
     await this.world.play(this.world.nowMs + waitMs);
     for (const connection of connections) connection.destroy();
-    const [problem] = this.cluster.fatal.values();
-    if (problem !== undefined) throw problem;
+    checkUnharmed(this.cluster);
     return answers;
+  }
+
+  /** Opens connections whose code runs for the commands of others: monitors, subscribers and clients that track keys. */
+  listenAt(host: string): void {
+    const lines = ['MONITOR', 'PSUBSCRIBE * __key*__:*', 'CLIENT TRACKING ON BCAST'];
+    for (const login of [...LOGINS, ['AUTH', redisPassword(NEIGHBOUR.secret)]])
+      for (const line of lines) {
+        const input = respOf([login, ['HELLO', '3'], line.split(' ')]);
+        const connection = this.#ports.transport.connect(
+          { host, port: SIM_REDIS_PORT },
+          { onOpen: () => void connection.write(input, 0, input.length), onData: () => {}, onClose: () => {} },
+        );
+      }
   }
 
   /** Throws unless a client with another access key can write. */
