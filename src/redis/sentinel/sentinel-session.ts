@@ -1,7 +1,7 @@
 import { flushTo, OutgoingBuffer } from '@memdb/protocol';
 import type { Connection, ConnectionHandler } from '../../ports/transport.js';
 import type { ErrorBoundary } from '../../requests/error-boundary.js';
-import { type Arguments, optionOf, printableArgument } from '../commands/core/arguments.js';
+import { type Arguments, optionOf, printableArgument, wrongArity } from '../commands/core/arguments.js';
 import { checkArity } from '../commands/core/command-facts.js';
 import { checkedPattern, matchesGlob } from '../commands/core/glob.js';
 import { OK, Pushes, RedisError, type Reply, Status } from '../commands/core/reply.js';
@@ -144,6 +144,7 @@ export class SentinelSession implements ConnectionHandler {
     const view = this.#context.view();
     switch (name) {
       case 'ping':
+        if (args.length > 1) throw wrongArity(name);
         if (this.#subscriptions !== 0 && this.state.version === 2) return ['pong', args[0] ?? ''];
         return args[0] ?? new Status('PONG');
       case 'hello':
