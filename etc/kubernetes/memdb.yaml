@@ -148,7 +148,7 @@ spec:
             - { name: grpc, containerPort: 8081 }
           env:
             - { name: NAMESPACE, valueFrom: { fieldRef: { fieldPath: metadata.namespace } } }
-            - { name: MEMDB_CLUSTER_SEEDS, value: "memdb-0.memdb.$(NAMESPACE).svc.cluster.local:10000,memdb-1.memdb.$(NAMESPACE).svc.cluster.local:10000,memdb-2.memdb.$(NAMESPACE).svc.cluster.local:10000" }
+            - { name: MEMDB_CLUSTER_SEEDS, value: "memdb-0.memdb.$(NAMESPACE).svc.cluster.local:10000,memdb-1.memdb.$(NAMESPACE).svc.cluster.local:10000,memdb-2.memdb.$(NAMESPACE).svc.cluster.local:10000,memdb-3.memdb.$(NAMESPACE).svc.cluster.local:10000,memdb-4.memdb.$(NAMESPACE).svc.cluster.local:10000,memdb-5.memdb.$(NAMESPACE).svc.cluster.local:10000,memdb-6.memdb.$(NAMESPACE).svc.cluster.local:10000,memdb-7.memdb.$(NAMESPACE).svc.cluster.local:10000,memdb-8.memdb.$(NAMESPACE).svc.cluster.local:10000" }
             - { name: MEMDB_CLUSTER_FOUNDERS, value: "3" }
             - { name: MEMDB_AUTH_KEYS_FILE, value: /etc/memdb-keys/keys.toml }
             - { name: MEMDB_MANAGER_LISTEN, value: "[::]:8080" }
@@ -302,7 +302,7 @@ spec:
             - { name: redis-cluster, containerPort: 7000 }
           env:
             - { name: NAMESPACE, valueFrom: { fieldRef: { fieldPath: metadata.namespace } } }
-            - { name: MEMDB_CLUSTER_SEEDS, value: "memdb-0.memdb.$(NAMESPACE).svc.cluster.local:10000,memdb-1.memdb.$(NAMESPACE).svc.cluster.local:10000,memdb-2.memdb.$(NAMESPACE).svc.cluster.local:10000" }
+            - { name: MEMDB_CLUSTER_SEEDS, value: "memdb-0.memdb.$(NAMESPACE).svc.cluster.local:10000,memdb-1.memdb.$(NAMESPACE).svc.cluster.local:10000,memdb-2.memdb.$(NAMESPACE).svc.cluster.local:10000,memdb-3.memdb.$(NAMESPACE).svc.cluster.local:10000,memdb-4.memdb.$(NAMESPACE).svc.cluster.local:10000,memdb-5.memdb.$(NAMESPACE).svc.cluster.local:10000,memdb-6.memdb.$(NAMESPACE).svc.cluster.local:10000,memdb-7.memdb.$(NAMESPACE).svc.cluster.local:10000,memdb-8.memdb.$(NAMESPACE).svc.cluster.local:10000" }
             - { name: MEMDB_CLUSTER_FOUNDERS, value: "3" }
             - { name: MEMDB_AUTH_KEYS_FILE, value: /etc/memdb-keys/keys.toml }
             - { name: POD, valueFrom: { fieldRef: { fieldPath: metadata.name } } }

@@ -122,7 +122,13 @@ async function launch(
         listen: formatAddress(data),
         http: formatAddress(http),
       },
-      cluster: { name: 'test', ...settings.cluster, seeds: seeds.map(formatAddress), founders: count },
+      cluster: {
+        name: 'test',
+        bootstrap_wait: '0s',
+        ...settings.cluster,
+        seeds: seeds.map(formatAddress),
+        founders: count,
+      },
       auth: { ...settings.auth, keys_file: keysFile },
       redis: { ...settings.redis, listen: formatAddress(redis) },
     };

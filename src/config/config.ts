@@ -28,6 +28,8 @@ export interface MemDbConfig {
     readonly seeds: readonly Address[];
     /** This many entries at the start of `seeds` are the initial members, which bootstrap the cluster. */
     readonly founders: number;
+    /** For how long an empty initial member looks for its cluster before it forms one. */
+    readonly bootstrapWaitMs: number;
     readonly replicationFactor: number;
     readonly partitions: number;
     /** The highest format version that this node allows its cluster to switch to. */

@@ -131,6 +131,12 @@ const clusterSettings = {
     1,
     'how many seeds, from the first on, bootstrap a new cluster together',
   ),
+  bootstrapWaitMs: cluster(
+    'bootstrap_wait',
+    kind.durationMs(0, 600_000),
+    3000,
+    'for how long a founder without data looks for a cluster to join, before it forms a new one',
+  ),
   replicationFactor: cluster(
     'replication_factor',
     kind.integer(1, REPLICAS_MAX),

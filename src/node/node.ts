@@ -407,6 +407,7 @@ export class Node {
       },
       seeds: cluster.seeds,
       initialMembers: cluster.founders,
+      waitMs: cluster.bootstrapWaitMs ?? 0,
       name: cluster.name,
       placing: { partitions: cluster.partitions, replicationFactor: cluster.replicationFactor },
       format: highestAllowedFormatVersion(this.#settings.config),

@@ -19,8 +19,8 @@ import type { Departure } from './departure.js';
 /** The part of `MemDbConfig` that a node needs. */
 export interface NodeConfig {
   readonly node: Omit<MemDbConfig['node'], 'dataDir' | 'processes'>;
-  /** The cluster section of the configuration; its `format` defaults to "auto". */
-  readonly cluster: Omit<MemDbConfig['cluster'], 'format'> & Partial<Pick<MemDbConfig['cluster'], 'format'>>;
+  /** The cluster section of the configuration; its `format` defaults to "auto", and its `bootstrapWaitMs` to 0. */
+  readonly cluster: Omit<MemDbConfig['cluster'], 'format' | 'bootstrapWaitMs'> & Partial<MemDbConfig['cluster']>;
   /** The storage section of the configuration; its `compression` defaults to off. */
   readonly storage: Omit<MemDbConfig['storage'], 'compression'> & { readonly compression?: Compression };
   readonly limits: Omit<MemDbConfig['limits'], 'scriptTimeoutMs'> & {

@@ -171,6 +171,7 @@ host = ${JSON.stringify(plan.name)}
 name = "${devClusterName}"
 seeds = [${seeds}]
 founders = ${all.length}
+bootstrap_wait = "0s"
 
 [auth]
 keys_file = ${JSON.stringify(keysFileOf(directory))}

@@ -41,6 +41,8 @@ export interface BootstrapOptions {
   readonly seeds: readonly Address[];
   /** Number of initial members: this many seeds, from the start of the list, bootstrap the cluster. */
   readonly initialMembers: number;
+  /** For how long an initial member looks for its cluster before it pledges. */
+  readonly waitMs: number;
   /** `cluster.name`. A diskless cluster embeds it in its id, so that clients recognise the cluster after a restart. */
   readonly name: string;
   readonly placing: PlacementSettings;
@@ -61,8 +63,6 @@ export interface BootstrapOptions {
 
 type BootstrapState =
   | { readonly kind: 'idle' }
-  /** A sole initial member first queries the other seeds: it may have lost its disk while the cluster lives on. */
-  | { readonly kind: 'inquiring'; readonly unanswered: Set<PeerLink> }
   /**
    * This node leads the bootstrap. `pledged` has the members that agreed to form the cluster, by address; `format` is
    * the newest format version that they all support.
@@ -75,7 +75,7 @@ type BootstrapState =
     }
   /** The first topology (epoch 1) is built but not yet synced. This state keeps it from being built twice. */
   | { readonly kind: 'composed' }
-  /** An initial member other than the leader, or a node that is waiting to discover a cluster. */
+  /** An initial member that does not lead, or not yet, or a node that is waiting to discover a cluster. */
   | { readonly kind: 'following' }
   /**
    * This node is asking to join an existing cluster. `newestEpoch` is the newest topology seen; `waitReason` is the
@@ -91,25 +91,30 @@ const JOINING_META_RECORD_NAME = 'joining';
 const BOOTSTRAP_RETRY_MS = 300;
 /** How often a join request is repeated. The cluster drops a request that is not repeated. */
 const JOIN_RETRY_MS = 1000;
-/** How long a sole initial member waits for the other seeds, which may already be in a cluster. */
-const SEED_QUERY_TIMEOUT_MS = 1500;
 /** Most members that a joining node contacts in addition to the seeds, which may die before it is admitted. */
 const JOIN_CONTACTS_MAX = 8;
+/** A node with so many links dials no further node that has dialed it. */
+const LINKS_MAX = 128;
 
 /**
  * Forms the first epoch exactly once (docs/design/membership.md#bootstrap). The initial members are the first seeds.
  * Each pledges once, durably, to that set and its leader; when all have pledged, the leader composes epoch 1.
  *
- * Any other node, and one whose seeds are already in a cluster, asks to join that cluster.
+ * Any other node asks to join. So does an initial member that finds a cluster among its seeds, or among the nodes that dial it.
  *
  * Invariants: a data directory pledges to only one leader and one set; epoch 1 is composed only by a leader that holds
- * all pledges; a node that has not pledged, or has asked to join, never bootstraps a cluster.
+ * all pledges; a node that has not pledged, has found a cluster, or has asked to join, never bootstraps a cluster.
  */
 export class Bootstrap {
   readonly #options: BootstrapOptions;
   readonly #links: PeerLink[] = [];
   #state: BootstrapState = { kind: 'idle' };
   #timer: Timer | undefined;
+  /** Runs while this node only looks for its cluster. */
+  #waitTimer: Timer | undefined;
+  /** The address of a node that belongs to a cluster. Without a majority, a restarted one tells no topology. */
+  #memberAddress: string | undefined;
+  #isStopped = false;
   #lastLoggedWarning = '';
 
   constructor(options: BootstrapOptions) {
@@ -124,6 +129,8 @@ export class Bootstrap {
       const why = state.waitReason === '' ? '' : `; ${state.waitReason}`;
       return `waiting to be admitted to the cluster of ${state.newestEpoch.nodes.length} nodes${why}`;
     }
+    if (this.#memberAddress !== undefined)
+      return `waiting to join the cluster of the node at ${this.#memberAddress}${this.#lastLoggedWarning && `; ${this.#lastLoggedWarning}`}`;
     const unformed = 'the cluster is not formed yet: waiting for';
     if (state.kind !== 'leading')
       return `${unformed} an answer from the seeds ${this.#options.seeds.map(formatAddress).join(', ')}`;
@@ -133,7 +140,7 @@ export class Bootstrap {
 
   /** Resumes with the topology saved before a restart. Without one, bootstraps a new cluster or waits to join one. */
   start(): void {
-    const { store, seeds, initialMembers, self } = this.#options;
+    const { store, seeds, initialMembers, self, waitMs, timers } = this.#options;
     const known = store.meta(EPOCH_META);
     if (known !== undefined) {
       const topology = decodeEpochTopology(known);
@@ -144,16 +151,29 @@ export class Bootstrap {
       return;
     }
     const names = seeds.length === 0 ? [self.address] : seeds.slice(0, initialMembers).map(formatAddress);
-    if (names[0] !== self.address || store.meta(JOINING_META_RECORD_NAME) !== undefined)
-      this.#waitForClusterFromSeeds();
-    else if (names.length === 1 && seeds.length > 1 && store.meta(PLEDGE_META_RECORD_NAME) === undefined)
-      this.#askSeedsForExistingCluster(names);
-    else this.#leadBootstrap(names);
+    const leads = names[0] === self.address && store.meta(JOINING_META_RECORD_NAME) === undefined;
+    const waits = waitMs > 0 && seeds.length > 0;
+    if (leads && !waits) this.#leadBootstrap(names);
+    else this.#waitForClusterFromSeeds();
+    if (!waits) return;
+    this.#waitTimer = timers.start(waitMs, () => {
+      this.#waitTimer = undefined;
+      if (leads && this.#state.kind === 'following' && this.#memberAddress === undefined) this.#leadBootstrap(names);
+    });
   }
 
   stop(): void {
+    this.#isStopped = true;
     this.#stopTimer();
+    if (this.#waitTimer !== undefined) this.#options.timers.stop(this.#waitTimer);
     for (const link of this.#links.splice(0)) link.close();
+  }
+
+  /** Dials back a node that has dialed this one. It may be a survivor that the seeds do not name. */
+  onPeer(advertisedAddress: string): void {
+    const { kind } = this.#state;
+    if ((kind !== 'following' && kind !== 'leading') || this.#isStopped || this.#links.length >= LINKS_MAX) return;
+    if (advertisedAddress !== '') this.#connectToPeer(parseAddress(advertisedAddress));
   }
 
   /** Handles the bootstrap leader's request for a pledge: a durable promise to form a cluster only with that leader. */
@@ -163,6 +183,10 @@ export class Bootstrap {
     const refusal = this.#reasonToRefusePledge(asked);
     if (refusal !== undefined) {
       request.refuse('wrong-cluster', `${self.address} ${refusal}`);
+      return;
+    }
+    if (this.#waitTimer !== undefined) {
+      request.refuse('not-founded', `${self.address} still looks for a cluster`);
       return;
     }
     if (store.meta(PLEDGE_META_RECORD_NAME) === undefined) store.putMeta(PLEDGE_META_RECORD_NAME, encodePledge(asked));
@@ -178,6 +202,7 @@ export class Bootstrap {
     ) {
       return 'already belongs to a cluster; empty seeds or directories are mixed up';
     }
+    if (this.#memberAddress !== undefined) return `has found a cluster at ${this.#memberAddress}, and joins that`;
     const expected = seeds.slice(0, initialMembers).map(formatAddress);
     if (asked.initialMembers.join() !== expected.join()) {
       return `is configured with the founders ${expected.join(', ')}, not ${asked.initialMembers.join(', ')}; make cluster.seeds and cluster.founders the same on all founders`;
@@ -192,15 +217,6 @@ export class Bootstrap {
     const refusal = this.#adoptTopologyOrRequestJoin(body);
     if (refusal === undefined) request.answer(new Uint8Array(0));
     else request.refuse('wrong-cluster', refusal);
-  }
-
-  /** Asks the other seeds whether a cluster exists. If none reports one before a timeout, bootstraps alone. */
-  #askSeedsForExistingCluster(names: readonly string[]): void {
-    const unanswered = new Set<PeerLink>();
-    this.#state = { kind: 'inquiring', unanswered };
-    this.#contactSeeds();
-    for (const link of this.#links) unanswered.add(link);
-    this.#timer = this.#options.timers.start(SEED_QUERY_TIMEOUT_MS, () => this.#leadBootstrap(names));
   }
 
   #leadBootstrap(names: readonly string[]): void {
@@ -238,7 +254,7 @@ export class Bootstrap {
     const againMs = this.#state.kind === 'joining' ? JOIN_RETRY_MS : BOOTSTRAP_RETRY_MS;
     this.#timer = this.#options.timers.start(againMs, () => {
       if (this.#state.kind === 'founded') return;
-      this.#sendRequestsOfCurrentPhase();
+      this.#sendRequestsOfCurrentPhase(true);
       this.#scheduleRetry();
     });
   }
@@ -248,13 +264,12 @@ export class Bootstrap {
   }
 
   /** Sends the connected peers the requests of the current bootstrap phase: for a pledge, the topology, or to join. */
-  #sendRequestsOfCurrentPhase(): void {
+  #sendRequestsOfCurrentPhase(isRetry = false): void {
     switch (this.#state.kind) {
       case 'leading':
-        this.#requestPledges();
+        this.#requestPledges(isRetry);
         this.#requestTopology();
         return;
-      case 'inquiring':
       case 'following':
         this.#requestTopology();
         return;
@@ -273,7 +288,10 @@ export class Bootstrap {
     const isKnown = this.#links.some((link) => formatAddress(link.address) === name);
     if (isKnown || name === this.#options.self.address) return;
     const link = new PeerLink(0, () => address, this.#options.link, {
-      onUp: () => this.#sendRequestsOfCurrentPhase(),
+      onUp: (_, { clusterId }) => {
+        if (clusterId.some((byte) => byte !== 0)) this.#memberAddress = name;
+        this.#sendRequestsOfCurrentPhase();
+      },
       onDown: () => {},
       onFrame: (from, bytes, view, start, end) => this.#onReply(from, bytes, view, start, end),
     });
@@ -281,13 +299,14 @@ export class Bootstrap {
     link.open();
   }
 
-  #requestPledges(): void {
+  /** A retry also asks those that have pledged, since they may have found a cluster meanwhile. */
+  #requestPledges(isRetry: boolean): void {
     if (this.#state.kind !== 'leading') return;
     const { pledge, pledged } = this.#state;
     const body = encodePledge(pledge);
     for (const link of this.#links) {
       const name = formatAddress(link.address);
-      if (pledge.initialMembers.includes(name) && !pledged.has(name)) link.send(Opcode.pledge, body);
+      if (pledge.initialMembers.includes(name) && (isRetry || !pledged.has(name))) link.send(Opcode.pledge, body);
     }
   }
 
@@ -320,7 +339,8 @@ export class Bootstrap {
     if ((frameFlags(view, start) & Flag.error) !== 0) {
       const error = decodeErrorBody(bytes, view, body, end);
       if (error.code !== 'not-founded') this.#warnOnce(error.message);
-      else this.#onSeedHasNoCluster(link);
+      if (opcode === Opcode.pledge && this.#state.kind === 'leading')
+        this.#state.pledged.delete(formatAddress(link.address));
       return;
     }
     if (opcode === Opcode.epochChange && this.#state.kind === 'joining') {
@@ -330,12 +350,6 @@ export class Bootstrap {
       const refusal = this.#adoptTopologyOrRequestJoin(bytes.slice(body, end));
       if (refusal !== undefined) this.#warnOnce(refusal);
     }
-  }
-
-  #onSeedHasNoCluster(link: PeerLink): void {
-    if (this.#state.kind !== 'inquiring') return;
-    this.#state.unanswered.delete(link);
-    if (this.#state.unanswered.size === 0) this.#leadBootstrap([this.#options.self.address]);
   }
 
   #onPledgeReceived(link: PeerLink, body: Uint8Array): void {
@@ -354,7 +368,7 @@ export class Bootstrap {
   }
 
   #createFirstEpoch(): void {
-    if (this.#state.kind !== 'leading') return;
+    if (this.#state.kind !== 'leading' || this.#memberAddress !== undefined) return;
     const { pledge, pledged, format } = this.#state;
     const { store, placing, link } = this.#options;
     const initialMembers = pledge.initialMembers.flatMap((name) => pledged.get(name) ?? []);
@@ -381,10 +395,11 @@ export class Bootstrap {
     const topology = decodeEpochTopology(encoded);
     const made = store.meta(PLEDGE_META_RECORD_NAME);
     const pledge = made === undefined ? undefined : decodePledge(made);
-    // A leader may abandon its own bootstrap, since only it can compose epoch 1. A pledge to another leader is binding.
-    const isBound = pledge !== undefined && pledge.leader !== self.uuid;
+    // Only its leader can compose epoch 1. So a pledge binds until that leader has asked to join a cluster, or is this node.
+    const isLeader = ({ uuid }: { readonly uuid: string }): boolean => uuid === pledge?.leader;
+    const isBound = pledge !== undefined && ![self, ...topology.nodes, ...topology.removed].some(isLeader);
     if (isBound && Buffer.compare(pledge.clusterId, topology.clusterId) !== 0) {
-      return `${self.address} has pledged to another cluster than the one its seeds are in`;
+      return `${self.address} has pledged to form a new cluster, and joins the one that it has found after ${pledge.initialMembers[0]} has; if that node is gone or was emptied, empty this one's data directory`;
     }
     const wanted = store.meta(JOINING_META_RECORD_NAME);
     if (wanted !== undefined && Buffer.compare(wanted, topology.clusterId) !== 0) {

@@ -1,5 +1,6 @@
 import { encodeTopology, isFenced, Opcode, survivorsOf, type WireTopology } from '@memdb/protocol';
-import { parseAddress } from '../../ports/address.js';
+import { formatAddress, parseAddress } from '../../ports/address.js';
+import type { Address } from '../../ports/transport.js';
 import { PeerLink, type PeerLinkContext } from '../links/peer-link.js';
 import { votersOf } from './epoch-roles.js';
 
@@ -19,28 +20,39 @@ export function isOfOldSide(topology: WireTopology, uuid: string, epoch: number)
 /**
  * Keeps dialing the nodes that a promotion has given up, and sends the epoch to each that returns, which ends it. The old
  * side may have removed the survivors, and would then never dial them.
+ *
+ * An empty node at such an address dials back, and joins. So the first seed is dialed too while it is no member, since it would
+ * lead the bootstrap of a second cluster.
  */
 export class Fence {
   readonly #context: PeerLinkContext;
   readonly #self: number;
+  readonly #firstSeed: string | undefined;
   #links: PeerLink[] = [];
 
-  constructor(context: PeerLinkContext, self: number) {
+  constructor(context: PeerLinkContext, self: number, firstSeed: Address | undefined) {
     this.#context = context;
     this.#self = self;
+    this.#firstSeed = firstSeed && formatAddress(firstSeed);
   }
 
   onEpoch(topology: WireTopology): void {
     this.stop();
-    if (topology.promotion === undefined || !votersOf(topology).slice(0, DIALING_VOTERS).includes(this.#self)) return;
-    const addresses = new Set(topology.promotion.fenced.map(({ address }) => address));
-    for (const { address } of survivorsOf(topology)) addresses.delete(address);
+    if (!votersOf(topology).slice(0, DIALING_VOTERS).includes(this.#self)) return;
+    const survivors = survivorsOf(topology);
+    const fenced = topology.promotion?.fenced.map(({ address }) => address) ?? [];
+    const addresses = new Set(fenced.concat(this.#firstSeed ?? []));
+    for (const { address } of survivors) addresses.delete(address);
     this.#links = [...addresses].map(
       (address) =>
         new PeerLink(0, () => parseAddress(address), this.#context, {
-          // An empty node at that address gets no epoch, which would make it join this cluster.
-          onUp: (link, { nodeNumber }) =>
-            nodeNumber === 0 ? undefined : link.send(Opcode.announceEpoch, encodeTopology(topology)),
+          onUp: (link, { nodeNumber, identity }) => {
+            if (!fenced.includes(address)) {
+              // The seed may be another name of a member.
+              if (survivors.some(({ uuid }) => uuid === identity)) link.close();
+            } else if (nodeNumber !== 0) link.send(Opcode.announceEpoch, encodeTopology(topology));
+          },
+          onRefused: (link, { code }) => code === 'same-node' && link.close(),
           onDown: () => {},
           onFrame: () => {},
         }),

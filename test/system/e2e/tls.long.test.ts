@@ -64,6 +64,7 @@ class SecureNodes {
     const tls = [`tls.cert=${at}/cert.pem`, `tls.key=${at}/key.pem`, `tls.ca=${this.caFile}`];
     const settings = [
       'cluster.founders=3',
+      'cluster.bootstrap_wait=0s',
       `auth.keys_file=${this.directory}/keys.toml`,
       ...(mode === 'none' ? [] : tls),
       ...(mode === 'both' ? ['tls.plain=accepted'] : []),

@@ -129,6 +129,13 @@ test('settings reach the nodes, and each installation gets keys of its own', (t)
   t.deepEqual(ofKind(render(t, { ...LEAST, tls: { enabled: true, existingSecret: 'mine' } }), 'Secret'), []);
 });
 
+test('the seeds name pods beyond the founders, and are the same for any number of pods', (t) => {
+  if (!hasPrograms(t, ['helm'])) return;
+  const [three, ...larger] = [3, 5, 12].map((replicas) => nodeConfig(render(t, { replicas })).config.cluster);
+  t.like(three, { founders: 3, seeds: { length: 9 } });
+  t.deepEqual(larger, [three, three]);
+});
+
 test('helm template renders no job, which kubectl apply would run', (t) => {
   if (!hasPrograms(t, ['helm'])) return;
   for (const values of [{}, LEAST, EVERYTHING]) t.deepEqual(ofKind(render(t, values), 'Job'), []);

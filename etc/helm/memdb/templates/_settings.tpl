@@ -3,15 +3,19 @@
 {{ include "memdb.name" . }}.$(NAMESPACE).svc.{{ .Values.clusterDomain }}
 {{- end }}
 
-{{/* The settings that lead to the cluster. With three pods or more they stay the same, so scaling restarts no pod. */}}
+{{/*
+The settings that lead to the cluster. With three pods or more they stay the same, so scaling restarts no pod. The seeds also
+name pods that may not exist, so that founders which have lost their volumes find the survivors.
+*/}}
 {{- define "memdb.clusterEnvironment" -}}
 {{- $seeds := list -}}
-{{- range until (min 3 .Values.replicas | int) -}}
+{{- $founders := min 3 .Values.replicas | int -}}
+{{- range until (eq $founders 3 | ternary 9 $founders) -}}
 {{- $seeds = append $seeds (printf "%s-%d.%s:10000" (include "memdb.name" $) . (include "memdb.podDomain" $)) -}}
 {{- end -}}
 - { name: NAMESPACE, valueFrom: { fieldRef: { fieldPath: metadata.namespace } } }
 - { name: MEMDB_CLUSTER_SEEDS, value: {{ join "," $seeds | quote }} }
-- { name: MEMDB_CLUSTER_FOUNDERS, value: "{{ len $seeds }}" }
+- { name: MEMDB_CLUSTER_FOUNDERS, value: "{{ $founders }}" }
 - { name: MEMDB_AUTH_KEYS_FILE, value: /etc/memdb-keys/keys.toml }
 {{- if .Values.tls.enabled }}
 - { name: MEMDB_TLS_CERT, value: /etc/memdb-tls/tls.crt }
