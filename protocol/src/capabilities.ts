@@ -75,6 +75,8 @@ const FIRST_FORMATS = {
   promotions: 6,
   /** Nodes report only what has changed in the use of applications, and the size of each of their databases. */
   usageChanges: 7,
+  /** The answer to a ping says how far the stream to its sender lags. It is enough that both offer this format. */
+  streamLags: 7,
 } as const;
 
 export type Capabilities = Readonly<Record<keyof typeof FIRST_FORMATS, boolean>>;

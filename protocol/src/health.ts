@@ -2,7 +2,7 @@ import { type ApplicationsReport, applicationLimitWarnings } from './application
 import { type DatabaseReport, summarizeDatabases } from './database-summaries.js';
 import type { LagReport } from './promotion.js';
 import { copiesLost, formatOf, type WireTopology } from './topology.js';
-import { summarizeZones, twoSitesWarnings, type ZoneSummary } from './zone-summaries.js';
+import { summarizeZones, type ZoneSummary, zoneWarnings } from './zone-summaries.js';
 
 /** A node's usage of one resource limit, such as memory or disk, as listed in its `status` reply. */
 export interface LimitReport {
@@ -165,7 +165,7 @@ export function clusterHealth(
     ...findingMessages(nodes, 'warnings'),
     ...ofApplications.values(),
     ...databaseWarnings(nodes, ofApplications),
-    ...twoSitesWarnings(zones),
+    ...zoneWarnings(topology, zones),
     ...(refusals === undefined ? [] : [refusals]),
   ];
   return { level, underReplicated, unavailable, unwritable, copiesLost: lost, zones, problems, warnings };

@@ -6,7 +6,7 @@ import {
   survivorsOf,
   type WireTopology,
 } from '@memdb/protocol';
-import { isConnecting, nodeOf, votersOf } from '../cluster/epochs/epoch-roles.js';
+import { hasServingMajority, isConnecting, nodeOf, votersOf } from '../cluster/epochs/epoch-roles.js';
 import { Epochs } from '../cluster/epochs/epochs.js';
 import { Fence } from '../cluster/epochs/fence.js';
 import { MemberRecords } from '../cluster/gossip/member-records.js';
@@ -24,7 +24,6 @@ import type { Broker } from '../messages/broker.js';
 import { Detours } from '../messages/detours.js';
 import { showBytes } from '../model/byte-text.js';
 import { PURGE_TIMING, WATCH_LIMITS } from '../model/limits.js';
-import { holdsForMajority } from '../model/majority.js';
 import { ApplicationRemover } from '../server/application-remover.js';
 import { LockKeeper } from '../server/locks/lock-keeper.js';
 import type { Operations } from '../server/operations.js';
@@ -306,12 +305,12 @@ export function joinCluster(options: ClusterOptions): ClusterComponents {
     timers,
     turn,
     warmUps,
-    hasMajority: () => holdsForMajority(votersOf(epochs.current), reachable),
+    hasMajority: () => hasServingMajority(epochs.current, reachable),
   });
   const receivers: ReplyReceivers = { replication, epochs, membership, broker, detours };
   // An earlier run may have said that its messages have ended for good.
   if (nodeOf(topology, self)?.standing === 'departing') broker.end(true);
-  const fence = new Fence(link, self);
+  const fence = new Fence(link, self, config.cluster.seeds[0]);
   fence.onEpoch(topology);
   membership.start(survivorsOf(topology));
   records.deleteUnknownMembers((uuid) => membership.swim.others.has(uuid));

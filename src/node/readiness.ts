@@ -1,10 +1,9 @@
 import type { WireTopology } from '@memdb/protocol';
 import { survivorsOf } from '@memdb/protocol';
-import { votersOf } from '../cluster/epochs/epoch-roles.js';
+import { hasServingMajority } from '../cluster/epochs/epoch-roles.js';
 import type { Membership } from '../cluster/gossip/membership.js';
 import { THRESHOLDS } from '../cluster/health/thresholds.js';
 import { lostMajorityText } from '../model/away-text.js';
-import { holdsForMajority } from '../model/majority.js';
 import type { ReplicationComponents } from '../server/replication-components.js';
 
 /** What readiness depends on. The components are undefined until the cluster is formed. */
@@ -28,9 +27,9 @@ export function diskProblem(node: ReadinessFacts): string | undefined {
   const { topology, membership, replication } = node;
   const seconds = hungSyncSecondsOf(node);
   if (seconds === undefined || topology === undefined) return undefined;
-  const works = (voter: number): boolean =>
-    membership?.reachable(voter) === true && replication?.health.isDiskHung(voter) === false;
-  return holdsForMajority(votersOf(topology), works)
+  const works = (member: number): boolean =>
+    membership?.reachable(member) === true && replication?.health.isDiskHung(member) === false;
+  return hasServingMajority(topology, works)
     ? `the disk of this node has not finished a sync for ${seconds} s`
     : undefined;
 }
@@ -38,13 +37,13 @@ export function diskProblem(node: ReadinessFacts): string | undefined {
 /** Whether a member has said for a while that it reaches no majority. It cannot take back what it has announced before. */
 export function isCutOffMember({ topology, replication }: ReadinessFacts, member: number): boolean {
   if (topology === undefined || replication?.health.hasLastingFault(member) !== true) return false;
-  return !holdsForMajority(votersOf(topology), (voter) => replication.health.reaches(member, voter));
+  return !hasServingMajority(topology, (other) => replication.health.reaches(member, other));
 }
 
-/** Whether this node reaches a majority of the voters. Without one, its clients are better off at another node. */
+/** Whether this node reaches a majority of the voters, or of every partition. Without one, its clients are better off at another node. */
 export function reachesMajority({ topology, membership }: ReadinessFacts): boolean {
   if (topology === undefined || membership?.admitted !== true) return false;
-  return holdsForMajority(votersOf(topology), (voter) => membership.reachable(voter));
+  return hasServingMajority(topology, (member) => membership.reachable(member));
 }
 
 /**
@@ -55,10 +54,9 @@ export function readinessProblem(node: ReadinessFacts): string | undefined {
   const { topology, membership } = node;
   return (
     node.notReadyReason() ??
-    lostMajorityText(
-      topology === undefined ? [] : survivorsOf(topology),
-      (member) => membership?.reachable(member) !== true,
-    ) ??
+    (topology === undefined || reachesMajority(node)
+      ? undefined
+      : lostMajorityText(survivorsOf(topology), (member) => membership?.reachable(member) !== true)) ??
     diskProblem(node) ??
     node.catchUp?.problem
   );

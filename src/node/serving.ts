@@ -1,13 +1,12 @@
 import type { Capabilities } from '@memdb/protocol';
 import { capabilitiesOf, formatOf, Role, type ServerHandshakeOptions } from '@memdb/protocol';
 import type { Bootstrap } from '../cluster/epochs/bootstrap.js';
-import { votersOf } from '../cluster/epochs/epoch-roles.js';
+import { hasServingMajority } from '../cluster/epochs/epoch-roles.js';
 import { PeerRedisPorts } from '../cluster/gossip/peer-redis-ports.js';
 import { Inspection } from '../inspection/inspection.js';
 import { Broker } from '../messages/broker.js';
 import { PeerQuestions } from '../messages/peer-questions.js';
 import { SCRIPT_TIMEOUT_MS } from '../model/limits.js';
-import { holdsForMajority } from '../model/majority.js';
 import type { Turn } from '../ports/turn.js';
 import { matchesGlob } from '../redis/commands/core/glob.js';
 import { RootSeals } from '../redis/commands/keys/root-seals.js';
@@ -128,10 +127,9 @@ export function makeServer(node: NodeState, options: ServingOptions): ServingCom
     errors,
     inspection,
     broker,
-    hasMajority: () => {
-      const voters = node.topology === undefined ? [] : votersOf(node.topology);
-      return holdsForMajority(voters, (voter) => cluster()?.isLinked(voter) === true);
-    },
+    hasMajority: () =>
+      node.topology !== undefined &&
+      hasServingMajority(node.topology, (member) => cluster()?.isLinked(member) === true),
     replies,
     turn,
     clock,
@@ -196,6 +194,7 @@ export function makeServer(node: NodeState, options: ServingOptions): ServingCom
     longKeys: () => admitted()?.replication.longKeys,
     detours: () => cluster()?.detours,
     health: () => cluster()?.replication.health,
+    lagMsTo: (member) => cluster()?.replication.lags.msTo(member),
     maintenance: () => admitted()?.replication.serialMaintenance,
     broker,
     questions,
@@ -240,7 +239,10 @@ export function makeServer(node: NodeState, options: ServingOptions): ServingCom
     }),
     lookahead: new Lookahead(() => cluster()?.replication),
     peerRequests,
-    onPeer: (peer) => cluster()?.membership.onPeer({ ...peer, uuid: peer.identity }),
+    onPeer: (peer) => {
+      bootstrap.onPeer(peer.advertisedAddress);
+      cluster()?.membership.onPeer({ ...peer, uuid: peer.identity });
+    },
   });
   const feeds = new Feeds({ operations, memory: server.memory, broker, lamport, timers, turn });
   const changes: DatabaseWatches = new DatabaseWatches({ feeds, operations, replies, timers, turn, random });

@@ -5,6 +5,8 @@ const PRECISION: number = 1 / 16;
 
 /** Turns the acknowledgements of one stream into a time: that up to which its peer has all of this node's writes. */
 export class StreamLag {
+  /** False until the peer has had everything once. Till then it may lack writes from before this node's start. */
+  isKnown = false;
   #completeAtMs: number;
   #sampledMs: number;
   /** The end of the log at some moments since then. */
@@ -30,12 +32,15 @@ export class StreamLag {
     const marks = this.#marks;
     this.#sampledMs = nowMs;
     if (answers && stream.idle) {
+      this.isKnown = true;
       this.#completeAtMs = nowMs;
       marks.length = 0;
       return;
     }
-    for (; answers && marks.length > 0 && marks[0].lsn <= stream.acknowledgedLsn; marks.shift())
+    for (; answers && marks.length > 0 && marks[0].lsn <= stream.acknowledgedLsn; marks.shift()) {
+      this.isKnown = true;
       this.#completeAtMs = marks[0].atMs;
+    }
     if (nowMs - (marks.at(-1)?.atMs ?? this.#completeAtMs) > this.ms * PRECISION)
       marks.push({ lsn: lastLsn, atMs: nowMs });
   }

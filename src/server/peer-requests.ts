@@ -1,5 +1,6 @@
 import {
   BodyReader,
+  capabilitiesOf,
   decodeLogNamesRequest,
   decodeScanRequest,
   decodeSerialRead,
@@ -23,13 +24,14 @@ import {
   type WireTrace,
   writeCounter,
 } from '@memdb/protocol';
-import { decodeRedisPorts } from '@memdb/protocol/internal';
+import { decodeRedisPorts, formatOfFeatures } from '@memdb/protocol/internal';
 import type { Bootstrap } from '../cluster/epochs/bootstrap.js';
 import type { Epochs } from '../cluster/epochs/epochs.js';
 import { isOfOldSide } from '../cluster/epochs/fence.js';
 import type { Membership } from '../cluster/gossip/membership.js';
 import type { PeerRedisPorts } from '../cluster/gossip/peer-redis-ports.js';
 import type { Health } from '../cluster/health/health.js';
+import { UNKNOWN_LAG_MS } from '../cluster/links/peer-link.js';
 import type { PeerRequest } from '../cluster/links/peer-request.js';
 import type { Transfers } from '../cluster/rebalance/transfers.js';
 import type { CounterReplica } from '../counters/replica.js';
@@ -89,6 +91,8 @@ export interface PeerRequestsOptions {
   readonly questions: PeerQuestions;
   readonly longKeys: () => LongKeys | undefined;
   readonly health: () => Health | undefined;
+  /** How far this node's stream to a member lags; undefined if it does not know. */
+  readonly lagMsTo: (member: number) => number | undefined;
   readonly maintenance: () => SerialMaintenance | undefined;
   readonly redisPorts: PeerRedisPorts;
   readonly antiEntropy: AntiEntropyResponder;
@@ -233,7 +237,7 @@ export class PeerRequests {
         else if (opcode === Opcode.ping) {
           this.#heardFrom(session);
           session.inflight++;
-          replies.body(session, opcode, 0, correlation, this.#pingReplyBody(bytes.subarray(body, end)));
+          replies.body(session, opcode, 0, correlation, this.#pingReplyBody(session, bytes.subarray(body, end)));
         } else this.#options.clientRequests.onRequestOfPeer(session, bytes, view, start, end);
         return;
       case 'epochs': {
@@ -278,12 +282,17 @@ export class PeerRequests {
     return health;
   }
 
-  /** Builds the reply to a `ping`: an echo of its body, or this node's wall clock if the body is eight zero bytes. */
-  #pingReplyBody(body: Uint8Array): Uint8Array {
+  /** Builds the reply to a `ping`: an echo of its body, or this node's wall clock and lag if the body is eight zero bytes. */
+  #pingReplyBody({ features, identity }: Session, body: Uint8Array): Uint8Array {
     if (body.length !== PING_CLOCK_READING_BYTES || body.some((byte) => byte !== 0)) return body;
-    const clockBytes = new Uint8Array(PING_CLOCK_READING_BYTES);
-    writeCounter(viewOf(clockBytes), 0, Math.max(0, Math.floor(this.#options.clock.wallMs())));
-    return clockBytes;
+    const { clock, lagMsTo, numberOf } = this.#options;
+    const hasLag = capabilitiesOf(formatOfFeatures(features)).streamLags;
+    const reply = new Uint8Array((hasLag ? 2 : 1) * PING_CLOCK_READING_BYTES);
+    const view = viewOf(reply);
+    writeCounter(view, 0, Math.max(0, Math.floor(clock.wallMs())));
+    if (hasLag)
+      writeCounter(view, PING_CLOCK_READING_BYTES, Math.ceil(lagMsTo(numberOf(identity ?? '')) ?? UNKNOWN_LAG_MS));
+    return reply;
   }
 
   /** While a long frame of a peer arrives slowly, sends an unrequested `ping` reply as a keep-alive. */

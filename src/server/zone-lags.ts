@@ -1,7 +1,6 @@
 import { type LagReport, summarizeZones, type WireTopology, type ZoneSummary } from '@memdb/protocol';
-import { votersOf } from '../cluster/epochs/epoch-roles.js';
+import { hasServingMajority } from '../cluster/epochs/epoch-roles.js';
 import type { PeerLink } from '../cluster/links/peer-link.js';
-import { holdsForMajority } from '../model/majority.js';
 import type { Telemetry } from '../ports/telemetry.js';
 import type { Turn } from '../ports/turn.js';
 import type { OutgoingStream } from '../replicas/outgoing-stream.js';
@@ -30,7 +29,6 @@ export class ZoneLags {
   readonly #options: ZoneLagsOptions;
   #topology!: WireTopology;
   #zones: readonly ZoneSummary[] = [];
-  #voters: readonly number[] = [];
   #byMember: ReadonlyMap<number, StreamLag> = new Map();
   #sampledMs: number;
   readonly #startedMs: number;
@@ -46,9 +44,8 @@ export class ZoneLags {
   onEpoch(topology: WireTopology): void {
     const { telemetry, turn } = this.#options;
     this.#topology = topology;
-    this.#voters = votersOf(topology);
     this.#zones = summarizeZones(topology, []);
-    const members = this.#zones.flatMap(({ nodes }) => nodes);
+    const members = topology.nodes.map(({ number }) => number);
     this.#byMember = new Map(
       members.map((member) => [member, this.#byMember.get(member) ?? new StreamLag(turn.nowMs)]),
     );
@@ -74,24 +71,40 @@ export class ZoneLags {
     if (nowMs - this.#sampledMs < SAMPLE_INTERVAL_MS) return;
     const { streams, store, reachable, isCaughtUp } = this.#options;
     this.#sampledMs = nowMs;
-    if (holdsForMajority(this.#voters, reachable) && isCaughtUp()) this.#caughtUpMs = nowMs;
+    if (this.#hasMajority() && isCaughtUp()) this.#caughtUpMs = nowMs;
     for (const [member, lag] of this.#byMember) {
       const stream = streams[member];
       if (stream !== undefined) lag.sample(stream, reachable(member), store.lastLsn, nowMs);
     }
   }
 
+  msTo(member: number): number | undefined {
+    const lag = this.#byMember.get(member);
+    return lag?.isKnown === true ? lag.ms : undefined;
+  }
+
+  #hasMajority(): boolean {
+    const { reachable } = this.#options;
+    return (
+      this.#topology.nodes.every(({ number }) => reachable(number)) || hasServingMajority(this.#topology, reachable)
+    );
+  }
+
   report(): LagReport {
     const { links, pulls, turn } = this.#options;
     const hashes = new Set(pulls.unfinished.map(({ hash }) => hash));
     const roots = hashes.size === 0 ? [] : allRootKeys(this.#topology.hashSeed).filter(({ hash }) => hashes.has(hash));
+    const secondsSince = (atMsOf: (link: PeerLink) => number | undefined): Record<number, number> =>
+      Object.fromEntries(
+        links.flatMap((link) => {
+          const atMs = link && atMsOf(link);
+          return link === undefined || atMs === undefined ? [] : [[link.number, inSeconds(turn.nowMs - atMs)]];
+        }),
+      );
     return {
       zones: this.#zones.map((summary) => ({ zone: summary.zone, seconds: this.#secondsOf(summary) })),
-      heard: Object.fromEntries(
-        links.flatMap((link) =>
-          link?.clock === undefined ? [] : [[link.number, inSeconds(turn.nowMs - link.clock.heardMs)]],
-        ),
-      ),
+      heard: secondsSince((link) => link.clock?.heardMs),
+      inStep: secondsSince((link) => link.inStepAtMs),
       behindSeconds: this.#caughtUpMs === undefined ? null : inSeconds(this.#sampledMs - this.#caughtUpMs),
       databases: roots.map(({ database }) => database),
       collections: hashes.size - roots.length,
@@ -99,8 +112,10 @@ export class ZoneLags {
   }
 
   #secondsOf({ nodes }: ZoneSummary): number {
-    const { self, pulls } = this.#options;
+    const { self, pulls, links, reachable } = this.#options;
     const streamsMs = nodes.map((member) => this.#byMember.get(member)?.ms ?? 0);
+    if (nodes.includes(self))
+      streamsMs.push(...links.flatMap((link) => (link && reachable(link.number) ? link.lagMs : [])));
     // No stream shows what this node lacks while it fetches pages, or from a cut until it has caught up.
     const ownSinceMs = nodes.includes(self)
       ? [this.#caughtUpMs ?? this.#startedMs, ...pulls.unfinished.map(({ sinceMs }) => sinceMs)]

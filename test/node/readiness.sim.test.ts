@@ -1,8 +1,11 @@
 import test from 'ava';
-import { readinessProblem } from '../../src/node/readiness.js';
+import { isCutOffMember, reachesMajority, readinessProblem } from '../../src/node/readiness.js';
+import { running as cliOn } from '../cli/simulated-cli.js';
+import { libraryClient } from '../harness/simulator/actors/connections.js';
 import { SimCluster, type SimClusterOptions } from '../harness/simulator/world/sim-cluster.js';
 import { SimSession } from '../harness/simulator/world/sim-session.js';
 import { SimWorld } from '../harness/simulator/world/sim-world.js';
+import { SimZones } from '../harness/simulator/world/sim-zones.js';
 
 function running(options: SimClusterOptions) {
   const world = new SimWorld(1);
@@ -77,3 +80,26 @@ for (const fault of ['cut off', 'frozen'])
     t.true(becomes('n3', /^ready$/, 15_000));
     t.is(cluster.node('n3').store?.stats().keys, 50);
   });
+
+test('without most voters, nodes that have a majority of every partition stay ready and take messages', async (t) => {
+  const { world, cluster, memdb } = cliOn({ nodes: 4, redis: true, sentinel: true }, false, new SimZones([1, 1, 1]));
+  t.regex(
+    (await memdb('status')).text,
+    /zone "a" has 2 of the 4 servers.* all keys serve on.*a: node 1, 4;.* survives its loss/s,
+  );
+  const publisher = libraryClient(cluster, world.createPorts('publisher', true), {});
+  for (const name of ['n1', 'n4']) cluster.crash(name);
+  const isUnready = (): boolean => ['n2', 'n3'].some((name) => readinessProblem(cluster.node(name)) !== undefined);
+  t.false(world.runUntil(isUnready, world.nowMs + 8000));
+  await t.notThrowsAsync(
+    world.settle(
+      publisher.relayMessage({ channel: Buffer.from('news'), payload: Buffer.from('text'), isSharded: false }),
+      world.nowMs + 10_000,
+    ),
+  );
+  t.true(reachesMajority(cluster.node('n2')) && !isCutOffMember(cluster.node('n2'), 3));
+  cluster.crash('n3');
+  t.true(
+    world.runUntil(() => /without a majority/.test(`${readinessProblem(cluster.node('n2'))}`), world.nowMs + 3000),
+  );
+});

@@ -1,5 +1,5 @@
 import { decodeTopology, survivorsOf, viewOf, type WireNode, type WireTopology } from '@memdb/protocol';
-import { votersAmong } from '../../model/majority.js';
+import { holdsForMajority, votersAmong } from '../../model/majority.js';
 
 /** Name of the metadata record in the log that holds the current topology. */
 export const EPOCH_META = 'epoch';
@@ -14,6 +14,20 @@ export function decodeEpochTopology(encoded: Uint8Array): WireTopology {
 /** The Paxos voters for the next epoch: the first full member of each server, unless it is fenced (docs/design/membership.md#epochs). */
 export function votersOf(topology: WireTopology): number[] {
   return votersAmong(survivorsOf(topology)).map(({ number }) => number);
+}
+
+/**
+ * Whether the members for which `holds` is true are enough for a node to take clients: most voters, or most replicas of every
+ * partition, before and after a pending move. Without most voters, no epoch is decided and no restarted node is admitted.
+ */
+export function hasServingMajority(topology: WireTopology, holds: (member: number) => boolean): boolean {
+  if (holdsForMajority(votersOf(topology), holds)) return true;
+  const counted = new Set(topology.nodes.map(({ number }) => number).filter(holds));
+  return [topology, topology.pending ?? topology].every(({ owners, replicas }) => {
+    for (let at = 0; at < owners.length; at += replicas)
+      if (2 * owners.subarray(at, at + replicas).filter((node) => counted.has(node)).length <= replicas) return false;
+    return true;
+  });
 }
 
 export function nodeOf(topology: WireTopology, number: number): WireNode | undefined {

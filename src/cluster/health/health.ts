@@ -80,8 +80,10 @@ export class Health {
     return caller?.session.closed === false ? caller : undefined;
   }
 
-  /** Whether `from` gets answers from `to`. A member that is not heard is taken to reach those that reach it. */
+  /** Whether `from` gets answers from `to`. A member that is not heard is taken to reach those that reach it. A fenced one has no link. */
   reaches(from: number, to: number): boolean {
+    const { self, links } = this.#options;
+    if ((from !== self && links[from] === undefined) || (to !== self && links[to] === undefined)) return false;
     return !(this.reportOf(from)?.unreached.includes(to) ?? this.reportOf(to)?.unreached.includes(from));
   }
 

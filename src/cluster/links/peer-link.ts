@@ -80,6 +80,8 @@ const CONNECT_AND_HANDSHAKE_TIMEOUT_MS = 3000;
 export const PEER_CLOCK_POLL_INTERVAL_MS = 1000;
 /** Body size of a `ping` between nodes. The request has zeros, and the answer has the peer's clock. */
 const PING_BYTES = 8;
+/** Stands for the lag of a stream that its node does not know yet. */
+export const UNKNOWN_LAG_MS: number = 2 ** 48;
 const NO_BODY: Uint8Array = new Uint8Array(0);
 
 /** One authenticated outgoing connection to a peer, kept up for ever: it dials again whenever it ends. */
@@ -92,6 +94,10 @@ export class PeerLink implements ConnectionHandler {
   lastAnsweredPing = 0;
   /** The last reading of the peer's clock; kept while the link is down. */
   clock: ReportedClock | undefined;
+  /** By the peer's word, this node has all of its writes from before this monotonic time. Kept while the link is down. */
+  inStepAtMs: number | undefined;
+  /** How far the peer's stream to this node lagged at its last answer. */
+  lagMs = 0;
   /** The round-trip time to the peer, measured by pings; kept while the link is down. */
   readonly roundTrip: RoundTripTime = new RoundTripTime();
   /** Whether the peer is in another zone that is milliseconds away. Set by `Zones`. */
@@ -274,7 +280,9 @@ export class PeerLink implements ConnectionHandler {
     if (asked?.ping !== ping) return;
     this.#pendingClockReadingPing = undefined;
     this.roundTrip.addSample(heardMs - asked.atMs);
-    const wallMs = end - start === PING_BYTES ? readCounter(view, start) : 0;
+    const wallMs = end - start >= PING_BYTES ? readCounter(view, start) : 0;
+    const lagMs = end - start === 2 * PING_BYTES ? readCounter(view, start + PING_BYTES) : 0;
+    if (lagMs !== UNKNOWN_LAG_MS) [this.lagMs, this.inStepAtMs] = [lagMs, asked.atMs - lagMs];
     this.clock = { wallMs, requestedMs: asked.atMs, heardMs, isRecent: true };
   }
 

@@ -18,8 +18,8 @@ export const SENTINEL_MUTANTS: readonly Mutant[] = [
     why: 'A node that is cut off believes that it has a majority.',
     workload,
     file: 'dist/src/node/readiness.js',
-    find: 'holdsForMajority(votersOf(topology), (voter) => membership',
-    replace: 'votersOf(topology).some((voter) => membership',
+    find: 'hasServingMajority(topology, (member) => membership.reachable',
+    replace: 'topology.nodes.some(({ number: member }) => membership.reachable',
   },
   {
     name: 'stopping-node-is-named',
