@@ -361,13 +361,14 @@ export class ServerProcess {
     this.#telemetry.log('info', 'waiting', { message });
   }
 
-  /** Ends the process once its node is no longer a cluster member: with 0 if it left gracefully, with 1 if removed. */
+  /** Ends the process once its node is no longer a cluster member: with 0 only if it left gracefully. */
   #exitAfterLeavingCluster({ isOrderly, isEmpty, message }: Departure): void {
     const { topology, uuid } = this.#node;
     const serverStays = siblingsOf(topology?.nodes ?? [], uuid).some(({ standing }) => standing === 'member');
     if (isEmpty && this.#disk !== undefined) markAsLeft(this.#disk, uuid);
     this.#options.parent?.send({ kind: 'departed', message, isOrderly, isEmpty, serverStays });
-    this.stop(message, isOrderly ? ExitCode.done : ExitCode.failed);
+    // Without a disk, a node starts again as a new one.
+    this.stop(message, isOrderly ? ExitCode.done : this.#disk === undefined ? ExitCode.failed : ExitCode.removed);
   }
 
   /** Handles a fatal error by exiting at once, without draining, because no further write may be acknowledged. */

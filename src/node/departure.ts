@@ -42,5 +42,5 @@ const KEEP_DIRECTORY_ADVICE =
 export const FENCED_DEPARTURE: Departure = {
   isOrderly: false,
   isEmpty: false,
-  message: `this node was removed from the cluster, which has gone on without it (memdb promote, or remove --accept-loss); its data directory may hold writes that the cluster lacks, and memdb salvage saves them; afterwards set cluster.seeds to the nodes that have gone on, or it may form a second cluster, and ${REJOIN_ADVICE}`,
+  message: `this node was removed from the cluster, which has gone on without it (memdb promote, or remove --accept-loss); its data directory may hold writes that the cluster lacks, and memdb salvage saves them; afterwards, while it can reach the nodes that have gone on, ${REJOIN_ADVICE}`,
 };

@@ -9,6 +9,8 @@ export const ExitCode = {
   outcomeUnknown: 5,
   /** EX_SOFTWARE of sysexits(3): the node's disk failed, its memory is damaged, or an invariant broke. */
   fatal: 70,
+  /** EX_CONFIG: the cluster has gone on without this node, so starting it again is of no use. */
+  removed: 78,
 } as const;
 export type ExitCode = (typeof ExitCode)[keyof typeof ExitCode];
 

@@ -105,7 +105,9 @@ export class Supervisor {
     const isWell = counted.every(({ hasExitedCleanly }) => hasExitedCleanly);
     this.#telemetry.log(isWell ? 'info' : 'error', 'stopped', { message: 'all processes have ended' });
     this.#telemetry.flush();
-    return isWell ? ExitCode.done : ExitCode.failed;
+    if (isWell) return ExitCode.done;
+    const isRemoved = counted.every(({ departure }) => departure !== undefined);
+    return isRemoved && this.#config.storage.durability !== 'none' ? ExitCode.removed : ExitCode.failed;
   }
 
   async #start(): Promise<void> {
