@@ -1,4 +1,10 @@
+import type { WireTopology } from '@memdb/protocol';
 import test from 'ava';
+import { preferenceListsOf } from '../../src/cluster/epochs/epoch-roles.js';
+import { partitionOfDatabase } from '../../src/cluster/reconfiguration/partition-contents.js';
+import { Applications } from '../../src/provisioning/applications.js';
+import { LEVEL } from '../harness/simulator/actors/bare-client.js';
+import { operatorOptions } from '../harness/simulator/actors/client/application-access.js';
 import { simulatePromotions } from '../harness/simulator/run/simulate-promotions.js';
 import { SimZones } from '../harness/simulator/world/sim-zones.js';
 import { running } from './simulated-cli.js';
@@ -179,3 +185,80 @@ for (const seed of [0, 2])
   test.serial(`a promotion at a random moment keeps its promises, seed ${seed}`, async (t) => {
     t.deepEqual((await simulatePromotions({ seed })).broken, []);
   });
+
+for (const restarts of [false, true])
+  test.serial(
+    `promote counts the backlog of a home that still answered${restarts ? ', and had restarted' : ''}`,
+    async (t) => {
+      const { memdb, cluster, world, session, pass } = without(3, [], new SimZones([1, 70, 70]));
+      world.network.behaviour.windowBytes = 32_000;
+      for (const name of ['n1', 'n2']) world.reset(name, 'n3');
+      pass(2000);
+      for (const name of ['n1', 'n2']) world.network.link(name, 'n3').bytesPerMs = 150;
+      const value = 'x'.repeat(100_000);
+      const writtenAtMs = Array.from({ length: 240 }, (_, at) => {
+        session.set('n1', `page${at}`, value);
+        pass(100);
+        return world.nowMs;
+      });
+      t.true((cluster.ports('n3').telemetry.metric('zone_lag_seconds', { of: 'c' }) ?? 0) > 5);
+      if (restarts) {
+        cluster.crash('n1');
+        cluster.start(['n1']);
+        pass(3000);
+      }
+      for (const name of ['n1', 'n2']) cluster.crash(name, { machineDown: true });
+      pass(3000);
+      const oldestLostS =
+        (world.nowMs - (writtenAtMs.find((_, at) => session.get('n3', `page${at}`, LEVEL.one).absent) ?? 0)) / 1000;
+      const { behindSeconds } = JSON.parse((await memdb('promote', '--dry-run', '--json')).text);
+      t.true(
+        oldestLostS > 10 && behindSeconds >= oldestLostS && behindSeconds < oldestLostS + 15,
+        `${behindSeconds} for ${oldestLostS}`,
+      );
+    },
+  );
+
+test.serial(
+  'what cannot be undone is refused if the nodes that stay have no room, unless the option says so',
+  async (t) => {
+    const { memdb, cluster, world, session } = running(
+      { nodes: 5, memoryBytesMax: 2 ** 23, segmentBytes: 2 ** 18, valueBytesMax: 2 ** 16 },
+      false,
+    );
+    for (let at = 0; at < 220; at++) session.set('n1', `page${at}`, 'x'.repeat(50_000));
+    const refusal = /node \d would need about \d+ % of storage.max_memory.*--skip-size-check/s;
+    t.regex((await memdb('leave', '5', '--yes')).text, refusal);
+    for (const [name, words] of [
+      ['n5', ['5']],
+      ['n4', ['4', '5', '--accept-loss']],
+    ] as const) {
+      cluster.crash(name);
+      world.run(world.nowMs + 2000);
+      const { code, text } = await memdb('remove', ...words, '--yes');
+      t.regex(text, refusal);
+      t.deepEqual([code, cluster.topology?.epoch], [1, 1]);
+    }
+    const { peak } = JSON.parse((await memdb('remove', '4', '5', '--accept-loss', '--dry-run', '--json')).text);
+    t.like(await memdb('remove', '4', '5', '--accept-loss', '--yes', '--skip-size-check'), { code: 0 });
+    const percent = (100 * (cluster.node(`n${peak.node}`).store?.stats().accountedBytes ?? 0)) / 2 ** 23;
+    t.true(Math.abs(percent - peak.percent) < 15, `${percent} for ${peak.percent}`);
+  },
+);
+
+test.serial('status, preview and refusal name the applications and the databases of a lost copyset', async (t) => {
+  const { memdb, cluster, world, pass } = without(6, []);
+  const applications = new Applications(operatorOptions(cluster, world.createPorts('admin', true), 10_000));
+  await world.settle(applications.create('shop', { memory: '1MiB', databases: 1 }), world.nowMs + 10_000);
+  const topology = cluster.topology as WireTopology;
+  const lost = preferenceListsOf(topology)[partitionOfDatabase(topology, 32)].map(String);
+  for (const number of lost) cluster.crash(`n${number}`);
+  pass(2000);
+  for (const words of [['status'], ['promote', '--dry-run'], ['remove', ...lost, '--accept-loss', '--yes']])
+    t.regex(
+      (await memdb(...words)).text,
+      /about 50 % .* leaderless store of shop; the whole of shop\/0; .* among \d+/,
+      words[0],
+    );
+  t.true(JSON.parse((await memdb('promote', '--dry-run', '--json')).text).emptyDatabases.includes('shop/0'));
+});

@@ -1,12 +1,20 @@
 import type { ClusterTopology, NodeDescription } from '@memdb/client';
 import type { Command } from 'commander';
+import { lossOf } from '../../cluster/reconfiguration/promotion.js';
 import { formatNodeList, lostMajorityText } from '../../model/away-text.js';
 import { CliError, ExitCode } from '../../terminal/cli-error.js';
-import { fetchNodeReports, findNode, NODE_ARGUMENT_HELP, nodesOfSameServer } from '../cluster/nodes.js';
+import {
+  fetchNodeReports,
+  findNode,
+  NODE_ARGUMENT_HELP,
+  type NodeReports,
+  nodesOfSameServer,
+} from '../cluster/nodes.js';
 import type { CliContext } from '../context/cli-context.js';
 import type { LossOptions } from '../reconfiguration/loss-plan.js';
 import { addLossOptions, planLoss } from '../reconfiguration/loss-plan.js';
 import { surveyLoss } from '../reconfiguration/loss-survey.js';
+import { addRoomOption, peakWithout, type RoomOptions, requireRoom } from '../reconfiguration/room-check.js';
 import {
   addReconfigurationOptions,
   type ReconfigurationOptions,
@@ -20,30 +28,32 @@ export function registerLeaveCommand(program: Command, context: CliContext): voi
     .command('leave')
     .description('let a node hand over all it has and exit (needs the admin key)')
     .argument('<node>', NODE_ARGUMENT_HELP);
-  addReconfigurationOptions(command).action((name: string, options: ReconfigurationOptions) =>
-    runReconfiguration(context, options, async (client, topology): Promise<ReconfigurationPlan> => {
-      const { number, address } = findNode(name, client.topology);
-      const reports = await fetchNodeReports(client, topology, options.timeout);
-      if (reports.get(number) === undefined) {
-        const lost = lostMajorityText(topology.nodes, (node) => reports.get(node) === undefined);
-        const isJoining = topology.nodes.some((node) => node.number === number && node.standing === 'joining');
-        const way = isJoining ? 'memdb change abort' : `memdb remove ${number}`;
-        const advice = lost ?? `start it again, or take it out for good: ${way}`;
-        const message = `node ${number} (${address}) does not answer, and cannot hand over what it has; ${advice}`;
-        throw new CliError('node-away', ExitCode.failed, message);
-      }
-      const server = nodesOfSameServer(topology, number);
-      const going = server[0] === number ? server : [number];
-      const others = going.length > 1 ? `, with all ${going.length} processes of its server` : '';
-      return {
-        request: { kind: 'leave', node: number },
-        question: `Let node ${number} (${address}) hand over what it has, and exit${others}?`,
-        isDone: (topology) => going.every((node) => hasNodeLeftTopology(topology, node)),
-        leaves: address,
-        done: `node ${number} (${address}) has left`,
-        begun: `node ${number} (${address}) hands over what it has; it exits when that is done`,
-      };
-    }),
+  addRoomOption(addReconfigurationOptions(command)).action(
+    (name: string, options: ReconfigurationOptions & RoomOptions) =>
+      runReconfiguration(context, options, async (client, topology): Promise<ReconfigurationPlan> => {
+        const { number, address } = findNode(name, client.topology);
+        const reports = await fetchNodeReports(client, topology, options.timeout);
+        if (reports.get(number) === undefined) {
+          const lost = lostMajorityText(topology.nodes, (node) => reports.get(node) === undefined);
+          const isJoining = topology.nodes.some((node) => node.number === number && node.standing === 'joining');
+          const way = isJoining ? 'memdb change abort' : `memdb remove ${number}`;
+          const advice = lost ?? `start it again, or take it out for good: ${way}`;
+          const message = `node ${number} (${address}) does not answer, and cannot hand over what it has; ${advice}`;
+          throw new CliError('node-away', ExitCode.failed, message);
+        }
+        const server = nodesOfSameServer(topology, number);
+        const going = server[0] === number ? server : [number];
+        requireRoom(peakWithout(topology, going, reports), options, 'Add a node first. ');
+        const others = going.length > 1 ? `, with all ${going.length} processes of its server` : '';
+        return {
+          request: { kind: 'leave', node: number },
+          question: `Let node ${number} (${address}) hand over what it has, and exit${others}?`,
+          isDone: (topology) => going.every((node) => hasNodeLeftTopology(topology, node)),
+          leaves: address,
+          done: `node ${number} (${address}) has left`,
+          begun: `node ${number} (${address}) hands over what it has; it exits when that is done`,
+        };
+      }),
   );
 }
 
@@ -69,8 +79,20 @@ export function registerRemoveCommand(program: Command, context: CliContext): vo
     return runReconfiguration(context, options, async (client, topology) => {
       const named = names.map((name) => findNode(name, client.topology));
       const nodes = [...new Map(named.map((node) => [node.number, node])).values()];
-      if (acceptLoss !== true) return planRemoval(nodes);
       const siblings = nodes.flatMap(({ number }) => nodesOfSameServer(topology, number));
+      const planOrdinary = (reports: NodeReports): ReconfigurationPlan => {
+        const going = siblings.filter((number) => reports.get(number) === undefined);
+        const away = topology.nodes.map(({ number }) => number).filter((number) => reports.get(number) === undefined);
+        // The nodes refuse a removal that would lose writes, and say what to do instead.
+        if (lossOf(topology, away).stranded.length === 0)
+          requireRoom(
+            peakWithout(topology, [...new Set(going)], reports),
+            options,
+            'memdb replace with a new node needs no room. ',
+          );
+        return planRemoval(nodes);
+      };
+      if (acceptLoss !== true) return planOrdinary(await fetchNodeReports(client, topology));
       const survey = await surveyLoss(client, topology, {
         isLost: ({ number }, answers) =>
           nodes.some((node) => node.number === number) || (!answers && siblings.includes(number)),
@@ -78,7 +100,7 @@ export function registerRemoveCommand(program: Command, context: CliContext): vo
       });
       const isOrdinary = survey.hasMajority && survey.stranded.length === 0;
       if (!isOrdinary) return planLoss(context, client, survey, options);
-      if (dryRun !== true) return planRemoval(nodes);
+      if (dryRun !== true) return planOrdinary(survey.reports);
       context.report.result(
         { dryRun, partitionsAtRisk: [], emptyPartitions: [] },
         'Every partition keeps enough replicas, so this is an ordinary removal. Nothing was changed.\n',

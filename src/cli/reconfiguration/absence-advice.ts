@@ -1,8 +1,10 @@
 import type { ClusterTopology } from '@memdb/client';
 import { impossibleRemovalText } from '../../cluster/reconfiguration/impossible-removal.js';
+import { contentsText } from '../../cluster/reconfiguration/partition-contents.js';
+import { lossOf } from '../../cluster/reconfiguration/promotion.js';
 import { formatNodeList, lostMajorityText } from '../../model/away-text.js';
 import type { NodeReports } from '../cluster/nodes.js';
-import { unfencedNodes } from '../cluster/nodes.js';
+import { unfencedNodes, withApplications } from '../cluster/nodes.js';
 import { podCountOf, podNamesFrom, type StatefulSet, scaleCommand, statefulSetsOf } from './stateful-set.js';
 
 /** What happened to the nodes that do not answer, and how to undo it. Empty if there is nothing to say. */
@@ -18,9 +20,15 @@ export function absenceAdvice(topology: ClusterTopology, reports: NodeReports): 
   const lost =
     lostMajorityText(nodes, isAway) ??
     (isUnexplained ? impossibleRemovalText({ ...topology, nodes }, dead.number, (node) => !isAway(node)) : undefined);
+  const { stranded } = lossOf(topology, topology.nodes.map(({ number }) => number).filter(isAway));
   return [
     ...(scaledDown.length > 0 || stopped.length === 0 ? scaledDown : [stoppedText(stopped)]),
     ...(lost === undefined ? [] : [lost]),
+    ...(stranded.length === 0 || stranded.length === topology.partitions
+      ? []
+      : [
+          `${stranded.length} partitions have no quorum. ${contentsText(withApplications(topology, reports), stranded)}`,
+        ]),
   ];
 }
 

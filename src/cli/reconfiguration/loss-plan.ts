@@ -1,23 +1,34 @@
 import type { Client } from '@memdb/client';
+import { newestAtomicDatabases } from '@memdb/protocol';
 import type { Command } from 'commander';
-import { emptyPartitionsText } from '../../cluster/reconfiguration/promotion.js';
+import { databasesIn, nameOfDatabase } from '../../cluster/reconfiguration/partition-contents.js';
+import { emptyPartitionsText, promotedTopology } from '../../cluster/reconfiguration/promotion.js';
 import { formatNodeList } from '../../model/away-text.js';
 import type { CliContext } from '../context/cli-context.js';
 import { checkSurvey, fenceLostNodes, type LossSurvey, surveyLoss } from './loss-survey.js';
+import {
+  addRoomOption,
+  type Peak,
+  peakOf,
+  peakText,
+  type RoomOptions,
+  requireRoom,
+  roomRefusal,
+} from './room-check.js';
 import {
   addReconfigurationOptions,
   type ReconfigurationOptions,
   type ReconfigurationPlan,
 } from './run-reconfiguration.js';
 
-export interface LossOptions extends ReconfigurationOptions {
+export interface LossOptions extends ReconfigurationOptions, RoomOptions {
   readonly acceptEmpty?: boolean;
   readonly dryRun?: boolean;
 }
 
 /** Adds the options of the commands that give up nodes. */
 export function addLossOptions(command: Command): Command {
-  return addReconfigurationOptions(command)
+  return addRoomOption(addReconfigurationOptions(command))
     .option('--accept-empty', 'let the partitions that have no replica left begin anew, without their keys')
     .option('--dry-run', 'show what may be lost, and change nothing');
 }
@@ -39,6 +50,7 @@ export function planLoss(
     return undefined;
   }
   if (!hasBegun) context.report.note(text);
+  requireRoom(details.peak ?? undefined, options);
   const isLost = ({ number }: { readonly number: number }): boolean => details.lost.includes(number);
   return {
     request: { kind: 'remove', node: lost[0].number },
@@ -53,15 +65,24 @@ export function planLoss(
     },
     isDone: ({ nodes }) => !nodes.some(isLost),
     leaves: lost[0].address,
-    done: `the cluster serves without ${formatNodeList(lost)}; memdb status says whether it needs new nodes`,
+    done: `the cluster serves without ${formatNodeList(lost)}; memdb status says whether it needs new nodes. Take a backup now, so that its target refuses the old side`,
     begun: `the cluster has given up ${formatNodeList(lost)}, and rebuilds its partitions`,
   };
 }
 
-function lossDetails({ survivors, lost, reports, stranded, empty }: LossSurvey) {
+function peakOfRebuild({ topology, lost, reports, empty, hasBegun }: LossSurvey): Peak | undefined {
+  if (hasBegun) return undefined;
+  const numbers = lost.map(({ number }) => number);
+  return peakOf(promotedTopology(topology, numbers, { self: 0, counter: 0, addressOf: () => '' }), reports, empty);
+}
+
+function lossDetails(survey: LossSurvey) {
+  const { topology, survivors, lost, reports, stranded, empty } = survey;
+  const held = newestAtomicDatabases([...reports.values()].flatMap((report) => report?.atomicDatabases ?? []));
+  const atRisk = databasesIn(topology, stranded).filter((database) => held.some((one) => one.database === database));
   const lags = survivors.flatMap(({ number }) => reports.get(number)?.lag ?? []);
-  // A survivor lacks all that a lost node has coordinated since its last answer.
-  const silences = lags.flatMap(({ heard }) => lost.map(({ number }) => heard[number] ?? Number.NaN));
+  // A survivor lacks all that a lost node has coordinated since its last answer, and what waited in its stream then.
+  const silences = lags.flatMap(({ heard, inStep = heard }) => lost.map(({ number }) => inStep[number] ?? Number.NaN));
   const longest = Math.max(0, ...silences, ...lags.map((lag) => lag.behindSeconds ?? Number.NaN));
   return {
     survivors: survivors.filter(({ standing }) => standing !== 'joining').map(({ number }) => number),
@@ -69,6 +90,10 @@ function lossDetails({ survivors, lost, reports, stranded, empty }: LossSurvey) 
     behindSeconds: Number.isNaN(longest) ? null : Math.ceil(longest),
     partitionsAtRisk: [...stranded],
     emptyPartitions: [...empty],
+    applications: topology.applications?.all.map(({ name }) => name) ?? [],
+    databasesAtRisk: atRisk.map((database) => nameOfDatabase(topology, database)),
+    emptyDatabases: databasesIn(topology, empty).map((database) => nameOfDatabase(topology, database)),
+    peak: peakOfRebuild(survey) ?? null,
     staleDatabases: [...new Set(lags.flatMap(({ databases }) => databases))],
     staleCollections: lags.reduce((sum, { collections }) => sum + collections, 0),
   };
@@ -76,21 +101,33 @@ function lossDetails({ survivors, lost, reports, stranded, empty }: LossSurvey) 
 
 function lossText(
   survey: LossSurvey,
-  { survivors, behindSeconds, staleDatabases, staleCollections }: ReturnType<typeof lossDetails>,
+  {
+    survivors,
+    behindSeconds,
+    applications,
+    databasesAtRisk,
+    staleDatabases,
+    staleCollections,
+    peak,
+  }: ReturnType<typeof lossDetails>,
 ): string {
   const { topology, lost, stranded, empty, isEven, rows } = survey;
   const joiners = survey.survivors.filter(({ standing }) => standing === 'joining');
   const silence =
     behindSeconds === null
-      ? 'A node that stays has restarted, and may lack the writes of an unknown time'
+      ? 'A node has restarted, so those that stay may lack the writes of an unknown time'
       : `The nodes that stay were last in step with those up to ${behindSeconds} s ago`;
+  const concerned = [
+    ...(applications.length === 0 ? [] : [`the leaderless store of ${applications.join(', ')}`]),
+    ...(databasesAtRisk.length === 0 ? [] : [`database ${databasesAtRisk.join(', ')}`]),
+  ];
   const risks = [
     stranded.length > 0 &&
-      `In ${stranded.length} of ${topology.partitions} partitions: acknowledged writes that were still on their way then, and all later ones.`,
+      `In ${stranded.length} of ${topology.partitions} partitions: the acknowledged writes since then.${concerned.length === 0 ? '' : ` That concerns ${concerned.join(', and ')}.`}`,
     stranded.length < topology.partitions &&
       'In any partition: writes and counter adds at consistency one that only the lost nodes have.',
     staleDatabases.length > 0 &&
-      `Much or all of database ${staleDatabases.join(', ')}, which a node that stays was still fetching.`,
+      `Much or all of database ${staleDatabases.map((database) => nameOfDatabase(topology, database)).join(', ')}, which a node that stays was still fetching.`,
     staleCollections > 0 && `Much or all of ${staleCollections} collections that a node was still fetching.`,
     empty.length > 0 &&
       `All keys, with --accept-empty, where ${emptyPartitionsText(
@@ -100,13 +137,17 @@ function lossText(
   ];
   const effects = [
     'Stop the programs that can still reach the lost nodes first: those nodes may serve on, and grant locks.',
+    empty.length > 0 &&
+      'Stop the programs that use what is emptied, and restore it before they go on: memdb restore --merge, with --app or --database.',
     'Make sure that nobody has promoted the other side: one of the two would end, with its writes.',
     'A lock may be granted again within its lease, with a higher token. One of the last cas calls may take effect although it returned false.',
     topology.pending !== undefined && 'The pending reconfiguration is undone.',
     joiners.length > 0 && `The join of ${formatNodeList(joiners)} ends; join again with an empty directory.`,
     isEven
       ? `Each key then has ${rows[0].length} of ${topology.replicas} replicas, until new nodes join.`
-      : 'The nodes that stay copy the partitions among themselves, and need memory for that. A partition without a majority serves once it is copied.',
+      : 'The nodes that stay copy the partitions among themselves. A partition without a majority serves once it is copied.',
+    peak !== null &&
+      `At the peak, ${peakText(peak)}${roomRefusal(peak) === undefined ? '' : ', so this needs --skip-size-check'}.`,
   ];
   return [
     `Stays: ${formatNodeList(topology.nodes.filter(({ number }) => survivors.includes(number)))}.`,

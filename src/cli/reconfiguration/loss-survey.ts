@@ -3,7 +3,7 @@ import type { PromotionRequest, WireNode } from '@memdb/protocol';
 import { type Loss, lossOf, promotionRefusal } from '../../cluster/reconfiguration/promotion.js';
 import { formatNodeList } from '../../model/away-text.js';
 import { CliError, ExitCode } from '../../terminal/cli-error.js';
-import { fetchNodeReports, type NodeReports, unfencedNodes } from '../cluster/nodes.js';
+import { fetchNodeReports, type NodeReports, unfencedNodes, withApplications } from '../cluster/nodes.js';
 
 /** A node is asked this often to begin a promotion, with this pause. */
 const [ATTEMPTS_MAX, PAUSE_MS] = [150, 200];
@@ -45,7 +45,7 @@ export async function surveyLoss(client: Client, known: ClusterTopology, options
       known,
       lost.map(({ number }) => number),
     ),
-    topology: known,
+    topology: withApplications(known, reports),
     reports,
     lost,
     survivors,

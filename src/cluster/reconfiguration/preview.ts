@@ -112,7 +112,7 @@ function unchangedTopologyIfRequestIsValid(topology: WireTopology, request: Wire
 }
 
 /** The topology after each further step of the pending reconfiguration. */
-function* stepsUntilDone(topology: WireTopology): Generator<void, WireTopology[]> {
+export function* stepsUntilDone(topology: WireTopology): Generator<void, WireTopology[]> {
   const steps: WireTopology[] = [];
   for (let next = topology; next.pending !== undefined; ) {
     const movesData = !isConnecting(next);

@@ -11,6 +11,7 @@ import { PROMOTION_COUNTER_JUMP } from '../../model/lamport-clock.js';
 import { holdsForMajority } from '../../model/majority.js';
 import { isReplicaOf, nodeOf, preferenceListsOf, votersOf } from '../epochs/epoch-roles.js';
 import { abortReconfiguration, beginReconfiguration } from './epoch-transitions.js';
+import { contentsText } from './partition-contents.js';
 
 /** The epoch in which a cluster goes on without nodes that it needs (docs/design/promotion.md). */
 
@@ -87,7 +88,7 @@ export function emptyPartitionsText(topology: WireTopology, lost: readonly numbe
       ? ''
       : `. A move may have left some of their keys on ${formatNodeList(holders)}, and those would be erased, so copy those data directories first`;
   const more = empty.length > PARTITIONS_LISTED_MAX ? ' and more (--dry-run --json lists all)' : '';
-  return `${empty.length} of ${partitions} partitions have no replica left: ${empty.slice(0, PARTITIONS_LISTED_MAX).join(', ')}${more}${rest}`;
+  return `${empty.length} of ${partitions} partitions have no replica left: ${empty.slice(0, PARTITIONS_LISTED_MAX).join(', ')}${more}. ${contentsText(topology, empty)}${rest}`;
 }
 
 /** The node that computes a promotion. */

@@ -40,7 +40,7 @@ interface NodeRoom {
 
 type ApplicationRoom = Pick<ApplicationsReport, 'all' | 'usedBytes'>;
 
-const LIMIT_NAMES: Readonly<Record<string, string>> = {
+export const LIMIT_NAMES: Readonly<Record<string, string>> = {
   max_memory: 'storage.max_memory',
   max_entries: 'storage.max_entries',
   log: 'the most that one node can hold',
@@ -50,7 +50,7 @@ const LIMIT_NAMES: Readonly<Record<string, string>> = {
 };
 
 /** The share of a limit in bytes that may be filled. The rest is for compaction, and for the writes of clients. */
-const FILLED_SHARE_MAX = 0.9;
+export const FILLED_SHARE_MAX = 0.9;
 /** A node that evicts begins with that earlier. */
 const EVICTING_SHARE_MAX = 0.8;
 /** In this time the nodes notice that they hold too much, and begin to evict. */
