@@ -181,7 +181,7 @@ test.serial('remove takes several dead nodes, and fences none while every partit
   t.deepEqual(lostKeys(), []);
 });
 
-for (const seed of [0, 2])
+for (const seed of [9, 11])
   test.serial(`a promotion at a random moment keeps its promises, seed ${seed}`, async (t) => {
     t.deepEqual((await simulatePromotions({ seed })).broken, []);
   });

@@ -32,11 +32,27 @@ export type SimFault =
   | 'epoch-late'
   | 'older-member';
 
+/** What goes on all the time, or follows from a dead node, a cut link or a hung disk that stays so. */
+const STEADY: ReadonlySet<SimFault> = new Set([
+  'dial-refused',
+  'dial-timed-out',
+  'bytes-held-by-cut',
+  'bytes-lost',
+  'sync-hung',
+  'write-retained',
+  'chunk-split',
+  'chunks-joined',
+  'older-member',
+]);
+
 export class SimFaultCounters {
+  /** Called when a fault begins or ends, and whenever one that comes and goes has its effect. */
+  onChange: () => void = () => {};
   readonly #counts: Map<SimFault, number> = new Map();
 
   bump(fault: SimFault, by: number = 1): void {
     this.#counts.set(fault, this.count(fault) + by);
+    if (!STEADY.has(fault)) this.onChange();
   }
 
   count(fault: SimFault): number {

@@ -9,8 +9,10 @@ import { nameHash } from '../../../../src/model/record.js';
 import { readinessProblem } from '../../../../src/node/readiness.js';
 import { TEST_KEYS } from '../../support/test-keys.js';
 import { PromotedLoad } from '../actors/client/promoted-load.js';
+import { PromotedNeighbours } from '../actors/client/promoted-neighbours.js';
 import { runCommand } from '../actors/command-line.js';
 import { libraryClient } from '../actors/connections.js';
+import { STILL_MS } from '../checks/answer-watch.js';
 import { BrokenPromises } from '../checks/broken-promise.js';
 import { Journal } from '../checks/journal.js';
 import { BitRot } from '../faults/bit-rot.js';
@@ -39,7 +41,8 @@ const WAIT_MS_MAX = 90_000;
 
 /**
  * A cluster is cut in two at a random moment, amid faults and often amid a reconfiguration. The old side dies or lives on. An
- * operator runs `memdb promote` or `memdb remove --accept-loss` on the other, the old side returns, and new nodes join.
+ * operator runs `memdb promote` or `memdb remove --accept-loss` on the other, the old side returns, also with
+ * empty disks, and new nodes join. An application and the backups of both sides go through all that.
  */
 export function simulatePromotions(options: SimulateOptions): Promise<RunReport> {
   return new Run(options.seed).play(options, 'promotions', 1);
@@ -50,6 +53,12 @@ class Run extends ClientRun {
   readonly #cluster: SimCluster;
   readonly #load: PromotedLoad;
   readonly #operator = this.world.createPorts('operator', true);
+  readonly #neighbours: PromotedNeighbours;
+  /** Whether the old side loses its disks. The cluster then has one founder, which could form another by itself. */
+  readonly #isEmptied: boolean = this.random.chance(0.3);
+  /** Whether the rebuild is paused as it begins, so that it takes as long as with much data. */
+  #isSlow: boolean = this.random.chance(0.4);
+  #preview = '';
   /** The machines that no fault may start. */
   readonly #off: Set<string>;
   #oldSide: string[] = [];
@@ -64,7 +73,8 @@ class Run extends ClientRun {
     if (lost === 'standby') this.world.network.divideInto(new SimZones([1, 70, 70]));
     this.#cluster = new SimCluster(this.world, {
       nodes: members + 3,
-      initialMembers: members,
+      initialMembers: this.#isEmptied ? 1 : members,
+      bootstrapWaitMs: 3000,
       replicationFactor,
       awaits: true,
       hasUsualFuel: true,
@@ -74,24 +84,30 @@ class Run extends ClientRun {
       onLine: (name, line) => {
         this.noteLine(name, line);
         if (line.event === 'epoch') this.#checkReplica(name);
+        if (line.event === 'epoch' && this.#isSlow && this.#cluster.node(name).topology?.promotion !== undefined)
+          this.world.at(this.world.nowMs, () => this.#submit('pause'));
         if (line.event === 'promotion-requested') this.#base = this.#cluster.node(name).topology;
       },
     });
     this.#cluster.hasSlowThreads = false;
     this.#off = new Set(this.#cluster.names.slice(members));
     this.#load = new PromotedLoad(this.#cluster, (text) => this.fail(text));
+    this.#neighbours = new PromotedNeighbours(this.#cluster, this.#operator, (text) => this.fail(text));
   }
 
   protected async prepare(): Promise<void> {
-    this.#cluster.start();
-    this.#cluster.awaitReady();
+    const cluster = this.#cluster;
+    const isWhole = (): boolean => cluster.members.length === this.#shape[0] && cluster.topology?.pending === undefined;
+    cluster.start();
+    this.world.runUntil(isWhole, WAIT_MS_MAX);
+    cluster.awaitReady(cluster.names.slice(0, this.#shape[0]));
     this.world.chains++;
   }
 
   protected async incident(): Promise<void> {
     const { random, world } = this;
     const [cluster, load] = [this.#cluster, this.#load];
-    load.start('old-program', true);
+    const oldDb = load.start('old-program', true);
     load.start('program-of-both', false);
     const db = load.start('new-program', false);
     await this.settle(
@@ -100,6 +116,7 @@ class Run extends ClientRun {
         { consistency: 'all' },
       ),
     );
+    await this.settle(this.#neighbours.prepare(db));
     this.#injectFaults(random.pick([0, 4000, 12_000, 20_000]));
     await this.pass(random.between(500, 3000));
     if (random.chance(0.6)) await this.#reconfigure();
@@ -113,7 +130,13 @@ class Run extends ClientRun {
     await this.#await('all survivors are promoted', () =>
       members().every((name) => cluster.node(name).topology?.promotion !== undefined),
     );
-    world.at(world.nowMs + random.pick([0, 300, 5000]), () => this.#returnOldSide());
+    if (this.#isSlow) await this.#linger(db, oldDb);
+    // A founder that faults cut off from all survivors cannot know of them.
+    const returnMs = Math.max(
+      world.nowMs + random.pick([0, 300, 5000]),
+      this.#isEmptied ? this.#faultsEndMs + 1000 : 0,
+    );
+    world.at(returnMs, () => this.#returnOldSide());
     await this.#await('the partitions are rebuilt', () => cluster.topology?.nodes.length === members().length);
     // Until it has heard of the promotion, a program that reaches both sides may be served by the old one.
     await this.#await('the programs follow', () => load.haveFollowed);
@@ -136,7 +159,28 @@ class Run extends ClientRun {
     );
     await this.settle(load.stop());
     await this.settle(load.check(db, base, loss));
+    await this.settle(this.#neighbours.check(db, base, loss, this.#preview));
     this.#checkNodes();
+  }
+
+  /** Lets `AnswerWatch` judge the calls during the rebuild. Then both sides take a backup. */
+  async #linger(db: Client, oldDb: Client): Promise<void> {
+    const cluster = this.#cluster;
+    await this.pass(Math.max(0, this.#faultsEndMs - this.world.nowMs) + STILL_MS + 4000);
+    if (cluster.topology?.pending !== undefined) this.begin('slow-rebuild');
+    this.#isSlow = false;
+    await this.#await('the rebuild has ended', () => {
+      this.#submit('resume');
+      return cluster.topology?.pending === undefined;
+    });
+    if (!(await this.settle(this.#neighbours.backUp(db)))) return;
+    this.begin('backups-of-both-sides');
+    await this.settle(this.#neighbours.backUp(oldDb));
+  }
+
+  #submit(kind: 'pause' | 'resume'): void {
+    for (const name of this.#newSide)
+      if (this.world.isRunning(name)) this.#cluster.node(name).reconfigurer?.submit({ kind }, false);
   }
 
   /** A replica has its keys from the moment at which it becomes one, and not only after anti-entropy. */
@@ -167,6 +211,10 @@ class Run extends ClientRun {
       if (topology?.promotion === undefined && (lamport?.current ?? 0) >= (promotion?.counter ?? 0))
         this.fail(`${name} has taken the clock of the promoted side`);
     }
+    const ids = new Set(
+      cluster.names.flatMap((name) => (this.#off.has(name) ? [] : (cluster.node(name).topology?.hashSeed ?? []))),
+    );
+    if (ids.size > 1) this.fail('a second cluster has arisen');
     for (const text of cluster.fatalTexts()) this.fail(text);
   }
 
@@ -225,7 +273,7 @@ class Run extends ClientRun {
       lost === 'standby'
         ? started.filter((name) => world.network.zones?.zoneOf(name) !== 'c')
         : [...new Set([...replicas.slice(0, lost), ...joiners])];
-    const livesOn = random.chance(0.6);
+    const livesOn = !this.#isEmptied && random.chance(0.8);
     this.begin(livesOn ? 'old-side-lives' : 'old-side-dies', `${this.#oldSide}`);
     this.#load.phase = 'cut';
     this.#sever([...this.#oldSide, 'old-program'], [...this.#newSide, 'new-program', 'operator'], true);
@@ -297,6 +345,7 @@ class Run extends ClientRun {
           [...words, '--yes', '--no-wait', '--accept-empty'],
         ),
       );
+      this.#preview += text;
       this.note(`memdb ${words.join(' ')}: ${text}`);
       if (code === 0) this.begin(`${words[0]}${known.pending === undefined ? '' : '-amid-a-move'}`);
     }
@@ -307,12 +356,14 @@ class Run extends ClientRun {
     this.note('the old side returns');
     // A joiner that the old side has not admitted may join the survivors, and its program would follow it.
     this.#sever(
-      this.#oldSide.filter((name) => name === this.#cluster.names[this.#shape[0]]),
+      this.#oldSide.filter((name) => this.#isEmptied || name === this.#cluster.names[this.#shape[0]]),
       ['old-program'],
       true,
     );
     this.#sever(this.#oldSide, this.#newSide, false);
     this.#sever(this.#oldSide, ['new-program'], false);
+    if (this.#isEmptied) this.begin('old-side-is-emptied');
+    for (const name of this.#isEmptied ? this.#oldSide : []) this.world.disk(name).wipe();
     this.#start(this.#oldSide);
   }
 

@@ -9,6 +9,7 @@ import type { ClientKey } from '../../../../src/redis/endpoint/password.js';
 import { StorageError } from '../../../../src/storage/log/storage-error.js';
 import { TEST_NODE_KEYS } from '../../support/test-keys.js';
 import { failureOfLine, PLANTED } from '../../support/unexpected-errors.js';
+import { AnswerWatch } from '../checks/answer-watch.js';
 import { slowDrops } from '../faults/slow-drops.js';
 import { simKeyAgreement } from './sim-crypto.js';
 import { simLua, simRedis } from './sim-redis.js';
@@ -24,6 +25,8 @@ export interface SimClusterOptions {
   readonly initialMembers?: number;
   /** Hosts that nodes dial first; default: all. */
   readonly seeds?: readonly string[];
+  /** Default: 0, except for a sole initial member with further seeds. */
+  readonly bootstrapWaitMs?: number;
   readonly replicationFactor?: number;
   readonly partitions?: number;
   readonly durability?: 'sync' | 'interval' | 'none';
@@ -96,6 +99,7 @@ export class SimCluster {
   keyPairs = 0;
   /** Whether a command may take longer in its thread than a request's timeout. */
   hasSlowThreads = true;
+  readonly answers: AnswerWatch = new AnswerWatch(this, (text) => this.#failRunWith(new Error(text)));
   readonly #options: SimClusterOptions;
   readonly #nodes: Map<string, Node> = new Map();
   readonly #ports: Map<string, SimPorts> = new Map();
@@ -178,6 +182,7 @@ export class SimCluster {
       const { onLine } = this.#options;
       ports.telemetry.onLine = (line): void => {
         this.#failRunWith(failureOfLine(line.event, line.fields));
+        this.answers.onLine(name, line);
         onLine?.(name, line);
       };
       const { durability } = this;
@@ -366,6 +371,7 @@ export class SimCluster {
         name: options.name ?? 'sim',
         seeds: seeds.map((seed) => ({ host: seed, port: SIM_PORT })),
         founders: initialMembers,
+        bootstrapWaitMs: options.bootstrapWaitMs ?? (initialMembers === 1 && seeds.length > 1 ? 1500 : 0),
         replicationFactor: options.replicationFactor ?? 3,
         partitions: options.partitions ?? 16,
         format: options.formats?.get(name) ?? 'auto',

@@ -337,7 +337,10 @@ class SimDiskFile implements DiskFile {
     this.#unsyncedBytes = 0;
     const fails = nextSyncFails(this.#context);
     const layer = this.#file.beginSync();
+    let wasHung = false;
     const finish = (): void => {
+      if (behaviour.isHung !== wasHung) faults.onChange();
+      wasHung = behaviour.isHung;
       if (behaviour.isHung) {
         faults.bump('sync-hung');
         scheduler.schedule(new SimCall(host, SIM_EVENT.disk, finish), scheduler.nowMs + HUNG_POLL_MS);

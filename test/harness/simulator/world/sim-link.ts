@@ -116,6 +116,7 @@ export class SimLink {
   /** Holds all bytes back until `heal`. */
   cut(): void {
     this.#cut = true;
+    this.#faults.onChange();
   }
 
   /** Limits the bandwidth, so that messages queue up. */
@@ -134,6 +135,7 @@ export class SimLink {
   }
 
   heal(): void {
+    if (this.#cut !== this.staysCut) this.#faults.onChange();
     this.#lossChance = 0;
     this.#cut = this.staysCut;
     this.#clogRate = 0;

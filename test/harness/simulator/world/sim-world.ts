@@ -72,6 +72,8 @@ export class SimWorld {
   readonly network: SimNetwork;
   /** Number of long promise chains in progress. Above 0, `play` waits for a whole turn of the real event loop. */
   chains = 0;
+  /** Since when no fault has begun, ended, or struck. */
+  stillSinceMs = 0;
   readonly #trace: SimTrace = new SimTrace();
   readonly #scheduler: SimScheduler = new SimScheduler(this.#trace);
   readonly #root: SimRandom;
@@ -86,6 +88,9 @@ export class SimWorld {
     this.#root = new SimRandom(seed);
     this.random = this.#root.fork('world');
     this.network = new SimNetwork(this.#scheduler, this.#trace, this.#root.fork('network'), this.faults);
+    this.faults.onChange = (): void => {
+      this.stillSinceMs = this.nowMs;
+    };
   }
 
   get nowMs(): number {
@@ -150,6 +155,10 @@ export class SimWorld {
     return this.#hosts.get(name)?.alive ?? false;
   }
 
+  isPaused(name: string): boolean {
+    return this.#hosts.get(name)?.paused ?? false;
+  }
+
   /** Ends a process at once: its timers, callbacks and connections are gone, its disk lock is free. */
   crash(name: string, options: SimCrashOptions = {}): void {
     const host = this.#running(name);
@@ -170,6 +179,7 @@ export class SimWorld {
   }
 
   resume(name: string): void {
+    this.faults.onChange();
     this.#scheduler.resume(this.#running(name));
   }
 
@@ -297,6 +307,7 @@ export class SimWorld {
 
   #end(host: SimHost, machineDown: boolean): void {
     host.alive = false;
+    this.faults.onChange();
     this.network.died(host, machineDown);
     this.#scheduler.abandon(host);
   }

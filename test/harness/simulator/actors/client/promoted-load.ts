@@ -69,6 +69,8 @@ export class PromotedLoad {
       repeat(() => this.#write(db, isOfOldSide)),
       repeat((isLate) => this.#compareAndSet(db, isLate)),
       repeat((isLate) => this.#step(db, isLate)),
+      // A call that waits for a partition without a majority must not hold up those on others.
+      repeat(async () => void db.cas(`spread${++this.#values}`, undefined, 'v').catch(() => {})),
       repeat(async (isLate) => {
         const lock = await db.tryLock('lock', { leaseMs: 1000 });
         if (lock === undefined) return;
