@@ -15,10 +15,10 @@ export function unavailable(reachable: number, quorum: Quorum, set: ReplicaSet):
   const lacksReplicas = bitCount(reachable & set.currentMask) < quorum.current;
   const among = lacksReplicas || set.nextMask === 0 ? set.currentMask : set.nextMask;
   const needed = among === set.currentMask ? quorum.current : quorum.next;
-  const members = set.members.filter((_, at) => (among & (1 << at)) !== 0);
+  const missing = set.members.filter((_, at) => (among & ~reachable & (1 << at)) !== 0);
   return refusal(
     'unavailable',
-    `${bitCount(reachable & among)} of ${members.length} replicas of this key can be reached and ${needed} are needed; start the others (members ${members.join(', ')}), or use consistency "one" where the operation has it`,
+    `${bitCount(reachable & among)} of ${bitCount(among)} replicas of this key can be reached and ${needed} are needed; start the others (node ${missing.join(', node ')}), or use consistency "one" where the operation has it`,
   );
 }
 

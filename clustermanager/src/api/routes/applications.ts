@@ -17,12 +17,13 @@ import { runAction } from '../action.js';
 import type { Api, ApiEnvironment } from '../environment.js';
 import { jsonBody, noBody, noQuery, responses, route } from '../route-parts.js';
 
-const STATUSES: ReadonlyMap<unknown, 404 | 409> = new Map([
+const STATUSES: ReadonlyMap<unknown, 404 | 409 | 503> = new Map([
   ['not-found', 404],
   ['name-in-use', 409],
   ['no-free-databases', 409],
   ['no-root-secret', 409],
   ['not-rotating', 409],
+  ['nodes-missing', 503],
 ]);
 
 const common = { query: noQuery, headers: idempotencyHeader };
