@@ -6,7 +6,7 @@ import {
   type TopologyDescription,
 } from '@memdb/client';
 import { inParallel } from '@memdb/client/tools';
-import { requireAllPartitions } from '../terminal/away-nodes.js';
+import { requireAllPartitions } from '../provisioning/away-nodes.js';
 import { CliError, ExitCode, messageOf } from '../terminal/cli-error.js';
 import type { KeysByDatabase } from './backup-manifest.js';
 import { readKeyReports, reportedKeys, unfinishedDatabases } from './reported-keys.js';

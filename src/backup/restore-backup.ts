@@ -7,7 +7,7 @@ import { Room, readTopology } from '../migrate/target/room.js';
 import { exceededLimit } from '../migrate/target/size-limits.js';
 import { isAtomicDatabase } from '../model/database-prefix.js';
 import type { SizeLimits } from '../model/long-commands.js';
-import { requireAllPartitions } from '../terminal/away-nodes.js';
+import { requireAllPartitions } from '../provisioning/away-nodes.js';
 import { CliError, ExitCode } from '../terminal/cli-error.js';
 import { showValue } from '../terminal/value-text.js';
 import { BackupContents, type BackupCounts, type ContentsOptions } from './backup-contents.js';

@@ -2,9 +2,9 @@ import type { Client } from '@memdb/client';
 import { keyPrefixOf, ownerOfDatabase, parseDatabaseSetting } from '@memdb/protocol';
 import { DATABASES, databaseKeyPrefix } from '../model/database-prefix.js';
 import { DatabaseRange } from '../model/database-range.js';
-import { requireAllPartitions } from '../terminal/away-nodes.js';
 import { CliError, ExitCode } from '../terminal/cli-error.js';
 import type { RegistryOptions, RegistryView } from './application-registry.js';
+import { requireAllPartitions } from './away-nodes.js';
 
 /** The databases below it are left to access keys without a range. */
 const FIRST_DATABASE = 32;

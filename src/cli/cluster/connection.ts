@@ -139,7 +139,7 @@ async function runAndCloseClient<Result>(
   } catch (error) {
     // Imported lazily, so that commands start without the code of the cluster.
     if (error instanceof MemDbError && (error.code === 'unavailable' || error.code === 'timeout'))
-      context.awayAdvice = (await (await import('../../terminal/away-nodes.js')).findAwayNodes(client)).advice;
+      context.awayAdvice = (await (await import('../../provisioning/away-nodes.js')).findAwayNodes(client)).advice;
     throw error;
   } finally {
     await client.close();

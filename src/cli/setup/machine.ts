@@ -1,4 +1,3 @@
-import { isIPv6 } from 'node:net';
 import { isWildcard } from '../../config/address.js';
 import { LOCATION_NAME_PATTERN, LOCATION_NAME_RULE_TEXT } from '../../model/place-name.js';
 import { namesOfCertificate } from '../../platform/network/certificate-checks.js';
@@ -38,7 +37,9 @@ export function parseAliases(text: string, earlier: readonly string[] = []): str
 /** The names and addresses in a certificate, in their canonical form. Undefined if it is missing or damaged. */
 export function hostsOfCertificate(pem: Uint8Array = new Uint8Array(0)): string[] | undefined {
   try {
-    return namesOfCertificate(Buffer.from(pem)).map((name) => (isIPv6(name) ? parseHost(name) : name.toLowerCase()));
+    return namesOfCertificate(Buffer.from(pem)).map((name) =>
+      name.includes(':') ? parseHost(name) : name.toLowerCase(),
+    );
   } catch {
     return undefined;
   }

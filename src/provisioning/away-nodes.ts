@@ -2,7 +2,7 @@ import type { Client, ClusterTopology } from '@memdb/client';
 import { impossibleRemovalText } from '../cluster/reconfiguration/impossible-removal.js';
 import { lossOf } from '../cluster/reconfiguration/promotion.js';
 import { formatNodeList } from '../model/away-text.js';
-import { CliError, ExitCode } from './cli-error.js';
+import { CliError, ExitCode } from '../terminal/cli-error.js';
 
 const PROBE_MS = 1000;
 

@@ -1,5 +1,5 @@
 import { Applications } from '../../src/provisioning/applications.js';
-import { findAwayNodes } from '../../src/terminal/away-nodes.js';
+import { findAwayNodes } from '../../src/provisioning/away-nodes.js';
 import { staged } from '../client/support/staged.js';
 import { operatorOptions } from '../harness/simulator/actors/client/application-access.js';
 
