@@ -5,8 +5,9 @@ import { startCluster } from '@memdb/server/testing';
 import { ORDERS_PER_MINUTE, Shop } from './shop.js';
 
 const cluster = await startCluster({ nodes: 3 });
+const { clientUrl } = await cluster.createApp('shop', { memory: '16MiB' });
 const clients = await Promise.all(
-  [1, 2].map(() => connect(cluster.clientUrl, { timeoutMs: 30_000, connectTimeoutMs: 30_000 })),
+  [1, 2].map(() => connect(clientUrl, { timeoutMs: 30_000, connectTimeoutMs: 30_000 })),
 );
 const [shop, other] = clients.map((db) => new Shop(db));
 
@@ -18,7 +19,7 @@ after(async () => {
 void test('a customer can order only so often', async () => {
   await shop.restock('tea', 100, 300);
   for (let count = 0; count < ORDERS_PER_MINUTE; count++) await shop.order('ada', 'tea');
-  await assert.rejects(other.order('ada', 'tea'), /too many orders/);
+  await assert.rejects(other.order('ada', 'tea'), /too many orders; try again in \d+ s/);
   await other.order('grace', 'tea');
 });
 

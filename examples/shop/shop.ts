@@ -33,9 +33,9 @@ export class Shop {
 
   /** Returns the number of the order. A crash between its two steps leaves an item unsold, and never sells one twice. */
   async order(customer: string, item: string): Promise<number> {
-    // A serial add returns the sum, so that concurrent orders cannot pass the limit together.
-    const recent = await this.#db.counter(`orders:${customer}`, { ttlMs: 60_000 }).add(1n, { consistency: 'serial' });
-    if (recent > ORDERS_PER_MINUTE) throw new Error('too many orders; try again in a minute');
+    const recent = this.#db.counter(`orders:${customer}`, { ttlMs: 60_000 });
+    const { added, retryAfterMs = 0 } = await recent.tryAdd(1n, { max: BigInt(ORDERS_PER_MINUTE) });
+    if (!added) throw new Error(`too many orders; try again in ${Math.ceil(retryAfterMs / 1000)} s`);
     const { cents } = await this.#db.json(StockSchema).update(`stock:${item}`, (stock) => {
       if (!stock?.left) throw new Error(`${item} is sold out`);
       return { ...stock, left: stock.left - 1 };

@@ -77,6 +77,8 @@ const FIRST_FORMATS = {
   usageChanges: 7,
   /** The answer to a ping says how far the stream to its sender lags. It is enough that both offer this format. */
   streamLags: 7,
+  /** A serial add can have a maximum. */
+  boundedAdds: 7,
 } as const;
 
 export type Capabilities = Readonly<Record<keyof typeof FIRST_FORMATS, boolean>>;

@@ -45,6 +45,14 @@ export * from './batch-reply.js';
 export * from './batch-request.js';
 export { BodyReader } from './body-reader.js';
 export { BodyWriter } from './body-writer.js';
+export {
+  BOUNDED_AMOUNT_MAX,
+  type BoundedAdd,
+  decodeBoundedAdd,
+  decodeBoundedAddReply,
+  encodeBoundedAdd,
+  encodeBoundedAddReply,
+} from './bounded-add.js';
 export { briefBytes, briefCopy, byteText, copyBytes, ownCopy, textBytes, viewOf } from './bytes.js';
 export * from './capabilities.js';
 export * from './change-request.js';

@@ -74,6 +74,7 @@ export const Opcode = {
   counterAddExpiring: 0x55,
   counterDelete: 0x56,
   counterParts: 0x57,
+  counterTryAdd: 0x58,
 
   kill: 0x60,
   metrics: 0x61,

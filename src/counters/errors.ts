@@ -47,3 +47,8 @@ export const COUNTERS_CANNOT_END_ERROR: ReplyError = refusal(
   'not-supported',
   'counters cannot expire or be deleted until all nodes run MemDB 0.6.0 or later, and the cluster has format 6',
 );
+
+export const ADDS_CANNOT_BE_BOUNDED_ERROR: ReplyError = refusal(
+  'not-supported',
+  'counters have no tryAdd until all nodes run MemDB 0.7.0 or later, and the cluster has format 7',
+);

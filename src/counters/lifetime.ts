@@ -7,6 +7,10 @@ export const COUNTER_TIMES_MAX = 256;
 
 const STEP_MS_MIN = 1000;
 const STEPS_PER_LIFETIME_MIN = 16;
+/** The divisors of a second, so that serial adds still share their expiries with plain ones. None is over twice the one before. */
+const SHORT_STEPS_MS: readonly number[] = [1, 2, 4, 5, 10, 20, 25, 50, 100, 125, 250, 500];
+/** The most expiries that the adds with one time to live have at once. */
+export const TIMES_PER_LIFETIME_MAX: number = 2 * STEPS_PER_LIFETIME_MIN + 1;
 
 /**
  * When an add with this time to live expires: at the next multiple of a step, which is a second times a power of two. So one
@@ -15,6 +19,16 @@ const STEPS_PER_LIFETIME_MIN = 16;
 export function expiryOfAdd(wallMs: number, ttlMs: number): number {
   let stepMs = STEP_MS_MIN;
   while (2 * stepMs * STEPS_PER_LIFETIME_MIN <= ttlMs) stepMs *= 2;
+  return expiryAtStep(wallMs, ttlMs, stepMs);
+}
+
+/** Like `expiryOfAdd`, with steps below a second. A step costs a register 16 bytes, but a plain counter a record for each node. */
+export function expiryOfSerialAdd(wallMs: number, ttlMs: number): number {
+  if (ttlMs >= STEP_MS_MIN * STEPS_PER_LIFETIME_MIN) return expiryOfAdd(wallMs, ttlMs);
+  return expiryAtStep(wallMs, ttlMs, SHORT_STEPS_MS.findLast((ms) => ms * STEPS_PER_LIFETIME_MIN <= ttlMs) ?? 1);
+}
+
+function expiryAtStep(wallMs: number, ttlMs: number, stepMs: number): number {
   return Math.min(EXPIRES_AT_MS_MAX, Math.ceil(expiryAfter(wallMs, ttlMs) / stepMs) * stepMs);
 }
 

@@ -72,6 +72,7 @@ const OPERATION_ROWS: Readonly<Record<keyof typeof Opcode, OperationTableRow>> =
   resolve: ['client', 'serial', 'reads'],
   counterAdd: ['client', 'counters', 'writes'],
   counterAddExpiring: ['client', 'counters', 'writes'],
+  counterTryAdd: ['client', 'counters', 'writes'],
   counterDelete: ['client', 'counters', 'writes'],
   counterParts: ['client', 'counters', 'reads'],
   counterGet: ['client', 'counters', 'reads'],

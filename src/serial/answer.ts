@@ -1,5 +1,6 @@
 import {
   COMMANDS_REPLY_FIXED_BYTES,
+  encodeBoundedAddReply,
   encodeResolveReply,
   encodeSerialAddReply,
   Flag,
@@ -140,7 +141,12 @@ function writeNumberReply(
 ): void {
   const { counter, node, number } = result;
   const stamp = { counter, node };
-  if (task === 'add') replies.body(target, opcode, 0, correlation, encodeSerialAddReply({ stamp, value: number }));
+  if (opcode === Opcode.counterTryAdd) {
+    const applied = result.kind === 'applied';
+    const reply = { stamp, applied, value: number, waitMs: applied ? 0 : result.waitMs };
+    replies.body(target, opcode, 0, correlation, encodeBoundedAddReply(reply));
+  } else if (task === 'add')
+    replies.body(target, opcode, 0, correlation, encodeSerialAddReply({ stamp, value: number }));
   else if (task === 'resolve') {
     replies.body(target, opcode, 0, correlation, encodeResolveReply({ resolution: Number(number), stamp }));
   } else answerCounterRead(replies, target, opcode, correlation, result.parts ?? new Map());

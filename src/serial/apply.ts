@@ -1,7 +1,5 @@
-import type { CounterParts } from '@memdb/protocol';
 import {
   addLiveParts,
-  addToPart,
   capabilitiesOf,
   Opcode,
   Resolution,
@@ -13,11 +11,11 @@ import { SerialHead } from '@memdb/protocol/internal';
 import type { ReplicaSets } from '../cluster/epochs/replica-sets.js';
 import { applyChangeInPlace } from '../model/apply-change.js';
 import { Effect, Returns } from '../model/change.js';
-import { isInt64, REGISTER_TIMES_MAX } from '../model/counter-register.js';
 import type { LamportClock } from '../model/lamport-clock.js';
 import { latin1Of } from '../model/page.js';
 import { Span } from '../model/span.js';
 import type { Turn } from '../ports/turn.js';
+import { partsAfterAdd } from './counter-add.js';
 import type { ProposalDraft } from './draft.js';
 import type { SerialOperation } from './operation.js';
 import type { ResultKind } from './result.js';
@@ -34,7 +32,7 @@ export interface TimestampSource {
 
 export interface ApplyContext extends TimestampSource {
   readonly machine: StateMachine;
-  readonly turn: Pick<Turn, 'wallMs'>;
+  readonly turn: Pick<Turn, 'wallMs' | 'beginMs'>;
   readonly sets: Pick<ReplicaSets, 'format'>;
 }
 
@@ -57,7 +55,11 @@ export function applyOperation(draft: ProposalDraft, operation: SerialOperation,
   const { head } = draft;
   const { result, task } = operation;
   if (operation.proposed !== undefined && reuseProposedResult(draft, operation)) return true;
-  if (operation.isWrite && (operation.sequence !== 0 || operation.isRepeated) && answerIfDuplicate(draft, operation))
+  if (
+    operation.isWrite &&
+    (operation.sequence !== 0 || operation.isRepeated) &&
+    answerIfDuplicate(draft, operation, stamper)
+  )
     return true;
   if (operation.isWrite && stamper.machine.holdsBack(operation)) return false;
   result.set('applied', head.stampCounter, head.stampNode);
@@ -124,7 +126,7 @@ function reuseProposedResult({ remembered }: ProposalDraft, { proposed, result }
  * Deduplicates a write by its id. Returns false if the write is new and must be applied. Otherwise sets its result (for
  * example the original outcome, or "unknown" if the key may have forgotten the id) and returns true.
  */
-function answerIfDuplicate(draft: ProposalDraft, operation: SerialOperation): boolean {
+function answerIfDuplicate(draft: ProposalDraft, operation: SerialOperation, { turn }: ApplyContext): boolean {
   const { remembered, head } = draft;
   const { result, sequence } = operation;
   const index = sequence === 0 ? -1 : remembered.find(operation);
@@ -141,7 +143,12 @@ function answerIfDuplicate(draft: ProposalDraft, operation: SerialOperation): bo
     result.set('unmet', head.stampCounter, head.stampNode);
     setResultFromStoredReply(draft, operation, index, 'cancelled');
   } else if (remembered.hasLaterWriteOfConnection(operation)) result.set('overtaken', 0, 0);
-  else setResultForRetryOfFailedWrite(draft, operation);
+  else if (operation.max !== undefined) {
+    // It stays refused even if it would fit by now, and its wait is then 0.
+    result.set('unmet', head.stampCounter, head.stampNode);
+    if (partsAfterAdd(draft.parts, operation, turn) !== undefined)
+      result.number = sumOfParts(addLiveParts(new Map(), draft.parts, turn.wallMs));
+  } else setResultForRetryOfFailedWrite(draft, operation);
   return true;
 }
 
@@ -222,29 +229,15 @@ function change(draft: ProposalDraft, operation: SerialOperation, stamper: Apply
 }
 
 function applyCounterAdd(draft: ProposalDraft, operation: SerialOperation, stamper: ApplyContext): void {
-  const {
-    result,
-    amount,
-    change: { expiresAtMs },
-  } = operation;
-  const { wallMs } = stamper.turn;
-  const parts: CounterParts = new Map();
-  if (operation.opcode !== Opcode.counterDelete) {
-    addLiveParts(parts, draft.parts, wallMs);
-    if (expiresAtMs === 0 || expiresAtMs > wallMs) addToPart(parts, expiresAtMs, amount);
-  }
-  const number = sumOfParts(parts);
-  const hasRoom = parts.size - Number(parts.has(0)) <= REGISTER_TIMES_MAX;
-  if (!hasRoom || !isInt64(number) || !isInt64(parts.get(expiresAtMs) ?? 0n)) {
-    result.kind = hasRoom ? 'overflow' : 'too-many-times';
+  const parts = partsAfterAdd(draft.parts, operation, stamper.turn);
+  if (parts === undefined) {
     rememberFailedRetry(draft, operation);
     return;
   }
   draft.parts = parts;
   draft.head.content = SerialContent.value;
-  result.number = number;
   const index = stampAndRememberWrite(draft, operation, stamper);
-  if (index !== -1) draft.remembered.numbers[index] = number;
+  if (index !== -1) draft.remembered.numbers[index] = operation.result.number;
 }
 
 /**

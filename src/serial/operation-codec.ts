@@ -3,6 +3,7 @@ import {
   type Ballot,
   Consistency,
   decodeSerialRequest,
+  encodeBoundedAdd,
   encodeCounterGet,
   encodeSerialAdd,
   KEY_REQUEST_FIXED_BYTES,
@@ -216,7 +217,9 @@ function encodeCounterRequestBody({
   task,
   key,
   amount,
-  change,
+  max,
+  ttlMs,
+  change: { expiresAtMs },
   sequence,
   sessionLow,
   sessionHigh,
@@ -224,7 +227,10 @@ function encodeCounterRequestBody({
 }: SerialOperation): Uint8Array {
   if (task === 'sum') return encodeCounterGet(Consistency.quorum, key.subarray());
   const id = { sequence, sessionLow: sessionLow >>> 0, sessionHigh: sessionHigh >>> 0 };
-  return withLifetime(encodeSerialAdd({ name: key.subarray(), amount, id, isRepeated }), 0, change.expiresAtMs);
+  const add = { name: key.subarray(), amount, id, isRepeated };
+  return max === undefined
+    ? withLifetime(encodeSerialAdd(add), ttlMs, expiresAtMs)
+    : encodeBoundedAdd({ ...add, max, ttlMs, expiresAtMs });
 }
 
 export function setOperationId(operation: SerialOperation, { sequence, sessionLow, sessionHigh }: OperationId): void {

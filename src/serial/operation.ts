@@ -12,7 +12,7 @@ import { Change, Condition, Effect, Expiry, Returns } from '../model/change.js';
 import type { ScriptSources } from '../model/script-sources.js';
 import { Span } from '../model/span.js';
 import type { ReplyTarget } from '../requests/replies.js';
-import type { ReplyContext } from '../requests/request.js';
+import type { ReplyContext, Request } from '../requests/request.js';
 import type { Choice } from './choose-proposer.js';
 import { POOLED_OPERATION_BUFFER_BYTES_MAX, POOLED_PAXOS_OBJECTS_MAX } from './limits.js';
 import { type ResultInEarlierProposal, SerialResult } from './result.js';
@@ -65,6 +65,9 @@ export class SerialOperation {
   /** Size limit in bytes for the value that results from this operation. */
   valueBytesMax: number = Number.POSITIVE_INFINITY;
   amount = 0n;
+  /** Of an add: the most that the register may sum to, if there is a bound, and for how long it counts, or 0 (see `change.expiresAtMs`). */
+  max: bigint | undefined = undefined;
+  ttlMs = 0;
   parts: CounterParts | undefined = undefined;
   scripts: ScriptSources | undefined = undefined;
 
@@ -132,6 +135,7 @@ export class SerialOperation {
     this.namespace = namespace;
     this.change.compared.length = 0;
     this.change.value.length = 0;
+    this.max = undefined;
     this.sequence = 0;
     this.answeredAbove = 0;
     this.answeredUpTo = 0;
@@ -152,8 +156,10 @@ export class SerialOperation {
     return this;
   }
 
-  setAdd(amount: bigint, expiresAtMs: number): void {
+  setAdd(amount: bigint, { ttlMs, expiresAtMs }: Pick<Request, 'ttlMs' | 'expiresAtMs'>, max?: bigint): void {
     this.amount = amount;
+    this.max = max;
+    this.ttlMs = ttlMs;
     this.change.expiresAtMs = expiresAtMs;
   }
 
@@ -263,6 +269,8 @@ export class SerialOperation {
     this.hash = other.hash;
     this.valueBytesMax = other.valueBytesMax;
     this.amount = other.amount;
+    this.max = other.max;
+    this.ttlMs = other.ttlMs;
     this.parts = other.parts;
     this.scripts = other.scripts;
     this.target = other.target;

@@ -51,6 +51,8 @@ export class SerialResult {
   isCollection = false;
   /** The numeric result: a counter's value or, for a `resolve` request, a `Resolution` code. */
   number = 0n;
+  /** Of a refused add with a maximum: after how long it will fit; undefined if it never will. */
+  waitMs: number | undefined = 0;
   /** What a read of a counter has found. */
   parts: CounterParts | undefined = undefined;
   #bytes: Uint8Array | undefined = undefined;
@@ -85,6 +87,7 @@ export class SerialResult {
     this.set(other.kind, other.counter, other.node).number = other.number;
     this.isCollection = other.isCollection;
     this.parts = other.parts;
+    this.waitMs = other.waitMs;
     if (other.hasValue) this.setValue(other.value, other.expiresAtMs);
     return this;
   }

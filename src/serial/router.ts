@@ -168,7 +168,7 @@ export class SerialRouter implements PaxosForwardingCallbacks<SerialOperation> {
     const operation = this.createReadOperation(replyTo, Namespace.counter, key, hash);
     const isRead = replyTo.opcode !== Opcode.counterDelete;
     if (isRead) operation.parts = entries;
-    else operation.reset('add', Namespace.counter).setAdd(0n, 0);
+    else operation.reset('add', Namespace.counter).setAdd(0n, { ttlMs: 0, expiresAtMs: 0 });
     // A read stays here, because another node would read the entries again.
     this.submit(operation, this.rule.route(operation, isRead, true));
   }

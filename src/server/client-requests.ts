@@ -3,6 +3,7 @@ import {
   BATCH_ITEMS_MAX,
   Consistency,
   checkKeyRequest,
+  decodeBoundedAdd,
   decodeChangesPoll,
   decodeCounterAdd,
   decodeMessage,
@@ -28,6 +29,7 @@ import {
   ProtocolError,
   RequestOption,
   readCounter,
+  type SerialAdd,
   setRequestValueStart,
   TTL_BYTES,
   type WireTopology,
@@ -363,15 +365,14 @@ export class ClientRequests {
     // A deletion has the body of an add.
     const isAdd = !isRead(opcode);
     const end = opcode === Opcode.counterAddExpiring ? readLifetime(request, view, body, frameEnd) : frameEnd;
+    if (opcode === Opcode.counterTryAdd) {
+      const { max, ttlMs, expiresAtMs, ...add } = decodeBoundedAdd(bytes, view, body, end);
+      Object.assign(request, { ttlMs, expiresAtMs });
+      return this.#onSerialAdd(request, add, max);
+    }
     if (isAdd && end > body && view.getUint8(body) === Consistency.serial) {
       if (opcode === Opcode.counterDelete && request.target.identity === undefined) return BAD_CONSISTENCY;
-      const { name, amount, id, isRepeated } = decodeSerialAdd(bytes, view, body, end);
-      const operation = this.#reusedSerialOperation.reset('add', Namespace.counter);
-      operation.key.pointToWholeArray(name);
-      operation.setAdd(amount, 0);
-      if (isRepeated) operation.onTriedElsewhere();
-      if (id !== undefined) setOperationId(operation, id);
-      return this.#validateAndRunPaxosOperation(request, operation);
+      return this.#onSerialAdd(request, decodeSerialAdd(bytes, view, body, end), undefined);
     }
     const add = isAdd ? decodeCounterAdd(view, body, end) : undefined;
     if (add === undefined) checkKeyRequest(view, body - FRAME_HEADER_BYTES, end);
@@ -381,8 +382,18 @@ export class ClientRequests {
     keyValue.view = view;
     keyValue.keyStart = body + COUNTER_BODY_HEADER_BYTES;
     keyValue.keyLength = view.getUint16(body + 2, true);
+    keyValue.valueLength = 0;
     operations.runCounter(request, add);
     return undefined;
+  }
+
+  #onSerialAdd(request: Request, add: SerialAdd, max: bigint | undefined): ReplyError | undefined {
+    const operation = this.#reusedSerialOperation.reset('add', Namespace.counter);
+    operation.key.pointToWholeArray(add.name);
+    operation.setAdd(add.amount, request, max);
+    if (add.isRepeated) operation.onTriedElsewhere();
+    if (add.id !== undefined) setOperationId(operation, add.id);
+    return this.#validateAndRunPaxosOperation(request, operation);
   }
 
   /** Decodes and runs a getMany or setMany; returns an error if the whole batch is refused. */

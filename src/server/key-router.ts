@@ -1,5 +1,6 @@
 import {
   Consistency,
+  type CounterAdd,
   expiryOption,
   KEY_REQUEST_FIXED_BYTES,
   Namespace,
@@ -9,8 +10,7 @@ import {
   TTL_BYTES,
   writeCounter,
 } from '@memdb/protocol';
-import type { ReplicaSet, ReplicaSets } from '../cluster/epochs/replica-sets.js';
-import type { Health } from '../cluster/health/health.js';
+import type { ReplicaSet } from '../cluster/epochs/replica-sets.js';
 import type { Evictor } from '../keys/evictor.js';
 import type { LocalReads } from '../keys/local-reads.js';
 import type { KeyReads } from '../keys/reads.js';
@@ -19,43 +19,35 @@ import { FORMAT_HIGHEST } from '../model/cluster-format.js';
 import { IntrusiveHashTable } from '../model/hash-chains.js';
 import type { KeyValue } from '../model/key-value.js';
 import { Span } from '../model/span.js';
-import type { Reach } from '../replicas/reach.js';
+import type { Turn } from '../ports/turn.js';
 import type { Zones } from '../replicas/zones.js';
 import type { Deadline, RequestDeadlines } from '../requests/deadlines.js';
-import type { Forwarder } from '../requests/forwarder.js';
 import type { LongKeys } from '../requests/long-keys.js';
 import type { Replies, ReplyError, ReplyTarget } from '../requests/replies.js';
 import { saltedHash } from '../requests/replies.js';
 import type { ReplyContext, Request } from '../requests/request.js';
-import type { Traces } from '../requests/traces.js';
 import type { EvictionBudgets } from '../serial/collections/eviction-budgets.js';
-import type { SerialCoordinator } from '../serial/coordinator.js';
 import type { SerialOperation } from '../serial/operation.js';
 import type { SerialRouter } from '../serial/router.js';
 import type { Store } from '../storage/store.js';
+import { CounterRoutes, type CounterRoutesOptions, isPlainAdd } from './counter-routes.js';
 import { PER_KEY_ORDERING_QUEUE_BYTES_MAX } from './limits.js';
 import { EVICTION_TOO_SLOW, TIMEOUT_BEHIND_EARLIER_OPERATION, TOO_MANY_QUEUED_OPERATIONS_ERROR } from './refusals.js';
 
-export interface KeyRouterOptions {
-  readonly self: number;
-  readonly sets: ReplicaSets;
+export interface KeyRouterOptions extends CounterRoutesOptions {
+  readonly turn: Turn;
   readonly zones: Zones;
   readonly writes: KeyWrites;
   readonly reads: KeyReads;
   readonly localReads: LocalReads;
-  readonly coordinator: SerialCoordinator;
   readonly router: SerialRouter;
-  readonly forwarder: Forwarder<SerialOperation>;
   /** Evicts keys to free memory; undefined if eviction is turned off. */
   readonly evictor: Evictor | undefined;
   readonly budgets: Pick<EvictionBudgets, 'mustWait'>;
   readonly store: Store;
   readonly replies: Replies;
-  readonly traces: Traces;
   readonly longKeys: LongKeys;
   readonly deadlines: RequestDeadlines;
-  readonly reach: Reach;
-  readonly health: Health;
 }
 
 /** An operation that is queued behind an earlier one on the same key, or until eviction has freed memory. */
@@ -67,6 +59,9 @@ interface WaitingOperation {
   /** Tries to begin the operation; returns false if it must keep waiting. */
   readonly begin: () => boolean;
   readonly fail: (error: ReplyError) => void;
+  /** Of a plain add to a counter: from when it passes the operations before it, up to a deletion. */
+  readonly passesAtMs?: number;
+  readonly isCounterDeletion?: boolean;
 }
 
 /** The waiting operations of one session on one key hash, in order. */
@@ -83,12 +78,14 @@ interface KeyQueue {
 const KEY_QUEUE_HASH_BUCKETS = 1024;
 /** Memory that a waiting operation takes beside its key and values. */
 const WAITING_OPERATION_OVERHEAD_BYTES = 500;
+/** A plain add waits no longer than this for reads and serial adds, since those may be waiting for a dead node. */
+const PLAIN_ADD_WAIT_MS_MAX = 100;
 /** A fence never fails. The reads before it and the operations behind it have deadlines of their own. */
 const FENCE_DEADLINE: Deadline = { deadlineMs: Number.POSITIVE_INFINITY, isPatient: true };
 const SCRATCH_KEY_SPAN = new Span();
 
 /**
- * Routes the operations on keys that `Operations` has checked: to the plain writes or reads of this node, to a serial
+ * Routes the operations on keys and counters that `Operations` has checked: to the plain writes or reads of this node, to a serial
  * round, or to another node.
  *
  * The operations of one session (a connection) on one key take effect in the order in which they came
@@ -101,12 +98,14 @@ const SCRATCH_KEY_SPAN = new Span();
 export class KeyRouter {
   readonly #options: KeyRouterOptions;
   readonly #queues: IntrusiveHashTable<KeyQueue> = new IntrusiveHashTable(KEY_QUEUE_HASH_BUCKETS);
+  readonly #counters: CounterRoutes;
   #queuedOperationBytes = 0;
   /** Reused buffer in which a request's body is encoded for forwarding to another node. */
   readonly #forwardingBuffer: OutgoingBuffer = new OutgoingBuffer();
 
   constructor(options: KeyRouterOptions) {
     this.#options = options;
+    this.#counters = new CounterRoutes(options, (hash) => this.coordinatorsOf(hash));
   }
 
   /** Number of queued operations that have not begun yet. */
@@ -126,6 +125,25 @@ export class KeyRouter {
       isPlain && this.#coordinates(request, set) && this.#isKeyIdle(request) && !this.#mayWait(request, set);
     if (isFree) this.#beginNonPaxosOperation(request, set);
     else this.#beginOrEnqueueRequest(request);
+  }
+
+  /** Runs or queues a plain add to a counter, its deletion, or a read, which has no `amount`. Hot path. */
+  runCounter(request: Request, amount: CounterAdd | undefined): void {
+    const { target, opcode, correlation, isForwarded } = request;
+    const { hash } = request.keyValue;
+    // Another node has ordered the requests of each of its clients.
+    const isBehind = !isForwarded && this.#hasQueuedOperationsOnKey(target.session, hash);
+    if (!isBehind && this.#counters.tryBegin(request, amount)) return;
+    const copy = request.copy();
+    this.#enqueueOperation(hash, {
+      target,
+      deadline: copy,
+      bytes: copy.keyValue.keyLength,
+      begin: () => this.#counters.tryBegin(copy, amount),
+      fail: (error) => this.#options.replies.error(target, opcode, correlation, error),
+      ...(isPlainAdd(opcode) && { passesAtMs: this.#options.turn.nowMs + PLAIN_ADD_WAIT_MS_MAX }),
+      isCounterDeletion: opcode === Opcode.counterDelete,
+    });
   }
 
   /** Makes the later operations of a session on a key wait for its earlier reads of it, as a write would. */
@@ -222,7 +240,10 @@ export class KeyRouter {
     if (member !== self && epoch > sets.epoch) return false;
     // The sender has chosen the way of its commands by the format of its own epoch.
     if (epoch > sets.epoch && sets.format < FORMAT_HIGHEST && (task === 'query' || task === 'execute')) return false;
-    if (isOrdered(operation)) {
+    if (task === 'add') {
+      const isAfterRead = !isForwarded && this.#options.counters.reads.isInFlight(session, hash, true);
+      if (isAfterRead || !this.#canBeginWithoutReordering(session, hash, true, true, member, isForwarded)) return false;
+    } else if (isOrdered(operation)) {
       if (!this.#canBeginWithoutReordering(session, hash, isWrite, true, member, isForwarded)) return false;
       const bytes = evictor === undefined || member !== self || operation.isRepeated ? 0 : operation.writtenBytes;
       if (bytes !== 0 && evictor?.mustWriteWaitForMemory(hash, key, bytes) === true) return false;
@@ -415,6 +436,7 @@ export class KeyRouter {
   sweep(): void {
     const { deadlines, longKeys, sets, reach, self } = this.#options;
     for (const queue of this.#queues.all()) {
+      if (queue.waiting.some(({ passesAtMs }) => passesAtMs !== undefined)) this.#letPlainAddsPass(queue);
       if (longKeys.has(queue.hash)) continue;
       const set = sets.ofHash(queue.hash);
       const relay = reach.needsRelay(set) ? this.coordinatorsOf(queue.hash)[0] : self;
@@ -430,6 +452,17 @@ export class KeyRouter {
     }
   }
 
+  #letPlainAddsPass(queue: KeyQueue): void {
+    const { nowMs } = this.#options.turn;
+    let isBehindDeletion = false;
+    queue.waiting = queue.waiting.filter(({ passesAtMs, isCounterDeletion, bytes, begin }) => {
+      isBehindDeletion ||= isCounterDeletion === true;
+      if (passesAtMs === undefined || passesAtMs > nowMs || isBehindDeletion || !begin()) return true;
+      this.#queuedOperationBytes -= bytes + WAITING_OPERATION_OVERHEAD_BYTES;
+      return false;
+    });
+  }
+
   #findKeyQueue(session: object, hash: number): KeyQueue | undefined {
     let queue = this.#queues.first(saltedHash(session, hash));
     while (queue !== undefined && !(queue.hash === hash && queue.session === session)) queue = queue.following;
@@ -437,9 +470,9 @@ export class KeyRouter {
   }
 }
 
-/** Adds to a counter commute, and a resolve asks about another operation. Hot path. */
+/** A resolve asks about another operation. Hot path. */
 function isOrdered({ task }: SerialOperation): boolean {
-  return task !== 'add' && task !== 'resolve';
+  return task !== 'resolve';
 }
 
 /**

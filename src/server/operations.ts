@@ -3,19 +3,16 @@ import {
   type CounterAdd,
   capabilitiesOf,
   counterHash,
-  encodeCounterAdd,
-  encodeCounterGet,
   keyHash,
   type Message,
   Namespace,
   Opcode,
-  OutgoingBuffer,
+  type OutgoingBuffer,
   type ScanPlace,
   VALUE_BYTES_HARD_MAX,
   type WatchRequest,
-  withLifetime,
 } from '@memdb/protocol';
-import { COUNTERS_CANNOT_END_ERROR } from '../counters/errors.js';
+import { ADDS_CANNOT_BE_BOUNDED_ERROR, COUNTERS_CANNOT_END_ERROR } from '../counters/errors.js';
 import { expiryOfAdd } from '../counters/lifetime.js';
 import type { Inspection } from '../inspection/inspection.js';
 import type { Broker } from '../messages/broker.js';
@@ -250,10 +247,8 @@ export class Operations {
     if (task === 'change' && change.expiry === Expiry.at && (ttlMs !== 0 || expiresAtMs !== 0)) {
       change.expiresAtMs = ttlMs === 0 ? expiresAtMs : expiryAfter(this.#options.turn.beginMs, ttlMs);
     }
-    if (task === 'add') {
-      if (!allowsCounterRequest(request, replication)) return COUNTERS_CANNOT_END_ERROR;
-      change.expiresAtMs = this.#expiryOfAdd(request);
-    }
+    if (task === 'add' && !allowsCounterRequest(request, replication))
+      return operation.max === undefined ? COUNTERS_CANNOT_END_ERROR : ADDS_CANNOT_BE_BOUNDED_ERROR;
     // Only its patience shows that a forwarded operation is a Redis command.
     operation.keepsResult = request.isPatient;
     operation.valueBytesMax = limits.valueBytesMax;
@@ -290,10 +285,6 @@ export class Operations {
 
   onTransactionFailed(opcode: number, error: Pick<ReplyError, 'code' | 'outcome'>): void {
     this.#options.replies.countFailure(opcode, error);
-  }
-
-  #expiryOfAdd({ ttlMs, expiresAtMs }: Request): number {
-    return ttlMs === 0 ? expiresAtMs : expiryOfAdd(this.#options.turn.beginMs, ttlMs);
   }
 
   /** Adds to, deletes or reads the counter that the request's key names. A read has no `amount`. */
@@ -333,38 +324,9 @@ export class Operations {
       set.coordinates && (opcode <= Opcode.counterGet || capabilitiesOf(replication.sets.format).endingCounters);
     if (!isReady && request.isForwarded && request.epoch > replication.sets.epoch) return NOT_REPLICA;
     this.#traceRequestIfSampled(request, set.coordinates ? 'coordinated' : 'forwarded', replication);
-    const { target } = request;
-    const { reach, keys } = replication;
-    if (!set.coordinates || (!request.isForwarded && reach.needsRelayAt(consistency, set))) {
-      const name = keyValue.copyKey();
-      const body = new OutgoingBuffer();
-      body.append(
-        amount === undefined
-          ? encodeCounterGet(consistency, name)
-          : withLifetime(
-              encodeCounterAdd(consistency, name, signedAmountOf(amount)),
-              request.ttlMs,
-              request.expiresAtMs,
-            ),
-      );
-      replication.forwarder.forward(request, keys.coordinatorsOf(hash), hash, body);
-      return undefined;
-    }
-    const { adds, reads } = replication.counters;
-    if (amount !== undefined && !isDeletion) {
-      keyValue.expiresAtMs = this.#expiryOfAdd(request);
-      try {
-        adds.add(request, set, amount);
-      } catch (error) {
-        this.#options.errors.endNode(error);
-      }
-      if (target.trace !== undefined) replication.traces.traceWrite(target.trace, set);
-      return undefined;
-    }
-    // With a single replica and no pending reconfiguration, a local read is a quorum read.
-    const isAlone = set.majority === 1 && set.nextMajority === 0 && set.members.length === 1;
-    if ((isAlone && !isDeletion) || consistency === Consistency.one) reads.readLocal(request);
-    else this.#options.errors.changing(() => reads.read(request));
+    keyValue.expiresAtMs =
+      request.ttlMs === 0 ? request.expiresAtMs : expiryOfAdd(this.#options.turn.beginMs, request.ttlMs);
+    replication.keys.runCounter(request, amount);
     return undefined;
   }
 
@@ -404,18 +366,14 @@ function refusalOfLifetime({ ttlMs, expiresAtMs }: Request): ReplyError | undefi
 }
 
 function allowsCounterRequest(request: Request, replication: ReplicationComponents): boolean {
+  const { boundedAdds, endingCounters } = capabilitiesOf(replication.sets.format);
   return (
     request.opcode <= Opcode.counterGet ||
-    capabilitiesOf(replication.sets.format).endingCounters ||
+    (request.opcode === Opcode.counterTryAdd ? boundedAdds : endingCounters) ||
     isFromLaterEpoch(request, replication)
   );
 }
 
 function isValidConsistencyLevel(consistency: number): boolean {
   return consistency >= Consistency.one && consistency <= Consistency.serial;
-}
-
-function signedAmountOf({ amountHigh, amountLow, subtracts }: CounterAdd): bigint {
-  const amount = (BigInt(amountHigh) << 32n) | BigInt(amountLow);
-  return subtracts ? -amount : amount;
 }

@@ -264,8 +264,14 @@ export class ReplicationComponents {
     this.#evictor = evictor;
     shared.commands.growth.canEvictFor = evictor?.canFreeMemoryFor.bind(evictor);
     const localReads = new LocalReads(options);
+    this.counters = {
+      adds: new CounterAdds(shared),
+      reads: new CounterReads({ ...shared, onRegister: (...read) => router.submitToRegister(...read) }),
+      replica: new CounterReplica(store, replies, hashSeed, onOwnWritesRecovered),
+    };
     this.keys = new KeyRouter({
       ...shared,
+      counters: this.counters,
       writes,
       reads,
       localReads,
@@ -274,11 +280,6 @@ export class ReplicationComponents {
       evictor,
       budgets: this.budgets,
     });
-    this.counters = {
-      adds: new CounterAdds(shared),
-      reads: new CounterReads({ ...shared, onRegister: (...read) => router.submitToRegister(...read) }),
-      replica: new CounterReplica(store, replies, hashSeed, onOwnWritesRecovered),
-    };
 
     this.antiEntropy = new AntiEntropy(shared);
     options.replica.onStored = (node) => {

@@ -73,6 +73,8 @@ import {
   encodeAuditRoots,
   encodeAuditTable,
   encodeAuditTableRequest,
+  encodeBoundedAdd,
+  encodeBoundedAddReply,
   encodeCasReply,
   encodeChangeReply,
   encodeChunkRequest,
@@ -628,6 +630,9 @@ const writers: Readonly<Record<string, () => Uint8Array>> = {
   'resolve-reply': () => encodeResolveReply(RESOLVE_REPLY),
   'counter-add-serial': () => encodeSerialAdd(SERIAL_ADD),
   'counter-add-serial-reply': () => encodeSerialAddReply(SERIAL_ADD_REPLY),
+  'counter-try-add': () =>
+    encodeBoundedAdd({ ...SERIAL_ADD, amount: 2n, isRepeated: false, max: 5n, ttlMs: 1000, expiresAtMs: 0 }),
+  'counter-try-add-reply': () => encodeBoundedAddReply({ ...SERIAL_ADD_REPLY, applied: false, value: 4n, waitMs: 250 }),
   'serial-read': () => encodeSerialRead({ namespace: Namespace.counter, key: text('k') }),
   'serial-prepare': () =>
     encodeSerialPrepare({ namespace: Namespace.key, ballot: SERIAL_STATE.promised, key: text('k') }),

@@ -37,6 +37,7 @@ const HTTP_ROWS: Readonly<Record<string, HttpRow>> = {
   quorumGet: ['read', 'GET /v1/quorum/KEY'],
   getCounterValue: ['read', 'GET /v1/counters/KEY'],
   addToCounterValue: ['write', 'POST /v1/counters/KEY/add', {}],
+  tryAddToCounter: ['write', 'POST /v1/counters/KEY/try-add', { max: 100 }],
   deleteCounter: ['write', 'DELETE /v1/counters/KEY'],
   getKey: ['read', 'GET /key/KEY'],
   get: ['read', 'GET /get?key=KEY'],
@@ -90,6 +91,7 @@ const GRPC_ROWS: Readonly<Record<keyof Grpc, GrpcRow>> = {
   quorumGet: ['read', (db, key, options) => db.quorumGet({ key }, options)],
   getCounter: ['read', (db, name, options) => db.getCounter({ name }, options)],
   addToCounter: ['write', (db, name, options) => db.addToCounter({ name }, options)],
+  tryAddToCounter: ['write', (db, name, options) => db.tryAddToCounter({ name, max: 100n }, options)],
   deleteCounter: ['write', (db, name, options) => db.deleteCounter({ name }, options)],
   getMany: ['read', (db, key, options) => db.getMany({ keys: [key] }, options)],
   delete: ['write', (db, key, options) => db.delete({ key }, options)],
@@ -250,6 +252,23 @@ test('the manager refuses the token of a restricted key while a node may not enf
     await t.throwsAsync(clientWith(true, upgraded, other), { code: 'unavailable', message: /upgrade all nodes/ });
   await t.notThrowsAsync(clientWith(true, upgraded, upgraded));
   await t.notThrowsAsync(clientWith(false, upgraded, {}));
+});
+
+test('HTTP and gRPC share a limiter, and an idempotency key counts once', async (t) => {
+  const { ask, db } = await start(t);
+  const http = async (body: object) => JSON.parse((await ask(DATA_TOKEN, 'POST /v1/counters/a/b/try-add', body)).text);
+  const [name, options] = [Buffer.from('a/b'), { headers: { Authorization: `Bearer ${DATA_TOKEN}` } }];
+  const grpc = (more: object) => db.tryAddToCounter({ name, max: 3n, ttl: { seconds: 3600n }, ...more }, options);
+  t.deepEqual(await http({ max: 3, amount: 2, ttl: '1h' }), { added: true, remaining: 1, retryAfterMs: 0 });
+  for (const _ of [1, 2]) t.like(await grpc({ idempotencyKey: 'once' }), { added: true, remaining: 0n });
+  const [refused, refusedToo] = [await http({ max: 3 }), await grpc({})];
+  t.true(!refused.added && refused.retryAfterMs > 3_000_000 && (refusedToo.retryAfter?.seconds ?? 0n) > 3000n);
+  t.deepEqual(await http({ max: 3, amount: 4 }), { added: false, remaining: 0 });
+  t.is((await grpc({ amount: 4n })).retryAfter, undefined);
+  t.is((await http({ max: '9223372036854775807' })).remaining, '9223372036854775803');
+  for (const body of [{}, { max: 3, amount: 0 }, { max: -1 }]) t.like(await http(body), { status: 400 });
+  await t.throwsAsync(grpc({ max: undefined }), { message: /max is required/ });
+  await t.throwsAsync(grpc({ idempotencyKey: 'once', max: 4n }), { message: /another request/ });
 });
 
 test('HTTP and gRPC share counters, and both have quorumGet', async (t) => {

@@ -10,7 +10,7 @@ export type {
 } from './calls/admin.js';
 export type { Change, ChangeResult } from './calls/change.js';
 export { type CollectionPreview, type PreviewedElement, previewCollection } from './calls/collection-preview.js';
-export type { Counter, CounterPart } from './calls/counter.js';
+export type { Counter, CounterPart, TryAddResult } from './calls/counter.js';
 export type { KeyExplanation, OwnerConsensus, OwnerVersion } from './calls/explain.js';
 export type { KeyScan } from './calls/key-scan.js';
 export type { KeyWatch } from './calls/key-watch.js';
@@ -62,6 +62,7 @@ export type {
   SerialAddOptions,
   SetOptions,
   TlsOptions,
+  TryAddOptions,
   Value,
   WatchOptions,
   WriteOptions,

@@ -91,6 +91,11 @@ export interface SerialAddOptions extends AddOptions {
   readonly consistency: 'serial';
 }
 
+export interface TryAddOptions extends OperationOptions {
+  /** The most that the counter's serial adds may sum to. */
+  readonly max: bigint;
+}
+
 export interface KeysOptions extends OperationOptions {
   /** Lists only keys that start with this prefix. Default: all keys. */
   readonly prefix?: Key;

@@ -30,6 +30,7 @@ const LABELS: Readonly<Record<string, string>> = {
   resolve: 'check an outcome',
   counterAdd: 'add to a counter',
   counterAddExpiring: 'add to a counter, expiring',
+  counterTryAdd: 'add to a counter, if it fits',
   counterDelete: 'delete a counter',
   counterParts: 'get the parts of a counter',
   counterGet: 'get a counter',

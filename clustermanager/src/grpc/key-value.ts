@@ -1,11 +1,11 @@
 import { createHash } from 'node:crypto';
 import type { MessageInitShape } from '@bufbuild/protobuf';
-import { timestampFromDate } from '@bufbuild/protobuf/wkt';
+import { durationFromMs, timestampFromDate } from '@bufbuild/protobuf/wkt';
 import type { HandlerContext, ServiceImpl } from '@connectrpc/connect';
 import type { Change, ConsistencyLevel, OperationOptions, ReplicaResponse, Stamp } from '@memdb/client';
 import { lifetimeFor } from '@memdb/protocol';
 import { addToValue } from '../data/add.js';
-import { addToCounter } from '../data/counters.js';
+import { addToCounter, type TryAddBody, tryAddToCounter } from '../data/counters.js';
 import { type DataContext, getDataClient } from '../data/data-context.js';
 import { listKeys } from '../data/list-keys.js';
 import { bytesOfAnswers } from '../data/memory-budget.js';
@@ -17,7 +17,13 @@ import { badRequest, dataProblemOf } from '../requests/problem.js';
 import { checkedStamp } from '../requests/stamp.js';
 import { callerKey, principalOfCall } from './caller.js';
 import { failureOf, problemToGrpcError } from './failures.js';
-import type { AddToCounterRequest, QuorumGetRequest, QuorumGetResponseSchema } from './generated/memdb_pb.js';
+import type {
+  AddToCounterRequest,
+  QuorumGetRequest,
+  QuorumGetResponseSchema,
+  TryAddToCounterRequest,
+  TryAddToCounterResponseSchema,
+} from './generated/memdb_pb.js';
 import {
   type AddRequest,
   type ChangeRequest,
@@ -101,6 +107,7 @@ export function keyValueService(context: DataContext): ServiceImpl<typeof KeyVal
     add: (request, call) => add(context, request, call),
     quorumGet: (request, call) => quorumGet(context, request, call),
     addToCounter: (request, call) => addCounted(context, request, call),
+    tryAddToCounter: (request, call) => tryAdd(context, request, call),
     getCounter: async ({ name, consistency }, call) => {
       const db = await getDataClient(context, principalOfCall(call));
       return { value: await db.counter(name).get({ consistency: levelOf(consistency), ...timeoutOf(call) }) };
@@ -144,6 +151,29 @@ async function addCounted(
     addToCounter(context, principalOfCall(call), { name, amount, ...terms }, options),
   );
   return body === '' ? {} : { sum: BigInt(body) };
+}
+
+async function tryAdd(
+  context: DataContext,
+  given: TryAddToCounterRequest,
+  call: HandlerContext,
+): Promise<MessageInitShape<typeof TryAddToCounterResponseSchema>> {
+  const { name, amount = 1n, max, idempotencyKey } = given;
+  if (max === undefined) throw badRequest('max is required: the most that the adds may sum to.');
+  const expiry = requestedExpiryOf(given);
+  const request = createHash('sha256')
+    .update(`TryAddToCounter ${amount} ${max} ${JSON.stringify(expiry)} `)
+    .update(name)
+    .digest('base64');
+  const body = await runOnce(context, call, idempotencyKey, request, (options) =>
+    tryAddToCounter(context, principalOfCall(call), { name, amount, max, ...expiry }, options),
+  );
+  const { added, remaining, retryAfterMs }: TryAddBody = JSON.parse(body);
+  return {
+    added,
+    remaining: BigInt(remaining),
+    ...(retryAfterMs !== undefined && { retryAfter: durationFromMs(retryAfterMs) }),
+  };
 }
 
 /** Returns the body of the answer. With an idempotency key, that may be the answer to an earlier call with the same `request`. */

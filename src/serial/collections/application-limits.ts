@@ -1,4 +1,12 @@
-import { type ApplicationsReport, type LimitReport, Opcode, Removal, type WireTopology } from '@memdb/protocol';
+import {
+  type ApplicationsReport,
+  CounterEntryList,
+  type LimitReport,
+  Opcode,
+  Removal,
+  type WireTopology,
+} from '@memdb/protocol';
+import { TIMES_PER_LIFETIME_MAX } from '../../counters/lifetime.js';
 import { showBytes } from '../../model/byte-text.js';
 import { Condition, Effect } from '../../model/change.js';
 import { databaseAt } from '../../model/database-prefix.js';
@@ -30,6 +38,8 @@ const FITTING_SHARE = 0.5;
 const CROWDING_SHARE_MIN = 1 / 64;
 /** The share of its limit that the tombstones of a full application may take on one node. */
 const TOMBSTONE_SHARE = 1 / 8;
+
+const SCRATCH_ENTRIES = new CounterEntryList();
 
 const TOO_MANY_TOMBSTONES: ReplyError = refusal('memory-full', TOO_MANY_TOMBSTONES_MESSAGE);
 const APPLICATION_FULL: ReplyError = refusal('memory-full', APPLICATION_FULL_MESSAGE);
@@ -152,8 +162,17 @@ export class ApplicationLimits {
       change.condition === Condition.value &&
       change.value.length <= change.compared.length;
     return task === 'add' || (task === 'change' && change.effect >= Effect.put && !replaces)
-      ? this.refusalOf(task === 'add', view, start, length, isLimited)
+      ? this.refusalOf(task === 'add', view, start, length, isLimited && !this.#isRunningLimiter(operation))
       : this.refusalOfTombstone(hash, view, start, length);
+  }
+
+  /** A limiter goes on in a full application, while its register is no larger than one time to live makes it. */
+  #isRunningLimiter({ max, hash, key }: SerialOperation): boolean {
+    if (max === undefined) return false;
+    const { entries } = this.#options.store;
+    SCRATCH_ENTRIES.clear();
+    entries.collectEntries(hash, key.view, key.start, key.length, SCRATCH_ENTRIES);
+    return entries.hasRegister && (entries.register?.parts.size ?? 0) <= TIMES_PER_LIFETIME_MAX;
   }
 
   /** Why a write that stores no value must not leave a tombstone for a key that has no record. Only a replica knows. Hot path. */

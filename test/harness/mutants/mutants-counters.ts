@@ -7,6 +7,22 @@ const READS = 'dist/src/replicas/quorum-reads.js';
 /** Planted in counters. */
 export const COUNTER_MUTANTS: readonly Mutant[] = [
   {
+    name: 'limit-ignores-the-amount',
+    why: 'A bounded add is admitted whenever any room is left.',
+    workload: 'limiters',
+    file: 'dist/src/serial/counter-add.js',
+    find: 'result.number + amount > max)',
+    replace: 'result.number >= max)',
+  },
+  {
+    name: 'retried-add-forgets-its-sum',
+    why: 'The retry of an admitted add is told what is left as if the counter were empty.',
+    workload: 'limiters',
+    file: APPLY,
+    find: 'numbers[index] = operation.result.number',
+    replace: 'numbers[index] = 0n',
+  },
+  {
     name: 'removed-entry-comes-back',
     why: 'A replica takes an entry again that its removal has ended.',
     workload: 'ending-counters',

@@ -1,5 +1,7 @@
 import {
+  BOUNDED_AMOUNT_MAX,
   Consistency,
+  decodeBoundedAddReply,
   decodeCounterParts,
   decodeCounterValue,
   encodeCounterAdd,
@@ -9,20 +11,38 @@ import {
   Opcode,
   withLifetime,
 } from '@memdb/protocol';
-import type { AddOptions, CounterOptions, Key, ReadOptions, SerialAddOptions, WriteOptions } from '../options.js';
+import type {
+  AddOptions,
+  CounterOptions,
+  Key,
+  ReadOptions,
+  SerialAddOptions,
+  TryAddOptions,
+  WriteOptions,
+} from '../options.js';
 import { badArgument, keyLengthError } from '../request/failures.js';
 import { isValidKeyLength } from '../request/key-scratch.js';
 import { type PreparedRequest, type ReadBody, readNothing } from '../request/prepared-request.js';
 import { nameCalls } from '../request/tracing.js';
-import { checkedPrefixBytes, checkOptionNames } from './arguments.js';
+import { checkedOptions, checkedPrefixBytes, checkOptionNames } from './arguments.js';
 import type { Calls } from './calls.js';
-import { readSerialAddSum, serialAddOperation } from './serial-operation.js';
+import { boundedAddOperation, readSerialAddSum, serialAddOperation } from './serial-operation.js';
 import { encodeConsistency, expiryOf } from './settings.js';
 
 /** The sum of those adds to a counter that expire at one time, or never. */
 export interface CounterPart {
   readonly value: bigint;
   readonly expiresAt: Date | undefined;
+}
+
+/** The result of `counter.tryAdd`. */
+export interface TryAddResult {
+  /** Whether the amount fitted, and counts. */
+  readonly added: boolean;
+  /** How much more fits now. */
+  readonly remaining: bigint;
+  /** After how long the amount will fit, unless others add meanwhile. It is 0 if it was added, and absent if it never will fit. */
+  readonly retryAfterMs?: number;
 }
 
 /**
@@ -39,7 +59,7 @@ export class Counter {
   readonly #calledName: Key;
 
   static {
-    nameCalls(Counter.prototype, 'counter.', ['add', 'subtract', 'get', 'parts', 'delete'], (handle) => ({
+    nameCalls(Counter.prototype, 'counter.', ['add', 'tryAdd', 'subtract', 'get', 'parts', 'delete'], (handle) => ({
       key: handle.#calledName,
     }));
   }
@@ -82,6 +102,25 @@ export class Counter {
     const opcode = ttlMs + expiresAtMs === 0 ? Opcode.counterAdd : Opcode.counterAddExpiring;
     await this.#calls.prepared(this.#request(opcode, body, readNothing), options);
     return undefined;
+  }
+
+  /**
+   * Adds `amount` serially if the sum of the serial adds then is at most `max`, and otherwise counts nothing. With the handle's `ttlMs`
+   * that is a rate limiter, and without an expiry a quota.
+   *
+   * @example const { added, retryAfterMs } = await db.counter('logins:ada', { ttlMs: 1000 }).tryAdd(1n, { max: 5n });
+   */
+  async tryAdd(amount: bigint, options: TryAddOptions): Promise<TryAddResult> {
+    const { max, ...limits } = checkedOptions(options ?? {});
+    if (typeof amount !== 'bigint' || typeof max !== 'bigint')
+      throw badArgument('tryAdd takes an amount and a maximum as bigints, as in tryAdd(1n, { max: 5n }).');
+    if (amount < 1n || max < 0n || amount > BOUNDED_AMOUNT_MAX || max > BOUNDED_AMOUNT_MAX)
+      throw badArgument(`tryAdd takes an amount from 1 and a max from 0, both below 2^63, not ${amount} and ${max}.`);
+    this.#calls.ignored.warnOf('an add to a counter', limits);
+    const operation = boundedAddOperation({ name: this.#checkedName(), amount, max, ...this.#lifetime });
+    const { applied, value, waitMs } = await this.#calls.serial(operation, limits, decodeBoundedAddReply);
+    const result = { added: applied, remaining: value < max ? max - value : 0n };
+    return waitMs === undefined ? result : { ...result, retryAfterMs: waitMs };
   }
 
   /** Subtracts `amount`. Options and result are the same as for `add`. */

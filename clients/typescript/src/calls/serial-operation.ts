@@ -1,10 +1,12 @@
 import {
   type AnsweredRange,
+  type BoundedAdd,
   clientOperationId,
   decodeCommandsReply,
   decodeResolveReply,
   decodeResp,
   decodeSerialAddReply,
+  encodeBoundedAdd,
   encodeCommands,
   encodeSerialAdd,
   encodeSerialRequest,
@@ -80,6 +82,15 @@ export function serialAddOperation(
     namespace: Namespace.counter,
     key: name,
     encode,
+  };
+}
+
+export function boundedAddOperation(terms: Omit<BoundedAdd, 'id' | 'isRepeated'>): SerialOperation {
+  return {
+    opcode: Opcode.counterTryAdd,
+    namespace: Namespace.counter,
+    key: terms.name,
+    encode: (id, isRepeated) => encodeBoundedAdd({ ...terms, id, isRepeated }),
   };
 }
 

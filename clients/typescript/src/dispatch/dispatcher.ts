@@ -233,7 +233,9 @@ export class Dispatcher implements OperationHandler {
   #onErrorReply(operation: Operation, link: Link, refusal: MemDbError): void {
     const { part, opcode } = operation;
     const needed = featureOf(opcode);
-    const isTooOld = needed !== 0 && !link.hasFeature(needed) && !refusal.retryable;
+    // Operations since release 0.6.0 have no bit, so only that release's message shows its age.
+    const isUnknown = needed === 0 ? refusal.message.includes('does not know operation') : !link.hasFeature(needed);
+    const isTooOld = isUnknown && !refusal.retryable;
     const error = isTooOld ? olderNodeError(link.node, refusal) : refusal;
     if (part !== undefined && !part.isAlone && (error.code === 'batch-too-large' || error.code === 'frame-too-large')) {
       this.operations.detachFromLink(operation);

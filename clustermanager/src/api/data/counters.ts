@@ -1,4 +1,4 @@
-import { addToCounter } from '../../data/counters.js';
+import { addToCounter, tryAddToCounter } from '../../data/counters.js';
 import type { DataContext } from '../../data/data-context.js';
 import { getDataClient } from '../../data/data-context.js';
 import { ADD_TIMEOUT_MS } from '../../limits.js';
@@ -8,7 +8,7 @@ import type { Api } from '../environment.js';
 import { keyOf } from '../key-parameter.js';
 import { emptyResponse, failures, route } from '../route-parts.js';
 import { limitJson } from './bodies.js';
-import { counterAddSchema, parseExpiry, readQuery } from './data-schemas.js';
+import { counterAddSchema, parseExpiry, readQuery, tryAddResultSchema, tryAddSchema } from './data-schemas.js';
 import { noContent } from './values.js';
 import { rejectConditionalHeaders } from './versions.js';
 
@@ -49,6 +49,18 @@ const addRoute = {
   responses: { 200: sumResponse('the sum of the serial adds at consistency serial, and otherwise empty'), ...failures },
 } as const;
 
+const tryAddRoute = {
+  method: 'post',
+  path: `${PATH}/try-add`,
+  operationId: 'tryAddToCounter',
+  summary: 'Adds to a counter unless its serial adds would pass max: a rate limiter with ttl, and a quota without',
+  request: { ...addRoute.request, body: { content: { 'application/json': { schema: tryAddSchema } }, required: true } },
+  responses: {
+    200: { description: 'whether it was added', content: { 'application/json': { schema: tryAddResultSchema } } },
+    ...failures,
+  },
+} as const;
+
 export function registerDataCounters(api: Api, context: DataContext): void {
   api.openapi(getRoute, async (request) => {
     const query = request.req.valid('query');
@@ -73,6 +85,15 @@ export function registerDataCounters(api: Api, context: DataContext): void {
     const options = request.req.header('Idempotency-Key') === undefined ? {} : { timeoutMs: ADD_TIMEOUT_MS };
     return (await respondIdempotently(request, context.idempotent, () =>
       addToCounter(context, request.get('principal'), add, options),
+    )) as never;
+  });
+  api.openapi(route({ ...tryAddRoute, middleware: limitJson(context) }), async (request) => {
+    const name = keyOf(request.req.valid('param'), request.req.valid('query'));
+    const { amount = 1, max, ...expiry } = request.req.valid('json');
+    const add = { name, amount: BigInt(amount), max: BigInt(max), ...parseExpiry(expiry) };
+    const options = request.req.header('Idempotency-Key') === undefined ? {} : { timeoutMs: ADD_TIMEOUT_MS };
+    return (await respondIdempotently(request, context.idempotent, () =>
+      tryAddToCounter(context, request.get('principal'), add, options),
     )) as never;
   });
 }

@@ -72,15 +72,29 @@ export const listSchema = z
   .openapi('KeyPage');
 
 const AMOUNT_RULE = 'it must be a whole number of 64 bits, in quotes beyond 2^53';
+const int64 = z.union([z.int(AMOUNT_RULE), z.string().regex(/^-?\d{1,19}$/, AMOUNT_RULE)], AMOUNT_RULE);
 
 export const amountSchema = strictObjectSchema({
-  amount: z
-    .union([z.int(AMOUNT_RULE), z.string().regex(/^-?\d{1,19}$/, AMOUNT_RULE)], AMOUNT_RULE)
+  amount: int64
     .optional()
     .describe('a whole number of 64 bits, as text beyond 2^53; 1 when absent. Negative ones subtract'),
 });
 
 export const counterAddSchema = strictObjectSchema({ ...amountSchema.shape, consistency, ...expiry });
+
+export const tryAddSchema = strictObjectSchema({
+  amount: int64.optional().describe('a positive whole number, as text beyond 2^53; 1 when absent'),
+  max: int64.describe('the most that the serial adds may sum to'),
+  ...expiry,
+});
+
+export const tryAddResultSchema = z
+  .object({
+    added: z.boolean().describe('false: the amount did not fit, and nothing was counted'),
+    remaining: int64.describe('how much more fits now; text beyond 2^53'),
+    retryAfterMs: z.int().optional().describe('when the amount will fit: 0 if it was added, absent if it never will'),
+  })
+  .openapi('TryAddResult');
 
 export const quorumQuery = strictObjectSchema({
   ...keyQuery.shape,

@@ -12,6 +12,7 @@ const HIGHER_WEIGHTS: Readonly<Record<string, number>> = {
   redis: 4,
   counters: 6,
   'ending-counters': 8,
+  limiters: 6,
   moves: 6,
   watch: 4,
   backup: 6,

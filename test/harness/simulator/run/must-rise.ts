@@ -66,6 +66,7 @@ export const MUST_RISE: Readonly<Record<string, readonly string[]>> = {
   'atomic-limits': ['writes_beyond_limits'],
   'shared-connections': ['shared_connections_judged'],
   'atomic-reads': ['atomic_reads_judged', 'atomic_scans_judged', 'serial_roundless_reads_total'],
+  limiters: ['adds_admitted', 'adds_refused', 'adds_admitted_at_limit'],
   'ending-counters': ['counters_deleted', 'audit_purged_total'],
   applications: ['application_writes', 'applications_removed'],
   'watched-database': ['database_events'],

@@ -2,6 +2,7 @@ import {
   FORMAT_APPLICATIONS,
   FORMAT_COLLECTIONS,
   FORMAT_DATABASE_LIMITS,
+  FORMAT_HIGHEST,
   FORMAT_WHOLE_REDIS,
 } from '../../../../src/model/cluster-format.js';
 import { SERIAL_REMEMBERED_IDS } from '../../../../src/serial/limits.js';
@@ -17,6 +18,7 @@ import { TinyDatabases } from '../actors/atomic/tiny-databases.js';
 import { EndingCounters } from '../actors/client/ending-counters.js';
 import { LibraryLocks } from '../actors/client/library-locks.js';
 import { LibraryTransactions } from '../actors/client/library-transactions.js';
+import { Limiters } from '../actors/client/limiters.js';
 import { Tenants } from '../actors/client/tenants.js';
 import { WatchedDatabase } from '../actors/client/watched-database.js';
 import { EndlessScripts } from '../actors/collections/endless-scripts.js';
@@ -350,6 +352,12 @@ export const PROFILES: Readonly<Record<string, ProfileMaker>> = {
     const { purgePace, partitions } = shortLived(profile, random);
     const watch = { programs: 0, limits: { walkRecords: 40, stepKeys: 40, deletionsKeptMs: random.pick([0, 1000]) } };
     return { ...profile, purgePace, partitions, watch, counters: 0, formatMin: FORMAT_APPLICATIONS };
+  },
+  /** Rate limiters and quotas, also in an application at its limit. */
+  limiters: (random) => {
+    const profile = withIncidents(Limiters, random);
+    const { purgePace, partitions } = shortLived(profile, random);
+    return { ...profile, purgePace, partitions, counters: 0, formatMin: FORMAT_HIGHEST };
   },
   /** Applications that are created, rotated and removed while they write. */
   applications: (random) => {

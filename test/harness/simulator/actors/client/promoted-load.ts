@@ -13,6 +13,7 @@ import { libraryClient } from '../connections.js';
 const REGISTERS = ['x', 'y', 'z'];
 const ATOMIC = 16;
 const PAUSE_MS = 250;
+const QUOTA = 300n;
 
 /** `whole`: before the cut. `cut`: until the survivors serve. */
 export type Phase = 'whole' | 'cut' | 'promoted';
@@ -41,6 +42,8 @@ export class PromotedLoad {
   readonly #newTokens: number[] = [];
   /** The steps of the atomic database that were committed after the promotion. */
   readonly #steps: number[] = [];
+  /** What the quota had left after each add that it admitted after the promotion. */
+  readonly #remainders: bigint[] = [];
   readonly #loops: Promise<void>[] = [];
   readonly #followers: Client[] = [];
   #values = 0;
@@ -71,6 +74,10 @@ export class PromotedLoad {
       repeat((isLate) => this.#step(db, isLate)),
       // A call that waits for a partition without a majority must not hold up those on others.
       repeat(async () => void db.cas(`spread${++this.#values}`, undefined, 'v').catch(() => {})),
+      repeat(async (isLate) => {
+        const { added, remaining } = await db.counter('quota').tryAdd(1n, { max: QUOTA });
+        if (added && isLate) this.#remainders.push(remaining);
+      }),
       repeat(async (isLate) => {
         const lock = await db.tryLock('lock', { leaseMs: 1000 });
         if (lock === undefined) return;
@@ -180,6 +187,9 @@ export class PromotedLoad {
     await Promise.all(this.#writes.map((write) => this.#checkWrite(db, write, base, loss)));
     await this.#checkDatabase(db);
     for (const key of REGISTERS) this.#checkRegister(key);
+    const [used, left] = [await db.counter('quota').get(), this.#remainders];
+    if (used > QUOTA || new Set(left).size < left.length || left.some((remaining) => QUOTA - remaining > used))
+      this.#fail(`the quota is at ${used}, and has had ${left} left since the promotion`);
     const [highest, lowest] = [Math.max(...this.#oldTokens), Math.min(...this.#newTokens)];
     if (highest >= lowest) this.#fail(`the old side has granted the token ${highest}, and the promoted one ${lowest}`);
   }

@@ -20,6 +20,11 @@ public final class AsyncCounter {
     return Call.futureOf(() -> calls.add(name, amount, false, expiry, options));
   }
 
+  /** As {@link Counter#tryAdd}. */
+  public CompletableFuture<TryAddResult> tryAdd(long amount, long max, Option... options) {
+    return Call.futureOf(() -> calls.tryAdd(name, amount, max, expiry, options));
+  }
+
   /** As {@link Counter#subtract}. */
   public CompletableFuture<Long> subtract(long amount, Option... options) {
     return Call.futureOf(() -> calls.add(name, amount, true, expiry, options));

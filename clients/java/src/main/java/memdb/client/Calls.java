@@ -103,6 +103,14 @@ final class Calls {
     return serial(SerialRequest.add(written(name), amount, subtracts, expiry), choices);
   }
 
+  Call<TryAddResult> tryAdd(byte[] name, long amount, long max, Expiry expiry, Option[] options) {
+    Choices choices = new Choices("tryAdd", Choices.TIMEOUT, options);
+    if (amount < 1 || max < 0) {
+      throw Failures.badArgument("tryAdd takes an amount from 1 and a max from 0, not " + amount + " and " + max + ".");
+    }
+    return serial(SerialRequest.tryAdd(written(name), amount, max, expiry), choices);
+  }
+
   Call<Void> addPlain(byte[] name, long amount, boolean subtracts, Expiry expiry, Option[] options) {
     String call = subtracts ? "subtract" : "add";
     Choices choices = new Choices(call + "Plain", Choices.CONSISTENCY, options);

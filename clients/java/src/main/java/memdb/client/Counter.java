@@ -29,6 +29,14 @@ public final class Counter {
     return calls.add(name, amount, false, expiry, options).await();
   }
 
+  /**
+   * Adds serially if the sum of the serial adds then is at most {@code max}, and otherwise counts nothing. With the
+   * handle's {@link Option#ttl} that is a rate limiter, and without an expiry a quota. The amount is positive.
+   */
+  public TryAddResult tryAdd(long amount, long max, Option... options) {
+    return calls.tryAdd(name, amount, max, expiry, options).await();
+  }
+
   /** As {@link #add}, with the opposite sign. */
   public long subtract(long amount, Option... options) {
     return calls.add(name, amount, true, expiry, options).await();

@@ -70,8 +70,10 @@ final class Dispatcher {
   }
 
   void onRefused(Operation<?> operation, Link link, MemDbException refusal) {
-    boolean isTooOld =
-        (Wire.featureOf(operation.request.opcode()) & ~link.peer.features()) != 0 && !refusal.isRetryable();
+    // Operations since release 0.6.0 have no bit, so only that release's message shows its age.
+    boolean isUnknown = (Wire.featureOf(operation.request.opcode()) & ~link.peer.features()) != 0
+        || refusal.getMessage().contains("does not know operation");
+    boolean isTooOld = isUnknown && !refusal.isRetryable();
     MemDbException error = isTooOld ? Failures.olderNode(link.node(), refusal) : refusal;
     if (operation.overcomes(error)) return;
     ErrorCode code = error.code();

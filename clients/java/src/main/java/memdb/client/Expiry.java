@@ -27,8 +27,11 @@ record Expiry(int option, long ms) {
 
   /** The body of an add to a counter. One that expires ends with a time to live and a time, of which one is 0. */
   byte[] appendedTo(byte[] add) {
-    if (option == 0) return add;
+    return option == 0 ? add : writeLifetimeTo(new BodyWriter(add.length + 16).bytes(add)).finish();
+  }
+
+  BodyWriter writeLifetimeTo(BodyWriter body) {
     boolean isTtl = option == Wire.OPTION_TTL;
-    return new BodyWriter(add.length + 16).bytes(add).u64(isTtl ? ms : 0).u64(isTtl ? 0 : ms).finish();
+    return body.u64(isTtl ? ms : 0).u64(isTtl ? 0 : ms);
   }
 }

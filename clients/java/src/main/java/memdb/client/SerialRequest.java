@@ -1,7 +1,9 @@
 package memdb.client;
 
+import java.time.Duration;
 import java.util.Arrays;
 import java.util.Base64;
+import java.util.Optional;
 import java.util.OptionalLong;
 import java.util.function.Function;
 
@@ -46,6 +48,14 @@ record SerialRequest<T>(int opcode, Request.Target target, byte[] body, int idAt
     });
   }
 
+  static SerialRequest<TryAddResult> tryAdd(byte[] name, long amount, long max, Expiry expiry) {
+    int moreBytes = ID_BYTES + 24;
+    BodyWriter head = KeyRequests.headWithAmount(SERIAL, Wire.OPTION_OPERATION, name, amount, false, moreBytes);
+    byte[] body = expiry.writeLifetimeTo(head.zeros(ID_BYTES).u64(max)).finish();
+    return new SerialRequest<>(Wire.COUNTER_TRY_ADD, Request.Target.counter(name), body, body.length - moreBytes,
+        frame -> tryAddResult(frame, max));
+  }
+
   /** Asks for the outcome of the operation with this id. That changes no value, so it may be repeated. */
   static Request<Resolution> resolve(String operationId) {
     byte[] named = operationId.matches("[\\w-]+") && operationId.length() % 4 != 1
@@ -86,10 +96,11 @@ record SerialRequest<T>(int opcode, Request.Target target, byte[] body, int idAt
     return new Request<>(opcode, Request.Kind.SERIAL, filled, target.skipping(copy), this::answer);
   }
 
-  /** In the reply to a cas or a change, the flag "applied" follows the stamp. */
+  /** In the reply to a cas, a change or a tryAdd, the flag "applied" follows the stamp. */
   private Answer<T> answer(Frame frame) {
     if (opcode == Wire.EXECUTE) return Command.answer(frame, reader);
-    boolean isRefused = (opcode == Wire.CAS || opcode == Wire.CHANGE) && frame.body().peek(Wire.STAMP_BYTES) == 0;
+    boolean isConditional = opcode == Wire.CAS || opcode == Wire.CHANGE || opcode == Wire.COUNTER_TRY_ADD;
+    boolean isRefused = isConditional && frame.body().peek(Wire.STAMP_BYTES) == 0;
     return new Answer<>(reader.apply(frame), !isRefused, null);
   }
 
@@ -142,6 +153,19 @@ record SerialRequest<T>(int opcode, Request.Target target, byte[] body, int idAt
     } catch (NumberFormatException notANumber) {
       throw new MalformedException("a sum that is no number");
     }
+  }
+
+  private static TryAddResult tryAddResult(Frame frame, long max) {
+    BodyReader body = frame.body();
+    body.stamp();
+    boolean added = body.flag();
+    boolean hasWait = body.flag();
+    body.zeros(2);
+    long sum = body.i64();
+    Optional<Duration> wait = Optional.of(Duration.ofMillis(body.u53())).filter(any -> hasWait);
+    // After subtractions the room may exceed a long.
+    long remaining = sum >= max ? 0 : max - sum < 0 ? Long.MAX_VALUE : max - sum;
+    return body.finish(new TryAddResult(added, remaining, wait));
   }
 
   private static Resolution resolution(Frame frame) {

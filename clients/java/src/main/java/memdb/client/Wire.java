@@ -31,6 +31,7 @@ final class Wire {
   static final int COUNTER_ADD_EXPIRING = 0x55;
   static final int COUNTER_DELETE = 0x56;
   static final int COUNTER_PARTS = 0x57;
+  static final int COUNTER_TRY_ADD = 0x58;
   static final int HELLO = 0x70;
   static final int WELCOME = 0x71;
   static final int PROOF = 0x72;

@@ -324,6 +324,18 @@ class ClusterTest {
   }
 
   @Test
+  void tryAddAdmitsWhatFits() {
+    Counter limiter = db.counter("limiter", HOUR);
+    assertEquals(new TryAddResult(true, 1, Optional.of(Duration.ZERO)), limiter.tryAdd(2, 3));
+    TryAddResult refused = Checks.result(db.async().counter("limiter", HOUR).tryAdd(2, 3));
+    assertEquals(List.of(false, 1L), List.of(refused.added(), refused.remaining()));
+    assertTrue(refused.retryAfter().orElseThrow().toMinutes() > 50);
+    assertEquals(new TryAddResult(false, 1, Optional.empty()), limiter.tryAdd(4, 3));
+    assertEquals(2, limiter.get());
+    refusal(ErrorCode.BAD_REQUEST, () -> limiter.tryAdd(0, 3));
+  }
+
+  @Test
   void countersExpireAndAreDeleted() {
     Instant soon = Instant.ofEpochMilli(System.currentTimeMillis() + 600_000);
     Counter counter = db.counter("ending");

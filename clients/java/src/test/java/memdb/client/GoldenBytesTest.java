@@ -181,6 +181,10 @@ class GoldenBytesTest {
     SerialRequest<Long> add = SerialRequest.add(hits, -(TWO_32 + 5), false, Expiry.NEVER);
     assertArrayEquals(document.bytes("counter-add-serial"), add.copy(ID, true, 1).body());
     assertEquals(-(TWO_32 + 5), add.reader().apply(document.body("counter-add-serial-reply")));
+    SerialRequest<TryAddResult> bounded = SerialRequest.tryAdd(hits, 2, 5, Expiry.after(1000));
+    assertArrayEquals(document.bytes("counter-try-add"), bounded.copy(ID, false, 0).body());
+    assertEquals(new TryAddResult(false, 1, Optional.of(Duration.ofMillis(250))),
+        bounded.reader().apply(document.body("counter-try-add-reply")));
     assertEquals(-(TWO_32 + 5), read(KeyRequests.counterGet(2, hits), "counter-get-reply"));
   }
 

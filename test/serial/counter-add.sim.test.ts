@@ -1,0 +1,160 @@
+import { MemDbError } from '@memdb/client';
+import test from 'ava';
+import fc from 'fast-check';
+import { expiryOfSerialAdd, TIMES_PER_LIFETIME_MAX } from '../../src/counters/lifetime.js';
+import { Applications } from '../../src/provisioning/applications.js';
+import { partsAfterAdd } from '../../src/serial/counter-add.js';
+import { SerialOperation } from '../../src/serial/operation.js';
+import { BackupStage } from '../backup/backup-stage.js';
+import { all, staged } from '../client/support/staged.js';
+import { applicationClient, operatorOptions } from '../harness/simulator/actors/client/application-access.js';
+
+const THREE = { nodes: 3 };
+const FIVE = { max: 5n };
+
+test('a serial add is rounded up by at most a sixteenth, and one lifetime has few expiries', (t) => {
+  const property = fc.property(fc.integer({ min: 1e12, max: 2e12 }), fc.nat(30), fc.nat(999), (nowMs, bits, more) => {
+    const ttlMs = 2 ** bits + more;
+    const extraMs = expiryOfSerialAdd(nowMs, ttlMs) - nowMs - ttlMs;
+    const times = Array.from({ length: 200 }, (_, at) =>
+      expiryOfSerialAdd(nowMs + Math.floor((at * ttlMs) / 200), ttlMs),
+    );
+    return extraMs >= 0 && extraMs <= ttlMs / 16 && new Set(times).size <= TIMES_PER_LIFETIME_MAX;
+  });
+  t.notThrows(() => fc.assert(property));
+});
+
+test('a limiter admits no more while the clocks of the nodes differ', (t) => {
+  const operation = new SerialOperation();
+  operation.setAdd(1n, { ttlMs: 1000, expiresAtMs: 0 }, 1n);
+  const turn = { wallMs: 10_000, beginMs: 8000 };
+  t.is(partsAfterAdd(partsAfterAdd(new Map(), operation, turn) ?? new Map(), operation, turn), undefined);
+});
+
+test('a cluster of an older format refuses tryAdd, and says why', async (t) => {
+  const stage = new BackupStage(1, { awaits: true, formats: new Map([['n1', 6]]) });
+  const error = { code: 'not-supported', message: /format 7/ };
+  await t.throwsAsync(stage.settle(stage.db.counter('c').tryAdd(1n, FIVE)), error);
+});
+
+staged('a limiter admits all calls within its limit, and exactly its maximum of a burst', THREE, async (t, stage) => {
+  const steady = stage.db.counter('steady', { ttlMs: 1000 });
+  for (let call = 0; call < 20; call++) {
+    t.true((await steady.tryAdd(1n, FIVE)).added);
+    await stage.pause(215);
+  }
+  const burst = stage.db.counter('burst', { ttlMs: 60_000 });
+  const results = await Promise.all(Array.from({ length: 300 }, () => burst.tryAdd(1n, FIVE)));
+  t.deepEqual(
+    results.slice(0, 5),
+    [4n, 3n, 2n, 1n, 0n].map((remaining) => ({ added: true, remaining, retryAfterMs: 0 })),
+  );
+  t.deepEqual([results.filter(({ added }) => added).length, await burst.get()], [5, 5n]);
+});
+
+staged('a refused amount fits when it is told, and no sooner', {}, async (t, stage) => {
+  const limiter = stage.db.counter('c', { ttlMs: 1000 });
+  for (const amount of [1n, 2n, 2n]) {
+    await limiter.tryAdd(amount, FIVE);
+    await stage.pause(200);
+  }
+  const { added, remaining, retryAfterMs = 0 } = await limiter.tryAdd(3n, FIVE);
+  t.deepEqual([added, remaining], [false, 0n]);
+  await stage.pause(retryAfterMs - 30);
+  t.like(await limiter.tryAdd(3n, FIVE), { added: false, remaining: 1n });
+  await stage.pause(30);
+  t.true((await limiter.tryAdd(3n, FIVE)).added);
+  t.deepEqual(await limiter.tryAdd(6n, FIVE), { added: false, remaining: 0n });
+});
+
+staged('a quota bounds only the serial adds, and bad arguments are refused', {}, async (t, { db }) => {
+  const quota = db.counter('c');
+  await quota.add(100n);
+  t.deepEqual(await quota.tryAdd(4n, FIVE), { added: true, remaining: 1n, retryAfterMs: 0 });
+  t.deepEqual(await quota.tryAdd(2n, FIVE), { added: false, remaining: 1n });
+  t.deepEqual(await quota.tryAdd(1n, { max: 2n }), { added: false, remaining: 0n });
+  await quota.subtract(1n, { consistency: 'serial' });
+  t.like(await quota.tryAdd(2n, FIVE), { added: true, remaining: 0n });
+  for (const [amount, options] of [
+    [0n, FIVE],
+    [-1n, FIVE],
+    [1, FIVE],
+    [1n, undefined],
+    [1n, 5n],
+    [1n, { max: 5 }],
+    [1n, { max: -1n }],
+    [2n ** 63n, FIVE],
+    [1n, { max: 5n, limit: 1 }],
+  ])
+    await t.throwsAsync(quota.tryAdd(amount as bigint, options as typeof FIVE), { code: 'bad-request' });
+  t.is(await quota.get(), 105n);
+});
+
+staged('a burst that waits for a dead proposer counts once, and from when it is admitted', THREE, async (t, stage) => {
+  const { db, cluster, world } = stage;
+  for (const name of cluster.names) {
+    const limiter = db.counter(name, { ttlMs: 200 });
+    await limiter.tryAdd(6n, FIVE);
+    for (const paused of cluster.names) if (paused !== name) world.pause(paused);
+    const calls = Promise.all(Array.from({ length: 20 }, () => limiter.tryAdd(1n, FIVE)));
+    await stage.pause(400);
+    for (const paused of cluster.names) if (paused !== name) world.resume(paused);
+    const admitted = (await calls).filter(({ added }) => added).length;
+    // The first round may have admitted five before the pause.
+    t.true(admitted >= 5 && admitted <= 10, `${admitted}`);
+    await stage.pause(3000);
+  }
+});
+
+staged('a refusal leaves nothing behind', THREE, async (t, stage) => {
+  t.deepEqual(await stage.db.counter('c').tryAdd(6n, FIVE), { added: false, remaining: 5n });
+  t.deepEqual(await all(stage.db.counters()), []);
+  while (stage.cluster.node('n1').store?.stats().registers !== 0) await stage.pause(1000);
+});
+
+staged('a refused retry keeps a late first attempt from counting', THREE, async (t, stage) => {
+  const { db, cluster, world } = stage;
+  for (const name of cluster.names) {
+    const limiter = db.counter(name, { ttlMs: 4000 });
+    await limiter.tryAdd(5n, FIVE);
+    world.cut('operator', name, { oneWay: true });
+    const late = await limiter.tryAdd(1n, FIVE);
+    await limiter.subtract(5n, { consistency: 'serial' });
+    world.heal('operator', name);
+    await stage.pause(200);
+    t.false(late.added);
+    t.true((await limiter.get()) <= 0n);
+    await stage.pause(3000);
+  }
+});
+
+staged('a limiter goes on in a full application, which gets no new counter', THREE, async (t, stage) => {
+  const operator = new Applications(operatorOptions(stage.cluster, stage.ports, 5000));
+  const db = applicationClient(stage.cluster, stage.ports, await operator.create('shop', { memory: 64 * 1024 }));
+  const limiter = db.counter('old', { ttlMs: 1000 });
+  await limiter.tryAdd(1n, FIVE);
+  for (let at = 0; !((await db.set(`k${at}`, 'x'.repeat(30_000)).catch((error) => error)) instanceof MemDbError); at++);
+  for (let window = 0; window < 3; window++) {
+    await stage.pause(1100);
+    const results = await Promise.all(Array.from({ length: 7 }, () => limiter.tryAdd(1n, FIVE)));
+    t.is(results.filter(({ added }) => added).length, 5);
+  }
+  await t.throwsAsync(db.counter('new').tryAdd(1n, FIVE), { code: 'memory-full' });
+  const at = (ms: number) => db.counter('old', { expiresAt: new Date(stage.ports.clock.wallMs() + 60_000 + ms) });
+  const grow = async (): Promise<void> => {
+    for (let ms = 0; ms < 50; ms++) await at(1000 * ms).tryAdd(1n, { max: 1000n });
+  };
+  await t.throwsAsync(grow(), { code: 'memory-full' });
+});
+
+test('a quota and a window are as full after a restore as before', async (t) => {
+  const [from, to] = [1, 2].map((seed) => new BackupStage(seed, { awaits: true }));
+  const tryAdds = ({ db }: BackupStage, amount: bigint) =>
+    Promise.all([{}, { ttlMs: 3_600_000 }].map((life, at) => db.counter(`c${at}`, life).tryAdd(amount, FIVE)));
+  await from.settle(tryAdds(from, 4n));
+  await from.backup();
+  await to.restore({ target: from.target() });
+  const [quota, window] = await to.settle(tryAdds(to, 2n));
+  t.deepEqual([quota, window.added, window.remaining], [{ added: false, remaining: 1n }, false, 1n]);
+  t.true((window.retryAfterMs ?? 0) > 3_500_000);
+});
