@@ -21,6 +21,8 @@ export interface SharedKey {
 export interface ClientKey extends SharedKey {
   /** Whether the key may not do everything. The nodes know its rights, and enforce them. */
   readonly isRestricted?: boolean;
+  /** The same for all keys of one application. What the manager keeps for one of them serves the others too. */
+  readonly owner?: string | undefined;
 }
 
 /**

@@ -1,5 +1,6 @@
 import { createHmac } from 'node:crypto';
 import { isRestoring, type WireApplication } from '@memdb/protocol';
+import { keyIdOfApplication } from '../model/key-owner.js';
 import { Rights } from '../model/rights.js';
 import type { SharedKey } from './key-ring.js';
 
@@ -8,7 +9,7 @@ export function keysOfApplication(root: Uint8Array, application: WireApplication
   if (isRestoring(application)) return [];
   const { name, first, count, salts } = application;
   return salts.map((salt) => {
-    const id = `${name}.${salt.slice(0, 8)}`;
+    const id = keyIdOfApplication(name, salt);
     const secret = createHmac('sha256', root).update(`memdb application ${name} ${salt}`).digest();
     const rights = new Rights(id, { application: name, atomicFrom: first, atomicCount: count });
     return { id, role: 'client', secret, rights };

@@ -52,7 +52,12 @@ export class ManagerCredentialFiles {
   }
 
   get access(): ManagerAccess {
-    const derived = this.#applicationKeys.map(({ id, secret }) => ({ id, secret, isRestricted: true }));
+    const derived = this.#applicationKeys.map(({ id, secret, rights }) => ({
+      id,
+      secret,
+      isRestricted: true,
+      owner: rights?.owner,
+    }));
     return { ...this.#access, clientKeys: [...this.#access.clientKeys, ...derived] };
   }
 

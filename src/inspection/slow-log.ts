@@ -13,21 +13,21 @@ export interface SlowRequest extends Omit<ReportedSlowRequest, keyof ReportedKey
 export class SlowLog {
   /** Oldest first. */
   readonly #requests: SlowRequest[] = [];
-  /** For each client key that has reset the log, the first id that it sees. */
+  /** For each client key or application that has reset the log, the first id that it sees. */
   readonly #firstIds: Map<string, number> = new Map();
   #nextId = 0;
   #secondStartMs: number = Number.NEGATIVE_INFINITY;
   #keptThisSecond = 0;
 
-  /** Newest first. With `clientKey`, only those that came after its last reset. */
-  list(clientKey = ''): SlowRequest[] {
-    const firstId = this.#firstIds.get(clientKey) ?? 0;
+  /** Newest first. With `owner`, only those that came after its last reset. */
+  list(owner = ''): SlowRequest[] {
+    const firstId = this.#firstIds.get(owner) ?? 0;
     return this.#requests.filter(({ id }) => id >= firstId).reverse();
   }
 
-  /** Empties the log for one client key. The others, and the operator, still see all of it. */
-  resetFor(clientKey: string): void {
-    this.#firstIds.set(clientKey, this.#nextId);
+  /** Empties the log for one client key or application. The others, and the operator, still see all of it. */
+  resetFor(owner: string): void {
+    this.#firstIds.set(owner, this.#nextId);
   }
 
   /** Notes a slow request that has ended now. `describe` is called only if the request is kept. */

@@ -19,6 +19,8 @@ export interface ExpirationsOptions {
 export class Expirations {
   readonly #telemetry: Telemetry;
   readonly #byDatabase: Map<number, Counter> = new Map();
+  /** What the counter of a database showed when that got its present application. */
+  readonly #earlier: Map<number, number> = new Map();
 
   constructor({ sets, store, turn, telemetry }: ExpirationsOptions) {
     this.#telemetry = telemetry;
@@ -39,7 +41,15 @@ export class Expirations {
     counter.value += keys;
   }
 
+  /** `totalOf` counts from zero for these databases, which a new application has got. The metrics go on. */
+  restart(range: DatabaseRange): void {
+    for (const [database, { value }] of this.#byDatabase) if (range.has(database)) this.#earlier.set(database, value);
+  }
+
   totalOf(range: DatabaseRange): number {
-    return [...this.#byDatabase].reduce((sum, [database, { value }]) => sum + (range.has(database) ? value : 0), 0);
+    let total = 0;
+    for (const [database, { value }] of this.#byDatabase)
+      if (range.has(database)) total += value - (this.#earlier.get(database) ?? 0);
+    return total;
   }
 }

@@ -8,6 +8,7 @@ import {
   PARTITIONED_DATABASES,
 } from './database-prefix.js';
 import { DatabaseRange } from './database-range.js';
+import { ownerOfApplicationKey } from './key-owner.js';
 import { isLibrariesKey } from './libraries-key.js';
 import { PrefixList } from './prefix-list.js';
 
@@ -42,6 +43,8 @@ const QUOTED_BYTES_MAX = 64;
  */
 export class Rights {
   readonly keyId: string;
+  /** See `ownerOfKey`. */
+  readonly owner: string;
   readonly grants: Grants;
   /** A key of role `viewer` has no right to any data, and may ask a node only about its state. */
   readonly isViewer: boolean;
@@ -64,6 +67,7 @@ export class Rights {
     this.range = atomicFrom === undefined ? DatabaseRange.ALL : new DatabaseRange(atomicFrom, atomicCount);
     this.#mayFlush = grants.flush !== false;
     this.keyId = keyId;
+    this.owner = grants.application === undefined ? keyId : ownerOfApplicationKey(keyId);
     this.grants = grants;
     this.isViewer = isViewer;
     this.#readable = new PrefixList([...write, ...read]);

@@ -1,6 +1,8 @@
-import { type ApplicationsReport, NO_APPLICATIONS, type WireTopology } from '@memdb/protocol';
+import { type ApplicationsReport, NO_APPLICATIONS, type WireApplication, type WireTopology } from '@memdb/protocol';
 import { ApplicationKeys, digestOfRoot } from '../config/application-keys.js';
 import type { SharedKey } from '../config/key-ring.js';
+import { DatabaseRange } from '../model/database-range.js';
+import { keyIdOfApplication, ownerOfApplicationKey } from '../model/key-owner.js';
 import type { ClusterComponents } from './cluster-components.js';
 import type { NodeKeys, NodeOptions } from './options.js';
 import type { NodeState } from './status.js';
@@ -22,6 +24,15 @@ export function withApplicationKeys(options: NodeOptions, topology: () => WireTo
     },
     redis: redis && { ...redis, clientKeys: () => [...redis.clientKeys(), ...all()] },
   };
+}
+
+/** The databases of the applications that `next` has and `last` has not, which may have belonged to others before. */
+export function rangesOfNewApplications(last: WireTopology | undefined, next: WireTopology): DatabaseRange[] {
+  const ownerOf = ({ name, salts }: WireApplication): string =>
+    ownerOfApplicationKey(keyIdOfApplication(name, salts[0] ?? ''));
+  const known = new Set(last?.applications?.all.map(ownerOf));
+  const added = next.applications?.all.filter((one) => !known.has(ownerOf(one))) ?? [];
+  return added.map(({ first, count }) => new DatabaseRange(first, count));
 }
 
 export function reportApplications(

@@ -19,7 +19,7 @@ import type { ReplicationComponents } from '../server/replication-components.js'
 import type { Server } from '../server/server.js';
 import type { Store } from '../storage/store.js';
 import type { Watches } from '../watch/watches.js';
-import { withApplicationKeys } from './applications.js';
+import { rangesOfNewApplications, withApplicationKeys } from './applications.js';
 import { reportAtomicDatabases } from './atomic-databases.js';
 import type { CatchUp } from './catch-up.js';
 import { type ClusterComponents, joinCluster, memberNumber } from './cluster-components.js';
@@ -470,6 +470,10 @@ export class Node {
     const last = this.#topology;
     this.#applyTopology(topology);
     this.#disconnectRejectedPeers();
+    for (const range of rangesOfNewApplications(last, topology)) {
+      this.#redis?.traffic.restart(range);
+      this.replication?.expirations.restart(range);
+    }
     this.#options.telemetry.log('info', 'epoch', {
       epoch: topology.epoch,
       format: formatOf(topology),

@@ -13,6 +13,7 @@ import {
 } from '@memdb/protocol';
 import { digestOfRoot, keysOfApplication } from '../config/application-keys.js';
 import * as kind from '../config/setting-kind.js';
+import { rotatedSalt } from '../model/key-owner.js';
 import { ATOMIC_COUNT_MAX } from '../model/rights.js';
 import { parseAddress } from '../ports/address.js';
 import type { Random } from '../ports/random.js';
@@ -98,10 +99,10 @@ export class Applications {
   /** Issues a second secret. During a rotation it gives that secret again. */
   async rotate(name: string): Promise<WithUrls> {
     this.#requireRoot(await this.registry.read(), true);
-    return this.#withUrls(
-      name,
-      await this.#edit(name, ({ salts }) => ({ salts: [...salts, this.#newSalt()].slice(0, 2) })),
-    );
+    const view = await this.#edit(name, ({ salts }) => ({
+      salts: [salts[0], salts[1] ?? rotatedSalt(salts[0], this.#newSalt())],
+    }));
+    return this.#withUrls(name, view);
   }
 
   async finishRotation(name: string): Promise<Described> {

@@ -56,3 +56,16 @@ test('the idempotency cache is bounded in bytes, but never evicts a request in f
   end(answer('once'));
   t.deepEqual([(await slow).body, (await repeat).body], ['once', 'once']);
 });
+
+test('a sender that floods the idempotency cache loses only its own responses, also empty ones', async (t) => {
+  for (const flood of ['', 'x'.repeat(IDEMPOTENT_BYTES_MAX / 8)]) {
+    const answers = new IdempotentAnswers(() => 0, 20);
+    const ask = async (who: string, key: string, body: string) =>
+      (await answers.answer(who, key, 'POST /a', async () => answer(body))).body;
+    await ask('quiet', '0', 'once');
+    for (let key = 0; key < 30; key++) await ask('loud', `${key}`, flood);
+    t.is(await ask('quiet', '0', 'twice'), 'once');
+    t.true((await ask('loud', '29', 'twice')) === flood);
+    t.true((await ask('loud', '0', 'twice')) === 'twice');
+  }
+});

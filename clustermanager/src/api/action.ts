@@ -3,7 +3,7 @@ import type { Context } from 'hono';
 import type { ManagerContext } from '../context.js';
 import type { LogFields } from '../options.js';
 import type { Answer, IdempotentAnswers } from '../requests/idempotency.js';
-import { failureAnswer } from '../requests/idempotency.js';
+import { failureAnswer, senderOf } from '../requests/idempotency.js';
 import { problemOf } from '../requests/problem.js';
 import type { ApiEnvironment } from './environment.js';
 
@@ -50,10 +50,9 @@ export async function respondIdempotently(
   run: () => Promise<Answer>,
 ): Promise<Response> {
   const key = context.req.header('Idempotency-Key');
-  const { name } = context.get('actor');
   const answer = await (key === undefined
     ? run()
-    : idempotent.answer(name, key, await requestFingerprint(context.req), run));
+    : idempotent.answer(senderOf(context.get('principal')), key, await requestFingerprint(context.req), run));
   return context.body(answer.body, answer.status as 200, { 'Content-Type': answer.contentType, ...answer.headers });
 }
 

@@ -1,5 +1,5 @@
 import { createHmac, timingSafeEqual } from 'node:crypto';
-import type { ManagerAccess, SharedKey } from '../options.js';
+import type { ClientKey, ManagerAccess } from '../options.js';
 
 /** The role of a bearer token: `admin` opens all routes, `client` the data routes, `viewer` the state of the cluster. */
 export type TokenRole = 'admin' | 'client' | 'viewer';
@@ -11,6 +11,8 @@ export interface Principal {
   readonly name: string;
   /** The client key whose rights the token carries; undefined for other roles and for a static token. */
   readonly clientKeyId?: string;
+  /** Set for the key of an application, and the same for all its secrets. */
+  readonly owner?: string;
   /** When the token expires, in Unix milliseconds; undefined for the static token from the settings. */
   readonly expiresAtMs: number | undefined;
 }
@@ -18,7 +20,7 @@ export interface Principal {
 /** The access keys and the static bearer token that the manager accepts for one role. */
 export interface TokenSource {
   readonly role: TokenRole;
-  readonly keys: readonly SharedKey[];
+  readonly keys: readonly ClientKey[];
   /** A static bearer token from the settings, which is always accepted; undefined if there is none. */
   readonly configured: string | undefined;
 }
@@ -58,7 +60,7 @@ export class Tokens {
   }
 
   /** The access keys that may log in with the given role. */
-  keys(role: TokenRole): readonly SharedKey[] {
+  keys(role: TokenRole): readonly ClientKey[] {
     return this.#sources.find((source) => source.role === role)?.keys ?? [];
   }
 
@@ -108,7 +110,9 @@ export class Tokens {
     const claims = parseClaims(body);
     const signer = claims && this.#signers.get(signerName(claims.role, claims.name));
     if (claims === undefined || signer === undefined) return undefined;
-    return timingSafeEqual(digest(signature), digest(sign(signer, body))) ? claims : undefined;
+    if (!timingSafeEqual(digest(signature), digest(sign(signer, body)))) return undefined;
+    const owner = this.keys(claims.role).find(({ id }) => id === claims.name)?.owner;
+    return owner === undefined ? claims : { ...claims, owner };
   }
 }
 

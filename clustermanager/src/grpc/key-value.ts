@@ -12,7 +12,7 @@ import { bytesOfAnswers } from '../data/memory-budget.js';
 import { ADD_TIMEOUT_MS, BATCH_OPERATIONS_MAX, CALL_TIMEOUT_MS_MAX } from '../limits.js';
 import type { RequestedExpiry } from '../requests/expiry.js';
 import { changeExpiryOf, lifetimeOf } from '../requests/expiry.js';
-import type { Answer } from '../requests/idempotency.js';
+import { type Answer, senderOf } from '../requests/idempotency.js';
 import { badRequest, dataProblemOf } from '../requests/problem.js';
 import { checkedStamp } from '../requests/stamp.js';
 import { callerKey, principalOfCall } from './caller.js';
@@ -186,7 +186,7 @@ async function runOnce(
 ): Promise<string> {
   const { problem, body } = await (idempotencyKey === ''
     ? run(timeoutOf(call))
-    : context.idempotent.answer(principalOfCall(call).name, idempotencyKey, request, () =>
+    : context.idempotent.answer(senderOf(principalOfCall(call)), idempotencyKey, request, () =>
         run({ timeoutMs: ADD_TIMEOUT_MS }),
       ));
   if (problem !== undefined) throw problemToGrpcError(problem);

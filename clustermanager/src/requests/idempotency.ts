@@ -1,4 +1,5 @@
 import { createHash } from 'node:crypto';
+import type { Principal } from '../auth/tokens.js';
 import {
   IDEMPOTENCY_CACHE_TTL_MS,
   IDEMPOTENCY_KEY_CHARACTERS_MAX,
@@ -11,7 +12,13 @@ interface CacheEntry {
   readonly request: string;
   readonly answer: Promise<Answer>;
   readonly untilMs: number;
-  /** Memory taken by the cached response; 0 while its request is still in flight. */
+  /** Memory taken by the cached response; undefined while its request is still in flight. */
+  bytes: number | undefined;
+}
+
+/** The cached responses of one sender, by a hash of their idempotency keys, oldest first. */
+interface Share {
+  readonly entries: Map<string, CacheEntry>;
   bytes: number;
 }
 
@@ -29,13 +36,13 @@ export interface Answer {
 
 /**
  * Caches responses by `Idempotency-Key`. A retry does not run again: it gets the response of the first request, and
- * waits for it if that is still in flight.
+ * waits for it if that is still in flight. At a limit, the sender that holds most loses its oldest response.
  */
 export class IdempotentAnswers {
   readonly #nowMs: () => number;
   readonly #answersMax: number;
-  /** The cached responses by a hash of sender and idempotency key, oldest first. */
-  readonly #cache: Map<string, CacheEntry> = new Map();
+  readonly #shares: Map<string, Share> = new Map();
+  #answers = 0;
   #bytes = 0;
 
   /** Creates a cache of at most `answersMax` responses. `nowMs` must be a monotonic clock. */
@@ -55,9 +62,9 @@ export class IdempotentAnswers {
       throw badRequest(`An idempotency key has 1 to ${IDEMPOTENCY_KEY_CHARACTERS_MAX} characters.`);
     }
     this.#evictExpiredOrExcess();
-    const name = createHash('sha256').update(`${who}\n${key}`).digest('base64');
-    const kept = this.#cache.get(name);
-    if (kept === undefined) return this.#runAndCache(name, request, act);
+    const name = createHash('sha256').update(key).digest('base64');
+    const kept = this.#shares.get(who)?.entries.get(name);
+    if (kept === undefined) return this.#runAndCache(who, name, request, act);
     if (kept.request === request) return kept.answer;
     throw new ApiError(
       422,
@@ -66,42 +73,71 @@ export class IdempotentAnswers {
     );
   }
 
-  #runAndCache(name: string, request: string, act: () => Promise<Answer>): Promise<Answer> {
+  #runAndCache(who: string, name: string, request: string, act: () => Promise<Answer>): Promise<Answer> {
     const answer = act();
-    const kept: CacheEntry = { request, answer, untilMs: this.#nowMs() + IDEMPOTENCY_CACHE_TTL_MS, bytes: 0 };
-    this.#cache.set(name, kept);
-    const isKept = (): boolean => this.#cache.get(name) === kept;
+    const kept: CacheEntry = { request, answer, untilMs: this.#nowMs() + IDEMPOTENCY_CACHE_TTL_MS, bytes: undefined };
+    const share = this.#shares.get(who) ?? { entries: new Map(), bytes: 0 };
+    this.#shares.set(who, share);
+    share.entries.set(name, kept);
+    this.#answers++;
     answer.then(
       ({ body, mayRetry }) => {
-        if (!isKept()) return;
         if (mayRetry) {
-          this.#evictEntry(name, kept);
+          this.#evictEntry(share, name, kept);
           return;
         }
         // Text beyond Latin-1 takes two bytes per character in memory.
         kept.bytes = 2 * body.length;
+        share.bytes += kept.bytes;
         this.#bytes += kept.bytes;
         this.#evictExpiredOrExcess();
       },
-      () => isKept() && this.#evictEntry(name, kept),
+      () => this.#evictEntry(share, name, kept),
     );
     return answer;
   }
 
   #evictExpiredOrExcess(): void {
     const nowMs = this.#nowMs();
-    for (const [name, kept] of this.#cache) {
-      const isWithinLimits = this.#cache.size <= this.#answersMax && this.#bytes <= IDEMPOTENT_BYTES_MAX;
-      if (kept.untilMs > nowMs && isWithinLimits) break;
+    for (const [who, share] of this.#shares) {
+      this.#evictWhile(share, ({ untilMs }) => untilMs <= nowMs);
+      if (share.entries.size === 0) this.#shares.delete(who);
+    }
+    this.#evictFromLargest(
+      ({ entries }) => entries.size,
+      () => this.#answers > this.#answersMax,
+    );
+    this.#evictFromLargest(
+      ({ bytes }) => bytes,
+      () => this.#bytes > IDEMPOTENT_BYTES_MAX,
+    );
+  }
+
+  #evictFromLargest(sizeOf: (share: Share) => number, isExceeded: () => boolean): void {
+    if (!isExceeded()) return;
+    const largestFirst = [...this.#shares.values()].sort((one, other) => sizeOf(other) - sizeOf(one));
+    for (const share of largestFirst) this.#evictWhile(share, isExceeded);
+  }
+
+  #evictWhile(share: Share, mustGo: (kept: CacheEntry) => boolean): void {
+    for (const [name, kept] of share.entries) {
+      if (!mustGo(kept)) return;
       // Never evict an action in flight, or a retry would run it again.
-      if (kept.bytes > 0) this.#evictEntry(name, kept);
+      if (kept.bytes !== undefined) this.#evictEntry(share, name, kept);
     }
   }
 
-  #evictEntry(name: string, { bytes }: CacheEntry): void {
-    this.#cache.delete(name);
+  #evictEntry(share: Share, name: string, { bytes = 0 }: CacheEntry): void {
+    share.entries.delete(name);
+    share.bytes -= bytes;
+    this.#answers--;
     this.#bytes -= bytes;
   }
+}
+
+/** Whose responses a request shares: those of its application, or else those of its access key. */
+export function senderOf({ owner, name }: Principal): string {
+  return owner ?? name;
 }
 
 /** Builds the response for a failure. It is cached for retries, unless nothing was applied and a retry may succeed. */

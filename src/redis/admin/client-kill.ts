@@ -1,3 +1,4 @@
+import { isSameOwner } from '../../model/key-owner.js';
 import { type Arguments, integerOf, OptionReader, optionOf, syntaxError } from '../commands/core/arguments.js';
 import { OK, RedisError, type Reply } from '../commands/core/reply.js';
 import type { AllEndpoints, Caller, ClusterQuery } from './all-endpoints.js';
@@ -6,13 +7,13 @@ import { typeFilter } from './client-list.js';
 
 type Filter = (client: ClientInfo) => boolean;
 
-/** Closes the matching connections of the asker's key, and counts them. */
+/** Closes the matching connections of the asker's key or application, and counts them. */
 export const KILL_CLIENTS: ClusterQuery<number> = {
   name: 'client kill',
   answer({ clients }, killer, args) {
     const filters = args.length === 1 ? [addressFilter(args[0])] : parseFilters(killer, args);
     const victims = clients().filter(
-      (one) => one.state.key?.id === killer.key.id && filters.every((fits) => fits(one)),
+      (one) => isSameOwner(killer.key, one.state.key) && filters.every((fits) => fits(one)),
     );
     for (const victim of victims) {
       if (victim.state.id === killer.id) victim.state.isEnding = true;

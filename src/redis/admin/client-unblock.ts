@@ -1,8 +1,9 @@
+import { isSameOwner } from '../../model/key-owner.js';
 import { integerOf, optionOf, syntaxError } from '../commands/core/arguments.js';
 import { RedisError } from '../commands/core/reply.js';
 import type { ClusterQuery } from './all-endpoints.js';
 
-/** `CLIENT UNBLOCK id [TIMEOUT|ERROR]`, for a connection of the asker's key. Answers whether it has ended a wait. */
+/** `CLIENT UNBLOCK id [TIMEOUT|ERROR]`, for a connection of the asker's key or application. Answers whether it has ended a wait. */
 export const UNBLOCK_CLIENT: ClusterQuery<boolean> = {
   name: 'client unblock',
   answer({ clients }, { key }, [id = '', word = 'TIMEOUT', ...more]) {
@@ -10,7 +11,7 @@ export const UNBLOCK_CLIENT: ClusterQuery<boolean> = {
     const reason = optionOf(word);
     if (reason !== 'TIMEOUT' && reason !== 'ERROR')
       throw new RedisError('ERR CLIENT UNBLOCK reason should be TIMEOUT or ERROR');
-    const client = clients(Number(integerOf(id))).find(({ state }) => state.key?.id === key.id);
+    const client = clients(Number(integerOf(id))).find(({ state }) => isSameOwner(key, state.key));
     return client?.unblock(reason === 'ERROR' ? 'error' : 'timeout') === true;
   },
 };

@@ -1,5 +1,6 @@
 import { textBytes } from '@memdb/protocol';
 import type { SlowRequest } from '../../inspection/slow-log.js';
+import { ownerOfApplicationKey, ownerOfKey } from '../../model/key-owner.js';
 import { type Arguments, integerOf, wrongArity } from '../commands/core/arguments.js';
 import { OK, RedisError, type Reply } from '../commands/core/reply.js';
 import { helpOf, subcommandOf } from '../commands/core/subcommands.js';
@@ -15,7 +16,7 @@ export const LIST_SLOW_REQUESTS: ClusterQuery<SlowRequest[]> = {
   isByAddress: true,
   answer: ({ slowLog, clusterWideId }, { key, range }) =>
     slowLog
-      .list(key.id)
+      .list(ownerOfKey(key))
       .filter((request) => range.has(request.key.database) && mayRead(key, request))
       .map((request) => ({ ...request, id: clusterWideId(request.id) })),
 };
@@ -24,7 +25,7 @@ export const RESET_SLOW_LOG: ClusterQuery<null> = {
   name: 'slowlog reset',
   isByAddress: true,
   answer({ slowLog }, { key }) {
-    slowLog.resetFor(key.id);
+    slowLog.resetFor(ownerOfKey(key));
     return null;
   },
 };
@@ -60,7 +61,7 @@ function newestFirst(logs: readonly SlowRequest[][]): SlowRequest[] {
 function mayRead({ id, rights }: ClientKey, { key, clientKey }: SlowRequest): boolean {
   if (rights === undefined) return true;
   // A removed application may have had the same databases.
-  if (rights.grants.application !== undefined) return clientKey === id;
+  if (rights.grants.application !== undefined) return ownerOfApplicationKey(clientKey) === rights.owner;
   if (key.name === '') return clientKey === id || rights.allowsAll('read', key.database);
   const name = textBytes(key.name);
   return key.isCounter ? rights.allowsCounter('read', name) : rights.allowsKeyIn('read', key.database, name);

@@ -35,6 +35,8 @@ export interface DatabaseTraffic {
   readonly commands: Map<string, CommandTraffic>;
   readonly receivedBytes: Counter;
   readonly sentBytes: Counter;
+  /** What the two counters showed when the database got its present application. */
+  earlier: { readonly receivedBytes: number; readonly sentBytes: number };
 }
 
 /** Counts what the Redis connections of a node send and get, by their selected database, for the metrics and for INFO. */
@@ -62,6 +64,7 @@ export class Traffic {
         commands: new Map(),
         receivedBytes: bytes('redis_received_bytes_total', 'Bytes from Redis clients, without TCP and TLS overhead.'),
         sentBytes: bytes('redis_sent_bytes_total', 'Bytes to Redis clients, without TCP and TLS overhead.'),
+        earlier: { receivedBytes: 0, sentBytes: 0 },
       };
       this.#databases.set(database, traffic);
     }
@@ -90,13 +93,23 @@ export class Traffic {
     if (kind === 'CROSSSLOT') this.#crossSlots.value++;
   }
 
+  /** INFO counts from zero for these databases, which a new application has got. The metrics go on. */
+  restart(range: DatabaseRange): void {
+    for (const one of this.#databasesOf(range))
+      one.earlier = { receivedBytes: one.receivedBytes.value, sentBytes: one.sentBytes.value };
+    for (const command of this.#commandsOf(range)) {
+      Object.assign(command, { received: 0, refused: 0, failed: 0, ms: 0 });
+      for (const error of command.errors.values()) error.count = 0;
+    }
+  }
+
   /** The fields of INFO stats. */
   statsOf(range: DatabaseRange): Fields {
     const [databases, commands] = [this.#databasesOf(range), this.#commandsOf(range)];
     return {
       total_commands_processed: sumOf(commands, ({ received, refused }) => received - refused),
-      total_net_input_bytes: sumOf(databases, ({ receivedBytes }) => receivedBytes.value),
-      total_net_output_bytes: sumOf(databases, ({ sentBytes }) => sentBytes.value),
+      total_net_input_bytes: sumOf(databases, (one) => one.receivedBytes.value - one.earlier.receivedBytes),
+      total_net_output_bytes: sumOf(databases, (one) => one.sentBytes.value - one.earlier.sentBytes),
       total_error_replies: sumOf(commands, ({ errors }) => sumOf([...errors.values()], ({ count }) => count)),
     };
   }
@@ -121,7 +134,7 @@ export class Traffic {
   errorStatsOf(range: DatabaseRange): Fields {
     const counts = new Map<string, number>();
     for (const { errors } of this.#commandsOf(range))
-      for (const [kind, { count }] of errors) counts.set(kind, (counts.get(kind) ?? 0) + count);
+      for (const [kind, { count }] of errors) if (count > 0) counts.set(kind, (counts.get(kind) ?? 0) + count);
     return Object.fromEntries([...counts].map(([kind, count]) => [`errorstat_${kind}`, `count=${count}`]));
   }
 
@@ -130,7 +143,9 @@ export class Traffic {
   }
 
   #commandsOf(range: DatabaseRange): CommandTraffic[] {
-    return this.#databasesOf(range).flatMap(({ commands }) => [...commands.values()]);
+    return this.#databasesOf(range).flatMap(({ commands }) =>
+      [...commands.values()].filter(({ received }) => received > 0),
+    );
   }
 
   #takeLabel(command: string): string {

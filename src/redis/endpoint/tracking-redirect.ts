@@ -1,3 +1,4 @@
+import { isSameOwner } from '../../model/key-owner.js';
 import type { Timers } from '../../ports/timers.js';
 import type { AllEndpoints, Caller, ClusterQuery, Endpoint } from '../admin/all-endpoints.js';
 import type { ClientInfo } from '../admin/client-info.js';
@@ -8,9 +9,9 @@ import { NO_SUCH_REDIRECT } from '../events/tracking-options.js';
 /** Beyond this, the keys that wait for another node become one message about all keys. */
 const WAITING_BYTES_MAX: number = 512 * 1024;
 
-/** Only a connection that uses the same client key may hear of its keys. */
+/** Only a connection of the same client key or application may hear of its keys. */
 function targetOf({ clients }: Endpoint, { key }: Caller, id: number): ClientInfo | undefined {
-  return clients(id).find(({ state }) => state.key?.id === key.id);
+  return clients(id).find(({ state }) => isSameOwner(key, state.key));
 }
 
 /** Its arguments are the id of a connection, and its messages in JSON. The answer says whether that connection is here. */
@@ -39,7 +40,7 @@ export async function openRedirect(options: RedirectOptions): Promise<(keys: Inv
   const local = targetOf(endpoints.own, caller, id);
   if (local !== undefined)
     return (keys) => {
-      if (local.state.key?.id !== caller.key.id) onLost(false);
+      if (!isSameOwner(caller.key, local.state.key)) onLost(false);
       else if (!local.tracking.receive(keys)) onLost(true);
     };
   const ask = async (messages: readonly string[]): Promise<boolean> =>

@@ -66,8 +66,8 @@ export class SlowScripts {
 /** A restricted key finds its own scripts, and those of a database in which it may write everything. */
 function describe({ commands, facts }: LongCall, { ofFunctions, rights }: SlowScriptsRequest): SlowScript | undefined {
   const sent = decodeCommands(new Span().pointToWholeArray(commands));
-  const sender = takeRights(sent)?.keyId;
-  if (rights !== undefined && rights.keyId !== sender && !rights.allowsAll('write', facts.database)) return undefined;
+  const sender = takeRights(sent)?.owner;
+  if (rights !== undefined && rights.owner !== sender && !rights.allowsAll('write', facts.database)) return undefined;
   const words = sent
     .map(({ name, args }) => (ofFunctions ? unboundWords(name, args) : /^eval/i.test(name) ? [name] : undefined))
     .find(Boolean);

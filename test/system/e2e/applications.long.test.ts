@@ -44,11 +44,11 @@ test('an application is made, used through every door, limited, restored and rem
   t.like(await (await http('PATCH', '/api/v1/applications/shop', undefined, { memory: '1MiB' })).json(), {
     limitBytes: 2 ** 20,
   });
-  const { token } = (await (
-    await http('POST', '/api/v1/login', '', { clientKey: credentialsOf(shop.clientUrl) })
-  ).json()) as {
-    token: string;
+  const logIn = async (url: string): Promise<string> => {
+    const answer = await http('POST', '/api/v1/login', '', { clientKey: credentialsOf(url) });
+    return ((await answer.json()) as { token: string }).token;
   };
+  const token = await logIn(shop.clientUrl);
   t.is(await (await http('GET', '/v1/kv/shop:k', token)).text(), 'plain');
   t.is((await http('GET', '/v1/kv/other', token)).status, 403);
   const keyValue = createClient(KeyValue, createGrpcTransport({ baseUrl: `http://${grpc?.address}` }));
@@ -57,6 +57,14 @@ test('an application is made, used through every door, limited, restored and rem
   await t.notThrowsAsync(get('shop:k'));
   await t.throwsAsync(get('other'), { message: /has no right/ });
 
+  const rotated = (await (await http('POST', '/api/v1/applications/shop/rotate')).json()) as { clientUrl: string };
+  for (const one of [token, await logIn(rotated.clientUrl)]) {
+    const headers = { Authorization: `Bearer ${one}` };
+    const once = { method: 'POST', headers: { ...headers, 'Idempotency-Key': 'http' } };
+    t.regex(await (await fetch(`${manager?.url}/v1/kv/shop:sum/add`, once)).text(), /^1\s*$/);
+    t.like(await keyValue.add({ key: Buffer.from('shop:sum'), idempotencyKey: 'grpc' }, { headers }), { sum: 2n });
+  }
+
   let stored = 0;
   for (const database of [0, 1]) {
     await redis.select(database);
@@ -64,7 +72,7 @@ test('an application is made, used through every door, limited, restored and rem
       stored++;
   }
   t.true(stored >= 15 && stored <= 17, `${stored}`);
-  await Promise.all([db.delete('k'), db.counter('c').delete(), redis.flushall()]);
+  await Promise.all([db.delete('k'), db.delete('sum'), db.counter('c').delete(), redis.flushall()]);
   t.regex(await memdb('restore --from backups --app shop'), /^2 keys and 1 counters restored/);
   t.deepEqual([await db.get('k'), await db.atomic().get('k'), await db.counter('c').get()], ['plain', 'atomic', 5n]);
 

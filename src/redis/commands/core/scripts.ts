@@ -53,7 +53,7 @@ export interface ScriptCall {
 export type CallFromScript = (words: Words, isReadOnly: boolean) => Reply;
 
 /** Whose share of the memory a loaded script takes. The unrestricted access keys have one together. */
-export const ownerOfScripts = (rights: Rights | undefined): string => rights?.keyId ?? '';
+export const ownerOfScripts = (rights: Rights | undefined): string => rights?.owner ?? '';
 
 /** Caches and runs the scripts of one thread. */
 export interface Scripts {
