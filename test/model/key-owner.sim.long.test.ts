@@ -39,7 +39,7 @@ staged('the connections of both secrets of an application are its own', { nodes:
   t.regex(`${await stranger(`CLIENT TRACKING ON REDIRECT ${id}`)}`, /does not exist/);
   for (const host of ['n1', 'n2']) {
     const redis = await connect(stage, host, second);
-    t.is(await redis(`CLIENT TRACKING ON REDIRECT ${id}`), 'OK');
+    t.is(await redis(`CLIENT TRACKING ON REDIRECT ${id}`), '+OK');
     const popped = old('BLPOP empty 0');
     await stage.pause(1000);
     t.deepEqual([await stranger(`CLIENT UNBLOCK ${id}`), await redis(`CLIENT UNBLOCK ${id}`)], [0, 1]);

@@ -1,3 +1,4 @@
+import { APPLICATION_MUTANTS } from './mutants-applications.js';
 import { ATOMIC_MUTANTS } from './mutants-atomic.js';
 import { BUCKET_MUTANTS } from './mutants-buckets.js';
 import { CLIENT_MUTANTS } from './mutants-client.js';
@@ -88,6 +89,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...JOURNAL_MUTANTS,
   ...BUCKET_MUTANTS,
   ...RIGHTS_MUTANTS,
+  ...APPLICATION_MUTANTS,
   ...ZONE_MUTANTS,
   ...FOLLOW_MUTANTS,
   ...WORST_DAY_MUTANTS,

@@ -1,3 +1,4 @@
+import { isFillerKey } from './tenancy.js';
 import { type Client, MemDbError } from '@memdb/client';
 import { backUp } from '../../../../src/backup/back-up.js';
 import { BackupContents } from '../../../../src/backup/backup-contents.js';
@@ -188,7 +189,7 @@ export class BackupActor {
     workload.collections?.judgeBackup(collections.contents, new Set(restored.keys()), begun.ms);
     const written = new Set([...options.keys, ...(workload.collections?.keys ?? [])]);
     for (const key of [...restored.keys(), ...collections.contents.keys()]) {
-      if (!written.has(key)) broken.add('a backup has it although nobody wrote it', key);
+      if (!written.has(key) && !isFillerKey(key)) broken.add('a backup has it although nobody wrote it', key);
     }
     for (const key of options.keys) {
       workload.answerRead(key, begun, true, undefined, contentOf(restored.get(key)), false);

@@ -44,7 +44,7 @@ export class BareActor implements Actor {
     this.#name = name;
     this.#session = session;
     this.#random = context.world.random.fork(name);
-    this.#connections = new BareConnections(context.world, name);
+    this.#connections = new BareConnections(context.world, name, context.options.tenancy.key);
   }
 
   act(): void {

@@ -67,6 +67,7 @@ export class ClientActor implements Actor {
     const random = this.#random;
     const program = `${this.#name}.${++this.#programs}`;
     return libraryClient(cluster, world.createPorts(program, true), {
+      key: this.#context.options.tenancy.key,
       timeoutMs: TIMEOUT_MS,
       connectTimeoutMs: 60_000,
       connectionsPerNode: random.pick([1, 1, 2, 3]),
@@ -199,7 +200,7 @@ export class ClientActor implements Actor {
   /** All keys, or those with a prefix. */
   #scan(): void {
     const { world, workload, history, broken, journal } = this.#context;
-    const prefix = this.#random.pick(['', 'key-', 'key-1']);
+    const prefix = this.#context.options.tenancy.prefix + this.#random.pick(['', 'key-', 'key-1']);
     const begun = workload.beginRead(prefix, `${this.#name}: scan`);
     this.#run(
       readScan(this.#db.keys({ prefix, timeoutMs: TIMEOUT_MS }), world, journal),

@@ -1,8 +1,9 @@
-import { type Client, type ClientOptions, createClient } from '@memdb/client';
+import { type Client, type CreateClientOptions, createClient } from '@memdb/client';
 import { TEST_KEYS } from '../../support/test-keys.js';
 import { SIM_PORT, type SimCluster } from '../world/sim-cluster.js';
 import type { SimPorts, SimWorld } from '../world/sim-world.js';
 import { BareClient, type BareReply } from './bare-client.js';
+import type { Tenancy } from './tenancy.js';
 
 /** The shortest time between two dials of one node. */
 const REDIAL_MS = 50;
@@ -10,7 +11,7 @@ const REDIAL_MS = 50;
 const POLL_MS = 50;
 
 /** A client of the library, with all nodes of the cluster as its seeds. */
-export function libraryClient(cluster: SimCluster, ports: SimPorts, options: Partial<ClientOptions>): Client {
+export function libraryClient(cluster: SimCluster, ports: SimPorts, options: Partial<CreateClientOptions>): Client {
   const seeds = cluster.names.map((host) => ({ host, port: SIM_PORT }));
   return createClient({ ports, seeds, key: TEST_KEYS.client, ...options });
 }
@@ -19,11 +20,13 @@ export function libraryClient(cluster: SimCluster, ports: SimPorts, options: Par
 export class BareConnections {
   readonly #world: SimWorld;
   readonly #ports: SimPorts;
+  readonly #key: Tenancy['key'];
   readonly #connections: Map<string, BareClient> = new Map();
   readonly #dialledMs: Map<string, number> = new Map();
 
   /** Starts the process `name`. */
-  constructor(world: SimWorld, name: string) {
+  constructor(world: SimWorld, name: string, key: Tenancy['key'] = TEST_KEYS.client) {
+    this.#key = key;
     this.#world = world;
     this.#ports = world.createPorts(name);
   }
@@ -35,7 +38,7 @@ export class BareConnections {
     const { nowMs } = this.#world;
     if (nowMs - (this.#dialledMs.get(node) ?? -REDIAL_MS) < REDIAL_MS) return undefined;
     this.#dialledMs.set(node, nowMs);
-    const connection = new BareClient(this.#ports, { host: node, port: SIM_PORT });
+    const connection = new BareClient(this.#ports, { host: node, port: SIM_PORT }, this.#key);
     this.#connections.set(node, connection);
     onDial?.(connection);
     return undefined;

@@ -15,6 +15,7 @@ import { type BareClient, type BareReply, LEVEL } from './bare-client.js';
 import { BareConnections, libraryClient } from './connections.js';
 import { readScan } from './read-scan.js';
 import { type SerialAddEnd, SerialAdder } from './serial-adder.js';
+import type { Tenancy } from './tenancy.js';
 
 const TIMEOUT_MS = 1000;
 /** Share of the requests that also scan all counters. */
@@ -58,6 +59,7 @@ export interface CounterLoadOptions {
   /** Power cuts may lose acknowledged adds, so reads during the faults are not checked. */
   readonly forgets: boolean;
   readonly watch: SerialWatch;
+  readonly tenancy: Tenancy;
 }
 
 /**
@@ -92,7 +94,7 @@ export class CounterLoad {
     this.#broken = broken;
     this.#journal = journal;
     this.#random = world.random.fork('counters');
-    this.#connections = new BareConnections(world, 'counters');
+    this.#connections = new BareConnections(world, 'counters', options.tenancy.key);
     this.#adder = new SerialAdder({
       world,
       random: this.#random,
@@ -101,7 +103,10 @@ export class CounterLoad {
     });
     this.#ledgers = Array.from({ length: options.counters }, (_, index) => {
       // The first counter shares its name with a key.
-      const name = (index === 0 ? 'key-0' : `counter-${index}`).padEnd(options.nameBytes, '.');
+      const name = `${options.tenancy.prefix}${index === 0 ? 'key-0' : `counter-${index}`}`.padEnd(
+        options.nameBytes,
+        '.',
+      );
       return { name, rises: index % 2 === 0, mayOverflow: index === 3, adds: [], reads: [] };
     });
   }
@@ -109,7 +114,7 @@ export class CounterLoad {
   /** Sends requests until the virtual time `untilMs`. */
   run(untilMs: number): void {
     if (this.#ledgers.length === 0) return;
-    const options = { timeoutMs: TIMEOUT_MS, connectTimeoutMs: 60_000 };
+    const options = { key: this.#options.tenancy.key, timeoutMs: TIMEOUT_MS, connectTimeoutMs: 60_000 };
     this.#client ??= libraryClient(this.#cluster, this.#world.createPorts('counters.client', true), options);
     this.#world.repeat(this.#random, this.#options.intervalMs, untilMs, () => this.#act());
   }

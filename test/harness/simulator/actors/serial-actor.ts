@@ -72,7 +72,7 @@ export class SerialActor implements Actor {
     this.#ttls = this.#random.fork('ttl');
     this.#strays = this.#random.fork('stray');
     this.#changes = this.#random.fork('change');
-    this.#connections = new BareConnections(context.world, name);
+    this.#connections = new BareConnections(context.world, name, context.options.tenancy.key);
     this.#sessionLow = this.#random.uint32();
     this.#sessionHigh = this.#random.uint32();
   }

@@ -52,10 +52,12 @@ export class WatchActor {
     this.#name = name;
     this.#random = random;
     this.#counters = random.chance(0.15) ? counters : undefined;
-    this.#prefix = random.pick(this.#counters === undefined ? ['', '', '', 'key-', 'key-1', 's'] : ['', 'counter-']);
+    const { prefix, key } = context.options.tenancy;
+    this.#prefix =
+      prefix + random.pick(this.#counters === undefined ? ['', '', '', 'key-', 'key-1', 's'] : ['', 'counter-']);
     this.#slowShare = random.pick([0, 0, 0.002, 0.02]);
     this.#logs = new WatchedLogs(cluster, this.#prefix);
-    this.#db = libraryClient(cluster, world.createPorts(name, true), { connectTimeoutMs: 600_000 });
+    this.#db = libraryClient(cluster, world.createPorts(name, true), { key, connectTimeoutMs: 600_000 });
   }
 
   /** Programs end and are slow until the virtual time `untilMs`. The last one runs until `stop`. */

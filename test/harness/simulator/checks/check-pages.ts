@@ -55,7 +55,7 @@ export class PageCheck {
   }
 }
 
-function childrenOf(body: string): string[] {
+export function childrenOf(body: string): string[] {
   return Array.from({ length: body.charCodeAt(0) + 256 * body.charCodeAt(1) }, (_, index) => {
     return body.slice(2 + index * PAGE_NAME_BYTES, 2 + (index + 1) * PAGE_NAME_BYTES);
   });

@@ -119,7 +119,7 @@ export function checkLogs(
  * A stream's cursor never passes a record that its peer has not acknowledged (docs/design/replication.md#streams): the peer
  * holds each record up to the cursor that the node coordinated for it, or a newer version. Skips nodes that are down or
  * have flipped bits, and records that the peer is not owed. `evicts`: a deletion may replace a value under the same
- * stamp.
+ * stamp, as it may one that expires.
  */
 export function checkCursors(cluster: SimCluster, owed: OwedWatch, evicts: boolean, broken: BrokenPromises): void {
   const { world } = cluster;
@@ -143,7 +143,8 @@ export function checkCursors(cluster: SimCluster, owed: OwedWatch, evicts: boole
         const peer = running.find((other) => {
           return other.number === member && other.replication?.sets.epoch === replication.sets.epoch;
         });
-        if (peer === undefined || holds(peer, hash, cursor, evicts)) continue;
+        const expires = cursor.kind === RecordKind.value && recordFlags(view, cursor.offset) !== 0;
+        if (peer === undefined || holds(peer, hash, cursor, evicts || expires)) continue;
         // The record was purged on evidence about the replicas of that time. A later replica may never have had it.
         if (running.some((other) => isPurged(other, hash, cursor))) continue;
         const key = Buffer.from(bytes.subarray(cursor.keyStart, cursor.keyStart + cursor.keyLength)).toString();

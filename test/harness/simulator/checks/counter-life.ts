@@ -16,17 +16,22 @@ export interface CountedAdd extends CounterChange {
 const NEVER = Number.POSITIVE_INFINITY;
 /** The clocks of sound nodes differ by less, and a short time to live is rounded up by less than a second. */
 const [CLOCK_ERROR_MS, ROUNDING_MS] = [300, 1000];
+/** A wrong clock has no effect, but for the skew that nodes tolerate, and for clocks that drift. */
+const WRONG_CLOCK_ERROR_MS = 60_000;
 
 /** The history of one counter, which says for each add whether a quorum read must count it, may, or must not. */
 export class CounterLife {
   readonly name: string;
   readonly adds: CountedAdd[] = [];
   readonly #deletions: CounterChange[] = [];
-  readonly #clockErrorMs: number;
+  /** How much too early, and too late, an add may expire. */
+  readonly #soonMs: number;
+  readonly #lateMs: number;
 
   constructor(name: string, movesClocks: boolean) {
     this.name = name;
-    this.#clockErrorMs = movesClocks ? NEVER : CLOCK_ERROR_MS;
+    this.#soonMs = movesClocks ? WRONG_CLOCK_ERROR_MS : CLOCK_ERROR_MS;
+    this.#lateMs = movesClocks ? NEVER : CLOCK_ERROR_MS;
   }
 
   beginAdd(begunMs: number, ttlMs: number): CountedAdd {
@@ -68,12 +73,12 @@ export class CounterLife {
   }
 
   #isGone({ isVoid, ttlMs, endedMs, heldMs }: CountedAdd, readMs: number): boolean {
-    const hasExpired = ttlMs !== 0 && endedMs + ttlMs + ROUNDING_MS + this.#clockErrorMs < readMs;
+    const hasExpired = ttlMs !== 0 && endedMs + ttlMs + ROUNDING_MS + this.#lateMs < readMs;
     return isVoid || hasExpired || this.#deletions.some((one) => one.begunMs >= heldMs && one.endedMs <= readMs);
   }
 
   #mustCount({ ttlMs, begunMs, heldMs }: CountedAdd, readMs: number, answeredMs: number): boolean {
-    const mayHaveExpired = ttlMs !== 0 && begunMs + ttlMs - this.#clockErrorMs <= answeredMs;
+    const mayHaveExpired = ttlMs !== 0 && begunMs + ttlMs - this.#soonMs <= answeredMs;
     return heldMs <= readMs && !mayHaveExpired && this.#deletions.every((one) => one.isVoid || one.endedMs <= begunMs);
   }
 }

@@ -121,6 +121,8 @@ export interface FaultPlanOptions {
   readonly hasMoves: boolean;
   /** Whether the cluster may have a single server, whose clock no other would correct. */
   readonly mayHaveOneClock: boolean;
+  /** Whether a node may lose all its links while its clock is wrong, in a run that cuts nodes off. */
+  readonly isolatesWrongClocks?: boolean;
   /** Mean time between two faults. */
   readonly intervalMs: number;
   /** Fault kinds that every run has, and whether more are drawn. Undefined: all kinds are drawn. */
@@ -365,6 +367,11 @@ export class FaultPlan {
     const wrong = { name, byMs };
     this.#wrongClock = wrong;
     world.jumpWallClock(name, byMs);
+    if (this.#options.isolatesWrongClocks === true && this.kinds.includes('cut-off') && this.#random.chance(0.6)) {
+      this.#cutOffRestMs = 0;
+      for (const other of this.#cluster.names) if (other !== name) world.reset(name, other);
+      this.#cutOff(name);
+    }
     this.#later(this.#random.between(CLOCK_WRONG_MS_MIN, CLOCK_WRONG_MS_MAX), () => {
       if (this.#wrongClock === wrong) this.#rightClock();
     });

@@ -1,6 +1,7 @@
 import { FORMAT_HIGHEST } from '../../../../src/model/cluster-format.js';
 import { isTenantKey } from '../actors/client/tenants.js';
 import { readRedisKeys } from '../actors/redis-actor.js';
+import { isFillerKey } from '../actors/tenancy.js';
 import { checkExpiry } from '../checks/check-expiry.js';
 import { checkHistory, checkStamps } from '../checks/check-history.js';
 import { checkRegular } from '../checks/check-regular.js';
@@ -43,6 +44,7 @@ export class Judge {
     await this.#stage.load.collections?.readAll();
     this.#judge();
     await this.#judgeCollections();
+    await this.#judgeApplications();
   }
 
   /**
@@ -106,6 +108,13 @@ export class Judge {
     cluster.awaitReady();
     await collections.readAll();
     collections.check(this.#stage.faults.clockErrors(world.nowMs));
+    this.#stage.reportFatal();
+  }
+
+  async #judgeApplications(): Promise<void> {
+    const { applications, broken } = this.#stage;
+    if (applications === undefined || broken.count !== 0) return;
+    await applications.judge();
     this.#stage.reportFatal();
   }
 
@@ -181,7 +190,8 @@ export class Judge {
     const { evicts } = this.#stage;
     const clocks = this.#stage.faults.clockErrors(world.nowMs);
     const serialKeys = new Set(this.#stage.load.serial.keys);
-    const isSerial = (key: string): boolean => serialKeys.has(key) || isRedisKey(key) || isTenantKey(key);
+    const isSerial = (key: string): boolean =>
+      serialKeys.has(key) || isRedisKey(key) || isTenantKey(key) || isFillerKey(key);
     checkLogs(cluster, history, isSerial, evicts, broken);
     checkStamps(history, final, evicts, broken);
     checkSerial(this.#stage.load.serial, cluster, clocks, broken);

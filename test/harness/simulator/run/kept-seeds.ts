@@ -1,4 +1,5 @@
 import test from 'ava';
+import { askedBy } from './run-names.js';
 import { simulate } from './simulate.js';
 
 /** Regression seeds and near misses, by load; `any`: the seed draws the load. */
@@ -152,7 +153,9 @@ export function testKeptSeeds(tier: 'long' | 'extended'): void {
   for (const [kind, seeds] of Object.entries(KEPT)) {
     const extended = seeds.length - (LOADS_IN_CI.includes(kind) ? 1 : 0);
     for (const seed of tier === 'long' ? seeds.slice(extended) : seeds.slice(0, extended)) {
-      const workload = kind === 'any' ? undefined : kind;
+      // A seed was kept for what it does on the bare cluster, unless its name says otherwise.
+      const isLoad = askedBy(kind) !== undefined && !kind.endsWith('-inside');
+      const workload = kind === 'any' ? undefined : isLoad ? `${kind}-outside` : kind;
       const command = `npm run sim --${workload === undefined ? '' : ` --workload ${workload}`} --seed ${seed}`;
       test.serial(`a simulated cluster keeps all its guarantees with a regression seed: ${command}`, async (t) => {
         t.deepEqual((await simulate({ seed, workload })).broken, []);

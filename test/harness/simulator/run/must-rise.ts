@@ -73,6 +73,7 @@ export const MUST_RISE: Readonly<Record<string, readonly string[]>> = {
   'tiny-databases': ['deletions_read', 'serial_roundless_reads_total'],
   'large-rounds': ['large_writes_judged'],
   'watch-purge': ['watch_gaps_total', 'audit_purged_total', 'compaction_groups_total'],
+  inside: ['applications_seen_full', 'neighbour_refusals', 'outages_of_applications'],
   shrinking: ['members_lost', 'transfer_partitions_total'],
   copysets: ['copysets_split', 'copysets_merged', 'rebalances', 'further_steps', 'whole_rows_moved'],
   processes: ['transfer_partitions_total', 'transfer_partitions_dropped_total'],

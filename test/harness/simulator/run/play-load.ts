@@ -31,6 +31,7 @@ export async function playLoad(stage: Stage): Promise<void> {
   stage.counters.run(endMs + CALM_MS);
   for (const watcher of stage.watchers) watcher.run(endMs + CALM_MS);
   stage.faults.run(endMs);
+  stage.applications?.run(endMs);
   if (stage.epochMs !== 0) proposeSettings(stage.cluster, stage.journal, stage.epochMs, endMs);
   if (stage.load.collections !== undefined) handOverAtRandom(stage.cluster, stage.journal, endMs);
   stage.mover?.run(endMs);

@@ -46,6 +46,8 @@ export interface Profile extends ClientMix {
   readonly counterMs: number;
   /** The lowest cluster format in which the clients can do their work; undefined: any. */
   readonly formatMin?: number;
+  /** For a load that has applications or limits of databases of its own. */
+  readonly staysOutside?: boolean;
   /** For a load that is about one kind of membership; undefined: it is drawn. */
   readonly membership?: Membership;
   /** What replaces the usual choices in the topology `moves`. */

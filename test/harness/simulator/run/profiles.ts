@@ -346,9 +346,13 @@ export const PROFILES: Readonly<Record<string, ProfileMaker>> = {
   transactions: (random) => ({ ...withIncidents(LibraryTransactions, random), formatMin: FORMAT_COLLECTIONS }),
   /** Locks and elections of the client library, whose programs are paused, cut off and killed, and have wrong clocks. */
   locks: (random) => ({ ...withIncidents(LibraryLocks, random), formatMin: FORMAT_COLLECTIONS }),
-  /** Counters that expire, are deleted, purged within moments, and used again. */
+  /** Counters that expire, are deleted, purged within moments, and used again, also amid wrong clocks and cut links. */
   'ending-counters': (random) => {
-    const profile = withIncidents(EndingCounters, random);
+    const { faults } = serialWithWrongClocks(random.fork('clocks'));
+    const profile = {
+      ...withIncidents(EndingCounters, random),
+      ...(random.fork('wrong').chance(0.4) && faults && { faults }),
+    };
     const { purgePace, partitions } = shortLived(profile, random);
     const watch = { programs: 0, limits: { walkRecords: 40, stepKeys: 40, deletionsKeptMs: random.pick([0, 1000]) } };
     return { ...profile, purgePace, partitions, watch, counters: 0, formatMin: FORMAT_APPLICATIONS };
@@ -363,7 +367,7 @@ export const PROFILES: Readonly<Record<string, ProfileMaker>> = {
   applications: (random) => {
     const profile = withIncidents(Tenants, random);
     const { purgePace, partitions } = shortLived(profile, random);
-    return { ...profile, purgePace, partitions, counters: 0, formatMin: FORMAT_APPLICATIONS };
+    return { ...profile, purgePace, partitions, counters: 0, formatMin: FORMAT_APPLICATIONS, staysOutside: true };
   },
   /** Watches of the client library on an atomic database. */
   'watched-database': (random) => withIncidents(WatchedDatabase, random),
@@ -391,12 +395,17 @@ export const PROFILES: Readonly<Record<string, ProfileMaker>> = {
   /** Atomic databases that evict. */
   'atomic-eviction': (random) => ({
     ...withIncidents(EvictedKeys, random),
+    staysOutside: true,
     memoryBytesMax: 6_000_000,
     segmentBytes: 262_144,
     slowRates: ['512KiB', '2MiB'],
   }),
   /** Atomic databases with limits of their own. */
-  'atomic-limits': (random) => ({ ...withIncidents(LimitedDatabases, random), formatMin: FORMAT_DATABASE_LIMITS }),
+  'atomic-limits': (random) => ({
+    ...withIncidents(LimitedDatabases, random),
+    formatMin: FORMAT_DATABASE_LIMITS,
+    staysOutside: true,
+  }),
   /** Libraries of functions that change while they are called. */
   functions: (random) => withIncidents(Functions, random),
   /** Scripts that never end, and are killed from any node. */

@@ -15,7 +15,9 @@ test('the name of a simulated run chooses its load, its topology and its formats
     topology: { membership: 'shrinking', hasZones: true },
     formats: { first: 3, upgrades: true },
   });
-  for (const name of ['reddis', 'redis-zones-moves', 'redis-format9', 'toString']) t.is(askedBy(name), undefined, name);
+  t.deepEqual(askedBy('process-moves-inside'), { ...drawn, load: 'process-moves', isInside: true });
+  for (const name of ['reddis', 'redis-format5-inside', 'redis-zones-moves', 'redis-format9', 'toString'])
+    t.is(askedBy(name), undefined, name);
 });
 
 test('every simulated load meets every topology, unless it is about one kind of membership', (t) => {

@@ -1,4 +1,4 @@
-import { FORMAT_HIGHEST } from '../../../../src/model/cluster-format.js';
+import { FORMAT_APPLICATIONS, FORMAT_HIGHEST } from '../../../../src/model/cluster-format.js';
 import type { Formats } from '../faults/older-nodes.js';
 import { PROFILES } from './profiles.js';
 import { MEMBERSHIPS, type Topology } from './topologies.js';
@@ -8,12 +8,22 @@ export interface Asked {
   readonly load: string | undefined;
   readonly topology: Topology | undefined;
   readonly formats: Formats | undefined;
+  /** Whether the load runs inside applications. */
+  readonly isInside?: boolean;
 }
 
 const NAME = new RegExp(`^(.*?)(?:-(${MEMBERSHIPS.join('|')}))?(-zones)?(?:-(format|upgrade)([1-9]))?$`);
 
 /** Undefined if the name begins with no load. A name that has only the other parts leaves the load to the seed. */
 export function askedBy(name: string | undefined): Asked | undefined {
+  const [, before, place] = /^(?:(.*)-)?(inside|outside)$/.exec(name ?? '') ?? [];
+  if (place === undefined) return askedWithoutPlace(name);
+  const [asked, isInside] = [askedWithoutPlace(before), place === 'inside'];
+  if (isInside && (asked?.formats?.first ?? FORMAT_APPLICATIONS) < FORMAT_APPLICATIONS) return undefined;
+  return asked && { ...asked, isInside };
+}
+
+function askedWithoutPlace(name: string | undefined): Asked | undefined {
   if (name === undefined || Object.hasOwn(PROFILES, name))
     return { load: name, topology: undefined, formats: undefined };
   const [, dashed, named, zones, kind, first] = NAME.exec(`-${name}`) ?? [];
@@ -30,6 +40,15 @@ export function askedBy(name: string | undefined): Asked | undefined {
 }
 
 /** The parts of a run's name that follow its load. */
-export function suffixesOf({ membership, hasZones }: Topology, { first, upgrades }: Formats): string[] {
-  return [membership, ...(hasZones ? ['zones'] : []), `${upgrades ? 'upgrade' : 'format'}${first}`];
+export function suffixesOf(
+  { membership, hasZones }: Topology,
+  { first, upgrades }: Formats,
+  isInside: boolean,
+): string[] {
+  return [
+    membership,
+    ...(hasZones ? ['zones'] : []),
+    `${upgrades ? 'upgrade' : 'format'}${first}`,
+    isInside ? 'inside' : 'outside',
+  ];
 }

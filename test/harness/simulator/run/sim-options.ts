@@ -13,7 +13,8 @@ export const USAGE: string = `npm run sim -- [options]
   --minutes M      virtual minutes of load in each run; default 0.1
   --workload NAME  ${WORKLOADS.join(', ')}; default: drawn from the seed
                    A load draws its topology and its formats, unless suffixes name them, as in redis-moves-upgrade3:
-                   -${MEMBERSHIPS.join(', -')}; -zones; -formatN stays in format N, -upgradeN begins in it
+                   -${MEMBERSHIPS.join(', -')}; -zones; -formatN stays in format N, -upgradeN begins in it;
+                   -inside runs it in applications, -outside on the bare cluster
   --trace          with --seed: print all that happens
   --processes P    default: one for each core`;
 

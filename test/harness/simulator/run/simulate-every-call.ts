@@ -120,7 +120,9 @@ class Run extends RedisRun {
     const ends = await this.settle(
       this.#callAll(`${count}`, kind === 'lossy' || kind === 'slow-disk' ? SLOW_CALL_MS_MAX : CALL_MS_MAX),
     );
-    for (const [call, end] of ends) this.fail(`${kind} at ${sick}: ${call}: ${end}`);
+    // One packet may be lost again and again, so with losses most calls of each kind must be in time.
+    for (const [call, wrong] of ends)
+      if (kind !== 'lossy' || 2 * wrong.length > KEYS) this.fail(`${kind} at ${sick}: ${call}: ${wrong[0]}`);
     world.heal();
     Object.assign(world.disk(sick).behaviour, usual);
     await this.pass(CALM_MS);
@@ -128,9 +130,9 @@ class Run extends RedisRun {
   }
 
   /** What went wrong, by call. */
-  async #callAll(tag: string, msMax: number): Promise<Map<string, string>> {
+  async #callAll(tag: string, msMax: number): Promise<Map<string, unknown[]>> {
     const { world } = this;
-    const ends = new Map<string, string>();
+    const ends = new Map<string, unknown[]>();
     const calls = Object.entries(CALLS).flatMap(([name, call], number) =>
       Array.from({ length: KEYS }, async (_, at) => {
         const beganAtMs = world.nowMs;
@@ -140,7 +142,7 @@ class Run extends RedisRun {
           ({ message }) => message,
         );
         const end = await Promise.race([done, late]);
-        if (end !== undefined) ends.set(name, end);
+        if (end !== undefined) ends.set(name, [...(ends.get(name) ?? []), end]);
       }),
     );
     await Promise.all(calls);

@@ -1,3 +1,4 @@
+import { BARE_CLUSTER } from '../actors/tenancy.js';
 import { BrokenPromises, errorText } from '../checks/broken-promise.js';
 import { checkRegular } from '../checks/check-regular.js';
 import { EpochWatch } from '../checks/epoch-watch.js';
@@ -96,6 +97,8 @@ class Run {
       movesClocks: false,
       forgets: false,
       lateMsMax: undefined,
+      tenancy: BARE_CLUSTER,
+      commandsKey: BARE_CLUSTER.key,
     };
     this.load = new Workload(world, this.#cluster, epochs, options, broken, journal);
   }

@@ -3,21 +3,22 @@ import { simulate } from './simulate.js';
 
 // One run of each; `kept-seeds.ts` has many.
 for (const workload of [
-  'default',
-  'redis-moves',
+  'default-outside',
+  'default-inside',
+  'redis-moves-outside',
   'follow',
   'bursts',
   'duels',
   'half-failures',
   'spreading',
-  'atomic-reads',
+  'atomic-reads-outside',
   'shared-connections-format5',
   'batons',
   'contest',
   'pipelines',
   'smallest-settings',
-  'transactions',
-  'locks',
+  'transactions-inside',
+  'locks-outside',
 ]) {
   test(`a simulated cluster keeps all its guarantees under random load and faults: ${workload}`, async (t) => {
     const { broken } = await simulate({ seed: 1, workload });

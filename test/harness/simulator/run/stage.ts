@@ -1,10 +1,11 @@
 import { formatOf, type ServerPart } from '@memdb/protocol';
 import { REPLAY_FUEL_MAX } from '../../../../src/collections/open-collections.js';
-import { FORMAT_FIRST } from '../../../../src/model/cluster-format.js';
+import { FORMAT_APPLICATIONS, FORMAT_FIRST } from '../../../../src/model/cluster-format.js';
 import { testUuid } from '../../support/test-keys.js';
 import { CounterLoad } from '../actors/counter-load.js';
 import { Mover } from '../actors/mover.js';
 import { SentinelFollower } from '../actors/sentinel-follower.js';
+import { BARE_CLUSTER, OF_COMMANDS, OF_KEYS, tenancyOf } from '../actors/tenancy.js';
 import { WatchActor } from '../actors/watch-actor.js';
 import type { BrokenPromises } from '../checks/broken-promise.js';
 import { PageCheck } from '../checks/check-pages.js';
@@ -29,6 +30,7 @@ import type { SimWorld } from '../world/sim-world.js';
 import { SimZones } from '../world/sim-zones.js';
 import { Activity } from './activity.js';
 import { atEdges, KEY_BYTES_MAX } from './edges.js';
+import { LoadApplications } from './load-applications.js';
 import { MUST_RISE } from './must-rise.js';
 import { PROFILES } from './profiles.js';
 import { type Asked, suffixesOf } from './run-names.js';
@@ -38,12 +40,16 @@ import { busyShare, Workload } from './workload.js';
 
 /** Allowed delay of an answer after its deadline, for the sweep, latency and queued callbacks. */
 const LATE_MS_MAX = 300;
+/** The share of runs whose load works inside applications. */
+const INSIDE_SHARE = 1 / 3;
 
 /** The cluster of one run, with its clients, its faults, and the checks that watch it. */
 export class Stage {
   readonly load: Workload;
   readonly suffixes: readonly string[];
   readonly counters: CounterLoad;
+  /** Undefined if the load works on the bare cluster. */
+  readonly applications: LoadApplications | undefined;
   readonly faults: FaultPlan;
   readonly world: SimWorld;
   readonly cluster: SimCluster;
@@ -85,8 +91,15 @@ export class Stage {
     const load = atEdges(PROFILES[asked.load](random), random.fork('edges'));
     const profile = setupOf(load, asked.topology, random.fork('topology'));
     const formatLimits = formatLimitsOf(profile);
-    this.formats = asked.formats ?? drawFormats(formatLimits, random.fork('formats'));
-    this.suffixes = suffixesOf(profile, this.formats);
+    const mayBeInside =
+      profile.staysOutside !== true && (asked.formats?.first ?? FORMAT_APPLICATIONS) >= FORMAT_APPLICATIONS;
+    const isInside = mayBeInside && (asked.isInside ?? random.fork('inside').chance(INSIDE_SHARE));
+    const formats = asked.formats ?? drawFormats(formatLimits, random.fork('formats'));
+    this.formats = isInside ? { ...formats, first: Math.max(formats.first, FORMAT_APPLICATIONS) } : formats;
+    this.suffixes = suffixesOf(profile, this.formats, isInside);
+    const [tenancy, { key: commandsKey }] = [OF_KEYS, OF_COMMANDS].map((one) =>
+      isInside ? tenancyOf(one) : BARE_CLUSTER,
+    );
     this.#initialMembers = profile.nodes;
     if (profile.zoneRoundTripsMs !== undefined) world.network.divideInto(new SimZones(profile.zoneRoundTripsMs));
     this.world = world;
@@ -96,7 +109,7 @@ export class Stage {
     this.forgets = profile.forgets;
     this.lasting = !random.chance(0.15) && !this.forgets;
     this.loadMs = options.minutes === undefined ? profile.loadMs : options.minutes * 60_000;
-    this.keys = keysOf(profile.keys, profile.keyBytes);
+    this.keys = keysOf(profile.keys, profile.keyBytes, tenancy.prefix);
     this.evicts = profile.eviction !== 'reject';
     this.#activity = new Activity([
       ...new Set([asked.load, ...this.suffixes].flatMap((name) => MUST_RISE[name] ?? [])),
@@ -131,7 +144,7 @@ export class Stage {
       replayFuelMax: random.fork('journals').pick([2000, 10_000, 60_000, REPLAY_FUEL_MAX]),
       redis: profile.redisClients > 0 || collections?.hasRedis === true,
       sentinel: profile.sentinel,
-      awaits: collections !== undefined || profile.backupMs > 0,
+      awaits: collections !== undefined || profile.backupMs > 0 || isInside,
       watchLimits: profile.watch?.limits,
       purgePace: profile.purgePace,
       keysOf: this.keyFiles.keysOf,
@@ -182,6 +195,9 @@ export class Stage {
     this.#purges = new PurgeWatch(world, this.cluster, broken);
     this.cluster.start();
     this.cluster.awaitReady();
+    const keepsWrites = (): boolean => this.lasting && this.mover?.hasRemovedDead !== true;
+    const { cluster, evicts } = this;
+    this.applications = isInside ? new LoadApplications({ cluster, broken, journal, evicts, keepsWrites }) : undefined;
     const { syncMsMax, faultMs, faults } = profile;
     for (const name of names) world.disk(name).behaviour.syncMsMax = syncMsMax;
     const hardware = random.fork('hardware');
@@ -196,7 +212,7 @@ export class Stage {
     const hasMoves = profile.membership !== 'fixed';
     const mayHaveOneClock = nodes === 1 || profile.membersMin === 1;
     const faultOptions = { powerLoss, hasMoves, mayHaveOneClock, intervalMs: faultMs, kinds: faults, bitRot, older };
-    this.faults = new FaultPlan(world, this.cluster, faultOptions, journal);
+    this.faults = new FaultPlan(world, this.cluster, { ...faultOptions, isolatesWrongClocks: isInside }, journal);
     if (hasMoves) {
       const onWiped = (name: string): void => {
         recovery.forget(name);
@@ -224,6 +240,8 @@ export class Stage {
     const workloadOptions = {
       ...profile,
       keys: this.keys,
+      tenancy,
+      commandsKey,
       // One action makes about 1.4 operations, because of batches and bursts.
       intervalMs: (clients * profile.loadMs * 1.4 * busyShare(profile.silenceMs)) / profile.operations,
       keyBytesMax: KEY_BYTES_MAX,
@@ -241,6 +259,7 @@ export class Stage {
       intervalMs: counterMs,
       forgets: this.forgets,
       watch: this.#serialWatch,
+      tenancy,
     };
     this.counters = new CounterLoad(world, this.cluster, counterOptions, broken, journal);
     this.watermarks = new WatermarkWatch(world, this.cluster, this.keys, this.load.history, broken);
@@ -258,6 +277,7 @@ export class Stage {
       ...this.#activity.total(this.cluster),
       ...this.load.redis.activity,
       ...this.load.collections?.activity,
+      ...this.applications?.activity,
       ...this.#epochs.steps.activity,
       members_lost: Math.max(0, this.#initialMembers - this.cluster.members.length),
       upgraded_amid_load: Number(this.isUpgradedAmidLoad),
@@ -300,9 +320,9 @@ function formatLimitsOf({ faults, formatMin = FORMAT_FIRST, membership }: Setup)
 }
 
 /** Keys padded to `bytes`. One key has the maximum length, and one is not ASCII. */
-function keysOf(count: number, bytes: number): string[] {
+function keysOf(count: number, bytes: number, prefix: string): string[] {
   return Array.from({ length: count }, (_, index) => {
-    if (index === 7) return 'k'.repeat(KEY_BYTES_MAX);
-    return index === 5 ? 'schlüssel-☃-5' : `key-${index}`.padEnd(bytes, '.');
+    if (index === 7) return prefix.padEnd(KEY_BYTES_MAX, 'k');
+    return index === 5 ? `${prefix}schlüssel-☃-5` : `${prefix}key-${index}`.padEnd(bytes, '.');
   });
 }

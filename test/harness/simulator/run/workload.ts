@@ -5,6 +5,7 @@ import { ClientActor } from '../actors/client-actor.js';
 import { CollectionLoad, type CollectionMix } from '../actors/collections/collection-load.js';
 import { RedisActor } from '../actors/redis-actor.js';
 import { SerialActor } from '../actors/serial-actor.js';
+import type { Tenancy } from '../actors/tenancy.js';
 import type { BrokenPromises } from '../checks/broken-promise.js';
 import { CustodyWatch } from '../checks/custody-watch.js';
 import type { EpochWatch } from '../checks/epoch-watch.js';
@@ -74,6 +75,10 @@ export interface ClientMix {
 
 export interface WorkloadOptions extends ClientMix {
   readonly keys: readonly string[];
+  /** Where the clients of plain keys, serial keys and counters work. */
+  readonly tenancy: Tenancy;
+  /** The access key for collections and locks, whose names begin with `redis:` in every run. */
+  readonly commandsKey: Tenancy['key'];
   /** Mean time between two requests of one client, outside of silences. */
   readonly intervalMs: number;
   readonly keyBytesMax: number;
@@ -212,7 +217,7 @@ export class Workload {
     const at = random.below(this.context.options.serialKeys);
     const known = this.#serialKeys[at];
     if (known !== undefined && this.serial.count(known) < this.context.options.serialKeyOperations) return known;
-    const key = `serial-${this.#serialNames++}`;
+    const key = `${this.context.options.tenancy.prefix}serial-${this.#serialNames++}`;
     this.#serialKeys[at] = key;
     return key;
   }

@@ -9,6 +9,9 @@ import { readScan } from '../read-scan.js';
 import { Program } from './program.js';
 
 const [COUNTERS, ADDS_MAX, TIMEOUT_MS] = [6, 30, 1000];
+/** The long ones outlast every run, unless a wrong clock ends them. */
+const TTLS_MS = [0, 0, 1, 2000, 200_000, 280_000];
+const [LASTING_TTL_MS, LASTING_STEP_MS] = [280_000, 600];
 const [SETTLE_MS, STEP_MS] = [25_000, 250];
 
 /**
@@ -25,11 +28,13 @@ export class EndingCounters extends Incidents {
   readonly #hasWatcher: boolean = this.random.chance(0.4);
   readonly #serialShare: number = this.random.pick([0, 0.1, 0.6]);
   #deletions = 0;
+  #lasting: CounterLife | undefined;
+  #nextLastingAtMs = 0;
 
   constructor(context: WorkloadContext) {
     super(context, 'ending', 1);
-    this.#program = new Program(context, 'ending.client');
-    this.#connections = new BareConnections(context.world, 'ending.bare');
+    this.#program = new Program(context, 'ending.client', false, context.options.tenancy.key);
+    this.#connections = new BareConnections(context.world, 'ending.bare', context.options.tenancy.key);
     if (this.#hasWatcher) void this.#watch();
   }
 
@@ -49,13 +54,11 @@ export class EndingCounters extends Incidents {
     const { random } = this;
     // Some counters are busy, and others rest long enough to be purged.
     const slot = Math.min(random.below(COUNTERS), random.below(COUNTERS));
-    if ((this.#inUse[slot]?.adds.length ?? ADDS_MAX) >= ADDS_MAX - 1) {
-      this.#inUse[slot] = new CounterLife(`ending-${this.#lives.length}`, this.context.options.movesClocks);
-      this.#lives.push(this.#inUse[slot]);
-    }
+    if ((this.#inUse[slot]?.adds.length ?? ADDS_MAX) >= ADDS_MAX - 1) this.#inUse[slot] = this.#newLife();
     const life = this.#inUse[slot];
     await Promise.all([
       random.chance(0.6) && this.#add(life),
+      this.context.options.movesClocks && this.#addEverywhere(),
       random.chance(0.25) && this.#delete(life),
       random.chance(0.03) && this.#scan(),
       this.#read(random.pick(this.#lives)),
@@ -63,13 +66,43 @@ export class EndingCounters extends Incidents {
     await this.#read(life);
   }
 
+  /** A node that is cut off takes adds too. These last, and are never deleted, so any loss shows. */
+  async #addEverywhere(): Promise<void> {
+    const { world, cluster } = this.context;
+    if (this.#lasting === undefined || this.#lasting.adds.length + cluster.names.length >= ADDS_MAX)
+      this.#lasting = this.#newLife();
+    if (world.nowMs < this.#nextLastingAtMs) return;
+    this.#nextLastingAtMs = world.nowMs + LASTING_STEP_MS;
+    const life = this.#lasting;
+    const adds = cluster.names.map(async (name) => {
+      const add = life.beginAdd(world.nowMs, LASTING_TTL_MS);
+      const what = `add ${life.adds.length - 1} at one through ${name}`;
+      const result = await this.#call(
+        (connection, done) => connection.counterChange(life.name, LEVEL.one, add, done, TIMEOUT_MS),
+        () => this.#program.db.counter(life.name, { ttlMs: add.ttlMs }).add(add.amount),
+        name,
+      );
+      this.#end(life, what, add, result);
+    });
+    await Promise.all(adds);
+    await this.#read(life);
+  }
+
+  #newLife(): CounterLife {
+    const { tenancy, movesClocks } = this.context.options;
+    const life = new CounterLife(`${tenancy.prefix}ending-${this.#lives.length}`, movesClocks);
+    this.#lives.push(life);
+    return life;
+  }
+
   /** Sends a request to any node, or through the library if there is no connection to that one. */
   #call(
     bare: (connection: BareClient, done: (reply: BareReply) => void) => void,
     library: () => Promise<unknown>,
+    node: string = this.random.pick(this.context.cluster.names),
   ): Promise<unknown> {
-    const { world, cluster } = this.context;
-    const connection = this.#connections.to(this.random.pick(cluster.names));
+    const { world } = this.context;
+    const connection = this.#connections.to(node);
     if (connection === undefined || connection.pending > 8) return this.#program.count(library());
     const reply = new Promise((resolve, reject) =>
       bare(
@@ -92,7 +125,7 @@ export class EndingCounters extends Incidents {
 
   async #add(life: CounterLife): Promise<void> {
     const { random } = this;
-    const add = life.beginAdd(this.context.world.nowMs, random.pick([0, 0, 1, 2000]));
+    const add = life.beginAdd(this.context.world.nowMs, random.pick(TTLS_MS));
     const consistency = random.chance(this.#serialShare) ? 'serial' : random.pick(['one', 'quorum', 'quorum'] as const);
     const what = `add ${life.adds.length - 1} at ${consistency} for ${add.ttlMs} ms`;
     const library = () =>

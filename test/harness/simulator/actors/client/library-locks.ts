@@ -56,7 +56,12 @@ export class LibraryLocks extends Incidents {
 
   #newProgram(isOlder: boolean = this.random.chance(OLDER_SHARE)): Program {
     const { world } = this.context;
-    const program = new Program(this.context, `${isOlder ? 'older-' : ''}locker-${this.#names++}`, isOlder);
+    const program = new Program(
+      this.context,
+      `${isOlder ? 'older-' : ''}locker-${this.#names++}`,
+      isOlder,
+      this.context.options.commandsKey,
+    );
     world.clock(program.name).setRate(this.random.pick(RATES));
     world.clock(program.name).jumpWall(this.random.pick(WALL_ERRORS_MS));
     return program;

@@ -3,6 +3,7 @@ import type { WorkloadContext } from '../../run/workload.js';
 import type { SimRandom } from '../../world/sim-random.js';
 import type { SimPorts } from '../../world/sim-world.js';
 import { libraryClient } from '../connections.js';
+import { BARE_CLUSTER, type Tenancy } from '../tenancy.js';
 import { withUntaggedTickets } from './untagged-tickets.js';
 
 const LENGTHS_MS = [30, 200, 700, 2000];
@@ -22,14 +23,14 @@ export class Program {
   #die: () => void = () => {};
 
   /** With `hasOlderLocks` its locks are those of release 0.5.0. */
-  constructor(context: WorkloadContext, name: string, hasOlderLocks = false) {
+  constructor(context: WorkloadContext, name: string, hasOlderLocks = false, key: Tenancy['key'] = BARE_CLUSTER.key) {
     this.name = name;
     this.#context = context;
     this.#random = context.world.random.fork(name);
     const ports = context.world.createPorts(name, true);
     this.#ports = hasOlderLocks ? withUntaggedTickets(ports) : ports;
     const timeoutMs = this.#random.pick([400, 800, 2000]);
-    this.db = libraryClient(context.cluster, this.#ports, { timeoutMs, connectTimeoutMs: 600_000 });
+    this.db = libraryClient(context.cluster, this.#ports, { key, timeoutMs, connectTimeoutMs: 600_000 });
     this.death = new Promise((resolve) => {
       this.#die = resolve;
     });

@@ -114,7 +114,7 @@ export class AttemptsRoute implements Route {
     this.name = name;
     this.#context = context;
     this.#random = context.world.random.fork(name);
-    this.#connections = new BareConnections(context.world, name);
+    this.#connections = new BareConnections(context.world, name, context.options.commandsKey);
     this.#session = this.#random.uint32();
   }
 

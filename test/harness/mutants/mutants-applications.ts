@@ -1,0 +1,60 @@
+import type { Mutant } from './mutants.js';
+
+export const APPLICATION_MUTANTS: readonly Mutant[] = [
+  {
+    name: 'expired-values-fill-an-application',
+    why: 'Expired values become tombstones only when the node is short of memory.',
+    workload: 'hot-fixed-inside',
+    file: 'dist/src/keys/expiry.js',
+    find: 'owner.isHalfFull || isPurgeBlocked()',
+    replace: 'false',
+  },
+  {
+    name: 'popped-elements-are-not-counted',
+    why: 'The long replies that a collection keeps for retries are neither counted nor forgotten.',
+    workload: 'hot-fixed-inside',
+    file: 'dist/src/model/retry-bytes.js',
+    find: 'bytes += this.#skipValue();',
+    replace: 'this.#skipValue();',
+  },
+  {
+    name: 'missed-usage-report-is-ignored',
+    why: 'A node that has missed a report of what applications use does not ask for a whole one.',
+    workload: 'default-copysets-format7-inside',
+    file: 'dist/src/serial/collections/application-usage.js',
+    find: 'this.#missed.add(member);',
+    replace: ';',
+  },
+  {
+    name: 'isolated-node-trusts-its-clock',
+    why: 'A node without links lets its own clock end the entries of counters.',
+    workload: 'ending-counters-fixed-inside',
+    file: 'dist/src/cluster/links/majority-clock.js',
+    find: 'lastMs !== undefined && !readings.some(',
+    replace: 'false && !readings.some(',
+  },
+  {
+    name: 'node-evicts-from-applications',
+    why: "A node's eviction takes the keys of an application that evicts nothing.",
+    workload: 'lru-fixed-inside',
+    file: 'dist/src/storage/index/application-tally.js',
+    find: "this.application.eviction !== 'allkeys-lru'",
+    replace: 'false',
+  },
+  {
+    name: 'counter-deletion-awaits-hung-disk',
+    why: 'The deletion of a counter waits for a replica whose disk hangs.',
+    workload: 'every-call',
+    file: 'dist/src/counters/reads.js',
+    find: '|| this.#halfFails(member)',
+    replace: '',
+  },
+  {
+    name: 'hung-disk-coordinates-at-one',
+    why: 'A node whose disk hangs keeps the requests at consistency one.',
+    workload: 'every-call',
+    file: 'dist/src/replicas/reach.js',
+    find: '|| health.isDiskHung(self)) && this.needsRelay(set)',
+    replace: ') && this.needsRelay(set)',
+  },
+];
