@@ -60,11 +60,11 @@ test('a Paxos write that keeps being refused retries until its deadline, and sen
 test('a Paxos write waits for a connection until its timeout', async (t) => {
   const { fake, db } = await scripted((request) => answer(request, true), 1);
   const server = fake.server(1);
-  server.refusesKeys = true;
+  server.isMute = true;
   for (const session of server.sessions) session.connection.destroy();
   await fake.pass(10);
   fake.world.at(fake.world.nowMs + 5000, () => {
-    server.refusesKeys = false;
+    server.isMute = false;
   });
   t.true(await fake.settle(db.cas('k', 'a', 'b', { timeoutMs: 10_000 })));
 });
