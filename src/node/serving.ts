@@ -167,6 +167,7 @@ export function makeServer(node: NodeState, options: ServingOptions): ServingCom
     backups: new BackupRequests(snapshots, replies, identity.uuid, () => noteBackup(store, clock.wallMs())),
     reconfigurer: new ReconfigurationRequests({
       replies,
+      errors,
       reconfigurer: () => cluster()?.reconfigurer,
       numberOf,
       timers,

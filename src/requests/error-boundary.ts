@@ -1,4 +1,3 @@
-import { ProtocolError } from '@memdb/protocol';
 import type { Counter, LogFields, Telemetry } from '../ports/telemetry.js';
 import { StorageError } from '../storage/log/storage-error.js';
 
@@ -48,7 +47,7 @@ export class ErrorBoundary {
     else reportUnexpected(this.#telemetry, door, stackOf(error), fields);
   }
 
-  /** Runs code that may change the log, the index or Paxos state. */
+  /** Runs code that may change the log, the index or Paxos state. A request is decoded and checked before. */
   changing<Result>(change: () => Result): Result {
     try {
       return change();
@@ -57,12 +56,9 @@ export class ErrorBoundary {
     }
   }
 
-  /**
-   * The `catch` of `changing`, for hot paths. It ends the node before it throws the error on, so that no promise can
-   * swallow that. A `ProtocolError` only passes, since decoders run before any change.
-   */
+  /** The `catch` of `changing`, for hot paths. It ends the node before it throws the error on, so that no promise can swallow that. */
   endNode(error: unknown): never {
-    if (!(error instanceof ProtocolError) && !this.#hasEnded) this.#end(error);
+    if (!this.#hasEnded) this.#end(error);
     throw error;
   }
 

@@ -28,39 +28,44 @@ export class BackupRequests {
     this.#node = node;
   }
 
-  /** Handles a request of a backup. Throws `ProtocolError` when it is malformed. */
-  onRequest(target: ReplyTarget, bytes: Uint8Array, view: DataView, start: number, end: number): void {
+  /** Returns the function that serves a request, and may change the log. Throws `ProtocolError` when the request is malformed. */
+  decode(target: ReplyTarget, bytes: Uint8Array, view: DataView, start: number, end: number): () => void {
     const opcode = frameOpcode(view, start);
     const correlation = frameCorrelation(view, start);
     const body = start + FRAME_HEADER_BYTES;
     switch (opcode) {
       case Opcode.backupOpen:
         if (body !== end) throw new ProtocolError('bad-request', body, 'backupOpen has no body');
-        this.#openSnapshot(target, correlation);
-        return;
+        return () => this.#openSnapshot(target, correlation);
       case Opcode.backupRead: {
-        const { session, id, generation, offset, length } = decodeChunkRequest(bytes, view, body, end);
-        this.#sessions.noteReader(session, target);
-        if (length === 0) {
-          if (this.#sessions.unpin(session, id, generation))
-            this.#replies.sendUnlessOutputFull(target, opcode, correlation, NO_BYTES);
-          else this.#replies.error(target, opcode, correlation, UNKNOWN_SNAPSHOT_ERROR);
-          return;
-        }
-        const chunk = this.#sessions.read(session, id, generation, offset, length);
-        if (chunk === undefined) this.#replies.error(target, opcode, correlation, UNKNOWN_SNAPSHOT_ERROR);
-        else this.#replies.sendUnlessOutputFull(target, opcode, correlation, chunk);
-        return;
+        const request = decodeChunkRequest(bytes, view, body, end);
+        return () => this.#sendChunk(target, correlation, request);
       }
       case Opcode.backupDone:
         if (body !== end) throw new ProtocolError('bad-request', body, 'backupDone has no body');
-        if (this.#noteBackup()) this.#replies.body(target, opcode, 0, correlation, NO_BYTES);
-        else this.#replies.error(target, opcode, correlation, LOG_FULL_ERROR);
-        return;
-      default:
-        this.#sessions.close(decodeSessionRequest(bytes, view, body, end));
-        this.#replies.body(target, opcode, 0, correlation, NO_BYTES);
+        return () => {
+          if (this.#noteBackup()) this.#replies.body(target, opcode, 0, correlation, NO_BYTES);
+          else this.#replies.error(target, opcode, correlation, LOG_FULL_ERROR);
+        };
+      default: {
+        const session = decodeSessionRequest(bytes, view, body, end);
+        return () => {
+          this.#sessions.close(session);
+          this.#replies.body(target, opcode, 0, correlation, NO_BYTES);
+        };
+      }
     }
+  }
+
+  /** A request for no bytes releases the segment. */
+  #sendChunk(target: ReplyTarget, correlation: number, request: ReturnType<typeof decodeChunkRequest>): void {
+    const { session, id, generation, offset, length } = request;
+    this.#sessions.noteReader(session, target);
+    let chunk: Uint8Array | undefined;
+    if (length !== 0) chunk = this.#sessions.read(session, id, generation, offset, length);
+    else if (this.#sessions.unpin(session, id, generation)) chunk = NO_BYTES;
+    if (chunk === undefined) this.#replies.error(target, Opcode.backupRead, correlation, UNKNOWN_SNAPSHOT_ERROR);
+    else this.#replies.sendUnlessOutputFull(target, Opcode.backupRead, correlation, chunk);
   }
 
   #openSnapshot(target: ReplyTarget, correlation: number): void {

@@ -262,11 +262,11 @@ export class ClientRequests {
       }
       case 'backups': {
         const denial = notPermitted(rights?.missingAll('read', undefined, 'a backup'));
-        if (denial === undefined) errors.changing(() => backups.onRequest(target, bytes, view, start, end));
+        if (denial === undefined) errors.changing(backups.decode(target, bytes, view, start, end));
         return denial;
       }
       case 'reconfiguration':
-        errors.changing(() => reconfigurer.onRequest(target, bytes, view, start, end));
+        reconfigurer.onRequest(target, bytes, view, start, end);
         return undefined;
       case 'self':
         if (opcode === Opcode.ping) replies.body(target, opcode, 0, correlation, bytes.subarray(body, end));

@@ -11,12 +11,14 @@ import {
 } from '@memdb/protocol';
 import type { Reconfigurer } from '../cluster/reconfiguration/reconfigurer.js';
 import type { Timers } from '../ports/timers.js';
+import type { ErrorBoundary } from '../requests/error-boundary.js';
 import { type Replies, type ReplyError, type ReplyTarget, refusal } from '../requests/replies.js';
 import { NOT_BOOTSTRAPPED } from './refusals.js';
 import { Session } from './session.js';
 
 export interface ReconfigurationRequestsOptions {
   readonly replies: Replies;
+  readonly errors: ErrorBoundary;
   /** Returns the component that carries out reconfigurations; undefined until this node belongs to a cluster. */
   readonly reconfigurer: () => Reconfigurer | undefined;
   /** Number of the member with that UUID; 0 if it is not a member. */
@@ -41,7 +43,7 @@ export class ReconfigurationRequests {
   onRequest(target: ReplyTarget, bytes: Uint8Array, view: DataView, start: number, end: number): void {
     const opcode = frameOpcode(view, start);
     const correlation = frameCorrelation(view, start);
-    const { replies } = this.#options;
+    const { replies, errors } = this.#options;
     const request = decodeRequest(bytes, view, start + FRAME_HEADER_BYTES, end);
     const refuse = (error: ReplyError): void => replies.error(target, opcode, correlation, error);
     const reconfigurer = this.#options.reconfigurer();
@@ -60,7 +62,7 @@ export class ReconfigurationRequests {
       const impossible = isMember
         ? reconfigurer.outdatedRefusal(request, frameEpoch(view, start))
         : reconfigurer.removalRefusal(request);
-      const reason = older ?? impossible ?? reconfigurer.submit(request, isMember);
+      const reason = older ?? impossible ?? errors.changing(() => reconfigurer.submit(request, isMember));
       // A member knows by itself which nodes are away.
       const hindrance = isMember ? undefined : reconfigurer.blockedReason;
       if (reason === undefined) replies.body(target, opcode, 0, correlation, Buffer.from(hindrance ?? ''));
@@ -74,8 +76,8 @@ export class ReconfigurationRequests {
         if (done) replies.sendUnlessOutputFull(target, opcode, correlation, Buffer.from(JSON.stringify(value)));
         else this.#options.timers.start(PREVIEW_PAUSE_MS, advance);
       } catch (error) {
-        if (!(error instanceof RangeError)) throw error;
-        refuse(refusal('bad-request', error.message));
+        if (error instanceof RangeError) refuse(refusal('bad-request', error.message));
+        else (target as Session).fail(error);
       }
     };
     advance();

@@ -1,4 +1,4 @@
-import { Role } from '@memdb/protocol';
+import { BodyReader, Opcode, ProtocolError, Role } from '@memdb/protocol';
 import test from 'ava';
 import { Monitors } from '../../src/redis/admin/monitors.js';
 import { NodeDatabase } from '../../src/redis/endpoint/node-database.js';
@@ -11,8 +11,10 @@ import { LOGINS, RedisVictim, respOf } from '../harness/fuzz/redis-victim.js';
 import { BareClient, LEVEL } from '../harness/simulator/actors/bare-client.js';
 import { RedisConnection } from '../harness/simulator/actors/redis-connection.js';
 import { SIM_PORT } from '../harness/simulator/world/sim-cluster.js';
+import { written } from '../harness/support/protocol-frames.js';
 import { TEST_KEYS } from '../harness/support/test-keys.js';
 import { PLANTED } from '../harness/support/unexpected-errors.js';
+import { writeFrame } from '../harness/support/wire.js';
 
 /** Makes the next call of a method throw. */
 function plant(
@@ -190,6 +192,27 @@ test('an error in code that changes the log or Paxos state ends the node, throug
     await t.throwsAsync(send(line ?? 'PING'), { message: `${PLANTED} in ${method}` }, line);
     t.deepEqual([world.isRunning('n1'), cluster.fatal.size, ...reported()], [false, 1, 0]);
   }
+});
+
+test('a protocol error is no exception there', async (t) => {
+  const { send, partsOf } = start();
+  plant(partsOf().writes, 'write', new ProtocolError('bad-request', 0, PLANTED));
+  await t.throwsAsync(send('SET a 1'), { instanceOf: ProtocolError });
+});
+
+test.serial('an error in the decoder of a reconfiguration or a backup closes only its connection', (t) => {
+  const { world, cluster, connect, reported } = start();
+  for (const [opcode, method] of [
+    [Opcode.epochChange, 'u8'],
+    [Opcode.backupClose, 'u32'],
+  ] as const) {
+    const client = connect();
+    plant(BodyReader.prototype, method);
+    client.sendRaw(written((out) => writeFrame(out, opcode, 0, 1, 100, 7, 1, new Uint8Array(4))));
+    world.run(world.nowMs + 20);
+    t.true(client.closed);
+  }
+  t.deepEqual([cluster.fatal.size, reported()[0]], [0, 2]);
 });
 
 test('damaged memory ends the node, also if a door meets it', async (t) => {
