@@ -31,8 +31,8 @@ test('the dry run advises an atomic database for each command that may fail else
 });
 
 test('the dry run names subcommands and keys that fail, and what it cannot see', (t) => {
-  t.deepEqual(reportOn('client|no-evict memory|stats config|set config|get').lackingCommands, {
-    'client|no-evict': 1,
+  t.deepEqual(reportOn('client|pause memory|stats config|set config|get').lackingCommands, {
+    'client|pause': 1,
     'memory|stats': 1,
     'config|set': 1,
   });

@@ -1,4 +1,3 @@
-import { isFillerKey } from './tenancy.js';
 import { type Client, MemDbError } from '@memdb/client';
 import { backUp } from '../../../../src/backup/back-up.js';
 import { BackupContents } from '../../../../src/backup/backup-contents.js';
@@ -23,6 +22,7 @@ import { BackupSchedule } from './backup-schedule.js';
 import { RestoredCollections } from './collections/restored-collections.js';
 import { libraryClient } from './connections.js';
 import { RestoreActor } from './restore-actor.js';
+import { isFillerKey } from './tenancy.js';
 
 const DIRECTORY = 'backup';
 const RUNS_AT_ONCE = 4;
