@@ -120,6 +120,7 @@ export * from './key-request.js';
 export * from './limits.js';
 export * from './lock-line.js';
 export * from './log-names.js';
+export * from './name-range.js';
 export { nearest } from './nearest.js';
 export {
   Consistency,
