@@ -73,6 +73,8 @@ const FIRST_FORMATS = {
   applications: 6,
   /** An epoch can fence nodes, and nodes take no raised clock from another epoch. */
   promotions: 6,
+  /** Replicas list their keys in order. */
+  ranges: 7,
   /** Nodes report only what has changed in the use of applications, and the size of each of their databases. */
   usageChanges: 7,
   /** The answer to a ping says how far the stream to its sender lags. It is enough that both offer this format. */

@@ -198,6 +198,7 @@ export {
   type QuorumGetResponse,
   writeQuorumGetReply,
 } from './quorum-get-reply.js';
+export * from './range-messages.js';
 export { peakMemoryRefusal, rebalanceRefusal } from './rebalance-refusals.js';
 export * from './released.js';
 export * from './reply.js';

@@ -19,6 +19,7 @@ export const Opcode = {
   backupDone: 0x1c,
   lockWaiters: 0x1d,
   databaseChanges: 0x1e,
+  range: 0x1f,
 
   heartbeat: 0x20,
   streamOpen: 0x21,
@@ -75,6 +76,10 @@ export const Opcode = {
   counterDelete: 0x56,
   counterParts: 0x57,
   counterTryAdd: 0x58,
+
+  rangeNames: 0x5c,
+  rangeHints: 0x5d,
+  rangeScopes: 0x5e,
 
   kill: 0x60,
   metrics: 0x61,
@@ -183,6 +188,8 @@ export const Feature = {
   answered: 131072,
   /** The peer supports collections and messages: the operations `query`, `execute` and `publish`. */
   collections: 262144,
+  /** The node knows the operation `range`. */
+  ranges: 524288,
   /** The node answers `activity`, `slowRequests`, `connections`, `disconnect` and `usage`. */
   inspection: 2097152,
   /** The peer understands `redisPorts`, and as a node forwards to other replicas after a `goodbye`. */
@@ -205,6 +212,7 @@ export const FEATURES_KNOWN: number =
   Feature.expiresAt |
   Feature.answered |
   Feature.collections |
+  Feature.ranges |
   Feature.inspection |
   Feature.sentinel |
   Feature.endings;
@@ -230,6 +238,7 @@ export function featureOf(opcode: number): number {
   if (opcode >= Opcode.query && opcode <= Opcode.publish) return Feature.collections;
   if ((opcode >= Opcode.counterAddExpiring && opcode <= Opcode.counterParts) || opcode === Opcode.databaseChanges)
     return Feature.endings;
+  if (opcode === Opcode.range) return Feature.ranges;
   if (opcode === Opcode.redisPorts) return Feature.sentinel;
   if (opcode >= Opcode.activity && opcode <= Opcode.usage) return Feature.inspection;
   if (opcode === Opcode.watch || opcode === Opcode.logNames) return Feature.watch;

@@ -1,6 +1,7 @@
 import { CollectionType } from '@memdb/protocol';
 import { waitersOf } from '@memdb/protocol/internal';
 import { FLUSH } from '../model/key-events.js';
+import type { ScopeTree, TreeBudget } from '../model/ordered-names/name-scopes.js';
 import {
   type AbsenceHistory,
   absentSince,
@@ -20,6 +21,7 @@ import { appendFields, decodeFields, Entry, STRING_TYPE } from './entry.js';
 import type { EventRecorder } from './event-recorder.js';
 import { DatabaseRecord, replayEdits } from './journal.js';
 import type { JournalRecords, RecordRun } from './journal-records.js';
+import { KeyOrder, NO_BUDGET } from './key-order.js';
 import { EXPIRED_PER_COMMAND_MAX } from './limits.js';
 import type { PageReader } from './page-reader.js';
 import type { PageWriter } from './page-writer.js';
@@ -41,6 +43,8 @@ const NO_ENTRY: Entry = Entry.absent();
 /** How many draws may find no key, before a random key is found by a scan. */
 const DRAWS_MAX = 32;
 const EXPIRED_AT_ONCE = 128;
+/** The fuel for which one page of a range goes on filling its tree. */
+const FILL_FUEL = 400_000;
 /** For how long after a `WATCH` of an absent key an empty database keeps its root. */
 const EMPTY_ROOT_MS = 60_000;
 
@@ -79,6 +83,7 @@ export class AtomicDatabase extends WorkingSet {
   readInThreadMs = 0;
   /** How many keys were removed since they had expired. Who counts them sets it to 0. */
   expirations = 0;
+  treeBudget: TreeBudget = NO_BUDGET;
   keys: DatabaseKeys;
   /** The keys that the last checkpoint was begun for. */
   #checkpointed: DatabaseKeys | undefined;
@@ -222,7 +227,9 @@ export class AtomicDatabase extends WorkingSet {
     else {
       const name = records.sized();
       const make = (type: number, expiresAtMs: number): Entry => this.#replayed(kind, name, type, expiresAtMs, records);
-      keys.replay(name, kind === DatabaseRecord.deletion ? Entry.absent() : decodeFields(records, make), usedMs);
+      const entry = kind === DatabaseRecord.deletion ? Entry.absent() : decodeFields(records, make);
+      keys.replay(name, entry, usedMs);
+      keys.order?.note(name, entry.exists);
     }
   }
 
@@ -417,6 +424,17 @@ export class AtomicDatabase extends WorkingSet {
   scan(cursor: number, count: number): NamesPage {
     this.undecided.onListed();
     return this.keys.scan(cursor, count);
+  }
+
+  /** The tree with the names of this stem; undefined if it has no room. Each call fills an incomplete one further. */
+  namesInOrder(stem: string): ScopeTree | undefined {
+    const { keys, treeBudget, pages } = this;
+    keys.order ??= new KeyOrder(treeBudget);
+    const tree = keys.order.scopes.use(stem);
+    const fuel = treeBudget === NO_BUDGET ? Number.POSITIVE_INFINITY : FILL_FUEL;
+    if (tree?.isComplete === false && !keys.order.fill(tree, keys.scan.bind(keys), pages.work, fuel)) return undefined;
+    if (tree?.isComplete === true) this.undecided.onListed();
+    return tree;
   }
 
   /** The name of a random key for which `isWanted` holds; undefined if there is none. */

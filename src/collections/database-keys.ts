@@ -2,6 +2,7 @@ import { RESTORE_MARKER } from '../model/database-prefix.js';
 import type { DatabaseFacts } from './collection.js';
 import type { Entry } from './entry.js';
 import type { JournalRecords } from './journal-records.js';
+import type { KeyOrder } from './key-order.js';
 import type { UndoLog } from './undo-log.js';
 
 /** Some names, and the cursor at which the next ones begin. 0 is the beginning and the end. */
@@ -28,6 +29,8 @@ export abstract class DatabaseKeys {
   /** About the bytes that a checkpoint would store. */
   bytes = 0;
   isRestoring = false;
+  /** Undefined until a range asks for these keys. */
+  order: KeyOrder | undefined = undefined;
 
   /** Takes the counts of a root. A replay does not count. */
   setCounts({ keys, expiring, isRestoring }: DatabaseFacts, bytes: number): this {
@@ -65,6 +68,7 @@ export abstract class DatabaseKeys {
     keys.count += Number(to.exists) - Number(from.exists);
     keys.expiring += Number(to.dueMs !== 0) - Number(from.dueMs !== 0);
     keys.bytes += (to.exists ? keys.bytesOf(name, to) : 0) - (from.exists ? keys.bytesOf(name, from) : 0);
+    if (to.exists !== from.exists) keys.order?.note(name, to.exists);
     if (name.length === RESTORE_MARKER.length && name === RESTORE_MARKER) keys.isRestoring = to.exists;
   };
 

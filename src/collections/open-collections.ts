@@ -1,4 +1,5 @@
-import { CollectionType } from '@memdb/protocol';
+import { CollectionType, databaseOfBytes } from '@memdb/protocol';
+import type { NameScopes } from '../model/ordered-names/name-scopes.js';
 import type { CollectionSummary } from '../model/page.js';
 import type { Span } from '../model/span.js';
 import { trimHistories } from './absence-history.js';
@@ -29,6 +30,8 @@ const BUSY_MS = 1000;
 const JOURNAL_AGE_MS_MAX = 30_000;
 /** After this time without a command, nobody waits for a long slice of a checkpoint. */
 const UNUSED_MS = 100;
+/** A replica that is not the proposer may answer the reads of a resting database. It keeps its trees of names for this long. */
+const ORDER_KEPT_MS = 60_000;
 const WRITE_TIME_SLOTS = 4096;
 /** The memory for open keys that the base has too, for each unit of that, unless `storage.max_memory` is low. */
 const CACHED_BYTES_PER_REPLAY_FUEL = 4;
@@ -214,6 +217,16 @@ export class OpenCollections {
     return [...this.#slots.values()].flatMap(({ open }) => open?.journalling ?? []);
   }
 
+  /** The atomic databases that ranges have asked for. */
+  get orderedDatabases(): { readonly database: number; readonly scopes: NameScopes }[] {
+    const ordered = [];
+    for (const { key, open } of this.#slots.values()) {
+      const scopes = scopesOf(open);
+      if (scopes !== undefined) ordered.push({ database: databaseOfBytes(key, 0, key.length), scopes });
+    }
+    return ordered;
+  }
+
   /** Opens a key of the databases 0 to 15 that holds a string, or nothing. Hot path. */
   openString(entry: Entry): OpenCollection {
     return new OpenCollection(new OneKey(this.#pages, entry), undefined, this.#options);
@@ -334,8 +347,11 @@ export class OpenCollections {
     const isShort = this.#options.isShortOfMemory();
     let [heldBytes, replayFuel] = [0, 0];
     const databases: AtomicDatabase[] = [];
+    const onlyRead = new Set<number>();
     for (const [hash, { key, open }] of this.#slots) {
-      if (open?.isClosed || open?.keys.isChanged || !isProposer(key, hash)) this.#slots.delete(hash);
+      const isSpoilt = open?.isClosed || open?.keys.isChanged;
+      if (!isSpoilt && !isProposer(key, hash)) onlyRead.add(hash);
+      if (isSpoilt || (onlyRead.has(hash) && !isKeptForRanges(open))) this.#slots.delete(hash);
       else if (open !== undefined) {
         heldBytes += open.keys.heldBytes;
         replayFuel += open.journalling?.replayFuel ?? 0;
@@ -349,7 +365,7 @@ export class OpenCollections {
     const fairFuel = replayFuel > JOURNALS_AT_LIMIT_MAX * replayFuelMax ? replayFuel / this.count : Infinity;
     const nowMs = this.#options.nowMs();
     for (const [hash, { key, open }] of this.#slots) {
-      if (open?.journalling === undefined) continue;
+      if (open?.journalling === undefined || onlyRead.has(hash)) continue;
       const { journalling, keys } = open;
       const isUnused = nowMs - open.usedMs > UNUSED_MS;
       if (keys instanceof AtomicDatabase) {
@@ -367,6 +383,14 @@ export class OpenCollections {
       startRound(key, hash);
     }
   }
+}
+
+function scopesOf(open: OpenCollection | undefined): NameScopes | undefined {
+  return open?.keys instanceof AtomicDatabase ? open.keys.keys.order?.scopes : undefined;
+}
+
+function isKeptForRanges(open: OpenCollection | undefined): boolean {
+  return open?.journalling?.hasJournal === false && scopesOf(open)?.isUsedWithin(ORDER_KEPT_MS) === true;
 }
 
 function isCurrent({ keys, isClosed }: OpenCollection, collection: JournalledCollection): boolean {

@@ -30,6 +30,17 @@ export class Work {
   spent = 0;
   limit: number = Number.POSITIVE_INFINITY;
 
+  /** For work that bounds itself. */
+  withoutLimit<Result>(run: () => Result): Result {
+    const { limit } = this;
+    this.limit = Number.POSITIVE_INFINITY;
+    try {
+      return run();
+    } finally {
+      this.limit = limit;
+    }
+  }
+
   /** Throws `TOO_LONG` beyond the limit. Call it only where nothing is half changed. */
   spend(fuel: number): void {
     this.spent += fuel;

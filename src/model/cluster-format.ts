@@ -25,3 +25,5 @@ export const FORMAT_DATABASE_LIMITS = 5;
 export const FORMAT_SNAPSHOT_READS = 6;
 /** The format version that introduced applications, and counters that end. */
 export const FORMAT_APPLICATIONS = 6;
+/** The format version in which keys can be read in order. */
+export const FORMAT_RANGES = 7;

@@ -8,6 +8,7 @@ export type HandlerComponent =
   | 'keys'
   | 'batches'
   | 'scans'
+  | 'ranges'
   | 'serial'
   | 'counters'
   | 'watches'
@@ -63,6 +64,7 @@ const OPERATION_ROWS: Readonly<Record<keyof typeof Opcode, OperationTableRow>> =
   getMany: ['client', 'batches', 'reads'],
   setMany: ['client', 'batches', 'writes'],
   scan: ['client', 'scans', 'reads'],
+  range: ['client', 'ranges', 'reads'],
   cas: ['client', 'serial', 'writes'],
   change: ['client', 'serial', 'writes'],
   query: ['client', 'serial', 'reads'],
@@ -108,6 +110,9 @@ const OPERATION_ROWS: Readonly<Record<keyof typeof Opcode, OperationTableRow>> =
   streamAck: ['node', 'streams'],
   readVersion: ['node', 'replica'],
   repair: ['node', 'replica'],
+  rangeNames: ['node', 'ranges'],
+  rangeHints: ['node', 'ranges'],
+  rangeScopes: ['node', 'ranges'],
   serialPrepare: ['node', 'acceptor'],
   serialAccept: ['node', 'acceptor'],
   serialPromise: ['node', 'acceptor'],

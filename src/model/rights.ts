@@ -214,7 +214,7 @@ export class Rights {
 }
 
 /** A name in quotes, as printable ASCII: it goes into a line of RESP, a log and a terminal. */
-function quoted(name: Uint8Array): string {
+export function quoted(name: Uint8Array): string {
   const characters = [...name.subarray(0, QUOTED_BYTES_MAX)].map((byte) => {
     const isPlain = byte >= 0x20 && byte < 0x7f && byte !== 0x22 && byte !== 0x5c;
     return isPlain ? String.fromCharCode(byte) : `\\x${byte.toString(16).padStart(2, '0')}`;

@@ -25,6 +25,7 @@ import { isLastingLimit } from '../server/lasting-limits.js';
 import { Lookahead } from '../server/lookahead.js';
 import { Operations } from '../server/operations.js';
 import { PeerRequests } from '../server/peer-requests.js';
+import { RangeRequests } from '../server/range-requests.js';
 import { ReconfigurationRequests } from '../server/reconfiguration-requests.js';
 import { Server } from '../server/server.js';
 import { Session } from '../server/session.js';
@@ -142,6 +143,7 @@ export function makeServer(node: NodeState, options: ServingOptions): ServingCom
   });
   const startedMs = clock.monotonicMs();
   const clientRequests = new ClientRequests({
+    ranges: new RangeRequests({ errors, operations, inspection, replication: () => admitted()?.replication }),
     errors,
     operations,
     replies,
@@ -204,6 +206,7 @@ export function makeServer(node: NodeState, options: ServingOptions): ServingCom
     turn,
     purger: () => cluster()?.replication.purger,
     scanPages: () => cluster()?.replication.scanPages,
+    ranges: () => admitted()?.replication.ranges,
     logPages: () => cluster()?.watches.pages,
     onLockWaiters: (body) => cluster()?.locks.onWaiters(body, false),
     onPressure: (member, keys) => cluster()?.replication.onPressure(member, keys),

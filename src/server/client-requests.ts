@@ -55,6 +55,7 @@ import { readOperation, setOperationId } from '../serial/operation-codec.js';
 import type { BackupRequests } from './backup-requests.js';
 import { Batch, type BatchMemoryUsage } from './batch.js';
 import type { Operations } from './operations.js';
+import type { RangeRequests } from './range-requests.js';
 import type { ReconfigurationRequests } from './reconfiguration-requests.js';
 import {
   ADMINS_ONLY,
@@ -94,6 +95,7 @@ export interface ClientRequestsOptions {
   readonly closing: () => ReplyError | undefined;
   readonly status: () => object;
   readonly onLockWaiters: (body: Uint8Array) => void;
+  readonly ranges: RangeRequests;
   readonly backups: BackupRequests;
   readonly reconfigurer: ReconfigurationRequests;
 }
@@ -238,6 +240,8 @@ export class ClientRequests {
       case 'scans':
         this.#options.operations.scan(request, bytes, view, body, end);
         return undefined;
+      case 'ranges':
+        return this.#options.ranges.onRequest(request, bytes, view, body, end);
       case 'messages':
         return opcode === Opcode.publish
           ? this.#onPublish(request, decodeMessage(bytes, view, body, end))

@@ -53,6 +53,10 @@ export function routePeerReply(
     case 'scans':
       parts.scans.reads.onReply(link, bytes, view, start, end);
       break;
+    case 'ranges':
+      if (opcode === Opcode.rangeNames) parts.ranges.onListing(link, bytes, view, start, end);
+      else link.requests.onReply(bytes, view, start, end);
+      break;
     case 'messages':
       if (opcode === Opcode.relay) detours.onPacket(link.number, bytes.subarray(start + FRAME_HEADER_BYTES, end));
       else broker.onReply(link, bytes, view, start, end);

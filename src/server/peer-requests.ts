@@ -35,6 +35,8 @@ import { UNKNOWN_LAG_MS } from '../cluster/links/peer-link.js';
 import type { PeerRequest } from '../cluster/links/peer-request.js';
 import type { Transfers } from '../cluster/rebalance/transfers.js';
 import type { CounterReplica } from '../counters/replica.js';
+import { decodeHints, decodeListingRequest, decodeScopeUses } from '../keys/ranges/messages.js';
+import type { Ranges } from '../keys/ranges/ranges.js';
 import type { Replica } from '../keys/replica.js';
 import type { ScanPages } from '../keys/scan-pages.js';
 import type { Broker } from '../messages/broker.js';
@@ -97,6 +99,7 @@ export interface PeerRequestsOptions {
   readonly redisPorts: PeerRedisPorts;
   readonly antiEntropy: AntiEntropyResponder;
   readonly scanPages: () => ScanPages | undefined;
+  readonly ranges: () => Ranges | undefined;
   readonly logPages: () => LogPages | undefined;
   /** Called when a member reports memory pressure: the number of keys by which it exceeds its storage limits. */
   readonly onPressure: (member: number, keys: number) => void;
@@ -206,6 +209,10 @@ export class PeerRequests {
       case 'scans':
         if ((frameFlags(view, start) & Flag.forwarded) !== 0) this.#sendScanPage(session, bytes, view, start, end);
         else this.#options.clientRequests.onRequestOfPeer(session, bytes, view, start, end);
+        return;
+      case 'ranges':
+        if (opcode === Opcode.range) this.#options.clientRequests.onRequestOfPeer(session, bytes, view, start, end);
+        else this.#onRangeRequest(session, bytes, view, start, end);
         return;
       case 'log': {
         const request = decodeLogNamesRequest(bytes, view, body, end);
@@ -423,7 +430,7 @@ export class PeerRequests {
   #sendScanPage(session: Session, bytes: Uint8Array, view: DataView, start: number, end: number): void {
     const opcode = frameOpcode(view, start);
     const correlation = frameCorrelation(view, start);
-    const { replies, held, store, scanPages } = this.#options;
+    const { replies, store, scanPages } = this.#options;
     const pages = scanPages();
     if (!this.#admitOrRefuseRequest(session, view, start) || pages === undefined) return;
     if (pages.full) {
@@ -434,14 +441,40 @@ export class PeerRequests {
     if (place.partition >= store.placement.partitions) {
       throw new ProtocolError('bad-request', start, `scan of partition ${place.partition}`);
     }
-    const onPage = (body: Uint8Array, lsn: number): void => {
-      if (session.closed || lsn <= store.durableLsn) replies.body(session, opcode, 0, correlation, body);
-      else {
-        const at = held.holdReply(store.lastLsn, NO_DEADLINE, session, opcode, 0, correlation, body.length);
-        held.out.bytes.set(body, at);
-      }
-    };
-    pages.buildPage(scannedNamespace(opcode), place, prefix, onPage);
+    pages.buildPage(scannedNamespace(opcode), place, prefix, (body, lsn) =>
+      this.#answerWhenDurable(session, opcode, correlation, body, lsn),
+    );
+  }
+
+  /** Hot path. */
+  #onRangeRequest(session: Session, bytes: Uint8Array, view: DataView, start: number, end: number): void {
+    const opcode = frameOpcode(view, start);
+    const body = start + FRAME_HEADER_BYTES;
+    const ranges = this.#options.ranges();
+    if (opcode === Opcode.rangeHints) {
+      const { database, hints } = decodeHints(bytes, view, body, end);
+      if (frameEpoch(view, start) === this.#dataEpoch) ranges?.replica.onHints(database, hints);
+      return;
+    }
+    if (!this.#admitOrRefuseRequest(session, view, start) || ranges === undefined) return;
+    const correlation = frameCorrelation(view, start);
+    if (opcode === Opcode.rangeScopes) {
+      ranges.news.onNews(decodeScopeUses(bytes, view, body, end));
+      this.#options.replies.body(session, opcode, 0, correlation, NO_BYTES);
+      return;
+    }
+    const { replica } = ranges;
+    replica.list(decodeListingRequest(bytes, view, body, end));
+    this.#answerWhenDurable(session, opcode, correlation, replica.out.bytes.subarray(0, replica.out.end), replica.lsn);
+  }
+
+  #answerWhenDurable(session: Session, opcode: number, correlation: number, body: Uint8Array, lsn: number): void {
+    const { replies, held, store } = this.#options;
+    if (session.closed || lsn <= store.durableLsn) replies.body(session, opcode, 0, correlation, body);
+    else {
+      const at = held.holdReply(store.lastLsn, NO_DEADLINE, session, opcode, 0, correlation, body.length);
+      held.out.bytes.set(body, at);
+    }
   }
 
   #createPeerRequestFromFrame(session: Session, view: DataView, start: number): PeerRequest {

@@ -13,6 +13,7 @@ import { type EvictionLimits, Evictor } from '../keys/evictor.js';
 import type { Expirations } from '../keys/expirations.js';
 import { Expiry } from '../keys/expiry.js';
 import { LocalReads } from '../keys/local-reads.js';
+import { Ranges } from '../keys/ranges/ranges.js';
 import { KeyReads } from '../keys/reads.js';
 import { Remover } from '../keys/remover.js';
 import type { Replica } from '../keys/replica.js';
@@ -142,6 +143,7 @@ export class ReplicationComponents {
   /** Builds the pages of local keys that this replica contributes to scans. */
   readonly scanPages: ScanPages;
   readonly scans: Scans;
+  readonly ranges: Ranges;
   /** The outgoing replication stream to each peer, indexed by member number. */
   readonly streams: (OutgoingStream | undefined)[];
   readonly outgoing: OutgoingStreams;
@@ -289,6 +291,7 @@ export class ReplicationComponents {
       capabilitiesOf(this.sets.format).endingCounters ? appendCounterToPage(store, name, turn.wallMs, page) : undefined,
     );
     this.scans = new Scans({ ...shared, pages: this.scanPages });
+    this.ranges = new Ranges(shared);
     this.#sweeps = new SweepTimer({ timers, sweep: this.#runPeriodicChecks, hasWork: this.#hasWork });
     this.#sweeps.run();
     this.#saveCursorsPeriodically();
@@ -333,6 +336,7 @@ export class ReplicationComponents {
     this.serial.pulls.onEpoch();
     this.serial.coordinator.onEpoch();
     this.scans.reads.onEpoch();
+    this.ranges.onEpoch(topology);
     this.antiEntropy.onEpoch(topology);
     this.purger.onEpoch(topology);
     this.#evictor?.onLivenessChanged();
@@ -371,7 +375,7 @@ export class ReplicationComponents {
   get pending(): number {
     const { writes, reads, counters, forwarder, scans, serial, keys } = this;
     const plain = writes.pending + reads.pending + counters.adds.pending + counters.reads.pending + scans.pending;
-    return plain + forwarder.requests.pending + serial.coordinator.pending + keys.pending;
+    return plain + forwarder.requests.pending + serial.coordinator.pending + keys.pending + this.ranges.pending;
   }
 
   /** Whether prefetching pays off: the store has so many keys that lookups miss the processor's cache. */
@@ -412,11 +416,13 @@ export class ReplicationComponents {
     this.streams[link.number]?.open(link);
     this.antiEntropy.onUp(link);
     this.zones.onUp();
+    this.ranges.news.onUp(link);
   }
 
   onDown(link: PeerLink): void {
     this.streams[link.number]?.close();
     this.antiEntropy.onDown(link);
+    this.ranges.onLost(link.number);
     this.serial.coordinator.onLost(link.number);
   }
 
@@ -430,6 +436,7 @@ export class ReplicationComponents {
     this.reads.onLost(member);
     this.counters.reads.onLost(member);
     this.scans.reads.onLost(member);
+    this.ranges.onLost(member);
     this.serial.coordinator.onLost(member);
     // A silent member may still answer. The forwarder notices by itself if it does not.
     if (this.#options.links[member]?.isUp !== true) this.forwarder.onLost(member);
@@ -443,6 +450,7 @@ export class ReplicationComponents {
     this.serial.coordinator.streamed.advanceAcknowledgedProposals();
     this.reads.onDurable(lsn);
     this.scans.reads.onDurable(lsn);
+    this.ranges.onDurable(lsn);
     this.#resumeCounterOperationsAfterSync();
   }
 
@@ -471,6 +479,7 @@ export class ReplicationComponents {
    */
   flush(): void {
     this.serial.spreader.handOvers.flush();
+    this.ranges.flush();
     this.keys.flush();
     this.serial.coordinator.flush();
     this.forwarder.flush();
@@ -510,6 +519,7 @@ export class ReplicationComponents {
     this.#evictor?.tick();
     this.#expiry.tick(intervalMs / SWEEP_INTERVAL_MS);
     this.scans.sweep(nowMs);
+    this.ranges.sweep(nowMs);
     this.serial.coordinator.sweep(nowMs);
     this.serial.router.sweep();
     this.serial.spreader.sweep(nowMs);

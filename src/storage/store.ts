@@ -15,6 +15,7 @@ import { FoundRecord } from './index/found-record.js';
 import type { DatabaseKeyCounts } from './index/key-census.js';
 import type { KeyDirectory } from './index/key-directory.js';
 import type { LaggingKeys } from './index/lagging-keys.js';
+import { OrderedNames } from './index/ordered-names.js';
 import { ScanWindow } from './index/ordered-scan.js';
 import type { Pages } from './index/pages.js';
 import { droppedPartitionMetaName, encodeDroppedLsn, PartitionDrops } from './index/partition-drop.js';
@@ -99,6 +100,7 @@ export class Store {
   readonly entries: CounterEntries;
   /** Shared buffer through which scan requests read the index's keys in a stable order. */
   readonly scanWindow: ScanWindow;
+  readonly orderedNames: OrderedNames;
   /** Location of the record that was appended last. */
   readonly appended: Appended;
   readonly appender: RecordAppender;
@@ -147,6 +149,7 @@ export class Store {
     this.#background = background;
     this.#drops = new PartitionDrops(this.#directory, background);
     this.scanWindow = new ScanWindow(this.#directory);
+    this.orderedNames = new OrderedNames(this.#directory, background);
     this.entries = new CounterEntries(this.#directory, this);
     this.#scrub = new Scrub({ ...options, background, segments: this.#directory.segments });
     this.#compactor = new Compactor({
@@ -277,7 +280,20 @@ export class Store {
   wouldExceedMemoryLimit(bytes: number): boolean {
     const max = this.bounds.memoryBytesMax;
     // The last segment that the table allows is reserved for deletions, since only they can free space then.
-    return (max > 0 && this.accountedBytes + bytes > max) || !this.#directory.segments.canOpenAnotherSegment;
+    return (
+      (max > 0 && this.accountedBytes - this.#yieldingBytes + bytes > max) ||
+      !this.#directory.segments.canOpenAnotherSegment
+    );
+  }
+
+  /** Where nothing is evicted, the trees of names make room for a write. */
+  get #yieldingBytes(): number {
+    return this.evicts ? 0 : this.#directory.nameTreeBytes;
+  }
+
+  /** Whether the node evicts keys at its limits. */
+  get evicts(): boolean {
+    return this.#options.eviction !== 'reject';
   }
 
   /**
@@ -330,13 +346,23 @@ export class Store {
   /** The memory of the collections that this node keeps open as their proposer. */
   openKeyBytes = 0;
 
-  /** Bytes that count against the memory limit: the resident memory of the log's segments, the index, and open keys. */
+  /** The memory of the trees of names for ranges. Whoever judges their room keeps it up to date. */
+  get nameTreeBytes(): number {
+    return this.#directory.nameTreeBytes;
+  }
+
+  set nameTreeBytes(bytes: number) {
+    this.#directory.nameTreeBytes = bytes;
+  }
+
+  /** Bytes that count against the memory limit: the resident memory of the log's segments, the indexes, and open keys. */
   get accountedBytes(): number {
     return (
       this.#log.touchedBytes +
       this.#compactor.outputBytes +
       this.#directory.index.bytes +
       this.pages.indexBytes +
+      this.#directory.nameTreeBytes +
       this.openKeyBytes
     );
   }

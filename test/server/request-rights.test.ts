@@ -1,6 +1,7 @@
 import { setTimeout } from 'node:timers/promises';
 import type { Client } from '@memdb/client';
 import {
+  ABOVE_ALL_NAMES,
   byteText,
   Consistency,
   clientOperationId,
@@ -12,6 +13,7 @@ import {
   encodeCounterGet,
   encodeKeyChange,
   encodeMessage,
+  encodeRangeRequest,
   encodeRequest,
   encodeScanRequest,
   encodeSerialAdd,
@@ -43,6 +45,7 @@ import {
   keyOf,
   keysOfAllKinds,
   may,
+  mayUseDatabase,
   nativeClientOf,
 } from '../harness/support/restricted-keys.js';
 import { writeFrame } from '../harness/support/wire.js';
@@ -59,6 +62,7 @@ type Need =
   | `${Access} counter`
   | 'write channel'
   | 'backup'
+  | 'range of database 1'
   | 'database 16'
   | 'admin'
   | 'state'
@@ -88,6 +92,9 @@ const PUT = encodeKeyChange({
 });
 const watch = (prefix: Uint8Array): Uint8Array =>
   encodeWatchRequest({ namespace: Namespace.key, prefix, token: NO_BYTES, isFromNow: true, waitMs: 0, due: [] });
+
+const BOUNDS = { from: '', to: ABOVE_ALL_NAMES, position: '', delimiter: '' };
+const RANGE = { ...BOUNDS, database: 1, isReverse: false, wantsValues: true, limit: 1 };
 
 /** Each operation that the role `client` may send, in each of its forms. */
 const ROWS: readonly Row[] = [
@@ -139,6 +146,7 @@ const ROWS: readonly Row[] = [
   ['setMany', 'anything', () => Uint8Array.of(Consistency.quorum, 0, 0, 0)],
   ['scan', 'anything', (prefix) => encodeScanRequest(START, prefix)],
   ['counterScan', 'anything', (prefix) => encodeScanRequest(START, prefix)],
+  ['range', 'range of database 1', (prefix) => encodeRangeRequest({ ...RANGE, prefix: byteText(prefix) })],
   ['watch', 'anything', watch],
   ['backupOpen', 'backup', () => NO_BYTES],
   ['backupRead', 'backup', () => encodeChunkRequest({ session: 1, id: 1, generation: 1, offset: 0, length: 1 })],
@@ -157,6 +165,7 @@ function isAllowed(kind: Kind | 'viewer', need: Need, name: string, database: nu
   if (need === 'state' || need === 'admin' || kind === 'viewer') return need === 'state';
   if (need === 'anything') return true;
   if (need === 'backup') return kind === 'full' || kind === 'reader' || kind === 'keeper';
+  if (need === 'range of database 1') return mayUseDatabase(kind, 1);
   if (need === 'database 16') return keysOfAllKinds().rights(kind)?.allowsDatabase(16) !== false;
   const [access, what] = need.split(' ') as [Access, string];
   return may(kind, access, name, what === 'key' ? database : what === 'counter' ? 0 : undefined);

@@ -67,6 +67,8 @@ import type { CompareAndSetResult } from './databases/key-calls.js';
 import { KeyTurns } from './databases/key-turns.js';
 import { OwnRange } from './databases/own-range.js';
 import { PartitionedDatabase } from './databases/partitioned-database.js';
+import type { RangeOptions } from './databases/ranges/range-options.js';
+import type { RangeRow, RangeScan } from './databases/ranges/range-scan.js';
 import type { AtomicContext } from './databases/root-key.js';
 import { Dispatcher } from './dispatch/dispatcher.js';
 import { type ClientStatistics, createStatistics, type Statistics } from './dispatch/statistics.js';
@@ -453,6 +455,21 @@ export class Client {
    */
   entries(options?: EntriesOptions): EntryScan {
     return this.database(0).entries(options);
+  }
+
+  /**
+   * Iterates over the keys in the order of their bytes, with their values. Each is as a quorum `get` would find it. The result has a
+   * `cursor`, from which a later call goes on. `timeoutMs` applies to each page (`docs/ranges.md`).
+   *
+   * @example for await (const { key, value } of db.range({ prefix: 'order:7:', reverse: true, limit: 20 })) console.log(key, value);
+   */
+  range(options?: RangeOptions): RangeScan<RangeRow> {
+    return this.database(0).range(options);
+  }
+
+  /** Like `range`, but yields keys and values as bytes. */
+  rangeBytes(options?: RangeOptions): RangeScan<RangeRow<Uint8Array>> {
+    return this.database(0).rangeBytes(options);
   }
 
   /**

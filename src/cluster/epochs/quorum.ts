@@ -37,6 +37,11 @@ export function isQuorum(set: ReplicaSet, members: number, quorum: Quorum): bool
   return bitCount(members & set.currentMask) >= quorum.current && bitCount(members & set.nextMask) >= quorum.next;
 }
 
+/** Like `isQuorum`, at the consistency `quorum`. Hot path. */
+export function hasMajority(set: ReplicaSet, members: number): boolean {
+  return bitCount(members & set.currentMask) >= set.majority && bitCount(members & set.nextMask) >= set.nextMajority;
+}
+
 const WAIT_FOR_ALL_REPLIES = 255;
 const SINGLE_REPLICA_QUORUM: Quorum = { current: 1, next: 0 };
 

@@ -240,6 +240,9 @@ export class BucketKeys extends StoredKeys {
     const dueMs = dueMsOfKeyRecord(records);
     records.skip(size);
     this.#noteReplayed(place, hash, dueMs, nowMs);
+    if (this.order === undefined) return;
+    const { name, exists } = this.table.point(this.table.directory.of(hash), place);
+    this.order.note(name, exists);
   }
 
   #noteReplayed(place: number, hash: number, dueMs: number, nowMs: number): void {

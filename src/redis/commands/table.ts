@@ -15,6 +15,7 @@ import { DUMP_COMMANDS } from './keys/dump.js';
 import { EXPIRY_COMMANDS } from './keys/expiry.js';
 import { KEY_COMMANDS } from './keys/keys.js';
 import { OBJECT_COMMAND } from './keys/object.js';
+import { RANGE } from './keys/range.js';
 import { RENAME_COMMANDS } from './keys/rename.js';
 import { LIST_COMMANDS } from './lists/lists.js';
 import { describeCommands } from './server/command-info.js';
@@ -54,6 +55,7 @@ const ROWS: readonly Command[] = [
   ...DUMP_COMMANDS,
   ...RENAME_COMMANDS,
   ...ALL_KEYS_COMMANDS,
+  RANGE,
   ...Object.values(COMMANDS_OF_TYPES).flat(),
   ...SCRIPT_COMMANDS,
   ...FUNCTION_COMMANDS,

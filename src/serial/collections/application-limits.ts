@@ -51,6 +51,8 @@ const APPLICATION_REMOVED: ReplyError = refusal(
 
 /** Says how much more each application may store, and what must make room for it (docs/design/applications.md#the-limit). */
 export class ApplicationLimits {
+  /** What the trees of its names take. They are shown as a part of its use, but make room for any write. */
+  indexBytesOf: (tally: ApplicationTally) => number = () => 0;
   readonly #options: ApplicationLimitsOptions;
   readonly #usage: ApplicationUsage;
   readonly #namesWithGauges: Set<string> = new Set();
@@ -65,7 +67,17 @@ export class ApplicationLimits {
   }
 
   get usedBytes(): Record<string, number> {
-    return Object.fromEntries([...this.#byName].map(([name, tally]) => [name, this.#usage.usedBy(tally)]));
+    return Object.fromEntries([...this.#byName].map(([name, tally]) => [name, this.#shownUseOf(tally)]));
+  }
+
+  #shownUseOf(tally: ApplicationTally): number {
+    return this.#usage.usedBy(tally) + this.indexBytesOf(tally);
+  }
+
+  /** What its data leaves of its limit. */
+  bytesLeftTo(tally: ApplicationTally): number {
+    const { removal, limitBytes } = tally.application;
+    return removal === Removal.none ? limitBytes - this.#usage.usedBy(tally) : 0;
   }
 
   /** For each application that takes writes: what no eviction frees of its use. */
@@ -87,7 +99,7 @@ export class ApplicationLimits {
     return (
       tally && {
         all: [{ ...tally.application, salts: [] }],
-        usedBytes: { [tally.application.name]: this.#usage.usedBy(tally) },
+        usedBytes: { [tally.application.name]: this.#shownUseOf(tally) },
       }
     );
   }
@@ -283,7 +295,7 @@ export class ApplicationLimits {
         { application },
       );
     gauge('application_used_bytes', 'What an application stores in the whole cluster.', (tally) =>
-      this.#usage.usedBy(tally),
+      this.#shownUseOf(tally),
     );
     gauge('application_limit_state', '1: an application will soon refuse writes at its limit; 2: it does.', (tally) =>
       LIMIT_STATES.indexOf(this.#stateOf(tally)),

@@ -72,6 +72,7 @@ export class CollectionMaintenance {
     );
     commands.budgets.tick(nowMs);
     store.openKeyBytes = commands.collections.heldBytes;
+    commands.indexRoom.tick(nowMs);
     this.#removeExpiredFields();
     if (store.census.atomicDatabases === 0) return;
     if (nowMs - this.#censusMs >= CENSUS_MS) {

@@ -42,6 +42,7 @@ import { Claims, isClaimCommand } from './claims.js';
 import { CollectionDraft } from './collection-draft.js';
 import { EvictionBudgets } from './eviction-budgets.js';
 import { GrowthLimits } from './growth-limits.js';
+import { IndexRoom } from './index-room.js';
 import { LongRun } from './long-run.js';
 import type { MissingPageFetcher } from './page-pulls.js';
 
@@ -79,6 +80,7 @@ export class ProposalCommandRunner {
   readonly expirations: Expirations;
   readonly batons: Batons = new Batons();
   readonly growth: GrowthLimits;
+  readonly indexRoom: IndexRoom;
   /** The operation whose commands are running. */
   #operation: SerialOperation | undefined;
   readonly #options: CommandRunnerOptions;
@@ -123,6 +125,7 @@ export class ProposalCommandRunner {
       mayJournal: () => capabilitiesOf(sets.format).journals,
       replayFuelMax,
     });
+    this.indexRoom = new IndexRoom(options, this.budgets.applications, this.collections);
     this.#services = {
       batons: this.batons,
       isTurnOver: () => this.isTurnOver,
@@ -269,6 +272,7 @@ export class ProposalCommandRunner {
   #observe(keys: AtomicDatabase, database: number, draft: CollectionDraft): void {
     keys.events = draft.events && new EventRecorder();
     keys.openedMs ||= keys.nowMs;
+    keys.treeBudget = this.indexRoom.budgetOfDatabase(database);
     this.growth.observe(database, keys);
     this.#database = keys;
     this.#databaseNumber = database;

@@ -150,7 +150,10 @@ export class EvictionBudgets {
     const otherElements = sizes.reduce((left, { bytes }) => left - bytes, store.census.collectionBytes);
     const pageBytes = store.pages.recordBytes + store.pages.indexBytes;
     const otherBytes =
-      store.candidates.heldBytes - pageBytes + Math.min(pageBytes, PAGED_BYTES_PER_BYTE * otherElements);
+      store.candidates.heldBytes -
+      store.nameTreeBytes -
+      pageBytes +
+      Math.min(pageBytes, PAGED_BYTES_PER_BYTE * otherElements);
     const shared = Math.max(0, BUDGET_SHARE * (memoryBytesMax - otherBytes));
     const unused = sizes.reduce((left, { liveBytes }) => left - liveBytes, shared);
     const share = equalShare(

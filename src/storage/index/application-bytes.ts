@@ -108,6 +108,10 @@ export class ApplicationBytes {
     return this.#directory.index.slotsOf(partition);
   }
 
+  ownerOfDatabase(database: number): ApplicationTally | undefined {
+    return this.#ownersOfDatabases[database];
+  }
+
   /** The owner of a counter, or of a key as it is stored. Hot path. */
   ownerOf(isCounter: boolean, view: DataView, start: number, length: number): ApplicationTally | undefined {
     if (this.tallies.length === 0) return undefined;

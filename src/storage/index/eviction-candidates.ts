@@ -32,9 +32,10 @@ export class EvictionCandidates {
     return keys - exempt - applications.sparedKeys(this.includesSerial);
   }
 
-  /** Bytes that only eviction can free: live records and the index. */
+  /** Bytes that only eviction can free: live records and the indexes. */
   get heldBytes(): number {
-    return this.#directory.segments.liveBytes + this.#directory.index.bytes + this.#directory.pages.indexBytes;
+    const { segments, index, pages, nameTreeBytes } = this.#directory;
+    return segments.liveBytes + index.bytes + pages.indexBytes + nameTreeBytes;
   }
 
   /** Average memory per stored record, including its share of the index; at least 1. Pages are left out. */

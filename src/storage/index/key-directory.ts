@@ -50,6 +50,16 @@ export const VersionVerdict = { newest: 0, duplicate: 1, superseded: 2 } as cons
  */
 export const CompactionFate = { drop: 0, move: 1, carry: 2 } as const;
 
+/** Hears of the records that enter and leave the index. It must not look a key up. Hot path. */
+export interface KeyListener {
+  /** The key had no record. */
+  onAdded(segment: Segment, offset: number): void;
+  onReplaced(segment: Segment, offset: number, held: Segment, heldOffset: number): void;
+  onErased(segment: Segment, offset: number, hash: number): void;
+  /** The index has been emptied. */
+  clear(): void;
+}
+
 /**
  * Tracks the newest record of each key and meta name, and counts the live bytes of each segment, for compaction. Among
  * plain versions the stamp decides, in whatever order they were appended. An acceptor's state replaces what came
@@ -72,6 +82,10 @@ export class KeyDirectory {
   dropped: Float64Array = new Float64Array(0);
   /** Hears of a value with an expiry, past or not, that is purged or gives way to a record without that expiry. Hot path. */
   onExpiringValueGone: (partition: number, expiresAtMs: number, view: DataView, offset: number) => void = () => {};
+  /** Undefined until a range has asked for names in order. */
+  listener: KeyListener | undefined = undefined;
+  /** The memory of the trees of those names, also in atomic databases. */
+  nameTreeBytes = 0;
   hashSeed: number;
   keys = 0;
   tombstones = 0;
@@ -132,6 +146,7 @@ export class KeyDirectory {
     this.versions.reset(partitions);
     this.watermarks.reset(partitions);
     this.census.reset();
+    this.listener?.clear();
     this.forgettable.reset(partitions);
     this.dropped = new Float64Array(partitions);
     this.keys = 0;
@@ -191,6 +206,7 @@ export class KeyDirectory {
     if (held === 0) {
       index.insertAtFoundSlot(segments.locationOf(segment, offset));
       this.#accountAddedRecord(partition, hash, kind, view, offset);
+      this.listener?.onAdded(segment, offset);
     } else {
       const heldSegment = segments.segmentAt(held);
       const heldOffset = segments.offsetAt(held);
@@ -198,6 +214,7 @@ export class KeyDirectory {
       const heldKindLength = recordKindLength(heldView, heldOffset);
       index.replaceAtFoundSlot(segments.locationOf(segment, offset));
       index.markRecentlyWritten(kind !== RecordKind.tombstone);
+      this.listener?.onReplaced(segment, offset, heldSegment, heldOffset);
       const expiresAtMs = kindOf(heldKindLength) === kind ? expiryOfString(kind, view, offset) : NO_STRING;
       const heldMs = expiresAtMs === NO_STRING ? NO_STRING : expiryOfString(kind, heldView, heldOffset);
       if (heldMs !== NO_STRING && (heldMs === 0) === (expiresAtMs === 0)) {
@@ -356,6 +373,7 @@ export class KeyDirectory {
     if (!this.index.findSlotPointingTo(hash, location)) return;
     this.index.eraseFoundKey();
     const { segments } = this;
+    this.listener?.onErased(segments.segmentAt(location), segments.offsetAt(location), hash);
     this.#accountRemovedRecord(
       segments.segmentAt(location),
       segments.offsetAt(location),

@@ -1,10 +1,12 @@
 import {
+  ABOVE_ALL_NAMES,
   encodeAuditDiffering,
   encodeAuditFetch,
   encodeAuditListRequest,
   encodeAuditRoots,
   encodeAuditTableRequest,
   encodeLogNamesRequest,
+  encodeRangeRequest,
   encodeScanRequest,
   encodeWatchRequest,
   Flag,
@@ -16,6 +18,7 @@ import {
   STREAM_RUN_HEADER_BYTES,
   writeStreamRunHeader,
 } from '@memdb/protocol';
+import { encodeHints, encodeListingRequest, encodeScopeUses } from '../../../src/keys/ranges/messages.js';
 import { BareClient, LEVEL } from '../simulator/actors/bare-client.js';
 import { SIM_PORT, SimCluster } from '../simulator/world/sim-cluster.js';
 import { SimSession } from '../simulator/world/sim-session.js';
@@ -137,6 +140,7 @@ export const clientTarget: FuzzTarget = nodeTarget('client', Role.client, async 
   ),
   written((out) => writeSetManyRequest(out, 4, 100, 7, 1, 2, [['user:1', 'Ada']], 0, 100)),
   ...scans(0),
+  written((out) => writeFrame(out, Opcode.range, 0, 5, 100, 7, 1, encodeRangeRequest(RANGE))),
   ...[0, 28].map((length) => {
     const token = Uint8Array.from({ length }, (_, at) => [1, 0, 2][at] ?? 0);
     const request = { namespace: Namespace.key, prefix: USER, token, isFromNow: false, waitMs: 10, due: [USER] };
@@ -165,6 +169,9 @@ export const peerTarget: FuzzTarget = nodeTarget('peer', Role.node, () => [
     [Opcode.auditFetch, encodeAuditFetch(1, [{ hash: 1, counter: 2, node: 3, kind: 2 }])],
     [Opcode.auditRoots, encodeAuditDiffering([1, 2])],
     [Opcode.logNames, encodeLogNamesRequest({ namespace: Namespace.key, afterLsn: 1, prefixes: [USER], waits: false })],
+    [Opcode.rangeNames, encodeListingRequest({ ...RANGE, stem: 'u', prefixLength: 1 }, 2, true)],
+    [Opcode.rangeHints, encodeHints(0, [{ name: USER, counter: 2, node: 1 }])],
+    [Opcode.rangeScopes, encodeScopeUses([{ database: 0, scope: 'user:', idleMs: 5 }])],
   ].map(([opcode, body]) =>
     written((out) => writeFrame(out, opcode as number, 0, 7, 100, PEER_COUNTER, 1, body as Uint8Array)),
   ),
@@ -174,6 +181,8 @@ export const peerTarget: FuzzTarget = nodeTarget('peer', Role.node, () => [
 
 const PLACE = { partition: 0, position: 0, after: new Uint8Array(0) };
 const USER = new Uint8Array([117]);
+const BOUNDS = { prefix: 'u', from: 'u', to: ABOVE_ALL_NAMES, position: 'us', delimiter: ':' };
+const RANGE = { ...BOUNDS, database: 0, isReverse: false, wantsValues: true, limit: 2 };
 const WATERMARK = { counter: 0, node: 0, cutoffMs: 0 };
 
 function scans(flags: number): Uint8Array[] {

@@ -174,20 +174,21 @@ const KNOWN_OPTION_NAMES: Readonly<Record<OptionName | 'ports', true>> = {
   ports: true,
 };
 
+const NO_NAMES: readonly string[] = [];
+
 /**
  * Throws MemDbError `bad-request` for an unknown option, which would otherwise be ignored silently. An unknown option
- * whose value is undefined is allowed. Hot path.
+ * whose value is undefined is allowed. `ofCall` are the options that only this call has, and has taken out. Hot path.
  */
-export function checkOptionNames(options: object): void {
+export function checkOptionNames(options: object, ofCall: readonly string[] = NO_NAMES): void {
   for (const name in checkedOptions(options)) {
-    if (!(name in KNOWN_OPTION_NAMES) && options[name as never] !== undefined) throwUnknownOption(name);
+    if (!(name in KNOWN_OPTION_NAMES) && options[name as never] !== undefined) throwUnknownOption(name, ofCall);
   }
 }
 
-function throwUnknownOption(name: string): never {
-  const meant = nearest(name, Object.keys(KNOWN_OPTION_NAMES));
-  const known = `known are ${Object.keys(KNOWN_OPTION_NAMES)
-    .filter((one) => one !== 'ports')
-    .join(', ')}`;
+function throwUnknownOption(name: string, ofCall: readonly string[]): never {
+  const names = [...ofCall, ...Object.keys(KNOWN_OPTION_NAMES)];
+  const meant = nearest(name, names);
+  const known = `known are ${names.filter((one) => one !== 'ports').join(', ')}`;
   throw badArgument(`there is no option ${name}; ${meant === undefined ? known : `did you mean ${meant}?`}`);
 }

@@ -8,7 +8,7 @@ const ADVICE = {
   expiresAt: EXPIRY,
   prefix: 'It only selects the keys of a listing or a watch. Pass keyPrefix to connect.',
   keyPrefix: 'Only connect takes it.',
-  cursor: 'Only entries takes it.',
+  cursor: 'Only entries and range take it.',
   leaseMs: 'Only locks and elections have a lease. A value expires by ttlMs.',
   token: 'It continues a session in connect. No write checks a fencing token.',
   replies: 'Only quorumGet takes it. Pass consistency.',
@@ -32,6 +32,7 @@ type CallKind =
   | 'a transaction'
   | 'a listing'
   | 'entries'
+  | 'a range'
   | 'db.counter'
   | 'a lock'
   | 'db.election';
@@ -47,6 +48,7 @@ const MISLEADING: Readonly<Record<CallKind, readonly (keyof typeof ADVICE)[]>> =
   'a transaction': OF_LASTING_WRITES,
   'a listing': ['from', 'counters', 'cursor'],
   entries: ['from', 'counters'],
+  'a range': ['counters', 'keyPrefix', 'consistency'],
   'db.counter': ['prefix', 'consistency', 'timeoutMs', 'signal'],
   'a lock': ['prefix'],
   'db.election': ['prefix', 'timeoutMs', 'signal'],

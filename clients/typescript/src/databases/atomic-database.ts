@@ -56,6 +56,9 @@ import { runManyCommands } from './many-commands.js';
 import { failed, forManyKeys, type Outcome } from './many-keys.js';
 import { FIRST_CURSOR, namesPage } from './names-page.js';
 import type { OwnRange } from './own-range.js';
+import type { RangeOptions } from './ranges/range-options.js';
+import { type RangeRow, RangeScan, type RangeSource, readBytesRow, readTextRow } from './ranges/range-scan.js';
+import { atomicRanges } from './ranges/range-sources.js';
 import { type AtomicContext, expiryWords, RootKey, type Words } from './root-key.js';
 import type { Transaction } from './transaction.js';
 import { TransactionRun } from './transaction.js';
@@ -66,6 +69,7 @@ export class AtomicDatabase implements Database {
   readonly number: number;
   readonly #root: RootKey;
   readonly #transactions: TransactionContext;
+  readonly #ranges: RangeSource;
 
   static {
     nameCalls(AtomicDatabase.prototype, '', DATABASE_CALLS, ({ number }) => ({ database: number }));
@@ -75,6 +79,7 @@ export class AtomicDatabase implements Database {
   constructor(number: number, context: AtomicContext, range?: OwnRange) {
     this.number = number;
     this.#root = new RootKey(context, number, range);
+    this.#ranges = atomicRanges(number, this.#root);
     this.#transactions = { calls: context.calls, commits: new CommitQueue(), ports: context.ports };
   }
 
@@ -166,7 +171,7 @@ export class AtomicDatabase implements Database {
   }
 
   json<Output = unknown, Input = Output>(schema?: StandardSchema<Input, Output>): JsonValues<Output, Input> {
-    return new JsonValues(this, this.#replace, this.#transactions, schema);
+    return new JsonValues(this, this.#replace, this.#transactions, this.#ranges, schema);
   }
 
   watch(options: WatchOptions & { readonly collections: boolean }): KeyWatch<WatchEvent | CollectionEvent>;
@@ -187,6 +192,14 @@ export class AtomicDatabase implements Database {
         (commands) => this.#runMany(commands, false, optional(readText), given),
       );
     return new EntryScan({ number: this.number, getMany }, list, options);
+  }
+
+  range(options: RangeOptions = {}): RangeScan<RangeRow> {
+    return new RangeScan(this.#ranges, options, readTextRow);
+  }
+
+  rangeBytes(options: RangeOptions = {}): RangeScan<RangeRow<Uint8Array>> {
+    return new RangeScan(this.#ranges, options, readBytesRow);
   }
 
   hash(key: Key): Hash {

@@ -8,6 +8,8 @@ import type { EntryScan } from './entries.js';
 import type { StandardSchema } from './json-codec.js';
 import type { JsonValues } from './json-values.js';
 import type { KeyCalls } from './key-calls.js';
+import type { RangeOptions } from './ranges/range-options.js';
+import type { RangeRow, RangeScan } from './ranges/range-scan.js';
 import type { Transaction } from './transaction.js';
 
 /** The keys that Redis clients see after `SELECT`; get one with `db.database(number)`. */
@@ -18,6 +20,9 @@ export interface Database extends KeyCalls {
   json<Output = unknown, Input = Output>(schema?: StandardSchema<Input, Output>): JsonValues<Output, Input>;
   /** Iterates over the keys with their values; see `Client.entries`. */
   entries(options?: EntriesOptions): EntryScan;
+  /** Iterates over the keys in order; see `Client.range`. In an atomic database each page is from one moment. */
+  range(options?: RangeOptions): RangeScan<RangeRow>;
+  rangeBytes(options?: RangeOptions): RangeScan<RangeRow<Uint8Array>>;
   /** Iterates over the changes of this database's keys; see `Client.watch`. */
   watch(options: WatchOptions & { readonly collections: boolean }): KeyWatch<WatchEvent | CollectionEvent>;
   watch(options?: WatchOptions): KeyWatch;

@@ -1,13 +1,16 @@
-import { byteText } from '@memdb/protocol';
+import { byteText, RowKind } from '@memdb/protocol';
 import { checkedKeyBytes } from '../calls/arguments.js';
 import { expiryOf } from '../calls/settings.js';
 import type { CasOptions, Key, OperationOptions, QuorumGetOptions, ReadOptions, SetOptions } from '../options.js';
 import { badArgument } from '../request/failures.js';
 import type { QuorumGetResult, Version } from '../request/quorum-result.js';
+import { textOf } from '../request/text.js';
 import { nameCalls } from '../request/tracing.js';
 import type { StandardSchema } from './json-codec.js';
 import { JsonCodec } from './json-codec.js';
 import type { KeyCalls } from './key-calls.js';
+import type { RangeOptions } from './ranges/range-options.js';
+import { type RangeFolder, RangeScan, type RangeSource } from './ranges/range-scan.js';
 import type { OptimisticRun, TransactionContext } from './transaction-call.js';
 import { TransactionCall } from './transaction-call.js';
 
@@ -15,6 +18,13 @@ import { TransactionCall } from './transaction-call.js';
 export interface JsonQuorumResult<Output> extends Omit<QuorumGetResult, 'value' | 'mostUpToDate'> {
   readonly value: Output | undefined;
   readonly mostUpToDate: Omit<Version, 'value'> & { readonly value: Output | undefined };
+}
+
+/** A key and its typed value. */
+export interface JsonRow<Output> {
+  readonly key: string;
+  readonly value: Output;
+  readonly isFolder?: undefined;
 }
 
 /** Gets a key's value, or undefined for an absent key, and returns the next one. It may run several times. */
@@ -34,6 +44,7 @@ export class JsonValues<Output, Input = Output> {
   readonly #codec: JsonCodec<Output, Input>;
   readonly #replace: ReplaceValue;
   readonly #context: TransactionContext;
+  readonly #ranges: RangeSource;
 
   static {
     nameCalls(JsonValues.prototype, 'json.', ['get', 'set', 'quorumGet', 'update'], (values) => ({
@@ -45,12 +56,14 @@ export class JsonValues<Output, Input = Output> {
     keys: KeyCalls & { readonly number: number },
     replace: ReplaceValue,
     context: TransactionContext,
+    ranges: RangeSource,
     schema: StandardSchema<Input, Output> | undefined,
   ) {
     this.#keys = keys;
     this.#codec = new JsonCodec(schema, context.ports);
     this.#replace = replace;
     this.#context = context;
+    this.#ranges = ranges;
   }
 
   /** Returns undefined if the key is absent. Fails with `wrong-type` if its value is not JSON, or does not match the schema. */
@@ -66,6 +79,30 @@ export class JsonValues<Output, Input = Output> {
     const text = this.#codec.encode(value);
     // Without an await the write keeps its place among the client's calls.
     return this.#keys.set(key, typeof text === 'string' ? text : await text, options);
+  }
+
+  /**
+   * Iterates over the keys in order, and leaves out collections; see `Client.range`. A value that `get` would refuse fails its step of
+   * the iteration, and the next step goes on after it.
+   *
+   * @example for await (const { value } of orders.range({ prefix: 'order:7:', reverse: true, limit: 20 })) show(value.total);
+   */
+  range(
+    options?: Omit<RangeOptions, 'values' | 'delimiter'> & { readonly delimiter?: undefined },
+  ): RangeScan<JsonRow<Output>>;
+  range(options: Omit<RangeOptions, 'values'>): RangeScan<JsonRow<Output> | RangeFolder>;
+  range(options: RangeOptions = {}): RangeScan<JsonRow<Output> | RangeFolder> {
+    if (options?.values === false)
+      throw badArgument('typed values always come with their keys: use range on the database.');
+    const decode = async (key: string, bytes: Uint8Array): Promise<JsonRow<Output>> => ({
+      key,
+      value: (await this.#codec.decode(bytes)) as Output,
+    });
+    return new RangeScan<JsonRow<Output> | RangeFolder>(this.#ranges, options, (kind, name, bytes) =>
+      kind === RowKind.folder
+        ? { key: textOf(name), value: undefined, isFolder: true }
+        : bytes && decode(textOf(name), bytes),
+    );
   }
 
   async quorumGet(key: Key, options?: QuorumGetOptions): Promise<JsonQuorumResult<Output>> {

@@ -50,6 +50,9 @@ import type { StandardSchema } from './json-codec.js';
 import { JsonValues, type ReplaceValue } from './json-values.js';
 import type { CompareAndSetResult, Comparison, KeyCalls } from './key-calls.js';
 import { forManyKeys } from './many-keys.js';
+import type { RangeOptions } from './ranges/range-options.js';
+import { type RangeRow, RangeScan, type RangeSource, readBytesRow, readTextRow } from './ranges/range-scan.js';
+import { partitionedRanges } from './ranges/range-sources.js';
 import type { TransactionContext } from './transaction-call.js';
 
 /** One of the databases 0 to 15. Its keys are those of the client, behind the prefix of the database. */
@@ -59,6 +62,7 @@ export class PartitionedDatabase implements Database {
   readonly #calls: Calls;
   readonly #prefix: Uint8Array;
   readonly #transactions: TransactionContext;
+  readonly #ranges: RangeSource;
 
   static {
     nameCalls(PartitionedDatabase.prototype, '', DATABASE_CALLS, ({ number }) => ({ database: number }));
@@ -70,6 +74,7 @@ export class PartitionedDatabase implements Database {
     this.#client = client;
     this.#calls = calls;
     this.#prefix = databaseKeyPrefix(number);
+    this.#ranges = partitionedRanges(number, calls);
   }
 
   async get(key: Key, options?: ReadOptions): Promise<string | undefined> {
@@ -138,7 +143,7 @@ export class PartitionedDatabase implements Database {
   }
 
   json<Output = unknown, Input = Output>(schema?: StandardSchema<Input, Output>): JsonValues<Output, Input> {
-    return new JsonValues(this, this.#replace, this.#transactions, schema);
+    return new JsonValues(this, this.#replace, this.#transactions, this.#ranges, schema);
   }
 
   watch(options: WatchOptions & { readonly collections: boolean }): KeyWatch<WatchEvent | CollectionEvent>;
@@ -170,6 +175,14 @@ export class PartitionedDatabase implements Database {
         result.key.length === 0 ? { key: result.key, value: undefined, error: undefined } : result,
       );
     return new EntryScan({ number: this.number, getMany }, list, options);
+  }
+
+  range(options: RangeOptions = {}): RangeScan<RangeRow> {
+    return new RangeScan(this.#ranges, options, readTextRow);
+  }
+
+  rangeBytes(options: RangeOptions = {}): RangeScan<RangeRow<Uint8Array>> {
+    return new RangeScan(this.#ranges, options, readBytesRow);
   }
 
   hash(key: Key): Hash {

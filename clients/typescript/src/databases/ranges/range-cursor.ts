@@ -1,0 +1,42 @@
+import { Buffer } from 'node:buffer';
+import { ABOVE_ALL_NAMES, BOUND_BYTES_MAX, keyHash, textBytes, viewOf } from '@memdb/protocol';
+import { badArgument } from '../../request/failures.js';
+import type { RangeTerms } from './range-options.js';
+
+/** A cursor is a checksum and a position, without the `keyPrefix` (PROTOCOL.md, "Ranges"). At the start it has no position. */
+
+const CHECK_BYTES = 4;
+const POSITION_MARK = '\x01';
+
+function firstPositionOf({ isReverse }: RangeTerms): string {
+  return isReverse ? ABOVE_ALL_NAMES : '';
+}
+
+export function encodeCursor(position: string, terms: RangeTerms, database: number): string {
+  const place = position === firstPositionOf(terms) ? '' : POSITION_MARK + position.slice(terms.keyPrefix.length);
+  const bytes = Buffer.from('\0'.repeat(CHECK_BYTES) + place, 'latin1');
+  bytes.writeUInt32LE(checkOf(place, terms, database));
+  return bytes.toString('base64url');
+}
+
+/** Throws MemDbError for the cursor of another range. */
+export function positionOfCursor(terms: RangeTerms, database: number): string {
+  if (terms.cursor === '') return firstPositionOf(terms);
+  const bytes = Buffer.from(terms.cursor, 'base64url');
+  const place = bytes.toString('latin1', CHECK_BYTES);
+  const position = place === '' ? firstPositionOf(terms) : terms.keyPrefix + place.slice(POSITION_MARK.length);
+  if (position.length <= BOUND_BYTES_MAX && encodeCursor(position, terms, database) === terms.cursor) return position;
+  throw badArgument(
+    'cursor is the whole cursor of an earlier range, with the same database, prefix, reverse and delimiter.',
+  );
+}
+
+function checkOf(place: string, { prefix, keyPrefix, delimiter, isReverse }: RangeTerms, database: number): number {
+  return [prefix.slice(keyPrefix.length), delimiter, place].reduce(
+    (seed, part) => {
+      const bytes = textBytes(part);
+      return keyHash(bytes, viewOf(bytes), 0, bytes.length, seed);
+    },
+    2 * database + Number(isReverse),
+  );
+}

@@ -1,0 +1,207 @@
+import {
+  byteText,
+  type CollectionTypeName,
+  collectionTypeName,
+  MemDbError,
+  positionAfter,
+  RANGE_ROWS_MAX,
+  type RangeRequest,
+  RowKind,
+  type WireRangePage,
+  type WireRow,
+} from '@memdb/protocol';
+import type { Calls } from '../../calls/calls.js';
+import { stuckCursorError } from '../../calls/scan.js';
+import type { Key, OperationOptions } from '../../options.js';
+import { textOf } from '../../request/text.js';
+import { runCall, withCall } from '../../request/tracing.js';
+import { encodeCursor, positionOfCursor } from './range-cursor.js';
+import { type RangeOptions, type RangeTerms, rangeTermsOf } from './range-options.js';
+
+/** A key with its value, or a collection or a folder, which have none. */
+export interface RangeRow<Content = string> {
+  readonly key: Content;
+  readonly value: Content | undefined;
+  readonly collection?: CollectionTypeName;
+  readonly isFolder?: true;
+}
+
+/** A row of typed values that is no key. */
+export interface RangeFolder {
+  readonly key: string;
+  readonly value: undefined;
+  readonly isFolder: true;
+}
+
+/** The rows of one request. There may be none, although the range goes on. */
+export interface RangePage<Row> {
+  readonly rows: Row[];
+  /** Whether it has ended because the nodes are still building the index. */
+  readonly isBuilding: boolean;
+}
+
+/** Where the pages of a database's ranges come from. */
+export interface RangeSource {
+  readonly number: number;
+  readonly calls: Calls;
+  readonly keyPrefix: string;
+  /** Returns a function for the pages of one range. */
+  open(options: OperationOptions): (request: Omit<RangeRequest, 'database'>) => Promise<WireRangePage>;
+}
+
+/** Makes a row of what a node has sent, whose name lacks the `keyPrefix`. Undefined leaves it out. */
+export type ReadRow<Row> = (
+  kind: number,
+  name: Uint8Array,
+  value: Uint8Array | undefined,
+) => Row | undefined | Promise<Row>;
+
+function rowsOf<Content>(read: (bytes: Uint8Array) => Content): ReadRow<RangeRow<Content>> {
+  return (kind, name, value) => {
+    const key = read(name);
+    if (kind === RowKind.folder) return { key, value: undefined, isFolder: true };
+    const collection = kind === RowKind.string ? undefined : collectionTypeName(kind);
+    return collection === undefined ? { key, value: value && read(value) } : { key, value: undefined, collection };
+  };
+}
+
+export const readTextRow: ReadRow<RangeRow> = rowsOf(textOf);
+export const readBytesRow: ReadRow<RangeRow<Uint8Array>> = rowsOf((bytes) => new Uint8Array(bytes));
+
+const NO_ROWS: readonly WireRow[] = [];
+
+/** An async iterator over keys in order, returned by `range`. After an error, `next()` continues where it stopped. */
+export class RangeScan<Row> implements AsyncIterableIterator<Row, undefined> {
+  readonly #terms: RangeTerms;
+  readonly #database: number;
+  readonly #prefix: Key | undefined;
+  readonly #ask: ReturnType<RangeSource['open']>;
+  readonly #read: ReadRow<Row>;
+  #rowsLeft: number;
+  /** The rows of the last page, and how many of them are taken. */
+  #rows: readonly WireRow[] = NO_ROWS;
+  #taken = 0;
+  /** Where that page has begun, and where the next does; undefined at the end of the range. */
+  #position: string;
+  #next: string | undefined;
+  /** The last call, unless that has ended. The following one waits for it. */
+  #lastCall: Promise<unknown> | undefined;
+
+  /** Throws MemDbError for a bad option. */
+  constructor(source: RangeSource, options: RangeOptions, read: ReadRow<Row>) {
+    this.#terms = rangeTermsOf(options, source.keyPrefix);
+    source.calls.ignored.warnOf('a range', options);
+    this.#database = source.number;
+    this.#prefix = options.prefix;
+    this.#ask = source.open(this.#terms.ofPages);
+    this.#read = read;
+    this.#rowsLeft = this.#terms.limit;
+    this.#position = positionOfCursor(this.#terms, source.number);
+    this.#next = this.#position;
+  }
+
+  /** Pass it as the option `cursor` to go on after the last row, also in another process. Undefined at the end of the range. */
+  get cursor(): string | undefined {
+    const last = this.#rows[this.#taken - 1];
+    if (this.#taken === this.#rows.length && this.#next === undefined) return undefined;
+    const position =
+      last === undefined
+        ? this.#position
+        : positionAfter(byteText(last.name), last.kind === RowKind.folder, this.#terms.isReverse);
+    return encodeCursor(position, this.#terms, this.#database);
+  }
+
+  /** Hot path. */
+  next(): Promise<IteratorResult<Row, undefined>> {
+    if (this.#lastCall !== undefined || this.#taken === this.#rows.length) return this.#inTurn(() => this.#nextRow());
+    const row = this.#takeRow();
+    if (row !== undefined && !(row instanceof Promise)) return Promise.resolve({ done: false, value: row });
+    return this.#inTurn(() => this.#nextRow(row));
+  }
+
+  /** The rows of the next request, or those that `next` has left of the last. Undefined after the last row. */
+  nextPage(): Promise<RangePage<Row> | undefined> {
+    return this.#inTurn(async () => {
+      if (this.#isDone) return undefined;
+      const isBuilding = this.#taken === this.#rows.length && (await this.#fetch());
+      const rows: Row[] = [];
+      while (this.#taken < this.#rows.length) {
+        try {
+          const taken = this.#takeRow();
+          const row = taken instanceof Promise ? await taken : taken;
+          if (row !== undefined) rows.push(row);
+        } catch (error) {
+          if (rows.length === 0) throw error;
+          // The next call meets the error again.
+          this.#taken--;
+          break;
+        }
+      }
+      return { rows, isBuilding };
+    });
+  }
+
+  [Symbol.asyncIterator](): this {
+    return this;
+  }
+
+  get #isDone(): boolean {
+    return this.#taken === this.#rows.length && (this.#next === undefined || this.#rowsLeft === 0);
+  }
+
+  #inTurn<Result>(work: () => Promise<Result>): Promise<Result> {
+    const call = this.#lastCall === undefined ? work() : this.#lastCall.then(work, work);
+    const end = (): void => {
+      if (this.#lastCall === call) this.#lastCall = undefined;
+    };
+    this.#lastCall = call;
+    call.then(end, end);
+    return call;
+  }
+
+  async #nextRow(begun?: Row | Promise<Row>): Promise<IteratorResult<Row, undefined>> {
+    let row = begun;
+    while (row === undefined) {
+      if (this.#isDone) return { done: true, value: undefined };
+      if (this.#taken === this.#rows.length) await this.#fetch();
+      else row = this.#takeRow();
+    }
+    return { done: false, value: row instanceof Promise ? await row : row };
+  }
+
+  /** A row that cannot be read is a rejected promise, and is passed all the same. */
+  #takeRow(): Row | Promise<Row> | undefined {
+    const { keyPrefix, wantsValues } = this.#terms;
+    const { kind, name, value } = this.#rows[this.#taken++] as WireRow;
+    const shown = keyPrefix === '' ? name : name.subarray(keyPrefix.length);
+    const row = this.#read(kind, shown, wantsValues && kind === RowKind.string ? value : undefined);
+    if (!(row instanceof Promise)) {
+      this.#rowsLeft -= Number(row !== undefined);
+      return row;
+    }
+    return row.then(
+      (read) => {
+        this.#rowsLeft--;
+        return read;
+      },
+      (error: unknown) => Promise.reject(error instanceof MemDbError ? withCall(error, 'range', textOf(shown)) : error),
+    );
+  }
+
+  /** Returns whether the index is being built. */
+  async #fetch(): Promise<boolean> {
+    const { prefix, from, to, isReverse, wantsValues, delimiter } = this.#terms;
+    const position = this.#next as string;
+    const limit = Math.min(this.#rowsLeft, RANGE_ROWS_MAX);
+    const { rows, next, isBuilding } = await runCall('range', this.#prefix, this.#database, () =>
+      this.#ask({ prefix, from, to, position, isReverse, wantsValues, limit, delimiter }),
+    );
+    const advances = next === undefined || (next === position ? isBuilding : next < position === isReverse);
+    if (!advances || rows.length > limit) throw stuckCursorError();
+    this.#rows = rows;
+    this.#taken = 0;
+    this.#position = rows.length === 0 ? (next ?? position) : position;
+    this.#next = next;
+    return isBuilding;
+  }
+}

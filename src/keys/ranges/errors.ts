@@ -1,0 +1,33 @@
+import { FORMAT_RANGES } from '../../model/cluster-format.js';
+import { noRoomForIndexMessage } from '../../model/ordered-names/range-parts.js';
+import { type ReplyError, refusal } from '../../requests/replies.js';
+
+export const RANGES_NOT_ENABLED: ReplyError = refusal(
+  'not-supported',
+  `ranges need cluster format ${FORMAT_RANGES}; upgrade all nodes (memdb nodes), and leave cluster.format at "auto"`,
+);
+
+export const RANGE_OF_ATOMIC_DATABASE: ReplyError = refusal(
+  'bad-request',
+  'a range of an atomic database is the command memdb.range in a query of its root key',
+);
+
+export const TOO_MANY_RANGES: ReplyError = refusal(
+  'overloaded',
+  'too many pages of ranges wait on this node; try again in a moment, or let fewer run at once',
+);
+
+export function tooFewReplicasError(members: readonly number[]): ReplyError {
+  return refusal(
+    'unavailable',
+    `a range needs a majority of the replicas of every partition, and too few of the members ${members.join(', ')} can be reached; start the others`,
+  );
+}
+
+export function noRoomError(scope: string, members: readonly number[]): ReplyError {
+  const lasting = {
+    ...refusal('memory-full', noRoomForIndexMessage(scope, ` on node ${members.join(' and ')}`)),
+    isLasting: true,
+  };
+  return lasting;
+}

@@ -1,0 +1,76 @@
+import { Opcode } from '@memdb/protocol';
+import { WHILE_CONNECTED } from '../../cluster/links/outgoing-requests.js';
+import type { PeerLink } from '../../cluster/links/peer-link.js';
+import { scopeOf } from '../../model/ordered-names/range-parts.js';
+import type { Store } from '../../storage/store.js';
+import { encodeScopeUses, type ScopeUse } from './messages.js';
+
+const [TOLD_FOR_MS, RETRY_MS] = [60_000, 250];
+
+export interface ScopeNewsOptions {
+  readonly store: Store;
+  readonly links: readonly (PeerLink | undefined)[];
+}
+
+/** Tells all peers which scopes are in use, so that a replica has its tree before it is first asked. */
+export class ScopeNews {
+  readonly #options: ScopeNewsOptions;
+  /** By database: the scopes that this node has told of since `#forgotAtMs`. */
+  #told: Set<string>[] = [];
+  #forgotAtMs = 0;
+  /** The members that may have missed some. */
+  readonly #untold: Set<number> = new Set();
+  #retriedAtMs = 0;
+
+  constructor(options: ScopeNewsOptions) {
+    this.#options = options;
+  }
+
+  /** Hot path. */
+  onUsed(database: number, stem: string): void {
+    const { store, links } = this.#options;
+    const scope = scopeOf(stem, store.orderedNames.scopesOf(database, stem).root);
+    this.#told[database] ??= new Set();
+    if (this.#told[database].has(scope)) return;
+    this.#told[database].add(scope);
+    for (const link of links) if (link !== undefined) this.#tell(link, [{ database, scope, idleMs: 0 }]);
+  }
+
+  onNews(uses: readonly ScopeUse[]): void {
+    for (const { database, scope, idleMs } of uses) this.#options.store.orderedNames.use(database, scope, idleMs);
+  }
+
+  onUp({ number }: PeerLink): void {
+    this.#untold.add(number);
+  }
+
+  /** Has the next use of each scope told again. */
+  forget(): void {
+    this.#told = [];
+  }
+
+  sweep(nowMs: number): void {
+    const { store, links } = this.#options;
+    if (nowMs - this.#forgotAtMs >= TOLD_FOR_MS) {
+      this.#forgotAtMs = nowMs;
+      this.forget();
+    }
+    if (this.#untold.size === 0 || nowMs - this.#retriedAtMs < RETRY_MS) return;
+    this.#retriedAtMs = nowMs;
+    const uses = store.orderedNames.all.flatMap(({ database, scopes }) =>
+      scopes.uses.map(([scope, idleMs]) => ({ database, scope, idleMs })),
+    );
+    for (const member of this.#untold) {
+      this.#untold.delete(member);
+      const link = links[member];
+      if (link !== undefined && uses.length !== 0) this.#tell(link, uses);
+    }
+  }
+
+  /** A peer refuses until it is admitted, and in another epoch. */
+  #tell(link: PeerLink, uses: readonly ScopeUse[]): void {
+    link.requests.ask(Opcode.rangeScopes, encodeScopeUses(uses), WHILE_CONNECTED, (answer) => {
+      if (answer === undefined) this.#untold.add(link.number);
+    });
+  }
+}

@@ -1,0 +1,49 @@
+import { capabilitiesOf, decodeRangeRequest, isAtomicDatabase } from '@memdb/protocol';
+import type { Inspection } from '../inspection/inspection.js';
+import { RANGE_OF_ATOMIC_DATABASE, RANGES_NOT_ENABLED } from '../keys/ranges/errors.js';
+import { readablePrefixesOf } from '../keys/ranges/range-page.js';
+import type { ErrorBoundary } from '../requests/error-boundary.js';
+import type { ReplyError } from '../requests/replies.js';
+import type { Request } from '../requests/request.js';
+import { LocalClient } from './local-client.js';
+import type { Operations } from './operations.js';
+import { NOT_BOOTSTRAPPED } from './refusals.js';
+import type { ReplicationComponents } from './replication-components.js';
+import { notPermitted } from './request-rights.js';
+
+export interface RangeRequestsOptions {
+  readonly operations: Operations;
+  readonly errors: ErrorBoundary;
+  readonly inspection: Inspection;
+  readonly replication: () => ReplicationComponents | undefined;
+}
+
+/** Checks the requests for pages of ranges, and narrows each to the rights of its connection. */
+export class RangeRequests {
+  readonly #options: RangeRequestsOptions;
+  /** Reads the keys on which replicas differ. Those have come from within the rights. */
+  readonly #reader: LocalClient;
+
+  constructor(options: RangeRequestsOptions) {
+    this.#options = options;
+    this.#reader = new LocalClient(options.operations, { closed: false, saturation: undefined });
+  }
+
+  /** Returns why it is refused. Throws ProtocolError. Hot path. */
+  onRequest(request: Request, bytes: Uint8Array, view: DataView, start: number, end: number): ReplyError | undefined {
+    const { operations, errors, inspection } = this.#options;
+    const asked = decodeRangeRequest(bytes, view, start, end);
+    const { rights } = request.target;
+    operations.metrics.count(request.opcode, 0);
+    inspection.onOperation(request, undefined);
+    if (isAtomicDatabase(asked.database)) return RANGE_OF_ATOMIC_DATABASE;
+    const readable = readablePrefixesOf(rights, asked.database);
+    const denial = readable.length === 0 ? notPermitted(rights?.missingDatabase(asked.database)) : undefined;
+    if (denial !== undefined) return denial;
+    const replication = this.#options.replication();
+    if (replication === undefined) return NOT_BOOTSTRAPPED;
+    if (!capabilitiesOf(replication.sets.format).ranges) return RANGES_NOT_ENABLED;
+    errors.changing(() => replication.ranges.read(request, asked, readable, this.#reader));
+    return undefined;
+  }
+}

@@ -1,0 +1,105 @@
+import type { Client, RangeOptions } from '@memdb/client';
+import test from 'ava';
+import { all, clientOn, failureOf, pass, withClient } from '../../client/support/client-stage.js';
+import type { SimCluster } from '../../harness/simulator/world/sim-cluster.js';
+
+const named = (prefix: string, count: number): string[] =>
+  Array.from({ length: count }, (_, at) => `${prefix}${10_000 + at}`);
+const fill = (db: Client, names: readonly string[]) => db.setMany(names.map((key) => [key, 'v']));
+const keysOf = async (db: Client, options?: RangeOptions): Promise<string[]> =>
+  (await all(db.range(options))).map(({ key }) => key);
+
+/** How much a range adds to the listings and to the single reads of all nodes. */
+async function costOf(cluster: SimCluster, range: () => Promise<unknown>): Promise<number[]> {
+  const totals = (): number[] =>
+    ['range_listings_total', 'range_reads_total'].map((metric) =>
+      cluster.names.reduce((sum, name) => sum + (cluster.ports(name).telemetry.metric(metric) ?? 0), 0),
+    );
+  const before = totals();
+  await range();
+  return totals().map((total, at) => total - before[at]);
+}
+
+const treesOf = (cluster: SimCluster, name: string): string[] | undefined =>
+  cluster
+    .node(name)
+    .store?.orderedNames.all.flatMap(({ scopes }) => scopes.trees.map(({ scope, size }) => `${scope} ${size}`));
+
+test('a page takes one listing from each of a majority, for plain and serial keys', (t) =>
+  withClient({}, async (db, cluster) => {
+    await fill(db, [...named('order:', 50), ...named('user:', 500)]);
+    await Promise.all(named('cart:', 50).map((key) => db.json().update(key, () => 1)));
+    t.deepEqual(treesOf(cluster, 'n1'), []);
+    for (const prefix of ['order:', 'cart:']) await keysOf(db, { prefix });
+    await pass(cluster, 100);
+    for (const name of cluster.names) t.deepEqual(treesOf(cluster, name), ['order: 50', 'cart: 50']);
+    t.deepEqual(await costOf(cluster, () => keysOf(db, { prefix: 'order:', limit: 10 })), [2, 0]);
+    // Only all three replicas can show that the first round of a key is decided.
+    t.deepEqual(await costOf(cluster, () => keysOf(db, { prefix: 'cart:', limit: 10 })), [3, 0]);
+  }));
+
+test('the head of a queue costs what a fresh one does, although a dead node keeps its tombstones', (t) =>
+  withClient({}, async (db, cluster) => {
+    const jobs = named('job:', 2510);
+    const head = () => keysOf(db, { prefix: 'job:', limit: 10 });
+    await fill(db, jobs);
+    cluster.crash('n3');
+    await pass(cluster, 100);
+    await Promise.all(jobs.splice(0, 2500).map((key) => db.delete(key)));
+    t.deepEqual(await head(), jobs);
+    await pass(cluster, 100);
+    t.is(cluster.ports('n1').telemetry.metric('tombstones'), 2500);
+    t.deepEqual([treesOf(cluster, 'n1'), await costOf(cluster, head)], [['job: 10'], [2, 0]]);
+    await db.set('job:10007', 'again');
+    t.deepEqual(await head(), ['job:10007', ...jobs.slice(0, 9)]);
+    cluster.start(['n3']);
+    cluster.crash('n1');
+    await pass(cluster, 3000);
+    t.deepEqual(await head(), ['job:10007', ...jobs.slice(0, 9)]);
+  }));
+
+for (const fault of ['crash', 'pause'] as const)
+  test(`no page waits a second for a replica after its ${fault}`, (t) =>
+    withClient({}, async (db, cluster) => {
+      const { world } = cluster;
+      const names = named('k:', 20);
+      await fill(db, names);
+      await keysOf(db);
+      world[fault]('n2');
+      const waits = await Promise.all(
+        names.map(async (_, at) => {
+          await pass(cluster, 50 * at);
+          const beganAtMs = world.nowMs;
+          t.deepEqual(await keysOf(db), names);
+          return world.nowMs - beganAtMs;
+        }),
+      );
+      t.true(Math.max(...waits) < 1000, `${waits}`);
+    }));
+
+test('a range fails without a majority, and goes on once the nodes are back and have built their index', (t) =>
+  withClient({}, async (db, cluster) => {
+    const names = named('k:', 1200);
+    await fill(db, names);
+    const range = db.range({ prefix: 'k:' });
+    const found: string[] = [];
+    while (found.length < 1000) found.push((await range.next()).value?.key as string);
+    for (const name of ['n1', 'n2']) cluster.crash(name);
+    t.regex(await failureOf(range.next()), /^(unavailable|timeout) not-applied/);
+    cluster.start(['n1', 'n2']);
+    await pass(cluster, 3000);
+    t.deepEqual(treesOf(cluster, 'n1'), ['k: 1200']);
+    t.is([...found, ...(await all(range)).map(({ key }) => key)].join(), names.join());
+  }));
+
+test('a keyPrefix bounds the open ends of a range, and is in no key or cursor', (t) =>
+  withClient({}, async (db, cluster) => {
+    await fill(db, ['shop', 'shop:a', 'shop:b/1', 'shop:c', 'shop;', 'tent:a']);
+    const shop = await clientOn(cluster, 'shop', { keyPrefix: 'shop:' });
+    t.deepEqual(await keysOf(shop, { delimiter: '/' }), ['a', 'b/', 'c']);
+    t.deepEqual(await keysOf(shop, { start: 'b', reverse: true }), ['c', 'b/1']);
+    const range = shop.range({ end: 'c', limit: 1 });
+    await all(range);
+    t.notRegex(Buffer.from(range.cursor as string, 'base64url').toString(), /shop/);
+    t.deepEqual(await keysOf(shop, { end: 'c', cursor: range.cursor }), ['b/1']);
+  }));
