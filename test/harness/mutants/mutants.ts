@@ -22,6 +22,7 @@ import { OBSOLETE_REQUEST_MUTANTS } from './mutants-obsolete-requests.js';
 import { OPENING_MUTANTS } from './mutants-openings.js';
 import { PROMOTION_MUTANTS } from './mutants-promotions.js';
 import { PURGE_MUTANTS } from './mutants-purges.js';
+import { RANGE_MUTANTS } from './mutants-ranges.js';
 import { READ_MUTANTS } from './mutants-reads.js';
 import { REDIS_MUTANTS } from './mutants-redis.js';
 import { RIGHTS_MUTANTS } from './mutants-rights.js';
@@ -95,6 +96,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...WORST_DAY_MUTANTS,
   ...DATABASE_MUTANTS,
   ...PROMOTION_MUTANTS,
+  ...RANGE_MUTANTS,
 ];
 
 export function mutantOf(name: string): Mutant {

@@ -167,8 +167,21 @@ export class RestoreActor {
     const found = [await this.#persist(() => Promise.all(keys.map((key) => this.#client.get(key))))];
     for (const target of targets)
       found.push(listOf(await this.#persist(() => this.#send(target, ['mget', ...NAMES], false))).map(textOf));
+    if (capabilitiesOf(this.#client.topology?.format ?? 0).ranges) {
+      const ranges = [PLAIN_DATABASE, ...targets].map((database) => () => this.#valuesInOrder(database, part));
+      for (const range of ranges) found.push(await this.#persist(range));
+    }
     if (found.some((values) => `${values}` !== `${NAMES}`))
       broken.add(`a restore has no shortfall, and has brought back only ${JSON.stringify(found)}`, byteText(keys[0]));
+  }
+
+  /** From the second round on, the restore has written into an index. */
+  async #valuesInOrder(database: number, part: OwnPart): Promise<(string | undefined)[]> {
+    const ending = database === PLAIN_DATABASE ? byteText(part.renamed(new Uint8Array(0))) : '';
+    const values: (string | undefined)[] = [];
+    for await (const { key, value } of this.#client.database(database).range({ prefix: RESTORED_KEY_MARK }))
+      if (key.endsWith(ending)) values.push(value);
+    return values;
   }
 
   async #lookAt(database: number): Promise<void> {

@@ -31,6 +31,12 @@ export function checkScans(
       if (!key.startsWith(scan.prefix)) broken.add(`a scan of "${scan.prefix}" names it`, key);
     }
   }
+  for (const folder of history.folders)
+    if ([...folder.keys].every((key) => stateThroughout(folder, writes.get(key) ?? []) === 'away'))
+      broken.add(
+        `a range (${folder.begun}–${folder.ended}) shows this folder, which was empty throughout`,
+        folder.prefix,
+      );
 }
 
 /** One counter with its adds and reads. `begun` and `answered` are moments of its history. */

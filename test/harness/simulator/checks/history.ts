@@ -92,6 +92,8 @@ export class History {
   readonly writes: WriteEvent[] = [];
   readonly reads: ReadEvent[] = [];
   readonly scans: ScanEvent[] = [];
+  /** The folders that ranges have shown, each with the keys that it may stand for. */
+  readonly folders: ScanEvent[] = [];
   #moment = 0;
 
   /** The next moment: a sequence number that orders all beginnings and answers of a run. */

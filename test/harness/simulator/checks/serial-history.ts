@@ -59,7 +59,7 @@ export class SerialHistory {
       key,
       input,
       ttlMs,
-      begun: this.#moment(),
+      begun: this.moment(),
       output: undefined,
       answered: Number.POSITIVE_INFINITY,
       isVoid: false,
@@ -71,10 +71,16 @@ export class SerialHistory {
 
   answer(event: SerialEvent, output: RegisterOutput): void {
     event.output = output;
-    event.answered = this.#moment();
+    event.answered = this.moment();
   }
 
-  #moment(): number {
+  /** Adds a read that was begun at an earlier moment, before its key was known. It does not use the key up. */
+  addRead(key: string, begun: number, value: string | undefined): void {
+    const output = { kind: 'value', value } as const;
+    this.events.push({ key, input: { kind: 'get' }, ttlMs: 0, begun, output, answered: this.moment(), isVoid: false });
+  }
+
+  moment(): number {
     return this.momentsMs.push(this.#world.nowMs);
   }
 }

@@ -14,6 +14,7 @@ const HIGHER_WEIGHTS: Readonly<Record<string, number>> = {
   'ending-counters': 8,
   limiters: 6,
   moves: 6,
+  ordered: 10,
   watch: 4,
   backup: 6,
   atomic: 6,

@@ -4,6 +4,7 @@ import { readRedisKeys } from '../actors/redis-actor.js';
 import { isFillerKey } from '../actors/tenancy.js';
 import { checkExpiry } from '../checks/check-expiry.js';
 import { checkHistory, checkStamps } from '../checks/check-history.js';
+import { checkNameTrees } from '../checks/check-name-trees.js';
 import { checkRegular } from '../checks/check-regular.js';
 import { checkScans } from '../checks/check-scans.js';
 import { checkSerialStates, serialIsConverged } from '../checks/check-serial-states.js';
@@ -42,7 +43,7 @@ export class Judge {
     await this.#judgeRedis();
     await this.#stage.load.collections?.judgeIncidents();
     await this.#stage.load.collections?.readAll();
-    this.#judge();
+    await this.#judge();
     await this.#judgeCollections();
     await this.#judgeApplications();
   }
@@ -159,7 +160,7 @@ export class Judge {
     for (let waitedMs = 0; waitedMs < CONVERGE_MS && !isEqual(); waitedMs += STEP_MS) world.run(world.nowMs + STEP_MS);
   }
 
-  #judge(): void {
+  async #judge(): Promise<void> {
     const { world } = this.#stage;
     const { cluster } = this.#stage;
     const { broken } = this.#stage;
@@ -177,6 +178,8 @@ export class Judge {
     const expiring = this.#stage.faults.movesClocks ? history.writes.filter(({ ttlMs }) => ttlMs > 0) : [];
     const final = readAll(cluster, this.#stage.keys, new Set(expiring.map(({ key }) => key)), broken);
     readSerial(cluster, this.#stage.load.serial, broken);
+    await this.#stage.load.ranges?.readAll();
+    checkNameTrees(cluster, [...this.#stage.keys, ...this.#stage.load.serial.keys], broken);
     world.run(world.nowMs + 500);
     // The final reads may have made a key serial or decided a value. Anti-entropy spreads that.
     const decided = [

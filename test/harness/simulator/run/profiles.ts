@@ -3,6 +3,7 @@ import {
   FORMAT_COLLECTIONS,
   FORMAT_DATABASE_LIMITS,
   FORMAT_HIGHEST,
+  FORMAT_RANGES,
   FORMAT_WHOLE_REDIS,
 } from '../../../../src/model/cluster-format.js';
 import { SERIAL_REMEMBERED_IDS } from '../../../../src/serial/limits.js';
@@ -48,6 +49,12 @@ const WATCHED: readonly string[] = [
   ...['default', 'hot', 'wide', 'large', 'churn', 'expiry', 'clocks', 'scans', 'full', 'slow', 'losses', 'forgetful'],
   ...['purge', 'sediment', 'lru', 'rot', 'counters', 'upgrades', 'epochs'],
   ...['serial', 'serial-detours', 'serial-expiry', 'short-lived', 'quick-purges'],
+];
+
+/** The loads that `ordered` draws from. */
+const ORDERED: readonly string[] = [
+  ...['default', 'hot', 'churn', 'expiry', 'clocks', 'slow', 'losses', 'purge', 'quick-purges', 'lru', 'rot', 'moves'],
+  ...['epochs', 'serial', 'serial', 'serial-detours', 'serial-expiry', 'serial-expiry', 'short-lived', 'short-lived'],
 ];
 
 /** Loads by name: `npm run sim -- --workload NAME`. A suffix chooses topology or formats (`run-names.ts`). */
@@ -422,6 +429,8 @@ export const PROFILES: Readonly<Record<string, ProfileMaker>> = {
   }),
   /** Plain or serial keys that move between processes. */
   'process-moves': (random) => ({ ...PROFILES[random.pick(['moves', 'serial'])](random), membership: 'processes' }),
+  /** Any load of plain or serial keys, while a program reads many ranges of them. */
+  ordered: (random) => ({ ...PROFILES[random.pick(ORDERED)](random), rangeShare: 0.7, formatMin: FORMAT_RANGES }),
   /** Any load, while programs watch, stop, and resume from their tokens. */
   watch: (random) => watched(PROFILES[random.pick(WATCHED)](random), random),
   /** Cut links and few writes per key. Otherwise the other replicas' logs would hide a change that one log omits. */

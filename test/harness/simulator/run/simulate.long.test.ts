@@ -19,6 +19,7 @@ for (const workload of [
   'smallest-settings',
   'transactions-inside',
   'locks-outside',
+  'ordered-moves-inside',
 ]) {
   test(`a simulated cluster keeps all its guarantees under random load and faults: ${workload}`, async (t) => {
     const { broken } = await simulate({ seed: 1, workload });

@@ -42,6 +42,8 @@ import { busyShare, Workload } from './workload.js';
 const LATE_MS_MAX = 300;
 /** The share of runs whose load works inside applications. */
 const INSIDE_SHARE = 1 / 3;
+/** Most runs have no reader of ranges, since its read repairs hide what anti-entropy fails to do. */
+const RANGE_SHARES = [0, 0, 0, 0.1];
 
 /** The cluster of one run, with its clients, its faults, and the checks that watch it. */
 export class Stage {
@@ -240,6 +242,7 @@ export class Stage {
     const workloadOptions = {
       ...profile,
       keys: this.keys,
+      rangeShare: profile.rangeShare ?? random.fork('ranges').pick(RANGE_SHARES),
       tenancy,
       commandsKey,
       // One action makes about 1.4 operations, because of batches and bursts.
@@ -276,6 +279,7 @@ export class Stage {
     return {
       ...this.#activity.total(this.cluster),
       ...this.load.redis.activity,
+      ...this.load.ranges?.activity,
       ...this.load.collections?.activity,
       ...this.applications?.activity,
       ...this.#epochs.steps.activity,

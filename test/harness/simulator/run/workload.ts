@@ -3,6 +3,7 @@ import { BareActor } from '../actors/bare-actor.js';
 import { LEVEL } from '../actors/bare-client.js';
 import { ClientActor } from '../actors/client-actor.js';
 import { CollectionLoad, type CollectionMix } from '../actors/collections/collection-load.js';
+import { RangeReader } from '../actors/range-reader.js';
 import { RedisActor } from '../actors/redis-actor.js';
 import { SerialActor } from '../actors/serial-actor.js';
 import type { Tenancy } from '../actors/tenancy.js';
@@ -69,6 +70,8 @@ export interface ClientMix {
   readonly deleteShare: number;
   /** Share of scans among the operations of the client library. */
   readonly scanShare: number;
+  /** The chance that an action of the reader of ranges begins one; 0: there is no such reader; undefined: it is drawn. */
+  readonly rangeShare?: number;
   /** Mean time between two backups; 0: none are taken. */
   readonly backupMs: number;
 }
@@ -129,6 +132,7 @@ export class Workload {
   readonly serial: SerialHistory;
   readonly redis: RedisHistory;
   readonly collections: CollectionLoad | undefined;
+  readonly ranges: RangeReader | undefined;
   /** Checks the answers that serial clients get. */
   serialWatch: SerialWatch | undefined;
   /** The keys that serial clients use now, the keys known to be serial, and the last value seen of each. */
@@ -178,6 +182,8 @@ export class Workload {
     }
     this.collections = options.collections && new CollectionLoad(this.context, options.collections);
     this.#actors.push(...(this.collections?.actors ?? []));
+    this.ranges = options.rangeShare ? new RangeReader(this.context) : undefined;
+    if (this.ranges !== undefined) this.#actors.push(this.ranges);
     if (options.backupMs > 0) this.#backups = new BackupActor(this.context, options.backupMs);
   }
 

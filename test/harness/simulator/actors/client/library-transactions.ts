@@ -27,6 +27,7 @@ export class LibraryTransactions extends Incidents {
     transactions_repeated: 0,
     transactions_resolved: 0,
     transactions_refused: 0,
+    atomic_pages: 0,
   };
   readonly #programs: readonly Program[];
   readonly #events: BankEvent[] = [];
@@ -44,7 +45,7 @@ export class LibraryTransactions extends Incidents {
     const program = random.pick(this.#programs);
     if (random.chance(0.04)) program.disturb();
     const kinds = [this.#transfer, this.#transfer, this.#readBank, this.#movePurse, this.#movePurse, this.#readPurses];
-    const kind = random.pick(kinds);
+    const kind = random.pick([...kinds, this.#pageBank]);
     const running = program.sleep(0).then(() => kind.call(this, program));
     this.#running.add(running);
     await running;
@@ -103,6 +104,22 @@ export class LibraryTransactions extends Incidents {
 
   #readBank(program: Program): Promise<void> {
     return this.#record(program, undefined, (tx) => this.#bankOf(program, tx));
+  }
+
+  /** One page of a range is from one moment, and so a read of the bank like any other. The entries are one folder. */
+  async #pageBank(program: Program): Promise<void> {
+    const begun = ++this.#moments;
+    const range = program.db.database(DATABASE).range({ delimiter: 'entry', reverse: this.random.chance(0.5) });
+    const page = await program.count(range.nextPage());
+    if (page === undefined || page instanceof MemDbError || range.cursor !== undefined) return;
+    this.activity.atomic_pages++;
+    const numberOf = (name: string): number => Number(page.rows.find(({ key }) => key === name)?.value ?? 0);
+    const outcome = [numberOf('length'), NAMES.map(numberOf), numberOf('received')];
+    this.#events.push({ transfer: undefined, connection: {}, begun, answered: ++this.#moments, outcome });
+    program.note('ledger', `a page has ${outcome}`);
+    this.#checkTotal(PURSES.map(numberOf), 'purses');
+    if (page.rows.some(({ isFolder }) => isFolder) !== numberOf('length') > 0)
+      this.context.broken.add('a page has entries without a length, or a length without entries', 'ledger');
   }
 
   async #movePurse(program: Program): Promise<void> {

@@ -72,6 +72,7 @@ export class PromotedLoad {
       repeat(() => this.#write(db, isOfOldSide)),
       repeat((isLate) => this.#compareAndSet(db, isLate)),
       repeat((isLate) => this.#step(db, isLate)),
+      repeat(async () => void (await db.range({ prefix: 'k' }).nextPage())),
       // A call that waits for a partition without a majority must not hold up those on others.
       repeat(async () => void db.cas(`spread${++this.#values}`, undefined, 'v').catch(() => {})),
       repeat(async (isLate) => {
@@ -185,6 +186,7 @@ export class PromotedLoad {
   /** `base` is the epoch from which the survivors were promoted. */
   async check(db: Client, base: WireTopology, loss: Loss): Promise<void> {
     await Promise.all(this.#writes.map((write) => this.#checkWrite(db, write, base, loss)));
+    await this.#checkRange(db);
     await this.#checkDatabase(db);
     for (const key of REGISTERS) this.#checkRegister(key);
     const [used, left] = [await db.counter('quota').get(), this.#remainders];
@@ -206,6 +208,15 @@ export class PromotedLoad {
     const isSafe = epoch !== undefined && (began === 'promoted' || (epoch <= base.epoch && !isAtRisk));
     if (isSafe && isThere === (kind === 'delete'))
       this.#fail(`an acknowledged write is lost: ${JSON.stringify(write)}`);
+  }
+
+  /** The trees and hints from before the promotion may hide nothing that a `get` finds. */
+  async #checkRange(db: Client): Promise<void> {
+    const read = await db.getMany(this.#writes.map(({ key }) => key).sort());
+    const present = read.flatMap(({ key, value }) => (value === undefined ? [] : key));
+    const listed: string[] = [];
+    for await (const { key } of db.range({ prefix: 'k' })) listed.push(key);
+    if (`${listed}` !== `${present}`) this.#fail(`a range has ${listed}, and reads find ${present}`);
   }
 
   async #checkDatabase(db: Client): Promise<void> {
