@@ -326,7 +326,11 @@ export class Operations {
     this.#traceRequestIfSampled(request, set.coordinates ? 'coordinated' : 'forwarded', replication);
     keyValue.expiresAtMs =
       request.ttlMs === 0 ? request.expiresAtMs : expiryOfAdd(this.#options.turn.beginMs, request.ttlMs);
-    replication.keys.runCounter(request, amount);
+    try {
+      replication.keys.runCounter(request, amount);
+    } catch (error) {
+      this.#options.errors.endNode(error);
+    }
     return undefined;
   }
 

@@ -194,6 +194,18 @@ test('an error in code that changes the log or Paxos state ends the node, throug
   }
 });
 
+test('so does an error in the add or the deletion of a counter', async (t) => {
+  for (const add of [{ amount: 1n, ttlMs: 0 }, undefined]) {
+    const { world, cluster, send, connect, reported, partsOf } = start();
+    const client = connect();
+    const { adds, reads } = partsOf().counters;
+    plant(add ? adds : reads, add ? 'add' : 'read');
+    client.counterChange('c', LEVEL.quorum, add, () => {});
+    await t.throwsAsync(send('PING'), { message: new RegExp(PLANTED) });
+    t.deepEqual([world.isRunning('n1'), cluster.fatal.size, ...reported()], [false, 1, 0]);
+  }
+});
+
 test('a protocol error is no exception there', async (t) => {
   const { send, partsOf } = start();
   plant(partsOf().writes, 'write', new ProtocolError('bad-request', 0, PLANTED));
