@@ -92,6 +92,18 @@ test('an update of a schema that renames fields works with either names, or is r
   );
 });
 
+test('a field that the function removes does not come back from its former name', async (t) => {
+  const schema = z
+    .object({ id, nick: z.string().optional(), alias: z.string().optional() })
+    .transform(({ nick, alias, ...rest }) => ({ ...rest, alias: alias ?? nick }));
+  for (const stored of [{ nick: 'old' }, { nick: 'old', alias: 'new' }]) {
+    const text = await updated(schema, { plan: 'paid', ...stored }, (user) => ({ ...user, alias: undefined }));
+    t.deepEqual(Object.keys(JSON.parse(text)), ['plan', 'id']);
+  }
+  const lowered = z.record(z.string().toLowerCase(), z.int());
+  t.false('A' in JSON.parse(await updated(lowered, { A: 1, B: 2 }, ({ b }) => ({ b }))));
+});
+
 test('a computed field follows an update, and a stored one that would read differently refuses it', async (t) => {
   const line = z.object({ price: z.number(), count: z.int() });
   const totalled = line.transform((one) => ({ ...one, total: one.price * one.count }));
@@ -169,6 +181,61 @@ test('a new element gets no hidden field of an old one, and a moved one keeps it
     points.map(({ x, y }) => ({ x: x + 1, y })),
   );
   t.is(await updated(z.array(cents), [1, 2, 3], (all) => [...all.reverse(), 4]), '[3,2,1,4]');
+});
+
+test('copies without an id keep their JSON when they are moved, or their text changes', async (t) => {
+  const lines = z.array(z.object({ price: cents, n: z.int(), state: z.string().optional() }));
+  const stored = [1, 2, 3].map((n) => ({ price: n, n }));
+  const moved = (all: z.output<typeof lines>) => all.map((one) => ({ ...one, n: 10 - one.n })).reverse();
+  t.is(await updated(lines, stored, moved), JSON.stringify(moved(stored)));
+  const staged = stored.map((one) => ({ ...one, state: 'abc'[one.price - 1], n: 0 }));
+  const advanced = (all: z.output<typeof lines>) => all.map((one, at) => ({ ...one, state: 'bcd'[at] }));
+  t.is(await updated(lines, staged, advanced), JSON.stringify(advanced(staged)));
+  const hiding = stored.map((one) => ({ ...one, note: one.n }));
+  await t.throwsAsync(updated(lines, hiding, moved), REFUSED);
+});
+
+test('a change to private fields or to bytes is not taken for none', async (t) => {
+  class Money {
+    readonly #cents: number;
+    constructor(amount: number) {
+      this.#cents = amount;
+    }
+    get cents(): number {
+      return this.#cents;
+    }
+  }
+  const schema = z.object({
+    price: z.int().transform((amount) => new Money(amount)),
+    photo: z.string().transform((text) => Uint8Array.from(Buffer.from(text))),
+    n: z.int(),
+  });
+  const stored = { price: 3, photo: 'abc', n: 1 };
+  t.is(await updated(schema, stored, (one) => ({ ...one, n: 2 })), JSON.stringify({ ...stored, n: 2 }));
+  for (const change of [{ price: new Money(4) }, { photo: Uint8Array.of(97, 98, 100) }])
+    await t.throwsAsync(
+      updated(schema, stored, (one) => ({ ...one, ...change })),
+      { code: 'bad-request' },
+    );
+});
+
+test('a large record takes no more validations than a small one', async (t) => {
+  let validations = 0;
+  const counted = <Schema extends z.ZodType>(schema: Schema) => schema.refine(() => ++validations);
+  const record = (value: unknown) => Object.fromEntries(Array.from({ length: 300 }, (_, at) => [`k${at}`, value]));
+  const items = counted(z.record(z.string(), z.object({ id })));
+  t.is(`${new JsonCodec(items, {}).encode(record({}) as never)}`.match(/"id"/g)?.length, 300);
+  const prices = counted(z.record(z.string(), cents));
+  t.is(await updated(prices, record(1), () => record(2)), JSON.stringify(record(2)));
+  t.true(validations < 20, `${validations}`);
+});
+
+test('a generated default that a sorted array cannot store is not passed over in silence', async (t) => {
+  const sorted = z.array(z.object({ id, n: z.int() })).transform((all) => all.toSorted((a, b) => a.n - b.n));
+  await t.throwsAsync(
+    updated(sorted, [{ id: randomUUID(), n: 2 }], (all) => [...all, { n: 1 }]),
+    REFUSED,
+  );
 });
 
 test('an array that its schema sorts can be updated, and one that it filters cannot', async (t) => {

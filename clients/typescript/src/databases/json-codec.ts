@@ -136,7 +136,7 @@ export class JsonCodec<Output, Input> {
   }
 }
 
-const NOTHING_MERGED = { unchanged: [], supplied: [], changed: [], suspects: [] };
+const NOTHING_MERGED = { unchanged: [], supplied: [], changed: [], dropped: [], suspects: [] };
 
 function* settled<Output>(validation: Validation<Output> | Promise<Validation<Output>>): Steps<Validation<Output>> {
   return 'then' in validation ? ((yield validation) as Validation<Output>) : validation;

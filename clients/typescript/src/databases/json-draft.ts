@@ -51,16 +51,22 @@ export class JsonDraft {
     const unstored = yield* this.#store(this.#absentFields());
     if (unstored.length === 0) return;
     const again = yield* this.#tryRead(this.text);
-    this.unsteady = unstored.find(
-      ({ path, shape }) => shapeAt(again, path)?.text !== shape.text || isDate(shape.value),
-    )?.path;
+    // In an array that the schema sorts, a default is read at another index than it is absent.
+    const names = new Set(unstored.map(({ path }) => path.at(-1)));
+    const varying = differences(this.read, again).find(({ path }) => path.some((step) => names.has(step)));
+    this.unsteady = (varying ?? unstored.find(({ shape }) => isDate(shape.value)))?.path;
   }
 
   /** Finishes the JSON of an update. Throws MemDbError unless it then reads as the function has meant it. */
-  *confirm({ unchanged, supplied, changed, suspects }: Omit<JsonMerge, 'merge'>): Steps<void> {
+  *confirm({ unchanged, supplied, changed, dropped, suspects }: Omit<JsonMerge, 'merge'>): Steps<void> {
     yield* this.#store(supplied);
+    if (suspects.length !== 0) {
+      // A dropped field that is still read may come from its former name, and is no default then.
+      const places = new Set(dropped.map(({ path }) => JSON.stringify(path)));
+      yield* this.#store(this.#absentFields().filter(({ path }) => !places.has(JSON.stringify(path))));
+      yield* this.#dropRenamed(suspects, unchanged);
+    }
     yield* this.storeDefaults();
-    if (yield* this.#dropRenamed(suspects, unchanged)) yield* this.storeDefaults();
     if (this.unsteady !== undefined)
       throw updateRefusal(`the default of ${nameOf(this.unsteady)} cannot be stored`, UNSTEADY_ADVICE);
     // What the schema computes from other fields follows them.
@@ -109,15 +115,14 @@ export class JsonDraft {
     return false;
   }
 
-  /** Removes the stored fields that the schema shows under a name that the function has dropped. Returns whether there were any. */
-  *#dropRenamed(suspects: Column, unchanged: readonly Part[]): Steps<boolean> {
-    const before = this.text;
+  /** Removes the stored fields that the schema shows under a name that the function has dropped. */
+  *#dropRenamed(suspects: Column, unchanged: readonly Part[]): Steps<void> {
     const without = (column: Column): string =>
       edited(
         this.text,
         column.map(({ path }) => ({ path, json: undefined })),
       );
-    if (suspects.length === 0 || (yield* this.#isUnaffected(yield* this.#tryRead(without(suspects)), []))) return false;
+    if (yield* this.#isUnaffected(yield* this.#tryRead(without(suspects)), [])) return;
     for (const column of columnsOf(suspects)) {
       const text = without(column);
       const read = yield* this.#tryRead(text);
@@ -125,7 +130,6 @@ export class JsonDraft {
       if (read !== undefined && unchanged.every(isKept) && (yield* this.#differsSteadily(read)))
         [this.text, this.read] = [text, read];
     }
-    return this.text !== before;
   }
 
   /** Whether `read` differs from the draft's in a part that is the same at each read. */

@@ -15,7 +15,9 @@ export class JsonMerge {
   readonly supplied: Part[] = [];
   /** What the function has put in the place of a part that it got. */
   readonly changed: Part[] = [];
-  /** Stored fields that the function never saw, beside a supplied one that it has dropped. The schema may have renamed them. */
+  /** The fields that the function got, and has left out. */
+  readonly dropped: Pick<Part, 'path'>[] = [];
+  /** Stored fields that the function never saw, beside one that it has dropped. The schema may have renamed them. */
   readonly suspects: Pick<Part, 'path'>[] = [];
   readonly #root: Origin;
   /** The objects that the function gets and that are stored differently, since it may move them. */
@@ -61,8 +63,9 @@ export class JsonMerge {
   #mergeFields(next: ReadonlyMap<string, Shape>, origin: Origin, path: Path): string {
     const before = fieldsOf(origin);
     const readNames = [...(origin.read?.fields?.keys() ?? [])];
-    const hasDropped =
-      origin.read?.fields === undefined || readNames.some((name) => !next.has(name) && !before.get(name)?.stored);
+    const dropped = readNames.filter((name) => !next.has(name));
+    for (const name of dropped) this.dropped.push({ path: [...path, name] });
+    const hasDropped = origin.read?.fields === undefined || dropped.length !== 0;
     const jsonOfField = (name: string): string | undefined => {
       const [shape, field, at] = [next.get(name), before.get(name), [...path, name]];
       if (shape === undefined) {

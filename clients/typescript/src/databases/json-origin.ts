@@ -65,8 +65,9 @@ export function matchElements(items: readonly Shape[], origins: readonly Origin[
   const names = new Set(matching.open.flatMap((at) => [...(items[at]?.fields?.keys() ?? [])]));
   const label = labelOf(rows, (name) => names.has(name));
   const texts = new Set(origins.map(({ read }) => read?.text));
+  const mark = ID_NAME.test(label ?? '') ? undefined : betterLabel(items, matching.open, rows, label);
   const isMapped =
-    label === undefined &&
+    (mark ?? label) === undefined &&
     items.length === origins.length &&
     sameObjects.every(([at, from]) => at === from) &&
     matching.open.some((at) => !texts.has(items[at]?.text));
@@ -79,10 +80,12 @@ export function matchElements(items: readonly Shape[], origins: readonly Origin[
     ({ text }) => text,
     (from) => origins[from]?.read?.text,
   );
-  if (label !== undefined)
+  const name = mark ?? label;
+  if (name !== undefined)
     matching.matchBy(
-      ({ fields }) => fields?.get(label)?.text,
-      (from) => rows[from]?.get(label),
+      ({ fields }) => fields?.get(name)?.text,
+      (from) => rows[from]?.get(name),
+      mark === undefined ? undefined : { isInDoubt: true },
     );
   // Where the function has kept other objects, one with another label and index is new.
   if (!ID_NAME.test(label ?? '')) matching.matchSimilar(rows, label === undefined || sameObjects.length === 0);
@@ -120,7 +123,11 @@ class Matching {
   }
 
   /** Those with equal keys match in their order. */
-  matchBy(keyOfItem: (item: Shape, at: number) => unknown, keyOfOrigin: (from: number) => unknown): void {
+  matchBy(
+    keyOfItem: (item: Shape, at: number) => unknown,
+    keyOfOrigin: (from: number) => unknown,
+    doubt?: Pick<Match, 'isInDoubt'>,
+  ): void {
     const byKey = new Map<unknown, number[]>();
     for (const from of [...this.#unused].reverse()) {
       const key = keyOfOrigin(from);
@@ -129,7 +136,7 @@ class Matching {
     }
     for (const at of this.open) {
       const from = byKey.get(keyOfItem(this.#items[at] as Shape, at))?.pop();
-      if (from !== undefined) this.#match(at, from);
+      if (from !== undefined) this.#match(at, from, doubt);
     }
   }
 
@@ -164,6 +171,32 @@ function labelOf(rows: readonly Row[], isWanted: (name: string) => boolean): str
     ...fields.filter(([, text]) => text[0] === '"'),
   ];
   return candidates.map(([name]) => name).find(isUnique);
+}
+
+/**
+ * A field that leads each open item to an origin of its own, and by which they have more in common than by `label` or else by index.
+ * The function has then changed the label, or has moved its copies.
+ */
+function betterLabel(
+  items: readonly Shape[],
+  open: readonly number[],
+  rows: readonly Row[],
+  label: string | undefined,
+): string | undefined {
+  const copies = open.map((at) => rowOf(items[at] as Shape));
+  const originsBy = (name: string): (Row | undefined)[] => {
+    const byValue = new Map(rows.map((row) => [row.get(name), row]));
+    return copies.map((copy) =>
+      byValue.size === rows.length && copy.has(name) ? byValue.get(copy.get(name)) : undefined,
+    );
+  };
+  const sharedWith = (origins: readonly (Row | undefined)[]): number =>
+    copies.flatMap((copy, at) => [...copy].filter(([name, text]) => origins[at]?.get(name) === text)).length;
+  const least = sharedWith(label === undefined ? open.map((at) => rows[at]) : originsBy(label));
+  return [...(copies[0]?.keys() ?? [])].find((name) => {
+    const origins = originsBy(name);
+    return !origins.includes(undefined) && new Set(origins).size === copies.length && sharedWith(origins) > least;
+  });
 }
 
 function rowOf({ fields }: Shape): Row {

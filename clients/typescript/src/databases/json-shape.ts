@@ -1,3 +1,4 @@
+import { Buffer } from 'node:buffer';
 import { inspect } from 'node:util';
 
 /** A value as it was at one moment, so that it can be compared after the program has changed it. */
@@ -18,17 +19,24 @@ export interface Part {
 }
 
 const WHOLE = { depth: null, maxArrayLength: null, maxStringLength: null } as const;
+/** An object with more is taken for a record, whose fields have one schema. */
+const [NAMED_OBJECTS_MAX, NAMED_FIELDS_MAX] = [16, 128];
 
 /** `open` has the objects that are not entered again: those around `value`, and each instance of a class. */
 export function shapeOf(value: unknown, open: Set<unknown> = new Set()): Shape {
   if (typeof value !== 'object' || value === null) return { value, text: textOfLeaf(value) };
   if (open.has(value)) return { value, text: '<again>' };
+  if (ArrayBuffer.isView(value))
+    return { value, text: `<${Buffer.from(value.buffer, value.byteOffset, value.byteLength).toString('hex')}>` };
   const json = 'toJSON' in value && typeof value.toJSON === 'function' ? value.toJSON() : value;
   const isRecord = Object.prototype.toString.call(json) === '[object Object]';
   if (!isRecord && !Array.isArray(json)) return { value, text: textOfLeaf(json) };
+  const isInstance = isRecord && Object.getPrototypeOf(Object.getPrototypeOf(value) ?? value) !== null;
+  // Only its getters show what an instance with private fields holds.
+  if (isInstance && json === value && Object.keys(value).length === 0)
+    return { value, text: `<${inspect(value, { ...WHOLE, showHidden: true, getters: true })}>` };
   open.add(value);
   const shape = isRecord ? shapeOfRecord(json, open) : shapeOfArray(json, open);
-  const isInstance = isRecord && Object.getPrototypeOf(Object.getPrototypeOf(value) ?? value) !== null;
   if (!isInstance || json !== value) open.delete(value);
   return { ...shape, value };
 }
@@ -95,16 +103,25 @@ export function extraFields(less: Shape, more: Shape, from: Path = []): Part[] {
   );
 }
 
-/** Groups the parts that one line of a schema describes, such as the `price` of every element. */
-export function columnsOf<Placed extends Pick<Part, 'path'>>(parts: readonly Placed[]): Placed[][] {
-  const columns = new Map<string, Placed[]>();
+/**
+ * Groups the parts that one line of a schema describes, such as the `price` of every element of an array or a record. Each group costs
+ * validations of the whole value, so their number must not grow with it.
+ */
+export function columnsOf<Placed extends Pick<Part, 'path'>>(parts: readonly Placed[], depth = 0): Placed[][] {
+  const byStep = new Map<string | 0 | undefined, Placed[]>();
   for (const part of parts) {
-    const name = JSON.stringify(part.path.map((step) => (typeof step === 'number' ? 0 : step)));
-    const column = columns.get(name) ?? [];
-    columns.set(name, column);
-    column.push(part);
+    const step = part.path[depth];
+    const name = typeof step === 'number' ? 0 : step;
+    if (byStep.has(name)) byStep.get(name)?.push(part);
+    else byStep.set(name, [part]);
   }
-  return [...columns.values()];
+  const ended = byStep.get(undefined);
+  byStep.delete(undefined);
+  const fields = [...byStep.values()];
+  const areObjects = fields.every((field) => field.every(({ path }) => path.length > depth + 1));
+  const isRecord = fields.length > (areObjects ? NAMED_OBJECTS_MAX : NAMED_FIELDS_MAX);
+  const deeper = (isRecord ? [fields.flat()] : fields).flatMap((field) => columnsOf(field, depth + 1));
+  return ended === undefined ? deeper : [ended, ...deeper];
 }
 
 /** For messages. */
