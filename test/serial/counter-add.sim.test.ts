@@ -85,6 +85,8 @@ staged('a quota bounds only the serial adds, and bad arguments are refused', {},
     [1n, { max: -1n }],
     [2n ** 63n, FIVE],
     [1n, { max: 5n, limit: 1 }],
+    [1n, { max: 5n, ttlMs: 1000 }],
+    [1n, { max: 5n, expiresAt: new Date(2e12) }],
   ])
     await t.throwsAsync(quota.tryAdd(amount as bigint, options as typeof FIVE), { code: 'bad-request' });
   t.is(await quota.get(), 105n);

@@ -116,6 +116,12 @@ export class Counter {
       throw badArgument('tryAdd takes an amount and a maximum as bigints, as in tryAdd(1n, { max: 5n }).');
     if (amount < 1n || max < 0n || amount > BOUNDED_AMOUNT_MAX || max > BOUNDED_AMOUNT_MAX)
       throw badArgument(`tryAdd takes an amount from 1 and a max from 0, both below 2^63, not ${amount} and ${max}.`);
+    // A warning would leave a quota that never lets its user in again.
+    const { ttlMs, expiresAt }: CounterOptions & typeof limits = limits;
+    if ((ttlMs ?? expiresAt) !== undefined && this.#lifetime.ttlMs + this.#lifetime.expiresAtMs === 0)
+      throw badArgument(
+        'the handle has the window of tryAdd: db.counter(name, { ttlMs: 1000 }).tryAdd(1n, { max: 5n }).',
+      );
     this.#calls.ignored.warnOf('an add to a counter', limits);
     const operation = boundedAddOperation({ name: this.#checkedName(), amount, max, ...this.#lifetime });
     const { applied, value, waitMs } = await this.#calls.serial(operation, limits, decodeBoundedAddReply);
@@ -145,7 +151,7 @@ export class Counter {
   /**
    * The counter's value by expiry, the soonest first. It is empty if the counter does not exist.
    *
-   * @example const [{ expiresAt: retryAt }] = await db.counter('logins:ada').parts();
+   * @example for (const { value, expiresAt } of await db.counter('errors').parts()) console.log(value, expiresAt);
    */
   async parts(options?: ReadOptions): Promise<CounterPart[]> {
     try {
