@@ -136,10 +136,11 @@ async function start(t: ExecutionContext, keys: KeyRing = keysOfAllKinds()) {
   await manager.connected;
   const url = `http://127.0.0.1:${manager.address.port}`;
   /** Of a watch it reads the keys that there are. */
-  const ask = async (token: string, request: string, body?: unknown, key = '') => {
+  const ask = async (token: string, request: string, body?: unknown, key = '', more = {}) => {
     const [method, path] = request.replace('KEY', key).split(' ');
     const headers = {
       Authorization: `Bearer ${token}`,
+      ...more,
       ...(body !== undefined && { 'Content-Type': 'application/json' }),
     };
     const response = await fetch(url + path, { method, headers, body: JSON.stringify(body)?.replace('KEY', key) });
@@ -256,10 +257,12 @@ test('the manager refuses the token of a restricted key while a node may not enf
 
 test('HTTP and gRPC share a limiter, and an idempotency key counts once', async (t) => {
   const { ask, db } = await start(t);
-  const http = async (body: object) => JSON.parse((await ask(DATA_TOKEN, 'POST /v1/counters/a/b/try-add', body)).text);
+  const http = async (body: object, headers = {}) =>
+    JSON.parse((await ask(DATA_TOKEN, 'POST /v1/counters/a/b/try-add', body, '', headers)).text);
   const [name, options] = [Buffer.from('a/b'), { headers: { Authorization: `Bearer ${DATA_TOKEN}` } }];
   const grpc = (more: object) => db.tryAddToCounter({ name, max: 3n, ttl: { seconds: 3600n }, ...more }, options);
-  t.deepEqual(await http({ max: 3, amount: 2, ttl: '1h' }), { added: true, remaining: 1, retryAfterMs: 0 });
+  const first = () => http({ max: 3, amount: 2, ttl: '1h' }, { 'Idempotency-Key': 'first' });
+  for (const _ of [1, 2]) t.deepEqual(await first(), { added: true, remaining: 1, retryAfterMs: 0 });
   for (const _ of [1, 2]) t.like(await grpc({ idempotencyKey: 'once' }), { added: true, remaining: 0n });
   const [refused, refusedToo] = [await http({ max: 3 }), await grpc({})];
   t.true(!refused.added && refused.retryAfterMs > 3_000_000 && (refusedToo.retryAfter?.seconds ?? 0n) > 3000n);

@@ -298,9 +298,9 @@ export class FakeSession implements ConnectionHandler {
     this.flush();
   }
 
-  sendError(request: FakeRequest, code: ErrorCodeName, options: MemDbErrorOptions = {}): void {
+  sendError(request: FakeRequest, code: ErrorCodeName, options: MemDbErrorOptions = {}, message?: string): void {
     const { counter, epoch } = this.server.cluster;
-    const error = new MemDbError(code, `Refused by node ${this.server.number}.`, {
+    const error = new MemDbError(code, message ?? `Refused by node ${this.server.number}.`, {
       node: this.server.number,
       ...options,
     });

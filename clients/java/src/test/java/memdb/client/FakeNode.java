@@ -95,9 +95,13 @@ final class FakeNode {
     }
 
     void refuseAtLastingLimit() {
-      byte[] message = "Memory is full. (waiting does not help)".getBytes(UTF_8);
+      refuseSaying(ErrorCode.MEMORY_FULL, true, "Memory is full. (waiting does not help)");
+    }
+
+    void refuseSaying(ErrorCode code, boolean isRetryable, String text) {
+      byte[] message = text.getBytes(UTF_8);
       reply(Wire.FLAG_ERROR, new BodyWriter(8 + message.length)
-          .u16(ErrorCode.MEMORY_FULL.number).u8(0).u8(1).u16(0).u16(message.length).bytes(message).finish());
+          .u16(code.number).u8(0).u8(isRetryable ? 1 : 0).u16(0).u16(message.length).bytes(message).finish());
     }
 
     void goodbye() {
