@@ -4,6 +4,7 @@ import { EARLY_DELETION_THRESHOLD_BYTES } from '../model/limits.js';
 import { RECORD_HEADER_BYTES, RecordKind, recordKeyLength } from '../model/record.js';
 import type { Turn } from '../ports/turn.js';
 import type { ApplicationTally } from '../storage/index/application-tally.js';
+import type { ExpiredRecord } from '../storage/index/expired-keys.js';
 import { verifyRecord } from '../storage/log/verify-record.js';
 import type { Store } from '../storage/store.js';
 import type { Remover } from './remover.js';
@@ -67,29 +68,49 @@ export class Expiry {
 
   /** A node at rest does several `ticks` at once. */
   tick(ticks = 1): void {
-    const { store, turn, remover, hashSeed, isPurgeBlocked, isAdmitted } = this.#options;
+    const { store, turn, isPurgeBlocked, isAdmitted } = this.#options;
     const isShort = store.isShortOfMemory;
     const isWatched = store.partitionVersions.expiredKeptMs !== 0;
     const earned = Math.min(Math.floor(this.#earnedSlots), EARNED_SLOTS_PER_TICK_MAX);
     const slots = isWatched || store.isNearLimits ? EXPIRY_SCAN_SLOTS_PER_TICK : ticks * EXPIRY_COUNT_SLOTS_PER_TICK;
     this.#earnedSlots -= earned;
-    const expired = store.expired.scanForExpired(slots + earned, turn.wallMs);
-    let left = EXPIRED_VALUES_DELETED_PER_TICK;
-    for (const { segment, offset, bytes: size, expiredAtMs } of expired) {
-      const { bytes, view } = segment;
-      const owner = store.applications.ownerOfRecord(view, offset);
+    const byOwner = new Map<ApplicationTally | undefined, ExpiredRecord[]>();
+    for (const record of store.expired.scanForExpired(slots + earned, turn.wallMs)) {
+      const { segment, offset, bytes } = record;
+      const owner = store.applications.ownerOfRecord(segment.view, offset);
       const isWanted =
-        (isShort && size > EARLY_DELETION_THRESHOLD_BYTES) ||
+        (isShort && bytes > EARLY_DELETION_THRESHOLD_BYTES) ||
         (isWatched && segment.kindAt(offset) === RecordKind.serial) ||
         (owner !== undefined && (owner.isHalfFull || isPurgeBlocked()));
       if (!isWanted) continue;
-      if (!isAdmitted()) return;
+      const records = byOwner.get(owner);
+      if (records === undefined) byOwner.set(owner, [record]);
+      else records.push(record);
+    }
+    if (byOwner.size === 0 || !isAdmitted()) return;
+    // Each owner gets an equal share of the deletions, and what one does not need goes to those with more values.
+    const fewestFirst = [...byOwner].sort(([, one], [, other]) => one.length - other.length);
+    let left = EXPIRED_VALUES_DELETED_PER_TICK;
+    for (const [at, [owner, records]] of fewestFirst.entries())
+      left -= this.#delete(records, owner, Math.ceil(left / (fewestFirst.length - at)));
+  }
+
+  /** Returns how many it has deleted. */
+  #delete(records: readonly ExpiredRecord[], owner: ApplicationTally | undefined, most: number): number {
+    const { turn, remover, hashSeed } = this.#options;
+    let deleted = 0;
+    for (const { segment, offset, bytes: size, expiredAtMs } of records) {
+      if (deleted === most) break;
+      const { bytes, view } = segment;
       verifyRecord(segment, offset);
       const hash = keyHash(bytes, view, offset + RECORD_HEADER_BYTES, recordKeyLength(view, offset), hashSeed);
       const outcome = remover.remove(segment, offset, hash, turn.wallMs - expiredAtMs > FIRST_REPLICA_MS);
-      if (outcome === 'removed' && owner !== undefined) this.#earn(size, owner);
-      if (outcome === 'no-capacity' || (outcome === 'removed' && --left === 0)) return;
+      if (outcome === 'no-capacity') break;
+      if (outcome === 'skipped') continue;
+      deleted++;
+      if (owner !== undefined) this.#earn(size, owner);
     }
+    return deleted;
   }
 
   /** The other replicas delete as much as this one does. */
