@@ -1,11 +1,11 @@
-import { APPLIED_OPERATION_BYTES, serialOperations } from '@memdb/protocol';
+import { APPLIED_OPERATION_BYTES, CollectionType, serialOperations } from '@memdb/protocol';
 import { serialRepliesBytes } from '@memdb/protocol/internal';
 import { ROOT_TIMES_BYTES } from './field-times.js';
 import { COLLECTION_SUMMARY_BYTES, contentsOffset } from './page.js';
 import { recordEnd } from './record.js';
 import { collectionRootOffset, serialStateOffset } from './serial-record.js';
 
-/** What a serial key keeps only for retries: the ids of operations, and their replies (docs/design/serial-keys.md#forgetting). */
+/** What a serial key keeps beside its data: the ids of operations, their replies, and a journal (docs/design/serial-keys.md#forgetting). */
 
 /** Less than this is not worth a round. It is more than a round that forgets leaves behind. */
 const FORGETTABLE_BYTES_MIN = 512;
@@ -34,6 +34,22 @@ export function pagedReplyBytesOfRoot(view: DataView, start: number, end: number
   return ROOT.pagedReplyBytes(view, contentsOffset(view, start) + COLLECTION_SUMMARY_BYTES, end);
 }
 
+/** Whether the record at `offset` has a collection with a journal, other than an atomic database. Hot path. */
+export function hasJournal(view: DataView, offset: number): boolean {
+  const root = collectionRootOffset(view, offset);
+  if (root === 0) return false;
+  const end = Math.min(recordEnd(view, offset), view.byteLength);
+  if (root + COLLECTION_SUMMARY_BYTES > end) return false;
+  const summary = contentsOffset(view, root);
+  let at = summary + COLLECTION_SUMMARY_BYTES;
+  if (isMark(view, at, end, Mark.fieldTimes)) at += MARK_BYTES + ROOT_TIMES_BYTES;
+  return isMark(view, at, end, Mark.journal) && view.getUint8(summary) !== CollectionType.database;
+}
+
+function isMark(view: DataView, at: number, end: number, mark: number): boolean {
+  return at + MARK_BYTES <= end && view.getUint16(at) === 0x200 + mark && view.getUint32(at + 2) === 0xffffff0f;
+}
+
 /** Walks to the end of a root without decoding it. The record need not be verified, so it stops at `end` whatever it finds. */
 class RootWalk {
   #view: DataView = new DataView(new ArrayBuffer(0));
@@ -58,9 +74,7 @@ class RootWalk {
   }
 
   #skipsMark(mark: number): boolean {
-    const [view, at] = [this.#view, this.#at];
-    const isThere =
-      at + MARK_BYTES <= this.#end && view.getUint16(at) === 0x200 + mark && view.getUint32(at + 2) === 0xffffff0f;
+    const isThere = isMark(this.#view, this.#at, this.#end, mark);
     if (isThere) this.#at += MARK_BYTES;
     return isThere;
   }

@@ -1,5 +1,6 @@
 import { Namespace, SERIAL_OPERATIONS_MAX } from '@memdb/protocol';
 import { nameHash, RECORD_HEADER_BYTES, RecordKind, recordKeyLength } from '../../model/record.js';
+import { hasJournal } from '../../model/retry-bytes.js';
 import { readPaxosHeaderIntoScratch, recordHasValue } from '../../model/serial-record.js';
 import { LamportClockHistory } from '../../replicas/purge/counter-history.js';
 import type { Segment } from '../../storage/log/segment.js';
@@ -27,7 +28,7 @@ const [SLOTS_PER_TICK, SLOTS_PER_TICK_WHEN_CROWDED] = [512, 8192];
 const ROUNDS_PER_TICK = 256;
 const TIMEOUT_MS = 2000;
 
-/** Starts a round for each key that keeps much for retries, and has come to rest (docs/design/serial-keys.md#forgetting). */
+/** Starts a round for each key that keeps much for retries or a journal, and has come to rest (docs/design/serial-keys.md#forgetting). */
 export class Forgetting {
   readonly #options: ForgettingOptions;
   readonly #template: SerialOperation = new SerialOperation();
@@ -67,7 +68,8 @@ export class Forgetting {
     const { bytes, view } = segment;
     verifyRecord(segment, offset);
     const namespace = segment.kindAt(offset) === RecordKind.register ? Namespace.counter : Namespace.key;
-    const template = this.#template.reset('forget', namespace);
+    // Only a lost proposer leaves a journal at rest. Whoever opens it writes its checkpoint.
+    const template = this.#template.reset(hasJournal(view, offset) ? 'maintain' : 'forget', namespace);
     template.key.point(bytes, view, offset + RECORD_HEADER_BYTES, recordKeyLength(view, offset));
     template.hash = nameHash(namespace, template.key.subarray(), hashSeed);
     const isResponsible = serial.isResponsibleFor(segment, offset, template.hash, segment.lsnAt(offset));

@@ -1,5 +1,5 @@
 import { isPaxosRecordKind } from '../../model/record.js';
-import { forgettableBytes } from '../../model/retry-bytes.js';
+import { forgettableBytes, hasJournal } from '../../model/retry-bytes.js';
 import type { Segment } from '../log/segment.js';
 import type { SegmentTable } from '../log/segment-table.js';
 import type { KeyIndex } from './hash-table.js';
@@ -10,7 +10,7 @@ interface Directory {
   readonly segments: SegmentTable;
 }
 
-/** Finds the Paxos states that keep much for retries, one slice of the index at a time. */
+/** Finds the Paxos states that keep much for retries, or a journal, one slice of the index at a time. */
 export class ForgettableStates {
   count = 0;
   readonly #directory: Directory;
@@ -29,7 +29,7 @@ export class ForgettableStates {
 
   /** For a record that has entered the index (+1) or left it (-1). Hot path. */
   note(partition: number, kind: number, view: DataView, offset: number, delta: number): void {
-    if (!isPaxosRecordKind(kind) || forgettableBytes(view, offset) === 0) return;
+    if (!isPaxosRecordKind(kind) || !isForgettable(view, offset)) return;
     this.count += delta;
     this.#byPartition[partition] += delta;
   }
@@ -42,8 +42,13 @@ export class ForgettableStates {
       const segment = segments.segmentAt(location);
       const offset = segments.offsetAt(location);
       if (!isPaxosRecordKind(segment.kindAt(offset)) || segment.lsnAt(offset) > lsn) return;
-      if (forgettableBytes(segment.view, offset) !== 0) found.push({ segment, offset });
+      if (isForgettable(segment.view, offset)) found.push({ segment, offset });
     });
     return found;
   }
+}
+
+/** Hot path. */
+function isForgettable(view: DataView, offset: number): boolean {
+  return forgettableBytes(view, offset) !== 0 || hasJournal(view, offset);
 }

@@ -5,7 +5,8 @@ import { createApplication, isRefused, usedAt } from '../../provisioning/staged-
 const LIMIT = 256 * 1024;
 const MESSAGE = 'x'.repeat(20_000);
 
-const pageBytesOf = ({ cluster }: BackupStage): number => cluster.node('n1').store?.pages.recordBytes as number;
+const pageBytesOf = ({ cluster }: BackupStage, node = 'n1'): number =>
+  cluster.node(node).store?.pages.recordBytes as number;
 
 staged('a popped element stays for retries, and then goes without a further write', { nodes: 3 }, async (t, stage) => {
   const { db } = stage;
@@ -57,3 +58,27 @@ staged('a full application pops all that it has', {}, async (t, stage) => {
   t.true(pushed > 10);
   for (const list of lists.slice(0, pushed)) t.is(await list.popFirst(), MESSAGE);
 });
+
+for (const nodes of [1, 3])
+  staged(
+    `on ${nodes} nodes the journal of a lost proposer goes without a further write`,
+    { nodes },
+    async (t, stage) => {
+      const { cluster } = stage;
+      const hash = (await createApplication(stage, 'shop', { memory: LIMIT })).hash('busy');
+      for (let at = 0; at < 100; at++) await hash.set(`field${at}`, 'x'.repeat(100));
+      await stage.pause(2000);
+      for (let at = 0; at < 10; at++) await hash.set('draft', `${at}${MESSAGE}`);
+      await hash.set('draft', 'short');
+      const hasJournal = (name: string) => cluster.ports(name).telemetry.metric('journal_replay_steps') !== 0;
+      const proposer = cluster.names.find(hasJournal) as string;
+      cluster.crash(proposer);
+      if (nodes === 1) cluster.start([proposer]);
+      const survivor = cluster.names.find((name) => name !== proposer) ?? proposer;
+      await stage.pause(5000);
+      t.true(pageBytesOf(stage, survivor) > 10 * MESSAGE.length);
+      await stage.pause(30_000);
+      t.true(pageBytesOf(stage, survivor) < MESSAGE.length, `${pageBytesOf(stage, survivor)}`);
+      t.is(await hash.get('draft'), 'short');
+    },
+  );
