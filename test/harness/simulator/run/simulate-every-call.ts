@@ -43,6 +43,7 @@ const CALLS: Readonly<Record<string, (db: Client, key: string) => Promise<unknow
   get: (db, key) => db.set(key, 'v').then(() => db.get(key)),
   'get at one': (db, key) => db.set(key, 'v').then(() => db.get(key, { consistency: 'one' })),
   'serial get': (db, key) => db.cas(key, undefined, 'v').then(() => db.get(key, SERIAL)),
+  getVersion: (db, key) => db.set(key, 'v').then(() => db.getVersion(key)),
   contains: (db, key) => db.contains(key),
   quorumGet: (db, key) => db.set(key, 'v').then(() => db.quorumGet(key)),
   delete: (db, key) => db.delete(key),
@@ -59,6 +60,7 @@ const CALLS: Readonly<Record<string, (db: Client, key: string) => Promise<unknow
   add: (db, key) => db.counter(key).add(1n),
   'add at quorum': (db, key) => db.counter(key, { ttlMs: 60_000 }).add(1n, QUORUM),
   'serial add': (db, key) => db.counter(key).add(1n, SERIAL),
+  tryAdd: (db, key) => db.counter(key, { ttlMs: 60_000 }).tryAdd(1n, { max: 5n }),
   "a counter's get": async (db, key) => {
     await db.counter(key).add(1n, QUORUM);
     await Promise.all([db.counter(key).get(), db.counter(key).parts()]);
