@@ -1,6 +1,6 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { Client } from '@memdb/client';
-import { type ApplicationsReport, MemDbError, type WireApplication } from '@memdb/protocol';
+import { type ApplicationsReport, formatOf, MemDbError, type WireApplication } from '@memdb/protocol';
 
 export interface RegistryOptions {
   /** Changes need an admin key. */
@@ -16,6 +16,8 @@ export interface RegistryView {
   readonly byNode: ReadonlyMap<number, ApplicationsReport>;
   /** The nodes that have not answered. */
   readonly absent: readonly number[];
+  /** The cluster's format. */
+  readonly format: number;
 }
 
 const POLL_MS = 100;
@@ -32,7 +34,8 @@ export class ApplicationRegistry {
   /** Undefined if the nodes that answer are of an older release, or do not tell this access key. */
   async tryRead(): Promise<RegistryView | undefined> {
     const { client, timeoutMs } = this.#options;
-    const { nodes } = await client.admin.topology(undefined, { timeoutMs });
+    const topology = await client.admin.topology(undefined, { timeoutMs });
+    const { nodes } = topology;
     const byNode = new Map<number, ApplicationsReport>();
     const ask = async (node: number | undefined, waitMs: number): Promise<void> => {
       const { number, applications } = await client.admin.status(node, { timeoutMs: waitMs });
@@ -47,6 +50,7 @@ export class ApplicationRegistry {
         newest,
         byNode: new Map(sorted),
         absent: nodes.map(({ number }) => number).filter((node) => !byNode.has(node)),
+        format: formatOf(topology),
       }
     );
   }
