@@ -3,7 +3,7 @@ import { survivorsOf } from '@memdb/protocol';
 import { hasServingMajority } from '../cluster/epochs/epoch-roles.js';
 import type { Membership } from '../cluster/gossip/membership.js';
 import { THRESHOLDS } from '../cluster/health/thresholds.js';
-import { lostMajorityText } from '../model/away-text.js';
+import { formatNodeList, lostMajorityText } from '../model/away-text.js';
 import type { ReplicationComponents } from '../server/replication-components.js';
 
 /** What readiness depends on. The components are undefined until the cluster is formed. */
@@ -40,7 +40,7 @@ export function isCutOffMember({ topology, replication }: ReadinessFacts, member
   return !hasServingMajority(topology, (other) => replication.health.reaches(member, other));
 }
 
-/** Whether this node reaches a majority of the voters, or of every partition. Without one, its clients are better off at another node. */
+/** Whether this node reaches a serving majority. Without one, its clients are better off at another node. */
 export function reachesMajority({ topology, membership }: ReadinessFacts): boolean {
   if (topology === undefined || membership?.admitted !== true) return false;
   return hasServingMajority(topology, (member) => membership.reachable(member));
@@ -51,13 +51,17 @@ export function reachesMajority({ topology, membership }: ReadinessFacts): boole
  * while it catches up after a restart or a cut: load balancers should avoid it, and the next node must not restart yet.
  */
 export function readinessProblem(node: ReadinessFacts): string | undefined {
+  return node.notReadyReason() ?? majorityProblem(node) ?? diskProblem(node) ?? node.catchUp?.problem;
+}
+
+function majorityProblem(node: ReadinessFacts): string | undefined {
   const { topology, membership } = node;
+  if (topology === undefined || reachesMajority(node)) return undefined;
+  const isAway = (member: number): boolean => membership?.reachable(member) !== true;
+  const members = survivorsOf(topology);
+  const away = formatNodeList(members.filter(({ number }) => isAway(number)));
   return (
-    node.notReadyReason() ??
-    (topology === undefined || reachesMajority(node)
-      ? undefined
-      : lostMajorityText(survivorsOf(topology), (member) => membership?.reachable(member) !== true)) ??
-    diskProblem(node) ??
-    node.catchUp?.problem
+    lostMajorityText(members, isAway) ??
+    `${away} cannot be reached, so no key has a majority of its replicas here; memdb status says how to go on`
   );
 }

@@ -103,3 +103,20 @@ test('without most voters, nodes that have a majority of every partition stay re
     world.runUntil(() => /without a majority/.test(`${readinessProblem(cluster.node('n2'))}`), world.nowMs + 3000),
   );
 });
+
+test('a zone with most voters that is cut off from the majority of every key is not ready, and takes no messages', async (t) => {
+  const zones = new SimZones([1, 1, 1]);
+  zones.zoneOf = (name) => ({ n2: 'b', n3: 'c' })[name] ?? 'a';
+  const { world, cluster } = cliOn({ nodes: 5 }, false, zones);
+  const ready = (): string[] => cluster.names.filter((name) => readinessProblem(cluster.node(name)) === undefined);
+  for (const name of ['n1', 'n4', 'n5']) for (const other of ['n2', 'n3']) world.cut(name, other);
+  world.run(world.nowMs + 8000);
+  t.deepEqual(ready(), ['n2', 'n3']);
+  t.regex(`${readinessProblem(cluster.node('n1'))}`, /node 2 .* node 3 .* no key has a majority/);
+  const publisher = libraryClient(cluster, world.createPorts('publisher', true), {});
+  for (const name of ['n2', 'n3']) world.cut('publisher', name);
+  const message = { channel: Buffer.from('news'), payload: Buffer.from('text'), isSharded: false };
+  await t.throwsAsync(world.settle(publisher.relayMessage(message), world.nowMs + 10_000), { code: 'unavailable' });
+  world.heal();
+  t.true(world.runUntil(() => ready().length === 5, world.nowMs + 15_000));
+});

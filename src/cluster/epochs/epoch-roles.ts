@@ -17,15 +17,28 @@ export function votersOf(topology: WireTopology): number[] {
 }
 
 /**
- * Whether the members for which `holds` is true are enough for a node to take clients: most voters, or most replicas of every
- * partition, before and after a pending move. Without most voters, no epoch is decided and no restarted node is admitted.
+ * Whether the members for which `holds` is true are enough for a node to take clients. They are if they have most replicas of every
+ * partition. Most voters are enough too, unless the other members have those replicas. So any two such sets share a member.
  */
 export function hasServingMajority(topology: WireTopology, holds: (member: number) => boolean): boolean {
-  if (holdsForMajority(votersOf(topology), holds)) return true;
-  const counted = new Set(topology.nodes.map(({ number }) => number).filter(holds));
+  const members = survivorsOf(topology).map(({ number }) => number);
+  if (!holdsForMajority(votersOf(topology), holds)) return hasEveryPartition(topology, members.filter(holds));
+  return !hasEveryPartition(
+    topology,
+    members.filter((member) => !holds(member)),
+  );
+}
+
+/** Whether these members are most replicas of every partition, before and after a pending move. */
+function hasEveryPartition(topology: WireTopology, members: readonly number[]): boolean {
+  if (members.length === 0) return false;
+  const counted = new Set(members);
   return [topology, topology.pending ?? topology].every(({ owners, replicas }) => {
-    for (let at = 0; at < owners.length; at += replicas)
-      if (2 * owners.subarray(at, at + replicas).filter((node) => counted.has(node)).length <= replicas) return false;
+    for (let first = 0; first < owners.length; first += replicas) {
+      let count = 0;
+      for (let at = first; at < first + replicas; at++) if (counted.has(owners[at])) count++;
+      if (2 * count <= replicas) return false;
+    }
     return true;
   });
 }
