@@ -14,7 +14,14 @@ import type { CliContext } from '../context/cli-context.js';
 import type { LossOptions } from '../reconfiguration/loss-plan.js';
 import { addLossOptions, planLoss } from '../reconfiguration/loss-plan.js';
 import { surveyLoss } from '../reconfiguration/loss-survey.js';
-import { addRoomOption, peakWithout, type RoomOptions, requireRoom } from '../reconfiguration/room-check.js';
+import {
+  addRoomOption,
+  type Peak,
+  peakPreview,
+  peakWithout,
+  type RoomOptions,
+  requireRoom,
+} from '../reconfiguration/room-check.js';
 import {
   addReconfigurationOptions,
   type ReconfigurationOptions,
@@ -80,16 +87,15 @@ export function registerRemoveCommand(program: Command, context: CliContext): vo
       const named = names.map((name) => findNode(name, client.topology));
       const nodes = [...new Map(named.map((node) => [node.number, node])).values()];
       const siblings = nodes.flatMap(({ number }) => nodesOfSameServer(topology, number));
-      const planOrdinary = (reports: NodeReports): ReconfigurationPlan => {
-        const going = siblings.filter((number) => reports.get(number) === undefined);
+      const peakOfOrdinary = (reports: NodeReports): Peak | undefined => {
         const away = topology.nodes.map(({ number }) => number).filter((number) => reports.get(number) === undefined);
-        // The nodes refuse a removal that would lose writes, and say what to do instead.
-        if (lossOf(topology, away).stranded.length === 0)
-          requireRoom(
-            peakWithout(topology, [...new Set(going)], reports),
-            options,
-            'memdb replace with a new node needs no room. ',
-          );
+        const going = away.filter((number) => siblings.includes(number));
+        // The nodes refuse to remove one that answers, or to lose writes, and say what to do instead.
+        const isRefused = going.length === 0 || lossOf(topology, away).stranded.length > 0;
+        return isRefused ? undefined : peakWithout(topology, going, reports);
+      };
+      const planOrdinary = (reports: NodeReports): ReconfigurationPlan => {
+        requireRoom(peakOfOrdinary(reports), options, 'memdb replace with a new node needs no room. ');
         return planRemoval(nodes);
       };
       if (acceptLoss !== true) return planOrdinary(await fetchNodeReports(client, topology));
@@ -101,9 +107,10 @@ export function registerRemoveCommand(program: Command, context: CliContext): vo
       const isOrdinary = survey.hasMajority && survey.stranded.length === 0;
       if (!isOrdinary) return planLoss(context, client, survey, options);
       if (dryRun !== true) return planOrdinary(survey.reports);
+      const peak = peakOfOrdinary(survey.reports) ?? null;
       context.report.result(
-        { dryRun, partitionsAtRisk: [], emptyPartitions: [] },
-        'Every partition keeps enough replicas, so this is an ordinary removal. Nothing was changed.\n',
+        { dryRun, partitionsAtRisk: [], emptyPartitions: [], peak },
+        `Every partition keeps enough replicas, so this is an ordinary removal. ${peak === null ? '' : `${peakPreview(peak)} `}Nothing was changed.\n`,
       );
       return undefined;
     });

@@ -1,20 +1,12 @@
 import type { Client } from '@memdb/client';
-import { newestAtomicDatabases } from '@memdb/protocol';
+import { capabilitiesOf, formatOf, newestAtomicDatabases } from '@memdb/protocol';
 import type { Command } from 'commander';
 import { databasesIn, nameOfDatabase } from '../../cluster/reconfiguration/partition-contents.js';
 import { emptyPartitionsText, promotedTopology } from '../../cluster/reconfiguration/promotion.js';
 import { formatNodeList } from '../../model/away-text.js';
 import type { CliContext } from '../context/cli-context.js';
 import { checkSurvey, fenceLostNodes, type LossSurvey, surveyLoss } from './loss-survey.js';
-import {
-  addRoomOption,
-  type Peak,
-  peakOf,
-  peakText,
-  type RoomOptions,
-  requireRoom,
-  roomRefusal,
-} from './room-check.js';
+import { addRoomOption, type Peak, peakOf, peakPreview, type RoomOptions, requireRoom } from './room-check.js';
 import {
   addReconfigurationOptions,
   type ReconfigurationOptions,
@@ -88,6 +80,7 @@ function lossDetails(survey: LossSurvey) {
     survivors: survivors.filter(({ standing }) => standing !== 'joining').map(({ number }) => number),
     lost: lost.map(({ number }) => number),
     behindSeconds: Number.isNaN(longest) ? null : Math.ceil(longest),
+    countsBacklog: capabilitiesOf(formatOf(topology)).streamLags,
     partitionsAtRisk: [...stranded],
     emptyPartitions: [...empty],
     applications: topology.applications?.all.map(({ name }) => name) ?? [],
@@ -104,6 +97,7 @@ function lossText(
   {
     survivors,
     behindSeconds,
+    countsBacklog,
     applications,
     databasesAtRisk,
     staleDatabases,
@@ -124,6 +118,9 @@ function lossText(
   const risks = [
     stranded.length > 0 &&
       `In ${stranded.length} of ${topology.partitions} partitions: the acknowledged writes since then.${concerned.length === 0 ? '' : ` That concerns ${concerned.join(', and ')}.`}`,
+    stranded.length > 0 &&
+      !countsBacklog &&
+      'Older writes too, if they were still on their way: nodes tell their backlog only from cluster format 7 on. See the last zone_lag_seconds of the lost nodes in your monitoring.',
     stranded.length < topology.partitions &&
       'In any partition: writes and counter adds at consistency one that only the lost nodes have.',
     staleDatabases.length > 0 &&
@@ -146,8 +143,7 @@ function lossText(
     isEven
       ? `Each key then has ${rows[0].length} of ${topology.replicas} replicas, until new nodes join.`
       : 'The nodes that stay copy the partitions among themselves. A partition without a majority serves once it is copied.',
-    peak !== null &&
-      `At the peak, ${peakText(peak)}${roomRefusal(peak) === undefined ? '' : ', so this needs --skip-size-check'}.`,
+    peak !== null && peakPreview(peak),
   ];
   return [
     `Stays: ${formatNodeList(topology.nodes.filter(({ number }) => survivors.includes(number)))}.`,

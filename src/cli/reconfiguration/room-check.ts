@@ -65,12 +65,16 @@ export function peakOf(next: WireTopology, reports: NodeReports, empty: readonly
   return peaks.sort((one, other) => other.percent - one.percent)[0];
 }
 
-export function peakText({ node, limit, percent }: Peak): string {
+function peakText({ node, limit, percent }: Peak): string {
   return `node ${node} would need about ${percent} % of ${limit}`;
 }
 
+export function peakPreview(peak: Peak): string {
+  return `At the peak, ${peakText(peak)}${roomRefusal(peak) === undefined ? '' : ', so this needs --skip-size-check'}.`;
+}
+
 /** Says what to do if the peak is too high. `instead` is a further way on. */
-export function roomRefusal(peak: Peak | undefined, instead = ''): string | undefined {
+function roomRefusal(peak: Peak | undefined, instead = ''): string | undefined {
   if (peak === undefined || peak.percent <= 100 * FILLED_SHARE_MAX) return undefined;
   return `${peakText(peak)}, and a full node refuses the writes of all its keys. ${instead}${instead === '' ? 'Raise' : 'Or raise'} that limit on the nodes that stay and restart them one at a time, or delete keys. --skip-size-check goes on anyway; then add new nodes as soon as it is done`;
 }
