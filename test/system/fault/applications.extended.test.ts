@@ -17,6 +17,8 @@ const SESSION = 'x'.repeat(4096);
 const SESSIONS = (20 * LIMIT_MIB * 2 ** 20) / SESSION.length;
 const ORDERS_MAX = Math.ceil(OUTAGE_MS / 100);
 const JOBS_MAX = Math.ceil(OUTAGE_MS / 25);
+/** The producer waits for the worker, so that a busy machine does not fill the limit with jobs. */
+const BACKLOG_MAX = 200;
 /** Enough that none reaches the shop's limit of orders. */
 const CUSTOMERS = 400;
 const CENTS = 300;
@@ -93,7 +95,14 @@ test('a shop and BullMQ are refused nothing and lose nothing, with a node dead a
     numbers.push(await shop.order(`customer ${number % CUSTOMERS}`, 'tea'));
     await db.set(`receipt:${number}`, `${number}`);
   };
-  const addJob = (number: number) => queue.add('mail', { text: 'x'.repeat(1024) }, { jobId: `job-${number}` });
+  const addJob = async (number: number): Promise<void> => {
+    await within(
+      deadlineMs,
+      () => number - done.size < BACKLOG_MAX,
+      () => `the worker, which has done ${done.size} jobs`,
+    );
+    await queue.add('mail', { text: 'x'.repeat(1024) }, { jobId: `job-${number}` });
+  };
   const addSession = (number: number) => db.set(`session:${number}`, SESSION, { ttlMs: 1000 });
   const notePeaks = async (): Promise<void> => {
     const { usedBytes } = (await operator.admin.status()).applications as ApplicationsReport;
