@@ -188,8 +188,6 @@ export const Feature = {
   answered: 131072,
   /** The peer supports collections and messages: the operations `query`, `execute` and `publish`. */
   collections: 262144,
-  /** The node knows the operation `range`. */
-  ranges: 524288,
   /** The node answers `activity`, `slowRequests`, `connections`, `disconnect` and `usage`. */
   inspection: 2097152,
   /** The peer understands `redisPorts`, and as a node forwards to other replicas after a `goodbye`. */
@@ -212,7 +210,6 @@ export const FEATURES_KNOWN: number =
   Feature.expiresAt |
   Feature.answered |
   Feature.collections |
-  Feature.ranges |
   Feature.inspection |
   Feature.sentinel |
   Feature.endings;
@@ -238,7 +235,6 @@ export function featureOf(opcode: number): number {
   if (opcode >= Opcode.query && opcode <= Opcode.publish) return Feature.collections;
   if ((opcode >= Opcode.counterAddExpiring && opcode <= Opcode.counterParts) || opcode === Opcode.databaseChanges)
     return Feature.endings;
-  if (opcode === Opcode.range) return Feature.ranges;
   if (opcode === Opcode.redisPorts) return Feature.sentinel;
   if (opcode >= Opcode.activity && opcode <= Opcode.usage) return Feature.inspection;
   if (opcode === Opcode.watch || opcode === Opcode.logNames) return Feature.watch;
