@@ -23,11 +23,12 @@ import {
   keyOf,
   keysOfAllKinds,
   may,
+  mayUseDatabase,
 } from '../harness/support/restricted-keys.js';
 import { realScripts } from '../redis/support/entry-points.js';
 
 /** `list` shows only what the key may read. In a request, `KEY` stands for the name of a key. */
-type Need = Access | 'list';
+type Need = Access | 'list' | 'range';
 type HttpRow = readonly [need: Need, request: string, body?: unknown];
 
 /** Each data route, by its operation id. Those that end in `InDatabase` use database 16. */
@@ -63,6 +64,7 @@ const HTTP_ROWS: Readonly<Record<string, HttpRow>> = {
   runCommandsInDatabase: ['read', 'POST /16/pipeline', [['GET', 'KEY']]],
   runTransactionInDatabase: ['write', 'POST /16/multi-exec', [['SET', 'KEY', 1]]],
   listKeys: ['list', 'GET /v1/kv'],
+  range: ['range', 'GET /v1/range'],
   watch: ['list', 'GET /v1/watch'],
 };
 /** The routes whose status is 200 also if a part was refused. */
@@ -100,6 +102,10 @@ const GRPC_ROWS: Readonly<Record<keyof Grpc, GrpcRow>> = {
   set: ['write', (db, key, options) => db.set({ key }, options)],
   setMany: ['write', (db, key, options) => db.setMany({ entries: [{ key }] }, options)],
   scan: ['list', async (db, _key, options) => (await db.scan({}, options)).keys.map((key) => `${Buffer.from(key)}`)],
+  range: [
+    'range',
+    async (db, _key, options) => (await db.range({}, options)).rows.map(({ key }) => `${Buffer.from(key)}`),
+  ],
   watch: [
     'list',
     async (db, _key, options) => {
@@ -174,10 +180,12 @@ test('each route and gRPC call is allowed or refused as the rights of the key th
     const { token } = await logIn(kind === 'viewer' ? 'viewerKey' : 'clientKey', kind);
     const check = (what: string, need: Need, name: string, database: number, text: string): boolean => {
       const isRefused = /not-permitted|NOPERM/.test(text);
-      const mayUse = kind !== 'viewer' && may(kind, need === 'list' ? 'read' : need, name, database);
-      const isShown = need === 'list' ? text.includes(name) : !isRefused;
+      const isListing = need === 'list' || need === 'range';
+      const mayUse = kind !== 'viewer' && may(kind, isListing ? 'read' : need, name, database);
+      const isShown = isListing ? text.includes(name) : !isRefused;
       t.is(isShown, mayUse, `${what} of ${name} by ${kind}: ${text}`);
       if (need === 'list') t.is(isRefused, kind === 'viewer', what);
+      if (need === 'range') t.is(isRefused, kind === 'viewer' || !mayUseDatabase(kind, 0), what);
       if (isRefused) t.regex(text, /has no right to/, what);
       return isRefused;
     };
@@ -272,6 +280,47 @@ test('HTTP and gRPC share a limiter, and an idempotency key counts once', async 
   for (const body of [{}, { max: 3, amount: 0 }, { max: -1 }]) t.like(await http(body), { status: 400 });
   await t.throwsAsync(grpc({ max: undefined }), { message: /max is required/ });
   await t.throwsAsync(grpc({ idempotencyKey: 'once', max: 4n }), { message: /another request/ });
+});
+
+test('HTTP and gRPC page through a range, with the same cursors', async (t) => {
+  const { ask, db } = await start(t);
+  const http = async (query: string) => JSON.parse((await ask(DATA_TOKEN, `GET /v1/range?${query}`)).text);
+  const [prefix, options] = [Buffer.from('f/'), { headers: { Authorization: `Bearer ${DATA_TOKEN}` } }];
+  for (const name of ['a', 'b/1', 'b/2'])
+    await db.set({ key: Buffer.from(`f/${name}`), value: Buffer.from(name) }, options);
+  await db.set({ key: Buffer.from('f/\xff', 'latin1'), value: Uint8Array.of(0x80) }, options);
+  await ask(DATA_TOKEN, 'POST /', ['HSET', 'f/c', 'field', 'v']);
+  const first = await http('prefix=f/&delimiter=/&limit=2&end=&cursor=');
+  t.deepEqual(first.rows, [
+    { key: 'f/a', value: 'a' },
+    { key: 'f/b/', isFolder: true },
+  ]);
+  const second = await db.range({ prefix, delimiter: Buffer.from('/'), limit: 1, cursor: first.cursor }, options);
+  t.like(second.rows, [{ value: undefined, collection: 'hash', isFolder: false }]);
+  t.deepEqual(await http(`prefix=f/&delimiter=/&cursor=${second.cursor}`), {
+    rows: [{ keyBase64: 'Zi//', valueBase64: 'gA==' }],
+    cursor: null,
+  });
+  t.deepEqual((await http('start=f/b&end=f/c&reverse=true&values=false')).rows, [{ key: 'f/b/2' }, { key: 'f/b/1' }]);
+  t.is((await http('start=Zi__&encoding=base64url')).rows.length, 1);
+  const bounds = { start: Buffer.from('f/b'), end: Buffer.from('f/c'), reverse: true };
+  for (const keysOnly of [false, true]) {
+    const { rows, cursor } = await db.range({ ...bounds, keysOnly }, options);
+    t.deepEqual(
+      [rows.map(({ value }) => value && `${Buffer.from(value)}`), cursor],
+      [keysOnly ? [undefined, undefined] : ['b/2', 'b/1'], ''],
+    );
+  }
+  for (const query of [
+    'limit=0',
+    'limit=1001',
+    'reverse=yes',
+    'start=b&end=a',
+    'cursor=none',
+    `cursor=${first.cursor}`,
+  ])
+    t.like(await http(query), { status: 400, code: 'bad-request' }, query);
+  await t.throwsAsync(db.range({ limit: 1001 }, options), { message: /up to 1000 rows/ });
 });
 
 test('HTTP and gRPC share counters, and both have quorumGet', async (t) => {

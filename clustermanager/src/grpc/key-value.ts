@@ -9,6 +9,7 @@ import { addToCounter, type TryAddBody, tryAddToCounter } from '../data/counters
 import { type DataContext, getDataClient } from '../data/data-context.js';
 import { listKeys } from '../data/list-keys.js';
 import { bytesOfAnswers } from '../data/memory-budget.js';
+import { readRange } from '../data/read-range.js';
 import { ADD_TIMEOUT_MS, BATCH_OPERATIONS_MAX, CALL_TIMEOUT_MS_MAX } from '../limits.js';
 import type { RequestedExpiry } from '../requests/expiry.js';
 import { changeExpiryOf, lifetimeOf } from '../requests/expiry.js';
@@ -117,6 +118,17 @@ export function keyValueService(context: DataContext): ServiceImpl<typeof KeyVal
       return {};
     },
     watch: (request, call) => watchCall(context, request, call),
+    range: async ({ prefix, start, end, reverse, limit, cursor, delimiter, keysOnly }, call) => {
+      const { exchange } = call.values.get(callerKey);
+      const bounds = { prefix, start, end: end.length === 0 ? undefined : end, cursor, delimiter };
+      const page = await readRange(
+        context,
+        { principal: principalOfCall(call), exchange, leftMs: call.timeoutMs() },
+        { ...bounds, reverse, limit: limit || undefined, values: !keysOnly, ...timeoutOf(call) },
+      );
+      const rows = page.rows.map(({ value, ...row }) => ({ ...row, ...(value && { value }) }));
+      return { rows, cursor: page.cursor ?? '' };
+    },
     scan: async ({ prefix, cursor }, call) => {
       const page = await listKeys(context, principalOfCall(call), prefix, cursor);
       return { keys: [...page.keys], cursor: page.cursor ?? '' };

@@ -12,6 +12,7 @@ import { registerDataCounters } from './counters.js';
 import { registerKeyList } from './key-list.js';
 import { registerKv } from './kv.js';
 import { registerQuorumGet } from './quorum-get.js';
+import { registerRange } from './range.js';
 import { registerShorthandRoutes } from './shorthand.js';
 import { rejectConditionalHeaders } from './versions.js';
 import { registerWatch, WATCH_PATH } from './watch.js';
@@ -31,6 +32,7 @@ export function addDataRoutes(
   registerDataCounters(data, context);
   registerQuorumGet(data, context);
   registerKeyList(data, context);
+  registerRange(data, context);
   registerBatch(data, context);
   registerShorthandRoutes(data, context);
   const commands = newApi();

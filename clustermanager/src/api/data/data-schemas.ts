@@ -71,6 +71,41 @@ export const listSchema = z
   })
   .openapi('KeyPage');
 
+const bound = z.string().max(32_768).optional();
+const flag = z.enum(['true', 'false']).optional();
+
+export const rangeQuery = strictObjectSchema({
+  prefix: bound.describe('only keys that begin so'),
+  start: bound.describe('the lowest key, as a whole, also with reverse'),
+  end: bound.describe('only keys below this one'),
+  delimiter: bound.describe('keys that have this behind the prefix come as one folder'),
+  encoding: keyQuery.shape.encoding.describe('of those four; utf8 when absent'),
+  reverse: flag.describe('true begins with the highest key'),
+  values: flag.describe('false leaves the values out'),
+  limit: z
+    .string()
+    .regex(/^[1-9]\d{0,14}$/, 'it is a whole number from 1 to 1000')
+    .optional()
+    .describe('the most rows, up to 1000; that many when absent'),
+  cursor: z.string().optional().describe('of the page before; absent or empty for the first'),
+});
+
+export const rangeSchema = z
+  .object({
+    rows: z.array(
+      z.object({
+        key: z.string().optional(),
+        keyBase64: z.string().optional().describe('where it is no text'),
+        value: z.string().optional(),
+        valueBase64: z.string().optional().describe('where it is no text'),
+        collection: z.string().optional().describe('hash, set, zset, list or stream, which have no value'),
+        isFolder: z.boolean().optional().describe('the row stands for all keys that begin with its key'),
+      }),
+    ),
+    cursor: z.string().nullable().describe('for the next page; null: this was the last'),
+  })
+  .openapi('RangePage');
+
 const AMOUNT_RULE = 'it must be a whole number of 64 bits, in quotes beyond 2^53';
 const int64 = z.union([z.int(AMOUNT_RULE), z.string().regex(/^-?\d{1,19}$/, AMOUNT_RULE)], AMOUNT_RULE);
 

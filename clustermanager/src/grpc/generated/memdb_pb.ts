@@ -14,7 +14,7 @@ import type { Message, UnknownEnum } from "@bufbuild/protobuf";
  * Describes the file memdb.proto.
  */
 export const file_memdb: GenFile = /*@__PURE__*/
-  fileDesc("CgttZW1kYi5wcm90bxIIbWVtZGIudjEiJgoFU3RhbXASDwoHY291bnRlchgBIAEoBBIMCgRub2RlGAIgASgNIkUKCkdldFJlcXVlc3QSCwoDa2V5GAEgASgMEioKC2NvbnNpc3RlbmN5GAIgASgOMhUubWVtZGIudjEuQ29uc2lzdGVuY3kiewoLR2V0UmVzcG9uc2USEgoFdmFsdWUYASABKAxIAIgBARIeCgVzdGFtcBgCIAEoCzIPLm1lbWRiLnYxLlN0YW1wEi4KCmV4cGlyZXNfYXQYAyABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wQggKBl92YWx1ZSKsAQoKU2V0UmVxdWVzdBILCgNrZXkYASABKAwSDQoFdmFsdWUYAiABKAwSJgoDdHRsGAMgASgLMhkuZ29vZ2xlLnByb3RvYnVmLkR1cmF0aW9uEioKC2NvbnNpc3RlbmN5GAQgASgOMhUubWVtZGIudjEuQ29uc2lzdGVuY3kSLgoKZXhwaXJlc19hdBgFIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXAiDQoLU2V0UmVzcG9uc2UiSAoNRGVsZXRlUmVxdWVzdBILCgNrZXkYASABKAwSKgoLY29uc2lzdGVuY3kYAiABKA4yFS5tZW1kYi52MS5Db25zaXN0ZW5jeSIQCg5EZWxldGVSZXNwb25zZSLKAgoNQ2hhbmdlUmVxdWVzdBILCgNrZXkYASABKAwSFAoKaWZfcHJlc2VudBgCIAEoCEgAEhIKCGlmX3ZhbHVlGAMgASgMSAASFgoMaWZfbm90X3ZhbHVlGAQgASgMSAASIwoIaWZfc3RhbXAYBSABKAsyDy5tZW1kYi52MS5TdGFtcEgAEg0KA3NldBgGIAEoDEgBEhAKBmFwcGVuZBgHIAEoDEgBEhAKBmRlbGV0ZRgIIAEoCEgBEigKA3R0bBgJIAEoCzIZLmdvb2dsZS5wcm90b2J1Zi5EdXJhdGlvbkgCEjAKCmV4cGlyZXNfYXQYCiABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wSAISFQoLa2VlcF9leHBpcnkYCyABKAhIAkILCgljb25kaXRpb25CCAoGZWZmZWN0QggKBmV4cGlyeSJhCg5DaGFuZ2VSZXNwb25zZRIPCgdhcHBsaWVkGAEgASgIEhMKBmJlZm9yZRgCIAEoDEgAiAEBEh4KBXN0YW1wGAMgASgLMg8ubWVtZGIudjEuU3RhbXBCCQoHX2JlZm9yZSJKCg5HZXRNYW55UmVxdWVzdBIMCgRrZXlzGAEgAygMEioKC2NvbnNpc3RlbmN5GAIgASgOMhUubWVtZGIudjEuQ29uc2lzdGVuY3kipgEKD0dldE1hbnlSZXNwb25zZRIxCgdyZXN1bHRzGAEgAygLMiAubWVtZGIudjEuR2V0TWFueVJlc3BvbnNlLlJlc3VsdBpgCgZSZXN1bHQSJgoFZm91bmQYASABKAsyFS5tZW1kYi52MS5HZXRSZXNwb25zZUgAEiQKB2ZhaWx1cmUYAiABKAsyES5tZW1kYi52MS5GYWlsdXJlSABCCAoGcmVzdWx0IjcKDlNldE1hbnlSZXF1ZXN0EiUKB2VudHJpZXMYASADKAsyFC5tZW1kYi52MS5TZXRSZXF1ZXN0InIKD1NldE1hbnlSZXNwb25zZRIxCgdyZXN1bHRzGAEgAygLMiAubWVtZGIudjEuU2V0TWFueVJlc3BvbnNlLlJlc3VsdBosCgZSZXN1bHQSIgoHZmFpbHVyZRgBIAEoCzIRLm1lbWRiLnYxLkZhaWx1cmUiUgoKQWRkUmVxdWVzdBILCgNrZXkYASABKAwSEwoGYW1vdW50GAIgASgSSACIAQESFwoPaWRlbXBvdGVuY3lfa2V5GAMgASgJQgkKB19hbW91bnQiGgoLQWRkUmVzcG9uc2USCwoDc3VtGAEgASgSIi0KC1NjYW5SZXF1ZXN0Eg4KBnByZWZpeBgBIAEoDBIOCgZjdXJzb3IYAiABKAkiLAoMU2NhblJlc3BvbnNlEgwKBGtleXMYASADKAwSDgoGY3Vyc29yGAIgASgJIlMKDFdhdGNoUmVxdWVzdBIOCgZwcmVmaXgYASABKAwSDAoEZnJvbRgCIAEoCRIQCghjb3VudGVycxgDIAEoCBITCgtjb2xsZWN0aW9ucxgEIAEoCCK5AgoNV2F0Y2hSZXNwb25zZRIqCgRraW5kGAEgASgOMhwubWVtZGIudjEuV2F0Y2hSZXNwb25zZS5LaW5kEgsKA2tleRgCIAEoDBINCgV2YWx1ZRgDIAEoDBIeCgVzdGFtcBgEIAEoCzIPLm1lbWRiLnYxLlN0YW1wEi4KCmV4cGlyZXNfYXQYBSABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wEg0KBXRva2VuGAYgASgJEhIKCmNvbGxlY3Rpb24YByABKAkibQoES2luZBIUChBLSU5EX1VOU1BFQ0lGSUVEEAASDAoIS0lORF9QVVQQARIPCgtLSU5EX0RFTEVURRACEgwKCEtJTkRfR0FQEAMSDwoLS0lORF9TWU5DRUQQBBIRCg1LSU5EX1BST0dSRVNTEAUiTAoHRmFpbHVyZRIMCgRjb2RlGAEgASgJEiIKB291dGNvbWUYAiABKA4yES5tZW1kYi52MS5PdXRjb21lEg8KB21lc3NhZ2UYAyABKAkiTQoQUXVvcnVtR2V0UmVxdWVzdBILCgNrZXkYASABKAwSEQoHcmVwbGllcxgCIAEoDUgAEg0KA2FsbBgDIAEoCEgAQgoKCHJlcXVpcmVkIsYCChFRdW9ydW1HZXRSZXNwb25zZRISCgV2YWx1ZRgBIAEoDEgAiAEBEh4KBXN0YW1wGAIgASgLMg8ubWVtZGIudjEuU3RhbXASLgoKZXhwaXJlc19hdBgDIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASDgoGYWdyZWVkGAQgASgIEjcKCXJlc3BvbnNlcxgFIAMoCzIkLm1lbWRiLnYxLlF1b3J1bUdldFJlc3BvbnNlLlJlc3BvbnNlGnoKCFJlc3BvbnNlEgwKBG5vZGUYASABKA0SEgoFdmFsdWUYAiABKAxIAIgBARIeCgVzdGFtcBgDIAEoCzIPLm1lbWRiLnYxLlN0YW1wEiIKB2ZhaWx1cmUYBCABKAsyES5tZW1kYi52MS5GYWlsdXJlQggKBl92YWx1ZUIICgZfdmFsdWUiTQoRR2V0Q291bnRlclJlcXVlc3QSDAoEbmFtZRgBIAEoDBIqCgtjb25zaXN0ZW5jeRgCIAEoDjIVLm1lbWRiLnYxLkNvbnNpc3RlbmN5IiMKEkdldENvdW50ZXJSZXNwb25zZRINCgV2YWx1ZRgBIAEoEiLgAQoTQWRkVG9Db3VudGVyUmVxdWVzdBIMCgRuYW1lGAEgASgMEhMKBmFtb3VudBgCIAEoEkgAiAEBEioKC2NvbnNpc3RlbmN5GAMgASgOMhUubWVtZGIudjEuQ29uc2lzdGVuY3kSJgoDdHRsGAQgASgLMhkuZ29vZ2xlLnByb3RvYnVmLkR1cmF0aW9uEi4KCmV4cGlyZXNfYXQYBSABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wEhcKD2lkZW1wb3RlbmN5X2tleRgGIAEoCUIJCgdfYW1vdW50IjAKFEFkZFRvQ291bnRlclJlc3BvbnNlEhAKA3N1bRgBIAEoEkgAiAEBQgYKBF9zdW0i0QEKFlRyeUFkZFRvQ291bnRlclJlcXVlc3QSDAoEbmFtZRgBIAEoDBITCgZhbW91bnQYAiABKBJIAIgBARIQCgNtYXgYAyABKBJIAYgBARImCgN0dGwYBCABKAsyGS5nb29nbGUucHJvdG9idWYuRHVyYXRpb24SLgoKZXhwaXJlc19hdBgFIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASFwoPaWRlbXBvdGVuY3lfa2V5GAYgASgJQgkKB19hbW91bnRCBgoEX21heCJrChdUcnlBZGRUb0NvdW50ZXJSZXNwb25zZRINCgVhZGRlZBgBIAEoCBIRCglyZW1haW5pbmcYAiABKAQSLgoLcmV0cnlfYWZ0ZXIYAyABKAsyGS5nb29nbGUucHJvdG9idWYuRHVyYXRpb24iJAoURGVsZXRlQ291bnRlclJlcXVlc3QSDAoEbmFtZRgBIAEoDCIXChVEZWxldGVDb3VudGVyUmVzcG9uc2UqhAEKC0NvbnNpc3RlbmN5EhsKF0NPTlNJU1RFTkNZX1VOU1BFQ0lGSUVEEAASEwoPQ09OU0lTVEVOQ1lfT05FEAESFgoSQ09OU0lTVEVOQ1lfUVVPUlVNEAISEwoPQ09OU0lTVEVOQ1lfQUxMEAMSFgoSQ09OU0lTVEVOQ1lfU0VSSUFMEAQqUAoHT3V0Y29tZRIXChNPVVRDT01FX1VOU1BFQ0lGSUVEEAASFwoTT1VUQ09NRV9OT1RfQVBQTElFRBABEhMKD09VVENPTUVfVU5LTk9XThACMpsHCghLZXlWYWx1ZRIyCgNHZXQSFC5tZW1kYi52MS5HZXRSZXF1ZXN0GhUubWVtZGIudjEuR2V0UmVzcG9uc2USMgoDU2V0EhQubWVtZGIudjEuU2V0UmVxdWVzdBoVLm1lbWRiLnYxLlNldFJlc3BvbnNlEjsKBkRlbGV0ZRIXLm1lbWRiLnYxLkRlbGV0ZVJlcXVlc3QaGC5tZW1kYi52MS5EZWxldGVSZXNwb25zZRI7CgZDaGFuZ2USFy5tZW1kYi52MS5DaGFuZ2VSZXF1ZXN0GhgubWVtZGIudjEuQ2hhbmdlUmVzcG9uc2USPgoHR2V0TWFueRIYLm1lbWRiLnYxLkdldE1hbnlSZXF1ZXN0GhkubWVtZGIudjEuR2V0TWFueVJlc3BvbnNlEj4KB1NldE1hbnkSGC5tZW1kYi52MS5TZXRNYW55UmVxdWVzdBoZLm1lbWRiLnYxLlNldE1hbnlSZXNwb25zZRIyCgNBZGQSFC5tZW1kYi52MS5BZGRSZXF1ZXN0GhUubWVtZGIudjEuQWRkUmVzcG9uc2USRAoJUXVvcnVtR2V0EhoubWVtZGIudjEuUXVvcnVtR2V0UmVxdWVzdBobLm1lbWRiLnYxLlF1b3J1bUdldFJlc3BvbnNlEkcKCkdldENvdW50ZXISGy5tZW1kYi52MS5HZXRDb3VudGVyUmVxdWVzdBocLm1lbWRiLnYxLkdldENvdW50ZXJSZXNwb25zZRJNCgxBZGRUb0NvdW50ZXISHS5tZW1kYi52MS5BZGRUb0NvdW50ZXJSZXF1ZXN0Gh4ubWVtZGIudjEuQWRkVG9Db3VudGVyUmVzcG9uc2USVgoPVHJ5QWRkVG9Db3VudGVyEiAubWVtZGIudjEuVHJ5QWRkVG9Db3VudGVyUmVxdWVzdBohLm1lbWRiLnYxLlRyeUFkZFRvQ291bnRlclJlc3BvbnNlElAKDURlbGV0ZUNvdW50ZXISHi5tZW1kYi52MS5EZWxldGVDb3VudGVyUmVxdWVzdBofLm1lbWRiLnYxLkRlbGV0ZUNvdW50ZXJSZXNwb25zZRI1CgRTY2FuEhUubWVtZGIudjEuU2NhblJlcXVlc3QaFi5tZW1kYi52MS5TY2FuUmVzcG9uc2USOgoFV2F0Y2gSFi5tZW1kYi52MS5XYXRjaFJlcXVlc3QaFy5tZW1kYi52MS5XYXRjaFJlc3BvbnNlMAFiBnByb3RvMw", [file_google_protobuf_duration, file_google_protobuf_timestamp]);
+  fileDesc("CgttZW1kYi5wcm90bxIIbWVtZGIudjEiJgoFU3RhbXASDwoHY291bnRlchgBIAEoBBIMCgRub2RlGAIgASgNIkUKCkdldFJlcXVlc3QSCwoDa2V5GAEgASgMEioKC2NvbnNpc3RlbmN5GAIgASgOMhUubWVtZGIudjEuQ29uc2lzdGVuY3kiewoLR2V0UmVzcG9uc2USEgoFdmFsdWUYASABKAxIAIgBARIeCgVzdGFtcBgCIAEoCzIPLm1lbWRiLnYxLlN0YW1wEi4KCmV4cGlyZXNfYXQYAyABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wQggKBl92YWx1ZSKsAQoKU2V0UmVxdWVzdBILCgNrZXkYASABKAwSDQoFdmFsdWUYAiABKAwSJgoDdHRsGAMgASgLMhkuZ29vZ2xlLnByb3RvYnVmLkR1cmF0aW9uEioKC2NvbnNpc3RlbmN5GAQgASgOMhUubWVtZGIudjEuQ29uc2lzdGVuY3kSLgoKZXhwaXJlc19hdBgFIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXAiDQoLU2V0UmVzcG9uc2UiSAoNRGVsZXRlUmVxdWVzdBILCgNrZXkYASABKAwSKgoLY29uc2lzdGVuY3kYAiABKA4yFS5tZW1kYi52MS5Db25zaXN0ZW5jeSIQCg5EZWxldGVSZXNwb25zZSLKAgoNQ2hhbmdlUmVxdWVzdBILCgNrZXkYASABKAwSFAoKaWZfcHJlc2VudBgCIAEoCEgAEhIKCGlmX3ZhbHVlGAMgASgMSAASFgoMaWZfbm90X3ZhbHVlGAQgASgMSAASIwoIaWZfc3RhbXAYBSABKAsyDy5tZW1kYi52MS5TdGFtcEgAEg0KA3NldBgGIAEoDEgBEhAKBmFwcGVuZBgHIAEoDEgBEhAKBmRlbGV0ZRgIIAEoCEgBEigKA3R0bBgJIAEoCzIZLmdvb2dsZS5wcm90b2J1Zi5EdXJhdGlvbkgCEjAKCmV4cGlyZXNfYXQYCiABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wSAISFQoLa2VlcF9leHBpcnkYCyABKAhIAkILCgljb25kaXRpb25CCAoGZWZmZWN0QggKBmV4cGlyeSJhCg5DaGFuZ2VSZXNwb25zZRIPCgdhcHBsaWVkGAEgASgIEhMKBmJlZm9yZRgCIAEoDEgAiAEBEh4KBXN0YW1wGAMgASgLMg8ubWVtZGIudjEuU3RhbXBCCQoHX2JlZm9yZSJKCg5HZXRNYW55UmVxdWVzdBIMCgRrZXlzGAEgAygMEioKC2NvbnNpc3RlbmN5GAIgASgOMhUubWVtZGIudjEuQ29uc2lzdGVuY3kipgEKD0dldE1hbnlSZXNwb25zZRIxCgdyZXN1bHRzGAEgAygLMiAubWVtZGIudjEuR2V0TWFueVJlc3BvbnNlLlJlc3VsdBpgCgZSZXN1bHQSJgoFZm91bmQYASABKAsyFS5tZW1kYi52MS5HZXRSZXNwb25zZUgAEiQKB2ZhaWx1cmUYAiABKAsyES5tZW1kYi52MS5GYWlsdXJlSABCCAoGcmVzdWx0IjcKDlNldE1hbnlSZXF1ZXN0EiUKB2VudHJpZXMYASADKAsyFC5tZW1kYi52MS5TZXRSZXF1ZXN0InIKD1NldE1hbnlSZXNwb25zZRIxCgdyZXN1bHRzGAEgAygLMiAubWVtZGIudjEuU2V0TWFueVJlc3BvbnNlLlJlc3VsdBosCgZSZXN1bHQSIgoHZmFpbHVyZRgBIAEoCzIRLm1lbWRiLnYxLkZhaWx1cmUiUgoKQWRkUmVxdWVzdBILCgNrZXkYASABKAwSEwoGYW1vdW50GAIgASgSSACIAQESFwoPaWRlbXBvdGVuY3lfa2V5GAMgASgJQgkKB19hbW91bnQiGgoLQWRkUmVzcG9uc2USCwoDc3VtGAEgASgSIi0KC1NjYW5SZXF1ZXN0Eg4KBnByZWZpeBgBIAEoDBIOCgZjdXJzb3IYAiABKAkiLAoMU2NhblJlc3BvbnNlEgwKBGtleXMYASADKAwSDgoGY3Vyc29yGAIgASgJIpABCgxSYW5nZVJlcXVlc3QSDgoGcHJlZml4GAEgASgMEg0KBXN0YXJ0GAIgASgMEgsKA2VuZBgDIAEoDBIPCgdyZXZlcnNlGAQgASgIEg0KBWxpbWl0GAUgASgNEg4KBmN1cnNvchgGIAEoCRIRCglkZWxpbWl0ZXIYByABKAwSEQoJa2V5c19vbmx5GAggASgIIlwKCFJhbmdlUm93EgsKA2tleRgBIAEoDBISCgV2YWx1ZRgCIAEoDEgAiAEBEhIKCmNvbGxlY3Rpb24YAyABKAkSEQoJaXNfZm9sZGVyGAQgASgIQggKBl92YWx1ZSJBCg1SYW5nZVJlc3BvbnNlEiAKBHJvd3MYASADKAsyEi5tZW1kYi52MS5SYW5nZVJvdxIOCgZjdXJzb3IYAiABKAkiUwoMV2F0Y2hSZXF1ZXN0Eg4KBnByZWZpeBgBIAEoDBIMCgRmcm9tGAIgASgJEhAKCGNvdW50ZXJzGAMgASgIEhMKC2NvbGxlY3Rpb25zGAQgASgIIrkCCg1XYXRjaFJlc3BvbnNlEioKBGtpbmQYASABKA4yHC5tZW1kYi52MS5XYXRjaFJlc3BvbnNlLktpbmQSCwoDa2V5GAIgASgMEg0KBXZhbHVlGAMgASgMEh4KBXN0YW1wGAQgASgLMg8ubWVtZGIudjEuU3RhbXASLgoKZXhwaXJlc19hdBgFIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASDQoFdG9rZW4YBiABKAkSEgoKY29sbGVjdGlvbhgHIAEoCSJtCgRLaW5kEhQKEEtJTkRfVU5TUEVDSUZJRUQQABIMCghLSU5EX1BVVBABEg8KC0tJTkRfREVMRVRFEAISDAoIS0lORF9HQVAQAxIPCgtLSU5EX1NZTkNFRBAEEhEKDUtJTkRfUFJPR1JFU1MQBSJMCgdGYWlsdXJlEgwKBGNvZGUYASABKAkSIgoHb3V0Y29tZRgCIAEoDjIRLm1lbWRiLnYxLk91dGNvbWUSDwoHbWVzc2FnZRgDIAEoCSJNChBRdW9ydW1HZXRSZXF1ZXN0EgsKA2tleRgBIAEoDBIRCgdyZXBsaWVzGAIgASgNSAASDQoDYWxsGAMgASgISABCCgoIcmVxdWlyZWQixgIKEVF1b3J1bUdldFJlc3BvbnNlEhIKBXZhbHVlGAEgASgMSACIAQESHgoFc3RhbXAYAiABKAsyDy5tZW1kYi52MS5TdGFtcBIuCgpleHBpcmVzX2F0GAMgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcBIOCgZhZ3JlZWQYBCABKAgSNwoJcmVzcG9uc2VzGAUgAygLMiQubWVtZGIudjEuUXVvcnVtR2V0UmVzcG9uc2UuUmVzcG9uc2UaegoIUmVzcG9uc2USDAoEbm9kZRgBIAEoDRISCgV2YWx1ZRgCIAEoDEgAiAEBEh4KBXN0YW1wGAMgASgLMg8ubWVtZGIudjEuU3RhbXASIgoHZmFpbHVyZRgEIAEoCzIRLm1lbWRiLnYxLkZhaWx1cmVCCAoGX3ZhbHVlQggKBl92YWx1ZSJNChFHZXRDb3VudGVyUmVxdWVzdBIMCgRuYW1lGAEgASgMEioKC2NvbnNpc3RlbmN5GAIgASgOMhUubWVtZGIudjEuQ29uc2lzdGVuY3kiIwoSR2V0Q291bnRlclJlc3BvbnNlEg0KBXZhbHVlGAEgASgSIuABChNBZGRUb0NvdW50ZXJSZXF1ZXN0EgwKBG5hbWUYASABKAwSEwoGYW1vdW50GAIgASgSSACIAQESKgoLY29uc2lzdGVuY3kYAyABKA4yFS5tZW1kYi52MS5Db25zaXN0ZW5jeRImCgN0dGwYBCABKAsyGS5nb29nbGUucHJvdG9idWYuRHVyYXRpb24SLgoKZXhwaXJlc19hdBgFIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASFwoPaWRlbXBvdGVuY3lfa2V5GAYgASgJQgkKB19hbW91bnQiMAoUQWRkVG9Db3VudGVyUmVzcG9uc2USEAoDc3VtGAEgASgSSACIAQFCBgoEX3N1bSLRAQoWVHJ5QWRkVG9Db3VudGVyUmVxdWVzdBIMCgRuYW1lGAEgASgMEhMKBmFtb3VudBgCIAEoEkgAiAEBEhAKA21heBgDIAEoEkgBiAEBEiYKA3R0bBgEIAEoCzIZLmdvb2dsZS5wcm90b2J1Zi5EdXJhdGlvbhIuCgpleHBpcmVzX2F0GAUgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcBIXCg9pZGVtcG90ZW5jeV9rZXkYBiABKAlCCQoHX2Ftb3VudEIGCgRfbWF4ImsKF1RyeUFkZFRvQ291bnRlclJlc3BvbnNlEg0KBWFkZGVkGAEgASgIEhEKCXJlbWFpbmluZxgCIAEoBBIuCgtyZXRyeV9hZnRlchgDIAEoCzIZLmdvb2dsZS5wcm90b2J1Zi5EdXJhdGlvbiIkChREZWxldGVDb3VudGVyUmVxdWVzdBIMCgRuYW1lGAEgASgMIhcKFURlbGV0ZUNvdW50ZXJSZXNwb25zZSqEAQoLQ29uc2lzdGVuY3kSGwoXQ09OU0lTVEVOQ1lfVU5TUEVDSUZJRUQQABITCg9DT05TSVNURU5DWV9PTkUQARIWChJDT05TSVNURU5DWV9RVU9SVU0QAhITCg9DT05TSVNURU5DWV9BTEwQAxIWChJDT05TSVNURU5DWV9TRVJJQUwQBCpQCgdPdXRjb21lEhcKE09VVENPTUVfVU5TUEVDSUZJRUQQABIXChNPVVRDT01FX05PVF9BUFBMSUVEEAESEwoPT1VUQ09NRV9VTktOT1dOEAIy1QcKCEtleVZhbHVlEjIKA0dldBIULm1lbWRiLnYxLkdldFJlcXVlc3QaFS5tZW1kYi52MS5HZXRSZXNwb25zZRIyCgNTZXQSFC5tZW1kYi52MS5TZXRSZXF1ZXN0GhUubWVtZGIudjEuU2V0UmVzcG9uc2USOwoGRGVsZXRlEhcubWVtZGIudjEuRGVsZXRlUmVxdWVzdBoYLm1lbWRiLnYxLkRlbGV0ZVJlc3BvbnNlEjsKBkNoYW5nZRIXLm1lbWRiLnYxLkNoYW5nZVJlcXVlc3QaGC5tZW1kYi52MS5DaGFuZ2VSZXNwb25zZRI+CgdHZXRNYW55EhgubWVtZGIudjEuR2V0TWFueVJlcXVlc3QaGS5tZW1kYi52MS5HZXRNYW55UmVzcG9uc2USPgoHU2V0TWFueRIYLm1lbWRiLnYxLlNldE1hbnlSZXF1ZXN0GhkubWVtZGIudjEuU2V0TWFueVJlc3BvbnNlEjIKA0FkZBIULm1lbWRiLnYxLkFkZFJlcXVlc3QaFS5tZW1kYi52MS5BZGRSZXNwb25zZRJECglRdW9ydW1HZXQSGi5tZW1kYi52MS5RdW9ydW1HZXRSZXF1ZXN0GhsubWVtZGIudjEuUXVvcnVtR2V0UmVzcG9uc2USRwoKR2V0Q291bnRlchIbLm1lbWRiLnYxLkdldENvdW50ZXJSZXF1ZXN0GhwubWVtZGIudjEuR2V0Q291bnRlclJlc3BvbnNlEk0KDEFkZFRvQ291bnRlchIdLm1lbWRiLnYxLkFkZFRvQ291bnRlclJlcXVlc3QaHi5tZW1kYi52MS5BZGRUb0NvdW50ZXJSZXNwb25zZRJWCg9UcnlBZGRUb0NvdW50ZXISIC5tZW1kYi52MS5UcnlBZGRUb0NvdW50ZXJSZXF1ZXN0GiEubWVtZGIudjEuVHJ5QWRkVG9Db3VudGVyUmVzcG9uc2USUAoNRGVsZXRlQ291bnRlchIeLm1lbWRiLnYxLkRlbGV0ZUNvdW50ZXJSZXF1ZXN0Gh8ubWVtZGIudjEuRGVsZXRlQ291bnRlclJlc3BvbnNlEjUKBFNjYW4SFS5tZW1kYi52MS5TY2FuUmVxdWVzdBoWLm1lbWRiLnYxLlNjYW5SZXNwb25zZRI4CgVSYW5nZRIWLm1lbWRiLnYxLlJhbmdlUmVxdWVzdBoXLm1lbWRiLnYxLlJhbmdlUmVzcG9uc2USOgoFV2F0Y2gSFi5tZW1kYi52MS5XYXRjaFJlcXVlc3QaFy5tZW1kYi52MS5XYXRjaFJlc3BvbnNlMAFiBnByb3RvMw", [file_google_protobuf_duration, file_google_protobuf_timestamp]);
 
 /**
  * Names one version of a key. The stamps of a key only grow.
@@ -543,6 +543,136 @@ export const ScanResponseSchema: GenMessage<ScanResponse> = /*@__PURE__*/
   messageDesc(file_memdb, 16);
 
 /**
+ * @generated from message memdb.v1.RangeRequest
+ */
+export type RangeRequest = Message<"memdb.v1.RangeRequest"> & {
+  /**
+   * Only keys that begin so.
+   *
+   * @generated from field: bytes prefix = 1;
+   */
+  prefix: Uint8Array;
+
+  /**
+   * The lowest key, as a whole, also with reverse.
+   *
+   * @generated from field: bytes start = 2;
+   */
+  start: Uint8Array;
+
+  /**
+   * Only keys below this one; empty for no such bound.
+   *
+   * @generated from field: bytes end = 3;
+   */
+  end: Uint8Array;
+
+  /**
+   * Begins with the highest key.
+   *
+   * @generated from field: bool reverse = 4;
+   */
+  reverse: boolean;
+
+  /**
+   * The most rows, up to 1,000; that many if 0.
+   *
+   * @generated from field: uint32 limit = 5;
+   */
+  limit: number;
+
+  /**
+   * Of the page before, with the same prefix, reverse and delimiter; empty for the first one.
+   *
+   * @generated from field: string cursor = 6;
+   */
+  cursor: string;
+
+  /**
+   * Keys that have this behind the prefix come as one folder: their start up to and including it.
+   *
+   * @generated from field: bytes delimiter = 7;
+   */
+  delimiter: Uint8Array;
+
+  /**
+   * Leaves the values out.
+   *
+   * @generated from field: bool keys_only = 8;
+   */
+  keysOnly: boolean;
+};
+
+/**
+ * Describes the message memdb.v1.RangeRequest.
+ * Use `create(RangeRequestSchema)` to create a new message.
+ */
+export const RangeRequestSchema: GenMessage<RangeRequest> = /*@__PURE__*/
+  messageDesc(file_memdb, 17);
+
+/**
+ * @generated from message memdb.v1.RangeRow
+ */
+export type RangeRow = Message<"memdb.v1.RangeRow"> & {
+  /**
+   * @generated from field: bytes key = 1;
+   */
+  key: Uint8Array;
+
+  /**
+   * Absent for a collection or a folder, and with keys_only.
+   *
+   * @generated from field: optional bytes value = 2;
+   */
+  value?: Uint8Array | undefined;
+
+  /**
+   * "hash", "set", "zset", "list" or "stream", if the key holds one.
+   *
+   * @generated from field: string collection = 3;
+   */
+  collection: string;
+
+  /**
+   * @generated from field: bool is_folder = 4;
+   */
+  isFolder: boolean;
+};
+
+/**
+ * Describes the message memdb.v1.RangeRow.
+ * Use `create(RangeRowSchema)` to create a new message.
+ */
+export const RangeRowSchema: GenMessage<RangeRow> = /*@__PURE__*/
+  messageDesc(file_memdb, 18);
+
+/**
+ * @generated from message memdb.v1.RangeResponse
+ */
+export type RangeResponse = Message<"memdb.v1.RangeResponse"> & {
+  /**
+   * Fewer than the limit if they are large or take long.
+   *
+   * @generated from field: repeated memdb.v1.RangeRow rows = 1;
+   */
+  rows: RangeRow[];
+
+  /**
+   * For the next page. Empty when this was the last.
+   *
+   * @generated from field: string cursor = 2;
+   */
+  cursor: string;
+};
+
+/**
+ * Describes the message memdb.v1.RangeResponse.
+ * Use `create(RangeResponseSchema)` to create a new message.
+ */
+export const RangeResponseSchema: GenMessage<RangeResponse> = /*@__PURE__*/
+  messageDesc(file_memdb, 19);
+
+/**
  * @generated from message memdb.v1.WatchRequest
  */
 export type WatchRequest = Message<"memdb.v1.WatchRequest"> & {
@@ -580,7 +710,7 @@ export type WatchRequest = Message<"memdb.v1.WatchRequest"> & {
  * Use `create(WatchRequestSchema)` to create a new message.
  */
 export const WatchRequestSchema: GenMessage<WatchRequest> = /*@__PURE__*/
-  messageDesc(file_memdb, 17);
+  messageDesc(file_memdb, 20);
 
 /**
  * @generated from message memdb.v1.WatchResponse
@@ -631,7 +761,7 @@ export type WatchResponse = Message<"memdb.v1.WatchResponse"> & {
  * Use `create(WatchResponseSchema)` to create a new message.
  */
 export const WatchResponseSchema: GenMessage<WatchResponse> = /*@__PURE__*/
-  messageDesc(file_memdb, 18);
+  messageDesc(file_memdb, 21);
 
 /**
  * @generated from enum memdb.v1.WatchResponse.Kind
@@ -687,7 +817,7 @@ export type WatchResponse_Kind = (typeof WatchResponse_Kind)[keyof typeof WatchR
  * Describes the enum memdb.v1.WatchResponse.Kind.
  */
 export const WatchResponse_KindSchema: GenEnum<WatchResponse_Kind> = /*@__PURE__*/
-  enumDesc(file_memdb, 18, 0);
+  enumDesc(file_memdb, 21, 0);
 
 /**
  * @generated from message memdb.v1.Failure
@@ -718,7 +848,7 @@ export type Failure = Message<"memdb.v1.Failure"> & {
  * Use `create(FailureSchema)` to create a new message.
  */
 export const FailureSchema: GenMessage<Failure> = /*@__PURE__*/
-  messageDesc(file_memdb, 19);
+  messageDesc(file_memdb, 22);
 
 /**
  * @generated from message memdb.v1.QuorumGetRequest
@@ -754,7 +884,7 @@ export type QuorumGetRequest = Message<"memdb.v1.QuorumGetRequest"> & {
  * Use `create(QuorumGetRequestSchema)` to create a new message.
  */
 export const QuorumGetRequestSchema: GenMessage<QuorumGetRequest> = /*@__PURE__*/
-  messageDesc(file_memdb, 20);
+  messageDesc(file_memdb, 23);
 
 /**
  * @generated from message memdb.v1.QuorumGetResponse
@@ -795,7 +925,7 @@ export type QuorumGetResponse = Message<"memdb.v1.QuorumGetResponse"> & {
  * Use `create(QuorumGetResponseSchema)` to create a new message.
  */
 export const QuorumGetResponseSchema: GenMessage<QuorumGetResponse> = /*@__PURE__*/
-  messageDesc(file_memdb, 21);
+  messageDesc(file_memdb, 24);
 
 /**
  * @generated from message memdb.v1.QuorumGetResponse.Response
@@ -829,7 +959,7 @@ export type QuorumGetResponse_Response = Message<"memdb.v1.QuorumGetResponse.Res
  * Use `create(QuorumGetResponse_ResponseSchema)` to create a new message.
  */
 export const QuorumGetResponse_ResponseSchema: GenMessage<QuorumGetResponse_Response> = /*@__PURE__*/
-  messageDesc(file_memdb, 21, 0);
+  messageDesc(file_memdb, 24, 0);
 
 /**
  * @generated from message memdb.v1.GetCounterRequest
@@ -851,7 +981,7 @@ export type GetCounterRequest = Message<"memdb.v1.GetCounterRequest"> & {
  * Use `create(GetCounterRequestSchema)` to create a new message.
  */
 export const GetCounterRequestSchema: GenMessage<GetCounterRequest> = /*@__PURE__*/
-  messageDesc(file_memdb, 22);
+  messageDesc(file_memdb, 25);
 
 /**
  * @generated from message memdb.v1.GetCounterResponse
@@ -868,7 +998,7 @@ export type GetCounterResponse = Message<"memdb.v1.GetCounterResponse"> & {
  * Use `create(GetCounterResponseSchema)` to create a new message.
  */
 export const GetCounterResponseSchema: GenMessage<GetCounterResponse> = /*@__PURE__*/
-  messageDesc(file_memdb, 23);
+  messageDesc(file_memdb, 26);
 
 /**
  * @generated from message memdb.v1.AddToCounterRequest
@@ -916,7 +1046,7 @@ export type AddToCounterRequest = Message<"memdb.v1.AddToCounterRequest"> & {
  * Use `create(AddToCounterRequestSchema)` to create a new message.
  */
 export const AddToCounterRequestSchema: GenMessage<AddToCounterRequest> = /*@__PURE__*/
-  messageDesc(file_memdb, 24);
+  messageDesc(file_memdb, 27);
 
 /**
  * @generated from message memdb.v1.AddToCounterResponse
@@ -935,7 +1065,7 @@ export type AddToCounterResponse = Message<"memdb.v1.AddToCounterResponse"> & {
  * Use `create(AddToCounterResponseSchema)` to create a new message.
  */
 export const AddToCounterResponseSchema: GenMessage<AddToCounterResponse> = /*@__PURE__*/
-  messageDesc(file_memdb, 25);
+  messageDesc(file_memdb, 28);
 
 /**
  * @generated from message memdb.v1.TryAddToCounterRequest
@@ -985,7 +1115,7 @@ export type TryAddToCounterRequest = Message<"memdb.v1.TryAddToCounterRequest"> 
  * Use `create(TryAddToCounterRequestSchema)` to create a new message.
  */
 export const TryAddToCounterRequestSchema: GenMessage<TryAddToCounterRequest> = /*@__PURE__*/
-  messageDesc(file_memdb, 26);
+  messageDesc(file_memdb, 29);
 
 /**
  * @generated from message memdb.v1.TryAddToCounterResponse
@@ -1018,7 +1148,7 @@ export type TryAddToCounterResponse = Message<"memdb.v1.TryAddToCounterResponse"
  * Use `create(TryAddToCounterResponseSchema)` to create a new message.
  */
 export const TryAddToCounterResponseSchema: GenMessage<TryAddToCounterResponse> = /*@__PURE__*/
-  messageDesc(file_memdb, 27);
+  messageDesc(file_memdb, 30);
 
 /**
  * @generated from message memdb.v1.DeleteCounterRequest
@@ -1035,7 +1165,7 @@ export type DeleteCounterRequest = Message<"memdb.v1.DeleteCounterRequest"> & {
  * Use `create(DeleteCounterRequestSchema)` to create a new message.
  */
 export const DeleteCounterRequestSchema: GenMessage<DeleteCounterRequest> = /*@__PURE__*/
-  messageDesc(file_memdb, 28);
+  messageDesc(file_memdb, 31);
 
 /**
  * @generated from message memdb.v1.DeleteCounterResponse
@@ -1048,7 +1178,7 @@ export type DeleteCounterResponse = Message<"memdb.v1.DeleteCounterResponse"> & 
  * Use `create(DeleteCounterResponseSchema)` to create a new message.
  */
 export const DeleteCounterResponseSchema: GenMessage<DeleteCounterResponse> = /*@__PURE__*/
-  messageDesc(file_memdb, 29);
+  messageDesc(file_memdb, 32);
 
 /**
  * How many replicas answer before the call does.
@@ -1274,6 +1404,16 @@ export const KeyValue: GenService<{
     methodKind: "unary";
     input: typeof ScanRequestSchema;
     output: typeof ScanResponseSchema;
+  },
+  /**
+   * A page of keys in the order of their bytes, with their values.
+   *
+   * @generated from rpc memdb.v1.KeyValue.Range
+   */
+  range: {
+    methodKind: "unary";
+    input: typeof RangeRequestSchema;
+    output: typeof RangeResponseSchema;
   },
   /**
    * The keys that there are, and then each change. It never ends without an error: call it again with the last token.
