@@ -1,8 +1,9 @@
 import type { Client } from '@memdb/client';
 import { describeKeys } from '@memdb/client/tools';
-import type { Command } from 'commander';
+import { type Command, Option } from 'commander';
 import { atomicDatabaseOfRoot } from '../../migrate/key-address.js';
-import { pagesOfDatabase, scanDatabase } from '../../migrate/target/scan-database.js';
+import { withRetries } from '../../migrate/target/attempt.js';
+import { pagesOfDatabase } from '../../migrate/target/scan-database.js';
 import { formatBytesCompact } from '../../terminal/text-table.js';
 import { asText } from '../../terminal/value-text.js';
 import { addDataOptions, callOptions, type DataOptions, withClient } from '../cluster/connection.js';
@@ -16,32 +17,47 @@ interface KeysOptions extends DataOptions {
   readonly database?: number;
   readonly limit?: number;
   readonly long?: boolean;
+  readonly sorted?: boolean;
+  readonly start?: string;
+  readonly end?: string;
+  readonly reverse?: boolean;
+  readonly delimiter?: string;
 }
 
 /** After printing this many keys, the command waits for standard output to drain. */
 const LINES_BETWEEN_DRAINS = 1000;
 const TIMEOUT_MS = 2000;
 
-/** `memdb keys`: streams the keys, one per line, in no particular order. */
+/** `memdb keys`: streams the keys, one per line. */
 export function registerKeysCommand(program: Command, context: CliContext): void {
   const command = program
     .command('keys')
-    .description('print the keys, one a line, in no particular order')
+    .description('print the keys, one a line, in no particular order unless --sorted')
     .option('--prefix <text>', 'only keys that begin so')
     .addOption(databaseOption('only the keys of this Redis database'))
     .option('--long', 'also their type, size, elements and expiry; of database 0 unless --database names another')
+    .option(
+      '--sorted',
+      'in the order of their bytes, which builds an index; of database 0 unless --database names another',
+    )
+    .addOption(sortedOption('--start <key>', 'from this key on'))
+    .addOption(sortedOption('--end <key>', 'only below this key'))
+    .addOption(sortedOption('--reverse', 'the highest key first'))
+    .addOption(
+      sortedOption('--delimiter <text>', 'one folder for the keys that have this behind the prefix').conflicts('long'),
+    )
     .addOption(limitOption('stop after so many'));
   addDataOptions(command).action(async (options: KeysOptions) => {
     await withClient(context, options, async (client) => {
       if (options.long === true) return listWithFacts(client, options, context);
       const { prefix, limit = Number.POSITIVE_INFINITY } = options;
       const range = await ownRange(client);
-      const isOfAll = options.database === undefined && range.isAll;
+      const isOfAll = options.database === undefined && range.isAll && options.sorted !== true;
       const database = isOfAll ? undefined : await ownDatabase(client, options.database);
       const scan =
         database === undefined
           ? client.keysBytes({ ...(prefix !== undefined && { prefix }), ...callOptions(options) })
-          : scanDatabase(client, database, prefix ?? '', options.timeout ?? TIMEOUT_MS);
+          : flattened(pagesOf(client, database, options));
       const { report, io } = context;
       report.beginList('keys');
       let count = 0;
@@ -64,13 +80,32 @@ export function registerKeysCommand(program: Command, context: CliContext): void
   });
 }
 
+function sortedOption(flags: string, description: string): Option {
+  return new Option(flags, `sorted: ${description}`).implies({ sorted: true });
+}
+
+async function* pagesOf(client: Client, database: number, options: KeysOptions): AsyncGenerator<readonly Uint8Array[]> {
+  const { prefix = '', start, end, reverse, delimiter, limit, timeout: timeoutMs = TIMEOUT_MS } = options;
+  if (options.sorted !== true) return yield* pagesOfDatabase(client, database, prefix, timeoutMs);
+  // One key more shows whether the list is complete.
+  const terms = { prefix, start, end, reverse, delimiter, limit: limit === undefined ? undefined : limit + 1 };
+  const range = client.database(database).rangeBytes({ ...terms, values: false, timeoutMs });
+  const nextPage = () => withRetries(() => range.nextPage());
+  for (let page = await nextPage(); page !== undefined; page = await nextPage())
+    if (page.rows.length !== 0) yield page.rows.map(({ key }) => key);
+}
+
+async function* flattened<Item>(pages: AsyncIterable<readonly Item[]>): AsyncGenerator<Item> {
+  for await (const page of pages) yield* page;
+}
+
 async function listWithFacts(client: Client, options: KeysOptions, { report, io }: CliContext): Promise<void> {
-  const { prefix = '', limit = Number.POSITIVE_INFINITY, timeout = TIMEOUT_MS } = options;
+  const { limit = Number.POSITIVE_INFINITY, timeout = TIMEOUT_MS } = options;
   const database = await ownDatabase(client, options.database);
   report.beginList('keys');
   let count = 0;
   let complete = true;
-  for await (const names of pagesOfDatabase(client, database, prefix, timeout)) {
+  for await (const names of pagesOf(client, database, options)) {
     complete = names.length <= limit - count;
     for (const facts of await describeKeys(client, database, names.slice(0, limit - count), { timeoutMs: timeout })) {
       const { type, bytes, elements = '-', expiresAt } = facts;

@@ -19,6 +19,7 @@ export async function runCommand(
     environment: { MEMDB_URL: `memdb://app:${'A'.repeat(43)}@n1:10000` },
     writeOutput: write,
     writeError: write,
+    outputDrained: async () => {},
     nowMs: () => ports.clock.monotonicMs(),
     pause: (ms: number) => new Promise<void>((resolve) => ports.timers.start(ms, resolve)),
   } as Partial<CliIo> as CliIo;
