@@ -1,6 +1,7 @@
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { delimiter, join } from 'node:path';
+import { connect } from '@memdb/client';
 import { tlsWantedFrame } from '@memdb/protocol';
 import test, { type ExecutionContext } from 'ava';
 import { TlsCredentials } from '../../../src/platform/network/tls-credentials.js';
@@ -86,15 +87,35 @@ javaTest('the Java examples and failover tests pass against a real cluster', asy
   const watch = db.watch({ prefix: 'shared/', from: 'now' });
   const token = (await watch.next()).value?.token ?? '';
   await db.set('shared/ü', 'from TypeScript');
+  const tree = await connect(url, { keyPrefix: 'tree:' });
+  await Promise.all([tree.setMany(['a/1', 'a/2', 'b'].map((key) => [key, 'v'])), tree.hash('c').set('f', 'v')]);
+  const range = tree.range({ delimiter: '/' });
+  await range.next().finally(() => tree.close());
   const victim = nodes[0].pid ?? 0;
-  const properties = { 'cluster.url': url, 'cluster.victim': String(victim), 'cluster.token': token };
+  const properties = {
+    'cluster.url': url,
+    'cluster.victim': String(victim),
+    'cluster.token': token,
+    'cluster.cursor': `${range.cursor}`,
+  };
   const java = junit(built, ['--select-class=memdb.client.ClusterTest'], properties);
   t.true((await contendDuring(t, db, java)) > 8);
   t.false(isAlive(victim));
   t.is(await db.get('shared/ö'), 'from Java');
 });
 
-const MANUAL_PRINTS = ['Ada 1', 'user:1', 'config/colour is blue', '1', 'true', 'mail', '5.0', 'Optional[Grace]', ''];
+const MANUAL_PRINTS = [
+  'Ada 1',
+  'user:1',
+  'config/colour is blue',
+  'user:1 Ada',
+  '1',
+  'true',
+  'mail',
+  '5.0',
+  'Optional[Grace]',
+  '',
+];
 
 /** The first block of the page is a program. The others are statements that have a client, `db`, and its `url`. */
 async function runManual({ jar }: Built, url: string): Promise<string> {

@@ -218,6 +218,14 @@ public final class MemDb implements AutoCloseable {
     return new Scan<>(engine, Wire.SCAN, prefix, options, key -> key);
   }
 
+  /**
+   * {@return the keys of a range in the order of their bytes, with their values} Each is as a quorum {@code get} would
+   * find it. A timeout applies to each page.
+   */
+  public RangeCursor range(Range range, Option... options) {
+    return new RangeCursor(engine, range, options);
+  }
+
   /** {@return the counter of this name} No request is sent yet. */
   public Counter counter(String name) {
     return counter(Arguments.bytes(name));

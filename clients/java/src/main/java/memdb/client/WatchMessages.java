@@ -15,7 +15,7 @@ final class WatchMessages {
   record Reply(boolean isGap, boolean isListing, long nowMs, byte[] token, List<Entry> entries) {}
 
   /** The types of collections, by their numbers. */
-  private static final String[] COLLECTIONS = {null, "hash", "set", "zset", "list", "stream", "database"};
+  static final String[] COLLECTIONS = {null, "hash", "set", "zset", "list", "stream", "database"};
 
   private WatchMessages() {}
 

@@ -20,6 +20,7 @@ final class Wire {
   static final int SCAN = 0x17;
   static final int WATCH = 0x1b;
   static final int LOCK_WAITERS = 0x1d;
+  static final int RANGE = 0x1f;
   static final int CAS = 0x40;
   static final int RESOLVE = 0x41;
   static final int CHANGE = 0x45;

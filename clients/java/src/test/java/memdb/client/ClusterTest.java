@@ -116,6 +116,42 @@ class ClusterTest {
   }
 
   @Test
+  void rangesComeInOrderAndGoOnFromCursors() {
+    List<String> names = IntStream.range(1000, 2100).mapToObj(at -> "sorted:" + at).toList();
+    db.setMany(names.stream().collect(Collectors.toMap(name -> name, name -> "v")));
+    Range all = Range.prefix("sorted:");
+    assertEquals(names, db.range(all).stream().map(RangeRow::key).toList());
+    List<String> found = new ArrayList<>();
+    String cursor = null;
+    do {
+      RangeCursor page = db.range(all.reverse().limit(300).after(cursor));
+      for (RangeRow row : page) found.add(0, row.key());
+      cursor = page.cursor().orElse(null);
+    } while (cursor != null);
+    assertEquals(names, found);
+    Range two = all.start("sorted:1500").end("sorted:1502");
+    assertEquals("[sorted:1500, sorted:1501]", db.range(two.withoutValues()).stream().toList().toString());
+    refusal(ErrorCode.BAD_REQUEST, () -> two.start("sorted:2"));
+    for (String wrong : List.of("?", "a", "AAAA", System.getProperty("cluster.cursor"))) {
+      refusal(ErrorCode.BAD_REQUEST, () -> db.range(all.after(wrong)));
+    }
+  }
+
+  /** The TypeScript client has written the keys, and made the cursor after the first row. */
+  @Test
+  void aRangeHasFoldersAndCollectionsAndTheCursorsOfTypeScript() {
+    try (MemDb inside = MemDb.builder(URL).keyPrefix("tree:").connectTimeout(Checks.PATIENCE).connect()) {
+      Range folders = Range.all().delimiter("/");
+      RangeCursor first = inside.range(folders);
+      assertEquals("a/ folder", first.next().orElseThrow().toString());
+      assertEquals(Optional.of(System.getProperty("cluster.cursor")), first.cursor());
+      RangeCursor rest = inside.range(folders.after(first.cursor().orElseThrow()));
+      assertEquals("[b=v, c hash]", rest.stream().toList().toString());
+      assertEquals(Optional.empty(), rest.cursor());
+    }
+  }
+
+  @Test
   void valuesThatDoNotFitIntoOneReplyAreReadAlone() {
     byte[] key = Arguments.bytes("large");
     assertEquals(Optional.empty(), db.setManyBytes(List.of(Map.entry(key, new byte[2_000_000]))).get(0).error());

@@ -1,0 +1,106 @@
+package memdb.client;
+
+import java.nio.ByteBuffer;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.Base64;
+import java.util.List;
+
+/**
+ * The requests, pages and cursors of one range (protocol/PROTOCOL.md#ranges). A position has the key prefix, and null
+ * stands for the bound above all names.
+ */
+record RangeMessages(Range range, byte[] keyPrefix) {
+  private static final int ROWS_MAX = 1000;
+  private static final int BOUND_BYTES_MAX = 65_536;
+  private static final long NO_BOUND = 0xffff_ffffL;
+  private static final int FOLDER = 255;
+  private static final int CHECK_BYTES = 4;
+
+  /** The rows lack the key prefix. */
+  record Page(List<RangeRow> rows, boolean isLast, byte[] next, boolean isBuilding) {}
+
+  /** Any replica of {@code partition} is asked first. */
+  Request<Page> request(byte[] position, long rowsLeft, int partition) {
+    byte[][] bounds = {stored(range.prefix), stored(range.start), stored(range.end), position, range.delimiter};
+    int limit = (int) Math.min(rowsLeft, ROWS_MAX);
+    BodyWriter body = new BodyWriter(4 + Arrays.stream(bounds).mapToInt(one -> one == null ? 4 : 4 + one.length).sum())
+        .u8(0).u8((range.isReverse ? 1 : 0) | (range.wantsValues ? 2 : 0)).u16(limit);
+    for (byte[] bound : bounds) {
+      if (bound == null) body.u32(NO_BOUND);
+      else body.u32(bound.length).bytes(bound);
+    }
+    Request.Target target = Request.Target.partition(partition);
+    return new Request<>(Wire.RANGE, Request.Kind.QUESTION, body.finish(), target, frame -> page(frame.body(), limit));
+  }
+
+  private Page page(BodyReader body, int limit) {
+    int flags = body.u16();
+    int count = body.u16();
+    if (count > limit) throw new MalformedException("more rows than were asked for");
+    List<RangeRow> rows = new ArrayList<>();
+    while (rows.size() < count) {
+      int kind = body.u8();
+      body.zeros(1);
+      int nameBytes = body.u16();
+      long valueBytes = body.u32();
+      if (kind != FOLDER && kind >= WatchMessages.COLLECTIONS.length) throw new MalformedException("a row of " + kind);
+      body.skip(keyPrefix.length);
+      byte[] key = body.bytes(nameBytes - keyPrefix.length);
+      byte[] value = body.bytes(valueBytes);
+      String collection = kind == FOLDER ? null : WatchMessages.COLLECTIONS[kind];
+      rows.add(new RangeRow(key, kind == 0 && range.wantsValues ? value : null, collection, kind == FOLDER));
+    }
+    boolean isLast = (flags & 1) == 0;
+    long length = isLast ? NO_BOUND : body.u32();
+    return body.finish(new Page(rows, isLast, length == NO_BOUND ? null : body.bytes(length), (flags & 2) != 0));
+  }
+
+  /** Above 0 if {@code one} comes later in the range than {@code other}. */
+  int compare(byte[] one, byte[] other) {
+    boolean isOpen = one == null || other == null;
+    int order = isOpen ? Boolean.compare(one == null, other == null) : Arrays.compareUnsigned(one, other);
+    return range.isReverse ? -order : order;
+  }
+
+  byte[] positionAfter(RangeRow row) {
+    byte[] name = stored(row.keyBytes());
+    if (range.isReverse) return name;
+    if (!row.isFolder()) return Arrays.copyOf(name, name.length + 1);
+    // A delimiter is UTF-8, so a folder does not end with the highest byte.
+    name[name.length - 1]++;
+    return name;
+  }
+
+  String cursorAt(byte[] position) {
+    byte[] place = {};
+    if (compare(position, firstPosition()) != 0) {
+      int length = position.length - keyPrefix.length;
+      place = new BodyWriter(1 + length).u8(1).bytes(Arrays.copyOfRange(position, keyPrefix.length, position.length))
+          .finish();
+    }
+    int check = KeyHash.of(place, KeyHash.of(range.delimiter, KeyHash.of(range.prefix, range.isReverse ? 1 : 0)));
+    byte[] bytes = new BodyWriter(CHECK_BYTES + place.length).u32(check).bytes(place).finish();
+    return Base64.getUrlEncoder().withoutPadding().encodeToString(bytes);
+  }
+
+  /** Where the range begins. Throws MemDbException for the cursor of another range. */
+  byte[] positionOfCursor() {
+    if (range.cursor.isEmpty()) return firstPosition();
+    if (range.cursor.matches("[\\w-]+") && range.cursor.length() % 4 != 1) {
+      byte[] bytes = Base64.getUrlDecoder().decode(range.cursor);
+      boolean isFirst = bytes.length <= CHECK_BYTES;
+      byte[] position = isFirst ? firstPosition() : stored(Arrays.copyOfRange(bytes, CHECK_BYTES + 1, bytes.length));
+      if ((isFirst || position.length <= BOUND_BYTES_MAX) && cursorAt(position).equals(range.cursor)) return position;
+    }
+    throw Failures.badArgument("Give the whole cursor of a range with the same prefix, direction and delimiter.");
+  }
+
+  private byte[] firstPosition() {
+    return range.isReverse ? null : new byte[0];
+  }
+
+  private byte[] stored(byte[] name) {
+    return name == null ? null : ByteBuffer.allocate(keyPrefix.length + name.length).put(keyPrefix).put(name).array();
+  }
+}
