@@ -23,6 +23,19 @@ void test('a customer can order only so often', async () => {
   await other.order('grace', 'tea');
 });
 
+void test('a customer sees only their own orders, the newest first', async () => {
+  for (const item of ['pen', 'ink']) {
+    await shop.restock(item, 1, 100);
+    await shop.order('ada:2', item);
+  }
+  const { orders } = await other.ordersOf('ada:2');
+  assert.deepEqual(
+    orders.map(({ item }) => item),
+    ['ink', 'pen'],
+  );
+  assert.equal((await other.ordersOf('ada')).orders.length, ORDERS_PER_MINUTE);
+});
+
 void test('each item is sold once, although a node dies amid the orders', async () => {
   const before = await shop.report();
   await shop.restock('cup', 20, 500);

@@ -16,6 +16,8 @@ const StockSchema = z.object({ left: z.int().min(0), cents: z.int().positive() }
 const OrderSchema = z.object({ customer: z.string(), item: z.string(), cents: z.int() });
 export const ORDERS_PER_MINUTE = 5;
 
+const ordersPrefix = (customer: string): string => `orders-of:${encodeURIComponent(customer)}:`;
+
 export class Shop {
   readonly #db: Client;
 
@@ -55,8 +57,20 @@ export class Shop {
       const number = ((await numbers.get('last-order')) ?? 0) + 1;
       await numbers.set('last-order', number);
       await tx.json(OrderSchema).set(`order:${number}`, order);
+      await tx.json(OrderSchema).set(ordersPrefix(order.customer) + `${number}`.padStart(12, '0'), order);
       return number;
     });
+  }
+
+  /** A customer's orders, the newest first, twenty at a time. Pass the `cursor` to get the next ones. */
+  async ordersOf(customer: string, cursor?: string): Promise<{ orders: Order[]; cursor: string | undefined }> {
+    const range = this.#db
+      .atomic()
+      .json(OrderSchema)
+      .range({ prefix: ordersPrefix(customer), reverse: true, limit: 20, cursor });
+    const orders: Order[] = [];
+    for await (const { value } of range) orders.push(value);
+    return { orders, cursor: range.cursor };
   }
 
   /** One process at a time sums up the orders, and stores the result. */
