@@ -17,6 +17,7 @@ import { redis, speed } from './rows/one-node.js';
 import { overload } from './rows/overload.js';
 import { promotion } from './rows/promotion.js';
 import { queues } from './rows/queues.js';
+import { ranges } from './rows/ranges.js';
 import { scale } from './rows/scale.js';
 import { sizing } from './rows/sizing.js';
 import { workloads } from './rows/workloads.js';
@@ -24,6 +25,7 @@ import { zones } from './rows/zones.js';
 
 export const PARTS: Readonly<Record<string, Part>> = {
   calls,
+  ranges,
   workloads,
   scale,
   overload,
@@ -58,9 +60,9 @@ ${NAMES.map(usageOf).join('\n')}
 
   --rounds N       rounds of each side (5)
   --seconds S      length of a round (1)
-  --warm S         load before the rounds (workloads 40; cas 30; queues and atomic 20; calls 15; coordination 10; one node 3; scale 2 for each process)
+  --warm S         load before the rounds (workloads 40; cas 30; queues and atomic 20; calls 15; coordination 10; ranges 5; one node 3; scale 2 for each process)
   --minutes N      length of the steady load of queues (10)
-  --keys N         keys of the large load of atomic and of counts (10000000), of backup (5000000), and of import, promotion, sizing and scale at rest (1000000)
+  --keys N         keys of the large load of atomic and of counts (10000000), of backup (5000000), and of import, promotion, ranges, sizing and scale at rest (1000000)
   --one-entry      the connections of workloads all go to one node, as they go to Valkey's primary
   --other DIR      also beside another MemDB, built or installed: ${WITH_OTHER.join(', ')}
   --json FILE      the results, for programs
