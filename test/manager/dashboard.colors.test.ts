@@ -141,5 +141,5 @@ test('no two operations in a chart share a colour, and each has a name that a us
     t.is(new Set(colors.map((color) => themes().light[color.slice(2)] ?? t.fail(color))).size, 6);
   }
   const unlabelled = kinds.filter((kind) => operationLabel(kind) === kind);
-  t.deepEqual(unlabelled, ['get', 'set', 'delete', 'scan', 'ofALaterRelease']);
+  t.deepEqual(unlabelled, ['get', 'set', 'delete', 'scan', 'range', 'ofALaterRelease']);
 });

@@ -49,7 +49,8 @@ test('a single node with a corrupt log advises a salvage, which recovers all und
   renameSync(data, `${data}.old`);
   const fresh = await start(t, node);
   const restored = await runMemDb(t, [...restore.split(' '), 'left'], at);
-  t.is(restored.code, 0, restored.stderr);
+  t.is(restored.code, 1, restored.stderr);
+  t.regex(restored.stderr, /damaged/);
   const again = await connect(node.url, { timeoutMs: 30_000 });
   const found = await again.getMany(Array.from({ length: KEYS }, (_, index) => `k${index}`));
   await again.close();

@@ -99,57 +99,61 @@ function wrongIn(exported: ReadonlyMap<string, Set<string>>, expr: string, named
   return wrong;
 }
 
-test.serial('every Grafana query and every alert rule uses only metrics and labels that a node exports', async (t) => {
-  const directory = temporaryDirectory(t);
-  const environment = { MEMDB_STORAGE_EVICTION: 'lru', MEMDB_STORAGE_MAX_MEMORY: '256MiB' };
-  const dev = await startDev(t, directory, { environment });
-  const db = await dev.connect();
-  const exported = new Map<string, Set<string>>();
-  // Enough operations that every node samples at least one of each kind.
-  for (let at = 0; at < 400; at++) await db.set(`key-${at}`, 'value');
-  for (let at = 0; at < 400; at++) await db.get(`key-${at}`);
-  // Requests that a node refuses, rather than the client.
-  await db.set('key', 'x'.repeat(2 ** 20));
-  await t.throwsAsync(db.counter('c').add(2n ** 64n - 1n, { consistency: 'quorum' }));
-  await db.counter('c').add(2n ** 62n, { consistency: 'serial' });
-  for (let at = 0; at < 2; at++)
-    await db
-      .counter('c')
-      .add(2n ** 62n, { consistency: 'serial' })
-      .catch(() => {});
-  await db.close();
-  await runMemDb(t, ['setting', 'database.16.max_memory', '1MiB'], { directory });
-  t.is((await runMemDb(t, ['move', '3', '--zone', 'far', '--yes', '--timeout', '60s'], { directory })).code, 0);
-  for (const { http } of dev.cluster().nodes) {
-    const response = await fetch(`http://${http}/metrics`);
-    t.is(response.status, 200);
-    addTo(exported, await response.text());
-  }
-  // Only nodes with TLS have these.
-  const withTls = new JsonTelemetry();
-  registerTlsMetrics(withTls, { expiresMs: 0 }, () => 0);
-  addTo(exported, await withTls.metricsText());
-  // Only multi-process servers have this one.
-  addTo(exported, joinMetrics([{ process: 1, text: '' }]));
-  t.log(`${exported.size} metrics`);
-  t.true(exported.size > 80);
-  for (const { title, targets = [] } of dashboard.panels) {
-    for (const { expr, legendFormat } of targets) {
-      const named = [...legendFormat.matchAll(/\{\{(\w+)\}\}/g)].map(([, label = '']) => label);
-      t.deepEqual(wrongIn(exported, expr, named), [], `${title}: ${expr}`);
+test.serial(
+  'every Grafana query and every alert rule uses only metrics and labels that a node or manager exports',
+  async (t) => {
+    const directory = temporaryDirectory(t);
+    const environment = { MEMDB_STORAGE_EVICTION: 'lru', MEMDB_STORAGE_MAX_MEMORY: '256MiB' };
+    const dev = await startDev(t, directory, { environment });
+    const db = await dev.connect();
+    const exported = new Map<string, Set<string>>();
+    // Enough operations that every node samples at least one of each kind.
+    for (let at = 0; at < 400; at++) await db.set(`key-${at}`, 'value');
+    for (let at = 0; at < 400; at++) await db.get(`key-${at}`);
+    // Requests that a node refuses, rather than the client.
+    await db.set('key', 'x'.repeat(2 ** 20));
+    await t.throwsAsync(db.counter('c').add(2n ** 64n - 1n, { consistency: 'quorum' }));
+    await db.counter('c').add(2n ** 62n, { consistency: 'serial' });
+    for (let at = 0; at < 2; at++)
+      await db
+        .counter('c')
+        .add(2n ** 62n, { consistency: 'serial' })
+        .catch(() => {});
+    await db.close();
+    await runMemDb(t, ['setting', 'database.16.max_memory', '1MiB'], { directory });
+    t.is((await runMemDb(t, ['move', '3', '--zone', 'far', '--yes', '--timeout', '60s'], { directory })).code, 0);
+    for (const { http } of dev.cluster().nodes) {
+      const response = await fetch(`http://${http}/metrics`);
+      t.is(response.status, 200);
+      addTo(exported, await response.text());
     }
-  }
-  for (const { query } of dashboard.templating.list) {
-    const text = typeof query === 'string' ? query : query.query;
-    if (text.startsWith('label_values')) t.deepEqual(wrongIn(exported, text, []), [], text);
-  }
-  t.true(alerts().length >= 10);
-  for (const { expr, named } of alerts()) t.deepEqual(wrongIn(exported, expr, named), [], expr);
-  // Self-test: the check detects a missing metric.
-  t.is(wrongIn(exported, 'rate(memdb_nonsense_total[5m])', []).length, 1);
-  t.is(wrongIn(exported, 'sum by (colour) (memdb_keys{shape="round"})', ['instance']).length, 3);
-  t.is(await stopDev(dev), 0);
-});
+    addTo(exported, await (await fetch(new URL('/metrics', dev.cluster().manager?.url))).text());
+    // Only nodes with TLS have these.
+    const withTls = new JsonTelemetry();
+    registerTlsMetrics(withTls, { expiresMs: 0 }, () => 0);
+    addTo(exported, await withTls.metricsText());
+    // Only multi-process servers have this one.
+    addTo(exported, joinMetrics([{ process: 1, text: '' }]));
+    t.log(`${exported.size} metrics`);
+    t.true(exported.size > 80);
+    for (const { title, targets = [] } of dashboard.panels) {
+      for (const { expr, legendFormat } of targets) {
+        const named = [...legendFormat.matchAll(/\{\{(\w+)\}\}/g)].map(([, label = '']) => label);
+        t.deepEqual(wrongIn(exported, expr, named), [], `${title}: ${expr}`);
+      }
+    }
+    for (const { query } of dashboard.templating.list) {
+      const text = typeof query === 'string' ? query : query.query;
+      if (text.startsWith('label_values')) t.deepEqual(wrongIn(exported, text, []), [], text);
+    }
+    t.true(alerts().length >= 10);
+    for (const { expr, named } of alerts()) t.deepEqual(wrongIn(exported, expr, named), [], expr);
+    // Self-test: the check detects a missing metric.
+    t.is(wrongIn(exported, 'rate(memdb_nonsense_total[5m])', []).length, 1);
+    t.is(wrongIn(exported, 'sum by (colour) (memdb_keys{shape="round"})', ['instance']).length, 3);
+    t.is(await stopDev(dev), 0);
+  },
+);
 
 test('the Grafana dashboard has unique ids, no overlapping panels, and a selectable data source', (t) => {
   const { panels, templating, schemaVersion, uid, title } = dashboard;
