@@ -8,7 +8,7 @@ import { APACHE_TERMS, noticesOf } from './notices.js';
 import { copy, readManifest, root } from './staging.js';
 
 /** The manual and the files that it shows. They lie as in the checkout, so that the links among them hold. */
-const MANUAL = ['README.md', 'SECURITY.md', 'CONTRIBUTING.md', 'docs', 'etc', 'protocol/PROTOCOL.md'];
+const MANUAL = ['README.md', 'CHANGELOG.md', 'SECURITY.md', 'CONTRIBUTING.md', 'docs', 'etc', 'protocol/PROTOCOL.md'];
 /** Files for other programs. They lie outside /usr/share/doc, which small systems leave out. */
 const MONITORING = ['prometheus', 'grafana'];
 

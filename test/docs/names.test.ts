@@ -75,7 +75,8 @@ test('the settings that pages name exist', (t) => {
   checkQuoted(t, pattern, (name) => names.includes(name));
 });
 
-test('docs/upgrading.md has a row for this release and its formats', (t) => {
+test('the changelog begins with this release and its formats', (t) => {
   const { version } = JSON.parse(read('package.json'));
-  t.true(read('docs/upgrading.md').includes(`| ${version} | 1 to ${FORMAT_HIGHEST} |`));
+  const [, newest] = read('CHANGELOG.md').split('\n## ');
+  t.true(newest.startsWith(`${version}\n`) && newest.includes(`formats 1 to ${FORMAT_HIGHEST}.`));
 });

@@ -19,5 +19,11 @@ export function read(path: string): string {
 }
 
 /** The project's own files, relative to the repository root. */
-export const files: string[] = ['README.md', 'CONTRIBUTING.md', 'SECURITY.md', ...FOLDERS.flatMap(filesBelow)];
+export const files: string[] = [
+  'README.md',
+  'CHANGELOG.md',
+  'CONTRIBUTING.md',
+  'SECURITY.md',
+  ...FOLDERS.flatMap(filesBelow),
+];
 export const pages: string[] = files.filter((path) => path.endsWith('.md'));
