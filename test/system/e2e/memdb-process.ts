@@ -11,7 +11,6 @@ import type { Teardown } from './teardown.js';
 const eventDeadlineMs = 90_000;
 
 export const repository: string = fileURLToPath(new URL('../../../..', import.meta.url));
-const memdb = join(repository, 'bin/memdb.js');
 
 export interface Ended {
   readonly code: number | null;
@@ -22,6 +21,8 @@ export interface Ended {
 
 export interface StartOptions {
   readonly directory: string;
+  /** The built checkout whose program runs, if not this one. */
+  readonly checkout?: string | undefined;
   readonly environment?: Readonly<Record<string, string>>;
   readonly input?: Uint8Array;
   /** Leads a process group, and signals go to all of it, as from a terminal. */
@@ -155,7 +156,7 @@ export class Program {
 
 /** Starts `memdb` with `words`. */
 export function startMemDb(t: Teardown, words: readonly string[], options: StartOptions): Program {
-  return new Program(t, memdb, words, options);
+  return new Program(t, join(options.checkout ?? repository, 'bin/memdb.js'), words, options);
 }
 
 /** Commands that send requests to a cluster. */

@@ -16,6 +16,7 @@ export interface NodePlace {
   readonly dataDir?: string;
   readonly environment?: Readonly<Record<string, string>>;
   readonly through?: readonly string[];
+  readonly checkout?: string;
 }
 
 export interface RealClusterOptions {
@@ -33,6 +34,8 @@ export interface RealClusterOptions {
 /** One node as a process that can be ended and started again. */
 export class RealServer {
   readonly configFile: string;
+  /** The built checkout from which it starts next, if not this one. */
+  checkout: string | undefined;
   readonly #t: Teardown;
   readonly #place: NodePlace;
   #program: Program | undefined;
@@ -41,6 +44,7 @@ export class RealServer {
     this.#t = t;
     this.configFile = configFile;
     this.#place = place;
+    this.checkout = place.checkout;
   }
 
   get program(): Program {
@@ -53,6 +57,7 @@ export class RealServer {
     const { environment, through } = this.#place;
     this.#program = startMemDb(this.#t, ['server', '--config', this.configFile], {
       directory: '/',
+      checkout: this.checkout,
       ...(environment === undefined ? {} : { environment }),
       ...(through === undefined ? {} : { through }),
     });

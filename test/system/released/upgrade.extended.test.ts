@@ -1,0 +1,74 @@
+import { join } from 'node:path';
+import { type Client, MemDbError } from '@memdb/client';
+import { formatOf } from '@memdb/protocol';
+import test from 'ava';
+import { FORMAT_HIGHEST } from '../../../src/model/cluster-format.js';
+import { runMemDb, temporaryDirectory } from '../e2e/memdb-process.js';
+import { Ledger } from '../fault/ledger.js';
+import { Load } from '../fault/load.js';
+import { stopAndVerify } from '../fault/loaded.js';
+import { RealCluster } from '../fault/real-cluster.js';
+import { buildCommit, previousCommit } from './previous-release.js';
+
+const EVERY_KIND = ['plain', 'serial', 7n, 'field', 'atomic'];
+
+async function writeEveryKind(db: Client): Promise<void> {
+  await db.set('plain', 'plain', { ttlMs: 3_600_000 });
+  await db.cas('serial', undefined, 'serial');
+  await db.counter('counter').add(7n, { consistency: 'quorum' });
+  await db.hash('hash').set('name', 'field');
+  await db.database(16).set('atomic', 'atomic');
+}
+
+function readEveryKind(db: Client): Promise<unknown[]> {
+  const [counter, hash] = [db.counter('counter'), db.hash('hash')];
+  return Promise.all([
+    db.get('plain'),
+    db.get('serial'),
+    counter.get(),
+    hash.get('name'),
+    db.database(16).get('atomic'),
+  ]);
+}
+
+test("the previous release's cluster is upgraded under the load of its client, and its backup is restored", async (t) => {
+  t.timeout(20 * 60_000, 'the previous release is built');
+  const checkout = buildCommit(t, previousCommit());
+  if (checkout === undefined) {
+    t.log(`skipped: git is not installed, or this checkout lacks commit ${previousCommit()}`);
+    t.pass();
+    return;
+  }
+  const old = await import(join(checkout, 'clients/typescript/dist/index.js'));
+  // The load tells a failed call from a fault of the test by this class.
+  Object.setPrototypeOf(old.MemDbError.prototype, MemDbError.prototype);
+  const cluster = await RealCluster.start(t, { nodes: 3, place: () => ({ checkout }) });
+  const client: Client = await old.connect(cluster.url('client'), { timeoutMs: 20_000 });
+  t.teardown(() => client.close());
+  const directory = temporaryDirectory(t);
+  const memdb = async (on: RealCluster, words: string[], options = {}): Promise<void> => {
+    const ended = await runMemDb(t, words, { directory, environment: { MEMDB_URL: on.url('admin') }, ...options });
+    t.is(ended.code, 0, ended.stderr);
+  };
+  await writeEveryKind(client);
+  await memdb(cluster, ['backup', 'backup'], { checkout });
+
+  const ledger = new Ledger();
+  const load = new Load(t, client, ledger);
+  const admin = await cluster.connect({ role: 'admin', timeoutMs: 20_000 });
+  for (const node of cluster.nodes) {
+    await load.more('acknowledged', 500);
+    node.program.signal('SIGTERM');
+    await node.program.ended;
+    node.checkout = undefined;
+    await node.start();
+  }
+  while (formatOf(await admin.admin.topology()) !== FORMAT_HIGHEST) await load.more('acknowledged', 100);
+  await memdb(cluster, ['rebalance', '--yes']);
+  await stopAndVerify(t, { client, ledger, load });
+  t.deepEqual(await readEveryKind(client), EVERY_KIND);
+
+  const fresh = await RealCluster.start(t, { nodes: 1 });
+  await memdb(fresh, ['restore', 'backup']);
+  t.deepEqual(await readEveryKind(await fresh.connect({ timeoutMs: 20_000 })), EVERY_KIND);
+});
