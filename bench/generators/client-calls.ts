@@ -26,6 +26,11 @@ export const CLIENT_CALLS: Readonly<Record<string, (db: ClientLibrary, keys: rea
     store: (key) => db.set(keys[key], VALUE),
     call: async (key) => assert.equal((await db.quorumGet(keys[key])).value?.length, VALUE.length),
   }),
+  mixed: (db, keys) => ({
+    store: (key) => db.set(keys[key], VALUE),
+    call: async (key) =>
+      Math.random() < 0.5 ? db.set(keys[key], VALUE) : assert.equal(await db.get(keys[key]), VALUE),
+  }),
   cas: (db, keys) => {
     const held = new Array<string | undefined>(keys.length);
     return repeated(async (key) => {

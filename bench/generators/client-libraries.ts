@@ -1,3 +1,4 @@
+import { join } from 'node:path';
 import type { ChainableCommander } from 'ioredis';
 
 /** The calls of MemDB's client that are measured. The usual clients of its peers take the same shape. */
@@ -15,9 +16,12 @@ export type LibraryName = 'memdb' | 'ioredis' | 'etcd3';
 const TIMEOUT_MS = 30_000;
 
 /** Loads only the library that is measured. */
-export async function openLibrary(name: LibraryName, url: string): Promise<ClientLibrary> {
-  if (name === 'memdb') return await (await import('@memdb/client')).connect(url, { timeoutMs: TIMEOUT_MS });
-  return await (name === 'ioredis' ? openValkey(url) : openEtcd(url));
+export async function openLibrary(name: LibraryName, url: string, checkout?: string): Promise<ClientLibrary> {
+  if (name !== 'memdb') return await (name === 'ioredis' ? openValkey(url) : openEtcd(url));
+  const { connect }: typeof import('@memdb/client') = await import(
+    checkout === undefined ? '@memdb/client' : join(checkout, 'clients/typescript/dist/index.js')
+  );
+  return await connect(url, { timeoutMs: TIMEOUT_MS, connectTimeoutMs: TIMEOUT_MS });
 }
 
 /** `WAITAOF` blocks its connection, so the writes of one turn of the event loop share a pipeline with one at its end. */

@@ -1,6 +1,6 @@
 import { fileURLToPath } from 'node:url';
 import { type Child, type ChildOptions, type Children, logTail } from '../children.js';
-import type { Answer, Credentials, Job, RunResult, ScaleSetup } from './jobs.js';
+import type { Answer, CallsSetup, Credentials, Job, RunResult, ScaleSetup } from './jobs.js';
 import { redisPassword } from './redis-opening.js';
 
 /** Jobs that say what they found. */
@@ -11,6 +11,7 @@ const PIPELINE_FILE = fileURLToPath(new URL('./pipeline-process.js', import.meta
 const GROUP_FILE = fileURLToPath(new URL('./group-process.js', import.meta.url));
 const BULLMQ_FILE = fileURLToPath(new URL('./bullmq-process.js', import.meta.url));
 const CLIENT_FILE = fileURLToPath(new URL('./client-process.js', import.meta.url));
+const CALLS_FILE = fileURLToPath(new URL('./calls-process.js', import.meta.url));
 const SCALE_FILE = fileURLToPath(new URL('./scale-process.js', import.meta.url));
 const COORDINATION_FILE = fileURLToPath(new URL('./coordination-process.js', import.meta.url));
 
@@ -77,6 +78,11 @@ export function startCoordination(
 /** A process that spreads a load over several clusters. */
 export function startScaleLoad(children: Children, setup: ScaleSetup): GeneratorHandle {
   return new GeneratorHandle(children, setup.load, [SCALE_FILE], { env: { MEMDB_BENCH_SETUP: JSON.stringify(setup) } });
+}
+
+/** A process with the callers of a client library. */
+export function startCalls(children: Children, setup: CallsSetup): GeneratorHandle {
+  return new GeneratorHandle(children, setup.call, [CALLS_FILE], { env: { MEMDB_BENCH_SETUP: JSON.stringify(setup) } });
 }
 
 /** The harness's end of a process that loads a server. */

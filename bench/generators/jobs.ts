@@ -42,14 +42,28 @@ export interface ScaleSetup {
   readonly load: string;
   readonly firstKey: number;
   readonly processes: number;
-  /** What makes the calls of a client's load; by default MemDB's client. */
-  readonly library?: LibraryName;
   /** Under a load of Redis commands, only MemDB has a URL and a password. */
   readonly clusters: readonly {
     readonly url?: string;
     readonly password?: string;
     readonly redisPorts: readonly number[];
   }[];
+}
+
+/** Callers of a client library. */
+export interface CallsSetup {
+  readonly library: LibraryName;
+  readonly url: string;
+  /** The built checkout whose client of MemDB is used, if not this one. */
+  readonly checkout?: string | undefined;
+  /** A key of `CLIENT_CALLS`. */
+  readonly call: string;
+  readonly firstKey: number;
+  readonly callers: number;
+  /** Among how many clients the callers are divided. */
+  readonly clients: number;
+  /** Whether each call is made from a callback of its own, as in a web server. */
+  readonly isApart: boolean;
 }
 
 /** What the harness asks of a generator process, one at a time. */
@@ -86,6 +100,8 @@ export interface RunResult extends CpuTimes {
   readonly mismatches: number;
   /** Of a closed loop at depth 1, and the pipelines of a load. */
   readonly latency: Percentiles | undefined;
+  /** TCP segments with data. */
+  readonly messages?: number;
   readonly latenciesMs?: readonly number[];
 }
 

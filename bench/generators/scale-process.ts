@@ -19,13 +19,7 @@ const CLIENT_KEYS_PER_PROCESS = 5000;
 type Run = (depth: number, seconds: number) => Promise<number>;
 type Cluster = ScaleSetup['clusters'][number];
 
-const {
-  load,
-  firstKey,
-  processes,
-  clusters,
-  library = 'memdb',
-}: ScaleSetup = JSON.parse(process.env.MEMDB_BENCH_SETUP ?? '');
+const { load, firstKey, processes, clusters }: ScaleSetup = JSON.parse(process.env.MEMDB_BENCH_SETUP ?? '');
 const connections = CONNECTIONS_PER_PROCESS * processes;
 
 /** Each caller uses keys of all clusters, as it uses keys of all copysets in one cluster. */
@@ -33,7 +27,7 @@ async function openClients(): Promise<Run> {
   const length = CLIENT_KEYS_PER_PROCESS * processes * clusters.length;
   const keys = Array.from({ length }, (_, at) => keyText(firstKey + at));
   const calls = await Promise.all(
-    clusters.map(async ({ url = '' }) => CLIENT_CALLS[load](await openLibrary(library, url), keys)),
+    clusters.map(async ({ url = '' }) => CLIENT_CALLS[load](await openLibrary('memdb', url), keys)),
   );
   const callsOfKey = keys.map((key) => calls[slotOfKey(key) % calls.length]);
   const store = (key: number): Promise<unknown> => callsOfKey[key].store(key);

@@ -1,6 +1,9 @@
 import { randomBytes } from 'node:crypto';
-import { rmSync, writeFileSync } from 'node:fs';
+import { readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { get, type IncomingMessage } from 'node:http';
+import { get as getOverTls } from 'node:https';
 import { delimiter, dirname, join } from 'node:path';
+import { text as textOf } from 'node:stream/consumers';
 import { fileURLToPath } from 'node:url';
 import { type Child, type Children, freePort, freePorts, SERVER_CORE, untilReady } from '../children.js';
 import type { Distance } from '../distance.js';
@@ -38,9 +41,11 @@ interface MemdbOptions {
   /** Given the ports of all nodes, returns what each has of its own. */
   readonly setUp?: (ports: readonly number[]) => Promise<readonly OwnSetup[]>;
   readonly environment?: Readonly<Record<string, string>>;
+  /** The file of the authority, if the nodes are set up with TLS. */
+  readonly ca?: string;
 }
 
-export interface MemdbPeer extends Peer {
+export interface MemdbPeer extends Peer, Pick<MemdbOptions, 'ca'> {
   readonly httpPorts: readonly number[];
   /** Where clients of Redis connect. */
   readonly redisPorts: readonly number[];
@@ -98,14 +103,15 @@ export async function startMemdb(children: Children, options: MemdbOptions): Pro
   };
   const running = Array.from({ length: options.nodes }, (_, index) => launch(index));
   for (let index = 0; index < running.length; index++) {
-    await untilReady(running[index], () => isReady(httpPorts[index]));
+    await untilReady(running[index], () => isReady(httpPorts[index], options.ca));
   }
   const urlOf = ({ keyId, secret }: Credentials): string =>
     `memdb://${keyId}:${secret}@${ports
       .slice(0, options.nodes)
       .map((port) => `127.0.0.1:${port}`)
-      .join(',')}/`;
+      .join(',')}/${options.ca === undefined ? '' : `?ca=${options.ca}`}`;
   return {
+    ...(options.ca !== undefined && { ca: options.ca }),
     ports,
     httpPorts,
     redisPorts,
@@ -137,9 +143,10 @@ export async function withMemdb<Result>(
 }
 
 /** A figure of a node's `/metrics`. @throws Error when it has none of that name. */
-export async function memdbMetric(httpPort: number, name: string): Promise<number> {
-  const response = await fetch(`http://127.0.0.1:${httpPort}/metrics`, { headers: { connection: 'close' } });
-  const lines = (await response.text()).split('\n').filter((line) => line.startsWith(name));
+export async function memdbMetric(httpPort: number, name: string, ca?: string): Promise<number> {
+  const lines = (await textOf(await getPage(httpPort, '/metrics', ca)))
+    .split('\n')
+    .filter((line) => line.startsWith(name));
   const values = lines
     .filter((line) => /^[\s{]/.test(line.slice(name.length)))
     .map((line) => Number(line.split(' ').pop()));
@@ -147,14 +154,21 @@ export async function memdbMetric(httpPort: number, name: string): Promise<numbe
   return values.reduce((sum, value) => sum + value, 0);
 }
 
-export async function isReady(httpPort: number): Promise<boolean> {
+export async function isReady(httpPort: number, ca?: string): Promise<boolean> {
   try {
-    const response = await fetch(`http://127.0.0.1:${httpPort}/readyz`, { headers: { connection: 'close' } });
-    await response.arrayBuffer();
-    return response.ok;
+    return (await getPage(httpPort, '/readyz', ca)).resume().statusCode === 200;
   } catch {
     return false;
   }
+}
+
+function getPage(port: number, path: string, ca: string | undefined): Promise<IncomingMessage> {
+  const options = { host: '127.0.0.1', port, path, agent: false };
+  return new Promise((resolve, reject) => {
+    const request =
+      ca === undefined ? get(options, resolve) : getOverTls({ ...options, ca: readFileSync(ca) }, resolve);
+    request.on('error', reject);
+  });
 }
 
 /** As a user starts it; a profile is asked of the runtime, which then has to be started by name. */

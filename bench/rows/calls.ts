@@ -1,57 +1,145 @@
 import { chosen } from '../choices.js';
-import type { Context, Part } from '../context.js';
-import type { LibraryName } from '../generators/client-libraries.js';
-import { startScaleLoad } from '../generators/generator-handle.js';
+import { attempt, type Context, OTHER, type Part, profileFolder } from '../context.js';
+import { startCalls } from '../generators/generator-handle.js';
+import type { CallsSetup, RunResult } from '../generators/jobs.js';
+import { createApplication } from '../peers/application.js';
 import { startEtcd } from '../peers/etcd.js';
+import { type MemdbPeer, memdbMetric, startMemdb } from '../peers/memdb.js';
+import type { Peer } from '../peers/peer.js';
+import { tlsSettings } from '../peers/tls.js';
 import { startReplicatedValkey } from '../peers/valkey.js';
-import { onThreeNodes } from './pipelines.js';
-import { alternate, closedLoop, WARM_SECONDS } from './rounds.js';
-import { rowOfRounds } from './row.js';
+import { aligned } from '../report.js';
+import { spread } from '../statistics.js';
+import { closedLoop, type Side, WARM_SECONDS } from './rounds.js';
+import { atLeast, rowOfRounds } from './row.js';
 
-const CHOICES = { loads: ['set', 'quorum-get', 'cas', 'add'] };
-/** The generator runs sixteen times as many callers. */
-const DEPTH = 4;
+type Shape = Pick<CallsSetup, 'call'> & Partial<Pick<CallsSetup, 'callers' | 'clients' | 'isApart'>>;
+
+/** By its name: a load, and the least multiple of Valkey's rate that it is to reach. */
+const LOADS: Readonly<Record<string, readonly [shape: Shape, least?: number]>> = {
+  set: [{ call: 'set' }, 2],
+  'web-set': [{ call: 'set', isApart: true }, 2],
+  cas: [{ call: 'cas' }, 1.6],
+  add: [{ call: 'add' }, 1.2],
+  get: [{ call: 'get' }, 1],
+  'quorum-get': [{ call: 'quorum-get' }, 0.8],
+  mixed: [{ call: 'mixed' }],
+  'lone-set': [{ call: 'set', callers: 1 }],
+  'lone-get': [{ call: 'get', callers: 1 }],
+  'clients-set': [{ call: 'set', clients: 64 }],
+  'clients-get': [{ call: 'get', clients: 64 }],
+  'crowd-cas': [{ call: 'cas', callers: 3000, clients: 3 }],
+  'crowd-get': [{ call: 'get', callers: 3000, clients: 3 }],
+};
+const CHOICES = { loads: Object.keys(LOADS), peers: ['valkey', 'etcd', 'application', 'tls'] };
+const CALLERS = 64;
 const COMPILED_SECONDS = 15;
-/** Each load has so many key numbers to itself. */
-const KEYS_OF_LOAD = 1_000_000;
+/** Each load and store has so many key numbers to itself. */
+const KEYS_OF_LOAD = 100_000;
 
-interface Store {
+interface Store extends Pick<CallsSetup, 'library' | 'url' | 'checkout'> {
   readonly name: string;
-  readonly library: LibraryName;
-  readonly url: string;
-  readonly pids: readonly number[];
+  readonly peer: Peer | MemdbPeer;
 }
 
+/** A round, and the syncs of MemDB's nodes in it. */
+type Round = RunResult & { readonly syncs: number };
+
 export const calls: Part = {
-  about: 'the TypeScript client on three nodes, beside ioredis on a durable Valkey and etcd3 on etcd',
+  about:
+    'the TypeScript client on three nodes, beside ioredis on a durable Valkey, etcd3 on etcd, an application and TLS',
   choices: CHOICES,
+  takesOther: true,
   async measure(context) {
-    const [valkey, etcd] = [await startReplicatedValkey(context.children), await startEtcd(context.children)];
-    await onThreeNodes(context, 'calls', undefined, async ({ url, pids }) => {
-      const stores: Store[] = [
-        { name: 'MemDB', library: 'memdb', url, pids },
-        { name: 'Valkey', library: 'ioredis', url: `redis://127.0.0.1:${valkey.ports[0]}`, pids: valkey.pids },
-        { name: 'etcd', library: 'etcd3', url: etcd.ports.map((port) => `127.0.0.1:${port}`).join(), pids: etcd.pids },
-      ];
-      for (const load of chosen(context.options.choices, CHOICES, 'loads')) {
-        const able = stores.filter(({ name }) => name !== 'etcd' || load !== 'add');
-        await measureLoad(context, load, able);
-      }
-    });
-    for (const peer of [valkey, etcd]) await peer.stop();
+    const stores = await startStores(context);
+    const counts = [['for 64 calls', '', 'messages', 'syncs']];
+    for (const load of chosen(context.options.choices, CHOICES, 'loads')) {
+      const able = stores.filter(({ library }) => library !== 'etcd3' || load !== 'add');
+      await attempt(context, load, async () => void counts.push(...(await measureLoad(context, load, able))));
+    }
+    context.notes.push('', ...aligned(counts), 'messages are the TCP segments of the whole network namespace');
+    for (const peer of new Set(stores.map((store) => store.peer))) await peer.stop();
   },
 };
 
-async function measureLoad(context: Context, load: string, stores: readonly Store[]): Promise<void> {
-  const { warmSeconds = COMPILED_SECONDS } = context.options;
-  const firstKey = KEYS_OF_LOAD * CHOICES.loads.indexOf(load);
+/** MemDB comes first, and the others are its peers. */
+async function startStores(context: Context): Promise<Store[]> {
+  const { children, options } = context;
+  const peers = chosen(options.choices, CHOICES, 'peers');
+  const three = { durability: 'sync', nodes: 3, profileDirectory: undefined } as const;
+  const memdb = await startMemdb(children, { ...three, profileDirectory: profileFolder(context, 'calls') });
+  const stores: Store[] = [{ name: 'MemDB', library: 'memdb', url: memdb.url, peer: memdb }];
+  if (peers.includes('valkey')) {
+    const peer = await startReplicatedValkey(children);
+    stores.push({ name: 'Valkey', library: 'ioredis', url: `redis://127.0.0.1:${peer.ports[0]}`, peer });
+  }
+  if (peers.includes('etcd')) {
+    const peer = await startEtcd(children);
+    stores.push({ name: 'etcd', library: 'etcd3', url: peer.ports.map((port) => `127.0.0.1:${port}`).join(), peer });
+  }
+  if (peers.includes('application')) {
+    const peer = await startMemdb(children, three);
+    stores.push({
+      name: 'MemDB in an application',
+      library: 'memdb',
+      url: (await createApplication(peer)).clientUrl,
+      peer,
+    });
+  }
+  if (peers.includes('tls')) {
+    const settings = await tlsSettings(children);
+    const setUp = async (ports: readonly number[]) => ports.map(() => ({ settings, environment: {} }));
+    const peer = await startMemdb(children, { ...three, setUp, ca: settings['tls.ca'] });
+    stores.push({ name: 'MemDB with TLS', library: 'memdb', url: peer.url, peer });
+  }
+  const checkout = options.otherCheckout;
+  if (checkout !== undefined) {
+    const peer = await startMemdb(children, { ...three, checkout });
+    stores.push({ name: OTHER, library: 'memdb', url: peer.url, checkout, peer });
+  }
+  return stores;
+}
+
+/** Adds the rows of a load, and returns its counts. */
+async function measureLoad(context: Context, load: string, stores: readonly Store[]): Promise<string[][]> {
+  const { warmSeconds = COMPILED_SECONDS, rounds, seconds } = context.options;
+  const [shape, least] = LOADS[load];
+  const common = { callers: CALLERS, clients: 1, isApart: false, firstKey: KEYS_OF_LOAD * CHOICES.loads.indexOf(load) };
   context.progress(load);
-  const sides = stores.map(({ library, url, pids }) => {
-    const setup = { load, library, firstKey, processes: 1, clusters: [{ url, redisPorts: [] }] };
-    return { pids, generator: startScaleLoad(context.children, setup) };
+  const sides = stores.map(({ library, url, checkout, peer }): Side => {
+    const generator = startCalls(context.children, { ...common, ...shape, library, url, checkout });
+    return { pids: peer.pids, generator };
   });
-  await closedLoop(sides[0], DEPTH, warmSeconds);
-  const [memdb, ...others] = await alternate(context, sides, DEPTH, Math.min(warmSeconds, WARM_SECONDS));
-  for (const [at, peer] of others.entries()) context.rows.push(rowOfRounds(load, stores[at + 1].name, { memdb, peer }));
+  for (const [at, side] of sides.entries())
+    await closedLoop(side, 1, stores[at].library === 'memdb' ? warmSeconds : Math.min(warmSeconds, WARM_SECONDS));
+  const results = sides.map((): Round[] => []);
+  for (let round = 0; round < rounds; round++)
+    for (const [at, side] of sides.entries()) {
+      const before = await syncsOf(stores[at]);
+      results[at].push({ ...(await closedLoop(side, 1, seconds)), syncs: (await syncsOf(stores[at])) - before });
+    }
   for (const { generator } of sides) await generator.stop();
+  const [memdb, ...others] = results;
+  for (const [at, peer] of others.entries()) {
+    const { name, library } = stores[at + 1];
+    const target = library === 'ioredis' && least !== undefined ? atLeast(least) : undefined;
+    context.rows.push(rowOfRounds(target ? load : `${load} / ${name}`, name, { memdb, peer }, target));
+  }
+  return results.map((all, at) => [
+    load,
+    stores[at].name,
+    ...(['messages', 'syncs'] as const).map((count) => {
+      const { median } = spread(all.map((round) => (CALLERS * (round[count] ?? 0)) / round.operations));
+      return Number.isNaN(median) ? 'unknown' : median.toFixed(1);
+    }),
+  ]);
+}
+
+/** Only MemDB counts them. */
+async function syncsOf({ peer }: Store): Promise<number> {
+  if (!('httpPorts' in peer)) return Number.NaN;
+  const counts = await Promise.all(
+    peer.httpPorts.map((port) => memdbMetric(port, 'memdb_log_sync_seconds_count', peer.ca)),
+  );
+  return counts.reduce((sum, count) => sum + count);
 }

@@ -14,7 +14,7 @@ test('bench: command-line options select the cases to run, and unsupported ones 
   t.throws(() => parseOptions(['workloads', '--depths', '2']), { message: '--depths of workloads are 1, 16, not "2"' });
   t.throws(() => parseOptions(['speed', '--loads', 'lock']), { message: 'speed takes no --loads' });
   t.throws(() => parseOptions(['cas', '--one-entry']), { message: 'only workloads takes --one-entry' });
-  t.throws(() => parseOptions(['cas', '--other', '.']), { message: /^only workloads, .* take --other$/ });
+  t.throws(() => parseOptions(['cas', '--other', '.']), { message: /^only calls, workloads, .* take --other$/ });
 });
 
 /** Ten minutes of load. Only the disk of the second node follows `disk`. */

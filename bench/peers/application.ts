@@ -1,0 +1,16 @@
+import { execFile } from 'node:child_process';
+import { promisify } from 'node:util';
+import { commandFor, type MemdbPeer } from './memdb.js';
+
+export interface Application {
+  readonly clientUrl: string;
+  readonly redisUrl: string;
+}
+
+/** Makes an application with a limit that no benchmark reaches. */
+export async function createApplication({ adminUrl }: MemdbPeer, checkout?: string): Promise<Application> {
+  const [command] = commandFor(undefined, checkout);
+  const words = ['app', 'create', 'bench', '--memory', '256MiB', '--json'];
+  const { stdout } = await promisify(execFile)(command, words, { env: { ...process.env, MEMDB_URL: adminUrl } });
+  return JSON.parse(stdout);
+}
