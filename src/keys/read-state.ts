@@ -28,7 +28,8 @@ interface ReplicaAnswer {
   readonly kind: number;
   readonly counter: number;
   readonly stampNode: number;
-  readonly value: Uint8Array | undefined;
+  /** A copy of a value that is not the newest. The read itself holds the newest. */
+  value: Uint8Array | undefined;
   /** When the value expires; 0 for never. */
   readonly expiresAtMs: number;
 }
@@ -161,17 +162,19 @@ export class KeyRead extends QuorumRead {
     const { kind, counter, node, expiresAtMs, bytes, start, length } = reported;
     const bit = 1 << at;
     this.answered |= bit;
+    let order = 0;
     if (kind === VersionKind.never) {
       this.#replicasWithoutKeyMask |= bit;
       this.#watermarkCounters[at] = counter;
       this.#watermarkNodes[at] = node;
     } else {
       // Any version replaces a mere purge watermark here; `#applyPurgeWatermarks` compares the two afterwards.
-      const order =
+      order =
         this.kind === VersionKind.never
           ? 1
           : compareVersions(counter, node, recordKindOf(kind), this.counter, this.node, recordKindOf(this.kind));
       if (order > 0) {
+        this.#copyValueToAnswers();
         this.counter = counter;
         this.node = node;
         this.kind = kind;
@@ -181,19 +184,31 @@ export class KeyRead extends QuorumRead {
         this.value.set(bytes, reported.view, start, length);
       } else if (order === 0) this.holders |= bit;
     }
+    if (this.answers !== undefined) {
+      const value = order < 0 && kind === VersionKind.value ? this.#copyOf(bytes, start, length) : undefined;
+      this.answers.push({ node: this.set.members[at], kind, counter, stampNode: node, value, expiresAtMs });
+    }
     if (this.#replicasWithoutKeyMask !== 0) this.#applyPurgeWatermarks();
+  }
+
+  /** Lists the replica at index `at` with the answer of this node, which a read records before any other. */
+  recordSameAsLocal(at: number): void {
     if (this.answers === undefined) return;
-    const value = kind === VersionKind.value ? briefCopy(bytes, start, start + length) : undefined;
+    const { kind, counter, stampNode, value, expiresAtMs } = this.answers[0];
+    this.answers.push({ node: this.set.members[at], kind, counter, stampNode, value, expiresAtMs });
+  }
+
+  /** Called before the newest version is superseded. */
+  #copyValueToAnswers(): void {
+    if (this.answers === undefined || this.kind !== VersionKind.value) return;
+    const copy = this.#copyOf(this.value.bytes, 0, this.value.length);
+    for (const answer of this.answers) if (answer.kind === VersionKind.value) answer.value ??= copy;
+  }
+
+  #copyOf(bytes: Uint8Array, start: number, length: number): Uint8Array {
     this.#answerBytes += length;
     this.#memory.bytes += length;
-    this.answers.push({
-      node: this.set.members[at],
-      kind,
-      counter,
-      stampNode: node,
-      value,
-      expiresAtMs,
-    });
+    return briefCopy(bytes, start, start + length);
   }
 
   #releaseReplicaAnswers(): void {
@@ -230,6 +245,7 @@ export class KeyRead extends QuorumRead {
       // This very version was purged, since it had expired. Replicas that still hold it need no repair.
       this.#isNewestVersionPurged = true;
     } else if (this.kind === VersionKind.value && above >= 0) {
+      this.#copyValueToAnswers();
       this.kind = VersionKind.tombstone;
       this.counter = top;
       this.node = topNode;

@@ -128,8 +128,7 @@ export class KeyReads extends QuorumReads<KeyRead> {
       this.#startFastPathPaxosRead(read);
       return;
     }
-    // A `quorumGet` shows each answer, so its replicas must not abbreviate theirs to `same`.
-    const isCompared = has && found.durable && read.opcode !== Opcode.quorumGet;
+    const isCompared = has && found.durable;
     read.localCounter = isCompared ? found.counter : 0;
     read.localNode = isCompared ? found.node : 0;
     read.localKind = isCompared ? found.kind : RecordKind.value;
@@ -203,6 +202,7 @@ export class KeyReads extends QuorumReads<KeyRead> {
       // first. All that matters is whether the replica holds the result, or a newer version.
       const kind = reported.kind === VersionKind.same ? read.localKind : recordKindOf(reported.kind);
       read.answered |= 1 << at;
+      if (!read.isRepairing) read.recordSameAsLocal(at);
       if (read.isAtLeastNewestVersion(reported.counter, reported.node, kind)) read.holders |= 1 << at;
       return;
     }

@@ -274,7 +274,8 @@ export class Replies {
       this.error(target, Opcode.quorumGet, correlation, saturation);
       return;
     }
-    const returnedExpiry = { ...reply, expiresAtMs: expiryToIncludeInReply(target, reply.expiresAtMs) };
+    const expiresAtMs = expiryToIncludeInReply(target, reply.expiresAtMs);
+    const returnedExpiry = expiresAtMs === reply.expiresAtMs ? reply : { ...reply, expiresAtMs };
     writeQuorumGetReply(target.out, correlation, this.#lamport.current, this.#epoch(), returnedExpiry);
     target.inflight--;
     this.#scheduleFlush(target);

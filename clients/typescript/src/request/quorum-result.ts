@@ -65,9 +65,16 @@ export function readVersion(bytes: Uint8Array, view: DataView, frame: number, en
 /** Reads the quorumGet reply `bytes[frame, end)`. Throws ProtocolError. */
 export function readQuorumResult(bytes: Uint8Array, view: DataView, frame: number, end: number): QuorumGetResult {
   const reply = decodeQuorumGetReply(bytes, view, frame, end);
-  const mostUpToDate = versionOf(reply.value, reply.stamp, reply.expiresAtMs);
+  const { value: content, stamp, agreed, expiresAtMs } = reply;
+  // V8 builds objects with a getter or a spread in its runtime, at many times the cost.
+  const value = content === undefined ? undefined : textOf(content);
+  const mostUpToDate = { value, bytes: content, stamp };
   const responses = reply.responses.map((response) => responseOf(response, mostUpToDate));
-  return { ...mostUpToDate, mostUpToDate, responses, agreed: reply.agreed };
+  const result = { value, bytes: content, stamp, mostUpToDate, responses, agreed };
+  if (expiresAtMs === 0) return result;
+  const expiry = { expiresAt: new Date(expiresAtMs) };
+  Object.assign(mostUpToDate, expiry);
+  return Object.assign(result, expiry);
 }
 
 function responseOf(response: QuorumGetResponse, newest: Version): ReplicaResponse {
