@@ -24,12 +24,12 @@ function warn(message: string): void {
 }
 
 function createTimers(): Timers {
-  const { setTimeout, clearTimeout, nextTick } = REAL_TIME;
+  const { setTimeout, clearTimeout, setImmediate } = REAL_TIME;
   return {
     start: (delayMs: number, callback: () => void): Timer => setTimeout(callback, delayMs) as unknown as Timer,
     stop: (timer: Timer): void => clearTimeout(timer as unknown as NodeJS.Timeout),
-    // Runs after the current callback and the promise reactions queued so far, so one turn's requests leave together.
-    endOfTurn: (callback: () => void): void => nextTick(callback),
+    // Runs after all ready sockets have been read, so the requests of all their callbacks leave together.
+    endOfTurn: (callback: () => void): void => setImmediate(callback),
   };
 }
 

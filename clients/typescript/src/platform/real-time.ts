@@ -7,11 +7,7 @@ export interface RealTime {
   readonly setTimeout: typeof setTimeout;
   readonly clearTimeout: typeof clearTimeout;
   readonly setImmediate: (callback: () => void) => void;
-  readonly nextTick: (callback: () => void) => void;
 }
-
-/** Jest may have faked it before the client is loaded. Its fakes have a clock, or are mock functions. */
-const isNextTickFaked: boolean = 'clock' in process.nextTick || 'mock' in process.nextTick;
 
 /**
  * Node's own clocks and timers. A test that fakes its timers still talks to a real cluster, and jsdom has no `setImmediate`. So they
@@ -23,5 +19,4 @@ export const REAL_TIME: RealTime = {
   setTimeout,
   clearTimeout,
   setImmediate,
-  nextTick: isNextTickFaked ? setImmediate : process.nextTick,
 };
