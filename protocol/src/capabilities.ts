@@ -81,6 +81,8 @@ const FIRST_FORMATS = {
   streamLags: 7,
   /** A serial add can have a maximum. */
   boundedAdds: 7,
+  /** Partitions with the same replicas list them in one order, and their chores follow another. */
+  oneOrder: 7,
 } as const;
 
 export type Capabilities = Readonly<Record<keyof typeof FIRST_FORMATS, boolean>>;

@@ -255,7 +255,9 @@ export * from './tls-failure.js';
 export {
   copiesLost,
   formatOf,
+  isBalanced,
   isTakenUp,
+  keepsOneOrder,
   type NodeStanding,
   operatorSettingsOf,
   type PlacementKind,

@@ -1,4 +1,5 @@
 import type { WireApplications } from './applications.js';
+import { capabilitiesOf } from './capabilities.js';
 import type { WireRequest } from './change-request.js';
 import type { WireSetting } from './database-settings.js';
 
@@ -138,7 +139,7 @@ export function isTakenUp(topology: WireTopology, request: WireRequest): boolean
       return factor === request.replicationFactor;
     }
     case 'rebalance':
-      return pending === undefined ? placementOf(topology) === 'copysets' : placementOf(topology) !== 'scattered';
+      return pending === undefined ? isBalanced(topology) : placementOf(topology) !== 'scattered';
     case 'set':
       return topology.settings.find(({ name }) => name === request.name)?.value === request.value;
     case 'application':
@@ -200,10 +201,12 @@ export const PLACEMENT_SETTING = 'placement';
 
 /** The setting that counts the finished steps of the pending reconfiguration. It is absent from the last step on. */
 export const STEPS_SETTING = 'placement.steps';
+/** Set if partitions with the same replicas are to list them in one order. */
+export const ORDER_SETTING = 'placement.order';
 
 /** The settings that an operator has set, without those in which the cluster keeps its own state. */
 export function operatorSettingsOf({ settings }: Pick<WireTopology, 'settings'>): WireTopology['settings'] {
-  const own = [FORMAT_SETTING, PLACEMENT_SETTING, STEPS_SETTING, EARLIER_REPLICA_COUNT_SETTING];
+  const own = [FORMAT_SETTING, PLACEMENT_SETTING, STEPS_SETTING, ORDER_SETTING, EARLIER_REPLICA_COUNT_SETTING];
   return settings.filter(({ name }) => !own.includes(name));
 }
 
@@ -215,6 +218,23 @@ export function operatorSettingsOf({ settings }: Pick<WireTopology, 'settings'>)
  * - `partial`: copysets, but the last step of a reconfiguration is still to come, or was aborted.
  */
 export type PlacementKind = 'scattered' | 'adopting' | 'partial' | 'copysets';
+
+/** Whether a rebalance has nothing to do: the data is in copysets, and the same replicas have one order if the format allows that. */
+export function isBalanced(topology: Pick<WireTopology, 'settings' | 'owners' | 'replicas'>): boolean {
+  const { owners, replicas } = topology;
+  if (placementOf(topology) !== 'copysets') return false;
+  if (!keepsOneOrder(topology)) return !capabilitiesOf(formatOf(topology)).oneOrder;
+  const lists = Array.from({ length: owners.length / replicas }, (_, at) =>
+    owners.slice(at * replicas, (at + 1) * replicas),
+  );
+  const orders = new Set(lists.map((list) => list.join()));
+  return orders.size === new Set(lists.map((list) => list.sort().join())).size;
+}
+
+/** Whether reconfigurations give the same replicas one order, as in a new cluster and after a rebalance. */
+export function keepsOneOrder({ settings }: Pick<WireTopology, 'settings'>): boolean {
+  return settings.some(({ name }) => name === ORDER_SETTING);
+}
 
 export function placementOf({ settings }: Pick<WireTopology, 'settings'>): PlacementKind {
   return (settings.find(({ name }) => name === PLACEMENT_SETTING)?.value ?? 'scattered') as PlacementKind;

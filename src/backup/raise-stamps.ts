@@ -29,8 +29,9 @@ export function highestCounterOf({ kind, key, value, counter }: DescribedRecord)
 /** Moves the cluster's Lamport clocks past `goal`, so that fencing tokens keep growing. */
 export async function raiseStamps(client: Client, goal: number, timeoutMs: number): Promise<void> {
   const { session } = client;
+  // Serial reads of one key all go to the same node.
   const ask = (): Promise<unknown> =>
-    client.contains(STAGING_PREFIX, { timeoutMs, consistency: 'quorum' }).catch((error: unknown) => {
+    client.contains(STAGING_PREFIX, { timeoutMs, consistency: 'serial' }).catch((error: unknown) => {
       // A node takes the counter before it checks the rights.
       if (!(error instanceof MemDbError && error.code === 'not-permitted')) throw error;
     });

@@ -43,12 +43,12 @@ export class Remover {
   }
 
   /**
-   * Whether this node is the partition's first reachable replica, and so responsible for deleting its evicted and
+   * Whether this node is the first reachable replica in the partition's order of chores, and so responsible for deleting its evicted and
    * expired non-Paxos values.
    */
   isFirstReachableReplica(partition: number): boolean {
     const { sets, self, reachable } = this.#options;
-    for (const member of sets.preference(partition)) {
+    for (const member of sets.choreOrder(partition)) {
       if (member === self) return true;
       if (reachable(member)) return false;
     }

@@ -409,7 +409,7 @@ export class Node {
       initialMembers: cluster.founders,
       waitMs: cluster.bootstrapWaitMs ?? 0,
       name: cluster.name,
-      placing: { partitions: cluster.partitions, replicationFactor: cluster.replicationFactor },
+      placing: cluster,
       format: highestAllowedFormatVersion(this.#settings.config),
       store,
       timers,

@@ -1,4 +1,5 @@
 import type { ApplicationsReport, KeyAgreement, KeysReport, ServerPart } from '@memdb/protocol';
+import type { PlacementSettings } from '../cluster/epochs/place-nodes.js';
 import type { ClusterSettings } from '../config/cluster-settings.js';
 import type { Compression, MemDbConfig } from '../config/config.js';
 import type { KeyRole, SharedKey } from '../config/key-ring.js';
@@ -20,7 +21,9 @@ import type { Departure } from './departure.js';
 export interface NodeConfig {
   readonly node: Omit<MemDbConfig['node'], 'dataDir' | 'processes'>;
   /** The cluster section of the configuration; its `format` defaults to "auto", and its `bootstrapWaitMs` to 0. */
-  readonly cluster: Omit<MemDbConfig['cluster'], 'format' | 'bootstrapWaitMs'> & Partial<MemDbConfig['cluster']>;
+  readonly cluster: Omit<MemDbConfig['cluster'], 'format' | 'bootstrapWaitMs'> &
+    Partial<MemDbConfig['cluster']> &
+    Pick<PlacementSettings, 'hasOneOrder'>;
   /** The storage section of the configuration; its `compression` defaults to off. */
   readonly storage: Omit<MemDbConfig['storage'], 'compression'> & { readonly compression?: Compression };
   readonly limits: Omit<MemDbConfig['limits'], 'scriptTimeoutMs'> & {

@@ -13,7 +13,7 @@ import type { ErrorBoundary } from '../requests/error-boundary.js';
 import { ListenFailure } from './listen-failure.js';
 import type { NodeOptions, RedisOptions } from './options.js';
 import { diskProblem, isCutOffMember, reachesMajority } from './readiness.js';
-import { shardPortOf } from './shard-map.js';
+import { replicasToName, shardPortOf } from './shard-map.js';
 import type { NodeState } from './status.js';
 
 export interface SentinelDependencies {
@@ -69,6 +69,7 @@ export class Sentinel {
         turn,
         connectionsMax,
         view: () => this.#view,
+        proposerOf: (database) => this.#proposerOf(database),
       });
   }
 
@@ -157,9 +158,19 @@ export class Sentinel {
 
   readonly #tick = (): void => {
     this.refresh();
-    if (++this.#ticks % AUTH_CHECK_TICKS === 0) this.#port?.closeUnauthorizedSessions();
+    if (++this.#ticks % AUTH_CHECK_TICKS === 0) {
+      this.#port?.closeUnauthorizedSessions();
+      // The view is the same, but the sessions note where proposers are now.
+      this.#port?.onView(this.#view);
+    }
     this.#timer = this.#wiring.ports.timers.start(TICK_MS, this.#tick, 'tick');
   };
+
+  #proposerOf(database: number): string | undefined {
+    return replicasToName(this.#node, database).find((replica) =>
+      this.#view.nodes.some(({ uuid }) => uuid === replica),
+    );
+  }
 
   #portsToAnnounce(): RedisPorts {
     const takesClients =

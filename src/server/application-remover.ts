@@ -126,7 +126,7 @@ export class ApplicationRemover {
   /** Each replica begins with the partitions in which it is first, so that few keys are deleted twice. */
   *#deleteAll(tally: ApplicationTally): Generator<number, { values: number; slots: number }> {
     const { self, sets, store, turn } = this.#options;
-    const placeIn = (partition: number): number => sets.preference(partition).indexOf(self);
+    const placeIn = (partition: number): number => sets.choreOrder(partition).indexOf(self);
     const held = [...tally.byPartition.keys()].filter((one) => tally.byPartition[one] !== 0 && placeIn(one) !== -1);
     let [values, slots] = [0, 0];
     for (const partition of held.sort((one, other) => placeIn(one) - placeIn(other))) {

@@ -56,3 +56,19 @@ test('a node that takes the place of a dead one in another copyset drops partiti
   t.is(peak, 9, 'an eighth more than its final eight partitions');
   t.deepEqual(lostKeys(), []);
 });
+
+test('memdb rebalance gives the copysets of release 0.6.0 one order, and asks nothing', async (t) => {
+  const formats = new Map([['n3', 6]]);
+  const { world, cluster, memdb, lostKeys } = running({ nodes: 3, formats }, false);
+  t.regex((await memdb('rebalance')).text, /already; nothing moves/);
+  formats.clear();
+  cluster.crash('n3', {});
+  cluster.start(['n3']);
+  cluster.awaitReady();
+  world.runUntil(() => cluster.names.every((name) => cluster.node(name).topology?.epoch === 2), world.nowMs + 20_000);
+  t.regex((await memdb('nodes')).text, /memdb rebalance/);
+  t.regex((await memdb('rebalance')).text, /one order now; nothing was copied/);
+  t.is(new Set(cluster.topology?.owners.filter((_, at) => at % 3 === 0)).size, 1);
+  t.notRegex((await memdb('nodes')).text, /memdb rebalance/);
+  t.deepEqual(lostKeys(), []);
+});

@@ -22,7 +22,7 @@ export interface SimulatedCli {
 export function running(options: SimClusterOptions, arePods = true, zones?: SimZones): SimulatedCli {
   const world = new SimWorld(1);
   if (zones !== undefined) world.network.divideInto(zones);
-  const cluster = new SimCluster(world, options);
+  const cluster = new SimCluster(world, { hasOneOrder: true, ...options });
   cluster.start();
   cluster.awaitReady(cluster.names);
   const session = new SimSession(cluster);

@@ -213,7 +213,7 @@ export const ringSchema = z
     nextOwners: z.array(z.array(z.number().int())).nullable().describe('as they will be after the pending change'),
     placement: z
       .enum(['scattered', 'adopting', 'partial', 'copysets'])
-      .describe('`copysets` once a rebalance has nothing to do'),
+      .describe('`copysets` once a rebalance has nothing to copy'),
     copysets: z.array(z.array(z.number().int())).describe('groups of nodes that share no partition with other nodes'),
     nodes: z.array(
       z.object({ number: z.number().int(), zone: z.string(), host: z.string(), state: z.string(), share: z.number() }),

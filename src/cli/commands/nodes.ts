@@ -1,5 +1,5 @@
 import type { ClusterTopology } from '@memdb/client';
-import { copysetsOf, formatOf, placementOf, processOf, serversOf, type WireNode } from '@memdb/protocol';
+import { copysetsOf, formatOf, isBalanced, placementOf, processOf, serversOf, type WireNode } from '@memdb/protocol';
 import { peerCountOf } from '@memdb/protocol/internal';
 import type { Command } from 'commander';
 import { formatBytesCompact, textTable } from '../../terminal/text-table.js';
@@ -74,6 +74,8 @@ export function registerNodesCommand(program: Command, context: CliContext): voi
         (placement === 'scattered' && nodes.length >= 2 * topology.replicas && topology.replicas > 1);
       if (couldGain && topology.pending === undefined)
         context.report.note('The data is not in copysets; memdb rebalance shows what it would copy to get there.');
+      else if (placement === 'copysets' && !isBalanced(topology) && topology.pending === undefined)
+        context.report.note('memdb rebalance would make writes faster, and copy nothing.');
     }),
   );
 }

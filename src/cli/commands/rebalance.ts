@@ -1,5 +1,4 @@
-import type { ClusterTopology } from '@memdb/client';
-import { isTakenUp, peakMemoryRefusal, placementOf } from '@memdb/protocol';
+import { isBalanced, isTakenUp, peakMemoryRefusal, placementOf } from '@memdb/protocol';
 import type { Command } from 'commander';
 import { CliError, ExitCode } from '../../terminal/cli-error.js';
 import { fetchNodeReports } from '../cluster/nodes.js';
@@ -12,25 +11,31 @@ import {
   runReconfiguration,
 } from '../reconfiguration/run-reconfiguration.js';
 
-/** `memdb rebalance`: moves the partitions into copysets. */
+/** `memdb rebalance`: moves the partitions into copysets, and gives the replicas of each one order. */
 export function registerRebalance(program: Command, context: CliContext): void {
   const command = program
     .command('rebalance')
-    .description('move the data into copysets, so that a node shares data with few others (needs the admin key)');
+    .description('move the data into copysets, so that calls share messages and syncs (needs the admin key)');
   addReconfigurationOptions(command).action((options: ReconfigurationOptions) =>
     runReconfiguration(context, options, async (client, topology): Promise<ReconfigurationPlan | undefined> => {
-      if (isDone(topology)) {
+      if (isBalanced(topology)) {
         const text = 'the data is in copysets already; nothing moves\n';
         context.report.result({ change: 'rebalance', epoch: topology.epoch, done: true }, text);
         return undefined;
       }
       const plan = {
         request: { kind: 'rebalance' },
-        isDone,
+        isDone: isBalanced,
         done: 'the data is in copysets; memdb nodes shows them',
         begun: 'the data moves into copysets',
       } as const;
       if (isTakenUp(topology, plan.request)) return { ...plan, question: undefined };
+      if (placementOf(topology) === 'copysets')
+        return {
+          ...plan,
+          question: undefined,
+          done: 'the replicas of each copyset have one order now; nothing was copied',
+        };
       const preview = await fetchPreview(client, plan.request);
       context.report.note(previewText(preview).trimEnd());
       const reports = await fetchNodeReports(client, topology, options.timeout);
@@ -39,8 +44,4 @@ export function registerRebalance(program: Command, context: CliContext): void {
       return { ...plan, question: 'Move the data into copysets?' };
     }),
   );
-}
-
-function isDone(topology: ClusterTopology): boolean {
-  return placementOf(topology) === 'copysets';
 }

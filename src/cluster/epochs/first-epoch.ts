@@ -1,7 +1,8 @@
 import { capabilitiesOf, type WireNode, type WireTopology } from '@memdb/protocol';
-import { PLACEMENT_SETTING } from '@memdb/protocol/internal';
+import { ORDER_SETTING, PLACEMENT_SETTING } from '@memdb/protocol/internal';
 import { FORMAT_FIRST } from '../../model/cluster-format.js';
 import type { NodeRecord } from './bootstrap-messages.js';
+import { withSettingValue } from './epoch-roles.js';
 import { withFormatVersion } from './formats.js';
 import { type PlacementSettings, placeNodes, placeNodesInCopysets } from './place-nodes.js';
 
@@ -16,14 +17,15 @@ export function composeFirstEpoch(
   const nodes = initialMembers.map(
     (initialMember, index): WireNode => ({ number: index + 1, standing: 'member', ...initialMember }),
   );
-  const { copysets } = capabilitiesOf(format);
+  const { copysets, oneOrder } = capabilitiesOf(format);
+  const hasOneOrder = oneOrder && placing.hasOneOrder !== false;
   const first: WireTopology = {
     epoch: 1,
     clusterId,
     hashSeed,
     partitions: placing.partitions,
     nodes,
-    ...(copysets ? placeNodesInCopysets : placeNodes)(nodes, placing),
+    ...(copysets ? placeNodesInCopysets : placeNodes)(nodes, { ...placing, hasOneOrder }),
     pending: undefined,
     replicationFactor: placing.replicationFactor,
     highestNumber: nodes.length,
@@ -31,5 +33,5 @@ export function composeFirstEpoch(
     removed: [],
     former: [],
   };
-  return withFormatVersion(first, format);
+  return withFormatVersion(hasOneOrder ? withSettingValue(first, ORDER_SETTING, 'one') : first, format);
 }

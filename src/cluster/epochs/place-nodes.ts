@@ -1,12 +1,15 @@
 import { placementOf, serverOf, serversOf, type WireNode, type WireTopology } from '@memdb/protocol';
 import { type NamedPlacement, orderOwners, place, placeInCopysets, type RingNode } from 'hash-ring-ts';
 import { preferenceListOf, preferenceListsOf, type ReplicaTable } from './epoch-roles.js';
+import { orderReplicas } from './order-replicas.js';
 import { pairProcesses } from './pair-processes.js';
 
 /** The cluster's settings that placement depends on. */
 export interface PlacementSettings {
   readonly partitions: number;
   readonly replicationFactor: number;
+  /** Whether copysets list their replicas in one order. A new cluster does by default, if its format allows it. */
+  readonly hasOneOrder?: boolean | undefined;
 }
 
 /** The current placement, which the new one changes as little as possible. */
@@ -56,7 +59,7 @@ export function placeNodes(
 /** Like `placeNodes`, but so that a node shares partitions with few others (docs/design/placement.md#copysets). */
 export function placeNodesInCopysets(
   nodes: readonly WireNode[],
-  { partitions, replicationFactor }: PlacementSettings,
+  { partitions, replicationFactor, hasOneOrder }: PlacementSettings,
   before?: PreviousPlacement,
 ): ReplicaTable {
   const servers = serversOf(nodes);
@@ -73,7 +76,9 @@ export function placeNodesInCopysets(
     });
   const processes = servers.map((server) => server.map(({ number }) => number));
   const rows = preferenceListsOf(table).map((row) => row.map((server) => processes[server]));
-  const { replicas, owners } = orderOwners(pairProcesses(rows, holders), holders);
+  const paired = pairProcesses(rows, holders);
+  if (hasOneOrder === true) return orderReplicas(paired, nodes, holders);
+  const { replicas, owners } = orderOwners(paired, holders);
   return { replicas, owners };
 }
 

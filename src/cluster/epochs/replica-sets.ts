@@ -1,8 +1,8 @@
 import type { WireTopology } from '@memdb/protocol';
-import { formatOf, partitionOfHash } from '@memdb/protocol';
+import { capabilitiesOf, formatOf, partitionOfHash } from '@memdb/protocol';
 import { FORMAT_FIRST } from '../../model/cluster-format.js';
 import { majorityOf } from '../../model/majority.js';
-import { PreferenceLists, preferenceListOf } from './epoch-roles.js';
+import { PreferenceLists, preferenceListOf, preferenceListsOf, type ReplicaTable } from './epoch-roles.js';
 
 /**
  * A set of replicas; many partitions share one. During a reconfiguration it holds both the current and the next
@@ -39,6 +39,7 @@ export class ReplicaSets {
   partners: ReadonlySet<number> = new Set();
   #setIndexByPartition: Uint16Array = new Uint16Array(0);
   #preferenceLists!: PreferenceLists;
+  #choreLists!: PreferenceLists;
   readonly #self: number;
 
   constructor(topology: WireTopology, self: number) {
@@ -54,6 +55,9 @@ export class ReplicaSets {
     this.partitions = partitions;
     this.replicationFactor = replicas;
     this.#preferenceLists = new PreferenceLists(owners, replicas);
+    this.#choreLists = capabilitiesOf(this.format).oneOrder
+      ? new PreferenceLists(rotatedOwners(topology), replicas)
+      : this.#preferenceLists;
     this.#setIndexByPartition = new Uint16Array(partitions);
     const sets: ReplicaSet[] = [];
     const known = new Map<string, number>();
@@ -91,6 +95,24 @@ export class ReplicaSets {
   preference(partition: number): Uint16Array {
     return this.#preferenceLists.of(partition);
   }
+
+  /** The replicas in the order in which they do a partition's chores: purges, evictions and expiry. All nodes agree on it in an epoch. */
+  choreOrder(partition: number): Uint16Array {
+    return this.#choreLists.of(partition);
+  }
+}
+
+/** Each of the same replicas comes first in turn, followed by the others now forwards and now backwards. */
+function rotatedOwners(table: ReplicaTable): Uint16Array {
+  const seen = new Map<string, number>();
+  const rows = preferenceListsOf(table).map((row) => {
+    const sorted = sortedAscending(row);
+    const turn = seen.get(sorted.join()) ?? 0;
+    seen.set(sorted.join(), turn + 1);
+    const step = Math.floor(turn / row.length) % 2 === 0 ? 1 : row.length - 1;
+    return sorted.map((_, rank) => sorted[(turn + rank * step) % row.length]);
+  });
+  return Uint16Array.from(rows.flat());
 }
 
 function buildReplicaSet(index: number, now: readonly number[], then: readonly number[], self: number): ReplicaSet {

@@ -1,6 +1,9 @@
 import type { WireChange, WireFormerOwner, WireNode, WireRequest, WireTopology } from '@memdb/protocol';
 import {
+  capabilitiesOf,
+  formatOf,
   isRebalancing,
+  keepsOneOrder,
   NODES_MAX,
   type PlacementKind,
   placementOf,
@@ -11,7 +14,7 @@ import {
   siblingsOf,
   withCopiesNoted,
 } from '@memdb/protocol';
-import { PLACEMENT_SETTING, STEPS_SETTING } from '@memdb/protocol/internal';
+import { ORDER_SETTING, PLACEMENT_SETTING, STEPS_SETTING } from '@memdb/protocol/internal';
 import type { NodeRecord } from '../epochs/bootstrap-messages.js';
 import {
   isConnecting,
@@ -89,8 +92,11 @@ export function beginReconfiguration(
   requests: readonly ReconfigurationRequest[],
 ): WireTopology {
   if (topology.pending !== undefined) throw new RangeError('a change is pending already');
-  const adopts = placementOf(topology) === 'scattered' && requests.some(({ kind }) => kind === 'rebalance');
-  return buildReconfiguredTopology(adopts ? withPlacement(topology, 'adopting') : topology, [], requests);
+  if (!requests.some(({ kind }) => kind === 'rebalance')) return buildReconfiguredTopology(topology, [], requests);
+  const { oneOrder } = capabilitiesOf(formatOf(topology));
+  const ordered = oneOrder ? withSettingValue(topology, ORDER_SETTING, 'one') : topology;
+  const adopting = placementOf(topology) === 'scattered' ? withPlacement(ordered, 'adopting') : ordered;
+  return buildReconfiguredTopology(adopting, [], requests);
 }
 
 /** Builds the next topology from new requests plus `before`, the changes kept from a pending reconfiguration. */
@@ -124,7 +130,8 @@ function buildReconfiguredTopology(
   );
   const isScattered = placementOf(topology) === 'scattered';
   const place = isScattered ? placeNodes : placeNodesInCopysets;
-  const goal = place(next, { partitions: topology.partitions, replicationFactor }, { topology, replaced });
+  const settings = { partitions: topology.partitions, replicationFactor, hasOneOrder: keepsOneOrder(topology) };
+  const goal = place(next, settings, { topology, replaced });
   const table = isScattered ? goal : nextStep(topology, goal);
   const pending = { begun: begun.epoch, isPaused: false, changes: steps, ...table };
   const reconfigured = withFinishedSteps(

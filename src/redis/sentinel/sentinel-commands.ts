@@ -9,19 +9,20 @@ import {
   masterFor,
   masterNames,
   otherSentinels,
+  type SentinelClient,
   type SentinelView,
 } from './live-nodes.js';
 
 const NO_MAJORITY = 'this sentinel reaches no majority of its cluster; ask another one';
 
-/** Runs SENTINEL for the client at `clientHost`. Throws `RedisError`. */
-export function runSentinelCommand(args: Arguments, view: SentinelView, clientHost: string): Reply {
+/** Runs SENTINEL for a client. Throws `RedisError`. */
+export function runSentinelCommand(args: Arguments, view: SentinelView, client: SentinelClient): Reply {
   const subcommand = subcommandOf('sentinel', args);
   if (subcommand === 'HELP') return helpOf('sentinel');
   if (subcommand === 'MASTERS')
-    return namedMasters(view, clientHost).map(({ name, node }) => describeMaster(name, node, view));
+    return namedMasters(view, client).map(({ name, node }) => describeMaster(name, node, view));
   const name = args[1];
-  const node = isMasterName(view, name) ? masterFor(view, name, clientHost) : undefined;
+  const node = isMasterName(view, name) ? masterFor(view, name, client) : undefined;
   if (subcommand === 'GET-MASTER-ADDR-BY-NAME') {
     if (node !== undefined) return hostAndPort(node.data);
     // Null would say that the name is unknown. IDONTKNOW sends a client on to the next sentinel.
@@ -38,8 +39,8 @@ export function runSentinelCommand(args: Arguments, view: SentinelView, clientHo
 }
 
 /** The reply to INFO. */
-export function sentinelInfo(view: SentinelView, clientHost: string): Reply {
-  const masters = namedMasters(view, clientHost);
+export function sentinelInfo(view: SentinelView, client: SentinelClient): Reply {
+  const masters = namedMasters(view, client);
   const sentinels = otherSentinels(view).length + 1;
   const lines = [
     '# Server',
@@ -59,9 +60,9 @@ export function hostAndPort(address: string): [host: string, port: string] {
   return [host, `${port}`];
 }
 
-function namedMasters(view: SentinelView, clientHost: string): { name: string; node: LiveNode }[] {
+function namedMasters(view: SentinelView, client: SentinelClient): { name: string; node: LiveNode }[] {
   return masterNames(view).flatMap((name) => {
-    const node = masterFor(view, name, clientHost);
+    const node = masterFor(view, name, client);
     return node === undefined ? [] : [{ name, node }];
   });
 }

@@ -5,7 +5,8 @@ import { AUTH_TIMEOUT_MS, type ClientKey, isKeyStillConfigured } from '../endpoi
 import type { SentinelView } from './live-nodes.js';
 import { SentinelSession, type SentinelSessionContext } from './sentinel-session.js';
 
-export interface SentinelServerOptions extends Pick<SentinelSessionContext, 'requiresPassword' | 'view' | 'errors'> {
+export interface SentinelServerOptions
+  extends Pick<SentinelSessionContext, 'requiresPassword' | 'view' | 'proposerOf' | 'errors'> {
   readonly transport: Transport;
   readonly telemetry: Telemetry;
   readonly turn: Turn;

@@ -1,4 +1,5 @@
 import { flushTo, OutgoingBuffer } from '@memdb/protocol';
+import { rangeOf } from '../../model/rights.js';
 import type { Connection, ConnectionHandler } from '../../ports/transport.js';
 import type { ErrorBoundary } from '../../requests/error-boundary.js';
 import { type Arguments, optionOf, printableArgument, wrongArity } from '../commands/core/arguments.js';
@@ -12,7 +13,7 @@ import { commandsAt, findCommandAt } from '../commands/table.js';
 import { type ConnectionContext, ConnectionState } from '../endpoint/connection-state.js';
 import { RespError, type RespLimits, RespReader } from '../endpoint/resp-reader.js';
 import { parseTrackingOptions } from '../events/tracking-options.js';
-import { masterNames, type SentinelView } from './live-nodes.js';
+import { masterNames, type SentinelClient, type SentinelView } from './live-nodes.js';
 import { runSentinelCommand, sentinelInfo } from './sentinel-commands.js';
 import { eventsBetween } from './sentinel-events.js';
 
@@ -20,6 +21,8 @@ export interface SentinelSessionContext extends ConnectionContext {
   readonly errors: ErrorBoundary;
   readonly requiresPassword: boolean;
   readonly view: () => SentinelView;
+  /** The UUID of the live node that proposes for an atomic database, or will. */
+  readonly proposerOf: (database: number) => string | undefined;
   readonly onClosed: (session: SentinelSession) => void;
 }
 
@@ -46,6 +49,8 @@ export class SentinelSession implements ConnectionHandler {
   readonly #patterns: Set<string> = new Set();
   /** The view by which the client has last chosen its node, as far as this connection knows. */
   #clientView: SentinelView | undefined;
+  /** The proposers that the client may have been given, here or on another connection. */
+  readonly #proposers: Set<string> = new Set();
 
   constructor(id: number, connection: Connection, context: SentinelSessionContext) {
     this.#connection = connection;
@@ -105,17 +110,28 @@ export class SentinelSession implements ConnectionHandler {
   /** Tells a subscriber what has changed. If this sentinel can name no node, the subscriber must find another one. */
   #announce(now: SentinelView): void {
     const before = this.#clientView;
+    const earlier = [...this.#proposers];
+    const client = this.#client();
     if (this.#subscriptions === 0 || before === now) return;
     this.#clientView = now;
+    for (const proposer of earlier)
+      if (!now.nodes.some(({ uuid }) => uuid === proposer)) this.#proposers.delete(proposer);
     if (now.nodes.length === 0) this.end();
     if (now.nodes.length === 0 || before === undefined) return;
-    const messages = eventsBetween(before, now, this.#connection.remote.host).flatMap(([channel, payload]) => {
+    const messages = eventsBetween(before, now, client, earlier).flatMap(([channel, payload]) => {
       const matching = [...this.#patterns].filter((pattern) => matchesGlob(pattern, channel));
       const direct = this.#channels.has(channel) ? [['message', channel, payload]] : [];
       return [...direct, ...matching.map((pattern) => ['pmessage', pattern, channel, payload])];
     });
     this.#write(new Pushes(messages));
     this.#flush();
+  }
+
+  #client(): SentinelClient {
+    const { isAll, first } = rangeOf(this.state.key?.rights);
+    const proposer = isAll ? undefined : this.#context.proposerOf(first);
+    if (proposer !== undefined) this.#proposers.add(proposer);
+    return { host: this.#connection.remote.host, proposer };
   }
 
   get #subscriptions(): number {
@@ -161,12 +177,12 @@ export class SentinelSession implements ConnectionHandler {
         this.#patterns.clear();
         return this.state.run(name, args);
       case 'info':
-        return sentinelInfo(view, this.#connection.remote.host);
+        return sentinelInfo(view, this.#client());
       case 'role':
         return ['sentinel', masterNames(view)];
       case 'sentinel':
         if (this.#subscriptions === 0 && view.nodes.length !== 0) this.#clientView = view;
-        return runSentinelCommand(args, view, this.#connection.remote.host);
+        return runSentinelCommand(args, view, this.#client());
       case 'subscribe':
       case 'psubscribe':
         return this.#subscribe(name, args);

@@ -10,7 +10,7 @@ import type { PurgeSurveyReply } from './messages.js';
 const PURGE_ATTEMPTS_MAX = 10;
 
 /**
- * One attempt to purge the tombstones of a partition, run by its first replica. It asks all replicas for their digests,
+ * One attempt to purge the tombstones of a partition, run by its purger. It asks all replicas for their digests,
  * and asks again for the buckets that writes in flight made differ, until each bucket has matched once.
  */
 export class PurgeRound {

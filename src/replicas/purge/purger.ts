@@ -63,7 +63,7 @@ interface PartitionPurgeState {
 }
 
 const CANNOT_PURGE_NOW_ERROR = refusal('unavailable', 'this node cannot take part in a purge of the partition now');
-/** A replica asks the partition's first replica for a purge after this many purge intervals without one. */
+/** A replica asks the partition's purger for a purge after this many purge intervals without one. */
 const REQUEST_PURGE_AFTER_INTERVALS = 3;
 /** A replica that returns keeps no deletions for watches until those have polled it again, so purges wait this long. */
 const INTERVALS_AFTER_BLOCK = 1.5;
@@ -71,7 +71,7 @@ const MS_PER_SECOND = 1000;
 
 /**
  * Erases deleted and expired keys, plain and serial (docs/design/replication.md#purging-deletions). The first replica
- * of a partition runs a `PurgeRound`, and announces the result to the other replicas.
+ * in a partition's order of chores, its **purger**, runs a `PurgeRound`, and announces the result to the other replicas.
  *
  * Invariants: a purge watermark rises only by agreement of all replicas, in one epoch. Only one node raises it, and
  * logs it before announcing it, so of any two watermarks of a partition one covers the other.
@@ -239,12 +239,12 @@ export class Purger {
   }
 
   /**
-   * Starts a purge of the partition if this node is its first replica; otherwise asks the first replica to start one.
+   * Starts a purge of the partition if this node is its purger; otherwise asks the purger to start one.
    */
   #startOrRequestPurge(owned: PartitionPurgeState, nowMs: number): void {
     const { self, sets, store, links, purgePace } = this.#options;
     const { partition } = owned;
-    const [first] = sets.preference(partition);
+    const [first] = sets.choreOrder(partition);
     if (first !== self) {
       if (!store.needsPurges && nowMs - owned.surveyedMs < REQUEST_PURGE_AFTER_INTERVALS * purgePace.intervalMs) return;
       owned.surveyedMs = nowMs;
@@ -257,7 +257,7 @@ export class Purger {
       this.#activeRoundsByPartition.has(partition)
     )
       return;
-    // Multiplied, because this node also answers the surveys of the other first replicas.
+    // Multiplied, because this node also answers the surveys of the other purgers.
     const overhead = owned.others.length === 0 ? 0 : PURGE_OVERHEAD_KEYS;
     this.#remainingKeyBudget -= (store.partitionVersions.keyCountOf(partition) + overhead) * sets.replicationFactor;
     owned.surveyedMs = nowMs;

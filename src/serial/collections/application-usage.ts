@@ -142,7 +142,7 @@ export class ApplicationUsage {
 
   readonly #isReporterOf = (partition: number): boolean => {
     const { self, sets, reachable } = this.#options;
-    return sets.preference(partition).find((member) => member === self || reachable(member)) === self;
+    return sets.choreOrder(partition).find((member) => member === self || reachable(member)) === self;
   };
 
   #refresh(usage: Usage, changed: Map<number, Figure[]>): void {

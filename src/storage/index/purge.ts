@@ -33,7 +33,7 @@ export const WATERMARK_RECORD_BYTES = 128;
 
 /**
  * Asks a replica for its digests of a partition, to check that all replicas agree before tombstones are purged. The
- * partition's first replica sends it to every replica, itself included.
+ * partition's purger sends it to every replica, itself included.
  */
 export interface PurgeSurveyRequest {
   readonly partition: number;

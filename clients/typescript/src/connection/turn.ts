@@ -7,6 +7,8 @@ import type { Clock, Timers } from '../ports.js';
 export class Turn {
   readonly #clock: Clock;
   readonly #timers: Timers;
+  /** Counts the turns in which the client did something. */
+  number = 0;
   #nowMs = -1;
   #isEndPlanned = false;
   readonly #unflushed: { flush(): void }[] = [];
@@ -42,6 +44,7 @@ export class Turn {
 
   readonly #flushAtEndOfTurn = (): void => {
     this.#isEndPlanned = false;
+    this.number = (this.number + 1) & 0xffffff;
     this.#nowMs = -1;
     for (const link of this.#unflushed) link.flush();
     this.#unflushed.length = 0;

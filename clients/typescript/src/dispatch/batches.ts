@@ -131,7 +131,9 @@ export class Batches {
     if (!isValidKeyLength(length, operation.isWrite)) return keyLengthError(length);
     const hash = this.#scratch.hash(routes.hashSeed);
     batch.hashes[index] = hash;
+    if (this.#operations.recallSharedReads(hash, routes)) this.#scratch.load(batch.keys[index] as string | Uint8Array);
     if (!operation.isWrite) return undefined;
+    this.#operations.sharedReads.noteWrite(operation.level);
     if (this.readBeforeWrite(hash)) this.#scratch.load(batch.keys[index] as string | Uint8Array);
     const sequence = batch.sequences[index] as number;
     if (sequence === 0) batch.sequences[index] = this.#order.registerWrite(hash);
@@ -178,6 +180,8 @@ export class Batches {
       sent.value = (batch.values[index] as Value | undefined) ?? '';
       this.#scratch.load(sent.key);
     } else if (!sent.isWrite) this.#operations.openReads.add(sent);
+    if (!sent.isWrite)
+      for (const index of group.indexes) this.#operations.sharedReads.enterUsual(batch.hashes[index] as number);
     this.#operations.sendOrQueue(sent, link);
   }
 }

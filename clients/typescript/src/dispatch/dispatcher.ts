@@ -5,6 +5,7 @@ import {
   featureOf,
   frameFlags,
   type MemDbError,
+  Namespace,
   Opcode,
 } from '@memdb/protocol';
 import type { Link, OperationHandler } from '../connection/link.js';
@@ -26,7 +27,7 @@ import {
 } from '../request/failures.js';
 import { isValidKeyLength, type KeyScratch } from '../request/key-scratch.js';
 import { Form, type Lane, type Operation, State } from '../request/operation.js';
-import type { PreparedRequest } from '../request/prepared-request.js';
+import type { PreparedRequest, Target } from '../request/prepared-request.js';
 import { readReply } from '../request/reply-reader.js';
 import { retryDelayMs } from '../request/retry.js';
 import { Batches } from './batches.js';
@@ -145,11 +146,13 @@ export class Dispatcher implements OperationHandler {
       this.operations.fail(operation, clusterResetError());
       return;
     }
-    if (prepared?.hasEffect === true && prepared.target.kind === 'owners' && !this.operations.openReads.isEmpty)
-      this.#batches.readBeforeWrite(hashOf(prepared.target.name, routes?.hashSeed ?? 0));
-    const link = prepared && routes?.pickLinkForTarget(prepared.target, operation.attempts);
-    if (link === undefined) this.operations.park(operation);
-    else this.operations.sendOrQueue(operation, link);
+    if (routes === undefined || prepared === undefined) this.operations.park(operation);
+    else if (prepared.target.kind === 'owners') this.#dispatchNamed(operation, prepared.target, routes);
+    else {
+      const link = routes.pickLinkForTarget(prepared.target, operation.attempts);
+      if (link === undefined) this.operations.park(operation);
+      else this.operations.sendOrQueue(operation, link);
+    }
   }
 
   /** Dispatches the operations that waited for a connection, now that one is ready. */
@@ -208,26 +211,60 @@ export class Dispatcher implements OperationHandler {
       operations.park(operation);
       return;
     }
+    operation.hash = this.#scratch.hash(routes.hashSeed);
+    if (operation.isWrite) this.#dispatchWrite(operation, routes);
+    else this.#dispatchRead(operation, routes);
+  }
+
+  #dispatchWrite(operation: Operation, routes: Routes): void {
+    const { operations } = this;
     const { order } = operations;
-    const hash = this.#scratch.hash(routes.hashSeed);
-    let link: Link | undefined;
-    if (operation.isWrite) {
-      if (this.#batches.readBeforeWrite(hash)) this.#scratch.load(operation.key);
-      operation.hash = hash;
-      if (operation.sequence === 0) operation.sequence = order.registerWrite(hash);
-      else if (operation.lastError !== undefined && !order.isLatestWrite(hash, operation.sequence)) {
-        operations.fail(operation, operation.lastError);
-        return;
-      }
-      link = order.linkInUse(hash);
-    } else link = order.linkForRead(hash, operation.attempts);
-    link ??= routes.pick(hash, operation.attempts);
+    const { hash } = operation;
+    if (operations.recallSharedReads(hash, routes)) this.#scratch.load(operation.key);
+    if (this.#batches.readBeforeWrite(hash)) this.#scratch.load(operation.key);
+    operations.sharedReads.noteWrite(operation.level);
+    if (operation.sequence === 0) operation.sequence = order.registerWrite(hash);
+    else if (operation.lastError !== undefined && !order.isLatestWrite(hash, operation.sequence)) {
+      operations.fail(operation, operation.lastError);
+      return;
+    }
+    const link = order.linkInUse(hash) ?? routes.pick(hash, operation.attempts);
     if (link === undefined) {
       operations.park(operation);
       return;
     }
-    if (operation.isWrite) order.bindKeyToLink(hash, link);
+    order.bindKeyToLink(hash, link);
     operations.sendOrQueue(operation, link);
+  }
+
+  #dispatchRead(operation: Operation, routes: Routes): void {
+    const { operations } = this;
+    const { order, sharedReads } = operations;
+    const { hash, attempts } = operation;
+    const shared = order.linkInUse(hash) === undefined ? sharedReads.share(operation, routes) : undefined;
+    if (shared !== undefined) {
+      operations.sendOrQueue(operation, shared);
+      return;
+    }
+    if (operations.recallSharedReads(hash, routes)) this.#scratch.load(operation.key);
+    const link = order.linkForRead(hash, attempts) ?? routes.pick(hash, attempts);
+    if (link === undefined) operations.park(operation);
+    else operations.sendAsUsual(operation, link);
+  }
+
+  /** Routes and sends a prepared request for the replicas of a key or counter. */
+  #dispatchNamed(operation: Operation, { name, skip }: Target & { kind: 'owners' }, routes: Routes): void {
+    const { operations } = this;
+    const hash = hashOf(name, routes.hashSeed);
+    operation.hash = hash;
+    operations.recallSharedReads(hash, routes);
+    if (operation.hasEffect) {
+      this.#batches.readBeforeWrite(hash);
+      if (name.namespace === Namespace.key) operations.sharedReads.noteSerialWrite(hash);
+    }
+    const link = routes.pick(hash, skip + operation.attempts);
+    if (link === undefined) operations.park(operation);
+    else operations.sendAsUsual(operation, link);
   }
 
   #onErrorReply(operation: Operation, link: Link, refusal: MemDbError): void {

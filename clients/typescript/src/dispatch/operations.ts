@@ -11,6 +11,8 @@ import { Form, type Operation, OperationList, State } from '../request/operation
 import { withCall } from '../request/tracing.js';
 import { OpenReads } from './open-reads.js';
 import { OperationPool } from './operation-pool.js';
+import type { Routes } from './routes.js';
+import { SharedReads } from './shared-reads.js';
 import { SignalWatch } from './signal-watch.js';
 import type { Statistics } from './statistics.js';
 import { WriteOrder } from './write-order.js';
@@ -36,6 +38,7 @@ export class Operations {
   readonly pool: OperationPool;
   readonly order: WriteOrder = new WriteOrder();
   readonly openReads: OpenReads = new OpenReads();
+  readonly sharedReads: SharedReads;
   readonly lanes: Lanes;
   readonly #signals: SignalWatch;
   readonly #scratch: KeyScratch;
@@ -56,6 +59,7 @@ export class Operations {
   ) {
     this.turn = new Turn(ports.clock, ports.timers);
     this.pool = new OperationPool(this.turn, ports.timers, onDue);
+    this.sharedReads = new SharedReads(this.turn, ports.random.uint32());
     this.lanes = new Lanes(ports.clock, (link) => this.pump(link));
     this.#signals = new SignalWatch(onAbort);
     this.#scratch = scratch;
@@ -163,11 +167,50 @@ export class Operations {
   detachFromLink(operation: Operation): void {
     if (operation.link === undefined) return;
     operation.link = undefined;
-    const { part } = operation;
-    if (!operation.isWrite) {
-      if (part?.isAlone === false) this.openReads.remove(operation, part);
-    } else if (part === undefined) this.order.unbindKeyFromLink(operation.hash);
-    else for (const index of part.indexes) this.order.unbindKeyFromLink(part.batch.hashes[index] as number);
+    const { part, route } = operation;
+    operation.route = undefined;
+    if (route === 'shared') this.sharedReads.leaveShared(operation);
+    else if (route === 'usual') this.sharedReads.leaveUsual(operation.hash);
+    else if (part === undefined) {
+      if (operation.isWrite) this.order.unbindKeyFromLink(operation.hash);
+    } else if (operation.isWrite) {
+      for (const index of part.indexes) this.order.unbindKeyFromLink(part.batch.hashes[index] as number);
+    } else {
+      for (const index of part.indexes) this.sharedReads.leaveUsual(part.batch.hashes[index] as number);
+      if (!part.isAlone) this.openReads.remove(operation, part);
+    }
+  }
+
+  /** Sends a request on one key, other than a plain write, on that key's usual connection. */
+  sendAsUsual(operation: Operation, link: Link): void {
+    operation.route = 'usual';
+    this.sharedReads.enterUsual(operation.hash);
+    this.sendOrQueue(operation, link);
+  }
+
+  /** Call it before a call that is no shared read; see `SharedReads`. It overwrites `KeyScratch` if it returns true. Hot path. */
+  recallSharedReads(hash: number, routes: Routes): boolean {
+    let read = this.sharedReads.earliestOf(hash);
+    if (read === undefined) return false;
+    while (read !== undefined) {
+      const { laterShared: later, link: former }: Operation = read;
+      const link = routes.pick(read.hash, 0);
+      if (link === former) {
+        this.sharedReads.leaveShared(read);
+        this.sharedReads.enterUsual(read.hash);
+        read.route = 'usual';
+      } else {
+        this.leaveQueue(read);
+        this.detachFromLink(read);
+        if (read.state === State.sent) former?.abandon(read);
+        this.#scratch.load(read.key);
+        if (link === undefined) this.park(read);
+        else this.sendAsUsual(read, link);
+      }
+      // A connection may end when a request is abandoned, and then hands back the others itself.
+      read = later?.route === 'shared' ? later : this.sharedReads.earliestOf(hash);
+    }
+    return true;
   }
 
   succeed(operation: Operation, value: unknown): void {

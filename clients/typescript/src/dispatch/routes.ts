@@ -3,6 +3,7 @@ import {
   capabilitiesOf,
   counterHash,
   formatOf,
+  keepsOneOrder,
   keyHash,
   Namespace,
   partitionOfHash,
@@ -75,6 +76,8 @@ export class Routes {
   readonly #preferenceLists: Uint16Array;
   /** The preference lists with the replicas of nearer zones first. */
   #nearestFirst: Uint16Array;
+  /** For each partition, how many of its replicas are as near as the nearest. Empty where the first replicas differ anyway. */
+  readonly #readers: Uint8Array;
   #nearestNodes: readonly NodeEntry[];
   #roundRobin = 0;
 
@@ -88,6 +91,8 @@ export class Routes {
     this.takesAnsweredIds = formatOf(topology) >= 3;
     this.timesLocks = capabilitiesOf(formatOf(topology)).timedLocks;
     this.#partitions = topology.partitions;
+    this.#readers = new Uint8Array(keepsOneOrder(topology) ? topology.partitions : 0);
+    this.#readers.fill(topology.replicas);
     const positions = new Map(nodes.map((node, position) => [node.number, position]));
     this.#preferenceLists = new Uint16Array(topology.owners.length);
     this.#nearestFirst = this.#preferenceLists;
@@ -106,12 +111,26 @@ export class Routes {
       this.#nearestNodes.length === this.nodes.length
         ? this.#preferenceLists
         : sortPreferenceLists(this.#preferenceLists, this.replicas, (position) => rankByPosition[position] ?? 0);
+    for (const partition of this.#readers.keys()) {
+      const list = this.#nearestFirst.subarray(partition * this.replicas, (partition + 1) * this.replicas);
+      const nearest = rankByPosition[list[0] as number];
+      this.#readers[partition] = list.filter((position) => rankByPosition[position] === nearest).length;
+    }
+  }
+
+  /** A connection to the one among the nearest replicas of `hash` whose turn it is in this run; undefined if that has none that works. */
+  pickReader(hash: number, run: number): Link | undefined {
+    const partition = partitionOfHash(hash, this.#partitions);
+    if (partition >= this.#readers.length) return undefined;
+    const at = partition * this.replicas + (run % (this.#readers[partition] as number));
+    const link = this.nodes[this.#nearestFirst[at] as number]?.pick(hash);
+    return link?.isUnavailable === false ? link : undefined;
   }
 
   /**
    * Picks a connection for a request's target, moving on by one replica per failed attempt; undefined if none is up.
    */
-  pickLinkForTarget(target: Target, attempts: number): Link | undefined {
+  pickLinkForTarget(target: Exclude<Target, { kind: 'owners' }>, attempts: number): Link | undefined {
     switch (target.kind) {
       case 'any': {
         const near = attempts === 0 ? this.#pickInTurn(this.#nearestNodes) : undefined;
@@ -121,8 +140,6 @@ export class Routes {
         return this.nodes.find(({ number }) => number === target.node)?.pick(0);
       case 'partition':
         return this.#pickReplica(target.partition, 0, attempts);
-      case 'owners':
-        return this.pick(hashOf(target.name, this.hashSeed), target.skip + attempts);
     }
   }
 

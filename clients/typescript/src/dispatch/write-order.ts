@@ -1,7 +1,7 @@
 import type { Link } from '../connection/link.js';
 
 /** Size of the hash tables (192 KiB) that track writes by key. A collision costs time, but never reorders writes. */
-const BUCKETS = 16384;
+export const BUCKETS = 16384;
 /** The top bits of a hash choose the partition too. So a key that follows another of its bucket still goes to its own replica. */
 const BUCKET_SHIFT: number = 32 - Math.log2(BUCKETS);
 /** How many recent writes are remembered to detect a later write to the same key: 256 KiB, searched in 50 µs. */

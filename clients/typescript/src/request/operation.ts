@@ -87,6 +87,10 @@ export class Operation {
   sequence = 0;
   /** The connection that the operation was sent on or is queued for. */
   link: OperationLink | undefined = undefined;
+  /** How `SharedReads` counts it while it has a connection. Undefined for plain writes, batches, and requests without a key. */
+  route: 'shared' | 'usual' | undefined = undefined;
+  earlierShared: Operation | undefined = undefined;
+  laterShared: Operation | undefined = undefined;
   /** The correlation id of the request that was sent. */
   correlation = 0;
   /**

@@ -36,6 +36,7 @@ export class ClientActor implements Actor {
   #programs = 0;
   #pending = 0;
   #restUntilMs = 0;
+  #writeLevels = WRITE_LEVELS;
 
   constructor(context: WorkloadContext, name: string, token: SharedToken) {
     this.#context = context;
@@ -66,6 +67,8 @@ export class ClientActor implements Actor {
     const { world, cluster } = this.#context;
     const random = this.#random;
     const program = `${this.#name}.${++this.#programs}`;
+    // Only a client that never writes at `one` shares its reads among the replicas.
+    this.#writeLevels = random.chance(0.5) ? WRITE_LEVELS : WRITE_LEVELS.filter((level) => level !== 'one');
     return libraryClient(cluster, world.createPorts(program, true), {
       key: this.#context.options.tenancy.key,
       timeoutMs: TIMEOUT_MS,
@@ -98,7 +101,7 @@ export class ClientActor implements Actor {
   #set(key: string): void {
     const random = this.#random;
     const { workload } = this.#context;
-    const consistency = random.pick(WRITE_LEVELS);
+    const consistency = random.pick(this.#writeLevels);
     const { ttlShare } = this.#context.options;
     const ttlMs = random.chance(ttlShare) ? random.pick(TTLS_MS) : 0;
     const write = workload.beginWrite(random, key, true, LEVEL[consistency], this.#name, ttlMs);
@@ -119,7 +122,7 @@ export class ClientActor implements Actor {
   #delete(key: string): void {
     const random = this.#random;
     const { workload } = this.#context;
-    const consistency = random.pick(WRITE_LEVELS);
+    const consistency = random.pick(this.#writeLevels);
     const write = workload.beginWrite(random, key, false, LEVEL[consistency], this.#name);
     const token = this.#tokenNow();
     this.#run(this.#db.delete(key, { consistency, ...this.#timeout() }), ...this.#writeEnds(write, token));
@@ -235,7 +238,7 @@ export class ClientActor implements Actor {
   #setMany(keys: readonly string[]): void {
     const random = this.#random;
     const { workload, broken } = this.#context;
-    const consistency = random.pick(WRITE_LEVELS);
+    const consistency = random.pick(this.#writeLevels);
     const level = LEVEL[consistency];
     const writes = keys.map((key) => workload.beginWrite(random, key, true, level, `${this.#name} in a batch`));
     const token = this.#tokenNow();

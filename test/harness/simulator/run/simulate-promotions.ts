@@ -75,6 +75,7 @@ class Run extends ClientRun {
       nodes: members + 3,
       initialMembers: this.#isEmptied ? 1 : members,
       bootstrapWaitMs: 3000,
+      hasOneOrder: true,
       replicationFactor,
       awaits: true,
       hasUsualFuel: true,

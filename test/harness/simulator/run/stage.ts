@@ -45,6 +45,9 @@ const INSIDE_SHARE = 1 / 3;
 /** Most runs have no reader of ranges, since its read repairs hide what anti-entropy fails to do. */
 const RANGE_SHARES = [0, 0, 0, 0.1];
 
+/** The share of runs whose replicas are ordered as in a new cluster, and not as in an upgraded one. */
+const ONE_ORDER_SHARE = 3 / 4;
+
 /** The cluster of one run, with its clients, its faults, and the checks that watch it. */
 export class Stage {
   readonly load: Workload;
@@ -131,6 +134,7 @@ export class Stage {
       nodes: nodes + spares,
       initialMembers: nodes,
       replicationFactor,
+      hasOneOrder: random.fork('order').chance(ONE_ORDER_SHARE),
       durability: this.lasting ? 'sync' : 'interval',
       syncIntervalMs: profile.syncIntervalMs,
       hasUsualFuel: profile.hasUsualFuel === true,

@@ -28,6 +28,8 @@ export interface SimClusterOptions {
   /** Default: 0, except for a sole initial member with further seeds. */
   readonly bootstrapWaitMs?: number;
   readonly replicationFactor?: number;
+  /** As a new cluster. By default the orders vary, as in one that was upgraded, so that a test finds a key for any first replica. */
+  readonly hasOneOrder?: boolean;
   readonly partitions?: number;
   readonly durability?: 'sync' | 'interval' | 'none';
   readonly syncIntervalMs?: number | undefined;
@@ -373,6 +375,7 @@ export class SimCluster {
         founders: initialMembers,
         bootstrapWaitMs: options.bootstrapWaitMs ?? (initialMembers === 1 && seeds.length > 1 ? 1500 : 0),
         replicationFactor: options.replicationFactor ?? 3,
+        hasOneOrder: options.hasOneOrder ?? false,
         partitions: options.partitions ?? 16,
         format: options.formats?.get(name) ?? 'auto',
       },

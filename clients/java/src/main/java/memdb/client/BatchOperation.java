@@ -48,6 +48,7 @@ final class BatchOperation extends Operation<List<BatchRequests.Answer>> {
     List<Batch.Item> unrouted = new ArrayList<>();
     for (Batch.Item item : items) {
       item.hash = routes.hashOf(item.key, false);
+      operations.sharedReads.recall(item.hash, routes);
       if (isWrite()) operations.openReads.readBeforeWrite(item.hash);
       if (isWrite() && item.sequence == 0) item.sequence = operations.order.begin(item.hash);
       else if (isWrite() && lastError != null && !operations.order.isLast(item.hash, item.sequence)) {
@@ -109,7 +110,8 @@ final class BatchOperation extends Operation<List<BatchRequests.Answer>> {
   @Override
   void leaveOrder() {
     if (isWrite()) items.forEach(item -> operations.order.unbind(item.hash));
-    else if (!isAlone) operations.openReads.remove(this);
+    else items.forEach(item -> operations.sharedReads.leaveUsual(item.hash));
+    if (!isWrite() && !isAlone) operations.openReads.remove(this);
     if (!takenOut.isEmpty()) items = items.stream().filter(item -> !takenOut.contains(item)).toList();
   }
 
@@ -150,6 +152,8 @@ final class BatchOperation extends Operation<List<BatchRequests.Answer>> {
   private void send(Link to, List<Batch.Item> some, boolean goAlone) {
     BatchOperation part = fork(some, goAlone);
     part.request = part.encode();
+    if (isWrite()) operations.sharedReads.noteWrite(batch.consistency.level);
+    else some.forEach(item -> operations.sharedReads.enterUsual(item.hash));
     if (!isWrite() && !goAlone) operations.openReads.add(part);
     operations.sendOrQueue(part, to);
   }

@@ -150,6 +150,10 @@ final class Link {
     if (inFlight == held && !restTimer.isSet()) restTimer.after(Retry.backoffMs(refusals++));
   }
 
+  boolean owesManyAbandoned() {
+    return owed.size() - inFlight >= ABANDONED_MAX / 32;
+  }
+
   /** The caller does not wait for the reply any more. */
   void abandon(Operation<?> operation) {
     owed.get(operation.correlation).operation = null;

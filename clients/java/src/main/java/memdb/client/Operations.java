@@ -10,6 +10,7 @@ final class Operations {
 
   final WriteOrder order = new WriteOrder();
   final OpenReads openReads = new OpenReads();
+  final SharedReads sharedReads = new SharedReads();
   /** Operations that wait until a node is connected. */
   final OperationList parked = new OperationList();
   private final Loop loop;

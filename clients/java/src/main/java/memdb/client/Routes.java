@@ -4,6 +4,8 @@ import java.util.Arrays;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
+import java.util.stream.IntStream;
 
 /** Finds the connection for a request, by one topology. Each method returns null while no node is connected. */
 final class Routes {
@@ -14,6 +16,10 @@ final class Routes {
   private final int[] owners;
   /** The preference lists with the replicas of nearer zones first. */
   private final int[] nearestFirst;
+  /** For each partition, how many of its replicas are as near as the nearest. */
+  private final int[] readers;
+  /** Whether partitions with the same replicas share a list. Otherwise their first replicas share the reads. */
+  private final boolean hasOneOrder;
   private int turn;
 
   /** {@code nodes} are in the order of the topology. */
@@ -24,6 +30,12 @@ final class Routes {
     hashSeed = placement.hashSeed();
     owners = placement.owners();
     nearestFirst = owners.clone();
+    readers = new int[topology.partitions()];
+    Arrays.fill(readers, replicas);
+    List<List<Integer>> lists = IntStream.range(0, readers.length)
+        .mapToObj(at -> Arrays.stream(owners, at * replicas, (at + 1) * replicas).boxed().toList()).distinct().toList();
+    hasOneOrder = lists.size() < readers.length
+        && lists.stream().map(Set::copyOf).distinct().count() == lists.size();
   }
 
   /** From now on, tries the replicas of a key in the order of their zones' ranks, the lowest first. */
@@ -32,6 +44,7 @@ final class Routes {
     for (int first = 0; first < owners.length; first += replicas) {
       List<Integer> sorted = Arrays.stream(owners, first, first + replicas).boxed().sorted(byRank).toList();
       for (int at = 0; at < replicas; at++) nearestFirst[first + at] = sorted.get(at);
+      readers[first / replicas] = (int) sorted.stream().filter(one -> byRank.compare(one, sorted.get(0)) == 0).count();
     }
   }
 
@@ -48,6 +61,14 @@ final class Routes {
 
   Link pick(int hash, int skip) {
     return owner(KeyHash.partition(hash, topology.partitions()), skip);
+  }
+
+  /** The one among the nearest replicas whose turn it is in this run; null if that has no connection that works. */
+  Link pickReader(int hash, long run) {
+    if (!hasOneOrder) return null;
+    int partition = KeyHash.partition(hash, topology.partitions());
+    Link link = nodes.get(nearestFirst[partition * replicas + (int) (run % readers[partition])]).up;
+    return link == null || link.isUnavailable ? null : link;
   }
 
   /** How many different nodes the attempts of one request can go to now. */

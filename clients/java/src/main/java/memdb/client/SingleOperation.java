@@ -4,6 +4,7 @@ package memdb.client;
 final class SingleOperation<T> extends Operation<T> {
   private final Receiver<T> receiver;
   private int hash;
+  private boolean isShared;
   /** The write's number in {@link WriteOrder}; 0 before its first attempt. */
   private long sequence;
 
@@ -16,23 +17,59 @@ final class SingleOperation<T> extends Operation<T> {
 
   @Override
   void route(Routes routes) {
-    Link found;
-    if (kind.acts() && !operations.openReads.isEmpty() && !request.target().isCounter()) {
-      operations.openReads.readBeforeWrite(routes.hashOf(request.target().name(), false));
+    Request.Target target = request.target();
+    if (target.name() == null) {
+      sendOrPark(routes.find(target, attempts));
+      return;
     }
-    if (isWrite()) {
-      hash = routes.hashOf(request.target().name(), false);
-      if (sequence == 0) sequence = operations.order.begin(hash);
-      else if (lastError != null && !operations.order.isLast(hash, sequence)) {
-        operations.fail(this, lastError);
-        return;
-      }
-      found = operations.order.bind(hash, routes, attempts);
-    } else if (kind == Request.Kind.READ) {
-      found = operations.order.linkForRead(routes.hashOf(request.target().name(), false), routes, attempts);
-    } else {
-      found = routes.find(request.target(), attempts);
+    hash = routes.hashOf(target.name(), target.isCounter());
+    SharedReads sharedReads = operations.sharedReads;
+    boolean isRead = kind == Request.Kind.READ;
+    Link shared = isRead && !operations.order.hasWriteUnderWay(hash) ? sharedReads.share(this, hash, routes) : null;
+    isShared = shared != null;
+    if (isShared) {
+      operations.sendOrQueue(this, shared);
+      return;
     }
+    sharedReads.recall(hash, routes);
+    if (kind.acts() && !operations.openReads.isEmpty() && !target.isCounter()) operations.openReads.readBeforeWrite(hash);
+    if (kind == Request.Kind.SERIAL && !target.isCounter()) sharedReads.noteSerialWrite(hash);
+    if (isWrite()) routeWrite(routes);
+    else sendAsUsual(isRead ? operations.order.linkForRead(hash, routes, attempts) : routes.find(target, attempts));
+  }
+
+  /** Makes a shared read one of the usual connection; see {@link SharedReads#recall}. */
+  void recall(Routes routes) {
+    Link former = link;
+    Link usual = routes.pick(hash, 0);
+    operations.unbind(this);
+    isShared = false;
+    if (usual == former) {
+      link = former;
+      operations.sharedReads.enterUsual(hash);
+      return;
+    }
+    operations.leaveQueue(this);
+    if (state == State.SENT) former.abandon(this);
+    sendAsUsual(usual);
+  }
+
+  private void routeWrite(Routes routes) {
+    if (sequence == 0) sequence = operations.order.begin(hash);
+    else if (lastError != null && !operations.order.isLast(hash, sequence)) {
+      operations.fail(this, lastError);
+      return;
+    }
+    operations.sharedReads.noteWrite(request.body()[0]);
+    sendOrPark(operations.order.bind(hash, routes, attempts));
+  }
+
+  private void sendAsUsual(Link found) {
+    if (found != null) operations.sharedReads.enterUsual(hash);
+    sendOrPark(found);
+  }
+
+  private void sendOrPark(Link found) {
     if (found == null) operations.park(this);
     else operations.sendOrQueue(this, found);
   }
@@ -53,5 +90,7 @@ final class SingleOperation<T> extends Operation<T> {
   @Override
   void leaveOrder() {
     if (isWrite()) operations.order.unbind(hash);
+    else if (isShared) operations.sharedReads.leaveShared(this, hash);
+    else if (kind != Request.Kind.OWN && request.target().name() != null) operations.sharedReads.leaveUsual(hash);
   }
 }

@@ -9,7 +9,7 @@ import java.util.Arrays;
  */
 final class WriteOrder {
   /** Buckets of key hashes. A collision costs a detour or a search of {@code log}, and never breaks the order. */
-  private static final int BUCKETS = 16_384;
+  static final int BUCKETS = 16_384;
   /** How many of the latest writes {@code log} holds. */
   private static final int LOG_LENGTH = 65_536;
 
@@ -58,12 +58,16 @@ final class WriteOrder {
     return inUse == null || inUse.isSilent || attempts > 0 ? routes.pick(hash, attempts) : inUse;
   }
 
+  boolean hasWriteUnderWay(int hash) {
+    return underWay[bucket(hash)] != 0;
+  }
+
   /** A write that was bound was answered, was given up, or left its connection. */
   void unbind(int hash) {
     if (--underWay[bucket(hash)] == 0) links[bucket(hash)] = null;
   }
 
-  private static int bucket(int hash) {
+  static int bucket(int hash) {
     // The top bits choose the partition too, so the keys of a bucket have the same replicas.
     return hash >>> Integer.numberOfLeadingZeros(BUCKETS - 1);
   }

@@ -20,6 +20,8 @@ final class FakeCluster {
   final List<FakeNode> nodes = new CopyOnWriteArrayList<>();
   final BlockingQueue<FakeNode.Asked> requests = new LinkedBlockingQueue<>();
   volatile int partitions = 1;
+  /** With it, all partitions prefer node 1. */
+  volatile boolean hasOneOrder;
   volatile long epoch = 1;
   volatile long counter = 1000;
 
@@ -55,7 +57,8 @@ final class FakeCluster {
       body.u16(members.get(at).zone.length()).bytes(members.get(at).zone.getBytes(US_ASCII)).zeros(2);
     }
     for (int partition = 0; partition < partitions; partition++) {
-      for (int at = 0; at < members.size(); at++) body.u16(members.get((partition + at) % members.size()).number);
+      int first = hasOneOrder ? 0 : partition;
+      for (int at = 0; at < members.size(); at++) body.u16(members.get((first + at) % members.size()).number);
     }
     return body.finish();
   }

@@ -1,0 +1,69 @@
+package memdb.client;
+
+import static org.junit.jupiter.api.Assertions.assertEquals;
+
+import java.util.HashSet;
+import java.util.Optional;
+import java.util.Set;
+import java.util.concurrent.CompletableFuture;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+
+/** Which replica gets a read, where all partitions prefer node 1. */
+class SharedReadsTest extends WithFakeNodes {
+  private static final int READS = 3 * 64;
+
+  @BeforeEach
+  void connectToOneOrder() {
+    cluster = new FakeCluster(1, 3);
+    cluster.partitions = 4;
+    cluster.hasOneOrder = true;
+    Checks.result(open(MemDb.builder(FakeCluster.url(cluster.nodes))));
+    untilStatistics("all nodes are connected", statistics -> statistics.connections() == 3);
+  }
+
+  @Test
+  void allReplicasShareTheQuorumReadsUntilTheClientWritesAtOne() {
+    assertEquals(Set.of(1, 2, 3), readers());
+    assertEquals(Set.of(1), readers(Consistency.ONE));
+    CompletableFuture<Void> write = async.set("other", "1", Consistency.ONE);
+    asked(1).confirm();
+    Checks.result(write);
+    assertEquals(Set.of(1), readers());
+  }
+
+  @Test
+  void aSharedReadIsSentAgainAheadOfALaterWrite() {
+    CompletableFuture<Optional<String>> read = async.get("k");
+    FakeNode.Asked shared = next();
+    while (shared.node().number == 1) {
+      shared.value("old");
+      Checks.result(read);
+      read = async.get("k");
+      shared = next();
+    }
+    CompletableFuture<Void> write = async.set("k", "new");
+    FakeNode.Asked again = asked(1);
+    asked(1).confirm();
+    Checks.result(write);
+    shared.value("new");
+    again.value("old");
+    assertEquals(Optional.of("old"), Checks.result(read));
+  }
+
+  private Set<Integer> readers(Option... options) {
+    Set<Integer> nodes = new HashSet<>();
+    for (int at = 0; at < READS; at++) {
+      CompletableFuture<Optional<String>> read = async.get("k", options);
+      FakeNode.Asked asked = next();
+      nodes.add(asked.node().number);
+      asked.value("v");
+      Checks.result(read);
+    }
+    return nodes;
+  }
+
+  private FakeNode.Asked next() {
+    return Checks.next(cluster.requests, "a node is asked");
+  }
+}
