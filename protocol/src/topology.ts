@@ -139,7 +139,8 @@ export function isTakenUp(topology: WireTopology, request: WireRequest): boolean
       return factor === request.replicationFactor;
     }
     case 'rebalance':
-      return pending === undefined ? isBalanced(topology) : placementOf(topology) !== 'scattered';
+      if (pending === undefined) return isBalanced(topology);
+      return placementOf(topology) !== 'scattered' && (keepsOneOrder(topology) || !capabilitiesOf(formatOf(topology)).oneOrder);
     case 'set':
       return topology.settings.find(({ name }) => name === request.name)?.value === request.value;
     case 'application':

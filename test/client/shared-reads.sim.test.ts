@@ -126,3 +126,18 @@ test('a client shares its reads only within its nearest zone', async (t) => {
   );
   t.deepEqual(await stage.settle(reads), [120, 0, 0]);
 });
+
+test('a read whose replica dies is repeated at the first one, ahead of a later write', (t) =>
+  withClient({ hasOneOrder: true }, async (db, cluster) => {
+    const [, second, third] = [...(cluster.topology?.owners ?? [])].map((number) => cluster.nameOf(number) as string);
+    for (const slow of [second, third]) cluster.world.network.link('client', slow).detour(400);
+    const reads: Promise<unknown>[] = [];
+    for (const key of ['a', 'b', 'c']) {
+      reads.push(db.get(key));
+      await pass(cluster, 1);
+    }
+    cluster.crash(third, {});
+    while (db.stats.retries === 0) await pass(cluster, 1);
+    await Promise.all(['a', 'b', 'c'].map((key) => db.set(key, 'later')));
+    t.deepEqual(await Promise.all(reads), [undefined, undefined, undefined]);
+  }));

@@ -1,4 +1,4 @@
-import { isBalanced, newNodeUuid, serverOf, type WireTopology } from '@memdb/protocol';
+import { isBalanced, isTakenUp, newNodeUuid, serverOf, type WireTopology } from '@memdb/protocol';
 import test from 'ava';
 import { preferenceListsOf } from '../../src/cluster/epochs/epoch-roles.js';
 import { composeFirstEpoch } from '../../src/cluster/epochs/first-epoch.js';
@@ -76,6 +76,8 @@ test('an upgraded cluster gets one order by a rebalance, at once and without a c
     const upgraded = withFormatVersion(old, 7);
     t.false(isBalanced(upgraded));
     t.false(isBalanced(beginReconfiguration(upgraded, [{ kind: 'weigh', node: 1, weight: 1.01 }])));
+    const joining = beginReconfiguration(upgraded, [{ kind: 'join', record: record(servers, '') }]);
+    t.false(isTakenUp(joining, { kind: 'rebalance' }));
     const next = beginReconfiguration(upgraded, [{ kind: 'rebalance' }]);
     t.true(next.pending === undefined && isBalanced(next));
     t.deepEqual(sortedLists(next), sortedLists(old));
@@ -91,6 +93,9 @@ test('chores are spread over all replicas, and keep the order of release 0.6.0 u
     for (const partition of partitions)
       t.deepEqual(sets.choreOrder(partition).toSorted(), sets.preference(partition).toSorted());
   }
+  const scattered = new ReplicaSets(withFormatVersion(founded(inOneZone(16), { format: 5 }), 7), 1);
+  const ofScattered = countsOf(partitions.map((partition) => scattered.choreOrder(partition)[0]));
+  t.true(ofScattered.length === 16 && ofScattered[0] < 2 * (PARTITIONS / 16), `${ofScattered}`);
   const old = new ReplicaSets(founded(inOneZone(3), { format: 6 }), 1);
   for (const partition of partitions) t.deepEqual(old.choreOrder(partition), old.preference(partition));
 });

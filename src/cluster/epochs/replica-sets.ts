@@ -105,9 +105,10 @@ export class ReplicaSets {
 /** Each of the same replicas comes first in turn, followed by the others now forwards and now backwards. */
 function rotatedOwners(table: ReplicaTable): Uint16Array {
   const seen = new Map<string, number>();
-  const rows = preferenceListsOf(table).map((row) => {
+  const rows = preferenceListsOf(table).map((row, partition) => {
     const sorted = sortedAscending(row);
-    const turn = seen.get(sorted.join()) ?? 0;
+    // In a scattered table most sets occur once, and their lowest numbers must not always begin.
+    const turn = seen.get(sorted.join()) ?? partition;
     seen.set(sorted.join(), turn + 1);
     const step = Math.floor(turn / row.length) % 2 === 0 ? 1 : row.length - 1;
     return sorted.map((_, rank) => sorted[(turn + rank * step) % row.length]);

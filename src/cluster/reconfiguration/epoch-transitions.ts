@@ -1,3 +1,4 @@
+import { orderReplicas } from '../epochs/order-replicas.js';
 import type { WireChange, WireFormerOwner, WireNode, WireRequest, WireTopology } from '@memdb/protocol';
 import {
   capabilitiesOf,
@@ -21,6 +22,7 @@ import {
   keepsAllReplicaSets,
   nodeOf,
   preferenceListOf,
+  preferenceListsOf,
   votersOf,
   withSettingValue,
 } from '../epochs/epoch-roles.js';
@@ -95,6 +97,11 @@ export function beginReconfiguration(
   if (!requests.some(({ kind }) => kind === 'rebalance')) return buildReconfiguredTopology(topology, [], requests);
   const { oneOrder } = capabilitiesOf(formatOf(topology));
   const ordered = oneOrder ? withSettingValue(topology, ORDER_SETTING, 'one') : topology;
+  if (oneOrder && placementOf(topology) === 'copysets' && requests.every(({ kind }) => kind === 'rebalance')) {
+    // A whole placement might also move partitions between processes, and nobody was asked about a copy.
+    const rows = preferenceListsOf(topology);
+    return { ...ordered, epoch: topology.epoch + 1, ...orderReplicas(rows, topology.nodes, rows) };
+  }
   const adopting = placementOf(topology) === 'scattered' ? withPlacement(ordered, 'adopting') : ordered;
   return buildReconfiguredTopology(adopting, [], requests);
 }

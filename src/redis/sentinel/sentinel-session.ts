@@ -111,6 +111,7 @@ export class SentinelSession implements ConnectionHandler {
   #announce(now: SentinelView): void {
     const before = this.#clientView;
     const earlier = [...this.#proposers];
+    // This also runs after each command, so a subscriber has noted a proposer from the start.
     const client = this.#client();
     if (this.#subscriptions === 0 || before === now) return;
     this.#clientView = now;

@@ -242,12 +242,13 @@ export class Dispatcher implements OperationHandler {
     const { order, sharedReads } = operations;
     const { hash, attempts } = operation;
     const shared = order.linkInUse(hash) === undefined ? sharedReads.share(operation, routes) : undefined;
+    if (attempts === 0) operation.wasDiverted = shared !== undefined && shared !== routes.pick(hash, 0);
     if (shared !== undefined) {
       operations.sendOrQueue(operation, shared);
       return;
     }
     if (operations.recallSharedReads(hash, routes)) this.#scratch.load(operation.key);
-    const link = order.linkForRead(hash, attempts) ?? routes.pick(hash, attempts);
+    const link = order.linkForRead(hash, attempts) ?? routes.pick(hash, operation.wasDiverted ? attempts - 1 : attempts);
     if (link === undefined) operations.park(operation);
     else operations.sendAsUsual(operation, link);
   }

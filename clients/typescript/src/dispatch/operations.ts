@@ -195,6 +195,7 @@ export class Operations {
     while (read !== undefined) {
       const { laterShared: later, link: former }: Operation = read;
       const link = routes.pick(read.hash, 0);
+      read.wasDiverted = false;
       if (link === former) {
         this.sharedReads.leaveShared(read);
         this.sharedReads.enterUsual(read.hash);

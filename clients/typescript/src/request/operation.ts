@@ -89,6 +89,8 @@ export class Operation {
   link: OperationLink | undefined = undefined;
   /** How `SharedReads` counts it while it has a connection. Undefined for plain writes, batches, and requests without a key. */
   route: 'shared' | 'usual' | undefined = undefined;
+  /** Whether its first attempt went to another replica than the usual one, which therefore comes next. */
+  wasDiverted = false;
   earlierShared: Operation | undefined = undefined;
   laterShared: Operation | undefined = undefined;
   /** The correlation id of the request that was sent. */
@@ -133,6 +135,7 @@ export class Operation {
     this.link = undefined;
     this.leftLink = undefined;
     this.attempts = 0;
+    this.wasDiverted = false;
     this.lastError = undefined;
   }
 }

@@ -5,6 +5,8 @@ final class SingleOperation<T> extends Operation<T> {
   private final Receiver<T> receiver;
   private int hash;
   private boolean isShared;
+  /** Whether its first attempt went to another replica than the usual one, which therefore comes next. */
+  private boolean wasDiverted;
   /** The write's number in {@link WriteOrder}; 0 before its first attempt. */
   private long sequence;
 
@@ -27,6 +29,7 @@ final class SingleOperation<T> extends Operation<T> {
     boolean isRead = kind == Request.Kind.READ;
     Link shared = isRead && !operations.order.hasWriteUnderWay(hash) ? sharedReads.share(this, hash, routes) : null;
     isShared = shared != null;
+    if (attempts == 0) wasDiverted = isShared && shared != routes.pick(hash, 0);
     if (isShared) {
       operations.sendOrQueue(this, shared);
       return;
@@ -35,7 +38,8 @@ final class SingleOperation<T> extends Operation<T> {
     if (kind.acts() && !operations.openReads.isEmpty() && !target.isCounter()) operations.openReads.readBeforeWrite(hash);
     if (kind == Request.Kind.SERIAL && !target.isCounter()) sharedReads.noteSerialWrite(hash);
     if (isWrite()) routeWrite(routes);
-    else sendAsUsual(isRead ? operations.order.linkForRead(hash, routes, attempts) : routes.find(target, attempts));
+    else if (isRead) sendAsUsual(operations.order.linkForRead(hash, routes, wasDiverted ? attempts - 1 : attempts));
+    else sendAsUsual(routes.find(target, attempts));
   }
 
   /** Makes a shared read one of the usual connection; see {@link SharedReads#recall}. */
@@ -44,6 +48,7 @@ final class SingleOperation<T> extends Operation<T> {
     Link usual = routes.pick(hash, 0);
     operations.unbind(this);
     isShared = false;
+    wasDiverted = false;
     if (usual == former) {
       link = former;
       operations.sharedReads.enterUsual(hash);
