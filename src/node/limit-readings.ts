@@ -71,7 +71,7 @@ function memory({ store, evicts }: ComponentsWithLimits): ResourceLimitUsage | u
     ...{ name: 'max_memory', unit: 'bytes', used, max, evicts },
     subject: `storage.max_memory (${showBytes(max)})`,
     remedy: adviceForFullStorage(evicts),
-    isFull: store.accountedBytes + averageRecordBytes > max,
+    isFull: store.unyieldingBytes + averageRecordBytes > max,
     refusal: store.isShortOfMemory && !store.isFull ? 'memory-full' : undefined,
   };
 }

@@ -281,14 +281,14 @@ export class Store {
     const max = this.bounds.memoryBytesMax;
     // The last segment that the table allows is reserved for deletions, since only they can free space then.
     return (
-      (max > 0 && this.accountedBytes - this.#yieldingBytes + bytes > max) ||
+      (max > 0 && this.unyieldingBytes + bytes > max) ||
       !this.#directory.segments.canOpenAnotherSegment
     );
   }
 
-  /** Where nothing is evicted, the trees of names make room for a write. */
-  get #yieldingBytes(): number {
-    return this.evicts ? 0 : this.#directory.nameTreeBytes;
+  /** The memory that counts against a write. Where nothing is evicted, the trees of names make room for it. */
+  get unyieldingBytes(): number {
+    return this.accountedBytes - (this.evicts ? 0 : this.#directory.nameTreeBytes);
   }
 
   /** Whether the node evicts keys at its limits. */

@@ -38,6 +38,8 @@ const STEP_WEIGHT = 32;
 /** What the steps in flight may weigh together, and those that begin in one turn. Further ones wait. */
 const [WEIGHT_IN_FLIGHT_MAX, WEIGHT_PER_TURN_MAX] = [16_384, 8192];
 const PENDING_PAGES_MAX = 16_384;
+/** A page with long bounds is refused sooner: when so many bytes would wait if all had its bounds. */
+const PENDING_BOUND_BYTES_MAX: number = 8 * 2 ** 20;
 /** Other replicas are asked after this time and two round trips. */
 const HEDGE_MS = 60;
 /**
@@ -148,7 +150,10 @@ export class Ranges {
       retryAtMs: Number.POSITIVE_INFINITY,
       isBuilding: false,
     };
-    if (this.#calls.add(call).size > PENDING_PAGES_MAX) this.#fail(call, TOO_MANY_RANGES);
+    // The queue also holds calls that have timed out.
+    const pending = Math.max(this.#calls.add(call).size, this.#queue.size);
+    const boundBytes = request.from.length + request.to.length + request.prefix.length + request.position.length;
+    if (pending > PENDING_PAGES_MAX || pending * boundBytes > PENDING_BOUND_BYTES_MAX) this.#fail(call, TOO_MANY_RANGES);
     else this.#goOn(call);
   }
 

@@ -1,3 +1,4 @@
+import { NARROW_SCOPES_MAX, type NameScopes } from '../../model/ordered-names/name-scopes.js';
 import { Opcode } from '@memdb/protocol';
 import { WHILE_CONNECTED } from '../../cluster/links/outgoing-requests.js';
 import type { PeerLink } from '../../cluster/links/peer-link.js';
@@ -15,8 +16,8 @@ export interface ScopeNewsOptions {
 /** Tells all peers which scopes are in use, so that a replica has its tree before it is first asked. */
 export class ScopeNews {
   readonly #options: ScopeNewsOptions;
-  /** By database: the scopes that this node has told of since `#forgotAtMs`. */
-  #told: Set<string>[] = [];
+  /** By database or application: the scopes that this node has told of since `#forgotAtMs`. */
+  readonly #told: Map<NameScopes, Set<string>> = new Map();
   #forgotAtMs = 0;
   /** The members that may have missed some. */
   readonly #untold: Set<number> = new Set();
@@ -29,10 +30,12 @@ export class ScopeNews {
   /** Hot path. */
   onUsed(database: number, stem: string): void {
     const { store, links } = this.#options;
-    const scope = scopeOf(stem, store.orderedNames.scopesOf(database, stem).root);
-    this.#told[database] ??= new Set();
-    if (this.#told[database].has(scope)) return;
-    this.#told[database].add(scope);
+    const scopes = store.orderedNames.scopesOf(database, stem);
+    const told = this.#told.get(scopes) ?? new Set();
+    const narrow = scopeOf(stem, scopes.root);
+    const scope = told.has(narrow) || told.size < NARROW_SCOPES_MAX ? narrow : scopes.root;
+    if (told.has(scope)) return;
+    this.#told.set(scopes, told.add(scope));
     for (const link of links) if (link !== undefined) this.#tell(link, [{ database, scope, idleMs: 0 }]);
   }
 
@@ -46,7 +49,7 @@ export class ScopeNews {
 
   /** Has the next use of each scope told again. */
   forget(): void {
-    this.#told = [];
+    this.#told.clear();
   }
 
   sweep(nowMs: number): void {

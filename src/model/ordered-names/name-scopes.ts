@@ -2,7 +2,7 @@ import { NameTree } from './name-tree.js';
 import { scopeOf } from './range-parts.js';
 
 /** With more scopes in use, one tree serves them all. */
-const NARROW_SCOPES_MAX = 16;
+export const NARROW_SCOPES_MAX = 16;
 const FORGOTTEN_AFTER_MS: number = 24 * 3_600_000;
 /** A tree that has found no room is built again after this time, or once there is that much more. */
 const [REFUSED_FOR_MS, MORE_ROOM_FACTOR] = [60_000, 1.125];

@@ -107,9 +107,9 @@ export class GrowthLimits {
 
   /** By how much a long command may grow its keys before it is stopped. Eviction could free everything else. */
   roomOfLongWrite(database: number): number {
-    const { bounds, accountedBytes } = this.#store;
+    const { bounds, unyieldingBytes } = this.#store;
     const mayEvict = this.canEvictFor !== undefined || this.#budgets.evictorOf(database) !== undefined;
-    const room = (bounds.memoryBytesMax || Number.POSITIVE_INFINITY) - (mayEvict ? 0 : accountedBytes);
+    const room = (bounds.memoryBytesMax || Number.POSITIVE_INFINITY) - (mayEvict ? 0 : unyieldingBytes);
     return Math.max(0, Math.min(room, this.#roomWithinLimit(database)));
   }
 

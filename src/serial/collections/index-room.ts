@@ -43,6 +43,8 @@ export class IndexRoom {
   readonly #budgetsOfDatabases: TreeBudget[] = [];
   #holders: readonly Holder[] = [];
   #agedAtMs = 0;
+  /** Until a tree has asked for room, there is none to look for. */
+  #wasAsked = false;
 
   constructor(options: IndexRoomOptions, applications: ApplicationLimits, collections: OpenCollections) {
     const { store, telemetry } = options;
@@ -71,6 +73,7 @@ export class IndexRoom {
       nowMs: () => this.#options.turn.nowMs,
       roomBytes: () => {
         const application = ownerOf();
+        this.#wasAsked = true;
         this.#count();
         if (application !== undefined) this.#dropWhile(() => this.#roomIn(application) < 0, application, true);
         this.#dropWhile(() => this.#roomToBuild < 0, undefined, true);
@@ -89,7 +92,7 @@ export class IndexRoom {
 
   tick(nowMs: number): void {
     const { store } = this.#options;
-    this.#count();
+    if (this.#wasAsked) this.#count();
     if (this.#holders.length === 0) return;
     if (nowMs - this.#agedAtMs >= AGING_MS) {
       this.#agedAtMs = nowMs;
@@ -144,7 +147,9 @@ export class IndexRoom {
   get #isNodeFull(): boolean {
     const { store } = this.#options;
     const max = store.bounds.memoryBytesMax || Number.POSITIVE_INFINITY;
-    return store.evicts ? store.candidates.heldBytes > USABLE_SHARE * max : store.accountedBytes > max;
+    if (!store.evicts) return store.accountedBytes > max;
+    const share = store.nameTreeBytes > CACHE_SHARE * max ? EVICTION_CEILING_START_FRACTION : USABLE_SHARE;
+    return store.candidates.heldBytes > share * max;
   }
 
   /** Drops trees of an application, or any: first the idle ones, then those that are being filled, then the largest. */

@@ -103,3 +103,25 @@ test('a keyPrefix bounds the open ends of a range, and is in no key or cursor', 
     t.notRegex(Buffer.from(range.cursor as string, 'base64url').toString(), /shop/);
     t.deepEqual(await keysOf(shop, { end: 'c', cursor: range.cursor }), ['b/1']);
   }));
+
+test('a node tells its peers of no more scopes than it keeps', (t) =>
+  withClient({}, async (db, cluster) => {
+    const messagesOf = async (prefixOf: (at: number) => string): Promise<number> => {
+      const before = cluster.world.network.messages;
+      for (let at = 0; at < 90; at++) await keysOf(db, { prefix: prefixOf(at) });
+      return cluster.world.network.messages - before;
+    };
+    await messagesOf((at) => `first${at}:`);
+    const [ofOneScope, ofMany] = [await messagesOf((at) => `first0:${at}`), await messagesOf((at) => `new${at}:`)];
+    t.true(ofMany < 1.2 * ofOneScope, `${ofMany} against ${ofOneScope}`);
+  }));
+
+test('few pages with long bounds may wait at a node', (t) =>
+  withClient({}, async (db, cluster) => {
+    await keysOf(db);
+    for (const name of cluster.names) cluster.world.network.link(name, name === 'n1' ? 'n2' : 'n1').detour(300);
+    const long = 'k'.repeat(16_000);
+    const pages = Array.from({ length: 900 }, () => db.range({ prefix: long, timeoutMs: 60_000 }).nextPage());
+    await Promise.all(pages);
+    t.true(db.stats.retries > 0);
+  }));
