@@ -140,7 +140,10 @@ export function isTakenUp(topology: WireTopology, request: WireRequest): boolean
     }
     case 'rebalance':
       if (pending === undefined) return isBalanced(topology);
-      return placementOf(topology) !== 'scattered' && (keepsOneOrder(topology) || !capabilitiesOf(formatOf(topology)).oneOrder);
+      return (
+        placementOf(topology) !== 'scattered' &&
+        (keepsOneOrder(topology) || !capabilitiesOf(formatOf(topology)).oneOrder)
+      );
     case 'set':
       return topology.settings.find(({ name }) => name === request.name)?.value === request.value;
     case 'application':

@@ -280,10 +280,7 @@ export class Store {
   wouldExceedMemoryLimit(bytes: number): boolean {
     const max = this.bounds.memoryBytesMax;
     // The last segment that the table allows is reserved for deletions, since only they can free space then.
-    return (
-      (max > 0 && this.unyieldingBytes + bytes > max) ||
-      !this.#directory.segments.canOpenAnotherSegment
-    );
+    return (max > 0 && this.unyieldingBytes + bytes > max) || !this.#directory.segments.canOpenAnotherSegment;
   }
 
   /** The memory that counts against a write. Where nothing is evicted, the trees of names make room for it. */

@@ -1,4 +1,3 @@
-import { orderReplicas } from '../epochs/order-replicas.js';
 import type { WireChange, WireFormerOwner, WireNode, WireRequest, WireTopology } from '@memdb/protocol';
 import {
   capabilitiesOf,
@@ -26,6 +25,7 @@ import {
   votersOf,
   withSettingValue,
 } from '../epochs/epoch-roles.js';
+import { orderReplicas } from '../epochs/order-replicas.js';
 import { placeNodes, placeNodesInCopysets } from '../epochs/place-nodes.js';
 import { finishedStepsOf, nextStep } from './steps.js';
 

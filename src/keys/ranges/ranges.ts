@@ -153,7 +153,8 @@ export class Ranges {
     // The queue also holds calls that have timed out.
     const pending = Math.max(this.#calls.add(call).size, this.#queue.size);
     const boundBytes = request.from.length + request.to.length + request.prefix.length + request.position.length;
-    if (pending > PENDING_PAGES_MAX || pending * boundBytes > PENDING_BOUND_BYTES_MAX) this.#fail(call, TOO_MANY_RANGES);
+    if (pending > PENDING_PAGES_MAX || pending * boundBytes > PENDING_BOUND_BYTES_MAX)
+      this.#fail(call, TOO_MANY_RANGES);
     else this.#goOn(call);
   }
 

@@ -1,7 +1,7 @@
-import { NARROW_SCOPES_MAX, type NameScopes } from '../../model/ordered-names/name-scopes.js';
 import { Opcode } from '@memdb/protocol';
 import { WHILE_CONNECTED } from '../../cluster/links/outgoing-requests.js';
 import type { PeerLink } from '../../cluster/links/peer-link.js';
+import { NARROW_SCOPES_MAX, type NameScopes } from '../../model/ordered-names/name-scopes.js';
 import { scopeOf } from '../../model/ordered-names/range-parts.js';
 import type { Store } from '../../storage/store.js';
 import { encodeScopeUses, type ScopeUse } from './messages.js';

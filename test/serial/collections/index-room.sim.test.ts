@@ -57,9 +57,13 @@ staged(
   },
 );
 
-staged('an index that has grown pushes no keys out of a cache', { memoryBytesMax: 2 ** 21, eviction: 'allkeys-lru' }, async (t, stage) => {
-  await all(stage.db.range());
-  for (let count = 0; count < 3000; count++) await stage.db.set(nameOf(count), 'v');
-  await stage.pause(1000);
-  t.deepEqual([metricOf(stage, 'range_index_bytes'), metricOf(stage, 'range_indexes_dropped_total')], [0, 1]);
-});
+staged(
+  'an index that has grown pushes no keys out of a cache',
+  { memoryBytesMax: 2 ** 21, eviction: 'allkeys-lru' },
+  async (t, stage) => {
+    await all(stage.db.range());
+    for (let count = 0; count < 3000; count++) await stage.db.set(nameOf(count), 'v');
+    await stage.pause(1000);
+    t.deepEqual([metricOf(stage, 'range_index_bytes'), metricOf(stage, 'range_indexes_dropped_total')], [0, 1]);
+  },
+);

@@ -248,7 +248,8 @@ export class Dispatcher implements OperationHandler {
       return;
     }
     if (operations.recallSharedReads(hash, routes)) this.#scratch.load(operation.key);
-    const link = order.linkForRead(hash, attempts) ?? routes.pick(hash, operation.wasDiverted ? attempts - 1 : attempts);
+    const link =
+      order.linkForRead(hash, attempts) ?? routes.pick(hash, operation.wasDiverted ? attempts - 1 : attempts);
     if (link === undefined) operations.park(operation);
     else operations.sendAsUsual(operation, link);
   }
