@@ -104,7 +104,8 @@ export class Expiry {
       const { bytes, view } = segment;
       verifyRecord(segment, offset);
       const hash = keyHash(bytes, view, offset + RECORD_HEADER_BYTES, recordKeyLength(view, offset), hashSeed);
-      const outcome = remover.remove(segment, offset, hash, turn.wallMs - expiredAtMs > FIRST_REPLICA_MS);
+      const cause = turn.wallMs - expiredAtMs > FIRST_REPLICA_MS ? 'overdue-expiry' : 'expiry';
+      const outcome = remover.remove(segment, offset, hash, cause);
       if (outcome === 'no-capacity') break;
       if (outcome === 'skipped') continue;
       deleted++;

@@ -28,6 +28,9 @@ export interface RemoverOptions {
   readonly serial: PaxosValueRemover;
 }
 
+/** Every replica is responsible for a plain value whose expiry is overdue. */
+type RemovalCause = 'eviction' | 'expiry' | 'overdue-expiry';
+
 /**
  * Deletes evicted and expired values on all replicas. One replica does so for all, and never deletes a newer value than
  * the one it saw.
@@ -43,12 +46,12 @@ export class Remover {
   }
 
   /**
-   * Whether this node is the first reachable replica in the partition's order of chores, and so responsible for deleting its evicted and
-   * expired non-Paxos values.
+   * Whether this node is the partition's first reachable replica, and so deletes its plain values for this cause. Expiry is a chore that
+   * all replicas share. Eviction is not, since only the preferred replica sees all reads.
    */
-  isFirstReachableReplica(partition: number): boolean {
+  isFirstReachableReplica(partition: number, cause: RemovalCause = 'eviction'): boolean {
     const { sets, self, reachable } = this.#options;
-    for (const member of sets.choreOrder(partition)) {
+    for (const member of cause === 'eviction' ? sets.preference(partition) : sets.choreOrder(partition)) {
       if (member === self) return true;
       if (reachable(member)) return false;
     }
@@ -56,29 +59,33 @@ export class Remover {
   }
 
   /** Whether this node is the one to delete the value in the verified record at `offset`. */
-  isResponsibleFor(segment: Segment, offset: number, hash: number): boolean {
+  isResponsibleFor(segment: Segment, offset: number, hash: number, cause: RemovalCause = 'eviction'): boolean {
     const { sets, serial } = this.#options;
-    return segment.kindAt(offset) === RecordKind.serial
-      ? serial.isResponsibleFor(segment, offset, hash)
-      : this.isFirstReachableReplica(partitionOfHash(hash, sets.partitions));
+    if (segment.kindAt(offset) === RecordKind.serial) return serial.isResponsibleFor(segment, offset, hash);
+    return cause === 'overdue-expiry'
+      ? sets.ofHash(hash).coordinates
+      : this.isFirstReachableReplica(partitionOfHash(hash, sets.partitions), cause);
   }
 
   /**
    * Deletes, on all replicas, the value in the record at `offset`. Skips it if another replica is responsible, or if
-   * the key has operations in flight. Every replica is responsible for a plain value that `isOverdue`. The caller has verified the
-   * record's checksum.
+   * the key has operations in flight. The caller has verified the record's checksum.
    */
-  remove(segment: Segment, offset: number, hash: number, isOverdue = false): 'removed' | 'skipped' | 'no-capacity' {
+  remove(
+    segment: Segment,
+    offset: number,
+    hash: number,
+    cause: RemovalCause = 'eviction',
+  ): 'removed' | 'skipped' | 'no-capacity' {
     const { store, sets, streams, self, serial } = this.#options;
     const { bytes, view } = segment;
     const keyLength = recordKeyLength(view, offset);
     // A client may still wait for a version that is not durable.
     if (segment.lsnAt(offset) > store.durableLsn) return 'skipped';
     if (store.admission(recordBytes(keyLength, 0), RecordKind.tombstone) !== 'ok') return 'no-capacity';
-    const isSerial = segment.kindAt(offset) === RecordKind.serial;
-    if (!(isOverdue && !isSerial ? sets.ofHash(hash).coordinates : this.isResponsibleFor(segment, offset, hash)))
-      return 'skipped';
-    if (isSerial) return serial.remove(segment, offset, hash) ? 'removed' : 'skipped';
+    if (!this.isResponsibleFor(segment, offset, hash, cause)) return 'skipped';
+    if (segment.kindAt(offset) === RecordKind.serial)
+      return serial.remove(segment, offset, hash) ? 'removed' : 'skipped';
     const [counter, node] = [recordCounter(view, offset), recordNode(view, offset)];
     const keyStart = offset + RECORD_HEADER_BYTES;
     const lsn = store.append(

@@ -14,7 +14,13 @@ function running(
   options: Partial<SimClusterOptions>,
 ): { cluster: SimCluster; world: SimWorld; session: SimSession } {
   const world = new SimWorld(seed);
-  const cluster = new SimCluster(world, { nodes: 3, segmentBytes: 512 * 1024, valueBytesMax: 64 * 1024, ...options });
+  const cluster = new SimCluster(world, {
+    nodes: 3,
+    hasOneOrder: true,
+    segmentBytes: 512 * 1024,
+    valueBytesMax: 64 * 1024,
+    ...options,
+  });
   cluster.start();
   cluster.awaitReady();
   return { cluster, world, session: new SimSession(cluster) };
@@ -97,24 +103,26 @@ function write(session: SimSession, node: string, key: string, value: string, le
   throw new Error(`${node} takes no write`);
 }
 
-test('lru: writes far beyond max_memory succeed, memory stays within it, and the newest keys remain', (t) => {
-  const { cluster, session } = running(1, { eviction: 'lru', memoryBytesMax: 8 * MiB });
-  let most = 0;
-  const written = fill(cluster, session, names('key', 12_000), 'x'.repeat(2_000), () => {
-    for (const name of cluster.names) most = Math.max(most, cluster.node(name).store?.accountedBytes ?? 0);
+for (const hasOneOrder of [true, false])
+  test(`lru: writes far beyond max_memory succeed, memory stays within it, and the newest keys remain (${hasOneOrder ? 'one order' : 'varied orders'})`, (t) => {
+    const { cluster, session } = running(1, { eviction: 'lru', memoryBytesMax: 8 * MiB, hasOneOrder });
+    let most = 0;
+    const written = fill(cluster, session, names('key', 12_000), 'x'.repeat(2_000), () => {
+      for (const name of cluster.names) most = Math.max(most, cluster.node(name).store?.accountedBytes ?? 0);
+    });
+    t.true(most <= 8 * MiB + 64 * 1024, `${most} bytes`);
+    t.true(most >= 6 * MiB, `${most} bytes`);
+    // Refusals are rare: eviction and compaction keep up.
+    t.true(written.length > 11_500, `${written.length} written`);
+    t.true(present(session, 'n1', written.slice(-1000)) > 950);
+    t.true(present(session, 'n2', written.slice(0, 1000)) < 50);
+    t.true(total(cluster, 'evictions_total') > 8_000);
+    if (hasOneOrder) return;
+    // Each first replica evicts its part: keys of one node must not live shorter than those of the others.
+    for (const name of cluster.names) {
+      t.true((cluster.ports(name).telemetry.metric('evictions_total') ?? 0) > total(cluster, 'evictions_total') / 5);
+    }
   });
-  t.true(most <= 8 * MiB + 64 * 1024, `${most} bytes`);
-  t.true(most >= 6 * MiB, `${most} bytes`);
-  // Refusals are rare: eviction and compaction keep up.
-  t.true(written.length > 11_500, `${written.length} written`);
-  t.true(present(session, 'n1', written.slice(-1000)) > 950);
-  t.true(present(session, 'n2', written.slice(0, 1000)) < 50);
-  t.true(total(cluster, 'evictions_total') > 8_000);
-  // Each node evicts its part: keys of one node must not live shorter than those of the others.
-  for (const name of cluster.names) {
-    t.true((cluster.ports(name).telemetry.metric('evictions_total') ?? 0) > total(cluster, 'evictions_total') / 5);
-  }
-});
 
 test('lru: keys that are read stay, and unread keys are evicted', (t) => {
   const { cluster, session } = running(2, { eviction: 'lru', entriesMax: 600 });

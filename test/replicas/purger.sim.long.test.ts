@@ -38,7 +38,7 @@ function watermarkAt({ cluster }: Running, name: string, key: string): number {
 
 /** The replicas of a key; the first one runs its purges. */
 function replicasOf({ cluster }: Running, key: string): string[] {
-  const members = cluster.node('n1').replication?.sets.preference(partitionOf(cluster, key)) ?? [];
+  const members = cluster.node('n1').replication?.sets.choreOrder(partitionOf(cluster, key)) ?? [];
   return [...members].map((member) => cluster.nameOf(member) ?? '');
 }
 

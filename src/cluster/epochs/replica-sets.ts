@@ -96,22 +96,22 @@ export class ReplicaSets {
     return this.#preferenceLists.of(partition);
   }
 
-  /** The replicas in the order in which they do a partition's chores: purges, evictions and expiry. All nodes agree on it in an epoch. */
+  /** The replicas in the order in which they do a partition's chores: purges, expiry and reports. All nodes agree on it in an epoch. */
   choreOrder(partition: number): Uint16Array {
     return this.#choreLists.of(partition);
   }
 }
 
-/** Each of the same replicas comes first in turn, followed by the others now forwards and now backwards. */
+/** The first partition of the same replicas keeps its list. In the others each comes first in turn, followed by the rest forwards or backwards. */
 function rotatedOwners(table: ReplicaTable): Uint16Array {
-  const seen = new Map<string, number>();
-  const rows = preferenceListsOf(table).map((row, partition) => {
-    const sorted = sortedAscending(row);
-    // In a scattered table most sets occur once, and their lowest numbers must not always begin.
-    const turn = seen.get(sorted.join()) ?? partition;
-    seen.set(sorted.join(), turn + 1);
+  const seen = new Map<string, { readonly first: readonly number[]; count: number }>();
+  const rows = preferenceListsOf(table).map((row) => {
+    const name = sortedAscending(row).join();
+    const group = seen.get(name) ?? { first: row, count: 0 };
+    seen.set(name, group);
+    const turn = group.count++;
     const step = Math.floor(turn / row.length) % 2 === 0 ? 1 : row.length - 1;
-    return sorted.map((_, rank) => sorted[(turn + rank * step) % row.length]);
+    return row.map((_, rank) => group.first[(turn + rank * step) % row.length]);
   });
   return Uint16Array.from(rows.flat());
 }
