@@ -33,3 +33,11 @@ test('appends earn background work in proportion, up to a bound, until the store
   budget.onAppended(100, 0);
   t.deepEqual([slices, due], [['compaction 610', 'compaction 6000'], []]);
 });
+
+test('a task that a caller waits for gets longer slices, but no more from appends', (t) => {
+  const { budget, due, slices } = budgetWithTasks({ compaction: 1 });
+  budget.addAwaited((units) => slices.push(`index ${units}`) > 0);
+  for (const _ of [1, 2]) due.pop()?.();
+  budget.onAppended(100, 0);
+  t.deepEqual(slices, ['compaction 3000', 'index 12000', 'index 600']);
+});

@@ -76,14 +76,14 @@ export class OrderedNames implements KeyListener {
   /** See `NameScopes.use`. The tree is filled in the background. */
   use(database: number, stem: string, idleMs = 0): ScopeTree | undefined {
     const tree = this.scopesOf(database, stem).use(stem, idleMs);
-    if (tree?.isComplete === false) this.#background.add(this.#fillSome);
+    if (tree?.isComplete === false) this.#background.addAwaited(this.#fillSome);
     return tree;
   }
 
   age(): void {
     for (const { scopes } of this.all) scopes.age();
     if (this.all.some(({ scopes }) => scopes.trees.some(({ isComplete }) => !isComplete)))
-      this.#background.add(this.#fillSome);
+      this.#background.addAwaited(this.#fillSome);
     this.#keep(({ scopes }) => scopes.uses.length !== 0);
   }
 

@@ -8,6 +8,8 @@ export type BackgroundTask = (units: number, isOver: () => boolean) => boolean;
 const UNITS_PER_SLICE = 3000;
 const SLICE_MS = 0.5;
 const PAUSE_MS = 1;
+/** A task that a caller waits for gets slices of so many times the length. */
+const AWAITED_FACTOR = 4;
 /** Sized for compacting segments that are 40 % live, where each append calls for skipping 1 record and copying 0.7. */
 const UNITS_PER_APPENDED_RECORD = 6;
 /** What the records of one turn earn at most; each KiB earns one more. Less than the minimum is not worth a slice. */
@@ -20,6 +22,7 @@ export class BackgroundBudget {
   readonly #timers: Timers;
   readonly #clock: Clock;
   readonly #tasks: BackgroundTask[] = [];
+  readonly #awaited: WeakSet<BackgroundTask> = new WeakSet();
   #timer: Timer | undefined;
   #isStopped = false;
 
@@ -33,6 +36,12 @@ export class BackgroundBudget {
     if (this.#isStopped || this.#tasks.includes(task)) return;
     this.#tasks.push(task);
     this.#timer ??= this.#timers.start(PAUSE_MS, this.#onTimer);
+  }
+
+  /** Like `add`, for a task that a caller waits for. */
+  addAwaited(task: BackgroundTask): void {
+    this.#awaited.add(task);
+    this.add(task);
   }
 
   /** A timer fires once a turn, and turns are long under load. So the appends of a turn earn a slice too. Hot path. */
@@ -49,7 +58,8 @@ export class BackgroundBudget {
   }
 
   readonly #onTimer = (): void => {
-    this.#runSlice(UNITS_PER_SLICE, SLICE_MS);
+    const factor = this.#awaited.has(this.#tasks[0]) ? AWAITED_FACTOR : 1;
+    this.#runSlice(factor * UNITS_PER_SLICE, factor * SLICE_MS);
     this.#timer = this.#tasks.length === 0 ? undefined : this.#timers.start(PAUSE_MS, this.#onTimer);
   };
 
