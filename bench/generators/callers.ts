@@ -6,6 +6,8 @@ import type { RunResult } from './jobs.js';
 /** Loads from callers in the benchmark's own process, each of which awaits its answer before it asks again. */
 
 const WARM_SECONDS = 5;
+/** One caller alone would leave the servers' code cold. */
+const WARMING_CALLERS = 16;
 
 export interface Caller {
   /** The servers whose CPU time counts. */
@@ -45,7 +47,8 @@ export async function roundsOf(
   sides: readonly Caller[],
   callers: number,
 ): Promise<RunResult[][]> {
-  for (const side of sides) await runRound(side, callers, options.warmSeconds ?? WARM_SECONDS);
+  for (const side of sides)
+    await runRound(side, Math.max(callers, WARMING_CALLERS), options.warmSeconds ?? WARM_SECONDS);
   const results = sides.map((): RunResult[] => []);
   for (let round = 0; round < options.rounds; round++)
     for (const [index, side] of sides.entries()) results[index].push(await runRound(side, callers, options.seconds));
