@@ -185,6 +185,22 @@ staged('the index of an atomic database follows transactions, failed ones and fl
   t.deepEqual(await keysOf(database), ['order:5']);
 });
 
+staged('a page of an atomic database leaves out no key whose deletion is undecided', { nodes: 3 }, async (t, stage) => {
+  const [database, reader] = [stage.db.database(16), stage.withGrants({}).database(16)];
+  await database.setMany(['a', 'b'].map((key) => [key, 'v']));
+  const disks = stage.cluster.names.map((name) => stage.world.disk(name).behaviour);
+  await database.set('a', 'w');
+  t.deepEqual(await keysOf(reader), ['a', 'b']);
+  for (const disk of disks) disk.isHung = true;
+  const deleted = database.delete('b');
+  await stage.pause(20);
+  const keys = keysOf(reader);
+  t.is(await Promise.race([keys, stage.pause(100)]), undefined);
+  for (const disk of disks) disk.isHung = false;
+  await deleted;
+  t.deepEqual(await keys, ['a']);
+});
+
 staged('a bad option or cursor of a range is refused before any request', {}, async (t, { db }) => {
   await db.setMany(['a:1', 'a:2'].map((key) => [key, 'v']));
   const first = db.range({ prefix: 'a:', limit: 1 });

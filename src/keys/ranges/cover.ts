@@ -117,7 +117,7 @@ export class Cover {
 }
 
 /** The members of a set whose asks count, as bits. */
-export function maskOf({ members }: ReplicaSet, asks: readonly Ask[], counts: (ask: Ask) => boolean): number {
+function maskOf({ members }: ReplicaSet, asks: readonly Ask[], counts: (ask: Ask) => boolean): number {
   let mask = 0;
   for (const ask of asks) {
     const at = members.indexOf(ask.member);
