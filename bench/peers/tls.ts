@@ -1,20 +1,13 @@
-import { writeFileSync } from 'node:fs';
+import { execFileSync } from 'node:child_process';
 import { join } from 'node:path';
-import { createAuthority, issueCertificate } from '../../src/platform/network/certificate-authority.js';
 import type { Children } from '../children.js';
 
-/** The settings with which nodes on loopback speak TLS. `tls.ca` is also what their clients must trust. */
-export async function tlsSettings(children: Children): Promise<Record<'tls.ca' | 'tls.cert' | 'tls.key', string>> {
+/** The settings with which nodes on loopback speak TLS. The certificate signs itself, so clients must trust `tls.ca`. */
+export function tlsSettings(children: Children): Record<'tls.ca' | 'tls.cert' | 'tls.key', string> {
   const directory = children.makeDirectory('tls');
-  const authority = await createAuthority('bench', Date.now());
-  const { cert, key } = await issueCertificate(authority, ['127.0.0.1'], Date.now());
-  const fileWith = (name: string, text: string): string => {
-    writeFileSync(join(directory, name), text, { mode: 0o600 });
-    return join(directory, name);
-  };
-  return {
-    'tls.ca': fileWith('ca', authority.cert),
-    'tls.cert': fileWith('cert', cert),
-    'tls.key': fileWith('key', key),
-  };
+  const [cert, key] = [join(directory, 'cert.pem'), join(directory, 'key.pem')];
+  const request = 'req -x509 -newkey ec -pkeyopt ec_paramgen_curve:prime256v1 -nodes -days 90 -subj /CN=bench';
+  const words = [...request.split(' '), '-addext', 'subjectAltName=IP:127.0.0.1', '-keyout', key, '-out', cert];
+  execFileSync('openssl', words, { stdio: 'pipe' });
+  return { 'tls.ca': cert, 'tls.cert': cert, 'tls.key': key };
 }

@@ -87,7 +87,7 @@ async function startStores(context: Context): Promise<Store[]> {
     });
   }
   if (peers.includes('tls')) {
-    const settings = await tlsSettings(children);
+    const settings = tlsSettings(children);
     const setUp = async (ports: readonly number[]) => ports.map(() => ({ settings, environment: {} }));
     const peer = await startMemdb(children, { ...three, setUp, ca: settings['tls.ca'] });
     stores.push({ name: 'MemDB with TLS', library: 'memdb', url: peer.url, peer });

@@ -1,5 +1,4 @@
 import { createHash } from 'node:crypto';
-import type { Principal } from '../auth/tokens.js';
 import {
   IDEMPOTENCY_CACHE_TTL_MS,
   IDEMPOTENCY_KEY_CHARACTERS_MAX,
@@ -136,7 +135,7 @@ export class IdempotentAnswers {
 }
 
 /** Whose responses a request shares: those of its application, or else those of its access key. */
-export function senderOf({ owner, name }: Principal): string {
+export function senderOf({ owner, name }: { readonly owner?: string; readonly name: string }): string {
   return owner ?? name;
 }
 
