@@ -42,7 +42,8 @@ for (const database of [0, 16]) {
         redis.eval("redis.call('hincrby', KEYS[1], 'n', 1) redis.call('expire', KEYS[1], 3600)", 1, 'a:limit'),
       ]);
     await write();
-    await redis.pexpire('a:session', 1);
+    // Redis itself deletes a key whose time has passed before the command ends.
+    await redis.pexpire('a:session', 300);
     await eventually(async () => Number(await inMemDb('ttl', 'a:session')) < 100);
     link.cut();
     await write();

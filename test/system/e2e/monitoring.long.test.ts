@@ -120,7 +120,8 @@ test.serial(
         .add(2n ** 62n, { consistency: 'serial' })
         .catch(() => {});
     await db.close();
-    await runMemDb(t, ['setting', 'database.16.max_memory', '1MiB'], { directory });
+    t.is((await runMemDb(t, ['app', 'create', 'shop', '--memory', '1MiB', '--timeout', '60s'], { directory })).code, 0);
+    await runMemDb(t, ['setting', 'database.100.max_memory', '1MiB'], { directory });
     t.is((await runMemDb(t, ['move', '3', '--zone', 'far', '--yes', '--timeout', '60s'], { directory })).code, 0);
     for (const { http } of dev.cluster().nodes) {
       const response = await fetch(`http://${http}/metrics`);
