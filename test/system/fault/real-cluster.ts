@@ -124,7 +124,8 @@ export class RealCluster {
             ? ''
             : `cluster_listen = "${clusterAddress(addresses[index])}"\n${options.redisCluster}`) +
           `[cluster]\nseeds = [${addresses.map((address) => `"${address}"`).join(', ')}]\n` +
-          `founders = ${initialMembers}\nbootstrap_wait = "0s"\nreplication_factor = ${Math.min(3, options.nodes)}\n` +
+          `founders = ${initialMembers}\nreplication_factor = ${Math.min(3, options.nodes)}\n` +
+          (place.checkout === undefined ? 'bootstrap_wait = "0s"\n' : '') +
           `[auth]\nkeys_file = "${keysFile}"\n[storage]\nsegment_size = "1MiB"\n${options.storage ?? ''}[limits]\nmax_value = "64KiB"\n`,
       );
       return new RealServer(t, configFile, place);
