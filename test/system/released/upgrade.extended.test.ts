@@ -51,7 +51,7 @@ test("the previous release's cluster is upgraded under the load of its client, a
     t.is(ended.code, 0, ended.stderr);
   };
   await writeEveryKind(client);
-  await memdb(cluster, ['backup', 'backup'], { checkout });
+  await memdb(cluster, ['backup', '--to', 'backup'], { checkout });
 
   const ledger = new Ledger();
   const load = new Load(t, client, ledger);
@@ -69,6 +69,6 @@ test("the previous release's cluster is upgraded under the load of its client, a
   t.deepEqual(await readEveryKind(client), EVERY_KIND);
 
   const fresh = await RealCluster.start(t, { nodes: 1 });
-  await memdb(fresh, ['restore', 'backup']);
+  await memdb(fresh, ['restore', '--from', 'backup']);
   t.deepEqual(await readEveryKind(await fresh.connect({ timeoutMs: 20_000 })), EVERY_KIND);
 });
