@@ -221,6 +221,7 @@ export {
 export * from './serial-messages.js';
 export {
   type AnsweredRange,
+  appendSerialRequest,
   type CasReply,
   decodeCasReply,
   decodeResolveReply,
@@ -228,6 +229,7 @@ export {
   encodeCasReply,
   encodeResolveReply,
   encodeSerialRequest,
+  type OutgoingSerialRequest,
   Resolution,
   type ResolveReply,
   type SerialRequest,

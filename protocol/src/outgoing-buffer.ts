@@ -171,10 +171,15 @@ export function appendWireBytes(out: OutgoingBuffer, source: WireBytes): number 
   return source.length;
 }
 
-/** Appends a whole frame whose body is already encoded. */
-export function writeFrame(out: OutgoingBuffer, header: FrameHeader, body?: Uint8Array): void {
+/** Appends a whole frame. Its body is already encoded, or is a function that appends it. */
+export function writeFrame(
+  out: OutgoingBuffer,
+  header: FrameHeader,
+  body?: Uint8Array | ((out: OutgoingBuffer) => void),
+): void {
   const at = out.reserve(FRAME_HEADER_BYTES);
-  if (body !== undefined) out.append(body);
+  if (typeof body === 'function') body(out);
+  else if (body !== undefined) out.append(body);
   finishFrame(out, at, header);
 }
 

@@ -1,3 +1,4 @@
+import { Buffer } from 'node:buffer';
 import { BodyReader } from './body-reader.js';
 import { BodyWriter } from './body-writer.js';
 import { briefBytes } from './bytes.js';
@@ -5,6 +6,7 @@ import { writeCounter } from './frame.js';
 import { KEY_REQUEST_FIXED_BYTES, TTL_BYTES } from './limits.js';
 import { Consistency, RequestOption } from './opcodes.js';
 import { OPERATION_ID_BYTES, type OperationId, readSoundOperationId, writeOperationId } from './operation-ids.js';
+import { appendWireBytes, OutgoingBuffer, type WireBytes } from './outgoing-buffer.js';
 import { expiryOption } from './request-expiry.js';
 import { Namespace } from './serial-messages.js';
 import { STAMP_BYTES, type WireStamp, writeStamp } from './stamp.js';
@@ -55,7 +57,33 @@ const KNOWN_OPTION_BITS: number =
   RequestOption.deadline |
   RequestOption.expiresAt;
 
-export function encodeSerialRequest(request: SerialRequest, isCas: boolean): Uint8Array {
+/** A `SerialRequest` whose values may be strings, which are sent as UTF-8. */
+export interface OutgoingSerialRequest extends Omit<SerialRequest, 'expected' | 'value'> {
+  readonly expected: WireBytes | undefined;
+  readonly value: WireBytes | undefined;
+}
+
+const SCRATCH = new OutgoingBuffer();
+
+export function encodeSerialRequest(request: OutgoingSerialRequest, isCas: boolean): Uint8Array {
+  const { value } = request;
+  const tail = typeof value === 'string' ? Buffer.from(value) : (value ?? []);
+  SCRATCH.clear();
+  appendAllButValue(SCRATCH, request, isCas);
+  const body = new Uint8Array(SCRATCH.end + tail.length);
+  body.set(SCRATCH.bytes.subarray(0, SCRATCH.end));
+  body.set(tail, SCRATCH.end);
+  SCRATCH.clearAndShrink();
+  return body;
+}
+
+/** Appends what `encodeSerialRequest` returns, without allocating. Hot path. */
+export function appendSerialRequest(out: OutgoingBuffer, request: OutgoingSerialRequest, isCas: boolean): void {
+  appendAllButValue(out, request, isCas);
+  if (request.value !== undefined) appendWireBytes(out, request.value);
+}
+
+function appendAllButValue(out: OutgoingBuffer, request: OutgoingSerialRequest, isCas: boolean): void {
   const { namespace, key, ttlMs, expiresAtMs = 0, id, answered, isRepeated, expected, value } = request;
   const expiry = expiryOption(ttlMs, expiresAtMs);
   const options =
@@ -67,20 +95,18 @@ export function encodeSerialRequest(request: SerialRequest, isCas: boolean): Uin
     (isCas && value === undefined ? RequestOption.deletes : 0) |
     (namespace === Namespace.counter ? RequestOption.counter : 0) |
     (request.tellsDeadline === true ? RequestOption.deadline : 0);
-  const expectedBytes = isCas ? 4 + (expected?.length ?? 0) : 0;
   const head = KEY_REQUEST_FIXED_BYTES + key.length;
-  const bytes = new Uint8Array(
+  let at = out.reserve(
     head +
       (expiry === 0 ? 0 : TTL_BYTES) +
       (id === undefined ? 0 : OPERATION_ID_BYTES) +
       (answered === undefined ? 0 : ANSWERED_BYTES) +
-      expectedBytes +
-      (value?.length ?? 0),
+      (isCas ? 4 : 0),
   );
-  const view = new DataView(bytes.buffer);
-  view.setUint32(0, Consistency.serial | (options << 8) | (key.length << 16), true);
-  bytes.set(key, KEY_REQUEST_FIXED_BYTES);
-  let at = head;
+  const { bytes, view } = out;
+  view.setUint32(at, Consistency.serial | (options << 8) | (key.length << 16), true);
+  bytes.set(key, at + KEY_REQUEST_FIXED_BYTES);
+  at += head;
   if (expiry !== 0) {
     writeCounter(view, at, expiresAtMs || ttlMs);
     at += TTL_BYTES;
@@ -94,13 +120,9 @@ export function encodeSerialRequest(request: SerialRequest, isCas: boolean): Uin
     writeCounter(view, at + 8, answered.upTo);
     at += ANSWERED_BYTES;
   }
-  if (isCas) {
-    view.setUint32(at, expected?.length ?? 0, true);
-    bytes.set(expected ?? [], at + 4);
-    at += expectedBytes;
-  }
-  bytes.set(value ?? [], at);
-  return bytes;
+  if (!isCas) return;
+  const expectedBytes = expected === undefined ? 0 : appendWireBytes(out, expected);
+  out.view.setUint32(at, expectedBytes, true);
 }
 
 /** Reads what `encodeSerialRequest` wrote; `isCas` and `hasValue` follow from the opcode. Throws ProtocolError. */

@@ -378,7 +378,7 @@ export class Client {
    */
   async quorumGet(key: Key, options: QuorumGetOptions = {}): Promise<QuorumGetResult> {
     if (options.replies === undefined) this.#calls.ignored.warnOf('quorumGet', options);
-    return this.#calls.quorumGet(key, encodeRequiredReplies(options.replies ?? 'quorum'), options);
+    return await this.#calls.quorumGet(key, encodeRequiredReplies(options.replies ?? 'quorum'), options);
   }
 
   /**
@@ -723,7 +723,7 @@ export class Client {
     next: Value | undefined,
     options: CasOptions | undefined,
   ): Promise<void> {
-    return runCall(call, key, undefined, () =>
+    return runCall(call, key, undefined, async () =>
       this.#calls.runSerialWrite(Opcode[call], key, { next }, options, readNothing),
     );
   }

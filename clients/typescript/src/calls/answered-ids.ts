@@ -38,7 +38,12 @@ export class AnsweredIds {
   end(id: TrackedId, isAnswered: boolean): void {
     id.isEnded = true;
     if (!isAnswered) this.#above = Math.max(this.#above, id.sequence);
-    for (; this.#first?.isEnded === true; this.#first = this.#first.next) this.#upTo = this.#first.sequence;
+    for (let first = this.#first; first?.isEnded === true; first = this.#first) {
+      this.#upTo = first.sequence;
+      this.#first = first.next;
+      // A dead id in V8's old generation would keep all its successors from being collected young.
+      first.next = undefined;
+    }
     if (this.#first === undefined) this.#last = undefined;
   }
 }

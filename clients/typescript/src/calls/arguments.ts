@@ -38,11 +38,16 @@ export function sizeErrorOf(value: Value): MemDbError | undefined {
   return byteLength(value) > VALUE_BYTES_HARD_MAX ? valueTooLarge() : undefined;
 }
 
-/** Converts a key or value to bytes, without copying a byte array. Throws MemDbError for a wrong type or size. */
-export function checkedBytes(content: Key | Value): Uint8Array {
+/** Throws MemDbError for a key or value of a wrong type or size. */
+export function checkedContent(content: Key | Value): Value {
   const problem = typeErrorOf(content) ?? sizeErrorOf(content);
   if (problem !== undefined) throw problem;
-  return bytesOf(content);
+  return content;
+}
+
+/** Converts a key or value to bytes, without copying a byte array. Throws MemDbError for a wrong type or size. */
+export function checkedBytes(content: Key | Value): Uint8Array {
+  return bytesOf(checkedContent(content));
 }
 
 /** Converts the key of a serial operation to bytes, without copying a byte array. Throws MemDbError if it is invalid. */

@@ -11,7 +11,14 @@ import { Form, LANE, type LaneOption, type Operation } from '../request/operatio
 import type { PreparedRequest, ReadBody } from '../request/prepared-request.js';
 import type { QuorumGetResult } from '../request/quorum-result.js';
 import { isTraced, runCall, withCall } from '../request/tracing.js';
-import { checkedBytes, checkedOptions, checkOptionNames, checkSignal, sizeErrorOf, typeErrorOf } from './arguments.js';
+import {
+  checkedContent,
+  checkedOptions,
+  checkOptionNames,
+  checkSignal,
+  sizeErrorOf,
+  typeErrorOf,
+} from './arguments.js';
 import { IgnoredOptions } from './ignored-options.js';
 import { KeyPrefix } from './key-prefix.js';
 import { SerialCall, type SerialContext } from './serial-call.js';
@@ -69,7 +76,13 @@ export class Calls {
     this.#dispatcher = dispatcher;
     this.#statistics = statistics;
     this.#settings = settings;
-    this.#serialContext = { dispatcher, ports, statistics, ids: new OperationIds(session, ports.random) };
+    this.#serialContext = {
+      dispatcher,
+      ports,
+      statistics,
+      ids: new OperationIds(session, ports.random),
+      onEnded: this.#endLongCall,
+    };
   }
 
   get era(): number {
@@ -99,9 +112,13 @@ export class Calls {
     try {
       return await work(begun);
     } finally {
-      if (--this.#longCalls === 0) this.#whenLongCallsEnd();
+      this.#endLongCall();
     }
   }
+
+  readonly #endLongCall = (): void => {
+    if (--this.#longCalls === 0) this.#whenLongCallsEnd();
+  };
 
   #checkOpen(options: object | undefined): void {
     if (this.#isClosed && !(typeof options === 'object' && options !== null && BEGUN in options)) throw closedError();
@@ -164,8 +181,8 @@ export class Calls {
     return this.#startOperation(operation, opcode, form, key, value);
   }
 
-  /** Reads a key from several replicas. `replies` says how many must answer, encoded by `encodeRequiredReplies`. */
-  async quorumGet(key: Key, replies: number, options: OperationOptions): Promise<QuorumGetResult> {
+  /** Reads a key from several replicas. `replies` says how many must answer, encoded by `encodeRequiredReplies`. Throws MemDbError for a bad option. */
+  quorumGet(key: Key, replies: number, options: OperationOptions): Promise<QuorumGetResult> {
     const operation = this.#operationFromOptions(options);
     operation.level = replies;
     return this.#startOperation(operation, Opcode.quorumGet, Form.quorum, this.prefix.stored(key), '');
@@ -175,7 +192,7 @@ export class Calls {
     const operation = this.#operationFromOptions(options);
     // After a cluster reset, the same number means another node.
     operation.prepared = request.target.kind === 'node' ? { ...request, era: request.era ?? this.era } : request;
-    return this.#startOperation(operation, request.opcode, Form.prepared, '', '');
+    return await this.#startOperation(operation, request.opcode, Form.prepared, '', '');
   }
 
   /**
@@ -239,8 +256,8 @@ export class Calls {
     return (options?.consistency ?? this.#settings.consistency) === 'serial';
   }
 
-  /** Runs a serial (Paxos) set, delete or compare-and-set. Resolves with the reply as decoded by `read`. */
-  async runSerialWrite<Result>(
+  /** Runs a serial (Paxos) set, delete or compare-and-set. Resolves with the reply as decoded by `read`. Throws MemDbError for a bad argument. */
+  runSerialWrite<Result>(
     opcode: Opcode,
     key: Key,
     { expected, next }: SerialValues,
@@ -248,32 +265,30 @@ export class Calls {
     read: ReadBody<Result>,
   ): Promise<Result> {
     this.ignored.warnOf('a write', options);
+    const { ttlMs, expiresAtMs } = expiryOf(opcode === Opcode.delete ? undefined : options);
     const ask = serialKeyOperation(opcode, this.prefix.stored(key), {
-      expected: expected === undefined ? undefined : checkedBytes(expected),
-      value: next === undefined ? undefined : checkedBytes(next),
-      ...expiryOf(opcode === Opcode.delete ? undefined : options),
+      expected: expected === undefined ? undefined : checkedContent(expected),
+      value: next === undefined ? undefined : checkedContent(next),
+      ttlMs,
+      expiresAtMs,
     });
     return this.serial(ask, options, read);
   }
 
   /** Runs a serial (Paxos) operation, with retries. Resolves with the reply as decoded by `read`. */
-  async serial<Result>(
+  serial<Result>(
     ask: SerialOperation,
     options: (ReadOptions & LaneOption) | undefined,
     read: ReadBody<Result>,
   ): Promise<Result> {
-    this.#checkOpen(options);
-    const timeoutMs = this.timeoutOf(options);
-    if (options?.consistency !== undefined) encodeConsistency(options.consistency);
-    this.#longCalls++;
-    try {
-      return await new Promise((resolve, reject) => {
-        const { signal, [LANE]: lane } = options ?? {};
-        new SerialCall(this.#serialContext, { ask, read, timeoutMs, signal, lane, resolve, reject }).start();
-      });
-    } finally {
-      if (--this.#longCalls === 0) this.#whenLongCallsEnd();
-    }
+    return new Promise((resolve, reject) => {
+      this.#checkOpen(options);
+      const timeoutMs = this.timeoutOf(options);
+      if (options?.consistency !== undefined) encodeConsistency(options.consistency);
+      const call = { ask, read, timeoutMs, signal: options?.signal, lane: options?.[LANE], resolve, reject };
+      this.#longCalls++;
+      new SerialCall(this.#serialContext, call).start();
+    });
   }
 
   /** Runs a getMany or setMany. Each key gets a result or an error; the promise never rejects. */

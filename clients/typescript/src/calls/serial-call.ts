@@ -5,7 +5,7 @@ import type { Statistics } from '../dispatch/statistics.js';
 import type { ClientPorts } from '../ports.js';
 import { abortedBeforeStartError } from '../request/failures.js';
 import { Form, type Lane, type Operation, State } from '../request/operation.js';
-import type { ReadBody } from '../request/prepared-request.js';
+import type { ReadBody, RequestBody } from '../request/prepared-request.js';
 import { backoffMs, RETRY_FIRST_MS, RETRY_MAX_MS } from '../request/retry.js';
 import type { AnsweredIds, TrackedId } from './answered-ids.js';
 import { errorWithOperationId, type OperationIds, type SerialOperation } from './serial-operation.js';
@@ -21,6 +21,8 @@ export interface SerialContext {
   readonly ports: ClientPorts;
   readonly ids: OperationIds;
   readonly statistics: Statistics;
+  /** Called once for each call, when it has its result or error. */
+  readonly onEnded: () => void;
 }
 
 export interface SerialCallOptions<Result> {
@@ -54,7 +56,9 @@ export class SerialCall<Result> {
   readonly #endMs: number;
   /** Timer for sending the next attempt: either a hedged request, or a retry after a failure. */
   readonly #nextAttemptTimer: Alarm;
-  readonly #openAttempts: Set<Attempt> = new Set();
+  /** Whether the first hedge is still to be scheduled. Most calls are answered long before, so no timer runs until `onUnanswered`. */
+  #isHedgeOwed = false;
+  #openAttempts: Attempt[] = [];
   #id: OperationId;
   #answered: AnsweredIds;
   #tracked: TrackedId;
@@ -87,6 +91,10 @@ export class SerialCall<Result> {
     this.#sendAttempt();
   }
 
+  onUnanswered(): void {
+    if (this.#isHedgeOwed) this.#scheduleHedge(this.#options.timeoutMs);
+  }
+
   get #remainingMs(): number {
     return this.#endMs - this.#context.ports.clock.monotonicMs();
   }
@@ -99,7 +107,7 @@ export class SerialCall<Result> {
       this.#fail(abortedBeforeStartError(signal));
       return;
     }
-    let body: Uint8Array;
+    let body: RequestBody;
     try {
       const answered = dispatcher.routes?.takesAnsweredIds === true ? this.#answered.range : undefined;
       body = ask.encode(this.#id, this.#isRepeated, answered);
@@ -112,33 +120,56 @@ export class SerialCall<Result> {
     const target = { kind: 'owners', name: ask, skip: this.#attempts++ } as const;
     const operation = dispatcher.operations.pool.take();
     const attempt: Attempt = { operation, refusals: 0 };
-    // The dispatcher is in the middle of an update when it ends an operation, so continue in a microtask.
-    const later = (goOn: (isOvertaken: boolean) => void): void => {
-      attempt.operation = undefined;
-      void Promise.resolve().then(() => {
-        this.#openAttempts.delete(attempt);
-        if (!this.#isEnded) goOn(isFirst && this.#isRepeated);
-      });
-    };
     operation.opcode = ask.opcode;
     operation.form = Form.prepared;
     operation.isWrite = false;
-    operation.prepared = { opcode: ask.opcode, hasEffect: true, hasId: true, era: this.#era, body, target, read };
+    operation.prepared = {
+      opcode: ask.opcode,
+      hasEffect: true,
+      hasId: true,
+      era: this.#era,
+      body,
+      target,
+      read,
+      waiter: this,
+    };
     operation.timeoutMs = timeoutMs;
     operation.signal = signal;
     operation.lane = this.#options.lane;
-    operation.resolve = (result: Result): void => later((isOvertaken) => this.#onResult(result, isOvertaken));
-    operation.reject = (error): void => later((isOvertaken) => this.#onError(error, isOvertaken));
-    this.#openAttempts.add(attempt);
-    this.#scheduleHedge();
+    operation.resolve = (result: Result): void => {
+      attempt.operation = undefined;
+      if (this.#attempts === 1) this.#onResult(result, false);
+      else this.#afterAttempt(attempt, () => this.#onResult(result, isFirst && this.#isRepeated));
+    };
+    operation.reject = (error): void => {
+      attempt.operation = undefined;
+      this.#afterAttempt(attempt, () => this.#onError(error, isFirst && this.#isRepeated));
+    };
+    if (this.#attempts === 1) {
+      this.#openAttempts = [attempt];
+      this.#isHedgeOwed = true;
+    } else {
+      this.#openAttempts.push(attempt);
+      this.#scheduleHedge();
+    }
     this.#context.statistics.operations++;
     dispatcher.startWithDeadline(operation, this.#endMs);
   };
 
-  #scheduleHedge(): void {
-    const leftMs = this.#remainingMs;
-    if (leftMs > HEDGE_MS_MIN)
-      this.#nextAttemptTimer.start(Math.ceil(Math.max(HEDGE_MS_MIN, leftMs * HEDGE_FRACTION)), this.#sendHedgeIfDue);
+  /** The dispatcher is in the middle of an update when it ends an operation, so whatever may send or abort another waits for a microtask. */
+  #afterAttempt(attempt: Attempt, goOn: () => void): void {
+    void Promise.resolve().then(() => {
+      this.#openAttempts = this.#openAttempts.filter((other) => other !== attempt);
+      if (!this.#isEnded) goOn();
+    });
+  }
+
+  /** The wait counts from when the call had `leftMs` left. */
+  #scheduleHedge(leftMs: number = this.#remainingMs): void {
+    this.#isHedgeOwed = false;
+    if (leftMs <= HEDGE_MS_MIN) return;
+    const waitMs = Math.max(HEDGE_MS_MIN, leftMs * HEDGE_FRACTION) - (leftMs - this.#remainingMs);
+    this.#nextAttemptTimer.start(Math.max(1, Math.ceil(waitMs)), this.#sendHedgeIfDue);
   }
 
   /**
@@ -147,7 +178,7 @@ export class SerialCall<Result> {
    */
   readonly #sendHedgeIfDue = (): void => {
     let isDue =
-      this.#remainingMs >= 1 && this.#openAttempts.size < (this.#context.dispatcher.routes?.reachableReplicas() ?? 0);
+      this.#remainingMs >= 1 && this.#openAttempts.length < (this.#context.dispatcher.routes?.reachableReplicas() ?? 0);
     for (const attempt of this.#openAttempts) {
       const { operation, refusals } = attempt;
       if (operation?.state !== State.sent || operation.attempts !== refusals) isDue = false;
@@ -217,7 +248,7 @@ export class SerialCall<Result> {
   }
 
   #failIfNoAttemptInFlight(): void {
-    if (this.#failure !== undefined && this.#openAttempts.size === 0) this.#fail(this.#failure);
+    if (this.#failure !== undefined && this.#openAttempts.length === 0) this.#fail(this.#failure);
   }
 
   #fail(error: MemDbError): void {
@@ -227,6 +258,7 @@ export class SerialCall<Result> {
 
   #stopTimer(): void {
     this.#nextAttemptTimer.stop();
+    this.#isHedgeOwed = false;
     if (this.#isPausing) this.#options.signal?.removeEventListener('abort', this.#sendAttempt);
     this.#isPausing = false;
   }
@@ -238,6 +270,7 @@ export class SerialCall<Result> {
     this.#stopTimer();
     for (const { operation } of this.#openAttempts)
       if (operation !== undefined) this.#context.dispatcher.abort(operation);
+    this.#context.onEnded();
   }
 }
 

@@ -1,5 +1,6 @@
 import {
   type AnsweredRange,
+  appendSerialRequest,
   type BoundedAdd,
   clientOperationId,
   decodeCommandsReply,
@@ -16,6 +17,7 @@ import {
   OPERATION_ID_BYTES,
   Opcode,
   type OperationId,
+  type OutgoingSerialRequest,
   Resolution,
   type RespValue,
   readOperationId,
@@ -26,10 +28,11 @@ import {
   writeOperationId,
 } from '@memdb/protocol';
 import type { Session } from '../connection/session.js';
-import type { Key } from '../options.js';
+import type { Key, Value } from '../options.js';
 import type { Random } from '../ports.js';
 import { badArgument } from '../request/failures.js';
-import type { PreparedRequest } from '../request/prepared-request.js';
+import type { PreparedRequest, RequestBody } from '../request/prepared-request.js';
+import { byteLength } from '../request/text.js';
 import { AnsweredIds } from './answered-ids.js';
 import { checkedKeyBytes } from './arguments.js';
 
@@ -45,7 +48,7 @@ export interface SerialOperation extends SerialName {
    */
   readonly isConditional?: boolean;
   /** Encodes the request body of one attempt. `isRepeated` says that an earlier attempt may have been applied. */
-  readonly encode: (id: OperationId, isRepeated: boolean, answered: AnsweredRange | undefined) => Uint8Array;
+  readonly encode: (id: OperationId, isRepeated: boolean, answered: AnsweredRange | undefined) => RequestBody;
 }
 
 /** A longer write goes without the range of answered ids, which could make it exceed a node's limit on frames. */
@@ -55,17 +58,30 @@ const WITH_ANSWERED_BYTES_MAX: number = FRAME_BYTES_FLOOR - 128;
 export function serialKeyOperation(
   opcode: Opcode,
   name: Key,
-  { expected, value, ttlMs, expiresAtMs = 0 }: Pick<SerialRequest, 'expected' | 'value' | 'ttlMs' | 'expiresAtMs'>,
+  {
+    expected,
+    value,
+    ttlMs,
+    expiresAtMs = 0,
+  }: Pick<OutgoingSerialRequest, 'expected' | 'value' | 'ttlMs' | 'expiresAtMs'>,
 ): SerialOperation {
   const key = checkedKeyBytes(name);
   const namespace = Namespace.key;
-  const isShort = key.length + (expected?.length ?? 0) + (value?.length ?? 0) <= WITH_ANSWERED_BYTES_MAX;
+  const isShort = fitsInto(WITH_ANSWERED_BYTES_MAX - key.length, expected, value);
+  const isCas = opcode === Opcode.cas;
+  // A program may change its bytes once the call has returned, so only text is encoded as late as it is sent.
+  const isText = typeof name === 'string' && typeof expected !== 'object' && typeof value !== 'object';
   const encode: SerialOperation['encode'] = (id, isRepeated, range) => {
     const answered = isShort ? range : undefined;
     const request = { namespace, key, ttlMs, expiresAtMs, id, answered, isRepeated, expected, value };
-    return encodeSerialRequest(request, opcode === Opcode.cas);
+    return isText ? (out) => appendSerialRequest(out, request, isCas) : encodeSerialRequest(request, isCas);
   };
   return { opcode, namespace, key, encode };
+}
+
+/** A character takes at most three bytes, so short text need not be measured. */
+function fitsInto(bytes: number, one: Value = '', other: Value = ''): boolean {
+  return 3 * (one.length + other.length) <= bytes || byteLength(one) + byteLength(other) <= bytes;
 }
 
 /** Builds the operation for a serial (Paxos, exactly-once) add to a counter. */

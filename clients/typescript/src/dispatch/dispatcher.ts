@@ -32,7 +32,7 @@ import { readReply } from '../request/reply-reader.js';
 import { retryDelayMs } from '../request/retry.js';
 import { Batches } from './batches.js';
 import { Operations, type OperationsContext } from './operations.js';
-import { hashOf, type Routes } from './routes.js';
+import type { Routes } from './routes.js';
 import type { Statistics } from './statistics.js';
 
 /** The dependencies and callbacks that the client passes to its dispatcher. */
@@ -257,7 +257,7 @@ export class Dispatcher implements OperationHandler {
   /** Routes and sends a prepared request for the replicas of a key or counter. */
   #dispatchNamed(operation: Operation, { name, skip }: Target & { kind: 'owners' }, routes: Routes): void {
     const { operations } = this;
-    const hash = hashOf(name, routes.hashSeed);
+    const hash = this.#scratch.hashOf(name, routes.hashSeed);
     operation.hash = hash;
     operations.recallSharedReads(hash, routes);
     if (operation.hasEffect) {
@@ -320,6 +320,7 @@ export class Dispatcher implements OperationHandler {
       this.#failWithTimeout(operation);
       return;
     }
+    operation.prepared?.waiter?.onUnanswered();
     if (this.operations.isParked(operation) && this.#context.connections().isKeyRefused) {
       this.failParkedOperations();
       return;

@@ -1,14 +1,12 @@
 import type { MemDbError } from '@memdb/protocol';
 import {
   capabilitiesOf,
-  counterHash,
   formatOf,
   keepsOneOrder,
   keyHash,
-  Namespace,
   partitionOfHash,
-  type SerialName,
   sortPreferenceLists,
+  viewOf,
   type WireTopology,
 } from '@memdb/protocol';
 import type { Link } from '../connection/link.js';
@@ -173,7 +171,7 @@ export class Routes {
 
   /** Returns the partition and replicas of a key. Not on the hot path. */
   placementOf(key: Uint8Array): KeyPlacement {
-    const hash = hashOf({ namespace: Namespace.key, key }, this.hashSeed);
+    const hash = keyHash(key, viewOf(key), 0, key.length, this.hashSeed);
     const partition = partitionOfHash(hash, this.#partitions);
     const first = partition * this.replicas;
     const positions = this.#preferenceLists.subarray(first, first + this.replicas);
@@ -196,9 +194,4 @@ export class Routes {
     }
     return avoided;
   }
-}
-
-export function hashOf({ namespace, key }: SerialName, seed: number): number {
-  const hash = namespace === Namespace.counter ? counterHash : keyHash;
-  return hash(key, new DataView(key.buffer, key.byteOffset, key.byteLength), 0, key.length, seed);
 }

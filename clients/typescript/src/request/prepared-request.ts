@@ -6,6 +6,7 @@ import {
   MemDbError,
   Namespace,
   Opcode,
+  type OutgoingBuffer,
   PARTITIONS_MAX,
   ProtocolError,
   type ScanPlace,
@@ -28,10 +29,13 @@ export type Target =
 /** Reads the body `bytes[start, end)` of a reply. Throws ProtocolError. */
 export type ReadBody<Result> = (bytes: Uint8Array, view: DataView, start: number, end: number) => Result;
 
+/** The bytes of a request, or a function that appends the same ones each time it is sent, and never throws. */
+export type RequestBody = Uint8Array | ((out: OutgoingBuffer) => void);
+
 /** A request whose body is encoded in advance. Ordinary reads and writes of keys take a faster path instead. */
 export interface PreparedRequest<Result = unknown> {
   readonly opcode: Opcode;
-  readonly body: Uint8Array;
+  readonly body: RequestBody;
   readonly target: Target;
   /** True if the request changes something. Such a request is resent only after a `not-applied` answer. */
   readonly hasEffect?: boolean;
@@ -41,6 +45,8 @@ export interface PreparedRequest<Result = unknown> {
   readonly isLongPoll?: boolean;
   /** The number of cluster resets when the request was made. If set, the request fails unsent after a further reset. */
   readonly era?: number | undefined;
+  /** Is told whenever the request is found unanswered, which is within a quarter of its time limit from each sending. */
+  readonly waiter?: { onUnanswered(): void };
   readonly read: ReadBody<Result>;
 }
 
