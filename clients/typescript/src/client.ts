@@ -1,6 +1,7 @@
 /// <reference lib="esnext.disposable" preserve="true" />
 
 import {
+  type CasReply,
   type ChangeReply,
   type CommandsReply,
   type CommandWords,
@@ -22,7 +23,6 @@ import {
   checkedKeys,
   checkedOptions,
   checkedPairs,
-  encodeRequiredReplies,
   prefixOf,
   typeErrorOf,
 } from './calls/arguments.js';
@@ -294,8 +294,9 @@ export class Client {
    *
    * @example while (!(await db.cas('lock', undefined, 'mine'))) await delay();
    */
-  async cas(key: Key, expected: Value | undefined, next: Value | undefined, options?: CasOptions): Promise<boolean> {
-    return (await this.#calls.runSerialWrite(Opcode.cas, key, { expected, next }, options, decodeCasReply)).applied;
+  cas(key: Key, expected: Value | undefined, next: Value | undefined, options?: CasOptions): Promise<boolean> {
+    const begin = () => this.#calls.runSerialWrite(Opcode.cas, key, { expected, next }, options, decodeCasReply);
+    return runCall('cas', key, undefined, begin, isApplied);
   }
 
   /**
@@ -376,9 +377,8 @@ export class Client {
    *
    * @example const { value, agreed, responses } = await db.quorumGet('user:1', { replies: 'all' });
    */
-  async quorumGet(key: Key, options: QuorumGetOptions = {}): Promise<QuorumGetResult> {
-    if (options.replies === undefined) this.#calls.ignored.warnOf('quorumGet', options);
-    return await this.#calls.quorumGet(key, encodeRequiredReplies(options.replies ?? 'quorum'), options);
+  quorumGet(key: Key, options?: QuorumGetOptions): Promise<QuorumGetResult> {
+    return this.#calls.runKeyCall('quorumGet', Opcode.quorumGet, Form.quorum, key, '', options);
   }
 
   /**
@@ -723,7 +723,7 @@ export class Client {
     next: Value | undefined,
     options: CasOptions | undefined,
   ): Promise<void> {
-    return runCall(call, key, undefined, async () =>
+    return runCall(call, key, undefined, () =>
       this.#calls.runSerialWrite(Opcode[call], key, { next }, options, readNothing),
     );
   }
@@ -748,10 +748,8 @@ export class Client {
 }
 
 nameCalls(Client.prototype, '', [
-  'cas',
   'compareAndSet',
   'change',
-  'quorumGet',
   'explain',
   'getMany',
   'getManyBytes',
@@ -762,5 +760,9 @@ nameCalls(Client.prototype, '', [
   'getQuorumCounter',
   'resolve',
 ]);
+
+function isApplied({ applied }: CasReply): boolean {
+  return applied;
+}
 
 function noop(): void {}

@@ -3,19 +3,28 @@ import { MemDbError, Opcode, scanPosition } from '@memdb/protocol';
 import type { Session } from '../connection/session.js';
 import type { Dispatcher } from '../dispatch/dispatcher.js';
 import type { Statistics } from '../dispatch/statistics.js';
-import type { CasOptions, Key, OperationOptions, ReadOptions, SetOptions, Settings, Value } from '../options.js';
+import type {
+  CasOptions,
+  Key,
+  OperationOptions,
+  QuorumGetOptions,
+  ReadOptions,
+  SetOptions,
+  Settings,
+  Value,
+} from '../options.js';
 import type { ClientPorts } from '../ports.js';
 import { Batch, type BatchKind, BatchPart, type ManyResult } from '../request/batch.js';
 import { abortedBeforeStartError, closedError, clusterResetError, tooManyWatchesError } from '../request/failures.js';
 import { Form, LANE, type LaneOption, type Operation } from '../request/operation.js';
 import type { PreparedRequest, ReadBody } from '../request/prepared-request.js';
-import type { QuorumGetResult } from '../request/quorum-result.js';
 import { isTraced, runCall, withCall } from '../request/tracing.js';
 import {
   checkedContent,
   checkedOptions,
   checkOptionNames,
   checkSignal,
+  encodeRequiredReplies,
   sizeErrorOf,
   typeErrorOf,
 } from './arguments.js';
@@ -157,20 +166,23 @@ export class Calls {
     );
   }
 
-  /** Starts a single-key get, contains, or plain (non-Paxos) set or delete. */
+  /** Starts a single-key get, quorumGet, contains, or plain (non-Paxos) set or delete. */
   runKeyOperation<Result>(
     opcode: Opcode,
     form: Form,
     key: Key,
     value: Value,
-    options: (ReadOptions & LaneOption) | undefined,
+    options: (ReadOptions & QuorumGetOptions & LaneOption) | undefined,
     call?: string,
     calledKey?: Key,
   ): Promise<Result> {
-    this.ignored.warnOf(form === Form.nothing ? 'a write' : 'a read', options);
+    if (form !== Form.quorum) this.ignored.warnOf(form === Form.nothing ? 'a write' : 'a read', options);
+    else if (options?.replies === undefined) this.ignored.warnOf('quorumGet', options);
     let operation: Operation;
     try {
+      const replies = form === Form.quorum ? encodeRequiredReplies(options?.replies ?? 'quorum') : undefined;
       operation = this.#operationFromOptions(options, opcode === Opcode.set);
+      if (replies !== undefined) operation.level = replies;
     } catch (error) {
       return Promise.reject(
         call !== undefined && error instanceof MemDbError ? withCall(error, call, calledKey) : error,
@@ -179,13 +191,6 @@ export class Calls {
     operation.call = call;
     operation.calledKey = calledKey;
     return this.#startOperation(operation, opcode, form, key, value);
-  }
-
-  /** Reads a key from several replicas. `replies` says how many must answer, encoded by `encodeRequiredReplies`. Throws MemDbError for a bad option. */
-  quorumGet(key: Key, replies: number, options: OperationOptions): Promise<QuorumGetResult> {
-    const operation = this.#operationFromOptions(options);
-    operation.level = replies;
-    return this.#startOperation(operation, Opcode.quorumGet, Form.quorum, this.prefix.stored(key), '');
   }
 
   async prepared<Result>(request: PreparedRequest<Result>, options: OperationOptions | undefined): Promise<Result> {

@@ -32,17 +32,27 @@ export function isTraced(): boolean {
   );
 }
 
-/** Runs a call of the program: publishes it if anybody subscribes, and names it in its error. */
-export function runCall<Result>(
+/**
+ * Runs a call of the program: publishes it if anybody subscribes, and names it in its error, which `begin` may also throw.
+ * `resultOf` spares a call that converts its reply a further promise. Hot path.
+ */
+export function runCall<Reply, Result = Reply>(
   call: string,
   key: Key | undefined,
   database: number | undefined,
-  begin: () => Promise<Result>,
+  begin: () => Promise<Reply>,
+  resultOf?: (reply: Reply) => Result,
 ): Promise<Result> {
-  const run = (): Promise<Result> =>
-    begin().catch((error: unknown) => Promise.reject(error instanceof MemDbError ? withCall(error, call, key) : error));
-  if (!isTraced()) return run();
-  return CHANNEL.tracePromise(() => withBeginning(true, run), { call, key, database }) as unknown as Promise<Result>;
+  if (isTraced()) {
+    const run = () => runCall(call, key, database, begin, resultOf);
+    return CHANNEL.tracePromise(() => withBeginning(true, run), { call, key, database }) as unknown as Promise<Result>;
+  }
+  const fail = (error: unknown) => Promise.reject(error instanceof MemDbError ? withCall(error, call, key) : error);
+  try {
+    return begin().then(resultOf, fail);
+  } catch (error) {
+    return fail(error);
+  }
 }
 
 /** Runs a function of the program within a call, so that its own calls are traced. */
