@@ -6,7 +6,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { Queue, Worker } from 'bullmq';
 import { Redis } from 'ioredis';
 import { startCpuMeter } from '../usage.js';
-import type { Job, RunResult } from './jobs.js';
+import type { Job, QueueSetup, RunResult } from './jobs.js';
 import { serveJobs } from './serve-jobs.js';
 
 const QUEUE = 'bench';
@@ -25,12 +25,39 @@ function countError(error: Error): void {
   if (errors++ === 0) console.error(error);
 }
 
+/** `WAITAOF` blocks its connection, so the scripts of one turn of the event loop share one. */
+function waitForDisks(redis: Redis): void {
+  const send = redis.sendCommand.bind(redis);
+  let synced: Promise<unknown> | undefined;
+  const askLater = async (): Promise<unknown> => {
+    await new Promise(setImmediate);
+    synced = undefined;
+    // A replica answers the first question before its sync, and unasked it reports only once a second.
+    return await Promise.all([redis.wait(1, 0), redis.call('WAITAOF', 1, 1, 0)]);
+  };
+  redis.sendCommand = (command, stream) => {
+    const reply = send(command, stream);
+    if (!command.name.startsWith('eval')) return reply;
+    synced ??= askLater();
+    return Promise.all([reply, synced]).then(() => reply);
+  };
+}
+
 function connect(ports: readonly number[], connections: number): void {
-  const { MEMDB_BENCH_PASSWORD: password, MEMDB_BENCH_DATABASE: db } = process.env;
-  clients = Array.from({ length: connections }, (_, at) => {
-    const port = ports[at % ports.length];
-    return new Redis({ host: '127.0.0.1', port, password, db: Number(db), maxRetriesPerRequest: null });
-  });
+  const {
+    masterName: name,
+    username,
+    password,
+    waitsForDisks,
+  }: QueueSetup = JSON.parse(process.env.MEMDB_BENCH_SETUP ?? '');
+  const sentinels = ports.map((port) => ({ host: '127.0.0.1', port }));
+  const place =
+    name === undefined ? sentinels[0] : { name, sentinels, sentinelUsername: username, sentinelPassword: password };
+  clients = Array.from(
+    { length: connections },
+    () => new Redis({ ...place, username, password, maxRetriesPerRequest: null }),
+  );
+  if (waitsForDisks) clients.forEach(waitForDisks);
   const defaultJobOptions = { removeOnComplete: true };
   queues = clients.map((connection) => new Queue(QUEUE, { connection, defaultJobOptions }).on('error', countError));
 }

@@ -1,6 +1,6 @@
 /** The process whose callers make one kind of call through a client library. Each awaits its answer before it calls again. */
 import { setImmediate as nextCallback, setTimeout as sleep } from 'node:timers/promises';
-import { sentTcpSegments, startCpuMeter } from '../usage.js';
+import { startCpuMeter } from '../usage.js';
 import { CLIENT_CALLS } from './client-calls.js';
 import { openLibrary } from './client-libraries.js';
 import { Histogram } from './histogram.js';
@@ -51,11 +51,11 @@ serveJobs(async (job: Job): Promise<RunResult> => {
       if (first < TIMED_CALLERS) latency.record(performance.now() - startMs);
     }
   };
-  const [cpu, segments, startMs] = [startCpuMeter(job.serverPids), sentTcpSegments(), performance.now()];
+  const [cpu, startMs] = [startCpuMeter(job.serverPids), performance.now()];
   const running = Promise.all(Array.from({ length: callers }, caller));
   await Promise.race([running, sleep(1000 * job.seconds)]);
   isOn = false;
   await running;
-  const [seconds, messages] = [(performance.now() - startMs) / 1000, sentTcpSegments() - segments];
-  return { operations, seconds, messages, errors: 0, mismatches: 0, latency: latency.percentiles(), ...cpu() };
+  const seconds = (performance.now() - startMs) / 1000;
+  return { operations, seconds, errors: 0, mismatches: 0, latency: latency.percentiles(), ...cpu() };
 });

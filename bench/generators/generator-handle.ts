@@ -1,6 +1,6 @@
 import { fileURLToPath } from 'node:url';
 import { type Child, type ChildOptions, type Children, logTail } from '../children.js';
-import type { Answer, CallsSetup, Credentials, Job, RunResult, ScaleSetup } from './jobs.js';
+import type { Answer, CallsSetup, Credentials, Job, QueueSetup, RunResult, ScaleSetup } from './jobs.js';
 import { redisPassword } from './redis-opening.js';
 
 /** Jobs that say what they found. */
@@ -43,12 +43,12 @@ function queueEnvironment(database: number, credentials: Credentials | undefined
   };
 }
 
-/** A process with the producers and workers of a BullMQ queue. Credentials are for MemDB. */
-export function startBullMq(children: Children, database: number, credentials?: Credentials): GeneratorHandle {
-  return new GeneratorHandle(children, 'bullmq', [BULLMQ_FILE], { env: queueEnvironment(database, credentials) });
+/** A process with the producers and workers of a BullMQ queue. */
+export function startBullMq(children: Children, setup: QueueSetup): GeneratorHandle {
+  return new GeneratorHandle(children, 'bullmq', [BULLMQ_FILE], { env: { MEMDB_BENCH_SETUP: JSON.stringify(setup) } });
 }
 
-/** The same for the readers of a consumer group. */
+/** A process with the readers of a consumer group. Credentials are for MemDB. */
 export function startGroupReaders(children: Children, database: number, credentials?: Credentials): GeneratorHandle {
   return new GeneratorHandle(children, 'readers', [GROUP_FILE], { env: queueEnvironment(database, credentials) });
 }

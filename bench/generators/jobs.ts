@@ -100,11 +100,19 @@ export interface RunResult extends CpuTimes {
   readonly mismatches: number;
   /** Of a closed loop at depth 1, and the pipelines of a load. */
   readonly latency: Percentiles | undefined;
-  /** TCP segments with data. */
-  readonly messages?: number;
   readonly latenciesMs?: readonly number[];
 }
 
 export type Answer =
   | { readonly kind: 'done'; readonly result: RunResult | undefined }
   | { readonly kind: 'failed'; readonly message: string };
+
+/** How BullMQ's process connects. */
+export interface QueueSetup {
+  /** If given, the ports are those of sentinels, which know the master by this name. */
+  readonly masterName?: string;
+  readonly username?: string;
+  readonly password?: string;
+  /** Whether the reply to a script is held back until a replica of Valkey has synced too. */
+  readonly waitsForDisks?: boolean;
+}

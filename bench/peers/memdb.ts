@@ -171,6 +171,12 @@ function getPage(port: number, path: string, ca: string | undefined): Promise<In
   });
 }
 
+/** The sum of a metric over all nodes. Its name is without `memdb_`. */
+export async function memdbTotal({ httpPorts, ca }: MemdbPeer, metric: string): Promise<number> {
+  const figures = await Promise.all(httpPorts.map((port) => memdbMetric(port, `memdb_${metric}`, ca)));
+  return figures.reduce((sum, figure) => sum + figure, 0);
+}
+
 /** As a user starts it; a profile is asked of the runtime, which then has to be started by name. */
 export function commandFor(
   profileDirectory: string | undefined,

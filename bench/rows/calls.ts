@@ -1,17 +1,16 @@
 import { chosen } from '../choices.js';
 import { attempt, type Context, OTHER, type Part, profileFolder } from '../context.js';
 import { startCalls } from '../generators/generator-handle.js';
-import type { CallsSetup, RunResult } from '../generators/jobs.js';
+import type { CallsSetup } from '../generators/jobs.js';
 import { createApplication } from '../peers/application.js';
 import { startEtcd } from '../peers/etcd.js';
-import { type MemdbPeer, memdbMetric, startMemdb } from '../peers/memdb.js';
+import { type MemdbPeer, startMemdb } from '../peers/memdb.js';
 import type { Peer } from '../peers/peer.js';
 import { tlsSettings } from '../peers/tls.js';
 import { startReplicatedValkey } from '../peers/valkey.js';
-import { aligned } from '../report.js';
-import { spread } from '../statistics.js';
 import { closedLoop, type Side, WARM_SECONDS } from './rounds.js';
 import { atLeast, rowOfRounds } from './row.js';
+import { type CountedRound, counted, Traffic } from './traffic.js';
 
 type Shape = Pick<CallsSetup, 'call'> & Partial<Pick<CallsSetup, 'callers' | 'clients' | 'isApart'>>;
 
@@ -28,6 +27,8 @@ const LOADS: Readonly<Record<string, readonly [shape: Shape, least?: number]>> =
   'lone-get': [{ call: 'get', callers: 1 }],
   'clients-set': [{ call: 'set', clients: 64 }],
   'clients-get': [{ call: 'get', clients: 64 }],
+  'clients-cas': [{ call: 'cas', clients: 64 }],
+  'crowd-set': [{ call: 'set', callers: 3000, clients: 3 }],
   'crowd-cas': [{ call: 'cas', callers: 3000, clients: 3 }],
   'crowd-get': [{ call: 'get', callers: 3000, clients: 3 }],
 };
@@ -42,9 +43,6 @@ interface Store extends Pick<CallsSetup, 'library' | 'url' | 'checkout'> {
   readonly peer: Peer | MemdbPeer;
 }
 
-/** A round, and the syncs of MemDB's nodes in it. */
-type Round = RunResult & { readonly syncs: number };
-
 export const calls: Part = {
   about:
     'the TypeScript client on three nodes, beside ioredis on a durable Valkey, etcd3 on etcd, an application and TLS',
@@ -52,12 +50,12 @@ export const calls: Part = {
   takesOther: true,
   async measure(context) {
     const stores = await startStores(context);
-    const counts = [['for 64 calls', '', 'messages', 'syncs']];
+    const traffic = new Traffic();
     for (const load of chosen(context.options.choices, CHOICES, 'loads')) {
       const able = stores.filter(({ library }) => library !== 'etcd3' || load !== 'add');
-      await attempt(context, load, async () => void counts.push(...(await measureLoad(context, load, able))));
+      await attempt(context, load, () => measureLoad(context, load, able, traffic));
     }
-    context.notes.push('', ...aligned(counts), 'messages are the TCP segments of the whole network namespace');
+    context.notes.push(...traffic.notes);
     for (const peer of new Set(stores.map((store) => store.peer))) await peer.stop();
   },
 };
@@ -100,8 +98,7 @@ async function startStores(context: Context): Promise<Store[]> {
   return stores;
 }
 
-/** Adds the rows of a load, and returns its counts. */
-async function measureLoad(context: Context, load: string, stores: readonly Store[]): Promise<string[][]> {
+async function measureLoad(context: Context, load: string, stores: readonly Store[], traffic: Traffic): Promise<void> {
   const { warmSeconds = COMPILED_SECONDS, rounds, seconds } = context.options;
   const [shape, least] = LOADS[load];
   const common = { callers: CALLERS, clients: 1, isApart: false, firstKey: KEYS_OF_LOAD * CHOICES.loads.indexOf(load) };
@@ -112,12 +109,10 @@ async function measureLoad(context: Context, load: string, stores: readonly Stor
   });
   for (const [at, side] of sides.entries())
     await closedLoop(side, 1, stores[at].library === 'memdb' ? warmSeconds : Math.min(warmSeconds, WARM_SECONDS));
-  const results = sides.map((): Round[] => []);
+  const results = sides.map((): CountedRound[] => []);
   for (let round = 0; round < rounds; round++)
-    for (const [at, side] of sides.entries()) {
-      const before = await syncsOf(stores[at]);
-      results[at].push({ ...(await closedLoop(side, 1, seconds)), syncs: (await syncsOf(stores[at])) - before });
-    }
+    for (const [at, side] of sides.entries())
+      results[at].push(await counted(stores[at].peer, () => closedLoop(side, 1, seconds)));
   for (const { generator } of sides) await generator.stop();
   const [memdb, ...others] = results;
   for (const [at, peer] of others.entries()) {
@@ -125,21 +120,5 @@ async function measureLoad(context: Context, load: string, stores: readonly Stor
     const target = library === 'ioredis' && least !== undefined ? atLeast(least) : undefined;
     context.rows.push(rowOfRounds(target ? load : `${load} / ${name}`, name, { memdb, peer }, target));
   }
-  return results.map((all, at) => [
-    load,
-    stores[at].name,
-    ...(['messages', 'syncs'] as const).map((count) => {
-      const { median } = spread(all.map((round) => (CALLERS * (round[count] ?? 0)) / round.operations));
-      return Number.isNaN(median) ? 'unknown' : median.toFixed(1);
-    }),
-  ]);
-}
-
-/** Only MemDB counts them. */
-async function syncsOf({ peer }: Store): Promise<number> {
-  if (!('httpPorts' in peer)) return Number.NaN;
-  const counts = await Promise.all(
-    peer.httpPorts.map((port) => memdbMetric(port, 'memdb_log_sync_seconds_count', peer.ca)),
-  );
-  return counts.reduce((sum, count) => sum + count);
+  for (const [at, all] of results.entries()) traffic.add(load, stores[at].name, all);
 }

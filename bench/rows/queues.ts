@@ -1,13 +1,13 @@
-import { type Context, OTHER, type Part, partOfLoads } from '../context.js';
+import { freePorts } from '../children.js';
+import { type Context, OTHER, type Part, partOfLoads, profileFolder } from '../context.js';
 import { startBullMq } from '../generators/generator-handle.js';
-import type { RunResult } from '../generators/jobs.js';
-import type { MemdbPeer } from '../peers/memdb.js';
-import { startValkey } from '../peers/valkey.js';
+import { createApplication } from '../peers/application.js';
+import { type MemdbPeer, withMemdb } from '../peers/memdb.js';
+import { startReplicatedValkey, startValkey } from '../peers/valkey.js';
 import { groupRows } from './groups.js';
-import { ATOMIC_DATABASE, onThreeNodes } from './pipelines.js';
 import { sentinelNotes } from './queue-sentinel.js';
 import { alternate, closedLoop, fill, type Side } from './rounds.js';
-import { atLeast, rowOfRounds } from './row.js';
+import { atLeast, type Bound, rowOfRounds } from './row.js';
 import { steadyRows } from './steady.js';
 
 const WORKERS = 3;
@@ -16,45 +16,59 @@ const CONCURRENCY = 32;
 const WARM_SECONDS = 20;
 const TITLE = 'BullMQ jobs, added and done';
 
-export const queues: Part = partOfLoads('BullMQ in an atomic database, and consumer groups, on three nodes', {
-  rate: rateRows,
-  steady: (context) =>
-    onQueue(context, 'steady', undefined, (side, memdb) =>
-      steadyRows(context, TITLE, memdb, async (seconds) => (await closedLoop(side, CONCURRENCY, seconds)).operations),
-    ),
-  groups: groupRows,
-  sentinel: sentinelNotes,
-});
+export const queues: Part = partOfLoads(
+  'BullMQ in an application, through Sentinel, and consumer groups, on three nodes',
+  {
+    rate: rateRows,
+    steady: (context) =>
+      onQueue(context, 'steady', undefined, (side, memdb) =>
+        steadyRows(context, TITLE, memdb, async (seconds) => (await closedLoop(side, CONCURRENCY, seconds)).operations),
+      ),
+    groups: groupRows,
+    sentinel: sentinelNotes,
+  },
+);
 
 async function rateRows(context: Context): Promise<void> {
-  const { otherCheckout, warmSeconds = WARM_SECONDS } = context.options;
-  const roundsOf = async (side: Side): Promise<RunResult[]> =>
-    (await alternate(context, [side], CONCURRENCY, warmSeconds))[0];
-  const valkey = await startValkey(context.children, 'always');
-  const peer = await withJobs(
-    { generator: startBullMq(context.children, 0), pids: valkey.pids },
-    valkey.ports,
-    roundsOf,
-  );
-  await valkey.stop();
-  const memdb = await onQueue(context, 'rate', undefined, roundsOf);
-  context.rows.push(rowOfRounds(TITLE, 'Valkey', { memdb, peer }, atLeast(0.6)));
-  if (otherCheckout !== undefined)
-    context.rows.push(
-      rowOfRounds(TITLE, OTHER, { memdb, peer: await onQueue(context, 'rate', otherCheckout, roundsOf) }),
-    );
+  const { children, options } = context;
+  const compare = async (ours: Side, name: string, theirs: Side, target?: Bound): Promise<void> => {
+    const [memdb, peer] = await alternate(context, [ours, theirs], CONCURRENCY, options.warmSeconds ?? WARM_SECONDS);
+    context.rows.push(rowOfRounds(`${TITLE} / ${name}`, name, { memdb, peer }, target));
+  };
+  await onQueue(context, 'rate', undefined, async (ours) => {
+    for (const waitsForDisks of [false, true]) {
+      const { pids, ports, stop } = await (waitsForDisks
+        ? startReplicatedValkey(children)
+        : startValkey(children, 'always'));
+      await withJobs({ generator: startBullMq(children, { waitsForDisks }), pids }, ports, (theirs) =>
+        waitsForDisks ? compare(ours, 'durable Valkey', theirs, atLeast(0.9)) : compare(ours, 'one Valkey', theirs),
+      );
+      await stop();
+    }
+    if (options.otherCheckout !== undefined)
+      await onQueue(context, 'rate-other', options.otherCheckout, (theirs) => compare(ours, OTHER, theirs));
+  });
 }
 
-function onQueue<Result>(
+async function onQueue<Result>(
   context: Context,
   name: string,
   checkout: string | undefined,
   use: (side: Side, memdb: MemdbPeer) => Promise<Result>,
 ): Promise<Result> {
-  return onThreeNodes(context, `queues-${name}`, checkout, (memdb) => {
-    const generator = startBullMq(context.children, ATOMIC_DATABASE, memdb.credentials);
-    return withJobs({ generator, pids: memdb.pids }, memdb.redisPorts, (side) => use(side, memdb));
-  });
+  const sentinelPorts = await freePorts(3);
+  const setUp = async () =>
+    sentinelPorts.map((port) => ({ settings: { 'redis.sentinel_listen': `127.0.0.1:${port}` }, environment: {} }));
+  const profileDirectory = profileFolder(context, `queues-${name}`);
+  return await withMemdb(
+    context.children,
+    { durability: 'sync', nodes: 3, checkout, profileDirectory, setUp },
+    async (memdb) => {
+      const { username, password } = new URL((await createApplication(memdb, checkout)).redisUrl);
+      const generator = startBullMq(context.children, { masterName: 'memdb', username, password });
+      return await withJobs({ generator, pids: memdb.pids }, sentinelPorts, (side) => use(side, memdb));
+    },
+  );
 }
 
 /** Gives the queue one job for each place of its workers. */

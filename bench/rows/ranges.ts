@@ -7,7 +7,7 @@ import { chosen } from '../choices.js';
 import { attempt, type Context, type Part, profileFolder } from '../context.js';
 import { type Caller, inTurns, longestCallMs, roundsOf } from '../generators/callers.js';
 import { startEtcd } from '../peers/etcd.js';
-import { type MemdbPeer, memdbMetric, withMemdb } from '../peers/memdb.js';
+import { type MemdbPeer, memdbTotal, withMemdb } from '../peers/memdb.js';
 import { atLeast, atMost, type Bound, type Row, rowOfCpu, rowOfFigures, rowOfRounds } from './row.js';
 
 const CHOICES = { loads: ['plain', 'update'], nodes: ['3', '12'] };
@@ -56,11 +56,6 @@ function storeOf(db: Client, pids: readonly number[], reverse = true): Store {
     return found;
   };
   return { pids, values };
-}
-
-async function sumOf({ httpPorts }: MemdbPeer, metric: string): Promise<number> {
-  const figures = await Promise.all(httpPorts.map((port) => memdbMetric(port, `memdb_${metric}`)));
-  return figures.reduce((sum, figure) => sum + figure, 0);
 }
 
 /** All rows of one kind of keys on one size of cluster. */
@@ -133,7 +128,7 @@ class Trial {
   /** The client has its default options. */
   async #measureFirstCalls(db: Client, memdb: MemdbPeer): Promise<void> {
     await inTurns(SMALL_SCOPE_KEYS, (at) => this.#write(db, `tag:${at}`));
-    assert.equal(await sumOf(memdb, 'range_index_bytes'), 0);
+    assert.equal(await memdbTotal(memdb, 'range_index_bytes'), 0);
     for (const [prefix, what, secondsMax] of [
       ['tag:', 'a small scope', 2],
       ['order:', 'nearly all keys', 20],
@@ -149,7 +144,8 @@ class Trial {
 
   async #measurePages(db: Client, memdb: MemdbPeer): Promise<void> {
     const ours = storeOf(db, memdb.pids);
-    const costs = () => Promise.all(['range_listings_total', 'range_reads_total'].map((name) => sumOf(memdb, name)));
+    const costs = () =>
+      Promise.all(['range_listings_total', 'range_reads_total'].map((name) => memdbTotal(memdb, name)));
     const before = await costs();
     for (let page = 0; page < 100; page++) await pagesOf(ours, this.#keys, 10).call();
     const [listings, reads] = (await costs()).map((total, at) => (total - before[at]) / 100);
@@ -186,7 +182,7 @@ class Trial {
   }
 
   async #measureNewKeys(db: Client, memdb: MemdbPeer): Promise<void> {
-    const bytesBefore = await sumOf(memdb, 'range_index_bytes');
+    const bytesBefore = await memdbTotal(memdb, 'range_index_bytes');
     let sessions = 0;
     await storeOf(db, []).values('session:', 1);
     const sides = ['session', 'visitor'].map((scope) => ({
@@ -199,7 +195,7 @@ class Trial {
     const [indexed, peer] = await roundsOf(this.#context, sides, 4 * CALLERS);
     this.#add(rowOfCpu('CPU for a new key in an index', 'in none', { memdb: indexed, peer }, atMost(1.2)));
     const copies = (await db.admin.topology()).replicas * sessions;
-    const bytes = (await sumOf(memdb, 'range_index_bytes')) - bytesBefore;
+    const bytes = (await memdbTotal(memdb, 'range_index_bytes')) - bytesBefore;
     this.#addFigure('the index of a name with a UUID', 'bytes/key', bytes / copies, 64);
   }
 

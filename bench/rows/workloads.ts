@@ -1,10 +1,12 @@
 import { chosen } from '../choices.js';
 import { attempt, type Context, OTHER, type Part } from '../context.js';
 import type { RunResult } from '../generators/jobs.js';
+import type { Peer } from '../peers/peer.js';
 import { startReplicatedValkey, valkeyVersion } from '../peers/valkey.js';
 import { fillWith, onThreeNodes, pipelinesTo, pipelinesToValkey } from './pipelines.js';
 import { inRounds, type Side } from './rounds.js';
 import { atLeast, rowOfRounds } from './row.js';
+import { type CountedRound, counted, Traffic } from './traffic.js';
 import { WORKLOAD_CHOICES, WORKLOADS, type Workload } from './workload-loads.js';
 
 const FIRST_SECONDS = 20;
@@ -14,6 +16,7 @@ const WARM_SECONDS = 40;
 
 interface Trial {
   readonly context: Context;
+  readonly traffic: Traffic;
   readonly name: string;
   readonly workload: Workload;
   readonly database: number;
@@ -25,7 +28,7 @@ interface Trial {
 /** What a cluster did right after its start, and in the rounds after the warm-up. */
 interface Phases {
   readonly first: readonly RunResult[];
-  readonly later: readonly RunResult[];
+  readonly later: readonly CountedRound[];
 }
 
 export const workloads: Part = {
@@ -46,12 +49,23 @@ async function workloadRows(context: Context): Promise<void> {
     `workloads: rates count commands, latency is that of a pipeline; the clusters run one after the other, "later" is after ${warmSeconds} s`,
   );
   if (context.options.hasOneEntry) context.notes.push('workloads: all connections go to one node');
+  const traffic = new Traffic();
   for (const name of chosen(choices, WORKLOAD_CHOICES, 'loads')) {
     for (const depth of chosen(choices, WORKLOAD_CHOICES, 'depths').map(Number)) {
-      const trial = { context, name, workload: WORKLOADS[name], database: 0, depth, firstSeconds, warmSeconds };
+      const trial = {
+        context,
+        traffic,
+        name,
+        workload: WORKLOADS[name],
+        database: 0,
+        depth,
+        firstSeconds,
+        warmSeconds,
+      };
       await attempt(context, `${name}, depth ${depth}`, () => trialRows(trial));
     }
   }
+  context.notes.push(...traffic.notes);
 }
 
 /** One run of Valkey serves all databases. */
@@ -66,7 +80,9 @@ async function trialRows(common: Trial): Promise<void> {
     const trial = { ...common, database };
     const title = `${name}, database ${database}, depth ${depth}`;
     const ours = await onMemdb(trial, undefined);
+    common.traffic.add(title, 'MemDB', ours.later);
     const compare = (peer: string, theirs: Phases, least?: number): void => {
+      common.traffic.add(title, peer, theirs.later);
       context.rows.push(
         rowOfRounds(`${title}, ${first} / ${peer}`, peer, { memdb: ours.first, peer: theirs.first }),
         rowOfRounds(
@@ -92,26 +108,26 @@ async function onMemdb(trial: Trial, checkout: string | undefined): Promise<Phas
   const { context, name, database, depth } = trial;
   return await onThreeNodes(context, `${name}-${database}-${depth}`, checkout, async (memdb) => {
     const redisPorts = context.options.hasOneEntry ? memdb.redisPorts.slice(0, 1) : memdb.redisPorts;
-    return await phasesOf(trial, await pipelinesTo(context, { ...memdb, redisPorts }, database), false);
+    return await phasesOf(trial, memdb, await pipelinesTo(context, { ...memdb, redisPorts }, database), false);
   });
 }
 
 async function onValkey(trial: Trial): Promise<Phases> {
   const { children } = trial.context;
   const valkey = await startReplicatedValkey(children);
-  const phases = await phasesOf(trial, await pipelinesToValkey(trial.context, valkey), true);
+  const phases = await phasesOf(trial, valkey, await pipelinesToValkey(trial.context, valkey), true);
   await valkey.stop();
   return phases;
 }
 
-async function phasesOf(trial: Trial, side: Side, waitsForDisks: boolean): Promise<Phases> {
+async function phasesOf(trial: Trial, peer: Peer, side: Side, waitsForDisks: boolean): Promise<Phases> {
   const { workload: load, depth, firstSeconds, warmSeconds } = trial;
   const run = (seconds: number): Promise<RunResult> =>
     side.generator.measure({ kind: 'load', load, depth, seconds, waitsForDisks, serverPids: side.pids });
   for (const command of load.fill?.commands ?? []) await fillWith(side, load.fill?.count ?? 0, command, FILL_DEPTH);
   const first = [await run(firstSeconds)];
   if (warmSeconds > firstSeconds) await run(warmSeconds - firstSeconds);
-  const later = await inRounds(trial.context, run);
+  const later = await inRounds(trial.context, (seconds) => counted(peer, () => run(seconds)));
   await side.generator.stop();
   return { first, later };
 }
