@@ -9,6 +9,7 @@ import type { Leaf } from './leaf-pool.js';
 export const SHARED_MAX = 255;
 /** As the length of a rest: the real one follows, as a u16. */
 const LONG_REST = 255;
+const CACHE_LINE_BYTES = 64;
 
 /** Gets the name `bytes[0, length)`, which is valid until it returns. Returns whether it wants more. */
 export type NameVisitor = (bytes: Uint8Array, length: number) => boolean;
@@ -44,6 +45,8 @@ export class LeafPlace {
   sharedBefore = 0;
   /** How many it shares with the entry at `at`. */
   sharedAfter = 0;
+  /** Means nothing, but keeps V8 from dropping the reads that fetch a leaf. */
+  fetched = 0;
 
   /** Returns whether the leaf has the name `name[start, start + length)`. */
   seek({ bytes, start: first, used }: Leaf, name: Uint8Array, start: number, length: number): boolean {
@@ -51,6 +54,10 @@ export class LeafPlace {
     let at = first;
     let match = 0;
     let isFound = false;
+    // Each entry leads to the next, so the search would wait for one line of the cache after the other. These reads overlap.
+    let fetched = 0;
+    for (let line = first; line < end; line += CACHE_LINE_BYTES) fetched |= bytes[line];
+    this.fetched = fetched;
     while (at < end) {
       const shared = bytes[at];
       const rest = restOf(bytes, at);

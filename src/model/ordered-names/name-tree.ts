@@ -1,5 +1,6 @@
 import { ABOVE_ALL_NAMES, STORED_KEY_BYTES_MAX } from '@memdb/protocol';
 import { latin1Of } from '../page.js';
+import { Floors } from './floors.js';
 import {
   entryBytes,
   LeafPlace,
@@ -17,12 +18,12 @@ import { LEAF_BYTES, type Leaf, LeafPool } from './leaf-pool.js';
 const LEAVES_PER_GROUP_MAX = 512;
 /** A leaf with less is merged with a neighbour, if both then leave room for some new names. */
 const [SPARSE_BYTES, MERGED_BYTES_MAX] = [LEAF_BYTES / 3, (LEAF_BYTES * 3) / 4];
-/** What V8 needs for a string beside its characters, with its place in a list. */
-const FLOOR_OBJECT_BYTES = 32;
+/** What V8 needs for a string beside its characters, with its place in a list and its head. */
+const FLOOR_OBJECT_BYTES = 40;
 
 /** Some neighbouring leaves. A leaf has the names from its **floor** up to the next one. */
 interface Group {
-  readonly floors: string[];
+  readonly floors: Floors;
   readonly leaves: Leaf[];
 }
 
@@ -37,8 +38,8 @@ const PLACE: LeafPlace = new LeafPlace();
 export class NameTree {
   size = 0;
   readonly #pool: LeafPool = new LeafPool();
-  readonly #groups: Group[] = [{ floors: [''], leaves: [this.#pool.take(0)] }];
-  readonly #groupFloors: string[] = [''];
+  readonly #groups: Group[] = [{ floors: new Floors(['']), leaves: [this.#pool.take(0)] }];
+  readonly #groupFloors: Floors = new Floors(['']);
   #floorBytes = 0;
   /** Where `#findLeaf` has ended. */
   #groupIndex = 0;
@@ -114,9 +115,9 @@ export class NameTree {
   }
 
   #findLeaf(bytes: Uint8Array, start: number, length: number): Leaf {
-    this.#groupIndex = lastFloorUpTo(this.#groupFloors, bytes, start, length);
+    this.#groupIndex = this.#groupFloors.lastUpTo(bytes, start, length);
     const { floors, leaves } = this.#groups[this.#groupIndex];
-    this.#leafIndex = lastFloorUpTo(floors, bytes, start, length);
+    this.#leafIndex = floors.lastUpTo(bytes, start, length);
     return leaves[this.#leafIndex];
   }
 
@@ -152,18 +153,19 @@ export class NameTree {
   /** Puts a leaf behind the found one. */
   #insertLeaf(floor: string, leaf: Leaf): void {
     const { floors, leaves } = this.#groups[this.#groupIndex];
-    floors.splice(this.#leafIndex + 1, 0, floor);
+    floors.insert(this.#leafIndex + 1, floor);
     leaves.splice(this.#leafIndex + 1, 0, leaf);
     this.#floorBytes += FLOOR_OBJECT_BYTES + floor.length;
     if (leaves.length < LEAVES_PER_GROUP_MAX) return;
     const half = LEAVES_PER_GROUP_MAX / 2;
-    this.#groupFloors.splice(this.#groupIndex + 1, 0, floors[half]);
-    this.#groups.splice(this.#groupIndex + 1, 0, { floors: floors.splice(half), leaves: leaves.splice(half) });
+    const upper = floors.splitAt(half);
+    this.#groupFloors.insert(this.#groupIndex + 1, upper.first);
+    this.#groups.splice(this.#groupIndex + 1, 0, { floors: upper, leaves: leaves.splice(half) });
   }
 
   #removeEmptyLeaf(): void {
     const index = this.#groupIndex;
-    const { floors, leaves } = this.#groups[index];
+    const { leaves } = this.#groups[index];
     if (leaves.length === 1 && this.#groups.length === 1) {
       this.#replaceEmptyLeaf(0);
       return;
@@ -174,16 +176,15 @@ export class NameTree {
     }
     this.#pool.release(leaves[0]);
     this.#groups.splice(index, 1);
-    const [floor] = this.#groupFloors.splice(Math.max(1, index), 1);
+    const floor = this.#groupFloors.remove(Math.max(1, index));
     this.#floorBytes -= FLOOR_OBJECT_BYTES + floor.length;
-    if (index === 0) this.#groups[0].floors[0] = floors[0];
   }
 
   /** The leaf before it in the found group takes its range, or else the one after it. */
   #removeLeaf(index: number): void {
     const { floors, leaves } = this.#groups[this.#groupIndex];
     this.#pool.release(leaves.splice(index, 1)[0]);
-    this.#floorBytes -= FLOOR_OBJECT_BYTES + floors.splice(Math.max(1, index), 1)[0].length;
+    this.#floorBytes -= FLOOR_OBJECT_BYTES + floors.remove(Math.max(1, index)).length;
   }
 
   #mergeWithNext(index: number): boolean {
@@ -201,28 +202,4 @@ export class NameTree {
 /** How much of a name tells it from the one before, with which it shares so much. */
 function floorLength(shared: number, length: number): number {
   return shared === SHARED_MAX ? length : shared + 1;
-}
-
-/** The first floor is not above the name. */
-function lastFloorUpTo(floors: readonly string[], bytes: Uint8Array, start: number, length: number): number {
-  let low = 0;
-  let high = floors.length - 1;
-  // What the name shares with a floor on each side, it shares with all between them.
-  let sharedBelow = 0;
-  let sharedAbove = 0;
-  while (low < high) {
-    const middle = (low + high + 1) >>> 1;
-    const floor = floors[middle];
-    const most = Math.min(floor.length, length);
-    let same = Math.min(sharedBelow, sharedAbove);
-    while (same < most && floor.charCodeAt(same) === bytes[start + same]) same++;
-    if (same < most ? floor.charCodeAt(same) > bytes[start + same] : floor.length > length) {
-      high = middle - 1;
-      sharedAbove = same;
-    } else {
-      low = middle;
-      sharedBelow = same;
-    }
-  }
-  return low;
 }
