@@ -1,5 +1,5 @@
 import { FORMAT_RANGES } from '../../model/cluster-format.js';
-import { noRoomForIndexMessage } from '../../model/ordered-names/range-parts.js';
+import type { NameScopes } from '../../model/ordered-names/name-scopes.js';
 import { type ReplyError, refusal } from '../../requests/replies.js';
 
 export const RANGES_NOT_ENABLED: ReplyError = refusal(
@@ -24,9 +24,9 @@ export function tooFewReplicasError(members: readonly number[]): ReplyError {
   );
 }
 
-export function noRoomError(scope: string, members: readonly number[]): ReplyError {
+export function noRoomError(scopes: NameScopes, stem: string, members: readonly number[]): ReplyError {
   const lasting = {
-    ...refusal('memory-full', noRoomForIndexMessage(scope, ` on node ${members.join(' and ')}`)),
+    ...refusal('memory-full', scopes.noRoomMessage(stem, ` on node ${members.join(' and ')}`)),
     isLasting: true,
   };
   return lasting;

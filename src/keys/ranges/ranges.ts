@@ -18,7 +18,6 @@ import {
 } from '@memdb/protocol';
 import type { PeerLink } from '../../cluster/links/peer-link.js';
 import type { KeyContent } from '../../model/apply-change.js';
-import { scopeOf } from '../../model/ordered-names/range-parts.js';
 import { Queue } from '../../model/queue.js';
 import type { Counter, Telemetry } from '../../ports/telemetry.js';
 import { READ_TIMEOUT } from '../../requests/read-errors.js';
@@ -251,9 +250,12 @@ export class Ranges {
     const lacking = this.cover.setWithoutQuorum(asks, (ask) => mayList(ask) || mayListLater(ask));
     if (lacking !== undefined) {
       const full = asks.filter(({ state, member }) => state === 'no-room' && lacking.members.includes(member));
-      const scope = scopeOf(request.stem, store.orderedNames.scopesOf(request.database, request.stem).root);
+      const scopes = store.orderedNames.scopesOf(request.database, request.stem);
       const members = full.map(({ member }) => member);
-      this.#fail(call, full.length === 0 ? tooFewReplicasError(lacking.members) : noRoomError(scope, members));
+      this.#fail(
+        call,
+        full.length === 0 ? tooFewReplicasError(lacking.members) : noRoomError(scopes, request.stem, members),
+      );
     } else if (asks.some(mayListLater)) {
       this.#endStep(call);
       call.isBuilding = asks.some(({ state }) => state === 'building');

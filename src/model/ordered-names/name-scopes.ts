@@ -1,3 +1,5 @@
+import { textBytes } from '@memdb/protocol';
+import { quoted } from '../rights.js';
 import { NameTree } from './name-tree.js';
 import { scopeOf } from './range-parts.js';
 
@@ -69,11 +71,26 @@ export class NameScopes {
   /** Notes a use of the names with this stem, and returns their tree. That may be new and empty. Undefined if there is no room for it. */
   use(stem: string, idleMs = 0): ScopeTree | undefined {
     const usedAtMs = this.#usedAtMs;
-    let scope = scopeOf(stem, this.root);
-    if (!usedAtMs.has(scope) && usedAtMs.size - Number(usedAtMs.has(this.root)) >= NARROW_SCOPES_MAX) scope = this.root;
+    const scope = this.#scopeFor(stem);
     usedAtMs.set(scope, Math.max(this.budget.nowMs() - idleMs, usedAtMs.get(scope) ?? Number.NEGATIVE_INFINITY));
     const [whole, own] = [this.#treeOf(this.root), this.#treeOf(scope)];
     return whole?.isComplete === true && own?.isComplete !== true ? whole : (own ?? this.#begin(scope));
+  }
+
+  /** Says that `use` has found no room `place`, and for what. */
+  noRoomMessage(stem: string, place: string): string {
+    const scope = this.#scopeFor(stem);
+    const names = scope === '' ? 'all names' : `the names that begin with ${quoted(textBytes(scope))}`;
+    const why = scope === scopeOf(stem, this.root) ? '' : `ranges already use ${NARROW_SCOPES_MAX} other scopes, so `;
+    return `${why}a range needs an index of ${names}, which has no room${place}; raise the limit of the application or storage.max_memory, or delete keys. Listings in no order need no index`;
+  }
+
+  #scopeFor(stem: string): string {
+    const usedAtMs = this.#usedAtMs;
+    const scope = scopeOf(stem, this.root);
+    return usedAtMs.has(scope) || usedAtMs.size - Number(usedAtMs.has(this.root)) < NARROW_SCOPES_MAX
+      ? scope
+      : this.root;
   }
 
   #treeOf(scope: string): ScopeTree | undefined {

@@ -1,12 +1,4 @@
-import {
-  ABOVE_ALL_NAMES,
-  type NameInterval,
-  type RangeRequest,
-  restOfInterval,
-  textBytes,
-  withinPrefix,
-} from '@memdb/protocol';
-import { quoted } from '../rights.js';
+import { ABOVE_ALL_NAMES, type NameInterval, type RangeRequest, restOfInterval, withinPrefix } from '@memdb/protocol';
 
 /** A separator that comes later does not end a scope. */
 const SCOPE_BYTES_MAX = 256;
@@ -70,9 +62,4 @@ export function folderLengthOf(
     if (same === delimiter.length) return at + same;
   }
   return 0;
-}
-
-export function noRoomForIndexMessage(scope: string, place: string): string {
-  const names = scope === '' ? 'all names' : `the names that begin with ${quoted(textBytes(scope))}`;
-  return `a range needs an index of ${names}, which has no room${place}; raise the limit of the application or storage.max_memory, or delete keys. Listings in no order need no index`;
 }

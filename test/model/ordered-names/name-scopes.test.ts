@@ -55,3 +55,12 @@ test('a tree that has found no room is built again only with more room, or after
   world.limitBytes = 40_000;
   t.true(overfill());
 });
+
+test('the refusal of a seventeenth scope names the index that it would need', (t) => {
+  const { world, scopes, fill } = stage();
+  for (let at = 0; at < 16; at++) fill(`shop:${at}:`);
+  world.limitBytes = scopes.bytes;
+  t.is(scopes.use('shop:further:'), undefined);
+  t.regex(scopes.noRoomMessage('shop:further:', ''), /16 other scopes, so .* begin with .shop:., which/);
+  t.regex(scopes.noRoomMessage('shop:7:a', ''), /^a range needs .* begin with .shop:7:., which/);
+});

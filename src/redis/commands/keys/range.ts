@@ -21,13 +21,7 @@ import { STRING_TYPE } from '../../../collections/entry.js';
 import { EXPIRED_PER_COMMAND_MAX } from '../../../collections/limits.js';
 import { FORMAT_RANGES } from '../../../model/cluster-format.js';
 import type { ScopeTree } from '../../../model/ordered-names/name-scopes.js';
-import {
-  folderLengthOf,
-  nextPartOf,
-  noRoomForIndexMessage,
-  type RangePart,
-  scopeOf,
-} from '../../../model/ordered-names/range-parts.js';
+import { folderLengthOf, nextPartOf, type RangePart } from '../../../model/ordered-names/range-parts.js';
 import { latin1Of } from '../../../model/page.js';
 import type { Arguments } from '../core/arguments.js';
 import { type Command, commandsOf } from '../core/command.js';
@@ -64,7 +58,8 @@ class AtomicPage {
     let part = nextPartOf(request, this.#position, readable);
     for (; part !== undefined && !this.#isFull; part = nextPartOf(request, this.#position, readable)) {
       const tree = this.#database.namesInOrder(part.stem);
-      if (tree === undefined) throw new RedisError(`OOM ${noRoomForIndexMessage(scopeOf(part.stem, ''), '')}`);
+      if (tree === undefined)
+        throw new RedisError(`OOM ${this.#database.keys.order?.scopes.noRoomMessage(part.stem, '')}`);
       isBuilding = !tree.isComplete;
       if (isBuilding) break;
       this.#addRows(tree, part);
