@@ -111,6 +111,13 @@ export function keyPrefixOf(application: string): string {
   return `${application}:`;
 }
 
+/** The id of an application's key has so many digits of its salt. */
+export const KEY_ID_DIGITS = 8;
+
+export function keyIdOfApplication(name: string, salt: string): string {
+  return `${name}.${salt.slice(0, KEY_ID_DIGITS)}`;
+}
+
 export function ownerOfDatabase(all: readonly WireApplication[], database: number): WireApplication | undefined {
   return all.find(({ first, count }) => database >= first && database < first + count);
 }

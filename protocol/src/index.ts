@@ -5,6 +5,8 @@ export {
   type ApplicationsReport,
   applicationLimitWarnings,
   isRestoring,
+  KEY_ID_DIGITS,
+  keyIdOfApplication,
   keyPrefixOf,
   NO_APPLICATIONS,
   ownerOfDatabase,

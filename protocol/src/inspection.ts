@@ -81,6 +81,21 @@ export interface ReportedConnection {
   readonly state?: 'blocked' | 'subscribed' | 'transaction' | undefined;
 }
 
+export const LOCKS_REPORTED = 100;
+
+/** The reply to `locks`: the first keys with a prefix that hold a lock at one replica. */
+export interface LocksReport {
+  /** In base64, in the order of their bytes. */
+  readonly keys: readonly string[];
+  readonly hasMore: boolean;
+}
+
+/** The reply to `lockSenders`. */
+export interface LockSendersReport {
+  /** For each holder, the "host:port" from which this node has received its ticket; null if it remembers none. */
+  readonly addresses: readonly (string | null)[];
+}
+
 /** Where a page of `usage` begins: as in a scan or, inside an atomic database, at the cursor `position`. */
 export interface UsagePlace {
   readonly partition: number;

@@ -1,6 +1,7 @@
+import { Buffer } from 'node:buffer';
 import { TextDecoder, TextEncoder } from 'node:util';
 import { byteText, textBytes, viewOf } from './bytes.js';
-import type { CommandWords } from './commands.js';
+import { type CommandWords, encodeCommands } from './commands.js';
 import { ProtocolError } from './errors.js';
 import { keyHash } from './key-hash.js';
 
@@ -79,6 +80,28 @@ export function lockEditCommand(key: Uint8Array, edits: readonly LockEdit[]): Co
     ticket: verb === 'leave' || verb === 'evict' ? { holder: ticket.holder, nonce: ticket.nonce } : ticket,
   }));
   return [EVAL, SCRIPT, ONE, key, ENCODER.encode(JSON.stringify(sent))];
+}
+
+/** What all encoded edits have in common: from behind the RESP version up to the length of the key. */
+const EDIT_HEAD: Buffer = Buffer.from(
+  encodeCommands([[EVAL, SCRIPT, ONE, new Uint8Array(0), new Uint8Array(0)]], 2).subarray(1, -8),
+);
+
+/** The edits in encoded commands; undefined unless those are one `lockEditCommand`. Hot path. */
+export function decodeLockEdits(bytes: Uint8Array, view: DataView, start: number, end: number): LockEdit[] | undefined {
+  const keyAt = start + 1 + EDIT_HEAD.length;
+  if (keyAt + 8 > end || EDIT_HEAD.compare(bytes, start + 1, keyAt) !== 0) return undefined;
+  try {
+    const edits: LockEdit[] = JSON.parse(DECODER.decode(bytes.subarray(keyAt + 8 + view.getUint32(keyAt, true), end)));
+    return edits.filter(({ ticket }) => isTicketId(ticket.holder));
+  } catch {
+    return undefined;
+  }
+}
+
+/** Whether a holder has the form that clients give it. */
+export function isTicketId(holder: unknown): boolean {
+  return typeof holder === 'string' && /^[0-9a-z]{21}$/.test(holder);
 }
 
 /** The line that a key's value holds; undefined if the value is no lock. */

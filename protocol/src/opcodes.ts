@@ -77,6 +77,9 @@ export const Opcode = {
   counterParts: 0x57,
   counterTryAdd: 0x58,
 
+  locks: 0x5a,
+  lockSenders: 0x5b,
+
   rangeNames: 0x5c,
   rangeHints: 0x5d,
   rangeScopes: 0x5e,

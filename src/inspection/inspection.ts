@@ -1,4 +1,10 @@
-import { type ActivityReport, Namespace, type ReportedConnection, type SlowRequestsReport } from '@memdb/protocol';
+import {
+  type ActivityReport,
+  decodeLockEdits,
+  Namespace,
+  type ReportedConnection,
+  type SlowRequestsReport,
+} from '@memdb/protocol';
 import { isAtomicDatabase } from '../model/database-prefix.js';
 import { DEFAULT_TRACE_ONE_IN_N } from '../model/limits.js';
 import { isRead, operationName, operationOf } from '../model/operation-table.js';
@@ -14,6 +20,7 @@ import type { ClientConnection } from './client-connection.js';
 import { keyInDatabase, type NamedKey, namedKeyOf, reportedKeyOf } from './named-key.js';
 import { Sampler } from './sampler.js';
 import { SlowLog, type SlowRequest } from './slow-log.js';
+import { TicketSenders } from './ticket-senders.js';
 
 /** The name and the first key of a Redis command. */
 export interface CommandSubject {
@@ -40,6 +47,7 @@ export type TimedRequest = Pick<SlowRequest, 'key' | 'operation' | 'stages' | 'e
  */
 export class Inspection {
   readonly slowLog: SlowLog = new SlowLog();
+  readonly ticketSenders: TicketSenders = new TicketSenders();
   readonly #options: InspectionOptions;
   /** By the session that their requests name. */
   readonly #connections: Map<object, ClientConnection> = new Map();
@@ -68,6 +76,7 @@ export class Inspection {
    */
   onOperation(request: Request, serial: SerialOperation | undefined): void {
     if (request.isForwarded) return;
+    if (serial?.task === 'execute') this.#noteTickets(request.target.session, serial.change.value);
     const weight = this.#weightOfNext(request.opcode);
     if (weight !== 0) this.#follow(request, serial, weight);
   }
@@ -89,6 +98,14 @@ export class Inspection {
       subject,
       undefined,
     );
+  }
+
+  /** Hot path. */
+  #noteTickets(session: object, { bytes, view, start, length }: Span): void {
+    const edits = decodeLockEdits(bytes, view, start, start + length);
+    if (edits === undefined) return;
+    const connection = this.#connections.get(session);
+    if (connection !== undefined) this.ticketSenders.note(edits, connection.describe().address);
   }
 
   /** 0 unless the next operation of this kind is sampled. Hot path. */

@@ -1,5 +1,8 @@
-/** The id of an application's key has so many digits of its salt. The last two count its rotations, and the others stay. */
-const ID_DIGITS = 8;
+import { KEY_ID_DIGITS } from '@memdb/protocol';
+
+export { keyIdOfApplication } from '@memdb/protocol';
+
+/** So many digits at the end of an application's key id count its rotations, and the others stay. */
 const ROTATION_DIGITS = 2;
 
 interface OwnedKey {
@@ -7,15 +10,11 @@ interface OwnedKey {
   readonly rights?: { readonly owner: string } | undefined;
 }
 
-export function keyIdOfApplication(name: string, salt: string): string {
-  return `${name}.${salt.slice(0, ID_DIGITS)}`;
-}
-
 /** The salt of the secret that follows the one of `last`. `random` is a new UUID. */
 export function rotatedSalt(last: string, random: string): string {
-  const kept = ID_DIGITS - ROTATION_DIGITS;
-  const rotation = (Number.parseInt(last.slice(kept, ID_DIGITS), 16) + 1) % 16 ** ROTATION_DIGITS;
-  return last.slice(0, kept) + rotation.toString(16).padStart(ROTATION_DIGITS, '0') + random.slice(ID_DIGITS);
+  const kept = KEY_ID_DIGITS - ROTATION_DIGITS;
+  const rotation = (Number.parseInt(last.slice(kept, KEY_ID_DIGITS), 16) + 1) % 16 ** ROTATION_DIGITS;
+  return last.slice(0, kept) + rotation.toString(16).padStart(ROTATION_DIGITS, '0') + random.slice(KEY_ID_DIGITS);
 }
 
 /** The same for all secrets of an application, and different for a later one of the same name. It is the id of no key. */

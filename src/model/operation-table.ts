@@ -105,6 +105,8 @@ const OPERATION_ROWS: Readonly<Record<keyof typeof Opcode, OperationTableRow>> =
   connections: ['admin', 'process'],
   disconnect: ['admin', 'process'],
   usage: ['admin', 'process'],
+  locks: ['admin', 'process'],
+  lockSenders: ['admin', 'process'],
 
   streamRun: ['node', 'streams'],
   streamAck: ['node', 'streams'],

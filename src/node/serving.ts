@@ -239,6 +239,7 @@ export function makeServer(node: NodeState, options: ServingOptions): ServingCom
       node: identity.uuid,
       process,
       reconfigurer: () => cluster()?.reconfigurer,
+      locks: () => cluster()?.locks,
       conflicts: () => cluster()?.replication.writes.conflicts,
     }),
     lookahead: new Lookahead(() => cluster()?.replication),

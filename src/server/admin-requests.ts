@@ -1,5 +1,6 @@
 import {
   decodeKill,
+  decodeLockWaiters,
   decodePromotionRequest,
   decodeUsageRequest,
   FRAME_HEADER_BYTES,
@@ -24,6 +25,7 @@ import type { Turn } from '../ports/turn.js';
 import type { ErrorBoundary } from '../requests/error-boundary.js';
 import { type Replies, type ReplyError, refusal } from '../requests/replies.js';
 import type { Store } from '../storage/store.js';
+import type { LockKeeper } from './locks/lock-keeper.js';
 import { NO_OWN_PROCESS_ERROR, NOT_BOOTSTRAPPED, NOT_REPLICA, unknownOpcode, wrongNodeError } from './refusals.js';
 import type { Session } from './session.js';
 
@@ -39,6 +41,7 @@ export interface AdminRequestsOptions {
   /** Returns the log of recent write conflicts; undefined before the node belongs to a cluster. */
   readonly conflicts: () => ConflictLog | undefined;
   readonly reconfigurer: () => Reconfigurer | undefined;
+  readonly locks: () => LockKeeper | undefined;
   readonly inspection: Inspection;
   readonly store: Store;
   readonly turn: Turn;
@@ -107,6 +110,15 @@ export class AdminRequests {
         else answer(page);
         return;
       }
+      case Opcode.locks: {
+        const locks = this.#options.locks();
+        if (locks === undefined) replies.error(session, opcode, correlation, NOT_BOOTSTRAPPED);
+        else answer(locks.report(latin1Of(bytes, body, end)));
+        return;
+      }
+      case Opcode.lockSenders:
+        answer(inspection.ticketSenders.report(decodeLockWaiters(bytes.subarray(body, end))));
+        return;
       default:
         replies.error(session, opcode, correlation, unknownOpcode(opcode));
     }
@@ -172,7 +184,14 @@ export class AdminRequests {
   }
 }
 
-const OPCODES_WITH_BODY: ReadonlySet<number> = new Set([Opcode.kill, Opcode.promote, Opcode.disconnect, Opcode.usage]);
+const OPCODES_WITH_BODY: ReadonlySet<number> = new Set([
+  Opcode.kill,
+  Opcode.promote,
+  Opcode.disconnect,
+  Opcode.usage,
+  Opcode.locks,
+  Opcode.lockSenders,
+]);
 const NO_BYTES: Uint8Array = new Uint8Array(0);
 
 function base64(bytes: Uint8Array | undefined): string | undefined {

@@ -4,6 +4,8 @@ import {
   decodeLockLine,
   decodeLockWaiters,
   encodeCommands,
+  LOCKS_REPORTED,
+  type LocksReport,
   type LockTicket,
   lockEditCommand,
   lockTag,
@@ -104,6 +106,12 @@ export class LockKeeper {
       this.#due.delete(lock);
       this.#ask(lock);
     }
+  }
+
+  /** `prefix` has one character for each byte. */
+  report(prefix: string): LocksReport {
+    const names = [...this.#locks.keys()].filter((name) => name.startsWith(prefix)).sort();
+    return { keys: names.slice(0, LOCKS_REPORTED).map((name) => btoa(name)), hasMore: names.length > LOCKS_REPORTED };
   }
 
   stop(): void {

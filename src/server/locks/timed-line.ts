@@ -1,4 +1,4 @@
-import { LOCK_LEASE_MS_MIN, LOCK_MARGIN, type LockTicket, type WireStamp } from '@memdb/protocol';
+import { isTicketId, LOCK_LEASE_MS_MIN, LOCK_MARGIN, type LockTicket, type WireStamp } from '@memdb/protocol';
 
 /** A ticket is suspect after this share of its lease without a sign of life. Clients give one after a third, or sooner. */
 const SUSPECT_SHARE = 0.5;
@@ -31,7 +31,7 @@ export interface LineVersion {
 
 /** Whether a ticket has the exact form that clients give it. A node leaves other values alone. */
 export function isTimeable({ holder, nonce, leaseMs }: LockTicket): boolean {
-  return /^[0-9a-z]{21}$/.test(holder) && /^[0-9a-z]{14}$/.test(nonce) && leaseMs >= LOCK_LEASE_MS_MIN;
+  return isTicketId(holder) && /^[0-9a-z]{14}$/.test(nonce) && leaseMs >= LOCK_LEASE_MS_MIN;
 }
 
 /**

@@ -4,10 +4,13 @@ import {
   databaseKeyPrefix,
   decodeTopology,
   encodeKill,
+  encodeLockWaiters,
   encodePromotionRequest,
   encodeRequest,
   encodeUsageRequest,
   isAtomicDatabase,
+  type LockSendersReport,
+  type LocksReport,
   MemDbError,
   Namespace,
   Opcode,
@@ -123,6 +126,19 @@ export class Admin {
   async disconnect(node: number, address: string, options?: OperationOptions): Promise<boolean> {
     const request = nodeRequest(node, Opcode.disconnect, bytesOf(address), readJson<{ readonly closed: number }>);
     return (await this.#calls.prepared({ ...request, hasEffect: true }, options)).closed > 0;
+  }
+
+  /** The first locks with a prefix that a node stores. `clusterLocks` has those of all nodes, with their holders. */
+  async locks(node: number, prefix: Uint8Array, options?: OperationOptions): Promise<LocksReport> {
+    return this.#calls.prepared(nodeRequest(node, Opcode.locks, prefix, readJson<LocksReport>), options);
+  }
+
+  /** For each holder of a ticket, the address from which a node has received it, or null. */
+  async lockSenders(node: number, holders: readonly string[], options?: OperationOptions): Promise<(string | null)[]> {
+    const reports = encodeLockWaiters(holders).map((body) =>
+      this.#calls.prepared(nodeRequest(node, Opcode.lockSenders, body, readJson<LockSendersReport>), options),
+    );
+    return (await Promise.all(reports)).flatMap(({ addresses }) => addresses);
   }
 
   /** One page of the sizes of a partition's keys, from any of its replicas. `clusterUsage` adds up all pages. */

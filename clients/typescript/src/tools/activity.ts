@@ -55,20 +55,34 @@ class Sums {
   }
 }
 
-export async function clusterActivity(client: Client, options?: OperationOptions): Promise<ClusterActivity> {
+/** The part of the cluster that a report is about. Its client keys count together, under its `name`. */
+interface ActivityScope {
+  readonly name: string;
+  hasKey(key: ShownKey): boolean;
+  hasClientKey(clientKey: string): boolean;
+}
+
+export async function clusterActivity(
+  client: Client,
+  options?: OperationOptions,
+  scope?: ActivityScope,
+): Promise<ClusterActivity> {
   const { answers, missing } = await askNodes(client, (node) => client.admin.activity(node, options));
   const keys = new Map<string, { readonly key: ReportedKey; readonly sums: Sums }>();
   const clients = new Map<string, Sums>();
   for (const { answer } of answers) {
     const seconds = Math.max(answer.windowMs, WINDOW_MS_MIN) / 1000;
     for (const key of answer.keys) {
+      if (scope?.hasKey(showReportedKey(key)) === false) continue;
       const entry = keys.get(idOfReportedKey(key)) ?? { key, sums: new Sums() };
       keys.set(idOfReportedKey(key), entry);
       entry.sums.add(key, seconds);
     }
     for (const load of answer.clients) {
-      const sums = clients.get(load.clientKey) ?? new Sums();
-      clients.set(load.clientKey, sums);
+      if (scope?.hasClientKey(load.clientKey) === false) continue;
+      const name = scope?.name ?? load.clientKey;
+      const sums = clients.get(name) ?? new Sums();
+      clients.set(name, sums);
       sums.add(load, seconds);
       addRates(sums.byOperation, load.byOperation, seconds);
       addRates(sums.errors, load.errors, seconds);

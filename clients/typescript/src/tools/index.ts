@@ -16,6 +16,7 @@ export {
   type KeyRange,
   readKeyPage,
 } from './key-pages.js';
+export { type ClusterLocks, clusterLocks } from './locks.js';
 export { type ShownKey, shownKeyOf } from './shown-key.js';
 export { type ClusterSlowRequests, clusterSlowRequests, type SlowRequest } from './slow-requests.js';
 export { type ClusterUsage, clusterUsage, type UsageOptions } from './usage.js';

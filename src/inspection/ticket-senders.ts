@@ -1,0 +1,24 @@
+import type { LockEdit, LockSendersReport } from '@memdb/protocol';
+
+/** They take 3 MiB. */
+export const TICKETS_KEPT = 20_000;
+
+/** The addresses from which this node has received the latest tickets of locks. A ticket itself has only a random id. */
+export class TicketSenders {
+  /** By holder. When the newer half is full, the older one is forgotten. */
+  #newer: Map<string, string> = new Map();
+  #older: Map<string, string> = new Map();
+
+  note(edits: readonly LockEdit[], address: string): void {
+    for (const { verb, ticket } of edits) {
+      if (verb === 'leave') this.#newer.delete(ticket.holder);
+      // An eviction comes from another program.
+      else if (verb !== 'evict') this.#newer.set(ticket.holder, address);
+      if (this.#newer.size === TICKETS_KEPT / 2) [this.#older, this.#newer] = [this.#newer, new Map()];
+    }
+  }
+
+  report(holders: readonly string[]): LockSendersReport {
+    return { addresses: holders.map((holder) => this.#newer.get(holder) ?? this.#older.get(holder) ?? null) };
+  }
+}
