@@ -14,6 +14,7 @@ import { rejectConditionalHeaders } from './data/versions.js';
 import type { Api } from './environment.js';
 import { authenticate, checkUnambiguous, limitBody, rolesOfAdminRoute } from './guards.js';
 import { newApi } from './route-parts.js';
+import { registerApplicationData } from './routes/application-data.js';
 import { registerApplications } from './routes/applications.js';
 import { registerCluster } from './routes/cluster.js';
 import { registerCounters } from './routes/counters.js';
@@ -90,6 +91,7 @@ function createApi(context: ManagerContext): Api {
   registerLogin(api, context);
   registerCluster(api, context);
   registerApplications(api, context);
+  registerApplicationData(api, context);
   registerNodes(api, context);
   registerKeys(api, context);
   registerKeyBrowser(api, context);

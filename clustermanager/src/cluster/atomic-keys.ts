@@ -5,6 +5,7 @@ import type { z } from 'zod';
 import type { explanationSchema, GivenExpiry } from '../requests/schemas.js';
 import { explainKey } from './explain.js';
 import type { NodeView } from './node-view.js';
+import { Owners } from './owners.js';
 import { showValue } from './shown-value.js';
 
 /** The admin routes' operations on a key inside an atomic database, which only Redis commands reach. */
@@ -21,6 +22,11 @@ export async function explainAtomicKey(
     runOnKey(client, place, reads, false),
   ]);
   const [{ status: type }, expiresAtMs, [value]] = replies as [{ status: string }, number, [Uint8Array | null]];
+  const { application, storeDatabase } = new Owners(nodes).storeOf(place);
+  const database =
+    application === undefined
+      ? `Atomic database ${place.database}`
+      : `Database ${storeDatabase} of ${application}'s Redis store`;
   const found = type !== 'none';
   const { key, hash, partition, epoch, stamp, agreed, isSerial, replicas } = root;
   return {
@@ -28,7 +34,7 @@ export async function explainAtomicKey(
     ...showValue(value ?? undefined),
     collection: found && type !== 'string' ? (type as CollectionTypeName) : undefined,
     expiresAt: expiresAtMs > 0 ? new Date(expiresAtMs).toISOString() : found ? null : undefined,
-    why: `Atomic database ${place.database} is stored as one key. ${root.why}`,
+    why: `${database} is stored as one key. ${root.why}`,
   };
 }
 

@@ -3,6 +3,7 @@ import type { z } from 'zod';
 import type { databasesSchema } from '../requests/database-schemas.js';
 import { isServing } from './health.js';
 import type { NodeView } from './node-view.js';
+import { Owners } from './owners.js';
 
 /** Builds the response of `GET /databases` from the last status of each node that serves. */
 export function describeDatabases(nodes: readonly NodeView[]): z.infer<typeof databasesSchema> {
@@ -11,5 +12,5 @@ export function describeDatabases(nodes: readonly NodeView[]): z.infer<typeof da
     if (!isServing(node)) return { node: node.number, reason: `it is ${node.state}` };
     return node.status?.databases ? [] : { node: node.number, reason: 'its release does not report databases' };
   });
-  return { databases: summarizeDatabases(reports), missing };
+  return { databases: new Owners(nodes).withStores(summarizeDatabases(reports)), missing };
 }

@@ -6,6 +6,7 @@ import { healthOf, isServing, limitsOf } from './health.js';
 import { countKeys, keysOfNode } from './key-counts.js';
 import type { NodeStatus } from './node-report.js';
 import type { NodeView } from './node-view.js';
+import { Owners } from './owners.js';
 import { reconfigurationText } from './reconfiguration-text.js';
 import type { Watcher } from './watcher.js';
 
@@ -35,6 +36,7 @@ export function describeCluster(watcher: Watcher, { name, lastError, nowMs }: Cl
   const operations = Object.values(rates.latest?.operations ?? {});
   const shares = replicaSharesByNode(topology);
   const counted = live.map(({ number, status }) => ({ status, share: shares.get(number) ?? 0 }));
+  const counts = countKeys(counted, topology?.replicas ?? 1);
   return {
     name,
     id: topology && formatUuid(topology.clusterId),
@@ -50,7 +52,8 @@ export function describeCluster(watcher: Watcher, { name, lastError, nowMs }: Cl
     underReplicated,
     unavailable,
     nodes: { total: nodes.length, up: live.length },
-    ...countKeys(counted, topology?.replicas ?? 1),
+    ...counts,
+    databases: new Owners(nodes).withStores(counts.databases),
     liveBytes: sum((node) => node.status?.storage?.liveBytes),
     residentBytes: sum((node) => node.status?.residentBytes),
     diskBytes: sum((node) => node.status?.storage?.logBytesOnDisk),

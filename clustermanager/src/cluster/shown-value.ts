@@ -18,9 +18,13 @@ export function showKey(key: Uint8Array): { readonly key: string; readonly keyBa
  * Formats a value for JSON: as text if it is valid UTF-8, otherwise in base64, truncated if long. `bytes` may already
  * be only the beginning of a value of `totalBytes`.
  */
-export function showValue(bytes: Uint8Array | undefined, totalBytes = bytes?.length ?? 0): ShownValue {
+export function showValue(
+  bytes: Uint8Array | undefined,
+  totalBytes = bytes?.length ?? 0,
+  bytesMax = SHOWN_VALUE_BYTES_MAX,
+): ShownValue {
   if (bytes === undefined) return {};
-  const shown = bytes.subarray(0, SHOWN_VALUE_BYTES_MAX);
+  const shown = bytes.subarray(0, bytesMax);
   const isCut = shown.length < totalBytes;
   const facts = { bytes: totalBytes, ...(isCut ? { cut: true } : {}) };
   try {

@@ -1,4 +1,5 @@
 import { z } from '@hono/zod-openapi';
+import { storeFields } from './store-schemas.js';
 
 /** The fields that a node's report and the summary of all reports have in common. */
 export const databaseFields = {
@@ -24,7 +25,7 @@ export const databaseFields = {
 
 export const databasesSchema = z
   .object({
-    databases: z.array(z.object({ ...databaseFields, isAtomic: z.boolean() }).openapi('Database')),
+    databases: z.array(z.object({ ...databaseFields, ...storeFields, isAtomic: z.boolean() }).openapi('Database')),
     missing: z.array(z.object({ node: z.number().int(), reason: z.string() })).describe('the nodes that are left out'),
   })
   .openapi('Databases');

@@ -2,6 +2,7 @@ import { z } from '@hono/zod-openapi';
 import { strictObjectSchema } from './exact-schema.js';
 import { databaseOption, prefixOptions } from './key-browser-schemas.js';
 import { nodeParameter } from './schemas.js';
+import { applicationOption, storeFields, storeOptions } from './store-schemas.js';
 
 /** The requests and answers about what clients do, and what takes the memory. */
 
@@ -9,7 +10,10 @@ const namedKeyShape = {
   database: z.number().int().describe('the Redis database'),
   key: z.string(),
   keyBase64: z.string().optional().describe('where it is not UTF-8'),
+  ...storeFields,
 };
+
+export const reportQuery = strictObjectSchema({ application: applicationOption.describe('only what belongs to it') });
 
 const sampledKeyShape = {
   ...namedKeyShape,
@@ -17,7 +21,7 @@ const sampledKeyShape = {
   counter: z.boolean().optional().describe('it is the name of a counter'),
 };
 
-const missingSchema = z
+export const missingSchema = z
   .array(z.object({ node: z.number().int(), reason: z.string() }))
   .describe('the nodes whose part is missing');
 
@@ -35,6 +39,7 @@ export const activitySchema = z
     clients: z.array(
       z.object({
         clientKey: z.string().describe('the id of a key of the keys file; empty for clients that have not logged in'),
+        application: storeFields.application,
         ...ratesShape,
         errorsPerSecond: z.number(),
         operations: namedRatesSchema,
@@ -83,6 +88,7 @@ export const connectionsSchema = z
         lastOperation: z.string(),
         unsentBytes: z.number().describe('of replies that the client has not read'),
         database: z.number().int().optional(),
+        ...storeFields,
         library: z.string().optional(),
         state: z.enum(['blocked', 'subscribed', 'transaction']).optional(),
       }),
@@ -98,7 +104,8 @@ export const connectionParameters = nodeParameter.extend({
 export const disconnectedSchema = z.object({ node: z.number().int(), address: z.string() });
 
 export const usageQuery = strictObjectSchema({
-  database: databaseOption.describe('all databases when absent'),
+  ...storeOptions,
+  database: databaseOption.describe('without it and an application, all databases'),
   ...prefixOptions,
 });
 

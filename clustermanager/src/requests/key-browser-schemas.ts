@@ -3,6 +3,7 @@ import { ELEMENTS_TYPES } from '@memdb/protocol';
 import { DATABASE_NUMBER_MAX } from '../limits.js';
 import { strictObjectSchema } from './exact-schema.js';
 import { base64Schema, hasOneValue, keyParameter, keyQuery, ONE_VALUE, valueSchema } from './schemas.js';
+import { storeFields, storeOptions } from './store-schemas.js';
 
 /** The requests and answers that list keys, edit collections and delete prefixes. */
 
@@ -23,24 +24,32 @@ export const prefixOptions = {
 const cursorOption = z.string().optional().describe('that of the previous answer; absent at first');
 const nextCursor = z.string().nullable().describe('for the next request; null after the last');
 
-export const keyInDatabaseQuery = strictObjectSchema({ ...keyQuery.shape, database: databaseOption });
+export const keyInDatabaseQuery = strictObjectSchema({ ...keyQuery.shape, ...storeOptions, database: databaseOption });
 export const pagedKeyQuery = strictObjectSchema({ ...keyInDatabaseQuery.shape, cursor: cursorOption });
-export const keyListQuery = strictObjectSchema({ database: databaseOption, ...prefixOptions, cursor: cursorOption });
+export const keyListQuery = strictObjectSchema({
+  ...storeOptions,
+  database: databaseOption,
+  ...prefixOptions,
+  cursor: cursorOption,
+});
 export const prefixParameter = z.object({ prefix: keyParameter.shape.key });
+
+export const keyFactsSchema = z.object({
+  key: z.string(),
+  keyBase64: z.string().optional().describe('where it is not UTF-8'),
+  type: z.string(),
+  bytes: z.number().describe('the length of a string, or the MEMORY USAGE of a collection'),
+  elements: z.number().optional().describe('of a collection'),
+  expiresAt: z.iso.datetime().nullable(),
+});
+
+export const keyContentSchema = z
+  .object({ ...valueSchema.shape, ...keyFactsSchema.shape, type: z.string().describe('none if the key is absent') })
+  .openapi('KeyContent');
 
 export const keyListSchema = z
   .object({
-    keys: z.array(
-      z.object({
-        database: z.number().int(),
-        key: z.string(),
-        keyBase64: z.string().optional().describe('where it is not UTF-8'),
-        type: z.string(),
-        bytes: z.number().describe('the length of a string, or the MEMORY USAGE of a collection'),
-        elements: z.number().optional().describe('of a collection'),
-        expiresAt: z.iso.datetime().nullable(),
-      }),
-    ),
+    keys: z.array(z.object({ database: z.number().int(), ...keyFactsSchema.shape, ...storeFields })),
     cursor: nextCursor,
   })
   .openapi('KeyList');

@@ -1,6 +1,7 @@
 import { z } from '@hono/zod-openapi';
 import { bytesOfBase64, ELEMENTS_TYPES } from '@memdb/protocol';
 import { strictObjectSchema } from './exact-schema.js';
+import { storeFields, storeOptions } from './store-schemas.js';
 
 // The schemas of the admin API, for validation and the OpenAPI document. Bodies and queries reject unknown fields.
 const unixTimeSchema = z.number().int().describe('Unix milliseconds');
@@ -96,7 +97,7 @@ export const clusterSchema = z
     nodes: z.object({ total: z.number().int(), up: z.number().int() }),
     keys: z.number().describe('approximate, of all databases'),
     databases: z
-      .array(z.object({ database: z.number().int(), keys: z.number() }))
+      .array(z.object({ database: z.number().int(), keys: z.number(), ...storeFields }))
       .describe('the Redis databases that have keys; approximate below 16'),
     atomicDatabases: z.array(atomicDatabaseSchema).describe('those that have keys'),
     liveBytes: z.number().describe('of all replicas'),
@@ -407,7 +408,10 @@ export const amountSchema = strictObjectSchema({
     ),
 });
 
+export const counterAddQuery = strictObjectSchema({ application: storeOptions.application });
+
 export const counterQuery = strictObjectSchema({
+  ...counterAddQuery.shape,
   consistency: z.enum(['one', 'quorum', 'all', 'serial']).optional().describe('quorum when absent'),
 });
 

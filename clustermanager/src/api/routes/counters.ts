@@ -2,14 +2,16 @@ import { dataLink, type ManagerContext } from '../../context.js';
 import {
   addedSchema,
   amountSchema,
+  counterAddQuery,
   counterParameter,
   counterQuery,
   counterSchema,
   idempotencyHeader,
 } from '../../requests/schemas.js';
-import { auditKey, runAction } from '../action.js';
+import { runAction } from '../action.js';
 import type { Api } from '../environment.js';
-import { jsonBody, noQuery, responses, route } from '../route-parts.js';
+import { auditPlace, placeOf } from '../key-place.js';
+import { jsonBody, responses, route } from '../route-parts.js';
 
 const getCounterRoute = route({
   method: 'get',
@@ -25,7 +27,12 @@ const addToCounterRoute = route({
   path: '/counters/{name}/add',
   operationId: 'addToCounter',
   summary: 'Adds to a counter, at quorum unless said otherwise; a negative amount subtracts. serial: exactly once',
-  request: { params: counterParameter, query: noQuery, headers: idempotencyHeader, body: jsonBody(amountSchema) },
+  request: {
+    params: counterParameter,
+    query: counterAddQuery,
+    headers: idempotencyHeader,
+    body: jsonBody(amountSchema),
+  },
   responses: responses(addedSchema, 'it was added'),
 });
 
@@ -33,18 +40,23 @@ const addToCounterRoute = route({
 export function registerCounters(api: Api, context: ManagerContext): void {
   api.openapi(getCounterRoute, async (request) => {
     const { name } = request.req.valid('param');
+    const place = placeOf(context, { key: name }, request.req.valid('query'));
     const { consistency = 'quorum' } = request.req.valid('query');
-    return request.json({ name, value: `${await dataLink(context).open.counter(name).get({ consistency })}` }, 200);
+    return request.json(
+      { name, value: `${await dataLink(context).open.counter(place.name).get({ consistency })}` },
+      200,
+    );
   });
   api.openapi(addToCounterRoute, async (request) => {
     const { name } = request.req.valid('param');
+    const place = placeOf(context, { key: name }, request.req.valid('query'));
     const { amount: text, consistency = 'quorum' } = request.req.valid('json');
     const amount = BigInt(text);
     const act = async (): Promise<object> => {
-      const value = await dataLink(context).open.counter(name).add(amount, { consistency });
+      const value = await dataLink(context).open.counter(place.name).add(amount, { consistency });
       return { name, added: `${amount}`, value: value?.toString() };
     };
-    const fields = auditKey(new Uint8Array(Buffer.from(name)));
+    const fields = auditPlace(place);
     const action = consistency === 'serial' ? 'serial counter add' : 'counter add';
     return (await runAction(request, context, { name: action, fields, act })) as never;
   });

@@ -4,13 +4,16 @@ import {
   clusterConnections,
   clusterSlowRequests,
   clusterUsage,
+  type ShownKey,
 } from '@memdb/client/tools';
+import { Owners } from '../../cluster/owners.js';
 import type { ManagerContext } from '../../context.js';
 import {
   activitySchema,
   connectionParameters,
   connectionsSchema,
   disconnectedSchema,
+  reportQuery,
   slowRequestsSchema,
   usageQuery,
   usageSchema,
@@ -19,12 +22,12 @@ import { ApiError } from '../../requests/problem.js';
 import { idempotencyHeader } from '../../requests/schemas.js';
 import { runAction } from '../action.js';
 import type { Api } from '../environment.js';
-import { prefixOf } from '../key-place.js';
+import { prefixOf, requireApplication } from '../key-place.js';
 import { noBody, noQuery, responses, route } from '../route-parts.js';
 import { requireNode } from './nodes.js';
 
 /** A node that does not answer within this time is named as missing. */
-const REPORT_TIMEOUT = { timeoutMs: 1500 };
+export const REPORT_TIMEOUT = { timeoutMs: 1500 };
 /** Each report of usage reads all keys, so only this many run at a time. */
 const USAGE_REPORTS_MAX = 4;
 
@@ -42,6 +45,7 @@ const activityRoute = route({
   path: '/activity',
   operationId: 'getActivity',
   summary: 'What takes the time: the hottest keys, and operations and errors by client key',
+  request: { query: reportQuery },
   responses: responses(activitySchema, 'the rates of the last five to ten seconds'),
 });
 
@@ -50,6 +54,7 @@ const slowRequestsRoute = route({
   path: '/slow-requests',
   operationId: 'listSlowRequests',
   summary: 'The latest slow requests with key, client and stages',
+  request: { query: reportQuery },
   responses: responses(slowRequestsSchema, 'the newest first'),
 });
 
@@ -58,6 +63,7 @@ const connectionsRoute = route({
   path: '/connections',
   operationId: 'listConnections',
   summary: 'Who is connected to the nodes',
+  request: { query: reportQuery },
   responses: responses(connectionsSchema, 'by client key'),
 });
 
@@ -76,11 +82,9 @@ export function registerInspection(api: Api, context: ManagerContext): void {
   const runningUsage = new Map<string, Promise<ClusterUsage>>();
   api.openapi(usageRoute, async (request) => {
     const query = request.req.valid('query');
-    const asked = {
-      database: query.database === undefined ? undefined : Number(query.database),
-      prefix: prefixOf(query),
-    };
-    const id = `${asked.database} ${asked.prefix}`;
+    const { database, name: prefix } = prefixOf(context, query);
+    const asked = { database: (query.database ?? query.application) === undefined ? undefined : database, prefix };
+    const id = `${asked.database} ${prefix.join()}`;
     let usage = runningUsage.get(id);
     if (usage === undefined) {
       if (runningUsage.size >= USAGE_REPORTS_MAX)
@@ -88,15 +92,41 @@ export function registerInspection(api: Api, context: ManagerContext): void {
       usage = clusterUsage(link.open, asked).finally(() => runningUsage.delete(id));
       runningUsage.set(id, usage);
     }
-    return request.json(await usage, 200);
+    const report = await usage;
+    const owners = new Owners(context.watcher.nodes);
+    return request.json(
+      { ...report, prefixes: owners.withStores(report.prefixes), largest: owners.withStores(report.largest) },
+      200,
+    );
   });
-  api.openapi(activityRoute, async (request) => request.json(await clusterActivity(link.open, REPORT_TIMEOUT), 200));
-  api.openapi(slowRequestsRoute, async (request) =>
-    request.json(await clusterSlowRequests(link.open, REPORT_TIMEOUT), 200),
-  );
-  api.openapi(connectionsRoute, async (request) =>
-    request.json(await clusterConnections(link.open, REPORT_TIMEOUT), 200),
-  );
+  api.openapi(activityRoute, async (request) => {
+    const { application } = request.req.valid('query');
+    const owners = new Owners(context.watcher.nodes);
+    const scope =
+      application === undefined
+        ? undefined
+        : {
+            name: requireApplication(context, application).name,
+            hasKey: (key: ShownKey) => owners.storeOf(key).application === application,
+            hasClientKey: (clientKey: string) => owners.applicationOf(clientKey) === application,
+          };
+    const report = await clusterActivity(link.open, REPORT_TIMEOUT, scope);
+    const clients = report.clients.map((one) => ({
+      ...one,
+      application: application ?? owners.applicationOf(one.clientKey),
+    }));
+    return request.json({ ...report, keys: owners.withStores(report.keys), clients }, 200);
+  });
+  api.openapi(slowRequestsRoute, async (request) => {
+    const report = await clusterSlowRequests(link.open, REPORT_TIMEOUT);
+    const requests = byApplication(context, report.requests, request.req.valid('query').application);
+    return request.json({ ...report, requests }, 200);
+  });
+  api.openapi(connectionsRoute, async (request) => {
+    const report = await clusterConnections(link.open, REPORT_TIMEOUT);
+    const connections = byApplication(context, report.connections, request.req.valid('query').application);
+    return request.json({ ...report, connections }, 200);
+  });
   api.openapi(disconnectRoute, async (request) => {
     const { id, address } = request.req.valid('param');
     return (await runAction(request, context, () => {
@@ -108,4 +138,21 @@ export function registerInspection(api: Api, context: ManagerContext): void {
       return { name: 'disconnect', node, fields: { client: address }, act };
     })) as never;
   });
+}
+
+/** Names the application whose access key or data each row uses, and keeps only those of `wanted` if that is given. */
+function byApplication<Row extends { readonly clientKey: string; readonly database?: number }>(
+  context: ManagerContext,
+  rows: readonly Row[],
+  wanted: string | undefined,
+): Row[] {
+  if (wanted !== undefined) requireApplication(context, wanted);
+  const owners = new Owners(context.watcher.nodes);
+  return rows
+    .map((row) => ({
+      ...row,
+      application: owners.applicationOf(row.clientKey),
+      ...owners.storeOf({ database: 0, ...row }),
+    }))
+    .filter(({ application }) => wanted === undefined || application === wanted);
 }

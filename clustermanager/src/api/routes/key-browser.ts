@@ -9,14 +9,17 @@ import {
   readKeyPage,
   runOnKey,
 } from '@memdb/client/tools';
+import { Owners } from '../../cluster/owners.js';
 import { type ShownValue, showValue } from '../../cluster/shown-value.js';
 import { dataLink, type ManagerContext } from '../../context.js';
-import { KEY_LISTING_TIME_MS_MAX } from '../../limits.js';
+import { KEY_LISTING_TIME_MS_MAX, VALUE_BYTES_MAX } from '../../limits.js';
 import {
   appliedSchema,
   elementEditSchema,
   elementPageSchema,
   expirySchema,
+  keyContentSchema,
+  type keyFactsSchema,
   keyInDatabaseQuery,
   keyListQuery,
   keyListSchema,
@@ -28,7 +31,7 @@ import { ApiError } from '../../requests/problem.js';
 import { idempotencyHeader, keyParameter } from '../../requests/schemas.js';
 import { runAction } from '../action.js';
 import type { Api } from '../environment.js';
-import { auditPlace, placeOf, prefixOf } from '../key-place.js';
+import { type AskedPlace, auditPlace, placeOf, prefixOf, showName } from '../key-place.js';
 import { jsonBody, noBody, responses, route } from '../route-parts.js';
 import { valueBytes } from './keys.js';
 
@@ -65,6 +68,15 @@ const deletePrefixRoute = route({
   responses: responses(prefixStepSchema, 'how many keys this step has deleted'),
 });
 
+const contentRoute = route({
+  method: 'get',
+  path: '/keys/{key}/content',
+  operationId: 'readKey',
+  summary: 'Type, size and expiry of a key, and up to 1 MiB of a string',
+  request: { params: keyParameter, query: keyInDatabaseQuery },
+  responses: responses(keyContentSchema, 'what a quorum holds'),
+});
+
 const listElementsRoute = route({
   method: 'get',
   path: '/keys/{key}/elements',
@@ -97,21 +109,35 @@ const setExpiryRoute = route({
 export function registerKeyBrowser(api: Api, context: ManagerContext): void {
   api.openapi(browseRoute, async (request) => {
     const query = request.req.valid('query');
-    const range = { database: Number(query.database ?? 0), prefix: prefixOf(query) };
+    const place = prefixOf(context, query);
+    const range = { database: place.database, prefix: place.name };
     const found: Uint8Array[] = [];
     const step = { cursor: query.cursor, timeMs: KEY_LISTING_TIME_MS_MAX, keysMax: KEYS_PER_PAGE };
     const { cursor } = await walkKeys(context, range, step, (names) => found.push(...names));
-    return request.json({ keys: await describeKeys(dataLink(context).open, range.database, found), cursor }, 200);
+    const keys = (await describeNames(context, place, found)).map((facts) => ({ ...place.asked, ...facts }));
+    const named = query.application === undefined ? new Owners(context.watcher.nodes).withStores(keys) : keys;
+    return request.json({ keys: named, cursor }, 200);
+  });
+  api.openapi(contentRoute, async (request) => {
+    const place = placeOf(context, request.req.valid('param'), request.req.valid('query'));
+    const absent = { ...showName(place), type: 'none', bytes: 0, expiresAt: null };
+    const [facts = absent] = await describeNames(context, place, [place.name]);
+    if (facts.type !== 'string') return request.json(facts, 200);
+    const value = await dataLink(context).open.database(place.database).getBytes(place.name);
+    return request.json(
+      value === undefined ? absent : { ...facts, ...showValue(value, value.length, VALUE_BYTES_MAX) },
+      200,
+    );
   });
   api.openapi(countPrefixRoute, async (request) => {
     const query = request.req.valid('query');
-    const { database, name: prefix } = placeOf({ key: request.req.valid('param').prefix }, query);
+    const { database, name: prefix } = placeOf(context, { key: request.req.valid('param').prefix }, query);
     const step = { cursor: query.cursor, timeMs: KEY_LISTING_TIME_MS_MAX };
     return request.json(await walkKeys(context, { database, prefix }, step), 200);
   });
   api.openapi(deletePrefixRoute, async (request) => {
     const query = request.req.valid('query');
-    const place = placeOf({ key: request.req.valid('param').prefix }, query);
+    const place = placeOf(context, { key: request.req.valid('param').prefix }, query);
     const { database, name: prefix } = place;
     const step = { cursor: query.cursor, timeMs: DELETION_STEP_MS };
     const act = (): Promise<object> =>
@@ -120,7 +146,11 @@ export function registerKeyBrowser(api: Api, context: ManagerContext): void {
   });
   api.openapi(listElementsRoute, async (request) => {
     const query = request.req.valid('query');
-    const page = await readElements(dataLink(context).open, placeOf(request.req.valid('param'), query), query.cursor);
+    const page = await readElements(
+      dataLink(context).open,
+      placeOf(context, request.req.valid('param'), query),
+      query.cursor,
+    );
     if (page === undefined) throw new ApiError(404, 'not-found', 'The key holds no collection.');
     const elements = page.elements.map(({ field, value, ...rest }) => ({
       ...rest,
@@ -132,14 +162,14 @@ export function registerKeyBrowser(api: Api, context: ManagerContext): void {
     return request.json({ ...page, elements, groups, cursor: page.cursor ?? null }, 200);
   });
   api.openapi(editElementRoute, async (request) => {
-    const place = placeOf(request.req.valid('param'), request.req.valid('query'));
+    const place = placeOf(context, request.req.valid('param'), request.req.valid('query'));
     const { type, before, after } = request.req.valid('json');
     const edit = { type, before: elementOf(before), after: elementOf(after) };
     const act = async (): Promise<object> => ({ applied: await editElement(dataLink(context).open, place, edit) });
     return (await runAction(request, context, { name: 'edit element', fields: auditPlace(place), act })) as never;
   });
   api.openapi(setExpiryRoute, async (request) => {
-    const place = placeOf(request.req.valid('param'), request.req.valid('query'));
+    const place = placeOf(context, request.req.valid('param'), request.req.valid('query'));
     const { ttlMs } = request.req.valid('json');
     const commands = [
       ['exists', place.name],
@@ -151,6 +181,19 @@ export function registerKeyBrowser(api: Api, context: ManagerContext): void {
     };
     return (await runAction(request, context, { name: 'set expiry', fields: auditPlace(place), act })) as never;
   });
+}
+
+/** The type, size and expiry of keys in the store of `place`. Absent ones are left out. */
+export async function describeNames(
+  context: ManagerContext,
+  place: AskedPlace,
+  names: readonly Uint8Array[],
+): Promise<z.infer<typeof keyFactsSchema>[]> {
+  const described = await describeKeys(dataLink(context).open, place.database, names);
+  return described.map(({ database: _, key, keyBase64, ...facts }) => ({
+    ...showName(place, keyBase64 === undefined ? Buffer.from(key) : Buffer.from(keyBase64, 'base64')),
+    ...facts,
+  }));
 }
 
 interface Step {

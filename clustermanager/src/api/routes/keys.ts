@@ -3,7 +3,7 @@ import { deleteKeys, storedKeyOf } from '@memdb/client/tools';
 import { isAtomicDatabase, type Lifetime } from '@memdb/protocol';
 import { compareAndSetAtomicKey, explainAtomicKey, setAtomicKey } from '../../cluster/atomic-keys.js';
 import { explainKey } from '../../cluster/explain.js';
-import { showKey, showValue } from '../../cluster/shown-value.js';
+import { showValue } from '../../cluster/shown-value.js';
 import { dataLink, type ManagerContext } from '../../context.js';
 import { VALUE_BYTES_MAX } from '../../limits.js';
 import { lifetimeOf } from '../../requests/expiry.js';
@@ -21,7 +21,7 @@ import {
 } from '../../requests/schemas.js';
 import { runAction } from '../action.js';
 import type { Api } from '../environment.js';
-import { auditPlace, placeOf } from '../key-place.js';
+import { auditPlace, placeOf, showName } from '../key-place.js';
 import { jsonBody, noBody, responses, route } from '../route-parts.js';
 
 const request = { params: keyParameter, query: keyInDatabaseQuery };
@@ -66,14 +66,14 @@ const compareAndSetRoute = route({
 export function registerKeys(api: Api, context: ManagerContext): void {
   const { link, watcher } = context;
   api.openapi(explainKeyRoute, async (request) => {
-    const place = placeOf(request.req.valid('param'), request.req.valid('query'));
+    const place = placeOf(context, request.req.valid('param'), request.req.valid('query'));
     const explanation = isAtomicDatabase(place.database)
       ? await explainAtomicKey(link.open, watcher.nodes, place)
       : await explainKey(link.open, watcher.nodes, storedKeyOf(place));
-    return request.json({ ...explanation, keyBase64: undefined, ...showKey(place.name) }, 200);
+    return request.json({ ...explanation, keyBase64: undefined, ...showName(place) }, 200);
   });
   api.openapi(setKeyRoute, async (request) => {
-    const place = placeOf(request.req.valid('param'), request.req.valid('query'));
+    const place = placeOf(context, request.req.valid('param'), request.req.valid('query'));
     const value = valueBytes(request.req.valid('json'));
     const expiry = request.req.valid('json');
     const act = async (): Promise<object> => {
@@ -81,20 +81,20 @@ export function registerKeys(api: Api, context: ManagerContext): void {
       const key = storedKeyOf(place);
       if (isAtomicDatabase(place.database)) await setAtomicKey(client, place, value, expiry);
       else await client.set(key, value, { ...(await resolveLifetime(context, key, expiry)) });
-      return { ...showKey(place.name), stored: true };
+      return { ...showName(place), stored: true };
     };
     return (await runAction(request, context, { name: 'set', fields: auditPlace(place), act })) as never;
   });
   api.openapi(deleteKeyRoute, async (request) => {
-    const place = placeOf(request.req.valid('param'), request.req.valid('query'));
+    const place = placeOf(context, request.req.valid('param'), request.req.valid('query'));
     const act = async (): Promise<object> => {
       await deleteKeys(dataLink(context).open, place.database, [place.name]);
-      return { ...showKey(place.name), stored: false };
+      return { ...showName(place), stored: false };
     };
     return (await runAction(request, context, { name: 'delete', fields: auditPlace(place), act })) as never;
   });
   api.openapi(compareAndSetRoute, async (request) => {
-    const place = placeOf(request.req.valid('param'), request.req.valid('query'));
+    const place = placeOf(context, request.req.valid('param'), request.req.valid('query'));
     const { expected, next, ...expiry } = request.req.valid('json');
     const wanted = { expected: nullableValueBytes(expected), next: nullableValueBytes(next) };
     const act = async (): Promise<object> => {
@@ -104,7 +104,7 @@ export function registerKeys(api: Api, context: ManagerContext): void {
         ? await compareAndSetAtomicKey(client, place, wanted, expiry)
         : await client.compareAndSet(key, wanted, { ...(await resolveLifetime(context, key, expiry)) });
       const actual = actualBytes === undefined ? null : showValue(actualBytes);
-      return { ...showKey(place.name), applied, actual, stamp: { ...stamp } };
+      return { ...showName(place), applied, actual, stamp: { ...stamp } };
     };
     return (await runAction(request, context, { name: 'cas', fields: auditPlace(place), act })) as never;
   });
