@@ -1,3 +1,8 @@
+import type {
+  counterListSchema,
+  lockListSchema,
+  treeLevelSchema,
+} from '@memdb/clustermanager/parts/requests/application-data-schemas.js';
 import type { databasesSchema } from '@memdb/clustermanager/parts/requests/database-schemas.js';
 import type {
   activitySchema,
@@ -7,6 +12,7 @@ import type {
 } from '@memdb/clustermanager/parts/requests/inspection-schemas.js';
 import type {
   elementPageSchema,
+  keyContentSchema,
   keyListSchema,
   prefixStepSchema,
 } from '@memdb/clustermanager/parts/requests/key-browser-schemas.js';
@@ -49,3 +55,8 @@ export type KeyList = (typeof keyListSchema)['_output'];
 export type PrefixStep = (typeof prefixStepSchema)['_output'];
 export type Applications = (typeof applicationsSchema)['_output'];
 export type ApplicationAccess = (typeof applicationAccessSchema)['_output'];
+export type Application = Applications['applications'][number];
+export type KeyContent = (typeof keyContentSchema)['_output'];
+export type TreeLevel = (typeof treeLevelSchema)['_output'];
+export type CounterList = (typeof counterListSchema)['_output'];
+export type LockList = (typeof lockListSchema)['_output'];

@@ -1,4 +1,5 @@
 import { base64urlOf, storedToken } from './api.js';
+import { byteTextOf } from './byte-text.js';
 
 export interface KeyListener {
   /** The key may have changed. No further call comes before the promise has settled. */
@@ -43,9 +44,7 @@ export function followKey(name: string, isBase64url: boolean, database: number, 
 /** A key of the databases 1 to 15 is stored with a prefix. All keys of an atomic database are stored under theirs. */
 function storedKeyInBase64url(name: string, isBase64url: boolean, database: number): string {
   const bytesOfName = (): string =>
-    isBase64url
-      ? atob(name.replaceAll('-', '+').replaceAll('_', '/'))
-      : String.fromCharCode(...new TextEncoder().encode(name));
+    isBase64url ? atob(name.replaceAll('-', '+').replaceAll('_', '/')) : byteTextOf(name);
   return base64urlOf(btoa(`\xffdb${String.fromCharCode(database)}${database < 16 ? bytesOfName() : ''}`));
 }
 

@@ -8,6 +8,7 @@ import { useTheme } from './theme.js';
 import '@fontsource-variable/inter/wght.css';
 import 'uplot/dist/uPlot.min.css';
 import './style.css';
+import './application/application.css';
 
 /** The whole page: the login, or the dashboard. */
 function App() {

@@ -1,5 +1,6 @@
 import { useEffect, useState } from 'preact/hooks';
 import { type QueryOptions, withQuery } from './api.js';
+import { byteTextOf, textOfBytes } from './byte-text.js';
 
 /** The keys that a view is about. */
 export interface KeyFilter {
@@ -9,8 +10,23 @@ export interface KeyFilter {
   readonly database: number | undefined;
 }
 
+export const APPLICATION_TABS = ['keys', 'counters', 'locks', 'activity', 'connections'] as const;
+
+export interface ApplicationRoute {
+  readonly view: 'application';
+  readonly name: string;
+  readonly tab?: (typeof APPLICATION_TABS)[number] | undefined;
+  /** A database of its Redis store; undefined for its main store. */
+  readonly database?: number | undefined;
+  /** The selected key, as byte text. */
+  readonly key?: string | undefined;
+  readonly prefix?: string | undefined;
+  readonly delimiter?: string | undefined;
+}
+
 /** The current view. It is kept in the URL's fragment, so that links and the Back button work. */
 export type Route =
+  | ApplicationRoute
   | { readonly view: 'cluster' | 'applications' | 'databases' | 'activity' | 'slow' | 'connections' }
   | { readonly view: 'node'; readonly node: string }
   | { readonly view: 'key'; readonly key: string; readonly isBase64url: boolean; readonly database: number }
@@ -22,10 +38,12 @@ const FRAGMENT = /^#\/(\w+)(?:\/(.+?))?(?:\?((?:encoding|database|prefix)=.*))?$
 
 /** Parses a fragment such as `#/keys/user%3A1`. An unknown one shows the cluster. */
 function parseRoute(fragment: string): Route {
+  const [, application, rest = ''] = /^#\/applications\/([^?/]+)\/?(\?.*)?$/s.exec(fragment) ?? [];
+  if (application !== undefined) return parseApplicationRoute(decode(application), new URLSearchParams(rest));
   const [, view, name = '', query = ''] = FRAGMENT.exec(fragment) ?? [];
   const options = new URLSearchParams(query);
   const isBase64url = options.get('encoding') === 'base64url';
-  const database = /^\d+$/.test(options.get('database') ?? '') ? Number(options.get('database')) : undefined;
+  const database = databaseOf(options);
   const prefix = options.get('prefix') ?? '';
   const text = decode(name);
   if (view === 'browse') return { view, prefix, isBase64url, database: database ?? 0 };
@@ -45,11 +63,42 @@ function parseRoute(fragment: string): Route {
   return { view: 'cluster' };
 }
 
+function parseApplicationRoute(name: string, options: URLSearchParams): ApplicationRoute {
+  const { tab, store, key, keyBytes, prefix, delimiter }: Partial<Record<string, string>> = Object.fromEntries(options);
+  return {
+    view: 'application',
+    name,
+    tab: APPLICATION_TABS.find((one) => one === tab),
+    database: databaseOf(options) ?? (store === 'redis' ? 0 : undefined),
+    key: key === undefined ? keyBytes?.replace(/[\u0100-\uffff]/g, '?') : byteTextOf(key),
+    prefix,
+    delimiter,
+  };
+}
+
+function databaseOf(options: URLSearchParams): number | undefined {
+  return /^\d+$/.test(options.get('database') ?? '') ? Number(options.get('database')) : undefined;
+}
+
+function addressOfApplication({ name, tab, database, key, prefix, delimiter }: ApplicationRoute): string {
+  const text = key && textOfBytes(key);
+  return withQuery(`#/applications/${name}`, {
+    tab: tab === 'keys' ? undefined : tab,
+    store: database === undefined ? undefined : 'redis',
+    database,
+    prefix: prefix || undefined,
+    delimiter,
+    ...(text === undefined ? { keyBytes: key } : { key: text }),
+  });
+}
+
 /** The link to a route. It is only a fragment, and so works below any path. */
 export function addressOf(route: Route): string {
   switch (route.view) {
     case 'cluster':
       return '#/';
+    case 'application':
+      return addressOfApplication(route);
     case 'applications':
     case 'databases':
     case 'activity':

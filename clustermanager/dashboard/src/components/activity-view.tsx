@@ -2,6 +2,7 @@ import { useState } from 'preact/hooks';
 import type { Activity } from '../documents.js';
 import { showRate, showSeconds } from '../format.js';
 import { useReport } from '../report.js';
+import { ClientName } from './client-name.js';
 import { Bar, type Column, DataTable } from './data-table.js';
 import { idOfKey, KeyName } from './key-name.js';
 import { Card, Pause, ReportState } from './report-card.js';
@@ -13,7 +14,7 @@ const REFRESH_MS = 1000;
 const NAMES_SHOWN = 4;
 const KEYS_SHOWN = 25;
 
-const RATE_COLUMNS: readonly Column<Client | HotKey>[] = [
+export const RATE_COLUMNS: readonly Column<Client | HotKey>[] = [
   { label: 'Ops / s', kind: 'number', cell: (load) => showRate(load.operationsPerSecond) },
   { label: 'Writes / s', kind: 'number', cell: (load) => showRate(load.writesPerSecond) },
   {
@@ -24,7 +25,7 @@ const RATE_COLUMNS: readonly Column<Client | HotKey>[] = [
 ];
 
 const CLIENT_COLUMNS: readonly Column<Client>[] = [
-  { label: 'Access key', kind: 'wide', cell: ({ clientKey }) => <strong>{clientKey || 'not logged in'}</strong> },
+  { label: 'Access key', kind: 'wide', cell: (client) => <ClientName {...client} /> },
   ...RATE_COLUMNS,
   { label: 'Errors / s', kind: 'number', cell: ({ errorsPerSecond }) => showRate(errorsPerSecond) },
   {

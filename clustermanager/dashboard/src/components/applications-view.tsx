@@ -1,15 +1,14 @@
 import { useState } from 'preact/hooks';
-import type { ApplicationAccess, Applications } from '../documents.js';
+import type { Application, ApplicationAccess, Applications } from '../documents.js';
 import { showBytes } from '../format.js';
 import { LIMIT_TONES } from '../limits.js';
 import { useReport } from '../report.js';
 import { useIsAdmin } from '../role.js';
+import { addressOf } from '../route.js';
 import { ApplicationDialog, type Wish } from './application-dialog.js';
 import { Bar, type Column, DataTable } from './data-table.js';
 import { Problem } from './problem.js';
 import { Card } from './report-card.js';
-
-type Application = Applications['applications'][number];
 
 const REFRESH_MS = 1000;
 const VERBS = {
@@ -20,7 +19,7 @@ const VERBS = {
 } as const;
 
 const COLUMNS: readonly Column<Application>[] = [
-  { label: 'Application', cell: ({ name }) => name },
+  { label: 'Application', cell: ({ name }) => <a href={addressOf({ view: 'application', name })}>{name}</a> },
   { label: 'State', cell: ({ state }) => state },
   {
     label: 'Used',

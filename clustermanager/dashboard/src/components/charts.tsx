@@ -91,12 +91,14 @@ export function LatencyChart({ samples, theme }: ChartProps) {
   );
 }
 
-interface PlotProps extends ChartProps {
+interface PlotProps {
+  readonly samples: readonly { readonly atMs: number }[];
+  readonly theme: Theme;
   readonly lines: readonly Line[];
   readonly show: (value: number) => string;
 }
 
-function Chart({ samples, lines, show, theme }: PlotProps) {
+export function Chart({ samples, lines, show, theme }: PlotProps) {
   /** Unix seconds. */
   const times = samples.map(({ atMs }) => atMs / 1000);
   const place = useRef<HTMLDivElement>(null);

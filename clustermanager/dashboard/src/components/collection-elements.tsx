@@ -2,11 +2,14 @@ import { useEffect, useState } from 'preact/hooks';
 import { call, messageOf, withQuery } from '../api.js';
 import type { ElementPage } from '../documents.js';
 import { showExpiry, showNumberOf, showText } from '../format.js';
+import { isJsonContainer } from '../json-lines.js';
 import type { CollectionType, Part } from '../value-types.js';
 import { PARTS, TYPE_NAMES } from '../value-types.js';
 import { ConfirmDialog } from './confirm-dialog.js';
 import { type Column, DataTable } from './data-table.js';
+import { JsonView } from './json-view.js';
 import { Problem } from './problem.js';
+import { Segments } from './segments.js';
 
 type Element = ElementPage['elements'][0];
 type Bytes = Element['value'];
@@ -34,6 +37,7 @@ export function CollectionElements({ type, path, version, onChanged }: Collectio
   const [page, setPage] = useState<ElementPage>();
   /** The cursors of the pages that led to this one. */
   const [cursors, setCursors] = useState<readonly string[]>([]);
+  const [isFormatted, setIsFormatted] = useState(true);
   const [problem, setProblem] = useState('');
   const [dialog, setDialog] = useState<{ readonly before?: Element; readonly isRemoval?: true }>();
   useEffect(() => {
@@ -60,7 +64,14 @@ export function CollectionElements({ type, path, version, onChanged }: Collectio
   const columns: Column<Element>[] = PARTS[type].map(([part, label]) => ({
     label,
     kind: part === 'score' ? 'number' : 'wide',
-    cell: (element) => (part === 'score' ? element.score : <code>{elementText(element[part])}</code>),
+    cell: (element) =>
+      part === 'score' ? (
+        element.score
+      ) : isFormatted && isJson(element[part]) ? (
+        <JsonView json={element[part]?.value ?? ''} />
+      ) : (
+        <code>{elementText(element[part])}</code>
+      ),
   }));
   if (type === 'list') columns.unshift({ label: 'Index', kind: 'number', cell: ({ index }) => index });
   if (page?.elements.some(({ expiresAt }) => expiresAt !== undefined))
@@ -95,6 +106,14 @@ export function CollectionElements({ type, path, version, onChanged }: Collectio
           {TYPE_NAMES[type]}
           {page === undefined ? '' : ` of ${showNumberOf(page.size, 'element')}`}
         </strong>
+        {page?.elements.some(({ value }) => isJson(value)) ? (
+          <Segments
+            label="Format"
+            choices={['JSON', 'Text']}
+            chosen={isFormatted ? 'JSON' : 'Text'}
+            onChoose={(format) => setIsFormatted(format === 'JSON')}
+          />
+        ) : null}
         {cursors.length === 0 && next == null ? null : (
           <>
             <button type="button" disabled={cursors.length === 0} onClick={() => setCursors(cursors.slice(0, -1))}>
@@ -195,6 +214,10 @@ function identityOf(type: CollectionType, element: Element): object {
 /** A text field would alter bytes that are no text, and carriage returns. */
 function isEditable({ field, value }: Element): boolean {
   return [field ?? value, value].every((bytes) => bytes.cut !== true && bytes.value?.includes('\r') === false);
+}
+
+function isJson({ value = '', cut }: Bytes = {}): boolean {
+  return cut !== true && isJsonContainer(value);
 }
 
 function elementText({ value, valueBase64, bytes, cut }: Bytes = {}): string {

@@ -42,8 +42,14 @@ export function ConfirmDialog({
       setIsBusy(false);
     }
   };
+  const onKeyDown = (event: KeyboardEvent): void => {
+    if (event.key !== 'Enter' || event.isComposing || !(event.target instanceof HTMLInputElement) || tone === 'danger')
+      return;
+    event.preventDefault();
+    if (isReady && !isBusy) void confirm();
+  };
   return (
-    <dialog ref={dialog} class="card dialog" aria-labelledby="dialog-title" onClose={onClose}>
+    <dialog ref={dialog} class="card dialog" aria-labelledby="dialog-title" onClose={onClose} onKeyDown={onKeyDown}>
       <h2 id="dialog-title">{title}</h2>
       {children}
       <Problem text={problem} />

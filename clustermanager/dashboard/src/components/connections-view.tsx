@@ -1,9 +1,10 @@
 import { useState } from 'preact/hooks';
-import { call } from '../api.js';
+import { call, withQuery } from '../api.js';
 import type { Connections } from '../documents.js';
 import { showBytes, showCount, showDuration, showNumberOf } from '../format.js';
 import { useReport } from '../report.js';
 import { useIsAdmin } from '../role.js';
+import { ClientName } from './client-name.js';
 import { ConfirmDialog } from './confirm-dialog.js';
 import { type Column, DataTable } from './data-table.js';
 import { DatabaseLabel } from './database-label.js';
@@ -18,9 +19,9 @@ const COLUMNS: readonly Column<Connection>[] = [
   {
     label: 'Client',
     kind: 'wide',
-    cell: ({ clientKey, clientName, address, library = '', state }) => (
+    cell: ({ clientKey, application, clientName, address, library = '', state }) => (
       <>
-        <strong>{clientKey || 'not logged in'}</strong> {clientName}
+        <ClientName clientKey={clientKey} application={application} /> {clientName}
         {state === undefined ? null : <span class="chip info">{state}</span>}
         <small>{library === '' ? address : `${address}, ${library}`}</small>
       </>
@@ -46,11 +47,11 @@ const COLUMNS: readonly Column<Connection>[] = [
 ];
 
 /** Who is connected to the nodes, with a button that closes a connection. */
-export function ConnectionsView() {
+export function ConnectionsView({ application }: { readonly application?: string }) {
   const [isPaused, setIsPaused] = useState(false);
   const [search, setSearch] = useState('');
   const [closing, setClosing] = useState<Connection>();
-  const report = useReport<Connections>('/connections', isPaused ? undefined : REFRESH_MS);
+  const report = useReport<Connections>(withQuery('/connections', { application }), isPaused ? undefined : REFRESH_MS);
   const all = report.answer?.connections ?? [];
   const matching = all.filter(({ clientKey, clientName, address, library }) =>
     [clientKey, clientName, address, library].join(' ').toLowerCase().includes(search.toLowerCase()),
@@ -62,14 +63,15 @@ export function ConnectionsView() {
       <button
         type="button"
         class="danger-quiet"
-        aria-label={`Disconnect ${connection.address} from node ${connection.node}`}
+        aria-label={`Disconnect ${connection.address}`}
         onClick={() => setClosing(connection)}
       >
         Disconnect
       </button>
     ),
   };
-  const columns = useIsAdmin() ? [...COLUMNS, actions] : COLUMNS;
+  const facts = COLUMNS.filter(({ label }) => application === undefined || label !== 'Node');
+  const columns = useIsAdmin() ? [...facts, actions] : facts;
   const close = async ({ node, address }: Connection): Promise<void> => {
     await call('DELETE', `/nodes/${node}/connections/${encodeURIComponent(address)}`);
     report.reload();
@@ -104,8 +106,8 @@ export function ConnectionsView() {
           onClose={() => setClosing(undefined)}
         >
           <p>
-            Node {closing.node} closes the connection at once, and requests in flight get no reply. Most clients connect
-            again; to keep one out, remove its key.
+            The connection is closed at once, and requests in flight get no reply. Most clients connect again; to keep
+            one out, remove its key.
           </p>
         </ConfirmDialog>
       )}

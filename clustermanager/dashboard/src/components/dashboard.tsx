@@ -1,5 +1,6 @@
 import { useEffect, useMemo, useState } from 'preact/hooks';
 import { ApiFailure, call } from '../api.js';
+import { ApplicationPage } from '../application/application-page.js';
 import type { Applications, Cluster, ClusterEvent, NodeDocument, Ring, Sample } from '../documents.js';
 import { follow } from '../live.js';
 import { nodeColors } from '../node-colors.js';
@@ -93,7 +94,14 @@ export function Dashboard({ theme, onTheme, onLogout }: DashboardProps) {
     <NodeColors.Provider value={colors}>
       <KnownApplications.Provider value={applications}>
         <div class="page">
-          <TopBar cluster={cluster} isUp={isUp} theme={theme} onTheme={onTheme} onLogout={onLogout} />
+          <TopBar
+            cluster={cluster}
+            isUp={isUp}
+            hasEpoch={route.view !== 'application'}
+            theme={theme}
+            onTheme={onTheme}
+            onLogout={onLogout}
+          />
           <main>
             <ViewTabs view={route.view} />
             {route.view === 'cluster' || !isUp ? <Banner cluster={cluster} isUp={isUp} /> : null}
@@ -121,6 +129,8 @@ export function Dashboard({ theme, onTheme, onLogout }: DashboardProps) {
                   </div>
                 ) : null}
               </>
+            ) : route.view === 'application' ? (
+              <ApplicationPage key={route.name} route={route} theme={theme} />
             ) : route.view === 'node' ? (
               <NodePage name={route.node} nodes={nodes} samples={samples} events={events} theme={theme} />
             ) : (

@@ -64,12 +64,16 @@ function DatabaseTable({ databases }: { readonly databases: readonly Database[] 
   return <DataTable columns={COLUMNS} rows={databases} idOf={({ database }) => String(database)} />;
 }
 
-function DatabaseName({ database, name, isRestoring }: Database) {
+function DatabaseName({ database, name, application, storeDatabase, isRestoring }: Database) {
   const view = useIsAdmin() ? 'browse' : 'memory';
   return (
     <>
       <a
-        href={addressOf({ view, prefix: '', isBase64url: false, database })}
+        href={addressOf(
+          application === undefined
+            ? { view, prefix: '', isBase64url: false, database }
+            : { view: 'application', name: application, database: storeDatabase },
+        )}
         aria-label={`Database ${name ?? database}`}
       >
         {name ?? database}

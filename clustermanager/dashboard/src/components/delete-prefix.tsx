@@ -1,3 +1,4 @@
+import type { ComponentChildren } from 'preact';
 import { useEffect, useRef, useState } from 'preact/hooks';
 import { call, messageOf, prefixPath, withQuery } from '../api.js';
 import type { PrefixStep } from '../documents.js';
@@ -7,8 +8,15 @@ import { ConfirmDialog } from './confirm-dialog.js';
 import { DatabaseLabel } from './database-label.js';
 import { Problem } from './problem.js';
 
+interface DeletePrefixProps {
+  readonly filter: KeyFilter;
+  /** Names the keys, if not as the cluster does. */
+  readonly subject?: ComponentChildren;
+  readonly onClose: () => void;
+}
+
 /** Counts the keys with a prefix, asks for confirmation, and deletes them. Closing it stops after the current step. */
-export function DeletePrefix({ filter, onClose }: { readonly filter: KeyFilter; readonly onClose: () => void }) {
+export function DeletePrefix({ filter, subject, onClose }: DeletePrefixProps) {
   const { prefix, isBase64url, database = 0 } = filter;
   const [counted, setCounted] = useState(0);
   const [isCounted, setIsCounted] = useState(false);
@@ -45,8 +53,12 @@ export function DeletePrefix({ filter, onClose }: { readonly filter: KeyFilter; 
       onClose={onClose}
     >
       <p class="why">
-        <code>{isBase64url ? `base64url:${prefix}` : showText(prefix)}</code> in database{' '}
-        <DatabaseLabel database={database} />
+        {subject ?? (
+          <>
+            <code>{isBase64url ? `base64url:${prefix}` : showText(prefix)}</code> in database{' '}
+            <DatabaseLabel database={database} />
+          </>
+        )}
       </p>
       <p role="status">
         {deleted !== undefined

@@ -192,7 +192,7 @@ interface TypeChoiceProps {
   readonly onChoose: (chosen: CollectionType | 'string') => void;
 }
 
-function TypeChoice({ chosen, onChoose }: TypeChoiceProps) {
+export function TypeChoice({ chosen, onChoose }: TypeChoiceProps) {
   return (
     <div class="expiry">
       <label for="type">Create as</label>

@@ -4,6 +4,7 @@ import { CounterEntry } from './counter-entry.js';
 import { KeyEntry } from './key-entry.js';
 import { NameForm } from './name-form.js';
 import { DatabaseField } from './prefix-form.js';
+import { Segments } from './segments.js';
 
 /** The card for looking up and changing a key or a counter. */
 export function KeyExplorer({ route }: { readonly route: Route }) {
@@ -24,14 +25,12 @@ export function KeyExplorer({ route }: { readonly route: Route }) {
     <section class="card" aria-labelledby="keys-title">
       <div class="card-head">
         <h2 id="keys-title">Key explorer</h2>
-        <fieldset class="segments">
-          <legend class="hidden">What to look at</legend>
-          {(['key', 'counter'] as const).map((name) => (
-            <button key={name} type="button" aria-pressed={view === name} onClick={() => setView(name)}>
-              {name === 'key' ? 'Keys' : 'Counters'}
-            </button>
-          ))}
-        </fieldset>
+        <Segments
+          label="What to look at"
+          choices={['Keys', 'Counters']}
+          chosen={view === 'key' ? 'Keys' : 'Counters'}
+          onChoose={(name) => setView(name === 'Keys' ? 'key' : 'counter')}
+        />
       </div>
       {view === 'key' ? (
         <>

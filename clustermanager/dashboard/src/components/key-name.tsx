@@ -1,4 +1,5 @@
 import { base64urlOf } from '../api.js';
+import { byteTextOfKey } from '../byte-text.js';
 import { showText } from '../format.js';
 import { useIsAdmin } from '../role.js';
 import { addressOf, type Route } from '../route.js';
@@ -11,6 +12,9 @@ export interface NamedKey {
   readonly keyBase64?: string | undefined;
   readonly keyCut?: boolean | undefined;
   readonly counter?: boolean | undefined;
+  readonly application?: string | undefined;
+  readonly store?: 'main' | 'redis' | undefined;
+  readonly storeDatabase?: number | undefined;
 }
 
 const SHOWN_CHARACTERS_MAX = 200;
@@ -27,14 +31,24 @@ export function linkedName({ key, keyBase64 }: NamedKey): { readonly name: strin
 /** A key as text. For an administrator it links to the key's page, unless `to` names another. */
 export function KeyName({ named, to }: { readonly named: NamedKey; readonly to?: Route }) {
   const isAdmin = useIsAdmin();
-  const { database, key, keyBase64, keyCut, counter } = named;
+  const { database, key, keyBase64, keyCut, counter, application, store } = named;
   if (key === '')
     return (
       <span class="muted">
-        all of database <DatabaseLabel database={database} />
+        all of{' '}
+        {database === 0 && application !== undefined ? (
+          `${application}'s main store`
+        ) : (
+          <>
+            database <DatabaseLabel database={database} />
+          </>
+        )}
       </span>
     );
-  const text = keyBase64 === undefined ? showText(key) : `base64:${keyBase64}`;
+  const text =
+    keyBase64 === undefined
+      ? showText(key.slice(hiddenLength(named)) || key)
+      : `base64:${btoa(atob(keyBase64).slice(hiddenLength(named)))}`;
   const isCut = keyCut === true || text.length > SHOWN_CHARACTERS_MAX;
   const name = <code>{isCut ? `${text.slice(0, SHOWN_CHARACTERS_MAX)}…` : text}</code>;
   const route = to ?? (isAdmin ? routeToKey(named) : undefined);
@@ -42,6 +56,7 @@ export function KeyName({ named, to }: { readonly named: NamedKey; readonly to?:
     <>
       {route === undefined ? name : <a href={addressOf(route)}>{name}</a>}
       {counter === true ? <span class="chip">counter</span> : null}
+      {store === 'main' ? <span class="chip">{application}'s main store</span> : null}
       {database === 0 ? null : (
         <span class="chip">
           db <DatabaseLabel database={database} />
@@ -51,9 +66,19 @@ export function KeyName({ named, to }: { readonly named: NamedKey; readonly to?:
   );
 }
 
+/** An application does not see the prefix of its main store. */
+function hiddenLength({ application, store }: NamedKey): number {
+  return store === 'main' ? `${application}:`.length : 0;
+}
+
 function routeToKey(named: NamedKey): Route | undefined {
   const { name, isBase64url } = linkedName(named);
   if (named.keyCut === true) return undefined;
+  if (named.application !== undefined && named.store !== undefined) {
+    const page = { view: 'application', name: named.application, database: named.storeDatabase } as const;
+    if (named.counter !== true) return { ...page, key: byteTextOfKey(named).slice(hiddenLength(named)) };
+    return { ...page, tab: 'counters', prefix: isBase64url ? '' : name.slice(hiddenLength(named)) };
+  }
   if (named.counter === true) return isBase64url ? undefined : { view: 'counter', name };
   return { view: 'key', key: name, isBase64url, database: named.database };
 }

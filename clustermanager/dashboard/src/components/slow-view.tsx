@@ -1,7 +1,9 @@
 import { useState } from 'preact/hooks';
+import { withQuery } from '../api.js';
 import type { SlowRequests } from '../documents.js';
 import { showMoment, showSeconds } from '../format.js';
 import { useReport } from '../report.js';
+import { ClientName } from './client-name.js';
 import { type Column, DataTable } from './data-table.js';
 import { KeyName } from './key-name.js';
 import { Card, Pause, ReportState } from './report-card.js';
@@ -29,9 +31,9 @@ const COLUMNS: readonly Column<SlowRequest>[] = [
   {
     label: 'Client',
     kind: 'wide',
-    cell: ({ clientKey, clientName, address }) => (
+    cell: ({ clientKey, application, clientName, address }) => (
       <>
-        {clientName === '' ? clientKey : `${clientKey} (${clientName})`}
+        <ClientName clientKey={clientKey} application={application} /> {clientName}
         <small>{address}</small>
       </>
     ),
@@ -39,10 +41,16 @@ const COLUMNS: readonly Column<SlowRequest>[] = [
 ];
 
 /** The latest slow requests of all nodes, with key, client and stages. */
-export function SlowView() {
+export function SlowView({ application }: { readonly application?: string }) {
   const [isPaused, setIsPaused] = useState(false);
-  const report = useReport<SlowRequests>('/slow-requests', isPaused ? undefined : REFRESH_MS);
+  const report = useReport<SlowRequests>(
+    withQuery('/slow-requests', { application }),
+    isPaused ? undefined : REFRESH_MS,
+  );
   const { requests = [], thresholdMs } = report.answer ?? {};
+  // Nodes and stages are the operator's concern, not an application's.
+  const columns = COLUMNS.filter(({ label }) => application === undefined || label !== 'Node');
+  const rows = requests.slice(0, SHOWN).map((one) => (application === undefined ? one : { ...one, stages: '' }));
   return (
     <Card title="Slow requests" tools={<Pause isPaused={isPaused} onChange={setIsPaused} />}>
       <ReportState report={report} />
@@ -52,7 +60,7 @@ export function SlowView() {
           ms or more. <code>memdb setting log.slow 20ms</code> changes that threshold.
         </p>
       )}
-      <DataTable columns={COLUMNS} rows={requests.slice(0, SHOWN)} idOf={({ node, id }) => `${node} ${id}`} />
+      <DataTable columns={columns} rows={rows} idOf={({ node, id }) => `${node} ${id}`} />
     </Card>
   );
 }

@@ -1,3 +1,4 @@
+import type { ComponentChildren } from 'preact';
 import type { Cluster } from '../documents.js';
 import { showBytes, showCount, showRate } from '../format.js';
 import { LIMIT_TONES, limitName, showHeadroom } from '../limits.js';
@@ -73,14 +74,16 @@ interface TileProps {
   /** Why the value is not known now. */
   readonly unknown: string | undefined;
   readonly tone?: 'good' | 'warning' | 'critical' | undefined;
+  readonly children?: ComponentChildren;
 }
 
-function Tile({ label, value, note, unknown, tone }: TileProps) {
+export function Tile({ label, value, note, unknown, tone, children }: TileProps) {
   return (
     <div class="card tile">
       <div class="tile-label">{label}</div>
       <div class={`tile-value ${unknown === undefined ? (tone ?? '') : ''}`}>{unknown === undefined ? value : '–'}</div>
       <div class="tile-note">{unknown ?? note}</div>
+      {children}
     </div>
   );
 }

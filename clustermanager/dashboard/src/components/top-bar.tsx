@@ -9,13 +9,14 @@ import { Logo } from './logo.js';
 export interface TopBarProps {
   readonly cluster: Cluster | undefined;
   readonly isUp: boolean;
+  readonly hasEpoch: boolean;
   readonly theme: Theme;
   readonly onTheme: () => void;
   readonly onLogout: () => void;
 }
 
 /** The name and health of the cluster, and the buttons for theme and logout. */
-export function TopBar({ cluster, isUp, theme, onTheme, onLogout }: TopBarProps) {
+export function TopBar({ cluster, isUp, hasEpoch, theme, onTheme, onLogout }: TopBarProps) {
   const { text, tone } = shownHealth(cluster, isUp);
   const isAdmin = useIsAdmin();
   useEffect(() => {
@@ -30,7 +31,7 @@ export function TopBar({ cluster, isUp, theme, onTheme, onLogout }: TopBarProps)
       </a>
       <div class="cluster-name">
         <strong>{cluster?.name ?? '…'}</strong>
-        <span class="muted">epoch {cluster?.epoch || '–'}</span>
+        {hasEpoch ? <span class="muted">epoch {cluster?.epoch || '–'}</span> : null}
         {isAdmin ? null : <span class="muted">as viewer</span>}
       </div>
       <span class={`health chip ${tone}`} role="status">

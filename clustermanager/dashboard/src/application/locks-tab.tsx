@@ -1,0 +1,90 @@
+import { useState } from 'preact/hooks';
+import { withQuery } from '../api.js';
+import { byteTextOfKey } from '../byte-text.js';
+import { type Column, DataTable } from '../components/data-table.js';
+import { Card, Pause, ReportState } from '../components/report-card.js';
+import type { LockList } from '../documents.js';
+import { showDuration, showNumberOf, showSeconds, showText } from '../format.js';
+import { useReport } from '../report.js';
+import { type ApplicationRoute, goTo } from '../route.js';
+import { PrefixSearch } from './parts.js';
+import { searchedPrefix, showName } from './store.js';
+
+type Lock = LockList['locks'][0];
+
+const REFRESH_MS = 2000;
+
+const COLUMNS: readonly Column<Lock>[] = [
+  {
+    label: 'Lock',
+    kind: 'wide',
+    cell: (lock) => (
+      <>
+        <code>{showName(byteTextOfKey(lock))}</code>
+        {lock.holder.value === undefined ? null : <span class="chip info">election</span>}
+      </>
+    ),
+  },
+  { label: 'Holder', cell: ({ holder }) => <Ticket ticket={holder} verb="renewed" /> },
+  {
+    label: 'Waiters',
+    cell: ({ waiters, waiting }) =>
+      waiting === 0 ? (
+        <span class="muted">none</span>
+      ) : (
+        <>
+          <ol class="waiters">
+            {waiters.map((waiter) => (
+              <li key={waiter.id}>
+                <Ticket ticket={waiter} verb="joined" />
+              </li>
+            ))}
+          </ol>
+          {waiting > waiters.length ? <span class="muted">and {waiting - waiters.length} more</span> : null}
+        </>
+      ),
+  },
+];
+
+export function LocksTab({ route }: { readonly route: ApplicationRoute }) {
+  const [isPaused, setIsPaused] = useState(false);
+  const path = withQuery(`/applications/${route.name}/locks`, { prefix: searchedPrefix(route) });
+  const report = useReport<LockList>(path, isPaused ? undefined : REFRESH_MS);
+  const { locks = [], hasMore } = report.answer ?? {};
+  const count = showNumberOf(locks.length, 'held lock');
+  return (
+    <Card title="Locks" tools={<Pause isPaused={isPaused} onChange={setIsPaused} />}>
+      <div class="tool-row">
+        <PrefixSearch prefix={route.prefix ?? ''} isInstant onSearch={(prefix) => goTo({ ...route, prefix })} />
+      </div>
+      <ReportState report={report} />
+      {report.answer && <p class="muted">{hasMore ? `The first ${count}; type how the others begin.` : `${count}.`}</p>}
+      <div class="locks">
+        <DataTable columns={COLUMNS} rows={locks} idOf={byteTextOfKey} />
+      </div>
+    </Card>
+  );
+}
+
+function Ticket({
+  ticket: { id, address, value, leaseMs, writtenAtMs },
+  verb,
+}: {
+  readonly ticket: Lock['holder'];
+  readonly verb: string;
+}) {
+  return (
+    <>
+      {value === undefined ? null : (
+        <>
+          <code>{showText(value)}</code> at{' '}
+        </>
+      )}
+      <strong title={`ticket ${id}`}>{address ?? 'an unknown address'}</strong>
+      <small>
+        {writtenAtMs === undefined ? '' : `${verb} ${showDuration(Date.now() - writtenAtMs)} ago, `}lease{' '}
+        {showSeconds(leaseMs / 1000)}
+      </small>
+    </>
+  );
+}
