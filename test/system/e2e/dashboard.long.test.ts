@@ -1,5 +1,4 @@
-import { existsSync, mkdirSync } from 'node:fs';
-import { join } from 'node:path';
+import { existsSync } from 'node:fs';
 import { type Client, connect } from '@memdb/client';
 import test, { type ExecutionContext } from 'ava';
 import { type Browser, chromium, type Locator, type Page } from 'playwright-core';
@@ -13,8 +12,6 @@ import { startPathProxy } from './path-proxy.js';
 const executablePath = '/usr/bin/chromium';
 /** Allows for a slow machine; the page itself is fast. */
 const SLOW_MS = 60_000;
-/** Set it to a directory to keep what the test sees: `MEMDB_SCREENSHOTS=DIRECTORY npm test -- test/system/e2e/dashboard.long.test.ts`. */
-const screenshots = process.env.MEMDB_SCREENSHOTS;
 
 const ENTRIES_MAX = 10_000;
 
@@ -97,9 +94,7 @@ test.serial('every view fits desktop and phone widths, and the ring shows zones 
   const settings = ['17.max_memory 512MiB', '17.eviction allkeys-lru', '18.max_memory 64KiB'];
   for (const words of settings)
     await runMemDb(t, ['setting', ...`database.${words}`.split(' ')], { directory: dev.directory });
-  const rest = screenshots === undefined ? async () => {} : await busy(clientUrl);
-  await fitsEverywhere(t.log, browser, url, adminUrl, (overflow) => t.true(overflow <= 0));
-  await rest();
+  await fitsEverywhere(browser, url, adminUrl, (overflow) => t.true(overflow <= 0));
   await showsFullDatabase(t, browser, url, adminUrl, await dev.connect());
   await showsZones(t, browser, url, adminUrl);
   await showsLimit(t, browser, url, adminUrl, await dev.connect());
@@ -423,11 +418,6 @@ async function showsZones(t: ExecutionContext, browser: Browser, url: string, ad
     );
   t.is(new Set(await colors('.legend-zone .legend .swatch')).size, 6);
   t.is(new Set(await colors('.legend-zone > .legend-line .swatch')).size, 3);
-  if (screenshots !== undefined) {
-    const path = join(screenshots, 'zones.png');
-    await page.locator('.ring-card').screenshot({ path });
-    t.log(`kept ${path}`);
-  }
   t.is(await page.locator('.mark').count(), 0);
   isChanging = true;
   await page.locator('.mark.warning').first().waitFor();
@@ -437,32 +427,7 @@ async function showsZones(t: ExecutionContext, browser: Browser, url: string, ad
   const progress = page.getByRole('progressbar', { name: 'Copies complete' });
   t.deepEqual([await progress.getAttribute('value'), await progress.getAttribute('max')], ['3', '8']);
   for (const name of ['Pause', 'Abort']) await page.getByRole('button', { name }).waitFor();
-  if (screenshots !== undefined) await page.screenshot({ path: join(screenshots, 'changing.png') });
   await page.close();
-}
-
-/** Generates some load and a write conflict, so that the page has content. Returns a function that stops it. */
-async function busy(url: string): Promise<() => Promise<void>> {
-  const [first, second] = [await connect(url), await connect(url)];
-  for (const key of ['cart:42', 'user:7', 'user:1']) {
-    await first.set(key, key === 'user:1' ? 'Bob' : 'first');
-    await second.set(key, key === 'user:1' ? 'Ada' : 'second');
-  }
-  let isOver = false;
-  const load = async (): Promise<void> => {
-    for (let at = 0; !isOver; at++) {
-      const keys = Array.from({ length: 8 }, (_, index) => `load:${(at * 8 + index) % 5000}`);
-      await Promise.all(keys.map((key) => (at % 4 === 0 ? first.set(key, 'x'.repeat(200)) : first.get(key))));
-      if (at % 8 === 0) await first.counter('visits').add(1n);
-      await first.database(at % 3 === 0 ? 16 : 17).set(keys[0], 'x'.repeat(200));
-    }
-  };
-  const loading = load();
-  return async () => {
-    isOver = true;
-    await loading;
-    await Promise.all([first.close(), second.close()]);
-  };
 }
 
 /** The page shows only the failures of the last ten seconds, and a busy machine may not draw it in that time. */
@@ -548,23 +513,21 @@ async function showsLimit(
   }
 }
 
-/** For each view: its name, its URL fragment, and what shows that it has loaded. */
+/** For each view: its URL fragment, and what shows that it has loaded. */
 const VIEWS = [
-  ['key', '#/keys/user%3A1', 'Value, 3 bytes'],
-  ['node', '#/nodes/3', 'Share of all replicas'],
-  ['databases', '#/databases', 'allkeys-lru'],
-  ['dashboard', '#/', 'Partitions with all replicas'],
+  ['#/keys/user%3A1', 'Value, 3 bytes'],
+  ['#/nodes/3', 'Share of all replicas'],
+  ['#/databases', 'allkeys-lru'],
+  ['#/', 'Partitions with all replicas'],
 ] as const;
 
 /** Checks that nothing overflows, at desktop and phone widths and in both themes. */
 async function fitsEverywhere(
-  log: (text: string) => void,
   browser: Browser,
   url: string,
   adminUrl: string,
   check: (overflow: number) => void,
 ): Promise<void> {
-  if (screenshots !== undefined) mkdirSync(screenshots, { recursive: true });
   for (const colorScheme of themes) {
     for (const width of widths) {
       const page = await browser.newPage({ viewport: { width, height: 900 }, colorScheme });
@@ -573,15 +536,10 @@ async function fitsEverywhere(
       await page.getByLabel('Admin key').fill(adminUrl);
       await page.keyboard.press('Enter');
       await row(page, 3, 'up').waitFor();
-      for (const [name, fragment, shown] of VIEWS) {
+      for (const [fragment, shown] of VIEWS) {
         await page.goto(`${url}${fragment}`);
         await page.getByText(shown, { exact: true }).first().waitFor();
         check(await page.evaluate('document.documentElement.scrollWidth - innerWidth'));
-        if (screenshots === undefined) continue;
-        const path = join(screenshots, `${name}-${colorScheme}-${width}.png`);
-        await page.evaluate('scrollTo(0, 0)');
-        await page.screenshot({ path, fullPage: true });
-        log(`kept ${path}`);
       }
       await page.close();
     }
