@@ -87,16 +87,30 @@ const EDIT_HEAD: Buffer = Buffer.from(
   encodeCommands([[EVAL, SCRIPT, ONE, new Uint8Array(0), new Uint8Array(0)]], 2).subarray(1, -8),
 );
 
-/** The edits in encoded commands; undefined unless those are one `lockEditCommand`. Hot path. */
+const EDITS_LAST_BYTE: number = ']'.charCodeAt(0);
+
+/** The edits of the `lockEditCommand` that ends these encoded commands, if one does. Hot path. */
 export function decodeLockEdits(bytes: Uint8Array, view: DataView, start: number, end: number): LockEdit[] | undefined {
-  const keyAt = start + 1 + EDIT_HEAD.length;
-  if (keyAt + 8 > end || EDIT_HEAD.compare(bytes, start + 1, keyAt) !== 0) return undefined;
+  const lastAt = end - EDIT_HEAD.length - 8;
+  if (start >= lastAt || bytes[end - 1] !== EDITS_LAST_BYTE) return undefined;
+  let at = start + 1;
+  if (!isEditAt(bytes, at)) {
+    // A node puts one command before it, with the rights of a restricted client.
+    let words = view.getUint32(at, true);
+    for (at += 4; words > 0 && at <= lastAt; words--) at += 4 + view.getUint32(at, true);
+    if (at > lastAt || !isEditAt(bytes, at)) return undefined;
+  }
+  const keyAt = at + EDIT_HEAD.length;
   try {
     const edits: LockEdit[] = JSON.parse(DECODER.decode(bytes.subarray(keyAt + 8 + view.getUint32(keyAt, true), end)));
     return edits.filter(({ ticket }) => isTicketId(ticket.holder));
   } catch {
     return undefined;
   }
+}
+
+function isEditAt(bytes: Uint8Array, at: number): boolean {
+  return EDIT_HEAD.compare(bytes, at, at + EDIT_HEAD.length) === 0;
 }
 
 /** Whether a holder has the form that clients give it. */

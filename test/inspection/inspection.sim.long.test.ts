@@ -132,6 +132,6 @@ test('reports name the nodes that are dead or of an older release', async (t) =>
   );
 });
 
-test('usage counts each key once while nodes crash and partitions move', async (t) => {
+test('usage counts each key once, and the held locks are listed, while nodes crash and partitions move', async (t) => {
   t.deepEqual((await simulateInspection({ seed: 1 })).broken, []);
 });

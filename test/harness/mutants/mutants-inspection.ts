@@ -9,4 +9,12 @@ export const INSPECTION_MUTANTS: readonly Mutant[] = [
     replace: 'false',
     workload: 'inspection',
   },
+  {
+    name: 'locks-of-one-node',
+    why: 'A listing has only the locks that the first node stores.',
+    file: 'clients/typescript/dist/tools/locks.js',
+    find: 'new Set(answers.flatMap(',
+    replace: 'new Set(answers.slice(0, 1).flatMap(',
+    workload: 'inspection',
+  },
 ];

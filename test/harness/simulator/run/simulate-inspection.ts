@@ -1,8 +1,8 @@
 import { type Client, createClient } from '@memdb/client';
-import { clusterUsage, runOnKey } from '@memdb/client/tools';
+import { clusterLocks, clusterUsage, runOnKey } from '@memdb/client/tools';
 import { TEST_KEYS } from '../../support/test-keys.js';
 import { SIM_PORT, SimCluster } from '../world/sim-cluster.js';
-import { ClientRun } from './client-run.js';
+import { ClientRun, resultOrError } from './client-run.js';
 import type { RunReport, SimulateOptions } from './simulate.js';
 
 const FAULTS = ['lost-links', 'move', 'crash', 'move'] as const;
@@ -10,9 +10,11 @@ const PLAIN_KEYS = 200;
 /** More than one page of `usage` has. */
 const ATOMIC_KEYS = 300;
 const REPORTS_PER_INCIDENT = 4;
+const LOCKS = ['lock:a', 'lock:b', 'lock:c', 'lock:d'];
+const LEASE = { leaseMs: 600_000 };
 const TIMEOUT_MS = 30_000;
 
-/** An operator asks for `memdb usage` while links break, nodes crash and partitions move. Each report must count each key once. */
+/** An operator asks for `memdb usage` while links break, nodes crash and partitions move. Each report must count each key once, and each listing of locks must have the held ones with their waiters. */
 export function simulateInspection(options: SimulateOptions): Promise<RunReport> {
   return new Run(options.seed).play(options, 'inspection', FAULTS.length);
 }
@@ -39,6 +41,9 @@ class Run extends ClientRun {
     await this.settle(admin.set('user:expired', 'value', { ttlMs: 1 }));
     const writes = Array.from({ length: ATOMIC_KEYS }, (_, at) => ['set', `job:${at}`, 'value']);
     await this.settle(runOnKey(admin, { database: 16, name: new Uint8Array(0) }, writes, true));
+    for (const name of LOCKS) await this.settle(admin.lock(name, LEASE));
+    void resultOrError(admin.lock(LOCKS[0], LEASE));
+    await this.settle(admin.set('lock:copy', (await this.settle(admin.get(LOCKS[1]))) ?? ''));
     // A report reads one replica of each key, so all must have caught up.
     await this.pass(2000);
   }
@@ -48,6 +53,8 @@ class Run extends ClientRun {
     const cluster = this.#cluster;
     const fault = FAULTS[count];
     const struck = random.pick(cluster.names);
+    const brief = await this.settle(this.#admin.lock('lock:released', LEASE));
+    await this.settle(brief.release());
     this.begin(fault, struck);
     world.at(world.nowMs + random.between(0, 10), () => {
       if (fault === 'crash') cluster.crash(struck, { powerLoss: false });
@@ -58,12 +65,23 @@ class Run extends ClientRun {
     });
     for (let round = 0; round < REPORTS_PER_INCIDENT || cluster.topology?.pending !== undefined; round++) {
       const { prefixes } = await this.settle(clusterUsage(this.#admin));
-      const counted = prefixes.map(({ database, key, keys }) => `${database} ${key} ${keys}`).join(', ');
+      const counted = prefixes
+        .filter(({ key }) => key !== 'lock:')
+        .map(({ database, key, keys }) => `${database} ${key} ${keys}`)
+        .join(', ');
       if (counted !== `16 job: ${ATOMIC_KEYS}, 0 user: ${PLAIN_KEYS}`) return this.fail(`usage has counted ${counted}`);
+      await this.#checkLocks();
       await this.pass(random.between(5, 50));
     }
     if (fault === 'crash') cluster.start([struck]);
     await this.pass(2000);
+  }
+
+  async #checkLocks(): Promise<void> {
+    const { locks, missing } = await this.settle(clusterLocks(this.#admin, Buffer.from('lock:')));
+    const listed = locks.map(({ name, waiting }) => `${Buffer.from(name)} ${waiting}`).join();
+    const held = LOCKS.map((name, at) => `${name} ${Number(at === 0)}`).join();
+    if (missing.length <= 1 && listed !== held) this.fail(`the listed locks are ${listed}`);
   }
 
   /** For a while the operator can ask only this node, also about the partitions that it does not hold. */
