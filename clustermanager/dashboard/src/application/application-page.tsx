@@ -32,18 +32,28 @@ export function ApplicationPage({ route, theme }: PageProps) {
   const application = answer?.applications.find(({ name }) => name === route.name);
   return (
     <>
+      <div class="application-head">
+        <a class="link" href={addressOf({ view: 'applications' })}>
+          Applications
+        </a>
+        <span class="muted">/</span>
+        <h1>{route.name}</h1>
+        {application && (
+          <span class={`chip ${application.state === 'active' ? 'good' : 'warning'}`}>{application.state}</span>
+        )}
+      </div>
       <Problem text={problem} />
       {application !== undefined ? (
         <Page route={route} theme={theme} application={application} />
       ) : (
-        answer && <p class="card why">The cluster has no application named {route.name}.</p>
+        answer && <p class="card">The cluster has no application of this name.</p>
       )}
     </>
   );
 }
 
 function Page({ route, theme, application }: PageProps & { readonly application: Application }) {
-  const { name, state, limitState } = application;
+  const { name, limitState } = application;
   const activity = useReport<Activity>(`/activity?application=${name}`, REFRESH_MS);
   const history = useLoadHistory(activity.answer);
   const databases = useReport<Databases>('/databases', REFRESH_MS).answer?.databases.filter(
@@ -53,10 +63,6 @@ function Page({ route, theme, application }: PageProps & { readonly application:
   const tab = tabs.find((one) => one === route.tab) ?? tabs[0];
   return (
     <>
-      <div class="application-head">
-        <h1>{name}</h1>
-        <span class={`chip ${state === 'active' ? 'good' : 'warning'}`}>{state}</span>
-      </div>
       {limitState === undefined ? null : (
         <p class={`notice ${LIMIT_TONES[limitState]}`} role="status">
           <span class="notice-text">
@@ -126,7 +132,7 @@ function Figures({
         note={
           operationsPerSecond === 0
             ? 'none in the last seconds'
-            : `${showRate(writesPerSecond)} writes, mean latency ${showSeconds(averageMs / 1000)}`
+            : `${showRate(writesPerSecond)} writes, mean ${showSeconds(averageMs / 1000)}`
         }
       />
       <Tile

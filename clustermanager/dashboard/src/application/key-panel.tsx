@@ -43,6 +43,7 @@ export function KeyPanel({ store, name, asked, onChanged, onDelete, onClose }: K
         <h2 tabIndex={-1}>
           <code>{showName(name)}</code>
         </h2>
+        {isFound ? <IconButton icon="delete" label="Delete the key" onClick={() => onDelete(type)} /> : null}
         <IconButton icon="close" label="Close the key" onClick={onClose} />
       </div>
       <Problem text={problem} />
@@ -57,9 +58,6 @@ export function KeyPanel({ store, name, asked, onChanged, onDelete, onClose }: K
           </span>
           <button type="button" onClick={() => setExpiry(usualExpiry(content.expiresAt))}>
             Expiry…
-          </button>
-          <button type="button" class="danger-quiet" onClick={() => onDelete(type)}>
-            Delete…
           </button>
         </div>
       ) : (

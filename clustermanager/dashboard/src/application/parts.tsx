@@ -75,9 +75,9 @@ export function PrefixSearch({ prefix, isInstant, onSearch }: PrefixSearchProps)
       ref={input}
       type="search"
       class="prefix-search"
-      aria-label="Names that begin with"
+      aria-label="Prefix"
       aria-keyshortcuts="/"
-      placeholder="Names that begin with…"
+      placeholder="Prefix"
       autocapitalize="none"
       spellcheck={false}
       value={typed ?? prefix}

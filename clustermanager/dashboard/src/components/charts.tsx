@@ -6,6 +6,8 @@ import { operationColors, operationLabel } from '../operation-kinds.js';
 import type { Theme } from '../theme.js';
 
 const HEIGHT = 220;
+/** The seconds between two labels of the time axis. */
+const TIME_STEPS = [1, 2, 5, 10, 15, 30, 60, 120, 300, 900, 3600, 21_600, 86_400];
 const KINDS_SHOWN = 6;
 /** The smallest range of the y axis. It is below every measurable value. */
 const SCALE_MIN = 1e-6;
@@ -177,6 +179,7 @@ function optionsFor(
         ...axis,
         size: 30,
         space: 80,
+        incrs: TIME_STEPS,
         values: (_plot, splits) => splits.map((at) => showTime(at * 1000)),
       },
       {

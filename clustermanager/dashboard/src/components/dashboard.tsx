@@ -103,7 +103,7 @@ export function Dashboard({ theme, onTheme, onLogout }: DashboardProps) {
             onLogout={onLogout}
           />
           <main>
-            <ViewTabs view={route.view} />
+            {route.view === 'application' ? null : <ViewTabs view={route.view} />}
             {route.view === 'cluster' || !isUp ? <Banner cluster={cluster} isUp={isUp} /> : null}
             {route.view === 'cluster' ? (
               <>

@@ -57,7 +57,7 @@ export function DatabaseField({ value, placeholder, onInput }: DatabaseFieldProp
           <option value={0}>cluster</option>
           {applications.map(({ name, firstDatabase }) => (
             <option key={name} value={firstDatabase}>
-              {name}
+              {name}'s Redis store
             </option>
           ))}
         </select>

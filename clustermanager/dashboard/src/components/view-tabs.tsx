@@ -6,7 +6,7 @@ const ALL_KEYS = { prefix: '', isBase64url: false };
 /** Each tab with its route, and the other views that belong to it. */
 const TABS: readonly (readonly [label: string, route: Route, ...below: Route['view'][]])[] = [
   ['Cluster', { view: 'cluster' }, 'node'],
-  ['Applications', { view: 'applications' }, 'application'],
+  ['Applications', { view: 'applications' }],
   ['Databases', { view: 'databases' }],
   ['Keys', { view: 'browse', ...ALL_KEYS, database: 0 }, 'key', 'counter'],
   ['Memory', { view: 'memory', ...ALL_KEYS, database: undefined }],
