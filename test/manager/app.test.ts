@@ -147,14 +147,14 @@ test('a refused reconfiguration returns the code, outcome and message of the err
 test('a serial (Paxos) counter add returns the new value, and a retry with its idempotency key adds nothing', async (t) => {
   const asked: unknown[] = [];
   let held = 40n;
-  const counter = (name: string) => ({
+  const counter = (name: Uint8Array) => ({
     add: async (amount: bigint, { consistency }: { consistency: string }) => {
-      asked.push([name, amount, consistency]);
+      asked.push([`${Buffer.from(name)}`, amount, consistency]);
       held += amount;
       return consistency === 'serial' ? held : undefined;
     },
     get: async ({ consistency }: { consistency: string }) => {
-      asked.push([name, consistency]);
+      asked.push([`${Buffer.from(name)}`, consistency]);
       return held;
     },
   });

@@ -1,6 +1,6 @@
-import { setImmediate as nextTurn } from 'node:timers/promises';
 import type { Client } from '@memdb/client';
 import { CounterSearches, NAMES_KEPT } from '@memdb/clustermanager/parts/cluster/counter-searches.js';
+import { realWorld } from '@memdb/clustermanager/parts/platform/world.js';
 import test from 'ava';
 
 /** A cluster in which a scan takes five seconds. */
@@ -12,13 +12,13 @@ function stage(names: string[]) {
     if (cluster.isDown) throw new Error('no quorum');
     for (const name of names) if (name.startsWith(`${Buffer.from(prefix)}`)) yield Buffer.from(name);
   }
-  const searches = new CounterSearches({ monotonicMs: () => cluster.nowMs, wallMs: () => cluster.nowMs });
+  const searches = new CounterSearches({
+    ...realWorld(),
+    monotonicMs: () => cluster.nowMs,
+    wallMs: () => cluster.nowMs,
+  });
   const client = { countersBytes } as unknown as Client;
-  const find = async (prefix: string, isFresh = false) => {
-    searches.find(client, prefix, isFresh);
-    await nextTurn();
-    return searches.find(client, prefix, false);
-  };
+  const find = (prefix: string, isFresh = false) => searches.find(client, prefix, isFresh);
   return { cluster, find };
 }
 

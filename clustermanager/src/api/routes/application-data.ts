@@ -66,7 +66,7 @@ export function registerApplicationData(api: Api, context: ManagerContext): void
     const query = request.req.valid('query');
     const place = prefixOf(context, { ...query, application: request.req.valid('param').name });
     const client = dataLink(context).open;
-    const { names, ...search } = searches.find(client, byteText(place.name), query.fresh === 'true');
+    const { names, ...search } = await searches.find(client, byteText(place.name), query.fresh === 'true');
     const counters = await inParallel(names.slice(0, ROWS_PER_PAGE), READS_IN_FLIGHT, async (text) => {
       const name = textBytes(text);
       const parts = await client.counter(name).parts({ consistency: 'quorum' });
