@@ -6,11 +6,10 @@ import { type Expiry, ExpiryChoice, expiryFields, usualExpiry } from '../compone
 import { TypeChoice } from '../components/key-entry.js';
 import { Problem } from '../components/problem.js';
 import type { KeyContent } from '../documents.js';
-import { followKey } from '../follow-key.js';
 import { showBytes, showExpiry } from '../format.js';
 import type { CollectionType } from '../value-types.js';
 import { IconButton, TypeBadge } from './parts.js';
-import { inCluster, pathOfKey, type Store, showName, storeName } from './store.js';
+import { followInStore, pathOfKey, type Store, showName, storeName } from './store.js';
 import { StringValue } from './string-value.js';
 
 interface KeyPanelProps {
@@ -113,9 +112,6 @@ function useContent(store: Store, name: string, asked: number) {
     return lastRead.current;
   };
   useEffect(() => void read(), [asked]);
-  useEffect(() => {
-    const { prefix, database } = inCluster(store, name);
-    return followKey(prefix, true, database, { onChange: read, onProblem: setUnfollowed });
-  }, []);
+  useEffect(() => followInStore(store, name, { onChange: read, onProblem: setUnfollowed }), []);
   return { content, problem, unfollowed, read };
 }

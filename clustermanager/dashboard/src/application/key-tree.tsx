@@ -60,6 +60,7 @@ export function KeyTree({ label, root, delimiter, read, selected, asked, onSelec
     ArrowLeft: (item) => (item.isOpen ? activate(item) : setActiveId(`folder ${item.parent}`)),
     Enter: activate,
     ' ': activate,
+    Backspace: ({ row }) => row && onDelete(row),
     Delete: ({ row }) => row && onDelete(row),
   };
   const onKeyDown = (event: KeyboardEvent): void => {

@@ -1,5 +1,5 @@
 import { useEffect, useRef, useState } from 'preact/hooks';
-import { ApiFailure, call, withQuery } from '../api.js';
+import { ApiFailure, base64urlOf, call, withQuery } from '../api.js';
 import { byteTextOf } from '../byte-text.js';
 import { ConfirmDialog } from '../components/confirm-dialog.js';
 import { DeletePrefix } from '../components/delete-prefix.js';
@@ -10,7 +10,7 @@ import { type ApplicationRoute, goTo } from '../route.js';
 import { KeyPanel } from './key-panel.js';
 import { KeyTree } from './key-tree.js';
 import { IconButton, PrefixSearch } from './parts.js';
-import { inCluster, pathOfKey, prefixOptions, type Store, searchedPrefix, showName, storeName } from './store.js';
+import { pathOfKey, prefixOptions, type Store, searchedPrefix, showName, storeName } from './store.js';
 import type { ReadPage, TreeRow } from './tree-levels.js';
 
 /** A larger store is indexed only if the user asks for it. */
@@ -133,7 +133,8 @@ export function KeysTab(props: KeysTabProps) {
       {isNaming ? <NameDialog store={store} onName={select} onClose={() => setIsNaming(false)} /> : null}
       {deleting === undefined ? null : deleting.type === 'folder' ? (
         <DeletePrefix
-          filter={inCluster(store, deleting.name)}
+          application={application.name}
+          filter={{ prefix: base64urlOf(btoa(deleting.name)), isBase64url: true, database }}
           subject={<Subject store={store} name={deleting.name} />}
           onClose={endDeleting}
         />

@@ -1,8 +1,9 @@
 import { base64urlOf, keyPath, type QueryOptions, withQuery } from '../api.js';
 import { readableBytes } from '../byte-text.js';
 import type { Application } from '../documents.js';
+import { followKey, type KeyListener } from '../follow-key.js';
 import { showText } from '../format.js';
-import type { ApplicationRoute, KeyFilter } from '../route.js';
+import type { ApplicationRoute } from '../route.js';
 
 /** An application's main store, or a database of its Redis store. The names in it are byte text. */
 export interface Store {
@@ -23,10 +24,10 @@ export function prefixOptions(prefix: string): QueryOptions {
   return { prefix: base64urlOf(btoa(prefix)), encoding: 'base64url' };
 }
 
-/** A key or prefix as the cluster has it. */
-export function inCluster({ application, database }: Store, name: string): KeyFilter & { readonly database: number } {
-  const prefix = base64urlOf(btoa(database === undefined ? application.keyPrefix + name : name));
-  return { prefix, isBase64url: true, database: database === undefined ? 0 : application.firstDatabase + database };
+/** Watches know only the cluster's names and databases. Returns a function that stops it. */
+export function followInStore({ application, database }: Store, name: string, listener: KeyListener): () => void {
+  const key = base64urlOf(btoa(database === undefined ? application.keyPrefix + name : name));
+  return followKey(key, true, database === undefined ? 0 : application.firstDatabase + database, listener);
 }
 
 /** A name on one line. */

@@ -10,14 +10,16 @@ import { Problem } from './problem.js';
 
 interface DeletePrefixProps {
   readonly filter: KeyFilter;
+  /** With it, `filter` has this application's own prefix and database. */
+  readonly application?: string;
   /** Names the keys, if not as the cluster does. */
   readonly subject?: ComponentChildren;
   readonly onClose: () => void;
 }
 
 /** Counts the keys with a prefix, asks for confirmation, and deletes them. Closing it stops after the current step. */
-export function DeletePrefix({ filter, subject, onClose }: DeletePrefixProps) {
-  const { prefix, isBase64url, database = 0 } = filter;
+export function DeletePrefix({ filter, application, subject, onClose }: DeletePrefixProps) {
+  const { prefix, isBase64url, database } = filter;
   const [counted, setCounted] = useState(0);
   const [isCounted, setIsCounted] = useState(false);
   const [deleted, setDeleted] = useState<number>();
@@ -28,7 +30,10 @@ export function DeletePrefix({ filter, subject, onClose }: DeletePrefixProps) {
     let cursor: string | null | undefined;
     while (cursor !== null && !isClosed.current) {
       onProgress(keys);
-      const step: PrefixStep = await call(method, withQuery(prefixPath(prefix, isBase64url), { database, cursor }));
+      const step: PrefixStep = await call(
+        method,
+        withQuery(prefixPath(prefix, isBase64url), { application, database, cursor }),
+      );
       keys += step.keys;
       cursor = step.cursor;
     }
@@ -56,7 +61,7 @@ export function DeletePrefix({ filter, subject, onClose }: DeletePrefixProps) {
         {subject ?? (
           <>
             <code>{isBase64url ? `base64url:${prefix}` : showText(prefix)}</code> in database{' '}
-            <DatabaseLabel database={database} />
+            <DatabaseLabel database={database ?? 0} />
           </>
         )}
       </p>
