@@ -3,7 +3,7 @@ import type { ExitCode } from '../terminal/cli-error.js';
 import type { RegisterCommand } from './context/cli-context.js';
 
 /**
- * The commands, in the order of the help. Each is loaded on demand, so that `memdb get` starts without the code of a
+ * The commands, which `overview.ts` lists for the help. Each is loaded on demand, so that `memdb get` starts without the code of a
  * node, and a node without that of a client.
  */
 const commands: ReadonlyMap<string, () => Promise<RegisterCommand>> = new Map([

@@ -4,6 +4,7 @@ import type { CliIo } from '../terminal/cli-io.js';
 import { describeFailure } from '../terminal/failure.js';
 import type { CliContext, RegisterCommand } from './context/cli-context.js';
 import { Report } from './context/report.js';
+import { overviewOf } from './overview.js';
 
 export interface CliOptions {
   /** The words after `memdb`. */
@@ -63,6 +64,7 @@ function buildProgram(version: string, commands: readonly RegisterCommand[], con
         if (!text.startsWith('error: ')) report.note(text);
       },
     });
+  program.helpInformation = (): string => overviewOf(program);
   for (const register of commands) register(program, context);
   return program;
 }
