@@ -125,12 +125,12 @@ groups:
         expr: sum without (command, error) (increase(memdb_redis_errors_total{error="OOM"}[5m])) > 0
         for: 1m
         labels: { severity: warning }
-        annotations: { summary: "database {{ $labels.database }} answers OOM at {{ $labels.instance }}" }
+        annotations: { summary: "database {{ or $labels.database_name $labels.database }} answers OOM at {{ $labels.instance }}" }
       - alert: MemDbDatabaseFilling
         expr: memdb_database_memory_bytes / memdb_database_limit_bytes and memdb_database_limit_state > 0
         for: 1m
         labels: { severity: warning }
-        annotations: { summary: "database {{ $labels.database }} uses {{ $value | humanizePercentage }} of its limit at {{ $labels.instance }}, and nothing is evicted" }
+        annotations: { summary: "database {{ or $labels.database_name $labels.database }} uses {{ $value | humanizePercentage }} of its limit at {{ $labels.instance }}, and nothing is evicted" }
       - alert: MemDbApplicationFilling
         expr: max by (job, cluster, application) (memdb_application_used_bytes / memdb_application_limit_bytes and memdb_application_limit_state > 0)
         for: 1m

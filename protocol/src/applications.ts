@@ -51,6 +51,15 @@ export interface ApplicationsReport extends WireApplications {
   readonly granted: { readonly databases: readonly number[]; readonly names: readonly string[] };
   /** Where Redis clients reach this node. */
   readonly redis?: { readonly host: string; readonly port: number; readonly isEncrypted: boolean } | undefined;
+  /** Its other ports for Redis clients, as "host:port", and the name that sentinels are asked for. Release 0.6.0 does not say. */
+  readonly redisPorts?:
+    | {
+        readonly name: string;
+        readonly sentinel?: string | undefined;
+        readonly cluster?: string | undefined;
+        readonly isEncrypted: boolean;
+      }
+    | undefined;
   /** Set if the limits do not fit this node. */
   readonly warning?: string | undefined;
 }

@@ -238,7 +238,7 @@ function databaseWarnings(
 ): string[] {
   const summaries = summarizeDatabases([...nodes.values()].flatMap(({ databases = [] }) => databases));
   return summaries.flatMap(({ database, name, limitState, isRestoring, memoryBytes, limitBytes, budgetBytes }) => {
-    if (isRestoring) return `database ${database} refuses commands until a restore has finished it`;
+    if (isRestoring) return `database ${name ?? database} refuses commands until a restore has finished it`;
     const application = budgetBytes === limitBytes ? undefined : name?.split('/')[0];
     if (limitState === undefined || (application !== undefined && ofApplications.has(application))) return [];
     const percent = Math.floor((100 * (memoryBytes ?? 0)) / (budgetBytes || 1));
@@ -246,7 +246,7 @@ function databaseWarnings(
     if (application !== undefined)
       return `database ${name} ${state}: delete keys, or change its application with memdb app set ${application}`;
     const setting = budgetBytes === limitBytes ? `database.${database}.max_memory` : 'storage.max_memory';
-    return `database ${database} ${state}: delete keys, raise ${setting}, or change database.${database}.eviction`;
+    return `database ${name ?? database} ${state}: delete keys, raise ${setting}, or change database.${database}.eviction`;
   });
 }
 

@@ -130,6 +130,8 @@ export class ServerProcess {
     const transports = makeTransports(tls, telemetry, () => this.#clock.wallMs(), supervised?.listenRedis);
     const clientKeys = (): readonly SharedKey[] => this.#keys.all('client');
     const advertised = advertisedRedisPorts(loaded.config);
+    // The node logs while it is being made.
+    telemetry.applications = () => this.#node?.topology?.applications?.all;
     this.#node = createNode({
       clock: this.#clock,
       timers: this.#timers,
@@ -152,6 +154,12 @@ export class ServerProcess {
         transport: transports.redis,
         clientKeys,
         advertised: advertised.data && { ...advertised.data, isEncrypted: loaded.config.tls.certFile !== undefined },
+        advertisedPorts: {
+          name: loaded.config.cluster.name,
+          sentinel: advertised.data && advertised.sentinel && formatAddress(advertised.sentinel),
+          cluster: advertised.cluster && formatAddress(advertised.cluster),
+          isEncrypted: loaded.config.tls.certFile !== undefined,
+        },
         shareScript: supervised?.shareScript,
         sentinel: advertised.data &&
           advertised.sentinel && {

@@ -49,6 +49,7 @@ export function reportApplications(
     rootDigest: root && digestOfRoot(root.secret),
     granted: grantedBy(keys),
     redis: redis?.advertised,
+    redisPorts: redis?.advertisedPorts,
     warning: applications.warning,
   };
 }

@@ -3,6 +3,7 @@ import { ownerOfDatabase } from '@memdb/protocol';
 import { NO_FACTS } from '../collections/collection.js';
 import { factsOf } from '../collections/open.js';
 import { storedDatabaseRoot } from '../collections/stored-database.js';
+import { databaseName } from '../model/database-names.js';
 import { DATABASES, isAtomicDatabase, PARTITIONED_DATABASES } from '../model/database-prefix.js';
 import { liveBytesOf, NO_DATABASE_LIMIT } from '../model/eviction-policy.js';
 import { LIMIT_STATES, NEAR_LIMIT_WARNING_FRACTION } from '../model/limit-states.js';
@@ -68,7 +69,7 @@ function reportAtomicDatabase(
   const owner = ownerOfDatabase(topology?.applications?.all ?? [], database);
   return {
     database,
-    ...(owner && { name: `${owner.name}/${database - owner.first}` }),
+    ...(owner && { name: databaseName([owner], database) }),
     keys: keys - Number(isRestoring),
     memoryBytes,
     ...(limitState && { limitState }),

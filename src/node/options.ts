@@ -85,6 +85,7 @@ export interface RedisOptions {
   readonly clientKeys: () => readonly { readonly id: string; readonly secret: Uint8Array }[];
   /** Where clients reach the Redis port. */
   readonly advertised?: ApplicationsReport['redis'];
+  readonly advertisedPorts?: ApplicationsReport['redisPorts'];
   /** Sends a Lua script that a client has loaded to the server's other processes; resolves once they have it. */
   readonly shareScript?: ((script: LoadedSource) => Promise<void>) | undefined;
   /** Undefined turns Sentinel off. */

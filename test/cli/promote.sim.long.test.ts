@@ -269,7 +269,7 @@ test.serial('status, preview and refusal name the applications and the databases
   for (const words of [['status'], ['promote', '--dry-run'], ['remove', ...lost, '--accept-loss', '--yes']])
     t.regex(
       (await memdb(...words)).text,
-      /about 50 % .* leaderless store of shop; the whole of shop\/0; .* among \d+/,
+      /about 50 % .* main store of shop; the whole of shop\/0; .* among \d+/,
       words[0],
     );
   t.true(JSON.parse((await memdb('promote', '--dry-run', '--json')).text).emptyDatabases.includes('shop/0'));

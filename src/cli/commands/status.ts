@@ -11,10 +11,11 @@ import {
   pendingChangesOf,
 } from '@memdb/protocol';
 import type { Command } from 'commander';
+import { databaseName, ownedAs } from '../../model/database-names.js';
 import { ExitCode } from '../../terminal/cli-error.js';
 import { formatBytesCompact, textTable } from '../../terminal/text-table.js';
 import { addDataOptions, type DataOptions, withClient } from '../cluster/connection.js';
-import { fetchNodeReports, type NodeReports, totalTransferProgress } from '../cluster/nodes.js';
+import { fetchNodeReports, type NodeReports, totalTransferProgress, withApplications } from '../cluster/nodes.js';
 import type { CliContext } from '../context/cli-context.js';
 import { absenceAdvice } from '../reconfiguration/absence-advice.js';
 import { queuedReconfigurations, reconfigurationName } from '../reconfiguration/queued-requests.js';
@@ -67,6 +68,7 @@ function statusOf(topology: ClusterTopology, reports: NodeReports, errors: Reado
   );
   const settings = operatorSettingsOf(topology);
   const databases = newestAtomicDatabases([...reports.values()].flatMap((report) => report?.atomicDatabases ?? []));
+  const owners = withApplications(topology, reports).applications?.all;
   const backupMs = Math.max(0, ...[...reports.values()].map((report) => report?.lastBackupAtMs ?? 0));
   return {
     health: HEALTH_LABELS[health.level],
@@ -86,7 +88,10 @@ function statusOf(topology: ClusterTopology, reports: NodeReports, errors: Reado
     partitions: topology.partitions,
     replicas: topology.replicas,
     replicationFactor: topology.replicationFactor,
-    atomicDatabases: databases.map((database) => ({ ...database })),
+    atomicDatabases: databases.map((one) => ({
+      ...one,
+      name: ownedAs(owners, one.database) && databaseName(owners, one.database),
+    })),
     lastBackupAt: backupMs === 0 ? null : new Date(backupMs).toISOString(),
     zones: [...health.zones],
     copiesLost: health.copiesLost,
@@ -160,10 +165,17 @@ function zoneText({ zone, nodes, lagSeconds, lossStopsCluster, holdsAllData }: Z
   return `${zone || '(none)'}: node ${nodes.join(', ')}; lag ${lag}; ${loss}; has ${holdsAllData ? 'every partition' : 'only some partitions'}`;
 }
 
-function atomicDatabaseText({ database, keys, bytes, replicas, isRestoring }: Status['atomicDatabases'][0]): string {
+function atomicDatabaseText({
+  database,
+  name,
+  keys,
+  bytes,
+  replicas,
+  isRestoring,
+}: Status['atomicDatabases'][0]): string {
   const size = `${keys} ${keys === 1 ? 'key' : 'keys'}, ${formatBytesCompact(bytes)}`;
   const state = isRestoring ? '; refuses commands until a restore has finished it (memdb restore --merge)' : '';
-  return `${database} (atomic): ${size}, on node ${replicas.join(', ')}${state}`;
+  return `${name ?? database} (atomic): ${size}, on node ${replicas.join(', ')}${state}`;
 }
 
 function backupText(completed: string | null, nowMs: number): string {

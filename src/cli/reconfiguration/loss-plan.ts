@@ -112,7 +112,7 @@ function lossText(
       ? 'A node has restarted, so those that stay may lack the writes of an unknown time'
       : `The nodes that stay were last in step with those up to ${behindSeconds} s ago`;
   const concerned = [
-    ...(applications.length === 0 ? [] : [`the leaderless store of ${applications.join(', ')}`]),
+    ...(applications.length === 0 ? [] : [`the main store of ${applications.join(', ')}`]),
     ...(databasesAtRisk.length === 0 ? [] : [`database ${databasesAtRisk.join(', ')}`]),
   ];
   const risks = [

@@ -1,4 +1,5 @@
-import { keyHash, ownerOfDatabase, partitionOfHash, viewOf, type WireTopology } from '@memdb/protocol';
+import { keyHash, partitionOfHash, viewOf, type WireTopology } from '@memdb/protocol';
+import { databaseName } from '../../model/database-names.js';
 import { DATABASES, databaseKeyPrefix, PARTITIONED_DATABASES } from '../../model/database-prefix.js';
 import { LIBRARIES_KEY } from '../../model/libraries-key.js';
 
@@ -20,8 +21,7 @@ export function databasesIn(layout: Layout, partitions: readonly number[]): numb
 
 /** Such as `shop/0` for the database of an application, and otherwise its number. */
 export function nameOfDatabase({ applications }: Layout, database: number): string {
-  const owner = ownerOfDatabase(applications?.all ?? [], database);
-  return owner === undefined ? `${database}` : `${owner.name}/${database - owner.first}`;
+  return databaseName(applications?.all, database);
 }
 
 /** Says what some partitions hold, in the units of an operator. Nobody can tell which of their databases have keys. */
@@ -31,7 +31,7 @@ export function contentsText(layout: Layout, partitions: readonly number[]): str
   const [owned, others] = [true, false].map((isOwned) => names.filter((name) => name.includes('/') === isOwned));
   const percent = Math.ceil((100 * partitions.length) / layout.partitions);
   const holdings = [
-    `about ${percent} % of the keys and counters of databases 0 to 15${applications.length === 0 ? '' : `, also of the leaderless store of ${applications.join(', ')}`}`,
+    `about ${percent} % of the keys and counters of databases 0 to 15${applications.length === 0 ? '' : `, also of the main store of ${applications.join(', ')}`}`,
     ...(owned.length === 0 ? [] : [`the whole of ${owned.join(', ')}`]),
     ...(others.length === 0
       ? []

@@ -1,7 +1,9 @@
 import { type Logger, pino, stdTimeFunctions } from 'pino';
 import { escapeControlCharacters } from '../../model/control-characters.js';
+import type { DatabaseOwners } from '../../model/database-names.js';
 import type { LogFields, LogLevel, Telemetry } from '../../ports/telemetry.js';
 import { BackgroundTimers } from '../process/system-time.js';
+import { familyWithApplications, fieldsWithApplication } from './application-names.js';
 import { LogOutput, prettyLine } from './log-output.js';
 import { MetricRegistry } from './metric-registry.js';
 import { EventLoopDelay, registerProcessMetrics } from './process-metrics.js';
@@ -26,6 +28,8 @@ export interface JsonTelemetryOptions {
  */
 export class JsonTelemetry extends MetricRegistry implements Telemetry {
   readonly eventLoopDelay: EventLoopDelay = new EventLoopDelay();
+  /** Those that log lines and metrics name. */
+  applications: () => DatabaseOwners = () => undefined;
   readonly #logger: Logger;
   readonly #output: LogOutput = new LogOutput(STDERR);
   readonly #warnings: RepeatedWarnings = new RepeatedWarnings(new BackgroundTimers(), (level, event, fields) =>
@@ -49,8 +53,9 @@ export class JsonTelemetry extends MetricRegistry implements Telemetry {
     registerProcessMetrics(this, this.eventLoopDelay);
   }
 
-  log(level: LogLevel, event: string, fields?: LogFields): void {
-    if (level === 'warn' || level === 'error') this.#warnings.log(level, event, fields ?? {});
+  log(level: LogLevel, event: string, given: LogFields = {}): void {
+    const fields = fieldsWithApplication(given, this.applications());
+    if (level === 'warn' || level === 'error') this.#warnings.log(level, event, fields);
     else this.#logger[level]({ event, ...fields });
   }
 
@@ -67,7 +72,9 @@ export class JsonTelemetry extends MetricRegistry implements Telemetry {
   async metricsText(): Promise<string> {
     // Imported on demand, so that a start does not wait for prom-client.
     const { prometheusText } = await import('./prometheus-text.js');
-    return await prometheusText(this.families());
+    return await prometheusText(
+      [...this.families()].map((family) => familyWithApplications(family, this.applications())),
+    );
   }
 
   /** Changes what is logged from now on. */

@@ -302,9 +302,9 @@ tests:
   - name: a database fills beside a full cache, a node refuses its keys file, and a clock is behind
     interval: 1m
     input_series:
-      - { series: 'memdb_database_memory_bytes{instance="a1",database="32"}', values: "85x10" }
-      - { series: 'memdb_database_limit_bytes{instance="a1",database="32"}', values: "100x10" }
-      - { series: 'memdb_database_limit_state{instance="a1",database="32"}', values: "1x10" }
+      - { series: 'memdb_database_memory_bytes{instance="a1",database="32",database_name="shop/0"}', values: "85x10" }
+      - { series: 'memdb_database_limit_bytes{instance="a1",database="32",database_name="shop/0"}', values: "100x10" }
+      - { series: 'memdb_database_limit_state{instance="a1",database="32",database_name="shop/0"}', values: "1x10" }
       - { series: 'memdb_database_memory_bytes{instance="a1",database="33"}', values: "100x10" }
       - { series: 'memdb_database_limit_bytes{instance="a1",database="33"}', values: "100x10" }
       - { series: 'memdb_database_limit_state{instance="a1",database="33"}', values: "0x10" }
@@ -316,8 +316,8 @@ tests:
       - alertname: MemDbDatabaseFilling
         eval_time: 10m
         exp_alerts:
-          - exp_labels: { severity: warning, instance: a1, database: "32" }
-            exp_annotations: { summary: "database 32 uses 85% of its limit at a1, and nothing is evicted" }
+          - exp_labels: { severity: warning, instance: a1, database: "32", database_name: shop/0 }
+            exp_annotations: { summary: "database shop/0 uses 85% of its limit at a1, and nothing is evicted" }
       - alertname: MemDbReloadFailed
         eval_time: 10m
         exp_alerts:
