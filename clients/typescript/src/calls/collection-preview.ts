@@ -1,14 +1,16 @@
 import {
   byteText,
   type CollectionTypeName,
+  databaseOfBytes,
   ELEMENTS_TYPES,
   elementsOfItems,
+  isAtomicDatabase,
   type RespValue,
   TYPE_DESCRIPTORS,
   textBytes,
 } from '@memdb/protocol';
 import type { Key, OperationOptions } from '../options.js';
-import { textOf } from '../request/text.js';
+import { bytesOf, textOf } from '../request/text.js';
 import type { CommandRelay } from './send-commands.js';
 import { sendCommands } from './send-commands.js';
 
@@ -38,8 +40,6 @@ export interface CollectionPreview {
 
 const ELEMENTS_MAX = 10;
 
-const TYPES: readonly CollectionTypeName[] = [...ELEMENTS_TYPES, 'database'];
-
 /** The commands that count the elements of a type, and read the first `most`. */
 function readsOf(type: CollectionTypeName, most: number): readonly [count: string, read: string] {
   if (type === 'database') return ['DBSIZE', `SCAN 0 COUNT ${most}`];
@@ -54,12 +54,15 @@ export async function previewCollection(
   key: Key,
   options?: OperationOptions,
 ): Promise<CollectionPreview | undefined> {
-  // The commands of all types are sent, and those of the other types fail.
-  const commands = ['TYPE KEY', 'PEXPIRETIME KEY', ...TYPES.flatMap((type) => readsOf(type, ELEMENTS_MAX))].map(
+  const stored = bytesOf(key);
+  // The commands of all types are sent, and those of the other types fail. Those for a database need the rights to one.
+  const isRoot = isAtomicDatabase(databaseOfBytes(stored, 0, stored.length));
+  const types: readonly CollectionTypeName[] = isRoot ? [...ELEMENTS_TYPES, 'database'] : ELEMENTS_TYPES;
+  const commands = ['TYPE KEY', 'PEXPIRETIME KEY', ...types.flatMap((type) => readsOf(type, ELEMENTS_MAX))].map(
     (command) => command.split(' ').map((word) => (word === 'KEY' ? key : word)),
   );
   const [typeReply, expiry, ...replies] = await sendCommands(client, key, commands, false, options);
-  for (const [index, type] of TYPES.entries()) {
+  for (const [index, type] of types.entries()) {
     const [size, first = null] = replies.slice(2 * index);
     const isNamed = (typeReply as { readonly status?: string }).status === type;
     if (typeof size !== 'number' || (size === 0 && !isNamed)) continue;

@@ -19,4 +19,4 @@ export {
 export { type ClusterLocks, clusterLocks } from './locks.js';
 export { type ShownKey, shownKeyOf } from './shown-key.js';
 export { type ClusterSlowRequests, clusterSlowRequests, type SlowRequest } from './slow-requests.js';
-export { type ClusterUsage, clusterUsage, type UsageOptions } from './usage.js';
+export { type ClusterUsage, clusterUsage, joinUsage, type UsageOptions } from './usage.js';

@@ -79,6 +79,23 @@ export async function clusterUsage(client: Client, options: UsageOptions = {}): 
   return sum.report(replicas);
 }
 
+/** One report for the keys of two, which have no key in common. */
+export function joinUsage(one: ClusterUsage, next: ClusterUsage): ClusterUsage {
+  const prefixes = [...one.prefixes, ...next.prefixes].sort(largestFirst);
+  const [total, other] = [{ ...one }, { ...one.other }];
+  addSize(total, next, 1);
+  for (const size of [next.other, ...prefixes.splice(PREFIXES_SHOWN)]) addSize(other, size, 1);
+  return {
+    ...total,
+    prefixes,
+    other,
+    isExact: one.isExact && next.isExact,
+    largest: [...one.largest, ...next.largest].sort(largestFirst).slice(0, LARGEST_KEYS_SHOWN),
+    counterBytes: one.counterBytes + next.counterBytes,
+    deletedBytes: one.deletedBytes + next.deletedBytes,
+  };
+}
+
 function startOf(partition: number): UsagePlace {
   return { partition, position: 0, after: new Uint8Array(0) };
 }
