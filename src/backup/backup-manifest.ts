@@ -1,6 +1,7 @@
 import { createHash } from 'node:crypto';
 import { capabilitiesOf } from '@memdb/protocol';
 import { FORMAT_HIGHEST } from '../model/cluster-format.js';
+import type { DatabaseOwners } from '../model/database-names.js';
 import type { Disk } from '../ports/disk.js';
 import { IDENTITY_FILE } from '../storage/recovery/identity-file.js';
 import { CliError, ExitCode } from '../terminal/cli-error.js';
@@ -68,6 +69,8 @@ export interface BackupManifest {
   readonly keys?: KeysByDatabase | undefined;
   /** The atomic databases that the backup lacks, because a restore had not finished them. Absent if there is none. */
   readonly unfinished?: readonly number[] | undefined;
+  /** Absent if there is none, and from the backups of release 0.6.0. */
+  readonly applications?: DatabaseOwners;
   /** The slice of the shared objects with which the next backup begins to verify them. */
   readonly nextSlice?: number | undefined;
   readonly nodes: readonly BackupNode[];

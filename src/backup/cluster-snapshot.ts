@@ -6,10 +6,11 @@ import {
   type TopologyDescription,
 } from '@memdb/client';
 import { inParallel } from '@memdb/client/tools';
+import type { DatabaseOwners } from '../model/database-names.js';
 import { requireAllPartitions } from '../provisioning/away-nodes.js';
 import { CliError, ExitCode, messageOf } from '../terminal/cli-error.js';
 import type { KeysByDatabase } from './backup-manifest.js';
-import { readKeyReports, reportedKeys, unfinishedDatabases } from './reported-keys.js';
+import { readKeyReports, reportedApplications, reportedKeys, unfinishedDatabases } from './reported-keys.js';
 
 export interface MissingNode {
   readonly node: number;
@@ -31,6 +32,7 @@ export interface ClusterSnapshot extends OpenedSnapshots {
   readonly keys: KeysByDatabase | undefined;
   /** The atomic databases that a restore was writing; undefined if there is none. */
   readonly unfinished: readonly number[] | undefined;
+  readonly applications: DatabaseOwners;
 }
 
 /**
@@ -86,7 +88,12 @@ export async function withClusterSnapshot<Result>(
     const reports = await readKeyReports(client, numbers, timeoutMs);
     const lacking = [...new Set([...earlier, ...unfinishedDatabases(reports)])];
     const unfinished = lacking.length === 0 ? undefined : lacking;
-    const result = await store({ ...opened, keys: reportedKeys(reports, topology), unfinished });
+    const result = await store({
+      ...opened,
+      keys: reportedKeys(reports, topology),
+      unfinished,
+      applications: reportedApplications(reports),
+    });
     if (unfinished !== undefined) return result;
     await Promise.any(snapshots.map((snapshot) => snapshot.reportBackup())).catch(({ errors }: AggregateError) => {
       onWarning?.(

@@ -1,5 +1,6 @@
 import { partitionOfHash, type WireTopology } from '@memdb/protocol';
 import { preferenceListOf } from '../cluster/epochs/epoch-roles.js';
+import { describeDatabase } from '../model/database-names.js';
 import { isAtomicDatabase } from '../model/database-prefix.js';
 import { majorityOf } from '../model/majority.js';
 import { rootKeyOf } from '../serial/spreading/root-keys.js';
@@ -46,15 +47,17 @@ export class LogDamage {
     const lossOf = (what: string): string =>
       `keys may be missing or outdated, and deleted ones may be back, in ${what}`;
     if (topology === undefined) return lossOf('all databases');
-    const { partitions, hashSeed } = topology;
+    const { partitions, hashSeed, applications } = topology;
     const isAtRisk = (one: number): boolean =>
       this.isAtRisk(partitionOfHash(rootKeyOf(one, hashSeed).hash, partitions));
     if (database !== undefined && isAtomicDatabase(database))
-      return isAtRisk(database) ? lossOf(`database ${database}`) : undefined;
+      return isAtRisk(database) ? lossOf(describeDatabase(applications?.all, database)) : undefined;
     if (this.#atRisk.size === 0) return undefined;
     const share = `${this.#atRisk.size} of the ${partitions} partitions of`;
     if (database !== undefined) return lossOf(`${share} database ${database}`);
-    const atomic = this.#atomicDatabases.filter(isAtRisk).map((one) => `, and in database ${one}`);
+    const atomic = this.#atomicDatabases
+      .filter(isAtRisk)
+      .map((one) => `, and in ${describeDatabase(applications?.all, one)}`);
     return lossOf(`${share} the counters and databases 0 to 15${atomic.join('')}`);
   }
 }

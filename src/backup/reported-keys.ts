@@ -1,5 +1,6 @@
 import type { Client, TopologyDescription } from '@memdb/client';
-import { type AtomicDatabaseReport, newestAtomicDatabases } from '@memdb/protocol';
+import { type AtomicDatabaseReport, newestAtomicDatabases, type WireApplications } from '@memdb/protocol';
+import { type DatabaseOwners, ownersAmong } from '../model/database-names.js';
 import { PARTITIONED_DATABASES } from '../model/database-prefix.js';
 import type { KeysByDatabase } from './backup-manifest.js';
 
@@ -10,6 +11,7 @@ interface KeyReport {
   readonly keyspace?: { readonly databases: readonly { readonly keys: number }[] };
   readonly storage?: { readonly tombstones: number };
   readonly atomicDatabases?: readonly AtomicDatabaseReport[];
+  readonly applications?: WireApplications;
 }
 
 /** The reports of those of these nodes that answer. */
@@ -22,6 +24,11 @@ export async function readKeyReports(
   return answers
     .flatMap((answer) => (answer.status === 'fulfilled' ? [answer.value as unknown as KeyReport] : []))
     .filter(({ keyspace }) => keyspace !== undefined);
+}
+
+export function reportedApplications(reports: readonly KeyReport[]): DatabaseOwners {
+  const lists = reports.flatMap(({ applications }) => applications ?? []);
+  return ownersAmong(lists.sort((one, other) => other.revision - one.revision).at(0)?.all);
 }
 
 /** The atomic databases that a restore has begun and not finished. */

@@ -31,6 +31,6 @@ export function notEmptyError(part: RestorePart, database: number): CliError {
       ? 'replaces the whole database'
       : 'lets the values of the backup win';
   const beside = part.database === undefined ? '--database with --as' : '--as';
-  const message = `the cluster has ${part.describe(database)}, so nothing is restored there. --merge adds the missing keys and keeps those that exist, ${part.application ? '' : `${beside} restores into an empty database, `}and --overwrite ${overwrite}`;
+  const message = `the cluster has ${part.describe(database)}, so nothing is restored there. --merge adds the missing keys and keeps those that exist, ${part.application && part.database === undefined ? '' : `${beside} restores into an empty database, `}and --overwrite ${overwrite}`;
   return new CliError('cluster-not-empty', ExitCode.failed, message);
 }

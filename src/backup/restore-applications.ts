@@ -6,6 +6,7 @@ import {
   Removal,
   type WireApplication,
 } from '@memdb/protocol';
+import type { DatabaseOwner } from '../model/database-names.js';
 import { DatabaseRange } from '../model/database-range.js';
 import { ApplicationRegistry, findApplication, type RegistryOptions } from '../provisioning/application-registry.js';
 import { beingRemoved } from '../provisioning/applications.js';
@@ -14,7 +15,7 @@ import { CliError, ExitCode } from '../terminal/cli-error.js';
 import type { BackupContents } from './backup-contents.js';
 import { BackupLogs } from './backup-logs.js';
 import type { LocalBackup } from './local-backup.js';
-import { type ApplicationPart, RestorePart } from './restore-part.js';
+import type { ApplicationPart, RestorePart } from './restore-part.js';
 
 /** How long a restore waits for the end of a removal, while all nodes answer. */
 const REMOVAL_WAIT_MS = 120_000;
@@ -29,7 +30,13 @@ export async function planApplications(
   options: ApplicationOptions & { readonly part: RestorePart },
 ): Promise<WireApplication[]> {
   const { part } = options;
-  if (part.application !== undefined) return toOpen(part.application);
+  if (part.application !== undefined) {
+    requireDatabases(
+      part.application,
+      atomicDatabases.map(({ target }) => target),
+    );
+    return toOpen(part.application);
+  }
   if (part.isMoved) return [];
   const saved = logs.topology?.applications?.all ?? [];
   const entered = part.isWhole ? saved : [];
@@ -96,12 +103,8 @@ export async function restoreApplications(
   return [];
 }
 
-/** The part for `--app`. It changes nothing in the cluster. A dry run has no `options`. */
-export async function partOfApplication(
-  name: string,
-  backup: LocalBackup,
-  options: ApplicationOptions | undefined,
-): Promise<RestorePart> {
+/** An application as the logs of a backup have it. */
+export function savedApplication(name: string, backup: LocalBackup): WireApplication {
   const all = (new BackupLogs(backup, () => {}).topology?.applications?.all ?? []).filter(
     (one) => one.removal === Removal.none && !isRestoring(one),
   );
@@ -110,7 +113,26 @@ export async function partOfApplication(
     const message = `this restore point has no application ${JSON.stringify(name)}; it has ${all.map((one) => one.name).join(', ') || 'none'}. Choose another with --at`;
     throw new CliError('nothing-to-restore', ExitCode.failed, message);
   }
-  if (options === undefined) return new RestorePart({ application: { saved, first: saved.first } });
+  return saved;
+}
+
+/** A part is restored only into an application that serves, which would otherwise open without the rest of its data. */
+export async function existingApplication(saved: DatabaseOwner, options: RegistryOptions): Promise<ApplicationPart> {
+  const { name, first, count } = saved;
+  const held = findApplication(await new ApplicationRegistry(options).read(), name);
+  if (held !== undefined && held.removal === Removal.none && !isRestoring(held))
+    return { saved: { ...held, first, count }, first: held.first, held };
+  const message = `nothing is restored, because the cluster has no open application ${name}. Restore all of it, with --app ${name} alone, or first run memdb app create`;
+  throw new CliError('not-found', ExitCode.failed, message);
+}
+
+/** Where a whole application goes. It changes nothing in the cluster. A dry run has no `options`. */
+export async function placeOfApplication(
+  saved: WireApplication,
+  options: ApplicationOptions | undefined,
+): Promise<ApplicationPart> {
+  const { name } = saved;
+  if (options === undefined) return { saved, first: saved.first };
   const registry = new ApplicationRegistry(options);
   let view = await registry.read();
   const isEnding = (now = view): boolean => Boolean(findApplication(now, name)?.removal) && now.absent.length === 0;
@@ -121,15 +143,18 @@ export async function partOfApplication(
   const held = findApplication(view, name);
   if (held === undefined) {
     await requireFreeName(name, view, options);
-    return new RestorePart({ application: { saved, first: await findFreeRange(saved.count, view, options) } });
+    return { saved, first: await findFreeRange(saved.count, view, options) };
   }
   if (held.removal !== Removal.none) throw beingRemoved(name, view);
-  if (held.count >= saved.count) return new RestorePart({ application: { saved, first: held.first, held } });
-  throw new CliError(
-    'limit-exceeded',
-    ExitCode.failed,
-    `${name} has ${held.count} databases, and ${saved.count} in the backup; remove it, and restore again`,
-  );
+  return { saved, first: held.first, held };
+}
+
+/** Throws `CliError` if the backup has keys in a database that the application has given back since. */
+export function requireDatabases({ saved, first, held = saved }: ApplicationPart, targets: readonly number[]): void {
+  const beyond = targets.find((target) => target >= first + held.count);
+  if (beyond === undefined) return;
+  const message = `nothing is restored, because ${saved.name} has ${held.count} databases, and the backup has keys in its database ${beyond - first}. Restore each with --database and --as, or remove the application and restore again`;
+  throw new CliError('limit-exceeded', ExitCode.failed, message);
 }
 
 function warnOfSecrets(

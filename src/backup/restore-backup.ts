@@ -5,6 +5,7 @@ import type { KeyEntry } from '../migrate/entry.js';
 import { Demand } from '../migrate/target/demand.js';
 import { Room, readTopology } from '../migrate/target/room.js';
 import { exceededLimit } from '../migrate/target/size-limits.js';
+import type { DatabaseOwners } from '../model/database-names.js';
 import { isAtomicDatabase } from '../model/database-prefix.js';
 import type { SizeLimits } from '../model/long-commands.js';
 import { requireAllPartitions } from '../provisioning/away-nodes.js';
@@ -15,10 +16,17 @@ import type { BackupManifest } from './backup-manifest.js';
 import type { LocalBackup } from './local-backup.js';
 import { raiseStamps, restoreMarginOf } from './raise-stamps.js';
 import { requireEmpty } from './require-empty.js';
-import { partOfApplication, planApplications, reserveApplication } from './restore-applications.js';
+import {
+  existingApplication,
+  placeOfApplication,
+  planApplications,
+  requireDatabases,
+  reserveApplication,
+  savedApplication,
+} from './restore-applications.js';
 import { requireNoCounters } from './restore-counters.js';
 import { RestoreMarkers } from './restore-markers.js';
-import { RestorePart } from './restore-part.js';
+import { type ApplicationPart, type PartOptions, RestorePart } from './restore-part.js';
 import { settingsOf } from './restore-settings.js';
 import {
   NOTHING_WRITTEN,
@@ -31,7 +39,7 @@ import { describeTorn, salvageShortfalls } from './salvaged-text.js';
 
 /** A backup of which only the manifest has been read. */
 export interface BackupSource {
-  readonly manifest: Pick<BackupManifest, 'cluster' | 'begun' | 'keys'>;
+  readonly manifest: Pick<BackupManifest, 'cluster' | 'begun' | 'keys' | 'applications'>;
   open<Result>(work: (backup: LocalBackup) => Promise<Result>): Promise<Result>;
 }
 
@@ -44,7 +52,7 @@ export interface RestoreOptions extends Omit<WriterOptions, 'client' | 'part'>, 
   readonly allowsLoss?: boolean | undefined;
   readonly skipsSizeCheck?: boolean | undefined;
   /** Gets the empty atomic databases that have turned `LOADING`, before the backup is read. */
-  readonly onReserved?: (databases: readonly number[]) => void;
+  readonly onReserved?: (databases: readonly number[], owners: DatabaseOwners) => void;
   /** Called once all checks have passed, before the first key is changed. */
   readonly onWriting?: () => void;
 }
@@ -83,9 +91,11 @@ export async function restoreBackup(source: BackupSource, given: RestoreOptions)
     // Reading the backup takes long, and programs must not begin on an empty database meanwhile.
     const listed = Object.keys(keys)
       .map(Number)
-      .filter((database) => isAtomicDatabase(database) && part.hasDatabase(database));
-    await markers.reserve(listed.map((database) => part.targetOf(database)));
-    if (markers.marked.length > 0) options.onReserved?.(markers.marked);
+      .filter((database) => isAtomicDatabase(database) && part.hasDatabase(database))
+      .map((database) => part.targetOf(database));
+    if (part.application !== undefined) requireDatabases(part.application, listed);
+    await markers.reserve(listed);
+    if (markers.marked.length > 0) options.onReserved?.(markers.marked, part.owners);
     return await source.open(async (backup) => {
       const plan = await planRestore(backup, markers, options);
       const { highestCounter, topology } = plan.contents.logs;
@@ -103,17 +113,26 @@ export async function restoreBackup(source: BackupSource, given: RestoreOptions)
   }
 }
 
-/** Restores one application. Only the logs of the backup say which keys are its own. */
+/** Restores one application, or the part of it that `chosen` names. */
 export async function restoreApplication(
   name: string,
   source: BackupSource,
   given: RestoreOptions,
+  chosen: PartOptions = {},
 ): Promise<RestoreResult> {
   const { client } = given;
-  if (client !== undefined) await requireAllPartitions(client, 'nothing is restored');
+  const options = client && { ...given, client };
+  const isPart = options !== undefined && (chosen.database ?? chosen.prefix) !== undefined;
+  const restore = (from: BackupSource, application: ApplicationPart): Promise<RestoreResult> =>
+    restoreBackup(from, { ...given, part: new RestorePart({ ...chosen, application }) });
+  const listed = source.manifest.applications?.find((one) => one.name === name);
+  // A part needs only what the manifest says, so its database turns LOADING before the backup is read.
+  if (isPart && listed !== undefined) return restore(source, await existingApplication(listed, options));
+  if (client !== undefined && !isPart) await requireAllPartitions(client, 'nothing is restored');
   return source.open(async (backup) => {
-    const part = await partOfApplication(name, backup, client && { ...given, client });
-    return restoreBackup({ ...source, open: (work) => work(backup) }, { ...given, part });
+    const saved = savedApplication(name, backup);
+    const application = await (isPart ? existingApplication(saved, options) : placeOfApplication(saved, options));
+    return restore({ ...source, open: (work) => work(backup) }, application);
   });
 }
 
@@ -153,13 +172,13 @@ async function planRestore(
   const limits = options.allowsLoss ? undefined : options.limits;
   const demand = new Demand(await readTopology(options));
   const examine = (entry: KeyEntry): void => {
-    requireWithin(limits, entry);
+    requireWithin(limits, entry, part);
     demand.add(entry);
   };
   const contents = readContents(backup, options, examine);
   const { atomicDatabases, libraries, logs, counts } = contents;
   const applications = await planApplications(contents, options);
-  for (const entry of libraries) requireWithin(limits, entry);
+  for (const entry of libraries) requireWithin(limits, entry, part);
   for (const { name, parts, serialParts } of contents.counters()) {
     const entries = [...parts].filter(([expiresAtMs, sum]) => sum !== serialParts.get(expiresAtMs));
     demand.addCounter(name, entries.length, serialParts.size > 0);
@@ -172,12 +191,17 @@ async function planRestore(
     if (treatment === 'add') for (const entry of snapshot.entries(nowMs())) examine(entry);
     if (treatment !== 'replace') continue;
     demand.replace(snapshot.target, snapshot.count(nowMs()));
-    if (mayExceed) for (const entry of snapshot.entries(nowMs())) requireWithin(limits, entry);
+    if (mayExceed) for (const entry of snapshot.entries(nowMs())) requireWithin(limits, entry, part);
   }
   if (existing === 'refuse') {
     // A prefix must be free only in the databases that get keys, so that rights to those suffice.
     if (part.prefix !== '' && part.database === undefined)
-      await requireEmpty(client, part, timeoutMs, Object.keys(counts.databases).map(Number));
+      await requireEmpty(
+        client,
+        part,
+        timeoutMs,
+        Object.keys(counts.databases).map((one) => part.targetOf(Number(one))),
+      );
     await requireNoCounters(client, contents.counters(), timeoutMs);
   }
   const room = await Room.read(options);
@@ -204,10 +228,10 @@ async function planRestore(
   };
 }
 
-function requireWithin(limits: SizeLimits | undefined, entry: KeyEntry): void {
+function requireWithin(limits: SizeLimits | undefined, entry: KeyEntry, part: RestorePart): void {
   const problem = limits && exceededLimit(entry, limits);
   if (problem === undefined) return;
-  const place = entry.database === undefined ? '' : ` of database ${entry.database}`;
+  const place = entry.database === undefined ? '' : ` of ${part.describeTarget(entry.database)}`;
   const message = `nothing is restored, because the cluster cannot store the key ${showValue(entry.key)}${place}: ${problem}. Raise that setting on all nodes, or add --allow-loss to restore all that they can store`;
   throw new CliError('limit-exceeded', ExitCode.failed, message);
 }
@@ -220,6 +244,11 @@ function resultOf({ counts, logs, torn }: BackupContents, part: RestorePart, wri
     ...written,
     damagedNodes: logs.damage?.nodes ?? [],
     settings: part.isWhole ? settingsOf(logs) : [],
-    shortfalls: [...damaged, ...salvageShortfalls(logs.salvaged), ...torn.map(describeTorn), ...written.shortfalls],
+    shortfalls: [
+      ...damaged,
+      ...salvageShortfalls(logs.salvaged),
+      ...torn.map((key) => describeTorn(key, logs.topology?.applications?.all)),
+      ...written.shortfalls,
+    ],
   };
 }

@@ -3,16 +3,18 @@ import { type KeyAddress, placeOf } from '../migrate/key-address.js';
 import type { ReadOptions } from '../migrate/target/read-key.js';
 import { showValue } from '../terminal/value-text.js';
 import { readBack } from './read-back.js';
+import type { RestorePart } from './restore-part.js';
 
 /** So many missing keys are named, and as many that differ or are refused. */
 export const NAMED_MAX = 100;
 
-export function keyText(address: KeyAddress): string {
+export function keyText(address: KeyAddress, part: RestorePart): string {
   const { database, name } = placeOf(address);
-  return `the key ${showValue(name)} of database ${database}`;
+  return `the key ${showValue(name)} of ${part.describeTarget(database)}`;
 }
 
 interface CheckOptions extends ReadOptions {
+  readonly part: RestorePart;
   readonly onWarning: (text: string) => void;
   readonly onChecked?: ((keys: number) => void) | undefined;
 }
@@ -37,7 +39,7 @@ export class RestoreCheck {
       if (finding === 'same' || finding === 'expired') return;
       if ((finding === 'missing' ? ++this.missing : ++this.differing) > NAMED_MAX) return;
       const what = finding === 'missing' ? 'is missing' : 'differs from the backup, and stays as it is';
-      onWarning(`${keyText(address)} ${what}`);
+      onWarning(`${keyText(address, this.#options.part)} ${what}`);
     });
     return this.missing - before;
   }

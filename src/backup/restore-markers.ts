@@ -51,10 +51,12 @@ export class RestoreMarkers {
     const unfinished = new Set<number>();
     if (existing === 'merge' && part.prefix === '')
       await inParallel(fresh, fresh.length, async (database) => {
-        if (await inDatabase(database, () => this.#takeOver(database))) unfinished.add(database);
+        if (await inDatabase(this.#options.part, database, () => this.#takeOver(database))) unfinished.add(database);
       });
     await inParallel(fresh, fresh.length, async (database) => {
-      const treatment = unfinished.has(database) ? 'replace' : await inDatabase(database, () => this.#decide(database));
+      const treatment = unfinished.has(database)
+        ? 'replace'
+        : await inDatabase(this.#options.part, database, () => this.#decide(database));
       this.#treatments.set(database, treatment);
     });
   }
@@ -131,7 +133,7 @@ export class RestoreMarkers {
 
   /** Runs commands that set the marker. False if the first one answers that it has not. */
   async #mark(database: number, marking: readonly Words[]): Promise<boolean> {
-    const replies = await inDatabase(database, () =>
+    const replies = await inDatabase(this.#options.part, database, () =>
       this.#commands(database).runInDatabase([...marking, ['memdb.versions', RESTORE_MARKER]], true),
     );
     if (replies[0] !== 0) this.#versions.set(database, Number((replies.at(-1) as number[])[0]));
@@ -139,7 +141,9 @@ export class RestoreMarkers {
   }
 
   async #unmark(database: number): Promise<void> {
-    await inDatabase(database, () => this.#commands(database).runInDatabase([['del', RESTORE_MARKER]], true));
+    await inDatabase(this.#options.part, database, () =>
+      this.#commands(database).runInDatabase([['del', RESTORE_MARKER]], true),
+    );
     this.#versions.delete(database);
   }
 
@@ -150,7 +154,11 @@ export class RestoreMarkers {
 }
 
 /** Runs work on an atomic database. If the database refuses a command, the error names it. */
-export async function inDatabase<Result>(database: number, work: () => Promise<Result>): Promise<Result> {
+export async function inDatabase<Result>(
+  part: RestorePart,
+  database: number,
+  work: () => Promise<Result>,
+): Promise<Result> {
   try {
     return await work();
   } catch (error) {
@@ -158,7 +166,7 @@ export async function inDatabase<Result>(database: number, work: () => Promise<R
     throw new CliError(
       'collection-refused',
       ExitCode.failed,
-      `database ${database} is not restored: ${error.message}`,
+      `${part.describeTarget(database)} is not restored: ${error.message}`,
       error,
     );
   }

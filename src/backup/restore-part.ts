@@ -1,7 +1,8 @@
 import type { WireApplication } from '@memdb/protocol';
 import { byteText, keyPrefixOf, ownerOfDatabase } from '@memdb/protocol';
 import type { KeyEntry } from '../migrate/entry.js';
-import { addressIn, placeOf } from '../migrate/key-address.js';
+import { addressIn, placeOf, requireDatabase } from '../migrate/key-address.js';
+import { type DatabaseOwners, describeDatabase } from '../model/database-names.js';
 import { databaseOfBytes, isAtomicDatabase, PARTITIONED_DATABASES } from '../model/database-prefix.js';
 import { DatabaseRange } from '../model/database-range.js';
 import { isLibrariesKey } from '../model/libraries-key.js';
@@ -22,13 +23,17 @@ export interface PartOptions {
   /** The database that gets the keys of `database`. */
   readonly as?: number | undefined;
   readonly prefix?: string | undefined;
-  /** It excludes the other options. */
+  /** With it, `database` and `as` are numbers of its Redis store, and `prefix` is a part of the names that it uses. */
   readonly application?: ApplicationPart | undefined;
+  /** The applications of the backup, for messages. */
+  readonly owners?: DatabaseOwners;
 }
 
 /** Which keys of a backup are restored, and where to. */
 export class RestorePart {
-  /** Undefined for all databases. */
+  /** The applications by which messages name the databases that get keys. */
+  readonly owners: DatabaseOwners;
+  /** Its number in the cluster of the backup; undefined for all databases. */
   readonly database: number | undefined;
   readonly prefix: string;
   readonly isWhole: boolean;
@@ -40,7 +45,7 @@ export class RestorePart {
   readonly #prefixText: string;
 
   /** Throws `CliError` if the options do not go together. */
-  constructor({ database, as, prefix, application }: PartOptions = {}) {
+  constructor({ database, as, prefix, application, owners }: PartOptions = {}) {
     if (as !== undefined && database === undefined)
       throw usage('--as needs --database, which names the database in the backup');
     if (as !== undefined && database !== undefined && isAtomicDatabase(as) !== isAtomicDatabase(database)) {
@@ -51,31 +56,51 @@ export class RestorePart {
     }
     // A script with an unset variable must not restore everything.
     if (prefix === '') throw usage('--prefix is empty; leave it out to restore keys of any name');
-    this.database = database;
     this.prefix = prefix ?? '';
     this.isWhole = database === undefined && prefix === undefined && application === undefined;
     this.application = application;
     this.isMoved = as !== undefined && as !== database;
-    this.#as = as;
+    if (application === undefined) {
+      this.database = database;
+      this.#as = as;
+      this.owners = this.isMoved ? undefined : owners;
+    } else {
+      const { saved, first, held = saved } = application;
+      const [source, target] = [new DatabaseRange(saved.first, saved.count), new DatabaseRange(first, held.count)];
+      this.database =
+        database === undefined ? undefined : requireDatabase(source, database, ' in this backup', saved.name);
+      this.#as =
+        database === undefined
+          ? undefined
+          : requireDatabase(target, as ?? database, ': choose another with --as', saved.name);
+      this.owners = [{ ...held, first }];
+    }
     this.#prefixBytes = Buffer.from(this.prefixIn(0));
     this.#prefixText = byteText(Buffer.from(this.prefix));
   }
 
   prefixIn(database: number): string {
-    return this.application !== undefined && database === 0 ? keyPrefixOf(this.application.saved.name) : this.prefix;
+    const { application, prefix } = this;
+    return application !== undefined && database === 0 ? keyPrefixOf(application.saved.name) + prefix : prefix;
   }
 
   /** The databases of the cluster that the options name. */
   get targets(): number[] {
     const { application, database } = this;
-    if (application !== undefined)
-      return [0, ...new DatabaseRange(application.first, application.saved.count).databases];
+    if (application !== undefined && database === undefined && this.prefix === '')
+      return [
+        0,
+        ...new DatabaseRange(
+          application.first,
+          Math.min(application.saved.count, (application.held ?? application.saved).count),
+        ).databases,
+      ];
     return database === undefined ? [] : [this.targetOf(database)];
   }
 
   /** For a database of the backup. */
   hasDatabase(database: number): boolean {
-    if (this.application === undefined) return (this.database ?? database) === database;
+    if (this.application === undefined || this.database !== undefined) return (this.database ?? database) === database;
     return database === 0 || ownerOfDatabase([this.application.saved], database) !== undefined;
   }
 
@@ -107,7 +132,7 @@ export class RestorePart {
 
   targetOf(database: number): number {
     const { application } = this;
-    return application !== undefined && database !== 0
+    return application !== undefined && this.#as === undefined && database !== 0
       ? database - application.saved.first + application.first
       : (this.#as ?? database);
   }
@@ -124,9 +149,16 @@ export class RestorePart {
 
   /** Names the keys of the part in one database, or in all. */
   describe(database: number | undefined): string {
-    if (this.application !== undefined) return `keys of the application ${this.application.saved.name}`;
-    const keys = this.prefix === '' ? 'keys' : `keys that begin with ${showValue(this.#prefixBytes)}`;
-    return database === undefined ? keys : `${keys} in database ${database}`;
+    const keys = this.prefix === '' ? 'keys' : `keys that begin with ${showValue(Buffer.from(this.prefix))}`;
+    if (database !== undefined) return `${keys} in ${this.describeTarget(database)}`;
+    return this.application === undefined ? keys : `${keys} of the application ${this.application.saved.name}`;
+  }
+
+  describeTarget(database: number): string {
+    const { application, owners } = this;
+    return application && database === 0
+      ? `${application.saved.name}'s main store`
+      : describeDatabase(owners, database);
   }
 
   #begins(name: Uint8Array): boolean {

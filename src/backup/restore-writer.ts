@@ -5,12 +5,13 @@ import type { Demand } from '../migrate/target/demand.js';
 import { KeyWriter } from '../migrate/target/key-writer.js';
 import type { Room, RoomOptions } from '../migrate/target/room.js';
 import type { WriteOptions } from '../migrate/target/write-options.js';
+import { databaseFlags, describeDatabase } from '../model/database-names.js';
 import { isAtomicDatabase } from '../model/database-prefix.js';
 import type { BackupContents } from './backup-contents.js';
 import { topologyOf } from './cluster-snapshot.js';
 import type { DatabaseSnapshot } from './database-snapshot.js';
 import { KeyTally } from './key-tally.js';
-import { readKeyReports, reportedKeys, unfinishedDatabases } from './reported-keys.js';
+import { readKeyReports, reportedApplications, reportedKeys, unfinishedDatabases } from './reported-keys.js';
 import { restoreApplications } from './restore-applications.js';
 import { keyText, NAMED_MAX, RestoreCheck } from './restore-check.js';
 import { type CounterCounts, type ExistingKeysPolicy, restoreCounters } from './restore-counters.js';
@@ -96,7 +97,7 @@ export class RestoreWriter {
       stagingPrefix: part.isWhole ? undefined : part.prefixIn(0),
       onRefused: (place, reason, address) => {
         if (++this.#refused > NAMED_MAX) return;
-        options.onWarning(`cannot restore ${address === undefined ? place : keyText(address)}: ${reason}`);
+        options.onWarning(`cannot restore ${address === undefined ? place : keyText(address, part)}: ${reason}`);
       },
     };
     this.#check = new RestoreCheck(options);
@@ -119,7 +120,7 @@ export class RestoreWriter {
     const refusedOf = new Map<number, number>();
     for (const snapshot of treated('replace', 'add')) {
       const { target } = snapshot;
-      refusedOf.set(target, await inDatabase(target, () => this.#writeDatabase(snapshot)));
+      refusedOf.set(target, await inDatabase(this.#options.part, target, () => this.#writeDatabase(snapshot)));
       if (last !== undefined && target !== last) await markers.complete(target, last);
     }
     const settingsWritten = await this.#writeSettings();
@@ -127,7 +128,9 @@ export class RestoreWriter {
     if (this.#refused > 0) this.#shortfalls.push(`${this.#refused} values are not restored`);
     await this.#checkPartitioned(writer, tally, refusedPartitioned);
     for (const snapshot of treated('keep', 'add'))
-      await inDatabase(snapshot.target, () => this.#checkOpenDatabase(snapshot, refusedOf.get(snapshot.target) ?? 0));
+      await inDatabase(this.#options.part, snapshot.target, () =>
+        this.#checkOpenDatabase(snapshot, refusedOf.get(snapshot.target) ?? 0),
+      );
     if (this.#options.part.isWhole) await this.#checkOtherMarkers();
     if (last !== undefined) await markers.complete(last, last);
     this.#shortfalls.push(...(await restoreApplications(this.#plan.applications, this.#options)));
@@ -175,7 +178,7 @@ export class RestoreWriter {
     if (found >= expected) return refused;
     this.#check.missing += expected - found;
     this.#shortfalls.push(
-      `database ${snapshot.target} has ${found} of ${expected} keys. Are the clocks of the nodes ahead, so that the others have expired?`,
+      `${this.#options.part.describeTarget(snapshot.target)} has ${found} of ${expected} keys. Are the clocks of the nodes ahead, so that the others have expired?`,
     );
     return refused;
   }
@@ -200,10 +203,12 @@ export class RestoreWriter {
 
   /** An interrupted restore of another restore point may have marked databases that this one does not have. */
   async #checkOtherMarkers(): Promise<void> {
-    for (const database of unfinishedDatabases(await this.#keyReports()))
+    const reports = await this.#keyReports();
+    const owners = reportedApplications(reports);
+    for (const database of unfinishedDatabases(reports))
       if (this.#plan.markers.treatmentOf(database) === undefined)
         this.#shortfalls.push(
-          `database ${database} stays LOADING, since this restore point does not have it. Restore it from another one with --at and --database ${database} --merge, or empty it with FLUSHDB`,
+          `${describeDatabase(owners, database)} stays LOADING, since this restore point does not have it. Restore it from another one with --at and ${databaseFlags(owners, database)} --merge, or empty it with FLUSHDB`,
         );
   }
 
@@ -251,11 +256,13 @@ export class RestoreWriter {
     const { target } = snapshot;
     const missing = (await this.#check.compare(snapshot.entries(this.#options.nowMs()))) - refused;
     if (missing <= 0) return;
+    const { part } = this.#options;
+    const [name, flags] = [part.describeTarget(target), databaseFlags(part.owners, target)];
     if (this.#plan.markers.treatmentOf(target) === 'add')
-      this.#options.onWarning(`${missing} keys of database ${target} were restored, and have been removed since`);
+      this.#options.onWarning(`${missing} keys of ${name} were restored, and have been removed since`);
     else
       this.#shortfalls.push(
-        `database ${target} is not restored, because it has keys, and it lacks ${missing} of the backup. A restore with --database ${target} --merge adds them, and one with --database ${target} --overwrite replaces the database`,
+        `${name} is not restored, because it has keys, and it lacks ${missing} of the backup. A restore with ${flags} --merge adds them, and one with ${flags} --overwrite replaces the database`,
       );
   }
 }

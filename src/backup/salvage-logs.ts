@@ -1,5 +1,6 @@
 import { decodeTopology, formatOf, formatUuid, viewOf, type WireTopology } from '@memdb/protocol';
 import { EPOCH_META } from '../cluster/epochs/epoch-roles.js';
+import { ownersAmong } from '../model/database-names.js';
 import { type Disk, DiskError } from '../ports/disk.js';
 import {
   EMPTY_MANIFEST,
@@ -85,6 +86,7 @@ export function salvageLogs(options: SalvageOptions): SalvageResult {
     clusterFormat: formatOf(topology),
     epoch: topology.epoch,
     begun: new Date(nowMs).toISOString(),
+    applications: ownersAmong(topology.applications?.all),
     nodes: numbered,
     salvaged: {
       ...countLosses(

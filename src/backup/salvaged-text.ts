@@ -1,4 +1,5 @@
 import { atomicDatabaseOfRoot } from '../migrate/key-address.js';
+import { type DatabaseOwners, databaseName } from '../model/database-names.js';
 import { showValue } from '../terminal/value-text.js';
 import type { SalvageLosses } from './backup-manifest.js';
 
@@ -46,9 +47,9 @@ function percent(part: number, all: number): string {
 }
 
 /** Says that a restore leaves out the collection or atomic database with this stored key, and why. */
-export function describeTorn(key: Uint8Array): string {
+export function describeTorn(key: Uint8Array, owners: DatabaseOwners): string {
   const database = atomicDatabaseOfRoot(key);
   return database === undefined
     ? `the collection ${showValue(key)} is left out: the backup lacks a page of it`
-    : `atomic database ${database} is left out: the backup lacks a page of it, or was taken while it was being restored`;
+    : `atomic database ${databaseName(owners, database)} is left out: the backup lacks a page of it, or was taken while it was being restored`;
 }

@@ -85,7 +85,7 @@ export async function takeBackup(options: BackupOptions): Promise<BackupResult> 
 
 async function replaceBackup(
   options: BackupOptions,
-  { topology, snapshots, missing, keys, unfinished }: ClusterSnapshot,
+  { topology, snapshots, missing, keys, unfinished, applications }: ClusterSnapshot,
   before: BackupManifest | undefined,
   { unusable, nextSlice }: SharedVerdict,
   begunMs: number,
@@ -111,6 +111,7 @@ async function replaceBackup(
     completed: new Date(options.nowMs()).toISOString(),
     keys,
     unfinished,
+    applications,
     nextSlice,
     nodes,
   };

@@ -1,7 +1,7 @@
 import { bytesOfBase64, byteText, isWellFormed, parseDurationMs, parseExpiresAtMs } from '@memdb/protocol';
 import { bytesOfElement, type CollectionPart } from './collection-part.js';
 import { PART_FIELD_NAMES, partFromFields } from './files/collection-json.js';
-import { addressIn, DATABASE_ADVICE, type KeyAddress, parseDatabaseNumber } from './key-address.js';
+import { addressIn, DATABASE_ADVICE, type KeyAddress, parseDatabaseNumber, placeOf } from './key-address.js';
 import { libraryName } from './libraries.js';
 
 export interface StringEntry extends KeyAddress {
@@ -56,6 +56,7 @@ const FIELD_NAMES: readonly string[] = [
   'key',
   'keybase64',
   'database',
+  'store',
   'counter',
   'counterbase64',
   'value',
@@ -99,7 +100,11 @@ export function entryFromFields(fields: ReadonlyMap<string, string>, nowMs: numb
   if (database === undefined) return `its database is not ${DATABASE_ADVICE}`;
   if (database !== 0 && field.startsWith('counter')) return 'a counter belongs to no database';
   if (name.length === 0 && database === 0) return `its ${field} is empty`;
-  const address = addressIn(database, name);
+  const store = fields.get('store')?.trim().toLowerCase() || undefined;
+  if (store !== undefined && store !== 'main' && store !== 'redis') return 'its store is neither main nor redis';
+  if (store === 'redis' && field.startsWith('counter')) return 'a counter belongs to the main store';
+  const address: KeyAddress = { ...addressIn(database, name), ...(store === 'main' && { isOfMainStore: true }) };
+  if (store === 'main' && placeOf(address).database !== 0) return 'the main store has no databases';
   if (PART_FIELD_NAMES.some((one) => fields.has(one))) {
     if (field.startsWith('counter') || fields.has('value') || fields.has('valuebase64'))
       return 'type, elements, part and more belong to a collection, which has a key and no value';

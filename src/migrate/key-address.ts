@@ -9,6 +9,8 @@ export interface KeyAddress {
   readonly key: Uint8Array;
   /** The atomic database that has the key. Undefined for the others, whose number is a prefix of `key`. */
   readonly database?: number | undefined;
+  /** Set for a line of a file that is marked as a key of an application's main store. */
+  readonly isOfMainStore?: true;
 }
 
 export const DATABASE_ADVICE: string = `a whole number from 0 to ${DATABASES - 1}`;
@@ -18,10 +20,11 @@ export function parseDatabaseNumber(text: string): number | undefined {
 }
 
 /** The cluster's database that an access key calls `number`. Throws CliError if it has none. */
-export function requireDatabase(range: DatabaseRange, number: number, advice = ''): number {
+export function requireDatabase(range: DatabaseRange, number: number, advice = '', application?: string): number {
   const database = range.databaseOf(number);
   if (database !== undefined) return database;
-  const owned = `${range.isAll ? 'MemDB' : 'this access key'} has ${describeDatabases(0, range.count)}`;
+  const holder = application === undefined ? 'this access key' : `${application}'s Redis store`;
+  const owned = `${range.isAll ? 'MemDB' : holder} has ${describeDatabases(0, range.count)}`;
   throw new CliError('usage', ExitCode.usage, `${owned}, and no database ${number}${advice}`);
 }
 

@@ -12,7 +12,6 @@ export interface SelectionOptions {
   /** Adds 16 to that number, unless all databases of the access key are atomic. */
   readonly atomic?: boolean | undefined;
   readonly prefix?: string | undefined;
-  readonly mirror?: boolean | undefined;
 }
 
 /** Which keys of a source are taken, and into which databases of MemDB. Options have the access key's numbers, and targets the cluster's. */
@@ -23,8 +22,11 @@ export class Selection {
   readonly #options: SelectionOptions;
   readonly #database: number | undefined;
   readonly #offset: number;
-  /** Whether each entry of a file stays where it is, and `targets` is not needed. */
-  readonly #isAll: boolean;
+  /** Whether each entry of a file stays where it is. */
+  readonly #movesNothing: boolean;
+  readonly #application: string | undefined;
+  /** Without an application: whether the first key for database 0 was of a main store. */
+  #isZeroOfMainStore: boolean | undefined;
   /** With `--database`, the source's database whose keys came first. */
   #first: number | undefined;
   readonly #targets: Set<number>;
@@ -32,9 +34,10 @@ export class Selection {
   readonly #seen: Set<number> = new Set();
 
   /** Throws CliError if the one database has no place. */
-  constructor(options: SelectionOptions, range: DatabaseRange = DatabaseRange.ALL) {
-    const { source, database, atomic, prefix = '', mirror } = options;
-    this.#isAll = [source, database, atomic, mirror].every((one) => one === undefined) && prefix === '' && range.isAll;
+  constructor(options: SelectionOptions, range: DatabaseRange = DatabaseRange.ALL, application?: string) {
+    const { source, database, atomic, prefix = '' } = options;
+    this.#application = application;
+    this.#movesNothing = database === undefined && atomic !== true && range.isAll;
     this.#options = options;
     this.range = range;
     this.source = source;
@@ -47,8 +50,18 @@ export class Selection {
   }
 
   /** The same choice for an access key with these databases. */
-  within(range: DatabaseRange): Selection {
-    return new Selection(this.#options, range);
+  within(range: DatabaseRange, application?: string): Selection {
+    return new Selection(this.#options, range, application);
+  }
+
+  /** Whether no option has chosen one database. */
+  get hasAllDatabases(): boolean {
+    return this.source === undefined && this.#database === undefined;
+  }
+
+  /** Makes an application's main store a target, which it otherwise becomes with its first key. */
+  includeMainStore(): void {
+    this.#targets.add(0);
   }
 
   /** The chosen databases of MemDB. If all are read, they are those for Redis's usual 16, and any other that got a key. */
@@ -66,7 +79,7 @@ export class Selection {
   /** Like `targetOf`, for a database that is read. Throws CliError if MemDB has no such number. */
   requireTarget(database: number): number {
     const advice = ', so those keys have no place: name one with --database';
-    const target = requireDatabase(this.range, this.#database ?? database + this.#offset, advice);
+    const target = requireDatabase(this.range, this.#database ?? database + this.#offset, advice, this.#application);
     this.#targets.add(target);
     return target;
   }
@@ -100,20 +113,37 @@ export class Selection {
   }
 
   /** Takes the selected entries of a JSON or CSV file. */
-  select(lines: AsyncIterable<EntryOrRejection>): AsyncIterable<EntryOrRejection> {
-    return this.#isAll ? lines : this.#select(lines);
-  }
-
-  async *#select(lines: AsyncIterable<EntryOrRejection>): AsyncGenerator<EntryOrRejection, void, undefined> {
+  async *select(lines: AsyncIterable<EntryOrRejection>): AsyncGenerator<EntryOrRejection, void, undefined> {
     for await (const line of lines) {
       const entry = 'entry' in line ? line.entry : undefined;
       if (entry?.kind === 'key' || entry?.kind === 'collection') {
-        const { database, name } = placeOf(entry);
-        const address = this.addressOf(database, name);
+        const address = this.#addressOfLine(entry);
         if (typeof address === 'string') yield { place: line.place, reason: address };
+        else if (address !== undefined && this.#movesNothing) yield line;
         else if (address !== undefined)
           yield { place: line.place, entry: { ...entry, database: undefined, ...address } };
       } else if (entry?.kind !== 'counter' || (this.source === undefined && this.hasName(entry.name))) yield line;
     }
+  }
+
+  /** Without an application, database 0 stands in for the main store, unless it gets the keys of a Redis store. */
+  #addressOfLine(entry: KeyAddress): KeyAddress | string | undefined {
+    const { database, name } = placeOf(entry);
+    const isOfMainStore = entry.isOfMainStore === true;
+    const address = isOfMainStore ? this.#addressInMainStore(name) : this.addressOf(database, name);
+    if (typeof address !== 'object' || placeOf(address).database !== 0) return address;
+    this.#isZeroOfMainStore ??= isOfMainStore;
+    if (this.#isZeroOfMainStore === isOfMainStore) return address;
+    return 'the keys of a main store and of a Redis store would meet in database 0: keep them apart with --app NAME, or with --atomic';
+  }
+
+  #addressInMainStore(name: Uint8Array): KeyAddress | string | undefined {
+    if (this.source !== undefined || !this.hasName(name)) return undefined;
+    if (this.#database !== undefined)
+      return 'its key is of a main store, and --database takes the keys of one database: choose that with --from-database, or leave out --database';
+    if (this.#application === undefined && !this.range.isAll)
+      return 'its key is of a main store, and this access key has none: use --app NAME';
+    this.includeMainStore();
+    return { key: name };
   }
 }

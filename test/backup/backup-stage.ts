@@ -12,6 +12,7 @@ import {
   restoreApplication,
   restoreBackup,
 } from '../../src/backup/restore-backup.js';
+import type { PartOptions } from '../../src/backup/restore-part.js';
 import { addressIn } from '../../src/migrate/key-address.js';
 import { scanDatabase } from '../../src/migrate/target/scan-database.js';
 import { databaseKeyPrefix, isAtomicDatabase } from '../../src/model/database-prefix.js';
@@ -26,6 +27,9 @@ export interface StageRestore extends Partial<RestoreOptions> {
   readonly at?: PointChoice;
   readonly decryption?: Decryption;
   readonly app?: string;
+  readonly partOfApp?: PartOptions;
+  /** The manifest names no application, as in release 0.6.0. */
+  readonly hasOldManifest?: boolean;
 }
 
 const TIMEOUT_MS = 5000;
@@ -146,6 +150,8 @@ export class BackupStage {
     at,
     decryption,
     app,
+    partOfApp,
+    hasOldManifest,
     ...options
   }: StageRestore = {}): Promise<RestoreResult> {
     await this.db.ready();
@@ -153,7 +159,7 @@ export class BackupStage {
     const shared = this.#shared();
     const point = await history.choose(at);
     const source: BackupSource = {
-      manifest: point,
+      manifest: hasOldManifest ? { ...point, applications: undefined } : point,
       open: (work) => withLocalBackup(history, point, { ...shared, decryption }, work),
     };
     const all: RestoreOptions = {
@@ -164,7 +170,7 @@ export class BackupStage {
       pause: (ms) => this.pause(ms),
       ...options,
     };
-    return app === undefined ? restoreBackup(source, all) : restoreApplication(app, source, all);
+    return app === undefined ? restoreBackup(source, all) : restoreApplication(app, source, all, partOfApp);
   }
 
   restore(options: StageRestore = {}): Promise<RestoreResult> {

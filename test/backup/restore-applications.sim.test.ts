@@ -62,3 +62,50 @@ staged('the restore of a removed application names the node that it waits for', 
   await client.ready();
   await t.throwsAsync(stage.beginRestore({ app: 'shop', client }), { message: /Start it, or run: memdb remove 3$/ });
 });
+
+staged(
+  'a database is restored by its own number after its application has got others, with a node dead',
+  { nodes: 3 },
+  async (t, stage) => {
+    await backUpAndRemove(stage);
+    const [client, operator] = [stage.adminClient(), operatorOf(stage)];
+    const restore = (options = {}): Promise<RestoreResult> =>
+      stage.beginRestore({ app: 'shop', client, existing: 'overwrite', ...options });
+    await client.ready();
+    await t.throwsAsync(restore({ partOfApp: { database: 1 } }), { message: /no open application shop/ });
+    await operator.registry.until(({ newest }) => newest.all.length === 0, 120_000);
+    const create = async (name: string): Promise<Client> =>
+      applicationClient(stage.cluster, stage.ports, await operator.create(name, { memory: '1MiB', databases: 1 }));
+    const [before, shop, after] = [await create('before'), await create('shop'), await create('after')];
+    await t.throwsAsync(restore(), { message: /has 1 databases, and the backup has keys in its database 1/ });
+    await t.throwsAsync(restore({ partOfApp: { database: 1 } }), {
+      message: /no database 1: choose another with --as/,
+    });
+    stage.cluster.crash('n3');
+    for (const hasOldManifest of [false, true]) {
+      t.like(await restore({ partOfApp: { database: 1, as: 0 }, hasOldManifest }), { written: 1, counters: 0 });
+      t.deepEqual(await Promise.all([before, shop, after].map((db) => db.atomic().get('job'))), [
+        undefined,
+        'open',
+        undefined,
+      ]);
+      await shop.atomic().delete('job');
+    }
+    t.is(await shop.get('order:1'), undefined);
+  },
+);
+
+staged('an application with fewer databases is restored if the others were empty', {}, async (t, stage) => {
+  const [client, operator] = [stage.adminClient(), operatorOf(stage)];
+  await clientOf(stage, await operator.create('shop', { memory: '1MiB', databases: 2 }))
+    .atomic()
+    .set('job', 'open');
+  await stage.beginBackup();
+  await operator.remove('shop');
+  await operator.registry.until(({ newest }) => newest.all.length === 0, 120_000);
+  const shop = clientOf(stage, await operator.create('shop', { memory: '1MiB', databases: 1 }));
+  const blog = clientOf(stage, await operator.create('blog', { memory: '1MiB', databases: 1 }));
+  await blog.atomic().set('job', 'other');
+  await stage.beginRestore({ app: 'shop', client });
+  t.deepEqual([await shop.atomic().get('job'), await blog.atomic().get('job')], ['open', 'other']);
+});

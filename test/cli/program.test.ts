@@ -2,7 +2,9 @@ import type { Client, QuorumGetResult } from '@memdb/client';
 import { MemDbError } from '@memdb/client';
 import { newNodeUuid, parseUrl } from '@memdb/protocol';
 import test from 'ava';
+import { Command } from 'commander';
 import { commandsFor } from '../../src/cli/command-table.js';
+import type { CliContext } from '../../src/cli/context/cli-context.js';
 import { runCli } from '../../src/cli/program.js';
 import { parseKeys } from '../../src/config/key-ring.js';
 import { redisPassword } from '../../src/redis/endpoint/password.js';
@@ -460,6 +462,15 @@ test('help and version exit with 0 and are JSON with --json', async (t) => {
   t.regex(JSON.parse((await run(['set', '--help', '--json'])).text).text, /--file/);
 });
 
+test('the help lists each command once under its task, in two screens of 40 lines', async (t) => {
+  const { text } = await run(['--help']);
+  const program = new Command();
+  for (const register of await commandsFor([])) register(program, {} as CliContext);
+  t.deepEqual(text.match(/(?<=^ {2})[a-z][a-z-]*/gm)?.toSorted(), program.commands.map((one) => one.name()).sort());
+  t.regex(text, /\n Copy, back up and restore\n {2}export /);
+  t.regex(text, /^(.{0,80}\n){1,80}$/);
+});
+
 test('every command has a help text', async (t) => {
   const explained: string[] = [];
   const explain = async (words: readonly string[]): Promise<void> => {
@@ -473,6 +484,22 @@ test('every command has a help text', async (t) => {
   };
   await explain([]);
   for (const name of ['set', 'cas', 'counter add', 'counter subtract']) t.true(explained.includes(name), name);
+});
+
+test('conflicts --app lists those of its main store, by the names that it uses', async (t) => {
+  const version = { stamp: { counter: 1, node: 1 }, valueBytes: 0 };
+  const conflicts = ['shop:a', 'shopping:b'].map((key) => ({
+    atMs: 0,
+    key: Buffer.from(key),
+    winner: version,
+    loser: version,
+  }));
+  const applications = { all: [{ name: 'shop', first: 32, count: 1, salts: [] }], usedBytes: {} };
+  const admin = { status: async () => ({ applications }), conflicts: async () => ({ conflicts }) };
+  const { text } = await run(['conflicts', '--app', 'shop'], {
+    client: { admin, topology: { nodes: [{ number: 1 }] } },
+  });
+  t.is(text.match(/".*"/g)?.join(), '"a"');
 });
 
 test('keygen prints a valid table for the keys file, with a new secret each time', async (t) => {

@@ -159,5 +159,5 @@ test('a key that is denied flushes keeps every other right', async (t) => {
 test('the warning about CROSSSLOT names --atomic-from', async (t) => {
   const { node } = await start(t);
   await run(await redisClientOf(t, node, 'full'), 'smove a b m');
-  t.regex(`${node.log.find(({ event }) => event === 'crossslot')?.fields.message}`, /keygen .*--atomic-from/);
+  t.regex(`${node.log.find(({ event }) => event === 'crossslot')?.fields.message}`, /memdb app create/);
 });

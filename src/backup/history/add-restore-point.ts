@@ -121,7 +121,7 @@ export async function addRestorePoint(
     onWarning,
   });
   const isIntact = ({ object }: SegmentPart): boolean => !unusable.has(object);
-  return withClusterSnapshot(options, async ({ topology, snapshots, keys, unfinished, missing }) => {
+  return withClusterSnapshot(options, async ({ topology, snapshots, keys, unfinished, applications, missing }) => {
     requireNewestSide(topology.epoch, earlier, target.name);
     const storage = { earlier: base?.nodes ?? [], isIntact, storePart, onProgress };
     const nodes = await storeLogs(snapshots, storage).catch(giveUp);
@@ -141,6 +141,7 @@ export async function addRestorePoint(
       completed: new Date(nowMs()).toISOString(),
       keys,
       unfinished,
+      applications,
       nextSlice,
       losses,
       recipients,

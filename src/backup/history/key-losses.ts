@@ -1,3 +1,4 @@
+import { type DatabaseOwners, databaseFlags, describeDatabase } from '../../model/database-names.js';
 import { shellWord } from '../../terminal/text-table.js';
 import type { KeysByDatabase } from '../backup-manifest.js';
 import type { RestorePoint } from './restore-point.js';
@@ -9,9 +10,11 @@ export interface KeyLoss {
   readonly keys: number;
   /** What the newest restore point has. */
   readonly keysLeft: number;
+  /** Those of that restore point. */
+  readonly applications: DatabaseOwners;
 }
 
-type CountedPoint = Pick<RestorePoint, 'id' | 'keys' | 'unfinished'>;
+type CountedPoint = Pick<RestorePoint, 'id' | 'keys' | 'unfinished' | 'applications'>;
 
 /** Whether some database has under half of its keys left. */
 export function losesKeys(before: KeysByDatabase | undefined, after: KeysByDatabase | undefined): boolean {
@@ -25,14 +28,16 @@ export function losesKeys(before: KeysByDatabase | undefined, after: KeysByDatab
 export function keyLosses(points: readonly CountedPoint[]): KeyLoss[] {
   const losses: KeyLoss[] = [];
   for (const database of new Set(points.flatMap(({ keys = {} }) => Object.keys(keys).map(Number)))) {
-    const counts = points.flatMap(({ id, keys, unfinished }) =>
-      keys === undefined || unfinished?.includes(database) ? [] : { point: id, keys: keys[database] ?? 0 },
+    const counts = points.flatMap(({ id, keys, unfinished, applications }) =>
+      keys === undefined || unfinished?.includes(database)
+        ? []
+        : { point: id, keys: keys[database] ?? 0, applications },
     );
     const keysLeft = counts.at(-1)?.keys ?? 0;
     let laterKeys = keysLeft;
-    for (const { point, keys } of counts.reverse()) {
+    for (const { point, keys, applications } of counts.reverse()) {
       if (keys <= 2 * laterKeys) continue;
-      losses.push({ point, database, keys, keysLeft });
+      losses.push({ point, database, keys, keysLeft, applications });
       laterKeys = keys;
     }
   }
@@ -45,8 +50,12 @@ export function warnerOf({ point, database }: KeyLoss, newest: RestorePoint | un
 }
 
 /** The first warning of a loss, by the backup of restore point `id`. */
-export function lossText({ point, database, keys, keysLeft }: KeyLoss, id: number, target: string): string {
-  const rescue = `memdb restore --database ${database} --from ${shellWord(target)} --at ${point}`;
+export function lossText(
+  { point, database, keys, keysLeft, applications }: KeyLoss,
+  id: number,
+  target: string,
+): string {
+  const rescue = `memdb restore ${databaseFlags(applications, database)} --from ${shellWord(target)} --at ${point}`;
   const which = point === id - 1 ? 'the one before' : 'an earlier one';
-  return `in database ${database} this backup has ${keysLeft} keys, and ${which} had ${keys}. That one is kept as restore point ${point}, until a later --keep removes it: ${rescue}`;
+  return `in ${describeDatabase(applications, database)} this backup has ${keysLeft} keys, and ${which} had ${keys}. That one is kept as restore point ${point}, until a later --keep removes it: ${rescue}`;
 }

@@ -1,4 +1,5 @@
 import { inParallel } from '@memdb/client/tools';
+import { describeDatabase } from '../../model/database-names.js';
 import type { ObjectStore } from '../../ports/object-store.js';
 import { History, listIds, removeManifest, SMALL_REQUESTS_IN_FLIGHT, type Target } from './history.js';
 import { keyLosses, warnerOf } from './key-losses.js';
@@ -50,12 +51,12 @@ export async function prune(
   const losses = keyLosses(points).filter(({ point }) => unheld.includes(point));
   const spared = losses.filter((loss) => (warnerOf(loss, newest) ?? newest.id) === newest.id).map(({ point }) => point);
   const removed = unheld.filter((id) => !spared.includes(id));
-  for (const { point, database, keys, keysLeft } of losses) {
+  for (const { point, database, keys, keysLeft, applications } of losses) {
     const fate = spared.includes(point)
       ? 'stays until a later backup prunes it'
       : 'is pruned now, as an earlier backup has warned';
     onWarning?.(
-      `restore point ${point} ${fate}: it has ${keys} keys in database ${database}, and the newest has ${keysLeft}`,
+      `restore point ${point} ${fate}: it has ${keys} keys in ${describeDatabase(applications, database)}, and the newest has ${keysLeft}`,
     );
   }
   await inParallel(removed, SMALL_REQUESTS_IN_FLIGHT, (id) => removeManifest(store, id));

@@ -1,13 +1,15 @@
 import { join } from 'node:path';
 import type { Client, ConsistencyLevel } from '@memdb/client';
-import { formatUrl, MemDbError, parseUrl } from '@memdb/protocol';
+import { formatUrl, keyPrefixOf, MemDbError, parseUrl } from '@memdb/protocol';
 import { type Command, InvalidArgumentError, Option } from 'commander';
 import { parseDurationMs } from '../../config/units.js';
+import { isKeyOfApplication } from '../../model/key-owner.js';
 import { CliError, ExitCode } from '../../terminal/cli-error.js';
 import type { CliIo } from '../../terminal/cli-io.js';
 import type { ClusterOrigin } from '../../terminal/failure.js';
 import { asText } from '../../terminal/value-text.js';
 import type { CliContext } from '../context/cli-context.js';
+import { withPrefixedRelay } from './client-views.js';
 import { type ClusterFile, clusterFileName, defaultDataDirectory, parseClusterFile } from './cluster-file.js';
 
 const clusterFile = join(defaultDataDirectory, clusterFileName);
@@ -16,6 +18,8 @@ const clusterFile = join(defaultDataDirectory, clusterFileName);
 export interface DataOptions {
   /** Set by a command whose success must mean that the data is safe, whatever level the URL names. */
   readonly needsQuorum?: true;
+  /** Set by a command that names stored keys, whatever `keyPrefix` the URL has. */
+  readonly ignoresKeyPrefix?: true;
   readonly url?: string;
   /** The application whose access key is to be used. */
   readonly app?: string | undefined;
@@ -23,10 +27,6 @@ export interface DataOptions {
   readonly timeout?: number;
   readonly consistency?: ConsistencyLevel;
 }
-
-const DATA_COMMANDS: ReadonlySet<string> = new Set(
-  'get set delete cas contains quorum-get counter keys redis watch lock export import compare'.split(' '),
-);
 
 export const URL_HELP =
   'memdb://KEYID:SECRET@host:port,... (default: MEMDB_URL, then the cluster in ./.memdb, then /etc/memdb)';
@@ -39,8 +39,6 @@ export function addDataOptions(
   command
     .option('--url <url>', URL_HELP)
     .option('--timeout <time>', `how long the operation may take: 500ms, 2s (default: ${timeout})`, parseTimeout);
-  if ([command, command.parent].some((one) => DATA_COMMANDS.has(one?.name() ?? '') && one?.parent?.parent === null))
-    command.option('--app <name>', 'work as this application does, on its data');
   if (!consistency) return command;
   const levels: readonly ConsistencyLevel[] = ['one', 'quorum', 'all', 'serial'];
   return command.addOption(
@@ -63,12 +61,12 @@ type ClientTask<Result> = (client: Client) => Promise<Result>;
  * Runs `work` with a connected client and always closes it. The URL does not say whether its key has role client or
  * admin, so both are tried. A development cluster has keys of both roles, of which `devRole` chooses one.
  */
-export async function withClient(
+export async function withClient<Result>(
   context: CliContext,
   options: DataOptions,
-  work: ClientTask<void>,
+  work: ClientTask<Result>,
   devRole: Role = 'client',
-): Promise<void> {
+): Promise<Result> {
   const target = await findCluster(options.url, context.io);
   const [first, second] = target.origin === 'dev' && devRole === 'admin' ? [devRole] : target.roles;
   let client: Client;
@@ -80,14 +78,23 @@ export async function withClient(
     client = await connectAs(second, target, context, options).catch(() => Promise.reject(error));
   }
   const { app } = options;
-  if (app === undefined) return await runAndCloseClient(client, context, work);
-  const { applicationsAt } = await import('./application-access.js');
   const given = target.urlFor(first);
+  if (app === undefined || isUrlOfApplication(given, app)) return await runAndCloseClient(client, context, work);
+  const { applicationsAt } = await import('./application-access.js');
   const { clientUrl } = await runAndCloseClient(client, context, () =>
     applicationsAt(given, client, context.io).show(app),
   );
   const url = formatUrl({ ...parseUrl(given), ...parseUrl(clientUrl) });
-  await runAndCloseClient(await connectAs('client', { ...target, urlFor: () => url }, context, options), context, work);
+  return await runAndCloseClient(
+    await connectAs('client', { ...target, urlFor: () => url }, context, options),
+    context,
+    work,
+  );
+}
+
+function isUrlOfApplication(url: string, name: string): boolean {
+  const { keyId, keyPrefix } = parseUrl(url);
+  return isKeyOfApplication(keyId, name) && keyPrefix === keyPrefixOf(name);
 }
 
 /**
@@ -125,7 +132,13 @@ async function connectAs(
     ...(timeout !== undefined && { connectTimeoutMs: timeout, timeoutMs: timeout }),
     ...(needsQuorum && parseUrl(url).consistency === 'one' && { consistency: 'quorum' as const }),
   };
-  return await context.connect(url, role === 'client' ? connectOptions : { ...connectOptions, role });
+  const connect = (to: string): Promise<Client> =>
+    context.connect(to, role === 'client' ? connectOptions : { ...connectOptions, role });
+  const { keyPrefix, ...unprefixed } = parseUrl(url);
+  if (!keyPrefix) return await connect(url);
+  return options.ignoresKeyPrefix
+    ? await connect(formatUrl(unprefixed))
+    : withPrefixedRelay(await connect(url), keyPrefix);
 }
 
 async function runAndCloseClient<Result>(

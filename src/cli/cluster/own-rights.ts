@@ -1,8 +1,7 @@
 import type { Client } from '@memdb/client';
-import { requireDatabase } from '../../migrate/key-address.js';
+import type { ApplicationsReport } from '@memdb/protocol';
 import { withRetries } from '../../migrate/target/attempt.js';
-import type { DatabaseRange } from '../../model/database-range.js';
-import { type Grants, Rights, rangeOf } from '../../model/rights.js';
+import { type Grants, Rights } from '../../model/rights.js';
 
 /** What the nodes say about the access key with which the command line has connected. */
 
@@ -13,17 +12,8 @@ export async function ownRights(client: Client): Promise<Rights | undefined> {
   return key && new Rights(key.id, key.grants);
 }
 
-export async function ownRange(client: Client): Promise<DatabaseRange> {
-  return rangeOf(await ownRights(client));
-}
-
-/**
- * The cluster's database that the key calls `number`. Throws CliError if it has none. Without a number, an application means the
- * keys that `get` and `set` reach.
- */
-export async function ownDatabase(client: Client, number: number | undefined): Promise<number> {
-  const rights = await ownRights(client);
-  return number === undefined && rights?.grants.application !== undefined
-    ? 0
-    : requireDatabase(rangeOf(rights), number ?? 0);
+/** The applications that the key may know of: all of them, or its own. */
+export async function knownApplications(client: Client): Promise<Pick<ApplicationsReport, 'all' | 'usedBytes'>> {
+  const { applications, ownApplication } = await withRetries(() => client.admin.status());
+  return ((applications ?? ownApplication) as ApplicationsReport | undefined) ?? { all: [], usedBytes: {} };
 }

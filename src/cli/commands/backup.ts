@@ -2,6 +2,7 @@ import type { Command } from 'commander';
 import { type BackUpResult, backUp } from '../../backup/back-up.js';
 import { encryptionTo } from '../../backup/history/age.js';
 import type { Retention } from '../../backup/history/prune.js';
+import { describeDatabase } from '../../model/database-names.js';
 import { openEncryptedScratchFile } from '../../platform/disk/encrypted-scratch-file.js';
 import { ExitCode } from '../../terminal/cli-error.js';
 import type { JsonValue } from '../../terminal/json-value.js';
@@ -67,7 +68,7 @@ export function registerBackup(program: Command, context: CliContext): void {
         report.note(`memdb: node ${node} is not in it (a majority of the replicas of each key is): ${error.message}`);
       for (const database of result.manifest.unfinished ?? []) {
         onWarning(
-          `this backup lacks database ${database}, because a restore has not finished it. If that restore was interrupted, go on with \`memdb restore --merge --at ID\`, or empty the database with FLUSHDB. Then back up again`,
+          `this backup lacks ${describeDatabase(result.manifest.applications, database)}, because a restore has not finished it. If that restore was interrupted, go on with \`memdb restore --merge --at ID\`, or empty the database with FLUSHDB. Then back up again`,
         );
         context.exitCode = ExitCode.failed;
       }
@@ -89,6 +90,7 @@ function backupResultJson(directory: string, result: BackUpResult, warnings: rea
     completed: manifest.completed,
     keys: manifest.keys ?? null,
     unfinished: manifest.unfinished ?? [],
+    applications: manifest.applications ?? [],
     pruned: pruned?.removed ?? [],
     nodes: manifest.nodes.map(({ node, number, lastLsn, segments }) => ({
       number,

@@ -9,6 +9,7 @@ import { partsOf, type RestorePoint } from '../../backup/history/restore-point.j
 import { type Side, sideOf } from '../../backup/history/sides.js';
 import { describeTorn, salvageShortfalls } from '../../backup/salvaged-text.js';
 import { describeDamage } from '../../backup/verify-backup.js';
+import { type DatabaseOwners, databaseName, ownedAs } from '../../model/database-names.js';
 import { openEncryptedScratchFile } from '../../platform/disk/encrypted-scratch-file.js';
 import { CliError, ExitCode } from '../../terminal/cli-error.js';
 import { formatBytesCompact, textTable } from '../../terminal/text-table.js';
@@ -67,7 +68,7 @@ async function list(history: History, { at }: BackupsOptions, context: CliContex
     points.push(pointJson(point, await keysOfPoint(history, point, counting), sizes, sideOf(point, everyPoint)));
     for (const { object, storedBytes } of partsOf(point)) sizes.set(object, storedBytes);
   }
-  const rows = points.map(({ id, completed, bytes, newBytes, recipients, keys, unfinished, side }) => [
+  const rows = points.map(({ id, completed, bytes, newBytes, recipients, keys, unfinished, side, applications }) => [
     `${id}`,
     completed.replace(/\.\d+Z$/, 'Z'),
     formatBytesCompact(bytes),
@@ -75,13 +76,16 @@ async function list(history: History, { at }: BackupsOptions, context: CliContex
     recipients.length > 0 ? 'yes' : 'no',
     keys === null ? 'unknown' : `${totalKeys(keys)}`,
     [
-      keysText(keys ?? {}),
-      ...unfinished.map((database) => `db${database}=LOADING`),
+      keysText(keys ?? {}, applications),
+      ...unfinished.map((database) => `${labelOf(applications, database)}=LOADING`),
       side === null ? '' : SIDE_NOTES[side],
     ]
       .join(' ')
       .trim(),
   ]);
+  const names = new Set(points.flatMap(({ applications }) => applications.map(({ name }) => name)));
+  if (names.size > 0 && !context.report.json)
+    context.report.note(`memdb: db0 includes the main store of each application: ${[...names].join(', ')}`);
   for (const { damage } of damaged) context.report.note(`memdb: ${damage}`);
   for (const warning of history.warnings) context.report.note(`memdb: warning: ${warning}`);
   if (damaged.length > 0) context.exitCode = ExitCode.failed;
@@ -104,18 +108,35 @@ function pointJson(
   earlier: ReadonlyMap<string, number>,
   side: Side,
 ) {
-  const { id, cluster, epoch, begun, completed, recipients, unfinished = [] } = point;
+  const { id, cluster, epoch, begun, completed, recipients, unfinished = [], applications = [] } = point;
   let [bytes, newBytes] = [0, 0];
   for (const { object, storedBytes } of partsOf(point)) {
     bytes += storedBytes;
     if (!earlier.has(object)) newBytes += storedBytes;
   }
-  return { id, cluster, epoch, side, begun, completed, bytes, newBytes, recipients, keys: keys ?? null, unfinished };
+  return {
+    id,
+    cluster,
+    epoch,
+    side,
+    begun,
+    completed,
+    bytes,
+    newBytes,
+    recipients,
+    keys: keys ?? null,
+    unfinished,
+    applications,
+  };
 }
 
-function keysText(keys: KeysByDatabase): string {
+function labelOf(applications: DatabaseOwners, database: number): string {
+  return ownedAs(applications, database) ? databaseName(applications, database) : `db${database}`;
+}
+
+function keysText(keys: KeysByDatabase, applications: DatabaseOwners): string {
   return Object.entries(keys)
-    .map(([database, count]) => `db${database}=${count}`)
+    .map(([database, count]) => `${labelOf(applications, Number(database))}=${count}`)
     .join(' ');
 }
 
@@ -148,7 +169,8 @@ async function verify(history: History, options: BackupsOptions, context: CliCon
     async (backup) => new BackupContents(backup, counting),
   );
   const { keys, databases, counters, torn } = contents.counts;
-  for (const key of contents.torn) report.note(`memdb: in a restore, ${describeTorn(key)}`);
+  const applications = contents.logs.topology?.applications?.all;
+  for (const key of contents.torn) report.note(`memdb: in a restore, ${describeTorn(key, applications)}`);
   const { damage } = contents.logs;
   if (damage !== undefined) {
     const loss = damage.lossIn(undefined);
@@ -164,7 +186,7 @@ async function verify(history: History, options: BackupsOptions, context: CliCon
   for (const shortfall of shortfalls) report.note(`memdb: ${shortfall}`);
   const isWhole = torn + shortfalls.length === 0;
   if (!isWhole) context.exitCode = ExitCode.failed;
-  const counts = `${keys} keys${keys === 0 ? '' : ` (${keysText(databases)})`} and ${counters} counters`;
+  const counts = `${keys} keys${keys === 0 ? '' : ` (${keysText(databases, applications)})`} and ${counters} counters`;
   report.result(
     {
       ...document,

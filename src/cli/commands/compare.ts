@@ -1,12 +1,16 @@
 import type { Command } from 'commander';
-import { compareKeys } from '../../migrate/compare/compare-keys.js';
+import { compareFile } from '../../migrate/compare/compare-file.js';
+import { type CompareOptions, compareKeys } from '../../migrate/compare/compare-keys.js';
+import { readFile } from '../../migrate/files/read-file.js';
 import { placeOf } from '../../migrate/key-address.js';
 import { countWithNoun } from '../../migrate/omissions.js';
+import { Selection } from '../../migrate/selection.js';
 import { RedisSource } from '../../migrate/source/redis-source.js';
 import { ExitCode } from '../../terminal/cli-error.js';
 import { bytesField, showValue } from '../../terminal/value-text.js';
 import { addDataOptions, withClient } from '../cluster/connection.js';
-import { ownRange } from '../cluster/own-rights.js';
+import { hasKeys } from '../cluster/other-places.js';
+import { Place } from '../cluster/place.js';
 import { callOfCluster } from '../cluster/server-call.js';
 import { type CliContext, makeProgressPrinter } from '../context/cli-context.js';
 import {
@@ -17,33 +21,50 @@ import {
   URL_OF_SOURCE,
 } from './source-options.js';
 
-/** `memdb compare --with redis://HOST`: a line for each key that differs. */
+interface CompareCommandOptions extends SourceOptions {
+  readonly with?: string;
+  readonly encoding?: string;
+}
+
+/** `memdb compare FILE`, `memdb compare --with redis://HOST`: a line for each key that differs. */
 export function registerCompare(program: Command, context: CliContext): void {
   const command = program
     .command('compare')
     .description(
-      'compare keys, values and expiries with those of a running Redis or Valkey; exits with 3 if any differ',
+      'compare keys, values and expiries with those of a file, or of a running Redis or Valkey; exits with 3 if any differ',
     )
-    .requiredOption('--with <url>', URL_OF_SOURCE);
+    .argument('[file]', 'what memdb import takes, such as the export of another application; - reads standard input')
+    .option('--with <url>', `read a running server instead: ${URL_OF_SOURCE}`)
+    .option('--encoding <name>', 'of a file that is not UTF-8, such as windows-1252');
   addDataOptions(addSourceOptions(command), { timeout: '10s' }).action(
-    async (options: SourceOptions & { readonly with: string }) => {
+    async (file: string | undefined, options: CompareCommandOptions) => {
+      if ((file === undefined) === (options.with === undefined))
+        command.error('error: give either a file (- for standard input) or --with redis://HOST');
       const { io, report } = context;
-      const server = redisSourceOptions(options.with, options, context);
+      const path = file ?? (options.with as string);
+      const isFile = file !== undefined || path === '-' || (!path.includes('://') && io.isFile(path));
+      const server = isFile ? undefined : redisSourceOptions(path, options, context);
+      const chosen = server?.selection ?? new Selection({ ...options, source: options.fromDatabase });
       const showProgress = makeProgressPrinter(context);
       await withClient(context, options, async (client) => {
-        const range = await ownRange(client);
-        const redis = { ...server, selection: server.selection.within(range) };
-        const source = await RedisSource.open(redis);
+        const place = await Place.of(client);
+        const selection = chosen.within(place.range, place.application);
+        const source = server && (await RedisSource.open({ ...server, selection }));
+        if (place.isMainStore && isFile && selection.hasAllDatabases) selection.includeMainStore();
+        if (place.isMainStore && !isFile && (await hasKeys(place, options.prefix)))
+          report.note(
+            `memdb: ${place.text} is not compared, since Redis has no such store. Compare an export for that`,
+          );
+        const nowMs = (): number => io.nowMs();
         let [count, changing] = [0, 0];
         report.beginList('differences');
-        const keys = await compareKeys({
+        const comparing: Omit<CompareOptions, 'source'> = {
           client,
-          source,
-          selection: redis.selection,
+          selection,
           call: callOfCluster(client, context),
           skipsOtherTypes: options.skipOtherTypes === true,
           timeoutMs: options.timeout ?? TIMEOUT_MS,
-          nowMs: redis.nowMs,
+          nowMs,
           pause: (milliseconds) => io.pause(milliseconds),
           onProgress: (compared) => showProgress(`${countWithNoun(compared, 'key')} so far`),
           onDifference: (subject, difference, isChanging) => {
@@ -52,11 +73,17 @@ export function registerCompare(program: Command, context: CliContext): void {
             if (typeof subject === 'string')
               return report.listItem({ subject, difference }, `${subject}: ${difference}\n`);
             const { database: stored, name } = placeOf(subject);
-            const database = range.numberOf(stored);
-            const text = `database ${database}, key ${showValue(name, Number.POSITIVE_INFINITY)}: ${isChanging ? 'it keeps changing; ' : ''}${difference}\n`;
-            report.listItem({ database, ...bytesField('key', name), difference, changing: isChanging }, text);
+            const { isMainStore, number, document } = place.at(stored);
+            const text = `${isMainStore ? 'main store' : `database ${number}`}, key ${showValue(name, Number.POSITIVE_INFINITY)}: ${isChanging ? 'it keeps changing; ' : ''}${difference}\n`;
+            report.listItem({ ...document, ...bytesField('key', name), difference, changing: isChanging }, text);
           },
-        });
+        };
+        const keys = await (source === undefined
+          ? compareFile(
+              comparing,
+              readFile(io.readChunks(path), { path, encoding: options.encoding, nowMs, selection }),
+            )
+          : compareKeys({ ...comparing, source }));
         report.endList({ count, changing, keys, complete: true });
         const advice =
           changing === 0 ? '' : `; ${changing} kept changing, so compare again when the writers stand still`;

@@ -1,18 +1,23 @@
 import type { Conflict, ConflictVersion } from '@memdb/client';
-import { MemDbError } from '@memdb/protocol';
+import { byteText, MemDbError } from '@memdb/protocol';
 import type { Command } from 'commander';
+import { placeOf } from '../../migrate/key-address.js';
 import type { JsonValue } from '../../terminal/json-value.js';
 import { bytesField, showValue } from '../../terminal/value-text.js';
-import { addDataOptions, callOptions, type DataOptions, withAdmin } from '../cluster/connection.js';
+import { addDataOptions, callOptions, withAdmin } from '../cluster/connection.js';
+import type { PlaceOptions } from '../cluster/place.js';
+import { ReportFilter } from '../cluster/report-filter.js';
 import type { CliContext } from '../context/cli-context.js';
+import { addFilterOptions } from './database-option.js';
 
 /** `memdb conflicts`: writes that were overwritten by a concurrent write. */
 export function registerConflicts(program: Command, context: CliContext): void {
   const command = program
     .command('conflicts')
     .description('print the writes that lost to one that had not seen them, the newest first (needs the admin key)');
-  addDataOptions(command).action(async (options: DataOptions) => {
+  addDataOptions(addFilterOptions(command)).action(async (options: PlaceOptions) => {
     await withAdmin(context, options, async (client) => {
+      const filter = await ReportFilter.of(client, options);
       const lists = await Promise.all(
         (client.topology?.nodes ?? []).map(async ({ number }) => {
           try {
@@ -28,7 +33,10 @@ export function registerConflicts(program: Command, context: CliContext): void {
       const answered = lists.filter((list) => list !== undefined);
       const since = answered.flatMap(({ sinceMs }) => (sinceMs === undefined ? [] : [sinceMs]));
       const sinceMs = since.length === 0 ? undefined : Math.max(...since);
-      const conflicts = answered.flatMap((list) => list.conflicts).sort((a, b) => b.atMs - a.atMs);
+      const conflicts = answered
+        .flatMap((list) => list.conflicts)
+        .flatMap((one) => chosen(one, filter))
+        .sort((a, b) => b.atMs - a.atMs);
       const text = conflicts.map(conflictText).join('');
       const document = {
         sinceMs,
@@ -39,6 +47,15 @@ export function registerConflicts(program: Command, context: CliContext): void {
       context.report.result(document, `${text === '' ? 'no conflicts that a node remembers\n' : text}${reach}`);
     });
   });
+}
+
+function chosen(conflict: Conflict, filter: ReportFilter): Conflict[] {
+  const { key } = conflict;
+  const { database } = placeOf({ key });
+  const prefix = filter.prefixIn(database);
+  return filter.hasDatabase(database) && byteText(key).startsWith(prefix)
+    ? [{ ...conflict, key: key.subarray(prefix.length) }]
+    : [];
 }
 
 function conflictDocument({ atMs, key, winner, loser }: Conflict): JsonValue {

@@ -5,10 +5,13 @@ import { CliError, ExitCode } from '../../terminal/cli-error.js';
 import { textTable } from '../../terminal/text-table.js';
 import { addDataOptions, callOptions, type DataOptions, withAdmin } from '../cluster/connection.js';
 import { findNode, NODE_ARGUMENT_HELP } from '../cluster/nodes.js';
+import type { PlaceOptions } from '../cluster/place.js';
+import { ReportFilter } from '../cluster/report-filter.js';
 import type { CliContext } from '../context/cli-context.js';
+import { addFilterOptions } from './database-option.js';
 import { noteMissing } from './report-text.js';
 
-interface ConnectionsOptions extends DataOptions {
+interface ConnectionsOptions extends PlaceOptions {
   readonly key?: string;
 }
 
@@ -24,12 +27,21 @@ export function registerConnections(program: Command, context: CliContext): void
     .command('connections')
     .description('print who is connected to the nodes (needs the admin key)')
     .option('--key <id>', 'only the connections of this client key');
-  addDataOptions(command).action(async (options: ConnectionsOptions) => {
+  addDataOptions(addFilterOptions(command)).action(async (options: ConnectionsOptions) => {
     await withAdmin(context, options, async (client) => {
+      const filter = await ReportFilter.of(client, options);
       const { connections: all, missing } = await clusterConnections(client, callOptions(options));
-      const connections = all.filter(({ clientKey }) => clientKey === (options.key ?? clientKey));
+      const connections = all.filter(
+        ({ clientKey, database }) =>
+          clientKey === (options.key ?? clientKey) &&
+          filter.hasClientKey(clientKey) &&
+          filter.hasDatabase(database ?? 0),
+      );
       noteMissing(context.report, missing);
-      context.report.result({ connections, missing }, textTable([COLUMNS, ...connections.map(connectionCells)]));
+      context.report.result(
+        { connections: filter.documents(connections), missing },
+        textTable([COLUMNS, ...connections.map((one) => connectionCells(one, filter))]),
+      );
     });
   });
 }
@@ -72,8 +84,9 @@ async function nodeOfConnection(
   throw new CliError('usage', ExitCode.usage, message);
 }
 
-function connectionCells(connection: OpenConnection): string[] {
-  const { clientKey, address, node, protocol, database, requests, lastOperation, state, clientName } = connection;
+function connectionCells(connection: OpenConnection, filter: ReportFilter): string[] {
+  const { clientKey, address, node, protocol, requests, lastOperation, state, clientName } = connection;
+  const database = connection.database === undefined ? undefined : filter.nameOf(connection.database);
   const [age, idle] = [connection.ageMs, connection.idleMs].map((ms) => `${Math.floor(ms / 1000)}s`);
   const cells = [clientKey, address, node, protocol, database, age, idle, requests, lastOperation, state, clientName];
   return cells.map((cell) => `${cell ?? ''}` || '-');

@@ -1,7 +1,10 @@
 import { parseExpiresAtMs } from '@memdb/protocol';
 import { Argument, type Command, InvalidArgumentError } from 'commander';
 import { addDataOptions, callOptions, type DataOptions, withClient } from '../cluster/connection.js';
+import { noteKeyElsewhere } from '../cluster/other-places.js';
+import { withPlace } from '../cluster/place.js';
 import type { CliContext } from '../context/cli-context.js';
+import { addMainStoreOptions } from './database-option.js';
 import { parseTtl } from './single-key.js';
 
 interface AddOrSubtractOptions extends DataOptions {
@@ -14,22 +17,28 @@ interface AddOrSubtractOptions extends DataOptions {
 export function registerCounterCommand(program: Command, context: CliContext): void {
   const counter = program.command('counter').description('read, add to or delete a counter');
   const get = counter.command('get').description('print the value of a counter').argument('<name>');
-  addDataOptions(get, { consistency: 'quorum' }).action(async (name: string, options: DataOptions) => {
-    await withClient(context, options, async (client) => {
-      const value = await client.counter(name).get(callOptions(options));
-      context.report.result({ counter: name, value: `${value}` }, `${value}\n`);
-    });
-  });
+  addDataOptions(addMainStoreOptions(get, 'counters'), { consistency: 'quorum' }).action(
+    async (name: string, options: DataOptions) => {
+      await withPlace(context, options, async (place) => {
+        const value = await place.client.counter(name).get(callOptions(options));
+        // Redis clients count in keys, with INCR.
+        const elsewhere = value === 0n && (await noteKeyElsewhere(context, place, name, { command: 'memdb get' }));
+        context.report.result({ counter: name, value: `${value}`, ...elsewhere }, `${value}\n`);
+      });
+    },
+  );
   registerAddOrSubtract(counter, context, 'add', 'add to a counter');
   registerAddOrSubtract(counter, context, 'subtract', 'subtract from a counter');
   const remove = counter.command('delete').description('remove all adds of a counter').argument('<name>');
-  addDataOptions(remove, { consistency: 'quorum' }).action(async (name: string, options: DataOptions) => {
-    context.mayWrite = true;
-    await withClient(context, options, async (client) => {
-      await client.counter(name).delete(callOptions(options));
-      context.report.result({ counter: name, deleted: true }, 'deleted\n');
-    });
-  });
+  addDataOptions(addMainStoreOptions(remove, 'counters'), { consistency: 'quorum' }).action(
+    async (name: string, options: DataOptions) => {
+      context.mayWrite = true;
+      await withClient(context, options, async (client) => {
+        await client.counter(name).delete(callOptions(options));
+        context.report.result({ counter: name, deleted: true }, 'deleted\n');
+      });
+    },
+  );
 }
 
 function registerAddOrSubtract(
@@ -47,7 +56,7 @@ function registerAddOrSubtract(
     .option('--ttl <time>', 'it counts for this long: 10s, 5m, 2h, 7d', parseTtl)
     .option('--expires-at <time>', 'it counts until then, such as 2027-01-31T12:00:00Z', parseExpiry)
     .option('--serial', 'exactly once, and print the new value: the same as --consistency serial');
-  addDataOptions(command, { consistency: 'one' }).action(
+  addDataOptions(addMainStoreOptions(command, 'counters'), { consistency: 'one' }).action(
     async (name: string, amount: bigint, options: AddOrSubtractOptions) => {
       context.mayWrite = true;
       await withClient(context, options, async (client) => {

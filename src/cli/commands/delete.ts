@@ -1,16 +1,15 @@
-import type { Client } from '@memdb/client';
 import { deleteKeys } from '@memdb/client/tools';
 import type { Command } from 'commander';
 import { withRetries } from '../../migrate/target/attempt.js';
 import { pagesOfDatabase } from '../../migrate/target/scan-database.js';
-import { addDataOptions, callOptions, type DataOptions, withClient } from '../cluster/connection.js';
-import { ownDatabase } from '../cluster/own-rights.js';
+import { addDataOptions, callOptions, withClient } from '../cluster/connection.js';
+import { noteKeyElsewhere, noteKeysElsewhere } from '../cluster/other-places.js';
+import { Place, type PlaceOptions } from '../cluster/place.js';
 import { type CliContext, confirm, makeProgressPrinter } from '../context/cli-context.js';
-import { databaseOption } from './database-option.js';
+import { addPlaceOptions } from './database-option.js';
 
-interface DeleteOptions extends DataOptions {
+interface DeleteOptions extends PlaceOptions {
   readonly prefix?: string;
-  readonly database?: number;
   readonly dryRun?: boolean;
   readonly yes?: boolean;
 }
@@ -24,43 +23,44 @@ export function registerDelete(program: Command, context: CliContext): void {
     .description('delete a key, or all keys with a prefix after a count and a confirmation')
     .argument('[key]')
     .option('--prefix <text>', 'all keys that begin so')
-    .addOption(databaseOption('in this Redis database (default: 0)'))
     .option('--dry-run', 'with --prefix: only count the keys')
     .option('--yes', 'with --prefix: do not ask');
-  addDataOptions(command, { consistency: 'quorum' }).action(async (key: string | undefined, options: DeleteOptions) => {
-    const { prefix, database } = options;
-    if ((key === undefined) === (prefix === undefined)) command.error('error: delete takes either KEY or --prefix');
-    if (prefix === '') command.error('error: the prefix is empty; to delete all keys, run memdb redis FLUSHDB');
-    if (key !== undefined && options.dryRun === true) command.error('error: --dry-run needs --prefix');
-    await withClient(context, options, async (client) => {
-      if (key === undefined) return deletePrefix(client, prefix as string, options, context);
-      const stored = await ownDatabase(client, database);
-      context.mayWrite = true;
-      await deleteKeys(client, stored, [Buffer.from(key)], callOptions(options));
-      context.report.result({ key, deleted: true }, 'deleted\n');
-    });
-  });
+  addDataOptions(addPlaceOptions(command), { consistency: 'quorum' }).action(
+    async (key: string | undefined, options: DeleteOptions) => {
+      const { prefix, database } = options;
+      if ((key === undefined) === (prefix === undefined)) command.error('error: delete takes either KEY or --prefix');
+      if (prefix === '') command.error('error: the prefix is empty; to delete all keys, run memdb redis FLUSHDB');
+      if (key !== undefined && options.dryRun === true) command.error('error: --dry-run needs --prefix');
+      await withClient(context, options, async (client) => {
+        const place = await Place.of(client, database);
+        if (key === undefined) return deletePrefix(place, prefix as string, options, context);
+        context.mayWrite = true;
+        await deleteKeys(client, place.database, [Buffer.from(key)], callOptions(options));
+        const elsewhere = await noteKeyElsewhere(context, place, key, { isWrite: true });
+        context.report.result({ key, deleted: true, ...elsewhere }, 'deleted\n');
+      });
+    },
+  );
 }
 
-async function deletePrefix(
-  client: Client,
-  prefix: string,
-  options: DeleteOptions,
-  context: CliContext,
-): Promise<void> {
+async function deletePrefix(place: Place, prefix: string, options: DeleteOptions, context: CliContext): Promise<void> {
   const { database = 0, timeout = TIMEOUT_MS, dryRun = false, yes = false } = options;
-  const stored = await ownDatabase(client, options.database);
+  const { client, database: stored } = place;
   const pages = (): AsyncIterable<readonly Uint8Array[]> => pagesOfDatabase(client, stored, prefix, timeout);
   const progress = makeProgressPrinter(context);
   const keysText = (count: number): string =>
-    `${count} ${count === 1 ? 'key' : 'keys'} with the prefix ${JSON.stringify(prefix)}${options.app !== undefined && stored === 0 ? '' : ` in database ${database}`}`;
+    `${count} ${count === 1 ? 'key' : 'keys'} with the prefix ${JSON.stringify(prefix)} in ${place.text}`;
   let counted = 0;
   for await (const names of pages()) {
     counted += names.length;
     progress(`counted ${counted} keys so far`);
   }
+  const elsewhere = (counted === 0 || place.isMainStore) && (await noteKeysElsewhere(context, place, prefix));
   if (dryRun || counted === 0) {
-    context.report.result({ prefix, database, counted, deleted: 0 }, `${keysText(counted)}; nothing was deleted\n`);
+    context.report.result(
+      { prefix, database, counted, deleted: 0, ...elsewhere },
+      `${keysText(counted)}; nothing was deleted\n`,
+    );
     return;
   }
   await confirm(`Delete ${keysText(counted)}?`, yes, context);
@@ -72,5 +72,5 @@ async function deletePrefix(
     deleted += names.length;
     progress(`deleted ${deleted} of ${counted} keys`);
   }
-  context.report.result({ prefix, database, counted, deleted }, `deleted ${keysText(deleted)}\n`);
+  context.report.result({ prefix, database, counted, deleted, ...elsewhere }, `deleted ${keysText(deleted)}\n`);
 }

@@ -4,13 +4,7 @@ import type { CounterValue } from '../../backup/counter-totals.js';
 import type { Entry } from '../../migrate/entry.js';
 import { exportRdb, RDB_READERS } from '../../migrate/files/export-rdb.js';
 import { entryToJson } from '../../migrate/files/json-lines.js';
-import {
-  addressIn,
-  atomicDatabaseOfRoot,
-  type KeyAddress,
-  placeOf,
-  requireDatabase,
-} from '../../migrate/key-address.js';
+import { addressIn, atomicDatabaseOfRoot, type KeyAddress, placeOf } from '../../migrate/key-address.js';
 import { featuresOf } from '../../migrate/known-commands.js';
 import { listLibraries } from '../../migrate/libraries.js';
 import { countWithNoun } from '../../migrate/omissions.js';
@@ -24,14 +18,16 @@ import type { DatabaseRange } from '../../model/database-range.js';
 import { CliError, ExitCode } from '../../terminal/cli-error.js';
 import { showValue } from '../../terminal/value-text.js';
 import { addDataOptions, type DataOptions, withClient } from '../cluster/connection.js';
-import { ownDatabase, ownRange } from '../cluster/own-rights.js';
+import { hasKeys, noteKeysElsewhere } from '../cluster/other-places.js';
+import { Place } from '../cluster/place.js';
 import { callOfCluster } from '../cluster/server-call.js';
 import type { CliContext } from '../context/cli-context.js';
-import { databaseOption } from './database-option.js';
+import { addFilterOptions } from './database-option.js';
 
 interface ExportOptions extends DataOptions {
   readonly prefix?: string;
   readonly database?: number;
+  readonly store?: 'main' | 'redis';
   readonly counter?: readonly string[];
   readonly format: 'jsonl' | 'rdb';
   readonly for?: keyof typeof RDB_READERS;
@@ -52,7 +48,12 @@ export function registerExport(program: Command, context: CliContext): void {
       'print keys and counters with their values as JSON Lines, for `memdb import`; to a file: memdb export > keys.jsonl',
     )
     .option('--prefix <text>', 'only keys and counters that begin so')
-    .addOption(databaseOption('only the keys of this Redis database, and no counters'))
+    .addOption(
+      new Option('--store <name>', 'only this store of the application; its counters are in main').choices([
+        'main',
+        'redis',
+      ]),
+    )
     .option('--counter <name...>', 'export only these counters, regardless of --prefix')
     .addOption(
       new Option('--format <name>', 'rdb: a file that Redis and Valkey start from')
@@ -65,22 +66,34 @@ export function registerExport(program: Command, context: CliContext): void {
       ),
     )
     .option('--merge', 'in an RDB file, join the databases N and N + 16 if no key is in both');
-  addDataOptions(command, { timeout: '10s' }).action(async (options: ExportOptions) => {
+  addDataOptions(addFilterOptions(command), { timeout: '10s' }).action(async (options: ExportOptions) => {
     const problem = usageProblem(options, context);
     if (problem !== undefined) throw new CliError('usage', ExitCode.usage, problem);
     await withClient(context, options, async (client) => {
-      const range = await ownRange(client);
-      if (options.database !== undefined) requireDatabase(range, options.database);
-      if (options.database === undefined && !range.isAll && (await ownDatabase(client, undefined)) === 0)
-        context.report.note(
-          "memdb: this is the application's Redis, and its counters. For its other keys, export with --prefix NAME: and without --app",
-        );
-      const reading = { client, range, timeoutMs: options.timeout ?? TIMEOUT_MS, nowMs: () => context.io.nowMs() };
+      const place = await Place.of(client, options.database);
+      if (options.store !== undefined && place.application === undefined)
+        throw new CliError('usage', ExitCode.usage, 'only an application has two stores, so --store needs --app');
+      const { range } = place;
+      const databases = chosenDatabases(place, options);
+      const reading = {
+        client,
+        range,
+        databases,
+        timeoutMs: options.timeout ?? TIMEOUT_MS,
+        nowMs: () => context.io.nowMs(),
+      };
       const onIncomplete: OnIncomplete = (subject, reason) => {
         context.report.note(`memdb: ${subject}: ${reason}`);
         context.exitCode = ExitCode.failed;
       };
       await (options.format === 'rdb' ? printRdb : printJsonLines)(context, reading, options, onIncomplete);
+      if (place.isMainStore && options.format === 'rdb' && !options.store && (await hasKeys(place, options.prefix)))
+        onIncomplete(
+          place.text,
+          'left out, since an RDB file holds one store. Choose that with --store redis or --store main, or export both without --format rdb',
+        );
+      if (place.application !== undefined && options.database !== undefined && !(await hasKeys(place, options.prefix)))
+        await noteKeysElsewhere(context, place, options.prefix);
     });
   });
 }
@@ -88,11 +101,22 @@ export function registerExport(program: Command, context: CliContext): void {
 interface ExportReading extends ReadOptions {
   /** An export has the numbers that its access key gives these databases. */
   readonly range: DatabaseRange;
+  /** The cluster's numbers of those to export; undefined for all. */
+  readonly databases: readonly number[] | undefined;
+}
+
+function chosenDatabases(place: Place, { database, store, format }: ExportOptions): number[] | undefined {
+  if (database !== undefined || store === 'main') return [place.database];
+  if (place.range.isAll) return undefined;
+  const hasMainStore = place.isMainStore && store === undefined && format !== 'rdb';
+  return [...place.range.databases, ...(hasMainStore ? [place.database] : [])];
 }
 
 type OnIncomplete = (subject: string, reason: string) => void;
 
 function usageProblem(options: ExportOptions, { io, report }: CliContext): string | undefined {
+  if (options.store === 'main' && options.database !== undefined)
+    return 'the main store has no databases: leave out --database';
   if (options.format !== 'rdb') return options.for || options.merge ? '--for and --merge need --format rdb' : undefined;
   if (options.counter !== undefined) return 'an RDB file holds no counters: export them without --format rdb';
   return io.outputIsTerminal || report.json
@@ -109,7 +133,7 @@ async function printJsonLines(
   onIncomplete: OnIncomplete,
 ): Promise<void> {
   const { io, report } = context;
-  const isAll = options.database === undefined && options.prefix === undefined;
+  const isAll = options.database === undefined && options.prefix === undefined && options.store !== 'main';
   report.beginList('entries');
   let count = 0;
   for await (const entry of entriesOf(
@@ -135,7 +159,7 @@ async function printRdb(
   const { database, prefix = '' } = options;
   await exportRdb({
     ...reading,
-    addresses: keysToExport(reading, database, prefix),
+    addresses: keysToExport(reading, prefix),
     libraries: await librariesOf(context, reading, onIncomplete),
     isOneDatabase: database !== undefined,
     merges: options.merge === true,
@@ -147,7 +171,7 @@ async function printRdb(
     onIncomplete: (subject, reason) =>
       onIncomplete(typeof subject === 'string' ? subject : describeAddress(subject), reason),
   });
-  if (database !== undefined) return;
+  if (database !== undefined || options.store === 'redis') return;
   const names: string[] = [];
   let count = 0;
   for await (const { name } of countersOf(reading, prefix, onIncomplete))
@@ -171,7 +195,7 @@ async function librariesOf(
 
 async function* entriesOf(
   reading: ExportReading,
-  { prefix = '', database, counter }: ExportOptions,
+  { prefix = '', database, store, counter }: ExportOptions,
   libraries: readonly string[],
   onIncomplete: OnIncomplete,
 ): AsyncGenerator<Entry, void, undefined> {
@@ -181,7 +205,7 @@ async function* entriesOf(
     const parts = await counterParts(client, name, timeoutMs);
     yield* entriesOfCounter({ name, parts: parts.size === 0 ? parts.set(0, 0n) : parts });
   }
-  for await (const [address, found] of openKeys(reading, keysToExport(reading, database, prefix))) {
+  for await (const [address, found] of openKeys(reading, keysToExport(reading, prefix))) {
     try {
       if (found instanceof CollectionError) throw found;
       if (found?.kind === 'opened') yield* found.parts;
@@ -191,22 +215,20 @@ async function* entriesOf(
       onIncomplete(describeAddress(address), error.message);
     }
   }
-  if (counter === undefined && database === undefined)
+  if (counter === undefined && database === undefined && store !== 'redis')
     for await (const found of countersOf(reading, prefix, onIncomplete)) yield* entriesOfCounter(found);
 }
 
-/** The keys of one database, or of all. The keys of an atomic database stand in the place of its root key. */
+/** The keys of some databases, or of all. The keys of an atomic database stand in the place of its root key. */
 async function* keysToExport(
-  { client, range, timeoutMs }: ExportReading,
-  number: number | undefined,
+  { client, databases, timeoutMs }: ExportReading,
   prefix: string,
 ): AsyncGenerator<KeyAddress, void, undefined> {
   async function* keysOf(database: number, start: string): AsyncGenerator<KeyAddress, void, undefined> {
     for await (const name of scanDatabase(client, database, start, timeoutMs)) yield addressIn(database, name);
   }
-  if (number !== undefined || !range.isAll) {
-    for (const database of number === undefined ? range.databases : [requireDatabase(range, number)])
-      yield* keysOf(database, prefix);
+  if (databases !== undefined) {
+    for (const database of databases) yield* keysOf(database, prefix);
     return;
   }
   for await (const key of client.keysBytes({ timeoutMs, prefix })) {

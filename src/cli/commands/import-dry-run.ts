@@ -7,11 +7,13 @@ import { Survey } from '../../migrate/survey/survey.js';
 import { surveyReport } from '../../migrate/survey/survey-report.js';
 import { readSizeLimits } from '../../migrate/target/size-limits.js';
 import { FORMAT_HIGHEST } from '../../model/cluster-format.js';
+import { PARTITIONED_DATABASES } from '../../model/database-prefix.js';
 import { DatabaseRange } from '../../model/database-range.js';
 import type { SizeLimits } from '../../model/long-commands.js';
+import { ATOMIC_COUNT_MAX } from '../../model/rights.js';
 import { CliError } from '../../terminal/cli-error.js';
 import { withClient } from '../cluster/connection.js';
-import { ownRange } from '../cluster/own-rights.js';
+import { Place } from '../cluster/place.js';
 import type { CliContext } from '../context/cli-context.js';
 import { type SourceOptions, TIMEOUT_MS } from './source-options.js';
 
@@ -22,13 +24,19 @@ export const DEFAULT_LIMITS: SizeLimits = { keyBytes: 4096, valueBytes: 8 * 2 **
 export async function runDryRun(
   context: CliContext,
   options: SourceOptions,
-  sourceFor: (range: DatabaseRange) => RedisSourceOptions | AsyncIterable<EntryOrRejection>,
+  sourceFor: (
+    range: DatabaseRange,
+    application: string | undefined,
+  ) => RedisSourceOptions | AsyncIterable<EntryOrRejection>,
 ): Promise<void> {
   const { report } = context;
   let [limits, format]: [SizeLimits | undefined, number] = [undefined, FORMAT_HIGHEST];
-  let range = DatabaseRange.ALL;
+  // Without a cluster, an application is taken to have the usual databases.
+  let range =
+    options.app === undefined ? DatabaseRange.ALL : new DatabaseRange(PARTITIONED_DATABASES, ATOMIC_COUNT_MAX);
+  let application = options.app;
   const ask = async (client: Client): Promise<void> => {
-    range = await ownRange(client);
+    ({ range, application } = await Place.of(client));
     limits = await readSizeLimits(client, options.timeout ?? TIMEOUT_MS);
     format = client.topology?.format ?? 0;
   };
@@ -37,7 +45,7 @@ export async function runDryRun(
   });
   if (limits === undefined) report.note('memdb: no cluster has told its limits, so the default ones are assumed');
   const survey = new Survey(limits ?? DEFAULT_LIMITS);
-  const from = sourceFor(range);
+  const from = sourceFor(range, application);
   const findings = {
     survey,
     range,

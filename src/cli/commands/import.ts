@@ -13,7 +13,8 @@ import { ImportRoom } from '../../migrate/target/import-room.js';
 import { scanSelection } from '../../migrate/target/scan-database.js';
 import { CliError, ExitCode } from '../../terminal/cli-error.js';
 import { addDataOptions, withClient } from '../cluster/connection.js';
-import { ownRange } from '../cluster/own-rights.js';
+import { hasKeys } from '../cluster/other-places.js';
+import { Place } from '../cluster/place.js';
 import { callOfCluster } from '../cluster/server-call.js';
 import { type CliContext, confirm, makeProgressPrinter } from '../context/cli-context.js';
 import {
@@ -77,19 +78,20 @@ export function registerImport(program: Command, context: CliContext): void {
         });
       if (options.dryRun) {
         const { runDryRun } = await import('./import-dry-run.js');
-        return runDryRun(context, options, (range) => {
-          const selection = chosen.within(range);
+        return runDryRun(context, options, (range, application) => {
+          const selection = chosen.within(range, application);
           return server === undefined ? entriesOfFile(selection) : { ...server, selection };
         });
       }
-      if (options.mirror) await confirm(mirrorQuestion(chosen), options.yes === true, context);
+      if (options.mirror) await confirm(mirrorQuestion(chosen, options.app), options.yes === true, context);
       context.mayWrite = true;
       await withClient(context, { ...options, needsQuorum: true }, async (client) => {
         const timeoutMs = options.timeout ?? TIMEOUT_MS;
-        const selection = chosen.within(await ownRange(client));
+        const place = await Place.of(client);
+        const selection = chosen.within(place.range, place.application);
         const redis = server && { ...server, selection };
         const warn = async (): Promise<void> => {
-          if (!options.mirror && (await hasKeys(client, selection, timeoutMs)))
+          if (!options.mirror && (await hasChosenKeys(client, selection, timeoutMs)))
             report.note(
               'memdb: warning: the target has keys, and an import removes nothing. With --mirror it removes those that the source lacks',
             );
@@ -121,6 +123,10 @@ export function registerImport(program: Command, context: CliContext): void {
         };
         const lines = redis === undefined ? entriesOfFile(selection, beforeRdb) : entriesOf(redis);
         await copy(context, client, lines, selection, room, omissions, options);
+        const isSpared =
+          options.mirror && place.isMainStore && selection.hasAllDatabases && !selection.targets.includes(0);
+        if (isSpared && (await hasKeys(place, options.prefix)))
+          report.note(`memdb: ${place.text} keeps its keys, since the source has no key of a main store`);
       });
     },
   );
@@ -140,17 +146,20 @@ async function* entriesOf(redis: RedisSourceOptions): AsyncGenerator<EntryOrReje
   yield* (await RedisSource.open(redis)).entries();
 }
 
-function mirrorQuestion({ targets, prefix }: Selection): string {
+function mirrorQuestion({ targets, prefix, hasAllDatabases }: Selection, app: string | undefined): string {
   const databases =
     targets.length === 1
       ? `database ${targets[0]}`
       : `the databases ${targets[0]} to ${targets.at(-1)}, and any other that the source has,`;
   const keys = prefix.length === 0 ? 'every key' : `every key that begins with ${JSON.stringify(`${prefix}`)}`;
-  return `Remove from ${databases} ${keys} that the source does not have?`;
+  const stores = hasAllDatabases
+    ? `${app}'s Redis store, and from its main store if the source has one,`
+    : `${databases} of ${app}'s Redis store`;
+  return `Remove from ${app === undefined ? databases : stores} ${keys} that the source does not have?`;
 }
 
 /** False also if a restricted key may not look. */
-async function hasKeys(client: Client, selection: Selection, timeoutMs: number): Promise<boolean> {
+async function hasChosenKeys(client: Client, selection: Selection, timeoutMs: number): Promise<boolean> {
   try {
     for await (const _ of scanSelection(client, selection, timeoutMs)) return true;
   } catch (error) {

@@ -1,3 +1,4 @@
+import type { ApplicationsReport } from '@memdb/protocol';
 import { type Command, InvalidArgumentError, Option } from 'commander';
 import { readGrants } from '../../config/grants.js';
 import {
@@ -9,8 +10,12 @@ import {
   keyRoles,
   withGrants,
 } from '../../config/key-ring.js';
+import { ownedAs } from '../../model/database-names.js';
+import { isAtomicDatabase } from '../../model/database-prefix.js';
+import { describeDatabases } from '../../model/database-range.js';
 import { SystemRandom } from '../../platform/process/system-random.js';
-import { CliError, ExitCode } from '../../terminal/cli-error.js';
+import { CliError, ExitCode, messageOf } from '../../terminal/cli-error.js';
+import { withClient } from '../cluster/connection.js';
 import type { CliContext } from '../context/cli-context.js';
 
 interface KeygenOptions {
@@ -23,6 +28,8 @@ interface KeygenOptions {
   readonly atomicCount?: number;
   readonly flush: boolean;
 }
+
+const TIMEOUT_MS = 2000;
 
 /** `memdb keygen --role ROLE [--id NAME]`: generates an access key and prints it as a TOML table for the keys file. */
 export function registerKeygen(program: Command, context: CliContext): void {
@@ -45,17 +52,38 @@ export function registerKeygen(program: Command, context: CliContext): void {
     )
     .option('--atomic-count <number>', 'with --atomic-from: give it fewer databases than 16', parseNumber)
     .option('--no-flush', 'deny a client key FLUSHDB, FLUSHALL and the other flushes')
-    .action(({ role, id, database, flush, ...given }: KeygenOptions) => {
+    .action(async ({ role, id, database, flush, ...given }: KeygenOptions) => {
       const grants = readGrants({ ...given, databases: database, ...(!flush && { flush }) }, role, (message) => {
         const withOptions = message.replace(/atomic_(from|count)/g, '--atomic-$1');
         throw new CliError('usage', ExitCode.usage, withOptions.replace('leave out databases', 'leave out --database'));
       });
       const key = withGrants(generateKey(role, id, new SystemRandom()), grants);
+      const { range } = key.rights ?? {};
+      const databases = range === undefined || range.isAll ? (database ?? []) : range.databases;
+      if (databases.some(isAtomicDatabase)) await warnOfApplications(databases, context);
       context.report.result(
         { id: key.id, role, secret: formatSecret(key.secret), ...key.rights?.grants },
         formatKey(key),
       );
     });
+}
+
+/** A key can be made anywhere, also before there is a cluster, so this only warns. */
+async function warnOfApplications(databases: readonly number[], context: CliContext): Promise<void> {
+  const warn = (text: string): void => context.report.note(`memdb: warning: ${text}`);
+  try {
+    const { applications } = await withClient(context, { timeout: TIMEOUT_MS }, (client) => client.admin.status());
+    if (applications === undefined) throw new Error('the nodes do not name them to this access key');
+    const { all } = applications as ApplicationsReport;
+    for (const { name, first, count } of all.filter((one) => databases.some((database) => ownedAs([one], database))))
+      warn(
+        `${name}'s Redis store has ${describeDatabases(first, count)}, so this key reaches the data of that application. Choose other databases, or let memdb app create do so`,
+      );
+  } catch (error) {
+    const why =
+      error instanceof CliError && error.code === 'no-cluster' ? 'no cluster is named in MEMDB_URL' : messageOf(error);
+    warn(`if an application has these databases, this key reaches its data. That was not checked: ${why}`);
+  }
 }
 
 function addPrefix(prefix: string, earlier: readonly string[] = []): readonly string[] {

@@ -4,17 +4,19 @@ import { type Command, Option } from 'commander';
 import { atomicDatabaseOfRoot } from '../../migrate/key-address.js';
 import { withRetries } from '../../migrate/target/attempt.js';
 import { pagesOfDatabase } from '../../migrate/target/scan-database.js';
+import { databaseFlags, databaseName } from '../../model/database-names.js';
 import { formatBytesCompact } from '../../terminal/text-table.js';
 import { asText } from '../../terminal/value-text.js';
-import { addDataOptions, callOptions, type DataOptions, withClient } from '../cluster/connection.js';
-import { ownDatabase, ownRange } from '../cluster/own-rights.js';
+import { addDataOptions, callOptions, withClient } from '../cluster/connection.js';
+import { noteKeysElsewhere } from '../cluster/other-places.js';
+import { knownApplications } from '../cluster/own-rights.js';
+import { Place, type PlaceOptions } from '../cluster/place.js';
 import type { CliContext } from '../context/cli-context.js';
-import { databaseOption } from './database-option.js';
+import { addPlaceOptions } from './database-option.js';
 import { keyText, limitOption } from './report-text.js';
 
-interface KeysOptions extends DataOptions {
+interface KeysOptions extends PlaceOptions {
   readonly prefix?: string;
-  readonly database?: number;
   readonly limit?: number;
   readonly long?: boolean;
   readonly sorted?: boolean;
@@ -34,7 +36,6 @@ export function registerKeysCommand(program: Command, context: CliContext): void
     .command('keys')
     .description('print the keys, one a line, in no particular order unless --sorted')
     .option('--prefix <text>', 'only keys that begin so')
-    .addOption(databaseOption('only the keys of this Redis database'))
     .option('--long', 'also their type, size, elements and expiry; of database 0 unless --database names another')
     .option(
       '--sorted',
@@ -47,13 +48,14 @@ export function registerKeysCommand(program: Command, context: CliContext): void
       sortedOption('--delimiter <text>', 'one folder for the keys that have this behind the prefix').conflicts('long'),
     )
     .addOption(limitOption('stop after so many'));
-  addDataOptions(command).action(async (options: KeysOptions) => {
+  addDataOptions(addPlaceOptions(command)).action(async (options: KeysOptions) => {
     await withClient(context, options, async (client) => {
-      if (options.long === true) return listWithFacts(client, options, context);
+      const place = await Place.of(client, options.database);
+      if (options.long === true) return listWithFacts(place, options, context);
       const { prefix, limit = Number.POSITIVE_INFINITY } = options;
-      const range = await ownRange(client);
-      const isOfAll = options.database === undefined && range.isAll && options.sorted !== true;
-      const database = isOfAll ? undefined : await ownDatabase(client, options.database);
+      const isOfAll = options.database === undefined && place.range.isAll && options.sorted !== true;
+      const database = isOfAll ? undefined : place.database;
+      const owners = isOfAll ? (await knownApplications(client)).all : undefined;
       const scan =
         database === undefined
           ? client.keysBytes({ ...(prefix !== undefined && { prefix }), ...callOptions(options) })
@@ -65,7 +67,9 @@ export function registerKeysCommand(program: Command, context: CliContext): void
       for await (const key of scan) {
         const atomic = database === undefined ? atomicDatabaseOfRoot(key) : undefined;
         if (atomic !== undefined) {
-          report.note(`memdb: atomic database ${atomic} is left out; list its keys with --database ${atomic}`);
+          report.note(
+            `memdb: atomic database ${databaseName(owners, atomic)} is left out; list its keys with ${databaseFlags(owners, atomic)}`,
+          );
           continue;
         }
         if (count === limit) {
@@ -75,9 +79,21 @@ export function registerKeysCommand(program: Command, context: CliContext): void
         report.listItem(asText(key) ?? { keyBase64: Buffer.from(key).toString('base64') }, Buffer.from([...key, 10]));
         if (++count % LINES_BETWEEN_DRAINS === 0) await io.outputDrained();
       }
-      report.endList({ count, complete });
+      await endList(context, place, options, count, complete);
     });
   });
+}
+
+/** A list of the whole main store could be taken for all that the application has. */
+async function endList(
+  context: CliContext,
+  place: Place,
+  { prefix }: KeysOptions,
+  count: number,
+  complete: boolean,
+): Promise<void> {
+  const mayMislead = (count === 0 && complete) || (place.isMainStore && !prefix);
+  context.report.endList({ count, complete, ...(mayMislead && (await noteKeysElsewhere(context, place, prefix))) });
 }
 
 function sortedOption(flags: string, description: string): Option {
@@ -99,9 +115,10 @@ async function* flattened<Item>(pages: AsyncIterable<readonly Item[]>): AsyncGen
   for await (const page of pages) yield* page;
 }
 
-async function listWithFacts(client: Client, options: KeysOptions, { report, io }: CliContext): Promise<void> {
+async function listWithFacts(place: Place, options: KeysOptions, context: CliContext): Promise<void> {
+  const { report, io } = context;
   const { limit = Number.POSITIVE_INFINITY, timeout = TIMEOUT_MS } = options;
-  const database = await ownDatabase(client, options.database);
+  const { client, database } = place;
   report.beginList('keys');
   let count = 0;
   let complete = true;
@@ -119,5 +136,5 @@ async function listWithFacts(client: Client, options: KeysOptions, { report, io 
     if (!complete) break;
     await io.outputDrained();
   }
-  report.endList({ count, complete });
+  await endList(context, place, options, count, complete);
 }

@@ -7,6 +7,7 @@ import { CliError, ExitCode, messageOf } from '../../terminal/cli-error.js';
 import { StopRequest } from '../../terminal/stop-request.js';
 import { addDataOptions, type DataOptions, withClient } from '../cluster/connection.js';
 import type { CliContext } from '../context/cli-context.js';
+import { addMainStoreOptions } from './database-option.js';
 
 interface LockOptions extends DataOptions {
   readonly lease: number;
@@ -34,13 +35,15 @@ export function registerLock(program: Command, context: CliContext): void {
     )
     .option('--wait <time>', 'exit with 3 if the lock is not free within this time (default: no limit)', parseTime)
     .addOption(new Option('--try', 'exit with 3 if another has the lock').conflicts('wait'));
-  addDataOptions(command).action(async (name: string, words: string[], options: LockOptions) => {
-    await withClient(context, options, async (client) => {
-      // The wait and the command each listen for signals. Without a listener between the two, Node would drop one.
-      const listener = new StopRequest();
-      await runUnderLock(context, client, name, words, options).finally(() => listener.close());
-    });
-  });
+  addDataOptions(addMainStoreOptions(command, 'locks')).action(
+    async (name: string, words: string[], options: LockOptions) => {
+      await withClient(context, options, async (client) => {
+        // The wait and the command each listen for signals. Without a listener between the two, Node would drop one.
+        const listener = new StopRequest();
+        await runUnderLock(context, client, name, words, options).finally(() => listener.close());
+      });
+    },
+  );
 }
 
 async function runUnderLock(

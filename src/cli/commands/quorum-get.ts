@@ -1,15 +1,19 @@
 import type { QuorumGetResult, ReplicaResponse, Stamp } from '@memdb/client';
 import { type Command, InvalidArgumentError } from 'commander';
-import { ExitCode } from '../../terminal/cli-error.js';
-import type { JsonValue } from '../../terminal/json-value.js';
+import { isAtomicDatabase } from '../../model/database-prefix.js';
+import { CliError, ExitCode } from '../../terminal/cli-error.js';
+import type { JsonObject } from '../../terminal/json-value.js';
 import { textTable } from '../../terminal/text-table.js';
 import { bytesField, expiryRow, showValue, valueFields } from '../../terminal/value-text.js';
-import { addDataOptions, callOptions, type DataOptions, withClient } from '../cluster/connection.js';
+import { addDataOptions, callOptions } from '../cluster/connection.js';
+import { noteKeyElsewhere } from '../cluster/other-places.js';
+import { type PlaceOptions, withPlace } from '../cluster/place.js';
 import type { CliContext } from '../context/cli-context.js';
+import { addPlaceOptions } from './database-option.js';
 
 type RequiredReplies = 'quorum' | 'all' | number;
 
-interface QuorumGetOptions extends DataOptions {
+interface QuorumGetOptions extends PlaceOptions {
   readonly replies: RequiredReplies;
 }
 
@@ -25,16 +29,22 @@ export function registerQuorumGet(program: Command, context: CliContext): void {
       parseReplies,
       'quorum' as RequiredReplies,
     );
-  addDataOptions(command).action(async (key: string, options: QuorumGetOptions) => {
-    await withClient(context, options, async (client) => {
-      const result = await client.quorumGet(key, { ...callOptions(options), replies: options.replies });
+  addDataOptions(addPlaceOptions(command)).action(async (key: string, options: QuorumGetOptions) => {
+    await withPlace(context, options, async (place) => {
+      if (isAtomicDatabase(place.database)) {
+        const message = `${place.text} is replicated as a whole, so a key has no replicas of its own: use memdb get, or memdb explain`;
+        throw new CliError('not-supported', ExitCode.failed, message);
+      }
+      const result = await place.calls.quorumGet(key, { ...callOptions(options), replies: options.replies });
       if (result.bytes === undefined) context.exitCode = ExitCode.notFound;
-      context.report.result(quorumResultJson(key, result), quorumResultTable(result));
+      const elsewhere =
+        result.bytes === undefined && (await noteKeyElsewhere(context, place, key, { command: 'memdb get' }));
+      context.report.result({ ...quorumResultJson(key, result), ...elsewhere }, quorumResultTable(result));
     });
   });
 }
 
-function quorumResultJson(key: string, result: QuorumGetResult): JsonValue {
+function quorumResultJson(key: string, result: QuorumGetResult): JsonObject {
   return {
     key,
     found: result.bytes !== undefined,

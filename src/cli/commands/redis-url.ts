@@ -1,8 +1,9 @@
 import { join } from 'node:path';
 import { type Command, Option } from 'commander';
-import { type Address, formatAddress, parseAddress } from '../../config/address.js';
+import { formatAddress, parseAddress } from '../../config/address.js';
 import { type KeyRing, parseKeys, type SharedKey } from '../../config/key-ring.js';
 import { advertisedRedisPorts } from '../../config/redis-ports.js';
+import { requireDatabase } from '../../migrate/key-address.js';
 import { rangeOf } from '../../model/rights.js';
 import { ATOMIC_DATABASE, redisUrl } from '../../provisioning/redis-url.js';
 import { redisPassword } from '../../redis/endpoint/password.js';
@@ -11,14 +12,19 @@ import type { CliIo } from '../../terminal/cli-io.js';
 import { defaultConfigFile } from '../../terminal/config-sources.js';
 import { textTable } from '../../terminal/text-table.js';
 import { asText } from '../../terminal/value-text.js';
+import { type RedisAccess, redisOfApplication } from '../cluster/application-redis.js';
 import { defaultDataDirectory, keysFileName } from '../cluster/cluster-file.js';
-import { runningDevCluster } from '../cluster/connection.js';
+import { runningDevCluster, URL_HELP } from '../cluster/connection.js';
 import { type InstalledNode, readInstalledNode } from '../cluster/installed-node.js';
 import type { CliContext } from '../context/cli-context.js';
+import { addPlaceOptions } from './database-option.js';
 
 const devKeysFile = join(defaultDataDirectory, keysFileName);
 
 interface RedisUrlOptions {
+  readonly app?: string;
+  readonly database?: number;
+  readonly url?: string;
   readonly config?: string;
   readonly keys?: string;
   readonly address?: string;
@@ -29,25 +35,14 @@ interface RedisUrlOptions {
   readonly cluster?: true;
 }
 
-/** What a client needs to connect. The URL names the first address. */
-interface RedisAccess {
-  readonly key: SharedKey;
-  readonly addresses: readonly Address[];
-  readonly tls: boolean;
-}
-
-/** What a client needs to connect through Sentinel. */
-interface SentinelAccess {
-  readonly name: string;
-  readonly sentinels: readonly Address[];
-  readonly key: SharedKey;
-  readonly tls: boolean;
-}
-
 /** `memdb redis-url`: prints the connection URL for Redis clients. */
 export function registerRedisUrl(program: Command, context: CliContext): void {
-  program
-    .command('redis-url')
+  const command = program.command('redis-url');
+  addPlaceOptions(command, {
+    app: "for this application's Redis store, with its own password and the addresses of all nodes",
+    database: 'select this database',
+  })
+    .option('--url <url>', `with --app, the cluster to ask: ${URL_HELP}`)
     .description(
       'print the URL for clients of Redis: of the development cluster that runs here, else of an installed node',
     )
@@ -67,28 +62,50 @@ export function registerRedisUrl(program: Command, context: CliContext): void {
         'print the URL for clients of Redis Cluster; --address is then that of redis.cluster_listen',
       ).conflicts('sentinel'),
     )
-    .action(({ atomic, cluster, ...options }: RedisUrlOptions) => {
-      const { io, report } = context;
-      const isOfDev = Object.keys(options).every((option) => option === 'key' || option === 'sentinel');
-      if (options.sentinel === true) {
-        const ofDev = isOfDev ? sentinelsOfDevCluster(options.key, io) : undefined;
-        printSentinels(ofDev ?? sentinelOfInstalledNode(options, context), atomic, context);
-        return;
-      }
-      const { key, addresses, tls } = cluster
-        ? ((isOfDev ? shardOfDevCluster(options.key, io) : undefined) ?? shardOfInstalledNode(options, context))
-        : ((isOfDev ? redisOfDevCluster(options.key, io) : undefined) ?? redisOfInstalledNode(options, io));
-      const database = cluster ? undefined : databaseToSelect(key, atomic);
+    .action(async (options: RedisUrlOptions) => {
+      const { report } = context;
+      const { app, cluster, sentinel } = options;
+      if (app !== undefined && (options.key ?? options.keys ?? options.config) !== undefined)
+        command.error(
+          'error: --app asks the cluster, so it takes --url and MEMDB_AUTH_KEYS_FILE in the place of --key, --keys and --config',
+        );
+      if (app === undefined && options.url !== undefined) command.error('error: --url needs --app');
+      if (cluster && options.database) command.error('error: clients of Redis Cluster have only database 0');
+      if (options.atomic && options.database !== undefined) command.error('error: give either --atomic or --database');
+      const port = sentinel ? 'sentinel' : cluster ? 'cluster' : 'data';
+      const access =
+        app === undefined ? redisOfKeysFile(options, context) : await redisOfApplication(app, port, options, context);
+      const { key, addresses, tls } = access;
+      const database = cluster ? undefined : databaseToSelect(key, options);
+      if (sentinel) return printSentinels(access, database, context);
       const url = redisUrl(key, addresses[0], tls) + (database === undefined ? '' : `/${database}`);
-      const document = { url, ...addresses[0], username: key.id, password: redisPassword(key.secret), tls };
+      const document = {
+        url,
+        ...addresses[0],
+        username: key.id,
+        password: redisPassword(key.secret),
+        tls,
+        ca: tls ? access.caFile : undefined,
+      };
       const nodes = cluster && { nodes: addresses.map((one) => ({ ...one })) };
       report.result({ ...document, ...(database !== undefined && { database }), ...nodes }, `${url}\n`);
     });
 }
 
-/** All databases of a key with `atomic_from` are atomic, and it has no database 16. */
-function databaseToSelect({ rights }: SharedKey, atomic: true | undefined): number | undefined {
-  return atomic && rangeOf(rights).isAll ? ATOMIC_DATABASE : undefined;
+function redisOfKeysFile(options: RedisUrlOptions, context: CliContext): RedisAccess {
+  const [ofDev, ofInstalled] = options.sentinel
+    ? [sentinelsOfDevCluster, sentinelOfInstalledNode]
+    : options.cluster
+      ? [shardOfDevCluster, shardOfInstalledNode]
+      : [redisOfDevCluster, redisOfInstalledNode];
+  const isOfDev = (options.config ?? options.keys ?? options.address ?? options.tls) === undefined;
+  return (isOfDev ? ofDev(options.key, context.io) : undefined) ?? ofInstalled(options, context);
+}
+
+/** All databases of an application, or of a key with `atomic_from`, are atomic, and it has no database 16. */
+function databaseToSelect({ rights }: SharedKey, { app, atomic, database }: RedisUrlOptions): number | undefined {
+  if (database !== undefined) requireDatabase(rangeOf(rights), database);
+  return atomic && app === undefined && rangeOf(rights).isAll ? ATOMIC_DATABASE : database;
 }
 
 /** Undefined if no development cluster runs. */
@@ -143,7 +160,7 @@ function devKey(keyId: string | undefined, io: CliIo): SharedKey {
 }
 
 /** The sentinels of the running development cluster; undefined if none runs. */
-function sentinelsOfDevCluster(keyId: string | undefined, io: CliIo): SentinelAccess | undefined {
+function sentinelsOfDevCluster(keyId: string | undefined, io: CliIo): RedisAccess | undefined {
   const cluster = runningDevCluster(io);
   if (cluster === undefined) return undefined;
   if (cluster.sentinel === undefined) {
@@ -152,10 +169,10 @@ function sentinelsOfDevCluster(keyId: string | undefined, io: CliIo): SentinelAc
     throw new CliError('no-redis', ExitCode.failed, message);
   }
   const { name, addresses } = cluster.sentinel;
-  return { name, sentinels: addresses.flatMap((text) => parseAddress(text) ?? []), key: devKey(keyId, io), tls: false };
+  return { name, addresses: addresses.flatMap((text) => parseAddress(text) ?? []), key: devKey(keyId, io), tls: false };
 }
 
-function sentinelOfInstalledNode(options: RedisUrlOptions, { io, report }: CliContext): SentinelAccess {
+function sentinelOfInstalledNode(options: RedisUrlOptions, { io, report }: CliContext): RedisAccess {
   const { address: given, ...others } = options;
   const { config, keys } = requireInstalledNode(others, io);
   const address = given === undefined ? advertisedRedisPorts(config).sentinel : parseAddress(given);
@@ -168,16 +185,21 @@ function sentinelOfInstalledNode(options: RedisUrlOptions, { io, report }: CliCo
   }
   report.note("memdb: give clients the other nodes' sentinels too, so that they can start while this one is down");
   const tls = options.tls ?? config.tls.certFile !== undefined;
-  return { name: config.cluster.name, sentinels: [address], key: findKey(keys, options.key), tls };
+  const key = findKey(keys, options.key);
+  if (options.key === undefined && key.rights === undefined)
+    report.note('memdb: this password reaches all data of the cluster. For that of one application, add --app NAME');
+  return { name: config.cluster.name, addresses: [address], key, tls, caFile: config.tls.caFile };
 }
 
 function printSentinels(
-  { name, sentinels, key, tls }: SentinelAccess,
-  atomic: true | undefined,
+  { name = '', addresses: sentinels, key, tls, caFile }: RedisAccess,
+  database: number | undefined,
   { report }: CliContext,
 ): void {
   const password = redisPassword(key.secret);
-  const database = databaseToSelect(key, atomic);
+  const ca = tls ? caFile : undefined;
+  if (tls && !report.json)
+    report.note('memdb: the sentinels need TLS too, which most clients set apart from that of the nodes');
   const rows = [
     ['name', name],
     ['sentinels', sentinels.map(formatAddress).join(',')],
@@ -185,6 +207,7 @@ function printSentinels(
     ['password', password],
     ['sentinel-password', password],
     ['tls', `${tls}`],
+    ...(ca === undefined ? [] : [['ca', ca]]),
     ...(database === undefined ? [] : [['database', `${database}`]]),
   ];
   const document = {
@@ -194,6 +217,7 @@ function printSentinels(
     password,
     sentinelPassword: password,
     tls,
+    ca,
     ...(database !== undefined && { database }),
   };
   report.result(document, textTable(rows));
@@ -216,7 +240,7 @@ function requireInstalledNode(options: RedisUrlOptions, io: CliIo): InstalledNod
   return installed;
 }
 
-function redisOfInstalledNode(options: RedisUrlOptions, io: CliIo): RedisAccess {
+function redisOfInstalledNode(options: RedisUrlOptions, { io }: CliContext): RedisAccess {
   const installed = requireInstalledNode(options, io);
   const { redis, tls } = installed.config;
   // `--address` has become `redis.listen`, and overrides `redis.advertise`.

@@ -14,12 +14,13 @@ import { settingCommands } from '../../backup/restore-settings.js';
 import { describeSalvageLosses } from '../../backup/salvaged-text.js';
 import { Omissions } from '../../migrate/omissions.js';
 import { readSizeLimits } from '../../migrate/target/size-limits.js';
+import { type DatabaseOwners, databaseName } from '../../model/database-names.js';
 import { CliError, ExitCode } from '../../terminal/cli-error.js';
 import { shellWord } from '../../terminal/text-table.js';
 import { addDataOptions, type DataOptions, withClient } from '../cluster/connection.js';
 import { type CliContext, makeProgressPrinter } from '../context/cli-context.js';
 import { addSourceOptions, byteProgress, openTarget, readOptionsOf, type SourceOptions } from './backup-target.js';
-import { databaseOption } from './database-option.js';
+import { addFilterOptions, databaseOption } from './database-option.js';
 
 interface RestoreOptions extends DataOptions, SourceOptions, PartOptions {
   readonly merge?: true;
@@ -37,11 +38,11 @@ export function registerRestore(program: Command, context: CliContext): void {
   const command = program
     .command('restore')
     .description('write a backup, or a part of it, into a cluster of any size; where it is empty, by default');
-  addSourceOptions(command)
-    .addOption(databaseOption('only this Redis database'))
-    .addOption(databaseOption('with --database: restore it into this one, which is of the same kind', '--as'))
+  addFilterOptions(addSourceOptions(command))
+    .addOption(
+      databaseOption('with --database: restore it into this one, which is of the same kind or application', '--as'),
+    )
     .option('--prefix <text>', 'only keys and counters that begin so')
-    .addOption(new Option('--app <name>', 'only this application').conflicts(['database', 'as', 'prefix']))
     .option('--merge', 'add the missing keys, even those deleted on purpose; also to go on after an interruption')
     .addOption(
       new Option('--overwrite', 'the values of the backup replace those of keys that exist').conflicts('merge'),
@@ -58,12 +59,13 @@ export function registerRestore(program: Command, context: CliContext): void {
 async function runRestore(options: RestoreOptions, context: CliContext): Promise<void> {
   const { io, report } = context;
   const { app } = options;
-  const part = new RestorePart(options);
+  const chosen = new RestorePart(options);
   const reading = await readOptionsOf(options.identity, context);
   const target = await openTarget(options.from, options, context);
   const history = await History.require(target);
   const point = await history.choose(options.at);
   const { id, begun, completed, salvaged } = point;
+  const part = new RestorePart({ ...options, owners: point.applications });
   if (history.hasRestorePoints && !report.json) report.note(`memdb: restore point ${id}, completed ${completed}`);
   for (const warning of history.warnings) reading.onWarning(warning);
   const oldSide = await history.oldSideIds();
@@ -74,7 +76,7 @@ async function runRestore(options: RestoreOptions, context: CliContext): Promise
   if (salvaged !== undefined) report.note(describeSalvageLosses(salvaged).join('\n'));
   const showProgress = makeProgressPrinter(context);
   const existing: ExistingKeysPolicy = options.overwrite ? 'overwrite' : options.merge ? 'merge' : 'refuse';
-  if (existing === 'merge' && !(part.isWhole && app === undefined))
+  if (existing === 'merge' && !(chosen.isWhole && app === undefined))
     report.note(
       'memdb: --merge also revives the keys that were deleted on purpose since the backup, such as finished jobs and released locks',
     );
@@ -83,7 +85,8 @@ async function runRestore(options: RestoreOptions, context: CliContext): Promise
   const omissions = new Omissions((text) => report.note(`memdb: ${text}`));
   const clock = { nowMs: () => io.nowMs(), pause: (milliseconds: number) => io.pause(milliseconds) };
   const source: BackupSource = { manifest: point, open: (work) => withLocalBackup(history, point, reading, work) };
-  const run: typeof restoreBackup = app === undefined ? restoreBackup : (...all) => restoreApplication(app, ...all);
+  const run: typeof restoreBackup =
+    app === undefined ? restoreBackup : (...all) => restoreApplication(app, ...all, options);
   const restore = async (client: Client | undefined): Promise<void> => {
     const limits = client && (await readSizeLimits(client, timeoutMs));
     const result = await run(source, {
@@ -96,10 +99,10 @@ async function runRestore(options: RestoreOptions, context: CliContext): Promise
       progressOf: (doing) => byteProgress(context, doing),
       onProgress: (restored) => showProgress(`${restored} keys`),
       onChecked: (checked) => showProgress(`checked ${checked} keys`),
-      onReserved: (databases) => {
-        if (!report.json && app === undefined)
+      onReserved: (databases, owners) => {
+        if (!report.json)
           report.note(
-            `memdb: LOADING until restored: database ${databases.join(', ')}. If you give up, FLUSHDB opens each again`,
+            `memdb: LOADING until restored: database ${databases.map((one) => databaseName(owners, one)).join(', ')}. If you give up, FLUSHDB opens each again`,
           );
       },
       onWriting: () => {
@@ -113,15 +116,17 @@ async function runRestore(options: RestoreOptions, context: CliContext): Promise
     if (shortfalls.length > 0) context.exitCode = ExitCode.failed;
     if (dryRun && !report.json && result.settings.length > 0)
       report.note(`memdb: the backup has these settings:${settingCommands(result.settings)}`);
-    if (!part.isWhole && !dryRun && result.keys + result.counters + result.torn + result.expired === 0) {
-      const message = `restore point ${id} has no ${part.describe(part.database)}. Choose another with --at; \`memdb backups --from ${shellWord(target.name)}\` shows the keys of each`;
+    if (!chosen.isWhole && !dryRun && result.keys + result.counters + result.torn + result.expired === 0) {
+      const ofApplication = options.database === undefined ? ` in the application ${app}` : ` of ${app}'s Redis store`;
+      const message = `restore point ${id} has no ${chosen.describe(chosen.database)}${app === undefined ? '' : ofApplication}. Choose another with --at; \`memdb backups --from ${shellWord(target.name)}\` shows the keys of each`;
       throw new CliError('nothing-to-restore', ExitCode.failed, message);
     }
-    if (part.isMoved && part.database === 0) report.note('memdb: counters belong to database 0, so --as restores none');
+    if (app === undefined && part.isMoved && part.database === 0)
+      report.note('memdb: counters belong to database 0, so --as restores none');
     const settings = result.settings.map((setting) => ({ ...setting }));
     report.result(
       { directory: target.name, dryRun, restorePoint: id, begun, ...result, settings, shortfalls, passes: 1 },
-      restoreResultText(target.name, dryRun, { ...result, shortfalls }),
+      restoreResultText(target.name, dryRun, { ...result, shortfalls }, part.owners),
     );
   };
   context.mayWrite = !dryRun;
@@ -130,7 +135,7 @@ async function runRestore(options: RestoreOptions, context: CliContext): Promise
     : withClient(context, { ...options, app: undefined, needsQuorum: true }, restore, 'admin'));
 }
 
-function restoreResultText(directory: string, dryRun: boolean, result: RestoreResult): string {
+function restoreResultText(directory: string, dryRun: boolean, result: RestoreResult, owners: DatabaseOwners): string {
   const { keys, written, kept, deleted, expired, torn, counters, countersWritten, countersKept } = result;
   const { missing, differing, countersDiffering, settingsWritten, shortfalls } = result;
   const left = [
@@ -140,8 +145,8 @@ function restoreResultText(directory: string, dryRun: boolean, result: RestoreRe
     ...(kept === 0 ? [] : [`${kept} keys existed and stay as they are`]),
     ...result.databasesKept.map((number) =>
       result.databasesDone.includes(number)
-        ? `atomic database ${number} was complete before the interruption`
-        : `atomic database ${number} has keys and stays as it is`,
+        ? `atomic database ${databaseName(owners, number)} was complete before the interruption`
+        : `atomic database ${databaseName(owners, number)} has keys and stays as it is`,
     ),
     ...(differing === 0 ? [] : [`${differing} keys differ from the backup`]),
     ...(countersKept === 0 ? [] : [`${countersKept} counters had a value and stay as they are`]),

@@ -4,6 +4,7 @@ import { type SalvageResult, type SalvageSource, salvageLogs } from '../../backu
 import { describeSalvageLosses } from '../../backup/salvaged-text.js';
 import { withSpool } from '../../backup/spool.js';
 import { atomicDatabaseOfRoot } from '../../migrate/key-address.js';
+import { type DatabaseOwners, databaseName } from '../../model/database-names.js';
 import { systemErrorCode } from '../../platform/disk/disk-error.js';
 import { openEncryptedScratchFile } from '../../platform/disk/encrypted-scratch-file.js';
 import { extraProcessNumbers, processDirectory } from '../../platform/disk/process-directories.js';
@@ -45,7 +46,7 @@ export function registerSalvage(program: Command, context: CliContext): void {
           openEncryptedScratchFile,
           (spool) => new BackupContents({ ...backup, spool }, { nowMs: () => io.nowMs() }),
         );
-        for (const key of torn) report.note(`memdb: damaged: ${tornText(key)}`);
+        for (const key of torn) report.note(`memdb: damaged: ${tornText(key, result.manifest.applications)}`);
         const document = { ...salvageResultJson(to, result), torn: torn.map((key) => bytesField('key', key)) };
         report.result(document, salvageResultText(to, result, torn.length));
       } finally {
@@ -87,10 +88,10 @@ function salvageResultJson(directory: string, { manifest, bytes, damage }: Salva
   };
 }
 
-function tornText(key: Uint8Array): string {
+function tornText(key: Uint8Array, owners: DatabaseOwners): string {
   const database = atomicDatabaseOfRoot(key);
   if (database === undefined) return `the collection ${showValue(key)} has lost a page`;
-  return `atomic database ${database} has lost a page, or was being restored`;
+  return `atomic database ${databaseName(owners, database)} has lost a page, or was being restored`;
 }
 
 function salvageResultText(directory: string, { manifest, bytes }: SalvageResult, torn: number): string {

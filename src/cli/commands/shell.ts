@@ -3,10 +3,12 @@ import { CliError, ExitCode } from '../../terminal/cli-error.js';
 import type { CliIo } from '../../terminal/cli-io.js';
 import { describeFailure } from '../../terminal/failure.js';
 import { findCluster, URL_HELP } from '../cluster/connection.js';
+import { type PlaceOptions, withPlace } from '../cluster/place.js';
 import type { CliContext } from '../context/cli-context.js';
 import { Report } from '../context/report.js';
 import { SharedClients } from '../shell/shared-clients.js';
 import { splitWords } from '../shell/split-words.js';
+import { addPlaceOptions } from './database-option.js';
 
 /** The commands that the shell accepts, each with the words that completion offers after it. */
 const COMMANDS: Readonly<Record<string, readonly string[]>> = {
@@ -18,6 +20,8 @@ const COMMANDS: Readonly<Record<string, readonly string[]>> = {
   'quorum-get': [],
   counter: ['get', 'add', 'subtract'],
   keys: ['--prefix', '--limit', '--long'],
+  redis: [],
+  databases: [],
   nodes: [],
   ring: [],
   status: [],
@@ -27,6 +31,8 @@ const COMMANDS: Readonly<Record<string, readonly string[]>> = {
   slow: [],
   connections: [],
 };
+/** These take neither `--app` nor `--database`. */
+const CLUSTER_COMMANDS: readonly string[] = ['nodes', 'ring', 'status'];
 const BUILTIN_COMMANDS: readonly string[] = ['help', 'exit', 'quit'];
 const HELP = `commands: ${Object.keys(COMMANDS).join(', ')}
 COMMAND --help explains one; exit, quit or Ctrl-D ends the shell
@@ -34,19 +40,21 @@ COMMAND --help explains one; exit, quit or Ctrl-D ends the shell
 
 /** `memdb shell`: runs data commands line by line, over one connection. */
 export function registerShell(program: Command, context: CliContext): void {
-  program
-    .command('shell')
+  addPlaceOptions(program.command('shell'))
     .description('take commands line by line, with history and completion, over one connection; input may be piped')
     .option('--url <url>', URL_HELP)
-    .action(async (options: { readonly url?: string }) => {
+    .action(async (options: PlaceOptions) => {
       // Fails at once if no cluster is named.
       await findCluster(options.url, context.io);
       const clients = new SharedClients(context.connect);
       const io = shellIo(context.io, options.url);
       const { inputIsTerminal } = context.io;
+      const place = [options.app, options.database].filter((part) => part !== undefined).join('/');
       try {
-        for await (const line of context.io.readLines('memdb> ', complete)) {
-          const code = await runLine(line, context, io, clients);
+        // Fails at once if there is no such place.
+        if (place !== '') await withPlace(context, options, async () => {});
+        for await (const line of context.io.readLines(place === '' ? 'memdb> ' : `memdb ${place}> `, complete)) {
+          const code = await runLine(line, options, context, io, clients);
           if (code === undefined) break;
           // With piped input, the shell exits with the code of the first line that failed.
           if (!inputIsTerminal && context.exitCode === ExitCode.done) context.exitCode = code;
@@ -60,6 +68,7 @@ export function registerShell(program: Command, context: CliContext): void {
 /** Runs one line typed into the shell. Returns its exit code, or undefined if the shell should exit. */
 async function runLine(
   line: string,
+  place: PlaceOptions,
   context: CliContext,
   io: CliIo,
   clients: SharedClients,
@@ -78,12 +87,21 @@ async function runLine(
     if (!Object.hasOwn(COMMANDS, name)) {
       throw new CliError('usage', ExitCode.usage, `the shell has no command "${word}"; help lists those it has`);
     }
-    return await run(report.json ? [name, '--json', ...rest] : [name, ...rest], io, clients.connect);
+    const words = inPlace(name, rest, place);
+    return await run(report.json ? [name, '--json', ...words] : [name, ...words], io, clients.connect);
   } catch (error) {
     const failure = describeFailure(error, context);
     new Report(io, report.json).failure(failure);
     return failure.exitCode;
   }
+}
+
+/** Gives a command's words the place of the shell. They come first, so that the options of the line win. */
+function inPlace(name: string, words: readonly string[], { app, database }: PlaceOptions): readonly string[] {
+  if (CLUSTER_COMMANDS.includes(name)) return words;
+  const ofApp = app === undefined ? [] : [`--app=${app}`];
+  if (name === 'counter') return words.length === 0 ? words : words.toSpliced(1, 0, ...ofApp);
+  return [...ofApp, ...(database === undefined ? [] : [`--database=${database}`]), ...words];
 }
 
 /** The I/O for commands run in the shell. They cannot read standard input, because it carries the next commands. */

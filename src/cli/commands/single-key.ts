@@ -1,20 +1,16 @@
-import {
-  type Client,
-  type CollectionPreview,
-  MemDbError,
-  previewCollection,
-  type ReadOptions,
-  type Version,
-} from '@memdb/client';
 import { lifetimeFor } from '@memdb/protocol';
 import { type Command, InvalidArgumentError } from 'commander';
 import { parseDurationMs } from '../../config/units.js';
 import { CliError, ExitCode } from '../../terminal/cli-error.js';
 import type { CliIo } from '../../terminal/cli-io.js';
 import { valueFields } from '../../terminal/value-text.js';
-import { addDataOptions, callOptions, type DataOptions, withClient } from '../cluster/connection.js';
+import { addDataOptions, callOptions } from '../cluster/connection.js';
+import { noteKeyElsewhere } from '../cluster/other-places.js';
+import { type PlaceOptions, withPlace } from '../cluster/place.js';
+import { readingAdvice, readKey } from '../cluster/read-value.js';
 import type { CliContext } from '../context/cli-context.js';
 import { collectionFields, collectionText } from './collection-text.js';
+import { addPlaceOptions } from './database-option.js';
 
 /** `memdb get KEY`: prints the raw value. A newline is added only on a terminal and in the shell. */
 export function registerGet(program: Command, context: CliContext): void {
@@ -22,54 +18,53 @@ export function registerGet(program: Command, context: CliContext): void {
     .command('get')
     .description('print the value of a key, or the first elements of a collection')
     .argument('<key>');
-  addDataOptions(command, { consistency: 'quorum' }).action(async (key: string, options: DataOptions) => {
-    await withClient(context, options, async (client) => {
-      const { io, report } = context;
-      const held = await readKey(client, key, callOptions(options));
-      if ('elements' in held) {
-        report.result({ key, found: true, ...collectionFields(held) }, collectionText(held));
-        return;
-      }
-      const { bytes: value, expiresAt } = held;
-      if (value === undefined) {
-        context.exitCode = ExitCode.notFound;
-        if (!report.json) report.note(`memdb: there is no value for ${JSON.stringify(key)}`);
-        report.result({ key, found: false }, '');
-        return;
-      }
-      const isForPerson = io.outputIsTerminal || io.isShell === true;
-      const document = { key, found: true, bytes: value.length, ...valueFields(value, expiresAt) };
-      report.result(document, isForPerson ? Buffer.concat([value, Buffer.from('\n')]) : value);
-      if (expiresAt === undefined || !isForPerson || report.json) return;
-      report.note(`memdb: this value expires at ${expiresAt.toISOString()}`);
-    });
-  });
-}
-
-/** Reads a key's value, or the beginning of its collection. */
-async function readKey(client: Client, key: string, options: ReadOptions): Promise<Version | CollectionPreview> {
-  try {
-    return await client.getVersion(key, options);
-  } catch (error) {
-    if (!(error instanceof MemDbError) || error.code !== 'wrong-type') throw error;
-    // The collection may have gone since, as a queue does with its last element.
-    return (await previewCollection(client, key, options)) ?? readKey(client, key, options);
-  }
+  addDataOptions(addPlaceOptions(command), { consistency: 'quorum' }).action(
+    async (key: string, options: PlaceOptions) => {
+      await withPlace(context, options, async (place) => {
+        const { io, report } = context;
+        const held = await readKey(place, key, callOptions(options));
+        if ('elements' in held) {
+          report.result(
+            { key, found: true, ...collectionFields(held) },
+            collectionText(held, readingAdvice(place, key, held)),
+          );
+          return;
+        }
+        const { bytes: value, expiresAt } = held;
+        if (value === undefined) {
+          context.exitCode = ExitCode.notFound;
+          if (!report.json) report.note(`memdb: there is no value for ${JSON.stringify(key)}`);
+          report.result({ key, found: false, ...(await noteKeyElsewhere(context, place, key)) }, '');
+          return;
+        }
+        const isForPerson = io.outputIsTerminal || io.isShell === true;
+        const document = { key, found: true, bytes: value.length, ...valueFields(value, expiresAt) };
+        report.result(document, isForPerson ? Buffer.concat([value, Buffer.from('\n')]) : value);
+        if (expiresAt === undefined || !isForPerson || report.json) return;
+        report.note(`memdb: this value expires at ${expiresAt.toISOString()}`);
+      });
+    },
+  );
 }
 
 /** `memdb contains KEY`: prints true or false; the exit code says the same (0 or 3). */
 export function registerContains(program: Command, context: CliContext): void {
   const command = program.command('contains').description('say whether a key has a value').argument('<key>');
-  addDataOptions(command, { consistency: 'quorum' }).action(async (key: string, options: DataOptions) => {
-    await withClient(context, options, async (client) => {
-      const found = await client.contains(key, callOptions(options));
-      if (!found) context.exitCode = ExitCode.notFound;
-      context.report.result({ key, found }, `${found}\n`);
-    });
-  });
+  addDataOptions(addPlaceOptions(command), { consistency: 'quorum' }).action(
+    async (key: string, options: PlaceOptions) => {
+      await withPlace(context, options, async (place) => {
+        const found = await place.calls.contains(key, callOptions(options));
+        if (!found) context.exitCode = ExitCode.notFound;
+        context.report.result(
+          { key, found, ...(!found && (await noteKeyElsewhere(context, place, key))) },
+          `${found}\n`,
+        );
+      });
+    },
+  );
 }
 
-interface CasOptions extends DataOptions {
+interface CasOptions extends PlaceOptions {
   readonly absent?: boolean;
 }
 
@@ -81,24 +76,32 @@ export function registerCas(program: Command, context: CliContext): void {
     .argument('<key>')
     .argument('<values...>', 'EXPECTED NEXT, or NEXT alone with --absent')
     .option('--absent', 'the key must not exist');
-  addDataOptions(command).action(async (key: string, values: readonly string[], options: CasOptions) => {
-    const wanted = options.absent === true ? 1 : 2;
-    if (values.length !== wanted)
-      command.error(`error: cas takes KEY ${wanted === 1 ? 'NEXT with --absent' : 'EXPECTED NEXT'}`);
-    const expected = options.absent === true ? undefined : values[0];
-    context.mayWrite = true;
-    await withClient(context, options, async (client) => {
-      const next = values[wanted - 1];
-      const { applied, actual, stamp } = await client.compareAndSet(key, { expected, next }, callOptions(options));
-      if (!applied) context.exitCode = ExitCode.notFound;
-      const held = actual === undefined ? 'it has no value' : `it holds ${JSON.stringify(actual)}`;
-      const document = { key, applied, actual: actual ?? null, stamp: { ...stamp } };
-      context.report.result(document, applied ? 'applied\n' : `not applied: ${held}\n`);
-    });
-  });
+  addDataOptions(addPlaceOptions(command)).action(
+    async (key: string, values: readonly string[], options: CasOptions) => {
+      const wanted = options.absent === true ? 1 : 2;
+      if (values.length !== wanted)
+        command.error(`error: cas takes KEY ${wanted === 1 ? 'NEXT with --absent' : 'EXPECTED NEXT'}`);
+      const expected = options.absent === true ? undefined : values[0];
+      context.mayWrite = true;
+      await withPlace(context, options, async (place) => {
+        const next = values[wanted - 1];
+        const { applied, actual, stamp } = await place.calls.compareAndSet(
+          key,
+          { expected, next },
+          callOptions(options),
+        );
+        if (!applied) context.exitCode = ExitCode.notFound;
+        const held = actual === undefined ? 'it has no value' : `it holds ${JSON.stringify(actual)}`;
+        const wasAbsent = (applied ? expected : actual) === undefined;
+        const elsewhere = wasAbsent && (await noteKeyElsewhere(context, place, key, { isWrite: true }));
+        const document = { key, applied, actual: actual ?? null, stamp: { ...stamp }, ...elsewhere };
+        context.report.result(document, applied ? 'applied\n' : `not applied: ${held}\n`);
+      });
+    },
+  );
 }
 
-interface SetOptions extends DataOptions {
+interface SetOptions extends PlaceOptions {
   readonly file?: string;
   /** The value of `--ttl`, in milliseconds. */
   readonly ttl?: number;
@@ -113,15 +116,16 @@ export function registerSet(program: Command, context: CliContext): void {
     .argument('[value]', 'the value; - reads standard input')
     .option('--file <path>', 'store the bytes of a file')
     .option('--ttl <time>', 'the value is absent after this time: 500ms, 10s, 5m, 2h, 7d', parseTtl);
-  addDataOptions(command, { consistency: 'quorum' }).action(
+  addDataOptions(addPlaceOptions(command), { consistency: 'quorum' }).action(
     async (key: string, argument: string | undefined, options: SetOptions) => {
       const value = await readValue(argument, options.file, context.io);
       const bytes = typeof value === 'string' ? Buffer.byteLength(value) : value.length;
       context.mayWrite = true;
-      await withClient(context, options, async (client) => {
+      await withPlace(context, options, async (place) => {
         const lifetime = options.ttl === undefined ? undefined : lifetimeFor(options.ttl, context.io.nowMs());
-        await client.set(key, value, { ...callOptions(options), ...lifetime });
-        context.report.result({ key, stored: true, bytes, ttlMs: options.ttl }, 'stored\n');
+        await place.calls.set(key, value, { ...callOptions(options), ...lifetime });
+        const elsewhere = await noteKeyElsewhere(context, place, key, { isWrite: true });
+        context.report.result({ key, stored: true, bytes, ttlMs: options.ttl, ...elsewhere }, 'stored\n');
       });
     },
   );

@@ -7,7 +7,7 @@ import { SystemTimers } from '../../platform/process/system-time.js';
 import { CliError, ExitCode } from '../../terminal/cli-error.js';
 import type { DataOptions } from '../cluster/connection.js';
 import type { CliContext } from '../context/cli-context.js';
-import { databaseOption } from './database-option.js';
+import { addPlaceOptions, databaseOption } from './database-option.js';
 
 /** The options by which `import` and `compare` choose keys of a source, and their place in MemDB. */
 export interface SourceOptions extends DataOptions {
@@ -24,8 +24,11 @@ export const TIMEOUT_MS = 10_000;
 export const URL_OF_SOURCE = 'redis://HOST:6379; its password may be given in REDISCLI_AUTH';
 
 export function addSourceOptions(command: Command): Command {
-  return command
-    .addOption(databaseOption("MemDB's database; 16 to 255 are atomic (default: that of the source)"))
+  return addPlaceOptions(command, {
+    app: 'this application: its Redis store, and its main store for counters and for lines with "store":"main"',
+    database:
+      "MemDB's database, or with --app that of its Redis store; 16 to 255 are atomic (default: that of the source)",
+  })
     .option('--all-databases', 'read all databases of the server, and not only that of its URL')
     .addOption(
       databaseOption('read only this database of the server or file', '--from-database').conflicts('allDatabases'),

@@ -5,11 +5,14 @@ import type { Command } from 'commander';
 import { escapeControlCharacters } from '../../model/control-characters.js';
 import { StopRequest } from '../../terminal/stop-request.js';
 import { textTable } from '../../terminal/text-table.js';
-import { addDataOptions, callOptions, type DataOptions, withAdmin } from '../cluster/connection.js';
+import { addDataOptions, callOptions, withAdmin } from '../cluster/connection.js';
+import type { PlaceOptions } from '../cluster/place.js';
+import { ReportFilter } from '../cluster/report-filter.js';
 import type { CliContext } from '../context/cli-context.js';
+import { addFilterOptions } from './database-option.js';
 import { keyText, limitOption, missingText, noteMissing, numberText } from './report-text.js';
 
-interface TopOptions extends DataOptions {
+interface TopOptions extends PlaceOptions {
   readonly once?: boolean;
   readonly limit?: number;
 }
@@ -27,26 +30,40 @@ export function registerTop(program: Command, context: CliContext): void {
     .description('show the hottest keys, and operations and errors by client key, until Ctrl-C (needs the admin key)')
     .option('--once', 'print one report and end, as with --json or into a pipe')
     .addOption(limitOption(`the most keys to show, up to 50 (default: ${KEYS_SHOWN}; with --json all)`));
-  addDataOptions(command).action(async (options: TopOptions) => {
+  addDataOptions(addFilterOptions(command)).action(async (options: TopOptions) => {
     const { report, io } = context;
     await withAdmin(context, options, async (client) => {
-      const activity = await clusterActivity(client, callOptions(options));
+      const filter = await ReportFilter.of(client, options);
+      const activity = await readActivity(client, filter, options);
       if (io.outputIsTerminal && !report.json && options.once !== true)
-        return showLive(client, activity, options, context);
+        return showLive(client, filter, activity, options, context);
       noteMissing(report, activity.missing);
-      report.result({ ...activity, keys: activity.keys.slice(0, options.limit) }, activityText(activity, options));
+      report.result(
+        { ...activity, keys: filter.documents(activity.keys.slice(0, options.limit)) },
+        activityText(activity, filter, options),
+      );
     });
   });
 }
 
+async function readActivity(client: Client, filter: ReportFilter, options: TopOptions): Promise<ClusterActivity> {
+  const { keys, clients, missing } = await clusterActivity(client, callOptions(options));
+  return {
+    keys: filter.select(keys),
+    clients: clients.filter(({ clientKey }) => filter.hasClientKey(clientKey)),
+    missing,
+  };
+}
+
 async function showLive(
   client: Client,
+  filter: ReportFilter,
   first: ClusterActivity,
   options: TopOptions,
   { io }: CliContext,
 ): Promise<void> {
   const screenOf = (activity: ClusterActivity): string =>
-    activityText(activity, options) + missingText(activity.missing);
+    activityText(activity, filter, options) + missingText(activity.missing);
   // The cluster may come back, and an operator is watching for that.
   const screenOfError = (error: unknown): string => {
     if (error instanceof MemDbError) return `No node answers: ${error.message}\n`;
@@ -61,14 +78,18 @@ async function showLive(
     for (let screen = screenOf(first); !isStopped; ) {
       io.writeOutput(CLEAR_SCREEN + escapeControlCharacters(screen));
       await Promise.race([io.pause(REFRESH_MS), stopped]);
-      if (!isStopped) screen = await clusterActivity(client, callOptions(options)).then(screenOf, screenOfError);
+      if (!isStopped) screen = await readActivity(client, filter, options).then(screenOf, screenOfError);
     }
   } finally {
     stop.close();
   }
 }
 
-function activityText({ clients, keys }: ClusterActivity, { limit = KEYS_SHOWN }: TopOptions): string {
+function activityText(
+  { clients, keys }: ClusterActivity,
+  filter: ReportFilter,
+  { limit = KEYS_SHOWN }: TopOptions,
+): string {
   if (clients.length === 0) return 'no operations in the last seconds\n';
   const total = (of: (client: ClientActivity) => number): string =>
     numberText(clients.reduce((sum, client) => sum + of(client), 0));
@@ -79,7 +100,7 @@ function activityText({ clients, keys }: ClusterActivity, { limit = KEYS_SHOWN }
     numberText(client.errorsPerSecond),
     [namesText(client.operations), namesText(client.errors)].filter((text) => text !== '').join('; '),
   ]);
-  const keyRows = keys.slice(0, limit).map((key) => [...rateCells(key), `${key.database}`, keyText(key)]);
+  const keyRows = keys.slice(0, limit).map((key) => [...rateCells(key), filter.nameOf(key.database), keyText(key)]);
   return [
     `${operations} operations and ${errors} errors a second\n`,
     textTable([['CLIENT_KEY', 'OPS/S', 'WRITES/S', 'AVG_MS', 'ERRORS/S', 'MOSTLY'], ...clientRows]),

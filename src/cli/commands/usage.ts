@@ -1,14 +1,15 @@
-import { type ClusterUsage, clusterUsage } from '@memdb/client/tools';
+import { type ClusterUsage, clusterUsage, joinUsage } from '@memdb/client/tools';
 import type { Command } from 'commander';
 import { formatBytesCompact, showBytes, textTable } from '../../terminal/text-table.js';
-import { addDataOptions, callOptions, type DataOptions, withAdmin } from '../cluster/connection.js';
+import { addDataOptions, callOptions, withAdmin } from '../cluster/connection.js';
+import type { PlaceOptions } from '../cluster/place.js';
+import { ReportFilter } from '../cluster/report-filter.js';
 import { type CliContext, makeProgressPrinter } from '../context/cli-context.js';
-import { databaseOption } from './database-option.js';
+import { addFilterOptions } from './database-option.js';
 import { keyText } from './report-text.js';
 
-interface UsageOptions extends DataOptions {
+interface UsageOptions extends PlaceOptions {
   readonly prefix?: string;
-  readonly database?: number;
 }
 
 /** `memdb usage`: what takes the memory. */
@@ -16,20 +17,28 @@ export function registerUsage(program: Command, context: CliContext): void {
   const command = program
     .command('usage')
     .description('print what takes the memory: by prefix, and the largest keys (needs the admin key)')
-    .option('--prefix <text>', 'only keys that begin so, grouped by what follows')
-    .addOption(databaseOption('only the keys of this Redis database'));
-  addDataOptions(command).action(async (options: UsageOptions) => {
+    .option('--prefix <text>', 'only keys that begin so, grouped by what follows');
+  addDataOptions(addFilterOptions(command)).action(async (options: UsageOptions) => {
     await withAdmin(context, options, async (client) => {
+      const filter = await ReportFilter.of(client, options);
       const progress = makeProgressPrinter(context);
       const onProgress = (share: number): void => progress(`read ${Math.floor(100 * share)} % of the partitions`);
-      const { prefix, database } = options;
-      const usage = await clusterUsage(client, { prefix, database, onProgress, ...callOptions(options) });
-      context.report.result(usage, usageText(usage));
+      const parts: ClusterUsage[] = [];
+      for (const database of filter.databases ?? [undefined]) {
+        const prefix = filter.prefixIn(database ?? 0) + (options.prefix ?? '');
+        parts.push(await clusterUsage(client, { prefix, database, onProgress, ...callOptions(options) }));
+      }
+      const sum = parts.reduce(joinUsage);
+      const [prefixes, largest] = [filter.select(sum.prefixes), filter.select(sum.largest)];
+      context.report.result(
+        { ...sum, prefixes: filter.documents(prefixes), largest: filter.documents(largest) },
+        usageText({ ...sum, prefixes, largest }, filter),
+      );
     });
   });
 }
 
-function usageText(usage: ClusterUsage): string {
+function usageText(usage: ClusterUsage, filter: ReportFilter): string {
   const { keys, bytes, replicas, prefixes, other, largest, counterBytes, deletedBytes } = usage;
   const each = replicas === 1 ? '' : ` on each of ${replicas} replicas`;
   const lines = [`${keys} ${keys === 1 ? 'key takes' : 'keys take'} ${showBytes(bytes)}${each}\n`];
@@ -42,7 +51,7 @@ function usageText(usage: ClusterUsage): string {
     `${size.keys}`,
     `${size.expiring}`,
   ];
-  const groups = prefixes.map((group) => [...cells(group), `${group.database}`, keyText(group)]);
+  const groups = prefixes.map((group) => [...cells(group), filter.nameOf(group.database), keyText(group)]);
   if (other.keys > 0) groups.push([...cells(other), '-', '(other keys)']);
   lines.push('\n', textTable([['SIZE', 'SHARE', 'KEYS', 'EXPIRING', 'DB', 'PREFIX'], ...groups]));
   if (!usage.isExact) lines.push('There are too many prefixes to count them all; those listed may be larger.\n');
@@ -50,7 +59,7 @@ function usageText(usage: ClusterUsage): string {
     formatBytesCompact(key.bytes),
     key.type,
     key.expiresAt ?? '-',
-    `${key.database}`,
+    filter.nameOf(key.database),
     keyText(key),
   ]);
   return [...lines, '\n', textTable([['SIZE', 'TYPE', 'EXPIRES', 'DB', 'KEY'], ...rows])].join('');

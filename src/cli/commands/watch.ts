@@ -3,10 +3,13 @@ import type { Command } from 'commander';
 import { atomicDatabaseOfRoot } from '../../migrate/key-address.js';
 import { StopRequest } from '../../terminal/stop-request.js';
 import { showValue } from '../../terminal/value-text.js';
-import { addDataOptions, type DataOptions, withClient } from '../cluster/connection.js';
+import { addDataOptions } from '../cluster/connection.js';
+import { noteKeysElsewhere } from '../cluster/other-places.js';
+import { type PlaceOptions, withPlace } from '../cluster/place.js';
 import type { CliContext } from '../context/cli-context.js';
+import { addPlaceOptions } from './database-option.js';
 
-interface WatchOptions extends DataOptions {
+interface WatchOptions extends PlaceOptions {
   readonly prefix?: string;
   readonly from?: string;
   readonly counters?: boolean;
@@ -22,13 +25,16 @@ export function registerWatch(program: Command, context: CliContext): void {
     .option('--from <token>', 'resume after the event with this token; "now" skips the existing keys')
     .option('--counters', 'counters in the place of keys')
     .option('--collections', 'with --json: a written collection is a put with its type, and not a delete');
-  addDataOptions(command, { timeout: 'none' }).action(async (options: WatchOptions) => {
+  addDataOptions(addPlaceOptions(command), { timeout: 'none' }).action(async (options: WatchOptions) => {
     const { report, io } = context;
-    await withClient(context, options, async (client) => {
+    if (options.counters && options.database !== undefined)
+      command.error('error: counters belong to no database, so leave out --database');
+    await withPlace(context, options, async (place) => {
+      const { client } = place;
       const { prefix, from, counters, timeout: timeoutMs } = options;
       // A program that reads the JSON may expect a value in every put.
       const collections = options.collections === true || !report.json;
-      const watch = client.watch({ prefix, from, counters, collections, timeoutMs });
+      const watch = place.calls.watch({ prefix, from, counters, collections, timeoutMs });
       const first = watch.token;
       const stop = new StopRequest();
       void stop.requested.then(() => watch.return());
@@ -40,9 +46,12 @@ export function registerWatch(program: Command, context: CliContext): void {
         stop.request();
       };
       client.on('error', onError);
+      let isEmpty = from === undefined && !counters;
       try {
         for await (const events of watch.batches()) {
           for (const event of events) report.line(jsonOfEvent(event), formatWatchEvent(event));
+          isEmpty &&= events.every(({ key }) => key === undefined);
+          if (isEmpty && events.some(({ kind }) => kind === 'synced')) await noteKeysElsewhere(context, place, prefix);
           await Promise.race([io.outputDrained(), stop.requested]);
         }
         if (refusal !== undefined) throw refusal;

@@ -1,4 +1,5 @@
 import type { Client } from '@memdb/client';
+import { withMethods } from '../cluster/client-views.js';
 import type { CliContext } from '../context/cli-context.js';
 
 /** Keeps clients connected from one shell command to the next, one for each URL, role and timeout. */
@@ -20,22 +21,11 @@ export class SharedClients {
       // The next command tries again.
       client.catch(() => this.#clients.delete(name));
     }
-    return withNoOpClose(await client);
+    return withMethods(await client, { close: async () => {} });
   }) as CliContext['connect'];
 
   async close(): Promise<void> {
     const ends = [...this.#clients.values()].map((client) => client.then((open) => open.close()));
     await Promise.allSettled(ends);
   }
-}
-
-function withNoOpClose(client: Client): Client {
-  return new Proxy(client, {
-    get: (target, name) => {
-      if (name === 'close') return async () => {};
-      // Binds to the real client, because the proxy does not have its private fields.
-      const value: unknown = Reflect.get(target, name, target);
-      return typeof value === 'function' ? value.bind(target) : value;
-    },
-  });
 }

@@ -24,7 +24,7 @@ export interface CompareOptions extends ReadOptions {
   readonly skipsOtherTypes: boolean;
   readonly pause: (milliseconds: number) => Promise<void>;
   readonly onProgress: (keys: number) => void;
-  /** `subject` is a key, or describes a library. `isChanging` is set for a key that never stood still. */
+  /** `subject` is a key, or describes a library, a counter or a line. `isChanging` is set for a key that never stood still. */
   readonly onDifference: (subject: KeyAddress | string, difference: string, isChanging: boolean) => void;
 }
 
@@ -95,8 +95,15 @@ export async function compareKeys(options: CompareOptions): Promise<number> {
   return seen.size;
 }
 
-function addressOfLine(line: EntryOrRejection): KeyAddress | undefined {
+export function addressOfLine(line: EntryOrRejection): KeyAddress | undefined {
   return 'entry' in line ? keyEntryOf(line) : line.address;
+}
+
+export function differenceOfLine(line: EntryOrRejection | undefined, stored: StoredKey): string | undefined {
+  if (line !== undefined && 'otherType' in line) return `MemDB has no type ${line.otherType}`;
+  if (line !== undefined && 'reason' in line) return `it cannot be read from the source: ${line.reason}`;
+  if (stored instanceof CollectionError) return `MemDB cannot read it: ${stored.message}`;
+  return differenceOf(line && keyEntryOf(line), stored);
 }
 
 /** Undefined if both sides are equal. */
@@ -107,10 +114,7 @@ function suspectOf(
   nowMs: number,
 ): Suspect | undefined {
   const [source, target] = [line && keyEntryOf(line), stored instanceof CollectionError ? undefined : stored];
-  let difference = differenceOf(source, target);
-  if (stored instanceof CollectionError) difference = `MemDB cannot read it: ${stored.message}`;
-  if (line !== undefined && 'reason' in line) difference = `it cannot be read from the source: ${line.reason}`;
-  if (line !== undefined && 'otherType' in line) difference = `MemDB has no type ${line.otherType}`;
+  const difference = differenceOfLine(line, stored);
   if (difference === undefined) return undefined;
   const digest = `${digestOf(source)} ${digestOf(target)}`;
   const expiresAtMs = source === undefined ? target?.expiresAtMs : source.expiresAtMs;
@@ -131,7 +135,10 @@ function digestOf(entry: KeyEntry | undefined): string {
   return hash.digest('base64');
 }
 
-async function compareLibrary({ client, features, call, onDifference }: CompareOptions, code: string): Promise<void> {
+export async function compareLibrary(
+  { client, features, call, onDifference }: Omit<CompareOptions, 'source'>,
+  code: string,
+): Promise<void> {
   const libraries = (features ?? featuresOf(client)).libraries ? await listLibraries(call) : new Map<string, string>();
   const stored = typeof libraries === 'string' ? undefined : libraries.get(libraryName(code));
   const missing = typeof libraries === 'string' ? `MemDB cannot read it: ${libraries}` : 'only in the source';

@@ -19,6 +19,8 @@ export function entryToJson(entry: Entry, range: DatabaseRange = DatabaseRange.A
   const { key, database } = entry;
   const content = entry.kind === 'key' ? bytesField('value', entry.value) : partToJson(entry);
   return {
+    // Only an application has keys outside its range.
+    ...(database === undefined && !range.isAll && { store: 'main' }),
     ...(database !== undefined && { database: range.numberOf(database) }),
     ...bytesField('key', key),
     ...content,

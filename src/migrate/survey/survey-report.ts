@@ -134,9 +134,7 @@ function databaseAdvice(
 function keyAdvice(kind: string | null, { isAll, first, count }: DatabaseRange): string[] {
   if (!isAll) return [`it has a Redis of its own, which is atomic: ${describeDatabases(first, count)} of the cluster`];
   if (kind === 'ordinary') return [];
-  return [
-    'with one from memdb app create (or keygen --role client --atomic-from 32), programs keep their database numbers, and all are atomic',
-  ];
+  return ['with one from memdb app create, programs keep their database numbers, and all are atomic'];
 }
 
 function memoryAdvice(bytes: number): string[] {

@@ -130,7 +130,7 @@ export class KeyCommands {
       (error: unknown) => Promise.reject(isLong ? refusalOfLongRequest(error) : error),
     );
     if (guard.length !== 0 && replies.length === 0)
-      throw new MarkerLostError(`another restore, or a flush, has emptied database ${database}`);
+      throw new MarkerLostError(`another restore, or a flush, has emptied the database`);
     // A node of an older release answers `memdb.long` with an error.
     return replies.slice(-commands.length);
   }

@@ -11,6 +11,7 @@ import {
 } from '@memdb/protocol';
 import { databaseLimitsOf } from '../../config/cluster-settings.js';
 import { showBytes } from '../../model/byte-text.js';
+import { describeDatabase } from '../../model/database-names.js';
 import { isAtomicDatabase } from '../../model/database-prefix.js';
 import { type DatabaseLimit, NO_DATABASE_LIMIT } from '../../model/eviction-policy.js';
 import type { SizeLimits } from '../../model/long-commands.js';
@@ -148,14 +149,14 @@ export class Room {
         // A node that has restarted counts from 0.
         evicted += now < before ? now : now - before;
       }
-      const place = database === 0 ? 'databases 0 to 15' : `database ${database}`;
+      const place = database === 0 ? 'databases 0 to 15' : describeDatabase(this.#applications.all, database);
       if (evicted > 0) losses.push(`the nodes have evicted ${evicted} keys of ${place} meanwhile, for lack of room`);
     }
     for (const [database, liveBytes] of replaced) {
       const { eviction = 'noeviction', budgetBytes = null } = later.#databases.get(database) ?? {};
       if (eviction !== 'noeviction' && budgetBytes !== null && liveBytes > budgetBytes)
         losses.push(
-          `database ${database} has got ${showBytes(liveBytes)}, and evicts what exceeds ${showBytes(budgetBytes)}`,
+          `${describeDatabase(this.#applications.all, database)} has got ${showBytes(liveBytes)}, and evicts what exceeds ${showBytes(budgetBytes)}`,
         );
     }
     return losses;
@@ -206,8 +207,16 @@ export class Room {
     newShares: ReadonlyMap<number, number>,
   ): string | undefined {
     const { name, eviction, limitBytes } = application;
-    const own = [...demand.databases].filter(([database]) => ownerOfDatabase([application], database));
-    const growth = own.reduce((sum, [database, { liveBytes }]) => sum + liveBytes * (newShares.get(database) ?? 1), 0);
+    // With the application's own access key, all that is not for an atomic database is for its main store.
+    const isOwnKey = this.#nodes.some(({ ownApplication }) => ownApplication !== undefined);
+    const own = [...demand.databases].filter(([database]) =>
+      database === 0 ? isOwnKey : ownerOfDatabase([application], database),
+    );
+    let growth = 0;
+    for (const [database, { liveBytes, memoryBytes }] of own)
+      growth +=
+        (database === 0 ? memoryBytes.reduce((sum, bytes) => sum + bytes, 0) : liveBytes) *
+        (newShares.get(database) ?? 1);
     const needed = Math.round(this.#applications.usedBytes[name] + growth);
     const isBound = eviction !== 'noeviction' || own.some(([database]) => !demand.replaced.has(database));
     if (!isBound || growth <= 0 || needed <= limitBytes) return undefined;

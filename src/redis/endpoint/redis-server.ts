@@ -207,7 +207,7 @@ export class RedisServer {
     if (this.#warnedKeys.has(key?.id)) return;
     this.#warnedKeys.add(key?.id);
     const message =
-      'a client got CROSSSLOT, so it needs an atomic database such as 16: memdb redis-url --atomic. To leave its database number as it is, give it a key of its own: memdb app create (or keygen --role client --atomic-from 32)';
+      'a client got CROSSSLOT, so it needs an atomic database such as 16: memdb redis-url --atomic. To leave its database number as it is, give it a key of its own: memdb app create';
     const client = { key: key?.id, remote, name: name.slice(0, 128), library: library.slice(0, 128) };
     this.#options.telemetry.log('warn', 'crossslot', { ...client, database, lastCommand, message });
   }

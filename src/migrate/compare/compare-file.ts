@@ -1,0 +1,70 @@
+import { inParallel } from '@memdb/client/tools';
+import { byteText, type CounterParts, textBytes } from '@memdb/protocol';
+import { showValue } from '../../terminal/value-text.js';
+import { sides } from '../codecs/differences.js';
+import type { EntryOrRejection } from '../entry.js';
+import { addressOfId, idOf } from '../key-address.js';
+import { KeyMap } from '../key-map.js';
+import { scanSelection } from '../target/scan-database.js';
+import { counterParts } from '../target/set-counter.js';
+import { besideStored, keyEntryOf } from '../target/whole-keys.js';
+import { addressOfLine, type CompareOptions, compareLibrary, differenceOfLine } from './compare-keys.js';
+
+type FileOptions = Omit<CompareOptions, 'source'>;
+
+const COUNTERS_IN_FLIGHT = 64;
+const EQUAL = '';
+
+/**
+ * Compares the cluster with what an import of these lines would store. A file does not change, so it looks at each key
+ * once. Returns the number of keys.
+ */
+export async function compareFile(options: FileOptions, lines: AsyncIterable<EntryOrRejection>): Promise<number> {
+  const { client, selection, timeoutMs, nowMs, onDifference } = options;
+  // Of several lines for one key the last counts, so differences are reported at the end.
+  const differences = new KeyMap<string>();
+  const counters = new Map<string, CounterParts>();
+  for await (const [line, stored] of besideStored(options, lines)) {
+    const address = addressOfLine(line);
+    if ((keyEntryOf(line)?.expiresAtMs ?? Number.POSITIVE_INFINITY) <= nowMs()) continue;
+    if (address !== undefined) {
+      const isSkipped = 'otherType' in line && options.skipsOtherTypes;
+      differences.set(idOf(address), isSkipped ? EQUAL : (differenceOfLine(line, stored) ?? EQUAL));
+      options.onProgress(differences.size);
+    } else if ('reason' in line) onDifference(line.place, line.reason, false);
+    else if ('entry' in line && line.entry.kind === 'library') await compareLibrary(options, line.entry.code);
+    else if ('entry' in line && line.entry.kind === 'counter') {
+      const { name, value, expiresAtMs = 0 } = line.entry;
+      counters.set(byteText(name), (counters.get(byteText(name)) ?? new Map()).set(expiresAtMs, value));
+    }
+  }
+  for (const [id, difference] of differences)
+    if (difference !== EQUAL) onDifference(addressOfId(id), difference, false);
+  for await (const address of scanSelection(client, selection, timeoutMs))
+    if (differences.get(idOf(address)) === undefined) onDifference(address, 'only in MemDB', false);
+  await compareCounters(options, counters);
+  return differences.size;
+}
+
+async function compareCounters(
+  { client, selection, timeoutMs, nowMs, onDifference }: FileOptions,
+  saved: ReadonlyMap<string, CounterParts>,
+): Promise<void> {
+  const names = new Set(saved.keys());
+  if (selection.hasAllDatabases && selection.targets.includes(0))
+    for await (const name of client.countersBytes({ timeoutMs, prefix: selection.prefix })) names.add(byteText(name));
+  await inParallel([...names], COUNTERS_IN_FLIGHT, async (name) => {
+    const stored = await counterParts(client, textBytes(name), timeoutMs);
+    const readAtMs = nowMs();
+    const [source, target] = [saved.get(name) ?? [], stored].map((parts) =>
+      [...parts].filter(([expiresAtMs, value]) => value !== 0n && (expiresAtMs === 0 || expiresAtMs > readAtMs)).sort(),
+    );
+    if (`${source}` === `${target}`) return;
+    const [sourceSum, targetSum] = [source, target].map(
+      (parts) => `${parts.reduce((sum, [, value]) => sum + value, 0n)}`,
+    );
+    const difference =
+      sourceSum === targetSum ? 'its adds expire at other times' : `its value is ${sides(sourceSum, targetSum)}`;
+    onDifference(`counter ${showValue(textBytes(name))}`, difference, false);
+  });
+}
