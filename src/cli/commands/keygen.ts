@@ -10,6 +10,7 @@ import {
   keyRoles,
   withGrants,
 } from '../../config/key-ring.js';
+import { escapeToSingleLine } from '../../model/control-characters.js';
 import { ownedAs } from '../../model/database-names.js';
 import { isAtomicDatabase } from '../../model/database-prefix.js';
 import { describeDatabases } from '../../model/database-range.js';
@@ -70,7 +71,8 @@ export function registerKeygen(program: Command, context: CliContext): void {
 
 /** A key can be made anywhere, also before there is a cluster, so this only warns. */
 async function warnOfApplications(databases: readonly number[], context: CliContext): Promise<void> {
-  const warn = (text: string): void => context.report.note(`memdb: warning: ${text}`);
+  // As a comment it does no harm where standard error lands in the keys file too, as with `ssh -t`.
+  const warn = (text: string): void => context.report.note(`# memdb: warning: ${escapeToSingleLine(text)}`);
   try {
     const { applications } = await withClient(context, { timeout: TIMEOUT_MS }, (client) => client.admin.status());
     if (applications === undefined) throw new Error('the nodes do not name them to this access key');
