@@ -3,6 +3,7 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import test from 'ava';
+import { Redis } from 'ioredis';
 import { registerTlsMetrics } from '../../../src/daemon/node-tls.js';
 import { joinMetrics } from '../../../src/platform/telemetry/join-metrics.js';
 import { JsonTelemetry } from '../../../src/platform/telemetry/json-telemetry.js';
@@ -120,7 +121,12 @@ test.serial(
         .add(2n ** 62n, { consistency: 'serial' })
         .catch(() => {});
     await db.close();
-    t.is((await runMemDb(t, ['app', 'create', 'shop', '--memory', '1MiB', '--timeout', '60s'], { directory })).code, 0);
+    const made = await runMemDb(t, ['app', 'create', 'shop', '--memory', '1MiB', '--timeout', '60s', '--json'], {
+      directory,
+    });
+    const ofShop = new Redis(JSON.parse(`${made.stdout}`).redisUrl);
+    await t.throwsAsync(ofShop.rename('absent', 'other'));
+    ofShop.disconnect();
     await runMemDb(t, ['setting', 'database.100.max_memory', '1MiB'], { directory });
     t.is((await runMemDb(t, ['move', '3', '--zone', 'far', '--yes', '--timeout', '60s'], { directory })).code, 0);
     for (const { http } of dev.cluster().nodes) {
