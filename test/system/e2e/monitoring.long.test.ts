@@ -126,6 +126,7 @@ test.serial(
     });
     const ofShop = new Redis(JSON.parse(`${made.stdout}`).redisUrl);
     await t.throwsAsync(ofShop.rename('absent', 'other'));
+    await ofShop.set('key', 'value');
     ofShop.disconnect();
     await runMemDb(t, ['setting', 'database.100.max_memory', '1MiB'], { directory });
     t.is((await runMemDb(t, ['move', '3', '--zone', 'far', '--yes', '--timeout', '60s'], { directory })).code, 0);

@@ -30,7 +30,7 @@ test('import, export and the other commands on keys use the numbers of a key wit
   const from = `redis://127.0.0.1:${node.port + 200}`;
   await source.multi().set('a', '0').select(9).hset('h', 'f', '9').exec();
 
-  t.regex((await full('import', '--from', from, '--dry-run')).text, /access key +.*--atomic-from 32/);
+  t.regex((await full('import', '--from', from, '--dry-run')).text, /access key +.*memdb app create/);
   t.regex((await shop('import', '--from', from, '--dry-run')).text, /access key +.*the databases 40 to 55/);
   const tooFew = await small('import', '--from', from, '--all-databases');
   t.regex(tooFew.text, /this access key has the databases 0 to 1, and no database 9/);
