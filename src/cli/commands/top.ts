@@ -47,12 +47,18 @@ export function registerTop(program: Command, context: CliContext): void {
 }
 
 async function readActivity(client: Client, filter: ReportFilter, options: TopOptions): Promise<ClusterActivity> {
-  const { keys, clients, missing } = await clusterActivity(client, callOptions(options));
-  return {
-    keys: filter.select(keys),
-    clients: clients.filter(({ clientKey }) => filter.hasClientKey(clientKey)),
-    missing,
-  };
+  const activity = await clusterActivity(
+    client,
+    callOptions(options),
+    options.app === undefined
+      ? undefined
+      : {
+          name: options.app,
+          hasKey: (key) => filter.select([key]).length > 0,
+          hasClientKey: (id) => filter.hasClientKey(id),
+        },
+  );
+  return { ...activity, keys: filter.select(activity.keys) };
 }
 
 async function showLive(
